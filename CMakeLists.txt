@@ -17,8 +17,7 @@ option(FLOTILLA_WERROR "Warnings are errors" OFF)
 option(FLOTILLA_TESTS "Build the tests and the examples" ON)
 option(FLOTILLA_FUZZ "Build fuzz targets with libFuzzer (clang) instead of the replaying driver" OFF)
 set(FLOTILLA_SANITIZE "" CACHE STRING "Sanitizers, as for -fsanitize= (address,undefined or thread)")
-set(FLOTILLA_MUTANT "" CACHE STRING
-    "Build what is wrong on purpose, to prove that the tests see it: a name from common/base/mutation.h, or NONE until FLOTILLA_MUTATION=n")
+option(FLOTILLA_MUTANTS "Build in the mistakes of common/base/mutation.h, to prove that the tests see them" OFF)
 
 # ---------------------------------------------------------------------------------------------
 # How everything is compiled
@@ -47,8 +46,8 @@ add_compile_options("-Duthash_fatal(message)=abort()")
 if(FLOTILLA_WERROR)
     add_compile_options(-Werror)
 endif()
-if(FLOTILLA_MUTANT)
-    add_compile_definitions(FLOTILLA_MUTANT=MUTATION_${FLOTILLA_MUTANT})
+if(FLOTILLA_MUTANTS)
+    add_compile_definitions(FLOTILLA_MUTANTS)
     set(mutation ${PROJECT_SOURCE_DIR}/tests/mutants/mutation.c)
 endif()
 if(FLOTILLA_SANITIZE)

@@ -7,6 +7,7 @@
 #include "proto/gen/api.h"
 #include "proto/gen/create_topics.h"
 #include "proto/gen/forward.h"
+#include "proto/kafka_error.h"
 #include "proto/status_code.h"
 
 enum { VERSION = 5, TIMEOUT_MS = 15000 };
@@ -156,6 +157,16 @@ static bool is_not_leading(struct ask *a, struct reader body, int32_t *leader_id
     return status_of_code(answer.error_code) == STATUS_NOT_LEADER;
 }
 
+/* Another broker may have been asked, too; or one of that name is still being deleted. */
+static void trace_refusal(const struct creation *c, int16_t code, const char *text)
+{
+    struct trace *t = c->all->env->trace;
+    if (code == KAFKA_TOPIC_ALREADY_EXISTS)
+        TRACE_INFO(t, "topic '%s' is not made anew: %s", c->name, text);
+    else
+        TRACE_WARN(t, "topic '%s' was not created: error %d %s", c->name, code, text);
+}
+
 /* The outcome reaches clients through the metadata; here it is only traced. */
 static void trace_outcome(struct creation *c, struct reader *body)
 {
@@ -171,8 +182,7 @@ static void trace_outcome(struct creation *c, struct reader *body)
             inner.topics.at[0].error_code != 0) {
             char text[256];
             slice_to_text(inner.topics.at[0].error_message, text, sizeof text);
-            TRACE_WARN(c->all->env->trace, "topic '%s' was not created: error %d %s", c->name,
-                       inner.topics.at[0].error_code, text);
+            trace_refusal(c, inner.topics.at[0].error_code, text);
         }
     }
     arena_close(&arena);

@@ -1,10 +1,10 @@
 /* Birth in the order of dependence, as broker.h has it; every step says why it cannot.
  * The end                                           what if it hangs
  * 1 broker_stop      the agent says so and ends     its own short deadline
- * 2 on_agent_closed  the clients of the controllers -
+ * 2 on_agent_closed  its clients of the controllers -
  * 3 on_client_closed node_close: leaderships away   TRANSFER_MS in all
- * 4 on_replicas_closed  partitions answer what waits
- * 5 on_node_closed   the allow lists; then free */
+ * 4 on_replicas_closed  partitions answer what waits; until now changes of topics were passed on
+ * 5 on_part_closed   the allow lists; then free */
 #include "broker/broker.h"
 
 #include <stdio.h>
@@ -28,9 +28,8 @@ enum { TRANSFER_MS = 3000, TICK_MS = 100 };
 static void on_agent_closed(void *arg);
 static void on_client_closed(void *arg);
 static void on_poll_client_closed(void *arg);
-static void on_forward_client_closed(void *arg);
 static void on_replicas_closed(void *owner);
-static void on_node_closed(void *arg);
+static void on_part_closed(void *arg);
 static void on_allow_closed(void *arg);
 static void on_controllers_closed(void *arg);
 
@@ -51,6 +50,14 @@ static bool is_controllers_address(struct broker *b, const struct caller *c)
     return allow_has(b->controllers, &c->ip) || allow_has(b->allow, &c->ip);
 }
 
+static const char *refuse_outsider(void *owner, const struct greeting *controller)
+{
+    struct broker *b = owner;
+    return agent_is_outsider(b->agent, controller)
+               ? "its data folder is no member's any more: give it an empty one"
+               : NULL;
+}
+
 static const char *may_greet(void *owner, const struct greeting *theirs,
                              const struct caller *caller)
 {
@@ -58,9 +65,13 @@ static const char *may_greet(void *owner, const struct greeting *theirs,
     bool is_known = agent_knows(b->agent, theirs->process);
     if (theirs->process.role == PROCESS_CONTROLLER) {
         if (!is_controllers_address(b, caller)) return "that is no controller's address";
-        return is_known ? NULL : "no controller of this cluster has that node id";
+        return is_known ? refuse_outsider(b, theirs)
+                        : "no controller of this cluster has that node id";
     }
     if (theirs->process.role != PROCESS_BROKER) return "it is neither controller nor broker";
+    const struct cluster_broker *listed = cluster_broker(b->cluster, theirs->process.node_id);
+    if (listed != NULL && uuid_equal(listed->folder_id, theirs->folder_id))
+        acquaintances_make_way(b->node.known, theirs); /* a namesake may have come first */
     return is_known ? NULL : "no broker of this cluster has that node id (yet)";
 }
 
@@ -194,7 +205,7 @@ static enum status open_node(struct broker *b, struct err *err)
                          .memory_bytes = (size_t)c->memory_bytes,
                          .tail_bytes = (size_t)c->memory_bytes / 4,
                          .sync_mode = (enum sync_mode)c->sync,
-                         .segment_bytes_max = (uint64_t)c->segment_bytes,
+                         .segment_bytes = (uint64_t)c->segment_bytes,
                          .election_timeout_ms = (uint32_t)c->election_timeout_ms,
                          .tick_ms = TICK_MS,
                          .host = control->advertised.host,
@@ -235,10 +246,11 @@ static void open_client(struct broker *b)
                                 .controllers_n = n,
                                 .self = &b->node.identity,
                                 .known = b->node.known,
+                                .refuses = refuse_outsider,
                                 .owner = b };
     b->client = client_new(&opts);
+    opts.is_watched = true; /* news and new topics are waited for long */
     b->poll_client = client_new(&opts);
-    opts.is_watched = true; /* a new topic is waited for long */
     b->forward_client = client_new(&opts);
 }
 
@@ -247,6 +259,11 @@ static struct fetch_sessions *open_fetch_sessions(struct env *env)
     uint64_t seed;
     env_random(env, &seed, sizeof seed);
     return fetch_sessions_new(seed, LIMIT_FETCH_SESSIONS_BYTES);
+}
+
+static bool is_tombstoned(void *owner, uint64_t raft_group, uint64_t replica_id)
+{
+    return agent_has_tombstone(((struct broker *)owner)->agent, raft_group, replica_id);
 }
 
 static enum status open_agent(struct broker *b, struct err *err)
@@ -265,6 +282,7 @@ static enum status open_agent(struct broker *b, struct err *err)
         .on_leadership = on_leadership,
         .on_state = on_state,
         .content_of = content_of,
+        .is_tombstoned = is_tombstoned,
         .owner = b,
     });
     b->scrub = scrub_new(b->env, b->catalog, (uint64_t)c->scrub_every_ms);
@@ -278,6 +296,7 @@ static enum status open_agent(struct broker *b, struct err *err)
         .offsets_retention_ms = c->offsets_retention_minutes * INT64_C(60000),
         .session_timeout_min_ms = (int32_t)c->group_session_min_ms,
         .session_timeout_max_ms = (int32_t)c->group_session_max_ms,
+        .modern_session_timeout_ms = (int32_t)c->group_consumer_session_ms,
         .members_max = c->group_members_max,
     });
     b->lag = lag_new(&(struct lag_opts){ .env = b->env,
@@ -379,13 +398,8 @@ static void on_client_closed(void *arg)
 static void on_poll_client_closed(void *arg)
 {
     struct broker *b = arg;
-    client_close(b->forward_client, on_forward_client_closed, b);
-}
-
-static void on_forward_client_closed(void *arg)
-{
-    struct broker *b = arg;
-    node_close(&b->node, TRANSFER_MS, on_node_closed, b);
+    b->closing = 2; /* the node, and the client that its handlers ask with */
+    node_close(&b->node, TRANSFER_MS, on_part_closed, b);
 }
 
 static void on_replicas_closed(void *owner)
@@ -394,11 +408,13 @@ static void on_replicas_closed(void *owner)
     lag_end(b->lag);
     coordinator_end(b->coordinator);
     catalog_end(b->catalog);
+    client_close(b->forward_client, on_part_closed, b);
 }
 
-static void on_node_closed(void *arg)
+static void on_part_closed(void *arg)
 {
     struct broker *b = arg;
+    if (--b->closing > 0) return;
     allow_close(b->allow, on_allow_closed, b);
 }
 

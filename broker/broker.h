@@ -42,6 +42,7 @@ struct broker {
     struct allow *controllers; /* addresses of the configured controllers */
     /* private */
     struct node_program program;
+    int closing; /* parts that are on their way out */
     void (*on_stopped)(void *arg);
     void *on_stopped_arg;
 };

@@ -165,6 +165,11 @@ group.min.session.timeout.ms: 6s
 # Allowed: 1ms to 1d, in ms, s, m, h or d (a plain number is ms).
 group.max.session.timeout.ms: 30m
 
+# The same for members that speak the protocol of KIP-848 (group.protocol=consumer), who cannot
+# ask for one. They are told to be heard every 5 s, or three times as often as this.
+# Allowed: 1ms to 1d, in ms, s, m, h or d (a plain number is ms).
+group.consumer.session.timeout.ms: 45s
+
 # Members that one consumer group may have. The next one is turned away.
 # Allowed: 1 to 2147483647.
 group.max.size: 10000

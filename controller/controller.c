@@ -20,6 +20,8 @@ enum {
     TRANSFER_MS = 3000,
     TICK_MS = 100,
     SEGMENT_BYTES = 64 << 20,
+    /* Of one connection: as many as a link sends, for all clients of a broker wait for their topics on one. */
+    REQUESTS_MAX = 1024,
     PEERS_MAX = LIMIT_BROKERS + 32
 };
 
@@ -65,20 +67,43 @@ static enum status authorize(void *owner, const struct request *r, struct err *e
     if (r->row->handle == node_handle_hello) return STATUS_OK; /* may_greet says */
     struct authority_caller caller = caller_of(c, r->caller);
     if (authority_may(r->row->api_class, &caller)) return STATUS_OK;
-    err_set(err, "unauthorized inter-broker request from %s", r->caller->address);
+    const char *why = authority_may_greet(PROCESS_BROKER, false, &caller); /* if it is from afar */
+    err_set(err, "unauthorized inter-broker request from %s%s%s", r->caller->address,
+            why != NULL ? ": " : "", why != NULL ? why : "");
     return STATUS_DENIED;
 }
 
-static bool is_member(struct controller *c, int32_t node_id)
+struct membership_facts {
+    bool has_node, has_folder, is_empty;
+};
+
+static struct membership_facts look_up(struct controller *c, const struct greeting *g)
 {
     struct arena arena;
-    struct controller_rows rows;
-    bool is = false;
+    struct controller_rows rows = { .n = 0 };
+    struct membership_facts f = { .has_node = false };
     arena_init(&arena, KIB(256));
-    if (query_controllers(metadata_group_store(c->metadata), &arena, &rows) == STATUS_OK)
-        for (size_t i = 0; i < rows.n; i++) is = is || rows.at[i].node_id == node_id;
+    (void)query_controllers(metadata_group_store(c->metadata), &arena, &rows);
+    for (size_t i = 0; i < rows.n; i++) {
+        f.has_node |= rows.at[i].node_id == g->process.node_id;
+        f.has_folder |= uuid_equal(rows.at[i].folder_id, g->folder_id) ||
+                        uuid_is_zero(rows.at[i].folder_id); /* nobody has said yet whose it is */
+    }
+    f.is_empty = rows.n == 0;
     arena_close(&arena);
-    return is;
+    return f;
+}
+
+/* One that was removed, or that a recovery left behind, would take the place of whoever has its node id
+ * now. Who does not hear the leader may not know of a newcomer yet. */
+static const char *judge_controller(struct controller *c, const struct greeting *g,
+                                    const struct membership_facts *f)
+{
+    if (f->has_folder || f->is_empty || uuid_is_zero(g->cluster_id) ||
+        !metadata_group_is_current(c->metadata))
+        return NULL;
+    return "its data folder is no member's any more: give it an empty one, then `flotilla controller "
+           "add`";
 }
 
 /* What every controller remembers of brokers: an old copy of a folder, a second process on a copy,
@@ -91,15 +116,19 @@ static const char *judge_broker(struct controller *c, const struct greeting *g)
     arena_init(&arena, MIB(1));
     enum status s =
         query_broker(metadata_group_store(c->metadata), &arena, g->process.node_id, &row);
-    bool is_same =
-        s == STATUS_OK &&
-        uuid_equal(row.state == BROKER_HELD ? row.folder_offered : row.folder_id, g->folder_id);
-    if (is_same && g->boot < row.boot)
+    bool is_offered =
+        s == STATUS_OK && row.state == BROKER_HELD && uuid_equal(row.folder_offered, g->folder_id);
+    bool is_same = is_offered || (s == STATUS_OK && uuid_equal(row.folder_id, g->folder_id));
+    uint64_t boot = is_offered ? row.boot : row.folder_boot;
+    uint64_t draw = is_offered ? row.draw : row.folder_draw;
+    if (is_same && g->boot < boot)
         why = "its data folder is an old copy: a later boot of it was here; give it an empty one";
-    else if (is_same && g->boot == row.boot && g->draw != row.draw)
+    else if (is_same && g->boot == boot && g->draw != draw)
         why = "another process runs from a copy of its data folder";
     else if (is_same && row.state == BROKER_REMOVED)
         why = "the broker was removed; it may come back with an empty data folder";
+    if (why == NULL && is_same && !is_offered)
+        acquaintances_make_way(c->node.known, g); /* a namesake may have come first */
     arena_close(&arena);
     return why;
 }
@@ -111,9 +140,11 @@ static const char *may_greet(void *owner, const struct greeting *theirs,
     struct authority_caller from = caller_of(c, caller);
     int32_t node_id = theirs->process.node_id;
     bool is_controller = theirs->process.role == PROCESS_CONTROLLER;
-    bool is_known =
-        is_controller && (founder_is_configured(c->founder, node_id) || is_member(c, node_id));
+    struct membership_facts facts = { .has_node = false };
+    if (is_controller) facts = look_up(c, theirs);
+    bool is_known = is_controller && (founder_is_configured(c->founder, node_id) || facts.has_node);
     const char *why = authority_may_greet(theirs->process.role, is_known, &from);
+    if (why == NULL && is_controller) why = judge_controller(c, theirs, &facts);
     if (why == NULL && theirs->process.role == PROCESS_BROKER) why = judge_broker(c, theirs);
     return why;
 }
@@ -425,28 +456,31 @@ static void on_compared(void *owner)
 
 /* ---- birth ---- */
 
+struct node_opts controller_node_opts(struct env *env, const struct config_controller *o)
+{
+    return (struct node_opts){
+        .env = env,
+        .self = { .node_id = o->node_id, .role = PROCESS_CONTROLLER },
+        .data_folder = o->data,
+        .memory_bytes = (size_t)o->memory_bytes,
+        .tail_bytes = (size_t)o->memory_bytes / 4,
+        .sync_mode = (enum sync_mode)o->sync,
+        .segment_bytes = SEGMENT_BYTES,
+        .election_timeout_ms = (uint32_t)o->election_timeout_ms,
+        .tick_ms = TICK_MS,
+        .host = o->advertised.host,
+        .port = o->advertised.port,
+    };
+}
+
 static enum status open_node(struct controller *c, struct err *err)
 {
-    const struct config_controller *o = c->config;
+    struct node_opts opts = controller_node_opts(c->env, c->config);
     c->program = node_program;
     c->program.rows_n = controller_api_table_n;
-    return node_open(&c->node,
-                     &(struct node_opts){
-                         .env = c->env,
-                         .self = { .node_id = o->node_id, .role = PROCESS_CONTROLLER },
-                         .data_folder = o->data,
-                         .memory_bytes = (size_t)o->memory_bytes,
-                         .tail_bytes = (size_t)o->memory_bytes / 4,
-                         .sync_mode = (enum sync_mode)o->sync,
-                         .segment_bytes_max = SEGMENT_BYTES,
-                         .election_timeout_ms = (uint32_t)o->election_timeout_ms,
-                         .tick_ms = TICK_MS,
-                         .host = o->advertised.host,
-                         .port = o->advertised.port,
-                         .program = &c->program,
-                         .owner = c,
-                     },
-                     err);
+    opts.program = &c->program;
+    opts.owner = c;
+    return node_open(&c->node, &opts, err);
 }
 
 static enum status open_allow(struct controller *c, struct err *err)
@@ -491,7 +525,8 @@ static enum status open_listener(struct controller *c, struct err *err)
     struct service_listener_opts opts = {
         .name = "control",
         .kind = LISTENER_CONTROL,
-        .limits = { .frame_bytes_max = LIMIT_PEER_FRAME_BYTES + KIB(64) },
+        .limits = { .frame_bytes_max = LIMIT_PEER_FRAME_BYTES + KIB(64),
+                    .requests_max = REQUESTS_MAX },
         .connections_max = (size_t)o->max_connections,
     };
     snprintf(opts.at.host, sizeof opts.at.host, "%s", o->listen.host);
@@ -610,7 +645,7 @@ bool controller_is_ready(const struct controller *c, char reason[256])
         snprintf(
             reason, 256,
             "no controller is heard to lead: a majority of them is away, or this one was removed "
-            "(see `flotilla controller list`)");
+            "(see `flotilla controller discover`)");
     else
         return true;
     return false;

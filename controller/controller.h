@@ -52,6 +52,8 @@ struct controller {
     void *on_stopped_arg;
 };
 
+/* What its configuration means for its node; program and owner are the caller's. */
+struct node_opts controller_node_opts(struct env *env, const struct config_controller *config);
 enum status controller_open(struct env *env, const struct config_controller *config,
                             struct controller **out, struct err *err);
 void controller_stop(struct controller *c, void (*on_stopped)(void *arg), void *arg);

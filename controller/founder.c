@@ -18,7 +18,7 @@
 #include "proto/gen/genesis.h"
 #include "proto/status_code.h"
 
-enum { ROUND_MS = 250, ASK_MS = 2000, SEND_MS = 5000 };
+enum { ROUND_MS = 100, ASK_MS = 2000, SEND_MS = 5000 };
 
 struct founder_peer {
     struct founder *founder;
@@ -137,6 +137,15 @@ enum status founder_new(const struct founder_opts *opts, struct founder **out, s
     add_peers(f);
     *out = f;
     enum status s = founding_file_read(opts->env, opts->config->data, &f->state, err);
+    if (s == STATUS_OK && f->state.phase == FOUNDING_REFOUNDING) {
+        err_set(err,
+                "%s: a recovery was begun here and has not come to its end: run --recover again",
+                opts->config->data);
+        return STATUS_CONFLICT;
+    }
+    struct err no_room;
+    if (s == STATUS_OK && f->state.phase != FOUNDING_EMPTY) /* one twin may be damaged */
+        (void)founding_file_write(opts->env, opts->config->data, &f->state, &no_room);
     if (s == STATUS_OK && f->state.phase == FOUNDING_STARTED) s = run(f, err);
     return s;
 }

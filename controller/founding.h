@@ -25,6 +25,8 @@ enum founding_phase {
     FOUNDING_STORED = 1,  /* a genesis is stored durably, and not known to be the cluster */
     FOUNDING_FOUNDED = 2, /* it is the cluster */
     FOUNDING_STARTED = 3, /* the metadata folder was made: a missing one is lost from now on */
+    /* It is founding the metadata group anew, alone (refounder.h), and does not run before it has. */
+    FOUNDING_REFOUNDING = 4,
 };
 
 /* One of the other configured controllers. */

@@ -1,9 +1,8 @@
 #include "controller/founding_file.h"
 
-#include <stdio.h>
-
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
+#include "common/storage/durable.h"
 #include "proto/gen/genesis.h"
 
 enum {
@@ -85,7 +84,7 @@ static enum status decode_body(struct slice body, struct arena *arena, struct fo
     out->made_genesis = read_bool(&rd);
     out->replica_id = read_uint64(&rd);
     genesis_request_decode(&rd, 0, arena, &q);
-    if (reader_done(&rd) != STATUS_OK || phase > FOUNDING_STARTED) return STATUS_CORRUPT;
+    if (reader_done(&rd) != STATUS_OK || phase > FOUNDING_REFOUNDING) return STATUS_CORRUPT;
     out->phase = (enum founding_phase)phase;
     out->cluster = q.cluster_id;
     out->created_ms = q.created_ms;
@@ -107,51 +106,46 @@ static enum status decode(struct slice file, struct founding_state *out)
 
 /* ---- file ---- */
 
+static enum status read_file(struct env *env, const char *path, struct founding_state *out)
+{
+    struct buf *file;
+    *out = (struct founding_state){ .phase = FOUNDING_EMPTY };
+    enum status s = durable_read(env, path, FILE_BYTES_MAX, &file);
+    if (s != STATUS_OK) return s == STATUS_TOO_BIG ? STATUS_CORRUPT : s;
+    s = decode(buf_slice(file), out);
+    buf_unref(file);
+    return s;
+}
+
 enum status founding_file_read(struct env *env, const char *folder, struct founding_state *out,
                                struct err *err)
 {
-    char path[256];
-    uint8_t bytes[FILE_BYTES_MAX + 1];
-    struct env_file *file = NULL;
-    size_t n = 0;
-    *out = (struct founding_state){ .phase = FOUNDING_EMPTY };
-    snprintf(path, sizeof path, "%s/founding", folder);
-    enum status s = env_file_open(env, path, ENV_OPEN_READ, &file);
-    if (s == STATUS_NOT_FOUND) return STATUS_OK;
-    if (s == STATUS_OK) {
-        s = env_file_read(file, bytes, sizeof bytes, 0, &n);
-        env_file_close(file);
+    char path[STORAGE_PATH_SIZE], twin[STORAGE_PATH_SIZE];
+    struct founding_state other;
+    path_join(path, folder, "founding");
+    path_append(twin, path, ".twin");
+    enum status s = read_file(env, path, out);
+    if (durable_may_take_twin(s) && read_file(env, twin, &other) == STATUS_OK) {
+        TRACE_WARN(env->trace, "%s is damaged or missing: its twin is taken", path);
+        *out = other;
+        return STATUS_OK;
     }
-    if (s == STATUS_OK) s = decode(slice_of(bytes, n), out);
+    if (s == STATUS_NOT_FOUND) return STATUS_OK;
     if (s != STATUS_OK) err_set(err, "%s: %s", path, status_text(s));
     return s;
 }
 
-static enum status write_beside(struct env *env, const char *path, const struct buf *bytes)
-{
-    struct env_file *file = NULL;
-    enum status s = env_file_open(env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE_OR_OPEN, &file);
-    if (s != STATUS_OK) return s;
-    s = env_file_truncate(file, 0);
-    if (s == STATUS_OK) s = env_file_write(file, bytes->bytes, bytes->size_bytes, 0);
-    if (s == STATUS_OK && env_file_datasync(file) != STATUS_OK)
-        env_fatal(env, "%s: sync failed, what is on the disk is unknown", path);
-    env_file_close(file);
-    return s;
-}
-
+/* The twin first: what has no room leaves the file as it was, and that one counts. */
 enum status founding_file_write(struct env *env, const char *folder,
                                 const struct founding_state *state, struct err *err)
 {
-    char path[256], beside[256];
-    snprintf(path, sizeof path, "%s/founding", folder);
-    snprintf(beside, sizeof beside, "%s/founding.new", folder);
+    char path[STORAGE_PATH_SIZE], twin[STORAGE_PATH_SIZE];
+    path_join(path, folder, "founding");
+    path_append(twin, path, ".twin");
     struct buf *bytes = encode(state);
-    enum status s = write_beside(env, beside, bytes);
+    enum status s = durable_replace(env, twin, buf_slice(bytes));
+    if (s == STATUS_OK) s = durable_replace(env, path, buf_slice(bytes));
     buf_unref(bytes);
-    if (s == STATUS_OK) s = env_path_rename(env, beside, path);
-    if (s == STATUS_OK && env_path_sync_folder(env, folder) != STATUS_OK)
-        env_fatal(env, "%s: sync failed, what is on the disk is unknown", folder);
     if (s != STATUS_OK) err_set(err, "%s: %s", path, status_text(s));
     return s;
 }

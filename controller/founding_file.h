@@ -1,6 +1,6 @@
 /* founding_file -- `founding` in the data folder: how far this controller has come (founding.h), the
  * genesis it holds, and its own replica id in the metadata group. Checksummed; written beside,
- * synced, renamed, so that it is whole at any moment.
+ * synced, renamed, so that it is whole at any moment. It has a twin: one sector costs no folder.
  * effects blocking; at start, and while a cluster is being founded and nothing else runs */
 #ifndef FLOTILLA_CONTROLLER_FOUNDING_FILE_H
 #define FLOTILLA_CONTROLLER_FOUNDING_FILE_H
@@ -29,7 +29,7 @@ struct founding_state {
     size_t members_n;
 };
 
-/* No file: EMPTY. CORRUPT, UNSUPPORTED_VERSION: err says which. */
+/* No file: EMPTY. CORRUPT, IO, UNSUPPORTED_VERSION: err says which. */
 enum status founding_file_read(struct env *env, const char *folder, struct founding_state *out,
                                struct err *err);
 /* Durable when it returns. */

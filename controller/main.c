@@ -2,6 +2,7 @@
 
 #include "common/program/program.h"
 #include "controller/controller.h"
+#include "controller/refounder.h"
 
 static enum status open_controller(struct env *env, const struct config *config, void **out,
                                    struct err *err)
@@ -32,6 +33,18 @@ static struct metrics *metrics_of(void *self)
     return ((struct controller *)self)->node.metrics;
 }
 
+static void *recover(struct env *env, const struct config *config,
+                     void (*on_done)(void *arg, bool is_done, const char *text), void *arg)
+{
+    return refounder_start(&(struct refounder_opts){
+        .env = env, .config = config_controller(config), .on_done = on_done, .owner = arg });
+}
+
+static void free_recovery(void *recovery)
+{
+    refounder_free(recovery);
+}
+
 int main(int argc, char **argv)
 {
     static const struct program program = {
@@ -41,6 +54,8 @@ int main(int argc, char **argv)
         .free = free_controller,
         .is_ready = is_ready,
         .metrics = metrics_of,
+        .recover = recover,
+        .recover_free = free_recovery,
     };
     return program_main(&program, argc, argv, environ);
 }

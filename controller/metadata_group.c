@@ -1,7 +1,9 @@
 /* A command                                           and when it fails
- * 1 command_start    encode, propose                   not leading, busy, too big: said at on_done
- * 2 on_committed     (applied before it is called)     leadership lost: the outcome is unknown
- * 3 on_done          the callback, in a turn's end
+ * 1 command_start    encode                            too big: said at on_done
+ * 2 propose_held     in their order                    not leading, busy: likewise
+ *                                                      the log is full of others: after on_committed
+ * 3 on_committed     (applied before it is called)     leadership lost: the outcome is unknown
+ * 4 on_done          the callback, in a turn's end
  *
  * Confirming leadership: questions gather while a barrier is under way; the next barrier, proposed
  * after they came, answers all of them. */
@@ -36,8 +38,11 @@ struct metadata_group {
     bool is_problem_told, is_changed;
     struct env_deferred tell;
     struct list commands; /* that wait for their callback */
-    struct list asking;   /* whom the barrier under way answers */
-    struct list waiting;  /* who came after it was proposed */
+    struct list held;     /* that are not proposed yet */
+    size_t under_way;
+    struct env_deferred go_on; /* with those that are held */
+    struct list asking;        /* whom the barrier under way answers */
+    struct list waiting;       /* who came after it was proposed */
     struct proposal barrier;
     bool is_confirming;
     struct env_deferred confirm;
@@ -50,8 +55,10 @@ static void on_applied(void *owner);
 static void on_replaced(void *owner);
 static void on_stopped(void *owner, enum status why, const char *text);
 static void on_closed(void *owner);
+static void on_no_room(void *owner);
 static void on_tell(struct env_deferred *d);
 static void on_committed(struct proposal *p, enum status result);
+static void on_go_on(struct env_deferred *d);
 static void on_done(struct env_deferred *d);
 static void on_barrier(struct proposal *p, enum status result);
 static void on_confirm(struct env_deferred *d);
@@ -63,6 +70,7 @@ static const struct metadata_events machine_events = {
     .replaced = on_replaced,
     .stopped = on_stopped,
     .closed = on_closed,
+    .has_no_room = on_no_room,
 };
 
 /* ---- life ---- */
@@ -79,6 +87,7 @@ enum status metadata_group_open(const struct metadata_group_opts *opts, struct m
     g->owner = opts->owner;
     g->told_leader = -1;
     list_init(&g->commands);
+    list_init(&g->held);
     list_init(&g->asking);
     list_init(&g->waiting);
     snprintf(g->folder, sizeof g->folder, "%s/metadata", opts->data_folder);
@@ -98,6 +107,8 @@ void metadata_group_free(struct metadata_group *g)
 {
     if (g == NULL) return;
     ASSERT(list_is_empty(&g->commands));
+    ASSERT(list_is_empty(&g->held));
+    env_defer_cancel(&g->go_on);
     env_defer_cancel(&g->tell);
     env_defer_cancel(&g->confirm);
     metadata_machine_free(g->machine);
@@ -194,6 +205,15 @@ bool metadata_group_may_answer(const struct metadata_group *g)
     return metadata_group_leads(g) && replica_may_answer(g->replica);
 }
 
+bool metadata_group_is_current(const struct metadata_group *g)
+{
+    struct replica_facts f;
+    if (metadata_group_leads(g)) return true;
+    if (g->replica == NULL || !replica_keeps_up(g->replica)) return false;
+    replica_facts(g->replica, &f);
+    return store_facts(g->store)->applied_index >= f.commit_index; /* none waits for room */
+}
+
 uint32_t metadata_group_term(const struct metadata_group *g)
 {
     struct replica_facts f;
@@ -267,6 +287,14 @@ static void on_closed(void *owner)
     g->replica = NULL;
 }
 
+/* Its log may take entries for long after its database has no room, so nobody would succeed it: and what
+ * was decided would come to nothing, though the others could go on. */
+static void on_no_room(void *owner)
+{
+    struct metadata_group *g = owner;
+    if (g->replica != NULL) replica_step_aside(g->replica);
+}
+
 static void tell_leadership(struct metadata_group *g)
 {
     if (g->told_term == g->serving_term) return;
@@ -316,21 +344,18 @@ static struct buf *encode(struct metadata_group *g, const struct metadata_comman
     return batch;
 }
 
-static enum status propose(struct metadata_group *g, struct command_op *op,
-                           const struct metadata_command *command)
+static enum status propose(struct metadata_group *g, struct command_op *op)
 {
     if (!metadata_group_leads(g)) return STATUS_NOT_LEADER;
-    struct buf *batch = encode(g, command);
-    if (batch == NULL) return STATUS_TOO_BIG;
+    if (op->batch == NULL) return STATUS_TOO_BIG;
     op->proposal = (struct proposal){
         .type = ENTRY_COMMAND,
-        .piece = { batch, buf_slice(batch) },
+        .piece = { op->batch, buf_slice(op->batch) },
         .cb = on_committed,
     };
     enum status s = replica_propose(g->replica, &op->proposal);
     if (s == STATUS_OK)
         metadata_wait(g->machine, &op->waiter, op->proposal.index, op->proposal.term);
-    buf_unref(batch);
     return s;
 }
 
@@ -338,6 +363,34 @@ static void finish(struct command_op *op, enum status result)
 {
     op->result = result;
     env_defer(op->group->env, &op->done, on_done);
+}
+
+static void drop_batch(struct command_op *op)
+{
+    if (op->batch != NULL) buf_unref(op->batch);
+    op->batch = NULL;
+}
+
+static void propose_held(struct metadata_group *g)
+{
+    while (!list_is_empty(&g->held)) {
+        struct command_op *op = LIST_ENTRY(g->held.next, struct command_op, node);
+        enum status s = propose(g, op);
+        if (s == STATUS_BUSY && g->under_way > 0) return;
+        if (s == STATUS_BUSY)
+            s = STATUS_NOT_LEADER; /* it hands its leadership on: the next one does it */
+        list_remove(&op->node);
+        list_push_back(&g->commands, &op->node);
+        drop_batch(op);
+        op->is_under_way = s == STATUS_OK;
+        g->under_way += op->is_under_way;
+        if (s != STATUS_OK) finish(op, s);
+    }
+}
+
+static void on_go_on(struct env_deferred *d)
+{
+    propose_held(CONTAINER_OF(d, struct metadata_group, go_on));
 }
 
 void command_start(struct metadata_group *g, struct command_op *op,
@@ -348,15 +401,26 @@ void command_start(struct metadata_group *g, struct command_op *op,
     op->waiter = (struct metadata_waiter){ 0 };
     op->proposal = (struct proposal){ 0 };
     op->done = (struct env_deferred){ 0 };
+    op->is_under_way = false;
+    op->batch = encode(g, command);
     list_init(&op->node);
-    list_push_back(&g->commands, &op->node);
-    enum status s = propose(g, op, command);
-    if (s != STATUS_OK) finish(op, s);
+    list_push_back(&g->held, &op->node);
+    propose_held(g);
+}
+
+/* Its place in the log is free. */
+static void leave(struct command_op *op)
+{
+    if (!op->is_under_way) return;
+    op->is_under_way = false;
+    op->group->under_way--;
+    env_defer(op->group->env, &op->group->go_on, on_go_on);
 }
 
 static void on_committed(struct proposal *p, enum status result)
 {
     struct command_op *op = CONTAINER_OF(p, struct command_op, proposal);
+    leave(op);
     metadata_forget(&op->waiter);
     if (result == STATUS_OK && !op->waiter.is_applied)
         result = STATUS_LEADERSHIP_LOST; /* no room here: it is committed, its effect comes later */
@@ -376,6 +440,8 @@ static void on_done(struct env_deferred *d)
 void command_forget(struct command_op *op)
 {
     if (op->group == NULL) return;
+    leave(op);
+    drop_batch(op);
     proposal_forget(&op->proposal);
     metadata_forget(&op->waiter);
     env_defer_cancel(&op->done);

@@ -15,8 +15,6 @@
 #include "proto/gen/metadata_commands.h"
 
 #define METADATA_RAFT_GROUP 1
-/* Of what is proposed today; a higher level gates commands that an older program cannot read. */
-#define FEATURE_LEVEL 1
 
 struct metadata_group;
 
@@ -65,6 +63,8 @@ uint64_t metadata_group_replica_id(const struct metadata_group *g); /* 0 = not s
 bool metadata_group_leads(const struct metadata_group *g);
 /* Leads, and a majority was heard within the election timeout: what it answers is true. */
 bool metadata_group_may_answer(const struct metadata_group *g);
+/* It leads, or hears its leader and has applied what that one had committed. */
+bool metadata_group_is_current(const struct metadata_group *g);
 uint32_t metadata_group_term(const struct metadata_group *g);
 int32_t metadata_group_leader(const struct metadata_group *g); /* node id, -1 = unknown */
 /* Why it stands still; NULL = it does not. */
@@ -80,12 +80,15 @@ struct command_op {
     struct apply_result applied;
     /* private */
     struct metadata_group *group;
+    struct buf *batch; /* until it is proposed */
+    bool is_under_way; /* proposed, and not committed */
     struct proposal proposal;
     struct metadata_waiter waiter;
     enum status result;
     struct env_deferred done;
     struct list node;
 };
+/* More than the log takes at once wait until others are committed. */
 void command_start(struct metadata_group *g, struct command_op *op,
                    const struct metadata_command *command);
 /* The callback does not come any more; what was proposed stays proposed. Idempotent. */

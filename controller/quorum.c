@@ -122,7 +122,7 @@ static void leader_of(const struct replica_facts *f, struct seen_leader *out)
         .serving = f->serving,
         .configuration_committed = f->configuration_committed,
         .configuration_index = f->configuration_index,
-        .last_index = f->last_index,
+        .commit_index = f->commit_index,
     };
     for (size_t i = 0; i < f->members_n && i < PLAN_REPLICAS_MAX; i++) {
         const struct member *m = &f->members[i];

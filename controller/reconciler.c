@@ -295,6 +295,7 @@ static void compare(struct reconciler *r)
     compare_in(r, next_ms > now_ms && next_ms - now_ms < IDLE_MS ? next_ms - now_ms : IDLE_MS);
     if (!read_tables(r)) return;
     put_wishes(r, now_ms);
+    errands_count(r);
     look(r, &seen);
     ailments_look(&r->ailments, &r->wanted, &seen, now_ms);
     size_t max = room(r);

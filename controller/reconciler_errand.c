@@ -12,6 +12,7 @@
 
 #include "common/base/assert.h"
 #include "common/control/call.h"
+#include "controller/plan/seen.h"
 #include "controller/reconciler_private.h"
 #include "proto/gen/api.h"
 #include "proto/gen/change_replica.h"
@@ -333,6 +334,22 @@ void errands_forget(struct reconciler *r)
             call_cancel(&e->call);
         else
             errand_free(e);
+    }
+}
+
+void errands_count(struct reconciler *r)
+{
+    struct wanted_broker *all = (struct wanted_broker *)r->wanted.brokers;
+    for (size_t i = 0; i < r->wanted.brokers_n; i++) {
+        struct process_id broker = { all[i].place.node_id, PROCESS_BROKER };
+        all[i].requests = 0;
+        all[i].unreached = !mesh_is_up(r->opts.node->mesh, broker);
+    }
+    LIST_FOR_EACH(it, &r->errands)
+    {
+        const struct errand *e = LIST_ENTRY(it, struct errand, node);
+        const struct wanted_broker *to = wanted_broker_find(&r->wanted, e->action.broker);
+        if (to != NULL) all[to - all].requests++;
     }
 }
 

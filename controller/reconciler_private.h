@@ -63,6 +63,8 @@ const struct broker_row *reconciler_broker(const struct reconciler *r, int32_t n
 void errand_start(struct reconciler *r, const struct action *action);
 void errands_on_peer_up(struct reconciler *r, struct process_id p);
 void errands_forget(struct reconciler *r);
+/* Into the planner's copy of the brokers, which is ours. */
+void errands_count(struct reconciler *r);
 
 /* ---- reconciler_record.c ---- */
 

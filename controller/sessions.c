@@ -1,6 +1,7 @@
 /* A heartbeat                                        and when it does not fit
  * 1 find the session    folder, boot and draw         none: register anew; a newer run: fenced
  * 2 in sequence?        a delta needs the one before  a full one is asked for; it counts as alive
+ *                                                     known already: likewise, and nothing is asked for
  * 3 take its replicas   and what is gone
  * 4 tell                what a plan depends on has changed; who is alive */
 #include "controller/sessions.h"
@@ -31,6 +32,7 @@ struct session {
     struct greeting greeting;
     bool is_registered, has_reported, is_alive;
     uint64_t registered_ms, heard_ms, sequence;
+    uint64_t reported_ms; /* when `reports` were brought up to date last */
     struct report *reports;
     struct session_facts facts;
     /* for the planner, made anew when is_dirty */
@@ -43,7 +45,7 @@ struct session {
 
 /* Who leads a raft group, of all that was reported. */
 struct known_leader {
-    uint64_t raft_group;
+    uint64_t raft_group, replica_id;
     int32_t broker;
     uint32_t term;
     UT_hash_handle hh;
@@ -180,7 +182,7 @@ void sessions_register(struct sessions *s, const struct greeting *g, int32_t fea
     if (!is_same_run) {
         forget_reports(s, x);
         set_alive(s, x, false);
-        x->heard_ms = 0;
+        x->heard_ms = x->reported_ms = 0;
         x->facts.is_shutting_down = false;
     }
     x->greeting = *g;
@@ -200,7 +202,7 @@ static void note_leader(struct sessions *s, const struct session *x, const struc
     HASH_FIND(hh, s->leaders, &r->key.raft_group, sizeof r->key.raft_group, l);
     bool leads = r->is_leader && r->group.leader.serving;
     if (!leads) {
-        if (l != NULL && l->broker == x->node_id) {
+        if (l != NULL && l->broker == x->node_id && l->replica_id == r->key.replica_id) {
             HASH_DEL(s->leaders, l);
             free(l);
         }
@@ -215,6 +217,7 @@ static void note_leader(struct sessions *s, const struct session *x, const struc
     if (r->group.leader.term < l->term) return;
     l->term = r->group.leader.term;
     l->broker = x->node_id;
+    l->replica_id = r->key.replica_id;
 }
 
 bool sessions_leader(const struct sessions *s, uint64_t raft_group, int32_t *broker, uint32_t *term)
@@ -273,7 +276,7 @@ static void take_group(const struct session *x, const struct broker_heartbeat_re
     l->serving = q->is_serving;
     l->configuration_committed = q->is_configuration_committed;
     l->configuration_index = q->configuration_index;
-    l->last_index = q->last_index;
+    l->commit_index = q->commit_index;
     for (uint32_t i = 0; i < q->members.n && i < PLAN_REPLICAS_MAX; i++)
         l->members[l->members_n++] =
             (struct seen_member){ .replica_id = q->members.at[i].replica_id,
@@ -282,11 +285,40 @@ static void take_group(const struct session *x, const struct broker_heartbeat_re
                                   .match_index = q->members.at[i].match_index };
 }
 
-static void take_replica(struct sessions *s, struct session *x,
+/* Whether a plan may be another one: wherever records are written indexes rise, and of those it looks only
+ * at who has caught up. */
+static bool is_same_leader(const struct seen_leader *a, const struct seen_leader *b)
+{
+    bool is_same = a->term == b->term && a->serving == b->serving &&
+                   a->configuration_committed == b->configuration_committed &&
+                   a->configuration_index == b->configuration_index && a->members_n == b->members_n;
+    for (size_t i = 0; i < a->members_n && is_same; i++) {
+        const struct seen_member *m = &a->members[i], *n = &b->members[i];
+        is_same = m->replica_id == n->replica_id && m->node_id == n->node_id &&
+                  m->voter == n->voter &&
+                  (m->match_index + PLAN_LAG_ENTRIES >= a->commit_index) ==
+                      (n->match_index + PLAN_LAG_ENTRIES >= b->commit_index);
+    }
+    return is_same;
+}
+
+static bool is_same_to_a_plan(const struct report *a, const struct report *b)
+{
+    return a->seen.state == b->seen.state &&
+           a->seen.closing_committed == b->seen.closing_committed &&
+           (a->seen.last_index == 0) == (b->seen.last_index == 0) && a->is_leader == b->is_leader &&
+           (!a->is_leader || (a->group.closing_in_log == b->group.closing_in_log &&
+                              is_same_leader(&a->group.leader, &b->group.leader)));
+}
+
+/* True: a plan may depend on what is new. */
+static bool take_replica(struct sessions *s, struct session *x,
                          const struct broker_heartbeat_replica *q)
 {
     enum { PROBLEM_SIZE = 256 };
     struct report *r = report_room(x, q->raft_group, q->replica_id);
+    const struct report before = *r;
+    bool is_new = r->problem == NULL;
     free(r->problem);
     r->problem = calloc(1, PROBLEM_SIZE);
     ASSERT(r->problem != NULL);
@@ -296,6 +328,7 @@ static void take_replica(struct sessions *s, struct session *x,
         .replica_id = q->replica_id,
         .state = state_of(q),
         .closing_committed = q->is_closing_committed,
+        .last_index = q->last_index,
         .problem = r->problem,
     };
     r->is_leader = q->is_leader;
@@ -305,6 +338,7 @@ static void take_replica(struct sessions *s, struct session *x,
     take_group(x, q, r);
     note_leader(s, x, r);
     x->is_dirty = true;
+    return is_new || !is_same_to_a_plan(&before, r);
 }
 
 static void take_gone(struct sessions *s, struct session *x, struct report *r)
@@ -327,14 +361,16 @@ static void take_full(struct sessions *s, struct session *x,
     }
 }
 
-static void take_delta(struct sessions *s, struct session *x,
+static bool take_delta(struct sessions *s, struct session *x,
                        const struct broker_heartbeat_request *q)
 {
-    for (uint32_t i = 0; i < q->replicas.n; i++) take_replica(s, x, &q->replicas.at[i]);
+    bool is_news = q->gone.n > 0;
+    for (uint32_t i = 0; i < q->replicas.n; i++) is_news |= take_replica(s, x, &q->replicas.at[i]);
     for (uint32_t i = 0; i < q->gone.n; i++) {
         struct report *r = report_find(x, q->gone.at[i].raft_group, q->gone.at[i].replica_id);
         if (r != NULL) take_gone(s, x, r);
     }
+    return is_news;
 }
 
 static void take_facts(struct session *x, const struct broker_heartbeat_request *q)
@@ -372,24 +408,30 @@ enum status sessions_heartbeat(struct sessions *s, const struct broker_heartbeat
     enum status result = judge(x, q);
     *wants_full = false;
     if (result != STATUS_OK) return result;
+    bool is_known = x->has_reported && q->sequence <= x->sequence;
     bool fits = q->is_full || (x->has_reported && q->sequence == x->sequence + 1);
     bool was_alive = x->is_alive;
     x->heard_ms = env_now_ms(s->opts.env);
+    if (is_known) { /* sent again, as our answer was late, or overtaken by the next */
+        set_alive(s, x, true);
+        return STATUS_OK;
+    }
     take_facts(x, q);
     if (!fits) {
         *wants_full = true;
         if (x->has_reported) set_alive(s, x, true);
         return STATUS_OK;
     }
+    bool is_news = q->is_full || q->is_shutting_down;
     if (q->is_full)
         take_full(s, x, q);
     else
-        take_delta(s, x, q);
+        is_news |= take_delta(s, x, q);
     x->has_reported = true;
+    x->reported_ms = x->heard_ms;
     x->sequence = q->sequence;
     set_alive(s, x, true);
-    if (was_alive && (q->is_full || q->is_shutting_down || q->replicas.n > 0 || q->gone.n > 0))
-        s->opts.on_changed(s->opts.owner);
+    if (was_alive && is_news) s->opts.on_changed(s->opts.owner);
     return STATUS_OK;
 }
 
@@ -428,7 +470,7 @@ bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_gr
     if (r == NULL) return false;
     *out = (struct replica_report){ .state = r->seen.state,
                                     .offset_end = r->offset_end,
-                                    .last_index = r->group.leader.last_index,
+                                    .last_index = r->seen.last_index,
                                     .size_bytes = r->size_bytes,
                                     .problem = r->problem };
     return true;
@@ -485,7 +527,7 @@ void sessions_seen(struct sessions *s, struct seen *out)
         bool is_here = x->is_alive && !x->facts.is_shutting_down;
         s->brokers[at++] = (struct seen_broker){ .node_id = x->node_id,
                                                  .connected = is_here,
-                                                 .heard_ms = x->heard_ms,
+                                                 .heard_ms = x->reported_ms,
                                                  .replicas = x->seen,
                                                  .replicas_n = x->seen_n,
                                                  .led = x->led,

@@ -42,9 +42,10 @@ struct session_facts {
     int32_t node_id;
     struct uuid folder_id;
     bool is_alive;
-    bool is_expected;  /* registered a moment ago: its first report is on its way */
-    uint64_t heard_ms; /* 0 = never since it registered */
-    uint64_t disk_free_bytes, disk_total_bytes;
+    bool is_expected;         /* registered a moment ago: its first report is on its way */
+    uint64_t heard_ms;        /* 0 = never since it registered */
+    uint64_t disk_free_bytes; /* 0 while it takes no writes for want of room */
+    uint64_t disk_total_bytes;
     uint64_t image_version; /* of the metadata that it serves from */
     bool is_shutting_down;
     int32_t feature_level_max;

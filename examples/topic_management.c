@@ -6,8 +6,8 @@
  * Without steps it does all four. What happens meanwhile is in the logs of the leading controller
  * ("Sending StartPartitionRaftGroup request to ...") and of the brokers ("Received ...").
  *
- * The client is three things: an event loop (common/env/env_uv), a controllers with the controllers
- * (controller/cli/controllers.h: finds the leader, tries again, keeps the deadline), and typed questions
+ * The client is three things: an event loop (common/env/env_uv), the controllers
+ * (controller/cli/controllers.h: finds their leader, tries again, keeps the deadline), and typed questions
  * (controller/cli/admin.h). Requests and answers are plain structs, generated from proto/schema.
  */
 #include <inttypes.h>
@@ -168,12 +168,13 @@ int main(int argc, char **argv)
     const char *controllers = "127.0.0.1:9190";
     const char *const all_steps[] = { "create", "list", "describe", "delete" };
     int first = 1;
-    if (argc > 1 && argv[1][0] == '-' && strcmp(argv[1], "--controllers") != 0) {
+    bool is_told = argc > 2 && strcmp(argv[1], "--controllers") == 0;
+    if (argc > 1 && argv[1][0] == '-' && !is_told) {
         puts(
             "topic_management [--controllers host:port,...] [TOPIC [create|list|describe|delete]...]");
         return strcmp(argv[1], "--help") == 0 ? EXIT_SUCCESS : 2;
     }
-    if (argc > 2 && strcmp(argv[1], "--controllers") == 0) {
+    if (is_told) {
         controllers = argv[2];
         first = 3;
     }
@@ -195,6 +196,5 @@ int main(int argc, char **argv)
 
     controllers_free(e.controllers);
     arena_close(&e.arena);
-    env_uv_free(uv);
-    return is_well ? EXIT_SUCCESS : EXIT_FAILURE;
+    return env_uv_end(uv, is_well ? EXIT_SUCCESS : EXIT_FAILURE);
 }

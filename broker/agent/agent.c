@@ -40,11 +40,6 @@ static enum status load_image(struct agent *a, struct err *err)
     return s;
 }
 
-static void forbid(void *arg, const struct fence_tombstone *t)
-{
-    catalog_forbid(arg, t->raft_group, t->replica_id);
-}
-
 static void open_parts(struct agent *a)
 {
     a->session = session_new(&(struct session_opts){ .env = a->env,
@@ -65,7 +60,6 @@ static void open_parts(struct agent *a)
                                                      .on_news = on_leaders_news,
                                                      .owner = a });
     catalog_set_cluster(a->opts.catalog, a->opts.node->identity.cluster_id);
-    fence_each_tombstone(a->fence, forbid, a->opts.catalog);
 }
 
 enum status agent_new(const struct agent_opts *opts, struct agent **out, struct err *err)
@@ -167,11 +161,18 @@ static void name_members(void *arg, struct partition *p)
     replica_set_known(partition_replica(p), members, n);
 }
 
-static void use_view(struct agent *a)
+static void use_controllers(struct agent *a)
 {
     const struct cluster_controller *members;
     size_t n = cluster_controllers(a->opts.cluster, &members);
     a->opts.on_controllers(a->opts.owner, members, n);
+}
+
+/* Whose image it is has the word, also after a restart and before it has commanded anything. */
+static void use_view(struct agent *a)
+{
+    fence_heard(a->fence, cluster_term(a->opts.cluster));
+    use_controllers(a);
     cluster_each_known_topic(a->opts.cluster, name_topic, a->opts.catalog);
     catalog_forget_topics(a->opts.catalog, is_gone, a->opts.cluster);
     catalog_each(a->opts.catalog, name_members, a);
@@ -249,15 +250,23 @@ void agent_handle_leaders(struct request *take_r)
 
 bool agent_is_ready(const struct agent *a, char reason[256])
 {
+    const char *refusal = session_refusal(a->session);
     if (!catalog_is_open(a->opts.catalog))
         snprintf(reason, 256, "the data folder is being looked through");
     else if (cluster_version(a->opts.cluster) == 0)
         snprintf(reason, 256, "no metadata yet: %s", session_waits_for(a->session));
     else if (session_is_held(a->session))
         snprintf(reason, 256, "%s", session_waits_for(a->session));
+    else if (refusal != NULL)
+        snprintf(reason, 256, "%.255s", refusal);
     else
         return true;
     return false;
+}
+
+bool agent_has_tombstone(const struct agent *a, uint64_t raft_group, uint64_t replica_id)
+{
+    return fence_is_tombstoned(a->fence, raft_group, replica_id);
 }
 
 bool agent_is_registered(const struct agent *a)
@@ -288,6 +297,20 @@ bool agent_knows(const struct agent *a, struct process_id p)
     if (p.role == PROCESS_CONTROLLER) return knows_controller(a, p.node_id);
     const struct cluster_broker *b = cluster_broker(a->opts.cluster, p.node_id);
     return p.role == PROCESS_BROKER && b != NULL && b->is_active;
+}
+
+/* Only while that is sure: who was away knows neither newcomers nor, without them, how to hear of them. */
+bool agent_is_outsider(const struct agent *a, const struct greeting *controller)
+{
+    const struct cluster_controller *members;
+    size_t n = cluster_controllers(a->opts.cluster, &members);
+    if (n == 0 || uuid_is_zero(controller->cluster_id) || !session_is_current(a->session))
+        return false;
+    for (size_t i = 0; i < n; i++)
+        if (uuid_equal(members[i].folder_id, controller->folder_id) ||
+            uuid_is_zero(members[i].folder_id)) /* nobody has said yet whose it is */
+            return false;
+    return true;
 }
 
 /* Where it is registered, "" = nowhere. */

@@ -42,13 +42,17 @@ void agent_on_state(struct agent *a, struct partition *p);
 /* The node's. */
 void agent_on_peer_up(struct agent *a, struct process_id p);
 
-/* Whether clients can be served: an image is known (from disk or a controller) and the folders were
- * looked at; else why not. */
+/* Whether clients can be served: an image is known (from disk or a controller), the folders were looked
+ * at, and no controller refuses this broker; else why not. */
 bool agent_is_ready(const struct agent *a, char reason[256]);
 bool agent_is_registered(const struct agent *a);
+/* This replica was erased here, or is to be. */
+bool agent_has_tombstone(const struct agent *a, uint64_t raft_group, uint64_t replica_id);
 struct producer_ids *agent_producer_ids(struct agent *a);
 /* Is this process a broker of the image, or one of the configured controllers? For authorize. */
 bool agent_knows(const struct agent *a, struct process_id p);
+/* A controller with a data folder that is no member's: it was removed, or left behind by a recovery. */
+bool agent_is_outsider(const struct agent *a, const struct greeting *controller);
 
 /* Rows of the control listener. service_owner is the node; node->owner the broker: these find their
  * agent by agent_of (broker.c). */

@@ -160,6 +160,11 @@ uint64_t cluster_version(const struct cluster *c)
     return c->version;
 }
 
+uint32_t cluster_term(const struct cluster *c)
+{
+    return c->term;
+}
+
 struct uuid cluster_id(const struct cluster *c)
 {
     return c->id;
@@ -224,6 +229,11 @@ bool cluster_is_deleted(const struct cluster *c, struct uuid topic_id)
     struct deleted_topic *d;
     HASH_FIND(hh, c->deleted, &topic_id, sizeof topic_id, d);
     return d != NULL;
+}
+
+bool cluster_is_news(const struct cluster *c, struct uuid topic_id)
+{
+    return cluster_topic_by_id(c, topic_id) == NULL && !cluster_is_deleted(c, topic_id);
 }
 
 const struct cluster_broker *cluster_broker(const struct cluster *c, int32_t node_id)

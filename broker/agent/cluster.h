@@ -96,6 +96,7 @@ bool cluster_announce(struct cluster *c, uint64_t raft_group, uint32_t term, int
 /* What a topic gets that sets nothing itself. */
 const struct topic_config *cluster_topic_defaults(const struct cluster *c);
 uint64_t cluster_version(const struct cluster *c); /* 0 = none */
+uint32_t cluster_term(const struct cluster *c);    /* of the controller whose word that was */
 struct uuid cluster_id(const struct cluster *c);
 
 /* As clients see it: a topic that is being deleted has no name any more, only its id. */
@@ -114,6 +115,8 @@ const struct cluster_partition *cluster_raft_group(const struct cluster *c, uint
                                                    const struct cluster_topic **topic);
 /* It was known, or named as deleted, and is gone. Being deleted is not deleted yet. */
 bool cluster_is_deleted(const struct cluster *c, struct uuid topic_id);
+/* Neither here nor gone: whoever speaks of it has a newer image. */
+bool cluster_is_news(const struct cluster *c, struct uuid topic_id);
 
 const struct cluster_broker *cluster_broker(const struct cluster *c, int32_t node_id);
 void cluster_each_broker(const struct cluster *c,

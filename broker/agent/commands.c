@@ -336,11 +336,30 @@ static void refound_go(struct command *c)
     catalog_refound(c->agent->opts.catalog, &c->refounding);
 }
 
+/* To copy a large log may take longer than a person waits. Who is given up is in no image any more, and
+ * whoever came later is. */
+static bool is_superseded(const struct command *c)
+{
+    uint64_t self = c->start.replica_id;
+    const struct cluster_partition *p =
+        cluster_raft_group(c->agent->opts.cluster, c->start.raft_group, NULL);
+    bool is_there = false, is_old = false;
+    for (size_t i = 0; p != NULL && i < p->replicas_n; i++) {
+        is_there |= p->replicas[i].replica_id == self;
+        is_old |= p->replicas[i].replica_id > self;
+    }
+    return is_old && !is_there;
+}
+
 static void on_refounded(struct catalog_refound *op, enum status result)
 {
     struct command *c = CONTAINER_OF(op, struct command, refounding);
     const struct start_partition_raft_group_request *q = &c->start;
     if (result == STATUS_OK && c->agent->is_closing) result = STATUS_CLOSED;
+    if (result == STATUS_OK && is_superseded(c)) {
+        finish(c, STATUS_DELETED, "another log was chosen while this one was copied");
+        return;
+    }
     if (result != STATUS_OK) {
         finish(c, result, op->err.text[0] != '\0' ? op->err.text : status_text(result));
         return;
@@ -364,7 +383,6 @@ static void on_survivor_buried(struct fence_pass *p, enum status result)
         finish(c, result, status_text(result));
         return;
     }
-    catalog_forbid(c->agent->opts.catalog, q->raft_group, q->refound_from_replica_id);
     TRACE_WARN(c->agent->env->trace,
                "Raft group %" PRIu64 " for partition %s-%d goes on from the log of replica %" PRIu64
                " as replica %" PRIu64 ", by command",
@@ -479,7 +497,6 @@ static void stop_go(struct command *c)
         .is_erase = q->is_erase,
         .cb = on_stopped,
     };
-    if (q->is_erase) catalog_forbid(c->agent->opts.catalog, q->raft_group, q->replica_id);
     catalog_stop(c->agent->opts.catalog, &c->stopping);
 }
 

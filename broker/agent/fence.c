@@ -33,7 +33,7 @@ struct tombstone {
 
 struct fence_post {
     struct env *env;
-    char path[STORAGE_PATH_SIZE];
+    char path[STORAGE_PATH_SIZE], twin[STORAGE_PATH_SIZE];
     uint32_t term;
     uint64_t applied_index;
     struct tombstone *tombstones;
@@ -41,6 +41,7 @@ struct fence_post {
     uint64_t writes;      /* begun */
     uint64_t writes_done; /* the newest that went well */
     bool is_dirty, is_writing;
+    bool has_erased;    /* which is written though nobody waits for it: it is not said again */
     struct list passes; /* waiting, oldest first */
     struct env_job job;
     struct buf *bytes;
@@ -100,12 +101,8 @@ void fence_erased(struct fence_post *f, uint64_t raft_group, uint64_t replica_id
     t->facts.is_erased = true;
     f->erased_n++;
     tombstones_trim(f);
-}
-
-void fence_each_tombstone(const struct fence_post *f,
-                          void (*each)(void *arg, const struct fence_tombstone *t), void *arg)
-{
-    for (const struct tombstone *t = f->tombstones; t != NULL; t = t->hh.next) each(arg, &t->facts);
+    f->is_dirty = f->has_erased = true;
+    env_defer(f->env, &f->turn, on_turn);
 }
 
 /* ---- the file ---- */
@@ -151,13 +148,45 @@ static enum status post_decode(struct fence_post *f, struct slice file)
     return reader_done(&r) == STATUS_OK ? STATUS_OK : STATUS_CORRUPT;
 }
 
+static enum status post_read(struct fence_post *f, const char *path, struct buf **file)
+{
+    enum status s = durable_read(f->env, path, FENCE_FILE_BYTES, file);
+    if (s != STATUS_OK) return s;
+    s = post_decode(f, buf_slice(*file));
+    if (s == STATUS_OK) return s;
+    buf_unref(*file);
+    *file = NULL;
+    return s;
+}
+
+static enum status post_write(struct fence_post *f, struct slice file)
+{
+    enum status s = durable_replace(f->env, f->path, file);
+    return s == STATUS_OK ? durable_replace(f->env, f->twin, file) : s;
+}
+
+static bool twin_is(const struct fence_post *f, struct slice file)
+{
+    struct buf *twin;
+    if (durable_read(f->env, f->twin, FENCE_FILE_BYTES, &twin) != STATUS_OK) return false;
+    bool is_same = slice_equal(buf_slice(twin), file);
+    buf_unref(twin);
+    return is_same;
+}
+
 static enum status fence_load(struct fence_post *f)
 {
-    struct buf *file;
-    enum status s = durable_read(f->env, f->path, FENCE_FILE_BYTES, &file);
+    struct buf *file = NULL;
+    enum status s = post_read(f, f->path, &file);
+    bool is_whole = s == STATUS_OK;
+    /* the twin has everything that was obeyed, too: nobody is before both are written */
+    if (durable_may_take_twin(s) && post_read(f, f->twin, &file) == STATUS_OK) s = STATUS_OK;
     if (s == STATUS_NOT_FOUND) return STATUS_OK;
     if (s != STATUS_OK) return s;
-    s = post_decode(f, buf_slice(file));
+    if (!is_whole)
+        TRACE_WARN(f->env->trace, "%s is damaged or missing: its twin is taken", f->path);
+    if (!is_whole || !twin_is(f, buf_slice(file)))
+        (void)post_write(f, buf_slice(file)); /* no room: with the next pass */
     buf_unref(file);
     return s;
 }
@@ -170,6 +199,7 @@ enum status fence_open(struct env *env, const char *data_folder, struct fence_po
     f->env = env;
     list_init(&f->passes);
     path_join(f->path, data_folder, "fence");
+    path_append(f->twin, f->path, ".twin");
     enum status s = fence_load(f);
     if (s != STATUS_OK) {
         err_set(err,
@@ -264,9 +294,9 @@ static void answer(struct fence_post *f, uint64_t up_to_write, enum status resul
 static void on_turn(struct env_deferred *d)
 {
     struct fence_post *f = CONTAINER_OF(d, struct fence_post, turn);
-    if (!f->is_writing && f->is_dirty && !list_is_empty(&f->passes)) {
+    if (!f->is_writing && f->is_dirty && (f->has_erased || !list_is_empty(&f->passes))) {
         f->is_writing = true;
-        f->is_dirty = false;
+        f->is_dirty = f->has_erased = false;
         f->writes++;
         f->bytes = post_encode(f);
         env_spawn(f->env, &f->job, ENV_JOB_OTHER, write_work, on_written);
@@ -279,7 +309,7 @@ static void on_turn(struct env_deferred *d)
 static void write_work(struct env_job *job)
 {
     struct fence_post *f = CONTAINER_OF(job, struct fence_post, job);
-    f->result = durable_replace(f->env, f->path, buf_slice(f->bytes));
+    f->result = post_write(f, buf_slice(f->bytes));
 }
 
 static void on_written(struct env_job *job)

@@ -1,6 +1,6 @@
 /* fence -- what this broker has obeyed: the place (metadata term, applied index) of the newest
- * command, and the replicas that it was told to erase. Durable in <data>/fence before a command is
- * obeyed, so that a late command of a deposed controller is refused also after a restart, and an
+ * command, and the replicas that it was told to erase. Durable in <data>/fence, and in its twin, before a
+ * command is obeyed, so that a late command of a deposed controller is refused also after a restart, and an
  * erased replica never comes back under its id.
  *
  * life    fence_open (blocking, at start) -> fence_pass_start ... -> fence_close -> fence_free
@@ -28,8 +28,8 @@ struct fence_tombstone {
     bool is_erased; /* its folder is gone */
 };
 
-/* A missing file is a new broker's. CORRUPT, UNSUPPORTED_VERSION, IO: err names the file; a broker
- * that forgot what it obeyed must not start. */
+/* A missing file is a new broker's. CORRUPT, UNSUPPORTED_VERSION, IO: err names the file, and its twin is no
+ * better; a broker that forgot what it obeyed must not start. */
 enum status fence_open(struct env *env, const char *data_folder, struct fence_post **out,
                        struct err *err);
 
@@ -56,10 +56,8 @@ struct fence_pass {
 void fence_pass_start(struct fence_post *f, struct fence_pass *p);
 
 bool fence_is_tombstoned(const struct fence_post *f, uint64_t raft_group, uint64_t replica_id);
-/* The folder is gone. Durable with some later write: forgetting it costs one more look. */
+/* The folder is gone. */
 void fence_erased(struct fence_post *f, uint64_t raft_group, uint64_t replica_id);
-void fence_each_tombstone(const struct fence_post *f,
-                          void (*each)(void *arg, const struct fence_tombstone *t), void *arg);
 
 void fence_close(struct fence_post *f, void (*on_closed)(void *arg), void *arg);
 void fence_free(struct fence_post *f);

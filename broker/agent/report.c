@@ -47,6 +47,7 @@ struct report {
     struct noted *noted;
     bool needs_full, was_full;
     uint32_t strangers_crc, strangers_crc_filled;
+    bool has_strangers, has_strangers_filled;
 };
 
 /* One filling. */
@@ -299,6 +300,7 @@ static void put_strangers(struct filling *f)
     uint32_t crc = crc32c(0, &n, sizeof n);
     for (size_t i = 0; i < n; i++) crc = crc32c(crc, names[i], strlen(names[i]));
     r->strangers_crc_filled = crc;
+    r->has_strangers_filled = n > 0;
     if (!f->is_full && crc == r->strangers_crc) return;
     struct string_array *out = &f->out->strangers;
     out->at = arena_array(f->arena, n, sizeof *out->at);
@@ -307,11 +309,20 @@ static void put_strangers(struct filling *f)
         out->at[out->n] = arena_slice(f->arena, slice_of_text(names[out->n]));
 }
 
+/* What changed cannot say that nobody is left: no names mean that they are as they were. */
+static bool strangers_are_gone(const struct report *r)
+{
+    const char *const *names;
+    return r->has_strangers && catalog_strangers(r->catalog, &names) == 0;
+}
+
 void report_fill(struct report *r, struct arena *a, struct broker_heartbeat_request *out)
 {
-    struct filling f = {
-        .report = r, .arena = a, .out = out, .is_full = r->needs_full, .now_ms = env_now_ms(r->env)
-    };
+    struct filling f = { .report = r,
+                         .arena = a,
+                         .out = out,
+                         .is_full = r->needs_full || strangers_are_gone(r),
+                         .now_ms = env_now_ms(r->env) };
     ASSERT(catalog_is_open(r->catalog));
     for (struct noted *n = r->noted; n != NULL; n = n->hh.next) n->is_seen = n->is_filled = false;
     catalog_each_hosted(r->catalog, count_hosted, &f);
@@ -323,6 +334,7 @@ void report_fill(struct report *r, struct arena *a, struct broker_heartbeat_requ
     put_erased(&f);
     put_strangers(&f);
     catalog_disk(r->catalog, &out->disk_free_bytes, &out->disk_total_bytes);
+    if (catalog_disk_is_low(r->catalog)) out->disk_free_bytes = 0; /* none of it is for records */
     out->is_full = r->was_full = f.is_full;
 }
 
@@ -342,6 +354,7 @@ void report_told(struct report *r)
         }
     }
     r->strangers_crc = r->strangers_crc_filled;
+    r->has_strangers = r->has_strangers_filled;
     if (r->was_full) r->needs_full = false;
 }
 

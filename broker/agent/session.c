@@ -10,7 +10,11 @@
  *                                                     the session ended there: 1
  * Following (once the cluster is known)
  * 5 poll_start       what is newer than what we have  -
- * 6 on_poll          it becomes the view              contradicts itself: everything anew */
+ * 6 on_poll          it becomes the view              contradicts itself: everything anew
+ * Looking around
+ * 7 look_start       another controller each time     no answer: the next one's turn comes
+ * 8 on_looked        it leads in a newer term: who    -
+ *                    was obeyed is obeyed no more */
 #include "broker/agent/session.h"
 
 #include <stdio.h>
@@ -20,6 +24,7 @@
 #include "common/base/assert.h"
 #include "proto/gen/api.h"
 #include "proto/gen/broker_register.h"
+#include "proto/gen/controller_discover.h"
 #include "proto/gen/get_topic_metadata.h"
 #include "proto/status_code.h"
 
@@ -36,6 +41,8 @@ enum {
     POLL_SLACK_MS = 5000,
     POLL_ASK_MS = 60000,
     POLL_AGAIN_MS = 500,
+    LOOK_EVERY_MS = 5000,
+    LOOK_ASK_MS = 2000,
     FEATURE_LEVEL_MIN = 1,
     FEATURE_LEVEL_MAX = 1,
 };
@@ -67,11 +74,18 @@ struct session {
     struct broker_heartbeat_request said;
     uint64_t sequence;
     bool is_calling, is_again_due, is_farewell;
+    uint64_t version_heard; /* of the metadata, as the controllers' leader said last */
     /* metadata */
     struct ask poll;
     uint64_t polled_ms;
     struct env_timer poll_again;
     bool is_polling, wants_whole;
+    /* other controllers */
+    struct ask look;
+    bool is_looking;
+    uint64_t looked_ms;
+    size_t look_at;
+    uint32_t term_heard; /* the newest that one of them leads in */
     bool is_registering;
     struct env_deferred closed;
     void (*on_closed)(void *arg);
@@ -93,6 +107,9 @@ static void poll_encode(struct ask *a, struct writer *w);
 static bool poll_is_not_leading(struct ask *a, struct reader body, int32_t *leader_id);
 static void on_poll(struct ask *a, enum status result, struct reader *body);
 static void on_poll_again(struct env_timer *t);
+static void look_start(struct session *s);
+static void look_encode(struct ask *a, struct writer *w);
+static void on_looked(struct ask *a, enum status result, struct reader *body);
 static void on_over(struct env_deferred *d);
 
 /* ---- states ---- */
@@ -184,6 +201,13 @@ void session_start(struct session *s)
     if (!uuid_is_zero(s->opts.identity->cluster_id)) poll_start(s);
 }
 
+/* Its word is older than what is known. Not only a leader that does not know yet that it is none any more:
+ * where controllers were recovered from one folder, the others may come back and lead what was before. */
+static bool is_outlived(const struct session *s, int16_t error_code, uint32_t term)
+{
+    return error_code == 0 && (term < cluster_term(s->opts.cluster) || term < s->term_heard);
+}
+
 /* ---- 1, 2: registering ---- */
 
 static void register_start(struct session *s)
@@ -259,8 +283,10 @@ static bool register_is_not_leading(struct ask *a, struct reader body, int32_t *
 {
     struct broker_register_response answer;
     if (register_decode(&body, &answer) != STATUS_OK) return false;
-    *leader_id = answer.leader_id;
-    return status_of_code(answer.error_code) == STATUS_NOT_LEADER;
+    bool is_old =
+        is_outlived(CONTAINER_OF(a, struct session, registering), answer.error_code, answer.term);
+    *leader_id = is_old ? -1 : answer.leader_id;
+    return is_old || status_of_code(answer.error_code) == STATUS_NOT_LEADER;
 }
 
 /* What every answer to a registration brings, once it is no refusal. */
@@ -280,6 +306,7 @@ static void take_registration(struct session *s, const struct broker_register_re
                       : answer->heartbeat_ms > HEARTBEAT_MAX_MS ? HEARTBEAT_MAX_MS
                                                                 : (uint64_t)answer->heartbeat_ms;
     s->is_held = answer->is_held;
+    s->version_heard = answer->version;
     char cluster[UUID_TEXT_SIZE];
     uuid_to_text(answer->cluster_id, cluster);
     TRACE_INFO(s->env->trace,
@@ -397,13 +424,16 @@ static bool heartbeat_is_not_leading(struct ask *a, struct reader body, int32_t 
 {
     struct broker_heartbeat_response answer;
     if (heartbeat_decode(&body, &answer) != STATUS_OK) return false;
-    *leader_id = answer.leader_id;
-    return status_of_code(answer.error_code) == STATUS_NOT_LEADER;
+    bool is_old =
+        is_outlived(CONTAINER_OF(a, struct session, heartbeat), answer.error_code, answer.term);
+    *leader_id = is_old ? -1 : answer.leader_id;
+    return is_old || status_of_code(answer.error_code) == STATUS_NOT_LEADER;
 }
 
 static void heartbeat_arrived(struct session *s, const struct broker_heartbeat_response *answer)
 {
     struct broker_heartbeat_gone_array *erased = &s->said.erased;
+    s->version_heard = answer->version;
     report_told(s->report);
     if (answer->wants_full) report_forget(s->report);
     for (uint32_t i = 0; i < erased->n; i++)
@@ -412,6 +442,7 @@ static void heartbeat_arrived(struct session *s, const struct broker_heartbeat_r
     bool is_soon = s->is_again_due || answer->wants_full;
     env_timer_start(s->env, &s->heartbeat_due, is_soon ? HURRY_MS : s->heartbeat_ms,
                     on_heartbeat_due);
+    if (!s->is_looking && env_now_ms(s->env) - s->looked_ms >= LOOK_EVERY_MS) look_start(s);
 }
 
 static void on_heartbeat(struct ask *a, enum status result, struct reader *body)
@@ -472,13 +503,18 @@ static void poll_encode(struct ask *a, struct writer *w)
     get_topic_metadata_request_encode(w, 0, &q);
 }
 
-/* The answer's head alone: behind it may stand an image of any size. */
+/* The answer's head alone, and the image's: behind it may stand topics of any number. */
 static bool poll_is_not_leading(struct ask *a, struct reader body, int32_t *leader_id)
 {
+    const struct session *s = CONTAINER_OF(a, struct session, poll);
     int16_t error_code = read_int16(&body);
     (void)read_nullable_string(&body, WIRE_COMPACT);
     *leader_id = read_int32(&body);
-    return reader_ok(&body) && status_of_code(error_code) == STATUS_NOT_LEADER;
+    (void)read_uuid(&body);
+    (void)read_uint64(&body);
+    bool is_old = is_outlived(s, error_code, read_uint32(&body));
+    if (is_old) *leader_id = -1;
+    return reader_ok(&body) && (is_old || status_of_code(error_code) == STATUS_NOT_LEADER);
 }
 
 static void poll_later(struct session *s, uint64_t delay_ms)
@@ -559,6 +595,50 @@ static void on_poll(struct ask *a, enum status result, struct reader *body)
         take_poll(s, body);
 }
 
+/* ---- 7, 8: looking around ---- */
+
+/* Who was away while controllers were recovered from one folder knows of no newer term. The others lead what
+ * was before, if somebody starts them, and he may have asked them first. */
+static void look_start(struct session *s)
+{
+    s->is_looking = true;
+    s->looked_ms = env_now_ms(s->env);
+    s->look = (struct ask){
+        .api_key = API_CONTROLLER_DISCOVER,
+        .is_idempotent = true,
+        .is_for_any = true,
+        .at = s->look_at++,
+        .timeout_ms = LOOK_ASK_MS,
+        .encode = look_encode,
+        .cb = on_looked,
+    };
+    ask_start(s->opts.client, &s->look);
+}
+
+static void look_encode(struct ask *a, struct writer *w)
+{
+    struct controller_discover_request q;
+    controller_discover_request_init(&q);
+    controller_discover_request_encode(w, 0, &q);
+}
+
+static void on_looked(struct ask *a, enum status result, struct reader *body)
+{
+    struct session *s = CONTAINER_OF(a, struct session, look);
+    struct controller_discover_response answer;
+    struct arena arena;
+    s->is_looking = false;
+    if (s->state == SESSION_CLOSING) env_defer(s->env, &s->closed, on_over);
+    if (result != STATUS_OK) return;
+    arena_init(&arena, KIB(64));
+    controller_discover_response_decode(body, 0, &arena, &answer);
+    if (reader_done(body) == STATUS_OK && answer.error_code == 0 &&
+        answer.leader_id == answer.node_id && answer.term > s->term_heard &&
+        uuid_equal(answer.cluster_id, s->opts.identity->cluster_id))
+        s->term_heard = answer.term;
+    arena_close(&arena);
+}
+
 /* ---- the end ---- */
 
 void session_close(struct session *s, void (*on_closed)(void *arg), void *arg)
@@ -573,6 +653,7 @@ void session_close(struct session *s, void (*on_closed)(void *arg), void *arg)
     if (s->is_registering) ask_cancel(&s->registering);
     if (s->is_polling) ask_cancel(&s->poll);
     if (s->is_calling) ask_cancel(&s->heartbeat);
+    if (s->is_looking) ask_cancel(&s->look);
     s->is_closed = !says_farewell;
     env_defer(s->env, &s->closed, on_over);
 }
@@ -580,7 +661,9 @@ void session_close(struct session *s, void (*on_closed)(void *arg), void *arg)
 static void on_over(struct env_deferred *d)
 {
     struct session *s = CONTAINER_OF(d, struct session, closed);
-    if (s->is_registering || s->is_polling || s->is_calling || s->on_closed == NULL) return;
+    if (s->is_registering || s->is_polling || s->is_calling || s->is_looking ||
+        s->on_closed == NULL)
+        return;
     if (!s->is_closed) {
         s->is_farewell = true;
         heartbeat_start(s);
@@ -601,6 +684,17 @@ bool session_is_registered(const struct session *s)
 bool session_is_held(const struct session *s)
 {
     return s->is_held;
+}
+
+const char *session_refusal(const struct session *s)
+{
+    return s->waiting == refused ? s->waits_for : client_refusal(s->opts.client);
+}
+
+bool session_is_current(const struct session *s)
+{
+    return s->state == SESSION_REGISTERED && s->waiting == NULL &&
+           cluster_version(s->opts.cluster) >= s->version_heard;
 }
 
 const char *session_waits_for(const struct session *s)

@@ -45,6 +45,10 @@ void session_hurry(struct session *s);
 /* The controllers know this process; a held one is known, but takes no part. */
 bool session_is_registered(const struct session *s);
 bool session_is_held(const struct session *s);
+/* Why the controllers that answer want nothing of this process; NULL = they do, or none answers. */
+const char *session_refusal(const struct session *s);
+/* The controllers' leader answers, and nothing that it has is missing in the cluster's image. */
+bool session_is_current(const struct session *s);
 /* What it waits for; "" = nothing. */
 const char *session_waits_for(const struct session *s);
 

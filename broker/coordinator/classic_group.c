@@ -144,6 +144,15 @@ void classic_on_silence(struct classic_group *g, struct classic_alarm *a, uint64
     classic_go_on_without(g, CLASSIC_MEMBER_SILENT, slice_of_text(id), SLICE_NULL, now_ms);
 }
 
+void classic_group_stood_still(struct classic_group *g, uint64_t now_ms)
+{
+    LIST_FOR_EACH(node, &g->members)
+    {
+        struct classic_member *m = member_at(node);
+        if (m->join == NULL && m->sync == NULL) classic_expect(g, m, now_ms);
+    }
+}
+
 uint64_t classic_group_deadline_ms(const struct classic_group *g)
 {
     const struct deadline *first = deadlines_first(&g->alarms);
@@ -447,6 +456,11 @@ const struct classic_member *classic_group_next_member(const struct classic_grou
 {
     struct list *node = after == NULL ? g->members.next : after->node.next;
     return node == &g->members ? NULL : member_at(node);
+}
+
+bool classic_group_has(const struct classic_group *g, struct slice member_id)
+{
+    return classic_find(g->by_id, member_id) != NULL;
 }
 
 bool classic_group_may_read(const struct classic_group *g, struct slice topic)

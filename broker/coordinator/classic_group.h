@@ -151,11 +151,15 @@ bool classic_group_wants_store(const struct classic_group *g);
 /* What to store: all but the time. Points into the consumer group, so it is encoded at once. Returns the
  * number to name in classic_group_stored, when it is committed or cannot be: each once, in their order. */
 uint64_t classic_group_store(struct classic_group *g, struct group_metadata_value *out);
+/* It is to be stored once more, if its next generation does not do that anyway. (*) */
+void classic_group_store_all(struct classic_group *g);
 void classic_group_stored(struct classic_group *g, uint64_t number, enum kafka_error error,
                           uint64_t now_ms); /* (*) */
 
 uint64_t classic_group_deadline_ms(const struct classic_group *g); /* UINT64_MAX: none */
 void classic_group_tick(struct classic_group *g, uint64_t now_ms); /* (*) */
+/* Before a tick that comes far too late: nobody was heard, whoever spoke. All sessions begin anew. */
+void classic_group_stood_still(struct classic_group *g, uint64_t now_ms);
 /* Nothing that is not stored. */
 bool classic_group_is_idle(const struct classic_group *g);
 
@@ -172,6 +176,7 @@ void classic_group_facts(const struct classic_group *g, struct classic_facts *ou
 /* Members in the order in which they came: NULL begins and ends. */
 const struct classic_member *classic_group_next_member(const struct classic_group *g,
                                                        const struct classic_member *after);
+bool classic_group_has(const struct classic_group *g, struct slice member_id);
 /* Whether a member reads this topic. What cannot be known is taken for true of type "consumer". */
 bool classic_group_may_read(const struct classic_group *g, struct slice topic);
 

@@ -44,6 +44,11 @@ uint64_t classic_group_store(struct classic_group *g, struct group_metadata_valu
     return g->change;
 }
 
+void classic_group_store_all(struct classic_group *g)
+{
+    if (g->state == CLASSIC_STABLE || g->state == CLASSIC_EMPTY) classic_want_store(g);
+}
+
 /* ---- stored ------------------------------------------------------------------------------------ */
 
 /* Each gets what it was assigned, or hears why not. */

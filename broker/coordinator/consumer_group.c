@@ -182,7 +182,16 @@ static uint64_t put_classic(struct consumer_group *cg, struct arena *a, struct s
     return number;
 }
 
-/* What was stored of it when it spoke the other protocol goes in the same batch: there is never both. */
+/* Stored of it when it spoke the other protocol; no offset is. */
+static bool is_leftover(const struct consumer_group *cg, const struct ledger_record *r,
+                        struct coordinator_key *key)
+{
+    struct reader rd = reader_of(r->key);
+    coordinator_key_decode(&rd, 0, NULL, key);
+    return (key->kind == COORDINATOR_KEY_GROUP_METADATA) == (cg->modern != NULL);
+}
+
+/* They go in the same batch: there is never both. */
 static void put_leftovers(const struct consumer_group *cg, struct arena *a, struct stored **records,
                           uint32_t *n)
 {
@@ -193,24 +202,22 @@ static void put_leftovers(const struct consumer_group *cg, struct arena *a, stru
     struct stored *all = arena_array(a, most + *n, sizeof *all);
     ASSERT(all != NULL);
     uint32_t left = 0;
-    for (const struct ledger_record *r = NULL; (r = ledger_next_record(g, r)) != NULL;) {
-        struct reader rd = reader_of(r->key);
-        struct stored *x = &all[left];
-        coordinator_key_decode(&rd, 0, NULL, &x->key);
-        bool is_classic = x->key.kind == COORDINATOR_KEY_GROUP_METADATA;
-        if (is_classic == (cg->modern != NULL)) left++;
-    }
+    for (const struct ledger_record *r = NULL; (r = ledger_next_record(g, r)) != NULL;)
+        if (is_leftover(cg, r, &all[left].key)) left++;
     for (uint32_t i = 0; i < *n; i++) all[left + i] = (*records)[i];
     *records = all;
     *n += left;
 }
 
-/* Again, if a store of the other protocol was on its way when it was given up, and came before ours. */
-static bool still_has_leftovers(const struct consumer_group *cg)
+/* A store of the other protocol was on its way when it was given up, and came before ours. */
+static bool finds_leftovers(const struct consumer_group *cg)
 {
-    struct slice id = consumer_group_id(cg);
-    return cg->modern != NULL ? !slice_is_null(stored_bytes(cg->desk, id))
-                              : modern_group_is_stored(ledger_group(cg->desk->ledger, id));
+    const struct ledger_group *g = ledger_group(cg->desk->ledger, consumer_group_id(cg));
+    struct coordinator_key key;
+    if (g == NULL) return false;
+    for (const struct ledger_record *r = NULL; (r = ledger_next_record(g, r)) != NULL;)
+        if (is_leftover(cg, r, &key)) return true;
+    return false;
 }
 
 static void store(struct consumer_group *cg)
@@ -286,8 +293,8 @@ static struct consumer_group *wake(struct desk *d, struct slice group_id)
 
 /* Clients are restarted with the new protocol, one by one: the first is here. Who waits for the others in
  * the old way comes again, and is led on among the new ones. They go on from what is stored, as at a new
- * coordinator: nobody was told of more. That is what they were when they last had somebody new among them, if
- * the last of those left only just now. False: that cannot be done. */
+ * coordinator: nobody was told of more. But who has left since is not waited for. False: that cannot be
+ * done. */
 static bool turn_modern(struct consumer_group *cg)
 {
     struct coordinator *c = cg->desk->coordinator;
@@ -306,6 +313,7 @@ static bool turn_modern(struct consumer_group *cg)
         arena_close(&a);
     }
     if (g == NULL) return false;
+    modern_group_part(g, cg->classic);
     put_down(cg, KAFKA_REBALANCE_IN_PROGRESS);
     cg->modern = g;
     cg->has_leftovers = true;
@@ -342,9 +350,23 @@ static void fall_back(struct consumer_group *cg)
     load(cg);
 }
 
+/* So much too late: this process was stopped, or its machine. What members have said since is still to be read,
+ * so they have all of their session's time again, as at a new coordinator. */
+enum { STOOD_STILL_MS = 200 };
+
+static void forgive(struct consumer_group *cg)
+{
+    if (now_ms(cg) < cg->timer_ms + STOOD_STILL_MS) return;
+    if (cg->modern != NULL)
+        modern_group_stood_still(cg->modern, now_ms(cg));
+    else
+        classic_group_stood_still(cg->classic, now_ms(cg));
+}
+
 static void on_timer(struct env_timer *t)
 {
     struct consumer_group *cg = CONTAINER_OF(t, struct consumer_group, timer);
+    forgive(cg);
     cg->timer_ms = UINT64_MAX;
     if (cg->modern != NULL)
         modern_group_tick(cg->modern, now_ms(cg));
@@ -353,13 +375,21 @@ static void on_timer(struct env_timer *t)
     settle(cg);
 }
 
+/* At once: a new coordinator would take it for what it was. */
+static void store_again(struct consumer_group *cg)
+{
+    if (cg->modern != NULL)
+        modern_group_store_all(cg->modern);
+    else
+        classic_group_store_all(cg->classic);
+}
+
 static void on_stored(struct coordinator_write *w, enum kafka_error result)
 {
     struct group_store *s = CONTAINER_OF(w, struct group_store, write);
     struct consumer_group *cg = s->group;
     uint64_t number = s->number;
-    if (cg != NULL && s->is_turn && result == KAFKA_NONE)
-        cg->has_leftovers = still_has_leftovers(cg);
+    bool has_turned = s->is_turn && result == KAFKA_NONE;
     list_remove(&s->node);
     free(s);
     if (cg == NULL) return;
@@ -371,6 +401,8 @@ static void on_stored(struct coordinator_write *w, enum kafka_error result)
     else
         classic_group_stored(cg->classic, number, result, now_ms(cg));
     if (is_too_large && cg->modern != NULL) fall_back(cg);
+    if (has_turned) cg->has_leftovers = finds_leftovers(cg);
+    if (has_turned && cg->has_leftovers) store_again(cg);
     settle(cg);
 }
 

@@ -6,10 +6,11 @@
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 
-/* Nobody tells when a partition somewhere gets its leader: who waits looks again so often. */
-enum { WAIT_MS = 10 };
-/* Kafka's group.consumer.session.timeout.ms and group.consumer.heartbeat.interval.ms. */
-enum { MODERN_SESSION_MS = 45000, MODERN_HEARTBEAT_MS = 5000 };
+/* Nobody tells when a partition somewhere gets its leader: who waits looks again so often, and so many at
+ * once. All consumers of a cluster may wait, and some ask for many. */
+enum { WAIT_MS = 10, WAITS_AT_ONCE = 500 };
+/* Kafka's group.consumer.heartbeat.interval.ms; a short session wants shorter ones. */
+enum { MODERN_HEARTBEAT_MS = 5000, HEARTBEATS_A_SESSION = 3 };
 
 static void on_wait(struct env_timer *t);
 
@@ -24,8 +25,12 @@ struct coordinator *coordinator_new(const struct coordinator_opts *opts)
                                           .members_max = (uint32_t)opts->members_max,
                                           .account = &c->members,
                                           .trace = opts->env->trace };
-    c->modern = (struct modern_groups){ .session_timeout_ms = MODERN_SESSION_MS,
-                                        .heartbeat_interval_ms = MODERN_HEARTBEAT_MS,
+    int32_t session_ms = opts->modern_session_timeout_ms;
+    int32_t heartbeat_ms = session_ms / HEARTBEATS_A_SESSION;
+    if (heartbeat_ms > MODERN_HEARTBEAT_MS) heartbeat_ms = MODERN_HEARTBEAT_MS;
+    if (heartbeat_ms < 1) heartbeat_ms = 1;
+    c->modern = (struct modern_groups){ .session_timeout_ms = session_ms,
+                                        .heartbeat_interval_ms = heartbeat_ms,
                                         .members_max = (uint32_t)opts->members_max,
                                         .cluster = opts->cluster,
                                         .classic = &c->classic,
@@ -188,22 +193,28 @@ void coordinator_facts(const struct coordinator *c, struct coordinator_facts *ou
 
 /* ---- waiting ---- */
 
+static void waits_expect(struct coordinator *c)
+{
+    if (!list_is_empty(&c->waits) && !env_timer_is_running(&c->wait_timer))
+        env_timer_start(c->opts.env, &c->wait_timer, WAIT_MS, on_wait);
+}
+
 bool coordinator_wait(struct coordinator *c, struct coordinator_wait *w)
 {
     if (c->is_ended) return false;
     list_init(&w->node);
     list_push_back(&c->waits, &w->node);
-    if (!env_timer_is_running(&c->wait_timer))
-        env_timer_start(c->opts.env, &c->wait_timer, WAIT_MS, on_wait);
+    waits_expect(c);
     return true;
 }
 
-static void waits_call(struct coordinator *c)
+/* Who waits again inside its call waits for the next time. */
+static void waits_call(struct coordinator *c, size_t most)
 {
-    struct list now; /* who waits again inside its call waits for the next time */
-    list_init(&now);
-    list_splice_back(&now, &c->waits);
-    for (struct list *node; (node = list_pop_front(&now)) != NULL;) {
+    const struct list *last = c->waits.prev;
+    for (struct list *node = NULL; most > 0 && node != last; most--) {
+        node = list_pop_front(&c->waits);
+        if (node == NULL) return;
         struct coordinator_wait *w = LIST_ENTRY(node, struct coordinator_wait, node);
         w->cb(w);
     }
@@ -211,7 +222,9 @@ static void waits_call(struct coordinator *c)
 
 static void on_wait(struct env_timer *t)
 {
-    waits_call(CONTAINER_OF(t, struct coordinator, wait_timer));
+    struct coordinator *c = CONTAINER_OF(t, struct coordinator, wait_timer);
+    waits_call(c, WAITS_AT_ONCE);
+    waits_expect(c);
 }
 
 void coordinator_end(struct coordinator *c)
@@ -219,6 +232,6 @@ void coordinator_end(struct coordinator *c)
     c->is_ended = true;
     env_timer_stop(c->opts.env, &c->wait_timer);
     sweep_end(c);
-    waits_call(c);
+    waits_call(c, SIZE_MAX);
     while (c->desks != NULL) desk_close(c->desks);
 }

@@ -32,7 +32,8 @@ struct coordinator_opts {
     int64_t offsets_retention_ms;
     /* Of members of the classic protocol. */
     int32_t session_timeout_min_ms, session_timeout_max_ms;
-    int32_t members_max; /* of one consumer group */
+    int32_t modern_session_timeout_ms; /* of members of KIP-848's */
+    int32_t members_max;               /* of one consumer group */
 };
 
 struct coordinator *coordinator_new(const struct coordinator_opts *opts);

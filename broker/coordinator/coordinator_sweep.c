@@ -105,7 +105,7 @@ static uint32_t sweep_offsets(struct sweep *s, const struct ledger_group *g, con
 {
     uint32_t before = s->n;
     for (const struct ledger_topic *t = NULL; (t = ledger_next_topic(g, t)) != NULL;) {
-        for (uint32_t i = 0; i < t->offsets_n; i++) {
+        for (uint32_t i = t->offsets_n; i-- > 0;) { /* as erasure_start wants them */
             if (!offset_is_expired(e, t->name, &t->offsets[i])) continue;
             add(s, &(struct coordinator_key){
                        .kind = COORDINATOR_KEY_OFFSET_COMMIT,
@@ -136,14 +136,18 @@ static void sweep_group(struct sweep *s, const struct desk *d, const struct ledg
                         .arg = &swept };
     /* What has members lives: the ledger may have them in the other protocol, or not yet. */
     e.has_members = swept.live != NULL && consumer_group_members(swept.live) > 0;
-    /* It is changing right now, or somebody commits what would be erased behind it: the next time. */
-    if ((swept.live != NULL && !e.has_members) || writes_concern(d, g->id)) return;
+    if (swept.live != NULL && !e.has_members) return; /* it is changing right now: the next time */
     if (!e.has_members) e.empty_since_ms = empty_since_ms(g);
+    uint32_t before = s->n;
     uint32_t expired = sweep_offsets(s, g, &e);
     bool is_over =
         expired == g->offsets_n && !e.has_members && e.now_ms - e.empty_since_ms >= EMPTY_STAYS_MS;
-    if (is_over) sweep_rest(s, g);
     if (expired == 0 && !is_over) return;
+    if (writes_concern(d, g->id)) { /* somebody commits what would be erased behind it */
+        s->n = before;
+        return;
+    }
+    if (is_over) sweep_rest(s, g);
     char name[64];
     slice_to_text(g->id, name, sizeof name);
     TRACE_INFO(c->opts.env->trace, "consumer group '%s': %u of %u offsets have expired%s", name,

@@ -4,7 +4,8 @@
 
 #include "common/base/assert.h"
 
-enum { PART_RECORDS = 1000 }; /* some hundred bytes each: far below a batch's limit */
+/* A key has two names, of 32 KiB at most each: a batch holds so many, whatever clients call themselves. */
+enum { PART_RECORDS = 250 };
 
 struct erasure_part {
     struct erasure *erasure;
@@ -56,7 +57,7 @@ void ledger_keys_fill(const struct ledger_group *g, struct coordinator_key *keys
 {
     uint32_t n = 0;
     for (const struct ledger_topic *t = NULL; (t = ledger_next_topic(g, t)) != NULL;)
-        for (uint32_t i = 0; i < t->offsets_n; i++)
+        for (uint32_t i = t->offsets_n; i-- > 0;)
             keys[n++] = (struct coordinator_key){
                 .kind = COORDINATOR_KEY_OFFSET_COMMIT,
                 .offset_commit = { g->id, t->name, t->offsets[i].partition },

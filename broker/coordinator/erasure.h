@@ -18,7 +18,8 @@ struct erasure {
     enum kafka_error result;
 };
 
-/* n > 0. The keys may be the ledger's own. */
+/* n > 0. The keys may be the ledger's own. Of a topic the last partition is first: what stands behind it in the
+ * ledger moves up, on every replica. */
 void erasure_start(struct erasure *e, struct desk *d, const struct coordinator_key *keys,
                    uint32_t n);
 

@@ -352,10 +352,66 @@ enum status ledger_apply(struct ledger *l, const struct record_batch *b)
     return it.status;
 }
 
+/* ---- as it was ---- */
+
+/* A topic's offsets of one consumer group, or a record; in the order in which the ledger has them. */
+struct frozen_part {
+    struct frozen_part *next;
+    struct slice group_id, topic;
+    struct ledger_offset *offsets; /* NULL: a record */
+    uint32_t offsets_n;
+    struct slice key, value;
+};
+
+struct frozen {
+    struct arena memory;
+    struct frozen_part *parts, **end;
+};
+
+static struct frozen_part *freeze_part(struct frozen *f, struct slice group_id)
+{
+    struct frozen_part *x = *f->end = arena_alloc(&f->memory, sizeof *x);
+    f->end = &x->next;
+    x->group_id = group_id;
+    return x;
+}
+
+static void freeze_topic(struct frozen *f, struct slice group_id, const struct ledger_topic *t)
+{
+    struct frozen_part *x = freeze_part(f, group_id);
+    x->topic = arena_slice(&f->memory, t->name);
+    x->offsets_n = t->offsets_n;
+    x->offsets = arena_array(&f->memory, t->offsets_n, sizeof *x->offsets);
+    memcpy(x->offsets, t->offsets, t->offsets_n * sizeof *x->offsets);
+    for (uint32_t i = 0; i < t->offsets_n; i++)
+        if (t->offsets[i].metadata.n > 0)
+            x->offsets[i].metadata = arena_slice(&f->memory, t->offsets[i].metadata);
+}
+
+static void *freeze(const void *content)
+{
+    const struct ledger *l = content;
+    struct frozen *f = calloc(1, sizeof *f);
+    ASSERT(f != NULL);
+    arena_init(&f->memory, SIZE_MAX); /* it is as large as the ledger */
+    f->end = &f->parts;
+    for (const struct ledger_group *g = l->groups; g != NULL; g = g->hh.next) {
+        struct slice id = arena_slice(&f->memory, g->id);
+        for (const struct ledger_topic *t = g->topics; t != NULL; t = t->hh.next)
+            freeze_topic(f, id, t);
+        for (const struct ledger_record *r = g->records; r != NULL; r = r->hh.next) {
+            struct frozen_part *x = freeze_part(f, id);
+            x->key = arena_slice(&f->memory, r->key);
+            x->value = arena_slice(&f->memory, r->value);
+        }
+    }
+    return f;
+}
+
 /* ---- as bytes: the records that would make it, key and value, each with its length in front ---- */
 
-static void save_offset(struct writer *w, const struct ledger_group *g,
-                        const struct ledger_topic *t, const struct ledger_offset *o)
+static void save_offset(struct writer *w, const struct frozen_part *x,
+                        const struct ledger_offset *o)
 {
     struct offset_commit_value value = { .offset = o->offset,
                                          .leader_epoch = o->leader_epoch,
@@ -364,7 +420,7 @@ static void save_offset(struct writer *w, const struct ledger_group *g,
                                          .expire_timestamp_ms = o->expire_ms,
                                          .topic_id = o->topic_id };
     struct stored s = { .key = { .kind = COORDINATOR_KEY_OFFSET_COMMIT,
-                                 .offset_commit = { g->id, t->name, o->partition } },
+                                 .offset_commit = { x->group_id, x->topic, o->partition } },
                         .value = &value };
     struct writer_mark mark = writer_reserve_int32(w);
     coordinator_key_encode(w, 0, &s.key);
@@ -374,24 +430,24 @@ static void save_offset(struct writer *w, const struct ledger_group *g,
     writer_patch_size(w, &mark);
 }
 
-static void save_group(struct writer *w, const struct ledger_group *g)
+static void save_part(struct writer *w, const struct frozen_part *x)
 {
-    for (const struct ledger_topic *t = g->topics; t != NULL; t = t->hh.next)
-        for (uint32_t i = 0; i < t->offsets_n; i++) save_offset(w, g, t, &t->offsets[i]);
-    for (const struct ledger_record *r = g->records; r != NULL; r = r->hh.next) {
-        write_bytes(w, WIRE_CLASSIC, r->key);
-        write_bytes(w, WIRE_CLASSIC, r->value);
-    }
+    for (uint32_t i = 0; i < x->offsets_n; i++) save_offset(w, x, &x->offsets[i]);
+    if (x->offsets != NULL) return;
+    write_bytes(w, WIRE_CLASSIC, x->key);
+    write_bytes(w, WIRE_CLASSIC, x->value);
 }
 
-static struct buf *save(const void *content)
+static struct buf *save(void *take_frozen)
 {
-    const struct ledger *l = content;
+    struct frozen *f = take_frozen;
     struct writer w;
     writer_init(&w, NULL);
-    for (const struct ledger_group *g = l->groups; g != NULL; g = g->hh.next) save_group(&w, g);
+    for (const struct frozen_part *x = f->parts; x != NULL; x = x->next) save_part(&w, x);
     struct buf *out = writer_finish_buf(&w);
     ASSERT(out != NULL);
+    arena_close(&f->memory);
+    free(f);
     return out;
 }
 
@@ -426,6 +482,7 @@ const struct content_type ledger_content = {
     .begin = begin,
     .end = end,
     .apply = apply,
+    .freeze = freeze,
     .save = save,
     .load = load,
 };

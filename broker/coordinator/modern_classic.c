@@ -317,8 +317,7 @@ enum kafka_error modern_group_hear(struct modern_group *g, const struct heartbea
     if (why != KAFKA_NONE) return why;
     if (q->generation_id != m->epoch) return KAFKA_ILLEGAL_GENERATION;
     modern_expect(g, m, now_ms);
-    modern_look_at_topics(g);
-    if (g->target_epoch != g->epoch) modern_assign(g);
+    modern_renew_target(g, now_ms);
     if (!is_to_come(g, m)) return KAFKA_NONE;
     if (!deadline_is_armed(&m->revocation.deadline)) modern_expect_revocation(g, m, now_ms);
     return KAFKA_REBALANCE_IN_PROGRESS;
@@ -422,6 +421,17 @@ struct modern_group *modern_group_adopt(struct modern_groups *all, struct slice 
     if (is_fine) return g;
     modern_group_free(g);
     return NULL;
+}
+
+void modern_group_part(struct modern_group *g, const struct classic_group *from)
+{
+    uint32_t before = HASH_COUNT(g->by_id);
+    LIST_FOR_EACH_SAFE(node, &g->members)
+    {
+        struct modern_member *m = LIST_ENTRY(node, struct modern_member, node);
+        if (!classic_group_has(from, m->id)) modern_remove(g, m);
+    }
+    if (HASH_COUNT(g->by_id) < before) modern_raise(g, MODERN_MEMBER_LEFT, SLICE_NULL);
 }
 
 bool modern_group_is_all_classic(const struct modern_group *g)

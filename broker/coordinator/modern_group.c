@@ -192,6 +192,16 @@ void modern_expect(struct modern_group *g, struct modern_member *m, uint64_t now
     modern_arm(g, &m->silence, now_ms + (uint32_t)time_ms, on_silence);
 }
 
+void modern_group_stood_still(struct modern_group *g, uint64_t now_ms)
+{
+    LIST_FOR_EACH(node, &g->members)
+    {
+        struct modern_member *m = member_at(node);
+        modern_expect(g, m, now_ms);
+        if (deadline_is_armed(&m->revocation.deadline)) modern_expect_revocation(g, m, now_ms);
+    }
+}
+
 void modern_expect_revocation(struct modern_group *g, struct modern_member *m, uint64_t now_ms)
 {
     if (MUTATION(REVOCATION_FOR_EVER)) return;
@@ -232,6 +242,7 @@ struct modern_group *modern_group_new(struct modern_groups *all, struct slice na
     g->name = buf_copy(all->account, name);
     g->epoch = 1;
     g->is_epoch_changed = true; /* there is no record of it */
+    g->first_version = cluster_version(all->cluster);
     g->assignor = &assignors[0];
     g->store_next = 1;
     list_init(&g->members);

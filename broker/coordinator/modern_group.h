@@ -104,6 +104,8 @@ void modern_group_forget(struct modern_group *g, struct classic_wait *w);
  * read. */
 struct modern_group *modern_group_adopt(struct modern_groups *all, struct slice name,
                                         const struct group_metadata_value *stored, uint64_t now_ms);
+/* Who is not in the classic one any more has left since that was stored: what it had is for the others. */
+void modern_group_part(struct modern_group *g, const struct classic_group *from);
 /* All members speak the classic protocol, and nobody waits for anything. */
 bool modern_group_is_all_classic(const struct modern_group *g);
 /* As a classic one would be stored: its generation is the last one that any of them was told, its protocol
@@ -132,6 +134,8 @@ void modern_group_stored(struct modern_group *g, uint64_t number, enum kafka_err
 
 uint64_t modern_group_deadline_ms(const struct modern_group *g); /* UINT64_MAX: none */
 void modern_group_tick(struct modern_group *g, uint64_t now_ms); /* (*) */
+/* As classic_group_stood_still; who is to let go of partitions has its time for that again, too. */
+void modern_group_stood_still(struct modern_group *g, uint64_t now_ms);
 /* Nothing that is not stored. */
 bool modern_group_is_idle(const struct modern_group *g);
 

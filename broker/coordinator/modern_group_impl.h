@@ -19,8 +19,11 @@ struct modern_group {
     struct modern_groups *all;
     struct buf *name;
     int32_t epoch, target_epoch;
-    uint64_t topics_hash;            /* of what is read: other partitions, another epoch */
-    uint64_t topics_version;         /* of the metadata in which that was looked up */
+    uint64_t topics_hash;    /* of what is read: other partitions, another epoch */
+    uint64_t topics_version; /* of the metadata in which that was looked up */
+    uint64_t first_version;  /* that this coordinator had: the one before may have had a newer */
+    size_t looked_at;        /* the last time: topics, each for all members that name or match it */
+    uint64_t rests_until_ms; /* before it looks again */
     const struct assignor *assignor; /* of the last target */
     struct modern_pattern *patterns; /* that members say, with what they match */
     struct modern_member *by_id, *by_instance;
@@ -80,9 +83,9 @@ size_t modern_names_bytes(const struct string_array *names);
 /* In order and each once: clients list them as they come. */
 struct string_array modern_in_order(struct string_array names);
 
-/* modern_target.c: looks at the topics if the metadata is newer; makes the target of this epoch. */
-void modern_look_at_topics(struct modern_group *g);
-void modern_assign(struct modern_group *g);
+/* modern_target.c: looks at the topics if the metadata is newer; makes the target of this epoch, if there is none.
+ * Where very many members read very many topics, that takes long: there it waits, and a later heartbeat finds it. */
+void modern_renew_target(struct modern_group *g, uint64_t now_ms);
 /* What it has of topics that it does not read, in order. */
 void modern_unread(struct modern_group *g, struct modern_member *m, struct partition_set *to);
 /* Most members want another assignor than made the last target. */

@@ -1,9 +1,9 @@
 /* ConsumerGroupHeartbeat, in a consumer group:
- * 1 who is it         a new member, a known one, a static one that is back; or it is refused, fenced
- * 2 what does it say  that it reads other topics: another epoch
- * 3 modern_assign     a target for the epoch, if there is none
- * 4 reconcile         the member takes its next step towards it
- * 5 answer            once all of this is committed
+ * 1 who is it            a new member, a known one, a static one that is back; or it is refused, fenced
+ * 2 what does it say     that it reads other topics: another epoch
+ * 3 what shall it have   a target for the epoch, if there is none (modern_renew_target)
+ * 4 reconcile            the member takes its next step towards it
+ * 5 answer               once all of this is committed
  *
  * Step 4, from whatever state (the KIP's "reconciliation"):
  *   has something that it shall not have, and may still use it   -> UNREVOKED: it is told to let go
@@ -426,8 +426,8 @@ bool modern_advance(struct modern_group *g, struct modern_member *m, bool is_new
     /* Who is new and reads nothing changes nothing for the others. */
     if (wants_other || (m->is_said_changed && modern_elects_other(g)))
         modern_raise(g, is_new ? MODERN_MEMBER_JOINED : MODERN_MEMBER_CHANGED, m->id);
-    modern_look_at_topics(g);
-    if (g->target_epoch != g->epoch) modern_assign(g);
+    if (wants_other && !is_new) g->rests_until_ms = 0; /* nobody gets what it has just given up */
+    modern_renew_target(g, now_ms);
     modern_expect(g, m, now_ms);
     return reconcile(g, m, wants_other, owned, now_ms);
 }

@@ -7,6 +7,13 @@
 #include "broker/coordinator/topic_pattern.h"
 #include "common/base/crc32c.h"
 
+enum {
+    AT_ONCE = 20000, /* that many topics of members are looked at in a few ms */
+    /* and of the rest of its time a broker spends a fiftieth with one consumer group. */
+    LOOKED_AT_A_MS = 100,
+    REST_MS_MAX = 5000, /* a heartbeat comes that often */
+};
+
 /* A topic that somebody reads. */
 struct read_topic {
     struct uuid id;
@@ -20,6 +27,7 @@ struct reader_of_topics {
     struct read_topic **topics; /* that it reads, each once */
     uint32_t topics_n, capacity;
     uint32_t *places;
+    struct partition_set unheard_of; /* that it was to have, and has not been heard of here */
 };
 
 struct reading {
@@ -27,6 +35,7 @@ struct reading {
     struct read_topic *topics;
     struct reader_of_topics *readers; /* in the order of the assignors */
     uint32_t readers_n;
+    bool is_old; /* some have such partitions */
 };
 
 /* The topics that a pattern matches: looked for once in each metadata, however many members say it. */
@@ -115,6 +124,14 @@ static const struct modern_pattern *matches_of(struct modern_group *g, struct sl
     return p;
 }
 
+static void pattern_free(struct modern_group *g, struct modern_pattern *p)
+{
+    HASH_DEL(g->patterns, p);
+    if (g->all->account != NULL) account_subtract(g->all->account, pattern_bytes(p));
+    free(p->topics);
+    free(p);
+}
+
 /* Those that nobody says any more. */
 static void forget_patterns(struct modern_group *g)
 {
@@ -123,18 +140,13 @@ static void forget_patterns(struct modern_group *g)
     {
         bool stays = p->is_said;
         p->is_said = false;
-        if (stays) continue;
-        HASH_DEL(g->patterns, p);
-        if (g->all->account != NULL) account_subtract(g->all->account, pattern_bytes(p));
-        free(p->topics);
-        free(p);
+        if (!stays) pattern_free(g, p);
     }
 }
 
 void modern_patterns_free(struct modern_group *g)
 {
-    forget_patterns(g); /* nobody has said any since the last time */
-    ASSERT(g->patterns == NULL);
+    while (g->patterns != NULL) pattern_free(g, g->patterns);
 }
 
 static int by_id(const void *a, const void *b)
@@ -172,7 +184,9 @@ static void look_at_member(struct reading *x, struct reader_of_topics *r)
             const struct cluster_topic *t = cluster_topic_by_id(c, p->topics[i]);
             if (t != NULL) reads(x, r, t);
         }
+        x->g->looked_at += p->n;
     }
+    x->g->looked_at += said.subscribed_topic_names.n;
     arena_close(&a);
     each_once(r);
 }
@@ -203,6 +217,7 @@ static void reading_open(struct reading *x, struct modern_group *g)
     LIST_FOR_EACH(node, &g->members)
     x->readers[x->readers_n++].member = LIST_ENTRY(node, struct modern_member, node);
     qsort(x->readers, x->readers_n, sizeof *x->readers, by_name);
+    g->looked_at = 0;
     for (uint32_t i = 0; i < x->readers_n; i++) look_at_member(x, &x->readers[i]);
     forget_patterns(g);
     HASH_SORT(x->topics, topics_by_id);
@@ -215,6 +230,7 @@ static void reading_close(struct reading *x)
     for (uint32_t i = 0; i < x->readers_n; i++) {
         free(x->readers[i].topics);
         free(x->readers[i].places);
+        partition_set_clear(&x->readers[i].unheard_of);
     }
     free(x->readers);
     HASH_ITER(hh, x->topics, t, next)
@@ -254,16 +270,40 @@ static uint64_t hash_of(const struct reading *x)
     return x->topics == NULL ? 0 : (uint64_t)high << 32 | low;
 }
 
-void modern_look_at_topics(struct modern_group *g)
+/* Who coordinated before knew of its topic, or of more of its partitions: with the next metadata, so do we. */
+static bool is_unheard_of(const struct modern_group *g, const struct read_topic *t,
+                          struct topic_partition p)
+{
+    return cluster_version(g->all->cluster) == g->first_version &&
+           (t != NULL || cluster_is_news(g->all->cluster, p.topic_id));
+}
+
+/* Some are to have what we have not heard of: then what they read did not change, we know less of it. */
+static bool knows_less(const struct reading *x)
+{
+    for (uint32_t i = 0; i < x->readers_n; i++) {
+        const struct partition_set *had = &x->readers[i].member->target;
+        for (uint32_t j = 0; j < had->n; j++) {
+            struct read_topic *t;
+            HASH_FIND(hh, x->topics, &had->at[j].topic_id, sizeof t->id, t);
+            if ((t == NULL || (uint32_t)had->at[j].partition >= t->partitions) &&
+                is_unheard_of(x->g, t, had->at[j]))
+                return true;
+        }
+    }
+    return false;
+}
+
+static void look_at_topics(struct modern_group *g)
 {
     struct reading x;
     uint64_t version = cluster_version(g->all->cluster);
     if (g->epoch != g->target_epoch || version == g->topics_version) return;
     reading_open(&x, g);
-    uint64_t hash = hash_of(&x);
+    bool is_other = hash_of(&x) != g->topics_hash && !knows_less(&x);
     reading_close(&x);
     g->topics_version = version;
-    if (hash != g->topics_hash) modern_raise(g, MODERN_TOPICS_CHANGED, SLICE_NULL);
+    if (is_other) modern_raise(g, MODERN_TOPICS_CHANGED, SLICE_NULL);
 }
 
 /* ---- the target -------------------------------------------------------------------------------- */
@@ -319,7 +359,10 @@ static void put_members(struct reading *x, struct assignment *a, struct assignor
             HASH_FIND(hh, x->topics, &had->at[j].topic_id, sizeof t->id, t);
             if (t != NULL && (uint32_t)had->at[j].partition < t->partitions)
                 a->topics[t->place].owners[had->at[j].partition] = (int32_t)i;
+            else if (is_unheard_of(x->g, t, had->at[j]))
+                partition_set_add(&r->unheard_of, had->at[j]);
         }
+        x->is_old |= r->unheard_of.n > 0;
     }
 }
 
@@ -335,6 +378,8 @@ static void take_target(struct reading *x, const struct assignment *a)
         }
     for (uint32_t i = 0; i < x->readers_n; i++) {
         struct modern_member *m = x->readers[i].member;
+        const struct partition_set *stay = &x->readers[i].unheard_of;
+        for (uint32_t j = 0; j < stay->n; j++) partition_set_add(&targets[i], stay->at[j]);
         partition_set_sort(&targets[i]);
         if (!partition_set_equal(&targets[i], &m->target)) m->is_target_changed = true;
         partition_set_move(&m->target, &targets[i]);
@@ -342,7 +387,7 @@ static void take_target(struct reading *x, const struct assignment *a)
     free(targets);
 }
 
-void modern_assign(struct modern_group *g)
+static void assign(struct modern_group *g)
 {
     struct reading x;
     struct assignment a = { .topics_n = 0 };
@@ -355,7 +400,7 @@ void modern_assign(struct modern_group *g)
     g->assignor = elect(g);
     g->assignor->assign(&a);
     take_target(&x, &a);
-    g->topics_hash = hash_of(&x);
+    g->topics_hash = x.is_old ? ~hash_of(&x) : hash_of(&x); /* another one, whatever comes */
     g->topics_version = cluster_version(g->all->cluster);
     g->target_epoch = g->epoch;
     g->is_target_changed = true;
@@ -366,11 +411,29 @@ void modern_assign(struct modern_group *g)
     reading_close(&x);
 }
 
+/* A thousand members that come at once would else hold up the broker for seconds. */
+static uint64_t rest_ms(const struct modern_group *g)
+{
+    size_t rest = g->looked_at / LOOKED_AT_A_MS;
+    if (g->looked_at < AT_ONCE) return 0;
+    return rest < REST_MS_MAX ? rest : REST_MS_MAX;
+}
+
+void modern_renew_target(struct modern_group *g, uint64_t now_ms)
+{
+    if (now_ms < g->rests_until_ms) return;
+    g->looked_at = 0;
+    look_at_topics(g);
+    if (g->target_epoch != g->epoch) assign(g);
+    g->rests_until_ms = now_ms + rest_ms(g);
+}
+
 /* ---- facts ------------------------------------------------------------------------------------- */
 
 bool modern_group_reads(const struct modern_group *g, struct slice topic)
 {
     bool does = false;
+    struct slice tried = SLICE_NULL; /* most say the same pattern */
     for (struct list *node = g->members.next; !does && node != &g->members; node = node->next) {
         struct consumer_member_value said;
         struct arena a;
@@ -378,8 +441,10 @@ bool modern_group_reads(const struct modern_group *g, struct slice topic)
         modern_member_said(LIST_ENTRY(node, struct modern_member, node), &a, &said);
         for (uint32_t i = 0; i < said.subscribed_topic_names.n; i++)
             does = does || slice_equal(said.subscribed_topic_names.at[i], topic);
-        if (!does && said.subscribed_topic_regex.n > 0) {
+        if (!does && said.subscribed_topic_regex.n > 0 &&
+            !slice_equal(said.subscribed_topic_regex, tried)) {
             struct topic_pattern *p = topic_pattern_new(said.subscribed_topic_regex, NULL);
+            tried = said.subscribed_topic_regex;
             does = p != NULL && topic_pattern_matches(p, topic);
             topic_pattern_free(p);
         }

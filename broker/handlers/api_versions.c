@@ -63,7 +63,7 @@ void handle_api_versions(struct request *take_r)
     struct api_versions_request q;
     int16_t version = request_version(take_r), error = KAFKA_NONE;
     api_versions_request_decode(&take_r->body, version, &take_r->arena, &q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "an ApiVersions request that does not decode");
         return;
     }

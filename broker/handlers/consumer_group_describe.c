@@ -144,7 +144,7 @@ void handle_consumer_group_describe(struct request *take_r)
     d->assent.cb = on_assent;
     consumer_group_describe_request_decode(&take_r->body, request_version(take_r), a, &d->q);
     consumer_group_describe_response_init(&d->a);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "a ConsumerGroupDescribe request that does not decode");
         return;
     }

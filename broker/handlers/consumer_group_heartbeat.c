@@ -53,7 +53,7 @@ void handle_consumer_group_heartbeat(struct request *take_r)
     b->request = take_r;
     consumer_group_heartbeat_request_decode(&take_r->body, request_version(take_r), &take_r->arena,
                                             &b->q);
-    if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL) {
+    if (!reader_ok(&take_r->body) || take_r->caller == NULL) {
         request_hang_up(take_r, "a ConsumerGroupHeartbeat request that does not decode");
         return;
     }

@@ -73,7 +73,7 @@ void handle_delete_groups(struct request *take_r)
     d->request = take_r;
     delete_groups_request_decode(&take_r->body, request_version(take_r), a, &d->q);
     delete_groups_response_init(&d->a);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "a DeleteGroups request that does not decode");
         return;
     }

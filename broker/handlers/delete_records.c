@@ -111,7 +111,7 @@ void handle_delete_records(struct request *take_r)
     d->broker = broker_of(take_r);
     delete_records_response_init(&d->a);
     delete_records_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &d->q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "a DeleteRecords request that does not decode");
         return;
     }

@@ -37,7 +37,7 @@ void handle_describe_cluster(struct request *take_r)
     struct describe_cluster_request q;
     struct describe_cluster_response a;
     describe_cluster_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &q);
-    if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL) {
+    if (!reader_ok(&take_r->body) || take_r->caller == NULL) {
         request_hang_up(take_r, "a DescribeCluster request that does not decode");
         return;
     }

@@ -196,7 +196,7 @@ void handle_describe_configs(struct request *take_r)
     struct describe_configs_response a;
     describe_configs_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &d.q);
     describe_configs_response_init(&a);
-    if (reader_done(&take_r->body) != STATUS_OK ||
+    if (!reader_ok(&take_r->body) ||
         !describe_configs_result_array_init(&a.results, &take_r->arena, d.q.resources.n)) {
         request_hang_up(take_r, "a DescribeConfigs request that does not decode");
         return;

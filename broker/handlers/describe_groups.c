@@ -85,7 +85,7 @@ void handle_describe_groups(struct request *take_r)
     d->assent.cb = on_assent;
     describe_groups_request_decode(&take_r->body, request_version(take_r), a, &d->q);
     describe_groups_response_init(&d->a);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "a DescribeGroups request that does not decode");
         return;
     }

@@ -88,7 +88,7 @@ void handle_describe_log_dirs(struct request *take_r)
     struct describe_log_dirs_response a;
     uint64_t free_bytes, total_bytes;
     describe_log_dirs_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &d.q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "a DescribeLogDirs request that does not decode");
         return;
     }

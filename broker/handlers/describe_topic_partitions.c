@@ -127,7 +127,7 @@ void handle_describe_topic_partitions(struct request *take_r)
     struct page p = { .request = take_r, .broker = broker_of(take_r) };
     describe_topic_partitions_request_decode(&take_r->body, request_version(take_r), &take_r->arena,
                                              &q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "a DescribeTopicPartitions request that does not decode");
         return;
     }

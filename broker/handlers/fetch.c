@@ -47,6 +47,7 @@ struct fetch {
     bool has_moved;       /* something of this pass, since it was looked at */
     size_t bytes;         /* found in this pass */
     size_t ready;         /* of min_bytes: what is found, or could have been with smaller batches */
+    bool is_passing;      /* pass_end will come */
     bool is_reading;      /* a callback of at's read is due */
     bool is_gone, is_over, is_waiting_for_leader, is_waiting_for_room;
     bool has_news; /* something that the client has to act upon: it must not wait */
@@ -67,6 +68,12 @@ static void on_gone(struct request *r);
 
 /* ---- answering ---- */
 
+static void part_let_go(struct fetch_part *part)
+{
+    if (part->has_read) partition_read_close(&part->read);
+    part->has_read = false;
+}
+
 static void fetch_close(struct fetch *f)
 {
     struct env *env = f->broker->env;
@@ -74,28 +81,12 @@ static void fetch_close(struct fetch *f)
     env_defer_cancel(&f->again);
     account_forget(&f->room);
     for (uint32_t i = 0; i < f->parts_n; i++) {
-        struct fetch_part *part = &f->parts[i];
-        partition_unwatch(&part->watch);
-        if (part->has_read) partition_read_close(&part->read);
-        part->has_read = false;
+        partition_unwatch(&f->parts[i].watch);
+        part_let_go(&f->parts[i]);
     }
 }
 
-static void fetch_answer(struct fetch *f)
-{
-    struct request *r = f->request;
-    for (uint32_t i = 0; i < f->parts_n; i++)
-        request_count_error(r, f->parts[i].result->error_code);
-    struct writer w;
-    fetch_session_answer(f->broker->fetch_sessions, &f->q, request_version(r), &f->a,
-                         env_now_ms(f->broker->env));
-    if (f->a.topics.n == 0) request_count_error(r, f->a.error_code); /* its session's */
-    request_begin_answer(r, &w);
-    fetch_response_encode(&w, request_version(r), &f->a);
-    fetch_close(f); /* the answer holds its own references */
-    request_answer(r, &w);
-}
-
+/* Only when the answer leaves: the texts are the cluster's, and the next image replaces them. */
 static void hint_endpoint(struct fetch *f, int32_t leader_id)
 {
     const struct cluster_broker *cb = cluster_broker(f->broker->cluster, leader_id);
@@ -114,6 +105,25 @@ static void hint_endpoint(struct fetch *f, int32_t leader_id)
     e->rack = cb->rack[0] != '\0' ? slice_of_text(cb->rack) : SLICE_NULL;
 }
 
+static void fetch_answer(struct fetch *f)
+{
+    struct request *r = f->request;
+    for (uint32_t i = 0; i < f->parts_n; i++) {
+        const struct fetch_partition_result *result = f->parts[i].result;
+        request_count_error(r, result->error_code);
+        if (result->current_leader.leader_id >= 0 && request_version(r) >= 16)
+            hint_endpoint(f, result->current_leader.leader_id);
+    }
+    struct writer w;
+    fetch_session_answer(f->broker->fetch_sessions, &f->q, request_version(r), &f->a,
+                         env_now_ms(f->broker->env));
+    if (f->a.topics.n == 0) request_count_error(r, f->a.error_code); /* its session's */
+    request_begin_answer(r, &w);
+    fetch_response_encode(&w, request_version(r), &f->a);
+    fetch_close(f); /* the answer holds its own references */
+    request_answer(r, &w);
+}
+
 /* As in Kafka a topic that does not exist lets the others wait: whoever keeps asking for it after its
  * deletion would never pause. */
 static void part_fail(struct fetch_part *part, enum kafka_error error, const struct target *t)
@@ -123,13 +133,10 @@ static void part_fail(struct fetch_part *part, enum kafka_error error, const str
     part->result->high_watermark = part->result->last_stable_offset = -1;
     part->result->log_start_offset = -1;
     f->has_news = f->has_news || t->partition != NULL;
-    int16_t version = request_version(f->request);
     if (error != KAFKA_NOT_LEADER_OR_FOLLOWER && error != KAFKA_FENCED_LEADER_EPOCH) return;
-    if (version < 12) return;
+    if (request_version(f->request) < 12) return;
     target_leader(t, part->q->current_leader_epoch, &part->result->current_leader.leader_id,
                   &part->result->current_leader.leader_epoch);
-    if (part->result->current_leader.leader_id >= 0 && version >= 16)
-        hint_endpoint(f, part->result->current_leader.leader_id);
 }
 
 static void result_reset(struct fetch_part *part)
@@ -138,8 +145,14 @@ static void result_reset(struct fetch_part *part)
     part->result->index = part->q->index;
     part->result->high_watermark = -1;
     part->result->aborted_transactions.is_null = part->fetch->q.isolation_level == 0;
-    if (part->has_read) partition_read_close(&part->read);
-    part->has_read = false;
+    part_let_go(part);
+}
+
+static void tell_ends(struct fetch_part *part, uint64_t log_start_offset, uint64_t high_watermark)
+{
+    part->result->high_watermark = (int64_t)high_watermark;
+    part->result->last_stable_offset = (int64_t)high_watermark;
+    part->result->log_start_offset = (int64_t)log_start_offset;
 }
 
 /* ---- a pass over the partitions ---- */
@@ -150,8 +163,9 @@ static bool may_wait_for_leader(const struct fetch *f)
     return !f->is_over && waited_us < PARTITION_READY_WAIT_MS * 1000;
 }
 
-/* KIP-320: the reader's last epoch ends before its offset here, so it has read what is not ours. */
-static bool has_diverged(struct fetch_part *part)
+/* KIP-320: the reader's last epoch ends before its offset here, so it has read what is not ours. Of a follower's
+ * last epoch that cannot be said: it goes on, or another has begun, where the follower has not heard of it yet. */
+static bool has_diverged(struct fetch_part *part, const struct target *t)
 {
     uint32_t epoch;
     uint64_t end_offset;
@@ -162,6 +176,7 @@ static bool has_diverged(struct fetch_part *part)
     if (epoch == (uint32_t)part->q->last_fetched_epoch &&
         end_offset >= (uint64_t)part->q->fetch_offset)
         return false;
+    if (t->facts.is_following && end_offset == t->facts.high_watermark) return false;
     part->result->diverging_epoch.epoch = (int32_t)epoch;
     part->result->diverging_epoch.end_offset = (int64_t)end_offset;
     part->fetch->has_news = true;
@@ -190,14 +205,12 @@ static void make_room(struct fetch_part *part, size_t pieces)
     part->pieces_max = max;
 }
 
-/* Takes what was read into the answer; the first non-empty partition brings at least one batch
+/* Takes what was read into the answer; the first non-empty partition brings at least one batch with records
  * (KIP-74), later ones only what fits. */
 static void part_take(struct fetch_part *part, enum status result)
 {
     struct fetch *f = part->fetch;
-    part->result->high_watermark = (int64_t)part->read.high_watermark;
-    part->result->last_stable_offset = (int64_t)part->read.high_watermark;
-    part->result->log_start_offset = (int64_t)part->read.log_start_offset;
+    tell_ends(part, part->read.log_start_offset, part->read.high_watermark);
     if (result != STATUS_OK) {
         struct target t;
         target_find(f->broker, part->topic_name, part->topic_id, part->q->index, -1, &t);
@@ -206,13 +219,16 @@ static void part_take(struct fetch_part *part, enum status result)
     }
     const struct rlog_read *e = &part->read.entries;
     size_t bytes = 0, n = 0, room = room_for(f, part);
+    bool has_records = false;
     make_room(part, e->n);
     for (; n < part->pieces_max && n < e->n; n++) {
         size_t more = e->entries[n].piece.slice.n;
-        if (bytes + more > room && (f->bytes > 0 || n > 0)) break;
+        if (bytes + more > room && (f->bytes > 0 || has_records)) break;
         bytes += more;
+        has_records |= more > BATCH_HEADER_BYTES;
         part->pieces[n] = e->entries[n].piece;
     }
+    if (!has_records && n < e->n) n = bytes = 0; /* places that compaction kept are no answer */
     part->result->records = (struct records){ .at = part->pieces, .n = (uint32_t)n };
     bool is_more = n > 0 && entry_offset_end(&e->entries[n - 1]) < part->read.high_watermark;
     f->bytes += bytes;
@@ -234,13 +250,35 @@ static void part_find(struct fetch_part *part, struct target *t)
 static bool is_sent_on(struct fetch_part *part, const struct target *t)
 {
     struct fetch *f = part->fetch;
+    const struct caller *caller = f->request->caller;
     uint64_t offset = (uint64_t)part->q->fetch_offset;
-    if (!t->facts.is_serving || offset < t->facts.log_start_offset ||
+    if (caller == NULL || !t->facts.is_serving || offset < t->facts.log_start_offset ||
         offset > t->facts.high_watermark)
         return false;
-    part->result->preferred_read_replica = nearest_replica(f->broker, t, f->q.rack_id, offset);
+    part->result->preferred_read_replica =
+        nearest_replica(f->broker, t, f->q.rack_id, caller->listener, offset);
     f->has_news |= part->result->preferred_read_replica >= 0;
     return part->result->preferred_read_replica >= 0;
+}
+
+/* kafkajs stays for five minutes with the replica that it was sent to, whatever error that one answers, and
+ * joins its consumer group again after each. It does go where it is sent next. Versions from 12 on name the
+ * leader with the error, and their clients leave. */
+static bool is_sent_to_leader(struct fetch_part *part, const struct target *t)
+{
+    struct fetch *f = part->fetch;
+    int32_t leader, epoch;
+    if (f->q.rack_id.n == 0 || request_version(f->request) >= 12 ||
+        t->error != KAFKA_NOT_LEADER_OR_FOLLOWER)
+        return false;
+    target_leader(t, part->q->current_leader_epoch, &leader, &epoch);
+    if (!mesh_is_up(f->broker->node.mesh, (struct process_id){ leader, PROCESS_BROKER }))
+        return false; /* nor would it leave a dead one; our own id is nobody's link */
+    /* it ends where the reader stands, or later: more is not known here */
+    tell_ends(part, t->facts.log_start_offset, (uint64_t)part->q->fetch_offset);
+    part->result->preferred_read_replica = leader;
+    f->has_news = true;
+    return true;
 }
 
 static bool is_in_range(const struct fetch_part *part, const struct target *t)
@@ -257,11 +295,14 @@ static bool part_read(struct fetch_part *part)
     result_reset(part);
     part_find(part, &t);
     if (t.is_about_to_serve && may_wait_for_leader(f)) {
+        /* Should the others have enough: it has all that was acknowledged, and does not know yet how far
+         * that goes. Less than its whole log could be taken for the end. */
+        tell_ends(part, t.facts.log_start_offset, t.facts.offset_end);
         f->is_waiting_for_leader = true;
         return true;
     }
     if (t.error != KAFKA_NONE) {
-        part_fail(part, t.error, &t);
+        if (!is_sent_to_leader(part, &t)) part_fail(part, t.error, &t);
         return true;
     }
     f->served++;
@@ -270,12 +311,10 @@ static bool part_read(struct fetch_part *part)
         part_fail(part, is_behind ? KAFKA_OFFSET_NOT_AVAILABLE : KAFKA_OFFSET_OUT_OF_RANGE, &t);
         return true;
     }
-    part->result->high_watermark = (int64_t)t.facts.high_watermark;
-    part->result->last_stable_offset = (int64_t)t.facts.high_watermark;
-    part->result->log_start_offset = (int64_t)t.facts.log_start_offset;
+    tell_ends(part, t.facts.log_start_offset, t.facts.high_watermark);
     size_t room = room_for(f, part);
     bool has_room = room > 0 || f->bytes == 0;
-    if (is_sent_on(part, &t) || has_diverged(part) || (!has_room && is_in_range(part, &t)))
+    if (is_sent_on(part, &t) || has_diverged(part, &t) || (!has_room && is_in_range(part, &t)))
         return true;
     part->read = (struct partition_read){ .offset = (uint64_t)part->q->fetch_offset,
                                           .bytes_max = room,
@@ -291,13 +330,13 @@ static bool part_read(struct fetch_part *part)
 
 static void pass_start(struct fetch *f)
 {
+    f->is_passing = true;
     f->at = 0;
     f->bytes = f->ready = 0;
     f->served = 0;
     f->has_news = f->is_waiting_for_leader = f->is_waiting_for_room = false;
     f->has_moved = false;
     f->watched = 0;
-    f->a.node_endpoints.n = 0;
     pass_next(f);
 }
 
@@ -312,10 +351,11 @@ static void watch_seen(struct fetch *f, uint32_t seen)
     }
 }
 
+/* Also from inside a pass, which may make the very room that it waits for: pass_end sees it. */
 static void look_again(struct fetch *f)
 {
-    f->has_moved = true; /* while the disk is read: pass_end sees it */
-    if (!f->is_reading) env_defer(f->broker->env, &f->again, on_again);
+    f->has_moved = true;
+    if (!f->is_passing) env_defer(f->broker->env, &f->again, on_again);
 }
 
 static void set_deadline(struct fetch *f)
@@ -335,13 +375,17 @@ static void fetch_wait(struct fetch *f)
         return;
     }
     watch_seen(f, f->parts_n);
+    /* The next pass finds it again. Who waits may do so for minutes, for as much as there is memory. */
+    for (uint32_t i = 0; i < f->parts_n; i++) part_let_go(&f->parts[i]);
     f->room.on_room = on_room;
     if (f->is_waiting_for_room) account_wait(&f->broker->node.account, &f->room);
 }
 
 static void pass_end(struct fetch *f)
 {
-    bool enough = f->bytes > 0 && f->ready >= (size_t)f->q.min_bytes;
+    f->is_passing = false;
+    /* Without memory for more it gets what there is: it would be read, and let go of, again and again. */
+    bool enough = f->bytes > 0 && (f->ready >= (size_t)f->q.min_bytes || f->is_waiting_for_room);
     bool in_vain = (f->q.min_bytes <= 0 || f->served == 0) && !f->is_waiting_for_leader;
     if (enough || in_vain || f->has_news || f->is_over || f->q.max_wait_ms == 0)
         fetch_answer(f);
@@ -391,7 +435,7 @@ static void on_room(struct account_waiter *w)
 static void on_again(struct env_deferred *d)
 {
     struct fetch *f = CONTAINER_OF(d, struct fetch, again);
-    ASSERT(!f->is_reading);
+    ASSERT(!f->is_passing);
     for (uint32_t i = 0; i < f->parts_n; i++) partition_unwatch(&f->parts[i].watch);
     pass_start(f);
 }
@@ -474,7 +518,7 @@ void handle_fetch(struct request *take_r)
     f->broker = broker_of(take_r);
     f->started_us = env_now_us(f->broker->env);
     fetch_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &f->q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "a Fetch request that does not decode");
         return;
     }

@@ -72,8 +72,8 @@ static bool has_begun(const struct broker *b, const struct cluster_topic *t,
     return here.error == KAFKA_NONE;
 }
 
-/* False: nobody coordinates it yet. */
-static bool find_one(struct find *f, struct find_coordinator_coordinator *out)
+/* False: nobody coordinates it yet. `a` is of this look alone: there may be hundreds. */
+static bool find_one(struct find *f, struct arena *a, struct find_coordinator_coordinator *out)
 {
     struct broker *b = f->broker;
     struct slice name = slice_of_text(CONSUMER_OFFSETS_TOPIC);
@@ -85,8 +85,8 @@ static bool find_one(struct find *f, struct find_coordinator_coordinator *out)
     }
     const struct cluster_partition *p =
         cluster_partition(t, coordinator_partition(out->key, (int32_t)t->partitions_n));
-    if (p == NULL || !partition_view(b, t, p, &f->request->arena, &view) ||
-        view.error != KAFKA_NONE || (!view.is_presumed && !has_begun(b, t, p, view.leader_id)))
+    if (p == NULL || !partition_view(b, t, p, a, &view) || view.error != KAFKA_NONE ||
+        view.is_missed || (!view.is_presumed && !has_begun(b, t, p, view.leader_id)))
         return false;
     const struct cluster_broker *leader = cluster_broker(b->cluster, view.leader_id);
     const struct cluster_listener *l =
@@ -103,12 +103,15 @@ static bool find_one(struct find *f, struct find_coordinator_coordinator *out)
 static void look(struct find *f)
 {
     bool is_found = true;
+    struct arena a;
+    arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
     for (uint32_t i = 0; i < f->a.coordinators.n; i++) {
         struct find_coordinator_coordinator *out = &f->a.coordinators.at[i];
-        if (find_one(f, out)) continue;
+        if (find_one(f, &a, out)) continue;
         is_found = false;
         say(out, KAFKA_COORDINATOR_NOT_AVAILABLE, "Its partition has no leader yet.");
     }
+    arena_close(&a);
     if (is_found || env_now_ms(f->broker->env) >= f->until_ms ||
         !coordinator_wait(f->broker->coordinator, &f->wait))
         answer(f);
@@ -137,7 +140,7 @@ void handle_find_coordinator(struct request *take_r)
     f->request = take_r;
     f->broker = broker_of(take_r);
     find_coordinator_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &f->q);
-    if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL) {
+    if (!reader_ok(&take_r->body) || take_r->caller == NULL) {
         request_hang_up(take_r, "a FindCoordinator request that does not decode");
         return;
     }

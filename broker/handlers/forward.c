@@ -145,7 +145,7 @@ struct slice forward_body(const struct request *r)
 
 bool forward_decoded(struct request *take_r)
 {
-    if (reader_done(&take_r->body) == STATUS_OK) return true;
+    if (reader_ok(&take_r->body)) return true;
     request_hang_up(take_r, "an admin request that does not decode");
     return false;
 }

@@ -11,7 +11,7 @@ void handle_heartbeat(struct request *take_r)
     struct desk *desk;
     struct writer w;
     heartbeat_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "a Heartbeat request that does not decode");
         return;
     }

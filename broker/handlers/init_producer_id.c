@@ -37,7 +37,7 @@ void handle_init_producer_id(struct request *take_r)
     struct init_producer_id_request q;
     struct broker *b = broker_of(take_r);
     init_producer_id_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "an InitProducerId request that does not decode");
         return;
     }
@@ -66,10 +66,13 @@ void handle_init_producer_id(struct request *take_r)
     producer_ids_wait(agent_producer_ids(b->agent), &i->wait);
 }
 
+/* None within the time, or this broker ends: as in Kafka the client is told to ask again in the one way that
+ * Java's understands before 3.4. Any other error ends its idempotent producer for good (KAFKA-14417). */
 static void on_id(struct producer_id_wait *w, enum status result, int64_t producer_id)
 {
     struct init_producer_id *i = CONTAINER_OF(w, struct init_producer_id, wait);
-    answer(i->request, kafka_error_of(result, false), producer_id);
+    answer(i->request, result == STATUS_OK ? KAFKA_NONE : KAFKA_COORDINATOR_LOAD_IN_PROGRESS,
+           producer_id);
 }
 
 static void on_gone(struct request *r)

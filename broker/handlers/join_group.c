@@ -47,7 +47,7 @@ void handle_join_group(struct request *take_r)
     struct join *j = arena_alloc(&take_r->arena, sizeof *j);
     j->request = take_r;
     join_group_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &j->q);
-    if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL) {
+    if (!reader_ok(&take_r->body) || take_r->caller == NULL) {
         request_hang_up(take_r, "a JoinGroup request that does not decode");
         return;
     }

@@ -52,7 +52,7 @@ void handle_leave_group(struct request *take_r)
     struct leave *l = arena_alloc(&take_r->arena, sizeof *l);
     l->request = take_r;
     leave_group_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &l->q);
-    if (reader_done(&take_r->body) != STATUS_OK || !lay_out(l)) {
+    if (!reader_ok(&take_r->body) || !lay_out(l)) {
         request_hang_up(take_r, "a LeaveGroup request that does not decode");
         return;
     }

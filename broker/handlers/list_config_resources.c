@@ -64,7 +64,7 @@ void handle_list_config_resources(struct request *take_r)
     uint32_t n = 0;
     list_config_resources_request_decode(&take_r->body, request_version(take_r), &take_r->arena,
                                          &l.q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "a ListConfigResources request that does not decode");
         return;
     }

@@ -127,7 +127,7 @@ void handle_list_groups(struct request *take_r)
     l->request = take_r;
     l->assent.cb = on_assent;
     list_groups_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &l->q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "a ListGroups request that does not decode");
         return;
     }

@@ -215,7 +215,7 @@ void handle_list_offsets(struct request *take_r)
     l->request = take_r;
     l->broker = broker_of(take_r);
     list_offsets_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &l->q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "a ListOffsets request that does not decode");
         return;
     }

@@ -173,7 +173,7 @@ void handle_metadata(struct request *take_r)
 {
     struct metadata m = { .request = take_r, .broker = broker_of(take_r) };
     metadata_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &m.q);
-    if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL) {
+    if (!reader_ok(&take_r->body) || take_r->caller == NULL) {
         request_hang_up(take_r, "a Metadata request that does not decode");
         return;
     }

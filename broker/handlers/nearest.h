@@ -5,9 +5,10 @@
 
 #include "broker/handlers/target.h"
 
-/* The node id of a broker in that rack whose replica is in sync and has all below the offset. -1: the
- * leader, which is here, serves it: it is in that rack, or nobody else. */
+/* The node id of a broker in that rack whose replica is in sync and has all below the offset, and that has
+ * the listener on which the reader came. -1: the leader, which is here, serves it: it is in that rack, or
+ * nobody else. */
 int32_t nearest_replica(const struct broker *b, const struct target *t, struct slice rack,
-                        uint64_t offset);
+                        const char *listener, uint64_t offset);
 
 #endif

@@ -127,6 +127,21 @@ static bool lay_out(struct commit *c)
     return true;
 }
 
+/* Who coordinated before may have known a newer topic of that name than we do. With the id of the one that we
+ * know this would be gone with it, as soon as we hear that it was deleted. */
+static void keep_newer_topics(struct commit *c, const struct desk *desk)
+{
+    const struct ledger_group *g = ledger_group(desk->ledger, c->q.group_id);
+    bool by_id = request_version(c->request) >= 10;
+    for (uint32_t i = 0; g != NULL && !by_id && i < c->n; i++) {
+        const struct coordinator_key_offset_commit *key = &c->records[i].key.offset_commit;
+        const struct ledger_offset *o = ledger_offset(g, key->topic, key->partition);
+        if (o != NULL && !uuid_is_zero(o->topic_id) &&
+            cluster_is_news(c->broker->cluster, o->topic_id))
+            c->values[i].topic_id = o->topic_id;
+    }
+}
+
 static bool had_all(const struct commit *c, const struct desk *desk)
 {
     const struct consumer_group *cg = consumer_group_look(desk, c->q.group_id);
@@ -158,7 +173,7 @@ void handle_offset_commit(struct request *take_r)
     c->broker = broker_of(take_r);
     c->now_ms = env_wall_ms(c->broker->env);
     offset_commit_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &c->q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "an OffsetCommit request that does not decode");
         return;
     }
@@ -180,6 +195,7 @@ void handle_offset_commit(struct request *take_r)
         answer(c);
         return;
     }
+    keep_newer_topics(c, desk);
     c->write.cb = on_written;
     coordinator_write_start(desk, &c->write, c->records, c->n);
 }

@@ -112,7 +112,7 @@ void handle_offset_delete(struct request *take_r)
     d->broker = broker_of(take_r);
     offset_delete_response_init(&d->a);
     offset_delete_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &d->q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "an OffsetDelete request that does not decode");
         return;
     }

@@ -48,12 +48,16 @@ static void say(struct offset_fetch_partition_result *out, int32_t partition,
     out->metadata = o != NULL ? o->metadata : slice_of("", 0);
 }
 
-/* A topic that was deleted took its offsets with it, also if there is a new one of that name. */
+/* A topic that was deleted took its offsets with it, also if there is a new one of that name. Who coordinated
+ * before may have known a newer one than we do. */
 static const struct ledger_offset *living(const struct broker *b, const struct cluster_topic *t,
                                           const struct ledger_offset *o)
 {
     if (o == NULL || uuid_is_zero(o->topic_id)) return o;
-    if (t != NULL) return uuid_equal(o->topic_id, t->topic_id) ? o : NULL;
+    if (t != NULL)
+        return uuid_equal(o->topic_id, t->topic_id) || cluster_is_news(b->cluster, o->topic_id)
+                   ? o
+                   : NULL;
     return cluster_is_deleted(b->cluster, o->topic_id) ? NULL : o;
 }
 
@@ -184,7 +188,7 @@ void handle_offset_fetch(struct request *take_r)
     f->request = take_r;
     f->broker = broker_of(take_r);
     offset_fetch_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &f->q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "an OffsetFetch request that does not decode");
         return;
     }

@@ -29,7 +29,7 @@ void handle_offset_for_leader_epoch(struct request *take_r)
     struct arena *arena = &take_r->arena;
     offset_for_leader_epoch_request_decode(&take_r->body, request_version(take_r), arena, &q);
     offset_for_leader_epoch_response_init(&a);
-    if (reader_done(&take_r->body) != STATUS_OK ||
+    if (!reader_ok(&take_r->body) ||
         !offset_for_leader_epoch_topic_result_array_init(&a.topics, arena, q.topics.n)) {
         request_hang_up(take_r, "an OffsetForLeaderEpoch request that does not decode");
         return;

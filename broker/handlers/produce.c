@@ -42,6 +42,7 @@ static void on_gone(struct request *r);
 
 /* ---- answering ---- */
 
+/* Only when the answer leaves: the texts are the cluster's, and the next image replaces them. */
 static void hint_endpoint(struct produce *p, int32_t leader_id)
 {
     const struct cluster_broker *cb = cluster_broker(p->broker->cluster, leader_id);
@@ -71,8 +72,6 @@ static void part_fail(struct produce_part *part, enum kafka_error error, const c
     target_find(p->broker, part->topic_name, part->topic_id, part->result->index, -1, &t);
     target_leader(&t, -1, &part->result->current_leader.leader_id,
                   &part->result->current_leader.leader_epoch);
-    if (part->result->current_leader.leader_id >= 0)
-        hint_endpoint(p, part->result->current_leader.leader_id);
 }
 
 static bool any_failed(const struct produce *p)
@@ -86,8 +85,12 @@ static bool any_failed(const struct produce *p)
 static void produce_answer(struct produce *p)
 {
     struct request *r = p->request;
-    for (uint32_t i = 0; i < p->parts_n; i++)
-        request_count_error(r, p->parts[i].result->error_code);
+    for (uint32_t i = 0; i < p->parts_n; i++) {
+        const struct produce_partition_result *result = p->parts[i].result;
+        request_count_error(r, result->error_code);
+        if (result->current_leader.leader_id >= 0)
+            hint_endpoint(p, result->current_leader.leader_id);
+    }
     if (p->q.acks == 0) {
         /* nobody reads an answer: the end of the connection is the only way to say "no" */
         if (any_failed(p))
@@ -103,15 +106,6 @@ static void produce_answer(struct produce *p)
 }
 
 /* ---- one partition ---- */
-
-/* A small batch of a large read does not pin it. */
-static struct piece own_batch(struct broker *b, struct piece piece)
-{
-    if (piece.slice.n * 8 >= piece.buf->size_bytes)
-        return (struct piece){ .buf = buf_ref(piece.buf), .slice = piece.slice };
-    struct buf *copy = buf_copy(&b->node.account, piece.slice);
-    return (struct piece){ .buf = copy, .slice = buf_slice(copy) };
-}
 
 static enum kafka_error check_batch(const struct produce *p, struct slice bytes, const char **why)
 {
@@ -170,7 +164,7 @@ static void part_start(struct produce_part *part, struct piece records)
         return;
     }
     part->append = (struct partition_append){
-        .batch = own_batch(p->broker, records),
+        .batch = piece_keep(&p->broker->node.account, records),
         .timeout_ms = patience_ms(p),
         .cb = on_appended,
     };
@@ -261,7 +255,7 @@ void handle_produce(struct request *take_r)
     p->request = take_r;
     p->broker = broker_of(take_r);
     produce_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &p->q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "a Produce request that does not decode");
         return;
     }

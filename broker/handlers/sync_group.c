@@ -28,7 +28,7 @@ void handle_sync_group(struct request *take_r)
     struct sync *s = arena_alloc(&take_r->arena, sizeof *s);
     s->request = take_r;
     sync_group_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &s->q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "a SyncGroup request that does not decode");
         return;
     }

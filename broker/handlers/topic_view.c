@@ -11,10 +11,10 @@ static bool is_heard(const struct broker *b, int32_t node_id)
            !mesh_is_missed(b->node.mesh, (struct process_id){ node_id, PROCESS_BROKER });
 }
 
-/* Our replica does not hear its leader, and perhaps it is electing another. Then we name ourselves:
- * librdkafka, when a request has timed out and nobody is named, asks again after a second; whom we tell
- * that we do not lead asks after a tenth. */
-static bool may_succeed(const struct broker *b, const struct target *t, int32_t leader)
+/* Our replica does not hear its leader, and perhaps it is electing another. The old one is named until then: it
+ * may go on, others name it, too, and librdkafka (confluentinc/librdkafka#5593) stays for good at a broker that
+ * does not lead, when it is sent there and back at once. */
+static bool is_missed_here(const struct broker *b, const struct target *t, int32_t leader)
 {
     return t->hosted != NULL && t->facts.role != REPLICA_LEADER &&
            host_misses(b->node.host, leader);
@@ -85,8 +85,8 @@ static void view_leader(const struct broker *b, const struct cluster_partition *
         out->is_presumed = out->leader_id >= 0;
     } else if (!is_heard(b, out->leader_id)) {
         out->leader_id = -1;
-    } else if (may_succeed(b, t, out->leader_id)) {
-        out->leader_id = b->config->node_id;
+    } else {
+        out->is_missed = is_missed_here(b, t, out->leader_id);
     }
     if (out->leader_id < 0) out->error = KAFKA_LEADER_NOT_AVAILABLE;
 }

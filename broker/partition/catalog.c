@@ -37,23 +37,6 @@ void catalog_set_cluster(struct catalog *c, struct uuid cluster_id)
     c->cluster_id = cluster_id;
 }
 
-void catalog_forbid(struct catalog *c, uint64_t raft_group, uint64_t replica_id)
-{
-    if (catalog_is_forbidden(c, raft_group, replica_id)) return;
-    struct forbidden *f = calloc(1, sizeof *f);
-    ASSERT(f != NULL);
-    f->key = (struct hosting_key){ raft_group, replica_id };
-    HASH_ADD(hh, c->forbidden, key, sizeof f->key, f);
-}
-
-bool catalog_is_forbidden(const struct catalog *c, uint64_t raft_group, uint64_t replica_id)
-{
-    struct hosting_key key = { raft_group, replica_id };
-    struct forbidden *f;
-    HASH_FIND(hh, c->forbidden, &key, sizeof key, f);
-    return f != NULL;
-}
-
 bool catalog_is_open(const struct catalog *c)
 {
     return c->is_open;
@@ -346,12 +329,6 @@ static void topics_free(struct catalog *c)
     {
         HASH_DEL(c->topics, t);
         free(t);
-    }
-    struct forbidden *f, *next_f;
-    HASH_ITER(hh, c->forbidden, f, next_f)
-    {
-        HASH_DEL(c->forbidden, f);
-        free(f);
     }
 }
 

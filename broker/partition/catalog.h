@@ -1,7 +1,7 @@
 /* catalog -- the partitions that are hosted here: their folders, replicas and look-up.
  *
- * life    catalog_new -> catalog_set_cluster, catalog_forbid, catalog_name_topic: what is known from
- *         disk -> catalog_open_all (what is on disk, without waiting for anybody) ->
+ * life    catalog_new -> catalog_set_cluster, catalog_name_topic: what is known from disk
+ *         -> catalog_open_all (what is on disk, without waiting for anybody) ->
  *         catalog_start / catalog_stop as told -> catalog_quiet -> (the host closes its replicas)
  *         -> catalog_end -> catalog_free, before host_free
  * owner   struct broker; loop thread
@@ -29,14 +29,14 @@ struct catalog_opts {
     /* Also: hosted, opened, gone (then catalog_replica does not find it any more). */
     void (*on_state)(void *owner, struct partition *p);
     const struct content_type *(*content_of)(struct uuid topic_id); /* as in partition_shard */
+    /* It has a tombstone: never started here again. */
+    bool (*is_tombstoned)(void *owner, uint64_t raft_group, uint64_t replica_id);
     void *owner;
 };
 
 struct catalog *catalog_new(const struct catalog_opts *opts);
 /* Folders of other clusters are strangers. Until it is called every folder is taken for ours. */
 void catalog_set_cluster(struct catalog *c, struct uuid cluster_id);
-/* It has a tombstone: never started here again. */
-void catalog_forbid(struct catalog *c, uint64_t raft_group, uint64_t replica_id);
 /* Starts every replica whose folder is there; `done` once all folders were looked at (not opened).
  * Once. */
 void catalog_open_all(struct catalog *c, void (*done)(void *arg), void *arg);
@@ -87,8 +87,8 @@ void catalog_stop(struct catalog *c, struct catalog_stop *op);
 
 /* Makes a replica out of the log of another one here, whose raft group has lost its majority for good:
  * a person decided that this log shall be the raft group's. The other one is stopped. OK: ready for
- * catalog_start; before that the caller makes sure that the other one never starts again
- * (catalog_forbid, durably). BUSY, NOT_FOUND (no log), FAULTY, DISK_FULL, CLOSED: err says why,
+ * catalog_start; before that the caller makes sure that the other one never starts again (its tombstone is
+ * durable). BUSY, NOT_FOUND (no log), FAULTY, DISK_FULL, CLOSED: err says why,
  * nothing has changed but that the other one is stopped. */
 struct catalog_refound {
     struct rlog_id id; /* the new one */
@@ -157,5 +157,7 @@ void catalog_forget_topics(struct catalog *c, bool (*is_gone)(void *arg, struct 
                            void *arg);
 bool catalog_disk_is_low(const struct catalog *c);
 void catalog_disk(const struct catalog *c, uint64_t *free_bytes, uint64_t *total_bytes);
+/* What work that can wait leaves free there. */
+uint64_t catalog_disk_to_leave(const struct catalog *c);
 
 #endif

@@ -83,11 +83,6 @@ struct hosting {
     struct err err;
 };
 
-struct forbidden {
-    struct hosting_key key;
-    UT_hash_handle hh;
-};
-
 /* A folder on its way out. */
 struct trash {
     struct list node;
@@ -112,7 +107,6 @@ struct catalog {
     struct hosting *hostings;
     struct place *places;
     struct topic_ref *topics;
-    struct forbidden *forbidden;
     char **strangers;
     size_t strangers_n;
     struct list trash;    /* struct trash */
@@ -144,7 +138,6 @@ void place_drop_if_unused(struct catalog *c, struct place *p);
 void catalog_spawn(struct catalog *c, struct env_job *job, void (*work)(struct env_job *job),
                    void (*done)(struct env_job *job));
 void catalog_job_done(struct catalog *c);
-bool catalog_is_forbidden(const struct catalog *c, uint64_t raft_group, uint64_t replica_id);
 /* The folder's name; back from it. */
 void folder_name(const struct rlog_id *id, char out[FOLDER_NAME_SIZE]);
 bool folder_name_parse(const char *name, struct rlog_id *out);
@@ -173,8 +166,6 @@ void trash_start(struct catalog *c, const struct rlog_id *id, struct catalog_sto
 /* Found in <data>/trash at start. */
 void trash_found(struct catalog *c, const char *name);
 void trash_free_all(struct catalog *c);
-/* Blocking: the files of a replica's folder, then the folder. */
-enum status folder_remove(struct env *env, const char *folder);
 
 /* catalog_refound.c */
 /* One of the two replicas of a re-founding that is under way. */

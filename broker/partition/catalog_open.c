@@ -132,7 +132,7 @@ static void forget_half_made(struct opening *o)
     char path[STORAGE_PATH_SIZE];
     for (size_t i = 0; i < o->half_made.n; i++) {
         path_join(path, c->refound_folder, o->half_made.at[i]);
-        (void)folder_remove(c->env, path);
+        (void)rlog_remove(c->env, path);
     }
 }
 
@@ -246,7 +246,7 @@ static void judge(struct catalog *c, const struct identify *i)
     else if (!uuid_is_zero(c->cluster_id) && !uuid_equal(c->cluster_id, i->found.cluster_id) &&
              !MUTATION(FOREIGN_CLUSTER_STARTED))
         quarantine(c, i->name, "it belongs to another cluster");
-    else if (catalog_is_forbidden(c, i->found.raft_group, i->found.replica_id))
+    else if (c->opts.is_tombstoned(c->opts.owner, i->found.raft_group, i->found.replica_id))
         quarantine(c, i->name, "its replica was deleted and waits to be erased");
     else
         run_found(c, i);

@@ -30,10 +30,6 @@
 
 enum { COPY_BYTES = 4 << 20, STATE_CHUNK_BYTES = 1 << 20 };
 
-/* More elections than those that are gone can have held while the survivor was away: brokers and clients
- * have heard of their leaders, and believe nobody who leads in a lower term. */
-enum { TERMS_MISSED_MAX = 10000 };
-
 static void on_survivor_stopped(struct catalog_stop *stop, enum status result);
 static void prepare_work(struct env_job *job);
 static void on_prepared(struct env_job *job);
@@ -91,17 +87,28 @@ static void on_answer(struct env_deferred *d)
     op->cb(op, op->result);
 }
 
-/* What was copied stays where it is and counts for nothing. */
-static void give_up(struct catalog_refound *op, enum status why)
+static void forget_work(struct env_job *job)
 {
-    rlog_incoming_close(op->incoming);
+    struct catalog_refound *op = CONTAINER_OF(job, struct catalog_refound, job);
+    if (op->incoming != NULL) rlog_incoming_forget(op->incoming);
     op->incoming = NULL;
-    op->result = why;
-    if (op->err.text[0] == '\0') err_set(&op->err, "%s", status_text(why));
+}
+
+static void on_forgotten(struct env_job *job)
+{
+    struct catalog_refound *op = CONTAINER_OF(job, struct catalog_refound, job);
     if (op->log != NULL)
         rlog_close_start(op->log, &op->closing, on_log_closed);
     else
-        answer(op, why);
+        answer(op, op->result);
+}
+
+/* What was copied goes: there may be no room for it beside the survivor. */
+static void give_up(struct catalog_refound *op, enum status why)
+{
+    op->result = why;
+    if (op->err.text[0] == '\0') err_set(&op->err, "%s", status_text(why));
+    env_spawn(op->catalog->env, &op->job, ENV_JOB_OTHER, forget_work, on_forgotten);
 }
 
 /* ---- 1, 2 ---- */
@@ -175,9 +182,8 @@ static void prepare_work(struct env_job *job)
 {
     struct catalog_refound *op = CONTAINER_OF(job, struct catalog_refound, job);
     const struct catalog *c = op->catalog;
-    op->result = env_path_exists(c->env, op->folder) == STATUS_OK
-                     ? folder_remove(c->env, op->folder)
-                     : STATUS_OK;
+    op->result = env_path_exists(c->env, op->folder) == STATUS_OK ? rlog_remove(c->env, op->folder)
+                                                                  : STATUS_OK;
     if (op->result == STATUS_OK)
         op->result = replica_create_folder(c->env, op->folder, &op->id, NULL, 0, &op->err);
 }
@@ -208,7 +214,8 @@ static void take_facts(struct catalog_refound *op)
     rlog_facts(op->log, &f);
     (void)hard_state_get(host_shard(op->catalog->opts.host)->hard_state, op->id.raft_group,
                          op->from_replica_id, &promised);
-    op->term = (promised.term > f.last_term ? promised.term : f.last_term) + TERMS_MISSED_MAX + 1;
+    op->term =
+        (promised.term > f.last_term ? promised.term : f.last_term) + REFOUND_TERMS_MISSED_MAX + 1;
     op->last_index = f.last_index;
     op->offset_end = f.offset_end;
     op->next_index = f.base_index + 1;

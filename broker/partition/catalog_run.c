@@ -149,7 +149,7 @@ static enum status may_start(const struct catalog *c, const struct catalog_start
         err_set(err, "the data folder is still being looked through");
         return STATUS_NOT_READY;
     }
-    if (catalog_is_forbidden(c, id->raft_group, id->replica_id)) {
+    if (c->opts.is_tombstoned(c->opts.owner, id->raft_group, id->replica_id)) {
         err_set(err, "replica %" PRIu64 " of raft group %" PRIu64 " was deleted here",
                 id->replica_id, id->raft_group);
         return STATUS_DELETED;
@@ -290,9 +290,12 @@ void hosting_run(struct hosting *h, const struct partition_spec *spec, const str
                  size_t known_n)
 {
     struct catalog *c = h->catalog;
+    /* What the cluster says may have changed since the start was sent, and is not said again. */
+    const struct topic_config *config =
+        h->place->topic->is_named ? &h->place->topic->config : &spec->config;
     struct replica_spec rs = {
         .id = h->id,
-        .options = { .segment_bytes = (uint64_t)spec->config.segment_bytes },
+        .options = { .segment_bytes = (uint64_t)config->segment_bytes },
         .machine = &partition_machine,
         .is_new = h->is_new,
         .known_n = known_n,
@@ -302,6 +305,7 @@ void hosting_run(struct hosting *h, const struct partition_spec *spec, const str
     snprintf(rs.folder, sizeof rs.folder, "%s", h->folder);
     h->is_first = false;
     h->partition = partition_new(&c->shard, spec);
+    partition_configure(h->partition, config);
     rs.machine_arg = h->partition;
     hosting_enter(h, HOSTING_STARTING);
     struct replica *replica;

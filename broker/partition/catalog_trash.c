@@ -6,6 +6,8 @@
  * 3 on_renamed          who told us hears OK; the      -
  *                       grace begins
  * 4 remove_work (job)   files, then the folder         some are left: again after the grace
+ *                       a portion: others need these  more are there: at once again
+ *                       threads, to write
  * 5 on_removed          its votes are forgotten, it is reported as erased
  * A restart finds the rest in <data>/trash and goes on at 3. */
 #include <stdio.h>
@@ -14,6 +16,8 @@
 #include "broker/partition/catalog_impl.h"
 #include "common/base/assert.h"
 #include "common/base/mutation.h"
+
+enum { FILES_AT_ONCE = 8 };
 
 static void rename_work(struct env_job *job);
 static void on_renamed(struct env_job *job);
@@ -112,6 +116,15 @@ static void erased_add(struct catalog *c, const struct rlog_id *id)
     c->erased[c->erased_n++] = (struct catalog_erased){ id->raft_group, id->replica_id };
 }
 
+/* Nothing of it is left here but its votes. */
+static void erased(struct trash *t)
+{
+    struct catalog *c = t->catalog;
+    if (t->id.raft_group != 0)
+        hard_state_forget(host_shard(c->opts.host)->hard_state, t->id.raft_group, t->id.replica_id);
+    erased_add(c, &t->id);
+}
+
 static void grace_start(struct trash *t)
 {
     if (!t->catalog->is_quiet)
@@ -136,7 +149,7 @@ static void on_renamed(struct env_job *job)
         TRACE_INFO(c->env->trace, "%s/%s is in the trash", c->partitions_folder, t->name);
         grace_start(t);
     } else {
-        if (s == STATUS_NOT_FOUND) erased_add(c, &t->id);
+        if (s == STATUS_NOT_FOUND) erased(t);
         trash_free(t);
     }
     stop_answer(stop, s == STATUS_NOT_FOUND ? STATUS_OK : s);
@@ -164,56 +177,6 @@ static void on_grace(struct env_timer *timer)
     catalog_spawn(t->catalog, &t->job, remove_work, on_removed);
 }
 
-struct doomed {
-    struct env *env;
-    const char *folder;
-    char (*names)[256];
-    bool *is_folder;
-    size_t n;
-};
-
-static void doom(void *arg, const char *name, bool is_folder)
-{
-    struct doomed *d = arg;
-    d->names = realloc(d->names, (d->n + 1) * sizeof *d->names);
-    d->is_folder = realloc(d->is_folder, (d->n + 1) * sizeof *d->is_folder);
-    ASSERT(d->names != NULL);
-    ASSERT(d->is_folder != NULL);
-    snprintf(d->names[d->n], sizeof d->names[d->n], "%s", name);
-    d->is_folder[d->n++] = is_folder;
-}
-
-/* A replica's folder holds files and one level of folders (incoming). partition.meta goes last: as
- * long as it is there, a restart can tell whose folder it was. */
-static enum status remove_files(struct env *env, const char *folder, bool is_inner)
-{
-    struct doomed d = { .env = env, .folder = folder };
-    enum status s = env_path_list(env, folder, doom, &d);
-    bool has_meta = false;
-    char path[STORAGE_PATH_SIZE];
-    for (size_t i = 0; i < d.n && s == STATUS_OK; i++) {
-        path_join(path, folder, d.names[i]);
-        if (strcmp(d.names[i], "partition.meta") == 0)
-            has_meta = true;
-        else if (!d.is_folder[i])
-            s = env_path_unlink(env, path);
-        else
-            s = is_inner ? STATUS_IO : remove_files(env, path, true);
-    }
-    if (has_meta && s == STATUS_OK) {
-        path_join(path, folder, "partition.meta");
-        s = env_path_unlink(env, path);
-    }
-    free(d.names);
-    free(d.is_folder);
-    return s == STATUS_OK ? env_path_remove_folder(env, folder) : s;
-}
-
-enum status folder_remove(struct env *env, const char *folder)
-{
-    return remove_files(env, folder, false);
-}
-
 static void remove_work(struct env_job *job)
 {
     struct trash *t = CONTAINER_OF(job, struct trash, job);
@@ -223,7 +186,7 @@ static void remove_work(struct env_job *job)
     path_join(folder, c->trash_folder, t->name);
     if (t->id.raft_group == 0 && rlog_identify(c->env, folder, &found) == STATUS_OK)
         t->id.raft_group = found.raft_group;
-    t->result = folder_remove(c->env, folder);
+    t->result = rlog_remove_some(c->env, folder, FILES_AT_ONCE);
     if (t->result == STATUS_OK) durable_sync_folder(c->env, c->trash_folder);
 }
 
@@ -232,6 +195,10 @@ static void on_removed(struct env_job *job)
     struct trash *t = CONTAINER_OF(job, struct trash, job);
     struct catalog *c = t->catalog;
     catalog_job_done(c);
+    if (t->result == STATUS_BUSY) {
+        if (!c->is_quiet) catalog_spawn(c, &t->job, remove_work, on_removed);
+        return;
+    }
     if (t->result != STATUS_OK) {
         TRACE_WARN(c->env->trace, "%s/%s cannot be removed: %s", c->trash_folder, t->name,
                    status_text(t->result));
@@ -239,9 +206,7 @@ static void on_removed(struct env_job *job)
         return;
     }
     TRACE_INFO(c->env->trace, "%s/%s is removed", c->trash_folder, t->name);
-    if (t->id.raft_group != 0)
-        hard_state_forget(host_shard(c->opts.host)->hard_state, t->id.raft_group, t->id.replica_id);
-    erased_add(c, &t->id);
+    erased(t);
     trash_free(t);
 }
 

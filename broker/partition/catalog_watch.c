@@ -72,6 +72,15 @@ void catalog_disk(const struct catalog *c, uint64_t *free_bytes, uint64_t *total
     *total_bytes = c->disk.total_bytes;
 }
 
+/* So that it does not make the disk low; on one that is, it may be what frees room again, and leaves what a
+ * log needs to go on (common/raft/life.c). */
+uint64_t catalog_disk_to_leave(const struct catalog *c)
+{
+    uint64_t low = c->opts.low_disk_bytes, least = 2 * LIMIT_BATCH_BYTES;
+    if (!c->shard.is_disk_low) return low + least;
+    return low < least ? low : least;
+}
+
 /* ---- ages ---- */
 
 static void on_retention(struct env_timer *t)
@@ -80,8 +89,8 @@ static void on_retention(struct env_timer *t)
     int64_t wall_ms = env_wall_ms(c->env);
     for (struct hosting *h = c->hostings; h != NULL; h = h->hh.next) {
         if (h->state != HOSTING_RUNNING) continue;
+        partition_roll_if_due(h->partition, wall_ms); /* first: the last file does not go */
         partition_retain(h->partition, wall_ms);
-        partition_roll_if_due(h->partition, wall_ms);
     }
     env_timer_start(c->env, &c->retention, c->opts.retention_check_ms, on_retention);
 }

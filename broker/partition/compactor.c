@@ -108,7 +108,8 @@ static void begin(struct compactor *c, const struct choice *chosen)
         .log = { .below_index = chosen->plan.below_index,
                  .now_ms = chosen->wall_ms,
                  .delete_retention_ms = spec->config.delete_retention_ms,
-                 .keys_max = KEYS_MAX },
+                 .keys_max = KEYS_MAX,
+                 .leaves_bytes = catalog_disk_to_leave(c->catalog) },
         .cb = on_compacted,
     };
     replica_compact_start(partition_replica(chosen->partition), &c->run);

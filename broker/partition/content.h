@@ -16,7 +16,10 @@ struct content_type {
     /* Whatever is not OK ends the process: these records are ours alone, and to skip one would let
      * replicas differ. */
     enum status (*apply)(void *content, const struct record_batch *b);
-    struct buf *(*save)(const void *content);
+    /* As it is now, to be saved while more is applied. It holds the loop up: it copies, and no more. */
+    void *(*freeze)(const void *content);
+    /* By a job. */
+    struct buf *(*save)(void *take_frozen);
     /* Into an empty one. MALFORMED, UNSUPPORTED_VERSION. */
     enum status (*load)(void *content, struct slice bytes);
 };

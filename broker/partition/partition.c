@@ -68,10 +68,9 @@ void partition_end(struct partition *p)
 void partition_configure(struct partition *p, const struct topic_config *config)
 {
     p->spec.config = *config;
-    struct rlog *log = p->replica != NULL ? replica_log(p->replica) : NULL;
-    if (log != NULL)
-        rlog_set_options(log,
-                         (struct rlog_options){ .segment_bytes = (uint64_t)config->segment_bytes });
+    if (p->replica != NULL)
+        replica_set_options(p->replica, (struct rlog_options){
+                                            .segment_bytes = (uint64_t)config->segment_bytes });
 }
 
 void partition_found(struct partition *p)
@@ -135,7 +134,8 @@ uint64_t partition_high_watermark(const struct partition *p)
 
 bool partition_is_about_to_serve(const struct partition *p)
 {
-    return p->role == REPLICA_LEADER && !p->is_serving && !p->is_ended;
+    return p->role == REPLICA_LEADER && !p->is_serving && !p->is_ended &&
+           env_now_ms(p->shard->env) < p->elected_ms + PARTITION_READY_WAIT_MS;
 }
 
 /* ---- the state machine: what raft tells ---- */
@@ -223,6 +223,7 @@ static void on_role_changed(void *machine, enum replica_role role, uint32_t term
     p->role = role;
     p->term = term;
     p->is_serving = false;
+    p->elected_ms = env_now_ms(p->shard->env);
     if (role != REPLICA_LEADER) {
         if (was_leader && !MUTATION(PENDING_KEPT)) producers_drop_pending(p->producers);
         appends_fail_waiting(p, STATUS_NOT_LEADER);
@@ -238,6 +239,7 @@ static void on_serving(void *machine, uint32_t term)
     p->term = term;
     p->is_serving = true; /* P3 */
     p->serves_since_ms = env_now_ms(p->shard->env);
+    p->serves_from = p->high_watermark;
     env_timer_stop(p->shard->env, &p->ready_timer);
     appends_drain(p);
     p->shard->on_leadership(p->shard->owner, p);

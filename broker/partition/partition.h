@@ -147,9 +147,10 @@ void partition_unwatch(struct partition_watch *w);
 
 /* ---- waiting until it serves ---- */
 
-/* A leader of this moment without its own-term commit: worth waiting for, at most 500 ms. */
-bool partition_is_about_to_serve(const struct partition *p);
 enum { PARTITION_READY_WAIT_MS = 500 };
+/* A leader of the last 500 ms without its own-term commit: worth waiting for. After that it is none: its disk
+ * hangs, or it was deposed and does not know. */
+bool partition_is_about_to_serve(const struct partition *p);
 
 /* ---- moving the log start ---- */
 

@@ -24,6 +24,8 @@
 enum { BUSY_RETRY_MS = 20 };
 /* Batches that a client sent one after the other arrive within this time. */
 enum { TOGETHER_MS = 1000 };
+/* And so long a client waits for the answer of one that hangs: librdkafka's socket.timeout.ms. */
+enum { CLIENT_PATIENCE_MS = 60000 };
 
 static void on_answer(struct env_deferred *d);
 static void on_ready_timeout(struct env_timer *t);
@@ -125,7 +127,8 @@ static enum status check_times(const struct partition *p, const struct record_ba
     if ((b->attributes & BATCH_LOG_APPEND_TIME) != 0) return STATUS_BAD_TIMESTAMP; /* not theirs */
     if (b->max_timestamp_ms < 0) return STATUS_OK;
     int64_t now_ms = env_wall_ms(p->shard->env);
-    bool is_refused = is_later(b->max_timestamp_ms, now_ms, c->timestamp_after_max_ms) ||
+    bool is_ahead = is_later(b->max_timestamp_ms, now_ms, c->timestamp_after_max_ms);
+    bool is_refused = (is_ahead && !MUTATION(FUTURE_TAKEN)) ||
                       is_later(now_ms, b->base_timestamp_ms, c->timestamp_before_max_ms);
     return is_refused ? STATUS_BAD_TIMESTAMP : STATUS_OK;
 }
@@ -169,6 +172,13 @@ static bool may_follow_a_refused_one(const struct partition *p)
     return env_now_ms(p->shard->env) - p->serves_since_ms < TOGETHER_MS;
 }
 
+/* Or it is on its way to the leader before, which hangs: until its client gives that up, or writes here. */
+static bool may_follow_one_elsewhere(const struct partition *p, uint64_t last_offset)
+{
+    return last_offset < p->serves_from &&
+           env_now_ms(p->shard->env) - p->serves_since_ms < CLIENT_PATIENCE_MS;
+}
+
 /* "Out of order" ends an idempotent producer for good. A leader that slept and was succeeded does not
  * know what others acknowledged since, and may believe for a while that it leads: it asks first. */
 static void refuse_out_of_order(struct partition *p, struct partition_append *a)
@@ -210,7 +220,7 @@ static bool joined_known(struct partition *p, struct partition_append *a, enum s
         return true;
     }
     case PRODUCERS_OUT_OF_ORDER:
-        if (may_follow_a_refused_one(p)) {
+        if (may_follow_a_refused_one(p) || may_follow_one_elsewhere(p, offset)) {
             *refused = STATUS_NOT_LEADER;
             return false;
         }
@@ -339,6 +349,46 @@ static void on_trimmed(struct proposal *proposal, enum status result)
     t->cb(t, result);
 }
 
+/* A checkpoint keeps the newest entries for followers that lack them, however large they are. Where much of
+ * what is deleted would stay for that, barriers take its place: the next writer may be long in coming, and on a low
+ * disk there is none. */
+enum { KEPT_ENTRIES = LIMIT_INFLIGHT_ENTRIES + 1 };
+#define KEPT_BYTES_MAX MIB(8)
+
+static void on_filler(struct proposal *proposal, enum status result)
+{
+    free(proposal);
+}
+
+static bool would_stay(const struct rlog *log, uint64_t log_start_offset)
+{
+    size_t n;
+    uint64_t bytes = 0, end = rlog_last_index(log) + 1;
+    struct rlog_segment_facts *segments = rlog_all_segments(log, &n);
+    for (size_t i = 0; i + 1 < n && segments[i].offset_end <= log_start_offset; i++)
+        if (segments[i].last_index + KEPT_ENTRIES >= end) bytes += segments[i].size_bytes;
+    free(segments);
+    return bytes > KEPT_BYTES_MAX;
+}
+
+static void push_out(struct partition *p, uint64_t log_start_offset)
+{
+    if (!would_stay(replica_log(p->replica), log_start_offset)) return;
+    enum status s = STATUS_OK;
+    for (int i = 0; i < KEPT_ENTRIES && s == STATUS_OK; i++) {
+        struct proposal *filler = calloc(1, sizeof *filler);
+        ASSERT(filler != NULL);
+        struct buf *b = internal_batch_new(p->shard->account, INTERNAL_BARRIER, slice_of("", 0),
+                                           env_wall_ms(p->shard->env));
+        *filler = (struct proposal){ .type = ENTRY_BARRIER,
+                                     .piece = { .buf = b, .slice = buf_slice(b) },
+                                     .cb = on_filler };
+        s = replica_propose(p->replica, filler);
+        if (s != STATUS_OK) free(filler); /* what stays goes with a later start */
+        buf_unref(b);
+    }
+}
+
 static enum status trim_propose(struct partition *p, struct partition_trim *t)
 {
     enum status s = check_place(p);
@@ -346,6 +396,7 @@ static enum status trim_propose(struct partition *p, struct partition_trim *t)
     if (s != STATUS_OK || t->offset <= p->log_start_offset) return s;
     if (t->offset > p->high_watermark) return STATUS_OUT_OF_RANGE;
     if (MUTATION(LOG_START_UNCOMMITTED)) p->log_start_offset = t->offset;
+    push_out(p, t->offset);
     int64_t now_ms = env_wall_ms(p->shard->env);
     struct buf *b = internal_batch_log_start(p->shard->account, (int64_t)t->offset, now_ms);
     t->proposal = (struct proposal){

@@ -4,25 +4,10 @@
 #include <stdlib.h>
 
 #include "broker/partition/partition_impl.h"
-#include "common/base/assert.h"
 
 static struct rlog *log_of(const struct partition *p)
 {
     return p->replica != NULL && !p->is_ended ? replica_log(p->replica) : NULL;
-}
-
-/* All of them; the caller frees. */
-static struct rlog_segment_facts *segments_of(const struct rlog *log, size_t *n)
-{
-    struct rlog_segment_facts *segments = NULL;
-    size_t room = 64;
-    do {
-        room *= 2;
-        segments = realloc(segments, room * sizeof *segments);
-        ASSERT(segments != NULL);
-        *n = rlog_segments(log, segments, room);
-    } while (*n == room);
-    return segments;
 }
 
 /* ---- retention ---- */
@@ -37,7 +22,7 @@ void partition_retain(struct partition *p, int64_t wall_ms)
     struct rlog *log = log_of(p);
     if (log == NULL || !p->is_serving || p->is_retaining || !p->spec.config.is_deleted) return;
     size_t n;
-    struct rlog_segment_facts *segments = segments_of(log, &n);
+    struct rlog_segment_facts *segments = rlog_all_segments(log, &n);
     uint64_t start = retention_log_start(segments, n, &p->spec.config, p->log_start_offset,
                                          p->high_watermark, wall_ms);
     free(segments);
@@ -79,7 +64,7 @@ void partition_roll_if_due(struct partition *p, int64_t wall_ms)
     struct rlog *log = log_of(p);
     if (log == NULL) return;
     size_t n;
-    struct rlog_segment_facts *segments = segments_of(log, &n), last = segments[n - 1];
+    struct rlog_segment_facts *segments = rlog_all_segments(log, &n), last = segments[n - 1];
     free(segments);
     if (last.offset_end == last.offset_base) return;
     const struct topic_config *config = &p->spec.config;
@@ -102,7 +87,7 @@ struct cleaning partition_cleaning(const struct partition *p, int64_t wall_ms)
     struct cleaning_log of = { .clean_offset = facts.clean_offset,
                                .below_index = replica_compact_below(p->replica),
                                .high_watermark = p->high_watermark };
-    struct rlog_segment_facts *segments = segments_of(log, &of.n);
+    struct rlog_segment_facts *segments = rlog_all_segments(log, &of.n);
     of.segments = segments;
     struct cleaning plan = cleaning_plan(&of, &p->spec.config, wall_ms);
     free(segments);

@@ -133,6 +133,14 @@ static enum status look_inside(struct partition_find *f, const struct record_bat
     return found ? STATUS_OK : STATUS_NOT_FOUND;
 }
 
+/* What nobody here can open may hold the record: who begins there misses nothing. */
+static void take_whole(struct partition_find *f, const struct entry *e)
+{
+    f->offset = e->offset > f->log_start_offset ? e->offset : f->log_start_offset;
+    f->found_ms = e->timestamp_max_ms;
+    f->result = STATUS_OK;
+}
+
 static void look_work(struct env_job *job)
 {
     struct partition_find *f = CONTAINER_OF(job, struct partition_find, job);
@@ -141,9 +149,12 @@ static void look_work(struct env_job *job)
     f->result = record_batch_view(f->read.entries[0].piece.slice, &batch);
     if (f->result != STATUS_OK) return;
     f->result = decompress(record_batch_codec(&batch), batch.records, DECOMPRESS_BYTES_MAX, &plain);
-    if (f->result != STATUS_OK) return;
-    f->result = look_inside(f, &batch, plain.bytes);
-    decompressed_close(&plain);
+    if (f->result == STATUS_OK) {
+        f->result = look_inside(f, &batch, plain.bytes);
+        decompressed_close(&plain);
+    }
+    if (f->result == STATUS_CORRUPT || f->result == STATUS_TOO_BIG)
+        take_whole(f, &f->read.entries[0]);
 }
 
 static void on_looked(struct env_job *job)

@@ -15,7 +15,7 @@
 
 struct partition_find {
     int64_t timestamp_ms; /* INT64_MAX: the record with the largest time */
-    /* Once, never from inside partition_find_start. NOT_LEADER, NOT_FOUND, FAULTY, CORRUPT. */
+    /* Once, never from inside partition_find_start. NOT_LEADER, NOT_FOUND, FAULTY, NO_MEMORY. */
     void (*cb)(struct partition_find *f, enum status result);
     uint64_t offset;  /* filled */
     int64_t found_ms; /* filled */

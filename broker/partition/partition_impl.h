@@ -28,7 +28,9 @@ struct partition {
     uint64_t log_start_offset;
     uint64_t log_start_checkpointed;
     bool is_serving;          /* own-term commit applied, still leader */
+    uint64_t elected_ms;      /* when it last changed its role */
     uint64_t serves_since_ms; /* and since when nothing was refused for want of room or time */
+    uint64_t serves_from;     /* first offset that it gave out in this term */
     bool is_closing_committed;
     bool is_ended;
     enum replica_role role;

@@ -5,11 +5,11 @@
  *   producers (length u32, producers_save), content (length u32, as its type saves it; from version
  *   2 on), CRC32C of all before it
  *
- * 1 partition_checkpoint    encode on the loop     -
- * 2 write_work (job)        write, sync            no room: DISK_FULL; a sync error ends the process
+ * 1 partition_checkpoint    what it is now; of its content a copy, which may be tens of MB
+ * 2 write_work (job)        encode, write, sync    no room: DISK_FULL; any other error ends the process
  * 3 on_written              name it, call back
- * and back: partition_import_state -> read_work (job) -> on_read: decode; CORRUPT makes the replica
- * faulty */
+ * and back: partition_import_state -> read_work (job): decode -> on_read: the partition's from now on;
+ * CORRUPT makes the replica faulty */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +18,7 @@
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/base/mutation.h"
+#include "common/storage/durable.h"
 #include "proto/wire.h"
 
 enum {
@@ -32,7 +33,14 @@ struct state_job {
     struct partition *partition;
     struct env *env;
     char path[512];
-    struct buf *bytes; /* to write, or read; NULL */
+    struct buf *bytes; /* to write, as far as they are encoded, or read; NULL */
+    const struct content_type *content_type;
+    void *frozen; /* its content, to write; NULL: it has none */
+    /* As they were read. */
+    uint64_t high_watermark, log_start_offset;
+    uint8_t flags;
+    struct slice producers;
+    void *content; /* NULL: none, or it is the partition's already */
     enum status result;
     struct state_checkpoint *checkpoint;
     struct state_export *export;
@@ -63,7 +71,8 @@ static void put_part(struct writer *w, struct buf *take_part)
     buf_unref(take_part);
 }
 
-static struct buf *state_encode(const struct partition *p, uint64_t index)
+/* All but the content. */
+static struct buf *encode_head(const struct partition *p, uint64_t index)
 {
     struct writer w;
     writer_init(&w, NULL);
@@ -74,23 +83,24 @@ static struct buf *state_encode(const struct partition *p, uint64_t index)
     write_uint64(&w, p->log_start_offset);
     write_uint8(&w, p->is_closing_committed ? FLAG_CLOSING : 0);
     put_part(&w, producers_save(p->producers));
-    put_part(&w, p->content_type != NULL ? p->content_type->save(p->content) : buf_new(NULL, 0));
-    struct buf *body = writer_finish_buf(&w);
-    ASSERT(body != NULL);
-    writer_init(&w, NULL);
-    write_raw(&w, buf_slice(body));
-    write_uint32(&w, crc32c(0, body->bytes, body->size_bytes));
-    buf_unref(body);
-    struct buf *all = writer_finish_buf(&w);
-    ASSERT(all != NULL);
-    return all;
+    struct buf *head = writer_finish_buf(&w);
+    ASSERT(head != NULL);
+    return head;
+}
+
+static void take_state(struct state_job *j, uint64_t index)
+{
+    struct partition *p = j->partition;
+    j->bytes = encode_head(p, index);
+    j->content_type = p->content_type;
+    if (p->content_type != NULL) j->frozen = p->content_type->freeze(p->content);
 }
 
 void partition_checkpoint(void *machine, struct state_checkpoint *op)
 {
     struct state_job *j = state_job_new(machine);
     j->checkpoint = op;
-    j->bytes = state_encode(j->partition, op->index);
+    take_state(j, op->index);
     snprintf(op->state_name, sizeof op->state_name, "state-%020" PRIu64, op->index);
     snprintf(j->path, sizeof j->path, "%s/%s", op->folder, op->state_name);
     env_spawn(j->env, &j->job, ENV_JOB_OTHER, write_work, on_written);
@@ -103,22 +113,42 @@ void partition_export_state(void *machine, struct state_export *op)
     replica_facts(j->partition->replica, &rf);
     op->index = rf.applied_index;
     j->export = op;
-    j->bytes = state_encode(j->partition, op->index);
+    take_state(j, op->index);
     snprintf(j->path, sizeof j->path, "%s", op->path);
     env_spawn(j->env, &j->job, ENV_JOB_OTHER, write_work, on_written);
+}
+
+static struct buf *encode_all(struct buf *take_head, struct buf *take_content)
+{
+    struct writer w;
+    writer_init(&w, NULL);
+    write_raw(&w, buf_slice(take_head));
+    buf_unref(take_head);
+    put_part(&w, take_content);
+    struct buf *body = writer_finish_buf(&w);
+    ASSERT(body != NULL);
+    writer_init(&w, NULL);
+    write_raw(&w, buf_slice(body));
+    write_uint32(&w, crc32c(0, body->bytes, body->size_bytes));
+    buf_unref(body);
+    struct buf *all = writer_finish_buf(&w);
+    ASSERT(all != NULL);
+    return all;
 }
 
 static void write_work(struct env_job *job)
 {
     struct state_job *j = CONTAINER_OF(job, struct state_job, job);
     struct env_file *file = NULL;
+    j->bytes = encode_all(j->bytes,
+                          j->frozen != NULL ? j->content_type->save(j->frozen) : buf_new(NULL, 0));
     j->result = env_file_open(j->env, j->path, ENV_OPEN_WRITE | ENV_OPEN_CREATE_OR_OPEN, &file);
-    if (j->result == STATUS_OK) j->result = env_file_truncate(file, 0);
-    if (j->result == STATUS_OK)
-        j->result = env_file_write(file, j->bytes->bytes, j->bytes->size_bytes, 0);
-    if (j->result == STATUS_OK && env_file_datasync(file) != STATUS_OK)
-        env_fatal(j->env, "%s: sync failed, what is on the disk is unknown", j->path);
+    if (j->result != STATUS_OK) return;
+    durable_truncate(j->env, file, j->path, 0);
+    j->result = durable_write(j->env, file, j->path, j->bytes->bytes, j->bytes->size_bytes, 0);
+    if (j->result == STATUS_OK) durable_sync(j->env, file, j->path);
     env_file_close(file);
+    if (j->result != STATUS_OK) durable_unlink(j->env, j->path); /* nobody else knows of it */
 }
 
 static void on_written(struct env_job *job)
@@ -138,8 +168,33 @@ void partition_import_state(void *machine, struct state_import *op)
 {
     struct state_job *j = state_job_new(machine);
     j->import = op;
+    j->content_type = j->partition->content_type;
     snprintf(j->path, sizeof j->path, "%s", op->path != NULL ? op->path : "");
     env_spawn(j->env, &j->job, ENV_JOB_OTHER, read_work, on_read);
+}
+
+static enum status state_decode(struct state_job *j)
+{
+    struct slice bytes = buf_slice(j->bytes);
+    if (bytes.n < sizeof(uint32_t)) return STATUS_CORRUPT;
+    struct slice body = slice_of(bytes.at, bytes.n - sizeof(uint32_t));
+    struct reader seal = reader_of(slice_of(body.at + body.n, sizeof(uint32_t)));
+    if (read_uint32(&seal) != crc32c(0, body.at, body.n)) return STATUS_CORRUPT;
+    struct reader rd = reader_of(body);
+    if (read_uint32(&rd) != STATE_MAGIC) return STATUS_CORRUPT;
+    uint16_t version = read_uint16(&rd);
+    if (version < 1 || version > STATE_VERSION) return STATUS_UNSUPPORTED_VERSION;
+    if (read_uint64(&rd) != j->import->index) return STATUS_CORRUPT; /* of another checkpoint */
+    j->high_watermark = read_uint64(&rd);
+    j->log_start_offset = read_uint64(&rd);
+    j->flags = read_uint8(&rd);
+    j->producers = read_raw(&rd, read_uint32(&rd));
+    struct slice content = version < 2 ? SLICE_NULL : read_raw(&rd, read_uint32(&rd));
+    enum status s = reader_done(&rd);
+    if (s != STATUS_OK || MUTATION(CONTENT_NOT_IN_SNAPSHOT)) return s;
+    if (j->content_type == NULL) return content.n == 0 ? STATUS_OK : STATUS_CORRUPT;
+    j->content = j->content_type->begin();
+    return j->content_type->load(j->content, content);
 }
 
 static void read_work(struct env_job *job)
@@ -158,46 +213,26 @@ static void read_work(struct env_job *job)
     }
     if (j->result == STATUS_OK && got != size_bytes) j->result = STATUS_CORRUPT;
     env_file_close(file);
+    if (j->result == STATUS_OK) j->result = state_decode(j);
 }
 
-static void content_begin(struct partition *p)
+static void content_replace(struct partition *p, void *take_content)
 {
-    if (p->content_type == NULL) return;
-    p->content_type->end(p->content);
-    p->content = p->content_type->begin();
+    if (p->content_type != NULL) p->content_type->end(p->content);
+    p->content = take_content;
 }
 
-static enum status content_load(struct partition *p, struct slice bytes)
+static enum status state_take(struct partition *p, struct state_job *j)
 {
-    content_begin(p);
-    if (p->content_type == NULL) return bytes.n == 0 ? STATUS_OK : STATUS_CORRUPT;
-    return p->content_type->load(p->content, bytes);
-}
-
-static enum status state_decode(struct partition *p, struct slice bytes, uint64_t index)
-{
-    if (bytes.n < sizeof(uint32_t)) return STATUS_CORRUPT;
-    struct slice body = slice_of(bytes.at, bytes.n - sizeof(uint32_t));
-    struct reader seal = reader_of(slice_of(body.at + body.n, sizeof(uint32_t)));
-    if (read_uint32(&seal) != crc32c(0, body.at, body.n)) return STATUS_CORRUPT;
-    struct reader rd = reader_of(body);
-    if (read_uint32(&rd) != STATE_MAGIC) return STATUS_CORRUPT;
-    uint16_t version = read_uint16(&rd);
-    if (version < 1 || version > STATE_VERSION) return STATUS_UNSUPPORTED_VERSION;
-    if (read_uint64(&rd) != index) return STATUS_CORRUPT; /* of another checkpoint */
-    uint64_t high_watermark = read_uint64(&rd);
-    uint64_t log_start_offset = read_uint64(&rd);
-    uint8_t flags = read_uint8(&rd);
-    struct slice producers = read_raw(&rd, read_uint32(&rd));
-    struct slice content = version < 2 ? SLICE_NULL : read_raw(&rd, read_uint32(&rd));
-    enum status s = reader_done(&rd);
-    if (s == STATUS_OK && !MUTATION(PRODUCERS_NOT_IN_SNAPSHOT))
-        s = producers_load(p->producers, producers);
-    if (s == STATUS_OK && !MUTATION(CONTENT_NOT_IN_SNAPSHOT)) s = content_load(p, content);
+    enum status s = MUTATION(PRODUCERS_NOT_IN_SNAPSHOT)
+                        ? STATUS_OK
+                        : producers_load(p->producers, j->producers);
     if (s != STATUS_OK) return s;
-    p->high_watermark = high_watermark;
-    p->log_start_offset = p->log_start_checkpointed = log_start_offset;
-    p->is_closing_committed = (flags & FLAG_CLOSING) != 0;
+    if (j->content != NULL) content_replace(p, j->content);
+    j->content = NULL;
+    p->high_watermark = j->high_watermark;
+    p->log_start_offset = p->log_start_checkpointed = j->log_start_offset;
+    p->is_closing_committed = (j->flags & FLAG_CLOSING) != 0;
     return STATUS_OK;
 }
 
@@ -205,7 +240,7 @@ static void state_begin_empty(struct partition *p)
 {
     producers_free(p->producers);
     p->producers = producers_new(PRODUCER_EXPIRATION_MS);
-    content_begin(p);
+    if (p->content_type != NULL) content_replace(p, p->content_type->begin());
     p->high_watermark = p->log_start_offset = p->log_start_checkpointed = 0;
     p->is_closing_committed = false;
 }
@@ -216,9 +251,10 @@ static void on_read(struct env_job *job)
     if (j->result == STATUS_OK && j->bytes == NULL)
         state_begin_empty(j->partition);
     else if (j->result == STATUS_OK)
-        j->result = state_decode(j->partition, buf_slice(j->bytes), j->import->index);
+        j->result = state_take(j->partition, j);
     if (j->result == STATUS_MALFORMED || j->result == STATUS_NOT_FOUND)
         j->result = STATUS_CORRUPT; /* partition.meta names it: it must be there */
+    if (j->content != NULL) j->content_type->end(j->content);
     buf_unref(j->bytes);
     j->import->cb(j->import, j->result);
     free(j);

@@ -166,13 +166,14 @@ enum producers_verdict producers_check(struct producers *p, const struct produce
     if (r == NULL) return b->sequence_first == 0 ? PRODUCERS_APPEND : PRODUCERS_MIDDLE;
     enum producers_verdict verdict;
     const struct pending *last = pending_last(r);
+    const struct sequence_range *before = last != NULL ? &last->range : &r->kept[r->kept_n - 1];
     int16_t epoch = last != NULL ? last->epoch : r->epoch;
+    *offset = before->offset;
     if (b->epoch < epoch) return PRODUCERS_FENCED;
     if (b->epoch > epoch) return b->sequence_first == 0 ? PRODUCERS_APPEND : PRODUCERS_OUT_OF_ORDER;
     if (find_repeat(r, b, &verdict, offset, index)) return verdict;
-    int32_t sequence_last = last != NULL ? last->range.last : r->kept[r->kept_n - 1].last;
-    return b->sequence_first == sequence_add(sequence_last, 1) ? PRODUCERS_APPEND
-                                                               : PRODUCERS_OUT_OF_ORDER;
+    return b->sequence_first == sequence_add(before->last, 1) ? PRODUCERS_APPEND
+                                                              : PRODUCERS_OUT_OF_ORDER;
 }
 
 void producers_pend(struct producers *p, const struct producer_batch *b)

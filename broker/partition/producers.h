@@ -54,7 +54,7 @@ struct producers *producers_new(int64_t expiration_ms);
 void producers_free(struct producers *p);
 size_t producers_count(const struct producers *p);
 
-/* offset and index of the earlier batch are filled for REPEAT and IN_FLIGHT. */
+/* offset and index of the earlier batch are filled for REPEAT and IN_FLIGHT, offset for OUT_OF_ORDER: its last. */
 enum producers_verdict producers_check(struct producers *p, const struct producer_batch *b,
                                        uint64_t *offset, uint64_t *index);
 /* The leader appended it (after APPEND or MIDDLE). */

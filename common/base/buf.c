@@ -79,3 +79,11 @@ void buf_unref(struct buf *b)
     free(b);
     if (a != NULL) account_subtract(a, size_bytes);
 }
+
+struct piece piece_keep(struct account *account, struct piece p)
+{
+    if (p.buf != NULL && p.slice.n >= p.buf->size_bytes / 2)
+        return (struct piece){ buf_ref(p.buf), p.slice };
+    struct buf *copy = buf_copy(account, p.slice);
+    return (struct piece){ copy, buf_slice(copy) };
+}

@@ -78,4 +78,9 @@ struct piece {
     struct slice slice; /* inside buf->bytes */
 };
 
+/* A reference of one's own to what stays for long, as in a log's tail: to a copy if it is less than half
+ * of its buf. So what is kept takes twice its own bytes at most, and who has a budget for those holds no
+ * memory that everybody waits for. */
+struct piece piece_keep(struct account *account, struct piece p);
+
 #endif

@@ -55,6 +55,10 @@
 #define LIMIT_TOPIC_NAME 249
 #define LIMIT_REPLICATION 5
 #define LIMIT_PARTITIONS_PER_TOPIC 10000
+/* Of all topics together, internal ones apart. The leading controller reads and compares all of them in one
+ * piece after each change, 9 us each, and who is silent for an election timeout leads no more: at 100,000 none
+ * would for long. More: POLICY_VIOLATION. */
+#define LIMIT_PARTITIONS 50000
 #define LIMIT_BROKERS 1024
 #define LIMIT_CONTROLLERS 5
 /* Protocols that one member of a consumer group offers to assign partitions by. More: INVALID_REQUEST. */

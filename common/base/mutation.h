@@ -115,7 +115,9 @@
     X(92, EPOCH_UNSTORED, "a member hears of its new epoch before that is committed")              \
     X(93, LEFT_BEHIND_GOES_ON, "a member goes on in an epoch that was given up")                   \
     X(94, REVOCATION_FOR_EVER, "a member that does not let go keeps the others waiting for ever")  \
-    X(95, FAILED_STORE_FORGOTTEN, "what could not be stored is never stored")
+    X(95, FAILED_STORE_FORGOTTEN, "what could not be stored is never stored")                      \
+    X(96, NO_LIMIT_IS_A_SIZE, "retention takes -1, no limit, for a number of bytes")               \
+    X(97, FUTURE_TAKEN, "a client writes records of a far future, which retention never reaches")
 
 enum mutation {
 #define X(number, name, wrong) MUTATION_##name = (number),
@@ -124,7 +126,7 @@ enum mutation {
 #undef X
 };
 
-#ifdef FLOTILLA_MUTANT
+#ifdef FLOTILLA_MUTANTS
 extern int mutation_in_force; /* tests/mutants/mutation.c */
 extern volatile unsigned char *mutation_reached;
 #define MUTATION(name) (mutation_reached[MUTATION_##name] = 1, mutation_in_force == MUTATION_##name)

@@ -90,11 +90,18 @@ static enum status lz4(struct slice in, struct output *o)
 
 static enum status zstd(struct slice in, struct output *o)
 {
-    enum { LEVEL = 3 }; /* its window is 2 MiB; clients must know 8 */
+    enum { LEVEL = 3, WINDOW_LOG = 23 }; /* clients must know 8 MiB: producers may have used them */
     enum status s = output_new(o, ZSTD_compressBound(in.n));
     if (s != STATUS_OK) return s;
-    o->n = ZSTD_compress(o->at, o->n, in.at, in.n, LEVEL);
-    if (!ZSTD_isError(o->n)) return STATUS_OK;
+    ZSTD_CCtx *z = ZSTD_createCCtx();
+    if (z != NULL) {
+        ZSTD_CCtx_setParameter(z, ZSTD_c_compressionLevel, LEVEL);
+        ZSTD_CCtx_setParameter(z, ZSTD_c_windowLog, WINDOW_LOG);
+        ZSTD_CCtx_setParameter(z, ZSTD_c_enableLongDistanceMatching, 1);
+        o->n = ZSTD_compress2(z, o->at, o->n, in.at, in.n);
+        ZSTD_freeCCtx(z);
+        if (!ZSTD_isError(o->n)) return STATUS_OK;
+    }
     free(o->at);
     o->at = NULL;
     return STATUS_NO_MEMORY;

@@ -26,6 +26,8 @@ static const struct word words[] = {
       "say whether the configuration is valid, and end" },
     { "--print-config", false, ARGUMENTS_PRINT_CONFIG, "--print-config",
       "print the values in force and where each comes from, as YAML, and end" },
+    { "--recover", false, ARGUMENTS_RECOVER, "--recover",
+      "go on from this data folder alone, most other controllers' are lost, and end" },
     { "--version", false, ARGUMENTS_VERSION, "--version", "print the version and end" },
     { "--help", false, ARGUMENTS_HELP, "--help", "print this and end" },
     { "-h", false, ARGUMENTS_HELP, NULL, NULL },
@@ -67,11 +69,12 @@ static bool take_value(struct arguments *a, const struct word *w, const char *va
     return true;
 }
 
-/* --help beats --version beats the others; of --check-config and --print-config the last counts. */
+/* --help beats --version beats the others; of --check-config and --print-config the last counts, and
+ * --recover only by itself: who checks wants nothing changed. */
 static void take_action(struct arguments *a, enum arguments_action action)
 {
-    if (action >= ARGUMENTS_VERSION ? action > a->action : a->action < ARGUMENTS_VERSION)
-        a->action = action;
+    bool is_one_of_two = action == ARGUMENTS_CHECK_CONFIG || action == ARGUMENTS_PRINT_CONFIG;
+    if (is_one_of_two ? a->action < ARGUMENTS_VERSION : action > a->action) a->action = action;
 }
 
 static bool parse(int argc, char *const *argv, struct arguments *a, struct err *err)
@@ -129,10 +132,11 @@ static const char *const examples[CONFIG_PROGRAMS] = {
     "  FLOTILLA_NODE_ID=2 flotilla-controller --config controller.yaml --print-config\n",
 };
 
-static void help_words(struct config_text *t)
+static void help_words(enum config_program program, struct config_text *t)
 {
     for (size_t i = 0; i < WORDS; i++) {
-        if (words[i].usage == NULL) continue;
+        bool is_foreign = words[i].action == ARGUMENTS_RECOVER && program != CONFIG_CONTROLLER;
+        if (words[i].usage == NULL || is_foreign) continue;
         config_text_add(t, "  %s", words[i].usage);
         config_text_pad(t, 20);
         config_text_add(t, "%s\n", words[i].help);
@@ -162,7 +166,7 @@ char *arguments_help(enum config_program program)
     config_text_add(&t, "Usage: %s [--config FILE] [--set KEY=VALUE]...\n\n", name);
     config_text_wrap(&t, "", HELP_WIDTH, abouts[program]);
     config_text_add(&t, "\n");
-    help_words(&t);
+    help_words(program, &t);
     config_text_add(&t,
                     "\nOptions come from, later ones winning: their defaults, the file, the "
                     "environment, --set.\n"

@@ -13,6 +13,7 @@ enum { ARGUMENTS_SETS_MAX = 256 };
 
 enum arguments_action {
     ARGUMENTS_RUN,
+    ARGUMENTS_RECOVER, /* of a controller */
     ARGUMENTS_CHECK_CONFIG,
     ARGUMENTS_PRINT_CONFIG,
     ARGUMENTS_VERSION,
@@ -26,7 +27,7 @@ struct arguments {
     size_t sets_count;
 };
 
-/* INVALID with one sentence. --help and --version win over everything else. */
+/* INVALID with one sentence. --help and --version win over everything else, --recover over nothing. */
 enum status arguments_parse(int argc, char *const *argv, struct arguments *out, struct err *err);
 /* --help: usage, the sources and their order, examples, every option. Free it. */
 char *arguments_help(enum config_program program);

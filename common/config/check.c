@@ -151,12 +151,27 @@ static bool complete_listeners(struct config *c, struct err *err)
     return true;
 }
 
+/* Nobody could ask for a session that both allow. */
+static bool check_sessions(struct config *c, struct err *err)
+{
+    const struct config_broker *b = &c->values.broker;
+    struct config_slot min = config_slot_named(c, "group.min.session.timeout.ms");
+    struct config_slot max = config_slot_named(c, "group.max.session.timeout.ms");
+    bool is_max_newer = max.origin->source > min.origin->source;
+    char text[32];
+    if (b->group_session_min_ms <= b->group_session_max_ms) return true;
+    snprintf(text, sizeof text, "%lldms",
+             (long long)(is_max_newer ? b->group_session_max_ms : b->group_session_min_ms));
+    return config_refuse(c, is_max_newer ? &max : &min, slice_of_text(text), err, "is %s %s",
+                         is_max_newer ? "below" : "above", is_max_newer ? min.key : max.key);
+}
+
 static bool complete_broker(struct config *c, struct err *err)
 {
     struct config_broker *b = &c->values.broker;
     if (b->data[0] == '\0')
         snprintf(b->data, sizeof b->data, "./flotilla-data/broker-%d", (int)b->node_id);
-    return complete_listeners(c, err) && check_bound(c, b->insecure, err);
+    return complete_listeners(c, err) && check_bound(c, b->insecure, err) && check_sessions(c, err);
 }
 
 /* ---- controller ----------------------------------------------------------------------------- */

@@ -423,6 +423,13 @@ static bool is_of_kubernetes(const char *variable, const char *equals)
            (port[0] == '_' && isdigit((unsigned char)port[1]));
 }
 
+static void note_variable(struct config *c, struct slice variable)
+{
+    size_t n = strlen(c->variables);
+    snprintf(c->variables + n, sizeof c->variables - n, "%s%.*s", n > 0 ? ", " : "",
+             (int)variable.n, (const char *)variable.at);
+}
+
 /* What belongs to another of our programs is passed over: all may be started from one environment. */
 static bool load_variable(struct config *c, struct slice variable, struct slice value,
                           struct err *err)
@@ -438,6 +445,7 @@ static bool load_variable(struct config *c, struct slice variable, struct slice 
     }
     if (!slot_find(c, key, origin, &slot, err)) return false;
     *slot.origin = origin;
+    note_variable(c, variable);
     return take_text(c, &slot, value, err);
 }
 
@@ -513,6 +521,11 @@ void config_free(struct config *c)
     if (c == NULL) return;
     free(c->file_name);
     free(c);
+}
+
+const char *config_variables(const struct config *c)
+{
+    return c->variables;
 }
 
 const struct config_broker *config_broker(const struct config *c)

@@ -102,6 +102,7 @@ struct config_broker {
     int32_t offsets_replication; /* as default_replication */
     int32_t offsets_retention_minutes;
     int64_t group_session_min_ms, group_session_max_ms; /* that a member may ask for */
+    int64_t group_consumer_session_ms;                  /* of those who cannot ask */
     int32_t group_members_max;
 };
 
@@ -147,6 +148,8 @@ void config_free(struct config *c);
 const struct config_broker *config_broker(const struct config *c);
 const struct config_controller *config_controller(const struct config *c);
 
+/* The variables of the environment that count here, whatever the file says: "A, B"; "" = none. */
+const char *config_variables(const struct config *c);
 /* The values in force as YAML that loads again, each with its source as a comment. Free it. */
 char *config_print(const struct config *c);
 /* configs/reference-*.yaml: every option with its help, what it allows, its default. Free it. */

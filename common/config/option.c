@@ -178,6 +178,11 @@ const struct config_option config_options[] = {
     { "group.max.session.timeout.ms", CONFIG_DURATION, 1, DAYS(1), .plain_ms = true,
       .preset = "30m", OF_BROKER(group_session_max_ms),
       .help = "The longest session.timeout.ms that a member of a consumer group may have." },
+    { "group.consumer.session.timeout.ms", CONFIG_DURATION, 1, DAYS(1), .plain_ms = true,
+      .preset = "45s", OF_BROKER(group_consumer_session_ms),
+      .help = "The same for members that speak the protocol of KIP-848 (group.protocol=consumer), "
+              "who cannot ask for one. They are told to be heard every 5 s, or three times as "
+              "often as this." },
     { "group.max.size", CONFIG_INT, 1, INT32_MAX, .preset = "10000", OF_BROKER(group_members_max),
       .help = "Members that one consumer group may have. The next one is turned away." },
 };

@@ -69,9 +69,14 @@ enum config_start config_start(enum config_program program, int argc, char *cons
         *text = arguments_help(program);
         return CONFIG_START_DONE;
     }
+    if (a.action == ARGUMENTS_RECOVER && program != CONFIG_CONTROLLER) {
+        err_set(&err, "--recover: only a controller can; --help shows what there is");
+        return refuse(program, &err, text);
+    }
     if (load(program, &a, environment, read_file, config, &err) != STATUS_OK)
         return refuse(program, &err, text);
     if (a.action == ARGUMENTS_RUN) return CONFIG_START_RUN;
+    if (a.action == ARGUMENTS_RECOVER) return CONFIG_START_RECOVER;
     if (a.action == ARGUMENTS_PRINT_CONFIG)
         *text = config_print(*config);
     else

@@ -3,6 +3,7 @@
  *
  *   switch (config_start(CONFIG_BROKER, argc, argv, environ, read_file, &config, &text)) {
  *   case CONFIG_START_RUN:     break;
+ *   case CONFIG_START_RECOVER: ...
  *   case CONFIG_START_DONE:    fputs(text, stdout); free(text); return 0;
  *   case CONFIG_START_REFUSED: fputs(text, stderr); free(text); return 2;
  *   }
@@ -13,13 +14,18 @@
 #include "common/config/arguments.h"
 #include "common/config/config.h"
 
-enum config_start { CONFIG_START_RUN, CONFIG_START_DONE, CONFIG_START_REFUSED };
+enum config_start {
+    CONFIG_START_RUN,
+    CONFIG_START_RECOVER, /* controllers alone: --recover */
+    CONFIG_START_DONE,
+    CONFIG_START_REFUSED
+};
 
 /* The whole file, from malloc; NULL with why ("No such file or directory"). At most
  * CONFIG_FILE_BYTES_MAX + 1 bytes are looked at. */
 typedef char *(*config_read_file)(const char *path, size_t *size_bytes, struct err *err);
 
-/* RUN: *config is set. Otherwise *text is, with its newline; free it. */
+/* RUN, RECOVER: *config is set. Otherwise *text is, with its newline; free it. */
 enum config_start config_start(enum config_program program, int argc, char *const *argv,
                                char *const *environment, config_read_file read_file,
                                struct config **config, char **text);

@@ -24,6 +24,7 @@ enum { CONFIG_OPTIONS_MAX = 48, CONFIG_KEY_SIZE = 128, CONFIG_WHERE_SIZE = 256 }
 struct config {
     enum config_program program;
     char *file_name;
+    char variables[512]; /* that were taken, by name; cut at the end */
     union {
         struct config_broker broker;
         struct config_controller controller;

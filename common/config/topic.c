@@ -308,14 +308,3 @@ bool topic_name_is_valid(struct slice name)
     }
     return true;
 }
-
-bool topic_names_collide(struct slice a, struct slice b)
-{
-    if (a.n != b.n) return false;
-    for (size_t i = 0; i < a.n; i++) {
-        uint8_t x = a.at[i] == '.' ? '_' : a.at[i];
-        uint8_t y = b.at[i] == '.' ? '_' : b.at[i];
-        if (x != y) return false;
-    }
-    return true;
-}

@@ -69,7 +69,5 @@ void topic_config_text(const struct topic_config *c, const char *name, char out[
 
 /* Kafka's rules for topic names: [a-zA-Z0-9._-]{1,249}, not "." nor "..". */
 bool topic_name_is_valid(struct slice name);
-/* "a.b" and "a_b" collide in metric names: Kafka refuses the second. */
-bool topic_names_collide(struct slice a, struct slice b);
 
 #endif

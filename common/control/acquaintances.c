@@ -10,13 +10,19 @@
 /* Who lives says hello on a link that is silent for a second (mesh.c). */
 enum { SILENT_MS = 5000 };
 
+/* What was heard last of a folder. */
+struct folder_memory {
+    struct greeting greeting;
+    bool is_old_copy; /* what runs now, and was refused: greeting is of before */
+};
+
 struct acquaintance {
     struct key {
         int32_t role, node_id;
     } key;
-    struct greeting greeting;
-    bool is_old_copy;     /* what runs now, and was refused: greeting is of before */
-    unsigned connections; /* open, with this folder and boot */
+    struct folder_memory now;
+    struct folder_memory before; /* the folder that it had before this one; boot 0: none */
+    unsigned connections;        /* open, with this folder and boot */
     uint64_t heard_ms;
     UT_hash_handle hh;
 };
@@ -79,25 +85,25 @@ static bool is_alive(const struct acquaintances *a, const struct acquaintance *q
 }
 
 /* A copy counts its boots on from what it was: only its age tells. Once it was told so it may grow older
- * than what it should have been, and remains what it is. */
-static bool is_old_copy(struct acquaintance *q, const struct greeting *g)
+ * than what it should have been, with each start alone, and remains what it is. */
+static bool is_old_copy(struct folder_memory *m, const struct greeting *g)
 {
-    const struct greeting *known = &q->greeting;
-    if (g->boot > known->boot && g->age_at_start != 0 && g->age_at_start < known->age)
-        q->is_old_copy = true;
-    return g->boot > known->boot && q->is_old_copy;
+    const struct greeting *known = &m->greeting;
+    bool is_twin = g->boot == known->boot && g->draw != known->draw;
+    uint64_t least_age = is_twin ? known->age_at_start : known->age;
+    if (g->boot < known->boot || (g->boot == known->boot && !is_twin)) return false;
+    if (g->age_at_start != 0 && g->age_at_start < least_age) m->is_old_copy = true;
+    return m->is_old_copy;
 }
 
-static enum status judge_folder(const struct acquaintances *a, struct acquaintance *q,
-                                const struct greeting *g, struct err *err)
+static bool is_of(const struct folder_memory *m, const struct greeting *g)
 {
-    const struct greeting *known = &q->greeting;
-    if (!uuid_equal(known->folder_id, g->folder_id)) {
-        if (!is_alive(a, q)) return STATUS_OK;
-        err_set(err, "%s %d is alive with another data folder: two processes have one node id",
-                role_text(g), g->process.node_id);
-        return STATUS_CONFLICT;
-    }
+    return uuid_equal(m->greeting.folder_id, g->folder_id);
+}
+
+static enum status judge_start(struct folder_memory *m, const struct greeting *g, struct err *err)
+{
+    const struct greeting *known = &m->greeting;
     if (g->boot < known->boot && !MUTATION(LOWER_BOOT_ACCEPTED)) {
         err_set(err,
                 "%s %d says boot %llu, boot %llu was seen: its data folder is an old copy, give it "
@@ -106,7 +112,7 @@ static enum status judge_folder(const struct acquaintances *a, struct acquaintan
                 (unsigned long long)known->boot);
         return STATUS_FENCED;
     }
-    if (is_old_copy(q, g)) {
+    if (is_old_copy(m, g)) {
         err_set(
             err,
             "%s %d was seen with later promises than its data folder knows: that is an old copy, "
@@ -120,6 +126,19 @@ static enum status judge_folder(const struct acquaintances *a, struct acquaintan
         return STATUS_CONFLICT;
     }
     return STATUS_OK;
+}
+
+static enum status judge_folder(const struct acquaintances *a, struct acquaintance *q,
+                                const struct greeting *g, struct err *err)
+{
+    if (is_of(&q->now, g)) return judge_start(&q->now, g, err);
+    if (is_alive(a, q)) {
+        err_set(err, "%s %d is alive with another data folder: two processes have one node id",
+                role_text(g), g->process.node_id);
+        return STATUS_CONFLICT;
+    }
+    return q->before.greeting.boot != 0 && is_of(&q->before, g) ? judge_start(&q->before, g, err)
+                                                                : STATUS_OK;
 }
 
 static enum greeting_news news_of(const struct greeting *known, const struct greeting *g)
@@ -144,43 +163,53 @@ enum status acquaintances_judge(struct acquaintances *a, struct uuid own_cluster
     struct acquaintance *q = find(a, g->process);
     if (q == NULL) {
         q = add(a, g->process);
-        q->greeting = *g;
+        q->now.greeting = *g;
         q->heard_ms = env_now_ms(a->env);
         return STATUS_OK;
     }
     enum status s = judge_folder(a, q, g, err);
     if (s != STATUS_OK) return s;
-    *news = news_of(&q->greeting, g);
-    uint64_t age = *news == GREETING_SAME && q->greeting.age > g->age ? q->greeting.age : g->age;
+    *news = news_of(&q->now.greeting, g);
+    uint64_t age =
+        *news == GREETING_SAME && q->now.greeting.age > g->age ? q->now.greeting.age : g->age;
     if (*news != GREETING_SAME)
         q->connections = 0; /* those of an earlier run are on their way out */
-    if (*news == GREETING_OTHER_FOLDER) q->is_old_copy = false;
-    q->greeting = *g;
-    q->greeting.age = age; /* hellos on two connections may change places */
+    if (*news == GREETING_OTHER_FOLDER) {
+        q->before = q->now;
+        q->now.is_old_copy = false;
+    }
+    q->now.greeting = *g;
+    q->now.greeting.age = age; /* hellos on two connections may change places */
     q->heard_ms = env_now_ms(a->env);
     return STATUS_OK;
+}
+
+void acquaintances_make_way(struct acquaintances *a, const struct greeting *g)
+{
+    struct acquaintance *q = find(a, g->process);
+    if (q != NULL && !is_of(&q->now, g)) q->connections = 0;
 }
 
 void acquaintances_heard(struct acquaintances *a, const struct greeting *g)
 {
     struct acquaintance *q = find(a, g->process);
-    if (q != NULL && same_run(&q->greeting, g)) q->heard_ms = env_now_ms(a->env);
+    if (q != NULL && same_run(&q->now.greeting, g)) q->heard_ms = env_now_ms(a->env);
 }
 
 void acquaintances_connected(struct acquaintances *a, const struct greeting *g)
 {
     struct acquaintance *q = find(a, g->process);
-    if (q != NULL && same_run(&q->greeting, g)) q->connections++;
+    if (q != NULL && same_run(&q->now.greeting, g)) q->connections++;
 }
 
 void acquaintances_disconnected(struct acquaintances *a, const struct greeting *g)
 {
     struct acquaintance *q = find(a, g->process);
-    if (q != NULL && same_run(&q->greeting, g) && q->connections > 0) q->connections--;
+    if (q != NULL && same_run(&q->now.greeting, g) && q->connections > 0) q->connections--;
 }
 
 const struct greeting *acquaintances_find(const struct acquaintances *a, struct process_id process)
 {
     const struct acquaintance *q = find(a, process);
-    return q == NULL ? NULL : &q->greeting;
+    return q == NULL ? NULL : &q->now.greeting;
 }

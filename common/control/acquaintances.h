@@ -3,9 +3,10 @@
  *
  *   foreign cluster          refused
  *   boot lower than known    refused: a folder that was rolled back, or a frame of the past
- *   same boot, other draw    refused: two processes run from copies of one folder
+ *   same boot, other draw    refused: two processes run from copies of one folder; a younger one is an old copy
  *   higher boot, but younger refused, and all later boots of that folder: an old copy, too
- *   other folder             refused while the known one is alive; else it is news
+ *   other folder             refused while the known one is alive; else it is news. The one before it stays
+ *                            known, for a backup may be put back after an empty one was tried
  *   higher boot              news: the process known before is dead
  *
  * alive  a connection is open, and something was said on one lately: who lost its power leaves them open
@@ -42,6 +43,9 @@ void acquaintances_free(struct acquaintances *a);
 enum status acquaintances_judge(struct acquaintances *a, struct uuid own_cluster_id,
                                 const struct greeting *g, enum greeting_news *news,
                                 struct err *err);
+/* Before it is judged: this folder has the right to its id, and whoever lives under that with another one
+ * does not count. */
+void acquaintances_make_way(struct acquaintances *a, const struct greeting *g);
 /* It said something else on a connection. (A judged hello counts by itself.) */
 void acquaintances_heard(struct acquaintances *a, const struct greeting *g);
 /* A connection with it begins or ends. Counted. */

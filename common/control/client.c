@@ -30,7 +30,9 @@ struct controller_link {
     struct env_timer watch;
     bool is_pinging;
     struct process_id process; /* node_id -1 until its hello said it */
-    struct err refusal;        /* the last one that was said */
+    struct greeting theirs;
+    struct err refusal; /* the last one that was said */
+    bool is_refused;    /* by the controller there, with these words */
 };
 
 struct client {
@@ -124,9 +126,17 @@ static bool is_linked(const struct client *c, const struct env_address *at)
     return false;
 }
 
+static const char *refuses(const struct client *c, const struct greeting *theirs)
+{
+    return c->opts.refuses != NULL ? c->opts.refuses(c->opts.owner, theirs) : NULL;
+}
+
 /* Without room, one that came later and is no member any more gives its place. */
 void client_learn(struct client *c, const struct env_address *members, size_t n)
 {
+    for (size_t i = 0; i < c->links_n && !c->is_closing; i++)
+        if (link_is_up(c->links[i].link) && refuses(c, &c->links[i].theirs) != NULL)
+            link_cut(c->links[i].link);
     for (size_t i = 0; i < n && !c->is_closing; i++) {
         if (is_linked(c, &members[i])) continue;
         if (c->links_n < LINKS_MAX) {
@@ -166,15 +176,21 @@ static void on_greeted(struct hello *h, enum status result, const struct greetin
         err_set(&h->err, "a broker answers there, not a controller");
         result = STATUS_CONFLICT;
     }
+    const char *why = result == STATUS_OK ? refuses(c, theirs) : NULL;
+    if (why != NULL) {
+        err_set(&h->err, "%s", why);
+        result = STATUS_CONFLICT;
+    }
+    cl->is_refused = result == STATUS_DENIED;
     if (result != STATUS_OK) {
         trace_refusal(cl, h->err.text);
         link_reject(cl->link, result);
         return;
     }
     cl->process = theirs->process;
+    cl->theirs = *theirs;
     cl->refusal.text[0] = '\0';
     link_accept(cl->link);
-    if (c->opts.on_greeted != NULL) c->opts.on_greeted(c->opts.owner, theirs);
 }
 
 /* ---- signs of life ---- */
@@ -241,6 +257,7 @@ void ask_start(struct client *c, struct ask *a)
     a->client = c;
     a->is_over = a->is_calling = false;
     a->pause_ms = PAUSE_MIN_MS;
+    a->named = 0;
     a->at = a->is_for_any ? a->at % c->links_n : c->leader;
     a->err = (struct err){ { 0 } };
     a->deadline = a->pause = (struct env_timer){ 0 };
@@ -278,7 +295,6 @@ static void try(struct ask *a)
     call_begin(&a->call, k, a->api_key, a->version, &w);
     a->encode(a, &w);
     a->is_calling = true;
-    a->tried_us = env_now_us(a->client->opts.env);
     call_send(&a->call, &w, a->try_ms != 0 ? a->try_ms : TRY_MS, on_answer);
 }
 
@@ -320,18 +336,24 @@ static void on_over(struct env_deferred *d)
     maybe_closed(c);
 }
 
-/* The one it names, by the node ids that hellos told; without hellos: ask around. */
+/* The one it names, by the node ids that hellos told; without hellos: ask around. One that was moved has
+ * said its id at both addresses, and is where it was learned of last. Who was named before did not lead, or
+ * is not believed: then others have their turn, or two that name each other are asked for ever. */
 static bool follow_leader(struct ask *a, int32_t leader_id)
 {
     struct client *c = a->client;
+    size_t found = c->links_n;
     for (size_t i = 0; leader_id >= 0 && i < c->links_n; i++) {
-        if (c->links[i].process.node_id == leader_id && i != a->at) {
-            a->at = c->leader = i;
-            c->leader_id = leader_id;
-            return true;
-        }
+        if (c->links[i].process.node_id != leader_id || i == a->at) continue;
+        if (found == c->links_n || link_is_up(c->links[i].link)) found = i;
     }
-    return false;
+    if (found == c->links_n) return false;
+    bool is_again = a->named == found + 1;
+    a->named = is_again ? 0 : found + 1;
+    if (is_again) return false;
+    a->at = c->leader = found;
+    c->leader_id = leader_id;
+    return true;
 }
 
 static void answered(struct ask *a, struct reader *body)
@@ -357,10 +379,28 @@ static void answered(struct ask *a, struct reader *body)
     maybe_closed(c);
 }
 
+/* A network that forgot the stream tells nobody. */
+static void cut_if_dead(struct ask *a)
+{
+    struct link *k = a->client->links[a->at].link;
+    uint64_t silent_us = env_now_us(a->client->opts.env) - link_heard_us(k);
+    if (link_request_is_unheard(&a->call.request, k) && silent_us >= PING_TIMEOUT_MS * 1000)
+        link_cut(k);
+}
+
+/* For whoever wrote down the address. */
+static const char *reason(const struct ask *a, enum status result)
+{
+    if (result == STATUS_NOT_FOUND) return "no host of that name is known";
+    if (result == STATUS_CLOSED && a->is_for_any) return "it hung up: is that a controller?";
+    return status_text(result);
+}
+
 static void on_answer(struct call *call, enum status result, struct reader *body)
 {
     struct ask *a = CONTAINER_OF(call, struct ask, call);
     a->is_calling = false;
+    if (result == STATUS_TIMED_OUT || (a->is_over && a->result == STATUS_TIMED_OUT)) cut_if_dead(a);
     if (a->is_over) {
         env_defer(a->client->opts.env, &a->over, on_over);
         return;
@@ -370,9 +410,7 @@ static void on_answer(struct call *call, enum status result, struct reader *body
         return;
     }
     struct link *k = a->client->links[a->at].link;
-    err_set(&a->err, "%s: %s", link_name(k), status_text(result));
-    if (result == STATUS_TIMED_OUT && link_heard_us(k) < a->tried_us)
-        link_cut(k); /* not a word since: a network that forgot the stream tells nobody */
+    err_set(&a->err, "%s: %s", link_name(k), reason(a, result));
     if (!a->is_idempotent && link_request_was_sent(&call->request))
         finish(a, STATUS_LEADERSHIP_LOST);
     else
@@ -419,6 +457,16 @@ void client_close(struct client *c, void (*on_closed)(void *arg), void *arg)
 void client_free(struct client *c)
 {
     free(c);
+}
+
+const char *client_refusal(const struct client *c)
+{
+    const char *why = NULL;
+    for (size_t i = 0; i < c->links_n; i++) {
+        if (link_is_up(c->links[i].link)) return NULL;
+        if (c->links[i].is_refused) why = c->links[i].refusal.text;
+    }
+    return why;
 }
 
 int32_t client_leader(const struct client *c)

@@ -27,8 +27,9 @@ struct client_opts {
      * cut if none comes. With hellos: only where every request lets others pass (request_let_pass), else
      * it may be late. */
     bool is_watched;
-    /* A controller answered a hello with something new; may be NULL. */
-    void (*on_greeted)(void *owner, const struct greeting *theirs);
+    /* Why this one is not to be asked although it answered the hello; NULL = it is. May be NULL. Asked
+     * again with client_learn. */
+    const char *(*refuses)(void *owner, const struct greeting *theirs);
     void *owner;
 };
 
@@ -61,8 +62,8 @@ struct ask {
     struct list node;
     struct call call;
     struct env_timer deadline, pause;
-    size_t at; /* which controller is asked */
-    uint64_t tried_us;
+    size_t at;    /* which controller is asked */
+    size_t named; /* the last one that another named as the leader, from 1; 0 = none */
     uint64_t pause_ms;
     bool is_calling, is_over;
     enum status result;
@@ -75,5 +76,7 @@ void ask_start(struct client *c, struct ask *a);
 void ask_cancel(struct ask *a);
 /* Node id of the controller that led last, -1 = not known. */
 int32_t client_leader(const struct client *c);
+/* What a controller said that refuses this process, while no other takes it; NULL = none refuses it. */
+const char *client_refusal(const struct client *c);
 
 #endif

@@ -13,6 +13,8 @@ enum {
     FILE_BYTES = BODY_BYTES + 4,
 };
 
+static const char FILE_NAME[] = "identity", TWIN_NAME[] = "identity.twin";
+
 static void path_in(const struct identity *id, const char *name, char out[256])
 {
     snprintf(out, 256, "%s/%s", id->folder, name);
@@ -53,29 +55,39 @@ static enum status identity_decode(struct slice bytes, struct identity *out)
 }
 
 /* Written beside, synced, renamed, folder synced: the file is whole at any moment. */
-static enum status identity_write(const struct identity *id)
+static enum status write_file(const struct identity *id, const char *name, struct slice bytes)
 {
     char path[256], beside[256];
-    path_in(id, "identity", path);
+    path_in(id, name, path);
     path_in(id, "identity.new", beside);
     struct env_file *file = NULL;
-    struct buf *bytes = identity_encode(id);
     enum status s = env_file_open(id->env, beside, ENV_OPEN_WRITE | ENV_OPEN_CREATE_OR_OPEN, &file);
     if (s == STATUS_OK) s = env_file_truncate(file, 0);
-    if (s == STATUS_OK) s = env_file_write(file, bytes->bytes, bytes->size_bytes, 0);
-    if (s == STATUS_OK && env_file_datasync(file) != STATUS_OK)
-        env_fatal(id->env, "%s: sync failed, what is on the disk is unknown", beside);
+    if (s == STATUS_OK) s = env_file_write(file, bytes.at, bytes.n, 0);
+    enum status synced = s == STATUS_OK ? env_file_datasync(file) : STATUS_OK;
+    if (synced != STATUS_OK)
+        env_fatal(id->env, "%s: sync failed (%s), what is on the disk is unknown", beside,
+                  status_text(synced));
     env_file_close(file);
-    buf_unref(bytes);
     if (s == STATUS_OK) s = env_path_rename(id->env, beside, path);
     if (s == STATUS_OK) s = env_path_sync_folder(id->env, id->folder);
     return s;
 }
 
-static enum status identity_read(struct identity *id, struct err *err)
+/* Nobody hears of it before both are written, so either will do. */
+static enum status identity_write(const struct identity *id)
+{
+    struct buf *bytes = identity_encode(id);
+    enum status s = write_file(id, FILE_NAME, buf_slice(bytes));
+    if (s == STATUS_OK) s = write_file(id, TWIN_NAME, buf_slice(bytes));
+    buf_unref(bytes);
+    return s;
+}
+
+static enum status read_file(const struct identity *id, const char *name, struct identity *out)
 {
     char path[256];
-    path_in(id, "identity", path);
+    path_in(id, name, path);
     struct env_file *file = NULL;
     enum status s = env_file_open(id->env, path, ENV_OPEN_READ, &file);
     if (s != STATUS_OK) return s;
@@ -83,12 +95,33 @@ static enum status identity_read(struct identity *id, struct err *err)
     size_t n = 0;
     s = env_file_read(file, bytes, sizeof bytes, 0, &n);
     env_file_close(file);
+    *out = *id;
+    return s == STATUS_OK ? identity_decode(slice_of(bytes, n), out) : s;
+}
+
+/* As durable_may_take_twin, which stands above this folder. */
+static bool may_take_twin(enum status why)
+{
+    return why == STATUS_CORRUPT || why == STATUS_IO || why == STATUS_NOT_FOUND;
+}
+
+static enum status identity_read(struct identity *id, struct err *err)
+{
+    char path[256];
+    struct identity found;
     struct process_id self = id->process;
-    if (s == STATUS_OK) s = identity_decode(slice_of(bytes, n), id);
+    path_in(id, FILE_NAME, path);
+    enum status s = read_file(id, FILE_NAME, &found);
+    if (may_take_twin(s) && read_file(id, TWIN_NAME, &found) == STATUS_OK) {
+        TRACE_WARN(id->env->trace, "%s is damaged or missing: its twin is taken", path);
+        s = STATUS_OK;
+    }
+    if (s == STATUS_NOT_FOUND) return s;
     if (s != STATUS_OK) {
         err_set(err, "%s: %s", path, status_text(s));
         return s;
     }
+    *id = found;
     if (id->process.role != self.role || id->process.node_id != self.node_id) {
         err_set(err, "%s belongs to %s %d, this is %s %d: is the data folder the right one?", path,
                 id->process.role == PROCESS_CONTROLLER ? "controller" : "broker",
@@ -134,6 +167,8 @@ static const char *why_no_folder(enum status s)
 {
     if (s == STATUS_DENIED) return "this process may not write there";
     if (s == STATUS_NOT_FOUND) return "no folder can be made there";
+    if (s == STATUS_EXISTS)
+        return "that is a file, and `data` names a folder: name another one, or move the file away";
     return status_text(s);
 }
 
@@ -229,6 +264,8 @@ enum status identity_set_cluster(struct identity *id, struct uuid cluster_id, st
     }
     id->cluster_id = cluster_id;
     enum status s = identity_write(id);
-    if (s != STATUS_OK) err_set(err, "%s/identity: %s", id->folder, status_text(s));
+    if (s == STATUS_OK) return s;
+    id->cluster_id = (struct uuid){ { 0 } }; /* who tries again must not find it done */
+    err_set(err, "%s/identity: %s", id->folder, status_text(s));
     return s;
 }

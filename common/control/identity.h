@@ -1,9 +1,9 @@
 /* identity -- who this process is, for as long as its data folder lives.
  *
- * The folder holds `identity`: cluster id (zero until it is known), folder id (drawn once), node id,
- * role, boot number. Every start counts the boot up and makes it durable before the first hello, so
- * that a folder restored from an old copy is recognised by its lower boot (or, if the copy is of the
- * last run, by its age), and two processes that think they are one node by their different draws.
+ * The folder holds `identity`, and the same as `identity.twin`: cluster id (zero until it is known), folder
+ * id (drawn once), node id, role, boot number. Every start counts the boot up and makes it durable before the
+ * first hello, so that a folder restored from an old copy is recognised by its lower boot (or, if the copy is
+ * of the last run, by its age), and two processes that think they are one node by their different draws.
  * life    identity_open (blocking, at start: lock, read, boot + 1, durable) -> identity_close
  * owner   the program; one process per folder: the lock is held until identity_close */
 #ifndef FLOTILLA_CONTROL_IDENTITY_H
@@ -33,7 +33,7 @@ struct identity {
 };
 
 /* Makes the folder if there is none. BUSY: another process holds it. CONFLICT: the folder belongs to
- * another node or role. CORRUPT, UNSUPPORTED_VERSION: said which file. */
+ * another node or role. CORRUPT, UNSUPPORTED_VERSION, IO: said which file. */
 enum status identity_open(struct env *env, const char *folder, struct process_id process,
                           struct identity *out, struct err *err);
 void identity_close(struct identity *id);

@@ -295,6 +295,12 @@ static void on_pinged(struct hello *h, enum status result, const struct greeting
     if (result == STATUS_OK || p->is_unwanted || !link_is_up(p->link)) return;
     if (result == STATUS_TIMED_OUT && link_heard_us(p->link) > p->pinged_us)
         return; /* it answers in order, and still what was asked before */
+    if (result == STATUS_TIMED_OUT &&
+        env_now_us(p->mesh->opts.env) - link_behind_us(p->link) < PING_TIMEOUT_MS * 1000)
+        return; /* a slow link: megabytes of frames left before the question */
+    if (result == STATUS_BUSY &&
+        env_now_us(p->mesh->opts.env) - link_heard_us(p->link) < PING_TIMEOUT_MS * 1000)
+        return; /* no room for one more question: the answers to the others are signs of life */
     TRACE_WARN(p->mesh->opts.env->trace, "link to %s is cut: no sign of life: %s",
                link_name(p->link), h->err.text);
     link_cut(p->link);
@@ -349,6 +355,12 @@ bool mesh_is_up(const struct mesh *m, struct process_id process)
 {
     struct peer *p = find(m, process);
     return p != NULL && link_is_up(p->link);
+}
+
+const char *mesh_refusal(const struct mesh *m, struct process_id process)
+{
+    struct peer *p = find(m, process);
+    return p != NULL && p->refusal.text[0] != '\0' ? p->refusal.text : NULL;
 }
 
 bool mesh_is_missed(const struct mesh *m, struct process_id process)

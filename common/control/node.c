@@ -115,7 +115,7 @@ static enum status host_begin(struct node *n, const struct node_opts *o, struct 
         .data_folder = o->data_folder,
         .hard_state = hard_state,
         .sync_mode = o->sync_mode,
-        .segment_bytes_max = o->segment_bytes_max,
+        .segment_bytes = o->segment_bytes,
         .tail_budget_bytes = o->tail_bytes,
         .election_timeout_ms = o->election_timeout_ms,
         .tick_ms = o->tick_ms,
@@ -135,10 +135,11 @@ static void warn_of_writeback(struct node *n, const char *folder)
 {
     struct env_disk disk;
     if (env_path_disk(n->env, folder, &disk) != STATUS_OK || !disk.is_writeback) return;
-    TRACE_WARN(n->env->trace,
-               "%s is mounted data=writeback: after a power loss a file may hold what was never "
-               "written to it. Mount it data=ordered",
-               folder);
+    TRACE_WARN(
+        n->env->trace,
+        "%s is on an ext4 with data=writeback, or without a journal: after a power loss a file may "
+        "hold what was never written to it. Mount it data=ordered",
+        folder);
 }
 
 static double account_used(void *arg)
@@ -201,6 +202,9 @@ static void on_older(struct env_timer *t)
 static void on_peer_up(void *owner, struct process_id p, const struct greeting *theirs)
 {
     struct node *n = owner;
+    /* What an earlier run sent may still be on its way. With another folder boots are counted anew, and the
+     * host would take those frames for the newer ones. */
+    service_cut_callers(n->service, theirs);
     host_peer_up(n->host, p);
     if (n->program->on_greeted != NULL) n->program->on_greeted(n->owner, theirs, GREETING_SAME);
     if (n->program->on_peer_up != NULL) n->program->on_peer_up(n->owner, p);

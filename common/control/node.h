@@ -45,7 +45,7 @@ struct node_opts {
     size_t memory_bytes; /* of frames, unsynced and kept bytes: the account */
     size_t tail_bytes;
     enum sync_mode sync_mode;
-    uint64_t segment_bytes_max;
+    uint64_t segment_bytes;
     uint32_t election_timeout_ms, tick_ms;
     const char *host; /* where others reach the control listener */
     uint16_t port;

@@ -29,7 +29,8 @@ static bool has_free(struct env *env, const char *folder, uint64_t bytes)
 static void must_sync(struct env *env, enum status synced, const char *path)
 {
     if (synced != STATUS_OK)
-        env_fatal(env, "%s: sync failed, what is on the disk is unknown", path);
+        env_fatal(env, "%s: sync failed (%s), what is on the disk is unknown", path,
+                  status_text(synced));
 }
 
 void reserve_give_up(struct env *env, const char *folder)

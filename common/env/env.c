@@ -266,6 +266,15 @@ void env_stream_write(struct env_stream *s, struct env_write *w, const struct sl
     s->ops->write(s, w, pieces, count);
 }
 
+bool env_stream_moves(struct env_stream *s)
+{
+    enum { ENOUGH_BYTES = 64 << 10 };
+    size_t untaken = s->ops->untaken(s);
+    if (untaken + ENOUGH_BYTES > s->untaken_bytes) return false;
+    s->untaken_bytes = untaken;
+    return true;
+}
+
 void env_stream_close(struct env_stream *s)
 {
     if (s != NULL) s->ops->close(s);

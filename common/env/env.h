@@ -163,7 +163,8 @@ struct env_disk {
     enum env_fs_kind kind;
     uint64_t id;                /* the same for all that one syncfs reaches */
     bool syncfs_reports_errors; /* the file system itself and Linux >= 5.17 */
-    bool is_writeback; /* data=writeback: after a power loss a file may hold what nobody wrote */
+    /* data=writeback, or no journal: after a power loss a file may hold what nobody wrote */
+    bool is_writeback;
     /* What cannot be read can be written in whole blocks of this size only: of a part the rest would
      * have to be read first. */
     uint32_t block_bytes;
@@ -245,10 +246,14 @@ void env_stream_read_stop(struct env_stream *s);
  * callback; the array need not. */
 void env_stream_write(struct env_stream *s, struct env_write *w, const struct slice *pieces,
                       size_t count, void (*cb)(struct env_write *w, enum status result));
+/* Whether the other side took some of a write that runs (64 KiB) since it began, or since this was last asked: a
+ * slow line takes a while for what a dead one never takes. */
+bool env_stream_moves(struct env_stream *s);
 /* Ends the stream at once; frees it after running writes were called back. No on_end, no on_read. */
 void env_stream_close(struct env_stream *s);
 void env_stream_peer(const struct env_stream *s, char text[ENV_PEER_TEXT_SIZE], struct env_ip *ip);
 
+/* While no name server answers, a name means what it meant last; so it does for env_dial. */
 struct env_resolve {
     char host[256];
     void (*cb)(struct env_resolve *r, enum status result, const struct env_ip *ips, size_t n);
@@ -310,11 +315,14 @@ struct env_stream_ops {
     void (*read_stop)(struct env_stream *s);
     void (*write)(struct env_stream *s, struct env_write *w, const struct slice *pieces,
                   size_t count);
+    size_t (*untaken)(const struct env_stream *s); /* written bytes, here and on the way */
     void (*close)(struct env_stream *s);
     void (*peer)(const struct env_stream *s, char text[ENV_PEER_TEXT_SIZE], struct env_ip *ip);
 };
 struct env_stream {
     const struct env_stream_ops *ops;
+    /* when env_stream_moves last said yes, or a write had to wait (the backend says so) */
+    size_t untaken_bytes;
 };
 struct env_listener_ops {
     uint16_t (*port)(const struct env_listener *l);

@@ -1,12 +1,16 @@
 #include "common/env/env_uv.h"
 
 #include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
 #include <malloc.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -15,10 +19,38 @@
 
 enum { EXIT_FATAL = 70 /* EX_SOFTWARE */, ALARM_OFF_MS = -1 };
 enum { AT_REST_BYTES = 1 << 20, KEPT_BYTES_MAX = 16 << 20 };
+enum { READER_PATIENCE_MS = 20 };
 
 /* ---- trace sink ---- */
 
-/* One write(2) a line, so that lines of several threads and processes do not mix. */
+/* Whoever reads the lines may stand still: a terminal, a pager, what keeps a container's. The loop would
+ * wait with it, and so would the watcher, which is to end such a loop and says so first. */
+static bool is_line_taken(struct env_uv *u)
+{
+    struct pollfd reader = { .fd = u->trace_fd, .events = POLLOUT };
+    int n = poll(&reader, 1, u->lines_left_out == 0 ? READER_PATIENCE_MS : 0);
+    bool is_taken = n > 0 || (n < 0 && errno != EINTR); /* it cannot even ask: as ever */
+    u->lines_left_out += !is_taken;
+    return is_taken;
+}
+
+/* One write(2) a line, so that lines of several processes do not mix. With the mutex held: a pipe that has
+ * room for one line may have none for two. */
+static void write_line(struct env_uv *u, const char *line, size_t n)
+{
+    char with_gap[TRACE_LINE_SIZE + 128];
+    if (!is_line_taken(u)) return;
+    if (u->lines_left_out > 0) {
+        n = (size_t)snprintf(with_gap, sizeof with_gap,
+                             "%.*s (after %llu lines that nobody took)\n", (int)n - 1, line,
+                             (unsigned long long)u->lines_left_out);
+        line = with_gap;
+    }
+    u->lines_left_out = 0;
+    ssize_t written = write(u->trace_fd, line, n);
+    (void)written; /* nobody left to tell */
+}
+
 static void on_trace(struct trace *t, enum trace_level level, const char *text)
 {
     struct env_uv *u = CONTAINER_OF(t, struct env_uv, trace);
@@ -33,8 +65,9 @@ static void on_trace(struct trace *t, enum trace_level level, const char *text)
     for (; *text != '\0' && n < sizeof line - 1; text++)
         line[n++] = *text >= 0 && *text < ' ' ? ' ' : *text; /* one decision, one line */
     line[n++] = '\n';
-    ssize_t written = write(u->trace_fd, line, n);
-    (void)written; /* nobody left to tell */
+    uv_mutex_lock(&u->trace_mutex);
+    write_line(u, line, n);
+    uv_mutex_unlock(&u->trace_mutex);
 }
 
 /* ---- time, chance, the end ---- */
@@ -112,6 +145,7 @@ static void set_alarm(struct env_uv *u)
 static void on_prepare(uv_prepare_t *prepare)
 {
     struct env_uv *u = prepare->data;
+    u->turns++;
     if (deadlines_first(&u->env.timers) != NULL) env_run_timers(&u->env);
     env_run_deferred(&u->env);
     env_uv_call_writes_done(u); /* once: a fast reader must not keep us from the others */
@@ -178,6 +212,8 @@ uint64_t env_uv_descriptors_limit(void)
 
 uint64_t env_uv_descriptors_open(void)
 {
+    struct stat st; /* since Linux 6.2 it knows; to count ten thousand takes many milliseconds */
+    if (stat("/proc/self/fd", &st) == 0 && st.st_size > 0) return (uint64_t)st.st_size;
     DIR *folder = opendir("/proc/self/fd");
     if (folder == NULL) return 0;
     uint64_t n = 0;
@@ -239,25 +275,40 @@ static void size_thread_pool(void)
     mallopt(M_ARENA_MAX, 2);
 }
 
+/* Whoever starts a process may have closed them. Then a data file, or what uv wakes itself with, gets the
+ * number of stderr, and our lines. */
+static void hold_standard_descriptors(void)
+{
+    int fd;
+    do fd = open("/dev/null", O_RDWR);
+    while (fd >= 0 && fd < STDERR_FILENO);
+    if (fd > STDERR_FILENO) close(fd);
+}
+
 struct env_uv *env_uv_new(const struct env_uv_opts *opts)
 {
     struct env_uv *u = calloc(1, sizeof *u);
     ASSERT(u != NULL);
+    hold_standard_descriptors();
     size_thread_pool();
+    ASSERT(uv_mutex_init(&u->trace_mutex) == 0);
     u->trace = (struct trace){ .level_min = opts->trace_level_min, .write = on_trace };
     u->trace_fd = opts->trace_fd == 0 ? STDERR_FILENO : opts->trace_fd;
     u->on_signal = opts->on_signal;
     u->on_signal_arg = opts->arg;
     u->alarm_at = UINT64_MAX;
+    u->stands_still_ms_max = opts->stands_still_ms_max;
     env_init(&u->env, &ops, &u->trace);
     list_init(&u->writes_done);
     list_init(&u->lookups_waiting);
+    list_init(&u->names);
     env_uv_jobs_init(u);
 
     ASSERT(uv_loop_init(&u->loop) == 0);
     uv_prepare_init(&u->loop, &u->prepare);
     uv_idle_init(&u->loop, &u->busy);
     uv_timer_init(&u->loop, &u->alarm);
+    uv_timer_init(&u->loop, &u->pulse);
     u->prepare.data = u->alarm.data = u;
     uv_prepare_start(&u->prepare, on_prepare); /* also keeps uv_run going while nothing is open */
     watch_signals(u);
@@ -272,7 +323,9 @@ struct env *env_uv_env(struct env_uv *u)
 
 void env_uv_run(struct env_uv *u)
 {
+    env_uv_watch_begin(u);
     uv_run(&u->loop, UV_RUN_DEFAULT);
+    env_uv_watch_end(u);
 }
 
 void env_uv_stop(struct env_uv *u)
@@ -294,11 +347,25 @@ void env_uv_free(struct env_uv *u)
     uv_close((uv_handle_t *)&u->prepare, NULL);
     uv_close((uv_handle_t *)&u->busy, NULL);
     uv_close((uv_handle_t *)&u->alarm, NULL);
+    uv_close((uv_handle_t *)&u->pulse, NULL);
     uv_close((uv_handle_t *)&u->on_term, NULL);
     uv_close((uv_handle_t *)&u->on_int, NULL);
     uv_walk(&u->loop, check_closed, &u->trace);
     uv_run(&u->loop, UV_RUN_DEFAULT);
     ASSERT(uv_loop_close(&u->loop) == 0);
+    env_uv_names_forget(u);
     env_close(&u->env);
+    uv_mutex_destroy(&u->trace_mutex);
     free(u);
+}
+
+int env_uv_end(struct env_uv *u, int result)
+{
+    for (size_t i = 0; i < WIDTH_LOOKUP; i++) {
+        if (u->lookups[i] == NULL) continue;
+        fflush(NULL);
+        _exit(result);
+    }
+    env_uv_free(u);
+    return result;
 }

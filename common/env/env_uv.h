@@ -22,10 +22,16 @@ struct env_uv_opts {
     /* The descriptor limit is raised as far as this process may; when it stays below, one line says
      * so. 0 = do not touch it. */
     uint64_t descriptors_wanted;
+    /* A loop that stands still for so long ends the process, and says so after a sixth of it: whatever else
+     * looks after time stands still with it. 0 = never. */
+    uint64_t stands_still_ms_max;
 };
 
 struct env_uv *env_uv_new(const struct env_uv_opts *opts);
 void env_uv_free(struct env_uv *u);
+/* For main: frees it and returns `result`. But while a look-up runs that nobody answers, which may take half
+ * a minute, the process ends here: nothing else is left to wait for. */
+int env_uv_end(struct env_uv *u, int result);
 struct env *env_uv_env(struct env_uv *u);
 /* Runs until env_uv_stop, which may be called before. */
 void env_uv_run(struct env_uv *u);

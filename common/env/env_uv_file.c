@@ -15,7 +15,7 @@ struct uv_file {
     int fd;
 };
 
-enum { PIECES_AT_ONCE = 128 };
+enum { PIECES_AT_ONCE = 128, FOR_FOLDERS = 16 };
 
 static int fd_of(struct env_file *file)
 {
@@ -137,6 +137,13 @@ static int open_flags(unsigned flags)
     return out;
 }
 
+/* Files never get the last descriptors: who cannot open a folder to sync it ends the process, while one who
+ * cannot open a file tries again later. The kernel gives the lowest number that is free. */
+static bool leaves_enough_for_folders(int fd)
+{
+    return (uint64_t)fd + FOR_FOLDERS < env_uv_descriptors_limit();
+}
+
 enum status env_uv_file_open(struct env *env, const char *path, unsigned flags,
                              struct env_file **out)
 {
@@ -147,6 +154,11 @@ enum status env_uv_file_open(struct env *env, const char *path, unsigned flags,
     do fd = open(path, open_flags(flags), 0640);
     while (fd < 0 && errno == EINTR);
     if (fd < 0) return env_uv_status_of_errno(errno);
+    if (!leaves_enough_for_folders(fd)) {
+        close(fd);
+        if (flags & ENV_OPEN_CREATE) unlink(path); /* it is ours alone */
+        return STATUS_DENIED;
+    }
     struct uv_file *file = malloc(sizeof *file);
     ASSERT(file != NULL);
     *file = (struct uv_file){ .file.ops = &file_ops, .fd = fd };

@@ -127,23 +127,6 @@ static const struct env_listener_ops listener_ops = {
     .close = listener_close,
 };
 
-/* Blocking when the host is a name: listeners open at start, before anybody waits. */
-static bool first_address(const struct env_address *at, struct sockaddr_storage *out,
-                          socklen_t *size)
-{
-    struct env_ip ip;
-    if (env_uv_ip_of_text(at->host, &ip)) {
-        *size = env_uv_sockaddr_of(&ip, at->port, out);
-        return true;
-    }
-    struct addrinfo hints = { .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM }, *found = NULL;
-    if (getaddrinfo(at->host, NULL, &hints, &found) != 0 || found == NULL) return false;
-    env_uv_ip_of_sockaddr(found->ai_addr, &ip);
-    *size = env_uv_sockaddr_of(&ip, at->port, out);
-    freeaddrinfo(found);
-    return true;
-}
-
 static enum status status_of_bind(int error)
 {
     switch (error) {
@@ -170,6 +153,35 @@ static int open_socket(const struct sockaddr_storage *at, socklen_t size)
     return -error;
 }
 
+static int open_first_of(const struct addrinfo *found, int family, uint16_t port)
+{
+    int fd = -EADDRNOTAVAIL;
+    for (; found != NULL && fd == -EADDRNOTAVAIL; found = found->ai_next) {
+        struct sockaddr_storage where;
+        struct env_ip ip;
+        if (found->ai_family != family) continue;
+        env_uv_ip_of_sockaddr(found->ai_addr, &ip);
+        fd = open_socket(&where, env_uv_sockaddr_of(&ip, port, &where));
+    }
+    return fd;
+}
+
+/* Blocking when the host is a name: listeners open at start, before anybody waits. IPv4 goes first: localhost
+ * is often ::1 before it is 127.0.0.1, where everybody looks who was told nothing. */
+static int open_at(const struct env_address *at)
+{
+    struct sockaddr_storage where;
+    struct env_ip ip;
+    if (env_uv_ip_of_text(at->host, &ip))
+        return open_socket(&where, env_uv_sockaddr_of(&ip, at->port, &where));
+    struct addrinfo hints = { .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM }, *found = NULL;
+    if (getaddrinfo(at->host, NULL, &hints, &found) != 0) return -EADDRNOTAVAIL;
+    int fd = open_first_of(found, AF_INET, at->port);
+    if (fd == -EADDRNOTAVAIL) fd = open_first_of(found, AF_INET6, at->port);
+    freeaddrinfo(found);
+    return fd;
+}
+
 static uint16_t port_of(int fd)
 {
     struct sockaddr_storage at = { 0 };
@@ -181,11 +193,8 @@ static uint16_t port_of(int fd)
 enum status env_uv_listen(struct env *env, const struct env_address *at, struct env_listen_op op,
                           struct env_listener **out)
 {
-    struct sockaddr_storage where;
-    socklen_t size;
     *out = NULL;
-    if (!first_address(at, &where, &size)) return STATUS_INVALID;
-    int fd = open_socket(&where, size);
+    int fd = open_at(at);
     if (fd < 0) return status_of_bind(-fd);
     struct uv_listener *l = calloc(1, sizeof *l);
     ASSERT(l != NULL);

@@ -7,6 +7,7 @@
 #define FLOTILLA_ENV_ENV_UV_LOOP_H
 
 #include <netinet/in.h>
+#include <stdatomic.h>
 #include <sys/socket.h>
 #include <uv.h>
 
@@ -20,7 +21,9 @@ enum {
     WIDTH_READ = 8,
     WIDTH_OTHER = 4,
     WIDTH_IDLE = 1,
-    WIDTH_LOOKUP = 2, /* getaddrinfo, in uv's own slow class */
+    /* getaddrinfo, in uv's own slow class. Each name that nobody answers for holds one for many seconds, and
+     * several machines may be gone at once. */
+    WIDTH_LOOKUP = 8,
     WIDTH_ALL = WIDTH_HARD_STATE + WIDTH_SYNC + WIDTH_READ + WIDTH_OTHER + WIDTH_IDLE + WIDTH_LOOKUP
 };
 
@@ -40,6 +43,8 @@ struct env_uv {
     uv_loop_t loop;
     struct trace trace;
     int trace_fd;
+    uv_mutex_t trace_mutex;  /* of the next */
+    uint64_t lines_left_out; /* since the last that was taken */
 
     uv_prepare_t prepare;
     uv_idle_t busy;    /* active while something waits for the next turn: uv then does not sleep */
@@ -59,8 +64,19 @@ struct env_uv {
     size_t memory_in_use;   /* by malloc's count, when it was last asked */
     bool memory_is_trimmed; /* since it last moved */
 
-    unsigned lookups_running;
+    struct env_uv_lookup *lookups[WIDTH_LOOKUP]; /* that run; NULL = free */
     struct list lookups_waiting;
+    struct list names; /* that were answered for */
+    size_t name_count;
+
+    /* env_uv_watch.c */
+    uint64_t stands_still_ms_max;
+    atomic_uint_fast64_t turns;
+    uv_timer_t pulse; /* a turn now and then, also when there is nothing to do */
+    uv_thread_t watcher;
+    uv_mutex_t watch_mutex; /* of the two below */
+    uv_cond_t watch_news;
+    bool watch_ends;
 
     struct list
         writes_done; /* of env_write.node: taken by the kernel at once, not yet called back */
@@ -75,6 +91,10 @@ static inline struct env_uv *env_uv_of(struct env *env)
 enum status env_uv_status_of_errno(int error);  /* files */
 enum status env_uv_status_of_stream(int error); /* of a connected stream; uv's negative codes */
 enum status env_uv_status_of_dial(int error);   /* of a connection to be; uv's negative codes */
+
+/* env_uv_watch.c: while the loop runs */
+void env_uv_watch_begin(struct env_uv *u);
+void env_uv_watch_end(struct env_uv *u);
 
 /* env_uv_job.c */
 void env_uv_jobs_init(struct env_uv *u);
@@ -94,8 +114,7 @@ enum status env_uv_list(struct env *env, const char *path,
                         void (*each)(void *arg, const char *name, bool is_folder), void *arg);
 enum status env_uv_exists(struct env *env, const char *path);
 enum status env_uv_disk(struct env *env, const char *path, struct env_disk *out);
-/* A line of /proc/self/mountinfo. */
-bool env_uv_mount_is_writeback(const char *line, dev_t device);
+bool env_uv_orders_no_data(const char *path); /* /proc/fs/ext4/sda1/options */
 
 /* env_uv_address.c */
 bool env_uv_ip_of_text(const char *text, struct env_ip *out); /* a literal */
@@ -112,6 +131,7 @@ struct env_uv_lookup *env_uv_lookup_start(struct env_uv *u, const char *host,
                                                      const struct env_ip *ips, size_t n),
                                           void *arg);
 void env_uv_lookup_cancel(struct env_uv_lookup *l); /* cb never comes; l is gone for the caller */
+void env_uv_names_forget(struct env_uv *u);
 void env_uv_resolve_start(struct env *env, struct env_resolve *r);
 void env_uv_resolve_cancel(struct env *env, struct env_resolve *r);
 

@@ -15,6 +15,8 @@
 #include "common/base/mutation.h"
 #include "common/env/env_uv_loop.h"
 
+enum { FOLDER_TRIES = 750, FOLDER_PAUSE_US = 20000 };
+
 static enum status status_now(int result)
 {
     return result == 0 ? STATUS_OK : env_uv_status_of_errno(errno);
@@ -43,9 +45,20 @@ enum status env_uv_remove_folder(struct env *env, const char *path)
     return status_now(rmdir(path));
 }
 
+/* Who cannot sync a folder ends the process, for want of a descriptor that comes back: the last ones may be
+ * held by callers of the health page, until those time out, or by another process, of the whole machine's. */
+static int open_folder(const char *path)
+{
+    for (int tries_left = FOLDER_TRIES;; tries_left--) {
+        int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        if (fd >= 0 || (errno != EMFILE && errno != ENFILE) || tries_left == 0) return fd;
+        usleep(FOLDER_PAUSE_US);
+    }
+}
+
 enum status env_uv_sync_folder(struct env *env, const char *path)
 {
-    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int fd = open_folder(path);
     if (fd < 0) return env_uv_status_of_errno(errno);
     enum status s = MUTATION(SKIP_SYNC) ? STATUS_OK : status_now(fsync(fd));
     close(fd);
@@ -142,25 +155,30 @@ static enum env_fs_kind fs_kind_of(const struct statfs *fs)
     return ENV_FS_OTHER;
 }
 
-/* "36 35 98:0 / /data rw,noatime shared:1 - ext4 /dev/sda1 rw,data=writeback" */
-bool env_uv_mount_is_writeback(const char *line, dev_t device)
+/* `path` lists all options that an ext4 has in force. What stands in its superblock (tune2fs -o
+ * journal_data_writeback) is not among those of the mount. One without a journal says nothing of data. */
+bool env_uv_orders_no_data(const char *path)
 {
-    unsigned major_number, minor_number;
-    const char *super = strstr(line, " - ");
-    if (super == NULL || sscanf(line, "%*d %*d %u:%u", &major_number, &minor_number) != 2)
-        return false;
-    return makedev(major_number, minor_number) == device && strstr(super, "data=writeback") != NULL;
+    char line[256];
+    bool is_ordered = false;
+    FILE *options = fopen(path, "re");
+    if (options == NULL) return false;
+    while (!is_ordered && fgets(line, sizeof line, options) != NULL)
+        is_ordered = strcmp(line, "data=ordered\n") == 0 || strcmp(line, "data=journal\n") == 0;
+    fclose(options);
+    return !is_ordered;
 }
 
 static bool is_writeback(dev_t device)
 {
-    char line[4096];
-    bool found = false;
-    FILE *mounts = fopen("/proc/self/mountinfo", "re");
-    while (mounts != NULL && !found && fgets(line, sizeof line, mounts) != NULL)
-        found = env_uv_mount_is_writeback(line, device);
-    if (mounts != NULL) fclose(mounts);
-    return found;
+    char link[64], target[512], path[600];
+    snprintf(link, sizeof link, "/sys/dev/block/%u:%u", major(device), minor(device));
+    ssize_t n = readlink(link, target, sizeof target - 1);
+    if (n <= 0) return false;
+    target[n] = '\0'; /* ".../block/sda/sda1" */
+    const char *slash = strrchr(target, '/');
+    snprintf(path, sizeof path, "/proc/fs/ext4/%s/options", slash == NULL ? target : slash + 1);
+    return env_uv_orders_no_data(path);
 }
 
 /* At least a page: that is what the kernel reads. A network's idea of a good size may be huge. */

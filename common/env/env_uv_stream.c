@@ -6,8 +6,10 @@
  * 2 writes_done       finished, waits for the end of the turn: a callback never comes from inside
  * 3 call_writes_done  called back                    stream closed meanwhile: called back all the same
  */
+#include <linux/sockios.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 
 #include "common/base/assert.h"
 #include "common/env/env_uv_loop.h"
@@ -127,6 +129,14 @@ static unsigned bufs_of(const struct slice *pieces, size_t count, uv_buf_t *out)
     return n;
 }
 
+static size_t stream_untaken(const struct env_stream *stream)
+{
+    const struct env_uv_stream *s = (const struct env_uv_stream *)stream;
+    int fd, in_kernel = 0;
+    if (uv_fileno((const uv_handle_t *)&s->tcp, &fd) == 0) ioctl(fd, SIOCOUTQ, &in_kernel);
+    return uv_stream_get_write_queue_size((const uv_stream_t *)&s->tcp) + (size_t)in_kernel;
+}
+
 static void write_bufs(struct env_uv_stream *s, struct env_write *w, uv_buf_t *bufs, unsigned n)
 {
     uv_stream_t *handle = (uv_stream_t *)&s->tcp;
@@ -150,6 +160,7 @@ static void write_bufs(struct env_uv_stream *s, struct env_write *w, uv_buf_t *b
         free(op);
         write_done(s->u, w, env_uv_status_of_stream(error));
     }
+    s->stream.untaken_bytes = stream_untaken(&s->stream);
 }
 
 static void stream_write(struct env_stream *stream, struct env_write *w, const struct slice *pieces,
@@ -212,6 +223,7 @@ static const struct env_stream_ops stream_ops = {
     .read_start = stream_read_start,
     .read_stop = stream_read_stop,
     .write = stream_write,
+    .untaken = stream_untaken,
     .close = stream_close,
     .peer = stream_peer,
 };

@@ -173,6 +173,19 @@ static void on_next_turn(struct env_timer *t)
     mark_dirty(CONTAINER_OF(t, struct connection, next_turn));
 }
 
+/* Hands over the next frame that is whole. */
+static bool take_frame(struct connection *c)
+{
+    struct piece frame;
+    enum inbox_found found = framed_take(c->framed, &frame);
+    if (found == INBOX_BAD) refuse_length(c);
+    if (found != INBOX_FRAME) return false;
+    c->progress_us = now_us(c);
+    c->progress_bytes = 0;
+    hand_over(c, frame);
+    return true;
+}
+
 static void take_frames(struct connection *c)
 {
     size_t out_bytes_max = connection_out_bytes(c) + TURN_ANSWER_BYTES;
@@ -183,15 +196,18 @@ static void take_frames(struct connection *c)
             env_timer_start(c->opts.env, &c->next_turn, 0, on_next_turn);
             break;
         }
-        struct piece frame;
-        enum inbox_found found = framed_take(c->framed, &frame);
-        if (found == INBOX_BAD) refuse_length(c);
-        if (found != INBOX_FRAME) break;
-        c->progress_us = now_us(c);
-        c->progress_bytes = 0;
-        hand_over(c, frame);
+        if (!take_frame(c)) break;
     }
     c->is_taking = false;
+}
+
+/* What is whole and waits for memory stands still by our will. It goes in after as long as others may
+ * stand still: they are gone by then, or it is whole frames that fill the memory, and nothing else frees it. */
+static void take_late(struct connection *c)
+{
+    uint64_t late_us = c->progress_us + c->opts.limits.progress_short_ms * 1000;
+    if (!has_room(c) || may_take(c) || now_us(c) < late_us) return;
+    take_frame(c);
 }
 
 /* A frame that has begun may be finished with memory above the limit, else frames that are all
@@ -377,6 +393,9 @@ static void on_check(struct env_timer *t)
     struct connection *c = CONTAINER_OF(t, struct connection, check);
     bool is_short = c->opts.account != NULL && account_is_short(c->opts.account);
     c->check_at_us = UINT64_MAX;
+    framed_look(c->framed);
+    take_late(c);
+    if (c->is_ending) return;
     if (still_at_us(c, is_short) <= now_us(c))
         end_still(c);
     else

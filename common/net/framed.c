@@ -118,6 +118,12 @@ void framed_flush(struct framed *f)
     env_stream_write(f->stream, &f->write, pieces, count, on_written);
 }
 
+void framed_look(struct framed *f)
+{
+    if (f->writing_bytes > 0 && !f->is_closing && env_stream_moves(f->stream))
+        f->writing_since_us = env_now_us(f->env);
+}
+
 size_t framed_out_bytes(const struct framed *f)
 {
     return f->out.queued_bytes;

@@ -33,7 +33,9 @@ void framed_put(struct framed *f, struct message *take_frame);
 /* Writes what is put, unless a write runs (then its end does). Once a turn. */
 void framed_flush(struct framed *f);
 size_t framed_out_bytes(const struct framed *f);
-/* When the running write began; 0 = none runs. */
+/* Before somebody is cut for taking nothing: whether the running write goes on, if slowly. */
+void framed_look(struct framed *f);
+/* When the running write began, or was last seen to go on; 0 = none runs. */
 uint64_t framed_writing_since_us(const struct framed *f);
 
 #endif

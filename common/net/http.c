@@ -5,8 +5,8 @@
  * 4 answer        a copy of what was published            no memory: MHD closes the connection */
 #include "common/net/http.h"
 
-#include <arpa/inet.h>
 #include <microhttpd.h>
+#include <netdb.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -159,8 +159,9 @@ static enum MHD_Result answer_page(struct http *h, struct MHD_Connection *connec
 
 static bool has_body(struct MHD_Connection *connection)
 {
-    return MHD_lookup_connection_value(connection, MHD_HEADER_KIND,
-                                       MHD_HTTP_HEADER_CONTENT_LENGTH) != NULL ||
+    const char *length =
+        MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_CONTENT_LENGTH);
+    return (length != NULL && strcmp(length, "0") != 0) ||
            MHD_lookup_connection_value(connection, MHD_HEADER_KIND,
                                        MHD_HTTP_HEADER_TRANSFER_ENCODING) != NULL;
 }
@@ -190,20 +191,18 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
 
 /* ---- life ---- */
 
+/* Blocking when the host is a name, as at the listeners: nobody waits yet. */
 static bool sockaddr_of(const struct env_address *at, struct sockaddr_storage *out)
 {
-    struct sockaddr_in *in = (struct sockaddr_in *)out;
-    struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)out;
     const char *host = strcmp(at->host, "localhost") == 0 ? "127.0.0.1" : at->host;
+    struct addrinfo hints = { .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM }, *found = NULL;
+    char port[8];
+    snprintf(port, sizeof port, "%u", at->port);
+    if (getaddrinfo(host, port, &hints, &found) != 0) return false;
     memset(out, 0, sizeof *out);
-    if (inet_pton(AF_INET, host, &in->sin_addr) == 1) {
-        in->sin_family = AF_INET;
-        in->sin_port = htons(at->port);
-        return true;
-    }
-    in6->sin6_family = AF_INET6;
-    in6->sin6_port = htons(at->port);
-    return inet_pton(AF_INET6, host, &in6->sin6_addr) == 1;
+    memcpy(out, found->ai_addr, found->ai_addrlen);
+    freeaddrinfo(found);
+    return true;
 }
 
 static void on_mhd_log(void *arg, const char *format, va_list args)
@@ -217,7 +216,7 @@ static void on_mhd_log(void *arg, const char *format, va_list args)
 static struct MHD_Daemon *start_daemon(struct http *h, const struct sockaddr_storage *at)
 {
     unsigned flags = MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_EPOLL | MHD_USE_ERROR_LOG |
-                     (at->ss_family == AF_INET6 ? MHD_USE_IPv6 : 0);
+                     (at->ss_family == AF_INET6 ? MHD_USE_DUAL_STACK : 0); /* :: is IPv4, too */
     return MHD_start_daemon(flags, 0, NULL, NULL, on_request, h,
                             /* first, so that what fails while starting is said */
                             MHD_OPTION_EXTERNAL_LOGGER, on_mhd_log, h, MHD_OPTION_SOCK_ADDR,

@@ -18,7 +18,7 @@ struct http;
 
 struct http_opts {
     struct env *env;
-    struct env_address at; /* an IP literal or "localhost"; loopback unless the operator says so */
+    struct env_address at; /* loopback unless the operator says so */
     /* Asked on the loop; NULL = always ready. Fills `reason` when it answers false: "waiting for controller2". */
     bool (*is_ready)(void *owner, char reason[256]);
     /* May be NULL. */

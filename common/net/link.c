@@ -30,9 +30,11 @@ enum {
     /* A link that comes up and goes down over and over is redialed at once so often only. */
     REDIAL_AT_ONCE_US = 1000000,
     /* A dying process closes its sockets one after the other: for some milliseconds its listener may
-     * still take connections that nobody will ever answer. */
+     * still take connections that nobody will ever answer, and the kernel drops what comes just when a
+     * listener is closed: TCP itself would ask again after a second. */
     DYING_US = 200000,
     DYING_PAUSE_US = 5000,
+    DYING_DIAL_MS = 50,
 };
 
 /* What on_turn has to tell about the last end. */
@@ -58,7 +60,9 @@ struct link {
     char peer[ENV_PEER_TEXT_SIZE];
     uint64_t up_us, heard_us;
     uint64_t
-        unanswered_us; /* when something was asked first since we last heard; 0 = nothing was */
+        unanswered_us;   /* when something was asked first since we last heard; 0 = nothing was */
+    size_t question_end; /* so many bytes are to be written until the newest question has left */
+    uint64_t behind_us;
     enum status last_failure;
 
     int32_t correlation_next; /* never starts anew: requests that wait have theirs already */
@@ -213,7 +217,8 @@ static void came_down(struct link *k, enum status why)
     k->down_why = why;
     k->is_up_told = false;
     k->is_in_doubt = false;
-    k->unanswered_us = 0;
+    k->unanswered_us = k->behind_us = 0;
+    k->question_end = 0;
     k->peer[0] = '\0';
     enter(k, LINK_DOWN);
     fail_all(&k->pending, why);
@@ -258,7 +263,7 @@ static void start_dial(struct link *k)
     k->is_dialing = true;
     k->dial = (struct env_dial){
         .to = k->opts.to,
-        .timeout_ms = k->opts.dial_ms,
+        .timeout_ms = k->is_in_doubt ? DYING_DIAL_MS : k->opts.dial_ms,
         .cb = on_dialed,
     };
     env_dial_start(k->opts.env, &k->dial);
@@ -310,7 +315,7 @@ static void on_dialed(struct env_dial *d, enum status result, struct env_stream 
         connected(k, take_stream);
         return;
     }
-    if (k->is_in_doubt && result == STATUS_CLOSED) {
+    if (k->is_in_doubt && (result == STATUS_CLOSED || result == STATUS_TIMED_OUT)) {
         came_down_in_doubt(k, result);
         return;
     }
@@ -371,6 +376,7 @@ void link_move(struct link *k, const struct env_address *to)
 static void on_stuck_check(struct env_timer *t)
 {
     struct link *k = CONTAINER_OF(t, struct link, timer);
+    framed_look(k->framed);
     uint64_t since_us = framed_writing_since_us(k->framed), limit_us = k->opts.silence_ms * 1000;
     if (since_us == 0) return; /* on_turn starts it with the next write */
     uint64_t stuck_us = now_us(k) - since_us;
@@ -390,7 +396,10 @@ static void flush(struct link *k)
 
 static void on_written(void *owner, size_t n)
 {
-    mark_dirty(owner);
+    struct link *k = owner;
+    k->question_end = n < k->question_end ? k->question_end - n : 0;
+    if (k->question_end > 0) k->behind_us = now_us(k);
+    mark_dirty(k);
 }
 
 enum status link_send(struct link *k, struct message *take_frame)
@@ -421,17 +430,19 @@ static void request_send(struct link *k, struct link_request *r)
     else
         k->request_count++;
     list_push_back(&k->pending, &r->node);
-    r->was_sent = true;
+    r->sent_us = now_us(k);
     if (k->unanswered_us == 0) k->unanswered_us = now_us(k);
     framed_put(k->framed, &r->body);
+    k->question_end = framed_out_bytes(k->framed);
     mark_dirty(k);
 }
 
 /* Not one slow request but the whole peer: nothing came from there for long, though it was asked. */
 static bool is_silent(struct link *k)
 {
+    uint64_t since_us = k->unanswered_us > k->behind_us ? k->unanswered_us : k->behind_us;
     return k->state == LINK_UP && k->unanswered_us != 0 &&
-           now_us(k) - k->unanswered_us >= k->opts.silence_ms * 1000;
+           now_us(k) - since_us >= k->opts.silence_ms * 1000;
 }
 
 static void on_deadline(struct env_timer *t)
@@ -711,6 +722,11 @@ uint64_t link_next_dial_us(const struct link *k)
 uint64_t link_heard_us(const struct link *k)
 {
     return k->heard_us;
+}
+
+uint64_t link_behind_us(const struct link *k)
+{
+    return k->behind_us;
 }
 
 size_t link_queued_bytes(const struct link *k)

@@ -104,8 +104,11 @@ const struct env_address *link_address(const struct link *k);
 enum status link_last_failure(const struct link *k); /* OK = none since it was last up */
 uint64_t link_next_dial_us(const struct link *k);    /* env time; 0 = none planned */
 uint64_t link_heard_us(const struct link *k);        /* env time of the last bytes from there */
-size_t link_queued_bytes(const struct link *k);      /* given and not taken by the socket */
-size_t link_requests(const struct link *k);          /* pending */
+/* Env time when the socket last took some of what stands before the newest question: until then it was not
+ * even asked. 0: nothing stood there. */
+uint64_t link_behind_us(const struct link *k);
+size_t link_queued_bytes(const struct link *k); /* given and not taken by the socket */
+size_t link_requests(const struct link *k);     /* pending */
 
 /* Ends the back-off; nothing unless DOWN. */
 void link_redial_now(struct link *k);
@@ -138,7 +141,7 @@ struct link_request {
     struct message body; /* waiting for the link to come up */
     enum status failure;
     int32_t correlation_id;
-    bool was_sent;
+    uint64_t sent_us;
 };
 
 /* The id to encode into the next request's header; each may be used once. */
@@ -159,7 +162,12 @@ void link_request_cancel(struct link_request *r);
 /* Whether bytes of it may have reached the peer: then a failure says nothing about the outcome. */
 static inline bool link_request_was_sent(const struct link_request *r)
 {
-    return r->was_sent;
+    return r->sent_us != 0;
+}
+/* Nothing came from there since it was sent. */
+static inline bool link_request_is_unheard(const struct link_request *r, const struct link *k)
+{
+    return r->sent_us != 0 && link_heard_us(k) <= r->sent_us;
 }
 
 #endif

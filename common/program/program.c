@@ -12,6 +12,7 @@
 #include "common/net/http.h"
 
 enum { EXIT_AT_ONCE = 130, DESCRIPTORS_WANTED = 65536, MEMORY_LOOK_MS = 10000 };
+enum { STANDS_STILL_MS_MAX = 30000 }; /* as a sync that does not end */
 
 struct running {
     const struct program *program;
@@ -21,6 +22,7 @@ struct running {
     void *self;
     struct env_timer memory_timer;
     bool is_stopping;
+    bool is_recovering; /* which may end at any moment */
 };
 
 static char *read_file(const char *path, size_t *size_bytes, struct err *err)
@@ -52,8 +54,8 @@ static void on_stopped(void *arg)
 static void on_signal(void *arg, int signal, unsigned count)
 {
     struct running *r = arg;
-    if (count > 1) {
-        TRACE_WARN(r->env->trace, "%s again: ending at once", strsignal(signal));
+    if (count > 1 || r->is_recovering) {
+        TRACE_WARN(r->env->trace, "%s: ending at once", strsignal(signal));
         _exit(EXIT_AT_ONCE);
     }
     if (r->self == NULL || r->is_stopping) return;
@@ -113,6 +115,9 @@ static enum status http_begin(struct running *r, const struct config *config, st
 static int run(struct running *r, const struct config *config)
 {
     struct err err = { { 0 } };
+    if (config_variables(config)[0] != '\0') /* a shell may have them from long ago */
+        TRACE_INFO(r->env->trace, "from the environment, whatever the configuration file says: %s",
+                   config_variables(config));
     enum status s = r->program->open(r->env, config, &r->self, &err);
     if (s == STATUS_OK) s = http_begin(r, config, &err);
     if (s != STATUS_OK) {
@@ -128,13 +133,41 @@ static int run(struct running *r, const struct config *config)
     return 0;
 }
 
+/* ---- --recover: work that ends ---- */
+
+struct recovering {
+    struct env_uv *uv;
+    bool is_done;
+};
+
+static void on_recovered(void *arg, bool is_done, const char *text)
+{
+    struct recovering *x = arg;
+    x->is_done = is_done;
+    fputs(text, is_done ? stdout : stderr);
+    env_uv_stop(x->uv);
+}
+
+static int recover(struct running *r, const struct config *config)
+{
+    struct recovering x = { .uv = r->uv };
+    r->is_recovering = true;
+    void *recovery = r->program->recover(r->env, config, on_recovered, &x);
+    env_uv_run(r->uv);
+    r->program->recover_free(recovery);
+    return x.is_done ? 0 : 1;
+}
+
 int program_main(const struct program *program, int argc, char *const *argv,
                  char *const *environment)
 {
     struct config *config = NULL;
     char *text = NULL;
-    switch (config_start(program->which, argc, argv, environment, read_file, &config, &text)) {
-    case CONFIG_START_RUN: break;
+    enum config_start start =
+        config_start(program->which, argc, argv, environment, read_file, &config, &text);
+    switch (start) {
+    case CONFIG_START_RUN:
+    case CONFIG_START_RECOVER: break;
     case CONFIG_START_DONE:
         fputs(text, stdout);
         free(text);
@@ -150,10 +183,10 @@ int program_main(const struct program *program, int argc, char *const *argv,
     r.uv = env_uv_new(&(struct env_uv_opts){ .trace_level_min = level,
                                              .on_signal = on_signal,
                                              .arg = &r,
-                                             .descriptors_wanted = DESCRIPTORS_WANTED });
+                                             .descriptors_wanted = DESCRIPTORS_WANTED,
+                                             .stands_still_ms_max = STANDS_STILL_MS_MAX });
     r.env = env_uv_env(r.uv);
-    int result = run(&r, config);
-    env_uv_free(r.uv);
+    int result = start == CONFIG_START_RECOVER ? recover(&r, config) : run(&r, config);
     config_free(config);
-    return result;
+    return env_uv_end(r.uv, result);
 }

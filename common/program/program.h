@@ -22,9 +22,14 @@ struct program {
     void (*free)(void *self);
     bool (*is_ready)(void *self, char reason[256]);
     struct metrics *(*metrics)(void *self);
+    /* --recover: NULL, there is nothing of that kind. on_done comes once, never from inside; then free. */
+    void *(*recover)(struct env *env, const struct config *config,
+                     void (*on_done)(void *arg, bool is_done, const char *text), void *arg);
+    void (*recover_free)(void *recovery);
 };
 
-/* What main returns: 0 after an orderly end, 1 if it could not begin, 2 for a wrong configuration. */
+/* What main returns: 0 after an orderly end, 1 if it could not begin or --recover came to nothing, 2 for a
+ * wrong configuration. */
 int program_main(const struct program *program, int argc, char *const *argv,
                  char *const *environment);
 

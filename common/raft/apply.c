@@ -24,7 +24,10 @@ static void apply_one(struct replica *r, const struct entry *e)
     r->spec.machine->apply(r->spec.machine_arg, e);
     r->applied_index = e->index;
     r->applied_offset = entry_offset_end(e);
-    r->applied_bytes += e->length_bytes;
+    r->unsaved.bytes += e->length_bytes;
+    r->unsaved.entries++;
+    r->host->unsaved.bytes += e->length_bytes;
+    r->host->unsaved.entries++;
     r->tally.entries_applied++;
 }
 

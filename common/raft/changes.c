@@ -11,7 +11,8 @@
 #include "proto/internal_batch.h"
 
 /* A stand-by may be promoted when what it misses fits the window: a vote of it is worth something at
- * once, and the raft group does not stand still until it caught up. */
+ * once, and the raft group does not stand still until it caught up. Of what is committed: beyond that, under
+ * load, nobody ever has all. */
 enum { PROMOTE_LAG_ENTRIES = LIMIT_INFLIGHT_ENTRIES };
 
 void replica_change_start(struct replica *r, struct replica_change *c)
@@ -32,12 +33,11 @@ static void end_first(struct replica *r, enum status result)
 static enum status promotion_check(const struct replica *r, struct replica_change *c)
 {
     uint64_t match = guard_match(&r->guard, c->member.replica_id);
-    uint64_t last = guard_last_index(&r->guard);
     if (MUTATION(PROMOTED_TOO_EARLY)) return STATUS_OK;
-    if (match + PROMOTE_LAG_ENTRIES >= last && match >= r->confirmed_index)
+    if (match + PROMOTE_LAG_ENTRIES >= r->commit_index && match >= r->confirmed_index)
         return STATUS_OK; /* and it knows that it is a member: else it could not vote yet */
     err_set(&c->err, "stand-by %" PRIu64 " has entries up to %" PRIu64 " of %" PRIu64,
-            c->member.replica_id, match, last);
+            c->member.replica_id, match, r->commit_index);
     return STATUS_BUSY;
 }
 

@@ -2,7 +2,7 @@
  * 1 begin           the machine writes its state at applied   it cannot: again in RETRY_MS, not at
  * 2 on_state        X = what it answered; its offset is       once: trying makes no room
  *                   known, or read
- * 3 on_log          index, state and meta durable, segments   no room: likewise
+ * 3 on_log          index, state and meta durable, segments   no room: likewise; the state file goes
  *                   unlinked
  * 4 checkpoint_trim libraft hears that they are gone (RAFT_SNAPSHOT), once its own commit index,
  *                   which begins anew at every start, has come so far
@@ -17,9 +17,11 @@
 #include "common/raft/replica_private.h"
 
 enum { OVERLAP = LIMIT_INFLIGHT_ENTRIES + 1 };
-/* Segments that one checkpoint may drop; more go with the next. */
-enum { DROP_SEGMENTS_MAX = 512 };
 enum { RETRY_MS = 1000 };
+/* A start gives libraft 40 bytes for each entry above X, on the loop, and applies it again: 5 MiB. */
+enum { DUE_ENTRIES = 1 << 17 };
+/* And it reads them: after a kill of all that a process hosts, before it serves. No state is larger. */
+#define DUE_BYTES MIB(64)
 
 static void on_state(struct state_checkpoint *op, enum status result);
 static void on_read(struct rlog_read *op, enum status result);
@@ -56,6 +58,7 @@ static void begin_again(struct replica *r, const struct rlog_checkpoint *x)
     struct checkpoint *c = &r->checkpoint;
     if (drop_below(r, x->index) == 0) return;
     c->is_running = true;
+    r->host->checkpoints++;
     replica_child_begin(r);
     snprintf(c->state.state_name, sizeof c->state.state_name, "%s", rlog_state_name(r->log));
     log_begin(r, x->index, x->offset);
@@ -69,12 +72,13 @@ static void begin(struct replica *r)
     if (r->applied_index > index_max(r))
         return; /* a leader applies before its own disk has it: X must be durable here */
     c->is_wanted = false;
-    r->applied_bytes = 0;
+    checkpoint_forget_applied(r);
     if (r->applied_index <= log.checkpoint.index) {
         begin_again(r, &log.checkpoint);
         return;
     }
     c->is_running = true;
+    r->host->checkpoints++;
     c->asked_index = r->applied_index;
     c->asked_offset = r->applied_offset;
     c->state = (struct state_checkpoint){ .folder = r->spec.folder,
@@ -90,20 +94,61 @@ static void begin(struct replica *r)
 static void finish(struct replica *r)
 {
     r->checkpoint.is_running = false;
+    r->host->checkpoints--;
     replica_child_end(r);
 }
 
+static void forget_work(struct env_job *job)
+{
+    const struct checkpoint *c = CONTAINER_OF(job, struct checkpoint, forgetting);
+    char path[512];
+    snprintf(path, sizeof path, "%s/%s", c->state.folder, c->state.state_name);
+    (void)env_path_unlink(job->env, path); /* else the next start does it */
+}
+
+static void on_forgotten(struct env_job *job)
+{
+    struct checkpoint *c = CONTAINER_OF(job, struct checkpoint, forgetting);
+    finish(CONTAINER_OF(c, struct replica, checkpoint));
+}
+
+/* The state file that was written for it, or some of it, would take the room that it waits for. */
 static void later_again(struct replica *r)
 {
-    r->checkpoint.is_wanted = true;
-    r->checkpoint.rests_until_ms = env_now_ms(r->host->env) + RETRY_MS;
-    finish(r);
+    struct checkpoint *c = &r->checkpoint;
+    c->is_wanted = true;
+    c->rests_until_ms = env_now_ms(r->host->env) + RETRY_MS;
+    bool is_named = r->log == NULL || strcmp(c->state.state_name, rlog_state_name(r->log)) == 0;
+    if (c->state.state_name[0] == '\0' || is_named)
+        finish(r);
+    else
+        env_spawn(r->host->env, &c->forgetting, ENV_JOB_OTHER, forget_work, on_forgotten);
+}
+
+void checkpoint_forget_applied(struct replica *r)
+{
+    r->host->unsaved.bytes -= r->unsaved.bytes;
+    r->host->unsaved.entries -= r->unsaved.entries;
+    r->unsaved = (struct unsaved){ 0 };
+}
+
+/* All replicas here have too much together: it is the turn of one that has as much as most, and one at a
+ * time, for others want the disk. */
+static bool has_its_turn(const struct replica *r)
+{
+    const struct host *h = r->host;
+    const struct unsaved *all = &h->unsaved, *max = &h->unsaved_max;
+    return h->checkpoints == 0 &&
+           ((all->bytes >= max->bytes && r->unsaved.bytes >= all->bytes / h->replicas_n) ||
+            (all->entries >= max->entries && r->unsaved.entries >= all->entries / h->replicas_n));
 }
 
 static bool is_due(const struct replica *r)
 {
     uint64_t bytes = r->spec.options.segment_bytes;
-    return r->applied_bytes >= (bytes > 0 ? bytes : r->host->shard.segment_bytes_max);
+    if (bytes == 0) bytes = r->host->shard.segment_bytes;
+    return r->unsaved.bytes >= (bytes < DUE_BYTES ? bytes : DUE_BYTES) ||
+           r->unsaved.entries >= DUE_ENTRIES || has_its_turn(r);
 }
 
 void checkpoint_poll(struct replica *r)
@@ -175,16 +220,16 @@ static void on_read(struct rlog_read *op, enum status result)
 
 /* ---- 3 ---- */
 
-/* Segments wholly below it may go; 0 = none. */
+/* Segments wholly below it may go, all of them at once: the next checkpoint is long in coming where nobody
+ * writes, as on a low disk. 0 = none. */
 static uint64_t drop_below(struct replica *r, uint64_t x)
 {
     if (x <= r->raft.trail.snapshot.index) return 0; /* libraft could not be told of it */
     uint64_t keep = x > OVERLAP ? x - OVERLAP : 0;
     uint64_t pin = lease_pin(r);
     if (pin < keep) keep = pin;
-    struct rlog_segment_facts *segments = calloc(DROP_SEGMENTS_MAX, sizeof *segments);
-    ASSERT(segments != NULL);
-    size_t n = rlog_segments(r->log, segments, DROP_SEGMENTS_MAX); /* the oldest */
+    size_t n;
+    struct rlog_segment_facts *segments = rlog_all_segments(r->log, &n);
     uint64_t below = 0;
     for (size_t i = 0; i + 1 < n && segments[i].last_index < keep &&
                        segments[i].offset_end <= r->checkpoint.log_start_offset;
@@ -258,6 +303,7 @@ bool checkpoint_trim(struct replica *r)
     struct rlog_facts log;
     rlog_facts(r->log, &log);
     uint64_t base = compaction_base(r) > log.base_index ? compaction_base(r) : log.base_index;
+    if (base < guard_base_min(log.last_index)) base = guard_base_min(log.last_index);
     if (base <= r->raft.trail.offset) {
         r->trim_is_due = false;
         return false;

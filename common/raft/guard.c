@@ -10,6 +10,8 @@
 /* Terms are Kafka leader epochs, 31 bits; and one bad frame may not use them up. */
 static const uint64_t term_max = INT32_MAX;
 static const uint64_t term_leap = UINT64_C(1) << 20;
+/* Half of what it can count: the rest is for what comes until somebody trims. */
+static const uint64_t entries_max = UINT64_C(1) << 31;
 
 /* What libraft's own encoder sends (its message.h); results of version > 1 tell pre-votes apart. */
 enum { VERSION_REQUEST_VOTE = 2, VERSION_RESULT = 2 };
@@ -274,12 +276,19 @@ static void start_metadata(const struct guard_start *s, struct raft_snapshot_met
     configuration_to_raft(&c, &out->configuration); /* libraft takes it */
 }
 
-/* As if the entries below start_index had been in the array. */
+uint64_t guard_base_min(uint64_t last_index)
+{
+    return last_index > entries_max ? last_index - entries_max : 0;
+}
+
+/* As if the entries below start_index had been in the array: as many as libraft can count. */
 static void extend_trail(struct guard *g, const struct guard_start *s)
 {
     struct raft_trail *t = &g->raft->trail, longer = *t;
     unsigned kept = t->front <= t->back ? t->back - t->front : t->size - t->front + t->back;
-    if (s->below_n == 0) return;
+    uint64_t base = guard_base_min(guard_last_index(g));
+    if (base < s->base) base = s->base;
+    if (s->below_n == 0 || base >= t->offset) return;
     ASSERT(kept > 0);
     longer.size = (unsigned)s->below_n + kept + 1; /* one is never used */
     longer.front = longer.back = 0;
@@ -288,12 +297,13 @@ static void extend_trail(struct guard *g, const struct guard_start *s)
     for (size_t i = 0; i < s->below_n; i++) {
         bool goes_on = i + 1 == s->below_n && s->below[i].term == t->records[t->front].term;
         if (goes_on) break; /* the array has its end */
+        if (s->below[i].last_index <= base) continue;
         longer.records[longer.back].index = s->below[i].last_index;
         longer.records[longer.back++].term = s->below[i].term;
     }
     for (unsigned i = 0; i < kept; i++)
         longer.records[longer.back++] = t->records[(t->front + i) % t->size];
-    longer.offset = s->base;
+    longer.offset = base;
     raft_free(t->records);
     *t = longer;
 }
@@ -664,6 +674,20 @@ static void mend_stale_result(struct guard *g, struct raft_update *u)
     }
 }
 
+/* libraft answers a pre-vote with the term that was asked for. Who is two terms behind never hears of ours
+ * then; if its log is the longer one it refuses us, too, and of two neither leads ever again. */
+static void mend_pre_vote_result(struct guard *g, struct raft_update *u)
+{
+    for (unsigned i = 0; i < u->messages.n; i++) {
+        struct raft_request_vote_result *v = &u->messages.batch[i].request_vote_result;
+        if (u->messages.batch[i].type != RAFT_REQUEST_VOTE_RESULT || !v->pre_vote ||
+            v->term >= g->raft->current_term)
+            continue;
+        guard_hit(g, GUARD_PRE_VOTE_BEHIND);
+        v->term = g->raft->current_term;
+    }
+}
+
 /* A leader sends the pointer once and then heartbeats anchored at its snapshot; it leaves that state
  * only when the very index that it pointed to is rejected. When its snapshot moved on meanwhile, the
  * rejects name the newer one and are ignored for ever: reject the older one for the peer, and it
@@ -706,7 +730,11 @@ static enum guard_verdict receive_step(struct guard *g, uint64_t now_ms, struct 
 {
     struct raft_event event = { .type = RAFT_RECEIVE };
     event.receive.message = m;
-    if (m->type == RAFT_REQUEST_VOTE) return vote_step(g, now_ms, &event, u);
+    if (m->type == RAFT_REQUEST_VOTE) {
+        enum guard_verdict voted = vote_step(g, now_ms, &event, u);
+        if (voted == GUARD_STEPPED) mend_pre_vote_result(g, u);
+        return voted;
+    }
     enum guard_verdict v = step(g, &event, now_ms, u);
     if (v != GUARD_STEPPED || !snapshot_moved(g, m, u)) return v;
     guard_hit(g, GUARD_SNAPSHOT_MOVED);
@@ -771,9 +799,22 @@ static void forget_silent_leader(struct guard *g, uint64_t now_ms)
     g->raft->follower_state.current_leader.address = NULL;
 }
 
+/* libraft asks for pre-votes once, and then raises its term with each try. Who is cut off between the two
+ * comes back after two weeks with a term that TERM_BOUND lets nobody hear. */
+static void ask_first_again(struct guard *g, uint64_t now_ms)
+{
+    if (g->raft->state != RAFT_CANDIDATE || g->raft->candidate_state.in_pre_vote ||
+        now_ms < raft_timeout(g->raft))
+        return;
+    guard_hit(g, GUARD_VOTES_UNHEARD);
+    g->raft->candidate_state.in_pre_vote = true;
+    g->raft->candidate_state.disrupt_leader = false; /* a transfer's right is over with its try */
+}
+
 enum guard_verdict guard_timeout(struct guard *g, uint64_t now_ms, struct raft_update *u)
 {
     forget_silent_leader(g, now_ms);
+    ask_first_again(g, now_ms);
     if (!guard_is_leader(g) && guard_is_sole_voter(g)) return refuse(g, GUARD_SOLE_VOTER);
     struct raft_event event = { .type = RAFT_TIMEOUT };
     return step(g, &event, now_ms, u);

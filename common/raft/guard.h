@@ -34,6 +34,8 @@
     X(PRE_VOTE_AHEAD, "L6", "drop: a pre-vote granted beyond the next term bumps ours")            \
     X(VOTE_STANDBY, "L32", "mend: who is promoted votes before it has heard of its promotion")     \
     X(LEADER_SILENT, "L33", "mend: a stand-by forgets a leader that it does not hear any more")    \
+    X(VOTES_UNHEARD, "L34", "mend: a candidate without votes asks first again, or its term rises") \
+    X(PRE_VOTE_BEHIND, "L35", "mend: who asks for a pre-vote below our term hears of our term")    \
     X(SOLE_VOTER, "L14", "a lone voter leads only in a new term, made durable first")              \
     /* -- appends and snapshots from a leader -- */                                                \
     X(TWO_LEADERS, "L7", "stop: another leader in our own term")                                   \
@@ -164,6 +166,10 @@ enum guard_verdict guard_start(struct guard *g, uint64_t now_ms, const struct gu
                                struct raft_update *u);
 /* Whether a START may use a checkpoint at `index` above a log that begins after `base`. */
 bool guard_overlap_is_enough(struct guard *g, uint64_t index, uint64_t base);
+
+/* libraft counts the entries that it knows in 32 bits, and takes another one for the last when there are
+ * more: it is told that those up to there are gone, held or not. Who lacks them copies the log. */
+uint64_t guard_base_min(uint64_t last_index);
 
 /* ---- RECEIVE ---- */
 

@@ -23,6 +23,10 @@ enum { HINT_ELECTION_MS = 50 };
  * socket holds more than one read. */
 enum { STALL_TURNS = 3 };
 
+/* So much is read and applied again after a kill, before all that is hosted here serves: 5 s of the loop's
+ * time, and 16 of a fast disk's. Of thousands of replicas each is far below what makes its own due. */
+static const struct unsaved unsaved_max = { .bytes = MIB(16384), .entries = 1 << 24 };
+
 static void on_deadline(struct env_timer *t);
 static void on_tick(struct env_timer *t);
 static void on_turn(struct env_deferred *d);
@@ -125,11 +129,12 @@ enum status host_new(const struct host_options *o, struct host **out, struct err
     list_init(&h->closed);
     deadlines_init(&h->deadlines);
     frame_init(&h->frame);
+    h->unsaved_max = unsaved_max;
     env_random(h->env, &h->rng, sizeof h->rng);
     h->shard = (struct rlog_shard){ .env = h->env,
                                     .hard_state = o->hard_state,
                                     .tail = tail_budget_new(o->tail_budget_bytes),
-                                    .segment_bytes_max = o->segment_bytes_max,
+                                    .segment_bytes = o->segment_bytes,
                                     .account = o->account };
     enum status s = group_commit_new(h->env, o->data_folder, o->sync_mode, &h->shard.group_commit);
     if (s != STATUS_OK) {
@@ -213,6 +218,7 @@ void host_forget_replica(struct host *h, struct replica *r)
 {
     HASH_DEL(h->replicas, r);
     h->replicas_n--;
+    checkpoint_forget_applied(r);
     list_remove(&r->dirty);
     list_remove(&r->leading);
     list_remove(&r->hungry);
@@ -282,6 +288,7 @@ static void arm_deadline_timer(struct host *h)
 static uint64_t timeout_at(const struct replica *r)
 {
     uint64_t at = raft_timeout(&r->raft), silent_at = replica_silent_at(r);
+    if (at < replica_votes_until(r)) at = replica_votes_until(r);
     return silent_at != 0 && silent_at < at ? silent_at : at;
 }
 
@@ -394,6 +401,29 @@ static bool is_about_confirming(struct replica *r, struct process_id from,
     return true;
 }
 
+/* Its sender's memory rots, or its disk: the others' messages in that frame are whole. This replica does
+ * not hear its leader any more, so that another one leads, who has not got that entry. */
+static void drop_damaged(struct host *h, struct replica *r, const struct peer_message *m)
+{
+    uint64_t behind = m->rpc.append_entries.prev_log_index;
+    if (r->damage_met_behind != behind)
+        TRACE_WARN(h->env->trace,
+                   "replica=%s from=%" PRIu64 " append dropped reason=damaged behind=%" PRIu64,
+                   r->name, m->from_replica_id, behind);
+    r->damage_met_behind = behind;
+    r->damage_met_term = m->rpc.append_entries.term;
+}
+
+/* Without memory entries do not wait for their step: they will be sent once more. One message may always wait,
+ * or nothing went on. An append without entries does not make up for one whose entries were damaged. */
+static bool is_welcome(const struct host *h, const struct replica *r, const struct peer_message *m)
+{
+    if (m->rpc.kind != PEER_RPC_APPEND_ENTRIES) return true;
+    if (m->rpc.append_entries.entries.n == 0)
+        return m->rpc.append_entries.term != r->damage_met_term;
+    return r->mailbox.n == 0 || h->options.account == NULL || !account_is_short(h->options.account);
+}
+
 static enum status receive_messages(struct host *h, struct process_id from,
                                     const struct peer_frame *frame, struct reader *payload)
 {
@@ -402,9 +432,14 @@ static enum status receive_messages(struct host *h, struct process_id from,
         struct replica *r = addressee(h, from, pm);
         struct mailbox_message *m;
         if (is_about_confirming(r, from, pm)) continue;
-        enum status s =
-            peer_message_take(pm, payload, r != NULL, from.node_id, h->options.account, &m);
-        if (s != STATUS_OK) return s;
+        if (r != NULL) lanes_heard(r, from.node_id, pm->from_replica_id);
+        enum status s = peer_message_take(pm, payload, r != NULL && is_welcome(h, r, pm),
+                                          from.node_id, h->options.account, &m);
+        if (s == STATUS_CORRUPT && r != NULL)
+            drop_damaged(h, r, pm);
+        else if (s != STATUS_OK)
+            return s;
+        if (m != NULL && m->n > 0) r->damage_met_term = 0;
         if (m != NULL && mailbox_push(&r->mailbox, m)) replica_wake(r);
     }
     return STATUS_OK;

@@ -39,7 +39,7 @@ struct host_options {
     const char *data_folder;       /* hard states live here; replicas' folders below it */
     struct hard_state *hard_state; /* opened by the caller at start; the host's from then on */
     enum sync_mode sync_mode;
-    uint64_t segment_bytes_max;
+    uint64_t segment_bytes;
     size_t tail_budget_bytes;
     uint32_t election_timeout_ms; /* T, 750 */
     uint32_t tick_ms;             /* leaders' heartbeat, 100 */
@@ -91,6 +91,15 @@ struct replica *host_find(struct host *h, uint64_t raft_group, uint64_t replica_
  * configuration is raft's, which only this folder knows. */
 enum status replica_create_folder(struct env *env, const char *folder, const struct rlog_id *id,
                                   const struct member *members, size_t members_n, struct err *err);
+/* Of a raft group whose majority is lost, and that is founded anew from one survivor: more elections than
+ * those that are gone can have held while the survivor was away. Others have heard of their leaders, and
+ * believe nobody who leads in a lower term. */
+enum { REFOUND_TERMS_MISSED_MAX = 10000 };
+/* Blocking: a folder for the only voter of such a raft group, if its state machine has everything up to
+ * the base and needs no log. Its hard state must have `base_term` before it starts. */
+enum status replica_refound_folder(struct env *env, const char *folder, const struct rlog_id *id,
+                                   int32_t node_id, uint64_t base_index, uint32_t base_term,
+                                   struct err *err);
 
 /* ---- the outside: links and other processes ---- */
 

@@ -34,10 +34,16 @@ struct host {
     struct env_timer stall_timer;
 
     struct env_timer watch_timer;
-    bool is_disk_hung;
+    bool is_disk_hung; /* its hard states' sync is late, */
+    bool is_sync_late; /* or that of records: it was said */
 
     struct rng rng;
-    bool is_disk_low;        /* as the owner says */
+    bool is_disk_low; /* as the owner says */
+    /* Applied by all replicas here since the last checkpoint of each, and when it is too much. */
+    struct unsaved {
+        uint64_t bytes, entries;
+    } unsaved, unsaved_max;
+    uint32_t checkpoints;    /* under way */
     uint32_t appliers;       /* replicas that read what they apply, right now */
     struct list hungry;      /* replicas that would */
     uint32_t copies;         /* replicas that copy a log right now */

@@ -4,7 +4,9 @@
  *
  * 1 on_watch (each second)   a sync for nothing but its duration, unless one runs
  * 2 5 s without an answer    every leadership here moves away
- * 3 30 s                     the process ends: what was promised may never be durable */
+ * 3 30 s                     the process ends: what was promised may never be durable
+ *
+ * A sync of records that is late is said, and moves nothing. */
 #include <inttypes.h>
 
 #include "common/raft/host_private.h"
@@ -25,12 +27,26 @@ static void move_all_away(struct host *h)
     replica_leave(LIST_ENTRY(it, struct replica, leading), TRANSFER_MS, NULL);
 }
 
+/* It may only wait for somebody else's data, and the others commit without this one: nothing moves. But no
+ * record is durable here meanwhile, and nobody else would say why. */
+static void look_at_records(struct host *h)
+{
+    uint64_t age_ms = group_commit_age_us(h->shard.group_commit) / 1000;
+    if (age_ms > MOVE_AWAY_MS && !h->is_sync_late)
+        TRACE_WARN(h->env->trace,
+                   "disk of %s: a sync of records has been running for %" PRIu64
+                   " ms, replicas here fall behind",
+                   h->options.data_folder, age_ms);
+    h->is_sync_late = age_ms > MOVE_AWAY_MS;
+}
+
 static void on_watch(struct env_timer *t)
 {
     struct host *h = CONTAINER_OF(t, struct host, watch_timer);
     uint64_t age_ms = hard_state_sync_age_us(h->shard.hard_state) / 1000;
     env_timer_start(h->env, t, WATCH_MS, on_watch);
     hard_state_probe(h->shard.hard_state);
+    look_at_records(h);
     if (age_ms > END_MS)
         env_fatal(h->env, "disk of %s: a sync has been running for %" PRIu64 " ms",
                   h->options.data_folder, age_ms);

@@ -7,6 +7,7 @@
  *                  a leader that has compacted refuses who does not say that it takes that: asked again
  * 3 on_entries     chunk by chunk into incoming/, checked;    any failure: begin anew with the next
  *                  what compaction left of older ones first   InstallSnapshot, which comes each tick
+ *                                                             (no room: ever more rarely)
  * 4 on_state       the machine's state at the end
  * 5 install_adopt  log closed, everything synced, `adopt` durable (the point of no return), opened
  *                  again and started as after any restart
@@ -29,14 +30,29 @@
  * them asking, each answer would wait behind those of the others for longer than ASK_MS, and nobody would ever
  * come to an end. */
 enum { ASK_MS = 10000, PAUSE_MS = 500, COPIES_MAX = 8 };
+/* A try that ends for lack of room has filled the disk for everybody there, and its lease holds the leader's
+ * log: the next one comes when there is more room, or after a pause that doubles up to 17 minutes. */
+enum { FULL_DOUBLINGS_MAX = 11, MORE_BYTES = MIB(32) };
+/* So does a leader that finds no room for its machine's state, and when it has some it tells nobody. */
+enum { LEADER_FULL_MS = 10000 };
 
-enum install_stage { INSTALL_IDLE, INSTALL_FACTS, INSTALL_ENTRIES, INSTALL_STATE, INSTALL_READY };
+enum install_stage {
+    INSTALL_IDLE,
+    INSTALL_FACTS,
+    INSTALL_ENTRIES,
+    INSTALL_STATE,
+    INSTALL_READY,
+    INSTALL_GIVEN_UP, /* its files go */
+};
 
 struct install {
     struct replica *replica;
     enum install_stage stage;
     uint64_t pause_ends_ms; /* after a failure */
-    uint64_t leader;        /* replica id that is asked */
+    uint32_t fulls;         /* tries that found no room since one succeeded */
+    uint64_t full_ends_ms;
+    uint64_t free_bytes; /* when the last try began */
+    uint64_t leader;     /* replica id that is asked */
     struct host_ask ask;
     struct read_entries_request request;
     bool is_asking;
@@ -119,13 +135,41 @@ static void reset(struct install *in)
     in->err.text[0] = '\0';
 }
 
+static void job_start(struct install *in, void (*work)(struct env_job *job),
+                      void (*done)(struct env_job *job))
+{
+    in->job_runs = true;
+    replica_child_begin(in->replica);
+    env_spawn(in->replica->host->env, &in->job, ENV_JOB_OTHER, work, done);
+}
+
+static void forget_work(struct env_job *job)
+{
+    struct install *in = CONTAINER_OF(job, struct install, job);
+    rlog_incoming_forget(in->incoming);
+    in->incoming = NULL;
+}
+
+static void on_forgotten(struct env_job *job)
+{
+    struct install *in = CONTAINER_OF(job, struct install, job);
+    in->job_runs = false;
+    reset(in);
+    replica_child_end(in->replica);
+}
+
 static void give_up(struct install *in, const char *why)
 {
     struct replica *r = in->replica;
     TRACE_WARN(r->host->env->trace, "replica=%s copy from replica %" PRIu64 " given up: %s",
                r->name, in->leader, why);
     in->pause_ends_ms = env_now_ms(r->host->env) + PAUSE_MS;
-    reset(in);
+    if (in->incoming == NULL) {
+        reset(in);
+        return;
+    }
+    in->stage = INSTALL_GIVEN_UP;
+    job_start(in, forget_work, on_forgotten);
 }
 
 void install_stop(struct replica *r)
@@ -195,6 +239,30 @@ static bool answer_fails(struct install *in, enum status result,
     if (in->replica->reopen != REOPEN_NOT) s = STATUS_CANCELED;
     if (s == STATUS_OK) return false;
     give_up(in, status_text(s));
+    if (s == STATUS_DISK_FULL)
+        in->pause_ends_ms = env_now_ms(in->replica->host->env) + LEADER_FULL_MS;
+    return true;
+}
+
+static void no_room(struct install *in)
+{
+    struct host *h = in->replica->host;
+    uint64_t ms = (uint64_t)PAUSE_MS << in->fulls;
+    if (in->fulls < FULL_DOUBLINGS_MAX) in->fulls++;
+    in->full_ends_ms = env_now_ms(h->env) + ms / 2 + rng_below(&h->rng, ms / 2 + 1);
+}
+
+static bool may_find_room(struct install *in)
+{
+    struct host *h = in->replica->host;
+    struct env_disk disk;
+    uint64_t now_ms = env_now_ms(h->env);
+    if (env_path_disk(h->env, in->replica->spec.folder, &disk) != STATUS_OK) return true;
+    if (now_ms < in->full_ends_ms && disk.free_bytes < in->free_bytes + MORE_BYTES) {
+        in->pause_ends_ms = now_ms + PAUSE_MS;
+        return false;
+    }
+    in->free_bytes = disk.free_bytes;
     return true;
 }
 
@@ -208,7 +276,7 @@ void install_hold(struct replica *r, const struct raft_message *m)
     }
     struct install *in = r->install;
     if (in->stage != INSTALL_IDLE || env_now_ms(r->host->env) < in->pause_ends_ms ||
-        r->host->copies >= COPIES_MAX)
+        r->host->copies >= COPIES_MAX || !may_find_room(in))
         return; /* it comes again with every tick */
     TRACE_INFO(r->host->env->trace,
                "replica=%s far behind, copies from replica %llu up to %llu or later", r->name,
@@ -289,6 +357,23 @@ static bool facts_are_sane(const struct read_entries_facts *f)
            x->configuration_index >= 1;
 }
 
+/* The log that stays begins where it did, and the leader may have forgotten terms of that time. */
+static void keep_own_runs(struct install *in, uint64_t keep)
+{
+    const struct rlog_term_run *own;
+    size_t own_n = rlog_term_runs(in->replica->log, &own), n = 0;
+    uint64_t theirs = in->adoption.runs_n > 0 ? in->runs[0].first_index : UINT64_MAX;
+    while (n < own_n && own[n].first_index <= keep && own[n].first_index < theirs) n++;
+    if (n == 0) return;
+    struct rlog_term_run *all = calloc(n + in->adoption.runs_n, sizeof *all);
+    ASSERT(all != NULL);
+    memcpy(all, own, n * sizeof *all);
+    memcpy(all + n, in->runs, in->adoption.runs_n * sizeof *all);
+    free(in->runs);
+    in->adoption.runs = in->runs = all;
+    in->adoption.runs_n += n;
+}
+
 /* What was committed here and is still held: a full disk may have cost the end of the log. */
 static uint64_t committed_here(const struct replica *r)
 {
@@ -316,6 +401,7 @@ static const char *take_facts(struct install *in, const struct read_entries_fact
                      committed);
         return "two histories";
     }
+    keep_own_runs(in, keep);
     in->adoption.keep_to = keep;
     in->adoption.base_index = keep > 0 ? keep : f->base_index;
     in->adoption.base_term = leader_term(in, f, in->adoption.base_index);
@@ -375,14 +461,6 @@ static void on_facts(struct host_ask *a, enum status result,
 }
 
 /* ---- 3 entries ---- */
-
-static void job_start(struct install *in, void (*work)(struct env_job *job),
-                      void (*done)(struct env_job *job))
-{
-    in->job_runs = true;
-    replica_child_begin(in->replica);
-    env_spawn(in->replica->host->env, &in->job, ENV_JOB_OTHER, work, done);
-}
 
 /* Or had it, and has dropped it since. */
 static bool have_it_all(const struct install *in)
@@ -474,8 +552,9 @@ static void entries_work(struct env_job *job)
 {
     struct install *in = CONTAINER_OF(job, struct install, job);
     struct replica *r = in->replica;
-    in->job_status = STATUS_OK;
-    if (in->incoming == NULL) {
+    /* the last bytes are for those who only want to write a little */
+    in->job_status = replica_has_room(r) ? STATUS_OK : STATUS_DISK_FULL;
+    if (in->incoming == NULL && in->job_status == STATUS_OK) {
         if (in->entries_n > 0 && !in->is_compacted)
             in->adoption.base_offset = in->adoption.compacted_offset = in->entries[0].offset;
         in->job_status = rlog_incoming_open(r->host->env, r->spec.folder, &r->spec.id,
@@ -491,11 +570,12 @@ static void entries_work(struct env_job *job)
 static bool written(struct install *in)
 {
     in->job_runs = false;
+    if (in->job_status == STATUS_DISK_FULL) no_room(in);
     if (in->job_status != STATUS_OK)
         give_up(in, in->err.text[0] != '\0' ? in->err.text : status_text(in->job_status));
     else if (in->replica->reopen != REOPEN_NOT)
         give_up(in, "closing");
-    return in->stage != INSTALL_IDLE;
+    return in->stage != INSTALL_IDLE && in->stage != INSTALL_GIVEN_UP;
 }
 
 static void on_entries_written(struct env_job *job)
@@ -585,9 +665,13 @@ static void on_adopted(struct env_job *job)
     if (in->job_status == STATUS_OK) {
         TRACE_INFO(r->host->env->trace, "replica=%s adopts the copy up to index=%" PRIu64, r->name,
                    in->adoption.checkpoint.index);
-        r->machine_has_state = false; /* it begins from the state that came with the copy */
+        /* P2: a full disk may have cost the end of the log, and a leader that does not serve yet may have
+         * applied less than we. Else the machine begins from the state that came with the copy. */
+        if (in->adoption.checkpoint.index > r->applied_index) r->machine_has_state = false;
+        in->fulls = 0;
         reset(in);
     } else {
+        if (in->job_status == STATUS_DISK_FULL) no_room(in);
         give_up(in, in->err.text); /* the old log is whole */
     }
     if (r->reopen == REOPEN_ADOPTED) r->reopen = REOPEN_NOW;

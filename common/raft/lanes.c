@@ -8,6 +8,8 @@
 #include "common/raft/peers.h"
 #include "common/raft/replica_private.h"
 
+enum { BEAT_MS = 50 /* less than a leader's tick */, REPEAT_MAX_MS = 5000 };
+
 static void lane_on_read(struct rlog_read *op, enum status result);
 
 /* ---- queue ---- */
@@ -100,6 +102,41 @@ static void queue_message(struct lane *l, const struct raft_message *m)
 
 /* ---- lanes of a replica ---- */
 
+static bool has_something(const struct lane *l)
+{
+    return l->n > 0 || l->question.round > 0 || l->answer.round > 0;
+}
+
+static void lane_free(struct lane *l)
+{
+    list_remove(&l->of_replica);
+    free(l);
+}
+
+static bool is_stranger(const struct replica *r, uint64_t replica_id)
+{
+    return configuration_find(replica_configuration(r), replica_id) == NULL;
+}
+
+/* Any process may say that replicas of ours live there. Those that are answered leave room for others. */
+static bool has_room_for_stranger(struct replica *r)
+{
+    size_t n = 0;
+    LIST_FOR_EACH_SAFE(it, &r->lanes)
+    {
+        struct lane *l = LIST_ENTRY(it, struct lane, of_replica);
+        if (!is_stranger(r, l->to)) continue;
+        if (has_something(l) || l->is_reading) {
+            n++;
+            continue;
+        }
+        lane_drop_all(l);
+        lane_free(l);
+    }
+    return n < LANE_STRANGERS;
+}
+
+/* NULL: too many strangers wait already. */
 static struct lane *lane_of(struct replica *r, struct peer *p, uint64_t to)
 {
     LIST_FOR_EACH(it, &r->lanes)
@@ -107,6 +144,7 @@ static struct lane *lane_of(struct replica *r, struct peer *p, uint64_t to)
         struct lane *l = LIST_ENTRY(it, struct lane, of_replica);
         if (l->to == to && l->peer == p) return l;
     }
+    if (is_stranger(r, to) && !has_room_for_stranger(r)) return NULL;
     struct lane *l = calloc(1, sizeof *l);
     ASSERT(l != NULL);
     list_init(&l->of_replica);
@@ -118,11 +156,6 @@ static struct lane *lane_of(struct replica *r, struct peer *p, uint64_t to)
     l->to = to;
     list_push_back(&r->lanes, &l->of_replica);
     return l;
-}
-
-static bool has_something(const struct lane *l)
-{
-    return (l->n > 0 && !l->is_reading) || l->question.round > 0 || l->answer.round > 0;
 }
 
 static void lane_make_ready(struct lane *l)
@@ -139,15 +172,13 @@ static struct lane *lane_to(struct replica *r, int32_t node_id, uint64_t to)
     return p->is_up ? lane_of(r, p, to) : NULL;
 }
 
-/* A replica's id is one process's for ever: its address is read once. */
+/* Members need no address to be read. A lane of the same id may be another process's, which only said that
+ * such a replica lives there. */
 static struct lane *lane_for(struct replica *r, const struct raft_message *m)
 {
-    struct member to = { .node_id = -1 };
-    LIST_FOR_EACH(it, &r->lanes)
-    {
-        struct lane *l = LIST_ENTRY(it, struct lane, of_replica);
-        if (l->to == m->server_id) return l->peer->is_up ? l : NULL;
-    }
+    struct member to;
+    const struct member *known = configuration_find(replica_configuration(r), m->server_id);
+    if (known != NULL) return lane_to(r, known->node_id, m->server_id);
     return member_parse_address(m->server_address, &to) ? lane_to(r, to.node_id, m->server_id)
                                                         : NULL;
 }
@@ -158,6 +189,15 @@ void lanes_post(struct replica *r, const struct raft_message *m)
     if (l == NULL) return;
     queue_message(l, m);
     lane_make_ready(l);
+}
+
+void lanes_heard(struct replica *r, int32_t node_id, uint64_t from)
+{
+    LIST_FOR_EACH(it, &r->lanes)
+    {
+        struct lane *l = LIST_ENTRY(it, struct lane, of_replica);
+        if (l->to == from && l->peer->id.node_id == node_id) l->unheard_index = 0;
+    }
 }
 
 void lanes_ask(struct replica *r, const struct member *to, const struct peer_rpc_confirm *question)
@@ -231,7 +271,8 @@ void lanes_drop_appends(struct replica *r)
                 o->rpc.type == RAFT_TIMEOUT_NOW)
                 queue_remove(l, o);
         }
-        if (l->n == 0) read_forget(l); /* perhaps nothing is ever sent there again */
+        l->unheard_index = 0;
+        read_forget(l); /* perhaps nothing is ever sent there again */
         if (!has_something(l)) list_remove(&l->ready);
     }
 }
@@ -240,14 +281,9 @@ void lane_drop_all(struct lane *l)
 {
     while (l->n > 0) queue_pop(l);
     l->question.round = l->answer.round = 0;
+    l->unheard_index = 0;
     list_remove(&l->ready);
     read_forget(l);
-}
-
-static void lane_free(struct lane *l)
-{
-    list_remove(&l->of_replica);
-    free(l);
 }
 
 void lanes_clear(struct replica *r)
@@ -339,22 +375,56 @@ static enum status gather(struct lane *l, const struct raft_append_entries *a, s
 
 enum take { TAKE_SENT, TAKE_PARTLY, TAKE_WAITS };
 
+/* What waits for the disk comes later, and the follower is to know meanwhile that it has a leader; the leader
+ * needs its answers, too. So the append begins with a part of no entries. */
+static enum take take_beat(struct lane *l, const struct outgoing *o, struct frame *f)
+{
+    uint64_t now_ms = env_now_ms(l->replica->host->env);
+    struct raft_message part = o->rpc;
+    part.append_entries.n_entries = 0;
+    if (now_ms < l->sent_ms + BEAT_MS) return TAKE_WAITS;
+    frame_add(f, &l->replica->key, l->to, &part, SLICE_NULL);
+    l->sent_ms = now_ms;
+    return TAKE_WAITS;
+}
+
+/* What goes on where the last one ended is new. */
+static bool is_repeated(const struct lane *l, const struct raft_append_entries *a)
+{
+    return a->prev_log_index < l->unheard_index &&
+           env_now_ms(l->replica->host->env) < l->repeat_at_ms;
+}
+
+static void note_sent(struct lane *l, uint64_t prev_log_index, uint32_t n)
+{
+    if (l->unheard_index == 0)
+        l->repeat_ms = BEAT_MS;
+    else if (prev_log_index < l->unheard_index && l->repeat_ms < REPEAT_MAX_MS)
+        l->repeat_ms *= 2;
+    l->repeat_at_ms = env_now_ms(l->replica->host->env) + l->repeat_ms;
+    l->unheard_index = prev_log_index + n;
+}
+
 static enum take take_append(struct lane *l, struct outgoing *o, struct frame *f)
 {
     struct raft_append_entries *a = &o->rpc.append_entries;
     if (!append_is_current(l, a)) return TAKE_SENT;
+    if (l->is_reading) return take_beat(l, o, f);
+    if (is_repeated(l, a)) a->n_entries = 0;
     uint32_t n = 0;
     enum status s = a->n_entries == 0 ? STATUS_OK : gather(l, a, f, &n);
     if (s == STATUS_BUSY) {
         if (l->has_read) read_forget(l); /* and whoever waits is first */
         if (!turn_take(l) || !read_begin(l, a->prev_log_index + 1, append_end(a)))
-            return TAKE_WAITS;
+            return take_beat(l, o, f);
         s = gather(l, a, f, &n);
     }
     if (s != STATUS_OK) return TAKE_SENT; /* trimmed under it: as if the network had lost it */
     struct raft_message part = o->rpc;
     part.append_entries.n_entries = n;
     frame_add(f, &l->replica->key, l->to, &part, SLICE_NULL);
+    l->sent_ms = env_now_ms(l->replica->host->env);
+    if (n > 0) note_sent(l, a->prev_log_index, n);
     a->prev_log_index += n;
     a->n_entries -= n;
     if (n > 0) a->prev_log_term = rlog_term(l->replica->log, a->prev_log_index);
@@ -394,7 +464,6 @@ static void take_confirm(struct lane *l, struct frame *f)
 bool lane_take(struct lane *l, struct frame *f)
 {
     take_confirm(l, f);
-    if (l->is_reading) return false;
     while (l->n > 0 && !frame_is_full(f)) {
         struct outgoing *o = LIST_ENTRY(l->queue.next, struct outgoing, node);
         enum take t = take_message(l, o, f);

@@ -1,11 +1,13 @@
 /* lanes -- messages of one replica that wait to leave: one FIFO for each (process, replica there).
  * Appends are descriptors until they leave: their entries come from the log's memory, or from its
- * disk when the follower is slow (the lane waits for that read, the others go on).
+ * disk when the follower is slow (appends of the lane wait for that read, the other lanes go on).
  *
  * what is merged, so that a queue does not grow while a link is full:
  *   an append that goes on where the last one ends becomes part of it; one that goes back replaces
  *   what it goes back over; the newest of results, votes and snapshot pointers stays
  * what is dropped: everything for a process without a link, and appends of a leader that is none
+ * what is rare: entries that were sent to a replica that has not said a word since. libraft sends all of them
+ *   again at each tick; most of these appends go without them, or one hung disk takes all that a network gives
  * what overtakes: the newest question and answer of confirm.c, which need no order
  * bound   of the lanes to one process LANE_READERS hold what they read, LIMIT_APPEND_BYTES each at most, and
  *         take turns: one that comes back lacks something of every log, and all ask at one moment
@@ -23,7 +25,12 @@ struct member;
 struct peer;
 struct replica;
 
-enum { LANE_MESSAGES = 32, LANE_READERS = 8 };
+enum {
+    LANE_MESSAGES = 32,
+    LANE_READERS = 8,
+    LANE_STRANGERS =
+        16, /* that are no members, and to whom something waits: others get no answer */
+};
 
 struct outgoing {
     struct list node;
@@ -43,12 +50,18 @@ struct lane {
     bool has_turn;       /* may read from disk; counts in peer->readers */
     struct list starved; /* peer->starved: waits for a turn */
     bool is_reading;
+    uint64_t sent_ms; /* its last append */
+    /* The last entry that was sent, if nothing was heard since; else 0. When it and those before may be sent
+     * once more, and how long after that. */
+    uint64_t unheard_index, repeat_at_ms, repeat_ms;
     bool has_read; /* read.entries are entries read.from_index .. */
     struct rlog_read read;
 };
 
 /* Queues a copy of what libraft wants sent; the peer is marked for this turn's last phase. */
 void lanes_post(struct replica *r, const struct raft_message *m);
+/* A message of that replica came. */
+void lanes_heard(struct replica *r, int32_t node_id, uint64_t from);
 /* In place of the one before, if that has not left yet. */
 void lanes_ask(struct replica *r, const struct member *to, const struct peer_rpc_confirm *question);
 void lanes_answer(struct replica *r, int32_t node_id, uint64_t to,

@@ -22,6 +22,8 @@
 /* A full disk is looked at again so often; two batches of any size must fit, else it would be full
  * again at once. */
 enum { ROOM_POLL_MS = 1000 };
+/* A disk that refused a write once may take it now; one that goes on refusing costs this replica. */
+enum { REFUSALS_MAX = 3 };
 static const uint64_t room_bytes = 2 * LIMIT_BATCH_BYTES;
 
 static void on_durable(void *owner, uint64_t index);
@@ -170,11 +172,11 @@ static void import_begin(struct replica *r)
         r->spec.machine->import_state(r->spec.machine_arg, &r->import);
 }
 
-/* Descriptors come back as room does. One that may not open its folder waits, too, and says so. */
-static void open_later(struct replica *r, enum status why)
+/* Descriptors come back as room does. One whose disk refuses waits, too, and says so. */
+static void open_later(struct replica *r, enum status why, const char *text)
 {
-    if (why == STATUS_DENIED && strcmp(r->problem.text, status_text(why)) != 0) {
-        err_set(&r->problem, "%s", status_text(why));
+    if (why != STATUS_DISK_FULL && strcmp(r->problem.text, text) != 0) {
+        err_set(&r->problem, "%s", text);
         TRACE_WARN(r->host->env->trace, "replica=%s %s cannot be opened yet: %s", r->name,
                    r->spec.folder, r->problem.text);
     }
@@ -186,15 +188,19 @@ static void on_log_opened(struct rlog_open *op, enum status result, struct rlog 
     struct replica *r = CONTAINER_OF(op, struct replica, log_opening);
     r->log = take_log;
     if (result == STATUS_OK && is_of_this_replica(r)) {
+        rlog_set_options(r->log, r->spec.options); /* they may have changed meanwhile */
         import_begin(r);
         return;
     }
+    const char *text = op->err.text[0] != '\0' ? op->err.text : status_text(result);
     if (result == STATUS_DISK_FULL || result == STATUS_DENIED)
-        open_later(r, result);
+        open_later(r, result, status_text(result));
+    else if (result == STATUS_IO && r->refusals++ < REFUSALS_MAX)
+        open_later(r, result, text);
     else if (result == STATUS_OK)
         replica_fail(r, STATUS_FAULTY, "%s is the folder of another replica", r->spec.folder);
     else
-        replica_fail(r, result, "%s", op->err.text[0] != '\0' ? op->err.text : status_text(result));
+        replica_fail(r, result == STATUS_IO ? STATUS_FAULTY : result, "%s", text);
     if (result == STATUS_FAULTY) mend_note(r, op->damage);
     replica_child_end(r);
 }
@@ -245,7 +251,7 @@ static void on_imported(struct state_import *op, enum status result)
     struct hard_state_value v = { .term = 0 };
     if (result == STATUS_DISK_FULL ||
         result == STATUS_DENIED) { /* the machine has no room for it */
-        open_later(r, result);
+        open_later(r, result, status_text(result));
         replica_child_end(r);
         return;
     }
@@ -393,6 +399,7 @@ static void on_term(struct hard_state_put *put)
         if (start(r) == GUARD_STEPPED) {
             r->state = REPLICA_RUNNING;
             r->problem.text[0] = '\0';
+            r->refusals = 0;
             if (is_first_of_newborn(r)) host_elect_soon(r->host, r);
             replica_effects(r);
         } else {
@@ -472,7 +479,7 @@ static enum replica_state state_of(enum reopen why)
     UNREACHABLE();
 }
 
-static bool has_room(const struct replica *r)
+bool replica_has_room(const struct replica *r)
 {
     struct env_disk disk;
     return env_path_disk(r->host->env, r->spec.folder, &disk) == STATUS_OK &&
@@ -497,7 +504,7 @@ static void wait_for_room(struct replica *r)
     if (env_timer_is_running(&r->room_timer)) return;
     bool is_polled = r->room_was_polled;
     r->room_was_polled = false;
-    if (is_polled && has_room(r))
+    if (is_polled && replica_has_room(r))
         replica_open_again(r);
     else
         env_timer_start(r->host->env, &r->room_timer, ROOM_POLL_MS, on_room_poll);
@@ -568,19 +575,37 @@ static void on_log_closed(struct rlog_close *op)
 /* B = 2: with 1 libraft takes an empty newcomer for one that is not behind, and sends it nothing. */
 enum { FOUNDING_INDEX = 2, FOUNDING_TERM = 1 };
 
-enum status replica_create_folder(struct env *env, const char *folder, const struct rlog_id *id,
-                                  const struct member *members, size_t members_n, struct err *err)
+static enum status create_founded(struct env *env, const char *folder, const struct rlog_id *id,
+                                  const struct configuration *c, uint64_t base_index,
+                                  uint32_t base_term, struct err *err)
 {
-    struct rlog_birth birth = { .id = *id };
-    if (members_n == 0) return rlog_create(env, folder, &birth, err);
-    ASSERT(members_n <= MEMBERS_MAX);
-    struct configuration c = { .n = members_n };
-    memcpy(c.members, members, members_n * sizeof *members);
-    struct buf *bytes = configuration_encode(&c, NULL);
-    birth.base_index = FOUNDING_INDEX;
-    birth.base_term = FOUNDING_TERM;
-    birth.configuration = buf_slice(bytes);
+    struct buf *bytes = configuration_encode(c, NULL);
+    struct rlog_birth birth = { .id = *id,
+                                .base_index = base_index,
+                                .base_term = base_term,
+                                .configuration = buf_slice(bytes) };
     enum status s = rlog_create(env, folder, &birth, err);
     buf_unref(bytes);
     return s;
+}
+
+enum status replica_create_folder(struct env *env, const char *folder, const struct rlog_id *id,
+                                  const struct member *members, size_t members_n, struct err *err)
+{
+    struct rlog_birth newcomer = { .id = *id };
+    struct configuration c = { .n = members_n };
+    if (members_n == 0) return rlog_create(env, folder, &newcomer, err);
+    ASSERT(members_n <= MEMBERS_MAX);
+    memcpy(c.members, members, members_n * sizeof *members);
+    return create_founded(env, folder, id, &c, FOUNDING_INDEX, FOUNDING_TERM, err);
+}
+
+enum status replica_refound_folder(struct env *env, const char *folder, const struct rlog_id *id,
+                                   int32_t node_id, uint64_t base_index, uint32_t base_term,
+                                   struct err *err)
+{
+    struct configuration alone = { .n = 1 };
+    ASSERT(base_index >= FOUNDING_INDEX);
+    alone.members[0] = (struct member){ node_id, id->replica_id, MEMBER_VOTER };
+    return create_founded(env, folder, id, &alone, base_index, base_term, err);
 }

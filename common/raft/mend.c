@@ -12,9 +12,10 @@
  *                or copies the log from it now would
  *                wait for the replacement
  * 3 on_answer    the members are asked for it,     nobody has it: again later, ever more rarely.
- *                one after the other               A leader hands over, too
- * 4 write_work   checked, written into its place,  a crash before the sync: it is found again
- *                synced; then 2 goes on
+ *                one after the other: by its       A leader hands over, too
+ *                index, then by its offset
+ * 4 write_work   checked, written into its place,  a crash before the sync: it is found again.
+ *                synced; then 2 goes on            The disk does not take it: damaged for good
  *
  * One entry at a time and MENDS_MAX replicas of a host at a time: a disk that rots all over asks no
  * more of its peers than a slow reader. */
@@ -39,6 +40,7 @@ struct mend {
     struct err problem;           /* why; "" = all that is known was mended */
     struct configuration members; /* who is asked, besides those that the control plane names */
     size_t asked;                 /* of both, in that order */
+    bool by_offset;               /* as the others know it who have compacted it: asked second */
     uint32_t rests;               /* since something was mended */
     bool is_missing_told;
     bool is_met;      /* by a reader, since a leader handed over for it */
@@ -229,6 +231,13 @@ static void cannot(struct mend *m)
     rest_longer(m);
 }
 
+/* The disk does not take what is written there. */
+static void give_up(struct mend *m)
+{
+    m->is_given_up = true;
+    cannot(m);
+}
+
 /* It went with retention or a compaction since it was met, and not for good. */
 static bool is_no_more(const struct mend *m)
 {
@@ -247,15 +256,16 @@ static void on_looked(struct env_job *job)
         enter(m, MEND_IDLE);
     } else if (m->result == STATUS_OK) {
         m->asked = 0;
+        m->by_offset = m->log.wanted.is_compacted;
         ask_next(m);
     } else if (m->result == STATUS_NOT_FOUND || is_no_more(m)) {
         finish(m);
     } else if (m->result == STATUS_BUSY) {
         enter(m, MEND_IDLE);
         replica_fail(r, STATUS_FAULTY, "%s", m->log.err.text); /* it closes, is mended, opens */
-    } else if (m->result == STATUS_FAULTY || m->result == STATUS_IO ||
-               m->result == STATUS_OUT_OF_RANGE) {
-        m->is_given_up = m->result == STATUS_IO;
+    } else if (m->result == STATUS_IO) {
+        give_up(m);
+    } else if (m->result == STATUS_FAULTY || m->result == STATUS_OUT_OF_RANGE) {
         cannot(m);
     } else {
         rest_longer(m); /* no descriptor, no room */
@@ -293,8 +303,11 @@ static void nobody_has_it(struct mend *m)
         if (r->state == REPLICA_FAULTY)
             snprintf(r->problem.text + n, sizeof r->problem.text - n,
                      "; no other replica could give entry %" PRIu64, index);
-        err_set(&m->problem, "entry %" PRIu64 " is damaged, and no other replica could give it",
-                index);
+        err_set(&m->problem,
+                "entry %" PRIu64
+                " is damaged, and no other replica could give it; readers can go on "
+                "from offset %" PRIu64,
+                index, m->log.wanted.offset_end);
         m->left = (struct rlog_range){ index, index + 1 };
     }
     m->is_missing_told = true;
@@ -306,6 +319,12 @@ static void ask_next(struct mend *m)
 {
     struct replica *r = m->replica;
     const struct member *to = r->host->options.ask == NULL ? NULL : next_member(m);
+    if (to == NULL && !m->by_offset) {
+        m->by_offset = true;
+        m->asked = 0;
+        ask_next(m);
+        return;
+    }
     if (to == NULL) {
         nobody_has_it(m);
         return;
@@ -319,8 +338,8 @@ static void ask_next(struct mend *m)
     m->request.entry_term = m->log.wanted.term;
     m->request.entry_length_bytes = m->log.wanted.length_bytes;
     m->request.entry_crc = m->log.wanted.batch_crc;
-    m->request.entry_is_compacted = m->log.wanted.is_compacted;
-    if (m->log.wanted.is_compacted) m->request.entry_offset = m->log.wanted.offset;
+    m->request.entry_is_compacted = m->by_offset;
+    if (m->by_offset) m->request.entry_offset = m->log.wanted.offset;
     m->ask =
         (struct host_ask){ .to = { .node_id = to->node_id, .role = r->host->options.self.role },
                            .request = &m->request,
@@ -366,10 +385,12 @@ static void on_written(struct env_job *job)
     buf_unref(m->batch);
     m->batch = NULL;
     if (m->result == STATUS_OK) m->where.from = m->log.where.from;
-    if (m->result == STATUS_CORRUPT && may_go_on(r))
-        ask_next(m);
-    else if (m->result == STATUS_OK || !may_go_on(r))
+    if (m->result == STATUS_OK || !may_go_on(r))
         enter(m, MEND_IDLE);
+    else if (m->result == STATUS_CORRUPT)
+        ask_next(m);
+    else if (m->result == STATUS_IO)
+        give_up(m);
     else
         rest_longer(m);
     replica_child_end(r); /* wakes it: what is left of the range comes next */

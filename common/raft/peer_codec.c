@@ -226,17 +226,6 @@ enum status entry_from_batch(struct piece bytes, uint64_t index, uint32_t term, 
     return record_batch_crc_holds(&b) ? STATUS_OK : STATUS_CORRUPT;
 }
 
-/* A reference of our own; small ones are copied, so that they do not pin a large frame. */
-static struct piece piece_keep(struct piece p, struct account *account)
-{
-    if (p.buf == NULL || p.slice.n < p.buf->size_bytes / 8) {
-        struct buf *b = buf_copy(account, p.slice);
-        return (struct piece){ b, buf_slice(b) };
-    }
-    buf_ref(p.buf);
-    return p;
-}
-
 static enum raft_entry_type raft_type(uint8_t type)
 {
     if (type == ENTRY_CONFIGURATION) return RAFT_CHANGE;
@@ -247,7 +236,7 @@ static enum status take_entry(const struct peer_rpc_entry *d, struct piece bytes
                               struct account *account, struct entry *out, struct raft_entry *re)
 {
     struct slice payload;
-    struct piece kept = piece_keep(bytes, account);
+    struct piece kept = piece_keep(account, bytes);
     enum status s = entry_from_batch(kept, index, d->term, d->type, out, &payload);
     out->piece = kept; /* the message's to free, also when it is bad */
     *re = (struct raft_entry){ .term = d->term, .type = raft_type(d->type) };
@@ -366,10 +355,12 @@ enum status peer_message_take(const struct peer_message *m, struct reader *paylo
     if (!wanted) return skip_payload(m, payload);
     uint32_t n = m->rpc.kind == PEER_RPC_APPEND_ENTRIES ? m->rpc.append_entries.entries.n : 0;
     struct mailbox_message *taken = mailbox_message_new(n);
+    struct reader whole = *payload;
     enum status s = take_rpc(m, payload, account, taken);
     if (s != STATUS_OK) {
         mailbox_message_free(taken);
-        return s;
+        *payload = whole;
+        return skip_payload(m, payload) == STATUS_OK && n > 0 ? STATUS_CORRUPT : s;
     }
     struct member from = { .node_id = from_node, .replica_id = m->from_replica_id };
     member_address(&from, taken->address);

@@ -1,7 +1,7 @@
 /* peer_codec -- struct raft_message <-> the messages of proto/schema/peer.schema, and frames of them.
  * A frame is built over one loop turn and leaves at its end: messages of all replicas between two
  * processes, their batches behind them by reference. What comes in is checked batch by batch (length,
- * term, type, CRC) and kept by reference; a batch below an eighth of its buffer is copied, so that it
+ * term, type, CRC) and kept by reference; a batch below half of its buffer is copied, so that it
  * does not pin the whole. */
 #ifndef FLOTILLA_RAFT_PEER_CODEC_H
 #define FLOTILLA_RAFT_PEER_CODEC_H

@@ -25,6 +25,8 @@
 
 /* Many times what a vote takes: then hardly ever two ask for votes at one time, which elects nobody. */
 enum { PATIENCE_MS = 100 };
+/* Two syncs of the slowest disk that keeps its roles (host_watch.c): one may have begun before the vote came. */
+enum { VOTES_MS_MAX = 10000 };
 
 static void on_promise(struct hard_state_put *put);
 static void effects_finish(struct replica *r);
@@ -86,6 +88,12 @@ const struct replica_spec *replica_spec_of(const struct replica *r)
 void replica_tally(const struct replica *r, struct replica_tally *out)
 {
     *out = r->tally;
+}
+
+void replica_set_options(struct replica *r, struct rlog_options options)
+{
+    r->spec.options = options;
+    if (r->log != NULL) rlog_set_options(r->log, options);
 }
 
 void replica_set_known(struct replica *r, const struct member *members, size_t n)
@@ -221,6 +229,7 @@ static void on_promise(struct hard_state_put *put)
     ASSERT(r->effects == EFFECTS_HELD);
     if (r->reopen == REOPEN_NOT) {
         r->state = REPLICA_RUNNING;
+        r->timeout_is_due = false; /* of before: the timer is set anew */
         effects_finish(r);
         replica_wake(r);
     } else {
@@ -383,6 +392,8 @@ static void take_role(struct replica *r)
     bool leads_anew = role == REPLICA_LEADER && (r->role != REPLICA_LEADER || r->term != term);
     if (r->role == REPLICA_LEADER && (role != REPLICA_LEADER || leads_anew)) end_to_lead(r);
     if (leads_anew) begin_to_lead(r);
+    if (role == REPLICA_CANDIDATE && term != r->term) r->asked_ms = env_now_ms(r->host->env);
+    if (leader != 0) r->votes_ms = 0;
     if (leader != 0 && role == REPLICA_FOLLOWER && leader != r->leader)
         host_unhint(r->host, r); /* the next leader was heard */
     if (role == r->role && term == r->term && leader == r->leader) return;
@@ -581,6 +592,20 @@ uint64_t replica_silent_at(const struct replica *r)
     return since + r->host->options.election_timeout_ms + r->patience_ms;
 }
 
+uint64_t replica_votes_until(const struct replica *r)
+{
+    if (r->raft.state != RAFT_CANDIDATE || r->raft.candidate_state.in_pre_vote) return 0;
+    return r->asked_ms + r->raft.election_timeout + r->votes_ms;
+}
+
+/* A vote is durable before it is given. Where a disk takes longer for that than a candidate waits, each new
+ * election makes the votes of the last one worthless, and nobody would ever lead. */
+static void wait_longer_for_votes(struct replica *r)
+{
+    r->votes_ms = 4 * r->votes_ms + r->raft.election_timeout;
+    if (r->votes_ms > VOTES_MS_MAX) r->votes_ms = VOTES_MS_MAX;
+}
+
 static bool step_timeout(struct replica *r)
 {
     bool leads = replica_is_leader(r);
@@ -589,6 +614,7 @@ static bool step_timeout(struct replica *r)
     if (!due) return false;
     uint64_t silent_at = replica_silent_at(r);
     if (silent_at != 0 && silent_at <= now_ms(r)) host_elect_now(r->host, r);
+    if (replica_votes_until(r) != 0) wait_longer_for_votes(r);
     if (guard_timeout(&r->guard, now_ms(r), &r->update) == GUARD_STEPPED)
         replica_effects(r);
     else

@@ -138,6 +138,8 @@ struct replica_tally {
     uint64_t entries_applied;
 };
 void replica_tally(const struct replica *r, struct replica_tally *out);
+/* Also of a log that is being opened. */
+void replica_set_options(struct replica *r, struct rlog_options options);
 /* Replaces replica_spec.known. */
 void replica_set_known(struct replica *r, const struct member *members, size_t n);
 
@@ -175,6 +177,9 @@ struct replica_transfer {
 /* Holds proposals (BUSY), waits until the target has everything, then transfers; once more if it did
  * not take; gives up at the timeout and serves on. */
 void replica_transfer_start(struct replica *r, struct replica_transfer *t);
+/* It could lead on, and another one would do better: its leadership goes to the voter that has most, if
+ * that one is there. */
+void replica_step_aside(struct replica *r);
 
 /* X moves as far as applied, snapshots and W allow, and segments below `log_start_offset` go.
  * Runs by itself at roll and clean stop; retention and DeleteRecords call it. */

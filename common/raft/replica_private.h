@@ -40,6 +40,7 @@ struct checkpoint {
     struct rlog_checkpoint_op log;
     struct rlog_read read; /* of the entry at X, for its offset */
     uint64_t asked_index, asked_offset;
+    struct env_job forgetting;
 };
 
 /* Reads that wait for a round of questions: who came before it began is in `asking`. */
@@ -90,6 +91,7 @@ struct replica {
     bool log_is_closing;
     struct env_timer room_timer;
     bool room_was_polled;
+    unsigned refusals;  /* by the disk, since it ran: of what a start puts right */
     struct env_job job; /* install's adoption */
     enum reopen reopen;
     enum status stopped_why; /* not OK: the machine is to be told */
@@ -102,7 +104,9 @@ struct replica {
 
     /* events that wait */
     struct mailbox mailbox;
-    uint64_t durable_index; /* told by the log, not yet stepped */
+    uint64_t damage_met_behind; /* this entry: an append that was dropped, as last traced */
+    uint64_t damage_met_term;   /* its leader's, until entries of it come whole; 0: none */
+    uint64_t durable_index;     /* told by the log, not yet stepped */
     bool timeout_is_due, tick_is_due, barrier_is_due, trim_is_due;
 
     /* commit and apply */
@@ -113,7 +117,7 @@ struct replica {
     uint64_t closing_index;   /* of a closing entry in the log, 0 = none */
     uint64_t applied_offset;  /* next offset behind applied_index */
     uint64_t told_applied;    /* machine->applied was called up to here */
-    uint64_t applied_bytes;   /* since the last checkpoint */
+    struct unsaved unsaved;   /* applied since the last checkpoint */
     struct list hungry;       /* host->hungry */
     struct rlog_read apply_read;
     bool apply_is_reading;
@@ -133,6 +137,8 @@ struct replica {
     struct replica_tally tally;
     uint64_t hint_ends_ms; /* election timeout is short until then; 0 = it is not */
     uint32_t patience_ms;  /* beyond T, with a leader that is silent */
+    uint64_t asked_ms;     /* candidate: when it asked for votes */
+    uint32_t votes_ms;     /* so long it waits for them beyond T */
 
     struct list proposals; /* rising index */
     struct confirms confirms;
@@ -168,6 +174,8 @@ __attribute__((format(printf, 3, 4))) void replica_fail(struct replica *r, enum 
                                                         const char *format, ...);
 /* When it takes its leader for gone; 0 = it has none, or waits no longer already. */
 uint64_t replica_silent_at(const struct replica *r);
+/* A candidate that has asked for votes waits for them until then; 0 = it has not. */
+uint64_t replica_votes_until(const struct replica *r);
 /* Members in effect; none while it is closed. Valid until the next step. */
 const struct configuration *replica_configuration(const struct replica *r);
 int32_t replica_node_of(const struct replica *r, uint64_t replica_id); /* -1 = unknown */
@@ -182,9 +190,6 @@ bool replica_submit(struct replica *r, enum raft_entry_type type, struct slice c
 /* Starts r->leaving; `cb` may be NULL. False: it runs already. */
 bool replica_leave(struct replica *r, uint64_t timeout_ms,
                    void (*cb)(struct replica_transfer *t, enum status result));
-/* It could lead on, and another one would do better: its leadership goes to the voter that has most, if
- * that one is there. */
-void replica_step_aside(struct replica *r);
 /* The configuration in force at `index`; NULL if none is known. */
 const struct rlog_configuration *replica_configuration_at(const struct replica *r, uint64_t index);
 
@@ -200,6 +205,8 @@ void replica_close_run(struct replica *r);
 void replica_role_ends(struct replica *r);
 /* One that is closed or faulty begins anew from its folder. */
 void replica_open_again(struct replica *r);
+/* On its disk, to be opened after it had none. Any thread; blocking, for a moment. */
+bool replica_has_room(const struct replica *r);
 void replica_child_begin(struct replica *r);
 /* The operation is over; may continue a close that waited for it. */
 void replica_child_end(struct replica *r);
@@ -232,6 +239,7 @@ void confirms_answer(struct replica *r, int32_t node_id, uint64_t from,
 void confirms_heard(struct replica *r, uint64_t from, const struct peer_rpc_confirm_result *answer);
 
 void checkpoint_poll(struct replica *r);
+void checkpoint_forget_applied(struct replica *r);
 /* One more before a clean stop; false: none is needed, or it is done. */
 bool checkpoint_last(struct replica *r);
 bool checkpoint_trim(struct replica *r);

@@ -28,10 +28,8 @@ void replica_transfer_start(struct replica *r, struct replica_transfer *t)
     t->replica = r;
     t->tries = 0;
     t->timer = (struct env_timer){ .cb = NULL };
-    if (list_is_empty(&r->transfers)) {
-        r->transfer_is_sent = false;
-        env_timer_start(r->host->env, &t->timer, patience_ms(r, t), on_timeout);
-    }
+    if (list_is_empty(&r->transfers)) r->transfer_is_sent = false;
+    env_timer_start(r->host->env, &t->timer, patience_ms(r, t), on_timeout);
     list_push_back(&r->transfers, &t->node);
     replica_wake(r);
 }

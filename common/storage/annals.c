@@ -80,6 +80,14 @@ void annals_drop_configurations(struct annals *h, uint64_t index)
         h->configurations[i] = h->configurations[i + dropped];
 }
 
+void annals_drop_runs(struct annals *h, uint64_t index)
+{
+    size_t dropped = 0;
+    while (dropped + 1 < h->runs_n && h->runs[dropped + 1].first_index <= index) dropped++;
+    h->runs_n -= dropped;
+    for (size_t i = 0; i < h->runs_n; i++) h->runs[i] = h->runs[i + dropped];
+}
+
 uint32_t annals_term(const struct annals *h, uint64_t index)
 {
     size_t low = 0, high = h->runs_n; /* runs below low begin at or before index */

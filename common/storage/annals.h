@@ -26,6 +26,8 @@ void annals_add_configuration(struct annals *h, uint64_t index, struct slice byt
 void annals_cut(struct annals *h, uint64_t index);
 /* Configurations older than the one in force at `index` are of no use any more. */
 void annals_drop_configurations(struct annals *h, uint64_t index);
+/* Runs that ended before `index` are of no use any more. */
+void annals_drop_runs(struct annals *h, uint64_t index);
 /* Term of the entry at index as the runs say it; 0 below the first run. */
 uint32_t annals_term(const struct annals *h, uint64_t index);
 /* The configuration in force at index; NULL if none is known. */

@@ -26,6 +26,12 @@ enum status durable_replace(struct env *env, const char *path, struct slice cont
 /* All of a file. OK, NOT_FOUND, TOO_BIG, IO, DENIED. */
 enum status durable_read(struct env *env, const char *path, size_t bytes_max, struct buf **out);
 
+/* Of a small file that is there twice, why it could not be read: whether the other one may do. */
+static inline bool durable_may_take_twin(enum status why)
+{
+    return why == STATUS_CORRUPT || why == STATUS_IO || why == STATUS_NOT_FOUND;
+}
+
 /* A body under a head that seals it with magic, format, length and CRC, for files that are replaced
  * whole. The body is the reader's and writer's of proto. */
 struct buf *durable_seal(uint32_t magic, uint32_t format, struct slice body);

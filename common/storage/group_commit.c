@@ -329,6 +329,11 @@ void group_commit_stats(const struct group_commit *gc, struct group_commit_stats
                                                env_now_us(gc->env) >= gc->file_mode_until_us);
 }
 
+uint64_t group_commit_age_us(const struct group_commit *gc)
+{
+    return gc->runs ? env_clock_us(gc->env) - gc->began_us : 0;
+}
+
 uint64_t group_commit_stamp(const struct group_commit *gc)
 {
     return gc->rounds_started;

@@ -58,6 +58,8 @@ void group_commit_add(struct group_commit *gc, struct commit_member *m);
 /* Takes it out of the gathering round; a running round still calls done. */
 void group_commit_remove(struct commit_member *m);
 void group_commit_stats(const struct group_commit *gc, struct group_commit_stats *out);
+/* How long the present round has been running; 0: none is. */
+uint64_t group_commit_age_us(const struct group_commit *gc);
 
 /* For bytes of little hurry (index records) that ride on somebody else's syncfs: take a stamp when
  * they are written; they are durable once the stamp is covered, that is when a syncfs that began

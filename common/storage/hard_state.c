@@ -291,6 +291,26 @@ static enum status judge(struct hard_state *hs, struct slice file, struct err *e
     return STATUS_OK;
 }
 
+/* What the disk refuses to read is zeros here, which are no whole twin. */
+static enum status read_twins(struct hard_state *hs, struct buf **out)
+{
+    struct env_file *file;
+    uint64_t size = 0;
+    enum status s = durable_read(hs->env, hs->path, FILE_BYTES_MAX, out);
+    if (s != STATUS_IO) return s;
+    s = env_file_open(hs->env, hs->path, ENV_OPEN_READ, &file);
+    if (s != STATUS_OK) return s;
+    s = env_file_size(file, &size);
+    *out = s == STATUS_OK ? buf_new(NULL, size) : NULL;
+    for (uint64_t at = 0; at < size; at += BLOCK_BYTES) {
+        size_t n = size - at < BLOCK_BYTES ? size - at : BLOCK_BYTES, got;
+        if (env_file_read(file, (*out)->bytes + at, n, at, &got) != STATUS_OK || got < n)
+            memset((*out)->bytes + at, 0, n);
+    }
+    env_file_close(file);
+    return s;
+}
+
 static size_t blocks_wanted(const struct hard_state *hs)
 {
     size_t blocks = 2 * ((hs->slots_n + BLOCK_VALUES - 1) / BLOCK_VALUES);
@@ -343,7 +363,7 @@ enum status hard_state_open(struct env *env, const char *path, bool may_create,
     snprintf(hs->path, sizeof hs->path, "%s", path);
 
     struct buf *file = NULL;
-    enum status s = durable_read(env, path, FILE_BYTES_MAX, &file);
+    enum status s = read_twins(hs, &file);
     if (s == STATUS_OK)
         s = judge(hs, buf_slice(file), err);
     else if (s == STATUS_NOT_FOUND && may_create)

@@ -182,6 +182,7 @@ struct buf *adoption_encode(const struct adoption *a)
 /* What is whole by its CRC may still be nothing that we would have written. */
 static bool annals_is_sane(const struct disk_meta *disk)
 {
+    if (disk->runs.n > LIMIT_ARRAY_ELEMENTS) return false;
     if (disk->configurations.n > 0 &&
         disk->configurations.at[disk->configurations.n - 1].index > disk->checkpoint.index)
         return false;

@@ -213,6 +213,14 @@ size_t rlog_segments(const struct rlog *l, struct rlog_segment_facts *out, size_
     return n;
 }
 
+struct rlog_segment_facts *rlog_all_segments(const struct rlog *l, size_t *n)
+{
+    struct rlog_segment_facts *out = calloc(l->compacted_n + l->segments_n, sizeof *out);
+    ASSERT(out != NULL);
+    *n = rlog_segments(l, out, l->compacted_n + l->segments_n);
+    return out;
+}
+
 const char *rlog_state_name(const struct rlog *l)
 {
     return l->meta.state.name;

@@ -106,12 +106,12 @@ struct rlog_shard { /* what the logs of one loop share */
     struct hard_state *hard_state;
     struct tail_budget *tail;
     struct account *account;     /* of bytes read from disk for readers; NULL = not counted */
-    uint64_t segment_bytes_max;  /* ceiling; a topic's segment.bytes may be lower */
+    uint64_t segment_bytes;      /* of logs whose options say nothing */
     uint64_t finds[LOG_FINDS_N]; /* how many starts found it */
 };
 
 struct rlog_options {
-    uint64_t segment_bytes; /* topic's segment.bytes, clamped */
+    uint64_t segment_bytes; /* topic's segment.bytes; 0: as the shard says */
 };
 
 /* Blocking, for a job: writes partition.meta and the first segment into `folder` (made here), all
@@ -121,6 +121,10 @@ enum status rlog_create(struct env *env, const char *folder, const struct rlog_b
                         struct err *err);
 /* Blocking: who a folder says it is; NOT_FOUND, FAULTY. */
 enum status rlog_identify(struct env *env, const char *folder, struct rlog_id *out);
+/* Blocking: the files of a log that is closed, then its folder. Who is interrupted calls it again. */
+enum status rlog_remove(struct env *env, const char *folder);
+/* So many of the files at most; BUSY: there are more. */
+enum status rlog_remove_some(struct env *env, const char *folder, size_t files_max);
 
 struct rlog_open {
     struct rlog_shard *shard;
@@ -129,6 +133,7 @@ struct rlog_open {
     const struct rlog_events *events;
     void *owner;
     /* OK: *log is the owner's. FAULTY: err names file and position. DISK_FULL: later again.
+     * IO: the disk does not take what is to be put right; once more, all of that is written anew.
      * NOT_FOUND: no folder. */
     void (*cb)(struct rlog_open *op, enum status result, struct rlog *take_log);
     struct err err;
@@ -180,9 +185,9 @@ uint64_t rlog_durable_index(const struct rlog *l);
 bool rlog_has(const struct rlog *l, uint64_t index);
 /* Term of the entry at index, base_index included; 0 if outside [base_index, last_index]. */
 uint32_t rlog_term(const struct rlog *l, uint64_t index);
-/* Runs of terms over everything held and below (as meta remembers), rising. Borrowed until the next
- * append or cut. With them OffsetForLeaderEpoch is answered and the place is found where two logs
- * part. */
+/* Runs of terms over everything held, rising; the first may have begun below. Borrowed until the next
+ * append, cut or checkpoint. With them OffsetForLeaderEpoch is answered and the place is found where two
+ * logs part. */
 size_t rlog_term_runs(const struct rlog *l, const struct rlog_term_run **runs);
 /* Configurations held, rising by index: the one in force at base first. Borrowed likewise. */
 size_t rlog_configurations(const struct rlog *l, const struct rlog_configuration **out);
@@ -210,7 +215,7 @@ struct rlog_read {
     uint64_t from_index;
     uint64_t from_offset;
     uint64_t to_index;  /* not beyond: commit index, or last */
-    size_t bytes_max;   /* at least one entry comes, however big */
+    size_t bytes_max;   /* at least one entry comes, however big; skip_internal: one with records */
     bool skip_internal; /* Kafka readers: internal batches are left out */
     bool memory_only;   /* what is not there is not read: is_on_disk, and no entries */
     bool is_on_disk;
@@ -218,8 +223,8 @@ struct rlog_read {
      * entries below base_index have numbers, too: as in their files, and only until the next
      * compaction. Where there is none, both indexes move up to the next one. */
     bool from_disk;
-    /* OK (perhaps 0 entries), OUT_OF_RANGE, FAULTY (damage found: file and position in err), IO (no
-     * descriptor to look with: later again). */
+    /* OK (perhaps 0 entries), OUT_OF_RANGE, FAULTY (the first entry is damaged, from_disk any: file and
+     * position in err), IO (no descriptor to look with: later again). */
     void (*cb)(struct rlog_read *op, enum status result);
     /* result, owned by the op until rlog_read_close: entries in order, each with its piece */
     struct entry *entries;
@@ -259,7 +264,7 @@ struct rlog_address {
     uint32_t term;
     uint32_t length_bytes;
     uint32_t batch_crc;
-    uint64_t offset;
+    uint64_t offset, offset_end;
     bool is_compacted; /* found by its offset: index is a number that only this log knows */
 };
 /* One damaged log: look, fetch what is wanted, take it, look again, until nothing is. Works on the
@@ -281,8 +286,9 @@ struct rlog_mending {
 };
 /* OK: `wanted` is the first entry there whose record is whole and whose batch is not, or a neighbour of
  * it. NOT_FOUND: all is whole now; damaged records of a full segment whose batches are whole were
- * written anew. OUT_OF_RANGE: no file has it, as after retention. FAULTY: err says why it cannot be mended. BUSY: only while the log is closed. IO: the
- * disk does not take it; nobody should try again. DISK_FULL, DENIED: later. */
+ * written anew. OUT_OF_RANGE: no file has it, as after retention. FAULTY: err says why it cannot be
+ * mended. BUSY: only while the log is closed. IO: the disk does not take it; nobody should try again.
+ * DISK_FULL, DENIED: later. */
 enum status rlog_mend_look(struct rlog_mending *m);
 /* The batch of the entry that is wanted. CORRUPT: it is another one. Else as above. */
 enum status rlog_mend_take(struct rlog_mending *m, struct slice batch);
@@ -301,7 +307,8 @@ enum status rlog_last_configuration(struct env *env, const char *folder, struct 
 struct rlog_compaction {
     uint64_t below_index; /* segments wholly below it are taken; the last one never is */
     int64_t now_ms, delete_retention_ms;
-    size_t keys_max; /* that a run looks for; what comes behind is the next one's */
+    size_t keys_max;       /* that a run looks for; what comes behind is the next one's */
+    uint64_t leaves_bytes; /* free on the disk, for others who write there; else DISK_FULL */
     /* Asked before each file takes its place: false ends the run. Must not end it itself. */
     bool (*may_replace)(struct rlog_compaction *c);
     /* It has: the raft log may begin later now. */
@@ -313,7 +320,7 @@ struct rlog_compaction {
     struct {
         uint64_t segments, bytes_before, bytes_after; /* of what was replaced */
         uint64_t records_before, records_after;
-        uint64_t closed_batches; /* that could not be opened, and stay */
+        uint64_t closed_batches; /* that could not be opened, or not be closed again, and stay */
     } tally;
     /* private */
     struct rlog *log;
@@ -356,6 +363,8 @@ struct rlog_segment_facts {
     int64_t timestamp_first_ms; /* as in struct segment */
 };
 size_t rlog_segments(const struct rlog *l, struct rlog_segment_facts *out, size_t max);
+/* All of them; the caller frees. */
+struct rlog_segment_facts *rlog_all_segments(const struct rlog *l, size_t *n);
 
 void rlog_set_options(struct rlog *l, struct rlog_options options);
 /* Ends the last segment, if it holds anything, so that retention can drop it later. */
@@ -397,7 +406,10 @@ enum status rlog_incoming_state(struct rlog_incoming *in, struct slice chunk, ui
  * crash. The log of this folder must be closed before. */
 enum status rlog_incoming_adopt(struct rlog_incoming *in, const struct rlog_adoption *facts,
                                 struct err *err);
+/* Memory alone: the files stay until the next start, or the next copy. */
 void rlog_incoming_close(struct rlog_incoming *in);
+/* Blocking: the files go, too. Not after OK from rlog_incoming_adopt. */
+void rlog_incoming_forget(struct rlog_incoming *in);
 
 struct tail_budget *tail_budget_new(size_t limit_bytes);
 void tail_budget_free(struct tail_budget *t);

@@ -128,6 +128,15 @@ void rlog_incoming_close(struct rlog_incoming *in)
     free(in);
 }
 
+void rlog_incoming_forget(struct rlog_incoming *in)
+{
+    struct env *env = in->env;
+    char incoming[STORAGE_PATH_SIZE];
+    path_copy(incoming, in->incoming);
+    rlog_incoming_close(in);
+    if (empty_folder(env, incoming)) (void)env_path_remove_folder(env, incoming);
+}
+
 /* ---- 2 append ---- */
 
 static enum status begin_segment(struct rlog_incoming *in)

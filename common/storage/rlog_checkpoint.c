@@ -2,8 +2,8 @@
  * 1 rlog_checkpoint_start  waits its turn      -
  * 2 checkpoint_work   the index up to X is     no room: DISK_FULL, nothing has changed
  *                     complete and synced
- * 3                   the state file is read   missing: our own bug or rot; INVALID, nothing changed
- *                     for its checksum
+ * 3                   the state file is read   missing: our own bug or rot; INVALID, nothing changed;
+ *                     for its checksum         the same with more terms than meta can name
  * 4                   meta, durable            crash before: the old X; after: the new one, and
  *                                              recovery drops what is below its base
  * 5 checkpoint_done   facts; owner hears, and  -
@@ -19,6 +19,10 @@
 #include "common/base/mutation.h"
 #include "common/storage/compacted.h"
 #include "common/storage/rlog_inside.h"
+
+/* Segments that one job unlinks. Each takes two syncs of the folder and the time to free a gigabyte, and who
+ * waits behind it may be a log that is written to and needs its next file. */
+enum { TRIM_SEGMENTS = 4 };
 
 struct checkpoint_run {
     struct rlog_checkpoint_op *op;
@@ -138,6 +142,12 @@ static void check_move(const struct rlog *l, const struct rlog_checkpoint_op *op
     ASSERT(op->state_name[0] == '\0' || state_name_is_fine(op->state_name));
 }
 
+static void forget_below(struct annals *h, uint64_t base_index)
+{
+    annals_drop_configurations(h, base_index);
+    annals_drop_runs(h, base_index + 1);
+}
+
 static void prepare(struct checkpoint_run *run)
 {
     struct rlog *l = run->log;
@@ -162,7 +172,7 @@ static void prepare(struct checkpoint_run *run)
         m->base_index = first->first_index - 1;
         m->base_term = first->term_before;
     }
-    annals_drop_configurations(&m->annals, m->base_index);
+    forget_below(&m->annals, m->base_index);
     /* segments before the one that is written are sealed since their roll */
     run->seals = op->compaction == NULL && op->to.index >= segment_first(l->writing) &&
                  (l->sealed_index < op->to.index || l->index_suspect != 0);
@@ -194,6 +204,14 @@ static void checkpoint_work(struct env_job *job)
         run->op->compaction == NULL) {
         run->result = state_file_measure(job->env, folder, &run->meta.state);
         if (run->result != STATUS_OK) run->result = STATUS_INVALID;
+    }
+    if (run->result == STATUS_OK && !replica_meta_is_sane(&run->meta)) {
+        TRACE_WARN(
+            job->env->trace,
+            "%s: its checkpoint cannot move: partition.meta would not be read again, with %zu "
+            "terms (at most %d)",
+            folder, run->meta.annals.runs_n, LIMIT_ARRAY_ELEMENTS);
+        run->result = STATUS_INVALID;
     }
     if (run->result != STATUS_OK) return;
     if (MUTATION(REPLACED_TOO_EARLY) && run->op->compaction != NULL)
@@ -243,7 +261,7 @@ static void take_over(struct rlog *l, struct checkpoint_run *run)
     l->meta.checkpoint = m->checkpoint;
     l->meta.state = m->state;
     l->clean_offset = m->clean_offset;
-    annals_drop_configurations(&l->meta.annals, m->base_index);
+    forget_below(&l->meta.annals, m->base_index);
     drop_segments(l, run);
     while (l->tail.n > 0 && l->tail.first_index <= m->base_index) tail_drop_first(&l->tail);
     rlog_tail_changed(l);
@@ -272,7 +290,7 @@ void rlog_trim_next(struct rlog *l)
 {
     if (l->trim != NULL) return;
     size_t n = 0;
-    while (n < l->dropped_n && l->dropped[n]->pins == 0) n++;
+    while (n < l->dropped_n && n < TRIM_SEGMENTS && l->dropped[n]->pins == 0) n++;
     if (n == 0 && l->stale_state[0] == '\0') return;
     struct trim_run *trim = calloc(1, sizeof *trim);
     ASSERT(trim != NULL);

@@ -4,9 +4,9 @@
  *                     full ones below an index
  * 2 learn_work        where each key stands last,  the map is full: what comes behind is the next
  *                     from the clean offset on     run's
- * 3 sift_work         some neighbours, not more    no room: given up, its file goes; crash: the file
- *                     than a segment's bytes, go   is named by no meta, and goes at the next start
- *                     through the sieve into one
+ * 3 sift_work         some neighbours, not more    not enough room: given up, its file goes; crash:
+ *                     than a segment's bytes, go   the file is named by no meta, and goes at the next
+ *                     through the sieve into one   start
  *                     file, synced bit by bit; one
  *                     that loses nothing stays
  * 4 replace           the file takes the place of  crash before meta is durable: the old ones; after:
@@ -16,6 +16,7 @@
  * The oldest are first: when a tombstone goes, what it deleted went before. The clean offset moves with
  * the last file only. Between two steps, which take some milliseconds, it rests as long as the step
  * took, and its jobs come behind all others at the disk. */
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "common/base/mutation.h"
@@ -370,13 +371,27 @@ static enum status end_file(struct compaction_run *run)
     return compacted_end(&run->writer); /* its name becomes durable with partition.meta's */
 }
 
+/* Others wait for the last bytes of the disk, and this has time. */
+static enum status leave_room(struct compaction_run *run)
+{
+    struct env_disk disk;
+    const struct segment_view *v = &run->view;
+    if (run->stays || env_path_disk(v->env, v->folder, &disk) != STATUS_OK ||
+        disk.free_bytes >= run->op->leaves_bytes)
+        return STATUS_OK;
+    err_set(&run->op->err, "%s: it would leave fewer than %" PRIu64 " bytes free on the disk",
+            v->folder, run->op->leaves_bytes);
+    return STATUS_DISK_FULL;
+}
+
 static void sift_work(struct env_job *job)
 {
     struct compaction_run *run = CONTAINER_OF(job, struct compaction_run, job);
     uint64_t begun_us = env_clock_us(job->env);
     bool is_first = run->at == run->group && run->next_index == run->view.head.first_index;
     run->keys_are_full = false;
-    run->result = is_first && !run->stays ? begin_file(run) : STATUS_OK;
+    run->result = leave_room(run);
+    if (run->result == STATUS_OK && is_first && !run->stays) run->result = begin_file(run);
     if (run->result == STATUS_OK) run->result = read_step(run, sift_one);
     if (run->result == STATUS_OK) run->result = compacted_flush(&run->writer);
     if (run->result == STATUS_OK && !run->begins_anew && run->at + 1 == run->group_end &&

@@ -132,6 +132,9 @@ void rlog_cut(struct rlog *l, uint64_t index)
     shorten(&l->sealed_index, l->last_index);
     if (!MUTATION(STALE_COMPLETION)) shorten(&l->round_last, l->last_index);
     shorten(&l->seal_target, l->last_index);
+    /* no record is waited for any more: else its timer would ring in every turn */
+    if (l->indexed_index == l->durable_index) l->queued_since_us = 0;
+    if (l->sealed_index == l->durable_index) l->unsealed_since_us = 0;
     mark_for_disk(l, index, first.position);
     rlog_tail_changed(l);
     rlog_dirty(l);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/storage/rlog_inside.h"
+#include "proto/record_batch.h"
 
 enum { RECORDS_AT_ONCE = 1024 };
 
@@ -40,10 +41,16 @@ static bool wants_largest(const struct find_run *run)
     return run->timestamp_ms == INT64_MAX;
 }
 
+/* What keeps its place alone has the time of records that a compaction took. */
+static bool has_records(const struct entry *e)
+{
+    return e->count > 0 && e->length_bytes > BATCH_HEADER_BYTES;
+}
+
 /* True: this is the answer, no need to look further. */
 static bool consider(struct find_run *run, const struct entry *e)
 {
-    if (e->count == 0 || entry_offset_end(e) <= run->from_offset) return false;
+    if (!has_records(e) || entry_offset_end(e) <= run->from_offset) return false;
     if (wants_largest(run)) {
         if (run->found && e->timestamp_max_ms <= run->best.timestamp_max_ms) return false;
     } else if (e->timestamp_max_ms < run->timestamp_ms) {

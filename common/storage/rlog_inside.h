@@ -7,7 +7,7 @@
  *   rlog_compact    segments written anew; they take their place by a checkpoint
  *   rlog_read, rlog_find
  *   rlog_mend       damage in sealed bytes, undone in place with what another replica has
- *   rlog_recover    from a folder to a struct rlog; rlog_adopt, rlog_create, rlog_close
+ *   rlog_recover    from a folder to a struct rlog; rlog_adopt, rlog_create, rlog_close, rlog_remove
  *
  * Two lanes, each with at most one operation at a time:
  *   data   COMMIT, CUT, ROLL: the log file of the segment that is written

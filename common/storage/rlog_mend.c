@@ -100,7 +100,24 @@ static uint64_t end_of(const struct index_record *record)
     return (uint64_t)record->position + record->length_bytes;
 }
 
+/* Here a failed write or sync is no end of the process: nobody relies on these bytes yet. */
+static enum status write_in_place(struct env_file *file, struct slice bytes, uint64_t position,
+                                  struct err *err)
+{
+    enum status s = env_file_write(file, bytes.at, bytes.n, position);
+    if (s == STATUS_OK) s = env_file_datasync(file);
+    if (s != STATUS_OK)
+        err_wrap(err, "written anew, and the disk did not take it (%s)", status_text(s));
+    return s;
+}
+
 /* ---- records ---- */
+
+static enum status write_run(const struct place *p, const struct record_run *run, struct err *err)
+{
+    return write_in_place(p->files.index, slice_of(run->bytes, run->n * INDEX_RECORD_BYTES),
+                          index_position(p->view.head.first_index, run->from), err);
+}
 
 static enum status nothing_more(struct segment_recovery *sr, uint64_t index,
                                 const struct index_record *record, struct err *err)
@@ -123,8 +140,11 @@ static enum status write_records_anew(const struct place *p, uint64_t *records_n
         got < sizeof head || index_head_decode(head, &sr.view.head) != STATUS_OK)
         return STATUS_FAULTY; /* err says which record began it */
     enum status s = segment_look(&sr, err);
-    for (size_t i = 0; i < sr.runs_n && s == STATUS_OK; i++) *records_n += sr.runs[i].n;
-    if (s == STATUS_OK) s = segment_mend(&sr);
+    for (size_t i = 0; i < sr.runs_n && s == STATUS_OK; i++) {
+        *records_n += sr.runs[i].n;
+        if (!sr.index_is_broken) s = write_run(p, &sr.runs[i], err);
+    }
+    if (s == STATUS_OK && sr.index_is_broken) s = segment_mend(&sr, err);
     segment_recovery_close(&sr);
     return s;
 }
@@ -174,15 +194,11 @@ static enum status batch_at(const struct place *p, uint64_t position, uint8_t **
 }
 
 static enum status write_record(const struct place *p, uint64_t index,
-                                const struct index_record *record)
+                                const struct index_record *record, struct err *err)
 {
-    char path[STORAGE_PATH_SIZE];
-    struct env *env = p->view.env;
     struct record_run run = { .from = index };
-    segment_view_path(path, &p->view, SEGMENT_INDEX);
     record_run_add(&run, p->view.head.raft_group, index, record);
-    enum status s = record_run_write(&run, env, p->files.index, path, p->view.head.first_index);
-    if (s == STATUS_OK) durable_sync(env, p->files.index, path);
+    enum status s = write_run(p, &run, err);
     record_run_close(&run);
     return s;
 }
@@ -205,7 +221,7 @@ static enum status write_record_anew(const struct place *p, uint64_t index,
         (index > p->view.head.first_index && !goes_on(p, before.offset + before.count, e.offset)))
         return STATUS_FAULTY;
     *out = index_record_of(&e, position);
-    return joins_neighbours(p, index, out) ? write_record(p, index, out) : STATUS_FAULTY;
+    return joins_neighbours(p, index, out) ? write_record(p, index, out, err) : STATUS_FAULTY;
 }
 
 enum record_state { RECORD_NOT_YET, RECORD_DAMAGED, RECORD_UNREADABLE };
@@ -332,6 +348,7 @@ static void want(struct rlog_mending *m, const struct place *p, uint64_t index,
                                        .length_bytes = record->length_bytes,
                                        .batch_crc = record->batch_crc,
                                        .offset = record->offset,
+                                       .offset_end = record->offset + record->count,
                                        .is_compacted = p->view.generation != 0 };
     m->wanted_is_held = is_held;
 }
@@ -368,9 +385,8 @@ static enum status gather(struct rlog_mending *m, const struct place *p, const s
     return is_open ? STATUS_BUSY : STATUS_FAULTY;
 }
 
-/* Here a failed write or sync is no end of the process: nobody relies on these bytes yet. What the last
- * block has behind the end of the file becomes zeros: a start cuts them off the last segment, and nobody
- * looks there in a full one. */
+/* What the last block has behind the end of the file becomes zeros: a start cuts them off the last segment,
+ * and nobody looks there in a full one. */
 static enum status write_region(struct rlog_mending *m, const struct place *p,
                                 const struct region *g)
 {
@@ -385,11 +401,8 @@ static enum status write_region(struct rlog_mending *m, const struct place *p,
         if (from < end)
             memcpy(bytes + (from - g->from), h->batch->bytes + (from - h->position), end - from);
     }
-    enum status s = env_file_write(p->files.log, bytes, n, g->from);
-    if (s == STATUS_OK) s = env_file_datasync(p->files.log);
+    enum status s = write_in_place(p->files.log, slice_of(bytes, n), g->from, &m->err);
     free(bytes);
-    if (s != STATUS_OK)
-        err_wrap(&m->err, "written anew, and the disk did not take it (%s)", status_text(s));
     return s;
 }
 
@@ -464,7 +477,6 @@ enum status rlog_mend_take(struct rlog_mending *m, struct slice batch)
     struct place p;
     struct index_record record;
     struct record_batch b;
-    char path[STORAGE_PATH_SIZE];
     uint64_t index = m->wanted.index;
     m->err.text[0] = '\0';
     enum status s =
@@ -477,9 +489,8 @@ enum status rlog_mend_take(struct rlog_mending *m, struct slice batch)
     if (s == STATUS_OK && m->wanted_is_held) {
         hold(m, &record, batch);
     } else if (s == STATUS_OK) {
-        segment_view_path(path, &p.view, SEGMENT_LOG);
-        s = durable_write(m->env, p.files.log, path, batch.at, batch.n, record.position);
-        if (s == STATUS_OK) durable_sync(m->env, p.files.log, path);
+        err_set(&m->err, "%s: entry %" PRIu64, m->folder, index);
+        s = write_in_place(p.files.log, batch, record.position, &m->err);
         m->entries_n += s == STATUS_OK;
     }
     segment_files_close(&p.files);

@@ -6,12 +6,13 @@
  *                     an offset by binary       is served
  *                     search; the batches,
  *                     each checked
- * 4 read_done         what a cut took away      nothing but internal batches so far: 2 again, with
- *                     meanwhile is left out     the next segment or with memory
+ * 4 read_done         what a cut took away      nothing that this reader can use so far: 2 again,
+ *                     meanwhile is left out     with the next segment or with memory
  * A short answer is fine: the reader asks again from where it ended. */
 #include <stdlib.h>
 
 #include "common/storage/rlog_inside.h"
+#include "proto/record_batch.h"
 
 enum { RECORDS_AT_ONCE = 512, CHUNK_BYTES = 4 << 20 };
 
@@ -29,6 +30,7 @@ struct read_run {
     struct entry *entries;
     size_t n, capacity;
     size_t bytes;
+    bool has_use;          /* there is more than places that compaction kept */
     size_t expected_bytes; /* counted while the job runs: readers who come meanwhile see them */
     enum status result;
     struct err err;
@@ -159,6 +161,12 @@ static void read_run_free(struct read_job *job)
     free(run);
 }
 
+/* Some clients of Kafka end when all that they are answered is a batch without records. */
+static bool is_of_use(const struct read_run *run, uint32_t length_bytes)
+{
+    return !run->skip_internal || length_bytes > BATCH_HEADER_BYTES;
+}
+
 /* Takes over one reference to the piece's buf. */
 static void add_entry(struct read_run *run, const struct entry *take_e)
 {
@@ -169,12 +177,13 @@ static void add_entry(struct read_run *run, const struct entry *take_e)
     }
     run->entries[run->n++] = *take_e;
     run->bytes += take_e->length_bytes;
+    run->has_use |= is_of_use(run, take_e->length_bytes);
 }
 
 /* Whether one more entry still belongs into the answer. */
 static bool fits(const struct read_run *run, uint32_t length_bytes)
 {
-    return run->n == 0 || run->bytes + length_bytes <= run->bytes_max;
+    return !run->has_use || run->bytes + length_bytes <= run->bytes_max;
 }
 
 void rlog_read_close(struct rlog_read *op)
@@ -376,14 +385,15 @@ static size_t choose(const struct read_run *run, const struct index_record *reco
                      size_t *begin, size_t *end, bool *full)
 {
     size_t bytes = 0, i = 0;
+    bool has_use = run->has_use;
     *begin = *end = 0;
     *full = false;
     for (; i < n; i++) {
         if (!is_wanted(run, &records[i])) continue;
-        bool first = run->n == 0 && *end == 0;
-        *full = !first && run->bytes + bytes + records[i].length_bytes > run->bytes_max;
+        *full = has_use && run->bytes + bytes + records[i].length_bytes > run->bytes_max;
         if (*full || (bytes > 0 && bytes + records[i].length_bytes > CHUNK_BYTES)) break;
         bytes += records[i].length_bytes;
+        has_use |= is_of_use(run, records[i].length_bytes);
         if (*end == 0) *begin = i;
         *end = i + 1;
     }
@@ -404,6 +414,21 @@ static void add_batches(struct read_run *run, uint64_t from, const struct index_
     buf_unref(take_bytes);
 }
 
+/* Some of them are damaged: what stands before those is sound. */
+static enum status read_one_by_one(struct read_run *run, struct segment_files *files, uint64_t from,
+                                   const struct index_record *records, size_t n)
+{
+    enum status s = STATUS_OK;
+    for (size_t i = 0; i < n && s == STATUS_OK; i++) {
+        struct buf *bytes;
+        run->looked_at = (struct rlog_range){ from + i, from + n };
+        s = segment_read_batches(&run->view, files->log, from + i, &records[i], 1, &bytes,
+                                 &run->err);
+        if (s == STATUS_OK) add_batches(run, from + i, &records[i], 1, bytes);
+    }
+    return s;
+}
+
 static enum status read_entries(struct read_run *run, struct segment_files *files, uint64_t from)
 {
     struct index_record records[RECORDS_AT_ONCE];
@@ -419,8 +444,11 @@ static enum status read_entries(struct read_run *run, struct segment_files *file
             run->looked_at = (struct rlog_range){ from + begin, from + end };
             s = segment_read_batches(&run->view, files->log, from + begin, records + begin,
                                      end - begin, &bytes, &run->err);
+            if (s == STATUS_OK)
+                add_batches(run, from + begin, records + begin, end - begin, bytes);
+            else if (s == STATUS_FAULTY)
+                s = read_one_by_one(run, files, from + begin, records + begin, end - begin);
             if (s != STATUS_OK) return s;
-            add_batches(run, from + begin, records + begin, end - begin, bytes);
         }
         from += looked_at;
     }
@@ -460,13 +488,15 @@ static void read_done(struct env_job *job)
     struct rlog *l = run->log;
     rlog_read_job_unpin(l, &run->base);
     leave_out_cut(run);
-    bool more = run->result == STATUS_OK && run->n == 0 && run->to_index < run->op->to_index &&
+    bool more = run->result == STATUS_OK && !run->has_use && run->to_index < run->op->to_index &&
                 run->to_index < l->last_index && run->base.cut_low > run->to_index;
     if (!more) {
         read_answer(run);
         return;
     }
-    run->from_index = run->to_index + 1;
+    /* behind what was compacted may be numbers that nothing has */
+    run->from_index = run->n == 0 ? run->to_index + 1 : 0;
+    if (run->n > 0) run->from_offset = entry_offset_end(&run->entries[run->n - 1]);
     read_next(run);
 }
 
@@ -474,8 +504,10 @@ static void read_answer(struct read_run *run)
 {
     struct rlog_read *op = run->op;
     enum status result = run->result;
-    if (result != STATUS_OK) run_entries_close(run);
     if (result == STATUS_FAULTY) rlog_tell_damage(run->log, run->looked_at);
+    if (result == STATUS_FAULTY && run->n > 0 && run->has_use && !op->from_disk)
+        result = STATUS_OK; /* the next read begins at the damage */
+    if (result != STATUS_OK) run_entries_close(run);
     hand_over(run);
     rlog_read_job_end(run->log, &run->base);
     free(run);

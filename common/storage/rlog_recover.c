@@ -294,19 +294,22 @@ static void look_init(struct look *k, size_t i)
     sr->arg = k;
 }
 
-/* The header of the next segment knows the largest timestamp of one that was not scanned. */
+/* The header of the next segment knows the largest timestamp of one that was not scanned; not if it is the
+ * first of a copy, which was made without what stands before it. */
 static enum status know_timestamp(struct segment_recovery *sr, const struct segment_recovery *next,
                                   struct err *err)
 {
     if (sr->scan || sr->timestamp_max_ms >= 0 || sr->offset_end == sr->view.head.base_offset)
         return STATUS_OK;
-    if (next->head_timestamp_is_known) {
+    if (next->head_timestamp_is_known && next->view.head.timestamp_max_before >= 0) {
         sr->timestamp_max_ms = next->view.head.timestamp_max_before;
         return STATUS_OK;
     }
     sr->scan = true; /* its last entry is below X: nothing is added twice */
     segment_recovery_close(sr);
-    return segment_look(sr, err);
+    enum status s = segment_look(sr, err);
+    if (!segment_needs_mending(sr)) segment_files_close(&sr->files);
+    return s;
 }
 
 static enum status look_at_all(struct look *k)
@@ -389,7 +392,7 @@ static enum status mend_all(struct look *k)
     enum status s = STATUS_OK;
     for (size_t i = 0; i < k->segments_n && s == STATUS_OK; i++) {
         note_finds(k, &k->segments[i]);
-        s = segment_mend(&k->segments[i]);
+        s = segment_mend(&k->segments[i], k->recovery->err);
     }
     return s;
 }

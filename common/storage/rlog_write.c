@@ -67,13 +67,17 @@ void rlog_write_close(struct rlog *l)
 uint64_t rlog_segment_bytes(const struct rlog *l)
 {
     uint64_t bytes = l->options.segment_bytes;
-    if (bytes == 0 || bytes > l->shard->segment_bytes_max) bytes = l->shard->segment_bytes_max;
+    if (bytes == 0) bytes = l->shard->segment_bytes;
     return bytes == 0 || bytes > SEGMENT_BYTES_MAX ? SEGMENT_BYTES_MAX : bytes;
 }
 
+/* Of records that say no time it is known from here on that they are older than this: else no age would ever
+ * be enough for them to go. */
 static void segment_next(struct rlog *l)
 {
-    const struct segment *last = rlog_segment_last(l);
+    struct segment *last = rlog_segment_last(l);
+    if (last->timestamp_max_ms < 0 && last->offset_end > last->head.base_offset)
+        last->timestamp_max_ms = env_wall_ms(l->env);
     struct index_head next = {
         .raft_group = l->meta.id.raft_group,
         .replica_id = l->meta.id.replica_id,

@@ -23,7 +23,9 @@ struct segment {
     uint64_t n;          /* entries */
     uint64_t offset_end;
     uint64_t size_bytes;
-    int64_t timestamp_max_ms;   /* of entries with offsets; -1 = none. After a cut an upper bound */
+    /* Of entries with offsets; if they say none, when the segment ended; -1 = none. After a cut an upper
+     * bound */
+    int64_t timestamp_max_ms;
     int64_t timestamp_first_ms; /* of the first; a start knows the last segment's alone */
     bool is_made;               /* its files exist */
     bool is_dropped;            /* no longer part of the log; its files go when nobody reads them */

@@ -418,16 +418,16 @@ bool segment_needs_mending(const struct segment_recovery *sr)
 }
 
 /* Reads the tail and writes it to the same place, so that the sync has something to do. */
-static enum status rewrite_tail(struct segment_recovery *sr, const char *path)
+static enum status rewrite_tail(struct segment_recovery *sr)
 {
     uint8_t *bytes = malloc(REWRITE_BYTES);
     ASSERT(bytes != NULL);
     enum status s = STATUS_OK;
     for (uint64_t at = sr->sealed_bytes; at < sr->size_bytes && s == STATUS_OK;) {
         size_t n = sr->size_bytes - at < REWRITE_BYTES ? sr->size_bytes - at : REWRITE_BYTES, got;
-        if (env_file_read(sr->files.log, bytes, n, at, &got) != STATUS_OK || got < n)
-            env_fatal(sr->view.env, "%s: cannot be read at %" PRIu64 " again", path, at);
-        s = durable_write(sr->view.env, sr->files.log, path, bytes, n, at);
+        s = env_file_read(sr->files.log, bytes, n, at, &got);
+        if (s == STATUS_OK && got < n) s = STATUS_IO;
+        if (s == STATUS_OK) s = env_file_write(sr->files.log, bytes, n, at);
         at += n;
     }
     free(bytes);
@@ -436,44 +436,43 @@ static enum status rewrite_tail(struct segment_recovery *sr, const char *path)
 
 static enum status mend_log(struct segment_recovery *sr)
 {
-    char path[STORAGE_PATH_SIZE];
+    enum status s = STATUS_OK;
     if (!segment_has_torn_tail(sr) && sr->sealed_bytes == sr->size_bytes) return STATUS_OK;
-    segment_path(path, sr->view.folder, sr->view.head.first_index, SEGMENT_LOG);
     if (segment_has_torn_tail(sr) && !MUTATION(TORN_TAIL_STAYS))
-        durable_truncate(sr->view.env, sr->files.log, path, sr->size_bytes);
-    enum status s = MUTATION(TAIL_NOT_REWRITTEN) ? STATUS_OK : rewrite_tail(sr, path);
-    if (s == STATUS_OK) durable_sync(sr->view.env, sr->files.log, path);
-    return s;
+        s = env_file_truncate(sr->files.log, sr->size_bytes);
+    if (s == STATUS_OK && !MUTATION(TAIL_NOT_REWRITTEN)) s = rewrite_tail(sr);
+    return s == STATUS_OK ? env_file_datasync(sr->files.log) : s;
 }
 
-static enum status write_head(struct segment_recovery *sr, struct env_file *index, const char *path)
+static enum status write_head(struct segment_recovery *sr, struct env_file *index)
 {
     uint8_t bytes[INDEX_HEAD_BYTES];
     index_head_encode(&sr->view.head, bytes);
-    return durable_write(sr->view.env, index, path, bytes, sizeof bytes, 0);
+    return env_file_write(index, bytes, sizeof bytes, 0);
 }
 
 /* The first block of an index that cannot be read: with zeros for its header, which comes last. */
-static enum status write_first_run(const struct segment_recovery *sr, struct env_file *index,
-                                   const char *path)
+static enum status write_first_run(const struct segment_recovery *sr, struct env_file *index)
 {
     const struct record_run *run = &sr->runs[0];
     size_t n = INDEX_HEAD_BYTES + run->n * INDEX_RECORD_BYTES;
     uint8_t *bytes = calloc(1, n);
     ASSERT(bytes != NULL);
     memcpy(bytes + INDEX_HEAD_BYTES, run->bytes, run->n * INDEX_RECORD_BYTES);
-    enum status s = durable_write(sr->view.env, index, path, bytes, n, 0);
+    enum status s = env_file_write(index, bytes, n, 0);
     free(bytes);
     return s;
 }
 
-static enum status write_runs(struct segment_recovery *sr, struct env_file *index, const char *path)
+static enum status write_runs(struct segment_recovery *sr, struct env_file *index)
 {
     enum status s = STATUS_OK;
-    if (sr->head_is_broken && sr->runs_n > 0 && sr->runs[0].from == sr->view.head.first_index)
-        s = write_first_run(sr, index, path);
+    uint64_t first = sr->view.head.first_index;
+    if (sr->head_is_broken && sr->runs_n > 0 && sr->runs[0].from == first)
+        s = write_first_run(sr, index);
     for (size_t i = 0; i < sr->runs_n && s == STATUS_OK; i++)
-        s = record_run_write(&sr->runs[i], sr->view.env, index, path, sr->view.head.first_index);
+        s = env_file_write(index, sr->runs[i].bytes, sr->runs[i].n * INDEX_RECORD_BYTES,
+                           index_position(first, sr->runs[i].from));
     return s;
 }
 
@@ -483,22 +482,21 @@ static enum status make_index(struct segment_recovery *sr, const char *path)
     struct env *env = sr->view.env;
     char temporary[STORAGE_PATH_SIZE];
     path_append(temporary, path, ".tmp");
-    durable_unlink(env, temporary);
     struct env_file *index;
-    enum status s = env_file_open(env, temporary, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &index);
+    enum status s = env_path_unlink(env, temporary);
+    if (s == STATUS_OK) s = env_file_open(env, temporary, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &index);
     if (s != STATUS_OK) return s;
-    s = write_head(sr, index, temporary);
-    if (s == STATUS_OK) s = write_runs(sr, index, temporary);
-    if (s == STATUS_OK) durable_sync(env, index, temporary);
-    if (s == STATUS_OK) s = durable_rename(env, temporary, path);
+    s = write_head(sr, index);
+    if (s == STATUS_OK) s = write_runs(sr, index);
+    if (s == STATUS_OK) s = env_file_datasync(index);
+    if (s == STATUS_OK) s = env_path_rename(env, temporary, path);
     if (s != STATUS_OK) {
         env_file_close(index);
-        durable_unlink(env, temporary);
+        (void)env_path_unlink(env, temporary);
         return s;
     }
-    durable_sync_folder(env, sr->view.folder);
     sr->files.index = index;
-    return STATUS_OK;
+    return env_path_sync_folder(env, sr->view.folder);
 }
 
 /* Where the index is cut before records are written: behind the seal; if some of it cannot be read, so
@@ -513,27 +511,34 @@ static uint64_t index_keeps(const struct segment_recovery *sr)
 
 static enum status mend_index(struct segment_recovery *sr)
 {
-    struct env *env = sr->view.env;
     char path[STORAGE_PATH_SIZE];
     segment_path(path, sr->view.folder, sr->view.head.first_index, SEGMENT_INDEX);
     if (sr->files.index == NULL) return make_index(sr, path);
     uint64_t keeps = index_keeps(sr);
     bool too_long = (sr->end == 0 || sr->index_is_broken) && sr->index_bytes > keeps;
-    if (too_long) durable_truncate(env, sr->files.index, path, keeps);
-    enum status s = write_runs(sr, sr->files.index, path);
-    if (s == STATUS_OK && (too_long || sr->runs_n > 0)) durable_sync(env, sr->files.index, path);
+    enum status s = too_long ? env_file_truncate(sr->files.index, keeps) : STATUS_OK;
+    if (s == STATUS_OK) s = write_runs(sr, sr->files.index);
+    if (s == STATUS_OK && (too_long || sr->runs_n > 0)) s = env_file_datasync(sr->files.index);
     if (s != STATUS_OK || !sr->head_is_bad) return s;
     /* the header last: until it is whole, what does not fit is damage and no torn tail */
-    s = write_head(sr, sr->files.index, path);
-    if (s == STATUS_OK) durable_sync(env, sr->files.index, path);
-    return s;
+    s = write_head(sr, sr->files.index);
+    return s == STATUS_OK ? env_file_datasync(sr->files.index) : s;
 }
 
-enum status segment_mend(struct segment_recovery *sr)
+/* P8: nobody relies yet on what is written here. A process that ended for it would end at each start. */
+static enum status written(const struct segment_recovery *sr, enum segment_part part, enum status s,
+                           struct err *err)
+{
+    if (s == STATUS_OK || s == STATUS_DISK_FULL || s == STATUS_DENIED) return s;
+    fault(sr, part, 0, "cannot be written", err);
+    return STATUS_IO;
+}
+
+enum status segment_mend(struct segment_recovery *sr, struct err *err)
 {
     if (sr->end != 0 && !segment_needs_mending(sr)) return STATUS_OK;
-    enum status s = mend_log(sr);
-    return s == STATUS_OK ? mend_index(sr) : s;
+    enum status s = written(sr, SEGMENT_LOG, mend_log(sr), err);
+    return s == STATUS_OK ? written(sr, SEGMENT_INDEX, mend_index(sr), err) : s;
 }
 
 void segment_recovery_close(struct segment_recovery *sr)

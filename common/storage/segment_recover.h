@@ -52,8 +52,8 @@ struct segment_recovery {
 enum status segment_look(struct segment_recovery *sr, struct err *err);
 bool segment_needs_mending(const struct segment_recovery *sr);
 bool segment_has_torn_tail(const struct segment_recovery *sr);
-/* OK, DISK_FULL. */
-enum status segment_mend(struct segment_recovery *sr);
+/* OK, DISK_FULL, DENIED; IO: the disk does not take it (the file in err), or did not keep it. */
+enum status segment_mend(struct segment_recovery *sr, struct err *err);
 void segment_recovery_close(struct segment_recovery *sr);
 /* True if no byte is in the log file and no record in the index: it may be removed. */
 enum status segment_is_empty(struct env *env, const char *folder, const struct index_head *head,

@@ -1,6 +1,7 @@
 #include "common/storage/sieve.h"
 
 #include "common/base/assert.h"
+#include "common/base/limits.h"
 #include "common/base/mutation.h"
 #include "common/compress/recompress.h"
 #include "proto/record.h"
@@ -53,7 +54,7 @@ static bool is_over(const struct sieve *s, const struct record_batch *batch)
 {
     bool has_horizon = (batch->attributes & BATCH_DELETE_HORIZON) != 0;
     if (MUTATION(TOMBSTONE_GOES_AT_ONCE)) return true;
-    return has_horizon && s->now_ms >= batch->base_timestamp_ms;
+    return !s->has_deleted && has_horizon && s->now_ms >= batch->base_timestamp_ms;
 }
 
 static bool stays(const struct sieve *s, const struct record_batch *batch, const struct record *r)
@@ -152,6 +153,18 @@ static enum status write_rest(const struct sieve *s, const struct record_batch *
     return result;
 }
 
+/* All of it stays, as far as this run's map knows. An earlier one may have known more, and have left it whole
+ * all the same: then it is too big for that again. */
+static enum status check_whole(const struct record_batch *batch, struct slice plain)
+{
+    struct recompressed c;
+    if (plain.n <= LIMIT_BATCH_BYTES / 2) return STATUS_OK;
+    enum status s = recompress(record_batch_codec(batch), plain, batch->records, &c);
+    if (s == STATUS_OK && c.bytes.n > LIMIT_BATCH_BYTES - BATCH_HEADER_BYTES) s = STATUS_TOO_BIG;
+    recompressed_close(&c);
+    return s;
+}
+
 static enum status sift(const struct sieve *s, const struct record_batch *batch, struct slice plain,
                         bool keep_place, struct sieved *out)
 {
@@ -165,11 +178,12 @@ static enum status sift(const struct sieve *s, const struct record_batch *batch,
         if (keep_place) out->batch = empty_batch(batch);
         return STATUS_OK;
     }
-    if (l.kept_n == l.records_n && (!l.has_tombstone || has_horizon)) return STATUS_OK;
+    if (l.kept_n == l.records_n && (!l.has_tombstone || has_horizon))
+        return check_whole(batch, plain);
     return write_rest(s, batch, plain, &l, out);
 }
 
-enum status sieve_batch(const struct sieve *s, const struct record_batch *batch, bool keep_place,
+enum status sieve_batch(struct sieve *s, const struct record_batch *batch, bool keep_place,
                         struct sieved *out)
 {
     struct decompressed plain;
@@ -184,7 +198,8 @@ enum status sieve_batch(const struct sieve *s, const struct record_batch *batch,
         result = sift(s, batch, plain.bytes, keep_place, out);
         decompressed_close(&plain);
     }
-    if (result != STATUS_CORRUPT) return result;
+    if (result != STATUS_CORRUPT && result != STATUS_TOO_BIG) return result;
+    s->has_deleted = true;
     *out = (struct sieved){ .kind = SIEVED_WHOLE, .is_closed_to_us = true };
     return STATUS_OK;
 }

@@ -4,7 +4,9 @@
  * stays   everything else, at its offset: also what has no key, and what cannot be opened; nobody can
  *         say that it was replaced. Control batches stay as they are
  * time    as in Kafka (KIP-534): the first compaction that keeps a tombstone writes into its batch
- *         until when readers shall still see it */
+ *         until when readers shall still see it
+ * order   a sieve sees all batches from the log's first on: a tombstone behind one that stays though some of
+ *         its records should go, or may have to, stays with it */
 #ifndef FLOTILLA_STORAGE_SIEVE_H
 #define FLOTILLA_STORAGE_SIEVE_H
 
@@ -16,6 +18,7 @@ struct sieve {
     uint64_t keys_end; /* records from here on are not in the map: they stay */
     int64_t now_ms;
     int64_t delete_retention_ms;
+    bool has_deleted; /* a batch so far may have what a tombstone deletes */
 };
 
 enum sieved_kind {
@@ -28,12 +31,12 @@ struct sieved {
     enum sieved_kind kind;
     struct buf *batch; /* LESS: the caller's */
     uint64_t records_n, kept_n;
-    bool is_closed_to_us; /* it could not be opened */
+    bool is_closed_to_us; /* it could not be opened, or what is left of it not be closed */
 };
 
-/* keep_place: if all of it goes, an empty batch takes its offsets. OK; NO_MEMORY; TOO_BIG: what is left
- * compresses so much worse than its producer did it that no batch can hold it. */
-enum status sieve_batch(const struct sieve *s, const struct record_batch *batch, bool keep_place,
+/* keep_place: if all of it goes, an empty batch takes its offsets. A batch stays whole if we compress what
+ * is left so much worse than its producer did that no batch can hold it. OK; NO_MEMORY. */
+enum status sieve_batch(struct sieve *s, const struct record_batch *batch, bool keep_place,
                         struct sieved *out);
 
 /* The batch's keys into the map, of records from `from` on. *end: behind the last one that is in it,

@@ -115,7 +115,7 @@ void serve_forward(struct request *take_r)
 
 bool admin_decoded(struct admin_call *c)
 {
-    if (reader_done(&c->body) == STATUS_OK) return true;
+    if (reader_ok(&c->body)) return true;
     if (c->is_forwarded)
         answer_forward(c->request, STATUS_MALFORMED, "the forwarded request does not decode", NULL);
     else
@@ -146,11 +146,17 @@ void admin_begin_answer(struct admin_call *c, struct writer *w)
         request_begin_answer(c->request, w);
 }
 
+/* Who lost its leadership before it did anything sends the broker on, instead of telling its client. */
 void admin_answer(struct admin_call *take_c, struct writer *take_w)
 {
     struct request *r = take_c->request;
     if (!take_c->is_forwarded) {
         request_answer(r, take_w);
+        return;
+    }
+    if (take_c->is_elsewhere && !take_c->has_acted) {
+        writer_close(take_w);
+        answer_elsewhere(r);
         return;
     }
     struct buf *bytes = writer_finish_buf(take_w);
@@ -179,6 +185,7 @@ struct admin_outcome admin_fail(struct admin_call *c, int16_t code, const char *
 struct admin_outcome admin_not_leading(struct admin_call *c)
 {
     int32_t leader = controller_leader(c->controller);
+    c->is_elsewhere = true;
     if (leader < 0)
         return admin_fail(c, KAFKA_NOT_CONTROLLER,
                           "This controller does not lead, and none is known to.");
@@ -195,7 +202,9 @@ struct admin_outcome admin_refusal(enum status why, const char *text)
 struct admin_outcome admin_outcome_of(struct admin_call *c, enum status result,
                                       const struct apply_result *applied)
 {
-    if (result == STATUS_OK && applied->status == STATUS_OK) return admin_fine();
+    bool is_done = result == STATUS_OK && applied->status == STATUS_OK;
+    c->has_acted |= is_done || result == STATUS_LEADERSHIP_LOST;
+    if (is_done) return admin_fine();
     if (result == STATUS_OK) return admin_fail(c, applied->kafka_error, "%s", applied->text);
     if (result == STATUS_NOT_LEADER) return admin_not_leading(c);
     if (result == STATUS_TOO_BIG)

@@ -17,6 +17,8 @@ struct admin_call {
     bool is_forwarded;
     struct uuid request_id; /* forwarded: the same when it is asked again; zero = it will not be */
     int32_t timeout_ms;     /* forwarded: what is left of it */
+    bool is_elsewhere;      /* something was not done, as this controller does not lead */
+    bool has_acted;         /* something was done, or may have been */
 };
 
 /* NULL: over the memory budget, and answered so. */

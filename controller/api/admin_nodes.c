@@ -92,11 +92,12 @@ static void on_deadline(struct env_timer *t)
 {
     struct admin_command *c = CONTAINER_OF(t, struct admin_command, deadline);
     char address[LIMIT_ADDRESS];
+    const char *refusal = mesh_refusal(c->controller->node.mesh, c->candidate.process);
     part(c);
-    admin_command_refuse(c, STATUS_UNREACHABLE,
-                         "Nobody says hello as controller %d at %s: is it started, with these "
-                         "controllers in its list?",
-                         c->q.node_id, host_port_of_slice(c->q.host, c->q.port, address));
+    admin_command_refuse(c, STATUS_UNREACHABLE, "Nobody says hello as controller %d at %s: %s",
+                         c->q.node_id, host_port_of_slice(c->q.host, c->q.port, address),
+                         refusal != NULL ? refusal
+                                         : "is it started, with these controllers in its list?");
 }
 
 /* A wiped controller that comes back under its node id is linked to already. */

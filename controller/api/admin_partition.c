@@ -64,10 +64,16 @@ void admin_partition_reassign(struct admin_command *take_c)
     struct admin_command *c = take_c;
     struct metadata_command m;
     struct target t;
+    struct reassignment_brokers known;
     struct err why = { { 0 } };
     if (!find(c, &t)) return;
-    if (reassignment_command(c->controller, c->arena, &t.topic, c->q.partition, &c->q.brokers, &m,
-                             &why) != PLACEMENT_OK) {
+    if (query_placement(metadata_group_store(c->controller->metadata), c->arena, &known.at,
+                        &known.n) != STATUS_OK) {
+        admin_command_refuse(c, STATUS_NO_MEMORY, "over the memory budget of one request");
+        return;
+    }
+    if (reassignment_command(&known, &t.topic, c->q.partition, &c->q.brokers, &m, &why) !=
+        PLACEMENT_OK) {
         admin_command_refuse(c, STATUS_INVALID, "%s", why.text);
         return;
     }
@@ -81,6 +87,14 @@ void admin_partition_reassign(struct admin_command *take_c)
 
 /* ---- replace ---- */
 
+static bool has_leader(struct admin_command *c, const struct wanted_partition *p)
+{
+    struct seen seen;
+    sessions_seen(c->controller->sessions, &seen);
+    const struct seen_group *g = reconcile_leader(p, &seen);
+    return g != NULL && g->leader.serving;
+}
+
 void admin_partition_replace(struct admin_command *take_c)
 {
     struct admin_command *c = take_c;
@@ -91,6 +105,15 @@ void admin_partition_replace(struct admin_command *take_c)
     if (r == NULL) {
         admin_command_refuse(c, STATUS_NOT_FOUND, "%s-%d has no replica on broker %d.",
                              t.topic.name, c->q.partition, c->q.broker_id);
+        return;
+    }
+    if (!c->q.is_forced && !has_leader(c, t.partition)) {
+        admin_command_refuse(
+            c, STATUS_DENIED,
+            "%s-%d has no leader that the new replica could copy from: what only "
+            "the one on broker %d has would be lost. If that is what you want, say "
+            "--force.",
+            t.topic.name, c->q.partition, c->q.broker_id);
         return;
     }
     metadata_command_replace_replica_init(&m.replace_replica);
@@ -116,10 +139,14 @@ static size_t voters_of(const struct wanted_partition *p)
 
 /* An acknowledged record is on a majority of the voters: one survivor has it for certain only if all
  * of them were needed for a majority. */
-static const char *risk_of(struct admin_command *c, const struct wanted_partition *p)
+static const char *risk_of(struct admin_command *c, const struct wanted_partition *p,
+                           uint64_t survivor)
 {
     size_t voters = voters_of(p);
-    if (!p->founded) /* from another log than at first: how many voted then is not known here */
+    const struct wanted_replica *r = wanted_replica_find(p, survivor);
+    /* from another log than at first: how many voted then is not known here; who never voted may have
+     * copied half of it */
+    if (!p->founded || r == NULL || !r->voter)
         return arena_printf(c->arena, "What broker %d does not have is lost, acknowledged or not",
                             c->q.broker_id);
     if (voters / 2 + 1 == voters)
@@ -131,14 +158,6 @@ static const char *risk_of(struct admin_command *c, const struct wanted_partitio
                         "An acknowledged record is on %zu of %zu replicas, not on every one: what "
                         "broker %d does not have is lost, acknowledged or not",
                         voters / 2 + 1, voters, c->q.broker_id);
-}
-
-static bool has_leader(struct admin_command *c, const struct wanted_partition *p)
-{
-    struct seen seen;
-    sessions_seen(c->controller->sessions, &seen);
-    const struct seen_group *g = reconcile_leader(p, &seen);
-    return g != NULL && g->leader.serving;
 }
 
 /* One that votes before one that only copies; else the one that should be there. It may be on its way to
@@ -170,6 +189,23 @@ static uint64_t survivor_of(struct admin_command *c, const struct target *t)
     return r != NULL ? r->replica_id : 0;
 }
 
+/* It is being founded anew on a broker that nobody hears, or that has lost that log: nothing is tried there any
+ * more, so nothing fails. Right after an election not everybody was heard of yet. */
+static bool founder_is_gone(struct admin_command *c, const struct target *t)
+{
+    const struct controller *k = c->controller;
+    uint64_t leading_ms = env_now_ms(k->env) - k->leading_since_ms;
+    if (leading_ms < (uint64_t)k->config->broker_session_timeout_ms) return false;
+    for (size_t i = 0; i < t->partition->n; i++) {
+        const struct wanted_replica *r = &t->partition->replicas[i];
+        const struct wanted_broker *b = wanted_broker_find(t->wanted, r->broker);
+        if (r->refound_from != 0)
+            return r->fate == FATE_LOST || b == NULL || b->held ||
+                   !sessions_is_alive(k->sessions, r->broker);
+    }
+    return false;
+}
+
 static bool is_ripe(struct admin_command *c, const struct target *t)
 {
     if (has_leader(c, t->partition))
@@ -177,7 +213,7 @@ static bool is_ripe(struct admin_command *c, const struct target *t)
                              "%s-%d has a leader with a majority: there is nothing to recover; to "
                              "make one replica anew: flotilla partition replace",
                              t->topic.name, c->q.partition);
-    else if (!t->partition->founded &&
+    else if (!t->partition->founded && !founder_is_gone(c, t) &&
              !reconciler_refounding_failed(c->controller->reconciler, t->partition))
         admin_command_refuse(c, STATUS_CONFLICT,
                              "%s-%d is being founded: `flotilla topic describe %s` shows what it "
@@ -205,6 +241,11 @@ static bool is_survivor(struct admin_command *c, const struct target *t, uint64_
                              "The replica on broker %d is damaged, nothing can be founded from it: "
                              "%s",
                              broker, report.problem);
+    else if (report.state == SEEN_RUNNING && report.last_index == 0)
+        admin_command_refuse(c, STATUS_NOT_FOUND,
+                             "The replica on broker %d is new and has no log yet: nothing can be "
+                             "founded from it.",
+                             broker);
     else
         return true;
     return false;
@@ -218,7 +259,7 @@ void admin_partition_recover(struct admin_command *take_c)
     if (!find(c, &t) || !is_ripe(c, &t)) return;
     uint64_t survivor = survivor_of(c, &t);
     if (!is_survivor(c, &t, survivor)) return;
-    const char *risk = risk_of(c, t.partition);
+    const char *risk = risk_of(c, t.partition, survivor);
     if (!c->q.is_forced) {
         admin_command_refuse(c, STATUS_DENIED,
                              "%s. The other replicas of %s-%d are given up for good: they must "

@@ -9,6 +9,7 @@
 #include "controller/api/reassignment.h"
 #include "controller/api/topic_checks.h"
 #include "controller/plan/seen.h"
+#include "controller/state/query_wanted.h"
 
 #include "common/base/assert.h"
 
@@ -24,6 +25,7 @@ struct reassign {
     struct admin_call *call;
     struct alter_partition_reassignments_request q;
     struct alter_partition_reassignments_response a;
+    struct reassignment_brokers brokers;
     size_t waiting;
 };
 
@@ -118,7 +120,7 @@ static struct admin_outcome check(struct reassign *x, const struct found *f,
             "%u brokers for %zu replicas: the request forbids to change their number.", brokers.n,
             replicas_of(p));
     enum placement_error error =
-        reassignment_command(c->controller, c->arena, &f->topic, asked->index, &brokers, out, &why);
+        reassignment_command(&x->brokers, &f->topic, asked->index, &brokers, out, &why);
     return error == PLACEMENT_OK ? admin_fine() : admin_fail(c, (int16_t)error, "%s", why.text);
 }
 
@@ -181,7 +183,9 @@ void admin_serve_alter_partition_reassignments(struct admin_call *take_c)
     }
     struct wanted_topics topics;
     const struct wanted *wanted = reconciler_wanted(take_c->controller->reconciler);
-    if (!results_init(x) || !wanted_topics_list(wanted, take_c->arena, &topics)) {
+    if (!results_init(x) || !wanted_topics_list(wanted, take_c->arena, &topics) ||
+        query_placement(metadata_group_store(take_c->controller->metadata), take_c->arena,
+                        &x->brokers.at, &x->brokers.n) != STATUS_OK) {
         admin_over_budget(take_c);
         return;
     }

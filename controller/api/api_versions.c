@@ -34,7 +34,7 @@ void serve_api_versions(struct request *take_r)
     struct api_versions_request q;
     const struct api *apis[APIS_MAX];
     api_versions_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
+    if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "an ApiVersions request that does not decode");
         return;
     }

@@ -29,6 +29,7 @@ struct grow {
     struct repeats names;
     struct placement_brokers brokers;
     uint64_t until_ms;
+    size_t validated; /* partitions that would be made */
     size_t waiting;
 };
 
@@ -176,6 +177,8 @@ static void begin(struct growth *g)
     struct topic_row topic;
     metadata_command_create_partitions_init(&m.create_partitions);
     struct admin_outcome o = check(g, &topic, &m.create_partitions.partitions);
+    if (o.code == 0 && g->all->q.validate_only)
+        o = topic_check_room(g->all->call, m.create_partitions.partitions.n, &g->all->validated);
     if (o.code != 0 || g->all->q.validate_only) {
         finish(g, o);
         return;

@@ -49,6 +49,7 @@ struct create {
     struct creation *creations;
     struct placement_brokers brokers;
     uint64_t until_ms;
+    size_t validated; /* partitions that would be made */
     size_t waiting;
 };
 
@@ -255,6 +256,12 @@ static struct admin_outcome check(struct creation *x, bool *is_deleting)
     return check_settings(x);
 }
 
+static struct admin_outcome check_room(struct creation *x)
+{
+    if (internal_topic_named(x->asked->name) != INTERNAL_TOPIC_NONE) return admin_fine();
+    return topic_check_room(x->all->call, x->places.n, &x->all->validated);
+}
+
 /* ---- acting ---- */
 
 static uint64_t left_ms(const struct create *x)
@@ -342,12 +349,17 @@ static void leave(struct creation *x, struct admin_outcome if_asked_once)
     finish(x, is_asked_once ? if_asked_once : admin_not_leading(x->all->call));
 }
 
+/* Asked with each change of anything: the request's own arena would fill. */
 static bool is_name_free(struct wait *w)
 {
     struct creation *x = CONTAINER_OF(w, struct creation, wait);
     struct topic_row row;
-    return query_topic_by_name(metadata_group_store(w->controller->metadata), x->all->call->arena,
-                               x->asked->name, &row) == STATUS_NOT_FOUND;
+    struct arena arena;
+    arena_init(&arena, KIB(4));
+    enum status s = query_topic_by_name(metadata_group_store(w->controller->metadata), &arena,
+                                        x->asked->name, &row);
+    arena_close(&arena);
+    return s == STATUS_NOT_FOUND;
 }
 
 static void begin(struct creation *x)
@@ -364,7 +376,7 @@ static void begin(struct creation *x)
         x->wait = (struct wait){ .is_over = is_name_free, .cb = on_name_free };
         wait_start(x->all->call->controller, &x->wait, left_ms(x->all));
     } else if (x->all->q.validate_only) {
-        finish(x, admin_fine());
+        finish(x, check_room(x));
     } else {
         propose(x);
     }

@@ -109,9 +109,17 @@ static bool put_partition(struct quorum_view *x, struct describe_quorum_partitio
 
 /* ---- the answer ---- */
 
+/* As in Kafka: who asks for more than this one partition hears that there is none. */
+static bool is_sole_partition(const struct describe_quorum_request *q)
+{
+    return q->topics.n == 1 && slice_equal_text(q->topics.at[0].name, METADATA_TOPIC) &&
+           q->topics.at[0].partitions.n == 1 && q->topics.at[0].partitions.at[0].index == 0;
+}
+
 static bool put_topics(struct quorum_view *x)
 {
     struct arena *a = x->call->arena;
+    bool is_known = is_sole_partition(&x->q);
     if (!describe_quorum_topic_result_array_init(&x->a.topics, a, x->q.topics.n)) return false;
     for (uint32_t i = 0; i < x->q.topics.n; i++) {
         const struct describe_quorum_topic *topic = &x->q.topics.at[i];
@@ -122,7 +130,7 @@ static bool put_topics(struct quorum_view *x)
         for (uint32_t j = 0; j < topic->partitions.n; j++) {
             struct describe_quorum_partition_result *p = &to->partitions.at[j];
             p->index = topic->partitions.at[j].index;
-            if (p->index != 0 || !slice_equal_text(topic->name, METADATA_TOPIC))
+            if (!is_known)
                 p->error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
             else if (!put_partition(x, p))
                 return false;

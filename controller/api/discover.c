@@ -15,10 +15,13 @@ static void answer(struct request *take_r, const struct controller_discover_resp
     request_answer(take_r, &w);
 }
 
+/* A folder that it names joins under that id at once (founder.c): who lags names none, for by now that one
+ * may have been removed. */
 static bool add_members(struct controller *c, struct arena *arena,
                         struct controller_discover_response *a)
 {
     struct controller_rows rows;
+    bool invites = metadata_group_is_current(c->metadata);
     if (query_controllers(metadata_group_store(c->metadata), arena, &rows) != STATUS_OK ||
         !controller_member_array_init(&a->controllers, arena, (uint32_t)rows.n))
         return false;
@@ -29,7 +32,7 @@ static bool add_members(struct controller *c, struct arena *arena,
         m->host = slice_of_text(rows.at[i].host);
         m->port = rows.at[i].port;
         m->role = rows.at[i].voter ? GROUP_ROLE_VOTER : GROUP_ROLE_STANDBY;
-        m->folder_id = rows.at[i].folder_id;
+        if (invites && !rows.at[i].leaving) m->folder_id = rows.at[i].folder_id;
     }
     return true;
 }

@@ -190,9 +190,22 @@ static bool are_elected(struct wait *w)
     return true;
 }
 
+/* This controller leads no more, and has forgotten the wish; to say it again does no harm. */
+static void leave(struct elect *x)
+{
+    if (x->call->is_forwarded)
+        admin_send_on(x->call);
+    else
+        fail_all(x, admin_not_leading(x->call));
+}
+
 static void on_elected(struct wait *w, enum status result)
 {
     struct elect *x = CONTAINER_OF(w, struct elect, wait);
+    if (result == STATUS_NOT_LEADER) {
+        leave(x);
+        return;
+    }
     for (size_t i = 0; result != STATUS_OK && i < x->elections_n; i++) {
         const struct election *e = &x->elections[i];
         if (is_led_by_preferred(w->controller, e)) continue;

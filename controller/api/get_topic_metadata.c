@@ -5,7 +5,8 @@
  *   deadline  the same, with nothing new in it
  *
  * After a large answer the next waits a little: while a topic of thousands of partitions is made, each
- * step of it is news for every broker, and the leader must hear and plan meanwhile.
+ * step of it is news for every broker, and so is each of hundreds of brokers that comes or goes; the leader
+ * must hear and plan meanwhile.
  *
  * Who is alive is known by sessions alone and has no version in the tables: what was told last on a
  * connection is remembered with it, and brokers are told again when it has changed. */
@@ -17,7 +18,13 @@
 #include "proto/gen/get_topic_metadata.h"
 #include "proto/status_code.h"
 
-enum { WAIT_MAX_MS = 60000, REST_US_PER_PARTITION = 10, REST_US_MIN = 1000, AGAIN_US = 100000 };
+enum {
+    WAIT_MAX_MS = 60000,
+    REST_US_PER_PARTITION = 10,
+    REST_US_PER_BROKER = 10,
+    REST_US_MIN = 1000,
+    AGAIN_US = 100000
+};
 
 /* caller->user */
 struct watcher {
@@ -91,25 +98,9 @@ static bool is_silent(void *owner, int32_t node_id)
     return leading_ms >= (uint64_t)c->config->broker_session_timeout_ms;
 }
 
-/* The lists of nodes as they are, added to an image that says nothing of them. */
-static enum status add_nodes(struct watch *w, const struct image_live *live,
-                             struct cluster_image *image)
-{
-    struct cluster_image nodes;
-    struct string_array none = { .at = NULL };
-    enum status s = image_build(metadata_group_store(w->controller->metadata), &w->request->arena,
-                                -1, &none, live, &nodes);
-    if (s != STATUS_OK) return s;
-    image->are_brokers_full = true;
-    image->controllers = nodes.controllers;
-    image->brokers = nodes.brokers;
-    image->cluster_configs = nodes.cluster_configs;
-    return STATUS_OK;
-}
-
 static void rest(struct controller *c, const struct cluster_image *told)
 {
-    uint64_t rest_us = 0;
+    uint64_t rest_us = (uint64_t)told->brokers.n * REST_US_PER_BROKER;
     for (uint32_t i = 0; i < told->topics.n; i++)
         rest_us += told->topics.at[i].partitions.n * REST_US_PER_PARTITION;
     if (rest_us >= REST_US_MIN) c->watches_rest_until_us = env_now_us(c->env) + rest_us;
@@ -131,7 +122,7 @@ static void watch_answer(struct watch *w)
                                 w->q.topics.is_null ? NULL : &w->q.topics, &live, &a.image);
     bool knows_alive = w->alive_told == c->alive_version;
     if (s == STATUS_OK && !a.image.are_brokers_full && !knows_alive)
-        s = add_nodes(w, &live, &a.image);
+        s = image_add_nodes(metadata_group_store(c->metadata), &r->arena, &live, &a.image);
     if (s != STATUS_OK) {
         answer_no(r, s, "the metadata is over the memory budget of one request");
         return;
@@ -216,6 +207,7 @@ static void on_deadline(struct env_timer *t)
 void serve_get_topic_metadata(struct request *take_r)
 {
     struct watch *w = arena_alloc(&take_r->arena, sizeof *w);
+    request_let_pass(take_r); /* signs of life */
     get_topic_metadata_request_decode(&take_r->body, 0, &take_r->arena, &w->q);
     if (reader_done(&take_r->body) != STATUS_OK) {
         request_hang_up(take_r, "a GetTopicMetadata request that does not decode");

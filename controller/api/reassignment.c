@@ -1,7 +1,5 @@
 #include "controller/api/reassignment.h"
 
-#include "controller/state/query_wanted.h"
-
 /* -1 stays a wish as long as the new assignment fulfils it; else it would be raised again at once. */
 static int32_t wish_after(const struct topic_row *topic, int32_t n)
 {
@@ -11,18 +9,13 @@ static int32_t wish_after(const struct topic_row *topic, int32_t n)
     return topic->replication_wish;
 }
 
-enum placement_error reassignment_command(struct controller *c, struct arena *a,
+enum placement_error reassignment_command(const struct reassignment_brokers *known,
                                           const struct topic_row *topic, int32_t partition,
                                           const struct int32_array *brokers,
                                           struct metadata_command *out, struct err *why)
 {
-    struct placement_broker *known;
-    size_t n;
-    if (query_placement(metadata_group_store(c->metadata), a, &known, &n) != STATUS_OK) {
-        err_set(why, "over the memory budget of one request");
-        return PLACEMENT_INVALID_ASSIGNMENT;
-    }
-    enum placement_error error = placement_check_assignment(brokers->at, brokers->n, known, n, why);
+    enum placement_error error =
+        placement_check_assignment(brokers->at, brokers->n, known->at, known->n, why);
     if (error != PLACEMENT_OK) return error;
     *out = (struct metadata_command){ .kind = METADATA_COMMAND_ASSIGN_PARTITION };
     metadata_command_assign_partition_init(&out->assign_partition);

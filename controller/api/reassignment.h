@@ -7,8 +7,14 @@
 #include "controller/plan/placement.h"
 #include "controller/state/query.h"
 
+/* All brokers there are, as query_placement has them: once for all partitions, as it counts what each has. */
+struct reassignment_brokers {
+    struct placement_broker *at;
+    size_t n;
+};
+
 /* Fills the command. `brokers` in order of preference; borrowed until the command is started. */
-enum placement_error reassignment_command(struct controller *c, struct arena *a,
+enum placement_error reassignment_command(const struct reassignment_brokers *known,
                                           const struct topic_row *topic, int32_t partition,
                                           const struct int32_array *brokers,
                                           struct metadata_command *out, struct err *why);

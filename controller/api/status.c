@@ -3,6 +3,7 @@
  * the hash of its state, for comparing. */
 #include <stdio.h>
 
+#include "common/base/host_port.h"
 #include "controller/api/handlers.h"
 #include "controller/plan/seen.h"
 #include "controller/state/query.h"
@@ -45,13 +46,41 @@ static const struct member *member_of(const struct replica_facts *f, uint64_t re
     return NULL;
 }
 
+/* Somebody runs under its node id, with a data folder that belongs to no cluster yet. */
+static bool is_wiped(struct node *node, const struct controller_row *row)
+{
+    struct process_id p = { row->node_id, PROCESS_CONTROLLER };
+    const struct greeting *g = acquaintances_find(node->known, p);
+    return g != NULL && mesh_is_up(node->mesh, p) && uuid_is_zero(g->cluster_id) &&
+           !uuid_equal(g->folder_id, row->folder_id);
+}
+
+/* What a look at the machine would tell, too: it refuses, is not there, or has another disk. */
+static const char *absence_of(struct status_answer *x, struct process_id p)
+{
+    const struct mesh *mesh = x->controller->node.mesh;
+    const char *refusal = mesh_refusal(mesh, p);
+    const struct link *k = mesh_link(x->controller->node.mesh, p);
+    if (refusal != NULL) return arena_printf(x->arena, "%s", refusal);
+    if (mesh_is_up(mesh, p)) return "it runs with another data folder than this member's";
+    return k == NULL || link_last_failure(k) == STATUS_OK ? "not reached"
+                                                          : status_text(link_last_failure(k));
+}
+
 static const char *problem_of(struct status_answer *x, const struct controller_row *row,
                               const struct member *m, bool is_present)
 {
+    char address[LIMIT_ADDRESS];
     bool is_self = row->node_id == x->controller->config->node_id;
     if (is_self) return metadata_group_problem(x->controller->metadata);
     if (row->leaving) return "on its way out";
-    if (!is_present) return "not connected with the data folder of this member";
+    if (!is_present && is_wiped(&x->controller->node, row))
+        return arena_printf(x->arena,
+                            "its data folder is new; mount the old one, or else flotilla "
+                            "controller add %d@%s --replaces %d",
+                            row->node_id, host_port_text(row->host, row->port, address),
+                            row->node_id);
+    if (!is_present) return absence_of(x, (struct process_id){ row->node_id, PROCESS_CONTROLLER });
     if (m == NULL) return "no member of the raft group yet";
     return NULL;
 }
@@ -145,6 +174,13 @@ static bool add_session(struct status_answer *x, const struct seen *seen,
     return add_strangers(x, &f, running, to);
 }
 
+static const char *state_of(const struct broker_row *row, const struct cluster_status_broker *b)
+{
+    if (row->state != BROKER_ACTIVE) return broker_state_name(row->state);
+    if (!b->is_connected) return "silent";
+    return b->disk_free_bytes == 0 && b->disk_total_bytes > 0 ? "disk full" : "active";
+}
+
 static bool add_brokers(struct status_answer *x)
 {
     struct broker_rows rows;
@@ -152,7 +188,7 @@ static bool add_brokers(struct status_answer *x)
     struct strangers strangers;
     sessions_seen(x->controller->sessions, &seen);
     find_strangers(x, &seen, &strangers);
-    if (query_brokers(metadata_group_store(x->controller->metadata), x->arena, &rows) !=
+    if (query_brokers_and_load(metadata_group_store(x->controller->metadata), x->arena, &rows) !=
             STATUS_OK ||
         !cluster_status_broker_array_init(&x->a.brokers, x->arena, (uint32_t)rows.n))
         return false;
@@ -166,8 +202,7 @@ static bool add_brokers(struct status_answer *x)
         to->replicas = (int32_t)row->replicas;
         if (!add_listeners(x, row, &to->listeners) || !add_session(x, &seen, &strangers, to))
             return false;
-        bool is_silent = row->state == BROKER_ACTIVE && !to->is_connected;
-        to->state = slice_of_text(is_silent ? "silent" : broker_state_name(row->state));
+        to->state = slice_of_text(state_of(row, to));
     }
     return true;
 }

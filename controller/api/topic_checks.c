@@ -51,16 +51,17 @@ void placement_brokers_any(struct placement_brokers *b)
 
 static struct admin_outcome check_collision(struct admin_call *c, struct slice name)
 {
-    struct topic_rows rows;
-    if (query_topics(metadata_group_store(c->controller->metadata), c->arena, &rows) != STATUS_OK)
+    struct topic_row row;
+    enum status s = query_topic_that_collides(metadata_group_store(c->controller->metadata),
+                                              c->arena, name, &row);
+    if (s == STATUS_NOT_FOUND) return admin_fine();
+    if (s != STATUS_OK)
         return admin_fail(c, KAFKA_UNKNOWN_SERVER_ERROR, "Over the memory budget of one request.");
-    for (size_t i = 0; i < rows.n; i++)
-        if (topic_names_collide(name, slice_of_text(rows.at[i].name)))
-            return admin_fail(c, KAFKA_INVALID_TOPIC,
-                              "The name collides with topic '%s' in metric names, where '.' and "
-                              "'_' are the same.",
-                              rows.at[i].name);
-    return admin_fine();
+    return admin_fail(
+        c, KAFKA_INVALID_TOPIC,
+        "The name collides with topic '%s' in metric names, where '.' and '_' are the "
+        "same.",
+        row.name);
 }
 
 struct admin_outcome topic_check_name(struct admin_call *c, struct slice name, bool *is_deleting)
@@ -87,6 +88,17 @@ struct admin_outcome topic_check_setting(struct admin_call *c, struct topic_conf
     struct err err = { { 0 } };
     if (topic_config_set(config, name, value, replication, &err) == STATUS_OK) return admin_fine();
     return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
+}
+
+struct admin_outcome topic_check_room(struct admin_call *c, uint32_t more, size_t *asked)
+{
+    size_t before = reconciler_wanted(c->controller->reconciler)->partitions_n + *asked;
+    if (before + more > LIMIT_PARTITIONS)
+        return admin_fail(c, KAFKA_POLICY_VIOLATION,
+                          "A cluster has at most %d partitions: %u more than %zu do not fit.",
+                          LIMIT_PARTITIONS, more, before);
+    *asked += more;
+    return admin_fine();
 }
 
 struct admin_outcome topic_find(struct admin_call *c, struct slice name, struct uuid id,

@@ -27,6 +27,9 @@ struct admin_outcome topic_check_name(struct admin_call *c, struct slice name, b
 struct admin_outcome topic_check_setting(struct admin_call *c, struct topic_config *config,
                                          struct slice name, struct slice value,
                                          int32_t replication);
+/* Do they fit into the cluster, with `asked` before them in this request, which grows by them? Only what is
+ * not created is asked: the rest is refused when it is applied. */
+struct admin_outcome topic_check_room(struct admin_call *c, uint32_t more, size_t *asked);
 /* An active topic by name (then `id` is zero) or by id. */
 struct admin_outcome topic_find(struct admin_call *c, struct slice name, struct uuid id,
                                 struct topic_row *out);

@@ -12,7 +12,8 @@ static void finish(struct wait *w, enum status result)
 
 static void on_deadline(struct env_timer *t)
 {
-    finish(CONTAINER_OF(t, struct wait, deadline), STATUS_TIMED_OUT);
+    struct wait *w = CONTAINER_OF(t, struct wait, deadline);
+    finish(w, controller_leads(w->controller) ? STATUS_TIMED_OUT : STATUS_NOT_LEADER);
 }
 
 void wait_start(struct controller *c, struct wait *w, uint64_t timeout_ms)
@@ -21,7 +22,8 @@ void wait_start(struct controller *c, struct wait *w, uint64_t timeout_ms)
     w->deadline = (struct env_timer){ 0 };
     list_init(&w->node);
     list_push_back(&c->waits, &w->node);
-    env_timer_start(c->env, &w->deadline, timeout_ms, on_deadline);
+    /* The leadership may have been lost in the very turn in which the command was committed. */
+    env_timer_start(c->env, &w->deadline, controller_leads(c) ? timeout_ms : 0, on_deadline);
     reconciler_poke(c->reconciler); /* it may be true already */
 }
 

@@ -16,7 +16,7 @@ struct await {
 };
 #define AWAIT_ALL ((struct await){ .partition = -1, .broker = -1, .controller = -1 })
 
-enum { AWAIT_LINE_SIZE = 320 };
+enum { AWAIT_LINE_SIZE = 1536 }; /* what helps stands at the end of what is in the way */
 
 /* Whether it is so; else the line says what is missing. Pure. */
 bool await_is_met(const struct await *a, const struct cluster_status_response *s,

@@ -50,10 +50,11 @@ const struct command broker_commands[] = {
       .name = "list",
       .summary = "List the brokers",
       .help =
-          "STATE is active, silent (not heard of), held (its folder is new: see flotilla broker\n"
-          "replace), shutting down or removed. REPLICAS should be there, LEADERS are led by it\n"
-          "now. UNKNOWN is what belongs to nothing that the cluster knows: folders in its data\n"
-          "folder, kept and not started, and replicas that run.\n",
+          "STATE is active, disk full (it takes no writes until there is room), silent (not heard\n"
+          "of), held (its folder is new: see flotilla broker replace), shutting down or removed.\n"
+          "REPLICAS should be there, LEADERS are led by it now. UNKNOWN is what belongs to nothing\n"
+          "that the cluster knows: folders in its data folder, kept and not started, and replicas\n"
+          "that run.\n",
       .examples =
           "flotilla broker list\n"
           "flotilla broker list -o json | jq -r '.[] | select(.state != \"active\").node_id'\n",

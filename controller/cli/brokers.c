@@ -120,6 +120,10 @@ static int begin_at_known(struct brokers *b)
     struct cluster_status_response s;
     const char *name = args_text(b->cli->args, "listener", NULL);
     int failed = cli_status(b->cli, NULL, &s);
+    if (failed == CLI_TIMED_OUT)
+        return cli_fail(b->cli, failed,
+                        "brokers serve without controllers, too: name one with --bootstrap "
+                        "host:port");
     if (failed != CLI_DONE) return failed;
     for (uint32_t i = 0; i < s.brokers.n && b->first_n < ADDRESSES_MAX; i++) {
         const struct listener_address *l = listener_of(&s.brokers.at[i], name);
@@ -306,6 +310,18 @@ int brokers_topic(struct brokers *b, const char *name, int32_t partition, uint64
             return cli_fail(b->cli, CLI_TIMED_OUT, "%s cannot be used now: %s", name, err.text);
         loop_sleep(loop, PAUSE_MS);
     }
+}
+
+bool brokers_see(struct brokers *b, const char *name, uint64_t until_ms, struct arena *a,
+                 struct topic_place *out, struct err *err)
+{
+    struct loop *loop = &b->cli->loop;
+    *out = (struct topic_place){ 0 };
+    while (look(b, name, -1, a, out, err) == NOT_YET) {
+        if (loop_now_ms(loop) > until_ms) return false;
+        loop_sleep(loop, PAUSE_MS);
+    }
+    return true;
 }
 
 /* ---- the end ---- */

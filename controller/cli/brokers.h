@@ -47,6 +47,11 @@ struct topic_place {
 int brokers_topic(struct brokers *b, const char *name, int32_t partition, uint64_t until_ms,
                   struct arena *a, struct topic_place *out);
 
+/* The same, and says nothing: true as soon as every partition has a leader, or there is no such topic (and no
+ * partition). False: the time is over; *out is what is known, err what is missing. */
+bool brokers_see(struct brokers *b, const char *name, uint64_t until_ms, struct arena *a,
+                 struct topic_place *out, struct err *err);
+
 /* Node ids of all brokers, in the arena. CLI_DONE, or it was said that nobody answers. */
 int brokers_all(struct brokers *b, uint64_t until_ms, struct arena *a, struct int32_array *out);
 /* Another way to hear of one: its address is kept for brokers_ask. */

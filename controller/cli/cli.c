@@ -1,5 +1,6 @@
 #include "controller/cli/cli.h"
 
+#include <errno.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,6 +37,7 @@ int cli_fail_with(struct cli *cli, struct failure f, const char *what, struct sl
 
 int cli_fail_unanswered(struct cli *cli, enum status status, const struct err *err)
 {
+    static const char discover[] = "flotilla controller discover";
     struct failure f = failure_of_status(status);
     if (status == STATUS_LEADERSHIP_LOST)
         return cli_fail(cli, f.exit,
@@ -43,17 +45,28 @@ int cli_fail_unanswered(struct cli *cli, enum status status, const struct err *e
                         "unknown, look before doing it again",
                         err->text);
     if (status == STATUS_TIMED_OUT)
-        return cli_fail(cli, f.exit, "no answer within %g s; last: %s",
-                        (double)cli->timeout_ms / 1000, err->text);
+        return cli_fail(cli, f.exit, "no answer within %g s; last: %s%s",
+                        (double)cli->timeout_ms / 1000, err->text,
+                        strstr(err->text, discover) != NULL
+                            ? ""
+                            : "; flotilla controller discover shows who answers and who leads");
     return cli_fail(cli, f.exit, "%s", err->text[0] != '\0' ? err->text : f.text);
+}
+
+int cli_flush(struct cli *cli)
+{
+    errno = 0;
+    if (fflush(cli->opts->out) == 0 && !ferror(cli->opts->out)) return CLI_DONE;
+    if (errno == EPIPE) return CLI_FAILED; /* as `head`, when it has enough: no news to anybody */
+    return cli_fail(cli, CLI_FAILED, "standard output cannot be written: %s",
+                    errno != 0 ? strerror(errno) : "a part is missing");
 }
 
 int cli_print(struct cli *cli, char *take_text)
 {
     fputs(take_text, cli->opts->out);
     free(take_text);
-    if (fflush(cli->opts->out) == 0 && !ferror(cli->opts->out)) return CLI_DONE;
-    return cli_fail(cli, CLI_FAILED, "standard output cannot be written");
+    return cli_flush(cli);
 }
 
 int cli_show(struct cli *cli, json_t *take_tree, const struct column *columns)

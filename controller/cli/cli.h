@@ -77,6 +77,8 @@ __attribute__((format(printf, 3, 4))) int cli_done(struct cli *cli, json_t *take
                                                    const char *format, ...);
 /* Text as it is, freed; returns as cli_show. */
 int cli_print(struct cli *cli, char *take_text);
+/* What was written to out by hand leaves; returns as cli_show. */
+int cli_flush(struct cli *cli);
 /* A line about what is awaited; on a terminal it replaces the one before. NULL ends it. */
 void cli_progress(struct cli *cli, const char *line);
 

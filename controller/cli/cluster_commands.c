@@ -14,7 +14,8 @@ static const struct option status_options[] = {
     { .name = "all", .letter = 'a', .kind = OPTION_FLAG, .help = "list settled partitions, too" },
     { .name = "check",
       .kind = OPTION_FLAG,
-      .help = "exit status 1 unless every partition is settled and every broker is active" },
+      .help = "exit status 1 unless there are brokers, all of them active, every partition is "
+              "settled, and every controller is connected and without a problem" },
     AWAIT_OPTION("wait until a broker is there and every partition is settled"),
     { 0 },
 };
@@ -63,11 +64,13 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
 static bool is_well(const struct cluster_status_response *s)
 {
     struct status_counts c = status_count(s, NULL);
+    for (uint32_t i = 0; i < s->controllers.n; i++)
+        if (!s->controllers.at[i].is_connected || s->controllers.at[i].problem.n > 0) return false;
     for (uint32_t i = 0; i < s->brokers.n; i++)
         if (!slice_equal_text(s->brokers.at[i].state, "active") &&
             !slice_equal_text(s->brokers.at[i].state, "removed"))
             return false;
-    return c.settled == c.partitions;
+    return s->brokers.n > 0 && c.settled == c.partitions;
 }
 
 static int run_status(struct cli *cli, const struct args *args)
@@ -92,8 +95,7 @@ const struct command cluster_commands[] = {
       .help =
           "A partition is settled when what runs is what should run; working when the controllers\n"
           "are bringing it there; blocked when they cannot go on: BLOCKED BY says why, NEXT what\n"
-          "is tried next and when. A broker is active, silent (not heard of), held (its folder is\n"
-          "new: see flotilla broker replace) or removed.\n",
+          "is tried next and when. What STATE says of a broker: flotilla broker list --help.\n",
       .examples = "flotilla cluster status\n"
                   "# wait until a rolling restart has settled, then go on with the next broker\n"
                   "flotilla cluster status --wait --timeout 5m\n"

@@ -198,9 +198,8 @@ static int fetch_from(struct consuming *c, int32_t leader, bool *again)
     else
         *again = true;
     arena_close(&a);
-    if (fflush(c->cli->opts->out) != 0 || ferror(c->cli->opts->out))
-        return cli_fail(c->cli, CLI_FAILED, "standard output cannot be written");
-    return result;
+    int flushed = cli_flush(c->cli);
+    return result == CLI_DONE ? flushed : result;
 }
 
 /* Whether an earlier lane has the same leader: it was asked for both. */

@@ -231,7 +231,9 @@ const struct command controller_commands[] = {
       .summary = "Ask every controller who it thinks is there",
       .help =
           "Works without a leader and before the cluster is founded: a controller that waits says\n"
-          "for whom. Members that nobody told this command about are asked as well.\n",
+          "for whom. Members that nobody told this command about are asked as well. Where no LEADER\n"
+          "is shown a majority is away: topics are served, nothing can be changed. If their folders\n"
+          "are lost for good: flotilla-controller --config FILE --recover, at one that is left.\n",
       .examples = "flotilla controller discover\n"
                   "flotilla controller discover --controllers 10.0.0.1:9190\n",
       .run = run_discover },

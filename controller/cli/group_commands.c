@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/config/internal_topic.h"
 #include "common/config/text.h"
 #include "controller/cli/group_view.h"
 #include "controller/cli/groups.h"
@@ -14,7 +15,7 @@
 #include "proto/gen/offset_commit.h"
 #include "proto/kafka_error.h"
 
-enum { REQUEST_MS = 10000 };
+enum { REQUEST_MS = 10000, PAUSE_MS = 100, ENDS_MS = 3000 };
 
 #define EXCHANGE(key, v, name)                                                                     \
     { .api_key = (key), .version = (v), .request = name "_request", .response = name "_response" }
@@ -58,16 +59,30 @@ static json_t *sorted(json_t *take_rows)
     return out;
 }
 
-static int list_of(struct cli *cli, struct brokers *b, int32_t broker, json_t *rows)
+/* Again while it is no coordinator yet, or no more, of some that it may have. */
+static int ask_for_list(struct cli *cli, struct brokers *b, int32_t broker, uint64_t until_ms,
+                        struct list_groups_response *r)
 {
     struct list_groups_request q;
-    struct list_groups_response r;
     struct err err;
     list_groups_request_init(&q);
-    enum status s = brokers_ask(b, broker, &list_groups, &q, REQUEST_MS, &cli->arena, &r, &err);
-    if (s != STATUS_OK)
-        return cli_fail(cli, CLI_TIMED_OUT, "%s: the consumer groups that it has are not known",
-                        err.text);
+    while (brokers_ask(b, broker, &list_groups, &q, REQUEST_MS, &cli->arena, r, &err) ==
+           STATUS_OK) {
+        if (r->error_code == 0) return CLI_DONE;
+        err_set(&err, "broker %d: %s", broker, failure_of_kafka(r->error_code).text);
+        if (!failure_is_passing(r->error_code) || loop_now_ms(&cli->loop) > until_ms) break;
+        loop_sleep(&cli->loop, PAUSE_MS);
+    }
+    return cli_fail(cli, CLI_TIMED_OUT, "%s: the consumer groups that it has are not known",
+                    err.text);
+}
+
+static int list_of(struct cli *cli, struct brokers *b, int32_t broker, uint64_t until_ms,
+                   json_t *rows)
+{
+    struct list_groups_response r;
+    int failed = ask_for_list(cli, b, broker, until_ms, &r);
+    if (failed != CLI_DONE) return failed;
     for (uint32_t i = 0; i < r.groups.n; i++) {
         const struct list_groups_group *g = &r.groups.at[i];
         json_array_append_new(rows,
@@ -85,12 +100,18 @@ static int run_list(struct cli *cli, const struct args *args)
 {
     enum cli_exit exit;
     struct int32_array brokers;
+    struct topic_place place;
+    struct err err;
     struct brokers *b = cli_brokers(cli, &exit);
     if (b == NULL) return exit;
-    int failed = brokers_all(b, loop_now_ms(&cli->loop) + cli->timeout_ms, &cli->arena, &brokers);
+    uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
+    if (!brokers_see(b, CONSUMER_OFFSETS_TOPIC, until_ms, &cli->arena, &place, &err))
+        return cli_fail(cli, CLI_TIMED_OUT, "not all consumer groups are known: %s: %s",
+                        CONSUMER_OFFSETS_TOPIC, err.text);
+    int failed = brokers_all(b, until_ms, &cli->arena, &brokers);
     json_t *rows = json_array();
     for (uint32_t i = 0; failed == CLI_DONE && i < brokers.n; i++)
-        failed = list_of(cli, b, brokers.at[i], rows);
+        failed = list_of(cli, b, brokers.at[i], until_ms, rows);
     if (failed == CLI_DONE) return cli_show(cli, sorted(rows), list_columns);
     json_decref(rows);
     return failed;
@@ -181,21 +202,29 @@ static int describe(struct cli *cli, struct brokers *b, const char *name, struct
                : too_large(cli, name);
 }
 
-/* Lines of one topic stand together. */
-static int find_ends(struct cli *cli, struct brokers *b, struct group_lines *lines)
+/* Lines of one topic stand together. What nobody leads now, or was deleted, hides nothing of the others. */
+static void find_ends(struct cli *cli, struct brokers *b, struct group_lines *lines)
 {
-    int failed = CLI_DONE;
-    for (uint32_t i = 0; failed == CLI_DONE && i < lines->n;) {
+    uint64_t patience_ms = cli->timeout_ms < ENDS_MS ? cli->timeout_ms : ENDS_MS;
+    uint64_t until_ms = loop_now_ms(&cli->loop) + patience_ms;
+    for (uint32_t i = 0; i < lines->n;) {
         struct slice topic = lines->at[i].topic;
         struct offsets o;
-        failed = offsets_open(&o, cli, b, arena_text(&cli->arena, topic), -1);
-        for (; failed == CLI_DONE && i < lines->n && slice_equal(lines->at[i].topic, topic); i++)
-            if ((uint32_t)lines->at[i].partition < o.place.partitions_n)
-                failed =
-                    offsets_find(&o, lines->at[i].partition, TIMESTAMP_LATEST, &lines->at[i].end);
+        offsets_see(&o, cli, b, arena_text(&cli->arena, topic), until_ms);
+        for (; i < lines->n && slice_equal(lines->at[i].topic, topic); i++) {
+            struct group_line *l = &lines->at[i];
+            if (l->committed < 0) offsets_ask(&o, l->partition, TIMESTAMP_EARLIEST, &l->first);
+            offsets_ask(&o, l->partition, TIMESTAMP_LATEST, &l->end);
+        }
         offsets_close(&o);
     }
-    return failed;
+}
+
+static bool knows_all(const struct group_lines *lines)
+{
+    for (uint32_t i = 0; i < lines->n; i++)
+        if (lines->at[i].end < 0) return false;
+    return true;
 }
 
 static int64_t lag_of(const struct group_lines *lines)
@@ -221,9 +250,10 @@ static char *described_words(const char *name, const struct described *d)
     struct config_text text = { 0 };
     config_text_add(&text,
                     "consumer group %s: %.*s, %u member%s, lag %" PRId64
-                    ", coordinated by broker %d\n",
+                    "%s, coordinated by broker %d\n",
                     name, (int)g->state.n, (const char *)g->state.at, g->members_n,
-                    g->members_n == 1 ? "" : "s", lag_of(&d->lines), d->coordinator);
+                    g->members_n == 1 ? "" : "s", lag_of(&d->lines),
+                    knows_all(&d->lines) ? "" : " or more", d->coordinator);
     if (g->last_rebalance.n > 0)
         config_text_add(&text, "last rebalance: %.*s\n", (int)g->last_rebalance.n,
                         (const char *)g->last_rebalance.at);
@@ -251,8 +281,8 @@ static int run_describe(struct cli *cli, const struct args *args)
     struct brokers *b = cli_brokers(cli, &exit);
     if (b == NULL) return exit;
     int failed = describe(cli, b, name, &d);
-    if (failed == CLI_DONE) failed = find_ends(cli, b, &d.lines);
     if (failed != CLI_DONE) return failed;
+    find_ends(cli, b, &d.lines);
     return cli->is_json ? cli_show(cli, described_tree(name, &d), NULL)
                         : cli_print(cli, described_words(name, &d));
 }

@@ -165,7 +165,7 @@ bool group_lines_collect(const struct group_facts *g,
 
 int64_t group_lag(const struct group_line *l)
 {
-    int64_t from = l->committed >= 0 ? l->committed : 0;
+    int64_t from = l->committed >= 0 ? l->committed : l->first;
     return l->end > from ? l->end - from : 0;
 }
 
@@ -196,11 +196,12 @@ json_t *group_line_rows(const struct group_lines *lines)
     json_t *rows = json_array();
     for (uint32_t i = 0; i < lines->n; i++) {
         const struct group_line *l = &lines->at[i];
-        json_array_append_new(rows, json_pack("{s:o, s:i, s:o, s:o, s:I, s:o}", "topic",
-                                              show_text(l->topic), "partition", l->partition,
-                                              "committed", show_id(l->committed), "end",
-                                              show_id(l->end), "lag", (json_int_t)group_lag(l),
-                                              "member_id", text_or_null(l->member_id)));
+        json_array_append_new(rows,
+                              json_pack("{s:o, s:i, s:o, s:o, s:o, s:o}", "topic",
+                                        show_text(l->topic), "partition", l->partition, "committed",
+                                        show_id(l->committed), "end", show_id(l->end), "lag",
+                                        l->end < 0 ? json_null() : json_integer(group_lag(l)),
+                                        "member_id", text_or_null(l->member_id)));
     }
     return rows;
 }

@@ -35,7 +35,8 @@ struct group_line {
     struct slice topic;
     int32_t partition;
     int64_t committed; /* -1: nothing yet */
-    int64_t end;       /* of the partition; -1: not asked */
+    int64_t first;     /* of the partition, where nothing is committed */
+    int64_t end;       /* of the partition; -1: not known */
     struct slice member_id;
 };
 
@@ -48,7 +49,7 @@ struct group_lines {
 bool group_lines_collect(const struct group_facts *g,
                          const struct offset_fetch_topic_result_array *offsets, struct arena *a,
                          struct group_lines *out);
-/* Records still to be read; what nobody has begun counts whole. */
+/* Records still to be read; what nobody has begun counts whole, what is not known not at all. */
 int64_t group_lag(const struct group_line *l);
 
 extern const struct column group_member_columns[];

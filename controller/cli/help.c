@@ -22,7 +22,7 @@ static const char surroundings[] =
     "  1  refused or failed; standard error says why\n"
     "  2  the command line is wrong\n"
     "  3  not done in time, or nobody answered: it may still happen\n"
-    "  4  there is no such topic, partition, broker or controller\n"
+    "  4  there is no such topic, partition, consumer group, broker or controller\n"
     "  5  it exists already\n";
 
 static const char first_steps[] =

@@ -35,6 +35,5 @@ int main(int argc, char **argv)
                                               .out_width = width_of(STDOUT_FILENO),
                                               .err_width = width_of(STDERR_FILENO) },
                           argc, argv);
-    env_uv_free(uv);
-    return result;
+    return env_uv_end(uv, result);
 }

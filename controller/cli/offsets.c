@@ -6,7 +6,11 @@
 #include "proto/gen/list_offsets.h"
 #include "proto/kafka_error.h"
 
-enum { REQUEST_MS = 10000, PAUSE_MS = 100 };
+enum {
+    REQUEST_MS = 10000,
+    PAUSE_MS = 100,
+    LAST_MS = 500, /* for who is asked once more when the time is over */
+};
 
 static const struct exchange list_offsets = {
     .api_key = API_LIST_OFFSETS,
@@ -40,8 +44,8 @@ void offsets_close(struct offsets *o)
     arena_close(&o->arena);
 }
 
-static int16_t ask(struct offsets *o, int32_t partition, int64_t timestamp, int64_t *out,
-                   struct err *err)
+static int16_t ask(struct offsets *o, int32_t partition, int64_t timestamp, uint64_t timeout_ms,
+                   int64_t *out, struct err *err)
 {
     struct list_offsets_request q;
     struct list_offsets_response r;
@@ -56,7 +60,7 @@ static int16_t ask(struct offsets *o, int32_t partition, int64_t timestamp, int6
     q.topics.at[0].partitions.at[0].index = partition;
     q.topics.at[0].partitions.at[0].timestamp = timestamp;
     enum status s = brokers_ask(o->brokers, o->place.partitions[partition].leader, &list_offsets,
-                                &q, REQUEST_MS, &a, &r, err);
+                                &q, timeout_ms, &a, &r, err);
     if (s == STATUS_OK && r.topics.n == 1 && r.topics.at[0].partitions.n == 1) {
         code = r.topics.at[0].partitions.at[0].error_code;
         *out = r.topics.at[0].partitions.at[0].offset;
@@ -66,12 +70,51 @@ static int16_t ask(struct offsets *o, int32_t partition, int64_t timestamp, int6
     return code;
 }
 
+static void see(struct offsets *o)
+{
+    struct err err;
+    arena_close(&o->arena);
+    arena_init(&o->arena, LIMIT_REQUEST_ARENA_BYTES);
+    brokers_see(o->brokers, o->topic, o->until_ms, &o->arena, &o->place, &err);
+}
+
+void offsets_see(struct offsets *o, struct cli *cli, struct brokers *b, const char *topic,
+                 uint64_t until_ms)
+{
+    *o = (struct offsets){
+        .cli = cli, .brokers = b, .topic = topic, .only = -1, .until_ms = until_ms
+    };
+    arena_init(&o->arena, LIMIT_REQUEST_ARENA_BYTES);
+    see(o);
+}
+
+static bool is_led(const struct offsets *o, int32_t partition)
+{
+    return (uint32_t)partition < o->place.partitions_n &&
+           o->place.partitions[partition].leader >= 0;
+}
+
+void offsets_ask(struct offsets *o, int32_t partition, int64_t timestamp, int64_t *out)
+{
+    while (is_led(o, partition)) {
+        struct err err;
+        int64_t told = -1;
+        uint64_t now_ms = loop_now_ms(&o->cli->loop);
+        uint64_t left_ms = now_ms + LAST_MS < o->until_ms ? o->until_ms - now_ms : LAST_MS;
+        int16_t code = ask(o, partition, timestamp, left_ms, &told, &err);
+        if (code == 0) *out = told;
+        if (!failure_is_passing(code) || loop_now_ms(&o->cli->loop) > o->until_ms) return;
+        loop_sleep(&o->cli->loop, PAUSE_MS);
+        see(o);
+    }
+}
+
 int offsets_find(struct offsets *o, int32_t partition, int64_t timestamp, int64_t *out)
 {
     uint64_t until_ms = deadline(o);
     for (;;) {
         struct err err = { { 0 } };
-        int16_t code = ask(o, partition, timestamp, out, &err);
+        int16_t code = ask(o, partition, timestamp, REQUEST_MS, out, &err);
         if (code == 0) return CLI_DONE;
         if (!failure_is_passing(code) || loop_now_ms(&o->cli->loop) > until_ms)
             return cli_fail(o->cli, failure_of_kafka(code).exit, "%s-%d: %s", o->topic, partition,

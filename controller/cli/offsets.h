@@ -16,6 +16,7 @@ struct offsets {
     int32_t only;       /* this partition; -1: all */
     struct arena arena; /* of place */
     struct topic_place place;
+    uint64_t until_ms; /* of offsets_see */
 };
 
 /* All three: CLI_DONE, or it was said what failed. Close it in any case. */
@@ -25,6 +26,12 @@ int offsets_open(struct offsets *o, struct cli *cli, struct brokers *b, const ch
 int offsets_look(struct offsets *o);
 int offsets_find(struct offsets *o, int32_t partition, int64_t timestamp, int64_t *out);
 void offsets_close(struct offsets *o);
+
+/* Instead of these, for who can go on without: they say nothing, and give up at until_ms. *out stays as it is
+ * where nobody tells. */
+void offsets_see(struct offsets *o, struct cli *cli, struct brokers *b, const char *topic,
+                 uint64_t until_ms);
+void offsets_ask(struct offsets *o, int32_t partition, int64_t timestamp, int64_t *out);
 
 /* Where a reader begins that is told `from`, and where the partition ends now. Refused: outside. */
 int offsets_begin_at(struct offsets *o, int32_t partition, const struct start_at *from,

@@ -52,6 +52,7 @@ static int run_replace(struct cli *cli, const struct args *args)
     if (!begin(cli, ADMIN_COMMAND_KIND_PARTITION_REPLACE, &q, &a) ||
         !order_parse_id(cli, "broker", args_positional(args, 1), &q.broker_id))
         return CLI_USAGE;
+    q.is_forced = args_has(args, "force");
     return order_send(cli, &q, args_positional(args, 0), &a);
 }
 
@@ -91,6 +92,14 @@ static const struct option settle_options[] = {
     { 0 },
 };
 
+static const struct option replace_options[] = {
+    { .name = "force",
+      .kind = OPTION_FLAG,
+      .help = "give its log up though nobody leads: what only this one has is lost" },
+    AWAIT_OPTION("wait until the partition is settled"),
+    { 0 },
+};
+
 static const struct option recover_options[] = {
     { .name = "from",
       .kind = OPTION_TEXT,
@@ -122,10 +131,11 @@ const struct command partition_commands[] = {
       .help =
           "For a replica whose files are damaged: cluster status names it and its broker. It gets\n"
           "a new id and copies everything; the damaged files go to the trash folder. If nobody\n"
-          "says so, the controllers do after their replace_after (10 minutes).\n",
+          "says so, the controllers do after their replace_after (10 minutes). Refused while nobody\n"
+          "leads: there is nothing to copy from.\n",
       .examples = "flotilla partition replace orders-0 3\n"
                   "flotilla partition replace orders-0 3 --wait\n",
-      .options = settle_options,
+      .options = replace_options,
       .run = run_replace },
     { .group = "partition",
       .name = "recover",
@@ -148,9 +158,14 @@ const struct command partition_commands[] = {
       .positionals = "TOPIC-PARTITION",
       .summary = "Let the preferred broker lead, the first of REPLICAS",
       .help =
-          "Leadership moves when the preferred broker has everything; nothing is lost and clients\n"
-          "follow by themselves.\n",
-      .examples = "flotilla partition elect orders-0\n",
+          "After a restart leadership stays where it went, until somebody says this. It moves when the\n"
+          "preferred broker has everything; nothing is lost and clients follow by themselves.\n",
+      .examples =
+          "flotilla partition elect orders-0\n"
+          "# all partitions, once all brokers are back\n"
+          "flotilla topic describe -o json |\n"
+          "    jq -r '.topics[] | .topic as $t | .partitions[] | \"\\($t)-\\(.partition)\"' |\n"
+          "    xargs -I{} flotilla partition elect {}\n",
       .options = settle_options,
       .run = run_elect },
     { 0 },

@@ -5,7 +5,8 @@
  *   2 lines_fill    what has arrived
  *   3 sort          each line to its partition     without keys: all of one step to one partition
  *   4 send          a batch a partition, acks=all  another leader, no answer: look for the leader, again
- *                                                  until the time is over; refused: said, ended
+ *                                                  until the time is over; too large: in smaller ones;
+ *                                                  refused: said, ended
  *   5 report        offsets of each partition */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -23,6 +24,8 @@
 #include "proto/record.h"
 
 enum { REQUEST_MS = 10000, SLACK_MS = 2000, PAUSE_MS = 100, ACKS_ALL = -1 };
+enum { BATCH_BYTES = KIB(256), RECORD_BYTES = 16 /* around key and value */ };
+enum { TOO_LARGE = -1 }; /* beside enum cli_exit */
 
 static const struct exchange produce = {
     .api_key = API_PRODUCE,
@@ -59,6 +62,7 @@ struct producing {
     int64_t producer_id;
     int16_t producer_epoch;
     uint64_t written;
+    size_t batch_bytes; /* no more goes into one batch, unless it is one record */
 };
 
 static int find_topic(struct producing *p, uint64_t until_ms)
@@ -149,14 +153,13 @@ static enum status attempt(struct producing *p, int32_t partition, struct piece 
     return s;
 }
 
-static void acknowledged(struct producing *p, struct lane *lane, int64_t base_offset)
+static void acknowledged(struct producing *p, struct lane *lane, uint32_t n, int64_t base_offset)
 {
     if (lane->written == 0) lane->offset_first = base_offset;
-    lane->offset_last = base_offset + lane->n - 1;
-    lane->written += lane->n;
-    p->written += lane->n;
-    lane->sequence = (int32_t)(((uint32_t)lane->sequence + lane->n) & INT32_MAX);
-    lane->n = 0;
+    lane->offset_last = base_offset + n - 1;
+    lane->written += n;
+    p->written += n;
+    lane->sequence = (int32_t)(((uint32_t)lane->sequence + n) & INT32_MAX);
 }
 
 static int give_up(struct producing *p, int32_t partition, enum cli_exit exit, const char *why)
@@ -165,7 +168,8 @@ static int give_up(struct producing *p, int32_t partition, enum cli_exit exit, c
                     partition, why, p->written);
 }
 
-static int send_batch(struct producing *p, int32_t partition, struct piece batch)
+/* TOO_LARGE: nothing of it is written, and with fewer records it may be. */
+static int send_batch(struct producing *p, int32_t partition, struct piece batch, uint32_t n)
 {
     uint64_t until_ms = deadline(p);
     for (;;) {
@@ -173,9 +177,10 @@ static int send_batch(struct producing *p, int32_t partition, struct piece batch
         enum status s = attempt(p, partition, batch, &tried);
         int16_t code = tried.result.error_code;
         if (s == STATUS_OK && code == 0) {
-            acknowledged(p, &p->lanes[partition], tried.result.base_offset);
+            acknowledged(p, &p->lanes[partition], n, tried.result.base_offset);
             return CLI_DONE;
         }
+        if (s == STATUS_OK && code == KAFKA_MESSAGE_TOO_LARGE && n > 1) return TOO_LARGE;
         if (s == STATUS_OK && !failure_is_passing(code))
             return give_up(p, partition, failure_of_kafka(code).exit, tried.err.text);
         if (loop_now_ms(&p->cli->loop) > until_ms)
@@ -189,17 +194,36 @@ static int send_batch(struct producing *p, int32_t partition, struct piece batch
     }
 }
 
+/* Of `records`, as many as one batch may hold, and at least one. */
+static uint32_t batch_records(const struct producing *p, const struct record *records, uint32_t n)
+{
+    size_t size_bytes = 0;
+    for (uint32_t i = 0; i < n; i++) {
+        size_bytes += RECORD_BYTES + records[i].key.n + records[i].value.n;
+        if (i > 0 && size_bytes > p->batch_bytes) return i;
+    }
+    return n;
+}
+
 static int flush(struct producing *p, int32_t partition)
 {
     struct lane *lane = &p->lanes[partition];
-    struct record_batch_options options = { .producer_id = p->producer_id,
-                                            .producer_epoch = p->producer_epoch,
-                                            .base_sequence = lane->sequence };
-    struct buf *batch = record_batch_new(NULL, lane->records, lane->n, options);
-    int failed =
-        send_batch(p, partition, (struct piece){ .buf = batch, .slice = buf_slice(batch) });
-    buf_unref(batch);
-    return failed;
+    for (uint32_t at = 0; at < lane->n;) {
+        struct record_batch_options options = { .producer_id = p->producer_id,
+                                                .producer_epoch = p->producer_epoch,
+                                                .base_sequence = lane->sequence };
+        uint32_t n = batch_records(p, lane->records + at, lane->n - at);
+        struct buf *batch = record_batch_new(NULL, lane->records + at, n, options);
+        struct piece piece = { .buf = batch, .slice = buf_slice(batch) };
+        int result = send_batch(p, partition, piece, n);
+        if (result == TOO_LARGE)
+            p->batch_bytes = (piece.slice.n < p->batch_bytes ? piece.slice.n : p->batch_bytes) / 2;
+        buf_unref(batch);
+        if (result == CLI_DONE) at += n;
+        if (result != CLI_DONE && result != TOO_LARGE) return result;
+    }
+    lane->n = 0;
+    return CLI_DONE;
 }
 
 /* ---- lines ---- */
@@ -308,7 +332,8 @@ int produce_command_run(struct cli *cli, const struct args *args)
     struct producing p = { .cli = cli,
                            .topic = args_positional(args, 0),
                            .separator = args_text(args, "key", NULL),
-                           .partition = (int32_t)args_number(args, "partition", -1) };
+                           .partition = (int32_t)args_number(args, "partition", -1),
+                           .batch_bytes = BATCH_BYTES };
     arena_init(&p.arena, LIMIT_REQUEST_ARENA_BYTES);
     int result = begin(&p);
     if (result == CLI_DONE) result = produce_all(&p);

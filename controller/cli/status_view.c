@@ -155,7 +155,9 @@ static json_t *seconds_ago(int64_t ms)
 
 static json_t *state_text(const struct cluster_status_broker *b)
 {
-    return b->is_shutting_down ? json_string("shutting down") : show_text(b->state);
+    bool is_ending =
+        b->is_shutting_down && b->is_connected; /* its last words: it may be long gone */
+    return is_ending ? json_string("shutting down") : show_text(b->state);
 }
 
 json_t *status_broker_rows(const struct cluster_status_response *s)
@@ -331,9 +333,10 @@ void status_explain(const struct cluster_status_response *s, const struct uuid *
                     size_t partitions_max, size_t width, struct config_text *out)
 {
     size_t n = 0;
-    for (uint32_t i = 0; i < s->partitions.n; i++) {
-        const struct cluster_status_partition *p = &s->partitions.at[i];
+    for (uint32_t i = 0; i < 2 * s->partitions.n; i++) { /* first those without a leader */
+        const struct cluster_status_partition *p = &s->partitions.at[i % s->partitions.n];
         if (!is_of(p, topic_id) || p->verdict == CLUSTER_STATUS_VERDICT_SETTLED) continue;
+        if ((p->leader_broker_id >= 0) != (i >= s->partitions.n)) continue;
         if (n++ < partitions_max) explain_partition(out, width, p);
     }
     if (n > partitions_max)

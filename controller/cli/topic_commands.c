@@ -202,7 +202,7 @@ static const struct option delete_options[] = {
       .help = "free the name at once, before a majority of each partition has closed it. Brokers "
               "that are cut off now may still take records for the old topic; those are lost" },
     { .name = "if-exists", .kind = OPTION_FLAG, .help = "be content if there is no such topic" },
-    AWAIT_OPTION("wait until every replica has ended"),
+    AWAIT_OPTION("wait until the name is free"),
     { 0 },
 };
 
@@ -293,10 +293,11 @@ static int run_grow(struct cli *cli, const struct args *args)
     struct create_partitions_topic *t = &q.topics.at[0];
     t->name = slice_of_text(name);
     t->assignments.is_null = true;
-    t->count = (int32_t)strtol(count, &end, 10);
-    if (*end != '\0' || t->count < 1 || t->count > LIMIT_PARTITIONS_PER_TOPIC)
+    long n = strtol(count, &end, 10);
+    if (*end != '\0' || n < 1 || n > LIMIT_PARTITIONS_PER_TOPIC)
         return cli_fail(cli, CLI_USAGE, "'%s' is no number of partitions, 1 to %d", count,
                         LIMIT_PARTITIONS_PER_TOPIC);
+    t->count = (int32_t)n;
     q.timeout_ms = (int32_t)cli->timeout_ms;
     enum status s =
         admin_create_partitions(controllers, &q, cli_patience_ms(cli), &cli->arena, &r, &err);

@@ -43,7 +43,7 @@ static bool stays(const struct scene *c, uint64_t replica_id)
 static bool has_caught_up(const struct scene *c, const struct seen_member *m)
 {
     return m->replica_id == c->leader->replica_id ||
-           m->match_index + PLAN_LAG_ENTRIES >= c->leader->last_index;
+           m->match_index + PLAN_LAG_ENTRIES >= c->leader->commit_index;
 }
 
 /* Alive, and with nearly all of the log: it counts when a majority is needed at once, also if somebody has
@@ -55,31 +55,51 @@ static bool is_sound(const struct scene *c, const struct seen_member *m)
     return row != NULL && row->runs && has_caught_up(c, m);
 }
 
-/* Would a majority of the voters be sound, without `without` and with `with` (0 = nobody)? */
-static bool majority_is_sound(const struct scene *c, uint64_t without, uint64_t with)
-{
-    size_t voters = 0, sound = 0;
-    for (size_t i = 0; i < c->leader->members_n; i++) {
-        const struct seen_member *m = &c->leader->members[i];
-        if (m->replica_id == without || (!m->voter && m->replica_id != with)) continue;
-        voters++;
-        sound += is_sound(c, m);
-    }
-    return sound > voters / 2 || MUTATION(MOVED_TOO_EARLY);
-}
-
-static size_t voters_now(const struct scene *c)
-{
-    size_t voters = 0;
-    for (size_t i = 0; i < c->leader->members_n; i++) voters += c->leader->members[i].voter;
-    return voters;
-}
-
 static size_t voters_wanted(const struct scene *c)
 {
     size_t wanted = 0;
     for (size_t i = 0; i < c->n; i++) wanted += c->rows[i].fate == FATE_STAYS;
     return wanted;
+}
+
+struct voters {
+    size_t n, sound;
+    size_t disks; /* that a majority of them is on, at least: two voters on one node are one copy */
+};
+
+static bool votes(const struct seen_member *m, uint64_t without, uint64_t with)
+{
+    return m->replica_id != without && (m->voter || m->replica_id == with);
+}
+
+/* Without `without` and with `with` (0 = nobody). */
+static struct voters voters_of(const struct scene *c, uint64_t without, uint64_t with)
+{
+    const struct seen_member *members = c->leader->members;
+    struct voters v = { 0 };
+    size_t copies = 0;
+    for (size_t i = 0; i < c->leader->members_n; i++) {
+        if (!votes(&members[i], without, with)) continue;
+        bool is_copy = true;
+        for (size_t j = 0; j < i; j++)
+            is_copy &=
+                members[j].node_id != members[i].node_id || !votes(&members[j], without, with);
+        copies += is_copy;
+        v.n++;
+        v.sound += is_sound(c, &members[i]);
+    }
+    size_t majority = v.n / 2 + 1, doubles = v.n - copies;
+    v.disks = majority > doubles ? majority - doubles : 0;
+    return v;
+}
+
+/* Would a majority be sound then? P1: and on as many disks as it is now, or as it should be. */
+static bool majority_is_sound(const struct scene *c, uint64_t without, uint64_t with)
+{
+    struct voters now = voters_of(c, 0, 0), then = voters_of(c, without, with);
+    size_t disks = (voters_wanted(c) + 1) / 2;
+    bool is_spread = then.disks >= disks || then.disks >= now.disks;
+    return (then.sound > then.n / 2 && is_spread) || MUTATION(MOVED_TOO_EARLY);
 }
 
 /* ---- answers; each returns true once it has said what is next ---- */
@@ -137,20 +157,34 @@ static bool add_missing(const struct scene *c)
     return false;
 }
 
-/* Of the voters that nobody wants: a dead one first, the leader last. */
+/* P1: two voters on one disk are one copy. */
+static bool is_double(const struct scene *c, const struct seen_member *m)
+{
+    for (size_t i = 0; i < c->leader->members_n; i++) {
+        const struct seen_member *o = &c->leader->members[i];
+        if (o->voter && o != m && o->node_id == m->node_id)
+            return majority_is_sound(c, m->replica_id, 0);
+    }
+    return false;
+}
+
+/* Who is double goes before anybody else does. Of the others a dead one first, the leader last. */
+static int staying_power(const struct scene *c, const struct seen_member *m)
+{
+    int power = m->replica_id == c->leader->replica_id ? 2 : is_sound(c, m) ? 1 : 0;
+    return is_double(c, m) ? power : power + 3;
+}
+
+/* The first to go of the voters that nobody wants. */
 static const struct seen_member *unwanted_voter(const struct scene *c)
 {
-    const struct seen_member *leader = NULL, *living = NULL;
+    const struct seen_member *first = NULL;
     for (size_t i = 0; i < c->leader->members_n; i++) {
         const struct seen_member *m = &c->leader->members[i];
         if (!m->voter || stays(c, m->replica_id)) continue;
-        if (!is_sound(c, m)) return m;
-        if (m->replica_id == c->leader->replica_id)
-            leader = m;
-        else if (living == NULL)
-            living = m;
+        if (first == NULL || staying_power(c, m) < staying_power(c, first)) first = m;
     }
-    return living != NULL ? living : leader;
+    return first;
 }
 
 /* Where the leadership may go: a sound voter that stays; the preferred one, else the first row. */
@@ -179,33 +213,36 @@ static size_t staying_voters(const struct scene *c)
 
 /* While some that stay are still to become voters, old and new take turns, so that a move neither
  * thins the raft group out nor makes its majority large. */
-static bool has_voters_to_spare(const struct scene *c)
+static bool can_go(const struct scene *c, const struct seen_member *m)
 {
     size_t wanted = voters_wanted(c);
     size_t floor = wanted > REDUNDANCY_VOTERS ? wanted : REDUNDANCY_VOTERS;
-    return staying_voters(c) == wanted ? voters_now(c) > wanted : voters_now(c) > floor;
+    return is_double(c, m) || voters_of(c, 0, 0).n > (staying_voters(c) == wanted ? wanted : floor);
 }
 
-/* Out with one voter, its leadership first. */
+/* Out with one voter, its leadership first. While it has to wait the others go on: whom it waits for may be
+ * among those who are to come. */
 static bool remove_unwanted_voter(const struct scene *c, uint64_t preferred)
 {
     const struct seen_member *m = unwanted_voter(c);
-    if (m == NULL || !has_voters_to_spare(c)) return false;
+    if (m == NULL || !can_go(c, m)) return false;
     if (m->replica_id == c->leader->replica_id) {
         const struct seen_member *to = heir(c, preferred);
-        if (to == NULL)
-            return say(c, MEMBERSHIP_WAITS, m->replica_id, m->node_id,
-                       "the leader on node %d leaves, and no other voter is fit to lead",
-                       (int)m->node_id);
-        return say(c, MEMBERSHIP_TRANSFER, to->replica_id, to->node_id,
-                   "the leader on node %d leaves", (int)m->node_id);
+        if (to != NULL)
+            return say(c, MEMBERSHIP_TRANSFER, to->replica_id, to->node_id,
+                       "the leader on node %d leaves", (int)m->node_id);
+        say(c, MEMBERSHIP_WAITS, m->replica_id, m->node_id,
+            "the leader on node %d leaves, and no other voter is fit to lead", (int)m->node_id);
+        return false;
     }
-    if (!majority_is_sound(c, m->replica_id, 0))
-        return say(c, MEMBERSHIP_WAITS, m->replica_id, m->node_id,
-                   "replica %llu on node %d leaves once a majority of the others has caught up",
-                   (unsigned long long)m->replica_id, (int)m->node_id);
-    return say(c, MEMBERSHIP_REMOVE, m->replica_id, m->node_id, "replica %llu on node %d leaves",
-               (unsigned long long)m->replica_id, (int)m->node_id);
+    if (majority_is_sound(c, m->replica_id, 0))
+        return say(c, MEMBERSHIP_REMOVE, m->replica_id, m->node_id,
+                   "replica %llu on node %d leaves", (unsigned long long)m->replica_id,
+                   (int)m->node_id);
+    say(c, MEMBERSHIP_WAITS, m->replica_id, m->node_id,
+        "replica %llu on node %d leaves once a majority of the others has caught up",
+        (unsigned long long)m->replica_id, (int)m->node_id);
+    return false;
 }
 
 struct standbys {
@@ -226,7 +263,7 @@ static struct standbys standbys(const struct scene *c)
             continue;
         }
         s.ready_n++;
-        if (s.ready == NULL) s.ready = m;
+        if (s.ready == NULL || !majority_is_sound(c, 0, s.ready->replica_id)) s.ready = m;
     }
     return s;
 }
@@ -238,7 +275,7 @@ static bool wait_for_standby(const struct scene *c, const struct seen_member *la
         return say(c, MEMBERSHIP_WAITS, late->replica_id, late->node_id,
                    "stand-by %llu on node %d does not run", (unsigned long long)late->replica_id,
                    (int)late->node_id);
-    uint64_t behind = c->leader->last_index - late->match_index;
+    uint64_t behind = c->leader->commit_index - late->match_index;
     return say(c, MEMBERSHIP_WAITS, late->replica_id, late->node_id,
                "stand-by %llu on node %d is %llu entries behind",
                (unsigned long long)late->replica_id, (int)late->node_id,
@@ -249,7 +286,7 @@ static bool wait_for_standby(const struct scene *c, const struct seen_member *la
  * so the first is promoted only when the one that makes it three can follow at once. */
 static bool must_grow_by_two(const struct scene *c)
 {
-    return voters_now(c) == 1 && voters_wanted(c) >= 3 && unwanted_voter(c) == NULL;
+    return voters_of(c, 0, 0).n == 1 && voters_wanted(c) >= 3 && unwanted_voter(c) == NULL;
 }
 
 static bool promote(const struct scene *c)
@@ -306,7 +343,9 @@ bool membership_can_spare(const struct membership_row *rows, size_t n,
         sound += m->voter && m->replica_id != replica_id && is_sound(&c, m) &&
                  !is_given_up(&c, m->replica_id);
     }
-    return leader->serving && leader->configuration_committed && sound > voters / 2;
+    const struct seen_member *m = member_of(&c, replica_id);
+    bool votes = m != NULL && m->voter; /* else nobody needs it */
+    return leader->serving && leader->configuration_committed && (!votes || sound > voters / 2);
 }
 
 void membership_next(const struct membership_row *rows, size_t n, const struct seen_leader *leader,

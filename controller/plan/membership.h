@@ -4,11 +4,13 @@
  *
  *   grow      add stand-by -> it catches up -> promote; from 1 to 3 only when both have caught up,
  *             for two voters are worse than one
- *   replace   add stand-by -> promote -> remove the old one: never fewer voters than wanted
+ *   replace   add stand-by -> promote -> remove the old one: never fewer voters than wanted, and where
+ *             old and new have one node the old one at once, or one disk had a majority (P1)
  *   shrink    move the leadership away from what leaves -> remove it
  *
- * A voter is removed and a stand-by promoted only if a majority of the voters after it is alive and
- * has caught up. What no row knows (a change made by a deposed controller) is removed likewise. */
+ * A voter is removed and a stand-by promoted only if a majority of the voters after it is alive, has
+ * caught up, and is on disks enough (P1). What no row knows (a change made by a deposed controller) is
+ * removed likewise. */
 #ifndef FLOTILLA_CONTROLLER_PLAN_MEMBERSHIP_H
 #define FLOTILLA_CONTROLLER_PLAN_MEMBERSHIP_H
 
@@ -21,7 +23,8 @@
 /* Rows of one raft group: those that stay, and those on their way out. */
 enum { PLAN_REPLICAS_MAX = 2 * LIMIT_REPLICATION + 1 };
 
-/* A stand-by this many entries behind the leader's end has caught up. */
+/* Who is this many entries behind what is committed has caught up. Not behind the leader's end: under load
+ * that is always far ahead of everybody. */
 #define PLAN_LAG_ENTRIES 64
 
 enum replica_fate {
@@ -53,7 +56,7 @@ struct seen_leader {
     bool serving;                 /* has a committed entry of its own term */
     bool configuration_committed; /* else a change is under way */
     uint64_t configuration_index;
-    uint64_t last_index;
+    uint64_t commit_index;
     struct seen_member members[PLAN_REPLICAS_MAX];
     size_t members_n;
 };
@@ -77,8 +80,8 @@ struct membership_step {
 /* preferred = replica id that should lead if asked for (0 = nobody asked). */
 void membership_next(const struct membership_row *rows, size_t n, const struct seen_leader *leader,
                      uint64_t preferred, struct membership_step *out);
-/* The leader serves, no change is under way, and of the voters a majority runs and has caught up that
- * this replica does not belong to. */
+/* The leader serves, no change is under way, and this replica has no vote, or of the voters a majority runs
+ * and has caught up that it does not belong to. */
 bool membership_can_spare(const struct membership_row *rows, size_t n,
                           const struct seen_leader *leader, uint64_t replica_id);
 

@@ -89,15 +89,28 @@ static bool is_chosen(const struct placement *p, int32_t node_id)
     return false;
 }
 
-/* How many of the chosen stand in the rack of `candidate`. */
-static uint32_t rack_crowd(const struct placement_broker *candidate,
-                           const struct placement_broker *brokers, size_t n,
-                           const struct placement *p)
+/* Where the chosen ones stand: looked up once, not for each candidate. */
+struct racks {
+    const char *at[LIMIT_REPLICATION];
+    size_t n;
+};
+
+static struct racks racks_of(const struct placement *p, const struct placement_broker *brokers,
+                             size_t n)
 {
-    if (candidate->rack[0] == '\0') return 0;
+    struct racks r = { .n = 0 };
+    for (size_t i = 0; i < p->n; i++) {
+        const struct placement_broker *b = find(brokers, n, p->brokers[i]);
+        if (b != NULL && b->rack[0] != '\0') r.at[r.n++] = b->rack;
+    }
+    return r;
+}
+
+/* How many of the chosen stand in the rack of `candidate`. */
+static uint32_t rack_crowd(const struct placement_broker *candidate, const struct racks *chosen)
+{
     uint32_t crowd = 0;
-    for (size_t i = 0; i < n; i++)
-        crowd += is_chosen(p, brokers[i].node_id) && strcmp(brokers[i].rack, candidate->rack) == 0;
+    for (size_t i = 0; i < chosen->n; i++) crowd += strcmp(chosen->at[i], candidate->rack) == 0;
     return crowd;
 }
 
@@ -112,12 +125,13 @@ static bool is_better(const struct placement_broker *a, uint32_t crowd_a,
 static struct placement_broker *next_best(struct placement_broker *brokers, size_t n,
                                           const struct placement *p)
 {
+    const struct racks racks = racks_of(p, brokers, n);
     struct placement_broker *best = NULL;
     uint32_t crowd_best = 0;
     for (size_t i = 0; i < n; i++) {
         struct placement_broker *b = &brokers[i];
         if (!b->usable || is_chosen(p, b->node_id)) continue;
-        uint32_t crowd = rack_crowd(b, brokers, n, p);
+        uint32_t crowd = rack_crowd(b, &racks);
         if (best == NULL || is_better(b, crowd, best, crowd_best)) {
             best = b;
             crowd_best = crowd;

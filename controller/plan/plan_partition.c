@@ -36,6 +36,73 @@ static bool runs(const struct planning *g, const struct wanted_partition *p,
     return seen != NULL && b->connected && seen_runs(seen);
 }
 
+/* It may have a log: what is not heard of now may come back. */
+static bool may_have_log(const struct planning *g, const struct wanted_partition *p,
+                         const struct wanted_replica *r)
+{
+    const struct wanted_broker *w = wanted_broker_find(g->w, r->broker);
+    const struct seen_broker *b = seen_broker_find(g->s, r->broker);
+    const struct seen_replica *seen = seen_replica_find(b, p->raft_group, r->replica_id);
+    if (r->fate == FATE_LOST || !r->created) return false;
+    if (w == NULL || w->held || b == NULL || !b->connected) return true;
+    return seen != NULL && (seen->state != SEEN_RUNNING || seen->last_index > 0);
+}
+
+/* Whose log the raft group can go on with if the others are lost: of those that run one that votes, with
+ * the longest; NULL: none. */
+static const struct wanted_replica *survivor_of(const struct planning *g,
+                                                const struct wanted_partition *p)
+{
+    const struct wanted_replica *best = NULL;
+    uint64_t longest = 0;
+    for (size_t i = 0; i < p->n; i++) {
+        const struct wanted_replica *r = &p->replicas[i];
+        const struct seen_broker *b = seen_broker_find(g->s, r->broker);
+        if (!runs(g, p, r) || !may_have_log(g, p, r) || (best != NULL && best->voter && !r->voter))
+            continue;
+        uint64_t last = seen_replica_find(b, p->raft_group, r->replica_id)->last_index;
+        if (best != NULL && best->voter == r->voter && last <= longest) continue;
+        best = r;
+        longest = last;
+    }
+    return best;
+}
+
+/* Nothing acts alone: what a person can do, to the letter. */
+static void tell_lost_majority(struct planning *g, const struct wanted_partition *p, size_t running,
+                               size_t voters)
+{
+    const struct wanted_replica *survivor = survivor_of(g, p);
+    bool has_log = survivor != NULL;
+    for (size_t i = 0; i < p->n; i++) has_log |= may_have_log(g, p, &p->replicas[i]);
+    if (p->deleting)
+        planning_blocked(g, "if the others are lost for good: flotilla topic delete %s --force",
+                         p->topic);
+    else if (!has_log)
+        planning_blocked(g,
+                         "no replica has a log any more: the records are lost, and only a new "
+                         "topic helps: flotilla topic delete %s",
+                         p->topic);
+    else if (survivor == NULL)
+        planning_blocked(g,
+                         "no majority: %zu of %zu voters run; nothing acts alone, if their logs "
+                         "are lost for good, so are the records: flotilla topic delete %s",
+                         running, voters, p->topic);
+    else
+        planning_blocked(g,
+                         "no majority: %zu of %zu voters run; nothing acts alone, if the others "
+                         "are lost for good: flotilla partition recover %s-%d --from %d",
+                         running, voters, p->topic, (int)p->partition, (int)survivor->broker);
+}
+
+/* The log that it was to go on from is gone, with its broker's folder. */
+static bool founder_is_lost(const struct wanted_partition *p)
+{
+    for (size_t i = 0; i < p->n; i++)
+        if (p->replicas[i].refound_from != 0 && p->replicas[i].fate == FATE_LOST) return true;
+    return false;
+}
+
 static void tell_leaderless(struct planning *g, const struct wanted_partition *p)
 {
     size_t voters = 0, running = 0;
@@ -46,13 +113,15 @@ static void tell_leaderless(struct planning *g, const struct wanted_partition *p
     }
     if (running > voters / 2)
         planning_blocked(g, "no leader yet: %zu of %zu voters run", running, voters);
-    else if (!p->founded)
+    else if (!p->founded && !p->deleting && founder_is_lost(p))
+        planning_blocked(g,
+                         "the log that it was to be founded anew from is lost; another may be "
+                         "whole: flotilla partition recover %s-%d",
+                         p->topic, (int)p->partition);
+    else if (!p->founded && !p->deleting)
         planning_blocked(g, "not founded: %zu of %zu voters run", running, voters);
     else
-        planning_blocked(g,
-                         "no majority: %zu of %zu voters run; nothing acts alone, "
-                         "if the others are lost for good: flotilla partition recover %s-%d",
-                         running, voters, p->topic, (int)p->partition);
+        tell_lost_majority(g, p, running, voters);
 }
 
 /* ---- members ---- */
@@ -64,10 +133,14 @@ static const enum action_kind action_of_step[] = {
     [MEMBERSHIP_TRANSFER] = ACTION_TRANSFER,
 };
 
-static uint64_t preferred_of(const struct wanted_partition *p)
+/* One that is damaged hands over whenever somebody reads there: it would go to and fro. */
+static uint64_t preferred_of(const struct planning *g, const struct wanted_partition *p)
 {
     const struct wanted_replica *r = p->elect_preferred ? wanted_preferred(p) : NULL;
-    return r != NULL ? r->replica_id : 0;
+    if (r == NULL) return 0;
+    const struct seen_replica *seen =
+        seen_replica_find(seen_broker_find(g->s, r->broker), p->raft_group, r->replica_id);
+    return seen != NULL && seen->state == SEEN_DAMAGED ? 0 : r->replica_id;
 }
 
 static void change_members(struct planning *g, const struct wanted_partition *p,
@@ -92,6 +165,12 @@ static void fill_rows(const struct planning *g, const struct wanted_partition *p
     }
 }
 
+bool plan_has_leader(const struct planning *g, const struct wanted_partition *p)
+{
+    const struct seen_leader *leader = leader_of(g, p);
+    return leader != NULL && leader->serving;
+}
+
 bool plan_can_spare(const struct planning *g, const struct wanted_partition *p, uint64_t replica_id)
 {
     struct membership_row rows[PLAN_REPLICAS_MAX];
@@ -107,7 +186,7 @@ static enum membership_kind plan_members(struct planning *g, const struct wanted
     struct membership_row rows[PLAN_REPLICAS_MAX];
     fill_rows(g, p, rows);
     struct membership_step step;
-    membership_next(rows, p->n, leader, preferred_of(p), &step);
+    membership_next(rows, p->n, leader, preferred_of(g, p), &step);
     if (step.kind == MEMBERSHIP_WAITS)
         planning_blocked(g, "%s", step.why);
     else if (step.kind != MEMBERSHIP_SETTLED)
@@ -167,14 +246,17 @@ void plan_partition(struct planning *g, const struct wanted_partition *p)
 
 /* ---- deletion ---- */
 
-/* One that was given up is never started again: no majority can count on it, unless it runs still. */
+/* One that was given up is never started again: it counts as closed once its broker says that it does not
+ * run. P11: of a broker that nobody hears nothing is known, and two such replicas may be a majority that
+ * goes on without us. */
 static bool is_closed(const struct planning *g, const struct wanted_partition *p,
                       const struct wanted_replica *r)
 {
     const struct seen_broker *b = seen_broker_find(g->s, r->broker);
     const struct seen_replica *seen = seen_replica_find(b, p->raft_group, r->replica_id);
-    if (r->fate == FATE_LOST && (seen == NULL || !b->connected || !seen_runs(seen))) return true;
-    return seen != NULL && seen->closing_committed;
+    if (seen != NULL && seen->closing_committed) return true;
+    bool may_run = seen != NULL && (seen_runs(seen) || seen->state == SEEN_OPENING);
+    return r->fate == FATE_LOST && b != NULL && b->connected && !may_run;
 }
 
 /* Voters are whom the leader names, or, without one, whom the tables do. */

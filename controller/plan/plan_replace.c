@@ -35,7 +35,11 @@ void plan_replace_replica(struct planning *g, const struct wanted_partition *p,
                           const struct wanted_replica *r, const char *why)
 {
     char when[WHEN_SIZE];
-    if (p->deleting) return;
+    if (p->deleting || !plan_has_leader(g, p)) return; /* there is nobody to copy from */
+    if (p->n == 1) {
+        planning_blocked(g, "it is the only one: what is damaged there is lost, and nothing else");
+        return;
+    }
     uint64_t due_ms =
         ailments_due_ms(g->s->ailments, (struct ailment_key){ p->raft_group, r->replica_id });
     bool is_spare = plan_can_spare(g, p, r->replica_id);
@@ -90,8 +94,10 @@ void plan_tell_held(struct planning *g, int32_t broker)
     uint64_t due_ms = broker_due_ms(g, broker);
     bool is_late = due_ms != 0 && g->now_ms >= due_ms;
     const char *once = "each of its partitions has a majority without it";
-    planning_blocked(g, "broker %d is held: its folder is new; %sflotilla broker replace %d",
-                     (int)broker, tell_when(g, due_ms, is_late ? once : NULL, when), (int)broker);
+    planning_blocked(
+        g,
+        "broker %d is held: its folder is new; mount the old one, or else %sflotilla broker replace %d",
+        (int)broker, tell_when(g, due_ms, is_late ? once : NULL, when), (int)broker);
     struct action x = { .kind = ACTION_REPLACE_BROKER, .broker = broker };
     if (due_ms != 0 && !is_late) planning_take_at(g, &x, due_ms);
 }

@@ -92,7 +92,7 @@ static void append(char *text, size_t size, const char *more)
 void planning_blocked(struct planning *g, const char *format, ...)
 {
     if (g->verdict == NULL) return;
-    char line[320];
+    char line[512]; /* a topic's name alone may have 249 */
     va_list args;
     va_start(args, format);
     vsnprintf(line, sizeof line, format, args);
@@ -144,6 +144,22 @@ static uint64_t basis_of(const struct action *x)
     return 0;
 }
 
+/* Of a request, and counts it. */
+static bool has_room(struct planning *g, const struct action *x)
+{
+    const struct wanted_broker *b = wanted_broker_find(g->w, x->broker);
+    if (x->kind >= ACTION_RECORD || b == NULL) return true;
+    uint16_t *more = &g->requests[b - g->w->brokers];
+    size_t max = b->unreached ? PLAN_REQUESTS_UNREACHED_MAX : PLAN_REQUESTS_MAX;
+    if (b->requests + *more >= max) {
+        planning_blocked(g, "broker %d has %zu other requests to answer first", (int)x->broker,
+                         b->requests);
+        return false;
+    }
+    ++*more;
+    return true;
+}
+
 void planning_take(struct planning *g, const struct action *action)
 {
     struct action x = *action;
@@ -155,7 +171,7 @@ void planning_take(struct planning *g, const struct action *action)
         note_next(g, &x, is_due ? g->now_ms : next_ms);
         tell_failure(g, &x);
     }
-    if (is_due && g->n < g->out_max) g->out[g->n++] = x;
+    if (is_due && has_room(g, &x) && g->n < g->out_max) g->out[g->n++] = x;
 }
 
 void planning_take_at(struct planning *g, const struct action *action, uint64_t at_ms)

@@ -14,6 +14,7 @@ struct planning {
     /* actions: NULL when explaining */
     struct action *out;
     size_t out_max, n;
+    uint16_t requests[LIMIT_BROKERS]; /* among them, by place in w->brokers */
     /* sentences: NULL when planning */
     struct verdict *verdict;
     /* brokers with what this comparison places on them, so that not all go to the same one */
@@ -47,6 +48,7 @@ void plan_replica(struct planning *g, const struct wanted_partition *p,
 void plan_partition(struct planning *g, const struct wanted_partition *p);
 bool plan_closing(struct planning *g, const struct wanted_partition *p);
 void plan_tombstone(struct planning *g, const struct wanted_tombstone *t);
+bool plan_has_leader(const struct planning *g, const struct wanted_partition *p);
 /* Without this replica its raft group has a leader and a sound majority. */
 bool plan_can_spare(const struct planning *g, const struct wanted_partition *p,
                     uint64_t replica_id);

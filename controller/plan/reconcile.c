@@ -106,9 +106,9 @@ static void tell_is(const struct wanted_partition *p, const struct seen *s, stru
         const struct seen_member *m =
             leader != NULL ? seen_member_find(leader, r->replica_id) : NULL;
         if (m != NULL && m->replica_id != leader->replica_id &&
-            m->match_index + PLAN_LAG_ENTRIES < leader->last_index)
+            m->match_index + PLAN_LAG_ENTRIES < leader->commit_index)
             add(v->is, sizeof v->is, " %llu behind",
-                (unsigned long long)(leader->last_index - m->match_index));
+                (unsigned long long)(leader->commit_index - m->match_index));
         if (r->fate != FATE_STAYS) add(v->is, sizeof v->is, " (leaving)");
     }
 }

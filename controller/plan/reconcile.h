@@ -69,6 +69,16 @@ struct wanted_broker {
     struct placement_broker
         place; /* node id, rack; usable = active; replicas and leaders counted */
     bool held; /* a new folder under a known id: waits to be replaced */
+    /* kept by the runner, not by the tables */
+    size_t requests; /* that it has not answered yet */
+    bool unreached;  /* there is no connection to it */
+};
+
+enum {
+    /* Requests to one broker at a time: who is slow leaves room for the others. */
+    PLAN_REQUESTS_MAX = 1024,
+    /* The same while it is not reached: they wait for a connection, and say so when none comes. */
+    PLAN_REQUESTS_UNREACHED_MAX = 16,
 };
 
 struct wanted {
@@ -96,6 +106,7 @@ struct seen_replica {
     uint64_t replica_id;
     enum seen_state state;
     bool closing_committed; /* knows that the closing batch is committed */
+    uint64_t last_index;    /* of its log; 0: it has none */
     const char *problem;    /* FAULTY, DAMAGED, FULL: file and position; else "" */
 };
 
@@ -110,7 +121,7 @@ struct seen_broker {
     /* Its session is alive, and it has not said that it is stopping: else the rest is what it said
      * last, and nothing is given to it, least of all leadership. */
     bool connected;
-    uint64_t heard_ms;                   /* last heartbeat; 0 = never */
+    uint64_t heard_ms; /* last heartbeat that brought what follows up to date; 0 = never */
     const struct seen_replica *replicas; /* sorted by (raft_group, replica_id) */
     size_t replicas_n;
     const struct seen_group *led; /* raft groups that it leads, sorted by raft_group */
@@ -193,9 +204,9 @@ enum verdict_kind {
 
 struct verdict {
     enum verdict_kind kind;
-    char wanted[192];  /* "voters on brokers 1, 2, 3" */
-    char is[256];      /* "leader broker 2 in term 7; voters on 1, 2; stand-by on 4 (120 behind)" */
-    char blocked[512]; /* "broker 3 is not connected"; "" if SETTLED */
+    char wanted[192]; /* "voters on brokers 1, 2, 3" */
+    char is[256];     /* "leader broker 2 in term 7; voters on 1, 2; stand-by on 4 (120 behind)" */
+    char blocked[1024];   /* "broker 3 is not connected"; "" if SETTLED */
     char next_action[96]; /* "start replica 7 on broker 2"; "" = none until something changes */
     uint64_t next_try_ms; /* on the plan's clock; 0 = it is under way, or there is none */
 };

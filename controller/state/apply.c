@@ -99,6 +99,14 @@ static enum status apply_decoded(struct store *s, uint64_t index, uint32_t term,
     return status;
 }
 
+/* What comes after it may mean something else than here, without a word. */
+static bool is_beyond_us(const struct metadata_command *c)
+{
+    return (c->kind == METADATA_COMMAND_SET_FEATURE_LEVEL &&
+            c->set_feature_level.level > FEATURE_LEVEL) ||
+           (c->kind == METADATA_COMMAND_FOUND && c->found.feature_level > FEATURE_LEVEL);
+}
+
 enum status apply_command(struct store *s, uint64_t index, uint32_t term, struct slice command,
                           struct apply_result *out)
 {
@@ -110,6 +118,7 @@ enum status apply_command(struct store *s, uint64_t index, uint32_t term, struct
     struct metadata_entry entry;
     metadata_entry_decode(&r, 1, &arena, &entry);
     enum status status = reader_done(&r);
+    if (status == STATUS_OK && is_beyond_us(&entry.command)) status = STATUS_UNSUPPORTED_VERSION;
     if (status == STATUS_OK) status = apply_decoded(s, index, term, &entry.command, out);
     arena_close(&arena);
     return status;

@@ -38,8 +38,8 @@ struct apply_result {
  * OK: applied or rejected, see out; the index is durable with the next checkpoint. An index at or
  * below the applied one changes nothing and answers OK with an empty result.
  * DISK_FULL: nothing happened, ask again later.
- * MALFORMED, UNSUPPORTED_VERSION, TOO_BIG: unknown command; nothing happened. This controller must stop: it
- * cannot know what the others made of it. */
+ * MALFORMED, UNSUPPORTED_VERSION, TOO_BIG: unknown command or feature level; nothing happened. This
+ * controller must stop: it cannot know what the others made of it. */
 enum status apply_command(struct store *s, uint64_t index, uint32_t term, struct slice command,
                           struct apply_result *out);
 /* An entry without a command (barrier, configuration): moves the applied index. */

@@ -156,8 +156,9 @@ void apply_register_broker(struct applying *a, const struct metadata_command_reg
     }
     struct broker b = { 0 };
     bool is_known = find_broker(a, x->node_id, &b);
-    if (!is_known &&
-        count_rows(a->s, "SELECT count(*) FROM brokers WHERE node_id >= ?", 0) >= LIMIT_BROKERS) {
+    bool is_counted = is_known && b.state != BROKER_REMOVED;
+    if (!is_counted && count_rows(a->s, "SELECT count(*) FROM brokers WHERE state != ?",
+                                  BROKER_REMOVED) >= LIMIT_BROKERS) {
         reject(a, STATUS_BUSY, KAFKA_INVALID_REQUEST, "There are %d brokers already.",
                LIMIT_BROKERS);
         return;

@@ -147,19 +147,20 @@ void bury_replica(struct applying *a, uint64_t raft_group, uint64_t replica_id)
 }
 
 /* Lost replicas wait as rows for their removal from the raft group; when there are too many of them,
- * the oldest goes at once: what no row knows is removed likewise. A founding voter stays until the
- * raft group is founded, for that set never changes; until then others are not made, and who of them
- * leaves can go as well. */
+ * the oldest goes at once: what no row knows is removed likewise. P1: one that voted goes last, for it may
+ * run on, with what was acknowledged. A founding voter stays until the raft group is founded, for that set
+ * never changes; until then others are not made, and who of them leaves can go as well. */
 static void make_room_for_row(struct applying *a, uint64_t raft_group)
 {
     if (count_rows(a->s, "SELECT count(*) FROM replicas WHERE raft_group = ?", raft_group) <
         PLAN_REPLICAS_MAX)
         return;
     int64_t oldest = count_rows(a->s,
-                                "SELECT coalesce(min(replica_id), 0) FROM replicas"
+                                "SELECT replica_id FROM replicas"
                                 " JOIN partitions USING (raft_group) WHERE raft_group = ?"
                                 " AND (founded OR NOT founder)"
-                                " AND (fate = 2 OR (fate = 1 AND NOT founded AND NOT created))",
+                                " AND (fate = 2 OR (fate = 1 AND NOT founded AND NOT created))"
+                                " ORDER BY voter, replica_id LIMIT 1",
                                 raft_group);
     if (oldest > 0) bury_replica(a, raft_group, (uint64_t)oldest);
 }

@@ -142,11 +142,22 @@ static void set_topic_config(struct applying *a, struct uuid topic_id, const str
     sql_run(&q);
 }
 
+static bool need_room_in_cluster(struct applying *a, uint32_t more)
+{
+    int64_t before = count_rows(a->s, "SELECT count(*) FROM partitions WHERE raft_group > ?", 0);
+    if (before + more > LIMIT_PARTITIONS)
+        reject(a, STATUS_BUSY, KAFKA_POLICY_VIOLATION,
+               "A cluster has at most %d partitions: this one has %lld, and %u more do not fit.",
+               LIMIT_PARTITIONS, (long long)before, more);
+    return !is_rejected(a);
+}
+
 void apply_create_topic(struct applying *a, const struct metadata_command_create_topic *x)
 {
     if (!need_valid_name(a, x->name) || !need_free_name(a, x->name) ||
         !need_new_id(a, x->topic_id) || !need_wish(a, x->replication_wish) ||
-        !need_room_for(a, 0, x->partitions.n))
+        !need_room_for(a, 0, x->partitions.n) ||
+        (!x->is_internal && !need_room_in_cluster(a, x->partitions.n)))
         return;
     insert_topic(a, x);
     for (uint32_t i = 0; i < x->configs.n; i++) set_topic_config(a, x->topic_id, &x->configs.at[i]);
@@ -166,7 +177,8 @@ void apply_create_partitions(struct applying *a, const struct metadata_command_c
                (int)x->partitions_before);
         return;
     }
-    if (!need_room_for(a, before, x->partitions.n)) return;
+    if (!need_room_for(a, before, x->partitions.n) || !need_room_in_cluster(a, x->partitions.n))
+        return;
     insert_partitions(a, x->topic_id, x->partitions_before, &x->partitions);
     touch_topic(a, x->topic_id);
 }

@@ -199,6 +199,12 @@ static enum status add_deleted(const struct building *b, const struct deleted_to
     return STATUS_OK;
 }
 
+enum status image_add_nodes(struct store *s, struct arena *a, const struct image_live *live,
+                            struct cluster_image *out)
+{
+    return add_nodes(&(struct building){ s, a, live, out });
+}
+
 enum status image_build(struct store *s, struct arena *a, int64_t since,
                         const struct string_array *topics, const struct image_live *live,
                         struct cluster_image *out)

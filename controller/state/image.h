@@ -23,5 +23,8 @@ struct image_live {
 enum status image_build(struct store *s, struct arena *a, int64_t since,
                         const struct string_array *topics, const struct image_live *live,
                         struct cluster_image *out);
+/* The lists of nodes alone, as of now, into an image that was made. */
+enum status image_add_nodes(struct store *s, struct arena *a, const struct image_live *live,
+                            struct cluster_image *out);
 
 #endif

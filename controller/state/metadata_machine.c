@@ -28,6 +28,7 @@ struct metadata_machine {
     struct list waiters;
     struct list entries; /* committed, not applied: no room */
     size_t entries_n;
+    uint32_t serving_untold; /* leads in this term, and entries wait; 0 = no */
     struct env_timer retry;
     struct snapshot_export export;
     struct state_export *export_op;      /* NULL = none runs */
@@ -127,6 +128,14 @@ static void free_waiting(struct metadata_machine *m, struct waiting_entry *w)
     free(w);
 }
 
+/* A leader that has not applied what came before it would found again what is founded, and deny what was
+ * acknowledged. */
+static void tell_serving(struct metadata_machine *m, uint32_t term)
+{
+    m->serving_untold = m->entries_n > 0 ? term : 0;
+    if (m->entries_n == 0) m->events->serving(m->owner, term);
+}
+
 static void retry(struct env_timer *t)
 {
     struct metadata_machine *m = CONTAINER_OF(t, struct metadata_machine, retry);
@@ -134,12 +143,14 @@ static void retry(struct env_timer *t)
         struct waiting_entry *w = LIST_ENTRY(m->entries.next, struct waiting_entry, node);
         if (!apply_entry(m, &w->entry)) {
             env_timer_start(m->env, &m->retry, METADATA_RETRY_MS, retry);
+            m->events->has_no_room(m->owner);
             return;
         }
         free_waiting(m, w);
     }
     TRACE_INFO(m->env->trace, "metadata index=%llu applied reason=room_again",
                (unsigned long long)store_facts(m->store)->applied_index);
+    if (m->serving_untold != 0) tell_serving(m, m->serving_untold);
     m->events->applied(m->owner);
 }
 
@@ -155,13 +166,13 @@ static void on_apply(void *machine, const struct entry *e)
 static void on_role_changed(void *machine, enum replica_role role, uint32_t term, uint64_t leader)
 {
     struct metadata_machine *m = machine;
+    if (role != REPLICA_LEADER || term != m->serving_untold) m->serving_untold = 0;
     m->events->role_changed(m->owner, role, term, leader);
 }
 
 static void on_serving(void *machine, uint32_t term)
 {
-    struct metadata_machine *m = machine;
-    m->events->serving(m->owner, term);
+    tell_serving(machine, term);
 }
 
 static void on_applied(void *machine, uint64_t index)
@@ -173,6 +184,7 @@ static void on_applied(void *machine, uint64_t index)
 static void on_stopped(void *machine, enum status why, const char *text)
 {
     struct metadata_machine *m = machine;
+    m->serving_untold = 0;
     m->events->stopped(m->owner, why, text);
 }
 

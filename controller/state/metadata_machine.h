@@ -20,6 +20,7 @@ struct metadata_machine;
 
 struct metadata_events {
     void (*role_changed)(void *owner, enum replica_role role, uint32_t term, uint64_t leader);
+    /* It leads, and all that was committed before is in the store. */
     void (*serving)(void *owner, uint32_t term);
     /* A batch of entries was applied: look at store_facts()->version. */
     void (*applied)(void *owner);
@@ -28,6 +29,8 @@ struct metadata_events {
     void (*stopped)(void *owner, enum status why, const char *text);
     /* The replica is gone after this call. */
     void (*closed)(void *owner);
+    /* Entries wait for room, and have for a second; said each second. */
+    void (*has_no_room)(void *owner);
 };
 
 /* What a proposer waits for. Zeroed, then metadata_wait right after replica_propose answered OK with

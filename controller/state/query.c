@@ -63,6 +63,15 @@ enum status query_topic_by_name(struct store *s, struct arena *a, struct slice n
     return read_one_topic(&q, a, out);
 }
 
+enum status query_topic_that_collides(struct store *s, struct arena *a, struct slice name,
+                                      struct topic_row *out)
+{
+    struct sql q =
+        sql_begin(s, TOPIC_COLUMNS " WHERE replace(name, '.', '_') = replace(?, '.', '_')");
+    sql_bind_text(&q, name);
+    return read_one_topic(&q, a, out);
+}
+
 enum status query_topic_by_id(struct store *s, struct arena *a, struct uuid topic_id,
                               struct topic_row *out)
 {
@@ -200,7 +209,8 @@ static enum status read_deletions(struct store *s, struct arena *a, uint64_t sin
 static enum status read_topics_since(struct store *s, struct arena *a, uint64_t since,
                                      struct topic_rows *out)
 {
-    struct sql q = sql_begin(s, TOPIC_COLUMNS " WHERE version > ? ORDER BY name");
+    /* "+": sorted after they were found by version, not found among all by name */
+    struct sql q = sql_begin(s, TOPIC_COLUMNS " WHERE version > ? ORDER BY +name");
     sql_bind_u64(&q, since);
     return read_topics(&q, a, out);
 }

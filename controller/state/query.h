@@ -37,6 +37,9 @@ struct topic_rows {
 enum status query_topics(struct store *s, struct arena *a, struct topic_rows *out);
 enum status query_topic_by_name(struct store *s, struct arena *a, struct slice name,
                                 struct topic_row *out);
+/* Named so, but for '.' and '_', which are the same in names of metrics. */
+enum status query_topic_that_collides(struct store *s, struct arena *a, struct slice name,
+                                      struct topic_row *out);
 enum status query_topic_by_id(struct store *s, struct arena *a, struct uuid topic_id,
                               struct topic_row *out);
 
@@ -95,13 +98,15 @@ enum broker_state {
 struct broker_row {
     int32_t node_id;
     struct uuid folder_id;
-    struct uuid folder_offered; /* HELD: the new one */
-    uint64_t boot, draw;        /* of the process that registered last */
+    struct uuid folder_offered;        /* HELD: the new one */
+    uint64_t boot, draw;               /* of the process that registered last */
+    uint64_t folder_boot, folder_draw; /* of the last one with folder_id */
     enum broker_state state;
     const char *rack;               /* "" = none */
     const char *software;           /* version text */
     struct listener_row *listeners; /* by name; "control" is where controllers and brokers call */
     size_t listeners_n;
+    /* of query_brokers_and_load alone */
     uint32_t replicas; /* rows that stay */
     uint32_t leaders;  /* partitions that prefer it */
     int64_t registered_ms;
@@ -111,6 +116,8 @@ struct broker_rows {
     size_t n;
 };
 enum status query_brokers(struct store *s, struct arena *a, struct broker_rows *out);
+/* Looks at all replicas there are. */
+enum status query_brokers_and_load(struct store *s, struct arena *a, struct broker_rows *out);
 enum status query_broker(struct store *s, struct arena *a, int32_t node_id, struct broker_row *out);
 const char *broker_state_name(enum broker_state state);
 

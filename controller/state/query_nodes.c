@@ -1,4 +1,6 @@
 /* Brokers, controllers, tombstones. */
+#include <stdlib.h>
+
 #include "common/base/assert.h"
 #include "controller/state/query.h"
 #include "controller/state/rows.h"
@@ -19,10 +21,7 @@ const char *broker_state_name(enum broker_state state)
 
 #define BROKER_COLUMNS                                                                             \
     "SELECT node_id, state, folder_id, boot, draw, offered_folder_id, offered_boot, offered_draw," \
-    " rack, software, registered_ms,"                                                              \
-    " (SELECT count(*) FROM replicas r WHERE r.broker = node_id AND fate = 0),"                    \
-    " (SELECT count(*) FROM replicas r WHERE r.broker = node_id AND fate = 0 AND position = 0)"    \
-    " FROM brokers"
+    " rack, software, registered_ms FROM brokers"
 
 /* HELD: boot and draw are those of the folder that runs, the offered one. */
 static bool read_broker(struct sql *q, struct arena *a, struct broker_row *out)
@@ -30,17 +29,16 @@ static bool read_broker(struct sql *q, struct arena *a, struct broker_row *out)
     *out = (struct broker_row){ .node_id = (int32_t)sql_int(q) };
     out->state = (enum broker_state)sql_int(q);
     out->folder_id = sql_uuid(q);
-    uint64_t boot = sql_u64(q), draw = sql_u64(q);
+    out->folder_boot = sql_u64(q);
+    out->folder_draw = sql_u64(q);
     out->folder_offered = sql_uuid(q);
     uint64_t offered_boot = sql_u64(q), offered_draw = sql_u64(q);
     bool is_held = out->state == BROKER_HELD;
-    out->boot = is_held ? offered_boot : boot;
-    out->draw = is_held ? offered_draw : draw;
+    out->boot = is_held ? offered_boot : out->folder_boot;
+    out->draw = is_held ? offered_draw : out->folder_draw;
     out->rack = sql_text_copy(q, a);
     out->software = sql_text_copy(q, a);
     out->registered_ms = sql_int(q);
-    out->replicas = (uint32_t)sql_int(q);
-    out->leaders = (uint32_t)sql_int(q);
     return out->rack != NULL && out->software != NULL;
 }
 
@@ -66,6 +64,28 @@ static enum status read_listeners(struct store *s, struct arena *a, struct broke
     return status;
 }
 
+static int by_node(const void *key, const void *row)
+{
+    int32_t a = *(const int32_t *)key, b = ((const struct broker_row *)row)->node_id;
+    return (a > b) - (a < b);
+}
+
+/* Once through the table: to look each broker's rows up by an index was a third of what a controller's look
+ * at all partitions takes, and it hears nobody meanwhile. */
+static void count_replicas(struct store *s, struct broker_rows *brokers)
+{
+    struct sql q = sql_begin(s, "SELECT broker, position FROM replicas WHERE fate = 0");
+    while (sql_row(&q)) {
+        int32_t node_id = (int32_t)sql_int(&q);
+        struct broker_row *b =
+            bsearch(&node_id, brokers->at, brokers->n, sizeof *brokers->at, by_node);
+        if (b == NULL) continue;
+        b->replicas++;
+        b->leaders += sql_int(&q) == 0;
+    }
+    sql_end(&q);
+}
+
 enum status query_brokers(struct store *s, struct arena *a, struct broker_rows *out)
 {
     enum status status = STATUS_OK;
@@ -79,6 +99,13 @@ enum status query_brokers(struct store *s, struct arena *a, struct broker_rows *
             status = read_listeners(s, a, &out->at[out->n++]);
     }
     sql_end(&q);
+    return status;
+}
+
+enum status query_brokers_and_load(struct store *s, struct arena *a, struct broker_rows *out)
+{
+    enum status status = query_brokers(s, a, out);
+    if (status == STATUS_OK && out->n > 0) count_replicas(s, out);
     return status;
 }
 

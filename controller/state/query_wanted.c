@@ -62,7 +62,7 @@ static enum status add_topic(struct collecting *c, const struct topic_row *topic
 static enum status add_brokers(struct store *s, struct arena *a, struct wanted *out)
 {
     struct broker_rows rows;
-    enum status status = query_brokers(s, a, &rows);
+    enum status status = query_brokers_and_load(s, a, &rows);
     if (status != STATUS_OK) return status;
     struct wanted_broker *to = arena_array(a, rows.n, sizeof *to);
     if (to == NULL) return STATUS_NO_MEMORY;

@@ -50,8 +50,7 @@ static void must_sync_folder(struct env *env, const char *path)
 {
     char folder[STORE_PATH_SIZE];
     vfs_folder_of(path, folder, sizeof folder);
-    if (env_path_sync_folder(env, folder) != STATUS_OK)
-        env_fatal(env, "metadata database: syncing %s failed", folder);
+    durable_sync_folder(env, folder);
 }
 
 /* ---- export ---- */
@@ -223,8 +222,7 @@ static void drop_wal(struct store *s)
 {
     char wal[STORE_PATH_SIZE + 8];
     snprintf(wal, sizeof wal, "%s-wal", s->path);
-    if (env_path_unlink(s->env, wal) != STATUS_OK)
-        env_fatal(s->env, "metadata database: removing %s failed", wal);
+    durable_unlink(s->env, wal);
     must_sync_folder(s->env, s->path);
 }
 
@@ -233,10 +231,11 @@ static enum status swap(struct store *s, const char *copy, struct err *err)
 {
     store_disconnect(s);
     drop_wal(s);
-    if (env_path_rename(s->env, copy, s->path) != STATUS_OK)
-        env_fatal(s->env, "metadata database: renaming %s failed", copy);
+    enum status status = env_path_rename(s->env, copy, s->path);
+    if (status != STATUS_OK)
+        env_fatal(s->env, "metadata database: renaming %s failed (%s)", copy, status_text(status));
     must_sync_folder(s->env, s->path);
-    enum status status = store_reopen(s, err);
+    status = store_reopen(s, err);
     if (status != STATUS_OK)
         env_fatal(s->env, "metadata database: after an import: %s", err != NULL ? err->text : "");
     return status;

@@ -212,7 +212,48 @@ static enum status check_format(sqlite3 *db, struct err *err)
                 (long long)format, STORE_FORMAT);
         return STATUS_UNSUPPORTED_VERSION;
     }
+    int64_t level = store_number(db, "SELECT feature_level FROM meta", 0);
+    if (level > FEATURE_LEVEL) {
+        err_set(err,
+                "%s: the cluster has feature level %lld, this program knows %d at most: it is "
+                "too old",
+                sqlite3_db_filename(db, "main"), (long long)level, FEATURE_LEVEL);
+        return STATUS_UNSUPPORTED_VERSION;
+    }
     return STATUS_OK;
+}
+
+/* Tables and columns, by name and type, but for an export's seal. 0: that cannot be read. */
+static uint64_t hash_of_tables(sqlite3 *db)
+{
+    struct hash h = { UINT64_C(0xcbf29ce484222325) };
+    sqlite3_stmt *rows = NULL;
+    int rc =
+        sqlite3_prepare_v2(db,
+                           "SELECT t.name, c.name, c.type, c.\"notnull\", c.pk"
+                           " FROM sqlite_schema t, pragma_table_info(t.name) c"
+                           " WHERE t.type = 'table' AND t.name <> 'seal' ORDER BY t.name, c.cid",
+                           -1, &rows, NULL);
+    while (rc == SQLITE_OK && (rc = sqlite3_step(rows)) == SQLITE_ROW) {
+        for (int i = 0; i < sqlite3_column_count(rows); i++) hash_column(&h, rows, i);
+        rc = SQLITE_OK;
+    }
+    sqlite3_finalize(rows);
+    return rc == SQLITE_DONE ? h.state : 0;
+}
+
+/* SQLite takes a table for whole whose columns have other names since a bit fell. */
+static enum status check_tables(sqlite3 *db, struct err *err)
+{
+    sqlite3 *fresh;
+    ASSERT(sqlite3_open(":memory:", &fresh) == SQLITE_OK);
+    ASSERT(sqlite3_exec(fresh, schema_sql, NULL, NULL, NULL) == SQLITE_OK);
+    bool are_ours = hash_of_tables(db) == hash_of_tables(fresh);
+    ASSERT(sqlite3_close(fresh) == SQLITE_OK);
+    if (are_ours) return STATUS_OK;
+    err_set(err, "%s: damaged: it has other tables or columns than format %d",
+            sqlite3_db_filename(db, "main"), STORE_FORMAT);
+    return STATUS_CORRUPT;
 }
 
 enum status store_verify(sqlite3 *db, struct err *err)
@@ -227,7 +268,13 @@ enum status store_verify(sqlite3 *db, struct err *err)
         err_set(err, "%s: damaged: %s", sqlite3_db_filename(db, "main"), says);
     }
     sqlite3_finalize(check);
-    return status == STATUS_OK ? check_format(db, err) : status;
+    if (status == STATUS_OK && sqlite3_db_readonly(db, "main") == 1) {
+        err_set(err, "%s: damaged: its header lets nobody write but a later SQLite",
+                sqlite3_db_filename(db, "main"));
+        return STATUS_CORRUPT;
+    }
+    if (status == STATUS_OK) status = check_format(db, err);
+    return status == STATUS_OK ? check_tables(db, err) : status;
 }
 
 static enum status make_tables(struct store *s, struct err *err)

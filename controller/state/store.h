@@ -17,6 +17,10 @@
 
 /* Of the tables; another number in the file is refused, never rewritten. */
 #define STORE_FORMAT 1
+/* The highest that this program knows, and what it founds clusters with. From a higher one on a newer
+ * program may propose what this one cannot read, and apply what it can to another effect: so this one
+ * stops there. */
+#define FEATURE_LEVEL 1
 
 struct store;
 

@@ -1,5 +1,6 @@
 """kcat_roundtrip -- kcat writes lines with a codec and reads them back: byte for byte, in order,
-offsets dense from 0. Codecs as kcat's -z has them."""
+offsets dense from 0. Codecs as kcat's -z has them. It numbers its batches: else those that wait while a busy
+machine changes leaders are sent twice, as they may be."""
 import hashlib
 import random
 import subprocess
@@ -22,7 +23,7 @@ def run(bootstrap, topic, codec, count, folder):
     file = folder / f"{topic}.lines"
     file.write_bytes(b"".join(line + b"\n" for line in wanted))
     subprocess.run(["kcat", "-P", "-b", bootstrap, "-t", topic, "-p", "0", "-z", codec, "-X", "linger.ms=5",
-                    "-l", str(file)], check=True, timeout=300, stdout=subprocess.DEVNULL)
+                    "-X", "enable.idempotence=true", "-l", str(file)], check=True, timeout=300, stdout=subprocess.DEVNULL)
     # %S is the length, so that a newline in the wrong place is seen as what it is.
     read = subprocess.run(["kcat", "-C", "-b", bootstrap, "-t", topic, "-p", "0", "-o", "beginning", "-e", "-q",
                            "-f", "%o %S %s\n"], check=True, timeout=300, stdout=subprocess.PIPE).stdout

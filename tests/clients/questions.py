@@ -8,7 +8,7 @@ import json
 import struct
 import time
 import uuid
-from wire import APIS, Closed, Connection, NoAnswer, batches, record_batch, request_header
+from wire import APIS, Closed, Connection, NoAnswer, batches, record_batch, request_header, response_body
 
 NOBODY = uuid.UUID(int=7)
 ZERO = uuid.UUID(int=0)
@@ -820,6 +820,18 @@ def metadata_every_version(k):
 def metadata_all(k):
     filled(k)
     return {f"{v} {topics}": pick(metadata(k, v, topics), "topics") for v, topics in ((0, []), (1, None), (1, []), (12, None), (12, []))}
+
+
+@case
+def metadata_and_more(k):
+    """librdkafka 2.16 asks for all topics so, with three bytes behind the request."""
+    filled(k)
+    with Connection(k.address, seconds=3) as c:
+        c.send(request_header(APIS["Metadata"], 13, 1) + bytes([0, 0, 0, 0, 1, 0, 0]))
+        try:
+            return len(response_body(APIS["Metadata"], 13, c.receive())[1]) > 0
+        except Closed:
+            return "closed"
 
 
 @case

@@ -152,17 +152,19 @@ class Stage(TestCluster):
 
     COMPLAINT = re.compile(r".*(?:Sanitizer: |runtime error: ).*")
 
-    def __init__(self, folder, preset, brokers=3, lossdisk=False, machines=False, disk_mib=0, settings=()):
+    def __init__(self, folder, preset, brokers=3, lossdisk=False, machines=False, disk_mib=0, mutation=None, settings=()):
         super().__init__(folder, brokers=brokers, binaries=build_bin(preset),
                          settings=[*settings, "insecure=true", f"allow={world.NET}"] if machines else settings)
         self.disks = f"{self.folder}/*"
         self.journal = self.folder.with_name(f"{self.folder.name}-journal")
         self.network = None
         self.ills = {}  # by node
+        if mutation:
+            self.environment = {"FLOTILLA_MUTATION": mutation}
         if lossdisk:  # each node's folder is a disk of its own that forgets
             self.journal.mkdir()
-            self.environment = {"LD_PRELOAD": self._preloaded("lossdisk"),
-                                "LOSSDISK_ROOT": self.disks, "LOSSDISK_JOURNAL": str(self.journal)}
+            self.environment |= {"LD_PRELOAD": self._preloaded("lossdisk"),
+                                 "LOSSDISK_ROOT": self.disks, "LOSSDISK_JOURNAL": str(self.journal)}
         if machines:
             self._give_machines()
         self.small_disks = [node.data for node in self.brokers()] if disk_mib else []

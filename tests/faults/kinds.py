@@ -296,9 +296,10 @@ KINDS = {
     "power-one": {"act": power_one, "stage": {"lossdisk": True}},
     **kinds_machines.KINDS,
 }
-# Builds that are wrong on purpose: what shows it, and what the judge must find. An idempotent producer and
+# The mutants build, with a mistake made: what shows it, and what the judge must find. An idempotent producer and
 # a reader along the way give up when records are gone: the judge shall say it.
 MUTANTS = {
-    "mutant-nosync": {"act": forget, "stage": {"lossdisk": True}, "clients": {"plain": True, "does_follow": False}, "must": "lost"},
-    "mutant-nodedup": {"act": leader, "must": "doubled"},
+    "mutant-nosync": {"act": forget, "stage": {"lossdisk": True}, "clients": {"plain": True, "does_follow": False}, "mutation": "SKIP_SYNC",
+                      "must": "lost"},
+    "mutant-nodedup": {"act": leader, "mutation": "NO_DEDUP", "must": "doubled"},
 }

@@ -230,7 +230,8 @@ def storm(trial):
 def _strike_process(trial, node):
     state = node.state()
     if state == "running":
-        trial.dice.choice((node.kill, node.pause, node.stop))()
+        does_hang = trial.stage.ills[node.name].sync_ms > 1000  # a clean end would wait for many a sync
+        trial.dice.choice((node.kill, node.pause, node.kill if does_hang else node.stop))()
     elif state == "paused":
         trial.dice.choice((node.resume, node.kill))()
     elif state == "stopped":

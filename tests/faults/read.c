@@ -1,5 +1,5 @@
 /* links: rdkafka */
-/* read -- reads partitions from their start and keeps what stands where.
+/* read -- reads partitions from offset 0, as their topics keep everything, and keeps what stands where.
  *
  * Without --follow it reads to the end of the log as it is when nobody writes any more, and says so
  * in the history (`end`): that is what losses are judged by. With --follow it reads along until
@@ -29,14 +29,14 @@ struct reader {
 };
 
 /* Asks until it is told: leaders may be missing for a while. */
-static int64_t watermark(struct reader *r, int32_t partition, bool high)
+static int64_t end_of(struct reader *r, int32_t partition)
 {
     for (;;) {
         int64_t low_offset = 0, high_offset = 0;
         rd_kafka_resp_err_t e =
             rd_kafka_query_watermark_offsets(r->client, r->topic_name, partition, &low_offset,
                                              &high_offset, QUERY_MS);
-        if (e == RD_KAFKA_RESP_ERR_NO_ERROR) return high ? high_offset : low_offset;
+        if (e == RD_KAFKA_RESP_ERR_NO_ERROR) return high_offset;
         if (now_us() > r->until_us || end_is_asked)
             die("%s-%" PRId32 ": no watermarks: %s", r->topic_name, partition, rd_kafka_err2str(e));
         struct timespec pause = { .tv_nsec = 100000000 };
@@ -52,9 +52,7 @@ static int32_t name_of(const struct reader *r, const struct partition *p)
 static void partition_open(struct reader *r, struct partition *p)
 {
     int32_t partition = name_of(r, p);
-    p->next = watermark(r, partition, false);
-    fprintf(r->out, "reader %" PRId32 " 0 %" PRId32 " %" PRId64 "\n", partition, partition,
-            p->next);
+    fprintf(r->out, "reader %" PRId32 " 0 %" PRId32 " 0\n", partition, partition);
     if (rd_kafka_consume_start_queue(r->topic, partition, p->next, r->queue) != 0)
         die("%s-%" PRId32 ": %s", r->topic_name, partition,
             rd_kafka_err2str(rd_kafka_last_error()));
@@ -64,7 +62,7 @@ static void partition_open(struct reader *r, struct partition *p)
 static void on_end(struct reader *r, struct partition *p)
 {
     if (r->does_follow || p->has_ended) return;
-    int64_t end = watermark(r, name_of(r, p), true);
+    int64_t end = end_of(r, name_of(r, p));
     if (p->next < end) return;
     fprintf(r->out, "end %" PRId32 " %" PRId64 "\n", name_of(r, p), end);
     p->has_ended = true;

@@ -166,7 +166,7 @@ static void start_call(void *arg)
     struct run *run = arg;
     static struct hard_state_put put;
     struct err err;
-    run->shard = (struct rlog_shard){ .env = run->s.env, .segment_bytes_max = 1 << 20 };
+    run->shard = (struct rlog_shard){ .env = run->s.env, .segment_bytes = 1 << 20 };
     assert(group_commit_new(run->s.env, "data", SYNC_FILE, &run->shard.group_commit) == STATUS_OK);
     assert(hard_state_open(run->s.env, "data/hs", true, &run->shard.hard_state, &err) == STATUS_OK);
     hard_state_put(run->shard.hard_state, GROUP, REPLICA,

@@ -116,9 +116,9 @@ static void ledger(struct run *run)
 {
     void *first = ledger_content.begin(), *second = ledger_content.begin();
     if (ledger_content.load(first, run->bytes) == STATUS_OK) {
-        struct buf *once = ledger_content.save(first);
+        struct buf *once = ledger_content.save(ledger_content.freeze(first));
         ASSERT(ledger_content.load(second, buf_slice(once)) == STATUS_OK);
-        struct buf *twice = ledger_content.save(second);
+        struct buf *twice = ledger_content.save(ledger_content.freeze(second));
         ASSERT(slice_equal(buf_slice(once), buf_slice(twice)));
         buf_unref(twice);
         buf_unref(once);

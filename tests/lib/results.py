@@ -34,13 +34,16 @@ BEGIN = "<!-- figures: made by tests/lib/results.py from tests/results -->"
 END = "<!-- end of figures -->"
 
 
-def commit():
+def git(*words):
+    """What git says; nothing on a bare machine, or of sources that came without their history."""
     try:
-        done = subprocess.run(["git", "describe", "--always", "--dirty", "--abbrev=12"], cwd=ROOT, text=True,
-                              capture_output=True, check=False)
-    except FileNotFoundError:  # a bare machine, and sources that came without it
-        return "unknown"
-    return done.stdout.strip() or "unknown"
+        return subprocess.run(["git", *words], cwd=ROOT, text=True, capture_output=True, check=False).stdout.strip()
+    except FileNotFoundError:
+        return ""
+
+
+def commit():
+    return git("describe", "--always", "--dirty", "--abbrev=12") or "unknown"
 
 
 def served():

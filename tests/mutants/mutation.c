@@ -1,5 +1,5 @@
-/* Which mistake a program of the mutants build makes: FLOTILLA_MUTATION=7 the seventh of the table,
- * FLOTILLA_MUTATION=list prints the table. Without it, the one that the preset names.
+/* Which mistake a program of the mutants build makes: FLOTILLA_MUTATION=SKIP_SYNC, or the number of it;
+ * FLOTILLA_MUTATION=list prints the table. Without it, none.
  *
  * FLOTILLA_REACHED=file: byte n of it becomes 1 when the code is reached where mistake n would be made. A run
  * that comes nowhere near it is the same with the mistake as without. */
@@ -16,7 +16,7 @@ enum { REACHED_BYTES = 4096 };
 
 static unsigned char reached_by_nobody[REACHED_BYTES];
 
-int mutation_in_force = FLOTILLA_MUTANT;
+int mutation_in_force = MUTATION_NONE;
 volatile unsigned char *mutation_reached = reached_by_nobody;
 
 static void list(void)
@@ -24,6 +24,15 @@ static void list(void)
 #define X(number, name, wrong) printf("%d\t%s\t%s\n", number, #name, wrong);
     MUTATION_LIST(X)
 #undef X
+}
+
+static int number_of(const char *chosen)
+{
+#define X(number, name, wrong)                                                                     \
+    if (strcmp(chosen, #name) == 0 || atoi(chosen) == (number)) return number;
+    MUTATION_LIST(X)
+#undef X
+    return MUTATION_NONE;
 }
 
 /* Shared, so that the children of a program tell, too. */
@@ -52,6 +61,10 @@ __attribute__((constructor)) static void mutation_choose(void)
         list();
         exit(0);
     }
-    mutation_in_force = atoi(chosen);
+    mutation_in_force = number_of(chosen);
+    if (mutation_in_force == MUTATION_NONE) {
+        fprintf(stderr, "FLOTILLA_MUTATION=%s: not in common/base/mutation.h\n", chosen);
+        exit(1);
+    }
     unsetenv("FLOTILLA_MUTATION"); /* it is no option of the programs, which would refuse it */
 }

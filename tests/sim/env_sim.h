@@ -134,6 +134,8 @@ void sim_process_pause(struct sim_process *p);
 void sim_process_resume(struct sim_process *p);
 /* Its loop is busy for so long (a stall without a signal). */
 void sim_process_stall(struct sim_process *p, uint64_t ms);
+/* So long it takes still, whatever it waits for: what its loop does itself on a slow disk, too. */
+uint64_t sim_process_stalled_ms(const struct sim_process *p);
 /* Files that it has open. */
 size_t sim_process_files(const struct sim_process *p);
 /* Wall clock of this process alone. */

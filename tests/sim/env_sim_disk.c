@@ -66,10 +66,11 @@ void sim_disk_free(struct sim_disk *d)
 
 static const uint8_t zeros[ZEROS_BYTES];
 
-/* Whether there are many, and nothing but zeros. */
+/* Whether there are many, and nothing but zeros: each byte is the one before it, the first is zero. */
 static bool are_zeros(const uint8_t *at, size_t n)
 {
-    return n >= SIM_PAGE && n <= sizeof zeros && at[0] == 0 && memcmp(at, zeros, n) == 0;
+    if (n < SIM_PAGE || n > sizeof zeros) return false;
+    return at == zeros || (at[0] == 0 && memcmp(at, at + 1, n - 1) == 0);
 }
 
 static void image_grow(struct sim_image *m, size_t n)
@@ -208,6 +209,7 @@ static void change_add(struct sim_inode *i, enum sim_change_kind kind, uint64_t 
 void sim_inode_write(struct sim_inode *i, uint64_t position, const void *at, size_t n)
 {
     if (n == 0) return;
+    if (are_zeros(at, n)) at = zeros;
     if (i->cached.n < position + n) cached_resize(i, position + n);
     sim_image_put(&i->cached, position, at, n);
     change_add(i, SIM_CHANGE_WRITE, position, at, n);

@@ -425,6 +425,13 @@ void sim_process_resume(struct sim_process *p)
     sim_turn_arm(p->env);
 }
 
+uint64_t sim_process_stalled_ms(const struct sim_process *p)
+{
+    const struct sim_env *e = p->env;
+    if (e->life != SIM_ALIVE || e->busy_until_us <= p->sim->now_us) return 0;
+    return (e->busy_until_us - p->sim->now_us) / 1000;
+}
+
 void sim_process_stall(struct sim_process *p, uint64_t ms)
 {
     struct sim_env *e = p->env;

@@ -116,6 +116,15 @@ static void pump(struct sim_stream *s)
     }
 }
 
+static size_t stream_untaken(const struct env_stream *base)
+{
+    const struct sim_stream *s = (const struct sim_stream *)base;
+    size_t n = s->end == NULL ? 0 : s->end->unacknowledged;
+    LIST_FOR_EACH(it, &s->writes)
+    n += write_left(LIST_ENTRY(it, struct sim_write, node));
+    return n;
+}
+
 static void stream_write(struct env_stream *base, struct env_write *write,
                          const struct slice *pieces, size_t count)
 {
@@ -133,6 +142,7 @@ static void stream_write(struct env_stream *base, struct env_write *write,
         pump(s);
     else
         writes_fail(s, s->end->why);
+    if (first_write(s) != NULL) base->untaken_bytes = stream_untaken(base);
 }
 
 void sim_stream_has_room(struct sim_stream *s)
@@ -292,6 +302,7 @@ static const struct env_stream_ops stream_ops = {
     .read_start = stream_read_start,
     .read_stop = stream_read_stop,
     .write = stream_write,
+    .untaken = stream_untaken,
     .close = stream_close,
     .peer = stream_peer,
 };

@@ -8,6 +8,7 @@
 #include "common/base/assert.h"
 #include "common/raft/replica_private.h"
 #include "controller/controller.h"
+#include "controller/refounder.h"
 
 enum { CONTROLLER_PORT = 9190, KAFKA_PORT = 9092, BROKER_PORT = 9093, CONFIG_TEXT = 2048 };
 
@@ -73,7 +74,8 @@ static void controllers_text(const struct flotilla *f, char out[512])
 static void config_text(const struct flotilla *f, int node, char out[CONFIG_TEXT])
 {
     char controllers[512];
-    int n = number_of(node);
+    int n = number_of(node), id = n;
+    if (node == BROKER(f->opts.brokers) && f->opts.namesake != 0) id = f->opts.namesake;
     controllers_text(f, controllers);
     if (is_controller(node))
         snprintf(out, CONFIG_TEXT,
@@ -87,7 +89,7 @@ static void config_text(const struct flotilla *f, int node, char out[CONFIG_TEXT
             "listeners:\n  kafka:\n    kind: kafka\n    bind: 0.0.0.0:%d\n"
             "    advertised: broker%d:%d\n  control:\n    kind: control\n"
             "    bind: 0.0.0.0:%d\n    advertised: broker%d:%d\ncontrollers: [%s]\n",
-            f->opts.has_racks ? "rack: r" : "#", n, n, KAFKA_PORT, n, KAFKA_PORT, BROKER_PORT, n,
+            f->opts.has_racks ? "rack: r" : "#", n, id, KAFKA_PORT, n, KAFKA_PORT, BROKER_PORT, n,
             BROKER_PORT, controllers);
 }
 
@@ -308,6 +310,63 @@ void flotilla_stop(struct flotilla *f, int node)
     ASSERT(stopped);
 }
 
+struct recovery {
+    struct node_of_flotilla *node;
+    struct refounder *refounder;
+    bool has_ended, is_done;
+    char *text;
+};
+
+static void on_recovered(void *arg, bool is_done, const char *text)
+{
+    struct recovery *x = arg;
+    x->has_ended = true;
+    x->is_done = is_done;
+    snprintf(x->text, 2048, "%s", text);
+}
+
+static void recovery_begin(void *arg)
+{
+    struct recovery *x = arg;
+    x->refounder =
+        refounder_start(&(struct refounder_opts){ .env = sim_process_env(x->node->process),
+                                                  .config = config_controller(x->node->config),
+                                                  .on_done = on_recovered,
+                                                  .owner = x });
+}
+
+static void recovery_free(void *arg)
+{
+    refounder_free(((struct recovery *)arg)->refounder);
+}
+
+static bool has_recovered(void *arg)
+{
+    const struct recovery *x = arg;
+    return x->has_ended || !sim_process_is_alive(x->node->process);
+}
+
+bool flotilla_recover(struct flotilla *f, int node, char text[2048])
+{
+    struct node_of_flotilla *n = &f->nodes[node];
+    struct recovery x = { .node = n, .text = text };
+    ASSERT(!flotilla_is_alive(f, node));
+    text[0] = '\0';
+    n->run = NULL;
+    sim_process_restart(n->process);
+    sim_process_call(n->process, recovery_begin, &x);
+    if (!flotilla_run_until(f, has_recovered, &x, STOP_MS)) abort();
+    flotilla_run(f, 50);
+    if (!sim_process_is_alive(n->process) || !sim_process_call(n->process, recovery_free, &x))
+        return false;
+    size_t left = sim_process_exit(n->process);
+    if (left != 0) {
+        fprintf(stderr, "the recovery of %s left %zu things behind\n", n->name, left);
+        abort();
+    }
+    return x.is_done;
+}
+
 void flotilla_wipe(struct flotilla *f, int node)
 {
     ASSERT(!flotilla_is_alive(f, node));
@@ -368,11 +427,15 @@ void flotilla_on_end(struct flotilla *f, void (*fn)(void *arg, int node), void *
 
 int flotilla_leader(struct flotilla *f)
 {
+    int leader = 0;
+    uint32_t term = 0;
     for (int i = 1; i <= f->opts.controllers; i++) {
         struct controller *c = flotilla_controller(f, i);
-        if (c != NULL && controller_leads(c)) return i;
+        if (c == NULL || !controller_leads(c) || metadata_group_term(c->metadata) <= term) continue;
+        leader = i;
+        term = metadata_group_term(c->metadata);
     }
-    return 0;
+    return leader;
 }
 
 static bool node_is_ready(struct flotilla *f, int node, char reason[256])

@@ -27,6 +27,7 @@ struct flotilla_opts {
     const struct sim_disk_opts *disk; /* may be NULL */
     bool may_die;                     /* env_fatal is no failure: it is counted */
     bool has_racks;                   /* broker n stands in rack "r<n>" */
+    int namesake; /* the last broker says that it is this one; 0: it is itself */
 };
 
 /* Everything is made, nothing runs. */
@@ -49,6 +50,8 @@ void flotilla_kill(struct flotilla *f, int node, enum sim_crash how);
 void flotilla_stop(struct flotilla *f, int node);
 /* The same in a storm. False: it died meanwhile. */
 bool flotilla_try_stop(struct flotilla *f, int node);
+/* `--recover` of a dead controller. False: it was refused, or died meanwhile; `text` has what it said. */
+bool flotilla_recover(struct flotilla *f, int node, char text[2048]);
 /* Its disk is empty from now on. It is dead. */
 void flotilla_wipe(struct flotilla *f, int node);
 bool flotilla_is_alive(const struct flotilla *f, int node);
@@ -68,7 +71,8 @@ void flotilla_on_end(struct flotilla *f, void (*fn)(void *arg, int node), void *
 
 /* ---- what is ---- */
 
-/* n of the controller that leads and may propose; 0: none. */
+/* n of the controller that leads and may propose; 0: none. One that hangs may think so for long after
+ * it was deposed: of two the one with the higher term. */
 int flotilla_leader(struct flotilla *f);
 /* Every living node says that it is ready; else, for print, why one is not. */
 bool flotilla_is_ready(struct flotilla *f, char why[320]);

@@ -18,7 +18,7 @@
 /* The last two are one static member, by its name, unless the crew is mixed: of classic ones who starts later
  * fences the other; a modern one gets the name when the other has left. */
 enum { CREW = 4, CREW_PARTITIONS = 3 };
-/* Its flotilla is to have offsets.topic.num.partitions=2. */
+/* Its flotilla is to have offsets.topic.num.partitions=2 and group.consumer.session.timeout.ms=4s. */
 enum { CREW_OFFSETS_PARTITIONS = 2 };
 
 struct crew;

@@ -47,10 +47,18 @@ static void who_was_succeeded_commits_nothing(struct hand *m)
         BROKEN(m, "a static member commits that was replaced: %s", m->id);
 }
 
+/* Its id is stored with its first assignment. Until then it may be lost with its coordinator, as in Kafka:
+ * the next one knows the id before it. */
+static bool may_be_unknown(const struct hand *m)
+{
+    return m->heard_ms <= m->joined_ms;
+}
+
 static void nobody_is_fenced_by_nobody(struct hand *m)
 {
     const struct crew *c = m->crew;
-    bool is_wanted = c->ghost_ms != 0 && c->ghost_ms + GHOST_MS > sim_now_ms(c->sim);
+    bool is_wanted =
+        (c->ghost_ms != 0 && c->ghost_ms + GHOST_MS > sim_now_ms(c->sim)) || may_be_unknown(m);
     for (const struct hand *o = c->members; o < c->members + CREW; o++)
         if (o != m && o->asked_ms != 0 && o->asked_ms + GHOST_MS > m->asked_ms) is_wanted = true;
     if (m->instance == NULL || !is_wanted)
@@ -300,5 +308,5 @@ const struct crew_speaks crew_classic = {
     .obey = obey,
     .judge_commit = who_was_succeeded_commits_nothing,
     .commit_version = 8,
-    .session_ms = SESSION_MS,
+    .patience_ms = SESSION_MS,
 };

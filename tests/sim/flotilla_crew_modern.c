@@ -4,7 +4,7 @@
 #include "proto/gen/consumer_group_heartbeat.h"
 #include "tests/sim/flotilla_crew_private.h"
 
-enum { JOINS = 0, LEAVES = -1, LEAVES_FOR_A_WHILE = -2, MODERN_SESSION_MS = 45000 };
+enum { JOINS = 0, LEAVES = -1, LEAVES_FOR_A_WHILE = -2, MODERN_SESSION_MS = 4000 };
 enum { GHOST_MS = 10000 /* a request that nobody answered may be obeyed so much later */ };
 
 /* ---- the judge --------------------------------------------------------------------------------- */
@@ -13,10 +13,15 @@ void judge_given(struct hand *m, int partition)
 {
     struct crew *c = m->crew;
     uint64_t now_ms = sim_now_ms(c->sim);
-    for (const struct hand *o = c->members; o < c->members + CREW; o++)
-        if (o != m && o->is_on && (o->mine >> partition & 1u) != 0 &&
-            o->heard_ms + o->speaks->session_ms > now_ms)
-            BROKEN(m, "partition %d is given to %s, and %s has it", partition, m->id, o->id);
+    bool is_old =
+        m->sent_ms + m->speaks->patience_ms <= now_ms; /* perhaps it hung, and reads now */
+    for (const struct hand *o = c->members; o < c->members + CREW; o++) {
+        if (o == m || !o->is_on || (o->mine >> partition & 1u) == 0 ||
+            o->heard_ms + o->speaks->patience_ms <= now_ms)
+            continue;
+        if (is_old) return;
+        BROKEN(m, "partition %d is given to %s, and %s has it", partition, m->id, o->id);
+    }
     c->places[partition].owner = m->number;
     c->places[partition].owner_ms = now_ms;
 }
@@ -115,6 +120,9 @@ static void on_beaten(struct kafka_request *r, enum status result, struct reader
     arena_init(&arena, MIB(1));
     consumer_group_heartbeat_response_decode(body, r->version, &arena, &a);
     int16_t error = a.error_code;
+    if (a.heartbeat_interval_ms * 2 > MODERN_SESSION_MS)
+        BROKEN(m, "one heartbeat that is lost ends a session: they come every %d ms",
+               a.heartbeat_interval_ms);
     if (error == KAFKA_NONE) {
         if (a.member_epoch > m->generation) m->crew->generations++;
         m->generation = a.member_epoch;
@@ -177,5 +185,6 @@ const struct crew_speaks crew_modern = {
     .obey = obey,
     .judge_commit = judge_commit_of_given,
     .commit_version = 9,
-    .session_ms = MODERN_SESSION_MS,
+    .patience_ms =
+        REBALANCE_MS, /* its session is longer: it can be told to let go and not hear it */
 };

@@ -37,7 +37,7 @@ struct crew_speaks {
     /* It was told that a commit is done: may it be? */
     void (*judge_commit)(struct hand *m);
     int16_t commit_version;
-    uint64_t session_ms; /* so long it is waited for */
+    uint64_t patience_ms; /* so long who is silent keeps its partitions, at least */
 };
 extern const struct crew_speaks crew_classic, crew_modern;
 

@@ -59,6 +59,7 @@ static void broker_add(struct kafka *k, int32_t id, const char *host, uint16_t p
                            .dial_ms = 1000,
                            .backoff_min_ms = 20,
                            .backoff_max_ms = 200,
+                           .silence_ms = KAFKA_ANSWER_MS, /* as clients do: then a new connection */
                            .frame_bytes_max = MIB(100) };
     snprintf(o.to.host, sizeof o.to.host, "%s", host);
     b->link = link_new(&o);

@@ -49,7 +49,8 @@ struct kafka_writer *kafka_writer_new(struct kafka *k, const char *name, const c
                                       int32_t partition, struct sim_range gap_ms);
 /* It overwrites so many keys in turn; before its first value all have the same. */
 void kafka_writer_keys(struct kafka_writer *w, uint64_t keys);
-void kafka_writer_pace(struct kafka_writer *w, struct sim_range gap_ms);
+/* For so long it hardly pauses. */
+void kafka_writer_rush(struct kafka_writer *w, uint64_t ms);
 /* Sends nothing new from now on; what is in flight is still repeated until it is acknowledged. */
 void kafka_writer_stop(struct kafka_writer *w);
 void kafka_writer_go_on(struct kafka_writer *w);
@@ -63,6 +64,8 @@ const char *kafka_writer_name(const struct kafka_writer *w);
 /* Values sent at least once: 0 .. written - 1; and where one was said to stand, -1: not yet. */
 uint64_t kafka_writer_written(const struct kafka_writer *w);
 int64_t kafka_writer_offset(const struct kafka_writer *w, uint64_t n);
+/* Behind the last one that was acknowledged. */
+int64_t kafka_writer_end(const struct kafka_writer *w);
 /* Since its last acknowledgement. */
 uint64_t kafka_writer_silence_ms(const struct kafka_writer *w);
 /* The longest time without an acknowledgement since the last call, in virtual ms. */
@@ -87,6 +90,8 @@ struct kafka_log *kafka_read_compacted(struct kafka *k, const char *topic, int32
                                        uint64_t max_ms);
 void kafka_log_free(struct kafka_log *log);
 uint64_t kafka_log_end(const struct kafka_log *log);
+/* Of what was there to be read. */
+uint64_t kafka_log_start(const struct kafka_log *log);
 
 /* A reader that follows the log while things happen; what it has read must stay. What leaves the log
  * before it comes there is left out. */

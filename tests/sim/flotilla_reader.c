@@ -28,6 +28,11 @@ struct kafka_log {
     bool is_compacted;
 };
 
+static bool is_hole(const struct kafka_value *v)
+{
+    return v->name[0] == '\0';
+}
+
 static struct kafka_value *log_next(struct kafka_log *log)
 {
     if (log->n == log->room) {
@@ -96,6 +101,13 @@ void kafka_log_free(struct kafka_log *log)
 uint64_t kafka_log_end(const struct kafka_log *log)
 {
     return log->n;
+}
+
+uint64_t kafka_log_start(const struct kafka_log *log)
+{
+    uint64_t at = 0;
+    while (at < log->n && is_hole(&log->at[at])) at++;
+    return at;
 }
 
 /* ---- readers ---- */
@@ -170,6 +182,7 @@ static void fetch(struct kafka_reader *r)
     q.max_wait_ms = FETCH_WAIT_MS;
     q.min_bytes = 1;
     q.max_bytes = FETCH_BYTES;
+    if (!r->stops_at_end) q.rack_id = slice_of_text("elsewhere"); /* else no follower serves it */
     q.topics = (struct fetch_topic_array){ .at = &t, .n = 1 };
     kafka_begin(r->kafka, &r->request, next_to_ask(r), API_FETCH, &out);
     fetch_request_encode(&out, r->request.version, &q);
@@ -249,6 +262,9 @@ static void judge_fetched(struct kafka_reader *r, const struct fetch_response *a
     const struct fetch_partition_result *p = &a->topics.at[0].partitions.at[0];
     if (p->error_code == 0) {
         log_add_records(k, r->log, records_piece(&p->records).slice);
+        if (p->records.n > 0 && (int64_t)r->log->n > p->high_watermark) /* P2 */
+            kafka_fail(k, "records up to %zu were read, and committed is what lies before %lld",
+                       r->log->n, (long long)p->high_watermark);
         r->is_at_end = r->stops_at_end && (int64_t)r->log->n >= p->high_watermark;
         fetch_in(r, 1);
         return;
@@ -357,11 +373,6 @@ static const struct kafka_writer *writer_of(struct kafka_writer *const *writers,
     for (size_t i = 0; i < n; i++)
         if (strcmp(kafka_writer_name(writers[i]), name) == 0) return writers[i];
     return NULL;
-}
-
-static bool is_hole(const struct kafka_value *v)
-{
-    return v->name[0] == '\0';
 }
 
 /* Its values stand in the log in order, without a gap but where the log has one (I10, P4). */

@@ -36,6 +36,7 @@ struct kafka_writer {
     char name[KAFKA_NAME_SIZE];
     struct kafka_finder at;
     struct sim_range gap_ms;
+    uint64_t rush_end_ms;
     int64_t producer_id;
     int16_t epoch;
     int32_t sequence_next;
@@ -48,6 +49,7 @@ struct kafka_writer {
     bool is_stopped, is_recovering, has_given_up;
     int64_t *offsets; /* by value; -1: not acknowledged */
     size_t offsets_n;
+    int64_t end;
     uint64_t acked, repeats, last_ack_ms, longest_gap_ms;
 };
 
@@ -96,9 +98,18 @@ uint64_t kafka_writer_key(const struct kafka_writer *w, uint64_t value)
     return w->keys == 0 ? 0 : value % w->keys;
 }
 
-void kafka_writer_pace(struct kafka_writer *w, struct sim_range gap_ms)
+void kafka_writer_rush(struct kafka_writer *w, uint64_t ms)
 {
-    w->gap_ms = gap_ms;
+    w->rush_end_ms = sim_now_ms(w->kafka->sim) + ms;
+    env_timer_stop(w->kafka->env, &w->timer);
+    step_in(w, 0);
+}
+
+static uint64_t pause_ms(const struct kafka_writer *w)
+{
+    bool is_rushing = sim_now_ms(w->kafka->sim) < w->rush_end_ms;
+    struct sim_range gap_ms = is_rushing ? (struct sim_range){ 2, 4 } : w->gap_ms;
+    return gap_ms.min + sim_random(w->kafka->sim, gap_ms.max - gap_ms.min + 1);
 }
 
 void kafka_writer_stop(struct kafka_writer *w)
@@ -170,6 +181,11 @@ uint64_t kafka_writer_written(const struct kafka_writer *w)
 int64_t kafka_writer_offset(const struct kafka_writer *w, uint64_t n)
 {
     return w->offsets[n];
+}
+
+int64_t kafka_writer_end(const struct kafka_writer *w)
+{
+    return w->end;
 }
 
 /* ---- one batch ---- */
@@ -246,6 +262,7 @@ static void batch_acked(struct kafka_batch *b, int64_t base_offset)
     struct kafka_writer *w = b->writer;
     uint64_t now_ms = sim_now_ms(w->kafka->sim), gap_ms = now_ms - w->last_ack_ms;
     for (uint32_t i = 0; i < b->n; i++) w->offsets[b->first + i] = base_offset + i;
+    if (base_offset + b->n > w->end) w->end = base_offset + b->n;
     w->acked += b->n;
     w->last_ack_ms = now_ms;
     if (gap_ms > w->longest_gap_ms) w->longest_gap_ms = gap_ms;
@@ -289,7 +306,7 @@ static void step(struct kafka_writer *w)
         if (!w->is_recovering) step_in(w, 1);
     } else if (!w->is_stopped && w->batches_n < IN_FLIGHT) {
         batch_new(w);
-        step_in(w, w->gap_ms.min + sim_random(w->kafka->sim, w->gap_ms.max - w->gap_ms.min + 1));
+        step_in(w, pause_ms(w));
     }
 }
 

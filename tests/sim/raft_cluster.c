@@ -76,7 +76,7 @@ static void host_begin(struct node *n)
         .data_folder = "data",
         .hard_state = hs,
         .sync_mode = SYNC_AUTO,
-        .segment_bytes_max = n->c->opts.segment_bytes,
+        .segment_bytes = n->c->opts.segment_bytes,
         .tail_budget_bytes = n->c->opts.tail_bytes,
         .election_timeout_ms = CLUSTER_ELECTION_MS,
         .tick_ms = CLUSTER_TICK_MS,
@@ -162,6 +162,7 @@ struct cluster *raft_cluster_new(uint64_t seed, const struct cluster_opts *o)
     c->sim = sim_new(seed, &so);
     c->chain = calloc(ORACLE_MAX, sizeof *c->chain);
     c->crc = calloc(ORACLE_MAX, sizeof *c->crc);
+    c->applied_ms = calloc(ORACLE_MAX, sizeof *c->applied_ms);
     c->acked_index = calloc(ACKS_MAX, sizeof *c->acked_index);
     c->acked_crc = calloc(ACKS_MAX, sizeof *c->acked_crc);
     c->leader_of_term = calloc(TERMS_MAX, sizeof *c->leader_of_term);
@@ -212,6 +213,7 @@ void raft_cluster_free(struct cluster *c)
     cluster_orders_free(c);
     free(c->chain);
     free(c->crc);
+    free(c->applied_ms);
     free(c->acked_index);
     free(c->acked_crc);
     free(c->leader_of_term);

@@ -148,6 +148,8 @@ void cluster_check_values(struct cluster *c, uint64_t replica_id);
 /* What the owner of the node's host says of its disk. */
 void cluster_set_disk_low(struct cluster *c, int node, bool is_low);
 bool cluster_may_answer(struct cluster *c, uint64_t replica_id);
+/* P3: what a leader that may answer lacks, nobody had applied an election timeout ago. */
+void cluster_check_answers(struct cluster *c);
 
 /* Everything acknowledged is in the log of a majority's machines; call it when all is even. */
 void cluster_check_acknowledged(struct cluster *c);

@@ -82,8 +82,9 @@ struct cluster {
     size_t flights; /* frames and questions under way */
 
     /* the oracle */
-    uint64_t *chain; /* hash of the log up to index, as first applied anywhere; 0 = not yet */
-    uint32_t *crc;   /* batch CRC of the entry there */
+    uint64_t *chain;      /* hash of the log up to index, as first applied anywhere; 0 = not yet */
+    uint32_t *crc;        /* batch CRC of the entry there */
+    uint64_t *applied_ms; /* when that was */
     uint64_t chain_end;
     uint64_t *acked_index;
     uint32_t *acked_crc;

@@ -37,6 +37,7 @@ static void oracle_applied(struct cluster *c, const struct machine *m, const str
         cluster_values_learn(c->last, e);
         c->chain[e->index] = m->hash;
         c->crc[e->index] = e->batch_crc;
+        c->applied_ms[e->index] = sim_now_ms(c->sim);
         if (e->index > c->chain_end) c->chain_end = e->index;
     }
     ASSERT(c->chain[e->index] == m->hash); /* committed entries are the same everywhere, for ever */
@@ -101,6 +102,17 @@ void cluster_check_acknowledged(struct cluster *c)
     for (size_t i = 0; i < c->acked_n; i++) {
         ASSERT(c->acked_index[i] <= c->chain_end);
         ASSERT(c->crc[c->acked_index[i]] == c->acked_crc[i]);
+    }
+}
+
+void cluster_check_answers(struct cluster *c)
+{
+    enum { LATE_MS = 250 }; /* a sign of life was under way, or waits for its turn */
+    for (uint64_t id = 1; id <= CLUSTER_REPLICAS; id++) {
+        if (!cluster_may_answer(c, id)) continue;
+        uint64_t lacks = cluster_facts(c, id).applied_index + 1;
+        ASSERT(lacks > c->chain_end || c->applied_ms[lacks] == 0 ||
+               c->applied_ms[lacks] + CLUSTER_ELECTION_MS + LATE_MS >= sim_now_ms(c->sim));
     }
 }
 
@@ -266,6 +278,7 @@ static void on_imported(struct env_job *job)
     }
     ASSERT(m->op_status != STATUS_OK || m->op_index == op->index);
     ASSERT(m->op_index <= 2 || m->op_hash == m->c->chain[m->op_index]);
+    ASSERT(m->op_index >= m->applied_index || m->applied_index == 2); /* P2 */
     m->applied_index = m->op_index;
     m->hash = m->op_hash;
     op->cb(op, m->op_status);

@@ -10,7 +10,7 @@
 
 enum {
     PAUSE_MS_MIN = 100,
-    PAUSE_MS_MAX = 2000, /* between two deeds */
+    PAUSE_MS_MAX = 1500, /* between two deeds */
     LEFT_OUT_PERCENT = 30,
     VERBS_MAX = 128,
     LINE_SIZE = 256,

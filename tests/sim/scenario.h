@@ -63,7 +63,7 @@ struct verbs {
 #define SCENARIO_SETTINGS(X)                                                                       \
     X(controllers, 3, 1, 5, 10) /* even numbers become odd */                                      \
     X(brokers, 3, 4, 5, 30)                                                                        \
-    X(length_ms, 14000, 8000, 20000, 100)                                                          \
+    X(length_ms, 14000, 7000, 17000, 100)                                                          \
     X(link_ms, 1, 2, 20, 25)              /* the slowest way between two hosts */                  \
     X(roll_ms, 0, 300, 3000, 50)          /* age at which a log begins its next file; 0: never */  \
     X(keep_kib, 0, 4, 100, 50)            /* of a log, if it rolls; 0: everything */               \
@@ -71,7 +71,8 @@ struct verbs {
     X(sync, 0, 1, 2, 40)                  /* of logs: auto, file, filesystem */                    \
     X(consumers, 0, 1, 4, 40)             /* members of one consumer group */                      \
     X(keys, 0, 3, 60, 15)                 /* of a compacted topic; 0: there is none */             \
-    X(modern, 0, 1, 2, 60) /* they speak the protocol consumer (KIP-848); 2: half of them */
+    X(modern, 0, 1, 2, 60) /* they speak the protocol consumer (KIP-848); 2: half of them */       \
+    X(pace_ms, 100, 200, 1500, 80) /* the longest that a writer pauses between two batches */
 
 enum setting {
 #define X(name, first, min, max, percent) SETTING_##name,

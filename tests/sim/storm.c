@@ -16,11 +16,10 @@
 
 enum { ORDER_MS = 20000, WARM_MS = 500 };
 
-const struct sim_range storm_pace = { 10, 100 };
-
 /* The weather is first: when it is calm, nothing is broken any more. */
 static const struct storm_part *const parts[] = { &weather_part,   &people_part, &rot_part,
-                                                  &strangers_part, &crew_part,   &keys_part };
+                                                  &strangers_part, &crew_part,   &keys_part,
+                                                  &ends_part };
 enum { PARTS = sizeof parts / sizeof *parts };
 
 const struct verbs *storm_verbs(size_t *n)
@@ -41,6 +40,11 @@ _Noreturn void storm_fail(struct storm *s, const char *format, ...)
     fprintf(stderr, "\n");
     flotilla_print(s->f);
     abort();
+}
+
+struct sim_range storm_pace(const struct storm *s)
+{
+    return (struct sim_range){ 10, (uint64_t)scenario_setting(s->scenario, SETTING_pace_ms) };
 }
 
 uint64_t storm_dice(struct storm *s, uint64_t below)
@@ -92,6 +96,7 @@ static struct flotilla_opts options_of(const struct scenario *sc, struct option_
     if (scenario_setting(sc, SETTING_consumers) != 0) {
         o.broker_sets[n++] = "offsets.topic.num.partitions=2";
         o.broker_sets[n++] = "group.min.session.timeout.ms=1s";
+        o.broker_sets[n++] = "group.consumer.session.timeout.ms=4s";
     }
     if (replace_after_ms != 0)
         o.controller_sets[0] =
@@ -111,7 +116,8 @@ static void clients_begin(struct storm *s)
     for (int i = 0; i < STORM_WRITERS; i++) {
         char name[16];
         snprintf(name, sizeof name, "w%d", i);
-        s->writers[i] = kafka_writer_new(s->k, name, STORM_TOPIC, i % STORM_PARTITIONS, storm_pace);
+        s->writers[i] =
+            kafka_writer_new(s->k, name, STORM_TOPIC, i % STORM_PARTITIONS, storm_pace(s));
     }
     s->reader = kafka_reader_new(s->k, STORM_TOPIC, 0);
 }
@@ -214,17 +220,40 @@ static void calm(struct storm *s)
 
 /* ---- 4 judge ---- */
 
+struct follower {
+    const struct kafka_reader *reader;
+    uint64_t end;
+};
+
+static bool has_read_all(void *arg)
+{
+    const struct follower *f = arg;
+    return kafka_reader_offset(f->reader) >= f->end;
+}
+
 void storm_judge_log(struct storm *s, const char *topic, int32_t partition,
                      struct kafka_writer *const *writers, size_t n,
                      const struct kafka_reader *reader)
 {
     struct kafka_log *log = kafka_read(s->k, topic, partition, ORDER_MS);
     if (log == NULL) storm_fail(s, "a log is not readable: %s-%d", topic, partition);
+    if (storm_keeps_all(s) && kafka_log_start(log) > 0)
+        storm_fail(s, "%s-%d begins at %" PRIu64 ", and was to keep everything", topic, partition,
+                   kafka_log_start(log));
+    struct follower f = { reader, kafka_log_end(log) };
+    if (reader != NULL && !flotilla_run_until(s->f, has_read_all, &f, ORDER_MS))
+        storm_fail(s, "who follows %s-%d stands still at %" PRIu64 ", it goes on to %" PRIu64,
+                   topic, partition, kafka_reader_offset(reader), f.end);
     if (n > 0)
         kafka_check(log, writers, n, reader);
     else if (kafka_log_end(log) != 0)
         storm_fail(s, "%s-%d is not empty, and nobody wrote to it", topic, partition);
     kafka_log_free(log);
+}
+
+bool storm_keeps_all(const struct storm *s)
+{
+    return scenario_setting(s->scenario, SETTING_keep_kib) == 0;
 }
 
 static bool metadata_is_even(void *arg)

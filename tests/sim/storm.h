@@ -21,12 +21,13 @@ struct people;
 struct strangers;
 struct rot;
 struct crew;
+struct ends;
 
 enum { STORM_PARTITIONS = 3, STORM_WRITERS = 4, STORM_CALM_MS = 120000 };
 #define STORM_TOPIC "orders"
 #define STORM_KEYS_TOPIC "accounts" /* compacted; not in every storm */
 
-extern const struct sim_range storm_pace; /* ms between two batches of a writer */
+struct sim_range storm_pace(const struct storm *s); /* ms between two batches of a writer */
 
 struct storm {
     const struct scenario *scenario;
@@ -45,6 +46,7 @@ struct storm {
     struct rot *rot;
     int revenant; /* runs with an old copy of its folder, of which nothing is asked; 0: nobody */
     struct crew *crew; /* NULL: this night has no consumer group */
+    struct ends *ends;
 };
 
 struct storm_part {
@@ -56,7 +58,7 @@ struct storm_part {
     void (*end)(struct storm *s);
 };
 extern const struct storm_part weather_part, people_part, rot_part, strangers_part, crew_part,
-    keys_part;
+    keys_part, ends_part;
 
 /* What can happen in a storm. */
 const struct verbs *storm_verbs(size_t *n);
@@ -74,6 +76,8 @@ void storm_replace_faulty(struct storm *s);
 void storm_judge_log(struct storm *s, const char *topic, int32_t partition,
                      struct kafka_writer *const *writers, size_t n,
                      const struct kafka_reader *reader);
+/* No record of a topic that is not compacted leaves its log by itself. */
+bool storm_keeps_all(const struct storm *s);
 /* Deletes a topic, if it is there. */
 void storm_drop(struct storm *s, const char *topic);
 /* Whether one broker may lose what it was trusted with: every partition has all its replicas, and nobody
@@ -82,6 +86,8 @@ bool storm_can_lose_one(struct storm *s);
 void storm_loses_one(struct storm *s);
 /* Whether rot may have taken a replica from another broker than n. */
 bool storm_may_have_lost_another(const struct storm *s, int n);
+/* Whether some log there is not what was written any more. */
+bool storm_has_rotten_logs(const struct storm *s, int node);
 /* Broker n gets an empty folder, and is replaced some time later. */
 void storm_wipes_broker(struct storm *s, int n);
 /* The same of controllers. */

@@ -1,12 +1,17 @@
 #include "tests/sim/storm_disks.h"
 
 #include <fnmatch.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/crc32c.h"
 #include "proto/gen/disk.h"
+#include "proto/record_batch.h"
 
 enum { BLOCK_BYTES = 4096, HEAD_BYTES = 32, VALUE_BYTES = 36, CRC_BYTES = 4, END_BYTES = 32 << 10 };
+enum { BATCH_CRC_AT = 17 /* in a record batch */ };
 
 /* ---- hard states ---- */
 
@@ -35,7 +40,7 @@ bool disks_promise(struct flotilla *f, int node, uint64_t raft_group, uint64_t r
                    struct disk_promise *out)
 {
     size_t n;
-    bool any = false;
+    bool any = false, is_damaged = false;
     const uint8_t *at = sim_disk_peek_durable(flotilla_disk(f, node), "data/hard-state", &n);
     *out = (struct disk_promise){ .term = 0 };
     for (size_t block = 0; at != NULL && (block + 2) * BLOCK_BYTES <= n; block += 2) {
@@ -43,13 +48,16 @@ bool disks_promise(struct flotilla *f, int node, uint64_t raft_group, uint64_t r
         bool whole[2];
         for (int i = 0; i < 2; i++)
             whole[i] = twin_is_whole(at + (block + (size_t)i) * BLOCK_BYTES, &heads[i]);
-        if (!whole[0] && !whole[1]) continue;
+        if (!whole[0] && !whole[1]) {
+            is_damaged |= at[block * BLOCK_BYTES] != 0; /* else it was never written */
+            continue;
+        }
         int newer = !whole[0] || (whole[1] && heads[1].counter > heads[0].counter);
         look_in_block(at + (block + (size_t)newer) * BLOCK_BYTES, heads[newer].count, raft_group,
                       replica_id, out);
         any = true;
     }
-    return any;
+    return any && (out->term > 0 || !is_damaged);
 }
 
 /* ---- records ---- */
@@ -100,6 +108,58 @@ bool disks_have_value(struct flotilla *f, int node, const char *value)
     struct search s = { .disk = flotilla_disk(f, node), .value = value };
     sim_disk_walk(s.disk, look_in_file, &s);
     return s.found;
+}
+
+/* Where its checksum stands there is its batch around it. */
+static bool is_batch_at(const uint8_t *at, size_t n, size_t crc_at)
+{
+    uint32_t size;
+    struct record_batch b;
+    if (crc_at < BATCH_CRC_AT) return false;
+    struct slice rest = slice_of(at + crc_at - BATCH_CRC_AT, n - (crc_at - BATCH_CRC_AT));
+    return record_batch_size(rest, &size) == STATUS_OK && size <= rest.n &&
+           record_batch_view(slice_of(rest.at, size), &b) == STATUS_OK &&
+           record_batch_crc_holds(&b);
+}
+
+static bool has_batch(const uint8_t *at, size_t n, size_t from, uint32_t crc)
+{
+    const uint8_t wanted[] = { (uint8_t)(crc >> 24), (uint8_t)(crc >> 16), (uint8_t)(crc >> 8),
+                               (uint8_t)crc };
+    const uint8_t *found = at + from;
+    for (; (found = memmem(found, n - (size_t)(found - at), wanted, sizeof wanted)) != NULL;
+         found++)
+        if (is_batch_at(at, n, (size_t)(found - at))) return true;
+    return false;
+}
+
+static void log_path(char out[640], const char *folder, uint64_t segment_first)
+{
+    snprintf(out, 640, "%s/%020" PRIu64 ".log", folder, segment_first);
+}
+
+/* Mostly near its end; farther away if a syncfs for others took along what came behind it. */
+bool disks_have_batch(struct flotilla *f, int node, const char *folder, uint64_t segment_first,
+                      uint32_t crc)
+{
+    char path[640];
+    size_t n;
+    log_path(path, folder, segment_first);
+    const uint8_t *at = sim_disk_peek_durable(flotilla_disk(f, node), path, &n);
+    if (at == NULL) return false;
+    return has_batch(at, n, n < END_BYTES ? 0 : n - END_BYTES, crc) || has_batch(at, n, 0, crc);
+}
+
+bool disks_have_file(struct flotilla *f, int node, const char *folder, uint64_t segment_first)
+{
+    char path[640];
+    size_t n = 0, durable_n = 0;
+    log_path(path, folder, segment_first);
+    uint8_t *cached = sim_disk_read(flotilla_disk(f, node), path, &n);
+    const uint8_t *durable = sim_disk_peek_durable(flotilla_disk(f, node), path, &durable_n);
+    bool is_same = n == 0 || (durable_n >= n && memcmp(cached, durable, n) == 0);
+    free(cached);
+    return is_same;
 }
 
 /* ---- some file ---- */

@@ -11,9 +11,15 @@ struct disk_promise {
     uint64_t vote;        /* replica id; 0: nobody */
     uint64_t durable_end; /* index that its log has at least */
 };
-/* False: it has no (whole) file of hard states. A replica that is not in it: all zero. */
+/* False: it has no file of hard states, or what it said of the replica is damaged. One that is not in it: all
+ * zero. */
 bool disks_promise(struct flotilla *f, int node, uint64_t raft_group, uint64_t replica_id,
                    struct disk_promise *out);
+/* Whether the batch of an entry stands in a file of a log, whole. */
+bool disks_have_batch(struct flotilla *f, int node, const char *folder, uint64_t segment_first,
+                      uint32_t crc);
+/* Whether nothing in that file waits to be synced. */
+bool disks_have_file(struct flotilla *f, int node, const char *folder, uint64_t segment_first);
 /* Whether a record with this value stands near the end of some log file. */
 bool disks_have_value(struct flotilla *f, int node, const char *value);
 

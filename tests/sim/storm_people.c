@@ -112,16 +112,10 @@ static bool side_delete(struct storm *s, const int32_t *a)
 
 /* ---- much to write ---- */
 
-static void rush_is_over(void *arg)
-{
-    kafka_writer_pace(arg, storm_pace);
-}
-
 /* More than the brokers keep behind a checkpoint for who lags: so files go while it storms. */
 static bool rush(struct storm *s, const int32_t *a)
 {
-    kafka_writer_pace(s->writers[a[0]], (struct sim_range){ 2, 4 });
-    sim_at(s->sim, (uint64_t)a[1], rush_is_over, s->writers[a[0]]);
+    kafka_writer_rush(s->writers[a[0]], (uint64_t)a[1]);
     return true;
 }
 

@@ -10,8 +10,11 @@
 #include <uthash.h>
 
 #include "broker/broker.h"
+#include "broker/partition/partition_impl.h"
 #include "common/base/assert.h"
+#include "common/base/crc32c.h"
 #include "common/raft/configuration.h"
+#include "common/raft/replica_private.h"
 #include "controller/controller.h"
 #include "tests/sim/storm_disks.h"
 
@@ -25,7 +28,7 @@ enum {
     GONE_LOOKS_MAX = 6,
     FILES_MAX = 16, /* and for each replica */
     REPLICA_FILES_MAX = 4,
-    STREAMS_MAX = 128,
+    STREAMS_MAX = 256, /* who hangs for 40 s is called again and again */
 };
 
 /* ---- what was seen before ---- */
@@ -55,12 +58,18 @@ struct known_replica {
     } key;
     uint64_t high_watermark, applied_index, last_index;
     uint32_t last_term, serving_term;
+    uint64_t durable_index;
+    bool has_begun;
     struct replica_facts facts; /* of the last look */
     UT_hash_handle hh;
 };
 
+/* What a replica makes of its log up to some entry. */
 struct known_state {
-    uint64_t applied_index, hash;
+    struct {
+        uint64_t raft_group, applied_index;
+    } key;
+    uint64_t hash;
     UT_hash_handle hh;
 };
 
@@ -73,8 +82,10 @@ struct known_controller {
 struct seen_now {
     int node;
     struct rlog *log;
+    const char *folder;
     struct replica_facts facts;
-    uint64_t high_watermark; /* of a partition */
+    uint64_t high_watermark;  /* of a partition */
+    uint64_t vote_term, vote; /* as raft has them, on disk or not yet; 0: it has not begun */
     struct known_replica *known;
     bool is_news; /* something is not as it was at the look before */
 };
@@ -153,14 +164,57 @@ static void who_leads_was_elected_and_alone(struct promises *p, const struct see
         struct disk_promise d;
         if (m->role != MEMBER_VOTER) continue;
         voters++;
-        votes += !disks_promise(p->s->f, node, f->id.raft_group, m->replica_id, &d) ||
-                 d.term > f->term || (d.term == f->term && d.vote == f->id.replica_id);
+        bool is_known = disks_promise(p->s->f, node, f->id.raft_group, m->replica_id, &d);
+        bool was_lost = d.term == 0 && storm_lost_one(p->s); /* a moment after it had voted */
+        votes += !is_known || was_lost || d.term > f->term ||
+                 (d.term == f->term && d.vote == f->id.replica_id);
     }
     /* It has changed its voters already: one came that could not vote for it, or went that had. */
     bool is_changed = x->log != NULL && rlog_term(x->log, f->configuration_index) == f->term;
     if (votes * 2 <= voters - is_changed)
         BROKEN(p, "a leader whose votes are not on disk: raft group %" PRIu64 ", term %u",
                f->id.raft_group, f->term);
+}
+
+/* I11, P5: who begins again knows whom it voted for in its term. */
+static void who_has_voted_knows_it(struct promises *p, const struct seen_now *x,
+                                   struct known_replica *k)
+{
+    struct disk_promise d;
+    if (k->has_begun || x->vote_term == 0) return;
+    k->has_begun = true;
+    if (disks_promise(p->s->f, x->node, x->facts.id.raft_group, x->facts.id.replica_id, &d) &&
+        d.term == x->vote_term && d.vote != 0 && d.vote != x->vote)
+        BROKEN(p, "a vote is forgotten: raft group %" PRIu64 ", replica %" PRIu64 ", term %u",
+               x->facts.id.raft_group, x->facts.id.replica_id, d.term);
+}
+
+static uint64_t segment_with(const struct rlog *log, uint64_t index)
+{
+    size_t n;
+    uint64_t first = 0;
+    struct rlog_segment_facts *all = rlog_all_segments(log, &n);
+    for (size_t i = 0; i < n; i++)
+        if (!all[i].is_compacted && all[i].first_index <= index) first = all[i].first_index;
+    free(all);
+    return first;
+}
+
+/* I9, P1: what a replica calls durable is on its disk. Asked of the last entry, and of the last file when it
+ * begins: it may have found there what stands in the cache alone. */
+static void what_is_called_durable_is(struct promises *p, const struct seen_now *x,
+                                      struct known_replica *k)
+{
+    struct entry e;
+    uint64_t index = x->facts.durable_index, first;
+    bool begins = k->durable_index == 0 && index == x->facts.last_index;
+    if (index == k->durable_index || (first = segment_with(x->log, index)) == 0) return;
+    k->durable_index = index;
+    if (storm_has_rotten_logs(p->s, x->node)) return; /* it was there */
+    if (begins ? !disks_have_file(p->s->f, x->node, x->folder, first)
+               : rlog_entry(x->log, index, &e) == STATUS_OK &&
+                     !disks_have_batch(p->s->f, x->node, x->folder, first, e.batch_crc))
+        BROKEN(p, "what is called durable is not on disk: %s, index %" PRIu64, x->folder, index);
 }
 
 /* I2: what has the same index and term is the same, and so is what stands before it. */
@@ -302,6 +356,8 @@ static void judge_replica(struct promises *p, const struct seen_now *x)
     the_high_watermark_never_falls(p, x, x->known);
     if (x->log == NULL) return;
     if (!x->is_news) return;
+    who_has_voted_knows_it(p, x, x->known);
+    what_is_called_durable_is(p, x, x->known);
     leaders_count_only_what_is_durable(p, x);
     who_leads_was_elected_and_alone(p, x);
     look_at_new_entries(p, x, x->known);
@@ -329,25 +385,49 @@ static void memory_stays_within_its_bound(struct promises *p, const struct accou
         BROKEN(p, "memory beyond its bound: %zu bytes of %zu", a->used_bytes, a->limit_bytes);
 }
 
+/* False: somebody made something else of the same entries. */
+static bool is_the_same_everywhere(struct promises *p, uint64_t raft_group, uint64_t applied_index,
+                                   uint64_t hash)
+{
+    struct known_state *k, now = { .key = { raft_group, applied_index }, .hash = hash };
+    HASH_FIND(hh, p->states, &now.key, sizeof now.key, k);
+    if (k != NULL) return k->hash == hash;
+    k = malloc(sizeof *k);
+    ASSERT(k != NULL);
+    *k = now;
+    HASH_ADD(hh, p->states, key, sizeof k->key, k);
+    return true;
+}
+
 /* I14: controllers that have applied the same commands have the same state. */
 static void equal_indexes_have_equal_states(struct promises *p, int node, struct controller *c)
 {
     struct store *store = metadata_group_store(c->metadata);
-    struct known_state *k, now = { .applied_index = store_facts(store)->applied_index };
+    uint64_t applied_index = store_facts(store)->applied_index;
     struct known_controller *known = &p->controllers[node];
     uint64_t incarnation = sim_process_incarnation(flotilla_process(p->s->f, CONTROLLER(node)));
-    if (known->incarnation == incarnation && known->applied_index == now.applied_index) return;
-    *known = (struct known_controller){ incarnation, now.applied_index };
-    now.hash = store_hash(store);
-    HASH_FIND(hh, p->states, &now.applied_index, sizeof now.applied_index, k);
-    if (k == NULL) {
-        k = malloc(sizeof *k);
-        ASSERT(k != NULL);
-        *k = now;
-        HASH_ADD(hh, p->states, applied_index, sizeof k->applied_index, k);
-    }
-    if (k->hash != now.hash)
-        BROKEN(p, "controllers differ in what they know at index %" PRIu64, now.applied_index);
+    if (known->incarnation == incarnation && known->applied_index == applied_index) return;
+    *known = (struct known_controller){ incarnation, applied_index };
+    if (!is_the_same_everywhere(p, METADATA_RAFT_GROUP, applied_index, store_hash(store)))
+        BROKEN(p, "controllers differ in what they know at index %" PRIu64, applied_index);
+}
+
+/* I10, P4: whoever leads next knows every batch that a producer may repeat. */
+static void all_know_the_same_of_producers(void *arg, struct partition *partition)
+{
+    struct promises *p = arg;
+    struct replica_facts f;
+    if (partition->replica == NULL) return;
+    replica_facts(partition->replica, &f);
+    if (f.state != REPLICA_RUNNING) return;
+    struct buf *b = producers_save(partition->producers);
+    uint32_t hash = crc32c(0, b->bytes, b->size_bytes);
+    buf_unref(b);
+    if (!is_the_same_everywhere(p, f.id.raft_group, f.applied_index, hash))
+        BROKEN(p,
+               "replicas differ in what they know of producers: raft group %" PRIu64
+               ", replica %" PRIu64 ", index %" PRIu64,
+               f.id.raft_group, f.id.replica_id, f.applied_index);
 }
 
 static bool has_folder(struct flotilla *f, const struct wanted_partition *w,
@@ -358,7 +438,9 @@ static bool has_folder(struct flotilla *f, const struct wanted_partition *w,
     uuid_to_text(w->topic_id, topic);
     snprintf(path, sizeof path, "data/partitions/%s-%d-%" PRIu64 "/partition.meta", topic,
              w->partition, r->replica_id);
-    return sim_disk_peek_durable(flotilla_disk(f, BROKER(r->broker)), path, &n) != NULL;
+    uint8_t *meta = sim_disk_read(flotilla_disk(f, BROKER(r->broker)), path, &n);
+    free(meta);
+    return meta != NULL;
 }
 
 /* 0: each replica that was made and is to stay has its folder. */
@@ -401,6 +483,9 @@ static void see(struct promises *p, int node, struct replica *r, uint64_t high_w
     struct seen_now *x = &s->at[s->n++];
     x->node = node;
     x->log = replica_log(r);
+    x->folder = replica_spec_of(r)->folder;
+    x->vote_term = r->raft_is_up ? raft_current_term(&r->raft) : 0;
+    x->vote = r->raft_is_up ? raft_voted_for(&r->raft) : 0;
     x->high_watermark = high_watermark;
     replica_facts(r, &x->facts);
     x->known = replica_of(p, x);
@@ -453,6 +538,8 @@ static void look_long(struct promises *p)
     for (int i = 1; i <= flotilla_brokers(f); i++) {
         const struct broker *b = flotilla_broker(f, i);
         if (b == NULL) continue;
+        if (BROKER(i) != p->s->revenant)
+            catalog_each(b->catalog, all_know_the_same_of_producers, p);
         memory_stays_within_its_bound(p, &b->node.account);
         memory_stays_within_its_bound(p, &b->peers_account);
         descriptors_stay_within_their_bound(p, BROKER(i), flotilla_hosted(f, i));
@@ -493,19 +580,25 @@ static void what_is_acknowledged_is_on_two_disks(void *arg, const struct kafka_w
     if (disks < 2) BROKEN(p, "an acknowledged record is on %d disks only: %s", disks, text);
 }
 
-/* I17: within ten election timeouts of the end of all faults writing goes on. */
-static bool all_write_again(void *arg)
+/* A writer that has not been answered for an election timeout, or NULL. */
+static const struct kafka_writer *silent_writer(const struct storm *s)
 {
-    const struct storm *s = arg;
     for (int i = 0; i < STORM_WRITERS; i++)
-        if (kafka_writer_silence_ms(s->writers[i]) > ELECTION_MS) return false;
-    return true;
+        if (kafka_writer_silence_ms(s->writers[i]) > ELECTION_MS) return s->writers[i];
+    return NULL;
 }
 
+static bool all_write_again(void *arg)
+{
+    return silent_writer(arg) == NULL;
+}
+
+/* I17: within ten election timeouts of the end of all faults writing goes on. */
 void promises_healed(struct promises *p)
 {
     if (!flotilla_run_until(p->s->f, all_write_again, p->s, 10 * ELECTION_MS))
-        BROKEN(p, "all is whole again, and writing does not go on");
+        BROKEN(p, "all is whole again, and writing does not go on: %s waits",
+               kafka_writer_name(silent_writer(p->s)));
 }
 
 /* ---- life ---- */

@@ -3,8 +3,8 @@
  * it is, and not only when the one crash comes that makes it matter.
  *
  * Each promise is one function in storm_promises.c, named for what it says. What can be judged only in the
- * end stands in storm.c, and what clients see in flotilla_reader.c and flotilla_crew.c. Comments there say
- * which it is: P1, P2 ... are those of ARCHITECTURE.md, and
+ * end stands in storm.c, and what clients see in flotilla_reader.c, flotilla_crew.c and storm_ends.c.
+ * Comments there say which it is: P1, P2 ... are those of ARCHITECTURE.md, and
  *
  *   I1 one leader a term                         I10 a producer's record stands in the log once
  *   I2 equal index and term: equal logs          I11 votes and terms are on disk before they are told

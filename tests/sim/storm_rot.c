@@ -71,6 +71,11 @@ bool storm_may_have_lost_another(const struct storm *s, int n)
     return s->rot->has_hit[0] && s->rot->has_hit[1] && bad_broker(s) != BROKER(n);
 }
 
+bool storm_has_rotten_logs(const struct storm *s, int node)
+{
+    return s->rot != NULL && s->rot->has_hit[1] && bad_broker(s) == node;
+}
+
 static bool flip(struct storm *s, const int32_t *a)
 {
     struct some_file file;
@@ -81,10 +86,12 @@ static bool flip(struct storm *s, const int32_t *a)
     return true;
 }
 
-/* A write that was meant for another place, or was never done there: a sector of zeros or of another log. */
+/* A write that was meant for another place, or was never done there: a sector of zeros or of another log.
+ * Whole batches may come with that, of a later term than the index says: no one can tell which is right. */
 static bool stray_write(struct storm *s, const int32_t *a)
 {
     struct sim_disk *d = flotilla_disk(s->f, bad_broker(s));
+    if (a[1] != 0 && storm_lost_one(s)) return false;
     uint8_t sector[SECTOR_BYTES] = { 0 };
     struct some_file file, other;
     uint64_t end;
@@ -96,6 +103,7 @@ static bool stray_write(struct storm *s, const int32_t *a)
     }
     uint64_t at = storm_dice(s, end / SECTOR_BYTES) * SECTOR_BYTES;
     sim_disk_overwrite(d, file.path, at, sector, sizeof sector);
+    if (a[1] != 0) s->rot->has_hit[0] = s->rot->has_hit[1] = true;
     return true;
 }
 

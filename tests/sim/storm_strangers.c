@@ -36,12 +36,13 @@
 /* All groups that are named here have one coordinator. */
 #define GROUP "strangers"
 #define MEMBER "one-of-them"
-enum { ANSWER_MS = 4000, HOUR_MS = 3600 * 1000, TOO_MANY_BYTES = 1200 << 10 };
+enum { ANSWER_MS = 4000, HOUR_MS = 3600 * 1000, TOO_MANY_BYTES = 1200 << 10, MAKING_MS = 15000 };
 
 struct strangers {
     struct kafka *controllers; /* a client that takes controllers for its brokers */
     int32_t session;           /* of fetches, that somebody has begun */
     size_t session_at;         /* the broker that knows it */
+    uint64_t asked_ms;         /* when somebody asked for a topic that is made for that */
 };
 
 /* One question under way; frees itself. */
@@ -499,6 +500,7 @@ static void where_is_a_new_topic(struct stranger *x, struct writer *w)
     struct metadata_topic t;
     metadata_request_init(&q);
     metadata_topic_init(&t);
+    x->s->strangers->asked_ms = sim_now_ms(x->s->sim);
     t.name = slice_of_text(TOPIC_BY_ASKING);
     q.topics = (struct metadata_topic_array){ .at = &t, .n = 1 };
     q.allow_auto_topic_creation = true;
@@ -583,10 +585,29 @@ static const struct oddity {
 };
 enum { ODDITIES = sizeof oddities / sizeof *oddities };
 
+static const struct oddity once_joined = { API_OFFSET_DELETE, 0, forget_what_is_read, COORDINATOR };
+
+static void ask_one(struct storm *s, const struct oddity *o);
+
+/* What is wrong with a batch is seen before it is taken. An idempotent producer may be right by chance. */
+static void judge_produced(struct stranger *x, struct reader *body)
+{
+    if (x->about->encode == any_epoch || x->about->encode == out_of_order) return;
+    struct produce_response a;
+    struct arena arena;
+    arena_init(&arena, MIB(1));
+    produce_response_decode(body, x->request.version, &arena, &a);
+    if (reader_done(body) != STATUS_OK || a.topics.at->partitions.at->error_code == 0)
+        storm_fail(x->s, "a batch was taken that makes no sense: oddity %td", x->about - oddities);
+    arena_close(&arena);
+}
+
 static void on_answer(struct kafka_request *r, enum status result, struct reader *body)
 {
     struct stranger *x = CONTAINER_OF(r, struct stranger, request);
+    if (result == STATUS_OK && x->about->key == API_PRODUCE) judge_produced(x, body);
     if (result == STATUS_OK && x->about->encode == begins_session) note_session(x, body);
+    if (result == STATUS_OK && x->about->encode == joins) ask_one(x->s, &once_joined);
     free(x);
 }
 
@@ -656,9 +677,13 @@ static void begin(struct storm *s)
         if (oddities[i].encode == begins_session) ask_one(s, &oddities[i]);
 }
 
+/* A broker that was asked for a topic may still ask the controllers when nobody waits any more. */
 static void clear_away(struct storm *s)
 {
+    uint64_t asked_ms = s->strangers->asked_ms, now_ms = sim_now_ms(s->sim);
     storm_drop(s, TOPIC);
+    if (asked_ms != 0 && now_ms < asked_ms + MAKING_MS)
+        flotilla_run(s->f, asked_ms + MAKING_MS - now_ms);
     storm_drop(s, TOPIC_BY_ASKING);
 }
 

@@ -103,14 +103,22 @@ static bool was_watch(const struct storm *s, int node)
     return s->weather->has_hung[node] && why != NULL && strstr(why, "a sync has been running");
 }
 
+/* It says so itself; without a word it was ended from outside. */
+static bool was_disk(const struct storm *s, int node)
+{
+    const char *why = sim_process_fatal(flotilla_process(s->f, node));
+    return why == NULL
+               ? s->weather->is_to_crash[node]
+               : s->weather->has_met_errors[node] && strstr(why, status_text(STATUS_IO)) != NULL;
+}
+
 /* A process that ends by itself has met a disk that fails, or the test fails. */
 static bool on_death(void *arg, int node)
 {
     struct storm *s = arg;
     bool is_watch = was_watch(s, node);
     tally_corner(s->tally, "watch ends a process", is_watch);
-    if (!is_watch && !s->weather->is_to_crash[node] && !s->weather->has_met_errors[node])
-        return false;
+    if (!is_watch && !was_disk(s, node)) return false;
     disk_is_well(s, node);
     return undo_after(s, 50 + (int32_t)storm_dice(s, 1000), come_back, node, 0);
 }
@@ -304,6 +312,7 @@ static void look_for_recruit(void *arg)
     }
     r->is_awaited = false;
     if (!flotilla_is_alive(s->f, BROKER(r->leader))) return; /* nobody knows who was promoted */
+    if (r->leader == r->broker) return;                      /* it leads already */
     cut_between(s, BROKER(r->leader), BROKER(r->broker), RECRUIT_CUT_MS);
     undo_after(s, 10, leader_falls, BROKER(r->leader), r->away_ms);
 }
@@ -472,6 +481,9 @@ static void calm(struct storm *s)
     while (s->weather->due > 0) flotilla_run(s->f, 50);
     sim_heal_all(s->sim);
     flotilla_start_all(s->f);
+    for (int i = 1; i <= FLOTILLA_NODES; i++) /* a start on a slow disk was paid for in advance */
+        if (storm_node(s, i) != 0)
+            flotilla_run(s->f, sim_process_stalled_ms(flotilla_process(s->f, i)));
 }
 
 static void finish(struct storm *s)

@@ -220,6 +220,7 @@ static void rotten_everywhere(void *arg, uint64_t seed)
     }
     for (int i = 1; i <= 3; i++) flotilla_start(f, BROKER(i));
     read_and_check(f, k, "orders", w, NULL);
+    flotilla_run(f, 1000); /* it can be read before it is said */
     size_t mended = 0;
     for (int i = 1; i <= 3; i++)
         mended +=
@@ -388,6 +389,25 @@ static void restarted_full(void *arg, uint64_t seed)
 static void who_restarts_on_a_full_disk_can_delete_topics(void **state)
 {
     sim_for_seeds(1, 4, restarted_full, NULL);
+}
+
+/* Nobody can write there, and all partitions are settled: it is the broker that has something to say. */
+static void a_broker_without_room_says_so_in_the_status(void **state)
+{
+    struct flotilla *f = three_and_three(1);
+    struct sysadmin *o = sysadmin_new(f, "desk");
+    struct sim_disk *d = flotilla_disk(f, BROKER(2));
+    char state_of[32];
+    sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d));
+    flotilla_run(f, 10000);
+    sysadmin_broker_state(o, 2, state_of);
+    assert_string_equal(state_of, "disk full");
+    sim_disk_set_others(d, 0);
+    flotilla_run(f, 10000);
+    sysadmin_broker_state(o, 2, state_of);
+    assert_string_equal(state_of, "active");
+    sysadmin_free(o);
+    flotilla_free(f);
 }
 
 /* ---- lost folders ---- */
@@ -597,6 +617,117 @@ static void a_wiped_broker_is_held_and_does_not_vote_under_its_old_id(void **sta
     sim_for_seeds(1, 3, broker_wiped, NULL);
 }
 
+/* What a broker had sent before it was cut off, killed and wiped arrives after those who come in its place
+ * have been met: TCP resends for as long as it takes. */
+static void late_words_of_a_wiped_one(void *arg, uint64_t seed)
+{
+    char words[512];
+    struct flotilla *f = begin(seed, 1, 3);
+    struct sysadmin *o = sysadmin_new(f, "desk");
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
+    create(k, "orders", 1, 3);
+    int leader = flotilla_partition_leader(f, "orders", 0), wiped = leader % 3 + 1;
+    for (int i = 0; i < 3; i++) { /* its folder has counted */
+        flotilla_kill(f, BROKER(wiped), SIM_KILL);
+        flotilla_start(f, BROKER(wiped));
+        flotilla_run(f, 1000);
+    }
+    WANT(f, flotilla_partition_leader(f, "orders", 0) == leader);
+    struct sim_process *here = flotilla_process(f, BROKER(leader));
+    sim_cut(here, flotilla_process(f, BROKER(wiped)), SIM_BOTH_WAYS);
+    flotilla_run(f, 1500);
+    flotilla_kill(f, BROKER(wiped), SIM_KILL);
+    flotilla_wipe(f, BROKER(wiped));
+    flotilla_start(f, BROKER(wiped));
+    flotilla_run(f, 1000);
+    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_BROKER_REPLACE);
+    q.broker_id = wiped;
+    int error = sysadmin_command(o, &q, 20000, words);
+    if (error != 0) fail_msg("broker replace: %d: %s", error, words);
+    flotilla_run(f, 3000);
+    sim_options(flotilla_sim(f))->heal_us = (struct sim_range){ 3000000, 3000000 };
+    sim_heal_all(flotilla_sim(f));
+    flotilla_run(f, 4000);
+    WANT(f, sysadmin_settle(o, 60000));
+    assert_int_equal(flotilla_hosted(f, wiped), 1);
+
+    int other = wiped % 3 + 1;
+    flotilla_kill(f, BROKER(other), SIM_KILL); /* who came in its place is worth a majority */
+    struct kafka_writer *w = kafka_writer_new(k, "w", "orders", 0, brisk);
+    WANT(f, kafka_writer_run(w, 20, 20000));
+    flotilla_start(f, BROKER(other));
+    read_and_check(f, k, "orders", w, NULL);
+    sysadmin_free(o);
+    end(f, k);
+}
+
+static void the_last_words_of_a_wiped_broker_silence_nobody(void **state)
+{
+    sim_for_seeds(1, 4, late_words_of_a_wiped_one, NULL);
+}
+
+/* Somebody copied its file: an empty one says that it is broker 2, too, and is the first whom controllers hear
+ * that have just started. */
+static void namesake(void *arg, uint64_t seed)
+{
+    char state_of[32];
+    struct flotilla_opts o = { .controllers = 3, .brokers = 4, .namesake = 2 };
+    struct flotilla *f = flotilla_new(seed, &o);
+    for (int i = 1; i <= 3; i++) flotilla_start(f, CONTROLLER(i));
+    for (int i = 1; i <= 3; i++) flotilla_start(f, BROKER(i));
+    flotilla_settle(f, 20000);
+    struct sysadmin *a = sysadmin_new(f, "desk");
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
+    create(k, "orders", 1, 3);
+    flotilla_start(f, BROKER(4));
+    flotilla_run(f, 3000);
+    for (int i = 1; i <= 3; i++) flotilla_kill(f, CONTROLLER(i), SIM_KILL);
+    flotilla_run(f, 3000);
+    for (int i = 1; i <= 3; i++) flotilla_start(f, CONTROLLER(i));
+    flotilla_run(f, 30000);
+    sysadmin_broker_state(a, 2, state_of);
+    assert_string_equal(state_of, "active");
+    sysadmin_free(a);
+    end(f, k);
+}
+
+static void a_namesake_takes_no_brokers_place(void **state)
+{
+    sim_for_seeds(1, 6, namesake, NULL);
+}
+
+/* Broker 2 was away, an empty one was started for it, and nobody stopped that when 2 was back. */
+static void namesake_stays(void *arg, uint64_t seed)
+{
+    struct flotilla_opts o = { .controllers = 1, .brokers = 4, .namesake = 2 };
+    struct flotilla *f = flotilla_new(seed, &o);
+    flotilla_start(f, CONTROLLER(1));
+    for (int i = 1; i <= 3; i++) flotilla_start(f, BROKER(i));
+    flotilla_settle(f, 20000);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
+    create(k, "orders", 1, 3);
+    flotilla_kill(f, BROKER(2), SIM_KILL);
+    flotilla_start(f, BROKER(4));
+    flotilla_run(f, 5000);
+    flotilla_start(f, BROKER(2));
+    flotilla_run(f, 5000);
+    sim_link_delay(flotilla_process(f, BROKER(1)), flotilla_process(f, BROKER(2)), SIM_BOTH_WAYS,
+                   (struct sim_range){ 20000, 30000 }); /* the other one is nearer */
+    flotilla_kill(f, BROKER(1), SIM_KILL);
+    flotilla_run(f, 3000);
+    flotilla_start(f, BROKER(1));
+    flotilla_run(f, 5000);
+    flotilla_kill(f, BROKER(3), SIM_KILL);
+    struct kafka_writer *w = kafka_writer_new(k, "w", "orders", 0, brisk);
+    WANT(f, kafka_writer_run(w, 50, 30000));
+    end(f, k);
+}
+
+static void who_comes_back_is_let_in_though_a_namesake_stays(void **state)
+{
+    sim_for_seeds(1, 6, namesake_stays, NULL);
+}
+
 static void note_serving(void *arg, struct partition *p)
 {
     struct partition_facts facts;
@@ -638,6 +769,24 @@ static void a_leader_that_slept_and_wakes_up_cut_off_answers_nothing(void **stat
     sim_for_seeds(1, 20, leader_asleep, NULL); /* in some of them answers are on their way */
 }
 
+/* Somebody tried an empty folder first, and gave the old one up. Then no controller is there to tell. */
+static void replace_and_wipe(struct flotilla *f, int broker)
+{
+    char words[512] = "";
+    struct sysadmin *o = sysadmin_new(f, "desk");
+    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_BROKER_REPLACE);
+    q.broker_id = broker;
+    flotilla_start(f, BROKER(broker));
+    flotilla_run(f, 10000);
+    int error = sysadmin_command(o, &q, 20000, words);
+    if (error != 0) fail_msg("broker replace: %d: %s", error, words);
+    flotilla_run(f, 1000);
+    sysadmin_free(o);
+    flotilla_kill(f, BROKER(broker), SIM_KILL);
+    flotilla_wipe(f, BROKER(broker));
+    for (int i = 1; i <= 3; i++) flotilla_kill(f, CONTROLLER(i), SIM_KILL);
+}
+
 /* A broker is given a copy of its folder that is some seconds old: it has forgotten what it promised last.
  * With the one that was cut off it would be a majority that knows nothing of what was acknowledged. */
 static void broker_restored(void *arg, uint64_t seed)
@@ -662,11 +811,12 @@ static void broker_restored(void *arg, uint64_t seed)
     flotilla_kill(f, BROKER(restored), SIM_POWER_LOSS);
     sim_heal_all(flotilla_sim(f));
     flotilla_wipe(f, BROKER(restored));
+    if (*(const bool *)arg) replace_and_wipe(f, restored);
     sim_disk_copy(flotilla_disk(f, BROKER(restored)), "data", backup, "data");
     flotilla_start(f, BROKER(restored));
     WANT(f, !kafka_writer_run(w, 1, 10000));
 
-    flotilla_start(f, BROKER(leader));
+    flotilla_start_all(f);
     WANT(f, kafka_writer_run(w, 100, 20000));
     read_and_check(f, k, "orders", w, NULL);
     end(f, k);
@@ -674,7 +824,10 @@ static void broker_restored(void *arg, uint64_t seed)
 
 static void a_folder_from_an_old_copy_votes_no_more(void **state)
 {
-    sim_for_seeds(1, 3, broker_restored, NULL);
+    bool is_late = false;
+    sim_for_seeds(1, 3, broker_restored, &is_late);
+    is_late = true;
+    sim_for_seeds(1, 3, broker_restored, &is_late);
 }
 
 /* What a controller had told its old folder waits for the broker, and reaches the new one. */
@@ -803,11 +956,15 @@ int main(void)
         cmocka_unit_test(one_controller_and_one_broker_are_a_cluster),
         cmocka_unit_test(a_topic_is_waited_for_though_the_leading_controller_dies),
         cmocka_unit_test(who_restarts_on_a_full_disk_can_delete_topics),
+        cmocka_unit_test(a_broker_without_room_says_so_in_the_status),
         cmocka_unit_test(a_wiped_controller_waits_to_be_added_and_does_not_vote_before),
         cmocka_unit_test(each_of_five_controllers_can_be_replaced),
         cmocka_unit_test(who_was_away_hears_a_leader_that_joined_meanwhile),
         cmocka_unit_test(a_newcomer_hears_a_leader_that_it_was_never_told_of),
         cmocka_unit_test(a_wiped_broker_is_held_and_does_not_vote_under_its_old_id),
+        cmocka_unit_test(the_last_words_of_a_wiped_broker_silence_nobody),
+        cmocka_unit_test(a_namesake_takes_no_brokers_place),
+        cmocka_unit_test(who_comes_back_is_let_in_though_a_namesake_stays),
         cmocka_unit_test(a_leader_that_slept_and_wakes_up_cut_off_answers_nothing),
         cmocka_unit_test(a_folder_from_an_old_copy_votes_no_more),
         cmocka_unit_test(a_start_that_waited_for_a_broker_is_not_for_its_new_folder),

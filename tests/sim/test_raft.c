@@ -23,11 +23,11 @@ struct storm {
     uint64_t next_replica;
     /* what this seed is about: chance of each kind, in 1000 per 20 ms */
     unsigned crash, cut, heal, reset, hint, pause, transfer, change, checkpoint, slow, disk, full,
-        stop, compact;
+        stop, compact, depose;
     unsigned writes; /* proposals per 20 ms, at most */
     bool is_down[CLUSTER_NODES + 1];
     uint64_t up_at[CLUSTER_NODES + 1];
-    size_t crashes, changes, transfers, stops, compactions;
+    size_t crashes, changes, transfers, stops, compactions, deposed;
 };
 
 static uint64_t below(struct storm *s, uint64_t n)
@@ -169,6 +169,27 @@ static void stop_one(struct storm *s)
     s->stops++;
 }
 
+static void write_some(struct storm *s);
+static void read_some(struct storm *s);
+
+/* Cut off and taken for dead, a leader is succeeded long before it notices; then one of the others hears it
+ * again, and whoever reads here asks that one. */
+static void depose(struct storm *s)
+{
+    uint64_t leader = cluster_leader(s->c);
+    int node = leader == 0 ? 0 : cluster_node_of(s->c, leader), other = some_node(s);
+    if (node == 0 || node == other) return;
+    cluster_isolate(s->c, node);
+    cluster_hint(s->c, node);
+    for (uint64_t left = 5 + below(s, 40); left > 0; left--) {
+        cluster_run(s->c, 10);
+        write_some(s);
+    }
+    cluster_heal(s->c, node, other);
+    read_some(s);
+    s->deposed++;
+}
+
 static void transfer(struct storm *s)
 {
     uint64_t leader = cluster_leader(s->c);
@@ -222,7 +243,7 @@ static void minute(struct storm *s)
         { s->transfer, transfer },     { s->change, change },
         { s->checkpoint, checkpoint }, { s->disk, disk_hangs },
         { s->full, disk_fills },       { s->stop, stop_one },
-        { s->compact, compact },
+        { s->compact, compact },       { s->depose, depose },
     };
     come_back(s);
     if (chance(s, s->heal)) cluster_heal_all(s->c);
@@ -232,6 +253,7 @@ static void minute(struct storm *s)
         if (chance(s, kinds[i].chance)) kinds[i].happens(s);
     write_some(s);
     read_some(s);
+    cluster_check_answers(s->c);
 }
 
 /* ---- a run ---- */
@@ -259,6 +281,7 @@ static void draw(struct storm *s)
     s->writes = 1 + (unsigned)below(s, 12);
     s->stop = some(s, 8);
     s->compact = chance(s, 500) ? 0 : 1 + (unsigned)below(s, 60);
+    s->depose = some(s, 8);
 }
 
 static void calm(struct storm *s)
@@ -308,12 +331,12 @@ static void run(void *arg, uint64_t seed)
     fprintf(stderr,
             "seed=%llu %s proposed=%llu acked=%llu lost=%llu refused=%llu read=%llu old=%llu "
             "term=%u commit=%llu crashes=%zu changes=%zu transfers=%zu stops=%zu compactions=%zu "
-            "members=%zu\n",
+            "deposed=%zu members=%zu\n",
             (unsigned long long)seed, is_even ? "even" : "NOT EVEN", (unsigned long long)w.proposed,
             (unsigned long long)w.acknowledged, (unsigned long long)w.lost,
             (unsigned long long)w.refused, (unsigned long long)r.confirmed,
             (unsigned long long)r.refused, f.term, (unsigned long long)f.commit_index, s.crashes,
-            s.changes, s.transfers, s.stops, s.compactions, f.members_n);
+            s.changes, s.transfers, s.stops, s.compactions, s.deposed, f.members_n);
     if (!is_even) cluster_print(s.c);
     if (!is_even) sim_print_tail(cluster_sim(s.c), 60);
     assert_true(is_even);

@@ -491,6 +491,56 @@ static void who_was_on_its_way_out_may_be_the_survivor(void **state)
     end(&s);
 }
 
+/* The only replica is lost with its folder, and the new one that came for it has nothing: a recovery from
+ * that could never end, and the topic could not be deleted any more. */
+static void a_log_that_nobody_has_is_not_recovered_and_its_topic_can_be_deleted(void **state)
+{
+    struct scene s;
+    char text[512];
+    begin_with(&s, 2, 2);
+    create(&s, "orders", 1, 1);
+    int32_t lost = 0;
+    assert_int_equal(sscanf(members(&s, "orders"), "%d", &lost), 1);
+    flotilla_kill(s.f, BROKER(lost), SIM_KILL);
+    flotilla_wipe(s.f, BROKER(lost));
+    flotilla_start(s.f, BROKER(lost));
+    flotilla_run(s.f, 10000);
+    struct admin_command_request q = about(ADMIN_COMMAND_KIND_BROKER_REPLACE, NULL, lost);
+    assert_int_equal(order(&s, &q, text), STATUS_OK);
+    flotilla_run(s.f, 10000);
+    q = about(ADMIN_COMMAND_KIND_PARTITION_RECOVER, "orders", lost);
+    q.is_forced = true;
+    assert_int_equal(order(&s, &q, text), STATUS_NOT_FOUND);
+    assert_non_null(strstr(text, "has no log yet"));
+    assert_int_equal(kafka_delete_topic(s.k, "orders", 20000, text), 0);
+    flotilla_run(s.f, 20000);
+    create(&s, "orders", 1, 1);
+    settle(&s);
+    end(&s);
+}
+
+static void the_only_log_is_not_given_up_by_mistake(void **state)
+{
+    struct scene s;
+    char text[512];
+    begin_with(&s, 2, 2);
+    create(&s, "orders", 1, 1);
+    struct kafka_writer *w = kafka_writer_new(s.k, "w", "orders", 0, brisk);
+    WANT(&s, kafka_writer_run(w, 50, 20000));
+    int32_t only = 0;
+    assert_int_equal(sscanf(members(&s, "orders"), "%d", &only), 1);
+    flotilla_kill(s.f, BROKER(only), SIM_KILL);
+    flotilla_run(s.f, 20000);
+    struct admin_command_request q = about(ADMIN_COMMAND_KIND_PARTITION_REPLACE, "orders", only);
+    assert_int_equal(order(&s, &q, text), STATUS_DENIED);
+    assert_non_null(strstr(text, "would be lost"));
+    flotilla_start(s.f, BROKER(only));
+    WANT(&s, kafka_writer_run(w, 50, 20000));
+    settle(&s);
+    check(&s, "orders", w, NULL);
+    end(&s);
+}
+
 struct rot {
     struct sim_disk *disk;
     size_t files;
@@ -536,6 +586,106 @@ static void a_recovery_from_a_damaged_log_gives_nobody_up(void **state)
     settle(&s);
     check(&s, "orders", w, NULL);
     end(&s);
+}
+
+/* A large log takes longer to copy than anybody waits for, and the person points at another one. Of the two
+ * that are being made only one may ever be the raft group. */
+static void a_recovery_that_takes_long_ends_when_another_log_is_chosen(void **state)
+{
+    struct scene s;
+    char text[512];
+    begin_with(&s, 3, 3);
+    create(&s, "orders", 1, 3);
+    struct kafka_writer *w = kafka_writer_new(s.k, "w", "orders", 0, brisk);
+    WANT(&s, kafka_writer_run(w, 50, 20000));
+    for (int i = 2; i <= 3; i++) flotilla_kill(s.f, BROKER(i), SIM_KILL);
+    flotilla_run(s.f, 15000);
+    sim_disk_fail_next(flotilla_disk(s.f, BROKER(1)), SIM_OP_WRITE, "*refound*", 1, SIM_FAULT_HANG,
+                       90000);
+    struct admin_command_request q = about(ADMIN_COMMAND_KIND_PARTITION_RECOVER, "orders", 1);
+    q.is_forced = true;
+    assert_int_equal(order(&s, &q, text), STATUS_OK);
+    flotilla_start(s.f, BROKER(2));
+    flotilla_run(s.f, 70000);
+    q.broker_id = 2;
+    if (order(&s, &q, text) != STATUS_OK) fail_msg("%s", text);
+    flotilla_run(s.f, 1000);
+    for (int i = 1; i <= 3; i++) /* nobody is left who could stop the other one again */
+        sim_cut(flotilla_process(s.f, BROKER(1)), flotilla_process(s.f, CONTROLLER(i)),
+                SIM_BOTH_WAYS);
+    flotilla_run(s.f, 60000);
+    const char *line = "goes on from the log of replica";
+    assert_int_equal(sim_process_trace_count(flotilla_process(s.f, BROKER(2)), line), 1);
+    assert_int_equal(sim_process_trace_count(flotilla_process(s.f, BROKER(1)), line), 0);
+    sim_heal_all(flotilla_sim(s.f));
+    flotilla_start(s.f, BROKER(3));
+    WANT(&s, kafka_writer_run(w, 50, 60000));
+    settle(&s);
+    end(&s);
+}
+
+/* The broker whose log it was to be died before it was done, and another leading controller knows of no try. */
+static void a_recovery_whose_broker_is_lost_is_begun_from_another_log(void **state)
+{
+    struct scene s;
+    char text[512];
+    begin_with(&s, 3, 3);
+    create(&s, "orders", 1, 3);
+    struct kafka_writer *w = kafka_writer_new(s.k, "w", "orders", 0, brisk);
+    WANT(&s, kafka_writer_run(w, 50, 20000));
+    for (int i = 2; i <= 3; i++) flotilla_kill(s.f, BROKER(i), SIM_KILL);
+    flotilla_run(s.f, 15000);
+    sim_disk_fail_next(flotilla_disk(s.f, BROKER(1)), SIM_OP_WRITE, "*refound*", 1, SIM_FAULT_HANG,
+                       5000);
+    struct admin_command_request q = about(ADMIN_COMMAND_KIND_PARTITION_RECOVER, "orders", 1);
+    q.is_forced = true;
+    assert_int_equal(order(&s, &q, text), STATUS_OK);
+    flotilla_run(s.f, 1000);
+    flotilla_kill(s.f, BROKER(1), SIM_KILL);
+    flotilla_start(s.f, BROKER(2));
+    flotilla_kill(s.f, CONTROLLER(flotilla_leader(s.f)), SIM_KILL);
+    flotilla_run(s.f, 30000);
+    q.broker_id = 2;
+    if (order(&s, &q, text) != STATUS_OK) fail_msg("%s", text);
+    for (int i = 1; i <= 3; i++)
+        if (!flotilla_is_alive(s.f, CONTROLLER(i))) flotilla_start(s.f, CONTROLLER(i));
+    flotilla_start(s.f, BROKER(3));
+    WANT(&s, kafka_writer_run(w, 50, 60000));
+    end(&s);
+}
+
+/* It died before it was done, and came back with an empty folder; a person gave the old one up. */
+static void a_recovery_whose_log_is_lost_is_begun_from_another_log(void **state)
+{
+    for (int is_replaced = 0; is_replaced <= 1; is_replaced++) {
+        struct scene s;
+        char text[512];
+        begin_with(&s, 3, 3);
+        create(&s, "orders", 1, 3);
+        struct kafka_writer *w = kafka_writer_new(s.k, "w", "orders", 0, brisk);
+        WANT(&s, kafka_writer_run(w, 50, 20000));
+        for (int i = 2; i <= 3; i++) flotilla_kill(s.f, BROKER(i), SIM_KILL);
+        flotilla_run(s.f, 15000);
+        sim_disk_fail_next(flotilla_disk(s.f, BROKER(1)), SIM_OP_WRITE, "*refound*", 1,
+                           SIM_FAULT_HANG, 5000);
+        struct admin_command_request q = about(ADMIN_COMMAND_KIND_PARTITION_RECOVER, "orders", 1);
+        q.is_forced = true;
+        assert_int_equal(order(&s, &q, text), STATUS_OK);
+        flotilla_run(s.f, 1000);
+        flotilla_kill(s.f, BROKER(1), SIM_KILL);
+        flotilla_wipe(s.f, BROKER(1));
+        for (int i = 1; i <= 3; i++) flotilla_start(s.f, BROKER(i));
+        flotilla_run(s.f, 15000);
+        struct admin_command_request replace = about(ADMIN_COMMAND_KIND_BROKER_REPLACE, NULL, 1);
+        if (is_replaced) assert_int_equal(order(&s, &replace, text), STATUS_OK);
+        flotilla_run(s.f, 700000); /* no try is remembered */
+        q.broker_id = 2;
+        if (order(&s, &q, text) != STATUS_OK) fail_msg("%s", text);
+        WANT(&s, kafka_writer_run(w, 50, 60000));
+        settle(&s);
+        check(&s, "orders", w, NULL);
+        end(&s);
+    }
 }
 
 /* ---- moving ---- */
@@ -588,6 +738,26 @@ static void brokers_follow_controllers_that_their_files_do_not_name(void **state
     end(&s);
 }
 
+/* A firewall forgot all streams between them, and each side waits for the other. */
+static void brokers_hear_of_a_topic_though_their_streams_were_lost(void **state)
+{
+    struct scene s;
+    begin_with(&s, 3, 3);
+    create(&s, "orders", 1, 3);
+    settle(&s);
+    for (int controller = 1; controller <= 3; controller++)
+        for (int broker = 1; broker <= 3; broker++)
+            sim_lose_streams(flotilla_process(s.f, CONTROLLER(controller)),
+                             flotilla_process(s.f, BROKER(broker)));
+    create(&s, "second", 6, 3);
+    for (int32_t p = 0; p < 6; p++) {
+        struct kafka_log *log = kafka_read(s.k, "second", p, 5000);
+        assert_non_null(log);
+        kafka_log_free(log);
+    }
+    end(&s);
+}
+
 /* The commonest slip of who sets up a second machine. */
 static void a_broker_that_tells_a_wrong_address_is_told_which(void **state)
 {
@@ -598,6 +768,22 @@ static void a_broker_that_tells_a_wrong_address_is_told_which(void **state)
     begin(&s, 1, &o, 1);
     assert_int_equal(kafka_create_topic(s.k, "orders", 1, 1, 40000, why), KAFKA_REQUEST_TIMED_OUT);
     if (strstr(why, "broker9:9093") == NULL) fail_msg("%s", why);
+    end(&s);
+}
+
+/* Its file was copied from the other's: it lives, and nobody can give it any of the many partitions that it
+ * was to have. */
+static void a_broker_that_is_not_reached_holds_up_nobody_else(void **state)
+{
+    struct scene s;
+    struct flotilla_opts o = { .controllers = 3, .brokers = 2 };
+    char why[256] = "";
+    o.broker_sets[0] = "listeners.control.advertised=broker2:9093";
+    begin(&s, 1, &o, 1);
+    assert_int_equal(kafka_create_topic(s.k, "many", 5000, 1, 1000, why), KAFKA_REQUEST_TIMED_OUT);
+    flotilla_start(s.f, BROKER(2));
+    flotilla_settle(s.f, 20000);
+    create(&s, "orders", 1, 1);
     end(&s);
 }
 
@@ -725,10 +911,17 @@ int main(void)
         cmocka_unit_test(a_replica_whose_folder_is_gone_is_replaced_after_a_while),
         cmocka_unit_test(a_lost_majority_is_recovered_on_command),
         cmocka_unit_test(who_was_on_its_way_out_may_be_the_survivor),
+        cmocka_unit_test(a_log_that_nobody_has_is_not_recovered_and_its_topic_can_be_deleted),
+        cmocka_unit_test(the_only_log_is_not_given_up_by_mistake),
         cmocka_unit_test(a_recovery_from_a_damaged_log_gives_nobody_up),
+        cmocka_unit_test(a_recovery_that_takes_long_ends_when_another_log_is_chosen),
+        cmocka_unit_test(a_recovery_whose_log_is_lost_is_begun_from_another_log),
+        cmocka_unit_test(a_recovery_whose_broker_is_lost_is_begun_from_another_log),
         cmocka_unit_test(a_partition_moves_to_other_brokers_while_it_is_written),
         cmocka_unit_test(brokers_follow_controllers_that_their_files_do_not_name),
+        cmocka_unit_test(brokers_hear_of_a_topic_though_their_streams_were_lost),
         cmocka_unit_test(a_broker_that_tells_a_wrong_address_is_told_which),
+        cmocka_unit_test(a_broker_that_is_not_reached_holds_up_nobody_else),
         cmocka_unit_test(a_name_is_not_given_away_while_an_old_majority_could_acknowledge),
         cmocka_unit_test(whatever_was_begun_is_done_though_the_controller_dies_between_two_steps),
     };

@@ -61,7 +61,7 @@ class Client(lines.Client):
         return [self.admin.delete_records([place])[place].result(PATIENCE_S).low_watermark]
 
     def describe(self, topic, group):
-        cluster = self.admin.list_topics(topic, PATIENCE_S)
+        cluster = self.admin.list_topics(timeout=PATIENCE_S)
         partitions = cluster.topics[topic].partitions
         found = self.admin.describe_consumer_groups([group])[group].result(PATIENCE_S)
         return [f"brokers={len(cluster.brokers)}", f"partitions={len(partitions)}", f"replicas={len(partitions[0].replicas)}",

@@ -5,6 +5,7 @@
 
 #include "common/control/hello.h"
 #include "controller/controller.h"
+#include "controller/refounder.h"
 #include "controller/state/query.h"
 #include "proto/gen/admin_command.h"
 #include "proto/gen/api.h"
@@ -170,6 +171,62 @@ static inline void seat_stop(struct seat *s)
     s->controller = NULL;
     sim_process_set_root(s->process, NULL, NULL);
     assert_int_equal(sim_process_exit(s->process), 0);
+}
+
+/* ---- --recover ---- */
+
+struct seat_recovery {
+    struct seat *seat;
+    struct refounder *refounder;
+    bool has_ended, is_done;
+    char text[2048];
+};
+
+static inline void recovery_on_done(void *owner, bool is_done, const char *text)
+{
+    struct seat_recovery *x = owner;
+    x->has_ended = true;
+    x->is_done = is_done;
+    snprintf(x->text, sizeof x->text, "%s", text);
+}
+
+static inline void recovery_start_call(void *arg)
+{
+    struct seat_recovery *x = arg;
+    x->refounder =
+        refounder_start(&(struct refounder_opts){ .env = sim_process_env(x->seat->process),
+                                                  .config = config_controller(x->seat->config),
+                                                  .on_done = recovery_on_done,
+                                                  .owner = x });
+}
+
+static inline void recovery_free_call(void *arg)
+{
+    refounder_free(((struct seat_recovery *)arg)->refounder);
+}
+
+static inline bool recovery_has_ended(void *arg)
+{
+    const struct seat_recovery *x = arg;
+    return x->has_ended || !sim_process_is_alive(x->seat->process);
+}
+
+/* False: refused, or it died. Nothing may be left behind. */
+static inline bool seat_recover(struct seat *s, char text[2048])
+{
+    struct seat_recovery x = { .seat = s };
+    assert_false(seat_is_alive(s));
+    if (sim_process_is_alive(s->process)) sim_process_crash(s->process, SIM_KILL);
+    sim_process_restart(s->process);
+    s->has_run = true;
+    sim_process_call(s->process, recovery_start_call, &x);
+    assert_true(sim_run_until(s->council->sim, recovery_has_ended, &x, 60000));
+    sim_run_for(s->council->sim, 50);
+    snprintf(text, 2048, "%s", x.text);
+    if (!sim_process_is_alive(s->process)) return false;
+    sim_process_call(s->process, recovery_free_call, &x);
+    assert_int_equal(sim_process_exit(s->process), 0);
+    return x.is_done;
 }
 
 /* ---- what is ---- */

@@ -211,6 +211,38 @@ static void one_whose_disk_was_full_is_ready_again_by_itself(void **state)
     council_free(&c);
 }
 
+/* Its log may have room for longer than its database: so nobody else would take over by himself. */
+static void one_whose_database_has_no_room_lets_another_lead(void **state)
+{
+    struct council c;
+    struct admin_command_request q;
+    council_new(&c, 1, 3);
+    council_start(&c);
+    council_settle(&c);
+    int full = council_leader(&c);
+    sim_disk_fail_always(c.seats[full].disk, SIM_OP_WRITE, "*metadata.db*", SIM_FAULT_FULL, 0);
+    admin_command_request_init(&q);
+    q.kind = ADMIN_COMMAND_KIND_FEATURE_LEVEL;
+    q.level = FEATURE_LEVEL;
+    assert_int_not_equal(council_command(&c, &q).error_code, 0);
+    sim_run_for(c.sim, 5000);
+    assert_int_not_equal(council_leader(&c), full);
+    assert_int_equal(council_command(&c, &q).error_code, 0);
+
+    int leader = council_leader(&c), other = 6 - full - leader;
+    seat_kill(&c.seats[other], SIM_KILL);
+    assert_int_equal(council_command(&c, &q).error_code, 0);
+    seat_kill(&c.seats[leader], SIM_KILL); /* the one without room alone can be elected */
+    assert_true(seat_start(&c.seats[other]));
+    sim_run_for(c.sim, 10000);
+    assert_int_equal(council_leader(&c), other);
+    sim_disk_heal(c.seats[full].disk);
+    council_start(&c);
+    council_settle(&c);
+    council_agrees(&c);
+    council_free(&c);
+}
+
 /* ---- who lost its folder ---- */
 
 static void a_wiped_one_waits_and_joins_under_a_new_id(void **state)
@@ -249,6 +281,29 @@ static void one_whose_metadata_alone_is_gone_does_not_begin(void **state)
     assert_false(seat_start(&c.seats[2]));
     assert_non_null(strstr(c.seats[2].err.text, "must not vote under its old id"));
     council_free(&c);
+}
+
+enum harm { HARM_GONE, HARM_ROT, HARM_UNREADABLE, HARMS };
+
+static void one_that_forgot_how_it_was_founded_goes_on(void **state)
+{
+    for (int harm = 0; harm < HARMS; harm++) {
+        struct council c;
+        council_new(&c, 1, 3);
+        council_start(&c);
+        council_settle(&c);
+        uint64_t id = metadata_group_replica_id(c.seats[2].controller->metadata);
+        seat_kill(&c.seats[2], SIM_KILL);
+        if (harm == HARM_GONE) sim_disk_remove(c.seats[2].disk, "data/founding");
+        if (harm == HARM_ROT) sim_disk_flip(c.seats[2].disk, "data/founding", 9, 1);
+        if (harm == HARM_UNREADABLE)
+            sim_disk_fail_next(c.seats[2].disk, SIM_OP_READ, "*founding", 1, SIM_FAULT_IO, 0);
+        assert_true(seat_start(&c.seats[2]));
+        council_settle(&c);
+        council_agrees(&c);
+        assert_int_equal(metadata_group_replica_id(c.seats[2].controller->metadata), id);
+        council_free(&c);
+    }
 }
 
 /* As after an answer that was lost: whoever repeats the command has what he wanted. */
@@ -347,6 +402,28 @@ static void nobody_can_be_added_who_does_not_answer(void **state)
     council_free(&c);
 }
 
+static void whoever_answers_instead_of_a_newcomer_is_named(void **state)
+{
+    struct council c;
+    struct admin_command_request q;
+    char text[512];
+    council_new(&c, 1, 3);
+    council_start(&c);
+    council_settle(&c);
+    admin_command_request_init(&q);
+    q.kind = ADMIN_COMMAND_KIND_CONTROLLER_ADD;
+    q.node_id = 4;
+    q.host = slice_of_text(council_leader(&c) == 2 ? "controller3" : "controller2");
+    q.port = COUNCIL_PORT;
+    struct admin_command_response a = council_command(&c, &q);
+    assert_int_not_equal(a.error_code, 0);
+    slice_to_text(a.error_message, text, sizeof text);
+    assert_non_null(strstr(text, council_leader(&c) == 2
+                                     ? "controller3:9190: controller 3 answers there"
+                                     : "controller2:9190: controller 2 answers there"));
+    council_free(&c);
+}
+
 /* ---- growing ---- */
 
 static void one_grows_to_three_though_the_newcomers_started_first(void **state)
@@ -393,6 +470,40 @@ static void one_that_is_removed_votes_no_more(void **state)
     assert_int_equal(f.members_n, 4);
     assert_false(seat_is_ready(&c.seats[gone], why));
     assert_non_null(strstr(why, "or this one was removed"));
+    council_free(&c);
+}
+
+/* Removed before it began, and added again, while one controller hears neither: what that one says of its
+ * folder is of the past. */
+static void a_newcomer_that_was_removed_and_added_again_joins_under_its_last_id(void **state)
+{
+    struct council c;
+    struct admin_command_request q;
+    council_new(&c, 1, 4);
+    for (int i = 1; i <= 3; i++) assert_true(seat_start(&c.seats[i]));
+    council_settle(&c);
+    struct seat *newcomer = &c.seats[4], *late = &c.seats[council_leader(&c) % 3 + 1];
+    assert_true(seat_start(newcomer));
+    sim_run_for(c.sim, 1000);
+    assert_int_equal(council_add(&c, 4, -1).error_code, 0);
+    assert_false(metadata_group_is_started(newcomer->controller->metadata));
+    seat_kill(newcomer, SIM_KILL);
+    sim_run_for(c.sim, 1000); /* they all have heard of it */
+    for (int i = 1; i <= 3; i++)
+        if (i != late->n) sim_cut(late->process, c.seats[i].process, SIM_BOTH_WAYS);
+    admin_command_request_init(&q);
+    q.kind = ADMIN_COMMAND_KIND_CONTROLLER_REMOVE;
+    q.node_id = 4;
+    assert_int_equal(council_command(&c, &q).error_code, 0);
+    sim_run_for(c.sim, 3000);
+    assert_true(seat_start(newcomer));
+    sim_run_for(c.sim, 3000);
+    assert_int_equal(council_add(&c, 4, -1).error_code, 0);
+    sim_heal_all(c.sim);
+    sim_run_for(c.sim, 10000);
+    council_settle(&c);
+    assert_int_equal(council_voters(&c), 4);
+    council_agrees(&c);
     council_free(&c);
 }
 
@@ -527,14 +638,18 @@ int main(void)
         cmocka_unit_test(all_are_moved_and_find_each_other_where_their_files_say),
         cmocka_unit_test(one_without_a_majority_says_whom_it_cannot_reach),
         cmocka_unit_test(one_whose_disk_was_full_is_ready_again_by_itself),
+        cmocka_unit_test(one_whose_database_has_no_room_lets_another_lead),
         cmocka_unit_test(a_wiped_one_waits_and_joins_under_a_new_id),
         cmocka_unit_test(one_whose_metadata_alone_is_gone_does_not_begin),
+        cmocka_unit_test(one_that_forgot_how_it_was_founded_goes_on),
         cmocka_unit_test(a_member_that_is_added_again_stays_what_it_is),
         cmocka_unit_test(a_folder_that_was_a_member_is_not_added_again),
         cmocka_unit_test(an_old_copy_of_a_folder_does_not_vote),
         cmocka_unit_test(nobody_can_be_added_who_does_not_answer),
+        cmocka_unit_test(whoever_answers_instead_of_a_newcomer_is_named),
         cmocka_unit_test(one_grows_to_three_though_the_newcomers_started_first),
         cmocka_unit_test(one_that_is_removed_votes_no_more),
+        cmocka_unit_test(a_newcomer_that_was_removed_and_added_again_joins_under_its_last_id),
         cmocka_unit_test(proposals_in_flight_together_never_take_the_same_id),
         cmocka_unit_test(a_majority_confirms_who_leads),
         cmocka_unit_test(a_leader_that_is_cut_off_does_not_say_that_it_leads),

@@ -80,6 +80,25 @@ static void what_was_written_survives_a_power_loss(void **state)
     sim_single_free(&s);
 }
 
+/* Else one sector would cost the whole data folder. */
+static void the_twin_of_a_damaged_file_is_taken(void **state)
+{
+    static const char *const twins[] = { "data/founding", "data/founding.twin" };
+    for (size_t i = 0; i < 2; i++) {
+        struct sim_single s = a_folder();
+        struct founding_state x = a_state(FOUNDING_STARTED), read;
+        struct err err = { { 0 } };
+        assert_int_equal(founding_file_write(s.env, "data", &x, &err), STATUS_OK);
+        sim_disk_flip(s.disk, twins[i], 9, 1);
+        assert_int_equal(founding_file_read(s.env, "data", &read, &err), STATUS_OK);
+        assert_same(&read, &x);
+        sim_disk_remove(s.disk, twins[i]);
+        assert_int_equal(founding_file_read(s.env, "data", &read, &err), STATUS_OK);
+        assert_same(&read, &x);
+        sim_single_free(&s);
+    }
+}
+
 static size_t file_size(const struct sim_single *s)
 {
     size_t n;
@@ -101,6 +120,7 @@ static void every_bit_that_rots_is_found(void **state)
     struct founding_state x = a_state(FOUNDING_FOUNDED), read;
     struct err err = { { 0 } };
     assert_int_equal(founding_file_write(s.env, "data", &x, &err), STATUS_OK);
+    sim_disk_remove(s.disk, "data/founding.twin");
     for (size_t bit = 0; bit < 8 * file_size(&s); bit++) {
         sim_disk_flip(s.disk, "data/founding", bit / 8, bit % 8);
         assert_int_equal(founding_file_read(s.env, "data", &read, &err), STATUS_CORRUPT);
@@ -117,6 +137,7 @@ static void every_cut_is_found(void **state)
     struct founding_state x = a_state(FOUNDING_FOUNDED), read;
     struct err err = { { 0 } };
     assert_int_equal(founding_file_write(s.env, "data", &x, &err), STATUS_OK);
+    sim_disk_remove(s.disk, "data/founding.twin");
     for (size_t size = file_size(&s); size-- > 0;) {
         sim_disk_cut(s.disk, "data/founding", size);
         assert_int_equal(founding_file_read(s.env, "data", &read, &err), STATUS_CORRUPT);
@@ -161,6 +182,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_file_means_empty),
         cmocka_unit_test(what_was_written_survives_a_power_loss),
+        cmocka_unit_test(the_twin_of_a_damaged_file_is_taken),
         cmocka_unit_test(every_bit_that_rots_is_found),
         cmocka_unit_test(every_cut_is_found),
         cmocka_unit_test(a_crash_leaves_the_old_or_the_new_state),

@@ -320,6 +320,33 @@ static void a_delta_changes_adds_and_takes_away(void **state)
     end(&f);
 }
 
+/* With traffic every heartbeat tells of indexes, and a look at 50,000 partitions takes 70 ms. */
+static void records_that_are_written_are_no_news_for_the_planner(void **state)
+{
+    struct fixture f;
+    struct beat b;
+    bool wants_full;
+    begin(&f);
+    register_broker(&f, 1, 1);
+    an_empty_full_beat(&f, 1, 1);
+    size_t changes = f.changes;
+    for (uint64_t written = 100; written < 1000; written += 100) {
+        struct broker_heartbeat_member members[] = {
+            { .replica_id = 1, .broker_id = 1, .role = GROUP_ROLE_VOTER, .match_index = written },
+            { .replica_id = 2, .broker_id = 2, .role = GROUP_ROLE_VOTER, .match_index = written },
+        };
+        if (written == 900) members[1].match_index = 800; /* it has fallen behind */
+        beat_init(&f, &b, 1, 1, false);
+        leads(&b, 7, 1, 3);
+        b.replicas[0].members = (struct broker_heartbeat_member_array){ .at = members, .n = 2 };
+        b.replicas[0].last_index = b.replicas[0].commit_index = written;
+        assert_int_equal(say(&f, &b, &wants_full), STATUS_OK);
+        assert_int_equal(f.changes, changes + 1 + (written == 900));
+        assert_int_equal(seen(&f, 1)->replicas[0].last_index, written);
+    }
+    end(&f);
+}
+
 static void a_delta_out_of_sequence_changes_nothing_and_asks_for_all(void **state)
 {
     struct fixture f;
@@ -335,6 +362,67 @@ static void a_delta_out_of_sequence_changes_nothing_and_asks_for_all(void **stat
     assert_true(wants_full);
     assert_int_equal(seen(&f, 1)->replicas_n, 0);
     assert_true(sessions_is_alive(f.sessions, 1));
+    end(&f);
+}
+
+/* What was done since the last report is not in it yet, and not undone either. */
+static void a_heartbeat_that_tells_nothing_is_no_report(void **state)
+{
+    struct fixture f;
+    struct beat b;
+    bool wants_full;
+    begin(&f);
+    register_broker(&f, 1, 1);
+    an_empty_full_beat(&f, 1, 1);
+    uint64_t reported_ms = seen(&f, 1)->heard_ms;
+    sim_run_for(f.sim.sim, 100);
+    f.sequence++;
+    beat_init(&f, &b, 1, 1, false);
+    assert_int_equal(say(&f, &b, &wants_full), STATUS_OK);
+    assert_true(wants_full);
+    assert_int_equal(seen(&f, 1)->heard_ms, reported_ms);
+    an_empty_full_beat(&f, 1, 1);
+    assert_int_equal(seen(&f, 1)->heard_ms, reported_ms + 100);
+    end(&f);
+}
+
+/* Its answer was late: so it is sent again, with the number that it had. */
+static void a_delta_that_comes_twice_is_no_gap(void **state)
+{
+    struct fixture f;
+    struct beat b;
+    bool wants_full;
+    begin(&f);
+    register_broker(&f, 1, 1);
+    an_empty_full_beat(&f, 1, 1);
+    beat_init(&f, &b, 1, 1, false);
+    hosts(&b, 1001, 1);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(say(&f, &b, &wants_full), STATUS_OK);
+        assert_false(wants_full);
+    }
+    beat_init(&f, &b, 1, 1, false);
+    assert_int_equal(say(&f, &b, &wants_full), STATUS_OK);
+    assert_false(wants_full);
+    assert_int_equal(seen(&f, 1)->replicas_n, 1);
+    end(&f);
+}
+
+/* A connection that was given up may still be read: its last words are older than the next one's first. */
+static void a_full_report_that_comes_late_changes_nothing(void **state)
+{
+    struct fixture f;
+    struct beat old, b;
+    bool wants_full;
+    begin(&f);
+    register_broker(&f, 1, 1);
+    beat_init(&f, &old, 1, 1, true);
+    assert_int_equal(say(&f, &old, &wants_full), STATUS_OK);
+    beat_init(&f, &b, 1, 1, false);
+    hosts(&b, 1001, 1);
+    assert_int_equal(say(&f, &b, &wants_full), STATUS_OK);
+    assert_int_equal(say(&f, &old, &wants_full), STATUS_OK);
+    assert_int_equal(seen(&f, 1)->replicas_n, 1);
     end(&f);
 }
 
@@ -404,6 +492,35 @@ static void the_higher_term_leads(void **state)
     end(&f);
 }
 
+/* Very many clients, each with a batch under way: the end of the log is always far ahead of everybody. */
+static void under_load_who_keeps_up_has_caught_up(void **state)
+{
+    const struct membership_row rows[] = {
+        { .replica_id = 1, .node_id = 1, .created = true, .runs = true },
+        { .replica_id = 2, .node_id = 2, .created = true, .runs = true },
+    };
+    struct broker_heartbeat_member members[] = {
+        { .replica_id = 1, .broker_id = 1, .role = GROUP_ROLE_VOTER, .match_index = 9990 },
+        { .replica_id = 2, .broker_id = 2, .role = GROUP_ROLE_STANDBY, .match_index = 9100 },
+    };
+    struct membership_step step;
+    struct fixture f;
+    struct beat b;
+    bool wants_full;
+    begin(&f);
+    register_broker(&f, 1, 1);
+    beat_init(&f, &b, 1, 1, true);
+    leads(&b, 1001, 1, 2);
+    b.replicas[0].is_configuration_committed = true;
+    b.replicas[0].last_index = 10000;
+    b.replicas[0].commit_index = 9000;
+    b.replicas[0].members = (struct broker_heartbeat_member_array){ .at = members, .n = 2 };
+    assert_int_equal(say(&f, &b, &wants_full), STATUS_OK);
+    membership_next(rows, 2, &seen_group_find(seen(&f, 1), 1001)->leader, 0, &step);
+    assert_int_equal(step.kind, MEMBERSHIP_PROMOTE);
+    end(&f);
+}
+
 static void a_leader_without_an_entry_of_its_term_is_none_yet(void **state)
 {
     struct fixture f;
@@ -434,6 +551,32 @@ static void who_steps_down_leads_no_more(void **state)
     beat_init(&f, &b, 1, 1, true);
     leads(&b, 1001, 11, 7);
     assert_int_equal(say(&f, &b, &wants_full), STATUS_OK);
+    beat_init(&f, &b, 1, 1, false);
+    hosts(&b, 1001, 11);
+    assert_int_equal(say(&f, &b, &wants_full), STATUS_OK);
+    assert_false(sessions_leader(f.sessions, 1001, &who, &term));
+    end(&f);
+}
+
+/* One that leads is replaced by another on the same broker: until that one has copied all, it leads on. */
+static void a_replica_beside_the_leader_on_its_broker_takes_nothing_from_it(void **state)
+{
+    struct fixture f;
+    struct beat b;
+    bool wants_full;
+    int32_t who;
+    uint32_t term;
+    begin(&f);
+    register_broker(&f, 1, 1);
+    beat_init(&f, &b, 1, 1, true);
+    leads(&b, 1001, 11, 7);
+    hosts(&b, 1001, 14);
+    assert_int_equal(say(&f, &b, &wants_full), STATUS_OK);
+    assert_true(sessions_leader(f.sessions, 1001, &who, &term));
+    beat_init(&f, &b, 1, 1, false);
+    b.gone[b.q.gone.n++] = (struct broker_heartbeat_gone){ 1001, 14 };
+    assert_int_equal(say(&f, &b, &wants_full), STATUS_OK);
+    assert_true(sessions_leader(f.sessions, 1001, &who, &term));
     beat_init(&f, &b, 1, 1, false);
     hosts(&b, 1001, 11);
     assert_int_equal(say(&f, &b, &wants_full), STATUS_OK);
@@ -488,12 +631,18 @@ int main(void)
         cmocka_unit_test(another_leader_begins_with_nobody),
         cmocka_unit_test(replicas_are_sorted_for_the_planner),
         cmocka_unit_test(a_delta_changes_adds_and_takes_away),
+        cmocka_unit_test(records_that_are_written_are_no_news_for_the_planner),
         cmocka_unit_test(a_delta_out_of_sequence_changes_nothing_and_asks_for_all),
+        cmocka_unit_test(a_heartbeat_that_tells_nothing_is_no_report),
+        cmocka_unit_test(a_delta_that_comes_twice_is_no_gap),
+        cmocka_unit_test(a_full_report_that_comes_late_changes_nothing),
         cmocka_unit_test(a_full_report_forgets_what_it_does_not_name),
         cmocka_unit_test(a_new_run_begins_with_nothing),
         cmocka_unit_test(the_higher_term_leads),
+        cmocka_unit_test(under_load_who_keeps_up_has_caught_up),
         cmocka_unit_test(a_leader_without_an_entry_of_its_term_is_none_yet),
         cmocka_unit_test(who_steps_down_leads_no_more),
+        cmocka_unit_test(a_replica_beside_the_leader_on_its_broker_takes_nothing_from_it),
         cmocka_unit_test(a_new_run_leads_nothing_yet),
         cmocka_unit_test(the_feature_level_is_that_of_the_oldest),
     };

@@ -12,6 +12,7 @@
 #include "proto/gen/broker_heartbeat.h"
 #include "proto/gen/broker_register.h"
 #include "proto/gen/change_replica.h"
+#include "proto/gen/controller_discover.h"
 #include "proto/gen/get_topic_metadata.h"
 #include "proto/gen/start_partition_raft_group.h"
 #include "proto/gen/stop_partition_raft_group.h"
@@ -41,6 +42,7 @@ struct one_broker {
     uint64_t sequence;
     uint64_t erased[8];
     size_t erased_n;
+    size_t strangers_n; /* as a controller counts them */
 };
 
 struct world {
@@ -131,9 +133,11 @@ static inline void handle_heartbeat(struct request *take_r)
     b->farewells += q.is_shutting_down;
     broker_heartbeat_response_init(&a);
     a.error_code = status_code(x->refuse_heartbeat);
+    a.term = 3;
     if (x->refuse_heartbeat == STATUS_OK) {
         a.wants_full = !q.is_full && q.sequence != b->sequence + 1;
         b->sequence = q.sequence;
+        if (q.is_full || q.strangers.n > 0) b->strangers_n = q.strangers.n;
         remember(b, &q);
         for (uint32_t i = 0; i < q.erased.n && b->erased_n < 8; i++)
             b->erased[b->erased_n++] = q.erased.at[i].replica_id;
@@ -174,6 +178,7 @@ static inline void handle_poll(struct request *take_r)
         return;
     }
     take_r->on_gone = poll_gone;
+    request_let_pass(take_r);
     for (size_t i = 0; i < 16; i++)
         if (x->polls[i] == NULL) {
             x->polls[i] = take_r;
@@ -193,7 +198,21 @@ static inline void handle_ids(struct request *take_r)
     request_answer(take_r, &w);
 }
 
+static inline void handle_discover(struct request *take_r)
+{
+    struct controller_discover_response a;
+    struct writer w;
+    controller_discover_response_init(&a);
+    a.cluster_id = world_of(take_r)->cluster;
+    a.node_id = a.leader_id = 1;
+    a.term = 3;
+    request_begin_answer(take_r, &w);
+    controller_discover_response_encode(&w, 0, &a);
+    request_answer(take_r, &w);
+}
+
 static const struct api_row controller_rows[] = {
+    { API_CONTROLLER_DISCOVER, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_discover, NULL },
     { API_GET_TOPIC_METADATA, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle_poll, NULL },
     { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, NULL, fake_handle_hello, NULL },
     { API_BROKER_REGISTER, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle_register, NULL },

@@ -20,7 +20,8 @@ struct fake_controller {
     struct identity identity;
     struct acquaintances *known;
     int hellos;
-    void *test; /* the handlers' */
+    const char *refuses; /* every hello, with these words; NULL = none */
+    void *test;          /* the handlers' */
 };
 
 static inline struct fake_controller *fake_of(const struct request *r)
@@ -36,7 +37,7 @@ static inline enum status fake_authorize(void *owner, const struct request *r, s
 static inline const char *fake_may_greet(void *arg, const struct greeting *theirs,
                                          const struct caller *caller)
 {
-    return NULL;
+    return ((struct fake_controller *)arg)->refuses;
 }
 
 static inline void fake_caller_gone(void *owner, struct caller *caller)

@@ -46,6 +46,7 @@ static inline struct cluster_image images_full(struct arena *a, uint64_t version
     x.controllers.at[0].host = slice_of_text("controller");
     x.controllers.at[0].port = 9092;
     x.controllers.at[0].role = GROUP_ROLE_VOTER;
+    x.controllers.at[0].folder_id = (struct uuid){ { 0xee } }; /* fake_controller */
     return x;
 }
 

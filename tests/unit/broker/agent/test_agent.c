@@ -192,6 +192,35 @@ static void a_refused_registration_is_said_once_and_tried_again(void **state)
     assert_true(agent_is_registered(b->b->agent));
 }
 
+/* Else who upgrades one broker after the other goes on with the next. */
+static void a_broker_that_the_controllers_refuse_is_not_ready(void **state)
+{
+    struct world *x = *state;
+    struct one_broker *b = &x->brokers[0];
+    char reason[256];
+    struct cluster_image image = image_with_topic(x, 10);
+    image_set(x, &image);
+    assert_true(agent_is_ready(b->b->agent, reason));
+
+    x->refuse_registration = STATUS_DENIED;
+    broker_restart(b, SIM_KILL);
+    sim_run_for(x->sim, 3000);
+    assert_false(agent_is_ready(b->b->agent, reason));
+    assert_non_null(strstr(reason, "registration refused: because the test says so"));
+    x->refuse_registration = STATUS_OK;
+    sim_run_for(x->sim, 3000);
+    assert_true(agent_is_ready(b->b->agent, reason));
+
+    x->controller.refuses = "it was removed";
+    broker_restart(b, SIM_KILL);
+    sim_run_for(x->sim, 3000);
+    assert_false(agent_is_ready(b->b->agent, reason));
+    assert_non_null(strstr(reason, "it was removed"));
+    x->controller.refuses = NULL;
+    sim_run_for(x->sim, 3000);
+    assert_true(agent_is_ready(b->b->agent, reason));
+}
+
 static void a_held_broker_says_so_until_its_folder_is_accepted(void **state)
 {
     struct world *x = *state;
@@ -469,6 +498,24 @@ static void an_erased_replica_is_reported_and_never_comes_back(void **state)
     assert_int_equal(start_replica(x, 1, 7).error_code, STATUS_DELETED);
     sim_run_for(x->sim, 5000);
     assert_int_equal(b->erased_n, 1); /* said once it was heard */
+}
+
+static void the_last_folder_that_nobody_knew_is_said_to_be_gone(void **state)
+{
+    struct world *x = *state;
+    struct one_broker *b = &x->brokers[0];
+    char topic[UUID_TEXT_SIZE], path[128];
+    uuid_to_text(images_uuid(1), topic);
+    snprintf(path, sizeof path, "data/partitions/%s-0-7", topic);
+    broker_kill(b, SIM_KILL);
+    sim_process_restart(b->process);
+    assert_int_equal(env_path_make_folder(sim_process_env(b->process), path), STATUS_OK);
+    broker_start(b);
+    sim_run_for(x->sim, 5000);
+    assert_int_equal(b->strangers_n, 1);
+    assert_true(stop_replica(x, 1, 7, true).is_success);
+    sim_run_for(x->sim, 2000);
+    assert_int_equal(b->strangers_n, 0);
 }
 
 /* A tombstone that was obeyed is durable before the folder moves, whatever the moment of the crash. */
@@ -798,6 +845,7 @@ int main(void)
         TEST(a_session_that_ended_is_begun_anew_with_a_full_report, setup),
         TEST(another_clusters_controllers_are_refused_and_that_is_said, setup),
         TEST(a_refused_registration_is_said_once_and_tried_again, setup_none),
+        TEST(a_broker_that_the_controllers_refuse_is_not_ready, setup),
         TEST(a_held_broker_says_so_until_its_folder_is_accepted, setup_none),
         TEST(a_clean_stop_says_farewell, setup),
         TEST(a_stop_without_controllers_takes_no_time, setup),
@@ -813,6 +861,7 @@ int main(void)
         TEST(without_room_for_the_fence_a_command_is_not_obeyed, setup),
         TEST(a_stop_keeps_the_folder_and_says_so_when_nothing_runs, setup),
         TEST(an_erased_replica_is_reported_and_never_comes_back, setup),
+        TEST(the_last_folder_that_nobody_knew_is_said_to_be_gone, setup),
         TEST(a_crash_while_erasing_never_brings_the_replica_back, setup),
         TEST(a_survivor_goes_on_under_a_new_id_and_never_again_under_the_old, setup),
         TEST(a_survivor_that_missed_elections_is_known_to_lead_all_the_same, setup),

@@ -158,7 +158,7 @@ static void a_crash_at_any_moment_forgets_nothing_that_was_obeyed(void **state)
     for (uint64_t at = 1; at < 40; at++) {
         uint64_t index = at * 10, replica_id = at;
         struct pass p = { 0 };
-        sim_disk_crash_at(x->s.disk, at % 12 + 1, SIM_CRASH_LOSES_CACHE);
+        sim_disk_crash_at(x->s.disk, at % 22 + 1, SIM_CRASH_LOSES_CACHE);
         erase_start(x, &p, index, replica_id);
         sim_run_for(x->s.sim, 2000);
         bool was_obeyed = p.called == 1 && p.result == STATUS_OK;
@@ -183,7 +183,7 @@ static void passes_of_one_turn_share_a_write(void **state)
     for (int i = 0; i < 5; i++) pass_start(x, &p[i], 3, (uint64_t)(60 + i));
     sim_single_settle(&x->s);
     for (int i = 0; i < 5; i++) assert_int_equal(p[i].result, STATUS_OK);
-    assert_int_equal(sim_disk_ops(x->s.disk, SIM_OP_SYNC) - syncs, 1);
+    assert_int_equal(sim_disk_ops(x->s.disk, SIM_OP_SYNC) - syncs, 2); /* its twin's, too */
 }
 
 static void a_place_that_is_durable_already_passes_without_a_write(void **state)
@@ -223,6 +223,22 @@ static void a_failed_sync_ends_the_process(void **state)
     reboot(x, SIM_KILL);
 }
 
+/* Else one sector would cost the whole data folder. */
+static void a_damaged_file_is_written_anew_from_its_twin(void **state)
+{
+    struct fixture *x = *state;
+    struct pass p = { 0 };
+    static const char *const twins[] = { "data/fence", "data/fence.twin", "data/fence" };
+    erase_start(x, &p, 50, 7);
+    sim_single_settle(&x->s);
+    for (size_t i = 0; i < 3; i++) {
+        sim_disk_flip(x->s.disk, twins[i], 20, 3);
+        reboot(x, SIM_POWER_LOSS);
+        assert_true(fence_is_tombstoned(x->f, 1001, 7));
+        assert_int_equal(check(x, 3, 49), STATUS_FENCED);
+    }
+}
+
 static void every_damaged_byte_of_the_file_is_refused(void **state)
 {
     struct fixture *x = *state;
@@ -232,6 +248,7 @@ static void every_damaged_byte_of_the_file_is_refused(void **state)
     sim_single_settle(&x->s);
     free(sim_disk_read(x->s.disk, "data/fence", &n));
     assert_true(n > 40);
+    sim_disk_remove(x->s.disk, "data/fence.twin");
     for (size_t i = 0; i < n; i++) {
         struct fence_post *f = NULL;
         sim_disk_flip(x->s.disk, "data/fence", i, (unsigned)(i % 8));
@@ -248,11 +265,6 @@ static void every_damaged_byte_of_the_file_is_refused(void **state)
     }
 }
 
-static void count(void *arg, const struct fence_tombstone *t)
-{
-    *(size_t *)arg += t->is_erased ? 1000000 : 1;
-}
-
 static void tombstones_of_erased_folders_are_kept_to_a_bound_others_always(void **state)
 {
     struct fixture *x = *state;
@@ -264,11 +276,31 @@ static void tombstones_of_erased_folders_are_kept_to_a_bound_others_always(void 
     /* the first stays unerased, all others are gone from the disk */
     for (uint64_t i = 1; i < FENCE_ERASED_KEPT + MORE; i++) fence_erased(x->f, 1001, i + 1);
     size_t n = 0;
-    fence_each_tombstone(x->f, count, &n);
-    assert_int_equal(n, (size_t)FENCE_ERASED_KEPT * 1000000 + 1);
+    for (uint64_t i = 0; i < FENCE_ERASED_KEPT + MORE; i++)
+        n += fence_is_tombstoned(x->f, 1001, i + 1);
+    assert_int_equal(n, FENCE_ERASED_KEPT + 1);
     assert_true(fence_is_tombstoned(x->f, 1001, 1));
     assert_false(fence_is_tombstoned(x->f, 1001, 2));
     assert_true(fence_is_tombstoned(x->f, 1001, FENCE_ERASED_KEPT + MORE));
+}
+
+/* The controllers do not ask for them again: nobody would find out later. */
+static void what_is_gone_from_the_disk_is_gone_also_to_the_next_start(void **state)
+{
+    struct fixture *x = *state;
+    static struct pass p[FENCE_ERASED_KEPT];
+    uint64_t n = 0, last = 0;
+    for (uint64_t boot = 0; boot < 3; boot++, last += FENCE_ERASED_KEPT) {
+        memset(p, 0, sizeof p);
+        for (uint64_t i = 0; i < FENCE_ERASED_KEPT; i++)
+            erase_start(x, &p[i], 50 + boot, last + i + 1);
+        sim_single_settle(&x->s);
+        for (uint64_t i = 0; i < FENCE_ERASED_KEPT; i++) fence_erased(x->f, 1001, last + i + 1);
+        sim_single_settle(&x->s);
+        reboot(x, SIM_KILL);
+    }
+    for (uint64_t i = 1; i <= last; i++) n += fence_is_tombstoned(x->f, 1001, i);
+    assert_int_equal(n, FENCE_ERASED_KEPT);
 }
 
 static void set_flag(void *arg)
@@ -303,8 +335,10 @@ int main(void)
         TEST(a_place_that_is_durable_already_passes_without_a_write),
         TEST(without_room_nothing_is_obeyed_until_there_is_some),
         TEST(a_failed_sync_ends_the_process),
+        TEST(a_damaged_file_is_written_anew_from_its_twin),
         TEST(every_damaged_byte_of_the_file_is_refused),
         TEST(tombstones_of_erased_folders_are_kept_to_a_bound_others_always),
+        TEST(what_is_gone_from_the_disk_is_gone_also_to_the_next_start),
         TEST(closing_waits_for_the_running_write),
     };
 #undef TEST

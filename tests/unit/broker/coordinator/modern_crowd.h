@@ -26,6 +26,7 @@ struct consumer {
     char id[32];
     const char *instance, *regex, *assignor;
     const char *topics[4];
+    uint32_t unknown; /* and so many that do not exist */
     int32_t epoch;
     bool is_slow; /* goes on using what it should let go of */
     struct topic_partition uses[USES_MAX];
@@ -184,11 +185,13 @@ static inline void crowd_say_uses(struct consumer *c)
 
 static inline void crowd_say_topics(struct consumer *c)
 {
-    c->q.subscribed_topic_names.at = arena_array(&c->arena, 4, sizeof(struct slice));
-    c->q.subscribed_topic_names.is_null = false;
+    struct string_array *names = &c->q.subscribed_topic_names;
+    names->at = arena_array(&c->arena, 4 + c->unknown, sizeof *names->at);
+    names->is_null = false;
     for (int i = 0; i < 4 && c->topics[i] != NULL; i++)
-        c->q.subscribed_topic_names.at[c->q.subscribed_topic_names.n++] =
-            slice_of_text(c->topics[i]);
+        names->at[names->n++] = slice_of_text(c->topics[i]);
+    for (uint32_t i = 0; i < c->unknown; i++)
+        names->at[names->n++] = slice_of_text(arena_printf(&c->arena, "unknown%u", i));
     c->q.subscribed_topic_regex = slice_of_text(c->regex);
 }
 

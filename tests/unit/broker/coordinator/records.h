@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_TESTS_UNIT_BROKER_COORDINATOR_RECORDS_H
 #define FLOTILLA_TESTS_UNIT_BROKER_COORDINATOR_RECORDS_H
 
+#include "broker/coordinator/ledger.h"
 #include "broker/coordinator/stored.h"
 #include "common/base/assert.h"
 #include "proto/gen/coordinator_value.h"
@@ -58,6 +59,11 @@ static inline struct coordinator_key key_of_group(const char *group)
 {
     return (struct coordinator_key){ .kind = COORDINATOR_KEY_GROUP_METADATA,
                                      .group_metadata = { slice_of_text(group) } };
+}
+
+static inline struct buf *bytes_of_ledger(const struct ledger *l)
+{
+    return ledger_content.save(ledger_content.freeze(l));
 }
 
 #endif

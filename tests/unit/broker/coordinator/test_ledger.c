@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "broker/coordinator/erasure.h"
 #include "broker/coordinator/ledger.h"
 #include "tests/unit/broker/coordinator/records.h"
 
@@ -102,6 +103,20 @@ static void what_nothing_is_left_of_is_forgotten(void **state)
     assert_int_equal(ledger_bytes(l), 0);
 }
 
+/* The others need not move up: of 50,000 that took 3 s, on every replica at once. */
+static void what_is_erased_whole_goes_from_the_end(void **state)
+{
+    enum { PARTITIONS = 5 };
+    struct ledger *l = *state;
+    struct coordinator_key keys[PARTITIONS];
+    for (int32_t i = 0; i < PARTITIONS; i++) commit(l, "g", "t", i, 7);
+    const struct ledger_group *g = ledger_group(l, slice_of_text("g"));
+    assert_int_equal(ledger_keys(g), PARTITIONS);
+    ledger_keys_fill(g, keys);
+    for (int32_t i = 0; i < PARTITIONS; i++)
+        assert_int_equal(keys[i].offset_commit.partition, PARTITIONS - 1 - i);
+}
+
 static void put_group(struct ledger *l, const char *group, int32_t generation)
 {
     struct group_metadata_value v = { .protocol_type = slice_of_text("consumer"),
@@ -147,10 +162,10 @@ static void a_saved_ledger_is_the_same_when_it_is_loaded(void **state)
         commit(l, group, i % 3 == 0 ? "t" : "u", i, 100 + i);
         put_group(l, group, i);
     }
-    struct buf *bytes = ledger_content.save(l);
+    struct buf *bytes = bytes_of_ledger(l);
     struct ledger *copy = ledger_content.begin();
     assert_int_equal(ledger_content.load(copy, buf_slice(bytes)), STATUS_OK);
-    struct buf *again = ledger_content.save(copy);
+    struct buf *again = bytes_of_ledger(copy);
     assert_true(slice_equal(buf_slice(bytes), buf_slice(again)));
     assert_int_equal(ledger_offsets(copy), 50);
     assert_int_equal(committed(copy, "g3", "t", 24), 124);
@@ -167,6 +182,27 @@ static void a_saved_ledger_is_the_same_when_it_is_loaded(void **state)
     ledger_content.end(copy);
     buf_unref(again);
     buf_unref(bytes);
+}
+
+/* A job saves it, and that takes a while. */
+static void a_ledger_is_saved_as_it_was_when_it_was_frozen(void **state)
+{
+    struct ledger *l = *state;
+    struct group_metadata_value value = { .protocol_type = slice_of_text("consumer") };
+    struct stored record = { key_of_group("g"), &value };
+    commit(l, "g", "t", 0, 5);
+    commit(l, "h", "t", 1, 6);
+    assert_int_equal(apply(l, &record, 1), STATUS_OK);
+    struct buf *before = bytes_of_ledger(l);
+    void *frozen = ledger_content.freeze(l);
+    commit(l, "g", "t", 0, 7);
+    commit(l, "g", "t", 1, 8);
+    forget(l, key_of_offset("h", "t", 1));
+    forget(l, key_of_group("g"));
+    struct buf *saved = ledger_content.save(frozen);
+    assert_true(slice_equal(buf_slice(saved), buf_slice(before)));
+    buf_unref(saved);
+    buf_unref(before);
 }
 
 static void an_offset_that_a_client_gave_a_date_keeps_it(void **state)
@@ -211,8 +247,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_last_commit_of_a_partition_counts),
         TEST(what_nothing_is_left_of_is_forgotten),
+        TEST(what_is_erased_whole_goes_from_the_end),
         TEST(other_records_are_kept_as_they_stand_in_the_log),
         TEST(a_saved_ledger_is_the_same_when_it_is_loaded),
+        TEST(a_ledger_is_saved_as_it_was_when_it_was_frozen),
         TEST(an_offset_that_a_client_gave_a_date_keeps_it),
         TEST(a_record_of_the_future_is_refused),
     };

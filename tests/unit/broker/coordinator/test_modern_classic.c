@@ -20,16 +20,16 @@ static void on_joined(struct classic_wait *w)
     c->generation = c->join.a.generation_id;
 }
 
-/* What it says under a protocol ends with the protocol's name. */
+/* It reads the topic "new"; what it says under a protocol ends with the protocol's name. */
 static struct join_group_protocol says(struct crowd *f, const char *protocol)
 {
-    static const char nothing[10]; /* version 0, no topics, no data */
+    static const char reads[15] = "\0\0\0\0\0\1\0\3new\xff\xff\xff\xff";
     size_t n = strlen(protocol);
-    uint8_t *text = arena_alloc(&f->images, sizeof nothing + n);
-    memcpy(text, nothing, sizeof nothing);
-    memcpy(text + sizeof nothing, protocol, n);
+    uint8_t *text = arena_alloc(&f->images, sizeof reads + n);
+    memcpy(text, reads, sizeof reads);
+    memcpy(text + sizeof reads, protocol, n);
     return (struct join_group_protocol){ slice_of_text(protocol),
-                                         slice_of(text, sizeof nothing + n) };
+                                         slice_of(text, sizeof reads + n) };
 }
 
 static int join_classic(struct crowd *f, struct classic *c, const char *id, const char *first,
@@ -91,6 +91,42 @@ static void left_to_themselves_they_go_on_by_it_in_the_generation_that_they_know
     arena_close(&arena);
 }
 
+static int hear_classic(struct crowd *f, const struct classic *c)
+{
+    struct heartbeat_request q;
+    heartbeat_request_init(&q);
+    q.member_id = c->q.member_id;
+    q.generation_id = c->generation;
+    int heard = modern_group_hear(f->g, &q, f->now_ms);
+    crowd_settle(f);
+    return heard;
+}
+
+/* It cannot tell them that topic's name: who came again would lose it. */
+static void a_new_coordinator_that_has_not_heard_of_a_topic_calls_nobody_again(void **state)
+{
+    static const struct topic_config defaults;
+    struct crowd *f = *state;
+    struct cluster *newer = f->cluster;
+    struct classic a;
+    crowd_topic(f, "new", 2, 3);
+    assert_int_equal(join(f, consumer(f, "modern")), KAFKA_NONE);
+    assert_int_equal(join_classic(f, &a, "a", "range", NULL), KAFKA_NONE);
+    assert_int_equal(hear_classic(f, &a), KAFKA_NONE);
+    uint64_t version = f->version;
+    f->version = 0;
+    f->all.cluster = f->cluster = cluster_new(&defaults);
+    crowd_topic(f, "orders", 1, 4);
+    take_over(f);
+    assert_int_equal(hear_classic(f, &a), KAFKA_NONE);
+    cluster_free(f->cluster);
+    f->all.cluster = f->cluster = newer;
+    f->version = version;
+    assert_int_equal(hear_classic(f, &a), KAFKA_NONE);
+    crowd_topic(f, "new", 2, 4);
+    assert_int_equal(hear_classic(f, &a), KAFKA_REBALANCE_IN_PROGRESS);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, crowd_setup, crowd_teardown)
 
 int main(void)
@@ -98,6 +134,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(all_know_a_protocol_in_common),
         TEST(left_to_themselves_they_go_on_by_it_in_the_generation_that_they_know),
+        TEST(a_new_coordinator_that_has_not_heard_of_a_topic_calls_nobody_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

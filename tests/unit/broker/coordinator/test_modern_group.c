@@ -377,6 +377,24 @@ static void who_reads_less_while_it_lets_go_lets_go_of_that_too(void **state)
     assert_int_equal(m->state, MODERN_UNREVOKED);
 }
 
+/* Its coordinator looks for what it matches once more, and ends before anybody else does. */
+static void who_changes_its_pattern_while_it_lets_go_ends_no_coordinator(void **state)
+{
+    struct crowd *f = *state;
+    struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
+    a->topics[0] = NULL;
+    a->regex = "order.*";
+    join(f, a);
+    join(f, b);
+    a->is_slow = true;
+    beat(f, a);
+    a->regex = "ord.*";
+    beat(f, a);
+    assert_int_equal(modern_find(f->g, slice_of_text("a"))->state, MODERN_UNREVOKED);
+    take_over(f);
+    assert_int_equal(facts(f).members, 2);
+}
+
 static void who_reads_nothing_disturbs_nobody(void **state)
 {
     struct crowd *f = *state;
@@ -570,6 +588,91 @@ static void who_has_what_another_has_in_the_ledger_comes_again(void **state)
     assert_int_equal(facts(f).members, 1);
 }
 
+/* It is cut off from the controllers, or has just started, and another coordinated before. */
+static void a_new_coordinator_that_has_not_heard_of_a_topic_takes_it_from_nobody(void **state)
+{
+    static const struct topic_config defaults;
+    struct crowd *f = *state;
+    struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
+    struct cluster *newer = f->cluster;
+    crowd_topic(f, "new", 2, 3);
+    a->topics[1] = "new";
+    join(f, a);
+    assert_int_equal(a->uses_n, 7);
+    uint64_t version = f->version;
+    f->version = 0;
+    f->all.cluster = f->cluster = cluster_new(&defaults);
+    crowd_topic(f, "orders", 1, 4);
+    take_over(f);
+    calm(f, 3);
+    assert_int_equal(a->uses_n, 7);
+    join(f, b);
+    calm(f, 3);
+    assert_int_equal(a->uses_n + b->uses_n, 7);
+    cluster_free(f->cluster);
+    f->all.cluster = f->cluster = newer;
+    f->version = version;
+    b->topics[1] = "new";
+    calm(f, 5);
+    assert_int_equal(a->uses_n + b->uses_n, 7);
+    assert_nobody_shares(f);
+}
+
+/* Each new target is a look at all that all of them read: a thousand took 13 s of the loop. */
+static void many_that_come_at_once_to_many_topics_share_a_target(void **state)
+{
+    enum { TOPICS = 1000, MEMBERS = 40 };
+    static struct consumer *members[MEMBERS];
+    static char names[TOPICS][16], ids[MEMBERS][16];
+    struct crowd *f = *state;
+    f->all.members_max = MEMBERS;
+    for (int i = 0; i < TOPICS; i++) {
+        struct err err;
+        struct cluster_image x = images_delta(++f->version);
+        snprintf(names[i], sizeof names[i], "t%d", i);
+        images_add_topic(&x, &f->images, names[i], (uint8_t)i, 100000u + 10u * (unsigned)i, 1);
+        x.topics.at[0].topic_id.bytes[3] = (uint8_t)(1 + i / 256);
+        assert_int_equal(cluster_apply(f->cluster, &x, &err), STATUS_OK);
+    }
+    for (int i = 0; i < MEMBERS; i++) {
+        snprintf(ids[i], sizeof ids[i], "m%d", i);
+        members[i] = consumer(f, ids[i]);
+        members[i]->topics[0] = NULL;
+        members[i]->regex = "t.*";
+        members[i]->is_slow = true; /* it need not remember them */
+        assert_int_equal(join(f, members[i]), KAFKA_NONE);
+        assert_true(members[i]->epoch > 0);
+    }
+    assert_int_equal(facts(f).epoch, MEMBERS + 1);
+    assert_in_range(facts(f).target_epoch, 2, MEMBERS * 3 / 4);
+    assert_int_equal(modern_find(f->g, slice_of_text(ids[MEMBERS - 1]))->target.n, 0);
+    pass(f, 5000);
+    assert_int_equal(beat(f, members[MEMBERS - 1]), KAFKA_NONE);
+    assert_int_equal(facts(f).target_epoch, facts(f).epoch);
+    assert_int_equal(modern_find(f->g, slice_of_text(ids[MEMBERS - 1]))->target.n,
+                     TOPICS / MEMBERS);
+}
+
+/* They are looked for all the same: 500 members that named 8,000 took 25 s of the loop. */
+static void many_that_name_topics_that_do_not_exist_share_a_target_too(void **state)
+{
+    enum { MEMBERS = 40, NAMES = 1000 };
+    struct crowd *f = *state;
+    char id[16];
+    f->all.members_max = MEMBERS;
+    for (int i = 0; i < MEMBERS; i++) {
+        snprintf(id, sizeof id, "m%d", i);
+        struct consumer *c = consumer(f, id);
+        c->unknown = NAMES;
+        assert_int_equal(join(f, c), KAFKA_NONE);
+    }
+    assert_int_equal(facts(f).epoch, MEMBERS + 1);
+    assert_in_range(facts(f).target_epoch, 2, MEMBERS * 3 / 4);
+    pass(f, 5000);
+    calm(f, 3);
+    assert_int_equal(facts(f).target_epoch, facts(f).epoch);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -594,12 +697,16 @@ int main(void)
         TEST(a_pattern_reads_topics_that_come_later),
         TEST(who_reads_something_else_gets_something_else),
         TEST(who_reads_less_while_it_lets_go_lets_go_of_that_too),
+        TEST(who_changes_its_pattern_while_it_lets_go_ends_no_coordinator),
         TEST(who_reads_nothing_disturbs_nobody),
         TEST(members_choose_the_assignor_by_majority),
         TEST(an_answer_waits_until_what_it_tells_is_stored),
         TEST(a_store_that_failed_is_made_good_by_the_next),
         TEST(after_a_store_that_failed_no_more_is_stored_than_was_in_it),
         TEST(a_new_coordinator_goes_on_and_nobody_notices),
+        TEST(a_new_coordinator_that_has_not_heard_of_a_topic_takes_it_from_nobody),
+        TEST(many_that_come_at_once_to_many_topics_share_a_target),
+        TEST(many_that_name_topics_that_do_not_exist_share_a_target_too),
         TEST(whatever_they_do_nobody_shares_a_partition),
         TEST(stores_that_fail_make_nobody_share_a_partition),
     };

@@ -53,9 +53,9 @@ static void commit(struct trio *t, int32_t partition, int64_t offset)
 static void assert_even(struct trio *t, size_t offsets)
 {
     trio_run(t, 500);
-    struct buf *first = ledger_content.save(ledger_at(t, 1));
+    struct buf *first = bytes_of_ledger(ledger_at(t, 1));
     for (int i = 1; i <= 3; i++) {
-        struct buf *bytes = ledger_content.save(ledger_at(t, i));
+        struct buf *bytes = bytes_of_ledger(ledger_at(t, i));
         assert_int_equal(ledger_offsets(ledger_at(t, i)), offsets);
         assert_true(slice_equal(buf_slice(bytes), buf_slice(first)));
         buf_unref(bytes);

@@ -25,6 +25,7 @@ struct scene {
     struct kafka *k;
     size_t at; /* the broker that is asked, as kafka_at says */
     int16_t replication;
+    int16_t version;                  /* of the next fetch; 0: the newest */
     struct uuid full, empty, unknown; /* full: three batches of one record of 1000 bytes */
     struct fetch_request q;           /* what the next fetch asks */
     struct fetch_topic topics[PARTS_MAX];
@@ -46,6 +47,8 @@ struct seen {
     uint32_t batches;
     int32_t nearest;        /* preferred read replica of the first partition */
     int64_t high_watermark; /* of the first */
+    bool has_diverged;      /* the first: its reader was told that its log was cut */
+    int32_t endpoint;       /* the first broker whose address is told */
 };
 
 static inline void on_answer(struct kafka_request *r, enum status result, struct reader *body)
@@ -86,7 +89,7 @@ static inline struct uuid create(struct scene *s, const char *topic)
 /* So many batches of one record in one request. */
 static inline void write_batches(struct scene *s, struct uuid topic, uint32_t n, size_t value_bytes)
 {
-    static uint8_t value[1000];
+    static uint8_t value[10000];
     struct record record = { .timestamp_ms = 5, .value = slice_of(value, value_bytes) };
     struct buf *batch = record_batch_new(NULL, &record, 1, RECORD_BATCH_PLAIN);
     struct piece piece = { batch, buf_slice(batch) };
@@ -117,6 +120,18 @@ static inline void write_batches(struct scene *s, struct uuid topic, uint32_t n,
 static inline void write_one(struct scene *s, struct uuid topic)
 {
     write_batches(s, topic, 1, 1000);
+}
+
+/* On each of three brokers a topic of one replica with one batch, by n. */
+static inline void create_alone(struct scene *s, struct uuid alone[4])
+{
+    s->replication = 1;
+    for (int i = 0; i < 3; i++) {
+        char name[] = { 'a', (char)('0' + i), '\0' };
+        struct uuid topic = create(s, name);
+        write_one(s, topic);
+        alone[flotilla_partition_leader(s->f, name, 0)] = topic;
+    }
 }
 
 /* `brokers` of them, each in a rack of its own, and three batches of one record in "full". */
@@ -164,7 +179,10 @@ static inline void fetch_send(struct scene *s, struct question *x)
 {
     struct writer w;
     *x = (struct question){ .begun_ms = sim_now_ms(s->k->sim) };
-    kafka_begin(s->k, &x->request, s->at, API_FETCH, &w);
+    if (s->version == 0)
+        kafka_begin(s->k, &x->request, s->at, API_FETCH, &w);
+    else
+        kafka_begin_as(s->k, &x->request, s->at, API_FETCH, s->version, &w);
     fetch_request_encode(&w, x->request.version, &s->q);
     kafka_send(&x->request, &w, 20000, on_answer);
 }
@@ -183,7 +201,9 @@ static inline struct seen fetch_see(struct scene *s, struct question *x)
     if (a.topics.n > 0) {
         seen.nearest = a.topics.at[0].partitions.at[0].preferred_read_replica;
         seen.high_watermark = a.topics.at[0].partitions.at[0].high_watermark;
+        seen.has_diverged = a.topics.at[0].partitions.at[0].diverging_epoch.epoch >= 0;
     }
+    if (a.node_endpoints.n > 0) seen.endpoint = a.node_endpoints.at[0].node_id;
     for (uint32_t i = 0; i < a.topics.n; i++) {
         struct slice left = records_piece(&a.topics.at[i].partitions.at[0].records).slice;
         struct record_batch b;

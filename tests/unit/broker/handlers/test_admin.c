@@ -20,6 +20,7 @@
 #include "proto/gen/incremental_alter_configs.h"
 #include "proto/gen/list_config_resources.h"
 #include "proto/gen/list_partition_reassignments.h"
+#include "proto/gen/metadata.h"
 #include "proto/gen/unregister_broker.h"
 #include "proto/kafka_error.h"
 #include "tests/unit/broker/handlers/question.h"
@@ -524,7 +525,126 @@ static void what_can_be_configured_is_listed_by_kind(void **state)
     assert_int_equal(resources(s, 0, 0), 0);          /* client metrics alone */
 }
 
+/* ---- orderly restarts ---- */
+
+/* Somebody who changes a topic again and again, at one broker, until that hangs up or he is told to end. */
+struct changer {
+    struct kafka_request request;
+    struct scene *scene;
+    size_t at;
+    int done;
+    bool is_over, has_ended;
+    char complaint[256]; /* the last one */
+};
+
+static void changer_on_answer(struct kafka_request *r, enum status result, struct reader *body);
+
+static void changer_ask(struct changer *x)
+{
+    struct writer w;
+    struct incremental_alter_configs_request q;
+    struct incremental_alter_configs_config c = { .name = slice_of_text("retention.ms"),
+                                                  .value = slice_of_text("3600000") };
+    struct incremental_alter_configs_resource r = { .type = TYPE_TOPIC,
+                                                    .name = slice_of_text("t") };
+    kafka_begin_as(x->scene->k, &x->request, x->at, API_INCREMENTAL_ALTER_CONFIGS, 1, &w);
+    incremental_alter_configs_request_init(&q);
+    r.configs.at = &c;
+    q.resources.at = &r;
+    r.configs.n = q.resources.n = 1;
+    incremental_alter_configs_request_encode(&w, 1, &q);
+    kafka_send(&x->request, &w, 20000, changer_on_answer);
+}
+
+static void changer_on_answer(struct kafka_request *r, enum status result, struct reader *body)
+{
+    struct changer *x = CONTAINER_OF(r, struct changer, request);
+    struct incremental_alter_configs_response a;
+    struct arena arena;
+    x->has_ended = x->is_over || result != STATUS_OK;
+    if (result != STATUS_OK) return;
+    arena_init(&arena, MIB(1));
+    incremental_alter_configs_response_decode(body, 1, &arena, &a);
+    if (a.responses.at[0].error_code != 0)
+        slice_to_text(a.responses.at[0].error_message, x->complaint, sizeof x->complaint);
+    arena_close(&arena);
+    x->done++;
+    if (!x->has_ended) changer_ask(x);
+}
+
+static bool changer_has_ended(void *arg)
+{
+    return ((struct changer *)arg)->has_ended;
+}
+
+static void while_it_stops(struct scene *s, int node, struct changer *x)
+{
+    x->scene = s;
+    changer_ask(x);
+    flotilla_run(s->f, 500);
+    int before = x->done;
+    assert_true(before > 0);
+    flotilla_stop(s->f, node);
+    x->is_over = true;
+    assert_true(flotilla_run_until(s->f, changer_has_ended, x, 30000));
+    assert_true(x->done > before);
+}
+
+static void a_broker_that_stops_passes_changes_on_for_as_long_as_it_is_there(void **state)
+{
+    struct scene *s = *state;
+    struct changer x = { .at = 0 };
+    create(s, "t", 1, 3);
+    while_it_stops(s, BROKER(1), &x);
+    assert_string_equal(x.complaint, "");
+}
+
+static void changes_go_on_while_the_leading_controller_stops(void **state)
+{
+    struct scene s = { .f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3,
+                                                                     .brokers = BROKERS }) };
+    struct changer x = { .at = 0 };
+    flotilla_start_all(s.f);
+    flotilla_settle(s.f, 20000);
+    s.k = kafka_new(s.f, "client", (int[]){ 1, 2, 3, 0 });
+    create(&s, "t", 1, 3);
+    while_it_stops(&s, CONTROLLER(flotilla_leader(s.f)), &x);
+    assert_string_equal(x.complaint, "");
+    kafka_free(s.k);
+    flotilla_free(s.f);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+/* Two brokers are asked at once, as by the first members of the first consumer group: one of them is later. */
+static void who_makes_a_topic_that_another_has_just_made_does_not_complain(void **state)
+{
+    struct scene *s = *state;
+    struct question x[2];
+    struct metadata_topic t;
+    struct metadata_request q;
+    metadata_topic_init(&t);
+    t.name = slice_of_text("new");
+    metadata_request_init(&q);
+    q.topics = (struct metadata_topic_array){ .at = &t, .n = 1 };
+    for (size_t i = 0; i < 2; i++) {
+        question_begin(&x[i], s->k, i, API_METADATA, 12);
+        metadata_request_encode(&x[i].w, 12, &q);
+        question_send(&x[i], 20000);
+    }
+    for (size_t i = 0; i < 2; i++) {
+        struct metadata_response a;
+        question_wait(&x[i]);
+        metadata_response_decode(&x[i].body, 12, &x[i].arena, &a);
+        assert_int_equal(a.topics.at[0].error_code, KAFKA_LEADER_NOT_AVAILABLE);
+        question_end(&x[i]);
+    }
+    flotilla_run(s->f, 5000);
+    assert_true(flotilla_partition_leader(s->f, "new", 0) > 0);
+    for (int n = 1; n <= BROKERS; n++)
+        assert_int_equal(sim_process_trace_count(flotilla_process(s->f, BROKER(n)), "not created"),
+                         0);
+}
 
 int main(void)
 {
@@ -542,6 +662,9 @@ int main(void)
         TEST(what_is_set_for_all_brokers_holds_for_topics_that_say_nothing),
         TEST(throttles_that_nobody_has_are_cleared),
         TEST(what_can_be_configured_is_listed_by_kind),
+        TEST(who_makes_a_topic_that_another_has_just_made_does_not_complain),
+        TEST(a_broker_that_stops_passes_changes_on_for_as_long_as_it_is_there),
+        cmocka_unit_test(changes_go_on_while_the_leading_controller_stops),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

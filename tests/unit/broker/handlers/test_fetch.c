@@ -1,5 +1,6 @@
 /* links: sim controller */
 /* When a Fetch is answered, and with how much: a broker with its controller on virtual time. */
+#include "broker/broker.h"
 #include "tests/unit/broker/handlers/fetch_fixture.h"
 
 static int setup(void **state)
@@ -159,6 +160,165 @@ static void a_topic_may_go_while_another_is_read(void **state)
     kafka_free(other);
 }
 
+/* ---- little memory ---- */
+
+/* "full" and "empty" have records, and all of them are on disk alone, which takes its time. */
+static void put_on_disk(struct scene *s)
+{
+    write_one(s, s->empty);
+    flotilla_stop(s->f, BROKER(1));
+    flotilla_start(s->f, BROKER(1));
+    flotilla_settle(s->f, 20000);
+    sim_options(s->k->sim)->job_us[ENV_JOB_READ] = (struct sim_range){ 200000, 200000 };
+}
+
+/* From this on nobody reads from disk. */
+static size_t short_at(const struct account *a)
+{
+    return a->limit_bytes / 4 * 3;
+}
+
+/* Others take as much as is missing. */
+static void use_memory(struct account *a, size_t bytes)
+{
+    if (a->used_bytes < bytes) account_add(a, bytes - a->used_bytes);
+    account_subtract(a, a->used_bytes - bytes);
+}
+
+/* What it has found so far is what is missing: it gives that back when it looks anew. */
+static void who_waits_for_room_and_makes_it_ends_no_broker(void **state)
+{
+    struct scene *s = *state;
+    struct question x;
+    put_on_disk(s);
+    struct account *a = &flotilla_broker(s->f, 1)->node.account;
+    want(s, s->full, 0);
+    want(s, s->empty, 0);
+    s->q.min_bytes = 100000;
+    fetch_send(s, &x);
+    flotilla_run(s->f, 100);
+    use_memory(a, short_at(a) + 100000);
+    flotilla_run(s->f, 200);
+    use_memory(a, short_at(a) + 1000);
+    struct seen seen = fetch_see(s, &x);
+    assert_int_equal(seen.batches, 3);
+    assert_false(seen.has_waited);
+    assert_true(flotilla_is_alive(s->f, BROKER(1)));
+}
+
+/* fetch.min.bytes may be all that memory has, and fetch.max.wait.ms minutes. */
+static void who_waits_for_more_keeps_nobody_from_the_disk(void **state)
+{
+    struct scene *s = *state;
+    struct question x;
+    struct kafka *own = s->k, *other = kafka_new(s->f, "other", (int[]){ 1, 0 });
+    write_batches(s, s->full, 100, 1000);
+    put_on_disk(s);
+    want(s, s->full, 0);
+    s->q.min_bytes = 200000;
+    s->q.max_wait_ms = 10000;
+    struct account *a = &flotilla_broker(s->f, 1)->node.account;
+    use_memory(a, short_at(a) - 50000);
+    fetch_send(s, &x);
+    flotilla_run(s->f, 500);
+    assert_false(x.is_done);
+    s->k = other;
+    s->q.topics.n = 0;
+    want(s, s->empty, 0);
+    s->q.min_bytes = 1;
+    s->q.max_wait_ms = WAIT_MS;
+    assert_int_equal(fetch(s).batches, 1);
+    s->k = own;
+    assert_false(x.is_done);
+    fetch_see(s, &x);
+    kafka_free(other);
+}
+
+/* ---- a leader that does not serve yet ---- */
+
+static int setup_three(void **state)
+{
+    *state = scene_new(3);
+    return 0;
+}
+
+/* n of the broker that has won an election of "full" and has nothing committed yet. */
+static int new_leader(struct scene *s)
+{
+    for (int ms = 0; ms < 5000; ms++, flotilla_run(s->f, 1)) {
+        for (int n = 1; n <= 3; n++) {
+            struct broker *b = flotilla_broker(s->f, n);
+            if (b != NULL && partition_is_about_to_serve(catalog_find(b->catalog, s->full, 0)))
+                return n;
+        }
+    }
+    fail();
+    return 0;
+}
+
+/* Another partition has records, so nobody waits for this one. */
+static void who_does_not_serve_yet_says_where_its_log_ends(void **state)
+{
+    struct scene *s = *state;
+    struct uuid alone[4] = { { { 0 } } };
+    int dies = flotilla_partition_leader(s->f, "full", 0);
+    create_alone(s, alone);
+    flotilla_kill(s->f, BROKER(dies), SIM_KILL);
+    int n = new_leader(s);
+    sim_cut(flotilla_process(s->f, BROKER(n)), flotilla_process(s->f, BROKER(6 - dies - n)),
+            SIM_BOTH_WAYS);
+    want(s, s->full, 0);
+    want(s, alone[n], 0);
+    s->at = kafka_at(s->k, n);
+    struct seen seen = fetch(s);
+    assert_int_equal(seen.errors[0], 0);
+    assert_int_equal(seen.batches, 1);
+    assert_int_equal(seen.high_watermark, 3);
+    sim_heal_all(s->k->sim);
+}
+
+/* Its readers would ask again and again, and hear each time that there is nothing new (seed 73475). */
+static void who_does_not_serve_in_time_is_no_leader(void **state)
+{
+    struct scene *s = *state;
+    int dies = flotilla_partition_leader(s->f, "full", 0);
+    flotilla_kill(s->f, BROKER(dies), SIM_KILL);
+    int n = new_leader(s);
+    sim_cut(flotilla_process(s->f, BROKER(n)), flotilla_process(s->f, BROKER(6 - dies - n)),
+            SIM_BOTH_WAYS);
+    want(s, s->full, 3);
+    s->q.max_wait_ms = 0;
+    s->at = kafka_at(s->k, n);
+    assert_int_equal(fetch(s).errors[0], 0);
+    flotilla_run(s->f, 500);
+    assert_int_equal(fetch(s).errors[0], KAFKA_NOT_LEADER_OR_FOLLOWER);
+    sim_heal_all(s->k->sim);
+}
+
+/* The brokers' addresses come anew whenever one of them starts, ends or moves: so just when leaders change. */
+static void who_leads_elsewhere_is_told_though_brokers_change_meanwhile(void **state)
+{
+    struct scene *s = *state;
+    struct uuid alone[4] = { { { 0 } } };
+    struct question x;
+    create_alone(s, alone);
+    flotilla_stop(s->f, BROKER(1));
+    flotilla_start(s->f, BROKER(1));
+    flotilla_settle(s->f, 20000);
+    sim_options(s->k->sim)->job_us[ENV_JOB_READ] = (struct sim_range){ 1500000, 1500000 };
+    want(s, alone[2], 0);
+    want(s, alone[1], 0);
+    s->at = kafka_at(s->k, 1);
+    fetch_send(s, &x);
+    flotilla_run(s->f, 20);
+    flotilla_kill(s->f, BROKER(3), SIM_KILL);
+    flotilla_start(s->f, BROKER(3));
+    struct seen seen = fetch_see(s, &x);
+    assert_int_equal(seen.errors[0], KAFKA_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(seen.batches, 1);
+    assert_int_equal(seen.endpoint, 2);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -173,6 +333,14 @@ int main(void)
         TEST(many_small_batches_are_there_when_the_wait_is_over),
         TEST(what_is_written_while_another_partition_is_read_ends_the_wait),
         TEST(a_topic_may_go_while_another_is_read),
+        TEST(who_waits_for_room_and_makes_it_ends_no_broker),
+        TEST(who_waits_for_more_keeps_nobody_from_the_disk),
+        cmocka_unit_test_setup_teardown(who_does_not_serve_yet_says_where_its_log_ends, setup_three,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(who_does_not_serve_in_time_is_no_leader, setup_three,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(who_leads_elsewhere_is_told_though_brokers_change_meanwhile,
+                                        setup_three, teardown),
     };
 #undef TEST
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -64,6 +64,27 @@ static void members_go_on_when_their_coordinator_dies(void **state)
     member_free(b);
 }
 
+/* As virtual machines are for a snapshot. Whatever members have said meanwhile lies in the sockets. */
+static void members_stay_when_all_brokers_stood_still(void **state)
+{
+    struct scene *s = *state;
+    struct consumer *a = member_new(s, "a"), *b = member_new(s, "b");
+    two_members(s, a, b);
+    for (int i = 1; i <= BROKERS; i++) sim_process_pause(flotilla_process(s->f, BROKER(i)));
+    flotilla_run(s->f, 2 * SESSION_MS);
+    for (int i = 1; i <= BROKERS; i++) sim_process_resume(flotilla_process(s->f, BROKER(i)));
+    flotilla_run(s->f, 2000);
+    find_coordinator(s);
+    assert_int_equal(heartbeat(s, a, 4), KAFKA_NONE);
+    assert_int_equal(heartbeat(s, b, 4), KAFKA_NONE);
+    flotilla_run(s->f, SESSION_MS - 500); /* and who is silent then is out as ever */
+    assert_int_equal(heartbeat(s, a, 4), KAFKA_NONE);
+    flotilla_run(s->f, 1000);
+    assert_int_equal(heartbeat(s, a, 4), KAFKA_REBALANCE_IN_PROGRESS);
+    member_free(a);
+    member_free(b);
+}
+
 static void a_heartbeat_does_not_hear_that_its_coordinator_is_loading(void **state)
 {
     struct scene *s = *state;
@@ -357,6 +378,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_member_comes_works_and_goes_in_every_version),
         TEST(members_go_on_when_their_coordinator_dies),
+        TEST(members_stay_when_all_brokers_stood_still),
         TEST(a_heartbeat_does_not_hear_that_its_coordinator_is_loading),
         TEST(who_wants_its_partitions_does_not_hear_that_its_coordinator_is_loading),
         TEST(who_waits_at_a_coordinator_that_stops_is_sent_on),

@@ -39,13 +39,9 @@ static void on_closed(void *arg)
     ((struct asker *)arg)->is_closed = true;
 }
 
-/* Metadata of topic "t", as that broker has it now. */
-static const struct metadata_response *asker_ask(struct asker *k, struct world *x, int32_t broker)
+static void asker_open(struct asker *k, struct world *x, int32_t broker)
 {
     static const struct link_events events = { 0 };
-    struct metadata_topic t;
-    struct metadata_request q;
-    struct writer w;
     struct link_opts o = { .env = x->controller.env,
                            .name = "a broker",
                            .to = { .port = 9092 },
@@ -56,6 +52,22 @@ static const struct metadata_response *asker_ask(struct asker *k, struct world *
     snprintf(o.to.host, sizeof o.to.host, "broker%d", broker);
     *k = (struct asker){ .world = x, .link = link_new(&o) };
     arena_init(&k->arena, MIB(1));
+}
+
+static const struct metadata_response *asker_send(struct asker *k, struct writer *w)
+{
+    call_send(&k->call, w, 1000, on_answer);
+    while (!k->is_answered) sim_run_for(k->world->sim, 1);
+    return &k->answer;
+}
+
+/* Metadata of topic "t", as that broker has it now. */
+static const struct metadata_response *asker_ask(struct asker *k, struct world *x, int32_t broker)
+{
+    struct metadata_topic t;
+    struct metadata_request q;
+    struct writer w;
+    asker_open(k, x, broker);
     metadata_topic_init(&t);
     t.name = slice_of_text("t");
     metadata_request_init(&q);
@@ -63,9 +75,7 @@ static const struct metadata_response *asker_ask(struct asker *k, struct world *
     q.allow_auto_topic_creation = false;
     call_begin(&k->call, k->link, API_METADATA, 12, &w);
     metadata_request_encode(&w, 12, &q);
-    call_send(&k->call, &w, 1000, on_answer);
-    while (!k->is_answered) sim_run_for(x->sim, 1);
-    return &k->answer;
+    return asker_send(k, &w);
 }
 
 static void asker_close(struct asker *k)
@@ -89,6 +99,27 @@ static void a_broker_that_nobody_knows_yet_names_itself(void **state)
     assert_int_equal(a->brokers.at[0].node_id, 1);
     assert_true(slice_equal_text(a->brokers.at[0].host, "broker1"));
     assert_int_equal(a->brokers.at[0].port, 9092);
+    asker_close(&k);
+    world_free(x);
+}
+
+/* librdkafka 2.16 asks for all topics with 7 bytes, of which 4 mean something: Kafka does not look at the rest.
+ * So do list_topics() and consumers that subscribe to a pattern. */
+static void what_stands_behind_a_request_is_left_aside(void **state)
+{
+    static const uint8_t all_topics[] = { 0, 0, 0, 0, 1, 0, 0 };
+    struct world *x = world_new(1);
+    struct cluster_image image = image_with_topic(x, 10);
+    struct writer w;
+    struct asker k;
+    image_set(x, &image);
+    sim_run_for(x->sim, 2000);
+    asker_open(&k, x, 1);
+    call_begin(&k.call, k.link, API_METADATA, 12, &w);
+    write_raw(&w, slice_of(all_topics, sizeof all_topics));
+    const struct metadata_response *a = asker_send(&k, &w);
+    assert_int_equal(a->topics.n, 1);
+    assert_true(slice_equal_text(a->topics.at[0].name, "t"));
     asker_close(&k);
     world_free(x);
 }
@@ -168,6 +199,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_broker_that_nobody_knows_yet_names_itself),
+        cmocka_unit_test(what_stands_behind_a_request_is_left_aside),
         cmocka_unit_test(a_leader_that_has_just_died_is_not_named),
         cmocka_unit_test(a_partition_whose_follower_is_away_is_under_replicated_at_once),
         cmocka_unit_test(a_replica_that_is_too_damaged_to_begin_is_counted),

@@ -350,6 +350,40 @@ static void clients_change_to_the_new_protocol_and_back_one_by_one(void **state)
     kafka_free(a.k);
 }
 
+/* A rolling upgrade: a process stops, and is back with the new protocol before the others have come again. */
+static void who_left_before_the_first_modern_one_came_keeps_nothing(void **state)
+{
+    struct scene *s = *state;
+    struct consumer *stays = member_new(s, "stays"), *leaves = member_new(s, "leaves");
+    struct modern a;
+    modern_begin(s, &a, "a");
+    assert_int_equal(kafka_create_topic(a.k, "t", 4, 3, 20000, NULL), 0);
+    flotilla_run(s->f, 500);
+    stays->subscription = leaves->subscription = slice_of(subscription, sizeof subscription - 1);
+    leaves->assigns = slice_of(assigns_all, sizeof assigns_all - 1);
+    assert_int_equal(join(s, leaves, 9), KAFKA_NONE);
+    assert_int_equal(sync(s, leaves, 5), KAFKA_NONE);
+    join_send(s, stays, 9);
+    assert_int_equal(join_wait(stays), KAFKA_MEMBER_ID_REQUIRED);
+    join_send(s, stays, 9);
+    flotilla_run(s->f, 100);
+    assert_int_equal(join(s, leaves, 9), KAFKA_NONE);
+    assert_int_equal(join_wait(stays), KAFKA_NONE);
+    assert_int_equal(leaves->seen_n, 2);
+    sync_send(s, stays, 5);
+    assert_int_equal(sync(s, leaves, 5), KAFKA_NONE);
+    assert_int_equal(sync_wait(stays), KAFKA_NONE);
+
+    assert_int_equal(leave(s, leaves, 4), KAFKA_NONE);
+    assert_int_equal(beat(s, &a, 0), KAFKA_NONE);
+    come_again(s, stays);
+    assert_int_equal(beat(s, &a, a.epoch), KAFKA_NONE);
+    assert_int_equal(a.uses + (int)partitions_of(stays), 4); /* long before the session has ended */
+    member_free(stays);
+    member_free(leaves);
+    kafka_free(a.k);
+}
+
 /* Each time its process stops without a word, or says that it will be back, and the next one speaks the other
  * protocol. Expired offsets are looked for meanwhile, and a coordinator is lost. */
 static void a_static_member_changes_its_protocol_and_keeps_its_partitions(void **state)
@@ -382,6 +416,38 @@ static void a_static_member_changes_its_protocol_and_keeps_its_partitions(void *
     assert_int_equal(b.uses, 4);
     assert_int_equal(heartbeat(s, old, 4), KAFKA_UNKNOWN_MEMBER_ID);
     assert_described(s, a.k, "Stable/uniform/1/");
+    member_free(old);
+    kafka_free(a.k);
+    kafka_free(b.k);
+}
+
+/* What it stored was still on its way when somebody came who speaks the old protocol, and arrived after all: a
+ * new coordinator would take the consumer group for one of the new protocol, with a member that is gone. */
+static void who_was_there_for_a_moment_does_not_come_back(void **state)
+{
+    struct scene *s = *state;
+    struct consumer *old = member_new(s, "old");
+    struct modern a, b;
+    modern_begin(s, &a, "a");
+    modern_begin(s, &b, "b");
+    for (int i = 1; i <= BROKERS; i++)
+        if (i != s->coordinator)
+            sim_link_delay(flotilla_process(s->f, BROKER(s->coordinator)),
+                           flotilla_process(s->f, BROKER(i)), SIM_BOTH_WAYS,
+                           (struct sim_range){ 100000, 100000 });
+    beat_send(s, &a, 0);
+    flotilla_run(s->f, 20);
+    b.id = a.id; /* on a connection of its own: answers come in order */
+    beat_send(s, &b, -1);
+    flotilla_run(s->f, 20);
+    assert_int_equal(join(s, old, 3), KAFKA_NONE);
+    assert_int_equal(sync(s, old, 3), KAFKA_NONE);
+    flotilla_run(s->f, 1000);
+    assert_int_not_equal(beat_wait(&a), KAFKA_NONE);
+    (void)beat_wait(&b);
+    flotilla_kill(s->f, BROKER(s->coordinator), SIM_KILL);
+    find_coordinator(s);
+    assert_int_equal(heartbeat(s, old, 3), KAFKA_NONE);
     member_free(old);
     kafka_free(a.k);
     kafka_free(b.k);
@@ -502,7 +568,9 @@ int main(void)
         TEST(a_coordinator_that_hears_nobody_describes_no_consumer_group),
         TEST(who_is_no_member_hears_so_when_it_asks_for_offsets),
         TEST(clients_change_to_the_new_protocol_and_back_one_by_one),
+        TEST(who_left_before_the_first_modern_one_came_keeps_nothing),
         TEST(a_static_member_changes_its_protocol_and_keeps_its_partitions),
+        TEST(who_was_there_for_a_moment_does_not_come_back),
         TEST(offsets_are_kept_for_their_time_after_the_last_member_has_left),
         TEST(members_that_are_too_much_together_leave_the_others_in_peace),
         TEST(an_answer_that_would_be_too_large_ends_the_connection_alone),

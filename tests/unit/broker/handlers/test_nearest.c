@@ -1,5 +1,6 @@
 /* links: sim controller */
 /* Readers that say where they stand, and followers that serve them: three brokers in three racks. */
+#include "broker/broker.h"
 #include "proto/gen/alter_partition_reassignments.h"
 #include "tests/unit/broker/handlers/fetch_fixture.h"
 
@@ -134,6 +135,20 @@ static void who_is_being_moved_away_is_not_named(void **state)
     assert_int_equal(seen.batches, 1);
 }
 
+/* Metadata do not name it on this listener: the reader could not go there, and would ask again. */
+static void who_has_no_listener_for_the_reader_is_not_named(void **state)
+{
+    struct scene *s = *state;
+    int follower = follower_of(s);
+    want(s, s->full, 0);
+    const struct cluster_broker *cb =
+        cluster_broker(flotilla_broker(s->f, leader_of(s))->cluster, follower);
+    for (size_t i = 0; i < cb->listeners_n; i++) cb->listeners[i].name[0] = '?';
+    struct seen seen = fetch_in_rack(s, follower);
+    assert_int_equal(seen.nearest, -1);
+    assert_int_equal(seen.batches, 3);
+}
+
 static void a_follower_serves_what_is_committed_and_wakes_who_waits(void **state)
 {
     struct scene *s = *state;
@@ -156,6 +171,23 @@ static void a_follower_serves_what_is_committed_and_wakes_who_waits(void **state
     seen = fetch_in_rack(s, follower);
     assert_false(seen.has_waited);
     assert_int_equal(seen.batches, 1);
+}
+
+/* Whom the leader sends here has read up to its end, and says in which epoch: that goes on there. */
+static void a_follower_that_is_a_moment_behind_tells_nobody_that_the_log_was_cut(void **state)
+{
+    struct scene *s = *state;
+    struct fetch_partition *part = want(s, s->full, 4);
+    int leader = leader_of(s), follower = follower_of(s);
+    struct partition_facts facts;
+    partition_facts(catalog_find(flotilla_broker(s->f, leader)->catalog, s->full, 0), &facts);
+    part->last_fetched_epoch = (int32_t)facts.term;
+    write_one(s, s->full);
+    from(s, follower);
+    struct seen seen = fetch_in_rack(s, follower);
+    assert_int_equal(seen.errors[0], 0);
+    assert_false(seen.has_diverged);
+    assert_true(seen.has_waited);
 }
 
 static void a_follower_that_does_not_hear_its_leader_sends_readers_away(void **state)
@@ -183,6 +215,31 @@ static void a_follower_sends_away_who_did_not_ask_for_the_nearest(void **state)
     assert_int_equal(fetch(s).errors[0], KAFKA_NOT_LEADER_OR_FOLLOWER);
 }
 
+/* It reads from where it was sent until it is sent elsewhere: errors do not move it. */
+static void kafkajs_is_sent_back_to_the_leader(void **state)
+{
+    struct scene *s = *state;
+    s->replication = 2;
+    struct uuid moved = create(s, "moved");
+    int leader = flotilla_partition_leader(s->f, "moved", 0);
+    int other = leader == 1 ? 2 : 1, third = 6 - leader - other;
+    write_one(s, moved);
+    flotilla_run(s->f, 200);
+    want(s, moved, 0);
+    int leaves = fetch_in_rack(s, other).nearest == other ? other : third;
+    assign(s, "moved", leader, leaves == other ? third : other);
+    flotilla_run(s->f, 5000);
+    from(s, leaves);
+    assert_int_equal(fetch_in_rack(s, leaves).errors[0], KAFKA_NOT_LEADER_OR_FOLLOWER);
+    s->topics[0].name = slice_of_text("moved");
+    s->version = 11;
+    struct seen seen = fetch_in_rack(s, leaves);
+    assert_int_equal(seen.errors[0], 0);
+    assert_int_equal(seen.nearest, leader);
+    from(s, leader);
+    assert_int_equal(fetch_in_rack(s, leaves).batches, 1);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -191,9 +248,12 @@ int main(void)
         TEST(who_is_away_is_not_named),
         TEST(who_is_far_behind_is_not_named),
         TEST(who_is_being_moved_away_is_not_named),
+        TEST(who_has_no_listener_for_the_reader_is_not_named),
         TEST(a_follower_serves_what_is_committed_and_wakes_who_waits),
+        TEST(a_follower_that_is_a_moment_behind_tells_nobody_that_the_log_was_cut),
         TEST(a_follower_that_does_not_hear_its_leader_sends_readers_away),
         TEST(a_follower_sends_away_who_did_not_ask_for_the_nearest),
+        TEST(kafkajs_is_sent_back_to_the_leader),
     };
 #undef TEST
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -40,13 +40,13 @@ static struct uuid id_of(struct scene *s, const char *topic)
     return t != NULL ? t->topic_id : (struct uuid){ { 0 } };
 }
 
-static int setup(void **state)
+static int setup_with(void **state, const char *memory)
 {
     struct scene *s = *state = calloc(1, sizeof *s);
     s->f = flotilla_new(1, &(struct flotilla_opts){
                                .controllers = 1,
                                .brokers = BROKERS,
-                               .broker_sets = { "offsets.topic.num.partitions=4" } });
+                               .broker_sets = { "offsets.topic.num.partitions=4", memory } });
     flotilla_start_all(s->f);
     flotilla_settle(s->f, 20000);
     s->k = kafka_new(s->f, "client", (int[]){ 1, 2, 3, 0 });
@@ -55,6 +55,16 @@ static int setup(void **state)
     s->topic_id = id_of(s, "t");
     s->asked = 1;
     return 0;
+}
+
+static int setup(void **state)
+{
+    return setup_with(state, NULL);
+}
+
+static int setup_small(void **state)
+{
+    return setup_with(state, "memory=16MiB");
 }
 
 static int teardown(void **state)
@@ -109,6 +119,78 @@ static void the_first_consumer_group_makes_the_topic_and_waits_for_its_coordinat
     assert_true(t->is_internal);
     assert_int_equal(t->partitions_n, 4);
     assert_int_equal(internal_topic_of(t->topic_id), INTERNAL_TOPIC_CONSUMER_OFFSETS);
+}
+
+/* So many keys, and nobody waits for the answer yet. */
+static void find_many_send(struct question *x, struct kafka *k, size_t at, uint32_t keys)
+{
+    struct find_coordinator_request q;
+    question_begin(x, k, at, API_FIND_COORDINATOR, 4);
+    find_coordinator_request_init(&q);
+    q.coordinator_keys.n = keys;
+    q.coordinator_keys.at = arena_array(&x->arena, keys, sizeof(struct slice));
+    for (uint32_t i = 0; i < keys; i++)
+        q.coordinator_keys.at[i] = slice_of_text(arena_printf(&x->arena, "g%u", i));
+    find_coordinator_request_encode(&x->w, 4, &q);
+    question_send(x, 20000);
+}
+
+/* Each look took some of the memory that all requests share: of 64 consumer groups half a MiB until it was told,
+ * and then whoever else asked for much was hung up on. */
+static void who_waits_for_a_coordinator_takes_no_more_memory_the_longer_it_waits(void **state)
+{
+    enum { WAITING = 75, KEYS = 64 };
+    struct scene *s = *state;
+    struct question *x = calloc(WAITING, sizeof *x), other;
+    struct kafka *k[2] = { kafka_new(s->f, "one", (int[]){ 1, 2, 3, 0 }),
+                           kafka_new(s->f, "two", (int[]){ 1, 2, 3, 0 }) };
+    assert_in_range(find(s, "g", 4, 0), 1, BROKERS);
+    flotilla_kill(s->f, BROKER(2), SIM_KILL);
+    flotilla_kill(s->f, BROKER(3), SIM_KILL);
+    flotilla_run(s->f, 3000);
+    for (int i = 0; i < WAITING; i++) find_many_send(&x[i], k[i % 2], 0, KEYS);
+    flotilla_run(s->f, 1800);
+    assert_false(x[0].is_done);
+    find_many_send(&other, s->k, 0, 4000);
+    question_wait(&other);
+    assert_int_equal(other.result, STATUS_OK);
+    for (int i = 0; i < WAITING; i++) {
+        question_wait(&x[i]);
+        buf_unref(x[i].bytes);
+        arena_close(&x[i].arena);
+    }
+    buf_unref(other.bytes);
+    arena_close(&other.arena);
+    kafka_free(k[0]);
+    kafka_free(k[1]);
+    free(x);
+}
+
+struct waiting {
+    struct coordinator_wait wait;
+    size_t *called;
+};
+
+static void on_called(struct coordinator_wait *w)
+{
+    ++*CONTAINER_OF(w, struct waiting, wait)->called;
+}
+
+static void very_many_who_wait_look_again_in_turns(void **state)
+{
+    enum { MANY = 10000 };
+    struct scene *s = *state;
+    struct waiting *x = calloc(MANY, sizeof *x);
+    size_t called = 0;
+    for (int i = 0; i < MANY; i++) {
+        x[i] = (struct waiting){ .wait.cb = on_called, .called = &called };
+        assert_true(coordinator_wait(flotilla_broker(s->f, 1)->coordinator, &x[i].wait));
+    }
+    while (called == 0) flotilla_run(s->f, 1);
+    assert_in_range(called, 1, MANY / 10);
+    flotilla_run(s->f, 500);
+    assert_int_equal(called, MANY);
+    free(x);
 }
 
 static void other_kinds_of_coordinators_are_refused(void **state)
@@ -468,6 +550,31 @@ static void a_consumer_group_with_many_offsets_is_deleted_whole(void **state)
 
 enum { NOTE_BYTES = 4096 };
 
+/* As long as a client likes: its name stands in each record. */
+static void a_consumer_group_with_a_long_name_is_deleted_too(void **state)
+{
+    enum { NAME = 30000, EACH = 300, ALL = 1200 };
+    static struct stored records[EACH];
+    static char name[NAME + 1];
+    static const struct offset_commit_value value = { .expire_timestamp_ms = -1 };
+    struct scene *s = *state;
+    memset(name, 'g', NAME);
+    int at = find(s, name, 4, 0);
+    struct many m = {
+        .write.cb = on_many_written, .scene = s, .at = at, .records = records, .n = EACH
+    };
+    for (int32_t first = 0; first < ALL; first += EACH) {
+        for (int i = 0; i < EACH; i++)
+            records[i] = (struct stored){ key_of_offset(name, "t", first + i), &value };
+        m.result = KAFKA_UNKNOWN_SERVER_ERROR;
+        assert_true(sim_process_call(flotilla_process(s->f, BROKER(at)), write_them, &m));
+        flotilla_run(s->f, 500);
+        assert_int_equal(m.result, KAFKA_NONE);
+    }
+    assert_int_equal(delete_group(s, at, name), 0);
+    assert_int_equal(delete_group(s, at, name), KAFKA_GROUP_ID_NOT_FOUND);
+}
+
 /* So many MiB of notes, in the coordinator's memory alone: to write them takes long. */
 static void fill_ledger(void *arg)
 {
@@ -570,6 +677,27 @@ static void offsets_expire_and_take_the_consumer_group_along(void **state)
     assert_int_equal(count_groups(s), 0);
 }
 
+/* The one before has expired, and is looked at while the next is on its way to the others: half of the time. */
+static void what_is_committed_while_offsets_expire_stays(void **state)
+{
+    enum { STAYS_MS = 150, FOR_MS = 60000 };
+    struct scene *s = *state;
+    int at = find(s, "g", 4, 0);
+    uint64_t begun_ms = sim_now_ms(flotilla_sim(s->f));
+    for (int i = 1; i <= BROKERS; i++)
+        if (i != at)
+            sim_link_delay(flotilla_process(s->f, BROKER(at)), flotilla_process(s->f, BROKER(i)),
+                           SIM_BOTH_WAYS, (struct sim_range){ 30000, 30000 });
+    for (int64_t offset = 1; sim_now_ms(flotilla_sim(s->f)) < begun_ms + FOR_MS; offset++) {
+        uint64_t until_ms = sim_now_ms(flotilla_sim(s->f)) + STAYS_MS;
+        struct commit c = a_commit(s, "g", 0, offset);
+        c.retention_ms = STAYS_MS;
+        assert_int_equal(commit(s, at, 3, c), 0);
+        assert_int_equal(fetch_t(s, at, "g", 0).offset, offset);
+        while (sim_now_ms(flotilla_sim(s->f)) <= until_ms) flotilla_run(s->f, 1);
+    }
+}
+
 static void an_offset_may_be_kept_for_ever(void **state)
 {
     struct scene *s = *state;
@@ -593,6 +721,34 @@ static void a_topic_made_again_has_no_offsets(void **state)
     assert_int_equal(fetch(s, at, 9, "g", "t", id_of(s, "t"), 0).offset, -1);
     assert_int_equal(fetch(s, at, 9, "g", NULL, id_of(s, "t"), 0).topics, 0);
     assert_int_equal(fetch(s, at, 10, "g", "t", id_of(s, "t"), 0).offset, -1);
+}
+
+/* Committed where more was known of the cluster; the broker that coordinates now has not heard that "t" was
+ * made again. */
+static void a_topic_that_is_newer_than_the_coordinators_image_has_its_offsets(void **state)
+{
+    struct scene *s = *state;
+    struct offset_commit_value value = { .offset = 7,
+                                         .expire_timestamp_ms = -1,
+                                         .topic_id = { { 9 } } };
+    struct stored record = { key_of_offset("g", "t", 0), &value };
+    struct desk *desk = NULL;
+    int at = find(s, "g", 4, 0);
+    struct many m = {
+        .write.cb = on_many_written, .scene = s, .at = at, .records = &record, .n = 1
+    };
+    assert_true(sim_process_call(flotilla_process(s->f, BROKER(at)), write_them, &m));
+    flotilla_run(s->f, 500);
+    assert_int_equal(fetch_t(s, at, "g", 0).offset, 7);
+    assert_int_equal(fetch(s, at, 9, "g", NULL, s->topic_id, 0).offset, 7);
+    assert_int_equal(commit(s, at, 8, a_commit(s, "g", 0, 8)), 0);
+    assert_int_equal(coordinator_desk(flotilla_broker(s->f, at)->coordinator, slice_of_text("g"),
+                                      &desk),
+                     KAFKA_NONE);
+    const struct ledger_offset *o =
+        ledger_offset(ledger_group(desk->ledger, slice_of_text("g")), slice_of_text("t"), 0);
+    assert_int_equal(o->offset, 8);
+    assert_true(uuid_equal(o->topic_id, value.topic_id));
 }
 
 /* ---- lag ---- */
@@ -734,17 +890,24 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(consumer_groups_fall_where_kafka_puts_them),
         TEST(the_first_consumer_group_makes_the_topic_and_waits_for_its_coordinator),
+        cmocka_unit_test_setup_teardown(
+            who_waits_for_a_coordinator_takes_no_more_memory_the_longer_it_waits, setup_small,
+            teardown),
+        TEST(very_many_who_wait_look_again_in_turns),
         TEST(other_kinds_of_coordinators_are_refused),
         TEST(a_committed_offset_is_found_in_every_version),
         TEST(what_cannot_be_committed_is_said_for_each_partition),
         TEST(who_does_not_coordinate_says_so),
         TEST(a_deleted_consumer_group_is_gone_for_all),
         TEST(a_consumer_group_with_many_offsets_is_deleted_whole),
+        TEST(a_consumer_group_with_a_long_name_is_deleted_too),
         TEST(a_full_ledger_takes_only_what_makes_it_no_larger),
         TEST(what_is_on_its_way_into_a_ledger_counts),
         TEST(offsets_expire_and_take_the_consumer_group_along),
+        TEST(what_is_committed_while_offsets_expire_stays),
         TEST(an_offset_may_be_kept_for_ever),
         TEST(a_topic_made_again_has_no_offsets),
+        TEST(a_topic_that_is_newer_than_the_coordinators_image_has_its_offsets),
         TEST(lag_is_counted_wherever_the_partitions_lie),
         TEST(a_thousand_consumer_groups_have_their_own_lag_and_the_rest_is_other),
         TEST(who_is_named_as_coordinator_serves_already),

@@ -104,14 +104,13 @@ static void a_leader_whose_followers_are_dead_sends_nobody_to_them(void **state)
     }
 }
 
-static void while_a_leader_hangs_and_another_is_elected_its_followers_name_themselves(void **state)
+/* A client that asks one, then another, is not to hear of two leaders in one epoch. */
+static void a_leader_that_hangs_is_named_until_another_is_elected(void **state)
 {
     struct scene *s = *state;
     sim_process_pause(flotilla_process(s->f, BROKER(s->leader)));
-    flotilla_run(s->f, 200);
-    assert_int_equal(leader_by(s, s->other[0]), s->leader); /* late perhaps */
-    flotilla_run(s->f, 300);
-    for (int i = 0; i < 2; i++) assert_int_equal(leader_by(s, s->other[i]), s->other[i]);
+    flotilla_run(s->f, 500);
+    for (int i = 0; i < 2; i++) assert_int_equal(leader_by(s, s->other[i]), s->leader);
     flotilla_run(s->f, 700);
     int32_t leader = leader_by(s, s->other[0]);
     assert_true(leader == s->other[0] || leader == s->other[1]);
@@ -134,9 +133,8 @@ int main(void)
             a_leader_that_is_cut_off_sends_clients_to_those_whom_it_does_not_hear, setup, teardown),
         cmocka_unit_test_setup_teardown(a_leader_whose_followers_are_dead_sends_nobody_to_them,
                                         setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            while_a_leader_hangs_and_another_is_elected_its_followers_name_themselves, setup,
-            teardown),
+        cmocka_unit_test_setup_teardown(a_leader_that_hangs_is_named_until_another_is_elected,
+                                        setup, teardown),
         cmocka_unit_test_setup_teardown(a_follower_that_is_cut_off_names_its_leader_again, setup,
                                         teardown),
     };

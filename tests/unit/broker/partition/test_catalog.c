@@ -14,7 +14,7 @@
 #include "proto/record.h"
 #include "tests/sim/env_sim.h"
 
-enum { GRACE_MS = 60000, LOW_DISK = 1 << 20, NODE = 1 };
+enum { GRACE_MS = 60000, RETENTION_CHECK_MS = 1000, LOW_DISK = 1 << 20, NODE = 1 };
 
 static const struct uuid cluster = { { 0xc1 } }, topic = { { 0x70 } }, other_topic = { { 0x71 } };
 
@@ -33,6 +33,8 @@ struct fixture {
     struct catalog *c;
     struct err err;
     int opened, gone;
+    uint64_t tombstones[32]; /* of raft group 1001 */
+    size_t tombstones_n;
     int64_t records_age_ms; /* of those that are written */
 };
 
@@ -60,6 +62,20 @@ static void on_state(void *owner, struct partition *p)
         assert_null(catalog_replica(x->c, id->raft_group, id->replica_id));
         x->gone++;
     }
+}
+
+static void forbid(struct fixture *x, uint64_t replica_id)
+{
+    assert_true(x->tombstones_n < sizeof x->tombstones / sizeof *x->tombstones);
+    x->tombstones[x->tombstones_n++] = replica_id;
+}
+
+static bool is_tombstoned(void *owner, uint64_t raft_group, uint64_t replica_id)
+{
+    const struct fixture *x = owner;
+    for (size_t i = 0; i < x->tombstones_n; i++)
+        if (raft_group == 1001 && x->tombstones[i] == replica_id) return true;
+    return false;
 }
 
 static void on_opened(void *arg)
@@ -95,7 +111,7 @@ static void begin(struct fixture *x)
         .data_folder = "data",
         .hard_state = hs,
         .sync_mode = SYNC_FILE,
-        .segment_bytes_max = 1 << 30,
+        .segment_bytes = 1 << 30,
         .tail_budget_bytes = 1 << 20,
         .election_timeout_ms = 750,
         .tick_ms = 100,
@@ -110,11 +126,12 @@ static void begin(struct fixture *x)
         .account = &i->account,
         .data_folder = "data",
         .erase_grace_ms = GRACE_MS,
-        .retention_check_ms = 1000,
+        .retention_check_ms = RETENTION_CHECK_MS,
         .low_disk_bytes = LOW_DISK,
         .defaults = topic_config_default(),
         .on_leadership = on_leadership,
         .on_state = on_state,
+        .is_tombstoned = is_tombstoned,
         .owner = x,
     });
     catalog_set_cluster(x->c, cluster);
@@ -589,6 +606,22 @@ static void an_erased_folder_goes_to_trash_and_after_the_grace_away(void **state
     assert_int_equal(erased(x, &replica_id), 1);
 }
 
+/* Somebody removed it, or a crash came right behind it. Its votes had a place for ever. */
+static void who_is_erased_without_a_folder_leaves_no_votes_behind(void **state)
+{
+    struct fixture *x = *state;
+    struct hard_state_value v;
+    struct hard_state *votes = host_shard(x->host)->hard_state;
+    char path[256];
+    open_all(x);
+    start_founder(x, 7);
+    assert_int_equal(stop(x, 7, false), STATUS_OK);
+    assert_int_equal(hard_state_get(votes, 1001, 7, &v), STATUS_OK);
+    sim_disk_remove(x->s.disk, folder_of(7, "partitions", path));
+    assert_int_equal(stop(x, 7, true), STATUS_OK);
+    assert_int_equal(hard_state_get(votes, 1001, 7, &v), STATUS_NOT_FOUND);
+}
+
 static void a_restart_goes_on_with_the_trash(void **state)
 {
     struct fixture *x = *state;
@@ -638,7 +671,7 @@ static void a_crash_at_any_moment_of_an_erase_leaves_one_folder_and_can_be_repea
         sim_disk_crash_at(x->s.disk, 0, 0);
         reboot(x, SIM_CRASH_LOSES_CACHE);
         assert_false(is_in(x, replica_id, "partitions") && is_in(x, replica_id, "trash"));
-        catalog_forbid(x->c, 1001, replica_id);
+        forbid(x, replica_id);
         open_all(x);
         assert_null(catalog_replica(x->c, 1001, replica_id));
         assert_int_equal(stop(x, replica_id, true), STATUS_OK);
@@ -664,7 +697,7 @@ static void a_tombstoned_replica_is_kept_named_and_never_started(void **state)
     open_all(x);
     start_founder(x, 7);
     reboot(x, SIM_KILL);
-    catalog_forbid(x->c, 1001, 7);
+    forbid(x, 7);
     open_all(x);
     assert_int_equal(catalog_count(x->c), 0);
     assert_int_equal(strangers(x), 1);
@@ -784,7 +817,7 @@ static enum status refound(struct fixture *x, uint64_t from, uint64_t to)
 static enum status take_over(struct fixture *x, uint64_t from, uint64_t to)
 {
     static struct start s;
-    catalog_forbid(x->c, 1001, from);
+    forbid(x, from);
     founder(&s, to);
     s.op.is_join = s.op.is_refounded = true;
     return start(x, &s);
@@ -854,7 +887,6 @@ static void a_survivors_log_goes_on_under_a_new_id_with_a_vote_of_its_own(void *
     assert_int_equal(rf.members[0].replica_id, 20);
 
     reboot(x, SIM_POWER_LOSS);
-    catalog_forbid(x->c, 1001, 7); /* as the fence remembers */
     name(x);
     open_all(x);
     sim_run_for(x->s.sim, 3000);
@@ -1009,6 +1041,11 @@ static void what_has_no_log_is_no_survivor(void **state)
     assert_int_equal(refound(x, 8, 20), STATUS_NOT_FOUND);
 }
 
+static void count_half_made(void *arg, const char *path, size_t n)
+{
+    *(size_t *)arg += strstr(path, "refound/") != NULL && strstr(path, "/incoming/") != NULL;
+}
+
 static void without_room_a_refounding_is_given_up_and_the_survivor_runs_on(void **state)
 {
     struct fixture *x = *state;
@@ -1019,6 +1056,12 @@ static void without_room_a_refounding_is_given_up_and_the_survivor_runs_on(void 
     write_batches(x, 7, 5);
     sim_disk_fail_always(x->s.disk, SIM_OP_WRITE | SIM_OP_CREATE, "*refound/*", SIM_FAULT_FULL, 0);
     assert_int_equal(refound(x, 7, 20), STATUS_DISK_FULL);
+    sim_disk_heal(x->s.disk);
+    size_t files = 0;
+    sim_disk_fail_always(x->s.disk, SIM_OP_WRITE, "*/adopt.tmp", SIM_FAULT_FULL, 0);
+    assert_int_equal(refound(x, 7, 20), STATUS_DISK_FULL);
+    sim_disk_walk(x->s.disk, count_half_made, &files);
+    assert_int_equal(files, 0); /* all was copied, and would take the room */
     sim_disk_heal(x->s.disk);
     founder(&s, 7);
     s.op.is_join = true;
@@ -1061,7 +1104,7 @@ static void a_crash_at_any_moment_of_a_refounding_loses_nothing(void **state)
         uint64_t from = at == 1 ? 7 : 200 + at - 1, to = 200 + at;
         struct start s;
         assert_int_equal(refound(x, from, to), STATUS_OK);
-        catalog_forbid(x->c, 1001, from);
+        forbid(x, from);
         founder(&s, to);
         s.op.is_join = s.op.is_refounded = true;
         sim_disk_crash_at(x->s.disk, at, SIM_CRASH_LOSES_CACHE);
@@ -1069,8 +1112,6 @@ static void a_crash_at_any_moment_of_a_refounding_loses_nothing(void **state)
         sim_run_for(x->s.sim, 3000);
         sim_disk_crash_at(x->s.disk, 0, 0);
         reboot(x, SIM_CRASH_LOSES_CACHE);
-        for (uint64_t i = 1; i < at; i++) catalog_forbid(x->c, 1001, 200 + i);
-        catalog_forbid(x->c, 1001, 7);
         open_all(x);
         assert_int_equal(refound(x, from, to), STATUS_OK);
         assert_int_equal(take_over(x, from, to), STATUS_OK);
@@ -1125,6 +1166,25 @@ static void a_configuration_reaches_the_partitions_of_its_topic(void **state)
     assert_int_equal(partition_spec(found(x))->config.retention_ms, 5);
 }
 
+/* As when a topic is altered right after it was created. */
+static void a_configuration_that_changes_while_its_partition_is_made_counts(void **state)
+{
+    struct fixture *x = *state;
+    struct topic_config config = topic_config_default();
+    struct start s;
+    open_all(x);
+    name(x);
+    founder(&s, 7);
+    start_begin(x, &s);
+    config.retention_ms = 5;
+    catalog_name_topic(x->c, topic, "t", &config);
+    sim_run_for(x->s.sim, 2000);
+    assert_int_equal(s.result, STATUS_OK);
+    assert_int_equal(partition_spec(found(x))->config.retention_ms, 5);
+    catalog_name_topic(x->c, topic, "t", &config); /* the next image says nothing new */
+    assert_int_equal(partition_spec(found(x))->config.retention_ms, 5);
+}
+
 /* ---- the disk ---- */
 
 static void leave_free(struct fixture *x, uint64_t bytes)
@@ -1165,7 +1225,8 @@ static void a_disk_is_low_until_a_quarter_more_is_free(void **state)
 
 /* ---- ages ---- */
 
-/* The last file never goes: it must end before its records can. */
+/* The last file never goes: it must end before its records can. Both come with one look, which is minutes from
+ * the next. */
 static void records_that_are_too_old_go_also_from_the_last_file(void **state)
 {
     struct fixture *x = *state;
@@ -1179,7 +1240,7 @@ static void records_that_are_too_old_go_also_from_the_last_file(void **state)
     assert_int_equal(facts(x, 7).log_start_offset, 0);
     config.retention_ms = 3000;
     catalog_name_topic(x->c, topic, "t", &config);
-    sim_run_for(x->s.sim, 10000);
+    sim_run_for(x->s.sim, RETENTION_CHECK_MS + 100);
     assert_int_equal(facts(x, 7).log_start_offset, 5);
     assert_int_equal(facts(x, 7).high_watermark, 5);
 }
@@ -1188,6 +1249,33 @@ static size_t segments(struct fixture *x)
 {
     struct rlog_segment_facts all[16];
     return rlog_segments(replica_log(partition_replica(found(x))), all, 16);
+}
+
+/* Of a terabyte: meanwhile logs that are written to need new files, by the same few threads, and a process
+ * that is to end does not wait for it. */
+static void a_large_folder_goes_away_in_portions(void **state)
+{
+    struct fixture *x = *state;
+    struct topic_config config = topic_config_default();
+    bool is_quiet = false;
+    open_all(x);
+    start_founder(x, 7);
+    config.segment_bytes = 1;
+    catalog_name_topic(x->c, topic, "t", &config);
+    write_batches(x, 7, 300);
+    assert_int_equal(stop(x, 7, true), STATUS_OK);
+    struct sim_disk_opts *disk = sim_disk_options(x->s.disk), before = *disk;
+    disk->entry_us = (struct sim_range){ 10000, 10000 };
+    sim_run_for(x->s.sim, GRACE_MS);
+    assert_true(is_in(x, 7, "trash"));
+    catalog_quiet(x->c, set_flag, &is_quiet);
+    sim_run_for(x->s.sim, 1000);
+    assert_true(is_quiet);
+    *disk = before;
+    reboot(x, SIM_KILL);
+    open_all(x);
+    sim_run_for(x->s.sim, GRACE_MS + 5000);
+    assert_false(is_in(x, 7, "trash"));
 }
 
 static void a_topics_segment_ms_ends_a_file_that_is_not_full(void **state)
@@ -1206,6 +1294,25 @@ static void a_topics_segment_ms_ends_a_file_that_is_not_full(void **state)
     sim_run_for(x->s.sim, 10000);
     assert_int_equal(segments(x), before + 1);
     assert_int_equal(facts(x, 7).log_start_offset, 0);
+}
+
+static void a_segment_size_that_changes_while_a_log_is_opened_counts(void **state)
+{
+    struct fixture *x = *state;
+    struct topic_config config = topic_config_default();
+    open_all(x);
+    name(x);
+    start_founder(x, 7);
+    reboot(x, SIM_KILL);
+    name(x);
+    catalog_open_all(x->c, on_opened, x);
+    while (found(x) == NULL) sim_run_for(x->s.sim, 1);
+    assert_null(replica_log(partition_replica(found(x))));
+    config.segment_bytes = KIB(16);
+    catalog_name_topic(x->c, topic, "t", &config);
+    sim_run_for(x->s.sim, 2000);
+    write_batches(x, 7, 1000);
+    assert_true(segments(x) > 3);
 }
 
 /* One that nobody fills, on a broker that never runs for so long. */
@@ -1268,6 +1375,8 @@ int main(void)
         TEST(a_stop_keeps_the_folder_and_a_start_goes_on_from_it),
         TEST(a_stopped_replica_is_still_hosted),
         TEST(an_erased_folder_goes_to_trash_and_after_the_grace_away),
+        TEST(who_is_erased_without_a_folder_leaves_no_votes_behind),
+        TEST(a_large_folder_goes_away_in_portions),
         TEST(a_restart_goes_on_with_the_trash),
         TEST(a_folder_of_another_raft_group_is_not_erased),
         TEST(a_crash_at_any_moment_of_an_erase_leaves_one_folder_and_can_be_repeated),
@@ -1287,10 +1396,12 @@ int main(void)
         TEST(a_topic_is_served_only_while_the_cluster_names_it),
         TEST(of_two_replicas_of_one_raft_group_the_leader_serves_else_the_newer),
         TEST(a_configuration_reaches_the_partitions_of_its_topic),
+        TEST(a_configuration_that_changes_while_its_partition_is_made_counts),
         TEST(room_on_a_low_disk_is_noticed_within_two_seconds),
         TEST(a_disk_is_low_until_a_quarter_more_is_free),
         TEST(records_that_are_too_old_go_also_from_the_last_file),
         TEST(a_topics_segment_ms_ends_a_file_that_is_not_full),
+        TEST(a_segment_size_that_changes_while_a_log_is_opened_counts),
         TEST(a_file_grows_old_over_restarts),
         TEST(records_with_old_times_end_one_file_and_no_more),
     };

@@ -435,6 +435,34 @@ static void a_damaged_state_file_makes_the_replica_faulty_and_is_named(void **st
     assert_true(t->node[1]->states > 0);
 }
 
+/* What is in the page cache, and what is on the disk, nobody knows then: P8. */
+static void a_state_file_that_cannot_be_written_ends_the_process(void **state)
+{
+    struct trio *t = *state;
+    trio_write(t, 1, 4, 10, NULL);
+    sim_disk_fail_next(t->disk[1], SIM_OP_WRITE, "*/state-*", 1, SIM_FAULT_IO, 0);
+    replica_checkpoint(t->node[1]->replica, 0);
+    trio_run(t, 500);
+    assert_false(trio_lives(t, 1));
+    assert_non_null(strstr(sim_process_fatal(t->process[1]), "write"));
+}
+
+static void a_state_file_that_finds_no_room_leaves_what_there_is_to_others(void **state)
+{
+    struct trio *t = *state;
+    struct found_state found = { { 0 } };
+    trio_write(t, 1, 4, 10, NULL);
+    sim_disk_fail_always(t->disk[1], SIM_OP_WRITE, "*/state-*", SIM_FAULT_FULL, 0);
+    replica_checkpoint(t->node[1]->replica, 0);
+    trio_run(t, 500);
+    sim_disk_walk(t->disk[1], find_state, &found);
+    assert_string_equal(found.path, "");
+    sim_disk_heal(t->disk[1]);
+    trio_run(t, 2000);
+    sim_disk_walk(t->disk[1], find_state, &found);
+    assert_string_not_equal(found.path, "");
+}
+
 /* ---- leaders change ---- */
 
 static void what_waits_when_leadership_is_lost_hears_that_its_outcome_is_unknown(void **state)
@@ -506,6 +534,31 @@ static void a_leader_that_slept_calls_nobody_out_of_order(void **state)
         assert_int_equal(t->append[2].result, STATUS_NOT_LEADER);
         sequence += 6;
     }
+}
+
+/* Its client sent one to the leader before, which hangs, and the next to this one: to call that out of order
+ * ends an idempotent producer of librdkafka if it gave the first up in the meantime. */
+static void what_was_sent_behind_a_batch_that_hangs_elsewhere_waits_for_it(void **state)
+{
+    struct trio *t = *state;
+    struct trio_append *a = &t->append[0];
+    int old = trio_leader(t);
+    trio_idempotent(t, old, a, 77, 0, 0, 3);
+    trio_run(t, 200);
+    sim_process_pause(t->process[old]);
+    trio_run(t, 5000);
+    int next = trio_wait_leader(t);
+    trio_idempotent(t, next, a, 77, 0, 5, 2);
+    trio_run(t, 50);
+    assert_int_equal(a->result, STATUS_NOT_LEADER);
+    trio_idempotent(t, next, a, 77, 0, 3, 2);
+    trio_run(t, 50);
+    assert_int_equal(a->result, STATUS_OK);
+    trio_idempotent(t, next, a, 77, 0, 7, 2); /* now it writes here, and this is a gap */
+    trio_run(t, 50);
+    assert_int_equal(a->result, STATUS_OUT_OF_ORDER);
+    sim_process_resume(t->process[old]);
+    trio_run(t, 2000);
 }
 
 static void a_batch_lost_with_its_leadership_is_taken_when_that_leader_leads_again(void **state)
@@ -801,6 +854,21 @@ static void retention_by_size_moves_the_start_and_drops_segments(void **state)
     assert_int_equal(trio_read_all(t, 1, f.log_start_offset), 600);
 }
 
+/* Followers may lack the newest entries of a log, so a checkpoint keeps some hundred, however large. */
+static void what_is_deleted_gives_its_room_back_though_nobody_writes_any_more(void **state)
+{
+    struct trio *t = *state;
+    struct trim x = { .op = { .offset = 39, .cb = on_trim } };
+    for (int i = 0; i < 40; i++) assert_int_equal(trio_write(t, 1, 1, 500000, NULL), STATUS_OK);
+    trio_run(t, 2000);
+    assert_true(sim_disk_used(t->disk[1]) > 39 * 500000);
+    partition_trim_start(t->node[1]->partition, &x.op);
+    trio_run(t, 5000);
+    assert_int_equal(x.calls, 1);
+    assert_true(sim_disk_used(t->disk[1]) < 3 * 500000);
+    assert_int_equal(trio_read_all(t, 1, 39), 40);
+}
+
 static void retention_by_time_asks_the_records(void **state)
 {
     struct trio *t = *state;
@@ -815,6 +883,32 @@ static void retention_by_time_asks_the_records(void **state)
     trio_run(t, 500);
     assert_in_range(trio_facts(t, 1).log_start_offset, 70, 100);
     assert_int_equal(trio_facts(t, 1).high_watermark, 200);
+}
+
+/* Where a file ended says how old they are at least; also to whoever starts later. */
+static void records_without_a_time_go_when_their_file_is_old(void **state)
+{
+    struct trio *t = *state;
+    struct topic_config c = t->config;
+    c.retention_bytes = -1;
+    c.retention_ms = 10000;
+    partition_configure(t->node[1]->partition, &c);
+    for (int i = 0; i < 100; i++) {
+        trio_append_piece(t, 1, t->append, trio_batch(t, 1, 1, 500, -1, RECORD_BATCH_PLAIN), 1000);
+        trio_run(t, 20);
+        assert_int_equal(t->append[0].result, STATUS_OK);
+    }
+    partition_retain(t->node[1]->partition, env_wall_ms(sim_process_env(t->process[1])));
+    trio_run(t, 500);
+    assert_int_equal(trio_facts(t, 1).log_start_offset, 0);
+    trio_kill(t, 1, SIM_POWER_LOSS);
+    t->config = c;
+    trio_start(t, 1);
+    trio_wait_leader(t);
+    trio_run(t, 20000);
+    partition_retain(t->node[1]->partition, env_wall_ms(sim_process_env(t->process[1])));
+    trio_run(t, 500);
+    assert_in_range(trio_facts(t, 1).log_start_offset, 70, 100);
 }
 
 /* ---- the end of a topic ---- */
@@ -900,9 +994,12 @@ int main(void)
         ONE(a_repeat_after_a_kill_is_known_from_the_log),
         ONE(a_repeat_after_a_clean_restart_is_known_from_the_state_file),
         ONE(a_damaged_state_file_makes_the_replica_faulty_and_is_named),
+        ONE(a_state_file_that_cannot_be_written_ends_the_process),
+        ONE(a_state_file_that_finds_no_room_leaves_what_there_is_to_others),
         THREE(what_waits_when_leadership_is_lost_hears_that_its_outcome_is_unknown),
         THREE(a_repeat_at_the_new_leader_is_answered_with_the_first_offset),
         THREE(a_leader_that_slept_calls_nobody_out_of_order),
+        THREE(what_was_sent_behind_a_batch_that_hangs_elsewhere_waits_for_it),
         THREE(a_batch_lost_with_its_leadership_is_taken_when_that_leader_leads_again),
         THREE(terms_and_offsets_say_where_two_logs_part),
         THREE(an_append_waits_for_serving_at_most_half_a_second),
@@ -914,7 +1011,9 @@ int main(void)
         THREE(the_log_start_moves_on_every_replica_and_survives_a_restart),
         THREE(the_log_start_stays_until_its_move_is_committed),
         SMALL(retention_by_size_moves_the_start_and_drops_segments),
+        SMALL(what_is_deleted_gives_its_room_back_though_nobody_writes_any_more),
         SMALL(retention_by_time_asks_the_records),
+        SMALL(records_without_a_time_go_when_their_file_is_old),
         THREE(after_the_closing_batch_nothing_is_appended_by_anybody_ever),
         THREE(an_end_answers_what_waits_in_line),
     };

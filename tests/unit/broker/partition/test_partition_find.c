@@ -3,6 +3,7 @@
 #include "tests/unit/broker/partition/trio.h"
 
 #include "broker/partition/partition_find.h"
+#include "common/compress/decompress.h"
 
 enum { LATEST = -1 };
 
@@ -101,6 +102,25 @@ static void a_header_that_promises_too_much_does_not_hide_the_next_batch(void **
 }
 
 /* Sarama before 1.45.1 says -1. */
+/* Some client compressed it wrongly, or better than anybody here opens: its records are not seen, and may be
+ * meant. */
+static void a_batch_that_cannot_be_opened_is_found_as_a_whole(void **state)
+{
+    struct trio *t = *state;
+    struct record_batch_options options = RECORD_BATCH_PLAIN;
+    write_at(t, (int64_t[]){ 10, 20 }, 2, 20);
+    options.attributes = DECOMPRESS_GZIP;
+    struct buf *b = record_batch_around(&t->node[1]->node.account, slice_of_text("no gzip"), 3, 25,
+                                        30, options);
+    trio_append_piece(t, 1, &t->append[0], (struct piece){ b, buf_slice(b) }, 5000);
+    trio_run(t, 300);
+    assert_int_equal(t->append[0].result, STATUS_OK);
+    write_at(t, (int64_t[]){ 40 }, 1, 40);
+    assert_int_equal(find(t, 15), 1);
+    assert_int_equal(find(t, 28), 2);
+    assert_int_equal(find(t, 31), 5);
+}
+
 static void a_largest_time_that_is_left_out_is_put_in(void **state)
 {
     struct trio *t = *state;
@@ -150,6 +170,7 @@ int main(void)
         TEST(the_first_record_late_enough_is_found_inside_its_batch),
         TEST(what_was_deleted_from_a_batch_does_not_hide_the_next_one),
         TEST(a_header_that_promises_too_much_does_not_hide_the_next_batch),
+        TEST(a_batch_that_cannot_be_opened_is_found_as_a_whole),
         TEST(a_largest_time_that_is_left_out_is_put_in),
         TEST(times_that_no_clock_tells_are_compared_without_overflow),
         TEST(only_some_run_at_once_and_all_come_to_their_end),

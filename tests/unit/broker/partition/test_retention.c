@@ -61,14 +61,17 @@ static void what_was_deleted_by_hand_counts_as_gone(void **state)
     assert_int_equal(start(-1, -1, 150, 400, 0), 150);
 }
 
-static void records_without_a_time_stay(void **state)
+/* Else one file of them would keep for ever all that came after it. */
+static void records_without_a_time_go_with_those_behind_them(void **state)
 {
     struct rlog_segment_facts s[N];
     struct topic_config c = topic_config_default();
     segments(s);
-    s[0].timestamp_max_ms = -1;
-    c.retention_ms = 1;
-    assert_int_equal(retention_log_start(s, N, &c, 0, 400, 1000000), 0);
+    s[0].timestamp_max_ms = s[2].timestamp_max_ms = -1;
+    c.retention_ms = 500;
+    assert_int_equal(retention_log_start(s, N, &c, 0, 400, 2500), 0);
+    assert_int_equal(retention_log_start(s, N, &c, 0, 400, 2501), 200);
+    assert_int_equal(retention_log_start(s, N, &c, 0, 400, 1000000), 200);
 }
 
 int main(void)
@@ -79,7 +82,7 @@ int main(void)
         cmocka_unit_test(a_segment_goes_when_the_rest_still_has_the_bytes),
         cmocka_unit_test(nothing_above_the_high_watermark_goes),
         cmocka_unit_test(what_was_deleted_by_hand_counts_as_gone),
-        cmocka_unit_test(records_without_a_time_stay),
+        cmocka_unit_test(records_without_a_time_go_with_those_behind_them),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

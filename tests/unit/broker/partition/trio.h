@@ -112,7 +112,7 @@ static inline void trio_open_node(struct trio_node *tn)
         .memory_bytes = MIB(64),
         .tail_bytes = MIB(1),
         .sync_mode = SYNC_FILE,
-        .segment_bytes_max = 1 << 30,
+        .segment_bytes = 1 << 30,
         .election_timeout_ms = 750,
         .tick_ms = 100,
         .host = host,

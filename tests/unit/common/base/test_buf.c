@@ -33,6 +33,21 @@ static void the_last_reference_gives_the_bytes_back_to_the_account(void **state)
     assert_int_equal(a.used_bytes, 0);
 }
 
+static void what_is_kept_takes_at_most_twice_its_bytes(void **state)
+{
+    struct account a;
+    account_init(&a, 1000);
+    for (size_t n = 0; n <= 100; n += 10) {
+        struct buf *b = buf_new(&a, 100);
+        struct piece kept = piece_keep(&a, (struct piece){ b, slice_of(b->bytes, n) });
+        buf_unref(b);
+        assert_int_equal(kept.slice.n, n);
+        assert_int_equal(a.used_bytes, n < 50 ? n : 100);
+        buf_unref(kept.buf);
+        assert_int_equal(a.used_bytes, 0);
+    }
+}
+
 static void who_waits_for_room_is_called_once_below_three_quarters(void **state)
 {
     struct account a;
@@ -68,6 +83,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_last_reference_gives_the_bytes_back_to_the_account),
+        cmocka_unit_test(what_is_kept_takes_at_most_twice_its_bytes),
         cmocka_unit_test(who_waits_for_room_is_called_once_below_three_quarters),
         cmocka_unit_test(one_who_waits_again_inside_its_call_is_not_called_for_ever),
     };

@@ -53,6 +53,16 @@ static void a_wildcard_needs_an_address_that_others_are_told(void **state)
                                "id@host:port");
 }
 
+static void sessions_that_no_consumer_can_have_are_refused(void **state)
+{
+    assert_broker_file_refused("group.max.session.timeout.ms: 5s\n",
+                               "c.yaml:1:31: group.max.session.timeout.ms: '5000ms' is below "
+                               "group.min.session.timeout.ms");
+    assert_broker_file_refused("group.min.session.timeout.ms: 1h\n",
+                               "c.yaml:1:31: group.min.session.timeout.ms: '3600000ms' is above "
+                               "group.max.session.timeout.ms");
+}
+
 static void two_sockets_on_one_port_are_refused(void **state)
 {
     assert_broker_file_refused(LISTENERS("127.0.0.1:1", "127.0.0.1:1"),
@@ -154,6 +164,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_listener_beyond_loopback_needs_to_be_told_insecure),
         cmocka_unit_test(a_wildcard_needs_an_address_that_others_are_told),
+        cmocka_unit_test(sessions_that_no_consumer_can_have_are_refused),
         cmocka_unit_test(two_sockets_on_one_port_are_refused),
         cmocka_unit_test(a_broker_has_one_control_listener_and_at_least_one_for_kafka),
         cmocka_unit_test(clients_have_no_listener_called_control),

@@ -198,6 +198,20 @@ static void what_kubernetes_says_of_services_is_passed_over(void **state)
     config_free(loaded(CONFIG_CONTROLLER, NULL, environment, NO_SETS));
 }
 
+/* A shell may still have what was exported for the flotilla command. */
+static void what_comes_from_the_environment_is_known(void **state)
+{
+    static const char *const environment[] = { "FLOTILLA_CONTROLLERS=127.0.0.1:19401", "PATH=/bin",
+                                               "FLOTILLA_BOOTSTRAP=a:1", "FLOTILLA_RACK=a", NULL };
+    struct config *c =
+        loaded(CONFIG_BROKER, "controllers: [127.0.0.1:9190]\n", environment, NO_SETS);
+    assert_string_equal(config_variables(c), "FLOTILLA_CONTROLLERS, FLOTILLA_RACK");
+    config_free(c);
+    c = loaded(CONFIG_BROKER, "controllers: [127.0.0.1:9190]\n", NO_ENVIRONMENT, NO_SETS);
+    assert_string_equal(config_variables(c), "");
+    config_free(c);
+}
+
 static void environment_and_set_change_and_add_single_listeners(void **state)
 {
     static const char *const environment[] = { "FLOTILLA_LISTENERS__KAFKA__BIND=127.0.0.1:1001",
@@ -428,6 +442,7 @@ int main(void)
         cmocka_unit_test(set_wins_over_environment_over_file_over_default),
         cmocka_unit_test(a_list_of_a_later_source_replaces_the_whole_list),
         cmocka_unit_test(what_kubernetes_says_of_services_is_passed_over),
+        cmocka_unit_test(what_comes_from_the_environment_is_known),
         cmocka_unit_test(environment_and_set_change_and_add_single_listeners),
         cmocka_unit_test(a_variable_of_another_program_is_passed_over),
         cmocka_unit_test(an_unknown_key_is_refused_where_it_stands_with_what_was_meant),

@@ -100,8 +100,6 @@ static void topic_names_follow_kafkas_rules(void **state)
     assert_false(topic_name_is_valid(slice_of_text("")));
     assert_false(topic_name_is_valid(slice_of_text("a/b")));
     assert_false(topic_name_is_valid(slice_of_text("\xc3\xa4")));
-    assert_true(topic_names_collide(slice_of_text("a.b_c"), slice_of_text("a_b.c")));
-    assert_false(topic_names_collide(slice_of_text("a.b"), slice_of_text("a-b")));
 }
 
 int main(void)

@@ -16,7 +16,7 @@
 #include "proto/header.h"
 #include "tests/sim/env_sim.h"
 
-enum { RAW_WRITES_MAX = 64 };
+enum { RAW_WRITES_MAX = 256 };
 
 struct raw {
     struct env *env;

@@ -91,6 +91,45 @@ static void a_second_folder_is_refused_while_the_first_is_alive(void **state)
     assert_int_equal(news, GREETING_OTHER_FOLDER);
 }
 
+/* Its disk was lost, the broker came with an empty one, and now a backup is put back. */
+static void an_old_copy_is_known_though_another_folder_came_between(void **state)
+{
+    enum greeting_news news;
+    struct err err;
+    struct greeting first = hello(5, 50), between = hello(1, 10), copy = hello(6, 60);
+    first.age = first.age_at_start = 1000;
+    between.folder_id = other_folder;
+    copy.age = copy.age_at_start = 999;
+    judge(*state, first, &news, &err);
+    assert_int_equal(judge(*state, between, &news, &err), STATUS_OK);
+    assert_int_equal(judge(*state, hello(4, 40), &news, &err), STATUS_FENCED);
+    assert_int_equal(judge(*state, copy, &news, &err), STATUS_FENCED);
+    copy.boot++; /* it stays one, however old it grows */
+    copy.age = copy.age_at_start = 2000;
+    assert_int_equal(judge(*state, copy, &news, &err), STATUS_FENCED);
+    assert_int_equal(judge(*state, first, &news, &err), STATUS_OK);
+    assert_int_equal(news, GREETING_OTHER_FOLDER);
+    assert_int_equal(judge(*state, between, &news, &err), STATUS_OK);
+}
+
+/* It counts to the same boot, and whoever starts it again and again makes it older than it was. */
+static void an_old_copy_of_the_last_boot_stays_one_however_often_it_starts(void **state)
+{
+    enum greeting_news news;
+    struct err err;
+    struct greeting first = hello(2, 20), copy = hello(2, 21);
+    first.age = first.age_at_start = 6;
+    copy.age = copy.age_at_start = 5;
+    judge(*state, first, &news, &err);
+    assert_int_equal(judge(*state, copy, &news, &err), STATUS_FENCED);
+    for (int start = 1; start < 4; start++) {
+        copy.boot++;
+        copy.draw++;
+        copy.age = ++copy.age_at_start;
+        assert_int_equal(judge(*state, copy, &news, &err), STATUS_FENCED);
+    }
+}
+
 static void a_connection_on_which_nobody_speaks_keeps_nobody_alive(void **state)
 {
     enum greeting_news news;
@@ -153,6 +192,8 @@ int main(void)
         TEST(a_lower_boot_is_an_old_copy_of_the_folder),
         TEST(one_boot_with_two_draws_is_one_folder_copied),
         TEST(a_second_folder_is_refused_while_the_first_is_alive),
+        TEST(an_old_copy_is_known_though_another_folder_came_between),
+        TEST(an_old_copy_of_the_last_boot_stays_one_however_often_it_starts),
         TEST(a_connection_on_which_nobody_speaks_keeps_nobody_alive),
         TEST(connections_of_an_earlier_boot_keep_nobody_alive),
         TEST(a_foreign_cluster_is_refused_and_an_unborn_one_is_not),

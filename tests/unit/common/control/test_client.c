@@ -12,7 +12,9 @@ struct asker {
     struct acquaintances *known;
     struct account account;
     size_t greeted;
+    int32_t refused; /* node id; 0 = none */
     bool is_closed, is_watched;
+    bool is_misspelt; /* all controllers' names */
     /* the controllers, by party */
     int32_t leader[PARTY_MAX + 1]; /* who leads, as it says; its own number: it does */
     bool is_mute[PARTY_MAX + 1];   /* takes requests and never answers */
@@ -97,10 +99,12 @@ static void question_ask(struct question *q, struct asker *s, bool is_idempotent
     assert_int_equal(q->calls, 0);
 }
 
-static void on_greeted(void *owner, const struct greeting *theirs)
+static const char *refuses(void *owner, const struct greeting *theirs)
 {
+    struct asker *s = owner;
     assert_int_equal(theirs->process.role, PROCESS_CONTROLLER);
-    ((struct asker *)owner)->greeted++;
+    s->greeted++;
+    return theirs->process.node_id == s->refused ? "it is none of ours" : NULL;
 }
 
 static void asker_open(struct asker *s, bool says_hello)
@@ -115,7 +119,7 @@ static void asker_open(struct asker *s, bool says_hello)
         s->known = acquaintances_new(s->env);
     }
     for (int i = 0; i < 3; i++) {
-        snprintf(at[i].host, sizeof at[i].host, "p%d", i + 1);
+        snprintf(at[i].host, sizeof at[i].host, s->is_misspelt ? "q%d" : "p%d", i + 1);
         at[i].port = PARTY_PORT;
     }
     s->client = client_new(&(struct client_opts){ .env = s->env,
@@ -125,7 +129,7 @@ static void asker_open(struct asker *s, bool says_hello)
                                                   .self = says_hello ? &s->self : NULL,
                                                   .known = s->known,
                                                   .is_watched = s->is_watched,
-                                                  .on_greeted = on_greeted,
+                                                  .refuses = refuses,
                                                   .owner = s });
 }
 
@@ -207,6 +211,27 @@ static void the_leader_is_found_by_the_hint_of_one_that_follows(void **state)
     assert_int_equal(executed(s), 3); /* asked at once */
 }
 
+/* As one that a recovery has left behind: its old members follow it, and it says that it leads. */
+static void one_that_is_refused_is_not_asked_any_more(void **state)
+{
+    struct asker *s = *state;
+    struct question q, again;
+    asker_open(s, true);
+    leads(s, 1);
+    s->leader[2] = 2;
+    world_run(s->w, 100);
+    question_ask(&q, s, true, false, 5000);
+    world_run(s->w, 50);
+    assert_int_equal(q.answered_by, 1);
+    s->refused = 1;
+    client_learn(s->client, NULL, 0);
+    world_run(s->w, 50);
+    question_ask(&again, s, true, false, 20000);
+    world_run(s->w, 20000);
+    assert_int_equal(again.answered_by, 2);
+    assert_int_equal(s->executed[1], 1);
+}
+
 static void one_that_says_no_hello_asks_around(void **state)
 {
     struct asker *s = *state;
@@ -259,6 +284,27 @@ static void a_leader_that_joined_later_is_found(void **state)
     assert_int_equal(q.answered_by, 4);
 }
 
+/* Others name it by its id, and two links have met a controller of that id. */
+static void a_leader_that_was_moved_is_found_at_its_new_address(void **state)
+{
+    struct asker *s = *state;
+    struct question q;
+    struct env_address moved = { .host = "p4", .port = PARTY_PORT };
+    asker_open(s, true);
+    world_run(s->w, 100);
+    party_kill(s->w, 1);
+    party_add(s->w, 4, 1);
+    leads(s, 1);
+    s->leader[4] = 4;
+    client_learn(s->client, &moved, 1);
+    world_run(s->w, 100);
+    question_ask(&q, s, false, false, 20000);
+    world_run(s->w, 5000);
+    assert_int_equal(q.calls, 1);
+    assert_int_equal(q.result, STATUS_OK);
+    assert_int_equal(q.answered_by, 4);
+}
+
 static void while_none_leads_it_backs_off_and_finds_the_new_one(void **state)
 {
     struct asker *s = *state;
@@ -300,6 +346,18 @@ static void with_all_away_the_deadline_names_one_of_them(void **state)
     world_run(s->w, 3000);
     assert_int_equal(q.result, STATUS_TIMED_OUT);
     assert_non_null(strstr(q.ask.err.text, ":9093: "));
+}
+
+static void a_misspelt_name_is_said_to_be_one(void **state)
+{
+    struct asker *s = *state;
+    struct question q;
+    s->is_misspelt = true;
+    asker_open(s, true);
+    question_ask(&q, s, true, false, 2000);
+    world_run(s->w, 3000);
+    assert_int_equal(q.result, STATUS_TIMED_OUT);
+    assert_non_null(strstr(q.ask.err.text, "no host of that name is known"));
 }
 
 static void what_may_have_been_executed_is_not_repeated(void **state)
@@ -406,6 +464,41 @@ static void a_link_that_swallows_everything_costs_one_try_too(void **state)
     assert_int_equal(q.answered_by, 1);
 }
 
+/* The same a moment after the hello, with the question under way (seed 50197: a broker registered with
+ * nobody for 15 s, and no client was sent to it). */
+static void a_link_that_swallows_all_but_the_hello_costs_one_try_too(void **state)
+{
+    struct asker *s = *state;
+    struct question q;
+    asker_open(s, true);
+    leads(s, 1);
+    question_ask(&q, s, true, false, 20000);
+    q.ask.try_ms = 2500;
+    while (s->executed[1] == 0) world_run(s->w, 1);
+    sim_lose_streams(s->w->outside, s->w->process[1]);
+    world_run(s->w, 4000);
+    assert_int_equal(q.calls, 1);
+    assert_int_equal(q.result, STATUS_OK);
+    assert_int_equal(q.answered_by, 1);
+}
+
+static void a_question_that_ends_before_its_try_leaves_no_dead_link_to_the_next(void **state)
+{
+    struct asker *s = *state;
+    struct question q;
+    asker_open(s, true);
+    leads(s, 1);
+    world_run(s->w, 100);
+    sim_lose_streams(s->w->outside, s->w->process[1]);
+    question_ask(&q, s, true, false, 2500);
+    q.ask.try_ms = 60000;
+    world_run(s->w, 3000);
+    assert_int_equal(q.result, STATUS_TIMED_OUT);
+    question_ask(&q, s, true, false, 2500);
+    world_run(s->w, 1000);
+    assert_int_equal(q.result, STATUS_OK);
+}
+
 static void a_question_for_any_is_answered_by_one_that_follows(void **state)
 {
     struct asker *s = *state;
@@ -492,18 +585,23 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(the_leader_is_found_by_the_hint_of_one_that_follows),
+        TEST(one_that_is_refused_is_not_asked_any_more),
         TEST(one_that_says_no_hello_asks_around),
         TEST(a_dead_leader_is_left_for_the_next),
         TEST(a_leader_that_joined_later_is_found),
+        TEST(a_leader_that_was_moved_is_found_at_its_new_address),
         TEST(while_none_leads_it_backs_off_and_finds_the_new_one),
         TEST(the_deadline_ends_it_and_says_what_was_tried),
         TEST(with_all_away_the_deadline_names_one_of_them),
+        TEST(a_misspelt_name_is_said_to_be_one),
         TEST(what_may_have_been_executed_is_not_repeated),
         TEST(what_must_not_be_repeated_is_not_sent_on_a_stream_that_was_long_silent),
         TEST(what_may_be_repeated_goes_to_the_next),
         TEST(one_that_never_answers_costs_one_try),
         TEST(one_that_hangs_is_left_and_one_that_is_slow_is_not),
         TEST(a_link_that_swallows_everything_costs_one_try_too),
+        TEST(a_link_that_swallows_all_but_the_hello_costs_one_try_too),
+        TEST(a_question_that_ends_before_its_try_leaves_no_dead_link_to_the_next),
         TEST(a_question_for_any_is_answered_by_one_that_follows),
         TEST(a_canceled_question_is_called_back_once),
         TEST(closing_cancels_every_question_first),

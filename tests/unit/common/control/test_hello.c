@@ -286,6 +286,50 @@ static void the_caller_judges_the_answer_as_strictly(void **state)
     hang_up(&c, w);
 }
 
+/* Whoever asks again must not hear that it is done: the next start would belong to no cluster. */
+static void a_cluster_that_found_no_room_on_the_disk_is_written_with_the_next_try(void **state)
+{
+    struct world *w = *state;
+    struct party *p = w->party[1];
+    sim_disk_fail_next(w->disk[1], SIM_OP_WRITE, "*identity.new", 1, SIM_FAULT_FULL, 0);
+    assert_int_equal(identity_set_cluster(&p->identity, one_cluster, &p->err), STATUS_DISK_FULL);
+    joins(p, one_cluster);
+    party_kill(w, 1);
+    p = party_start(w, 1);
+    assert_true(uuid_equal(p->identity.cluster_id, one_cluster));
+}
+
+/* A sector of it is not worth a data folder. */
+static void a_damaged_identity_is_taken_from_its_twin(void **state)
+{
+    struct world *w = *state;
+    joins(w->party[1], one_cluster);
+    struct uuid folder_id = w->party[1]->identity.folder_id;
+    static const char *const twins[] = { "data/identity", "data/identity.twin", "data/identity" };
+    for (uint64_t i = 0; i < 3; i++) {
+        party_kill(w, 1);
+        sim_disk_flip(w->disk[1], twins[i], 20, 3);
+        const struct identity *id = &party_start(w, 1)->identity;
+        assert_int_equal(id->boot, i + 2);
+        assert_true(uuid_equal(id->folder_id, folder_id));
+        assert_true(uuid_equal(id->cluster_id, one_cluster));
+    }
+    party_kill(w, 1);
+    sim_disk_remove(w->disk[1], "data/identity"); /* fsck does that, too */
+    assert_int_equal(party_start(w, 1)->identity.boot, 5);
+}
+
+static void a_file_in_the_place_of_the_data_folder_is_named_as_such(void **state)
+{
+    struct world *w = *state;
+    struct identity id;
+    struct err err;
+    assert_int_equal(identity_open(w->party[1]->env, "data/identity", party_id(w, 1), &id, &err),
+                     STATUS_EXISTS);
+    assert_string_equal(err.text, "data/identity: that is a file, and `data` names a folder: name "
+                                  "another one, or move the file away");
+}
+
 /* ---- by hand ---- */
 
 static struct hello_request by_hand(struct world *w, int32_t node_id)
@@ -388,6 +432,9 @@ int main(void)
         TEST(a_second_folder_is_refused_while_the_first_is_alive),
         TEST(the_program_has_a_word_too_and_then_nothing_is_remembered),
         TEST(the_caller_judges_the_answer_as_strictly),
+        TEST(a_damaged_identity_is_taken_from_its_twin),
+        TEST(a_file_in_the_place_of_the_data_folder_is_named_as_such),
+        TEST(a_cluster_that_found_no_room_on_the_disk_is_written_with_the_next_try),
         TEST(versions_that_do_not_meet_are_refused_by_both_numbers),
         TEST(a_hello_that_does_not_decode_ends_the_connection),
         TEST(a_connection_cannot_change_its_process),

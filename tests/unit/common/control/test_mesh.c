@@ -254,6 +254,58 @@ static void one_that_answers_slowly_one_after_the_other_is_left_alone(void **sta
     party_end(w, 2); /* its rows are this function's */
 }
 
+static void handle_late(struct request *take_r)
+{
+    struct party *p = service_owner(take_r->service);
+    struct slow *s = arena_alloc(&take_r->arena, sizeof *s);
+    s->request = take_r;
+    env_timer_start(p->env, &s->timer, 500, on_slow);
+}
+
+static size_t *calls_lost;
+
+static void on_any_answer(struct call *c, enum status result, struct reader *body)
+{
+    if (result == STATUS_CANCELED) ++*calls_lost;
+}
+
+/* No more may wait on one link, and its sign of life comes every five seconds. */
+static void as_many_questions_as_may_wait_leave_room_for_a_sign_of_life(void **state)
+{
+    enum { QUESTIONS = 1100 };
+    const struct api_row rows[] = {
+        { API_CONTROLLER_VERIFY, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_late, NULL },
+        party_rows[0],
+        party_rows[1],
+    };
+    struct world *w = *state;
+    struct call *calls = calloc(QUESTIONS, sizeof *calls);
+    size_t lost = 0;
+    calls_lost = &lost;
+    party_kill(w, 2);
+    w->rows = rows;
+    w->rows_n = 3;
+    party_start(w, 2);
+    party_want(w, 1, 2);
+    world_run(w, 1100);
+    forget(w);
+    for (size_t i = 0; i < QUESTIONS; i++) {
+        struct controller_verify_request q;
+        struct writer body;
+        controller_verify_request_init(&q);
+        call_begin(&calls[i], mesh_link(w->party[1]->mesh, party_id(w, 2)), API_CONTROLLER_VERIFY,
+                   0, &body);
+        controller_verify_request_encode(&body, 0, &q);
+        call_send(&calls[i], &body, 30000, on_any_answer);
+    }
+    mesh_greet(w->party[1]->mesh);
+    world_run(w, 10000);
+    assert_string_equal(told(w, 1), "");
+    assert_int_equal(lost, 0);
+    party_end(w, 2); /* its rows are this function's */
+    free(calls);
+}
+
 static void another_node_at_the_address_is_not_taken_for_it(void **state)
 {
     struct world *w = *state;
@@ -361,6 +413,33 @@ static void one_that_does_not_read_makes_us_busy_and_later_writable(void **state
     free(bytes);
 }
 
+/* A sign of life waits for seconds behind what replicas are sent. */
+static void a_slow_link_with_much_to_carry_is_left_alone(void **state)
+{
+    struct world *w = *state;
+    struct mesh *m = w->party[1]->mesh;
+    char *bytes = calloc(1, MIB(1));
+    size_t before = 0;
+    meet(w);
+    for (uint64_t way_us = 12500; way_us <= 200000; way_us *= 2) { /* 10 MB a second to 0.6 */
+        struct sim_range slow = { way_us, way_us };
+        sim_link_delay(w->process[1], w->process[2], SIM_BOTH_WAYS, slow);
+        for (int i = 0; i < 3000; i++) {
+            if (mesh_queued_bytes(m, party_id(w, 2)) < LIMIT_PEER_OUT_BYTES / 2)
+                (void)send_frame(w, 1, 2, bytes, MIB(1));
+            world_run(w, 10);
+        }
+        assert_string_equal(told(w, 1), "");
+        assert_true(w->party[2]->frame_bytes > before + MIB(10));
+        before = w->party[2]->frame_bytes;
+    }
+    sim_process_pause(w->process[2]); /* one that takes no more is noticed as any other */
+    world_run(w, 6000);
+    assert_string_equal(told(w, 1), "down 2");
+    sim_process_resume(w->process[2]);
+    free(bytes);
+}
+
 /* ---- who is alive ---- */
 
 static void alive_is_who_has_a_connection_and_nobody_else(void **state)
@@ -434,6 +513,7 @@ int main(void)
         TEST(a_link_that_swallows_everything_is_cut_after_a_ping),
         TEST(a_silent_link_that_lives_is_left_alone),
         TEST(one_that_answers_slowly_one_after_the_other_is_left_alone),
+        TEST(as_many_questions_as_may_wait_leave_room_for_a_sign_of_life),
         TEST(another_node_at_the_address_is_not_taken_for_it),
         TEST(another_address_moves_the_link),
         TEST(a_link_at_its_other_address_stays_until_it_is_wanted_somewhere_new),
@@ -441,6 +521,7 @@ int main(void)
         TEST(one_that_refuses_us_is_tried_again_with_back_off),
         TEST(frames_arrive_in_order_and_nothing_leaves_a_link_that_is_down),
         TEST(one_that_does_not_read_makes_us_busy_and_later_writable),
+        TEST(a_slow_link_with_much_to_carry_is_left_alone),
         TEST(alive_is_who_has_a_connection_and_nobody_else),
         TEST(an_end_in_the_middle_of_everything_is_called_back_once),
     };

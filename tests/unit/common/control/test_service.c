@@ -311,7 +311,8 @@ static void a_flood_of_refusals_is_no_flood_of_lines(void **state)
 {
     struct world *w = *state;
     w->program.denies[API_CONTROLLER] = true;
-    for (int i = 0; i < RAW_WRITES_MAX; i++) {
+    enum { FLOOD = 64 };
+    for (int i = 0; i < FLOOD; i++) {
         raw_send(&w->raw, API_START_PARTITION_RAFT_GROUP, 0, "start it");
         run(w);
     }

@@ -1,3 +1,4 @@
+#include <pthread.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
@@ -155,6 +156,53 @@ static void too_many_descriptors_is_denied(void **state)
     assert_int_equal(s, STATUS_DENIED);
 }
 
+/* A log that cannot open its folder to sync it ends the process. */
+static void files_do_not_get_the_descriptors_that_folders_need(void **state)
+{
+    enum { FILES = 200 };
+    struct fixture *f = *state;
+    struct env_file *files[FILES];
+    struct rlimit before, few;
+    size_t n = 0;
+    env_file_close(create(f, "a"));
+    getrlimit(RLIMIT_NOFILE, &before);
+    few = (struct rlimit){ .rlim_cur = FILES, .rlim_max = before.rlim_max };
+    setrlimit(RLIMIT_NOFILE, &few);
+    while (n < FILES && env_file_open(f->env, f->path, ENV_OPEN_READ, &files[n]) == STATUS_OK) n++;
+    enum status synced = env_path_sync_folder(f->env, ".");
+    enum status made =
+        env_file_open(f->env, fixture_path(f, "b"), ENV_OPEN_WRITE | ENV_OPEN_CREATE, &files[n]);
+    setrlimit(RLIMIT_NOFILE, &before);
+    assert_in_range(n, FILES / 2, FILES - 1);
+    assert_int_equal(synced, STATUS_OK);
+    assert_int_equal(made, STATUS_DENIED);
+    assert_int_equal(env_path_exists(f->env, f->path), STATUS_NOT_FOUND);
+    while (n > 0) env_file_close(files[--n]);
+}
+
+static struct rlimit limit_before;
+
+static void *give_descriptors_back(void *arg)
+{
+    usleep(100000);
+    setrlimit(RLIMIT_NOFILE, &limit_before);
+    return NULL;
+}
+
+/* Callers of the health page may have the last ones, for seconds, or another process those of the machine. */
+static void a_folder_waits_for_a_descriptor_to_be_synced(void **state)
+{
+    struct fixture *f = *state;
+    pthread_t other;
+    getrlimit(RLIMIT_NOFILE, &limit_before);
+    struct rlimit none = { .rlim_cur = 0, .rlim_max = limit_before.rlim_max };
+    assert_int_equal(pthread_create(&other, NULL, give_descriptors_back, NULL), 0);
+    setrlimit(RLIMIT_NOFILE, &none);
+    enum status synced = env_path_sync_folder(f->env, f->folder);
+    pthread_join(other, NULL);
+    assert_int_equal(synced, STATUS_OK);
+}
+
 static void a_lock_keeps_other_processes_and_other_opens_out_until_it_is_closed(void **state)
 {
     struct fixture *f = *state;
@@ -255,14 +303,25 @@ static void the_disk_says_its_size_and_kind(void **state)
     assert_int_equal(env_path_disk(f->env, fixture_path(f, "none"), &proc), STATUS_NOT_FOUND);
 }
 
-static void a_mount_that_orders_no_data_is_known(void **state)
+static void write_options(struct fixture *f, const char *text)
 {
-    const char *ordered = "36 35 98:0 / /data rw,noatime shared:1 - ext4 /dev/sda1 rw,errors=panic";
-    const char *writeback = "36 35 98:0 / /data rw,noatime - ext4 /dev/sda1 rw,data=writeback";
-    assert_false(env_uv_mount_is_writeback(ordered, makedev(98, 0)));
-    assert_true(env_uv_mount_is_writeback(writeback, makedev(98, 0)));
-    assert_false(env_uv_mount_is_writeback(writeback, makedev(98, 1)));
-    assert_false(env_uv_mount_is_writeback("", makedev(98, 0)));
+    struct env_file *file;
+    env_path_unlink(f->env, fixture_path(f, "options"));
+    file = create(f, "options");
+    assert_int_equal(env_file_write(file, text, strlen(text), 0), STATUS_OK);
+    env_file_close(file);
+}
+
+static void an_ext4_that_orders_no_data_is_known(void **state)
+{
+    struct fixture *f = *state;
+    write_options(f, "rw\nbarrier\ndata=ordered\ndelalloc\n");
+    assert_false(env_uv_orders_no_data(f->path));
+    write_options(f, "rw\nbarrier\ndata=writeback\ndelalloc\n");
+    assert_true(env_uv_orders_no_data(f->path));
+    write_options(f, "rw\nbarrier\ndelalloc\n"); /* it has no journal */
+    assert_true(env_uv_orders_no_data(f->path));
+    assert_false(env_uv_orders_no_data("/nowhere"));
 }
 
 int main(void)
@@ -276,12 +335,14 @@ int main(void)
         TEST(syncs_of_file_file_system_and_folder_reach_the_kernel),
         TEST(a_full_disk_is_told_from_a_broken_one),
         TEST(too_many_descriptors_is_denied),
+        TEST(files_do_not_get_the_descriptors_that_folders_need),
+        TEST(a_folder_waits_for_a_descriptor_to_be_synced),
         TEST(a_lock_keeps_other_processes_and_other_opens_out_until_it_is_closed),
         TEST(a_killed_process_leaves_no_lock_behind),
         TEST(a_list_is_sorted_and_knows_folders),
         TEST(folders_and_names_answer_as_promised),
         TEST(the_disk_says_its_size_and_kind),
-        TEST(a_mount_that_orders_no_data_is_known),
+        TEST(an_ext4_that_orders_no_data_is_known),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,6 @@
 #include <pthread.h>
 #include <signal.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 
 #include "tests/unit/common/env/env_uv_fixture.h"
@@ -302,6 +303,55 @@ static void a_line_has_utc_time_level_and_text_and_stays_one_line(void **state)
     assert_string_equal(line + end, "\n");
 }
 
+/* As a pager, a terminal, or what keeps a container's lines may do. */
+static void who_stops_reading_lines_does_not_hold_up_the_loop(void **state)
+{
+    struct fixture *f = *state;
+    static char lines[1 << 20];
+    int ends[2], status;
+    assert_int_equal(pipe(ends), 0);
+    pid_t child = fork();
+    if (child == 0) {
+        struct env_uv *u = env_uv_new(&(struct env_uv_opts){ .trace_fd = ends[1] });
+        for (int i = 0; i < 2000; i++)
+            TRACE_INFO(env_uv_env(u)->trace, "line %d, and some more for a full pipe", i);
+        assert_true(read(ends[0], lines, sizeof lines) > 0);
+        TRACE_INFO(env_uv_env(u)->trace, "somebody reads again");
+        ssize_t n = read(ends[0], lines, sizeof lines - 1);
+        lines[n > 0 ? n : 0] = '\0';
+        TRACE_INFO(f->env->trace, "%s", lines);
+        env_fatal(env_uv_env(u), "the end");
+    }
+    fixture_run_ms(f, 2000);
+    if (waitpid(child, &status, WNOHANG) != child) {
+        kill(child, SIGKILL);
+        waitpid(child, &status, 0);
+    }
+    close(ends[0]);
+    close(ends[1]);
+    assert_true(WIFEXITED(status));
+    assert_int_equal(WEXITSTATUS(status), 70);
+    assert_non_null(strstr(fixture_lines(f), "somebody reads again (after "));
+}
+
+/* What is opened next would get the number of stderr, and our lines. */
+static void who_is_started_without_stderr_writes_its_lines_nowhere_else(void **state)
+{
+    int status;
+    pid_t child = fork();
+    if (child == 0) {
+        struct stat nowhere, found;
+        for (int fd = 0; fd <= STDERR_FILENO; fd++) close(fd);
+        env_uv_new(&(struct env_uv_opts){ 0 });
+        bool is_safe = stat("/dev/null", &nowhere) == 0;
+        for (int fd = 0; fd <= STDERR_FILENO; fd++)
+            is_safe = is_safe && fstat(fd, &found) == 0 && found.st_rdev == nowhere.st_rdev;
+        _exit(is_safe ? 0 : 1);
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_int_equal(status, 0);
+}
+
 static void fatal_says_why_and_ends_the_process_at_once(void **state)
 {
     struct fixture *f = *state;
@@ -312,6 +362,40 @@ static void fatal_says_why_and_ends_the_process_at_once(void **state)
     assert_true(WIFEXITED(status));
     assert_int_equal(WEXITSTATUS(status), 70);
     assert_non_null(strstr(fixture_lines(f), "[ERROR] fatal: segment 7: fdatasync failed\n"));
+}
+
+static int setup_with_watch(void **state)
+{
+    return fixture_setup_with(state, (struct env_uv_opts){ .trace_level_min = TRACE_INFO,
+                                                           .stands_still_ms_max = 600 });
+}
+
+static void on_hang(struct env_timer *t)
+{
+    sleep(60); /* as a write to a disk that hangs */
+}
+
+static void a_loop_that_stands_still_for_good_says_so_and_ends(void **state)
+{
+    struct fixture *f = *state;
+    int status;
+    fixture_run_ms(f, 1500); /* one that has nothing to do is none */
+    assert_string_equal(fixture_lines(f), "");
+    pid_t child = fork();
+    if (child == 0) {
+        struct env_uv *u = env_uv_new(
+            &(struct env_uv_opts){ .trace_fd = f->trace_pipe[1], .stands_still_ms_max = 600 });
+        struct env_timer hang = { 0 };
+        env_timer_start(env_uv_env(u), &hang, 10, on_hang);
+        env_uv_run(u);
+        _exit(0);
+    }
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_true(WIFEXITED(status));
+    assert_int_equal(WEXITSTATUS(status), 70);
+    const char *lines = fixture_lines(f);
+    assert_non_null(strstr(lines, "[WARN] the loop has stood still for 100 ms"));
+    assert_non_null(strstr(lines, "[ERROR] fatal: the loop has stood still for 600 ms"));
 }
 
 static void a_stop_before_the_run_is_kept(void **state)
@@ -347,6 +431,33 @@ static void a_descriptor_limit_that_stays_too_low_is_said(void **state)
     assert_non_null(strstr(fixture_lines(f), "[WARN] descriptor limit is "));
 }
 
+static uint64_t cpu_us(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+    return (uint64_t)now.tv_sec * 1000000 + (uint64_t)now.tv_nsec / 1000;
+}
+
+/* The loop does it for each look at the metrics or the health page. */
+static void counting_descriptors_costs_little_however_many_are_open(void **state)
+{
+    enum { MANY = 800, LOOKS = 100 };
+    struct stat st;
+    int open_more[MANY];
+    if (stat("/proc/self/fd", &st) != 0 || st.st_size == 0) skip(); /* before Linux 6.2 */
+    uint64_t few = env_uv_descriptors_open(), begin_us = cpu_us();
+    for (int i = 0; i < LOOKS; i++) env_uv_descriptors_open();
+    uint64_t few_us = cpu_us() - begin_us;
+    for (int i = 0; i < MANY; i++) open_more[i] = dup(STDERR_FILENO);
+    uint64_t many = env_uv_descriptors_open();
+    begin_us = cpu_us();
+    for (int i = 0; i < LOOKS; i++) env_uv_descriptors_open();
+    uint64_t many_us = cpu_us() - begin_us;
+    for (int i = 0; i < MANY; i++) close(open_more[i]);
+    assert_int_equal(many, few + MANY);
+    assert_true(many_us < 5 * few_us + 1000);
+}
+
 int main(void)
 {
 #define TEST(t) cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
@@ -362,10 +473,15 @@ int main(void)
         cmocka_unit_test_setup_teardown(the_first_signal_and_the_second_are_told_apart,
                                         setup_with_signals, fixture_teardown),
         TEST(a_line_has_utc_time_level_and_text_and_stays_one_line),
+        TEST(who_stops_reading_lines_does_not_hold_up_the_loop),
+        TEST(who_is_started_without_stderr_writes_its_lines_nowhere_else),
         TEST(fatal_says_why_and_ends_the_process_at_once),
+        cmocka_unit_test_setup_teardown(a_loop_that_stands_still_for_good_says_so_and_ends,
+                                        setup_with_watch, fixture_teardown),
         TEST(a_stop_before_the_run_is_kept),
         TEST(random_bytes_differ_and_the_wall_clock_is_of_this_century),
         TEST(a_descriptor_limit_that_stays_too_low_is_said),
+        TEST(counting_descriptors_costs_little_however_many_are_open),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

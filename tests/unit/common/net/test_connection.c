@@ -346,6 +346,29 @@ static void while_there_is_far_too_little_memory_whole_requests_wait_too(void **
     close(fd);
 }
 
+/* Found by CI: who had sent all of it was cut, because strangers who had not held the memory. */
+static void a_whole_request_is_served_in_the_end_though_the_memory_stays_full(void **state)
+{
+    struct server s;
+    server_open(&s, *state, (struct connection_limits){ .progress_short_ms = 60 });
+    s.echoes = true;
+    int fd = server_connect(&s);
+    fixture_run_ms(s.f, 5); /* it reads */
+    size_t flood = s.account.limit_bytes / 4 * 5;
+    account_add(&s.account, flood);
+    plain_send_text(fd, "request1");
+    fixture_run_ms(s.f, 20);
+    assert_int_equal(s.n, 0);
+    RUN_UNTIL(s.f, s.n == 1 || s.closed > 0);
+    assert_int_equal(s.closed, 0);
+    char got[12];
+    RUN_UNTIL(s.f, plain_recv(fd, got, sizeof got) == sizeof got);
+    assert_memory_equal(got + 4, "request1", 8);
+    account_subtract(&s.account, flood);
+    server_close(&s);
+    close(fd);
+}
+
 struct look {
     struct env_timer timer;
     struct server *server;
@@ -466,6 +489,33 @@ static void who_takes_no_bytes_at_all_is_cut(void **state)
     RUN_UNTIL(s.f, s.closed == 1);
     assert_int_equal(s.why, STATUS_TIMED_OUT);
     assert_non_null(strstr(fixture_lines(s.f), "takes no answers"));
+    server_close(&s);
+    close(fd);
+    free(big);
+}
+
+/* A consumer far away: its line takes an answer for as long as others are given to take something. */
+static void who_takes_bytes_slowly_is_not_cut_though_memory_is_short(void **state)
+{
+    struct server s;
+    enum { ANSWER = 32 << 20, LITTLE = 64 << 10 };
+    static char taken[LITTLE];
+    char *big = calloc(1, ANSWER);
+    server_open(&s, *state, (struct connection_limits){ .progress_short_ms = 300 });
+    int fd = server_connect(&s), size_bytes = LITTLE;
+    assert_int_equal(setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &size_bytes, sizeof size_bytes), 0);
+    plain_send_text(fd, "request.");
+    RUN_UNTIL(s.f, s.n == 1);
+    struct message m = message_of(big, ANSWER);
+    reply_slot_send(s.slots[0], &m);
+    s.slots[0] = NULL;
+    s.account.limit_bytes = 1;
+    for (int i = 0; i < 60; i++) {
+        fixture_run_ms(s.f, 25);
+        plain_recv(fd, taken, sizeof taken);
+    }
+    assert_int_equal(s.closed, 0);
+    RUN_UNTIL(s.f, s.closed == 1); /* it takes nothing any more */
     server_close(&s);
     close(fd);
     free(big);
@@ -597,12 +647,14 @@ int main(void)
         TEST(who_takes_no_answers_is_not_read),
         TEST(when_memory_is_short_reading_stops_between_frames_and_goes_on_by_itself),
         TEST(while_there_is_far_too_little_memory_whole_requests_wait_too),
+        TEST(a_whole_request_is_served_in_the_end_though_the_memory_stays_full),
         TEST(whose_answers_are_large_has_one_in_a_turn),
         TEST(a_frame_larger_than_the_limit_ends_the_connection),
         TEST(a_frame_that_does_not_go_on_ends_the_connection),
         TEST(a_slow_frame_that_makes_progress_is_waited_for),
         TEST(a_connection_with_nothing_in_flight_ends_after_a_while),
         TEST(who_takes_no_bytes_at_all_is_cut),
+        TEST(who_takes_bytes_slowly_is_not_cut_though_memory_is_short),
         TEST(while_memory_is_short_nobody_may_hold_any_and_stand_still),
         TEST(frames_that_are_half_there_do_not_wait_for_each_other_for_ever),
         TEST(foreign_bytes_get_one_line_and_a_clean_close),

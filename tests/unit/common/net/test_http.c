@@ -1,4 +1,5 @@
 /* links: env_uv */
+#include <netdb.h>
 #include <poll.h>
 
 #include "common/net/http.h"
@@ -110,6 +111,16 @@ static void head_has_no_body_and_other_methods_and_pages_are_refused(void **stat
     server_close(&s);
 }
 
+/* HAProxy's checks say so since 2.2. */
+static void a_request_that_says_it_has_no_body_is_answered(void **state)
+{
+    struct server s;
+    server_open(&s, *state, 0);
+    expect(&s, "GET /readyz HTTP/1.1\r\nHost: x\r\nConnection: close\r\ncontent-length: 0\r\n\r\n",
+           "HTTP/1.1 200", "ready\n");
+    server_close(&s);
+}
+
 static void bad_requests_are_refused_or_closed_and_hurt_nobody(void **state)
 {
     struct server s;
@@ -186,6 +197,33 @@ static void a_port_in_use_is_said(void **state)
     server_close(&s);
 }
 
+static void a_name_of_this_machine_is_an_address_as_good_as_any(void **state)
+{
+    struct fixture *f = *state;
+    struct http *h;
+    struct err err;
+    struct addrinfo *found;
+    struct http_opts opts = { .env = f->env };
+    gethostname(opts.at.host, sizeof opts.at.host);
+    if (getaddrinfo(opts.at.host, NULL, NULL, &found) != 0) skip(); /* it does not know its name */
+    freeaddrinfo(found);
+    assert_int_equal(http_open(&opts, &h, &err), STATUS_OK);
+    http_close(h);
+}
+
+/* As the listeners beside it: a probe comes by whichever family it knows. */
+static void all_addresses_are_those_of_both_families(void **state)
+{
+    struct fixture *f = *state;
+    struct http *h;
+    struct err err;
+    struct http_opts opts = { .env = f->env, .at = { .host = "::" } };
+    if (http_open(&opts, &h, &err) != STATUS_OK) skip(); /* no IPv6 here */
+    int fd = plain_connect(http_port(h));                /* to 127.0.0.1 */
+    close(fd);
+    http_close(h);
+}
+
 int main(void)
 {
 #define TEST(t) cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
@@ -193,11 +231,14 @@ int main(void)
         TEST(the_three_pages_answer),
         TEST(who_is_not_ready_says_why),
         TEST(head_has_no_body_and_other_methods_and_pages_are_refused),
+        TEST(a_request_that_says_it_has_no_body_is_answered),
         TEST(bad_requests_are_refused_or_closed_and_hurt_nobody),
         TEST(the_loop_publishes_only_when_asked),
         TEST(a_loop_that_hangs_is_not_healthy),
         TEST(closing_does_not_wait_for_who_waits),
         TEST(a_port_in_use_is_said),
+        TEST(a_name_of_this_machine_is_an_address_as_good_as_any),
+        TEST(all_addresses_are_those_of_both_families),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -427,6 +427,25 @@ static void a_redial_that_nobody_answers_before_the_refusal_proves_it_too(void *
     world_close(&w);
 }
 
+/* As if its listener were closed while the dial arrives: a full queue drops it, too. */
+static void a_redial_that_the_kernel_drops_is_repeated_and_proves_it_too(void **state)
+{
+    struct world w;
+    open_and_come_up(&w, *state);
+    assert_int_equal(listen(w.listener, 0), 0);
+    int other = plain_connect(w.port);
+    close(w.peer);
+    w.peer = -1;
+    fixture_run_ms(w.f, 20);
+    assert_int_equal(link_state(w.k), LINK_DIALING);
+    close(w.listener);
+    w.listener = -1;
+    fixture_run_ms(w.f, 200);
+    assert_non_null(strstr(w.told, "dead"));
+    close(other);
+    world_close(&w);
+}
+
 static void a_link_that_we_cut_proves_nothing(void **state)
 {
     struct world w;
@@ -680,6 +699,7 @@ int main(void)
         TEST(an_end_and_a_refusal_at_once_prove_the_process_dead),
         TEST(an_end_and_a_redial_that_succeeds_prove_nothing),
         TEST(a_redial_that_nobody_answers_before_the_refusal_proves_it_too),
+        TEST(a_redial_that_the_kernel_drops_is_repeated_and_proves_it_too),
         TEST(a_link_that_we_cut_proves_nothing),
         TEST(a_peer_that_drops_each_link_is_not_redialed_without_pause),
         TEST(a_moved_peer_is_dialed_at_its_new_address),

@@ -127,6 +127,25 @@ static void a_stand_by_that_is_behind_is_not_promoted(void **state)
     raft_cluster_free(c);
 }
 
+/* Very many clients, each with a batch under way: the end of the log is always far ahead of everybody. */
+static void under_load_a_stand_by_that_keeps_up_is_promoted(void **state)
+{
+    enum { UNDER_WAY = 1000 };
+    struct cluster *c = given_three(6);
+    uint64_t leader = then_somebody_leads(c);
+    cluster_start_newcomer(c, 4, 4);
+    assert_int_equal(cluster_change(c, leader, CHANGE_ADD_STANDBY, 4, 4, 5000), STATUS_OK);
+    for (int ms = 0; ms < 3000 && role_of(c, leader, 4) != MEMBER_VOTER; ms++) {
+        struct cluster_writes w = cluster_writes(c);
+        for (uint64_t n = w.proposed - w.acknowledged - w.lost; n < UNDER_WAY; n++)
+            cluster_propose(c, leader, 10);
+        if (ms % 100 == 99) cluster_change_begin(c, leader, CHANGE_PROMOTE, 4, 4);
+        cluster_run(c, 1);
+    }
+    assert_int_equal(role_of(c, leader, 4), MEMBER_VOTER);
+    raft_cluster_free(c);
+}
+
 static void a_change_that_is_not_committed_is_rolled_back_with_its_leader(void **state)
 {
     struct cluster *c = given_three(6);
@@ -300,6 +319,63 @@ static void a_transfer_to_one_that_is_not_heard_holds_nobody_up(void **state)
     raft_cluster_free(c);
 }
 
+struct two_transfers {
+    struct replica *replica;
+    uint64_t to;
+    struct env *env;
+    struct env_timer in_that_turn;
+    struct replica_transfer first, second;
+    enum status first_result, second_result;
+};
+
+static void on_first(struct replica_transfer *t, enum status result)
+{
+    CONTAINER_OF(t, struct two_transfers, first)->first_result = result;
+}
+
+static void on_second(struct replica_transfer *t, enum status result)
+{
+    CONTAINER_OF(t, struct two_transfers, second)->second_result = result;
+}
+
+static void ask_for_the_second(struct env_timer *t)
+{
+    struct two_transfers *two = CONTAINER_OF(t, struct two_transfers, in_that_turn);
+    two->second = (struct replica_transfer){ .to = two->to, .timeout_ms = 3000, .cb = on_second };
+    replica_transfer_start(two->replica, &two->second);
+}
+
+static void ask_for_the_first(void *arg)
+{
+    struct two_transfers *two = arg;
+    two->first = (struct replica_transfer){ .to = two->to, .timeout_ms = 3000, .cb = on_first };
+    env_timer_start(two->env, &two->in_that_turn, CLUSTER_ELECTION_MS, ask_for_the_second);
+    replica_transfer_start(two->replica, &two->first);
+}
+
+static void a_transfer_asked_for_as_another_is_given_up_ends_too(void **state)
+{
+    struct cluster *c = given_three(16);
+    uint64_t leader = then_somebody_leads(c), slow = other_than(leader, 0);
+    struct sim_process *p = cluster_process(c, cluster_node_of(c, leader));
+    struct two_transfers two = { .replica = cluster_replica(c, leader),
+                                 .to = slow,
+                                 .env = sim_process_env(p),
+                                 .first_result = STATUS_OK,
+                                 .second_result = STATUS_OK };
+    struct sim_disk *disk = cluster_disk(c, cluster_node_of(c, slow));
+    sim_disk_fail_always(disk, SIM_OP_SYNC, "*g1001*", SIM_FAULT_HANG, 60000);
+    sim_disk_fail_always(disk, SIM_OP_SYNCFS, NULL, SIM_FAULT_HANG, 60000);
+    assert_true(cluster_write(c, leader, 5, 10));
+    sim_process_call(p, ask_for_the_first, &two);
+    cluster_run(c, CLUSTER_ELECTION_MS + 10);
+    assert_int_equal(two.first_result, STATUS_TIMED_OUT);
+    cluster_run(c, CLUSTER_ELECTION_MS);
+    assert_int_equal(two.second_result, STATUS_TIMED_OUT);
+    assert_true(cluster_write(c, leader, 5, 10));
+    raft_cluster_free(c);
+}
+
 static void a_transfer_to_no_voter_or_by_no_leader_is_refused(void **state)
 {
     struct cluster *c = given_three(14);
@@ -448,6 +524,22 @@ static void an_export_that_takes_longer_than_its_question_serves_the_next(void *
     raft_cluster_free(c);
 }
 
+/* Each time it writes until nothing is left, and so do all its other partitions. */
+static void a_leader_without_room_for_its_state_is_asked_now_and_then(void **state)
+{
+    uint64_t leader;
+    struct cluster *c = given_a_log_that_begins_late(26, &leader);
+    struct sim_disk *disk = cluster_disk(c, cluster_node_of(c, leader));
+    sim_disk_fail_always(disk, SIM_OP_WRITE, "*export*", SIM_FAULT_FULL, 0);
+    cluster_start_newcomer(c, 4, 4);
+    assert_int_equal(cluster_change(c, leader, CHANGE_ADD_STANDBY, 4, 4, 5000), STATUS_OK);
+    cluster_run(c, 60000);
+    assert_in_range(sim_disk_faults_met(disk), 5, 7);
+    sim_disk_heal(disk);
+    then_all_is_even(c);
+    raft_cluster_free(c);
+}
+
 static void who_copies_keeps_voting_with_its_old_log(void **state)
 {
     uint64_t leader, behind;
@@ -544,6 +636,73 @@ static void a_full_disk_during_a_copy_leaves_the_old_log_and_it_copies_later(voi
     raft_cluster_free(c);
 }
 
+/* Each try fills the disk for all who write there, and its lease keeps the leader from dropping and compacting
+ * what it has. */
+static void a_copy_that_finds_no_room_is_begun_ever_more_rarely(void **state)
+{
+    uint64_t leader, behind;
+    struct cluster *c = given_one_far_behind(43, &leader, &behind);
+    struct sim_disk *disk = cluster_disk(c, cluster_node_of(c, behind));
+    sim_disk_fail_always(disk, SIM_OP_WRITE, "*incoming*.log", SIM_FAULT_FULL, 0);
+    sim_disk_set_others(disk, sim_disk_options(disk)->size_bytes / 2);
+    cluster_restart(c, cluster_node_of(c, behind));
+    cluster_run(c, 20 * 60 * 1000);
+    assert_in_range(sim_disk_faults_met(disk), 5, 20);
+    uint64_t base = base_of(c, leader);
+    assert_true(cluster_write(c, leader, 2000, 300));
+    drop_all_segments(c, behind);
+    assert_true(base_of(c, leader) > base);
+    sim_disk_heal(disk);
+    sim_disk_set_others(disk, 0);
+    then_all_is_even(c); /* there is more room now: at once */
+    raft_cluster_free(c);
+}
+
+/* Or those who only want to write a little would find none. */
+static void a_copy_leaves_room_for_others_who_write(void **state)
+{
+    uint64_t leader, behind;
+    struct cluster *c = given_one_far_behind(44, &leader, &behind);
+    struct sim_disk *disk = cluster_disk(c, cluster_node_of(c, behind));
+    uint64_t free_bytes = sim_disk_options(disk)->size_bytes - sim_disk_used(disk);
+    sim_disk_set_others(disk, free_bytes - 2 * LIMIT_BATCH_BYTES + KIB(20));
+    cluster_restart(c, cluster_node_of(c, behind));
+    cluster_run(c, 10000);
+    assert_int_equal(cluster_facts(c, behind).state, REPLICA_RUNNING);
+    assert_true(cluster_facts(c, behind).last_index < 100);
+    sim_disk_set_others(disk, 0);
+    then_all_is_even(c);
+    raft_cluster_free(c);
+}
+
+static void count_copied(void *arg, const char *path, size_t n)
+{
+    *(size_t *)arg += strstr(path, "/incoming/") != NULL;
+}
+
+/* There may be as much of it as of the log itself. */
+static void a_copy_that_is_given_up_goes_at_once(void **state)
+{
+    uint64_t leader, behind;
+    size_t files = 0;
+    struct cluster *c = given_one_far_behind(42, &leader, &behind);
+    int node = cluster_node_of(c, behind);
+    sim_disk_fail_always(cluster_disk(c, node), SIM_OP_WRITE, "*incoming/state-*", SIM_FAULT_FULL,
+                         0);
+    cluster_restart(c, node);
+    for (int i = 0; i < 5000 && sim_disk_faults_met(cluster_disk(c, node)) == 0; i++)
+        cluster_run(c, 1);
+    assert_true(sim_disk_faults_met(cluster_disk(c, node)) > 0); /* after all entries */
+    cluster_isolate(c, node);                                    /* nobody offers another one */
+    cluster_run(c, 5000);
+    sim_disk_walk(cluster_disk(c, node), count_copied, &files);
+    assert_int_equal(files, 0);
+    sim_disk_heal(cluster_disk(c, node));
+    cluster_heal_all(c);
+    then_all_is_even(c);
+    raft_cluster_free(c);
+}
+
 /* What it knows as committed reaches further than what its disk took, and the others drop it meanwhile:
  * that is no second history. */
 static void who_had_a_full_disk_for_long_copies_and_goes_on(void **state)
@@ -569,6 +728,42 @@ static void who_had_a_full_disk_for_long_copies_and_goes_on(void **state)
     assert_true(cluster_run_until_state(c, behind, REPLICA_RUNNING, 5000));
     assert_true(cluster_facts(c, behind).last_index < base);
     assert_true(cluster_facts(c, behind).commit_index > base);
+    then_all_is_even(c);
+    raft_cluster_free(c);
+}
+
+/* It led while its disk hung, and has applied what its log never got. Who leads now began anew at a
+ * checkpoint from before that, and cannot commit anything without this copy. */
+static void a_copy_that_ends_below_what_was_applied_takes_nothing_back(void **state)
+{
+    struct cluster *c =
+        given(33, (struct cluster_opts){
+                      .voters = 3, .segment_bytes = KIB(16), .has_state_files = true });
+    uint64_t behind = then_somebody_leads(c), next = other_than(behind, 0);
+    struct sim_disk *disk = cluster_disk(c, cluster_node_of(c, behind));
+    assert_true(cluster_write(c, behind, 50, 100));
+    then_all_is_even(c);
+    sim_disk_fail_next(disk, SIM_OP_SYNC | SIM_OP_SYNCFS, "*.log", 1, SIM_FAULT_HANG, 2500);
+    assert_true(cluster_write(c, behind, 1, 100));
+    sim_disk_fail_always(disk, SIM_OP_WRITE, "*.log", SIM_FAULT_FULL, 0);
+    assert_true(cluster_write(c, behind, 500, 300));
+    drop_all_segments(c, behind);
+    assert_true(cluster_write(c, behind, 50, 100));
+    uint64_t applied = cluster_facts(c, behind).applied_index, base = base_of(c, next);
+    assert_true(cluster_run_until_state(c, behind, REPLICA_FULL, 2000));
+    cluster_crash(c, cluster_node_of(c, other_than(behind, next)), SIM_KILL);
+    cluster_crash(c, cluster_node_of(c, next), SIM_KILL);
+    cluster_restart(c, cluster_node_of(c, next));
+    sim_disk_heal(disk);
+    assert_true(cluster_run_until_state(c, behind, REPLICA_RUNNING, 5000));
+    assert_true(cluster_facts(c, behind).last_index < base);
+    assert_true(cluster_facts(c, next).applied_index < applied);
+    for (int i = 0; i < 5000; i++) {
+        cluster_run(c, 1);
+        assert_true(cluster_facts(c, behind).applied_index >= applied);
+    }
+    assert_int_equal(then_somebody_leads(c), next);
+    cluster_restart(c, cluster_node_of(c, other_than(behind, next)));
     then_all_is_even(c);
     raft_cluster_free(c);
 }
@@ -651,6 +846,7 @@ int main(void)
         cmocka_unit_test(one_of_two_voters_is_removed_and_not_demoted),
         cmocka_unit_test(changes_that_make_no_sense_are_refused_with_the_reason),
         cmocka_unit_test(a_stand_by_that_is_behind_is_not_promoted),
+        cmocka_unit_test(under_load_a_stand_by_that_keeps_up_is_promoted),
         cmocka_unit_test(a_change_that_is_not_committed_is_rolled_back_with_its_leader),
         cmocka_unit_test(a_promotion_that_only_its_leader_has_does_not_stop_the_group_for_good),
         cmocka_unit_test(replication_grows_from_one_to_three_and_survives_the_first),
@@ -660,18 +856,24 @@ int main(void)
         cmocka_unit_test(a_transfer_waits_until_the_target_has_everything),
         cmocka_unit_test(a_transfer_to_a_dead_target_is_given_up_and_the_leader_serves_on),
         cmocka_unit_test(a_transfer_to_one_that_is_not_heard_holds_nobody_up),
+        cmocka_unit_test(a_transfer_asked_for_as_another_is_given_up_ends_too),
         cmocka_unit_test(a_transfer_to_no_voter_or_by_no_leader_is_refused),
         cmocka_unit_test(a_replica_behind_the_start_of_the_log_copies_and_goes_on),
         cmocka_unit_test(entries_that_a_deposed_leader_alone_has_do_not_survive_a_copy),
         cmocka_unit_test(a_replica_that_falls_behind_again_copies_again),
         cmocka_unit_test(two_newcomers_at_once_get_their_copies_in_turn),
         cmocka_unit_test(an_export_that_takes_longer_than_its_question_serves_the_next),
+        cmocka_unit_test(a_leader_without_room_for_its_state_is_asked_now_and_then),
         cmocka_unit_test(who_copies_keeps_voting_with_its_old_log),
         cmocka_unit_test(a_copy_is_pinned_while_segments_would_go),
         cmocka_unit_test(on_a_low_disk_a_copy_holds_nothing_back_and_begins_anew),
         cmocka_unit_test(a_kill_at_any_moment_of_a_copy_leaves_a_replica_that_starts),
         cmocka_unit_test(a_full_disk_during_a_copy_leaves_the_old_log_and_it_copies_later),
+        cmocka_unit_test(a_copy_that_finds_no_room_is_begun_ever_more_rarely),
+        cmocka_unit_test(a_copy_leaves_room_for_others_who_write),
+        cmocka_unit_test(a_copy_that_is_given_up_goes_at_once),
         cmocka_unit_test(who_had_a_full_disk_for_long_copies_and_goes_on),
+        cmocka_unit_test(a_copy_that_ends_below_what_was_applied_takes_nothing_back),
         cmocka_unit_test(a_copy_that_everything_has_overtaken_is_not_adopted),
         cmocka_unit_test(a_leader_that_dies_while_it_is_copied_from_leaves_no_file_behind),
     };

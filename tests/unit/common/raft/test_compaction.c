@@ -115,6 +115,52 @@ static void who_was_away_for_long_copies_and_keeps_nothing_that_was_deleted(void
     raft_cluster_free(c);
 }
 
+/* It copies only what comes behind its own log, of whose first terms the leader knows nothing any more. */
+static void a_log_that_is_gone_on_with_by_a_copy_keeps_its_own_terms(void **state)
+{
+    uint64_t leader;
+    struct cluster *c = given_a_long_log(7, &leader);
+    uint64_t away = other_than(leader, 0), to = other_than(leader, away);
+    for (int i = 0; i < 2; i++) {
+        uint64_t from = i == 0 ? leader : to;
+        assert_int_equal(cluster_transfer(c, from, i == 0 ? to : leader, 3000), STATUS_OK);
+        assert_true(cluster_write(c, then_somebody_leads(c), 1000, 100));
+    }
+    then_all_is_even(c);
+    cluster_checkpoint(c, leader, 0);
+    cluster_run(c, 1000);
+    when_compacted(c, leader);
+    uint64_t last = cluster_facts(c, away).last_index;
+    assert_true(base_of(c, leader) > 1600 && base_of(c, leader) < last);
+    struct rlog *log = replica_log(cluster_replica(c, away));
+    uint32_t first_term = rlog_term(log, 3), later_term = rlog_term(log, 1700);
+    assert_true(first_term < later_term);
+
+    cluster_crash(c, cluster_node_of(c, away), SIM_KILL);
+    cluster_run(c, 11 * 60 * 1000);
+    assert_true(cluster_write(c, leader, 1500, 100));
+    cluster_checkpoint(c, leader, 0);
+    cluster_run(c, 2000);
+    struct sim_disk *disk = cluster_disk(c, cluster_node_of(c, leader));
+    sim_disk_fail_always(disk, SIM_OP_WRITE, "*[0-9].[0-9]*.log", SIM_FAULT_HANG, 10000);
+    cluster_compact_begin(c, leader, HOUR_MS); /* libraft hears of it first */
+    cluster_run(c, 100);
+    cluster_restart(c, cluster_node_of(c, away));
+    then_all_is_even(c);
+    for (int round = 0; round < 2; round++) {
+        log = replica_log(cluster_replica(c, away));
+        assert_true(base_of(c, away) < 10);
+        assert_int_equal(rlog_term(log, 3), first_term);
+        assert_int_equal(rlog_term(log, 1700), later_term);
+        if (round > 0) break;
+        cluster_crash(c, cluster_node_of(c, away), SIM_POWER_LOSS);
+        cluster_restart(c, cluster_node_of(c, away));
+        then_all_is_even(c);
+    }
+    then_values_are_right(c);
+    raft_cluster_free(c);
+}
+
 /* Half of it from before and half from after could lack a tombstone and have what it deleted. */
 static void what_is_being_copied_is_not_compacted(void **state)
 {
@@ -197,16 +243,23 @@ static void read_call(void *arg)
     if (rlog_read_start(replica_log(rd->replica), &rd->op)) on_read(&rd->op, STATUS_OK);
 }
 
-static enum status when_somebody_reads(struct cluster *c, uint64_t replica)
+static enum status when_somebody_reads_from(struct cluster *c, uint64_t replica, uint64_t offset)
 {
-    struct reading rd = {
-        .replica = cluster_replica(c, replica),
-        .op = { .to_index = 1000, .bytes_max = KIB(100), .skip_internal = true, .cb = on_read }
-    };
+    struct reading rd = { .replica = cluster_replica(c, replica),
+                          .op = { .from_offset = offset,
+                                  .to_index = offset + 1000,
+                                  .bytes_max = KIB(100),
+                                  .skip_internal = true,
+                                  .cb = on_read } };
     sim_process_call(cluster_process(c, cluster_node_of(c, replica)), read_call, &rd);
     for (int i = 0; i < 100 && !rd.is_done; i++) cluster_run(c, 10);
     assert_true(rd.is_done);
     return rd.result;
+}
+
+static enum status when_somebody_reads(struct cluster *c, uint64_t replica)
+{
+    return when_somebody_reads_from(c, replica, 0);
 }
 
 /* By one that took the same records away, and by one that took none. */
@@ -228,6 +281,72 @@ static void a_damaged_batch_that_compaction_left_comes_from_another_replica(void
         then_values_are_right(c);
         raft_cluster_free(c);
     }
+}
+
+/* Where a batch stands in a replica's raft log, which has not been compacted. */
+struct place {
+    struct sim_disk *disk;
+    char folder[64];
+    struct slice batch;
+    char path[512];
+    uint64_t position;
+};
+
+static void look_in_file(void *arg, const char *path, size_t n)
+{
+    struct place *p = arg;
+    bool is_log = strncmp(path, p->folder, strlen(p->folder)) == 0 && strstr(path, ".log") != NULL;
+    if (!is_log || p->path[0] != '\0') return;
+    uint8_t *bytes = sim_disk_read(p->disk, path, &n);
+    const uint8_t *at = memmem(bytes, n, p->batch.at, p->batch.n);
+    if (at != NULL) {
+        snprintf(p->path, sizeof p->path, "%s", path);
+        p->position = (uint64_t)(at - bytes);
+    }
+    free(bytes);
+}
+
+/* The first batch that a compaction left as it was, at a replica that has compacted nothing. Its offset. */
+static uint64_t when_a_batch_rots_that_is_left(struct cluster *c, uint64_t replica,
+                                               uint64_t compacted)
+{
+    struct look l = { .replica = compacted, .suffix = ".log" };
+    struct place p = { .disk = cluster_disk(c, cluster_node_of(c, replica)) };
+    struct sim_disk *from = cluster_disk(c, cluster_node_of(c, compacted));
+    struct record_batch b;
+    size_t n;
+    snprintf(p.folder, sizeof p.folder, "data/g%d-r%d/", CLUSTER_GROUP, (int)replica);
+    sim_disk_walk(from, each_file, &l);
+    uint8_t *bytes = sim_disk_read(from, l.path, &n);
+    for (size_t at = 0; at < n && p.path[0] == '\0'; at += b.bytes.n) {
+        assert_int_equal(record_batch_view(slice_of(bytes + at, n - at), &b), STATUS_OK);
+        p.batch = b.bytes;
+        if (b.count > 0) sim_disk_walk(p.disk, look_in_file, &p);
+    }
+    free(bytes);
+    assert_true(p.path[0] != '\0');
+    sim_disk_flip(p.disk, p.path, p.position + 70, 3);
+    return (uint64_t)b.base_offset;
+}
+
+/* They have left the raft logs of all others, where they had an index. */
+static void a_damaged_entry_comes_from_replicas_that_have_compacted_theirs(void **state)
+{
+    uint64_t leader;
+    struct cluster *c = given_a_long_log(9, &leader);
+    uint64_t id = other_than(leader, 0);
+    when_compacted(c, leader);
+    when_compacted(c, other_than(leader, id));
+    cluster_crash(c, cluster_node_of(c, id), SIM_KILL); /* its memory is empty */
+    cluster_restart(c, cluster_node_of(c, id));
+    then_all_is_even(c);
+    uint64_t offset = when_a_batch_rots_that_is_left(c, id, leader);
+    assert_int_equal(when_somebody_reads_from(c, id, offset), STATUS_FAULTY);
+    cluster_run(c, 1000);
+    assert_null(cluster_facts(c, id).problem);
+    assert_int_equal(when_somebody_reads_from(c, id, offset), STATUS_OK);
+    then_values_are_right(c);
+    raft_cluster_free(c);
 }
 
 /* Nobody else has just these bytes. Whoever needs the log copies it from its leader: so that is another
@@ -256,9 +375,11 @@ int main(void)
         cmocka_unit_test(a_newcomer_gets_what_compaction_left),
         cmocka_unit_test(who_was_away_for_a_moment_goes_on_where_it_was),
         cmocka_unit_test(who_was_away_for_long_copies_and_keeps_nothing_that_was_deleted),
+        cmocka_unit_test(a_log_that_is_gone_on_with_by_a_copy_keeps_its_own_terms),
         cmocka_unit_test(what_is_being_copied_is_not_compacted),
         cmocka_unit_test(a_replica_that_is_stopped_ends_its_compaction),
         cmocka_unit_test(a_damaged_batch_that_compaction_left_comes_from_another_replica),
+        cmocka_unit_test(a_damaged_entry_comes_from_replicas_that_have_compacted_theirs),
         cmocka_unit_test(a_leader_with_damage_that_stays_hands_over_to_one_whose_log_is_whole),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -363,6 +363,40 @@ static void a_pre_vote_granted_beyond_the_next_term_does_not_bump_ours(void **st
     engine_close(&e);
 }
 
+static void a_candidate_that_nobody_hears_does_not_raise_its_term_for_ever(void **state)
+{
+    struct engine e;
+    given_candidate(&e, "1v 2v 3v", 1, "");
+    assert_int_equal(receive(&e, vote(2, 2, true, true)), GUARD_STEPPED);
+    assert_int_equal(raft_current_term(&e.raft), 2);
+    assert_false(sent(&e, 3, RAFT_REQUEST_VOTE)->request_vote.pre_vote);
+    for (int i = 0; i < 5; i++) when_timer_expires(&e);
+    assert_int_equal(raft_current_term(&e.raft), 2);
+    assert_true(sent(&e, 3, RAFT_REQUEST_VOTE)->request_vote.pre_vote);
+    assert_int_equal(e.hits.n[GUARD_VOTES_UNHEARD], 1);
+    assert_int_equal(receive(&e, vote(2, 3, true, true)), GUARD_STEPPED); /* and then it may */
+    assert_int_equal(receive(&e, vote(2, 3, true, false)), GUARD_STEPPED);
+    assert_int_equal(raft_state(&e.raft), RAFT_LEADER);
+    engine_close(&e);
+}
+
+static void who_asks_for_a_pre_vote_below_our_term_hears_of_it(void **state)
+{
+    struct engine e;
+    given_follower(&e, "1v 2v 3v", 5, "");
+    struct raft_message m = ask_vote(2, 3, 9, 1);
+    m.request_vote.pre_vote = true;
+    assert_int_equal(receive(&e, m), GUARD_STEPPED);
+    assert_false(sent(&e, 2, RAFT_REQUEST_VOTE_RESULT)->request_vote_result.vote_granted);
+    assert_int_equal(sent(&e, 2, RAFT_REQUEST_VOTE_RESULT)->request_vote_result.term, 5);
+    assert_int_equal(e.hits.n[GUARD_PRE_VOTE_BEHIND], 1);
+    engine_close(&e);
+    given_candidate(&e, "1v 2v 3v", 2, "");
+    assert_int_equal(receive(&e, vote(2, 5, false, true)), GUARD_STEPPED);
+    assert_int_equal(raft_current_term(&e.raft), 5);
+    engine_close(&e);
+}
+
 static void a_stand_by_votes_since_it_may_be_promoted_already(void **state)
 {
     struct engine e;
@@ -842,6 +876,41 @@ static void a_log_of_a_billion_entries_starts_from_its_terms(void **state)
     engine_close(&e);
 }
 
+/* More than libraft can count: it knows the later ones. */
+static void a_log_of_five_billion_entries_ends_where_it_ends(void **state)
+{
+    struct engine e;
+    const uint64_t many = UINT64_C(5000000000);
+    const struct guard_run below[] = { { 500, 1 }, { many - 500, 2 }, { many - 1, 4 } };
+    engine_new(&e, 1);
+    struct guard_start s = founded(&e, "1v 2v 3v", 5, "4 4 5 5 5 5 5 5");
+    s.start_index = many;
+    s.index = many + OVERLAP;
+    s.index_term = 5;
+    s.base = BASE;
+    s.below = below;
+    s.below_n = 3;
+    assert_int_equal(guard_start(&e.guard, e.now, &s, &e.u), GUARD_STEPPED);
+    assert_true(guard_last_index(&e.guard) == many + 7);
+    assert_int_equal(guard_term_at(&e.guard, many - 501), 2);
+    assert_int_equal(guard_term_at(&e.guard, 500), 0);
+    receive(&e, append(&e, 2, 6, many + 7, 5, "6 6 6 6"));
+    assert_true(e.u.entries.index == many + 8);
+    assert_int_equal(guard_persisted(&e.guard, e.now, many + 11, &e.u), GUARD_STEPPED);
+    struct raft_message m = append(&e, 2, 6, many + 11, 6, "");
+    m.append_entries.leader_commit = many + 11;
+    receive(&e, m);
+    struct guard_trim t = { .index = many + 10,
+                            .base = guard_base_min(many + 11),
+                            .configuration_index = BASE,
+                            .configuration = change_bytes(&e, "1v 2v 3v") };
+    assert_int_equal(guard_trim(&e.guard, e.now, &t, &e.u), GUARD_STEPPED);
+    assert_true(guard_last_index(&e.guard) == many + 11);
+    assert_int_equal(guard_term_at(&e.guard, t.base), 0);
+    assert_int_equal(guard_term_at(&e.guard, t.base + 1), 2);
+    engine_close(&e);
+}
+
 static void a_write_that_was_truncated_meanwhile_acknowledges_nothing_new(void **state)
 {
     struct engine e;
@@ -1043,6 +1112,8 @@ int main(void)
         cmocka_unit_test(a_candidate_with_an_impossible_log_is_dropped),
         cmocka_unit_test(a_vote_that_nobody_waits_for_changes_nothing),
         cmocka_unit_test(a_pre_vote_granted_beyond_the_next_term_does_not_bump_ours),
+        cmocka_unit_test(a_candidate_that_nobody_hears_does_not_raise_its_term_for_ever),
+        cmocka_unit_test(who_asks_for_a_pre_vote_below_our_term_hears_of_it),
         cmocka_unit_test(a_stand_by_votes_since_it_may_be_promoted_already),
         cmocka_unit_test(a_stand_by_forgets_a_leader_that_fell_silent_and_votes),
         cmocka_unit_test(an_append_from_below_our_log_begins_behind_what_is_committed),
@@ -1072,6 +1143,7 @@ int main(void)
         cmocka_unit_test(a_start_that_the_disk_does_not_support_is_refused),
         cmocka_unit_test(a_checkpoint_starts_only_with_the_windows_entries_below_it),
         cmocka_unit_test(a_log_of_a_billion_entries_starts_from_its_terms),
+        cmocka_unit_test(a_log_of_five_billion_entries_ends_where_it_ends),
         cmocka_unit_test(a_write_that_was_truncated_meanwhile_acknowledges_nothing_new),
         cmocka_unit_test(a_completion_beyond_the_logs_end_is_clipped),
         cmocka_unit_test(a_candidate_has_nothing_in_flight),

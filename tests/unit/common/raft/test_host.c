@@ -281,6 +281,26 @@ static void a_full_link_holds_descriptors_and_catches_up_when_it_is_writable(voi
     raft_cluster_free(c);
 }
 
+/* Only it can acknowledge anything: the leader must go on hearing it while it reads what it lacks. */
+static void a_disk_that_reads_slowly_for_the_only_follower_deposes_nobody(void **state)
+{
+    struct cluster *c = given(39, (struct cluster_opts){ .voters = 3, .tail_bytes = KIB(1) });
+    uint64_t leader = then_somebody_leads(c), behind = other_than(leader, 0);
+    cluster_isolate(c, cluster_node_of(c, behind));
+    assert_true(cluster_write(c, leader, 60, 300));
+    cluster_run(c, 1500); /* memory lets go */
+    uint32_t term = cluster_facts(c, leader).term;
+    sim_disk_fail_always(cluster_disk(c, cluster_node_of(c, leader)), SIM_OP_READ, "*.log",
+                         SIM_FAULT_HANG, 2000);
+    cluster_heal_all(c);
+    cluster_run(c, 50);
+    cluster_crash(c, cluster_node_of(c, other_than(leader, behind)), SIM_KILL);
+    then_all_is_even(c);
+    assert_int_equal(cluster_leader(c), leader);
+    assert_int_equal(cluster_facts(c, leader).term, term);
+    raft_cluster_free(c);
+}
+
 static void wanted_peers_are_the_other_members_of_all_replicas(void **state)
 {
     struct cluster *c = given_three(13);
@@ -321,6 +341,37 @@ static void a_slow_disk_moves_nothing(void **state)
     when_the_hard_states_disk_hangs(c, cluster_node_of(c, leader), 3500);
     cluster_run(c, 8000);
     assert_int_equal(cluster_leader(c), leader);
+    raft_cluster_free(c);
+}
+
+/* Of the two that are left either may ask for votes, and each vote takes a sync. */
+static void a_slow_disk_elects_though_a_vote_takes_longer_than_a_candidate_waits(void **state)
+{
+    for (uint64_t seed = 1; seed <= 4; seed++) {
+        struct cluster *c = given_three(seed);
+        uint64_t leader = then_somebody_leads(c);
+        cluster_run(c, 2000);
+        sim_disk_fail_always(cluster_disk(c, cluster_node_of(c, other_than(leader, 0))),
+                             SIM_OP_SYNC | SIM_OP_SYNCFS, NULL, SIM_FAULT_HANG, 2000);
+        cluster_crash(c, cluster_node_of(c, leader), SIM_KILL);
+        assert_true(until_next_leader(c, leader, 30000) < 20000);
+        assert_true(cluster_write(c, cluster_leader(c), 1, 10));
+        raft_cluster_free(c);
+    }
+}
+
+static void a_disk_that_syncs_votes_and_no_records_is_named(void **state)
+{
+    struct cluster *c = given_three(20);
+    uint64_t leader = then_somebody_leads(c);
+    int node = cluster_node_of(c, other_than(leader, 0));
+    sim_disk_fail_next(cluster_disk(c, node), SIM_OP_SYNC, "*.log", 1, SIM_FAULT_HANG, 20000);
+    assert_true(cluster_write(c, leader, 10, 10));
+    cluster_run(c, 15000);
+    assert_int_equal(sim_process_trace_count(cluster_process(c, node),
+                                             "a sync of records has been running"),
+                     1);
+    then_all_is_even(c);
     raft_cluster_free(c);
 }
 
@@ -658,6 +709,54 @@ static void who_applies_many_logs_again_reads_some_at_a_time(void **state)
     free(m);
 }
 
+/* Its promise of the new term lasts, and the leader sends the same again and again meanwhile (seed 74747). */
+static void who_waits_for_its_disk_keeps_no_more_than_it_has_memory_for(void **state)
+{
+    struct cluster *c = given_three(21);
+    uint64_t leader = then_somebody_leads(c), heir = leader % 3 + 1, waits = heir % 3 + 1;
+    struct account *account = host_shard(cluster_host(c, cluster_node_of(c, waits)))->account;
+    account->limit_bytes = MIB(1);
+    sim_disk_fail_always(cluster_disk(c, cluster_node_of(c, waits)), SIM_OPS_ALL, NULL,
+                         SIM_FAULT_STUCK, ms(c) + 20000);
+    assert_int_equal(cluster_transfer(c, leader, heir, 3000), STATUS_OK);
+    assert_int_equal(then_somebody_leads(c), heir);
+    for (int i = 0; i < 150; i++) {
+        assert_true(cluster_write(c, heir, 2, KIB(10)));
+        cluster_run(c, 100);
+        if (account->used_bytes > MIB(2)) fail_msg("%zu bytes wait", account->used_bytes);
+    }
+    assert_true(cluster_run_until_even(c, 20000));
+    raft_cluster_free(c);
+}
+
+struct traffic {
+    int to;
+    size_t bytes;
+};
+
+static bool is_counted(void *arg, int from, int to, struct slice frame)
+{
+    struct traffic *t = arg;
+    if (to == t->to) t->bytes += frame.n;
+    return true;
+}
+
+/* It takes what it is sent, and never answers. */
+static void who_waits_for_its_disk_is_not_sent_the_same_at_every_tick(void **state)
+{
+    struct cluster *c = given_three(22);
+    uint64_t leader = then_somebody_leads(c), waits = leader % 3 + 1;
+    struct traffic t = { .to = cluster_node_of(c, waits) };
+    sim_disk_fail_always(cluster_disk(c, t.to), SIM_OPS_ALL, NULL, SIM_FAULT_STUCK, ms(c) + 20000);
+    assert_int_equal(cluster_transfer(c, leader, waits % 3 + 1, 3000), STATUS_OK);
+    cluster_on_frame(c, is_counted, &t);
+    assert_true(cluster_write(c, then_somebody_leads(c), 20, KIB(50)));
+    cluster_run(c, 15000);
+    if (t.bytes > MIB(12)) fail_msg("%zu bytes of 1 MB", t.bytes);
+    assert_true(cluster_run_until_even(c, 20000));
+    raft_cluster_free(c);
+}
+
 static void a_dead_process_hints_all_its_groups_at_once(void **state)
 {
     struct cluster *c = given(15, (struct cluster_opts){ .voters = 3, .hints = true });
@@ -711,15 +810,20 @@ int main(void)
         cmocka_unit_test(the_rest_of_a_turn_that_stood_still_answers_nothing),
         cmocka_unit_test(a_short_stall_of_all_costs_no_election),
         cmocka_unit_test(a_full_link_holds_descriptors_and_catches_up_when_it_is_writable),
+        cmocka_unit_test(a_disk_that_reads_slowly_for_the_only_follower_deposes_nobody),
         cmocka_unit_test(wanted_peers_are_the_other_members_of_all_replicas),
         cmocka_unit_test(a_leader_whose_disk_hangs_gives_its_leadership_away),
         cmocka_unit_test(a_slow_disk_moves_nothing),
+        cmocka_unit_test(a_slow_disk_elects_though_a_vote_takes_longer_than_a_candidate_waits),
+        cmocka_unit_test(a_disk_that_syncs_votes_and_no_records_is_named),
         cmocka_unit_test(a_disk_that_hangs_for_ever_ends_the_process),
         cmocka_unit_test(heartbeats_of_all_groups_between_two_processes_travel_together),
         cmocka_unit_test(a_syncfs_that_takes_long_costs_no_election_and_no_process),
         cmocka_unit_test(who_comes_back_to_many_groups_is_fed_some_at_a_time),
         cmocka_unit_test(who_is_new_in_many_groups_copies_some_at_a_time),
         cmocka_unit_test(who_applies_many_logs_again_reads_some_at_a_time),
+        cmocka_unit_test(who_waits_for_its_disk_keeps_no_more_than_it_has_memory_for),
+        cmocka_unit_test(who_waits_for_its_disk_is_not_sent_the_same_at_every_tick),
         cmocka_unit_test(a_dead_process_hints_all_its_groups_at_once),
         cmocka_unit_test(a_host_that_ends_moves_its_leaderships_away_first),
     };

@@ -287,6 +287,22 @@ static void a_log_whose_end_cannot_be_read_is_closed_mended_and_goes_on(void **s
     raft_cluster_free(c);
 }
 
+static void the_only_replica_says_where_its_readers_can_go_on(void **state)
+{
+    char where[64];
+    struct cluster *c = given(14, (struct cluster_opts){ .voters = 1, .tail_bytes = KIB(1) });
+    assert_true(cluster_write(c, then_somebody_leads(c), 60, VALUE_BYTES));
+    cluster_run(c, 12000);
+    when_it_rots(c, 1, 12);
+    struct index_record next = record_of(c, 1, 13);
+    assert_int_equal(when_somebody_reads(c, 1, 10), STATUS_FAULTY);
+    cluster_run(c, 1000);
+    snprintf(where, sizeof where, "from offset %d", (int)next.offset);
+    assert_non_null(cluster_facts(c, 1).problem);
+    assert_non_null(strstr(cluster_facts(c, 1).problem, where));
+    raft_cluster_free(c);
+}
+
 static void who_runs_on_with_damage_that_stays_says_so_until_it_is_gone(void **state)
 {
     struct cluster *c =
@@ -310,6 +326,30 @@ static void who_runs_on_with_damage_that_stays_says_so_until_it_is_gone(void **s
     cluster_run(c, 100000);
     assert_null(cluster_facts(c, leader).problem);
     assert_true(is_whole(c, leader, 8));
+    then_it_goes_on(c);
+    raft_cluster_free(c);
+}
+
+/* The next start would meet it again, and end again. */
+static void a_disk_that_takes_no_batch_back_ends_no_process(void **state)
+{
+    struct cluster *c =
+        given(13,
+              (struct cluster_opts){ .voters = 3, .tail_bytes = KIB(1), .segment_bytes = KIB(8) });
+    assert_true(cluster_write(c, then_somebody_leads(c), 60, VALUE_BYTES));
+    then_all_is_even(c);
+    cluster_run(c, 12000);
+    char path[STORAGE_PATH_SIZE];
+    uint64_t leader = then_somebody_leads(c);
+    struct sim_disk *disk = cluster_disk(c, cluster_node_of(c, leader));
+    when_it_rots(c, leader, 8);
+    path_of(leader, SEGMENT_LOG, path);
+    sim_disk_fail_always(disk, SIM_OP_SYNC, path, SIM_FAULT_IO, 0);
+    assert_int_equal(when_somebody_reads(c, leader, 5), STATUS_FAULTY);
+    cluster_run(c, 100000);
+    assert_true(cluster_is_alive(c, cluster_node_of(c, leader)));
+    assert_non_null(strstr(cluster_facts(c, leader).problem, "the disk did not take it"));
+    assert_int_equal(times_said(c, leader, "damage that cannot be mended"), 1);
     then_it_goes_on(c);
     raft_cluster_free(c);
 }
@@ -365,7 +405,9 @@ int main(void)
         cmocka_unit_test(a_leader_mends_what_a_slow_follower_needs_and_leads_on),
         cmocka_unit_test(what_the_disk_refuses_to_read_is_written_anew_while_the_log_is_open),
         cmocka_unit_test(a_log_whose_end_cannot_be_read_is_closed_mended_and_goes_on),
+        cmocka_unit_test(the_only_replica_says_where_its_readers_can_go_on),
         cmocka_unit_test(who_runs_on_with_damage_that_stays_says_so_until_it_is_gone),
+        cmocka_unit_test(a_disk_that_takes_no_batch_back_ends_no_process),
         cmocka_unit_test(who_misses_a_file_says_so_and_hands_over),
         cmocka_unit_test(one_that_mends_can_be_stopped),
     };

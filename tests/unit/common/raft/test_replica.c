@@ -1,6 +1,7 @@
 /* links: sim */
 /* One raft group over simulated disks and links: leading, losing the lead, coming back. */
 #include "common/base/crc32c.h"
+#include "common/raft/replica_private.h"
 #include "proto/record.h"
 #include "tests/unit/common/raft/cluster_fixture.h"
 
@@ -392,15 +393,54 @@ static void damaged_frames_are_refused_and_change_nothing(void **state)
     craft_barrier(&crafted, f.term, f.offset_end);
     struct buf *bytes = craft_bytes(&crafted);
     int from = cluster_node_of(c, leader), to = cluster_node_of(c, a);
+    size_t batch_at = bytes->size_bytes - crafted.entries[0].length_bytes;
     for (size_t i = 0; i < bytes->size_bytes; i++) {
         bytes->bytes[i] ^= 0x10;
-        assert_true(cluster_inject(c, from, to, buf_slice(bytes)) != STATUS_OK);
+        enum status s = cluster_inject(c, from, to, buf_slice(bytes));
+        assert_true((s != STATUS_OK) == (i < batch_at)); /* a batch costs its message alone */
         bytes->bytes[i] ^= 0x10;
         assert_true(cluster_inject(c, from, to, slice_of(bytes->bytes, i)) != STATUS_OK);
     }
     buf_unref(bytes);
     cluster_run(c, 50);
     assert_int_equal(cluster_facts(c, a).last_index, f.last_index);
+    then_all_is_even(c);
+    raft_cluster_free(c);
+}
+
+/* What a leader sends of one entry comes damaged, each time, as from memory that rotted. */
+struct rot {
+    int leader;
+    size_t met;
+};
+
+enum { ROTTEN_BYTES = 4321 };
+
+static bool rots(void *arg, int from, int to, struct slice frame)
+{
+    static const uint8_t length[] = { 0xd2, 0x43 }; /* of a value that has so many bytes and 8 */
+    struct rot *rot = arg;
+    uint8_t *at = memmem(frame.at, frame.n, length, sizeof length);
+    if (from != rot->leader || at == NULL) return true;
+    rot->met++;
+    at[100] ^= 1;
+    return true;
+}
+
+static void an_entry_that_rots_in_its_leaders_memory_costs_no_link(void **state)
+{
+    struct cluster *c = given_three(43);
+    uint64_t leader = then_somebody_leads(c);
+    assert_true(cluster_write(c, leader, 10, 100));
+    then_all_is_even(c);
+    struct rot rot = { .leader = cluster_node_of(c, leader) };
+    cluster_on_frame(c, rots, &rot);
+    assert_int_equal(cluster_propose(c, leader, ROTTEN_BYTES), STATUS_OK);
+    cluster_run(c, 10000);
+    assert_true(rot.met > 0);
+    uint64_t next = then_somebody_leads(c);
+    assert_true(next != leader); /* to the others it was silent */
+    assert_true(cluster_write(c, next, 10, 100));
     then_all_is_even(c);
     raft_cluster_free(c);
 }
@@ -432,7 +472,7 @@ static void a_batch_that_no_log_can_hold_is_refused_at_the_door(void **state)
                                                   .type = ENTRY_BATCH,
                                                   .length_bytes = (uint32_t)b->size_bytes };
     crafted.n = 1;
-    assert_int_equal(when_injected(c, &crafted), STATUS_MALFORMED);
+    assert_int_equal(when_injected(c, &crafted), STATUS_OK); /* the others in that frame count */
     cluster_run(c, 100);
     assert_int_equal(cluster_facts(c, a).last_index, f.last_index);
     raft_cluster_free(c);
@@ -498,6 +538,34 @@ static void a_folder_restored_from_an_old_copy_does_not_start_under_its_id(void 
     sim_disk_remove(cluster_disk(c, node), folder);
     sim_disk_copy(cluster_disk(c, node), folder, cluster_disk(c, 6), "backup");
     node_comes_back(c, node, a, NULL);
+    raft_cluster_free(c);
+}
+
+/* ---- two of three, and one of them knows a later term ---- */
+
+/* It has voted for somebody who fell before he led. The other one alone may lead, for its log is longer. */
+static void who_may_lead_hears_of_a_later_term(void **state)
+{
+    struct cluster *c = given_three(38);
+    uint64_t longer = then_somebody_leads(c), later = other_than(longer, 0),
+             gone = other_than(longer, later);
+    assert_true(cluster_write(c, longer, 10, 10));
+    then_all_is_even(c);
+    uint32_t term = cluster_facts(c, longer).term;
+    for (int i = 1; i <= 3; i++) cluster_isolate(c, i);
+    for (int i = 0; i < 5; i++) assert_int_equal(cluster_propose(c, longer, 10), STATUS_OK);
+    cluster_run(c, 3000);
+    struct crafted f = craft(gone, later, PEER_RPC_REQUEST_VOTE);
+    f.message.rpc.request_vote.term = term + 5;
+    f.message.rpc.request_vote.last_log_index = 99;
+    f.message.rpc.request_vote.last_log_term = term;
+    assert_int_equal(when_injected(c, &f), STATUS_OK);
+    cluster_run(c, 100);
+    assert_int_equal(cluster_facts(c, later).term, term + 5);
+    cluster_crash(c, cluster_node_of(c, gone), SIM_KILL);
+    cluster_heal(c, cluster_node_of(c, longer), cluster_node_of(c, later));
+    assert_int_equal(then_somebody_leads(c), longer);
+    then_all_is_even(c);
     raft_cluster_free(c);
 }
 
@@ -580,6 +648,28 @@ static void one_open_that_finds_no_descriptor_makes_no_replica_faulty(void **sta
     raft_cluster_free(c);
 }
 
+/* A worn block that is mapped elsewhere takes the next write. One that stays bad costs this replica alone. */
+static void a_disk_that_refuses_a_start_once_costs_no_replica(void **state)
+{
+    struct cluster *c = given_three(38);
+    uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
+    int node = cluster_node_of(c, a);
+    assert_true(cluster_write(c, leader, 20, 100));
+    cluster_crash(c, node, SIM_KILL);
+    sim_disk_fail_next(cluster_disk(c, node), SIM_OP_WRITE, "*g1001*.log", 1, SIM_FAULT_IO, 0);
+    cluster_restart(c, node);
+    then_all_is_even(c);
+    assert_int_equal(cluster_facts(c, a).state, REPLICA_RUNNING);
+    assert_null(cluster_facts(c, a).problem);
+    assert_true(cluster_write(c, cluster_leader(c), 20, 100));
+    cluster_crash(c, node, SIM_KILL);
+    sim_disk_fail_always(cluster_disk(c, node), SIM_OP_WRITE, "*g1001*.log", SIM_FAULT_IO, 0);
+    cluster_restart(c, node);
+    assert_true(cluster_run_until_state(c, a, REPLICA_FAULTY, 10000));
+    assert_non_null(strstr(cluster_facts(c, a).problem, "cannot be written"));
+    raft_cluster_free(c);
+}
+
 static void a_leader_without_descriptors_to_read_with_leads_on(void **state)
 {
     struct cluster *c = given(37, (struct cluster_opts){ .voters = 3, .tail_bytes = KIB(1) });
@@ -638,6 +728,96 @@ static void a_checkpoint_without_room_is_tried_later_not_at_once(void **state)
     sim_disk_heal(disk);
     cluster_run(c, 2000); /* and it was not forgotten */
     assert_true(log_of(c, a).checkpoint.index > x + 150);
+    raft_cluster_free(c);
+}
+
+static void count_state_file(void *arg, const char *path, size_t n)
+{
+    *(size_t *)arg += strstr(path, "/state-") != NULL;
+}
+
+/* They would take the room that it waits for. */
+static void checkpoints_without_room_leave_no_files_behind(void **state)
+{
+    static const char *const without_room[] = { "*/state-*", "*/partition.meta.tmp" };
+    for (size_t i = 0; i < 2; i++) {
+        struct cluster *c =
+            given(41, (struct cluster_opts){
+                          .voters = 1, .segment_bytes = KIB(16), .has_state_files = true });
+        uint64_t leader = then_somebody_leads(c);
+        struct sim_disk *disk = cluster_disk(c, cluster_node_of(c, leader));
+        assert_true(cluster_write(c, leader, 200, 200));
+        cluster_run(c, 2000);
+        sim_disk_fail_always(disk, SIM_OP_WRITE, without_room[i], SIM_FAULT_FULL, 0);
+        for (int round = 0; round < 5; round++) {
+            assert_true(cluster_write(c, leader, 100, 200));
+            cluster_run(c, 2000);
+        }
+        size_t files = 0;
+        sim_disk_walk(disk, count_state_file, &files);
+        assert_int_equal(files, 1); /* of the checkpoint that holds */
+        sim_disk_heal(disk);
+        uint64_t x = log_of(c, leader).checkpoint.index;
+        cluster_run(c, 2000);
+        assert_true(log_of(c, leader).checkpoint.index > x);
+        raft_cluster_free(c);
+    }
+}
+
+/* Their bytes alone would not make one due for long, and a start takes memory and time for each. */
+static void many_small_entries_make_a_checkpoint_due(void **state)
+{
+    struct cluster *c = given(39, (struct cluster_opts){ .voters = 1 });
+    uint64_t leader = then_somebody_leads(c);
+    uint64_t x = log_of(c, leader).checkpoint.index;
+    assert_true(cluster_write(c, leader, 140000, 1));
+    cluster_run(c, 1000);
+    assert_true(log_of(c, leader).checkpoint.index > x + 100000);
+    raft_cluster_free(c);
+}
+
+/* All that a process hosts is read again after a kill, before anybody is served. */
+static void what_a_start_applies_again_is_little_however_large_segments_are(void **state)
+{
+    struct cluster *c = given(44, (struct cluster_opts){ .voters = 1, .segment_bytes = MIB(1024) });
+    uint64_t leader = then_somebody_leads(c);
+    uint64_t x = log_of(c, leader).checkpoint.index;
+    assert_true(cluster_write(c, leader, 100, MIB(1)));
+    cluster_run(c, 1000);
+    assert_true(log_of(c, leader).checkpoint.index > x + 50);
+    raft_cluster_free(c);
+}
+
+/* None of them has enough for a checkpoint of its own accord. */
+static void what_a_start_applies_again_is_little_however_many_replicas_there_are(void **state)
+{
+    struct cluster *c = given(45, (struct cluster_opts){ .voters = 1, .has_state_files = true });
+    uint64_t leader = then_somebody_leads(c);
+    for (uint64_t id = 11; id <= 14; id++)
+        assert_int_equal(cluster_change(c, leader, CHANGE_ADD_STANDBY, 1, id, 10000), STATUS_OK);
+    struct host *h = cluster_host(c, 1);
+    h->unsaved_max.entries = 2000;
+    for (int i = 0; i < 20; i++) {
+        assert_true(cluster_write(c, leader, 500, 10));
+        cluster_run(c, 1000);
+        assert_in_range(h->unsaved.entries, 0, 2000);
+    }
+    then_all_is_even(c);
+    raft_cluster_free(c);
+}
+
+/* As when the retention of a large topic is shortened because its disk is full: nobody writes then. */
+static void whatever_lies_below_the_log_start_goes_at_once(void **state)
+{
+    struct cluster *c = given(40, (struct cluster_opts){ .voters = 1, .segment_bytes = 1000 });
+    uint64_t leader = then_somebody_leads(c);
+    assert_true(cluster_write(c, leader, 900, 1000));
+    cluster_run(c, 2000);
+    cluster_checkpoint(c, leader, cluster_facts(c, leader).offset_end);
+    assert_true(cluster_write(c, leader, 1, 10)); /* as the start's own entry */
+    cluster_run(c, 10000);
+    struct rlog_facts log = log_of(c, leader);
+    assert_true(log.base_index + LIMIT_INFLIGHT_ENTRIES + 5 > log.last_index);
     raft_cluster_free(c);
 }
 
@@ -864,17 +1044,25 @@ int main(void)
         cmocka_unit_test(a_frame_is_dropped_unless_its_sender_belongs_to_that_process),
         cmocka_unit_test(a_frame_of_an_older_connection_or_boot_is_dropped),
         cmocka_unit_test(damaged_frames_are_refused_and_change_nothing),
+        cmocka_unit_test(an_entry_that_rots_in_its_leaders_memory_costs_no_link),
         cmocka_unit_test(a_batch_that_no_log_can_hold_is_refused_at_the_door),
         cmocka_unit_test(a_replica_without_its_folder_does_not_start_under_its_id),
         cmocka_unit_test(a_replica_whose_vote_is_lost_does_not_start_under_its_id),
         cmocka_unit_test(a_folder_restored_from_an_old_copy_does_not_start_under_its_id),
+        cmocka_unit_test(who_may_lead_hears_of_a_later_term),
         cmocka_unit_test(a_follower_with_a_full_disk_comes_back_when_there_is_room),
         cmocka_unit_test(a_leader_with_a_full_disk_yields_and_comes_back),
         cmocka_unit_test(a_replica_that_finds_no_descriptor_is_opened_when_there_is_one),
         cmocka_unit_test(one_open_that_finds_no_descriptor_makes_no_replica_faulty),
+        cmocka_unit_test(a_disk_that_refuses_a_start_once_costs_no_replica),
         cmocka_unit_test(a_leader_without_descriptors_to_read_with_leads_on),
         cmocka_unit_test(a_state_that_finds_no_room_is_taken_in_when_there_is_some),
         cmocka_unit_test(a_checkpoint_without_room_is_tried_later_not_at_once),
+        cmocka_unit_test(checkpoints_without_room_leave_no_files_behind),
+        cmocka_unit_test(many_small_entries_make_a_checkpoint_due),
+        cmocka_unit_test(what_a_start_applies_again_is_little_however_large_segments_are),
+        cmocka_unit_test(what_a_start_applies_again_is_little_however_many_replicas_there_are),
+        cmocka_unit_test(whatever_lies_below_the_log_start_goes_at_once),
         cmocka_unit_test(a_closing_entry_that_a_full_disk_lost_closes_nothing),
         cmocka_unit_test(after_a_closing_entry_only_barriers_follow_until_a_cut_lifts_it),
         cmocka_unit_test(a_restart_goes_on_from_its_checkpoint_with_the_windows_entries_below),

@@ -200,7 +200,7 @@ static inline void world_start_call(void *arg)
     w->opened = STATUS_CANCELED;
     w->shard = (struct rlog_shard){ .env = w->s.env,
                                     .tail = tail_budget_new(w->tail_bytes),
-                                    .segment_bytes_max = 1 << 30 };
+                                    .segment_bytes = 1 << 30 };
     w->opened = env_path_make_folder(w->s.env, "data");
     if (w->opened == STATUS_OK) w->opened = env_path_sync_folder(w->s.env, ".");
     if (w->opened == STATUS_OK)

@@ -358,6 +358,27 @@ static void a_block_with_no_whole_twin_makes_unknown_replicas_faulty_for_good(vo
     fixture_free(f);
 }
 
+static void a_twin_that_cannot_be_read_is_no_loss(void **state)
+{
+    struct fixture *f = fixture_new(1);
+    struct hard_state_value value;
+    for (uint64_t i = 0; i < 150; i++) put(f, i, 4);
+    settle(f);
+    sim_run_for(f->s.sim, 3000); /* both say the same */
+    sim_process_crash(f->s.process, SIM_KILL);
+    for (unsigned twin = 0; twin < 2; twin++) {
+        sim_disk_break(f->s.disk, PATH, twin * 4096, 4096);
+        assert_int_equal(reopen(f, SIM_KILL), STATUS_OK);
+        for (uint64_t i = 0; i < 150; i++) assert_int_equal(term_of(f, i), 4);
+        sim_process_crash(f->s.process, SIM_KILL);
+    }
+    sim_disk_break(f->s.disk, PATH, 0, 2 * 4096);
+    assert_int_equal(reopen(f, SIM_KILL), STATUS_OK);
+    assert_int_equal(hard_state_get(f->hs, 1000, 0, &value), STATUS_FAULTY);
+    assert_int_equal(term_of(f, 149), 4); /* in the other block */
+    fixture_free(f);
+}
+
 static void a_file_that_is_not_there_or_cut_short_is_no_fresh_start(void **state)
 {
     struct fixture *f = fixture_new(1);
@@ -451,6 +472,7 @@ int main(void)
         cmocka_unit_test(a_start_may_crash_anywhere),
         cmocka_unit_test(any_flipped_byte_of_one_twin_is_no_loss),
         cmocka_unit_test(a_block_with_no_whole_twin_makes_unknown_replicas_faulty_for_good),
+        cmocka_unit_test(a_twin_that_cannot_be_read_is_no_loss),
         cmocka_unit_test(a_file_that_is_not_there_or_cut_short_is_no_fresh_start),
         cmocka_unit_test(a_probe_syncs_even_when_nobody_votes),
         cmocka_unit_test(it_ends_when_nothing_is_being_written_any_more),

@@ -99,6 +99,24 @@ static void an_adoption_carries_its_files_and_its_meta(void **state)
     adoption_close(&a);
 }
 
+static void more_terms_than_a_file_takes_are_seen_before_it_is_written(void **state)
+{
+    struct replica_meta m;
+    example(&m);
+    annals_cut(&m.annals, 41);
+    m.checkpoint.index = 40 + LIMIT_ARRAY_ELEMENTS;
+    for (uint32_t i = 0; i < LIMIT_ARRAY_ELEMENTS; i++) {
+        m.checkpoint.term = 7 + i;
+        annals_add_entry(&m.annals, 41 + i, 4000 + i, 7 + i);
+    }
+    assert_false(replica_meta_is_sane(&m));
+    annals_drop_runs(&m.annals, 41);
+    m.base_index = 40;
+    assert_true(replica_meta_is_sane(&m));
+    buf_unref(replica_meta_encode(&m));
+    replica_meta_close(&m);
+}
+
 static void runs_and_configurations_answer_for_an_index(void **state)
 {
     struct replica_meta m;
@@ -145,6 +163,7 @@ int main(void)
         cmocka_unit_test(what_was_encoded_is_decoded_up_to_the_checkpoint),
         cmocka_unit_test(any_bit_or_length_that_is_wrong_is_seen),
         cmocka_unit_test(an_adoption_carries_its_files_and_its_meta),
+        cmocka_unit_test(more_terms_than_a_file_takes_are_seen_before_it_is_written),
         cmocka_unit_test(runs_and_configurations_answer_for_an_index),
         cmocka_unit_test(annals_that_do_not_reach_from_base_to_checkpoint_are_not_sane),
     };

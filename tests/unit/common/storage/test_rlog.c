@@ -1,6 +1,6 @@
 /* links: sim */
 /* The log's daily life: append, durable, read, roll, cut, checkpoint, close. */
-#include "tests/unit/common/storage/fixture.h"
+#include "tests/unit/common/storage/stories.h"
 
 static size_t read_from_index(struct world *w, uint64_t index, size_t bytes_max,
                               struct read_call *call)
@@ -219,6 +219,22 @@ static void a_segment_ends_at_its_size_and_the_next_goes_on(void **state)
     world_free(w);
 }
 
+/* segment.bytes of a topic, where log.segment.bytes of its broker is less. */
+static void what_a_topic_says_of_its_segments_counts_whatever_others_get(void **state)
+{
+    struct world *w = world_new(5);
+    struct rlog_segment_facts facts[32];
+    w->shard.segment_bytes = 2000;
+    for (int i = 0; i < 31; i++) append_records(w, 2, 150);
+    settle(w);
+    assert_int_equal(rlog_segments(w->log, facts, 32), 1);
+    rlog_set_options(w->log, (struct rlog_options){ .segment_bytes = 0 }); /* it says nothing */
+    for (int i = 0; i < 31; i++) append_records(w, 2, 150);
+    settle(w);
+    assert_true(rlog_segments(w->log, facts, 32) > 4);
+    world_free(w);
+}
+
 static void roll_call(void *arg)
 {
     rlog_roll(((struct world *)arg)->log);
@@ -415,6 +431,30 @@ static void a_checkpoint_moves_the_base_and_drops_whole_segments(void **state)
     world_free(w);
 }
 
+static void terms_that_ended_below_the_base_are_forgotten(void **state)
+{
+    struct world *w = small_segments(11, 0);
+    struct rlog_facts facts;
+    const struct rlog_term_run *runs;
+    for (int i = 0; i < 30; i++) {
+        append_records(w, 1, 250);
+        new_term(w);
+    }
+    settle(w);
+    assert_int_equal(checkpoint(w, BASE + 25, BASE + 20, ""), STATUS_OK);
+    for (int round = 0; round < 2; round++) {
+        rlog_facts(w->log, &facts);
+        assert_true(facts.base_index > BASE + 10);
+        assert_int_equal(rlog_term_runs(w->log, &runs), facts.last_index - facts.base_index);
+        assert_int_equal(runs[0].first_index, facts.base_index + 1);
+        assert_int_equal(rlog_term(w->log, facts.base_index), facts.base_term);
+        assert_int_equal(rlog_term(w->log, BASE + 22), 22);
+        if (round == 0) assert_int_equal(world_restart(w, SIM_POWER_LOSS), STATUS_OK);
+    }
+    expect_found(w);
+    world_free(w);
+}
+
 static void the_state_file_before_goes_when_the_next_is_named(void **state)
 {
     struct world *w = world_new(11);
@@ -574,6 +614,23 @@ static void a_time_finds_the_first_entry_that_is_not_older(void **state)
     world_free(w);
 }
 
+/* The copied log's first file cannot say how new the records are that stood before it. */
+static void what_a_replica_kept_before_a_copy_is_found_by_its_time_and_grows_old(void **state)
+{
+    const struct story *copy = &stories[ADOPT_BEHIND_A_COMMON_PREFIX];
+    struct rlog_segment_facts facts[30];
+    struct world *w = world_before(copy, 1);
+    copy->then(w);
+    for (int round = 0; round < 2; round++) {
+        const struct entry *kept = model_entry(model(w), BASE + 9);
+        assert_int_equal(find(w, kept->timestamp_max_ms, 0, model_last(w)), BASE + 9);
+        size_t n = rlog_segments(w->log, facts, 30);
+        for (size_t i = 0; i < n; i++) assert_true(facts[i].timestamp_max_ms >= 0);
+        expect_start(w, world_restart(w, SIM_POWER_LOSS));
+    }
+    world_free(w);
+}
+
 /* ---- folders ---- */
 
 static void a_folder_is_created_once_and_for_one_replica(void **state)
@@ -644,6 +701,19 @@ static void index_records_follow_within_a_second_and_are_synced_within_ten(void 
     world_free(w);
 }
 
+static void records_that_were_cut_off_are_not_waited_for(void **state)
+{
+    struct world *w = world_new(31);
+    append_records(w, 1, 100);
+    settle(w);
+    cut(w, BASE + 1);
+    run_ms(w, 100);
+    uint64_t before = sim_process_runs(w->s.process);
+    run_ms(w, 30000);
+    assert_in_range(sim_process_runs(w->s.process) - before, 0, 20);
+    world_free(w);
+}
+
 static void eight_megabytes_are_sealed_at_once(void **state)
 {
     struct world *w = malloc(sizeof *w);
@@ -700,6 +770,63 @@ static void what_its_owner_has_not_released_stays_in_memory(void **state)
     world_free(w);
 }
 
+/* ---- others' turn ---- */
+
+enum { OPERATION_US = 10000 };
+
+struct other {
+    struct env_job job;
+    size_t syncs;
+    bool is_done;
+};
+
+static void other_work(struct env_job *job)
+{
+    const struct other *o = CONTAINER_OF(job, struct other, job);
+    for (size_t i = 0; i < o->syncs; i++) env_path_sync_folder(job->env, "data");
+}
+
+static void other_done(struct env_job *job)
+{
+    CONTAINER_OF(job, struct other, job)->is_done = true;
+}
+
+struct others {
+    struct world *w;
+    struct other at[4];
+};
+
+static void others_call(void *arg)
+{
+    struct others *o = arg;
+    for (size_t i = 0; i < 4; i++)
+        env_spawn(o->w->s.env, &o->at[i].job, ENV_JOB_OTHER, other_work, other_done);
+}
+
+/* Partitions of terabytes, whose retention was shortened: logs that are written to need new files. */
+static void whoever_needs_a_new_file_does_not_wait_until_all_old_ones_are_gone(void **state)
+{
+    struct world *w = world_new(61);
+    w->segment_bytes = 1000;
+    rlog_set_options(w->log, (struct rlog_options){ .segment_bytes = 1000 });
+    for (int i = 0; i < 300; i++) {
+        append_records(w, 1, 1000);
+        settle(w);
+    }
+    struct sim_disk_opts *disk = sim_disk_options(w->s.disk);
+    disk->entry_us = disk->sync_us = (struct sim_range){ OPERATION_US, OPERATION_US };
+    uint64_t last = model_last(w);
+    assert_int_equal(checkpoint(w, last, last, ""), STATUS_OK);
+    run_ms(w, 50);
+    struct others others = { .w = w,
+                             .at = { { .syncs = 3000 }, { .syncs = 3000 }, { .syncs = 3000 } } };
+    sim_process_call(w->s.process, others_call, &others);
+    run_ms(w, 2000);
+    assert_true(others.at[3].is_done);
+    run_ms(w, 60000);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -710,23 +837,28 @@ int main(void)
         cmocka_unit_test(an_offset_finds_the_entry_that_holds_it),
         cmocka_unit_test(two_segments_with_internal_batches_only_are_kept_apart),
         cmocka_unit_test(a_segment_ends_at_its_size_and_the_next_goes_on),
+        cmocka_unit_test(what_a_topic_says_of_its_segments_counts_whatever_others_get),
         cmocka_unit_test(a_segment_ends_when_it_is_told_to),
         cmocka_unit_test(terms_and_configurations_follow_appends_and_cuts),
         cmocka_unit_test(a_write_that_was_cut_off_is_never_told_as_durable),
         cmocka_unit_test(a_cut_deeper_than_memory_finds_its_place_on_disk),
         cmocka_unit_test(a_read_under_way_does_not_serve_what_a_cut_took),
         cmocka_unit_test(a_checkpoint_moves_the_base_and_drops_whole_segments),
+        cmocka_unit_test(terms_that_ended_below_the_base_are_forgotten),
         cmocka_unit_test(the_state_file_before_goes_when_the_next_is_named),
         cmocka_unit_test(a_checkpoint_without_its_state_file_is_refused),
         cmocka_unit_test(segments_are_not_unlinked_under_a_reader),
         cmocka_unit_test(bytes_on_their_way_from_disk_count_before_they_are_there),
         cmocka_unit_test(a_time_finds_the_first_entry_that_is_not_older),
+        cmocka_unit_test(what_a_replica_kept_before_a_copy_is_found_by_its_time_and_grows_old),
         cmocka_unit_test(a_folder_is_created_once_and_for_one_replica),
         cmocka_unit_test(a_newcomers_log_begins_at_one),
         cmocka_unit_test(index_records_follow_within_a_second_and_are_synced_within_ten),
+        cmocka_unit_test(records_that_were_cut_off_are_not_waited_for),
         cmocka_unit_test(eight_megabytes_are_sealed_at_once),
         cmocka_unit_test(memory_for_readers_stays_within_the_budget),
         cmocka_unit_test(what_its_owner_has_not_released_stays_in_memory),
+        cmocka_unit_test(whoever_needs_a_new_file_does_not_wait_until_all_old_ones_are_gone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

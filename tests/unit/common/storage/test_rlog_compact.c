@@ -296,9 +296,116 @@ static void a_time_is_found_among_what_is_left(void **state)
                                           .skip_internal = true } };
         assert_int_equal(read_log(w, &read), STATUS_OK);
         for (size_t i = 0; i < read.op.n && read.op.entries[i].offset < call.op.entry.offset; i++)
-            assert_true(read.op.entries[i].timestamp_max_ms < ms);
+            assert_true(read.op.entries[i].timestamp_max_ms < ms ||
+                        read.op.entries[i].length_bytes == BATCH_HEADER_BYTES);
         rlog_read_close(&read.op);
     }
+    world_free(w);
+}
+
+static void append_one(struct world *w, char key, size_t value_bytes, int64_t timestamp_ms)
+{
+    uint8_t *value = calloc(1, value_bytes);
+    struct record r = { .timestamp_ms = timestamp_ms,
+                        .key = slice_of(&key, 1),
+                        .value = slice_of(value, value_bytes) };
+    append(w, record_batch_new(NULL, &r, 1, RECORD_BATCH_PLAIN));
+    free(value);
+}
+
+/* Offset 1 keeps its place and has no record: the last of its file, and 'b' is written again. */
+static struct world *world_with_a_place_kept(void)
+{
+    struct world *w = malloc(sizeof *w);
+    world_init(w, 1, NULL);
+    w->segment_bytes = 1500;
+    w->tail_bytes = 0;
+    assert_int_equal(world_start(w), STATUS_OK);
+    assert_true(world_promise(w));
+    append_one(w, 'a', 300, 190);
+    append_one(w, 'b', 1200, 200);
+    append_one(w, 'b', 1500, 150);
+    append_one(w, 'c', 900, 10);
+    settle(w);
+    world_promise(w);
+    checkpoint(w, model_last(w), 0, "");
+    release_to(w, model_last(w));
+    run_ms(w, 2000);
+    assert_int_equal(compact(w, model_last(w), 1000), STATUS_OK);
+    return w;
+}
+
+/* Its time is that of a record that has gone. */
+static void a_batch_that_only_keeps_its_place_has_no_time(void **state)
+{
+    struct world *w = world_with_a_place_kept();
+    struct find_call call = {
+        .w = w,
+        .op = { .timestamp_ms = INT64_MAX, .to_index = facts_now(w).last_index, .cb = on_found }
+    };
+    sim_process_call(w->s.process, find_call, &call);
+    sim_run_until(w->s.sim, is_true, &call.is_done, 60000);
+    assert_int_equal(call.result, STATUS_OK);
+    assert_int_equal(call.op.entry.timestamp_max_ms, 190);
+    world_free(w);
+}
+
+/* python3-kafka ends with an IndexError otherwise. */
+static void a_reader_gets_more_than_places_that_are_kept(void **state)
+{
+    struct world *w = world_with_a_place_kept();
+    struct read_call read = { .op = { .from_offset = 1,
+                                      .to_index = facts_now(w).last_index,
+                                      .bytes_max = 1,
+                                      .skip_internal = true } };
+    assert_int_equal(read_log(w, &read), STATUS_OK);
+    assert_int_equal(read.op.n, 2);
+    assert_int_equal(read.op.entries[0].length_bytes, BATCH_HEADER_BYTES);
+    assert_int_equal(read.op.entries[1].offset, 2);
+    rlog_read_close(&read.op);
+    world_free(w);
+}
+
+/* Its file may be as large as a segment. */
+struct watch {
+    struct compact_call call;
+    uint64_t used_bytes; /* the most that there were */
+};
+
+static bool is_done_watched(void *arg)
+{
+    struct watch *x = arg;
+    uint64_t used_bytes = sim_disk_used(x->call.w->s.disk);
+    if (used_bytes > x->used_bytes) x->used_bytes = used_bytes;
+    return x->call.is_done;
+}
+
+static void a_compaction_leaves_room_for_others_who_write(void **state)
+{
+    struct world *w = malloc(sizeof *w);
+    world_init(w, 1, NULL);
+    w->segment_bytes = MIB(3);
+    w->tail_bytes = 0;
+    assert_int_equal(world_start(w), STATUS_OK);
+    assert_true(world_promise(w));
+    for (char key = 'a'; key < 'q'; key++) append_one(w, key, MIB(1), 10);
+    settle(w);
+    world_promise(w);
+    checkpoint(w, model_last(w), 0, "");
+    release_to(w, model_last(w));
+    run_ms(w, 2000);
+    rlog_set_options(w->log, (struct rlog_options){ .segment_bytes = MIB(100) });
+    uint64_t before = sim_disk_used(w->s.disk);
+    sim_disk_set_others(w->s.disk, sim_disk_options(w->s.disk)->size_bytes - before - MIB(10));
+    struct watch x = { .call = compact_call_of(w, model_last(w), 1000) };
+    x.call.op.leaves_bytes = MIB(5);
+    sim_process_call(w->s.process, compact_call, &x.call);
+    assert_true(sim_run_until(w->s.sim, is_done_watched, &x, 600000));
+    assert_int_equal(x.call.result, STATUS_DISK_FULL);
+    assert_non_null(strstr(x.call.op.err.text, "bytes free"));
+    assert_in_range(x.used_bytes - before, MIB(4), MIB(7));
+    sim_disk_set_others(w->s.disk, 0);
+    assert_int_equal(compact(w, model_last(w), 1000), STATUS_OK);
     world_free(w);
 }
 
@@ -340,6 +447,9 @@ int main(void)
         cmocka_unit_test(what_is_dropped_meanwhile_stays_dropped),
         cmocka_unit_test(retention_drops_what_was_compacted_too),
         cmocka_unit_test(a_time_is_found_among_what_is_left),
+        cmocka_unit_test(a_batch_that_only_keeps_its_place_has_no_time),
+        cmocka_unit_test(a_reader_gets_more_than_places_that_are_kept),
+        cmocka_unit_test(a_compaction_leaves_room_for_others_who_write),
         cmocka_unit_test(every_byte_can_be_checked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -366,6 +366,40 @@ static void damage_that_a_read_meets_names_file_and_position(void **state)
     world_free(w);
 }
 
+static void expect_read(struct world *w, uint64_t from, enum status s, size_t n)
+{
+    struct read_call call = {
+        .op = { .from_index = from, .to_index = model_last(w), .bytes_max = 100000 }
+    };
+    assert_int_equal(read_log(w, &call), s);
+    assert_int_equal(call.op.n, n);
+    for (size_t i = 0; i < n; i++)
+        assert_true(same_entry(&call.op.entries[i], model_entry(model(w), from + i)));
+    rlog_read_close(&call.op);
+}
+
+/* Where nobody else has the records a reader gets all that can be had, and sees where it cannot go on. */
+static void what_stands_before_damage_and_behind_it_is_read(void **state)
+{
+    struct world *whole = world_new(1);
+    for (int i = 0; i < 8; i++) append_records(whole, 2, 100);
+    settle(whole);
+    assert_true(world_promise(whole));
+    world_stop(whole);
+    struct world *w = copy_of(whole);
+    uint64_t position = 70; /* in the fourth */
+    for (uint64_t i = 1; i <= 3; i++) position += model_entry(model(w), BASE + i)->length_bytes;
+    sim_disk_flip(w->s.disk, FIRST ".log", position, 1);
+    assert_int_equal(world_start(w), STATUS_OK);
+    expect_read(w, BASE + 1, STATUS_OK, 3);
+    assert_int_equal(w->damage.from,
+                     BASE + 4); /* it is told at once, not when somebody gets there */
+    expect_read(w, BASE + 4, STATUS_FAULTY, 0);
+    expect_read(w, BASE + 5, STATUS_OK, 4);
+    world_free(w);
+    world_free(whole);
+}
+
 static void an_entry_of_an_unknown_type_stops_the_replica_and_is_not_cut_away(void **state)
 {
     struct world *from = unsealed_world(false);
@@ -403,6 +437,7 @@ int main(void)
         cmocka_unit_test(an_end_that_was_lost_whole_is_missed_by_the_hard_state),
         cmocka_unit_test(a_write_that_landed_elsewhere_is_found_when_it_is_read),
         cmocka_unit_test(damage_that_a_read_meets_names_file_and_position),
+        cmocka_unit_test(what_stands_before_damage_and_behind_it_is_read),
         cmocka_unit_test(an_entry_of_an_unknown_type_stops_the_replica_and_is_not_cut_away),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,12 +1,13 @@
 /* links: sim */
 /* One long life of a log: appends, cuts, rolls, checkpoints, compactions, restarts, failed syncs. Before each operation
  * that changes the disk the power fails, in every way that the disk's model has (512-byte sectors, sizes and
- * folder entries that are not synced are there or not), and what is left must start: with all that was
- * told to be durable, and nothing foreign.
+ * folder entries that are not synced are there or not; a sector that never was holds zeros, or garbage), and
+ * what is left must start: with all that was told to be durable, and nothing foreign.
  *
  * bounded  of a crash with more outcomes than OUTCOMES these are taken: nothing is kept, all is, all but
  *          one thing, one thing alone, then dice. A state of the disk that was looked at is not looked
- *          at again.
+ *          at again. A sector that was being written is old or new, as ARCHITECTURE's disk model has it,
+ *          never torn.
  * size     CRASH_STEPS, CRASH_OUTCOMES and SEED in the environment; tests/crashes/run does all of it */
 #include <uthash.h>
 
@@ -115,13 +116,18 @@ static void expect_it_starts(struct life *l, struct sim_disk *left, uint64_t dur
     free(x);
 }
 
-static size_t lose(struct life *l, const struct moment *m, struct outcome *o)
+/* Of sectors that never were durable: percent. */
+enum { ZEROS = 0, GARBAGE = 100 };
+
+static size_t lose(struct life *l, const struct moment *m, struct outcome *o,
+                   uint32_t garbage_percent)
 {
     struct sim_disk *left = sim_disk_clone(m->sim, m->disk);
     struct sim_disk_opts *opts = sim_disk_options(left);
     opts->loss = SIM_LOSS_CHOSEN;
     opts->keeps = keeps;
     opts->keeps_arg = o;
+    opts->garbage_percent = garbage_percent;
     sim_disk_power_loss(left);
     l->outcomes_n++;
     if (is_new(l, sim_disk_digest(left, true), m->durable)) {
@@ -135,8 +141,12 @@ static void crash_in_every_way(struct life *l, const struct moment *m)
 {
     struct outcome o = { .kind = KEEP_ALL };
     l->moments_n++;
-    size_t things = lose(l, m, &o);
-    for (size_t n = 0; outcome_of(l, things, n, &o); n++) lose(l, m, &o);
+    size_t things = lose(l, m, &o, ZEROS);
+    for (size_t n = 0; outcome_of(l, things, n, &o); n++) {
+        struct outcome again = o;
+        lose(l, m, &o, ZEROS);
+        lose(l, m, &again, GARBAGE);
+    }
 }
 
 /* ---- moments ---- */

@@ -76,6 +76,30 @@ static void a_failed_write_ends_the_process(void **state)
     world_free(w);
 }
 
+/* Its blocks are worn out, those of all other logs are not: each start would end there. */
+static void a_log_that_takes_no_writes_at_a_start_ends_no_process(void **state)
+{
+    static const char *const files[] = { "*.log", "*.index" };
+    static const unsigned ops[] = { SIM_OP_WRITE, SIM_OP_SYNC };
+    for (size_t i = 0; i < 4; i++) {
+        struct world *w = world_new(1);
+        for (int k = 0; k < 5; k++) append_records(w, 1, 100);
+        run_ms(w, 2000); /* index records are written, */
+        append_records(w, 1, 100);
+        settle(w); /* and of the last entry none */
+        sim_process_crash(w->s.process, SIM_KILL);
+        sim_disk_fail_always(w->s.disk, ops[i / 2], files[i % 2], SIM_FAULT_IO, 0);
+        assert_int_equal(world_restart(w, SIM_KILL), STATUS_IO);
+        assert_non_null(strstr(w->why, "cannot be written"));
+        assert_true(alive(w));
+        sim_disk_heal(w->s.disk);
+        assert_int_equal(world_reopen(w), STATUS_OK); /* what the cache has is written once more */
+        expect_found(w);
+        expect_goes_on(w);
+        world_free(w);
+    }
+}
+
 /* A failed sync of the index leaves its records in the cache alone, page by page. They are written again
  * before a checkpoint or a roll relies on them. */
 static void index_records_that_a_failed_sync_lost_are_written_again(void **state)
@@ -284,6 +308,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(after_any_failed_sync_nothing_that_is_acknowledged_later_is_lost),
+        cmocka_unit_test(a_log_that_takes_no_writes_at_a_start_ends_no_process),
         cmocka_unit_test(index_records_that_a_failed_sync_lost_are_written_again),
         cmocka_unit_test(a_page_that_the_kernel_failed_to_write_back_is_noticed_by_the_sync),
         cmocka_unit_test(a_failed_write_ends_the_process),

@@ -371,6 +371,51 @@ static void a_disk_that_does_not_take_it_back_ends_nothing_but_the_mending(void 
     world_free(from);
 }
 
+/* The same of bytes that can be read, and are wrong: each start would meet them again. */
+static void nor_does_one_that_does_not_take_a_batch(void **state)
+{
+    static const unsigned ops[] = { SIM_OP_WRITE, SIM_OP_SYNC };
+    struct world *from = wide_world();
+    lender = copy_of(from);
+    for (size_t i = 0; i < 2; i++) {
+        struct world *w = copy_of(from);
+        sim_disk_flip(w->s.disk, FIRST ".log", BLOCK, 1);
+        assert_int_equal(world_start(w), STATUS_OK);
+        assert_int_equal(read_through(w), STATUS_FAULTY);
+        sim_disk_fail_always(w->s.disk, ops[i], "*.log", SIM_FAULT_IO, 1);
+        struct mending m = mending_of(w, lender, w->damage);
+        sim_process_call(w->s.process, find_call, &m);
+        assert_int_equal(m.result, STATUS_OK);
+        sim_process_call(lender->s.process, lend_call, &m);
+        sim_process_call(w->s.process, mend_call, &m);
+        assert_true(alive(w));
+        assert_int_equal(m.result, STATUS_IO);
+        assert_non_null(strstr(m.log.err.text, "did not take it"));
+        buf_unref(m.lent);
+        sim_disk_heal(w->s.disk);
+        world_free(w);
+    }
+    world_free(lender);
+    world_free(from);
+}
+
+static void nor_does_one_that_does_not_take_an_index_record(void **state)
+{
+    struct world *from = sealed_world(BASE + 9), *w = copy_of(from);
+    sim_disk_flip(w->s.disk, FIRST ".index", 64 + 40 + 5, 1);
+    assert_int_equal(world_start(w), STATUS_OK);
+    assert_int_equal(read_through(w), STATUS_FAULTY);
+    sim_disk_fail_always(w->s.disk, SIM_OP_SYNC, FIRST ".index", SIM_FAULT_IO, 1);
+    struct mending m = mending_of(w, NULL, w->damage);
+    sim_process_call(w->s.process, find_call, &m);
+    assert_true(alive(w));
+    assert_int_equal(m.result, STATUS_IO);
+    assert_non_null(strstr(m.log.err.text, "did not take it"));
+    sim_disk_heal(w->s.disk);
+    world_free(w);
+    world_free(from);
+}
+
 /* Where entries are still appended, and what stands there may be cut. */
 static void the_end_of_a_log_is_mended_while_it_is_closed(void **state)
 {
@@ -442,6 +487,8 @@ int main(void)
         cmocka_unit_test(a_crash_at_any_moment_of_it_leaves_it_damaged_or_whole),
         cmocka_unit_test(what_is_not_at_hand_is_not_written_over),
         cmocka_unit_test(a_disk_that_does_not_take_it_back_ends_nothing_but_the_mending),
+        cmocka_unit_test(nor_does_one_that_does_not_take_a_batch),
+        cmocka_unit_test(nor_does_one_that_does_not_take_an_index_record),
         cmocka_unit_test(the_end_of_a_log_is_mended_while_it_is_closed),
         cmocka_unit_test(an_index_that_cannot_be_read_is_filled_from_the_data),
         cmocka_unit_test(a_tail_that_cannot_be_read_is_no_torn_one),

@@ -7,8 +7,10 @@
 
 #include <cmocka.h>
 
+#include <lz4frame.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <zstd.h>
 
 #include "common/base/rng.h"
 #include "common/compress/recompress.h"
@@ -98,7 +100,7 @@ static struct buf *sift(struct buf *take_b, int64_t now_ms, enum sieved_kind exp
 {
     struct record_batch batch = view_of(take_b);
     struct key_map *keys = keys_of(take_b);
-    struct sieve s = { keys, (uint64_t)record_batch_offset_end(&batch), now_ms, HOUR_MS };
+    struct sieve s = { keys, (uint64_t)record_batch_offset_end(&batch), now_ms, HOUR_MS, false };
     struct sieved out;
     assert_int_equal(sieve_batch(&s, &batch, false, &out), STATUS_OK);
     assert_int_equal(out.kind, expected);
@@ -173,7 +175,7 @@ static void an_empty_batch_keeps_the_place_if_it_must(void **state)
     struct buf *b = batch_of(&old, 5, CODEC_GZIP), *later = batch_of(&new, 7, CODEC_NONE);
     struct key_map *keys = keys_of(later);
     struct record_batch batch = view_of(b);
-    struct sieve s = { keys, 9, 0, HOUR_MS };
+    struct sieve s = { keys, 9, 0, HOUR_MS, false };
     struct sieved out;
     assert_int_equal(sieve_batch(&s, &batch, false, &out), STATUS_OK);
     assert_int_equal(out.kind, SIEVED_GONE);
@@ -205,7 +207,7 @@ static void what_cannot_be_opened_stays_and_replaces_nothing(void **state)
     record_batch_seal(b, buf_slice(b));
     struct record_batch batch = view_of(b), before = view_of(old);
     struct key_map *keys = key_map_new((struct siphash_secret){ 3, 4 }, 10);
-    struct sieve s = { keys, 1000, 0, HOUR_MS };
+    struct sieve s = { keys, 1000, 0, HOUR_MS, false };
     struct sieved out;
     uint64_t end;
     assert_int_equal(sieve_learn(keys, &batch, 0, &end), STATUS_OK);
@@ -218,6 +220,122 @@ static void what_cannot_be_opened_stays_and_replaces_nothing(void **state)
     key_map_free(keys);
     buf_unref(b);
     buf_unref(old);
+}
+
+/* A tombstone that has its time already, in a later run whose map knows nothing of its key. */
+static enum sieved_kind later_tombstone(struct sieve *s)
+{
+    struct lines l = { { { 'b', 0, 10 } }, 1 };
+    struct buf *b = sift(batch_of(&l, 2000, CODEC_NONE), 0, SIEVED_LESS);
+    struct record_batch batch = view_of(b);
+    struct sieved out;
+    assert_int_equal(sieve_batch(s, &batch, false, &out), STATUS_OK);
+    buf_unref(b);
+    return out.kind;
+}
+
+/* Clients may be able to open it, and would find what was deleted. */
+static void a_tombstone_stays_while_an_older_batch_may_have_its_key(void **state)
+{
+    struct buf *b = batch_of(&abac, 0, CODEC_ZSTD);
+    struct key_map *keys = key_map_new((struct siphash_secret){ 3, 4 }, 10);
+    struct sieve s = { .keys = keys, .keys_end = 3000, .now_ms = 2 * HOUR_MS };
+    struct sieved out;
+    assert_int_equal(later_tombstone(&s), SIEVED_GONE);
+    b->bytes[BATCH_HEADER_BYTES] ^= 1;
+    record_batch_seal(b, buf_slice(b));
+    struct record_batch batch = view_of(b);
+    assert_int_equal(sieve_batch(&s, &batch, false, &out), STATUS_OK);
+    assert_true(out.is_closed_to_us);
+    assert_int_equal(later_tombstone(&s), SIEVED_WHOLE);
+    key_map_free(keys);
+    buf_unref(b);
+}
+
+/* A producer that takes its time to compress. */
+typedef size_t (*packer)(uint8_t *at, size_t room, struct slice plain);
+
+static size_t zstd_that_looks_far_back(uint8_t *at, size_t room, struct slice plain)
+{
+    ZSTD_CCtx *z = ZSTD_createCCtx();
+    ZSTD_CCtx_setParameter(z, ZSTD_c_enableLongDistanceMatching, 1);
+    ZSTD_CCtx_setParameter(z, ZSTD_c_windowLog, 23);
+    size_t n = ZSTD_compress2(z, at, room, plain.at, plain.n);
+    ZSTD_freeCCtx(z);
+    return n;
+}
+
+static size_t lz4_that_tries_hard(uint8_t *at, size_t room, struct slice plain)
+{
+    LZ4F_preferences_t how = { .frameInfo = { .blockSizeID = LZ4F_max4MB }, .compressionLevel = 9 };
+    return LZ4F_compressFrame(at, room, plain.at, plain.n, &how);
+}
+
+/* A record that the next one replaces, and n with this value. */
+static struct buf *batch_of_large(struct slice value, uint32_t n, uint16_t codec, packer pack)
+{
+    struct record r[RECORDS_MAX] = { { .key = slice_of("b", 1), .value = slice_of("", 0) } };
+    for (uint32_t i = 1; i <= n; i++)
+        r[i] = (struct record){ .key = slice_of("abcdefgh" + i, 1), .value = value };
+    struct buf *plain = records_encode(NULL, r, n + 1);
+    size_t room = plain->size_bytes + MIB(1);
+    uint8_t *at = malloc(room);
+    size_t packed = pack(at, room, buf_slice(plain));
+    assert_true(packed < LIMIT_BATCH_BYTES - MIB(1));
+    struct buf *b = record_batch_around(NULL, slice_of(at, packed), n + 1, 0, 0,
+                                        (struct record_batch_options){ 77, 3, 500, codec });
+    free(at);
+    buf_unref(plain);
+    record_batch_stamp(b, buf_slice(b), 0, 9);
+    return b;
+}
+
+static struct buf *value_of_words(size_t size_bytes, uint64_t words)
+{
+    struct buf *b = buf_new(NULL, size_bytes);
+    struct rng dice = { 7 };
+    for (size_t at = 0; at < size_bytes; at += sizeof(uint64_t)) {
+        struct rng word = { rng_below(&dice, words) };
+        uint64_t bytes = rng_next(&word);
+        memcpy(b->bytes + at, &bytes, sizeof bytes);
+    }
+    return b;
+}
+
+static void what_repeats_from_afar_is_found_again(void **state)
+{
+    struct buf *value = value_of_words(MIB(4), UINT64_MAX);
+    struct buf *b = sift(batch_of_large(buf_slice(value), 6, CODEC_ZSTD, zstd_that_looks_far_back),
+                         0, SIEVED_LESS);
+    assert_in_range(b->size_bytes, MIB(4), MIB(5));
+    buf_unref(b);
+    buf_unref(value);
+}
+
+/* Else no compaction of that partition would ever come to its end. */
+static void a_batch_that_would_outgrow_all_batches_stays_whole(void **state)
+{
+    struct buf *value = value_of_words(MIB(24), 4096);
+    buf_unref(
+        sift(batch_of_large(buf_slice(value), 1, CODEC_LZ4, lz4_that_tries_hard), 0, SIEVED_WHOLE));
+    buf_unref(value);
+}
+
+/* The run that could not close it knew that its first record was replaced. Those behind it do not. */
+static void what_such_a_batch_kept_is_not_brought_back(void **state)
+{
+    struct buf *value = value_of_words(MIB(24), 4096);
+    struct buf *b = batch_of_large(buf_slice(value), 1, CODEC_LZ4, lz4_that_tries_hard);
+    struct key_map *keys = key_map_new((struct siphash_secret){ 3, 4 }, 10);
+    struct sieve s = { .keys = keys, .keys_end = 3000, .now_ms = 2 * HOUR_MS };
+    struct record_batch batch = view_of(b);
+    struct sieved out;
+    assert_int_equal(sieve_batch(&s, &batch, false, &out), STATUS_OK);
+    assert_int_equal(out.kind, SIEVED_WHOLE);
+    assert_int_equal(later_tombstone(&s), SIEVED_WHOLE);
+    key_map_free(keys);
+    buf_unref(b);
+    buf_unref(value);
 }
 
 static void control_batches_are_left_alone(void **state)
@@ -236,7 +354,7 @@ static void a_full_map_says_how_far_it_goes(void **state)
     uint64_t end;
     assert_int_equal(sieve_learn(keys, &batch, 0, &end), STATUS_OK);
     assert_int_equal(end, 53); /* the third key has no place */
-    struct sieve s = { keys, end, 0, HOUR_MS };
+    struct sieve s = { keys, end, 0, HOUR_MS, false };
     assert_int_equal(sieve_batch(&s, &batch, false, &out), STATUS_OK);
     expect(out.batch, "51b220 52a330 53c45 ");
     key_map_free(keys);
@@ -284,7 +402,7 @@ static void whatever_a_batch_holds_the_last_value_of_each_key_stays(void **state
                                   l.at[i].value != 0 ? l.at[i].value : '-',
                                   (int)l.at[i].timestamp_ms);
         }
-        struct sieve s = { keys, end, 5000, HOUR_MS };
+        struct sieve s = { keys, end, 5000, HOUR_MS, false };
         struct sieved out;
         assert_int_equal(sieve_batch(&s, &batch, false, &out), STATUS_OK);
         assert_int_not_equal(out.kind, SIEVED_GONE);
@@ -305,6 +423,10 @@ int main(void)
         cmocka_unit_test(a_tombstone_stays_until_its_time_is_over),
         cmocka_unit_test(an_empty_batch_keeps_the_place_if_it_must),
         cmocka_unit_test(what_cannot_be_opened_stays_and_replaces_nothing),
+        cmocka_unit_test(a_tombstone_stays_while_an_older_batch_may_have_its_key),
+        cmocka_unit_test(what_repeats_from_afar_is_found_again),
+        cmocka_unit_test(a_batch_that_would_outgrow_all_batches_stays_whole),
+        cmocka_unit_test(what_such_a_batch_kept_is_not_brought_back),
         cmocka_unit_test(control_batches_are_left_alone),
         cmocka_unit_test(a_full_map_says_how_far_it_goes),
         cmocka_unit_test(whatever_a_batch_holds_the_last_value_of_each_key_stays),

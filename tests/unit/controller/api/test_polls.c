@@ -160,6 +160,27 @@ static void after_a_large_answer_the_next_waits_a_little(void **state)
     end(&s);
 }
 
+/* Of hundreds of brokers each wants to know of each that comes or goes. */
+static void of_many_brokers_one_is_told_after_the_other(void **state)
+{
+    enum { BROKERS = 300, REST_MS = 3, ASKING = 21 };
+    struct scene s;
+    begin(&s);
+    for (int32_t id = 4; id <= BROKERS; id++) {
+        greet(&s, 1, id);
+        register_broker(&s, id);
+    }
+    know_all(&s);
+    uint64_t before_ms = now_ms(&s);
+    for (int i = 0; i < ASKING; i++) ask(&s, -1, 20000);
+    for (int told = 0; told < ASKING && now_ms(&s) - before_ms < 2000;) {
+        sim_run_for(s.c.sim, 1);
+        told += raw_frame(&s.c.raw).n > 0;
+    }
+    assert_in_range(now_ms(&s) - before_ms, (ASKING - 1) * REST_MS, 1000);
+    end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -168,6 +189,7 @@ int main(void)
         cmocka_unit_test(a_broker_that_falls_silent_is_news),
         cmocka_unit_test(who_leads_no_more_sends_away_who_waits),
         cmocka_unit_test(after_a_large_answer_the_next_waits_a_little),
+        cmocka_unit_test(of_many_brokers_one_is_told_after_the_other),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

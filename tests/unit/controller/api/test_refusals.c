@@ -14,6 +14,7 @@
 #include "proto/gen/peer_frame.h"
 #include "proto/kafka_error.h"
 #include "proto/status_code.h"
+#include "tests/unit/controller/state/fixture.h"
 
 struct scene {
     struct council council;
@@ -68,6 +69,7 @@ static void a_stranger_discovers_nothing(void **state)
     begin(&s);
     struct controller_discover_response a = council_discover(&s.council, s.stranger, 1);
     assert_refused(&s, 1, a.error_code, a.error_message);
+    assert_non_null(strstr(text_of(a.error_message), "neither loopback nor in `allow`"));
     assert_true(uuid_is_zero(a.cluster_id));
     assert_non_null(metric(&s, 1, "requests_refused_total{api=\"ControllerDiscover\"} 1"));
     end(&s);
@@ -327,6 +329,49 @@ static void every_controller_refuses_a_second_process_on_a_copy(void **state)
     end(&s);
 }
 
+struct proposal_of_a_topic {
+    struct scene *scene;
+    struct command_op op;
+};
+
+static void on_topic(struct command_op *op, enum status result)
+{
+    assert_int_equal(result, STATUS_OK);
+    assert_int_equal(op->applied.status, STATUS_OK);
+}
+
+static void propose_a_topic(void *arg)
+{
+    struct proposal_of_a_topic *x = arg;
+    struct council *c = &x->scene->council;
+    struct metadata_command command = create_command(&c->arena, 1, "orders", "4");
+    x->op.cb = on_topic;
+    command_start(c->seats[council_leader(c)].controller->metadata, &x->op, &command);
+}
+
+/* Whoever restores a backup must not push out the one that waits to be accepted. */
+static void an_old_copy_is_refused_while_a_new_folder_is_held(void **state)
+{
+    struct scene s;
+    struct proposal_of_a_topic x = { .scene = &s };
+    struct greeting_facts other = a_broker(4, 1);
+    other.folder_id.bytes[2] = 7;
+    begin(&s);
+    register_broker(&s, 4, 6);
+    int leader = council_leader(&s.council);
+    sim_process_call(s.council.seats[leader].process, propose_a_topic, &x);
+    sim_run_for(s.council.sim, 1000);
+    raw_close(&s.council.raw);
+    sim_run_for(s.council.sim, 6000);
+    assert_int_equal(say_hello(&s, s.council.outside, leader, other).error_code, 0);
+    assert_true(register_as(&s, other).is_held);
+    sim_run_for(s.council.sim, 1000);
+    for (int i = 1; i <= 3; i++)
+        assert_hello_refused(&s, say_hello(&s, s.council.outside, i, a_broker(4, 5)), STATUS_DENIED,
+                             "its data folder is an old copy");
+    end(&s);
+}
+
 static void a_registration_must_name_who_said_hello(void **state)
 {
     struct scene s;
@@ -365,6 +410,7 @@ int main(void)
         cmocka_unit_test(a_genesis_after_the_founding_is_refused),
         cmocka_unit_test(every_controller_refuses_an_old_copy_of_a_brokers_folder),
         cmocka_unit_test(every_controller_refuses_a_second_process_on_a_copy),
+        cmocka_unit_test(an_old_copy_is_refused_while_a_new_folder_is_held),
         cmocka_unit_test(a_registration_must_name_who_said_hello),
         cmocka_unit_test(who_does_not_lead_says_who_does),
     };

@@ -70,11 +70,52 @@ static void who_founded_the_cluster_is_connected_from_the_first_look_on(void **s
     council_free(&c);
 }
 
+/* The command that helps stands where a person looks, and helps. */
+static void of_a_wiped_controller_it_says_how_it_is_taken_in(void **state)
+{
+    struct council c;
+    char wanted[128], problem[256];
+    council_new(&c, 1, 3);
+    council_start(&c);
+    council_settle(&c);
+    struct seat *wiped = &c.seats[council_leader(&c) % 3 + 1];
+    seat_kill(wiped, SIM_KILL);
+    seat_wipe(wiped);
+    assert_true(seat_start(wiped));
+    sim_run_for(c.sim, 5000);
+    struct cluster_status_response a = status(&c);
+    slice_to_text(a.controllers.at[wiped->n - 1].problem, problem, sizeof problem);
+    snprintf(wanted, sizeof wanted, "flotilla controller add %d@", wiped->n);
+    assert_non_null(strstr(problem, wanted));
+    snprintf(wanted, sizeof wanted, "--replaces %d", wiped->n);
+    assert_non_null(strstr(problem, wanted));
+    council_free(&c);
+}
+
+/* It spoke of its data folder, and somebody went to look at a disk. */
+static void of_a_controller_that_ended_it_says_that_nobody_is_there(void **state)
+{
+    struct council c;
+    council_new(&c, 1, 3);
+    council_start(&c);
+    council_settle(&c);
+    struct seat *ended = &c.seats[council_leader(&c) % 3 + 1];
+    seat_kill(ended, SIM_KILL);
+    sim_run_for(c.sim, 5000);
+    struct cluster_status_response a = status(&c);
+    assert_false(a.controllers.at[ended->n - 1].is_connected);
+    assert_true(
+        slice_equal_text(a.controllers.at[ended->n - 1].problem, status_text(STATUS_REFUSED)));
+    council_free(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_no_table_knows_is_told_with_its_broker),
         cmocka_unit_test(who_founded_the_cluster_is_connected_from_the_first_look_on),
+        cmocka_unit_test(of_a_wiped_controller_it_says_how_it_is_taken_in),
+        cmocka_unit_test(of_a_controller_that_ended_it_says_that_nobody_is_there),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,10 +4,12 @@
 
 #include "common/config/internal_topic.h"
 #include "controller/api/admin.h"
+#include "controller/api/handlers.h"
 #include "proto/gen/create_partitions.h"
 #include "proto/gen/create_topics.h"
 #include "proto/gen/delete_topics.h"
 #include "proto/gen/describe_configs.h"
+#include "proto/gen/elect_leaders.h"
 #include "proto/gen/forward.h"
 #include "proto/gen/incremental_alter_configs.h"
 #include "proto/status_code.h"
@@ -127,6 +129,33 @@ static void names_follow_kafkas_rules(void **state)
     o = an_order(&s, "a_b");
     assert_int_equal(order(&s, &o), KAFKA_INVALID_TOPIC);
     assert_non_null(strstr(s.text, "collides with topic 'a.b'"));
+    end(&s);
+}
+
+/* Named from `first` on; how many of them were made. */
+static uint32_t order_many(struct scene *s, int first, uint32_t n)
+{
+    struct order o;
+    uint32_t made = 0;
+    create_topics_request_init(&o.q);
+    create_topics_topic_array_init(&o.q.topics, &s->c.arena, n);
+    o.q.timeout_ms = 100;
+    for (uint32_t i = 0; i < n; i++) {
+        const char *name = arena_printf(&s->c.arena, "topic-%d", first + (int)i);
+        o.q.topics.at[i].name = slice_of_text(name);
+        o.q.topics.at[i].num_partitions = o.q.topics.at[i].replication_factor = 1;
+    }
+    struct create_topics_response a = send_order(s, 1, &o);
+    for (uint32_t i = 0; i < n; i++) made += a.topics.at[i].error_code == KAFKA_REQUEST_TIMED_OUT;
+    return made;
+}
+
+static void many_topics_are_made_at_once_where_there_are_many(void **state)
+{
+    struct scene s;
+    begin(&s);
+    assert_int_equal(order_many(&s, 0, 1000), 1000);
+    assert_int_equal(order_many(&s, 1000, 1000), 1000);
     end(&s);
 }
 
@@ -299,6 +328,45 @@ static void a_deleted_name_is_not_free_before_a_majority_has_closed(void **state
     assert_int_equal(order(&s, &o), KAFKA_TOPIC_ALREADY_EXISTS);
     assert_non_null(strstr(s.text, "is being deleted, and its name is not free yet: partition 0: "
                                    "0 of 1 voters have closed"));
+    end(&s);
+}
+
+static void look_again_and_again(void *arg)
+{
+    for (int i = 0; i < 1200; i++) waits_look(arg);
+}
+
+/* The controller looks with each change of anything, for as long as the client has patience. */
+static void who_waits_long_for_deleted_names_fills_no_memory(void **state)
+{
+    enum { TOPICS = 250 };
+    struct scene s;
+    struct order o = { .topic = NULL };
+    struct create_topics_response a;
+    struct writer w;
+    begin(&s);
+    create_topics_request_init(&o.q);
+    create_topics_topic_array_init(&o.q.topics, &s.c.arena, TOPICS);
+    o.q.timeout_ms = 100;
+    for (int i = 0; i < TOPICS; i++) {
+        const char *name = arena_printf(&s.c.arena, "%0249d", i);
+        o.q.topics.at[i].name = slice_of_text(name);
+        o.q.topics.at[i].num_partitions = o.q.topics.at[i].replication_factor = 1;
+    }
+    send_order(&s, 1, &o);
+    for (int i = 0; i < TOPICS; i++) delete (&s, (const char *)o.q.topics.at[i].name.at, none);
+    writer_init(&w, NULL);
+    o.q.timeout_ms = 1000;
+    create_topics_request_encode(&w, CREATE_VERSION, &o.q);
+    council_dial(&s.c, s.c.outside, 1);
+    council_put(&s.c, API_CREATE_TOPICS, CREATE_VERSION, &w);
+    sim_run_for(s.c.sim, 500);
+    sim_process_call(s.c.seats[1].process, look_again_and_again, s.c.seats[1].controller);
+    struct reader r = council_answer(&s.c, API_CREATE_TOPICS, CREATE_VERSION);
+    create_topics_response_decode(&r, CREATE_VERSION, &s.c.arena, &a);
+    assert_int_equal(reader_done(&r), STATUS_OK);
+    slice_to_text(a.topics.at[0].error_message, s.text, sizeof s.text);
+    if (strstr(s.text, "0 of 1 voters have closed") == NULL) fail_msg("'%s'", s.text);
     end(&s);
 }
 
@@ -576,6 +644,23 @@ static void a_topic_that_does_not_come_to_run_holds_up_nobody_behind_it(void **s
     end(&s);
 }
 
+/* All clients of a broker, on one connection: each waits for as long as it likes. */
+static void very_many_that_do_not_come_to_run_hold_up_nobody_either(void **state)
+{
+    struct scene s;
+    begin(&s);
+    greet(&s, 1, 1);
+    for (int i = 0; i < 200; i++) {
+        struct order stuck = an_order(&s, arena_printf(&s.c.arena, "stuck-%d", i));
+        stuck.q.timeout_ms = 30000;
+        put_order(&s, &stuck);
+    }
+    struct order bad = an_order(&s, "bad name");
+    put_order(&s, &bad);
+    assert_int_equal(forwarded_order_answer(&s), KAFKA_INVALID_TOPIC);
+    end(&s);
+}
+
 static void who_asks_again_with_the_same_id_goes_on_with_what_was_made(void **state)
 {
     struct scene s;
@@ -610,6 +695,65 @@ static void who_waits_for_a_topic_is_sent_on_when_the_leadership_is_lost(void **
     assert_int_not_equal(council_leader(&s.c), old);
     o.q.timeout_ms = 100;
     assert_int_equal(order(&s, &o), KAFKA_REQUEST_TIMED_OUT); /* not 36: it exists already */
+    end(&s);
+}
+
+/* Broker 1 or 2 runs its replica of the first partition there is; 2 leads. */
+static void report_replica(struct scene *s, int seat, int32_t node_id)
+{
+    struct broker_heartbeat_request q;
+    struct broker_heartbeat_response a;
+    struct writer w;
+    struct broker_heartbeat_replica r;
+    struct broker_heartbeat_member members[] = {
+        { .replica_id = 1, .broker_id = 1, .role = GROUP_ROLE_VOTER },
+        { .replica_id = 2, .broker_id = 2, .role = GROUP_ROLE_VOTER },
+    };
+    broker_heartbeat_replica_init(&r);
+    r.raft_group = 1001;
+    r.replica_id = (uint64_t)node_id;
+    r.state = BROKER_HEARTBEAT_REPLICA_STATE_RUNNING;
+    r.is_leader = r.is_serving = r.is_configuration_committed = node_id == 2;
+    r.term = 2;
+    r.members = (struct broker_heartbeat_member_array){ .at = members, .n = 2 };
+    broker_heartbeat_request_init(&q);
+    q.node_id = node_id;
+    q.boot = q.draw = 1;
+    q.sequence = 2;
+    q.is_full = true;
+    q.replicas = (struct broker_heartbeat_replica_array){ .at = &r, .n = 1 };
+    greet(s, seat, node_id);
+    writer_init(&w, NULL);
+    broker_heartbeat_request_encode(&w, 0, &q);
+    struct reader answer = council_send(&s->c, API_BROKER_HEARTBEAT, 0, &w);
+    broker_heartbeat_response_decode(&answer, 0, &s->c.arena, &a);
+    assert_int_equal(a.error_code, 0);
+}
+
+static void who_waits_for_an_election_is_sent_on_when_the_leadership_is_lost(void **state)
+{
+    enum { VERSION = 2 };
+    static const int32_t brokers[] = { 1, 2 };
+    struct scene s;
+    struct elect_leaders_request q;
+    struct writer w;
+    begin_with(&s, 3);
+    int old = council_leader(&s.c);
+    struct order o = an_order(&s, "t");
+    assign(&s, &o, 0, 0, brokers, 2);
+    assert_int_equal(order(&s, &o), KAFKA_REQUEST_TIMED_OUT);
+    report_replica(&s, old, 2);
+    report_replica(&s, old, 1);
+    elect_leaders_request_init(&q);
+    q.topics.is_null = true;
+    q.timeout_ms = 20000;
+    writer_init(&w, NULL);
+    elect_leaders_request_encode(&w, VERSION, &q);
+    put_forward(&s, API_ELECT_LEADERS, VERSION, &w, (struct uuid){ { 0 } });
+    sim_run_for(s.c.sim, 100);
+    for (int i = 1; i <= 3; i++)
+        if (i != old) sim_cut(s.c.seats[old].process, s.c.seats[i].process, SIM_BOTH_WAYS);
+    assert_int_equal(forward_answer(&s).error_code, status_code(STATUS_NOT_LEADER));
     end(&s);
 }
 
@@ -650,6 +794,7 @@ int main(void)
         cmocka_unit_test(a_topic_that_does_not_run_in_time_exists_and_says_so),
         cmocka_unit_test(validate_only_makes_nothing_and_tells_what_would_be),
         cmocka_unit_test(names_follow_kafkas_rules),
+        cmocka_unit_test(many_topics_are_made_at_once_where_there_are_many),
         cmocka_unit_test(numbers_that_cannot_be_are_refused_with_the_reason),
         cmocka_unit_test(settings_that_cannot_be_honoured_are_refused_with_the_reason),
         cmocka_unit_test(assignments_by_hand_are_checked),
@@ -658,6 +803,7 @@ int main(void)
         cmocka_unit_test(who_does_not_lead_says_so_and_who_does),
         cmocka_unit_test(a_broker_that_is_away_is_taken_where_a_majority_runs_without_it),
         cmocka_unit_test(a_deleted_name_is_not_free_before_a_majority_has_closed),
+        cmocka_unit_test(who_waits_long_for_deleted_names_fills_no_memory),
         cmocka_unit_test(a_topic_is_deleted_by_its_id_too),
         cmocka_unit_test(a_topic_only_grows),
         cmocka_unit_test(the_topic_of_consumer_groups_does_not_grow),
@@ -666,8 +812,10 @@ int main(void)
         cmocka_unit_test(what_cannot_be_configured_is_refused),
         cmocka_unit_test(a_forwarded_request_is_answered_alike),
         cmocka_unit_test(a_topic_that_does_not_come_to_run_holds_up_nobody_behind_it),
+        cmocka_unit_test(very_many_that_do_not_come_to_run_hold_up_nobody_either),
         cmocka_unit_test(who_asks_again_with_the_same_id_goes_on_with_what_was_made),
         cmocka_unit_test(who_waits_for_a_topic_is_sent_on_when_the_leadership_is_lost),
+        cmocka_unit_test(who_waits_for_an_election_is_sent_on_when_the_leadership_is_lost),
         cmocka_unit_test(what_is_forwarded_must_decode_and_be_an_admin_request),
         cmocka_unit_test(a_broker_is_sent_on_to_the_leader),
     };

@@ -48,6 +48,7 @@ struct fake {
     } asked[ASKED_MAX];
     size_t asked_n;
     char *out, *err; /* of the last run */
+    FILE *to;        /* instead of `out`; NULL: none */
     int closing;
 };
 
@@ -161,7 +162,7 @@ static inline int flotilla_with(struct fake *f, const char *words, const char *i
                                               .run = fake_run,
                                               .stop = fake_stop,
                                               .arg = f->uv,
-                                              .out = out,
+                                              .out = f->to != NULL ? f->to : out,
                                               .err = err,
                                               .in = pipe_ends[0],
                                               .environment = environment },

@@ -13,7 +13,7 @@
 /* Two controllers, 1 and 2; 2 leads. What the leader answers is the story of each test. */
 struct story {
     struct fake fake;
-    bool is_unfounded, is_leader_unknown, is_refusing;
+    bool is_unfounded, is_leader_unknown, is_refusing, is_no_controller;
     bool is_first_new; /* controller 1 waits to be taken in */
     int empty_answers; /* so often a founded controller has no metadata yet */
     /* CreateTopics, DeleteTopics */
@@ -24,10 +24,12 @@ struct story {
     struct uuid lost;                     /* id of the one whose answer was lost */
     /* ClusterStatus */
     int looks, settled_after; /* partitions are settled from that look on */
+    const char *blocked_by;   /* NULL: a broker is away */
     bool is_gone;
-    bool is_without_brokers;
+    bool is_broker_gone, is_without_brokers, is_controller_gone;
     bool is_led; /* also what is not settled */
-    int page_n;  /* partitions on a page, 0 = all */
+    bool is_second_led;
+    int page_n; /* partitions on a page, 0 = all */
     /* AdminCommand */
     struct admin_command_request command;
     int16_t command_code;
@@ -114,13 +116,14 @@ static void fill_partition(struct story *s, int32_t partition, struct cluster_st
     p->topic_id = topic_id;
     p->partition = partition;
     p->raft_group = 1001 + (uint64_t)partition;
-    p->leader_broker_id = is_settled || s->is_led ? 1 : -1;
+    p->leader_broker_id = is_settled || s->is_led || (s->is_second_led && partition == 1) ? 1 : -1;
     p->leader_term = 4;
     p->verdict = is_settled ? CLUSTER_STATUS_VERDICT_SETTLED : CLUSTER_STATUS_VERDICT_BLOCKED;
     p->wanted = slice_of_text("voters on brokers 1, 2, 3");
     p->actual = slice_of_text("no leader");
     if (!is_settled) {
-        p->blocked_by = slice_of_text("broker 3 is not connected");
+        p->blocked_by =
+            slice_of_text(s->blocked_by != NULL ? s->blocked_by : "broker 3 is not connected");
         p->next_action = slice_of_text("start replica 9");
         p->next_try_ms = 2500;
     }
@@ -143,12 +146,14 @@ static void fill_nodes(struct story *s, struct cluster_status_response *a)
         a->controllers.at[i].host = slice_of_text("127.0.0.1");
         a->controllers.at[i].port = fake_port(&s->fake, i);
         a->controllers.at[i].role = GROUP_ROLE_VOTER;
-        a->controllers.at[i].is_connected = true;
+        a->controllers.at[i].is_connected = i == 1 || !s->is_controller_gone;
     }
     if (s->is_without_brokers) return;
     cluster_status_broker_array_init(&a->brokers, arena, 1);
     a->brokers.at[0].node_id = 1;
-    a->brokers.at[0].state = slice_of_text("active");
+    a->brokers.at[0].state = slice_of_text(s->is_broker_gone ? "silent" : "active");
+    a->brokers.at[0].is_connected = !s->is_broker_gone;
+    a->brokers.at[0].is_shutting_down = s->is_broker_gone;
     a->brokers.at[0].disk_free_bytes = 3 << 20;
     listener_address_array_init(&a->brokers.at[0].listeners, arena, 2);
     a->brokers.at[0].listeners.at[0].name = slice_of_text("control");
@@ -200,6 +205,7 @@ static bool answer(struct fake *f, int server, int16_t api_key, int16_t version,
                    struct reader *body, struct writer *w)
 {
     struct story *s = f->user;
+    if (s->is_no_controller) return false;
     switch (api_key) {
     case API_CONTROLLER_DISCOVER: tell_discover(s, server, w); return true;
     case API_CONTROLLER_VERIFY: tell_verify(server, w); return true;
@@ -272,7 +278,33 @@ static void nobody_there_is_said_with_the_last_try(void **state)
     struct story *s = *state;
     assert_int_equal(flotilla(&s->fake, "topic list -c 127.0.0.1:1 -t 300ms"), CLI_TIMED_OUT);
     assert_says(s->fake.err, "no answer within 0.3 s; last: 127.0.0.1:1: the peer refused");
+    assert_says(s->fake.err, "flotilla controller discover shows who answers");
     assert_string_equal(s->fake.out, "");
+}
+
+static void without_controllers_records_are_still_asked_for_at_a_broker(void **state)
+{
+    struct story *s = *state;
+    assert_int_equal(flotilla(&s->fake, "consume orders -c 127.0.0.1:1 -t 300ms"), CLI_TIMED_OUT);
+    assert_says(s->fake.err, "name one with --bootstrap");
+}
+
+/* A broker's port, for example. */
+static void who_hangs_up_may_be_no_controller(void **state)
+{
+    struct story *s = *state;
+    s->is_no_controller = true;
+    assert_int_equal(flotilla(&s->fake, "topic list -t 300ms"), CLI_TIMED_OUT);
+    assert_says(s->fake.err, "it hung up: is that a controller?");
+}
+
+/* The last that was heard of it, days ago, is that it was stopping. */
+static void a_broker_that_was_stopped_is_silent_in_the_end(void **state)
+{
+    struct story *s = *state;
+    s->is_broker_gone = true;
+    assert_int_equal(flotilla(&s->fake, "broker list"), CLI_DONE);
+    assert_says(s->fake.out, "silent");
 }
 
 static void a_cluster_that_is_not_founded_is_said_so(void **state)
@@ -459,6 +491,17 @@ static void wait_ends_when_it_is_so_and_says_meanwhile_what_is_missing(void **st
     assert_says(s->fake.out, "topic orders created");
 }
 
+static void wait_says_all_of_what_is_in_the_way(void **state)
+{
+    struct story *s = *state;
+    char text[1000];
+    snprintf(text, sizeof text, "%0900d; flotilla partition recover orders-1 --from 2", 0);
+    s->settled_after = 3;
+    s->blocked_by = text;
+    assert_int_equal(flotilla(&s->fake, "topic create orders --wait"), CLI_DONE);
+    assert_says(s->fake.err, "flotilla partition recover orders-1 --from 2\n");
+}
+
 static void wait_gives_up_with_what_is_missing(void **state)
 {
     struct story *s = *state;
@@ -475,6 +518,7 @@ static void a_cluster_without_brokers_is_not_settled(void **state)
     s->is_gone = s->is_without_brokers = true;
     assert_int_equal(flotilla(&s->fake, "cluster status --wait -t 700ms"), CLI_TIMED_OUT);
     assert_says(s->fake.err, "no broker is there yet");
+    assert_int_equal(flotilla(&s->fake, "cluster status --check"), CLI_FAILED);
     s->is_without_brokers = false;
     assert_int_equal(flotilla(&s->fake, "cluster status --wait"), CLI_DONE);
 }
@@ -542,6 +586,30 @@ static void the_status_shows_nodes_and_what_is_not_settled(void **state)
     json_decref(tree);
 }
 
+/* Nothing else tells whoever watches: all partitions serve, until the next controller ends. */
+static void a_controller_that_is_away_is_no_cluster_that_is_well(void **state)
+{
+    struct story *s = *state;
+    s->is_controller_gone = true;
+    assert_int_equal(flotilla(&s->fake, "cluster status --check"), CLI_FAILED);
+    s->is_controller_gone = false;
+    assert_int_equal(flotilla(&s->fake, "cluster status --check"), CLI_DONE);
+}
+
+/* A broker was away: ten partitions that served were explained, and not the one that did not. */
+static void what_nobody_leads_is_explained_first(void **state)
+{
+    struct story *s = *state;
+    s->settled_after = 100;
+    s->is_second_led = true;
+    assert_int_equal(flotilla(&s->fake, "cluster status"), CLI_DONE);
+    const char *served = strstr(s->fake.out, "orders-1 is blocked");
+    const char *not_served = strstr(s->fake.out, "orders-2 is blocked");
+    assert_non_null(served);
+    assert_non_null(not_served);
+    assert_true(not_served < served);
+}
+
 static void every_controller_says_its_own_word(void **state)
 {
     struct story *s = *state;
@@ -603,6 +671,7 @@ static void orders_that_make_no_sense_are_not_sent(void **state)
         "partition elect orders-",
         "partition elect orders-x",
         "partition elect orders-4294967296",
+        "topic grow orders 4294967299", /* 3, if only its last 32 bits are looked at */
         "partition reassign orders-0",
         "partition reassign orders-0 -b 1,",
         "partition reassign orders-0 -b 1,2,3,4,5,6",
@@ -630,6 +699,22 @@ static void an_order_that_is_refused_is_said_with_the_reason(void **state)
     assert_string_equal(s->fake.err, "flotilla: broker 7: Broker 7 is not known.\n");
 }
 
+static void output_that_nobody_wants_is_no_news_and_a_full_disk_is(void **state)
+{
+    struct story *s = *state;
+    int ends[2];
+    assert_int_equal(pipe(ends), 0);
+    close(ends[0]);
+    s->fake.to = fdopen(ends[1], "w");
+    assert_int_equal(flotilla(&s->fake, "--version"), CLI_FAILED);
+    assert_string_equal(s->fake.err, "");
+    fclose(s->fake.to);
+    s->fake.to = fopen("/dev/full", "w");
+    assert_int_equal(flotilla(&s->fake, "--version"), CLI_FAILED);
+    assert_says(s->fake.err, "standard output cannot be written: No space left on device");
+    fclose(s->fake.to);
+}
+
 int main(void)
 {
 #define STORY(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -638,6 +723,9 @@ int main(void)
         STORY(a_leader_that_discovery_does_not_know_is_found_by_asking_round),
         STORY(one_address_that_does_not_lead_is_enough),
         STORY(nobody_there_is_said_with_the_last_try),
+        STORY(without_controllers_records_are_still_asked_for_at_a_broker),
+        STORY(who_hangs_up_may_be_no_controller),
+        STORY(a_broker_that_was_stopped_is_silent_in_the_end),
         STORY(a_cluster_that_is_not_founded_is_said_so),
         STORY(a_controller_that_refuses_is_not_asked_again),
         STORY(a_newcomer_among_the_controllers_is_passed_over),
@@ -651,14 +739,18 @@ int main(void)
         STORY(a_topic_is_described_with_what_blocks_it),
         STORY(pages_of_the_status_are_put_together),
         STORY(wait_ends_when_it_is_so_and_says_meanwhile_what_is_missing),
+        STORY(wait_says_all_of_what_is_in_the_way),
         STORY(wait_gives_up_with_what_is_missing),
         STORY(a_cluster_without_brokers_is_not_settled),
         STORY(deletion_is_waited_for_until_nothing_is_left),
         STORY(a_name_can_be_freed_after_the_topic_was_deleted),
         STORY(a_name_that_is_free_already_needs_no_force),
         STORY(the_status_shows_nodes_and_what_is_not_settled),
+        STORY(a_controller_that_is_away_is_no_cluster_that_is_well),
+        STORY(what_nobody_leads_is_explained_first),
         STORY(every_controller_says_its_own_word),
         STORY(orders_say_what_they_mean),
+        STORY(output_that_nobody_wants_is_no_news_and_a_full_disk_is),
         STORY(orders_that_make_no_sense_are_not_sent),
         STORY(an_order_that_is_refused_is_said_with_the_reason),
     };

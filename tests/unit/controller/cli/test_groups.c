@@ -22,8 +22,11 @@ struct story {
     struct fake fake;
     int coordinator; /* node id */
     int moves;       /* so many requests find that it has moved to the other broker */
+    int leaderless;  /* so many Metadata answers know no leader */
+    int beginning;   /* so many ListGroups answers of a coordinator that is not ready */
     int16_t code;    /* of OffsetCommit, DeleteGroups */
     int64_t committed[PARTITIONS];
+    int64_t first; /* offset that is left, of both partitions */
 };
 
 static void tell_metadata(struct story *s, int16_t version, struct reader *body, struct writer *w)
@@ -45,8 +48,9 @@ static void tell_metadata(struct story *s, int16_t version, struct reader *body,
         metadata_partition_result_array_init(&m.topics.at[t].partitions, a, PARTITIONS);
         for (int32_t i = 0; i < PARTITIONS; i++) {
             m.topics.at[t].partitions.at[i].index = i;
-            m.topics.at[t].partitions.at[i].leader_id = 1;
+            m.topics.at[t].partitions.at[i].leader_id = s->leaderless > 0 ? -1 : 1;
         }
+        s->leaderless--;
     }
     metadata_response_encode(w, version, &m);
 }
@@ -61,7 +65,7 @@ static void tell_offset(struct story *s, int16_t version, struct reader *body, s
     list_offsets_partition_result_array_init(&a.topics.at[0].partitions, &s->fake.arena, 1);
     struct list_offsets_partition *p = &q.topics.at[0].partitions.at[0];
     a.topics.at[0].partitions.at[0].index = p->index;
-    a.topics.at[0].partitions.at[0].offset = p->timestamp == -2 ? 0 : 50 * (p->index + 1);
+    a.topics.at[0].partitions.at[0].offset = p->timestamp == -2 ? s->first : 50 * (p->index + 1);
     list_offsets_response_encode(w, version, &a);
 }
 
@@ -84,6 +88,11 @@ static void tell_groups(struct story *s, int server, int16_t version, struct wri
 {
     struct list_groups_response a;
     list_groups_response_init(&a);
+    if (s->beginning-- > 0) {
+        a.error_code = KAFKA_COORDINATOR_NOT_AVAILABLE;
+        list_groups_response_encode(w, version, &a);
+        return;
+    }
     list_groups_group_array_init(&a.groups, &s->fake.arena, 1);
     a.groups.at[0].group_id = slice_of_text(server == 0 ? "shipping" : "billing");
     a.groups.at[0].group_state = slice_of_text(server == 0 ? "Empty" : "Stable");
@@ -265,6 +274,26 @@ static void all_brokers_are_asked_for_their_consumer_groups(void **state)
                                      "shipping Empty  classic -                  1\n");
 }
 
+/* Two of three brokers were away, and the list was empty. */
+static void a_list_without_those_that_nobody_coordinates_now_is_none(void **state)
+{
+    struct story *s = *state;
+    s->leaderless = 2;
+    s->beginning = 2;
+    assert_int_equal(run(s, "group list"), CLI_DONE);
+    assert_says(s->fake.out, "billing");
+    assert_says(s->fake.out, "shipping");
+    s->leaderless = 1000;
+    assert_int_equal(run(s, "group list -t 300ms"), CLI_TIMED_OUT);
+    assert_string_equal(s->fake.out, "");
+    assert_says(s->fake.err, "not all consumer groups are known: __consumer_offsets: partition 0 "
+                             "has no leader now");
+    s->leaderless = 0;
+    s->beginning = 1000;
+    assert_int_equal(run(s, "group list -t 300ms"), CLI_TIMED_OUT);
+    assert_string_equal(s->fake.out, "");
+}
+
 static void what_is_read_and_what_is_assigned_stand_side_by_side(void **state)
 {
     struct story *s = *state;
@@ -278,6 +307,27 @@ static void what_is_read_and_what_is_assigned_stand_side_by_side(void **state)
                                      "TOPIC  PARTITION COMMITTED END LAG MEMBER\n"
                                      "orders         0        30  50  20 -\n"
                                      "orders         1         - 100 100 m-1\n");
+}
+
+static void what_is_deleted_is_no_lag(void **state)
+{
+    struct story *s = *state;
+    s->first = 45;
+    assert_int_equal(run(s, "group describe billing"), CLI_DONE);
+    assert_says(s->fake.out, "lag 75, coordinated");
+    assert_says(s->fake.out, "orders         1         - 100  55 m-1\n");
+}
+
+/* One of its partitions was without a leader, or of a topic just deleted, and nothing was shown of the others. */
+static void a_partition_that_nobody_leads_hides_nothing_else(void **state)
+{
+    struct story *s = *state;
+    s->leaderless = 1000;
+    assert_int_equal(run(s, "group describe billing -t 300ms"), CLI_DONE);
+    assert_says(s->fake.out, "lag 0 or more, coordinated by broker 2");
+    assert_says(s->fake.out, "orders         0        30   -   - -\n");
+    assert_int_equal(run(s, "group describe billing -o json -t 300ms"), CLI_DONE);
+    assert_says(s->fake.out, "\"lag\": null");
 }
 
 static void both_protocols_look_alike(void **state)
@@ -345,7 +395,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORY(all_brokers_are_asked_for_their_consumer_groups),
+        STORY(a_list_without_those_that_nobody_coordinates_now_is_none),
         STORY(what_is_read_and_what_is_assigned_stand_side_by_side),
+        STORY(what_is_deleted_is_no_lag),
+        STORY(a_partition_that_nobody_leads_hides_nothing_else),
         STORY(both_protocols_look_alike),
         STORY(a_coordinator_that_has_moved_is_looked_for_again),
         STORY(a_reset_commits_what_it_shows),

@@ -27,7 +27,8 @@ struct story {
     int refuse_n; /* so many Produce answers are not_leader, and the leader moves */
     int lose_n;   /* so many are appended and not answered */
     int16_t produce_code;
-    bool damage; /* Fetch answers one wrong bit */
+    size_t most_bytes; /* of a batch; 0: any */
+    bool damage;       /* Fetch answers one wrong bit */
 };
 
 static const struct uuid topic_id = { { 9, 9 } };
@@ -100,6 +101,8 @@ static bool tell_produced(struct story *s, int server, int16_t version, struct r
     struct produce_partition_result *r = &a.topics.at[0].partitions.at[0];
     r->index = p->index;
     r->error_code = s->produce_code;
+    if (s->most_bytes > 0 && records_piece(&p->records).slice.n > s->most_bytes)
+        r->error_code = KAFKA_MESSAGE_TOO_LARGE;
     if (s->refuse_n-- > 0) {
         l->leader = 3 - l->leader;
         r->error_code = KAFKA_NOT_LEADER_OR_FOLLOWER;
@@ -264,6 +267,17 @@ static void what_the_broker_refuses_for_good_ends_it(void **state)
     assert_string_equal(s->fake.out, "");
 }
 
+/* As a topic with a small max.message.bytes has it; and 256 KiB of lines of a byte are a batch of over a MiB. */
+static void lines_that_are_too_much_for_one_batch_go_in_several(void **state)
+{
+    struct story *s = *state;
+    s->most_bytes = 80;
+    assert_int_equal(run(s, "produce orders -p 0", "1\n2\n3\n4\n5\n6\n7\n8\n9\n"), CLI_DONE);
+    assert_string_equal(s->fake.out, "9 records written to orders: partition 0 offsets 0-8\n");
+    assert_int_equal(run(s, "consume orders -p 0 --from 6", ""), CLI_DONE);
+    assert_string_equal(s->fake.out, "7\n8\n9\n");
+}
+
 static void what_passes_is_tried_until_the_time_is_over(void **state)
 {
     struct story *s = *state;
@@ -383,6 +397,7 @@ int main(void)
         STORY(another_leader_is_followed_with_the_same_batch),
         STORY(a_lost_answer_is_asked_for_again_and_nothing_is_written_twice),
         STORY(what_the_broker_refuses_for_good_ends_it),
+        STORY(lines_that_are_too_much_for_one_batch_go_in_several),
         STORY(what_passes_is_tried_until_the_time_is_over),
         STORY(keys_decide_on_the_partition),
         STORY(a_topic_may_become_known_a_moment_later),

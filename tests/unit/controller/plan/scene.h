@@ -111,7 +111,7 @@ static inline void scene_has_of(struct scene *s, int32_t b, uint64_t raft_group,
     struct seen_broker *broker = &s->seen_brokers[b - 1];
     for (char *end; *text != '\0'; text = end + 1 + strspn(end + 1, " ")) {
         struct seen_replica *r = &s->replicas[b - 1][broker->replicas_n++];
-        *r = (struct seen_replica){ .raft_group = raft_group, .problem = "" };
+        *r = (struct seen_replica){ .raft_group = raft_group, .last_index = 1000, .problem = "" };
         r->replica_id = strtoull(text, &end, 10);
         end++;
         r->closing_committed = *end == 'K';
@@ -141,7 +141,7 @@ static inline struct seen_group *scene_leads_of(struct scene *s, size_t partitio
                                         .serving = true,
                                         .configuration_committed = true,
                                         .configuration_index = 9,
-                                        .last_index = 1000 } };
+                                        .commit_index = 1000 } };
     for (char *end; *text != '\0'; text = end + strspn(end, "vs~ ")) {
         struct seen_member m = { .replica_id = strtoull(text, &end, 10) };
         m.node_id = (int32_t)m.replica_id;

@@ -3,6 +3,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
+#include <time.h>
 
 #include <cmocka.h>
 
@@ -93,6 +94,20 @@ static void leaders_are_spread_although_every_broker_has_every_partition(void **
     assert_int_equal(led[1], 3);
     assert_int_equal(led[2], 3);
     assert_int_equal(led[3], 3);
+}
+
+/* Whoever places them hears nobody meanwhile, and leads no more after an election timeout. */
+static void the_largest_topic_is_placed_on_very_many_brokers_in_no_time(void **state)
+{
+    enum { BROKERS = 400 };
+    static const char *const racks[] = { "a", "b", "c" };
+    static struct placement_broker b[BROKERS];
+    struct placement p;
+    for (int32_t i = 0; i < BROKERS; i++)
+        b[i] = (struct placement_broker){ .node_id = i, .rack = racks[i % 3], .usable = true };
+    clock_t begun = clock();
+    for (int i = 0; i < LIMIT_PARTITIONS_PER_TOPIC; i++) placement_choose(b, BROKERS, 3, &p);
+    assert_true(clock() - begun < 4 * CLOCKS_PER_SEC); /* sanitizers take most of it */
 }
 
 static void brokers_that_are_away_take_nothing(void **state)
@@ -195,6 +210,7 @@ int main(void)
         cmocka_unit_test(brokers_without_a_rack_count_as_racks_of_their_own),
         cmocka_unit_test(leaders_and_replicas_are_spread_over_many_partitions),
         cmocka_unit_test(leaders_are_spread_although_every_broker_has_every_partition),
+        cmocka_unit_test(the_largest_topic_is_placed_on_very_many_brokers_in_no_time),
         cmocka_unit_test(brokers_that_are_away_take_nothing),
         cmocka_unit_test(extending_keeps_what_stands_and_its_racks_in_mind),
         cmocka_unit_test(extending_stops_short_when_brokers_run_out),

@@ -239,7 +239,9 @@ static void a_broker_that_is_away_or_held_is_named_and_not_asked(void **state)
     struct verdict v;
     scene_explain(&s, 0, &v);
     assert_says(v.blocked, "broker 2 is not connected, last heard of 12 s ago");
-    assert_says(v.blocked, "broker 3 is held: its folder is new; flotilla broker replace 3");
+    assert_says(v.blocked,
+                "broker 3 is held: its folder is new; mount the old one, or else flotilla "
+                "broker replace 3");
     scene_close(&s);
 }
 
@@ -254,8 +256,79 @@ static void without_a_majority_nothing_acts_alone(void **state)
     scene_explain(&s, 0, &v);
     assert_int_equal(v.kind, VERDICT_BLOCKED);
     assert_says(v.blocked, "no majority: 1 of 2 voters run; nothing acts alone");
-    assert_says(v.blocked, "flotilla partition recover orders-0");
+    assert_says(v.blocked, "flotilla partition recover orders-0 --from 1");
     assert_false(reconcile_is_ready(&s.partitions[0], &s.seen));
+    scene_close(&s);
+}
+
+static void of_those_that_are_left_the_longest_log_is_proposed(void **state)
+{
+    struct scene s;
+    struct verdict v;
+    scene_init(&s, 5);
+    scene_founded(&s, "1@1:FC 2@2:FC 3@3:FC 4@4:FC 5@5:C");
+    scene_has(&s, 1, "1:R"), scene_has(&s, 2, "2:R"), scene_has(&s, 5, "5:R");
+    s.replicas[1][0].last_index = s.replicas[0][0].last_index + 1;
+    s.replicas[4][0].last_index = s.replicas[1][0].last_index + 1; /* never voted */
+    scene_explain(&s, 0, &v);
+    assert_says(v.blocked, "flotilla partition recover orders-0 --from 2");
+    scene_close(&s);
+}
+
+/* There was one replica and its folder is gone, or it came anew and has nothing: no log, no recovery. */
+static void where_no_log_is_left_only_a_new_topic_is_proposed(void **state)
+{
+    struct scene s;
+    struct verdict v;
+    scene_init(&s, 2);
+    scene_founded(&s, "1@1:FC");
+    scene_explain(&s, 0, &v);
+    assert_says(v.blocked, "only a new topic helps: flotilla topic delete orders");
+    assert_null(strstr(v.blocked, "partition recover"));
+    scene_away(&s, 1); /* it may come back with it */
+    scene_explain(&s, 0, &v);
+    assert_says(v.blocked, "if their logs are lost for good");
+    s.seen_brokers[0].connected = true;
+    s.wanted.partitions_n = 0;
+    scene_founded(&s, "2@1:C 1@1:FCX");
+    scene_has(&s, 1, "2:R");
+    s.replicas[0][0].last_index = 0;
+    scene_explain(&s, 0, &v);
+    assert_says(v.blocked, "only a new topic helps: flotilla topic delete orders");
+    assert_null(strstr(v.blocked, "partition recover"));
+    s.replicas[0][0].last_index = 7; /* it was copying when the other one was lost */
+    scene_explain(&s, 0, &v);
+    assert_says(v.blocked, "flotilla partition recover orders-0 --from 1");
+    scene_close(&s);
+}
+
+/* Damaged, but the only one: whoever replaces it has nothing to copy from. */
+static void the_only_log_is_not_proposed_to_be_given_up(void **state)
+{
+    struct scene s;
+    struct verdict v;
+    scene_init(&s, 1);
+    scene_founded(&s, "1@1:FC");
+    scene_has(&s, 1, "1:B");
+    scene_look(&s, 700000);
+    scene_explain(&s, 0, &v);
+    assert_says(v.blocked, "replica 1 on broker 1 is faulty");
+    assert_says(v.blocked, "if their logs are lost for good, so are the records");
+    assert_null(strstr(v.blocked, "partition replace"));
+    assert_null(strstr(v.blocked, "partition recover"));
+    scene_close(&s);
+}
+
+static void what_cannot_close_says_how_its_name_is_freed(void **state)
+{
+    struct scene s;
+    struct verdict v;
+    scene_init(&s, 2);
+    scene_founded(&s, "1@1:FC")->deleting = true;
+    scene_explain(&s, 0, &v);
+    assert_says(v.blocked, "0 of 1 voters have closed");
+    assert_says(v.blocked, "flotilla topic delete orders --force");
+    assert_null(strstr(v.blocked, "partition recover"));
     scene_close(&s);
 }
 
@@ -388,6 +461,8 @@ static void the_preferred_leader_is_elected_on_request(void **state)
     EXPECT(&s, "");
     p->elect_preferred = true;
     EXPECT(&s, "transfer 1 at 2 term=4");
+    scene_has(&s, 1, "1:D"); /* it would hand over as soon as somebody reads there */
+    EXPECT(&s, "");
     scene_close(&s);
 }
 
@@ -501,6 +576,34 @@ static void one_that_was_given_up_and_still_runs_has_to_close_too(void **state)
     scene_has(&s, 1, "1:D"), scene_has(&s, 2, "2:D"), scene_has(&s, 3, "3:R");
     scene_leads(&s, 4, "1v 2v 3v");
     EXPECT(&s, "close p0 at 1 term=4");
+    scene_close(&s);
+}
+
+/* A person had two of three replaced, whose brokers are only cut off: they elect a leader over there. */
+static void those_that_were_given_up_while_away_may_still_be_a_majority(void **state)
+{
+    struct scene s;
+    scene_init(&s, 3);
+    struct wanted_partition *p = deleting(&s, "1@1:FC 2@2:FC 3@3:FC");
+    p->replicas[1].fate = p->replicas[2].fate = FATE_LOST;
+    scene_has(&s, 1, "1:R"), scene_has(&s, 2, "2:R"), scene_has(&s, 3, "3:R");
+    scene_away(&s, 2), scene_away(&s, 3);
+    EXPECT(&s, "");
+    s.seen.brokers_n = 1; /* to a new leading controller they never said a word */
+    EXPECT(&s, "");
+    scene_close(&s);
+}
+
+static void one_that_was_given_up_and_is_being_opened_will_run(void **state)
+{
+    struct scene s;
+    scene_init(&s, 1);
+    struct wanted_partition *p = deleting(&s, "1@1:FC");
+    p->replicas[0].fate = FATE_LOST;
+    scene_has(&s, 1, "1:O");
+    EXPECT(&s, "");
+    s.replicas[0][0].state = SEEN_FAULTY;
+    EXPECT(&s, "finish_delete");
     scene_close(&s);
 }
 
@@ -633,6 +736,19 @@ static void recovering_refounds_from_the_survivor_then_grows(void **state)
     scene_close(&s);
 }
 
+static void a_recovery_whose_log_is_lost_proposes_another_one(void **state)
+{
+    struct scene s;
+    struct verdict v;
+    scene_init(&s, 3);
+    struct wanted_partition *p = scene_partition(&s, "13@1 11@2 12@3 10@1:FX 1@1:CX");
+    p->replicas[3].refound_from = 1;
+    EXPECT(&s, "");
+    scene_explain(&s, 0, &v);
+    assert_says(v.blocked, "another may be whole: flotilla partition recover orders-0");
+    scene_close(&s);
+}
+
 static void what_an_old_replica_leads_founds_nothing(void **state)
 {
     struct scene s;
@@ -691,6 +807,23 @@ static void one_that_runs_on_with_damage_is_replaced_if_the_others_are_a_majorit
     assert_says(v.blocked, "replica 1 on broker 1 runs on, but has damage that stays: "
                            "00000000000000000003.log at 61; it is replaced in");
     EXPECT(&s, "replace 1@1");
+    scene_close(&s);
+}
+
+/* To make it anew from others was what the status advised, and the copy waited at the damage for ever. */
+static void the_only_replica_is_not_replaced_whatever_its_damage(void **state)
+{
+    struct scene s;
+    struct verdict v;
+    scene_init(&s, 3);
+    scene_founded(&s, "1@1:FC");
+    scene_has(&s, 1, "1:D");
+    scene_leads(&s, 4, "1v");
+    scene_look(&s, 600000);
+    EXPECT(&s, "");
+    scene_explain(&s, 0, &v);
+    assert_says(v.blocked, "it is the only one: what is damaged there is lost");
+    assert_null(strstr(v.blocked, "partition replace"));
     scene_close(&s);
 }
 
@@ -777,8 +910,8 @@ static void a_held_broker_is_replaced_once_every_partition_can_do_without_it(voi
     s.wanted_brokers[2].held = true;
     scene_look(&s, 60000);
     scene_explain(&s, 0, &v);
-    assert_says(v.blocked, "broker 3 is held: its folder is new; it is replaced in 9 min, or by "
-                           "flotilla broker replace 3");
+    assert_says(v.blocked, "broker 3 is held: its folder is new; mount the old one, or else it is "
+                           "replaced in 9 min, or by flotilla broker replace 3");
     assert_string_equal(v.next_action, "replace all that the broker had");
     assert_int_equal(v.next_try_ms, s.now_ms + 540000);
     scene_look(&s, 600000);
@@ -803,6 +936,24 @@ static void more_actions_than_room_come_with_the_next_comparison(void **state)
     assert_int_equal(reconcile_plan(&s.wanted, &s.seen, &s.attempts, s.now_ms, x, 2), 2);
     for (size_t i = 0; i < 2; i++) attempts_started(&s.attempts, x[i].key, x[i].basis, s.now_ms);
     EXPECT(&s, "start 3@3 join=false [1 2 3]");
+    scene_close(&s);
+}
+
+static void a_broker_that_does_not_answer_leaves_room_for_requests_to_others(void **state)
+{
+    struct scene s;
+    struct verdict v;
+    scene_init(&s, 2);
+    scene_partition(&s, "1@1:F");
+    scene_partition(&s, "2@1:F");
+    scene_partition(&s, "3@2:F");
+    s.wanted_brokers[0].requests = PLAN_REQUESTS_MAX - 1;
+    EXPECT(&s, "start 1@1 join=false [1] | start 3@2 join=false [3]");
+    s.wanted_brokers[0].requests = PLAN_REQUESTS_UNREACHED_MAX;
+    s.wanted_brokers[0].unreached = true;
+    EXPECT(&s, "start 3@2 join=false [3]");
+    scene_explain(&s, 0, &v);
+    assert_says(v.blocked, "broker 1 has 16 other requests to answer first");
     scene_close(&s);
 }
 
@@ -837,6 +988,10 @@ int main(void)
         cmocka_unit_test(a_faulty_replica_is_named_and_left_alone),
         cmocka_unit_test(a_broker_that_is_away_or_held_is_named_and_not_asked),
         cmocka_unit_test(without_a_majority_nothing_acts_alone),
+        cmocka_unit_test(of_those_that_are_left_the_longest_log_is_proposed),
+        cmocka_unit_test(where_no_log_is_left_only_a_new_topic_is_proposed),
+        cmocka_unit_test(the_only_log_is_not_proposed_to_be_given_up),
+        cmocka_unit_test(what_cannot_close_says_how_its_name_is_freed),
         cmocka_unit_test(of_two_that_say_they_lead_the_higher_term_counts),
         cmocka_unit_test(a_leader_that_was_succeeded_has_no_say_while_its_successor_is_away),
         cmocka_unit_test(a_new_replica_is_started_added_promoted_and_recorded),
@@ -852,6 +1007,8 @@ int main(void)
         cmocka_unit_test(the_name_is_not_free_while_a_majority_is_away),
         cmocka_unit_test(a_replica_that_was_given_up_holds_no_name),
         cmocka_unit_test(one_that_was_given_up_and_still_runs_has_to_close_too),
+        cmocka_unit_test(those_that_were_given_up_while_away_may_still_be_a_majority),
+        cmocka_unit_test(one_that_was_given_up_and_is_being_opened_will_run),
         cmocka_unit_test(what_a_broker_said_before_it_left_still_counts_as_closed),
         cmocka_unit_test(a_topic_deleted_before_it_was_founded_is_founded_to_be_closed),
         cmocka_unit_test(a_tombstone_stops_then_erases_then_is_forgotten),
@@ -862,9 +1019,11 @@ int main(void)
             whom_a_person_gave_up_is_stopped_and_kept_until_the_raft_group_lives_again),
         cmocka_unit_test(replicas_that_nobody_knows_are_reported_and_left_alone),
         cmocka_unit_test(recovering_refounds_from_the_survivor_then_grows),
+        cmocka_unit_test(a_recovery_whose_log_is_lost_proposes_another_one),
         cmocka_unit_test(what_an_old_replica_leads_founds_nothing),
         cmocka_unit_test(a_damaged_replica_is_replaced_after_a_while_and_the_status_says_when),
         cmocka_unit_test(one_that_runs_on_with_damage_is_replaced_if_the_others_are_a_majority),
+        cmocka_unit_test(the_only_replica_is_not_replaced_whatever_its_damage),
         cmocka_unit_test(a_lost_folder_is_replaced_after_a_while),
         cmocka_unit_test(nobody_is_replaced_without_a_person_if_that_is_not_wanted),
         cmocka_unit_test(what_was_well_meanwhile_is_counted_anew),
@@ -872,6 +1031,7 @@ int main(void)
         cmocka_unit_test(nobody_is_replaced_where_the_others_are_not_well),
         cmocka_unit_test(a_held_broker_is_replaced_once_every_partition_can_do_without_it),
         cmocka_unit_test(more_actions_than_room_come_with_the_next_comparison),
+        cmocka_unit_test(a_broker_that_does_not_answer_leaves_room_for_requests_to_others),
         cmocka_unit_test(asked_twice_it_answers_the_same),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

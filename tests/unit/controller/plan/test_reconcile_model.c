@@ -81,7 +81,8 @@ static void assert_closed(struct model *m, const struct action *x)
         for (size_t j = 0; j < g->members_n; j++) {
             struct toy_replica *r =
                 toy_find(&m->toy, g->members[j].replica_id, g->members[j].broker);
-            closed += g->members[j].voter && r != NULL && r->closing_known;
+            bool is_gone = r != NULL ? r->faulty : m->toy.was_recorded[g->members[j].replica_id];
+            closed += g->members[j].voter && (is_gone || (r != NULL && r->closing_known));
         }
         assert_true(closed > toy_voters(g) / 2);
     }
@@ -372,9 +373,28 @@ static void wipe_out_of_the_blue(struct model *m)
     wipe_broker(m);
 }
 
+/* By a person, who gives up what is well, too: it runs on, until others have its place. */
+static void replace_replica(struct model *m)
+{
+    struct arena a;
+    arena_init(&a, MIB(64));
+    struct wanted w = read_wanted(m, &a);
+    const struct wanted_partition *p =
+        w.partitions_n > 0 ? &w.partitions[dice(m, w.partitions_n)] : NULL;
+    if (p != NULL && toy_group(&m->toy, p->raft_group)->leader != 0) {
+        const struct wanted_replica *r = &p->replicas[dice(m, p->n)];
+        struct toy_replica *t = toy_find(&m->toy, r->replica_id, r->broker);
+        struct metadata_command c = command_of(METADATA_COMMAND_REPLACE_REPLICA);
+        c.replace_replica =
+            (struct metadata_command_replace_replica){ p->raft_group, r->replica_id, r->broker };
+        if (t != NULL && t->running && apply(&m->f, &c) == STATUS_OK) t->given_up = true;
+    }
+    arena_close(&a);
+}
+
 static void accident(struct model *m)
 {
-    switch (dice(m, 12)) {
+    switch (dice(m, 14)) {
     case 0:
     case 1: create_topic(m); return;
     case 2:
@@ -389,6 +409,8 @@ static void accident(struct model *m)
     case 9:
         if (one_in(m, 3)) wipe_out_of_the_blue(m);
         return;
+    case 10: toy_damage(&m->toy); return;
+    case 11: replace_replica(m); return;
     default: return;
     }
 }

@@ -27,6 +27,8 @@ struct toy_replica {
     bool running;
     bool closing_known;
     uint64_t match;
+    bool faulty;   /* its log is damaged for good */
+    bool given_up; /* no controller starts it again */
 };
 
 struct toy_member {
@@ -236,7 +238,7 @@ static inline void toy_report_group(struct toy *t, struct toy_broker *b, int32_t
                                       .serving = true,
                                       .configuration_committed = true,
                                       .configuration_index = g->configuration_index,
-                                      .last_index = g->last,
+                                      .commit_index = g->commit,
                                       .members_n = g->members_n };
     for (size_t i = 0; i < g->members_n; i++) {
         struct toy_replica *r = toy_find(t, g->members[i].replica_id, g->members[i].broker);
@@ -255,9 +257,14 @@ static inline void toy_report(struct toy *t, int32_t id, uint64_t now_ms)
     for (size_t i = 0; i < t->replicas_n; i++) {
         const struct toy_replica *r = &t->replicas[i];
         if (r->broker != id) continue;
-        b->replicas[b->replicas_n++] =
-            (struct seen_replica){ r->raft_group, r->replica_id,
-                                   r->running ? SEEN_RUNNING : SEEN_STOPPED, r->closing_known, "" };
+        b->replicas[b->replicas_n++] = (struct seen_replica){ .raft_group = r->raft_group,
+                                                              .replica_id = r->replica_id,
+                                                              .state = r->faulty    ? SEEN_FAULTY
+                                                                       : r->running ? SEEN_RUNNING
+                                                                                    : SEEN_STOPPED,
+                                                              .closing_committed = r->closing_known,
+                                                              .last_index = 1,
+                                                              .problem = "" };
     }
     for (size_t i = 0; i < t->groups_n; i++) toy_report_group(t, b, id, &t->groups[i]);
     qsort(b->replicas, b->replicas_n, sizeof b->replicas[0], toy_by_replica);
@@ -280,7 +287,7 @@ static inline struct toy_replica *toy_create(struct toy *t, const struct action 
     ASSERT(t->replicas_n < TOY_REPLICAS);
     t->was_created[x->replica_id] = true;
     struct toy_replica *r = &t->replicas[t->replicas_n++];
-    *r = (struct toy_replica){ x->raft_group, x->replica_id, x->broker, true, false, 0 };
+    *r = (struct toy_replica){ x->raft_group, x->replica_id, x->broker, .running = true };
     return r;
 }
 
@@ -305,6 +312,7 @@ static inline const char *toy_start(struct toy *t, const struct action *x)
         if (!x->join) toy_found(t, x);
         r = toy_create(t, x);
     }
+    if (r->faulty) return "damaged";
     r->running = true;
     return NULL;
 }
@@ -437,7 +445,25 @@ static inline void toy_up(struct toy *t, int32_t id)
     toy_broker(t, id)->up = true;
     toy_broker(t, id)->boot++;
     for (size_t i = 0; i < t->replicas_n; i++)
-        if (t->replicas[i].broker == id) t->replicas[i].running = rng_below(&t->rng, 8) > 0;
+        if (t->replicas[i].broker == id)
+            t->replicas[i].running =
+                (rng_below(&t->rng, 8) > 0 || t->replicas[i].given_up) && !t->replicas[i].faulty;
+}
+
+/* One log is damaged for good, where the others are a majority that has everything. */
+static inline void toy_damage(struct toy *t)
+{
+    if (t->replicas_n == 0) return;
+    struct toy_replica *r = &t->replicas[rng_below(&t->rng, t->replicas_n)];
+    struct toy_group *g = toy_group(t, r->raft_group);
+    size_t others = 0;
+    for (size_t i = 0; i < g->members_n; i++) {
+        const struct toy_replica *o = toy_living(t, &g->members[i]);
+        others += o != NULL && o != r && g->members[i].voter && o->match >= g->commit;
+    }
+    if (!r->running || !t->was_recorded[r->replica_id] || others <= toy_voters(g) / 2) return;
+    r->running = false;
+    r->faulty = true;
 }
 
 /* Every raft group with a replica there is led and could lose that one. */
@@ -459,9 +485,10 @@ static inline bool toy_can_lose(struct toy *t, int32_t broker)
 static inline bool toy_is_lost(struct toy *t, const struct toy_group *g)
 {
     size_t left = 0;
-    for (size_t i = 0; i < g->members_n; i++)
-        left += g->members[i].voter &&
-                toy_find(t, g->members[i].replica_id, g->members[i].broker) != NULL;
+    for (size_t i = 0; i < g->members_n; i++) {
+        const struct toy_replica *r = toy_find(t, g->members[i].replica_id, g->members[i].broker);
+        left += g->members[i].voter && r != NULL && !r->faulty;
+    }
     return g->members_n > 0 && left <= toy_voters(g) / 2;
 }
 
@@ -471,7 +498,8 @@ static inline struct toy_replica *toy_survivor(struct toy *t, const struct toy_g
 {
     for (size_t i = 0; i < g->members_n; i++) {
         struct toy_replica *r = toy_find(t, g->members[i].replica_id, g->members[i].broker);
-        if (r != NULL && g->members[i].voter && r->broker != not_on && r->match >= g->commit)
+        if (r != NULL && !r->faulty && g->members[i].voter && r->broker != not_on &&
+            r->match >= g->commit)
             return r;
     }
     return NULL;

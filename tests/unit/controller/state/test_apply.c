@@ -185,6 +185,45 @@ static void impossible_topics_are_rejected(void **state)
     fixture_close(&f);
 }
 
+static enum status create_many(struct fixture *f, uint8_t id, uint32_t partitions, bool is_internal)
+{
+    static int32_t one[] = { 1 };
+    char name[] = { 't', (char)('0' + id), '\0' };
+    struct arena a;
+    arena_init(&a, MIB(16));
+    struct metadata_command c = create_command(&a, id, name, "1");
+    c.create_topic.is_internal = is_internal;
+    command_placement_array_init(&c.create_topic.partitions, &a, partitions);
+    for (uint32_t i = 0; i < partitions; i++)
+        c.create_topic.partitions.at[i].brokers = (struct int32_array){ .at = one, .n = 1 };
+    enum status s =
+        apply_command(f->store, ++f->index, f->term, encode_command(&a, &c), &f->result);
+    assert_int_equal(s, STATUS_OK);
+    arena_close(&a);
+    return f->result.status;
+}
+
+static void more_partitions_than_controllers_can_watch_are_refused(void **state)
+{
+    struct fixture f;
+    fixture_cluster(&f, 1);
+    for (uint8_t id = 1; id < 5; id++)
+        assert_int_equal(create_many(&f, id, LIMIT_PARTITIONS_PER_TOPIC, false), STATUS_OK);
+    assert_int_equal(create_many(&f, 5, LIMIT_PARTITIONS_PER_TOPIC - 1, false), STATUS_OK);
+    assert_int_equal(create_many(&f, 6, 2, false), STATUS_BUSY);
+    assert_int_equal(f.result.kafka_error, 44);
+    assert_string_equal(f.result.text, "A cluster has at most 50000 partitions: this one has "
+                                       "49999, and 2 more do not fit.");
+    assert_int_equal(create_many(&f, 6, 1, false), STATUS_OK);
+    struct metadata_command c = command_of(METADATA_COMMAND_CREATE_PARTITIONS);
+    c.create_partitions.topic_id = uuid_of(6);
+    c.create_partitions.partitions_before = 1;
+    placements_of(&f.arena, "1", &c.create_partitions.partitions);
+    assert_int_equal(apply(&f, &c), STATUS_BUSY);
+    assert_int_equal(create_many(&f, 7, 50, true), STATUS_OK); /* consumer groups go on */
+    fixture_close(&f);
+}
+
 static void partitions_are_added_only_to_the_number_that_was_seen(void **state)
 {
     struct fixture f;
@@ -379,6 +418,7 @@ static void lost_rows_never_outgrow_a_start_request(void **state)
     struct partition_rows p;
     query_partitions(f.store, &f.arena, uuid_of(1), 0, 1, &p);
     assert_int_equal(p.at[0].replicas_n, PLAN_REPLICAS_MAX);
+    ASSERT_SAYS(rows(&f, 1, 0), " 2@2:FCVX"); /* P1: it may run, and vote: nobody erases it yet */
     fixture_close(&f);
 }
 
@@ -627,6 +667,21 @@ static void a_broker_is_removed_when_it_hosts_nothing_and_its_folder_stays_out(v
     fixture_close(&f);
 }
 
+static void a_removed_broker_makes_room_for_another(void **state)
+{
+    struct fixture f;
+    fixture_cluster(&f, 1);
+    for (int32_t i = 2; i <= LIMIT_BROKERS; i++)
+        assert_int_equal(register_broker(&f, i, 1, 1, 1), STATUS_OK);
+    assert_int_equal(register_broker(&f, LIMIT_BROKERS + 1, 1, 1, 1), STATUS_BUSY);
+    ASSERT_SAYS(f.result.text, "There are 1024 brokers already");
+    assert_int_equal(register_broker(&f, 2, 1, 2, 2), STATUS_OK); /* a restart is no newcomer */
+    assert_int_equal(remove_broker(&f, 2), STATUS_OK);
+    assert_int_equal(register_broker(&f, LIMIT_BROKERS + 1, 1, 1, 1), STATUS_OK);
+    assert_int_equal(register_broker(&f, 2, 2, 1, 1), STATUS_BUSY);
+    fixture_close(&f);
+}
+
 static enum status allocate(struct fixture *f, int32_t broker_id, uint64_t boot, int32_t count)
 {
     struct metadata_command c = command_of(METADATA_COMMAND_ALLOCATE_PRODUCER_IDS);
@@ -749,14 +804,34 @@ static void controllers_are_one_to_five(void **state)
 static void the_feature_level_only_rises(void **state)
 {
     struct fixture f;
-    fixture_cluster(&f, 0);
+    fixture_init(&f);
     struct metadata_command c = command_of(METADATA_COMMAND_SET_FEATURE_LEVEL);
-    c.set_feature_level.level = 2;
-    assert_int_equal(apply(&f, &c), STATUS_OK);
-    assert_int_equal(store_facts(f.store)->feature_level, 2);
     c.set_feature_level.level = 1;
+    assert_int_equal(apply(&f, &c), STATUS_OK);
+    assert_int_equal(store_facts(f.store)->feature_level, 1);
+    c.set_feature_level.level = 0;
     assert_int_equal(apply(&f, &c), STATUS_INVALID);
-    assert_int_equal(store_facts(f.store)->feature_level, 2);
+    assert_int_equal(store_facts(f.store)->feature_level, 1);
+    fixture_close(&f);
+}
+
+/* What a newer program makes of a command from then on an older one cannot know. */
+static void nothing_is_applied_beyond_the_highest_feature_level_known(void **state)
+{
+    struct fixture f;
+    struct apply_result result;
+    fixture_init(&f);
+    struct metadata_command c = found_command(&f.arena);
+    c.found.feature_level = FEATURE_LEVEL + 1;
+    assert_int_equal(apply_command(f.store, 1, 1, encode_command(&f.arena, &c), &result),
+                     STATUS_UNSUPPORTED_VERSION);
+    assert_int_equal(found(&f), STATUS_OK);
+    c = command_of(METADATA_COMMAND_SET_FEATURE_LEVEL);
+    c.set_feature_level.level = FEATURE_LEVEL + 1;
+    assert_int_equal(apply_command(f.store, 2, 1, encode_command(&f.arena, &c), &result),
+                     STATUS_UNSUPPORTED_VERSION);
+    assert_int_equal(store_facts(f.store)->applied_index, 1);
+    assert_int_equal(store_facts(f.store)->feature_level, FEATURE_LEVEL);
     fixture_close(&f);
 }
 
@@ -773,6 +848,7 @@ int main(void)
         cmocka_unit_test(a_name_is_taken_until_its_deletion_is_finished),
         cmocka_unit_test(an_id_that_was_used_is_not_used_again),
         cmocka_unit_test(impossible_topics_are_rejected),
+        cmocka_unit_test(more_partitions_than_controllers_can_watch_are_refused),
         cmocka_unit_test(partitions_are_added_only_to_the_number_that_was_seen),
         cmocka_unit_test(configs_are_set_changed_and_reset),
         cmocka_unit_test(an_assignment_keeps_who_stays_adds_who_comes_and_marks_who_leaves),
@@ -798,11 +874,13 @@ int main(void)
         cmocka_unit_test(replacing_a_broker_makes_all_its_replicas_anew),
         cmocka_unit_test(rows_do_not_outgrow_a_start_request_before_the_founding_either),
         cmocka_unit_test(a_broker_is_removed_when_it_hosts_nothing_and_its_folder_stays_out),
+        cmocka_unit_test(a_removed_broker_makes_room_for_another),
         cmocka_unit_test(producer_ids_are_given_once_to_the_newest_start_of_a_broker),
         cmocka_unit_test(a_wiped_controller_comes_back_under_a_new_id_and_its_old_one_goes),
         cmocka_unit_test(a_controller_that_is_added_twice_is_one_member),
         cmocka_unit_test(controllers_are_one_to_five),
         cmocka_unit_test(the_feature_level_only_rises),
+        cmocka_unit_test(nothing_is_applied_beyond_the_highest_feature_level_known),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

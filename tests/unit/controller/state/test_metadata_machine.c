@@ -41,8 +41,12 @@ static void on_closed(void *owner)
 {
 }
 
-static const struct metadata_events events = { on_role,     on_serving, on_applied,
-                                               on_replaced, on_stopped, on_closed };
+static void on_no_room(void *owner)
+{
+}
+
+static const struct metadata_events events = { on_role,    on_serving, on_applied, on_replaced,
+                                               on_stopped, on_closed,  on_no_room };
 
 static void machine_init(struct machine *x)
 {
@@ -222,6 +226,45 @@ static void without_room_entries_wait_and_are_applied_in_order_later(void **stat
     assert_true(waits.is_applied);
     assert_int_equal(waits.result.raft_group_first, 1001);
     assert_string_equal(rows(&x.f, 2, 0), "4@1:FV 5@2:FV 6@3:FV");
+    machine_close(&x);
+}
+
+/* A new leader, whose log goes on where its database has stopped. */
+static void nobody_serves_before_what_waits_for_room_is_applied(void **state)
+{
+    struct machine x;
+    machine_init(&x);
+    commit_cluster(&x);
+    sim_disk_fail_always(x.f.sim.disk, SIM_OP_WRITE, "*metadata.db*", SIM_FAULT_FULL, 0);
+    struct metadata_command a = create_command(&x.f.arena, 1, "a", "1 2 3");
+    commit(&x, &a);
+    metadata_machine_table.role_changed(x.m, REPLICA_LEADER, 7, 1);
+    commit_at(&x, x.next++, 7, ENTRY_BARRIER, NULL);
+    metadata_machine_table.serving(x.m, 7);
+    sim_run_for(x.f.sim.sim, 5 * METADATA_RETRY_MS);
+    assert_int_equal(x.serving, 0);
+    sim_disk_heal(x.f.sim.disk);
+    sim_run_for(x.f.sim.sim, METADATA_RETRY_MS + 1);
+    assert_int_equal(applied_index(&x), 6);
+    assert_int_equal(x.serving, 1);
+    assert_int_equal(x.term, 7);
+    machine_close(&x);
+}
+
+static void who_was_succeeded_while_it_waited_for_room_does_not_serve(void **state)
+{
+    struct machine x;
+    machine_init(&x);
+    commit_cluster(&x);
+    sim_disk_fail_always(x.f.sim.disk, SIM_OP_WRITE, "*metadata.db*", SIM_FAULT_FULL, 0);
+    metadata_machine_table.role_changed(x.m, REPLICA_LEADER, 7, 1);
+    commit_at(&x, x.next++, 7, ENTRY_BARRIER, NULL);
+    metadata_machine_table.serving(x.m, 7);
+    metadata_machine_table.role_changed(x.m, REPLICA_FOLLOWER, 8, 2);
+    sim_disk_heal(x.f.sim.disk);
+    sim_run_for(x.f.sim.sim, 2 * METADATA_RETRY_MS);
+    assert_int_equal(applied_index(&x), 5);
+    assert_int_equal(x.serving, 0);
     machine_close(&x);
 }
 
@@ -414,6 +457,8 @@ int main(void)
         cmocka_unit_test(the_proposer_gets_its_own_result),
         cmocka_unit_test(a_command_of_a_newer_program_stops_this_controller),
         cmocka_unit_test(without_room_entries_wait_and_are_applied_in_order_later),
+        cmocka_unit_test(nobody_serves_before_what_waits_for_room_is_applied),
+        cmocka_unit_test(who_was_succeeded_while_it_waited_for_room_does_not_serve),
         cmocka_unit_test(what_waits_is_freed_with_the_machine),
         cmocka_unit_test(a_checkpoint_holds_what_was_applied_and_names_no_file),
         cmocka_unit_test(a_controller_that_begins_with_nothing_takes_over_an_export),

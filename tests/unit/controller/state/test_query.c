@@ -1,4 +1,6 @@
 /* links: sim */
+#include <time.h>
+
 #include "controller/state/image.h"
 #include "controller/state/query_wanted.h"
 #include "tests/unit/controller/state/fixture.h"
@@ -79,7 +81,7 @@ static void brokers_are_told_with_listeners_and_load(void **state)
     fixture_cluster(&f, 3);
     create(&f, 1, "a", "2 1, 2 3");
     struct broker_rows b;
-    assert_int_equal(query_brokers(f.store, &f.arena, &b), STATUS_OK);
+    assert_int_equal(query_brokers_and_load(f.store, &f.arena, &b), STATUS_OK);
     assert_int_equal(b.n, 3);
     assert_int_equal(b.at[1].node_id, 2);
     assert_int_equal(b.at[1].replicas, 2);
@@ -252,6 +254,54 @@ static void an_image_of_some_topics_has_those(void **state)
 
 /* ---- wanted ---- */
 
+/* Each broker is told when one comes or goes, and the leading controller hears nobody meanwhile. */
+static void who_is_there_is_told_without_a_look_at_all_replicas(void **state)
+{
+    enum { TIMES = 500 };
+    struct fixture f;
+    fixture_cluster(&f, 5);
+    struct metadata_command c = create_command(&f.arena, 1, "large", "1 2 3 4 5");
+    struct command_placement one = c.create_topic.partitions.at[0];
+    command_placement_array_init(&c.create_topic.partitions, &f.arena, LIMIT_PARTITIONS_PER_TOPIC);
+    for (uint32_t i = 0; i < LIMIT_PARTITIONS_PER_TOPIC; i++) c.create_topic.partitions.at[i] = one;
+    assert_int_equal(apply(&f, &c), STATUS_OK);
+    struct image_live live = { NULL, 12, leader_of, is_silent };
+    struct cluster_image image;
+    clock_t begun = clock();
+    for (int i = 0; i < TIMES; i++) {
+        cluster_image_init(&image);
+        assert_int_equal(image_add_nodes(f.store, &f.arena, &live, &image), STATUS_OK);
+    }
+    assert_true(clock() - begun < CLOCKS_PER_SEC);
+    assert_int_equal(image.brokers.n, 5);
+    assert_int_equal(image.brokers.at[2].state, CLUSTER_IMAGE_BROKER_STATE_SILENT);
+    fixture_close(&f);
+}
+
+/* By each broker after each change. */
+static void what_changed_is_found_without_a_look_at_all_topics(void **state)
+{
+    enum { TOPICS = 2000, TIMES = 5000 };
+    struct fixture f;
+    fixture_cluster(&f, 1);
+    for (int i = 0; i < TOPICS; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "t%d", i);
+        struct metadata_command c = create_command(&f.arena, 1, name, "1");
+        memcpy(c.create_topic.topic_id.bytes, &i, sizeof i);
+        assert_int_equal(apply(&f, &c), STATUS_OK);
+    }
+    int64_t version = (int64_t)store_facts(f.store)->version - 1;
+    clock_t begun = clock();
+    for (int i = 0; i < TIMES; i++) {
+        struct cluster_image image = image_since(&f, version);
+        assert_int_equal(image.topics.n, 1);
+        assert_true(slice_equal_text(image.topics.at[0].name, "t1999"));
+    }
+    assert_true(clock() - begun < CLOCKS_PER_SEC);
+    fixture_close(&f);
+}
+
 static void the_planner_gets_what_the_tables_say(void **state)
 {
     struct fixture f;
@@ -296,6 +346,8 @@ int main(void)
         cmocka_unit_test(applying_changes_to_an_image_step_by_step_is_the_full_image),
         cmocka_unit_test(who_is_too_far_behind_or_from_elsewhere_gets_everything),
         cmocka_unit_test(an_image_of_some_topics_has_those),
+        cmocka_unit_test(who_is_there_is_told_without_a_look_at_all_replicas),
+        cmocka_unit_test(what_changed_is_found_without_a_look_at_all_topics),
         cmocka_unit_test(the_planner_gets_what_the_tables_say),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,6 @@
 /* links: sim */
 #include "controller/state/snapshot.h"
+#include "controller/state/store_private.h"
 #include "tests/unit/controller/state/fixture.h"
 
 /* ---- life ---- */
@@ -104,6 +105,26 @@ static void damage_is_named_and_not_opened(void **state)
     fixture_close(&f);
 }
 
+/* One letter of what the file says of its tables: whole for SQLite, and the process ended at each start. */
+static void a_column_that_got_another_name_is_damage(void **state)
+{
+    static const char column[] = "applied_term";
+    struct fixture f;
+    fixture_init(&f);
+    store_close(f.store);
+    f.store = NULL;
+    size_t n;
+    uint8_t *bytes = sim_disk_read(f.sim.disk, FIXTURE_PATH, &n);
+    const uint8_t *at = memmem(bytes, n, column, sizeof column - 1);
+    assert_non_null(at);
+    sim_disk_flip(f.sim.disk, FIXTURE_PATH, (uint64_t)(at - bytes), 1);
+    free(bytes);
+    struct err err;
+    assert_int_equal(store_open(f.sim.env, FIXTURE_PATH, &f.store, &err), STATUS_CORRUPT);
+    ASSERT_SAYS(err.text, "damaged");
+    fixture_close(&f);
+}
+
 static void another_format_or_another_program_s_file_is_refused(void **state)
 {
     struct fixture f;
@@ -121,6 +142,20 @@ static void another_format_or_another_program_s_file_is_refused(void **state)
     ASSERT_SAYS(err.text, "no metadata database");
     sim_disk_put(f.sim.disk, FIXTURE_PATH, "this is a text, not a database at all", 37);
     assert_int_equal(store_open(f.sim.env, FIXTURE_PATH, &f.store, &err), STATUS_CORRUPT);
+    fixture_close(&f);
+}
+
+static void a_cluster_that_is_beyond_this_program_is_left_alone(void **state)
+{
+    struct fixture f;
+    struct err err;
+    fixture_cluster(&f, 1);
+    assert_int_equal(store_exec(f.store, f.store->db, "UPDATE meta SET feature_level = 99"),
+                     STATUS_OK);
+    store_close(f.store);
+    assert_int_equal(store_open(f.sim.env, FIXTURE_PATH, &f.store, &err),
+                     STATUS_UNSUPPORTED_VERSION);
+    ASSERT_SAYS(err.text, "has feature level 99, this program knows 1 at most");
     fixture_close(&f);
 }
 
@@ -401,7 +436,9 @@ int main(void)
         cmocka_unit_test(two_stores_that_applied_the_same_have_the_same_hash),
         cmocka_unit_test(every_command_changes_the_hash),
         cmocka_unit_test(damage_is_named_and_not_opened),
+        cmocka_unit_test(a_column_that_got_another_name_is_damage),
         cmocka_unit_test(another_format_or_another_program_s_file_is_refused),
+        cmocka_unit_test(a_cluster_that_is_beyond_this_program_is_left_alone),
         cmocka_unit_test(after_a_power_loss_at_any_operation_the_state_is_whole_and_goes_on),
         cmocka_unit_test(after_a_kill_at_any_operation_nothing_that_was_committed_is_gone),
         cmocka_unit_test(an_io_error_at_any_operation_ends_the_process_and_loses_nothing_promised),

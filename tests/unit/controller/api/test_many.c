@@ -1,0 +1,205 @@
+/* links: sim */
+/* Requests that name very many things, at a controller that has to hear others meanwhile. */
+#include "tests/unit/controller/api/scene.h"
+
+#include "controller/state/query.h"
+#include "proto/gen/alter_partition_reassignments.h"
+#include "proto/gen/create_partitions.h"
+#include "proto/gen/create_topics.h"
+#include "proto/gen/describe_quorum.h"
+#include "proto/kafka_error.h"
+
+/* Of six topics with 10,000 partitions each, where there may be 50,000 in all, the last one is too much. */
+enum { LARGE_TOPICS = LIMIT_PARTITIONS / LIMIT_PARTITIONS_PER_TOPIC + 1 };
+
+static const char *large_name(struct scene *s, uint32_t i)
+{
+    return arena_printf(&s->c.arena, "large-%u", i);
+}
+
+static void topics_beyond_the_limit_are_not_valid_either(void **state)
+{
+    enum { VERSION = 7 };
+    struct scene s;
+    struct create_topics_request q;
+    struct create_topics_response a;
+    struct writer w;
+    begin(&s);
+    create_topics_request_init(&q);
+    q.validate_only = true;
+    create_topics_topic_array_init(&q.topics, &s.c.arena, LARGE_TOPICS);
+    for (uint32_t i = 0; i < LARGE_TOPICS; i++) {
+        q.topics.at[i].name = slice_of_text(large_name(&s, i));
+        q.topics.at[i].num_partitions = LIMIT_PARTITIONS_PER_TOPIC;
+        q.topics.at[i].replication_factor = 1;
+    }
+    writer_init(&w, NULL);
+    create_topics_request_encode(&w, VERSION, &q);
+    struct reader r = council_ask(&s.c, s.c.outside, 1, API_CREATE_TOPICS, VERSION, &w);
+    create_topics_response_decode(&r, VERSION, &s.c.arena, &a);
+    assert_int_equal(reader_done(&r), STATUS_OK);
+    for (uint32_t i = 0; i < LARGE_TOPICS; i++)
+        assert_int_equal(a.topics.at[i].error_code,
+                         i + 1 < LARGE_TOPICS ? 0 : KAFKA_POLICY_VIOLATION);
+    end(&s);
+}
+
+static void make_topic(struct scene *s, const char *name, int32_t partitions)
+{
+    enum { VERSION = 7 };
+    struct create_topics_request q;
+    struct create_topics_response a;
+    struct writer w;
+    create_topics_request_init(&q);
+    create_topics_topic_array_init(&q.topics, &s->c.arena, 1);
+    q.topics.at[0].name = slice_of_text(name);
+    q.topics.at[0].num_partitions = partitions;
+    q.topics.at[0].replication_factor = 1;
+    q.timeout_ms = 100;
+    writer_init(&w, NULL);
+    create_topics_request_encode(&w, VERSION, &q);
+    struct reader r =
+        council_ask(&s->c, s->c.outside, council_leader(&s->c), API_CREATE_TOPICS, VERSION, &w);
+    create_topics_response_decode(&r, VERSION, &s->c.arena, &a);
+    assert_int_equal(reader_done(&r), STATUS_OK);
+    assert_int_equal(a.topics.at[0].error_code, KAFKA_REQUEST_TIMED_OUT); /* nobody runs it */
+}
+
+static void partitions_beyond_the_limit_are_not_valid_either(void **state)
+{
+    struct scene s;
+    struct create_partitions_request q;
+    struct create_partitions_response a;
+    struct writer w;
+    begin(&s);
+    create_partitions_request_init(&q);
+    q.validate_only = true;
+    create_partitions_topic_array_init(&q.topics, &s.c.arena, LARGE_TOPICS);
+    for (uint32_t i = 0; i < LARGE_TOPICS; i++) {
+        make_topic(&s, large_name(&s, i), 1);
+        q.topics.at[i].name = slice_of_text(large_name(&s, i));
+        q.topics.at[i].count = LIMIT_PARTITIONS_PER_TOPIC - 1; /* one of each is there */
+        q.topics.at[i].assignments.is_null = true;
+    }
+    writer_init(&w, NULL);
+    create_partitions_request_encode(&w, 3, &q);
+    struct reader r = council_ask(&s.c, s.c.outside, 1, API_CREATE_PARTITIONS, 3, &w);
+    create_partitions_response_decode(&r, 3, &s.c.arena, &a);
+    assert_int_equal(reader_done(&r), STATUS_OK);
+    for (uint32_t i = 0; i < LARGE_TOPICS; i++)
+        assert_int_equal(a.results.at[i].error_code,
+                         i + 1 < LARGE_TOPICS ? 0 : KAFKA_POLICY_VIOLATION);
+    end(&s);
+}
+
+/* All partitions of the topic to broker 2; how many of them were taken. */
+static uint32_t reassign_all(struct scene *s, const char *name, int32_t partitions)
+{
+    struct alter_partition_reassignments_request q;
+    struct alter_partition_reassignments_response a;
+    struct writer w;
+    int32_t broker = 2;
+    uint32_t taken = 0;
+    alter_partition_reassignments_request_init(&q);
+    alter_partition_reassignments_topic_array_init(&q.topics, &s->c.arena, 1);
+    struct alter_partition_reassignments_topic *t = &q.topics.at[0];
+    t->name = slice_of_text(name);
+    alter_partition_reassignments_partition_array_init(&t->partitions, &s->c.arena,
+                                                       (uint32_t)partitions);
+    for (int32_t i = 0; i < partitions; i++) {
+        t->partitions.at[i].index = i;
+        t->partitions.at[i].replicas = (struct int32_array){ .at = &broker, .n = 1 };
+    }
+    writer_init(&w, NULL);
+    alter_partition_reassignments_request_encode(&w, 0, &q);
+    struct reader r = council_ask(&s->c, s->c.outside, council_leader(&s->c),
+                                  API_ALTER_PARTITION_REASSIGNMENTS, 0, &w);
+    alter_partition_reassignments_response_decode(&r, 0, &s->c.arena, &a);
+    assert_int_equal(reader_done(&r), STATUS_OK);
+    assert_int_equal(a.error_code, 0);
+    for (int32_t i = 0; i < partitions; i++) {
+        const struct alter_partition_reassignments_partition_result *x =
+            &a.topics.at[0].partitions.at[i];
+        taken += x->error_code == 0;
+        if (x->error_code != 0) slice_to_text(x->error_message, s->text, sizeof s->text);
+    }
+    return taken;
+}
+
+static void all_partitions_of_a_large_topic_are_reassigned_at_once(void **state)
+{
+    enum { BROKERS = 100, PARTITIONS = 3000 };
+    struct scene s;
+    begin(&s);
+    for (int32_t id = 4; id <= BROKERS; id++) {
+        greet(&s, 1, id);
+        register_broker(&s, id);
+    }
+    make_topic(&s, "t", PARTITIONS);
+    uint32_t taken = reassign_all(&s, "t", PARTITIONS);
+    if (taken != PARTITIONS) fail_msg("%u of %d: %s", taken, PARTITIONS, s.text);
+    end(&s);
+}
+
+static void more_partitions_than_commands_in_flight_are_reassigned_at_once(void **state)
+{
+    enum { PARTITIONS = LIMIT_UNCOMMITTED_ENTRIES + 100 };
+    struct scene s;
+    begin(&s);
+    make_topic(&s, "t", PARTITIONS);
+    uint32_t taken = reassign_all(&s, "t", PARTITIONS);
+    if (taken != PARTITIONS) fail_msg("%u of %d: %s", taken, PARTITIONS, s.text);
+    end(&s);
+}
+
+static void what_waits_for_others_is_answered_when_the_leadership_is_lost(void **state)
+{
+    enum { PARTITIONS = LIMIT_UNCOMMITTED_ENTRIES + 100 };
+    struct scene s;
+    begin_with(&s, 3);
+    make_topic(&s, "t", PARTITIONS);
+    int old = council_leader(&s.c);
+    for (int i = 1; i <= 3; i++)
+        if (i != old) sim_cut(s.c.seats[old].process, s.c.seats[i].process, SIM_BOTH_WAYS);
+    assert_int_equal(reassign_all(&s, "t", PARTITIONS), 0);
+    assert_non_null(strstr(s.text, "This controller does not lead"));
+    end(&s);
+}
+
+/* As in Kafka. Each time would be another look at all replicas there are. */
+static void the_quorum_is_described_once_in_a_request(void **state)
+{
+    struct scene s;
+    struct describe_quorum_request q;
+    struct describe_quorum_response a;
+    begin(&s);
+    for (uint32_t n = 1; n <= 2; n++) {
+        struct writer w;
+        describe_quorum_request_init(&q);
+        describe_quorum_topic_array_init(&q.topics, &s.c.arena, 1);
+        q.topics.at[0].name = slice_of_text("__cluster_metadata");
+        describe_quorum_partition_array_init(&q.topics.at[0].partitions, &s.c.arena, n);
+        writer_init(&w, NULL);
+        describe_quorum_request_encode(&w, 0, &q);
+        struct reader r = council_ask(&s.c, s.c.outside, 1, API_DESCRIBE_QUORUM, 0, &w);
+        describe_quorum_response_decode(&r, 0, &s.c.arena, &a);
+        assert_int_equal(reader_done(&r), STATUS_OK);
+        for (uint32_t i = 0; i < n; i++)
+            assert_int_equal(a.topics.at[0].partitions.at[i].error_code,
+                             n == 1 ? 0 : KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    }
+    end(&s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(topics_beyond_the_limit_are_not_valid_either),
+        cmocka_unit_test(partitions_beyond_the_limit_are_not_valid_either),
+        cmocka_unit_test(all_partitions_of_a_large_topic_are_reassigned_at_once),
+        cmocka_unit_test(more_partitions_than_commands_in_flight_are_reassigned_at_once),
+        cmocka_unit_test(what_waits_for_others_is_answered_when_the_leadership_is_lost),
+        cmocka_unit_test(the_quorum_is_described_once_in_a_request),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,171 @@
+/* links: sim */
+/* Controllers alone, of which a majority has lost its data folders: --recover, and what it refuses. */
+#include "tests/unit/controller/council.h"
+#include "tests/unit/controller/state/fixture.h"
+
+struct scene {
+    struct council c;
+    char text[2048];
+};
+
+/* Three that were a cluster; all are dead, the folders of the others gone. */
+static void one_of_three_is_left(struct scene *s, int left)
+{
+    council_new(&s->c, 1, 3);
+    council_start(&s->c);
+    council_settle(&s->c);
+    sim_run_for(s->c.sim, 2000);
+    for (int i = 1; i <= 3; i++) seat_kill(&s->c.seats[i], SIM_KILL);
+    for (int i = 1; i <= 3; i++)
+        if (i != left) seat_wipe(&s->c.seats[i]);
+}
+
+static void start_alone(struct scene *s, int left)
+{
+    assert_true(seat_start(&s->c.seats[left]));
+    assert_true(sim_run_until(s->c.sim, council_has_leader, &s->c, 5000));
+    assert_int_equal(council_leader(&s->c), left);
+    assert_int_equal(council_voters(&s->c), 1);
+}
+
+/* ---- what it does ---- */
+
+static void the_one_that_is_left_leads_alone_and_grows(void **state)
+{
+    struct scene s;
+    one_of_three_is_left(&s, 2);
+    if (!seat_recover(&s.c.seats[2], s.text)) fail_msg("%s", s.text);
+    assert_non_null(strstr(s.text, "Controller 2 is the only one of cluster "));
+    start_alone(&s, 2);
+    council_start(&s.c);
+    for (int i = 1; i <= 3; i += 2) assert_int_equal(council_add(&s.c, i, -1).error_code, 0);
+    assert_true(sim_run_until(s.c.sim, council_has_three_voters, &s.c, 20000));
+    council_settle(&s.c);
+    council_agrees(&s.c);
+    council_free(&s.c);
+}
+
+static void a_second_time_changes_nothing(void **state)
+{
+    struct scene s;
+    one_of_three_is_left(&s, 3);
+    assert_true(seat_recover(&s.c.seats[3], s.text));
+    size_t before_n, after_n;
+    uint8_t *before = sim_disk_read(s.c.seats[3].disk, "data/metadata.db", &before_n);
+    assert_true(seat_recover(&s.c.seats[3], s.text));
+    assert_non_null(strstr(s.text, "nothing to recover"));
+    uint8_t *after = sim_disk_read(s.c.seats[3].disk, "data/metadata.db", &after_n);
+    assert_int_equal(before_n, after_n);
+    assert_memory_equal(before, after, after_n);
+    free(before);
+    free(after);
+    start_alone(&s, 3);
+    council_free(&s.c);
+}
+
+/* What the log has and the tables do not, as after a crash, is kept: here the tables are those of a start
+ * without an entry. */
+static void a_power_loss_at_any_step_leaves_the_old_folder_or_a_recovery_that_goes_on(void **state)
+{
+    struct scene s;
+    bool was_whole = false;
+    size_t old = 0, begun = 0;
+    one_of_three_is_left(&s, 1);
+    struct seat *left = &s.c.seats[1];
+    sim_disk_copy(left->disk, "before", left->disk, "data");
+    for (uint64_t operation = 1; !was_whole; operation += 1 + operation / 16) {
+        seat_wipe(left);
+        sim_disk_copy(left->disk, "data", left->disk, "before");
+        sim_disk_crash_at(left->disk, operation, SIM_POWER_LOSS);
+        was_whole = seat_recover(left, s.text);
+        sim_disk_crash_at(left->disk, 0, SIM_POWER_LOSS);
+        if (!was_whole && seat_start(left)) { /* as if nothing had been asked for */
+            sim_run_for(s.c.sim, 3000);
+            old += council_leader(&s.c) == 0; /* else all was done, and not yet said */
+        } else if (!was_whole) {
+            begun++;
+            assert_non_null(strstr(left->err.text, "--recover again"));
+        }
+        seat_kill(left, SIM_KILL);
+        if (!seat_recover(left, s.text)) fail_msg("operation %d: %s", (int)operation, s.text);
+        start_alone(&s, 1);
+        seat_kill(left, SIM_KILL);
+    }
+    assert_true(old > 0);
+    assert_true(begun > 0);
+    council_free(&s.c);
+}
+
+static void a_log_that_cannot_be_read_costs_its_end_alone(void **state)
+{
+    struct scene s;
+    one_of_three_is_left(&s, 1);
+    sim_disk_remove(s.c.seats[1].disk, "data/metadata/partition.meta");
+    assert_true(seat_recover(&s.c.seats[1], s.text));
+    assert_non_null(strstr(s.text, "Not kept"));
+    start_alone(&s, 1);
+    council_free(&s.c);
+}
+
+/* ---- what it refuses ---- */
+
+static void where_a_majority_can_be_reached_nothing_is_done(void **state)
+{
+    struct scene s;
+    one_of_three_is_left(&s, 1);
+    council_free(&s.c);
+    council_new(&s.c, 1, 3);
+    council_start(&s.c);
+    council_settle(&s.c);
+    seat_kill(&s.c.seats[1], SIM_KILL);
+    assert_false(seat_recover(&s.c.seats[1], s.text));
+    assert_non_null(strstr(s.text, "the cluster has its metadata"));
+    seat_kill(&s.c.seats[2], SIM_KILL);
+    sim_run_for(s.c.sim, 3000);
+    assert_false(seat_recover(&s.c.seats[1], s.text));
+    assert_non_null(strstr(s.text, "Controller 3 at controller3:9190 answers"));
+    council_start(&s.c);
+    council_settle(&s.c);
+    council_agrees(&s.c);
+    assert_int_equal(council_voters(&s.c), 3);
+    council_free(&s.c);
+}
+
+static void a_folder_of_no_cluster_is_refused_and_not_made(void **state)
+{
+    struct scene s;
+    size_t n;
+    one_of_three_is_left(&s, 1);
+    assert_false(seat_recover(&s.c.seats[2], s.text));
+    assert_non_null(strstr(s.text, "nothing to recover from"));
+    assert_null(sim_disk_read(s.c.seats[2].disk, "data/identity", &n));
+    council_free(&s.c);
+}
+
+static void a_folder_in_use_is_refused(void **state)
+{
+    struct scene s;
+    council_new(&s.c, 1, 1);
+    council_start(&s.c);
+    council_settle(&s.c);
+    struct seat *running = &s.c.seats[1];
+    struct seat beside = { .council = &s.c, .config = running->config, .disk = running->disk };
+    beside.process = sim_process_new_beside(running->process, "beside", running->disk);
+    assert_false(seat_recover(&beside, s.text));
+    assert_non_null(strstr(s.text, "another process uses this data folder"));
+    council_free(&s.c);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_one_that_is_left_leads_alone_and_grows),
+        cmocka_unit_test(a_second_time_changes_nothing),
+        cmocka_unit_test(a_power_loss_at_any_step_leaves_the_old_folder_or_a_recovery_that_goes_on),
+        cmocka_unit_test(a_log_that_cannot_be_read_costs_its_end_alone),
+        cmocka_unit_test(where_a_majority_can_be_reached_nothing_is_done),
+        cmocka_unit_test(a_folder_of_no_cluster_is_refused_and_not_made),
+        cmocka_unit_test(a_folder_in_use_is_refused),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
