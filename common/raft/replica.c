@@ -392,7 +392,10 @@ static void take_role(struct replica *r)
     bool leads_anew = role == REPLICA_LEADER && (r->role != REPLICA_LEADER || r->term != term);
     if (r->role == REPLICA_LEADER && (role != REPLICA_LEADER || leads_anew)) end_to_lead(r);
     if (leads_anew) begin_to_lead(r);
-    if (role == REPLICA_CANDIDATE && term != r->term) r->asked_ms = env_now_ms(r->host->env);
+    if (role == REPLICA_CANDIDATE && term != r->term) {
+        r->asked_ms = env_now_ms(r->host->env);
+        r->vote_is_split = false;
+    }
     if (leader != 0) r->votes_ms = 0;
     if (leader != 0 && role == REPLICA_FOLLOWER && leader != r->leader)
         host_unhint(r->host, r); /* the next leader was heard */
@@ -564,6 +567,9 @@ static bool step_message(struct replica *r)
     if (part.type == RAFT_APPEND_ENTRIES_RESULT && replica_is_leader(r) &&
         part.append_entries_result.term == raft_current_term(&r->raft))
         contact_heard(r, part.server_id);
+    if (part.type == RAFT_REQUEST_VOTE && !part.request_vote.pre_vote &&
+        part.request_vote.term == raft_current_term(&r->raft))
+        r->vote_is_split = true;
     if (part.type == RAFT_APPEND_ENTRIES) {
         m->done += part.append_entries.n_entries;
         if (part.append_entries.term >= raft_current_term(&r->raft))
@@ -592,14 +598,17 @@ uint64_t replica_silent_at(const struct replica *r)
     return since + r->host->options.election_timeout_ms + r->patience_ms;
 }
 
+/* With libraft's share of chance in it: two who asked at one time would else do so each time. */
 uint64_t replica_votes_until(const struct replica *r)
 {
     if (r->raft.state != RAFT_CANDIDATE || r->raft.candidate_state.in_pre_vote) return 0;
-    return r->asked_ms + r->raft.election_timeout + r->votes_ms;
+    uint64_t drawn_ms = r->raft.candidate_state.randomized_election_timeout;
+    return r->asked_ms + drawn_ms + (r->vote_is_split ? 0 : r->votes_ms);
 }
 
 /* A vote is durable before it is given. Where a disk takes longer for that than a candidate waits, each new
- * election makes the votes of the last one worthless, and nobody would ever lead. */
+ * election makes the votes of the last one worthless, and nobody would ever lead. A split vote says nothing
+ * of disks, and no waiting decides it. */
 static void wait_longer_for_votes(struct replica *r)
 {
     r->votes_ms = 4 * r->votes_ms + r->raft.election_timeout;
@@ -614,7 +623,7 @@ static bool step_timeout(struct replica *r)
     if (!due) return false;
     uint64_t silent_at = replica_silent_at(r);
     if (silent_at != 0 && silent_at <= now_ms(r)) host_elect_now(r->host, r);
-    if (replica_votes_until(r) != 0) wait_longer_for_votes(r);
+    if (replica_votes_until(r) != 0 && !r->vote_is_split) wait_longer_for_votes(r);
     if (guard_timeout(&r->guard, now_ms(r), &r->update) == GUARD_STEPPED)
         replica_effects(r);
     else

@@ -138,7 +138,8 @@ struct replica {
     uint64_t hint_ends_ms; /* election timeout is short until then; 0 = it is not */
     uint32_t patience_ms;  /* beyond T, with a leader that is silent */
     uint64_t asked_ms;     /* candidate: when it asked for votes */
-    uint32_t votes_ms;     /* so long it waits for them beyond T */
+    uint32_t votes_ms;     /* so long it waits for them beyond its election timeout */
+    bool vote_is_split;    /* another one has asked in the same term */
 
     struct list proposals; /* rising index */
     struct confirms confirms;

@@ -167,6 +167,25 @@ static void a_slow_network_where_nobody_wins_in_fifty_ms_elects_when_the_hint_en
     raft_cluster_free(c);
 }
 
+/* On links this slow the two that are left often ask at one time, and each has its own vote alone. They
+ * must not stay in step, nor take each other for slow disks (storm seed 748: no leader for 11 s). */
+static void a_split_vote_is_followed_soon_by_one_that_is_not(void **state)
+{
+    int split = 0;
+    for (uint64_t seed = 1; seed <= 60; seed++) {
+        struct cluster *c =
+            given(seed, (struct cluster_opts){ .voters = 3, .hints = true, .link_ms = { 8, 12 } });
+        uint64_t leader = then_somebody_leads(c);
+        cluster_run(c, 1000);
+        uint32_t term = cluster_facts(c, leader).term;
+        cluster_crash(c, cluster_node_of(c, leader), SIM_KILL);
+        assert_in_range(until_next_leader(c, leader, 30000), 0, CLUSTER_ELECTION_MS);
+        split += cluster_facts(c, cluster_leader(c)).term > term + 1;
+        raft_cluster_free(c);
+    }
+    assert_true(split >= 10);
+}
+
 /* ---- who may answer ---- */
 
 static void a_leader_without_a_majority_answers_no_read_after_an_election_timeout(void **state)
@@ -813,6 +832,7 @@ int main(void)
         cmocka_unit_test(a_disk_that_reads_slowly_for_the_only_follower_deposes_nobody),
         cmocka_unit_test(wanted_peers_are_the_other_members_of_all_replicas),
         cmocka_unit_test(a_leader_whose_disk_hangs_gives_its_leadership_away),
+        cmocka_unit_test(a_split_vote_is_followed_soon_by_one_that_is_not),
         cmocka_unit_test(a_slow_disk_moves_nothing),
         cmocka_unit_test(a_slow_disk_elects_though_a_vote_takes_longer_than_a_candidate_waits),
         cmocka_unit_test(a_disk_that_syncs_votes_and_no_records_is_named),
