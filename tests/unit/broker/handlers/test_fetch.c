@@ -93,6 +93,23 @@ static void a_session_waits_for_what_it_was_told_once(void **state)
     assert_int_equal(fetch(s).error, KAFKA_INVALID_FETCH_SESSION_EPOCH);
 }
 
+/* The older one has no field in which to say that a log has diverged. */
+static void a_session_goes_on_in_an_older_version(void **state)
+{
+    struct scene *s = *state;
+    want(s, s->full, 7)->last_fetched_epoch = 0;
+    s->topics[0].name = slice_of_text("full");
+    s->q.session_epoch = 0;
+    s->version = 12;
+    struct seen seen = fetch(s);
+    assert_true(seen.has_diverged);
+    s->q.topics.n = 0;
+    s->q.session_id = seen.session;
+    s->q.session_epoch = 1;
+    s->version = 11;
+    assert_int_equal(fetch(s).errors[0], KAFKA_OFFSET_OUT_OF_RANGE);
+}
+
 /* With each batch that comes it looks again at all that there are: that must not use up its memory. */
 static void many_small_batches_are_there_when_the_wait_is_over(void **state)
 {
@@ -330,6 +347,7 @@ int main(void)
         TEST(who_asks_for_nothing_is_answered_at_once),
         TEST(a_topic_that_is_gone_lets_the_others_wait),
         TEST(a_session_waits_for_what_it_was_told_once),
+        TEST(a_session_goes_on_in_an_older_version),
         TEST(many_small_batches_are_there_when_the_wait_is_over),
         TEST(what_is_written_while_another_partition_is_read_ends_the_wait),
         TEST(a_topic_may_go_while_another_is_read),
