@@ -118,6 +118,7 @@ static void count_topic(struct lag *l, const struct ledger_group *g, const struc
     for (uint32_t i = 0; i < t->offsets_n; i++) {
         const struct ledger_offset *o = &t->offsets[i];
         if (!uuid_is_zero(o->topic_id) && !uuid_equal(o->topic_id, known->topic_id)) continue;
+        if (o->offset < 0) continue; /* clients may commit anything; that is no position */
         int64_t end = ends_of(l->ends, known, o->partition);
         is_known |= end >= 0;
         if (end > o->offset) records += end - o->offset;

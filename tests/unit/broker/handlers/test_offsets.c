@@ -840,6 +840,18 @@ static void a_thousand_consumer_groups_have_their_own_lag_and_the_rest_is_other(
     assert_int_equal(lag_lines(s, at, "", &all), LAG_NAMES_MAX + 1);
 }
 
+static void an_offset_below_zero_has_no_lag(void **state)
+{
+    struct scene *s = *state;
+    int64_t lag;
+    int at = find(s, "g", 4, 0);
+    assert_int_equal(commit(s, at, 8, a_commit(s, "g", 0, INT64_MIN)), 0);
+    assert_int_equal(commit(s, at, 8, a_commit(s, "g", 1, 0)), 0);
+    flotilla_run(s->f, 30000);
+    assert_int_equal(lag_lines(s, at, "", &lag), 1);
+    assert_int_equal(lag, 0);
+}
+
 /* It may have been deposed, and somebody else have taken newer commits. */
 static void a_coordinator_that_hears_nobody_hands_out_no_offset(void **state)
 {
@@ -909,6 +921,7 @@ int main(void)
         TEST(a_topic_made_again_has_no_offsets),
         TEST(a_topic_that_is_newer_than_the_coordinators_image_has_its_offsets),
         TEST(lag_is_counted_wherever_the_partitions_lie),
+        TEST(an_offset_below_zero_has_no_lag),
         TEST(a_thousand_consumer_groups_have_their_own_lag_and_the_rest_is_other),
         TEST(who_is_named_as_coordinator_serves_already),
         TEST(a_new_coordinator_has_what_was_committed),
