@@ -35,6 +35,17 @@ static void write_birth(struct applying *a, const struct metadata_command_found 
     a->s->facts.feature_level = x->feature_level;
 }
 
+/* Each its own, with room above for those who are added. */
+static bool have_replica_ids(const struct controller_member_array *all)
+{
+    for (uint32_t i = 0; i < all->n; i++) {
+        if (all->at[i].replica_id > INT64_MAX / 2) return false;
+        for (uint32_t j = 0; j < i; j++)
+            if (all->at[i].replica_id == all->at[j].replica_id) return false;
+    }
+    return true;
+}
+
 void apply_found(struct applying *a, const struct metadata_command_found *x)
 {
     if (!uuid_is_zero(a->s->facts.cluster_id)) {
@@ -42,9 +53,10 @@ void apply_found(struct applying *a, const struct metadata_command_found *x)
         return;
     }
     if (uuid_is_zero(x->cluster_id) || x->controllers.n < 1 ||
-        x->controllers.n > LIMIT_CONTROLLERS) {
+        x->controllers.n > LIMIT_CONTROLLERS || !have_replica_ids(&x->controllers)) {
         reject(a, STATUS_INVALID, KAFKA_INVALID_REQUEST,
-               "A cluster has an id and 1 to %d controllers.", LIMIT_CONTROLLERS);
+               "A cluster has an id and 1 to %d controllers, each with a replica id of its own.",
+               LIMIT_CONTROLLERS);
         return;
     }
     write_birth(a, x);

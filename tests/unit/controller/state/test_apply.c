@@ -95,6 +95,17 @@ static void a_cluster_is_founded_once(void **state)
     fixture_close(&f);
 }
 
+static void founders_with_one_replica_id_are_rejected(void **state)
+{
+    struct fixture f;
+    fixture_init(&f);
+    struct metadata_command c = found_command(&f.arena);
+    c.found.controllers.at[2].replica_id = c.found.controllers.at[0].replica_id;
+    assert_int_equal(apply(&f, &c), STATUS_INVALID);
+    assert_int_equal(found(&f), STATUS_OK);
+    fixture_close(&f);
+}
+
 /* ---- topics ---- */
 
 static void a_topic_gets_ids_from_counters_that_never_go_back(void **state)
@@ -843,6 +854,7 @@ int main(void)
         cmocka_unit_test(bytes_that_are_no_command_are_not_skipped),
         cmocka_unit_test(entries_without_a_command_move_the_index_too),
         cmocka_unit_test(a_cluster_is_founded_once),
+        cmocka_unit_test(founders_with_one_replica_id_are_rejected),
         cmocka_unit_test(a_topic_gets_ids_from_counters_that_never_go_back),
         cmocka_unit_test(names_follow_kafkas_rules),
         cmocka_unit_test(a_name_is_taken_until_its_deletion_is_finished),
