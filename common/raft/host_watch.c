@@ -6,13 +6,15 @@
  * 2 5 s without an answer    every leadership here moves away
  * 3 30 s                     the process ends: what was promised may never be durable
  *
- * A sync of records that is late is said, and moves nothing. */
+ * A sync of records that is late is said, and moves nothing. A read that has not come back after 10 s moves
+ * the leadership of its log alone. */
 #include <inttypes.h>
 
 #include "common/raft/host_private.h"
 #include "common/raft/replica_private.h"
 
 enum { WATCH_MS = 1000, MOVE_AWAY_MS = 5000, END_MS = 30000, TRANSFER_MS = 3000 };
+enum { READ_MS = 10000 }; /* well within the 30 s after which clients give a Fetch up */
 
 static void on_watch(struct env_timer *t);
 
@@ -40,6 +42,21 @@ static void look_at_records(struct host *h)
     h->is_sync_late = age_ms > MOVE_AWAY_MS;
 }
 
+/* A disk may write on while it tries one sector again and again. Readers come to the leader alone, and the
+ * others have the same records. Not more often than every READ_MS: their disks may be no better. */
+static void look_at_reads(struct replica *r)
+{
+    uint64_t now_ms = env_now_ms(r->host->env);
+    uint64_t age_ms = replica_log(r) != NULL ? rlog_read_age_ms(r->log) : 0;
+    if (age_ms <= READ_MS || now_ms - r->late_read_ms < READ_MS) return;
+    r->late_read_ms = now_ms;
+    TRACE_WARN(r->host->env->trace,
+               "replica=%s a read of %s has been running for %" PRIu64
+               " ms, leadership moves if another voter is heard",
+               r->name, r->spec.folder, age_ms);
+    replica_step_aside(r);
+}
+
 static void on_watch(struct env_timer *t)
 {
     struct host *h = CONTAINER_OF(t, struct host, watch_timer);
@@ -47,6 +64,8 @@ static void on_watch(struct env_timer *t)
     env_timer_start(h->env, t, WATCH_MS, on_watch);
     hard_state_probe(h->shard.hard_state);
     look_at_records(h);
+    LIST_FOR_EACH(it, &h->leaders)
+    look_at_reads(LIST_ENTRY(it, struct replica, leading));
     if (age_ms > END_MS)
         env_fatal(h->env, "disk of %s: a sync has been running for %" PRIu64 " ms",
                   h->options.data_folder, age_ms);

@@ -140,6 +140,7 @@ struct replica {
     uint64_t asked_ms;     /* candidate: when it asked for votes */
     uint32_t votes_ms;     /* so long it waits for them beyond its election timeout */
     bool vote_is_split;    /* another one has asked in the same term */
+    uint64_t late_read_ms; /* when it last stepped aside for a read that hangs */
 
     struct list proposals; /* rising index */
     struct confirms confirms;

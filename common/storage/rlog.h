@@ -239,6 +239,8 @@ struct rlog_read {
  * callback comes. */
 bool rlog_read_start(struct rlog *l, struct rlog_read *op);
 void rlog_read_close(struct rlog_read *op);
+/* How long the oldest read has been waiting for the disk; 0: none is. Those from_disk have time. */
+uint64_t rlog_read_age_ms(const struct rlog *l);
 
 /* The first entry whose largest timestamp is >= timestamp_ms, or the one with the largest timestamp
  * of all (timestamp_ms == INT64_MAX), among entries with records in [from_offset, to_index]. */

@@ -204,7 +204,8 @@ struct read_job {
     struct list node; /* rlog.reads */
     struct segment *segment;
     uint64_t cut_generation;
-    uint64_t cut_low; /* lowest index cut off meanwhile; UINT64_MAX = none */
+    uint64_t awaited_ms; /* since when a reader waits for the segment; 0 = none does */
+    uint64_t cut_low;    /* lowest index cut off meanwhile; UINT64_MAX = none */
     struct env_job job;
     struct env_deferred later; /* an answer that needed no job: never from inside the start */
     void (*free)(struct read_job *job);

@@ -47,6 +47,7 @@ static void read_answer(struct read_run *run);
 void rlog_read_job_begin(struct rlog *l, struct read_job *job, void (*free)(struct read_job *job))
 {
     job->free = free;
+    job->awaited_ms = 0;
     job->cut_low = UINT64_MAX;
     job->cut_generation = l->cut_generation;
     list_init(&job->node);
@@ -65,6 +66,7 @@ void rlog_read_job_unpin(struct rlog *l, struct read_job *job)
     ASSERT(job->segment->pins > 0);
     job->segment->pins--;
     job->segment = NULL;
+    job->awaited_ms = 0;
     rlog_dirty(l); /* a cut or an unlink may have waited for it */
 }
 
@@ -100,6 +102,17 @@ bool rlog_reads_older_than_cut(const struct rlog *l)
         if (job->segment != NULL && job->cut_generation < l->cut_generation) return true;
     }
     return false;
+}
+
+uint64_t rlog_read_age_ms(const struct rlog *l)
+{
+    uint64_t now_ms = env_now_ms(l->env), oldest_ms = now_ms;
+    LIST_FOR_EACH(node, &l->reads)
+    {
+        const struct read_job *job = LIST_ENTRY(node, struct read_job, node);
+        if (job->awaited_ms != 0 && job->awaited_ms < oldest_ms) oldest_ms = job->awaited_ms;
+    }
+    return now_ms - oldest_ms;
 }
 
 void rlog_tell_damage(struct rlog *l, struct rlog_range where)
@@ -349,6 +362,7 @@ static void read_next(struct read_run *run)
     run->view = rlog_view(l, s);
     expect_bytes(run, run->bytes_max < s->size_bytes ? run->bytes_max : (size_t)s->size_bytes);
     rlog_read_job_pin(l, &run->base, s);
+    if (!run->op->from_disk) run->base.awaited_ms = env_now_ms(l->env);
     env_spawn(l->env, &run->base.job, run->op->from_disk ? ENV_JOB_IDLE : ENV_JOB_READ, read_work,
               read_done);
 }

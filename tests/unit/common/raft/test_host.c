@@ -394,6 +394,23 @@ static void a_disk_that_syncs_votes_and_no_records_is_named(void **state)
     raft_cluster_free(c);
 }
 
+static void a_leader_whose_read_hangs_lets_another_feed_who_is_behind(void **state)
+{
+    struct cluster *c = given(39, (struct cluster_opts){ .voters = 3, .tail_bytes = KIB(1) });
+    uint64_t leader = then_somebody_leads(c), behind = other_than(leader, 0);
+    int node = cluster_node_of(c, leader);
+    cluster_isolate(c, cluster_node_of(c, behind));
+    assert_true(cluster_write(c, leader, 60, 300));
+    cluster_run(c, 1500); /* memory lets go */
+    sim_disk_fail_next(cluster_disk(c, node), SIM_OP_READ, "*.log", 1, SIM_FAULT_HANG, 60000);
+    cluster_heal_all(c);
+    assert_in_range(until_next_leader(c, leader, 20000), 10000, 12000);
+    then_all_is_even(c);
+    assert_int_equal(sim_process_trace_count(cluster_process(c, node), "a read of"), 1);
+    cluster_run(c, 60000);
+    raft_cluster_free(c);
+}
+
 static void a_disk_that_hangs_for_ever_ends_the_process(void **state)
 {
     struct cluster *c = given(19, (struct cluster_opts){ .voters = 3, .may_die = true });
@@ -834,6 +851,7 @@ int main(void)
         cmocka_unit_test(a_leader_whose_disk_hangs_gives_its_leadership_away),
         cmocka_unit_test(a_split_vote_is_followed_soon_by_one_that_is_not),
         cmocka_unit_test(a_slow_disk_moves_nothing),
+        cmocka_unit_test(a_leader_whose_read_hangs_lets_another_feed_who_is_behind),
         cmocka_unit_test(a_slow_disk_elects_though_a_vote_takes_longer_than_a_candidate_waits),
         cmocka_unit_test(a_disk_that_syncs_votes_and_no_records_is_named),
         cmocka_unit_test(a_disk_that_hangs_for_ever_ends_the_process),
