@@ -15,6 +15,7 @@
 #include "tests/unit/common/storage/fixture.h"
 
 enum { QUICK_STEPS = 60, QUICK_OUTCOMES = 64 };
+enum { SEGMENTS_MAX = 16 }; /* of a compacted log: each outcome copies and opens them all */
 
 /* The disk as it was before an operation, and what had been told by then. */
 struct moment {
@@ -37,7 +38,7 @@ struct life {
     uint64_t released;
     uint64_t era; /* another one after each cut: then other logs are right */
     size_t outcomes_max;
-    bool compacts; /* else old segments are dropped */
+    bool compacts; /* old segments, before it drops them */
     uint64_t moments_n, outcomes_n, states_n;
 };
 
@@ -211,7 +212,10 @@ static void some_checkpoint(struct life *l)
     uint64_t x = w->durable - draw(l, w->durable - low < 4 ? w->durable - low : 4);
     char name[40] = "";
     release_to(w, l->released = x);
-    uint64_t drop_below = l->compacts ? 0 : x - draw(l, x - BASE < 9 ? x - BASE : 9);
+    size_t segments;
+    free(rlog_all_segments(w->log, &segments));
+    uint64_t drop_below =
+        l->compacts && segments <= SEGMENTS_MAX ? 0 : x - draw(l, x - BASE < 9 ? x - BASE : 9);
     if (draw(l, 2) == 0 && write_state(w, x)) snprintf(name, sizeof name, "state-%d", (int)x);
     assert_int_equal(checkpoint(w, x, drop_below, name), STATUS_OK);
 }
