@@ -117,7 +117,8 @@
     X(94, REVOCATION_FOR_EVER, "a member that does not let go keeps the others waiting for ever")  \
     X(95, FAILED_STORE_FORGOTTEN, "what could not be stored is never stored")                      \
     X(96, NO_LIMIT_IS_A_SIZE, "retention takes -1, no limit, for a number of bytes")               \
-    X(97, FUTURE_TAKEN, "a client writes records of a far future, which retention never reaches")
+    X(97, FUTURE_TAKEN, "a client writes records of a far future, which retention never reaches")  \
+    X(98, RETENTION_TAKES_MORE, "retention leaves a log smaller than retention.bytes")
 
 enum mutation {
 #define X(number, name, wrong) MUTATION_##name = (number),

@@ -117,6 +117,7 @@ void kafka_free(struct kafka *k)
     kafka_readers_free(k);
     kafka_writers_free(k);
     ASSERT(sim_process_exit(k->process) == 0);
+    free(k->producer_ids);
     free(k);
 }
 
@@ -504,6 +505,17 @@ void kafka_init_producer_encode(struct writer *w, int16_t version)
     init_producer_id_request_encode(w, version, &q);
 }
 
+/* P4: of two producers with one id, the batches of one are taken for repeats of the other's. */
+static void no_producer_id_is_given_twice(struct kafka *k, int64_t id)
+{
+    for (size_t i = 0; i < k->producer_ids_n; i++)
+        if (k->producer_ids[i] == id)
+            kafka_fail(k, "producer id %lld is given twice", (long long)id);
+    k->producer_ids = reallocarray(k->producer_ids, k->producer_ids_n + 1, sizeof id);
+    ASSERT(k->producer_ids != NULL);
+    k->producer_ids[k->producer_ids_n++] = id;
+}
+
 int16_t kafka_init_producer_read(struct kafka *k, struct reader *body, int16_t version,
                                  int64_t *producer_id, int16_t *epoch)
 {
@@ -512,6 +524,7 @@ int16_t kafka_init_producer_read(struct kafka *k, struct reader *body, int16_t v
     arena_init(&arena, KIB(64));
     init_producer_id_response_decode(body, version, &arena, &a);
     if (reader_done(body) != STATUS_OK) kafka_fail(k, "InitProducerId does not decode");
+    if (a.error_code == 0) no_producer_id_is_given_twice(k, a.producer_id);
     arena_close(&arena);
     *producer_id = a.producer_id;
     *epoch = a.producer_epoch;

@@ -25,6 +25,8 @@ struct kafka {
     struct list writers, readers;
     size_t closing;
     uint64_t unanswered;
+    int64_t *producer_ids; /* that it was given */
+    size_t producer_ids_n;
     void (*on_acked)(void *arg, const struct kafka_writer *w, uint64_t value);
     void *on_acked_arg;
     bool is_ending;

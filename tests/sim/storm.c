@@ -19,7 +19,7 @@ enum { ORDER_MS = 20000, WARM_MS = 500 };
 /* The weather is first: when it is calm, nothing is broken any more. */
 static const struct storm_part *const parts[] = { &weather_part,   &people_part, &rot_part,
                                                   &strangers_part, &crew_part,   &keys_part,
-                                                  &ends_part };
+                                                  &ends_part,      &ghost_part };
 enum { PARTS = sizeof parts / sizeof *parts };
 
 const struct verbs *storm_verbs(size_t *n)
@@ -270,6 +270,7 @@ static void judge(struct storm *s)
             if (i % STORM_PARTITIONS == p) here[n++] = s->writers[i];
         storm_judge_log(s, STORM_TOPIC, p, here, n, p == 0 ? s->reader : NULL);
     }
+    if (kafka_init_producer(s->k, ORDER_MS) < 0) storm_fail(s, "a new producer gets no id");
     for (int i = 0; i < PARTS; i++)
         if (parts[i]->judge != NULL) parts[i]->judge(s);
     if (!flotilla_run_until(s->f, metadata_is_even, s, ORDER_MS))

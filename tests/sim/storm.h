@@ -22,6 +22,7 @@ struct strangers;
 struct rot;
 struct crew;
 struct ends;
+struct ghost;
 
 enum { STORM_PARTITIONS = 3, STORM_WRITERS = 4, STORM_CALM_MS = 120000 };
 #define STORM_TOPIC "orders"
@@ -47,6 +48,7 @@ struct storm {
     int revenant; /* runs with an old copy of its folder, of which nothing is asked; 0: nobody */
     struct crew *crew; /* NULL: this night has no consumer group */
     struct ends *ends;
+    struct ghost *ghost;
 };
 
 struct storm_part {
@@ -58,7 +60,7 @@ struct storm_part {
     void (*end)(struct storm *s);
 };
 extern const struct storm_part weather_part, people_part, rot_part, strangers_part, crew_part,
-    keys_part, ends_part;
+    keys_part, ends_part, ghost_part;
 
 /* What can happen in a storm. */
 const struct verbs *storm_verbs(size_t *n);

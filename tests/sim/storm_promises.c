@@ -56,7 +56,7 @@ struct known_replica {
     struct replica_life {
         uint64_t raft_group, replica_id, incarnation;
     } key;
-    uint64_t high_watermark, applied_index, last_index;
+    uint64_t high_watermark, log_start_offset, applied_index, last_index;
     uint32_t last_term, serving_term;
     uint64_t durable_index;
     bool has_begun;
@@ -84,7 +84,7 @@ struct seen_now {
     struct rlog *log;
     const char *folder;
     struct replica_facts facts;
-    uint64_t high_watermark;  /* of a partition */
+    uint64_t high_watermark, log_start_offset; /* of a partition */
     uint64_t vote_term, vote; /* as raft has them, on disk or not yet; 0: it has not begun */
     struct known_replica *known;
     bool is_news; /* something is not as it was at the look before */
@@ -238,6 +238,16 @@ static void equal_entries_are_equal_everywhere(struct promises *p, const struct 
                x->facts.id.raft_group, e->index, e->term);
 }
 
+/* P11 */
+static void no_records_follow_the_closing(struct promises *p, const struct seen_now *x,
+                                          const struct entry *e)
+{
+    struct entry before;
+    if (e->count > 0 && rlog_entry(x->log, e->index - 1, &before) == STATUS_OK &&
+        before.type == ENTRY_CLOSING)
+        BROKEN(p, "records behind the end of a deleted topic: %s", x->folder);
+}
+
 static void look_at_new_entries(struct promises *p, const struct seen_now *x,
                                 struct known_replica *k)
 {
@@ -246,7 +256,9 @@ static void look_at_new_entries(struct promises *p, const struct seen_now *x,
         from = x->facts.applied_index; /* it was cut */
     for (uint64_t i = from + 1; i <= x->facts.last_index; i++) {
         struct entry e;
-        if (rlog_entry(x->log, i, &e) == STATUS_OK) equal_entries_are_equal_everywhere(p, x, &e);
+        if (rlog_entry(x->log, i, &e) != STATUS_OK) continue;
+        equal_entries_are_equal_everywhere(p, x, &e);
+        no_records_follow_the_closing(p, x, &e);
     }
     k->last_index = x->facts.last_index;
     k->last_term = rlog_term(x->log, k->last_index);
@@ -296,6 +308,27 @@ static void the_high_watermark_never_falls(struct promises *p, const struct seen
         BROKEN(p, "a high watermark falls: %" PRIu64 " after %" PRIu64, x->high_watermark,
                k->high_watermark);
     k->high_watermark = x->high_watermark;
+}
+
+/* P1: records leave a log by an entry that is applied, and only as many as are beyond its retention. Whole
+ * segments are counted, and those of followers end elsewhere; raft's own entries may stand on either side. */
+static void retention_takes_only_what_is_due(struct promises *p, const struct seen_now *x,
+                                             struct known_replica *k)
+{
+    enum { SLACK_BYTES = 1024 };
+    bool has_moved = x->log_start_offset > k->log_start_offset;
+    k->log_start_offset = x->log_start_offset;
+    if (!has_moved || !x->facts.serving) return;
+    if (x->facts.applied_index == k->applied_index)
+        BROKEN(p, "a log start moves, and nothing was committed: %s", x->folder);
+    size_t n;
+    uint64_t left_bytes = 0;
+    struct rlog_segment_facts *all = rlog_all_segments(x->log, &n);
+    for (size_t i = 0; i < n; i++)
+        if (all[i].offset_end > x->log_start_offset) left_bytes += all[i].size_bytes;
+    free(all);
+    if (left_bytes + SLACK_BYTES < KIB(scenario_setting(p->s->scenario, SETTING_keep_kib)))
+        BROKEN(p, "retention takes too much: %s has %" PRIu64 " bytes left", x->folder, left_bytes);
 }
 
 /* I9, P1: a leader counts a follower's entries when they are durable there. */
@@ -361,6 +394,7 @@ static void judge_replica(struct promises *p, const struct seen_now *x)
     leaders_count_only_what_is_durable(p, x);
     who_leads_was_elected_and_alone(p, x);
     look_at_new_entries(p, x, x->known);
+    retention_takes_only_what_is_due(p, x, x->known);
     what_is_committed_never_changes(p, x, x->known);
     who_serves_has_all_that_was_committed(p, x, x->known);
     members_change_one_step_at_a_time(p, x);
@@ -475,7 +509,7 @@ static void no_folder_goes_without_a_tombstone(struct promises *p)
 
 /* ---- looking ---- */
 
-static void see(struct promises *p, int node, struct replica *r, uint64_t high_watermark)
+static void see(struct promises *p, int node, struct replica *r, const struct partition *partition)
 {
     struct seen_process *s = &p->seen[node];
     if (r == NULL) return;
@@ -486,7 +520,8 @@ static void see(struct promises *p, int node, struct replica *r, uint64_t high_w
     x->folder = replica_spec_of(r)->folder;
     x->vote_term = r->raft_is_up ? raft_current_term(&r->raft) : 0;
     x->vote = r->raft_is_up ? raft_voted_for(&r->raft) : 0;
-    x->high_watermark = high_watermark;
+    x->high_watermark = partition != NULL ? partition->high_watermark : 0;
+    x->log_start_offset = partition != NULL ? partition->log_start_offset : 0;
     replica_facts(r, &x->facts);
     x->known = replica_of(p, x);
     x->is_news = memcmp(&x->known->facts, &x->facts, sizeof x->facts) != 0;
@@ -496,7 +531,7 @@ static void see(struct promises *p, int node, struct replica *r, uint64_t high_w
 static void see_partition(void *arg, struct partition *partition)
 {
     struct promises *p = arg;
-    see(p, p->at_node, partition_replica(partition), partition_high_watermark(partition));
+    see(p, p->at_node, partition_replica(partition), partition);
 }
 
 static void see_process(struct promises *p, int node)
@@ -513,7 +548,7 @@ static void see_process(struct promises *p, int node)
     s->runs = runs;
     s->n = 0;
     p->at_node = node;
-    if (is_there && c != NULL) see(p, node, metadata_group_replica(c->metadata), 0);
+    if (is_there && c != NULL) see(p, node, metadata_group_replica(c->metadata), NULL);
     if (is_there && b != NULL) catalog_each(b->catalog, see_partition, p);
 }
 
