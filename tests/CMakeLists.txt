@@ -4,6 +4,7 @@
 #   fuzz/fuzz_x.c             program fuzz_x, corpus in fuzz/corpus/x/; a slow one says /* runs: 200 */
 #   bench|clients|faults/x.c  program bench_x, clients_x, faults_x: tools of scripts, no tests of ctest
 #   lib/*.c, sim/*.c          helpers: libraries testlib and sim
+#   fuzz/x.c                  helpers of fuzz targets: library inventor
 #   ../examples/x.c           program x
 # A file that needs another library says so in one comment line:   /* links: control rdkafka */
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
@@ -78,6 +79,17 @@ foreach(test ${sim_tests})
     add_test(NAME sim/${name} COMMAND sim_${name} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
     set_tests_properties(sim/${name} PROPERTIES LABELS "sim;slow" TIMEOUT ${hangs_s} ENVIRONMENT "${test_environment}")
 endforeach()
+
+add_custom_command(OUTPUT shapes.c
+                   COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/shapes.py shapes.c ${schemas}
+                   DEPENDS fuzz/shapes.py ${generate_parts} ${schemas} ${PROJECT_SOURCE_DIR}/common/config/topic.c
+                   VERBATIM)
+flotilla_library(inventor DIR tests/fuzz NOT "^(fuzz_|driver)" SOURCES shapes.c LIBS proto compress)
+if(FLOTILLA_FUZZ) # the product's branches lead the fuzzer, not those of the world around it
+    foreach(helper testlib sim inventor)
+        target_compile_options(${helper} PRIVATE -fno-sanitize=fuzzer-no-link)
+    endforeach()
+endif()
 
 file(GLOB fuzz_targets CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/fuzz fuzz/fuzz_*.c)
 foreach(target ${fuzz_targets})

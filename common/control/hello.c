@@ -14,7 +14,7 @@
 
 static void on_answer(struct call *c, enum status result, struct reader *body);
 
-static struct greeting_facts say(const struct identity *self)
+struct greeting_facts hello_facts(const struct identity *self)
 {
     struct greeting_facts me;
     greeting_facts_init(&me);
@@ -49,7 +49,7 @@ static void encode(struct hello *h, struct link *k, struct writer *w)
 {
     struct hello_request q;
     hello_request_init(&q);
-    q.me = say(h->self);
+    q.me = hello_facts(h->self);
     q.host = slice_of_text(h->self->host);
     q.port = h->self->port;
     h->err = (struct err){ { 0 } };
@@ -124,7 +124,7 @@ static void answer(struct request *take_r, const struct identity *self, enum sta
     hello_response_init(&a);
     a.error_code = error_code;
     a.error_message = slice_of_text(text);
-    a.me = say(self);
+    a.me = hello_facts(self);
     struct writer w;
     request_count_error(take_r, error_code);
     request_begin_answer(take_r, &w);

@@ -25,6 +25,8 @@ struct hello {
 };
 
 struct greeting_facts;
+/* What this process says of itself. */
+struct greeting_facts hello_facts(const struct identity *self);
 struct greeting greeting_of(const struct greeting_facts *facts);
 
 /* From on_connected of a link (state HELLO). */

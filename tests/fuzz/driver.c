@@ -17,6 +17,9 @@
 #include <unistd.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+/* Of a target whose inputs are no plain bytes. */
+__attribute__((weak)) size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t size_max,
+                                                     unsigned seed);
 #if defined(__SANITIZE_ADDRESS__)
 void __asan_set_death_callback(void (*callback)(void));
 const char *__asan_default_options(void);
@@ -191,7 +194,11 @@ static void run_mutations(uint64_t runs, uint64_t seed)
         struct input in = { scratch,
                             from->size < MUTATED_BYTES_MAX ? from->size : MUTATED_BYTES_MAX };
         if (in.size) memcpy(scratch, from->bytes, in.size);
-        for (size_t n = 1 + below(&state, 4); n > 0; n--) mutate(&in, &state);
+        if (LLVMFuzzerCustomMutator != NULL)
+            in.size = LLVMFuzzerCustomMutator(scratch, in.size, MUTATED_BYTES_MAX,
+                                              (unsigned)next(&state));
+        else
+            for (size_t n = 1 + below(&state, 4); n > 0; n--) mutate(&in, &state);
         run(in);
     }
     free(scratch);

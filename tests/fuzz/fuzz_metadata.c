@@ -1,19 +1,22 @@
-/* links: controller sim */
-/* runs: 100 */
+/* links: inventor controller sim */
+/* runs: 20 */
 /* fuzz_metadata -- the controllers' state machine: whatever commands are committed, in whatever order, each is
  * applied or rejected, alike on every controller, and what comes of it can be planned from and told to
  * brokers.
- * input   commands, each a length u16 (little-endian) and the bytes of a metadata_command */
+ * input   a script: names of commands */
 #include <stdlib.h>
 
 #include "common/base/assert.h"
 #include "controller/state/apply.h"
 #include "controller/state/image.h"
 #include "controller/state/query_wanted.h"
-#include "proto/wire.h"
+#include "proto/gen/metadata_commands.h"
+#include "tests/fuzz/codec_check.h"
+#include "tests/fuzz/inventor.h"
+#include "tests/fuzz/script.h"
 #include "tests/sim/env_sim.h"
 
-enum { ENTRY_MAGIC = 0x464c4d43, ENTRY_VERSION = 1, COMMANDS_MAX = 64, ACTIONS_MAX = 64 };
+enum { ACTIONS_MAX = 64 };
 
 struct controller_alone {
     struct sim_single s;
@@ -28,34 +31,37 @@ static void begin_call(void *arg)
     ASSERT(store_open(c->s.env, "data/metadata.db", &c->store, &err) == STATUS_OK);
 }
 
-static struct buf *entry_of(struct slice command)
+/* Their numbers count from 1. */
+const char *script_verb(size_t i)
 {
-    struct writer w;
-    writer_init(&w, NULL);
-    write_uint32(&w, ENTRY_MAGIC);
-    write_uint16(&w, ENTRY_VERSION);
-    write_raw(&w, command);
-    struct buf *b = writer_finish_buf(&w);
-    ASSERT(b != NULL);
-    return b;
+    const char *name = metadata_command_kind_text((enum metadata_command_kind)(i + 1));
+    return strcmp(name, "unknown") != 0 ? name : NULL;
 }
 
-/* A controller that does not understand a command stops there. */
-static void apply_all(struct store *s, struct slice input)
+static struct buf *entry_of(struct inventor *v, const struct script_line *line)
 {
-    enum status status = STATUS_OK;
-    for (uint64_t index = 1; input.n >= 2 && index <= COMMANDS_MAX && status == STATUS_OK;
-         index++) {
-        size_t n = input.at[0] + 256u * input.at[1];
-        if (n > input.n - 2) n = input.n - 2;
-        struct buf *entry = entry_of(slice_of(input.at + 2, n));
+    const struct message_type *type = message_type_find("metadata_command");
+    inventor_begin(v, line->seed, 0);
+    const struct metadata_command *command =
+        inventor_make(v, type, type->version_max, (int)line->verb + 1);
+    inventor_print(type, type->version_max, command);
+    return codec_encode(message_type_find("metadata_entry"), type->version_max,
+                        &(struct metadata_entry){ *command });
+}
+
+static void apply_all(struct store *s, const struct script *script)
+{
+    struct inventor *v = inventor_new();
+    for (size_t i = 0; i < script->n; i++) {
+        struct buf *entry = entry_of(v, &script->lines[i]);
         struct apply_result result;
-        status = apply_command(s, index, 1, buf_slice(entry), &result);
-        ASSERT(status != STATUS_DISK_FULL);
-        ASSERT(status != STATUS_OK || (result.status == STATUS_OK) == (result.text[0] == '\0'));
+        enum status status = apply_command(s, i + 1, 1, buf_slice(entry), &result);
         buf_unref(entry);
-        input = slice_of(input.at + 2 + n, input.n - 2 - n);
+        if (status == STATUS_UNSUPPORTED_VERSION) break; /* a feature level of later programs */
+        ASSERT(status == STATUS_OK);
+        ASSERT((result.status == STATUS_OK) == (result.text[0] == '\0'));
     }
+    inventor_free(v);
 }
 
 static void look(struct store *s)
@@ -79,10 +85,12 @@ static void look(struct store *s)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     uint64_t hashes[2];
+    struct script script;
+    script_read(&script, slice_of(data, size));
     for (uint64_t i = 0; i < 2; i++) {
         struct controller_alone c = { .s = sim_single_new(i + 1, NULL, NULL) };
         ASSERT(sim_process_call(c.s.process, begin_call, &c));
-        apply_all(c.store, slice_of(data, size));
+        apply_all(c.store, &script);
         hashes[i] = store_hash(c.store);
         if (i == 0) look(c.store);
         store_close(c.store);

@@ -42,20 +42,25 @@ def in_other_worlds(lines):
     return [[*lines[:world], f"world {n}", *lines[world + 1:]] for n in range(1, WORLDS + 1)]
 
 
+def fewest(pool, fails, why, lines, jobs):
+    """So that none can be left out."""
+    parts = 2
+    while True:
+        less = first_that(pool, fails, why, without(lines, parts), jobs)
+        if less is not None:
+            lines, parts = less, max(2, parts - 1)
+        elif parts < len(lines):
+            parts = min(len(lines), 2 * parts)
+        else:
+            return lines
+
+
 def shrink(lines, fails, jobs):
     why = fails(lines)
     if why is None:
         return None, None, 0
     with concurrent.futures.ThreadPoolExecutor(jobs) as pool:
-        parts = 2
-        while True:
-            less = first_that(pool, fails, why, without(lines, parts), jobs)
-            if less is not None:
-                lines, parts = less, max(2, parts - 1)
-            elif parts < len(lines):
-                parts = min(len(lines), 2 * parts)
-            else:
-                break
+        lines = fewest(pool, fails, why, lines, jobs)
         for _ in range(10):
             less = first_that(pool, fails, why, list(halved(lines)), jobs)
             if less is None:
