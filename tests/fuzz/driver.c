@@ -3,12 +3,14 @@
  *
  *   fuzz_x [-runs=N] [-seed=S] file-or-folder...
  *
+ * N bounds the mutations, and the files that have a hash for a name: a slow target has hundreds.
  * The mutations follow from the seed alone: a run that fails is repeated by its command line. The
  * input at work is kept in ./fuzz-last-<program> only when the target crashes (a signal or a
  * sanitizer's exit), which is the moment one wants it. */
 #include <dirent.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -40,6 +42,7 @@ struct input {
 
 struct corpus {
     struct input inputs[INPUTS_MAX];
+    bool is_found[INPUTS_MAX]; /* by libFuzzer, which names it by its SHA-1 */
     size_t n;
 };
 
@@ -92,6 +95,7 @@ static void add_file(const char *path)
     fclose(f);
     uint8_t *fit = realloc(in.bytes, in.size ? in.size : 1);
     in.bytes = fit ? fit : in.bytes;
+    corpus.is_found[corpus.n] = strspn(basename(path), "0123456789abcdef") == 40;
     corpus.inputs[corpus.n++] = in;
 }
 
@@ -184,6 +188,17 @@ static void mutate(struct input *in, uint64_t *state)
     }
 }
 
+static size_t run_corpus(uint64_t runs)
+{
+    size_t replayed = 0, found = 0;
+    for (size_t i = 0; i < corpus.n; i++) {
+        if (corpus.is_found[i] && runs != 0 && ++found > runs) continue;
+        run(corpus.inputs[i]);
+        replayed++;
+    }
+    return replayed;
+}
+
 static void run_mutations(uint64_t runs, uint64_t seed)
 {
     uint8_t *scratch = malloc(MUTATED_BYTES_MAX);
@@ -229,9 +244,9 @@ int main(int argc, char **argv)
     signal(SIGFPE, on_signal);
 #endif
     alarm(300);
-    for (size_t i = 0; i < corpus.n; i++) run(corpus.inputs[i]);
+    size_t replayed = run_corpus(runs);
     run_mutations(runs, seed);
-    printf("%zu inputs, %ju mutations, seed %ju\n", corpus.n, runs, seed);
+    printf("%zu of %zu inputs, %ju mutations, seed %ju\n", replayed, corpus.n, runs, seed);
     for (size_t i = 0; i < corpus.n; i++) free(corpus.inputs[i].bytes);
     return 0;
 }

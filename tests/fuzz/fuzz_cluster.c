@@ -1,5 +1,5 @@
 /* links: inventor sim broker controller cli */
-/* runs: 10 */
+/* runs: 20 */
 /* fuzz_cluster -- a controller and its brokers on virtual time, and clients who ask what they like (P13).
  * input   a script: the name of an API, or a deed of the table below. With "three" in it there are three brokers;
  *         after "lie" our own APIs are called in the name of a process of the cluster
