@@ -1,6 +1,6 @@
 /* A step                                       and what else may be
  * 1 on_due      the log where it was: goes on  at its end, or gone: the next one by its id, as it is now
- *                                              no log has anything: looks again in a minute
+ *                                              no log has anything: looks again within a minute
  * 2 on_read     whole: behind it next time     damaged: named, and read again in ever smaller steps, so
  *                                              that only the damaged entry is passed over
  * 3 rest        as long as its share of all the bytes is of the whole time */
@@ -11,7 +11,7 @@
 
 #include "common/base/assert.h"
 
-enum { BEGIN_MS = 60000, REST_MIN_MS = 100, STRIDE_MAX = 1 << 16 };
+enum { IDLE_MS = 60000, REST_MIN_MS = 100, STRIDE_MAX = 1 << 16 };
 #define STEP_BYTES MIB(1)
 
 struct scrub {
@@ -29,6 +29,13 @@ struct scrub {
     struct scrub_facts facts;
 };
 
+/* After a start, and when there was nothing to read. */
+static uint64_t idle_ms(const struct scrub *s)
+{
+    if (s->every_ms < REST_MIN_MS) return REST_MIN_MS;
+    return s->every_ms < IDLE_MS ? s->every_ms : IDLE_MS;
+}
+
 static void on_due(struct env_timer *t);
 static void on_read(struct rlog_read *op, enum status result);
 
@@ -44,7 +51,7 @@ struct scrub *scrub_new(struct env *env, const struct catalog *catalog, uint64_t
     s->env = env;
     s->catalog = catalog;
     s->every_ms = every_ms;
-    if (every_ms > 0) rest(s, BEGIN_MS);
+    if (every_ms > 0) rest(s, idle_ms(s));
     return s;
 }
 
@@ -163,7 +170,7 @@ static void on_due(struct env_timer *t)
     struct rlog *log = this_log(s);
     if (log == NULL && next_log(s)) log = this_log(s);
     if (log == NULL) {
-        rest(s, BEGIN_MS);
+        rest(s, idle_ms(s));
         return;
     }
     uint64_t left = s->end_index - s->next_index + 1;
