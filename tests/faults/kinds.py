@@ -3,12 +3,13 @@
 After a round the harness heals: everything runs again, is as it should be, and records get through.
 What must not be is lost, doubled or forked records, and those the judge finds at the end of all rounds.
 """
+import os
 import subprocess
 import threading
 import time
 from cluster import TestCluster, build_bin, eventually, free_ports
 import kinds_machines
-from harness import Wrong
+from harness import PARTITIONS, Load, Wrong
 
 # ---- brokers ----------------------------------------------------------------------------------------
 
@@ -112,6 +113,53 @@ def twins(trial):
             twin.wait()
     if node.pid() != pid:
         raise Wrong(f"{node.name} ended because of its twin")
+
+
+def upkeep(trial):
+    """a broker loses its folder while other logs roll, are compacted, trimmed and read from disk"""
+    stage, loads = trial.stage, []
+    topics = {"compacted": ("cleanup.policy=compact", "compacted segments="), "trimmed": ("retention.ms=1000", "retention: trimmed")}
+
+    def said(words):
+        return sum(words in text for node in stage.brokers() for _, _, text in stage.log_lines(node.name))
+
+    try:
+        for name, (config, words) in topics.items():
+            before = said(words)
+            stage.insist("topic", "create", name, "--partitions", PARTITIONS, "--if-not-exists", "--config", config, "--config", "segment.ms=300")
+            loads.append(Load(stage.bootstrap, name, trial.folder / name, rate=500, linger_ms=0))
+            eventually(f"a log is {name}", lambda: said(words) > before, 90)
+        wipe_broker(trial)
+        trial.heal()
+        stage.flotilla("consume", "compacted")
+    finally:
+        for load in loads:
+            load.abandon()
+    for name in topics:
+        stage.drop_topic(name)
+
+
+def byte_at(path, position, flip=0):
+    with path.open("r+b", buffering=0) as file:
+        was = os.pread(file.fileno(), 1, position)[0]
+        if flip:
+            os.pwrite(file.fileno(), bytes([was ^ flip]), position)
+    return was
+
+
+def rot(trial):
+    """bits flip in the logs of two replicas of three, one running, one stopped: they are mended in place"""
+    trial.load.wait_more(3000)
+    prefix = f"{trial.stage.topic(trial.topic)['topic_id']}-{trial.any_partition()}-"
+    running, stopped = trial.dice.sample(trial.stage.brokers(), 2)
+    stopped.stop()
+    flipped = []
+    for node in running, stopped:
+        path, position = min(node.data.glob(f"partitions/{prefix}*/*.log")), trial.dice.randrange(8192)
+        flipped.append((path, position, byte_at(path, position, flip=1 << trial.dice.randrange(8))))
+    stopped.start()
+    for path, position, was in flipped:
+        eventually(f"byte {position} of {path} is mended", lambda: byte_at(path, position) == was, 90)
 
 
 # ---- controllers ------------------------------------------------------------------------------------
@@ -279,6 +327,8 @@ def forget(trial):
 
 
 # name: what is done, on what. chief: three rounds in tests/run. Kinds with equal stages share a cluster.
+BUSY = {"settings": ("brokers:scrub_every=1s", "brokers:log.retention.check.interval.ms=300ms", "brokers:log.cleaner.backoff.ms=300ms",
+                     "brokers:erase_grace=1s")}
 KINDS = {
     "leader": {"act": leader, "chief": True},
     "follower": {"act": follower, "chief": True},
@@ -289,6 +339,8 @@ KINDS = {
     "controller": {"act": controller, "chief": True},
     "wipe-controller": {"act": wipe_controller, "chief": True},
     "wipe-broker": {"act": wipe_broker, "chief": True},
+    "upkeep": {"act": upkeep, "stage": BUSY},
+    "rot": {"act": rot, "stage": BUSY},
     "chaos": {"act": chaos},
     "controllers": {"act": controllers, "chief": True, "stage": {"brokers": 5}},
     "birth": {"act": birth, "chief": True, "stage": None},
