@@ -495,7 +495,7 @@ static bool prev_committed(struct guard *g, struct raft_message *m)
         return false;
     uint64_t known = held - a->prev_log_index;
     unsigned skip = known < a->n_entries ? (unsigned)known : a->n_entries;
-    a->entries += skip;
+    if (skip > 0) a->entries += skip; /* a heartbeat has no array */
     a->n_entries -= skip;
     a->prev_log_index = held;
     a->prev_log_term = guard_term_at(g, held);
