@@ -43,7 +43,9 @@ def git(*words):
 
 
 def commit():
-    return git("describe", "--always", "--dirty", "--abbrev=12") or "unknown"
+    """What runs write themselves (results, their tables, corpora) does not make it dirty."""
+    changed = git("status", "--porcelain", "--", ".", ":!tests/results", ":!*.md", ":!tests/fuzz/corpus")
+    return (git("describe", "--always", "--abbrev=12") or "unknown") + ("-dirty" if changed else "")
 
 
 def served():
