@@ -228,11 +228,12 @@ static bool next_word(struct slice *list, struct slice *word)
 {
     while (list->n > 0 && (*list->at == ',' || *list->at == ' '))
         *list = slice_of(list->at + 1, list->n - 1);
+    if (list->n == 0) return false; /* it may be null */
     size_t n = 0;
     while (n < list->n && list->at[n] != ',' && list->at[n] != ' ') n++;
     *word = slice_of(list->at, n);
     *list = slice_of(list->at + n, list->n - n);
-    return n > 0;
+    return true;
 }
 
 static bool has_word(struct slice list, struct slice word)

@@ -183,6 +183,7 @@ static void do_append(struct world *w)
         a->entries = w->entries + done;
         a->n_entries = (unsigned)guard_split(a->entries, all - done);
         if (all == 0) a->n_entries = 0;
+        if (all == 0) a->entries = NULL; /* as a heartbeat comes */
         unsigned n = a->n_entries;
         effects(w, guard_receive(&w->guard, w->now, &m, &w->u));
         if (w->is_over || all == 0) return;
