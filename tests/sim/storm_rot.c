@@ -294,7 +294,7 @@ static const struct verb verbs[] = {
       false },
     { "unreadable", 5, { { ARGUMENT_NUMBER, 0, 2 } }, unreadable, false },
     { "lose-votes", 2, { { ARGUMENT_NONE, 0, 0 } }, lose_votes, true },
-    { "lose-end", 4, { { ARGUMENT_NONE, 0, 0 } }, lose_end, true },
+    { "lose-end", 6, { { ARGUMENT_NONE, 0, 0 } }, lose_end, true },
     { "lose-index", 2, { { ARGUMENT_NONE, 0, 0 } }, lose_index, true },
     { "old-copy", 9, { { ARGUMENT_MS, 200, 2000 }, { ARGUMENT_NUMBER, 0, 1 } }, old_copy, true },
 };
