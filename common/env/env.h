@@ -228,7 +228,7 @@ struct env_dial {
     struct env_address to;
     uint64_t timeout_ms; /* looking the name up included */
     /* result OK: the stream is the owner's. REFUSED, UNREACHABLE, TIMED_OUT, NOT_FOUND (no such
-     * name), CANCELED. */
+     * name), CLOSED (it was made, and reset at once), CANCELED. */
     void (*cb)(struct env_dial *d, enum status result, struct env_stream *take_stream);
     /* private */
     void *backend;

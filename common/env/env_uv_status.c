@@ -47,6 +47,7 @@ enum status env_uv_status_of_dial(int error)
     switch (error) {
     case 0: return STATUS_OK;
     case UV_ECONNREFUSED: return STATUS_REFUSED;
+    case UV_ECONNRESET: return STATUS_CLOSED;
     case UV_ECANCELED: return STATUS_CANCELED;
     case UV_ETIMEDOUT: return STATUS_TIMED_OUT;
     case UV_EAI_NONAME:

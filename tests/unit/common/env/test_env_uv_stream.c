@@ -319,6 +319,22 @@ static void a_port_without_listener_refuses_by_address_and_by_name(void **state)
     assert_int_equal(p.dialed, STATUS_REFUSED);
 }
 
+/* As of a process that dies: the kernel made the connection, and reset it before the loop looked. A link
+ * goes on asking then, until a refusal proves the death; after UNREACHABLE it would not. */
+static void a_dial_whose_listener_goes_meanwhile_is_closed(void **state)
+{
+    struct pair p = { .f = *state };
+    struct env_listener *l;
+    struct env_address at = address("127.0.0.1", 0);
+    assert_int_equal(env_listen(p.f->env, &at, (struct env_listen_op){ 0 }, &l), STATUS_OK);
+    pair_dial(&p, "127.0.0.1", env_listener_port(l), 3000);
+    usleep(20000);
+    env_listener_close(l);
+    usleep(20000);
+    fixture_run(p.f);
+    assert_int_equal(p.dialed, STATUS_CLOSED);
+}
+
 static void a_name_that_does_not_exist_is_no_refusal(void **state)
 {
     struct pair p = { .f = *state };
@@ -508,6 +524,7 @@ int main(void)
         TEST(a_write_to_a_peer_that_is_gone_fails_and_kills_nobody),
         TEST(what_was_written_before_a_close_arrives),
         TEST(a_port_without_listener_refuses_by_address_and_by_name),
+        TEST(a_dial_whose_listener_goes_meanwhile_is_closed),
         TEST(a_name_that_does_not_exist_is_no_refusal),
         TEST(a_dial_ends_at_its_timeout_or_when_it_is_canceled),
         TEST(an_address_in_use_and_an_address_of_another_machine_are_told_apart),
