@@ -160,14 +160,23 @@ static enum status zstd_status(size_t code)
     return error == ZSTD_error_memory_allocation ? STATUS_NO_MEMORY : STATUS_CORRUPT;
 }
 
+/* P13: libzstd reads the formats of before its 0.8, too, and for those it takes whatever window they ask for.
+ * Their magic numbers differ from that of RFC 8878 in the first byte. */
+static bool is_legacy_frame(const uint8_t *at, size_t n)
+{
+    return n >= 4 && at[0] != 0x28 && at[1] == 0xb5 && at[2] == 0x2f && at[3] == 0xfd;
+}
+
 static enum status zstd_run(ZSTD_DCtx *d, struct slice in, struct output *o)
 {
     ZSTD_inBuffer from = { .src = in.at, .size = in.n };
-    for (;;) {
+    for (size_t code = 0;;) { /* 0: a frame begins */
+        if (code == 0 && in.n > 0 && is_legacy_frame(in.at + from.pos, in.n - from.pos))
+            return STATUS_CORRUPT;
         enum status s = output_room(o);
         if (s != STATUS_OK) return s;
         ZSTD_outBuffer to = { .dst = o->at, .size = o->capacity, .pos = o->n };
-        size_t code = ZSTD_decompressStream(d, &to, &from);
+        code = ZSTD_decompressStream(d, &to, &from);
         if (ZSTD_isError(code)) return zstd_status(code);
         o->n = to.pos;
         if (from.pos < from.size) continue;
