@@ -225,21 +225,6 @@ static void register_start(struct session *s)
     ask_start(s->opts.client, &s->registering);
 }
 
-static struct greeting_facts facts_of(const struct identity *id)
-{
-    struct greeting_facts me;
-    greeting_facts_init(&me);
-    me.cluster_id = id->cluster_id;
-    me.node_id = id->process.node_id;
-    me.role = NODE_ROLE_BROKER;
-    me.folder_id = id->folder_id;
-    me.boot = id->boot;
-    me.draw = id->draw;
-    me.version_min = HELLO_VERSION_MIN;
-    me.version_max = HELLO_VERSION_MAX;
-    return me;
-}
-
 /* Whatever its owner calls it, processes of the cluster find the control listener as "control". */
 static struct listener_address listener_of(const struct config_listener *l)
 {
@@ -257,7 +242,7 @@ static void register_encode(struct ask *a, struct writer *w)
     struct listener_address listeners[CONFIG_LISTENERS_MAX];
     struct broker_register_request q;
     broker_register_request_init(&q);
-    q.me = facts_of(s->opts.identity);
+    q.me = hello_facts(s->opts.identity);
     q.rack = config->rack[0] != '\0' ? slice_of_text(config->rack) : SLICE_NULL;
     for (size_t i = 0; i < config->listeners.count; i++)
         listeners[i] = listener_of(&config->listeners.item[i]);
