@@ -193,19 +193,10 @@ endif()
 # ---------------------------------------------------------------------------------------------
 file(GLOB_RECURSE our_files CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}
      proto/*.[ch] common/*.[ch] broker/*.[ch] controller/*.[ch] examples/*.[ch] tests/*.[ch])
-set(our_sources ${our_files})
-list(FILTER our_sources INCLUDE REGEX "\\.c$")
 find_program(CLANG_FORMAT clang-format-19) # pinned: every version formats a little differently
-find_program(CLANG_TIDY clang-tidy)
-find_program(RUN_CLANG_TIDY NAMES run-clang-tidy)
 if(CLANG_FORMAT AND our_files)
     add_custom_target(format COMMAND ${CLANG_FORMAT} -i ${our_files}
                       WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} VERBATIM)
 endif()
-if(RUN_CLANG_TIDY AND our_sources)
-    add_custom_target(tidy COMMAND ${RUN_CLANG_TIDY} -quiet -p ${PROJECT_BINARY_DIR} "^${PROJECT_SOURCE_DIR}/(proto|common|broker|controller|examples)/"
-                      WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} VERBATIM)
-    if(generated)
-        add_dependencies(tidy proto)
-    endif()
-endif()
+add_custom_target(tidy COMMAND ${CMAKE_COMMAND} -E env TESTS_DEV=${PROJECT_BINARY_DIR} tests/parts/05-tidy
+                  DEPENDS proto WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} VERBATIM)

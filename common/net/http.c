@@ -205,7 +205,8 @@ static bool sockaddr_of(const struct env_address *at, struct sockaddr_storage *o
     return true;
 }
 
-static void on_mhd_log(void *arg, const char *format, va_list args)
+__attribute__((format(printf, 2, 0))) static void on_mhd_log(void *arg, const char *format,
+                                                             va_list args)
 {
     struct http *h = arg;
     char line[TRACE_LINE_SIZE];

@@ -80,7 +80,7 @@ static bool need_room_for(struct applying *a, int64_t partitions_before, uint32_
     if (more < 1 || partitions_before + more > LIMIT_PARTITIONS_PER_TOPIC)
         reject(a, STATUS_INVALID, KAFKA_INVALID_PARTITIONS,
                "A topic has between 1 and %d partitions, not %lld.", LIMIT_PARTITIONS_PER_TOPIC,
-               (long long)(partitions_before + more));
+               (long long)partitions_before + more);
     return !is_rejected(a);
 }
 
