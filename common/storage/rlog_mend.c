@@ -7,7 +7,7 @@
  *                             for a disk that is silent for a moment may still have it. The end of an
  *                             open log is not touched: it is closed for that.
  *   record bad, batch whole   a full segment's records are written anew, all of them; in the last one,
- *                             which grows meanwhile, this record alone
+ *                             which grows meanwhile, or without a header, this one and the bad ones before it
  *   anything else             (both bad, bytes that are missing, records that contradict each other)
  *                             nothing is touched
  * Of what a compaction left a batch is addressed by its offset, for its number is this log's own. Another
@@ -125,7 +125,8 @@ static enum status nothing_more(struct segment_recovery *sr, uint64_t index,
     return STATUS_OK;
 }
 
-/* As a start would, that looks at every record: holes are filled from batches that fit exactly. */
+/* As a start would, that looks at every record: holes are filled from batches that fit exactly.
+ * NOT_FOUND: the header is bad, too; the next start writes that. */
 static enum status write_records_anew(const struct place *p, uint64_t *records_n, struct err *err)
 {
     uint8_t head[INDEX_HEAD_BYTES];
@@ -138,7 +139,7 @@ static enum status write_records_anew(const struct place *p, uint64_t *records_n
                                    .on_entry = nothing_more };
     if (env_file_read(p->files.index, head, sizeof head, 0, &got) != STATUS_OK ||
         got < sizeof head || index_head_decode(head, &sr.view.head) != STATUS_OK)
-        return STATUS_FAULTY; /* err says which record began it */
+        return STATUS_NOT_FOUND;
     enum status s = segment_look(&sr, err);
     for (size_t i = 0; i < sr.runs_n && s == STATUS_OK; i++) {
         *records_n += sr.runs[i].n;
@@ -238,19 +239,34 @@ static enum record_state record_state(const struct place *p, uint64_t index)
     return got < sizeof bytes ? RECORD_NOT_YET : RECORD_DAMAGED;
 }
 
-/* Of the segment that grows, or of a compacted one. NOT_FOUND: it has none yet. */
+/* The one before it is whole. NOT_FOUND: it has none yet. */
 static enum status mend_record(struct rlog_mending *m, const struct place *p, uint64_t index,
                                struct index_record *out)
 {
     enum record_state state = record_state(p, index);
     if (p->view.generation != 0 && state != RECORD_DAMAGED) return STATUS_FAULTY;
     switch (state) {
-    case RECORD_NOT_YET: return STATUS_NOT_FOUND;
+    case RECORD_NOT_YET: return p->end == 0 ? STATUS_NOT_FOUND : STATUS_FAULTY;
     case RECORD_UNREADABLE: return m->open_end == UINT64_MAX ? STATUS_NOT_FOUND : STATUS_BUSY;
     case RECORD_DAMAGED: break;
     }
     enum status s = write_record_anew(p, index, out, &m->err);
     m->records_n += s == STATUS_OK;
+    return s;
+}
+
+/* Each batch is found from the record before it: so from the first one of the bad run on. */
+static enum status mend_records_to(struct rlog_mending *m, const struct place *p, uint64_t index,
+                                   struct index_record *out)
+{
+    struct err nobody;
+    uint64_t from = index;
+    bool is_damaged = record_state(p, index) == RECORD_DAMAGED;
+    while (is_damaged && from > p->view.head.first_index &&
+           record_at(p, from - 1, out, &nobody) != STATUS_OK)
+        from--;
+    enum status s = STATUS_OK;
+    for (; from <= index && s == STATUS_OK; from++) s = mend_record(m, p, from, out);
     return s;
 }
 
@@ -430,10 +446,11 @@ static enum status look_at_entry(struct rlog_mending *m, const struct place *p, 
     struct index_record record;
     enum status s = record_at(p, index, &record, &m->err);
     if (s != STATUS_OK && (p->end == 0 || p->view.generation != 0)) {
-        s = mend_record(m, p, index, &record);
+        s = mend_records_to(m, p, index, &record);
     } else if (s != STATUS_OK) {
         s = write_records_anew(p, &m->records_n, &m->err);
         if (s == STATUS_OK) s = record_at(p, index, &record, &m->err);
+        if (s == STATUS_NOT_FOUND) s = mend_records_to(m, p, index, &record);
     }
     if (s != STATUS_OK) return s;
     for (bool is_second = false;; is_second = true) {
@@ -457,6 +474,7 @@ enum status rlog_mend_look(struct rlog_mending *m)
         place_open(&p, m->env, m->folder, m->raft_group, m->where.from, ENV_OPEN_WRITE, &m->err);
     if (s != STATUS_OK) return s == STATUS_NOT_FOUND ? STATUS_OUT_OF_RANGE : s;
     s = STATUS_NOT_FOUND;
+    if (p.end != 0 && m->where.end > p.end) m->where.end = p.end; /* cut since it was met */
     while (m->where.from < m->where.end &&
            (s = look_at_entry(m, &p, m->where.from)) == STATUS_NOT_FOUND)
         m->where.from++;

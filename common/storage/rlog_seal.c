@@ -16,7 +16,7 @@
 
 #include "common/base/mutation.h"
 
-enum { REWRITE_BYTES = 64 * 1024 };
+enum { PAGE_BYTES = 4096 };
 
 struct seal_run {
     struct env_job job;
@@ -78,25 +78,26 @@ struct seal_plan rlog_seal_plan(const struct rlog *l, uint64_t to, bool sync)
     return plan;
 }
 
-/* Reads records and writes them to the same place, so that the next sync has something to do. */
+/* Reads records and writes them to the same place, so that the next sync has something to do. A page
+ * that cannot be read is in no cache, either: it is damage like any other, and filled from the data (P7). */
 static enum status rewrite(const struct seal_plan *plan)
 {
-    uint8_t head[INDEX_HEAD_BYTES], *bytes = malloc(REWRITE_BYTES);
-    ASSERT(bytes != NULL);
-    index_head_encode(&plan->head, head);
-    enum status s = durable_write(plan->env, plan->index, plan->path, head, sizeof head, 0);
+    uint8_t bytes[PAGE_BYTES];
+    size_t got;
+    enum status s = STATUS_OK;
+    if (env_file_read(plan->index, bytes, INDEX_HEAD_BYTES, 0, &got) == STATUS_OK) {
+        index_head_encode(&plan->head, bytes);
+        s = durable_write(plan->env, plan->index, plan->path, bytes, INDEX_HEAD_BYTES, 0);
+    }
     uint64_t position = index_position(plan->head.first_index, plan->suspect);
     uint64_t end = index_position(plan->head.first_index, plan->suspect_end);
     while (position < end && s == STATUS_OK) {
-        size_t n = end - position < REWRITE_BYTES ? end - position : REWRITE_BYTES, got = 0;
-        s = env_file_read(plan->index, bytes, n, position, &got);
-        if (s != STATUS_OK || got < n)
-            env_fatal(plan->env, "%s: cannot be read at %llu (%s)", plan->path,
-                      (unsigned long long)position, status_text(s));
-        s = durable_write(plan->env, plan->index, plan->path, bytes, n, position);
+        size_t n = PAGE_BYTES - position % PAGE_BYTES;
+        if (n > end - position) n = end - position;
+        if (env_file_read(plan->index, bytes, n, position, &got) == STATUS_OK && got > 0)
+            s = durable_write(plan->env, plan->index, plan->path, bytes, got, position);
         position += n;
     }
-    free(bytes);
     return s;
 }
 

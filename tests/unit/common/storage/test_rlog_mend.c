@@ -132,6 +132,39 @@ static void records_of_the_segment_that_grows_are_written_anew_beside_it(void **
     }
 }
 
+/* A search by offset lands anywhere in a bad sector. */
+static void a_run_of_bad_records_is_mended_wherever_it_is_met(void **state)
+{
+    static const uint8_t zeros[3 * INDEX_RECORD_BYTES];
+    struct world *w = world_new(1);
+    for (int i = 0; i < 5; i++) append_records(w, 1, 50);
+    settle(w);
+    run_ms(w, 1200);
+    struct world *whole = copy_of(w);
+    sim_disk_overwrite(w->s.disk, FIRST ".index", index_position(0, 1), zeros, sizeof zeros);
+    struct mending m = mending_of(w, NULL, (struct rlog_range){ BASE + 4, BASE + 5 });
+    assert_int_equal(mend(&m), STATUS_NOT_FOUND);
+    assert_true(same_file(w, whole, FIRST ".index"));
+    world_free(whole);
+    world_free(w);
+}
+
+static void records_that_share_a_bad_sector_with_their_header_are_written_anew(void **state)
+{
+    static const uint8_t zeros[INDEX_HEAD_BYTES + 2 * INDEX_RECORD_BYTES];
+    struct world *from = sealed_world(BASE + 9), *w = copy_of(from);
+    assert_int_equal(world_start(w), STATUS_OK);
+    sim_disk_overwrite(w->s.disk, FIRST ".index", 0, zeros, sizeof zeros);
+    assert_int_equal(read_through(w), STATUS_FAULTY);
+    struct mending m = mending_of(w, NULL, w->damage);
+    assert_int_equal(mend(&m), STATUS_NOT_FOUND);
+    assert_int_equal(read_through(w), STATUS_OK);
+    assert_int_equal(world_restart(w, SIM_POWER_LOSS), STATUS_OK);
+    assert_true(same_file(w, from, FIRST ".index"));
+    world_free(w);
+    world_free(from);
+}
+
 static void what_is_damaged_in_record_and_batch_or_was_cut_short_is_left_as_it_is(void **state)
 {
     struct world *from = sealed_world(BASE + 9);
@@ -460,6 +493,22 @@ static void an_index_that_cannot_be_read_is_filled_from_the_data(void **state)
     world_free(from);
 }
 
+/* It is closed for just that, and after a kill its close writes the index once more. */
+static void closing_a_log_whose_index_cannot_be_read_ends_no_process(void **state)
+{
+    for (size_t at = 0; at < 3 * BLOCK; at += BLOCK) {
+        struct world *w = world_new(1);
+        for (int i = 0; i < 250; i++) append_records(w, 1, 5);
+        settle(w);
+        run_ms(w, 12000);
+        assert_int_equal(world_restart(w, SIM_KILL), STATUS_OK);
+        sim_disk_break(w->s.disk, FIRST ".index", at, 1);
+        assert_true(world_close(w));
+        assert_int_equal(open_and_read(w), STATUS_OK);
+        world_free(w);
+    }
+}
+
 static void a_tail_that_cannot_be_read_is_no_torn_one(void **state)
 {
     struct world *w = world_new(1);
@@ -479,6 +528,8 @@ int main(void)
         cmocka_unit_test(every_flipped_byte_of_a_sealed_segment_is_mended_by_another_replica),
         cmocka_unit_test(a_record_below_the_checkpoint_is_written_anew_beside_the_open_log),
         cmocka_unit_test(records_of_the_segment_that_grows_are_written_anew_beside_it),
+        cmocka_unit_test(a_run_of_bad_records_is_mended_wherever_it_is_met),
+        cmocka_unit_test(records_that_share_a_bad_sector_with_their_header_are_written_anew),
         cmocka_unit_test(what_is_damaged_in_record_and_batch_or_was_cut_short_is_left_as_it_is),
         cmocka_unit_test(an_old_record_does_not_bring_back_what_was_cut),
         cmocka_unit_test(a_record_that_claims_more_than_the_file_has_takes_no_memory),
@@ -491,6 +542,7 @@ int main(void)
         cmocka_unit_test(nor_does_one_that_does_not_take_an_index_record),
         cmocka_unit_test(the_end_of_a_log_is_mended_while_it_is_closed),
         cmocka_unit_test(an_index_that_cannot_be_read_is_filled_from_the_data),
+        cmocka_unit_test(closing_a_log_whose_index_cannot_be_read_ends_no_process),
         cmocka_unit_test(a_tail_that_cannot_be_read_is_no_torn_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
