@@ -7,7 +7,7 @@
  *                  a leader that has compacted refuses who does not say that it takes that: asked again
  * 3 on_entries     chunk by chunk into incoming/, checked;    any failure: begin anew with the next
  *                  what compaction left of older ones first   InstallSnapshot, which comes each tick
- *                                                             (no room: ever more rarely)
+ *                                                             (no room, damage: ever more rarely)
  * 4 on_state       the machine's state at the end
  * 5 install_adopt  log closed, everything synced, `adopt` durable (the point of no return), opened
  *                  again and started as after any restart
@@ -32,9 +32,11 @@
 enum { ASK_MS = 10000, PAUSE_MS = 500, COPIES_MAX = 8 };
 /* A try that ends for lack of room has filled the disk for everybody there, and its lease holds the leader's
  * log: the next one comes when there is more room, or after a pause that doubles up to 17 minutes. */
-enum { FULL_DOUBLINGS_MAX = 11, MORE_BYTES = MIB(32) };
+enum { DOUBLINGS_MAX = 11, MORE_BYTES = MIB(32) };
 /* So does a leader that finds no room for its machine's state, and when it has some it tells nobody. */
 enum { LEADER_FULL_MS = 10000 };
+/* After so many tries without room, beside an own log of which nothing would stay, it asks to be replaced. */
+enum { FULLS_TOLD = 5 };
 
 enum install_stage {
     INSTALL_IDLE,
@@ -51,6 +53,9 @@ struct install {
     uint64_t pause_ends_ms; /* after a failure */
     uint32_t fulls;         /* tries that found no room since one succeeded */
     uint64_t full_ends_ms;
+    uint64_t useless_below; /* the base of the last of them, if our log ends before it; else 0 */
+    uint32_t damages;       /* tries that ended at damage in the leader's log, likewise */
+    uint64_t damage_ends_ms;
     uint64_t free_bytes; /* when the last try began */
     uint64_t leader;     /* replica id that is asked */
     struct host_ask ask;
@@ -230,6 +235,14 @@ static void on_local_answer(struct host_answer *answer,
     in->ask.cb(&in->ask, STATUS_OK, response);
 }
 
+/* When the pause after one more such failure is over. */
+static uint64_t pause_doubled(struct host *h, uint32_t *failures)
+{
+    uint64_t ms = (uint64_t)PAUSE_MS << *failures;
+    if (*failures < DOUBLINGS_MAX) ++*failures;
+    return env_now_ms(h->env) + ms / 2 + rng_below(&h->rng, ms / 2 + 1);
+}
+
 /* The copy is not to go on: the replica closes, or the answer is none. */
 static bool answer_fails(struct install *in, enum status result,
                          const struct read_entries_response *answer)
@@ -241,15 +254,25 @@ static bool answer_fails(struct install *in, enum status result,
     give_up(in, status_text(s));
     if (s == STATUS_DISK_FULL)
         in->pause_ends_ms = env_now_ms(in->replica->host->env) + LEADER_FULL_MS;
+    if (s == STATUS_FAULTY) in->damage_ends_ms = pause_doubled(in->replica->host, &in->damages);
     return true;
 }
 
 static void no_room(struct install *in)
 {
-    struct host *h = in->replica->host;
-    uint64_t ms = (uint64_t)PAUSE_MS << in->fulls;
-    if (in->fulls < FULL_DOUBLINGS_MAX) in->fulls++;
-    in->full_ends_ms = env_now_ms(h->env) + ms / 2 + rng_below(&h->rng, ms / 2 + 1);
+    in->full_ends_ms = pause_doubled(in->replica->host, &in->fulls);
+    in->useless_below = in->adoption.keep_to == 0 ? in->adoption.base_index : 0;
+}
+
+const char *install_problem(const struct replica *r)
+{
+    const struct install *in = r->install;
+    struct rlog_facts log;
+    if (in == NULL || in->fulls < FULLS_TOLD || r->log == NULL) return NULL;
+    rlog_facts(r->log, &log);
+    bool is_in_the_way = log.offset_end > log.offset_base && log.last_index < in->useless_below;
+    return is_in_the_way ? "its log is too old to go on from, and a copy finds no room beside it"
+                         : NULL;
 }
 
 static bool may_find_room(struct install *in)
@@ -275,6 +298,7 @@ void install_hold(struct replica *r, const struct raft_message *m)
         r->install->replica = r;
     }
     struct install *in = r->install;
+    if (m->server_id == in->leader && env_now_ms(r->host->env) < in->damage_ends_ms) return;
     if (in->stage != INSTALL_IDLE || env_now_ms(r->host->env) < in->pause_ends_ms ||
         r->host->copies >= COPIES_MAX || !may_find_room(in))
         return; /* it comes again with every tick */
@@ -282,6 +306,7 @@ void install_hold(struct replica *r, const struct raft_message *m)
                "replica=%s far behind, copies from replica %llu up to %llu or later", r->name,
                m->server_id, m->install_snapshot.last_index);
     in->leader = m->server_id;
+    in->damage_ends_ms = 0;
     r->host->copies++;
     in->stage = INSTALL_FACTS;
     read_entries_request_init(&in->request);
@@ -668,7 +693,7 @@ static void on_adopted(struct env_job *job)
         /* P2: a full disk may have cost the end of the log, and a leader that does not serve yet may have
          * applied less than we. Else the machine begins from the state that came with the copy. */
         if (in->adoption.checkpoint.index > r->applied_index) r->machine_has_state = false;
-        in->fulls = 0;
+        in->fulls = in->damages = 0;
         reset(in);
     } else {
         if (in->job_status == STATUS_DISK_FULL) no_room(in);

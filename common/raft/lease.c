@@ -153,7 +153,8 @@ static void lease_end(struct lease *l)
     struct replica *r = l->replica;
     l->is_ending = true;
     env_timer_stop(r->host->env, &l->idle_timer);
-    if (l->is_busy) return; /* lease_rest brings us back */
+    if (l->is_busy) return;                                /* lease_rest brings us back */
+    if (r->reopen == REOPEN_NOT) replica_checkpoint(r, 0); /* what it held back goes now */
     if (l->path[0] == '\0') {
         lease_free(l);
         return;
@@ -563,6 +564,7 @@ static void on_read(struct rlog_read *op, enum status result)
     response.error_code = status_code(result);
     response.lease = l->id;
     response.term = r->term;
+    if (result == STATUS_FAULTY) l->is_ending = true; /* or retention never takes that damage */
     if (result == STATUS_OK) fill_entries(op, &arena, &response.entries);
     answer(question_of(l), &response);
     rlog_read_close(op);

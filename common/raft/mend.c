@@ -17,6 +17,8 @@
  * 4 write_work   checked, written into its place,  a crash before the sync: it is found again.
  *                synced; then 2 goes on            The disk does not take it: damaged for good
  *
+ * Each place is remembered until it is whole or gone, for the scrub comes by only once a week: new ones are
+ * looked at first, those that stayed in turn.
  * One entry at a time and MENDS_MAX replicas of a host at a time: a disk that rots all over asks no
  * more of its peers than a slow reader. */
 #include <inttypes.h>
@@ -29,22 +31,28 @@
 #include "proto/status_code.h"
 
 enum { ASK_MS = 5000, MENDS_MAX = 4, TURN_MS = 50, REST_MS = 1000, REST_DOUBLINGS_MAX = 6 };
+/* One more, and the one that has waited longest is forgotten until it is met again. */
+enum { DAMAGES_MAX = 32 };
+
+struct damage {
+    struct rlog_range where; /* what is still to be looked at, of one segment; end 0: nothing */
+    struct err problem;      /* why it stayed; "": it was not tried yet */
+};
 
 enum mend_stage { MEND_IDLE, MEND_LOOKING, MEND_ASKING, MEND_WRITING, MEND_RESTING };
 
 struct mend {
     struct replica *replica;
     enum mend_stage stage;
-    struct rlog_range where;      /* what is still to be looked at; end 0: nothing */
-    struct rlog_range left;       /* what cannot be mended as it is; end 0: nothing */
-    struct err problem;           /* why; "" = all that is known was mended */
+    struct damage now; /* until it is whole or stays: `log` may hold entries of its segment */
+    struct damage waiting[DAMAGES_MAX];
+    size_t waiting_n;
     struct configuration members; /* who is asked, besides those that the control plane names */
     size_t asked;                 /* of both, in that order */
     bool by_offset;               /* as the others know it who have compacted it: asked second */
     uint32_t rests;               /* since something was mended */
-    bool is_missing_told;
-    bool is_met;      /* by a reader, since a leader handed over for it */
-    bool is_given_up; /* the disk takes nothing any more */
+    bool is_met;                  /* by a reader, since a leader handed over for it */
+    bool is_given_up;             /* the disk takes nothing any more */
     struct host_ask ask;
     struct read_entries_request request;
     struct env_timer timer;
@@ -103,6 +111,57 @@ static void on_rested(struct env_timer *t)
     replica_wake(m->replica);
 }
 
+/* ---- what is known ---- */
+
+static bool has_stayed(const struct damage *d)
+{
+    return d->problem.text[0] != '\0';
+}
+
+static bool overlap(struct rlog_range a, struct rlog_range b)
+{
+    return a.from < b.end && b.from < a.end;
+}
+
+static struct damage waiting_take(struct mend *m, size_t i)
+{
+    struct damage d = m->waiting[i];
+    memmove(&m->waiting[i], &m->waiting[i + 1], (--m->waiting_n - i) * sizeof d);
+    return d;
+}
+
+/* False: it was known. */
+static bool waiting_add(struct mend *m, const struct damage *d)
+{
+    for (struct damage *k = m->waiting; k < m->waiting + m->waiting_n; k++) {
+        if (has_stayed(k) != has_stayed(d) || !overlap(k->where, d->where)) continue;
+        if (d->where.from < k->where.from) k->where.from = d->where.from;
+        if (d->where.end > k->where.end) k->where.end = d->where.end;
+        return false;
+    }
+    if (m->waiting_n == DAMAGES_MAX) waiting_take(m, 0);
+    m->waiting[m->waiting_n++] = *d;
+    return true;
+}
+
+/* What is not committed may be cut under our hands. */
+static uint64_t open_end(const struct replica *r)
+{
+    return r->log != NULL ? r->commit_index + 1 : UINT64_MAX;
+}
+
+/* Whose turn it is; waiting_n: none can be looked at. */
+static size_t waiting_next(const struct mend *m)
+{
+    size_t next = m->waiting_n;
+    for (size_t i = 0; i < m->waiting_n; i++) {
+        if (m->waiting[i].where.from >= open_end(m->replica)) continue;
+        if (!has_stayed(&m->waiting[i])) return i;
+        if (next == m->waiting_n) next = i;
+    }
+    return next;
+}
+
 /* ---- 1 ---- */
 
 void mend_note(struct replica *r, struct rlog_range where)
@@ -114,37 +173,41 @@ void mend_note(struct replica *r, struct rlog_range where)
         ASSERT(m != NULL);
         m->replica = r;
     }
-    if (is_busy(m->stage) || m->is_given_up) return; /* its reader will meet it again */
-    m->where = where;
-    m->is_missing_told = false;
+    if (m->is_given_up) return;
+    if (!overlap(m->now.where, where)) waiting_add(m, &(struct damage){ .where = where });
     m->is_met = true;
-    if (r->raft_is_up) m->members = *replica_configuration(r);
+    if (r->raft_is_up && !is_busy(m->stage)) m->members = *replica_configuration(r);
     replica_wake(r);
 }
 
 bool mend_may_help(const struct replica *r)
 {
-    return r->mend != NULL && r->mend->where.end != 0 && r->mend->stage != MEND_RESTING;
+    const struct mend *m = r->mend;
+    if (m == NULL || m->is_given_up || m->stage == MEND_RESTING) return false;
+    return m->now.where.end != 0 || waiting_next(m) < m->waiting_n;
 }
 
 const char *mend_problem(const struct replica *r)
 {
-    return r->mend != NULL && r->mend->problem.text[0] != '\0' ? r->mend->problem.text : NULL;
+    const struct mend *m = r->mend;
+    if (m == NULL) return NULL;
+    const struct damage *first = has_stayed(&m->now) ? &m->now : NULL;
+    for (const struct damage *d = m->waiting; d < m->waiting + m->waiting_n; d++)
+        if (has_stayed(d) && (first == NULL || d->where.from < first->where.from)) first = d;
+    return first != NULL ? first->problem.text : NULL;
 }
 
 void mend_run(struct replica *r)
 {
     struct mend *m = r->mend;
-    if (m == NULL || m->stage != MEND_IDLE || !may_go_on(r)) return;
-    if (m->where.end == 0 && !m->is_given_up) m->where = m->left;
+    if (m == NULL || m->stage != MEND_IDLE || !may_go_on(r) || !mend_may_help(r)) return;
+    if (m->now.where.end == 0) m->now = waiting_take(m, waiting_next(m));
     m->log.env = r->host->env;
     m->log.folder = r->spec.folder;
     m->log.raft_group = r->key.raft_group;
-    m->log.where = m->where;
-    /* what is not committed may be cut under our hands */
-    m->log.open_end = r->log != NULL ? r->commit_index + 1 : UINT64_MAX;
+    m->log.where = m->now.where;
+    m->log.open_end = open_end(r);
     if (m->log.where.end > m->log.open_end) m->log.where.end = m->log.open_end;
-    if (m->log.where.from >= m->log.where.end) return;
     if (r->host->mends >= MENDS_MAX) {
         rest(m, TURN_MS);
         return;
@@ -194,11 +257,7 @@ static void finish(struct mend *m)
 {
     struct replica *r = m->replica;
     bool has_mended = tell_mended(m);
-    if (m->where.from <= m->left.from && m->left.end <= m->where.end) {
-        m->left = (struct rlog_range){ 0, 0 };
-        m->problem.text[0] = '\0';
-    }
-    m->where = (struct rlog_range){ 0, 0 };
+    m->now = (struct damage){ .where = { 0, 0 } };
     if (has_mended) {
         m->rests = 0;
         enter(m, MEND_IDLE);
@@ -216,19 +275,25 @@ static void hand_over(struct mend *m)
     m->is_met = false;
 }
 
-/* It stays for now: said once, and shown with the replica. */
-static void cannot(struct mend *m)
+/* It stays for now, and is shown with the replica. True: that was not said yet. */
+static bool stay(struct mend *m, const struct err *why)
 {
-    struct replica *r = m->replica;
-    if (strcmp(m->problem.text, m->log.err.text) != 0)
-        TRACE_ERROR(r->host->env->trace, "replica=%s damage that cannot be mended: %s", r->name,
-                    m->log.err.text);
-    m->problem = m->log.err;
-    m->left = (struct rlog_range){ m->log.where.from, m->log.where.from + 1 };
-    m->where = (struct rlog_range){ 0, 0 };
+    struct damage d = { { m->log.where.from, m->now.where.end }, *why };
+    bool is_news = waiting_add(m, &d) && strcmp(m->now.problem.text, why->text) != 0;
+    m->now = (struct damage){ .where = { 0, 0 } };
     tell_mended(m);
     hand_over(m);
     rest_longer(m);
+    return is_news;
+}
+
+static void cannot(struct mend *m)
+{
+    struct replica *r = m->replica;
+    if (m->log.err.text[0] == '\0') err_set(&m->log.err, "entry %" PRIu64, m->log.where.from);
+    if (stay(m, &m->log.err))
+        TRACE_ERROR(r->host->env->trace, "replica=%s damage that cannot be mended: %s", r->name,
+                    m->log.err.text);
 }
 
 /* The disk does not take what is written there. */
@@ -289,30 +354,22 @@ static const struct member *next_member(struct mend *m)
     return NULL;
 }
 
-/* Said once, and shown with the replica's problem. */
 static void nobody_has_it(struct mend *m)
 {
+    static const char nobody[] = "no other replica could give";
     struct replica *r = m->replica;
     uint64_t index = m->log.wanted.index;
-    if (!m->is_missing_told) {
-        size_t n = strlen(r->problem.text);
+    size_t n = strlen(r->problem.text);
+    struct err why;
+    if (r->state == REPLICA_FAULTY && strstr(r->problem.text, nobody) == NULL)
+        snprintf(r->problem.text + n, sizeof r->problem.text - n, "; %s entry %" PRIu64, nobody,
+                 index);
+    err_set(&why, "entry %" PRIu64 " is damaged, and %s it; readers can go on from offset %" PRIu64,
+            index, nobody, m->log.wanted.offset_end);
+    if (stay(m, &why))
         TRACE_ERROR(r->host->env->trace,
-                    "replica=%s entry %" PRIu64
-                    " is damaged, and no other replica could give it: they are asked again",
-                    r->name, index);
-        if (r->state == REPLICA_FAULTY)
-            snprintf(r->problem.text + n, sizeof r->problem.text - n,
-                     "; no other replica could give entry %" PRIu64, index);
-        err_set(&m->problem,
-                "entry %" PRIu64
-                " is damaged, and no other replica could give it; readers can go on "
-                "from offset %" PRIu64,
-                index, m->log.wanted.offset_end);
-        m->left = (struct rlog_range){ index, index + 1 };
-    }
-    m->is_missing_told = true;
-    hand_over(m);
-    rest_longer(m);
+                    "replica=%s entry %" PRIu64 " is damaged, and %s it: they are asked again",
+                    r->name, index, nobody);
 }
 
 static void ask_next(struct mend *m)
@@ -384,7 +441,7 @@ static void on_written(struct env_job *job)
     struct replica *r = m->replica;
     buf_unref(m->batch);
     m->batch = NULL;
-    if (m->result == STATUS_OK) m->where.from = m->log.where.from;
+    if (m->result == STATUS_OK) m->now.where.from = m->log.where.from;
     if (m->result == STATUS_OK || !may_go_on(r))
         enter(m, MEND_IDLE);
     else if (m->result == STATUS_CORRUPT)

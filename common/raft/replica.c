@@ -113,6 +113,12 @@ static void facts_of_members(const struct replica *r, struct replica_facts *out)
         out->match_index[i] = guard_match(&r->guard, c->members[i].replica_id);
 }
 
+static const char *problem_of(const struct replica *r)
+{
+    if (r->problem.text[0] != '\0') return r->problem.text;
+    return mend_problem(r) != NULL ? mend_problem(r) : install_problem(r);
+}
+
 void replica_facts(const struct replica *r, struct replica_facts *out)
 {
     struct rlog_facts log = { .base_index = 0 };
@@ -134,7 +140,7 @@ void replica_facts(const struct replica *r, struct replica_facts *out)
         .configuration_index = waiting != 0 ? waiting : r->confirmed_index,
         .configuration_committed = waiting == 0,
         .closing_in_log = r->closing_index != 0,
-        .problem = r->problem.text[0] != '\0' ? r->problem.text : mend_problem(r),
+        .problem = problem_of(r),
     };
     facts_of_members(r, out);
 }

@@ -262,6 +262,8 @@ void compaction_stop(struct replica *r);
 void install_hold(struct replica *r, const struct raft_message *m);
 /* With the log closed; the replica is opened again then, whatever came of it. */
 void install_adopt(struct replica *r);
+/* Why it will not catch up as long as it has its old log; NULL: it may. */
+const char *install_problem(const struct replica *r);
 void install_stop(struct replica *r);
 void install_dispose(struct replica *r);
 
@@ -271,7 +273,7 @@ void install_dispose(struct replica *r);
 void mend_note(struct replica *r, struct rlog_range where);
 /* Goes on with it if it can: while the replica runs, and while it is faulty. */
 void mend_run(struct replica *r);
-/* Damage was noted and nobody has failed to mend it yet. */
+/* Damage was noted, and is looked at now. Of a log that is open only what is committed can be. */
 bool mend_may_help(const struct replica *r);
 /* Damage that does not mend itself: entry or file and position; NULL = none is known. */
 const char *mend_problem(const struct replica *r);

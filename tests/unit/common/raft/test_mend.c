@@ -249,6 +249,65 @@ static void a_leader_mends_what_a_slow_follower_needs_and_leads_on(void **state)
     raft_cluster_free(c);
 }
 
+/* Its commit waited for the mending, and the mending for its commit. */
+static void a_leader_that_cannot_read_what_it_alone_has_makes_way(void **state)
+{
+    struct cluster *c = given_written(15, KIB(1));
+    uint64_t old = then_somebody_leads(c), second = other_than(old, 0);
+    cluster_isolate(c, (int)old);
+    assert_int_equal(cluster_propose(c, old, VALUE_BYTES), STATUS_OK);
+    for (int i = 1; i <= 3; i++)
+        if (i != (int)old) cluster_crash(c, i, SIM_KILL);
+    cluster_run(c, 12000);
+    when_it_rots(c, old, cluster_facts(c, old).last_index);
+    cluster_crash(c, (int)old, SIM_KILL);
+    cluster_heal_all(c);
+    cluster_restart(c, (int)old);
+    cluster_restart(c, (int)second);
+    cluster_run(c, 5000);
+    cluster_restart(c, (int)other_than(old, second));
+    assert_true(cluster_write(c, then_somebody_leads(c), 10, VALUE_BYTES));
+    assert_int_equal(cluster_facts(c, old).state, REPLICA_FAULTY);
+    raft_cluster_free(c);
+}
+
+/* The scrub comes by once a week. */
+static void all_that_was_met_while_nobody_answered_is_mended_later(void **state)
+{
+    struct cluster *c = given_written(16, KIB(1));
+    uint64_t id = other_than(then_somebody_leads(c), 0);
+    cluster_isolate(c, (int)id);
+    for (uint64_t index = 10; index <= 40; index += 10) {
+        when_it_rots(c, id, index);
+        assert_int_equal(when_somebody_reads(c, id, index), STATUS_FAULTY);
+        cluster_run(c, index * 50);
+    }
+    cluster_heal_all(c);
+    cluster_run(c, 100000);
+    for (uint64_t index = 10; index <= 40; index += 10) assert_true(is_whole(c, id, index));
+    assert_null(cluster_facts(c, id).problem);
+    raft_cluster_free(c);
+}
+
+static void damage_that_stays_is_not_forgotten_over_some_that_is_mended(void **state)
+{
+    struct cluster *c = given_written(17, KIB(1));
+    uint64_t id = other_than(then_somebody_leads(c), 0);
+    for (uint64_t each = 1; each <= 3; each++) when_it_rots(c, each, 10);
+    when_it_rots(c, id, 30);
+    cluster_isolate(c, (int)id);
+    for (uint64_t index = 10; index <= 30; index += 20) {
+        assert_int_equal(when_somebody_reads(c, id, index), STATUS_FAULTY);
+        cluster_run(c, 10000);
+    }
+    cluster_heal_all(c);
+    cluster_run(c, 200000);
+    assert_true(is_whole(c, id, 30));
+    assert_non_null(cluster_facts(c, id).problem);
+    assert_int_equal(times_said(c, id, "entry 10 is damaged"), 1);
+    raft_cluster_free(c);
+}
+
 static void when_a_block_breaks(struct cluster *c, uint64_t replica, uint64_t index)
 {
     char path[STORAGE_PATH_SIZE];
@@ -403,6 +462,9 @@ int main(void)
         cmocka_unit_test(a_crash_at_any_moment_of_mending_leaves_it_to_the_next_start),
         cmocka_unit_test(a_leader_mends_what_a_reader_met_and_leads_on),
         cmocka_unit_test(a_leader_mends_what_a_slow_follower_needs_and_leads_on),
+        cmocka_unit_test(a_leader_that_cannot_read_what_it_alone_has_makes_way),
+        cmocka_unit_test(all_that_was_met_while_nobody_answered_is_mended_later),
+        cmocka_unit_test(damage_that_stays_is_not_forgotten_over_some_that_is_mended),
         cmocka_unit_test(what_the_disk_refuses_to_read_is_written_anew_while_the_log_is_open),
         cmocka_unit_test(a_log_whose_end_cannot_be_read_is_closed_mended_and_goes_on),
         cmocka_unit_test(the_only_replica_says_where_its_readers_can_go_on),
