@@ -60,8 +60,7 @@ static enum health health_of(const struct wanted *w, const struct seen *s,
     const struct seen_broker *b = seen_broker_find(s, r->broker);
     if (broker == NULL || broker->held || b == NULL || !b->connected) return UNKNOWN;
     const struct seen_replica *seen = seen_replica_find(b, p->raft_group, r->replica_id);
-    bool is_damaged = seen != NULL && (seen->state == SEEN_FAULTY || seen->state == SEEN_DAMAGED);
-    return seen == NULL || is_damaged ? ILL : WELL;
+    return seen == NULL || seen_is_damaged(seen) ? ILL : WELL;
 }
 
 void ailments_look(struct ailments *a, const struct wanted *w, const struct seen *s,

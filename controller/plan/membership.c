@@ -55,6 +55,12 @@ static bool is_sound(const struct scene *c, const struct seen_member *m)
     return row != NULL && row->runs && has_caught_up(c, m);
 }
 
+static bool is_damaged(const struct scene *c, uint64_t replica_id)
+{
+    const struct membership_row *row = row_of(c, replica_id);
+    return row != NULL && row->is_damaged;
+}
+
 static size_t voters_wanted(const struct scene *c)
 {
     size_t wanted = 0;
@@ -64,6 +70,7 @@ static size_t voters_wanted(const struct scene *c)
 
 struct voters {
     size_t n, sound;
+    size_t whole; /* of the sound ones: without damage */
     size_t disks; /* that a majority of them is on, at least: two voters on one node are one copy */
 };
 
@@ -87,6 +94,7 @@ static struct voters voters_of(const struct scene *c, uint64_t without, uint64_t
         copies += is_copy;
         v.n++;
         v.sound += is_sound(c, &members[i]);
+        v.whole += is_sound(c, &members[i]) && !is_damaged(c, members[i].replica_id);
     }
     size_t majority = v.n / 2 + 1, doubles = v.n - copies;
     v.disks = majority > doubles ? majority - doubles : 0;
@@ -187,7 +195,7 @@ static const struct seen_member *unwanted_voter(const struct scene *c)
     return first;
 }
 
-/* Where the leadership may go: a sound voter that stays; the preferred one, else the first row. */
+/* Where the leadership may go: a sound voter without damage that stays; the preferred one, else the first row. */
 static const struct seen_member *heir(const struct scene *c, uint64_t preferred)
 {
     const struct seen_member *best = NULL;
@@ -195,7 +203,7 @@ static const struct seen_member *heir(const struct scene *c, uint64_t preferred)
         const struct membership_row *row = &c->rows[i];
         const struct seen_member *m = member_of(c, row->replica_id);
         if (row->fate != FATE_STAYS || m == NULL || !m->voter || !is_sound(c, m) ||
-            m->replica_id == c->leader->replica_id)
+            row->is_damaged || m->replica_id == c->leader->replica_id)
             continue;
         if (m->replica_id == preferred) return m;
         if (best == NULL) best = m;
@@ -211,13 +219,23 @@ static size_t staying_voters(const struct scene *c)
     return staying;
 }
 
+/* Its log takes the room that its successor needs, and has nothing for anybody: all others are whole, and
+ * a majority is as many of them without it as with it. */
+static bool is_dead_weight(const struct scene *c, const struct seen_member *m)
+{
+    struct voters others = voters_of(c, m->replica_id, 0);
+    return is_damaged(c, m->replica_id) && !is_sound(c, m) && others.n % 2 == 0 &&
+           others.whole == others.n;
+}
+
 /* While some that stay are still to become voters, old and new take turns, so that a move neither
  * thins the raft group out nor makes its majority large. */
 static bool can_go(const struct scene *c, const struct seen_member *m)
 {
     size_t wanted = voters_wanted(c);
     size_t floor = wanted > REDUNDANCY_VOTERS ? wanted : REDUNDANCY_VOTERS;
-    return is_double(c, m) || voters_of(c, 0, 0).n > (staying_voters(c) == wanted ? wanted : floor);
+    return is_double(c, m) || is_dead_weight(c, m) ||
+           voters_of(c, 0, 0).n > (staying_voters(c) == wanted ? wanted : floor);
 }
 
 /* Out with one voter, its leadership first. While it has to wait the others go on: whom it waits for may be
@@ -233,6 +251,12 @@ static bool remove_unwanted_voter(const struct scene *c, uint64_t preferred)
                        "the leader on node %d leaves", (int)m->node_id);
         say(c, MEMBERSHIP_WAITS, m->replica_id, m->node_id,
             "the leader on node %d leaves, and no other voter is fit to lead", (int)m->node_id);
+        return false;
+    }
+    if (voters_of(c, m->replica_id, 0).whole == 0) { /* P1: it may have the last copy of an entry */
+        say(c, MEMBERSHIP_WAITS, m->replica_id, m->node_id,
+            "replica %llu on node %d leaves once another voter is without damage",
+            (unsigned long long)m->replica_id, (int)m->node_id);
         return false;
     }
     if (majority_is_sound(c, m->replica_id, 0))
@@ -345,7 +369,8 @@ bool membership_can_spare(const struct membership_row *rows, size_t n,
     }
     const struct seen_member *m = member_of(&c, replica_id);
     bool votes = m != NULL && m->voter; /* else nobody needs it */
-    return leader->serving && leader->configuration_committed && (!votes || sound > voters / 2);
+    bool others_do = sound > voters / 2 && voters_of(&c, replica_id, 0).whole > 0;
+    return leader->serving && leader->configuration_committed && (!votes || others_do);
 }
 
 void membership_next(const struct membership_row *rows, size_t n, const struct seen_leader *leader,

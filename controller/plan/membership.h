@@ -6,7 +6,8 @@
  *             for two voters are worse than one
  *   replace   add stand-by -> promote -> remove the old one: never fewer voters than wanted, and where
  *             old and new have one node the old one at once, or one disk had a majority (P1)
- *   shrink    move the leadership away from what leaves -> remove it
+ *             (a damaged one that is of no use goes first: the new one needs its room)
+ *   shrink    move the leadership away from what leaves -> remove it, unless all others are damaged
  *
  * A voter is removed and a stand-by promoted only if a majority of the voters after it is alive, has
  * caught up, and is on disks enough (P1). What no row knows (a change made by a deposed controller) is
@@ -37,8 +38,9 @@ struct membership_row {
     uint64_t replica_id;
     int32_t node_id;
     enum replica_fate fate;
-    bool created; /* a process once had it */
-    bool runs;    /* reported running by a process that is heard now */
+    bool created;    /* a process once had it */
+    bool runs;       /* reported running by a process that is heard now */
+    bool is_damaged; /* its log is there and not whole; it may run all the same */
 };
 
 struct seen_member {
@@ -81,7 +83,7 @@ struct membership_step {
 void membership_next(const struct membership_row *rows, size_t n, const struct seen_leader *leader,
                      uint64_t preferred, struct membership_step *out);
 /* The leader serves, no change is under way, and this replica has no vote, or of the voters a majority runs
- * and has caught up that it does not belong to. */
+ * and has caught up that it does not belong to, and one of those has no damage. */
 bool membership_can_spare(const struct membership_row *rows, size_t n,
                           const struct seen_leader *leader, uint64_t replica_id);
 

@@ -160,8 +160,14 @@ static void fill_rows(const struct planning *g, const struct wanted_partition *p
 {
     for (size_t i = 0; i < p->n; i++) {
         const struct wanted_replica *r = &p->replicas[i];
-        rows[i] =
-            (struct membership_row){ r->replica_id, r->broker, r->fate, r->created, runs(g, p, r) };
+        const struct seen_replica *seen =
+            seen_replica_find(seen_broker_find(g->s, r->broker), p->raft_group, r->replica_id);
+        rows[i] = (struct membership_row){ .replica_id = r->replica_id,
+                                           .node_id = r->broker,
+                                           .fate = r->fate,
+                                           .created = r->created,
+                                           .runs = runs(g, p, r),
+                                           .is_damaged = seen_is_damaged(seen) };
     }
 }
 

@@ -128,6 +128,8 @@ static struct attempt_key key_of(const struct action *x)
 {
     if (is_change_of_members(x->kind))
         return (struct attempt_key){ x->raft_group, 0, ACTION_ADD_STANDBY };
+    if (x->kind == ACTION_REPLACE_REPLICA) /* one at a time: each is spared because of the others */
+        return (struct attempt_key){ x->raft_group, 0, x->kind };
     if (x->kind == ACTION_REPLACE_BROKER)
         return (struct attempt_key){ 0, (uint64_t)x->broker, x->kind };
     return (struct attempt_key){ x->raft_group, x->replica_id, x->kind };
@@ -160,6 +162,14 @@ static bool has_room(struct planning *g, const struct action *x)
     return true;
 }
 
+/* By this comparison, in which the actions of one raft group stand together. */
+static bool is_replacing(const struct planning *g, uint64_t raft_group)
+{
+    for (size_t i = g->n; i > 0 && g->out[i - 1].raft_group == raft_group; i--)
+        if (g->out[i - 1].kind == ACTION_REPLACE_REPLICA) return true;
+    return false;
+}
+
 void planning_take(struct planning *g, const struct action *action)
 {
     struct action x = *action;
@@ -171,6 +181,7 @@ void planning_take(struct planning *g, const struct action *action)
         note_next(g, &x, is_due ? g->now_ms : next_ms);
         tell_failure(g, &x);
     }
+    if (x.kind == ACTION_REPLACE_REPLICA && is_replacing(g, x.raft_group)) return;
     if (is_due && has_room(g, &x) && g->n < g->out_max) g->out[g->n++] = x;
 }
 

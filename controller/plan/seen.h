@@ -40,5 +40,10 @@ static inline bool seen_runs(const struct seen_replica *r)
 {
     return r->state == SEEN_RUNNING || r->state == SEEN_DAMAGED;
 }
+/* Its log is not whole, whether it runs or not. NULL is not. */
+static inline bool seen_is_damaged(const struct seen_replica *r)
+{
+    return r != NULL && (r->state == SEEN_FAULTY || r->state == SEEN_DAMAGED);
+}
 
 #endif

@@ -26,7 +26,7 @@ static size_t read_rows(const char *text, struct membership_row out[], uint64_t 
     size_t n = 0;
     for (char *end; *text != '\0'; text = end + strspn(end, " -xo?!*+")) {
         uint64_t id = strtoull(text, &end, 10);
-        struct membership_row row = { id, (int32_t)(id % 10), FATE_STAYS, true, true };
+        struct membership_row row = { id, (int32_t)(id % 10), FATE_STAYS, true, true, false };
         if (*end == '-' || *end == '!') row.fate = FATE_LEAVES;
         if (*end == 'x' || *end == 'o') row.fate = FATE_LOST;
         if (*end == '?' || *end == '!' || *end == 'x' || *end == '+') row.runs = false;
@@ -214,7 +214,7 @@ static bool is_member(const struct walk *w, uint64_t replica_id)
 
 static void walk_add_row(struct walk *w, int32_t node)
 {
-    w->rows[w->n++] = (struct membership_row){ ++w->next_id, node, FATE_STAYS, true, true };
+    w->rows[w->n++] = (struct membership_row){ ++w->next_id, node, FATE_STAYS, true, true, false };
 }
 
 /* Whoever is there leaves, even where its node is named again: as the tables have it. */

@@ -810,6 +810,49 @@ static void one_that_runs_on_with_damage_is_replaced_if_the_others_are_a_majorit
     scene_close(&s);
 }
 
+/* A new leading controller begins the clocks of all at one moment. */
+static void of_several_damaged_replicas_one_is_given_up_and_only_beside_a_whole_one(void **state)
+{
+    struct scene s;
+    scene_init(&s, 3);
+    scene_founded(&s, "1@1:FC 2@2:FC 3@3:FC");
+    scene_has(&s, 1, "1:D"), scene_has(&s, 2, "2:D"), scene_has(&s, 3, "3:D");
+    scene_leads(&s, 4, "1v 2v 3v");
+    scene_look(&s, 600000);
+    EXPECT(&s, "");
+    s.replicas[0][0].state = SEEN_RUNNING;
+    EXPECT(&s, "replace 2@2");
+    scene_close(&s);
+}
+
+static void the_last_whole_copy_does_not_leave(void **state)
+{
+    struct scene s;
+    struct verdict v;
+    scene_init(&s, 2);
+    scene_founded(&s, "2@2:FC 1@1:FCL");
+    scene_has(&s, 1, "1:R"), scene_has(&s, 2, "2:D");
+    scene_leads(&s, 4, "2v 1v");
+    EXPECT(&s, "");
+    scene_explain(&s, 0, &v);
+    assert_says(v.blocked, "replica 1 on node 1 leaves once another voter is without damage");
+    scene_close(&s);
+}
+
+/* Its successor is made on the same disk, which may have no room for both. */
+static void a_faulty_voter_goes_first_where_the_others_are_needed_anyway(void **state)
+{
+    struct scene s;
+    scene_init(&s, 3);
+    scene_founded(&s, "1@1:FC 2@2:FC 4@3:C 3@3:FCX");
+    scene_has(&s, 1, "1:R"), scene_has(&s, 2, "2:R"), scene_has(&s, 3, "3:B 4:R");
+    scene_leads(&s, 4, "1v 2v 3v");
+    EXPECT(&s, "remove 3 at 1 term=4");
+    s.replicas[1][0].state = SEEN_DAMAGED; /* it may have what that one lacks */
+    EXPECT(&s, "add_standby 4 at 1 term=4");
+    scene_close(&s);
+}
+
 /* To make it anew from others was what the status advised, and the copy waited at the damage for ever. */
 static void the_only_replica_is_not_replaced_whatever_its_damage(void **state)
 {
@@ -1023,6 +1066,9 @@ int main(void)
         cmocka_unit_test(what_an_old_replica_leads_founds_nothing),
         cmocka_unit_test(a_damaged_replica_is_replaced_after_a_while_and_the_status_says_when),
         cmocka_unit_test(one_that_runs_on_with_damage_is_replaced_if_the_others_are_a_majority),
+        cmocka_unit_test(of_several_damaged_replicas_one_is_given_up_and_only_beside_a_whole_one),
+        cmocka_unit_test(the_last_whole_copy_does_not_leave),
+        cmocka_unit_test(a_faulty_voter_goes_first_where_the_others_are_needed_anyway),
         cmocka_unit_test(the_only_replica_is_not_replaced_whatever_its_damage),
         cmocka_unit_test(a_lost_folder_is_replaced_after_a_while),
         cmocka_unit_test(nobody_is_replaced_without_a_person_if_that_is_not_wanted),
