@@ -124,6 +124,7 @@ static void watch_answer(struct watch *w)
     if (s == STATUS_OK && !a.image.are_brokers_full && !knows_alive)
         s = image_add_nodes(metadata_group_store(c->metadata), &r->arena, &live, &a.image);
     if (s != STATUS_OK) {
+        TRACE_ERROR(c->env->trace, "no image of the cluster can be made: %s", status_text(s));
         answer_no(r, s, "the metadata is over the memory budget of one request");
         return;
     }

@@ -140,12 +140,15 @@ static enum status add_partitions(const struct building *b, const struct topic_r
                                   struct cluster_image_topic *to)
 {
     struct partition_rows rows;
-    enum status status = query_partitions(b->s, b->a, topic->topic_id, 0, SIZE_MAX, &rows);
-    if (status != STATUS_OK) return status;
-    if (!cluster_image_partition_array_init(&to->partitions, b->a, (uint32_t)rows.n))
-        return STATUS_NO_MEMORY;
-    for (size_t i = 0; i < rows.n && status == STATUS_OK; i++)
+    struct arena scratch; /* rows take several times what the image keeps of them */
+    arena_init(&scratch, b->a->limit_bytes);
+    enum status status = query_partitions(b->s, &scratch, topic->topic_id, 0, SIZE_MAX, &rows);
+    if (status == STATUS_OK &&
+        !cluster_image_partition_array_init(&to->partitions, b->a, (uint32_t)rows.n))
+        status = STATUS_NO_MEMORY;
+    for (size_t i = 0; status == STATUS_OK && i < rows.n; i++)
         status = add_partition(b, &rows.at[i], &to->partitions.at[i]);
+    arena_close(&scratch);
     return status;
 }
 

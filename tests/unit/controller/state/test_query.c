@@ -252,6 +252,24 @@ static void an_image_of_some_topics_has_those(void **state)
     fixture_close(&f);
 }
 
+/* A new broker needs it at once. The other half is for their settings. */
+static void an_image_of_as_many_topics_as_there_may_be_takes_half_a_request(void **state)
+{
+    enum { TOPICS = 129 }; /* room for rows has just been doubled */
+    struct fixture f;
+    fixture_cluster(&f, 3);
+    for (int i = 0; i < TOPICS; i++) {
+        char name[16];
+        snprintf(name, sizeof name, "t%d", i);
+        create(&f, (uint8_t)(i + 1), name, "1 2 3");
+    }
+    size_t before = f.arena.used_bytes;
+    image_since(&f, -1);
+    assert_in_range((f.arena.used_bytes - before) / TOPICS, 1,
+                    LIMIT_REQUEST_ARENA_BYTES / 2 / LIMIT_PARTITIONS);
+    fixture_close(&f);
+}
+
 /* ---- wanted ---- */
 
 /* Each broker is told when one comes or goes, and the leading controller hears nobody meanwhile. */
@@ -346,6 +364,7 @@ int main(void)
         cmocka_unit_test(applying_changes_to_an_image_step_by_step_is_the_full_image),
         cmocka_unit_test(who_is_too_far_behind_or_from_elsewhere_gets_everything),
         cmocka_unit_test(an_image_of_some_topics_has_those),
+        cmocka_unit_test(an_image_of_as_many_topics_as_there_may_be_takes_half_a_request),
         cmocka_unit_test(who_is_there_is_told_without_a_look_at_all_replicas),
         cmocka_unit_test(what_changed_is_found_without_a_look_at_all_topics),
         cmocka_unit_test(the_planner_gets_what_the_tables_say),
