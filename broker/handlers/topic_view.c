@@ -75,6 +75,14 @@ bool partition_is_under_replicated(const struct broker *b, const struct cluster_
     return false;
 }
 
+/* An old and a new replica may have one broker. */
+static void name_once(struct int32_array *brokers, int32_t broker)
+{
+    for (uint32_t i = 0; i < brokers->n; i++)
+        if (brokers->at[i] == broker) return;
+    brokers->at[brokers->n++] = broker;
+}
+
 static void view_leader(const struct broker *b, const struct cluster_partition *p,
                         const struct target *t, struct partition_view *out)
 {
@@ -110,12 +118,12 @@ bool partition_view(const struct broker *b, const struct cluster_topic *t,
     out->offline.at = at + 2 * p->replicas_n;
     for (size_t i = 0; i < p->replicas_n; i++) {
         const struct cluster_replica *r = &p->replicas[i];
-        if (r->is_leaving) continue;
-        out->replicas.at[out->replicas.n++] = r->broker;
+        if (r->is_leaving && (r->is_lost || !r->is_voter)) continue; /* else it may even lead */
+        name_once(&out->replicas, r->broker);
         if (replica_is_in_sync(b, r, leading))
-            out->isr.at[out->isr.n++] = r->broker;
+            name_once(&out->isr, r->broker);
         else if (!is_heard(b, r->broker) || r->is_lost)
-            out->offline.at[out->offline.n++] = r->broker;
+            name_once(&out->offline, r->broker);
     }
     return true;
 }

@@ -1,8 +1,8 @@
 /* AlterPartitionReassignments (KIP-455): other brokers for partitions' replicas. Answered when it is
  * committed; the reconciler moves them, ListPartitionReassignments says how far it is.
  *
- * To stop one that runs is to assign the brokers from before it: a replica that had begun to leave does
- * not stay after all, its broker gets a new one, copied from the others. */
+ * To stop one that runs is to assign the brokers that vote now: those from before it, until the first new
+ * replica has caught up. One that had begun to leave does not stay after all: its broker gets a new one. */
 #include "proto/gen/alter_partition_reassignments.h"
 #include "controller/api/admin.h"
 #include "controller/api/handlers.h"

@@ -1,10 +1,11 @@
 #include "controller/api/reassignment.h"
 
 /* -1 stays a wish as long as the new assignment fulfils it; else it would be raised again at once. */
-static int32_t wish_after(const struct topic_row *topic, int32_t n)
+static int32_t wish_after(const struct reassignment_brokers *known, const struct topic_row *topic,
+                          int32_t n)
 {
-    if (topic->replication_wish == REPLICATION_WISH && n >= REPLICATION_WISH_FULL)
-        return REPLICATION_WISH;
+    int possible = placement_replication(REPLICATION_WISH, placement_usable(known->at, known->n));
+    if (topic->replication_wish == REPLICATION_WISH && n >= possible) return REPLICATION_WISH;
     if (topic->replication_wish == REPLICATION_WISH || topic->partitions == 1) return n;
     return topic->replication_wish;
 }
@@ -22,7 +23,7 @@ enum placement_error reassignment_command(const struct reassignment_brokers *kno
     out->assign_partition.topic_id = topic->topic_id;
     out->assign_partition.partition = partition;
     out->assign_partition.brokers = *brokers;
-    out->assign_partition.replication_wish = wish_after(topic, (int32_t)brokers->n);
+    out->assign_partition.replication_wish = wish_after(known, topic, (int32_t)brokers->n);
     return PLACEMENT_OK;
 }
 

@@ -26,7 +26,7 @@ struct reassignment {
     size_t adding_n;
     int32_t removing[PLAN_REPLICAS_MAX];
     size_t removing_n;
-    int32_t before[PLAN_REPLICAS_MAX]; /* where they were when it began */
+    int32_t before[PLAN_REPLICAS_MAX]; /* who votes: at first, where they were */
     size_t before_n;
 };
 /* False: none is under way. */

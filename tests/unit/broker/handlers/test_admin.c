@@ -169,6 +169,51 @@ static void a_move_that_waits_for_a_broker_can_be_stopped(void **state)
     assert_int_equal(flotilla_partition_leader(s->f, "t", 0), from);
 }
 
+/* Clients were told of a leader that is no replica, and of nobody in sync. */
+static void who_leaves_is_a_replica_and_in_sync_until_it_has_left(void **state)
+{
+    struct scene *s = *state;
+    struct question x;
+    struct metadata_request q;
+    struct metadata_response a;
+    create(s, "t", 1, 1);
+    int32_t from = flotilla_partition_leader(s->f, "t", 0), to = other_than(s, from);
+    flotilla_kill(s->f, BROKER(to), SIM_POWER_LOSS);
+    assert_int_equal(assign(s, 0, &to, 1, true), 0);
+    flotilla_run(s->f, 3000);
+    question_begin(&x, s->k, someone(s), API_METADATA, 12);
+    metadata_request_init(&q);
+    q.topics.is_null = true;
+    metadata_request_encode(&x.w, 12, &q);
+    question_ask(&x);
+    metadata_response_decode(&x.body, 12, &x.arena, &a);
+    assert_int_equal(a.topics.at->partitions.at->replica_nodes.n, 2);
+    assert_int_equal(a.topics.at->partitions.at->replica_nodes.at[0], to);
+    assert_int_equal(a.topics.at->partitions.at->isr_nodes.n, 1);
+    assert_int_equal(a.topics.at->partitions.at->isr_nodes.at[0], from);
+    question_end(&x);
+}
+
+static void a_partition_that_was_moved_in_a_small_cluster_still_grows_with_it(void **state)
+{
+    struct scene s = { .f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 1,
+                                                                     .brokers = BROKERS }) };
+    flotilla_start(s.f, CONTROLLER(1));
+    flotilla_start(s.f, BROKER(1));
+    flotilla_start(s.f, BROKER(2));
+    flotilla_settle(s.f, 20000);
+    s.k = kafka_new(s.f, "client", (int[]){ 1, 2, 0 });
+    create(&s, "t", 1, -1);
+    int32_t to = 3 - flotilla_partition_leader(s.f, "t", 0);
+    assert_int_equal(assign(&s, 0, &to, 1, true), 0);
+    assert_true(flotilla_run_until(s.f, nothing_moves, &s, 30000));
+    flotilla_start(s.f, BROKER(3));
+    flotilla_run(s.f, 10000);
+    assert_int_equal(flotilla_hosted(s.f, 3), 1);
+    kafka_free(s.k);
+    flotilla_free(s.f);
+}
+
 static void an_assignment_that_cannot_be_is_refused_with_kafkas_code(void **state)
 {
     struct scene *s = *state;
@@ -651,6 +696,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_replica_moves_and_the_list_says_so_until_it_is_there),
         TEST(a_move_that_waits_for_a_broker_can_be_stopped),
+        TEST(who_leaves_is_a_replica_and_in_sync_until_it_has_left),
+        TEST(a_partition_that_was_moved_in_a_small_cluster_still_grows_with_it),
         TEST(an_assignment_that_cannot_be_is_refused_with_kafkas_code),
         TEST(a_request_that_leaves_no_memory_ends_its_connection_alone),
         TEST(the_preferred_replica_leads_when_the_answer_comes),
