@@ -93,6 +93,10 @@ enum status metadata_group_open(const struct metadata_group_opts *opts, struct m
     snprintf(g->folder, sizeof g->folder, "%s/metadata", opts->data_folder);
     snprintf(path, sizeof path, "%s/metadata.db", opts->data_folder);
     enum status s = store_open(g->env, path, &g->store, err);
+    if (s == STATUS_CORRUPT)
+        err_wrap(
+            err,
+            "if other controllers run, start this one with an empty folder, and `flotilla cluster status` says how it comes back");
     if (s != STATUS_OK) {
         free(g);
         return s;

@@ -125,6 +125,7 @@ static bool open_target(struct store *s, struct run *run, const char *path)
     struct err err;
     if (store_connect(s->vfs, path, &run->to, &err) != STATUS_OK) return false;
     if (store_exec(s, run->to, "PRAGMA journal_mode = OFF") != STATUS_OK) return false;
+    vfs_seal_like(run->to, s->db);
     run->backup = sqlite3_backup_init(run->to, "main", s->db, "main");
     return run->backup != NULL;
 }

@@ -207,9 +207,9 @@ static enum status check_format(sqlite3 *db, struct err *err)
         err_set(err, "%s: this is no metadata database", sqlite3_db_filename(db, "main"));
         return STATUS_CORRUPT;
     }
-    if (format != STORE_FORMAT) {
-        err_set(err, "%s: format %lld is not known here, only %d", sqlite3_db_filename(db, "main"),
-                (long long)format, STORE_FORMAT);
+    if (format < 1 || format > STORE_FORMAT) {
+        err_set(err, "%s: format %lld is not known here, only 1 to %d",
+                sqlite3_db_filename(db, "main"), (long long)format, STORE_FORMAT);
         return STATUS_UNSUPPORTED_VERSION;
     }
     int64_t level = store_number(db, "SELECT feature_level FROM meta", 0);
@@ -260,12 +260,13 @@ enum status store_verify(sqlite3 *db, struct err *err)
 {
     sqlite3_stmt *check = NULL;
     enum status status = STATUS_CORRUPT;
-    err_set(err, "%s: %s", sqlite3_db_filename(db, "main"), sqlite3_errmsg(db));
     if (sqlite3_prepare_v2(db, "PRAGMA quick_check(1)", -1, &check, NULL) == SQLITE_OK &&
         sqlite3_step(check) == SQLITE_ROW) {
         const char *says = (const char *)sqlite3_column_text(check, 0);
         status = strcmp(says, "ok") == 0 ? STATUS_OK : STATUS_CORRUPT;
         err_set(err, "%s: damaged: %s", sqlite3_db_filename(db, "main"), says);
+    } else {
+        err_set(err, "%s: damaged: %s", sqlite3_db_filename(db, "main"), sqlite3_errmsg(db));
     }
     sqlite3_finalize(check);
     if (status == STATUS_OK && sqlite3_db_readonly(db, "main") == 1) {
@@ -306,6 +307,8 @@ static void read_facts(struct store *s)
 /* A damaged header shows at the first statement: so errors here are the file's, not the disk's. */
 static enum status begin_wal(struct store *s, struct err *err)
 {
+    int reserved = VFS_SEAL_BYTES; /* a database that exists keeps what it has */
+    sqlite3_file_control(s->db, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved);
     int rc = sqlite3_exec(s->db, "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL", NULL,
                           NULL, NULL);
     if (rc == SQLITE_OK) return STATUS_OK;

@@ -15,8 +15,9 @@
 #include "common/base/uuid.h"
 #include "common/env/env.h"
 
-/* Of the tables; another number in the file is refused, never rewritten. */
-#define STORE_FORMAT 1
+/* A higher number in the file is refused. 1 has the same tables in pages without checksums (vfs.h), and
+ * stays so. */
+#define STORE_FORMAT 2
 /* The highest that this program knows, and what it founds clusters with. From a higher one on a newer
  * program may propose what this one cannot read, and apply what it can to another effect: so this one
  * stops there. */

@@ -6,8 +6,11 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/base/crc32c.h"
+#include "proto/bytes.h"
 
 enum { PATH_SIZE = 512 };
+enum { HEADER_RESERVED_AT = 20 }; /* sqlite.org/fileformat.html, 1.3.4 */
 
 struct vfs {
     sqlite3_vfs base; /* first: SQLite hands it back */
@@ -23,6 +26,8 @@ struct vfs_file {
     char path[PATH_SIZE];
     bool is_new; /* its entry in the folder is not synced yet */
     bool is_deleted_on_close;
+    bool is_database; /* no journal: those have checksums of their own */
+    bool has_seals;
 };
 
 void vfs_folder_of(const char *path, char *out, size_t size)
@@ -49,6 +54,54 @@ static int sync_folder(struct vfs *v, const char *path)
     return result_of(v, env_path_sync_folder(v->env, folder), "syncing the folder", path);
 }
 
+/* ---- pages ---- */
+
+void vfs_seal_page(uint8_t page[VFS_PAGE_BYTES], uint64_t position)
+{
+    size_t covered = VFS_PAGE_BYTES - sizeof(uint32_t);
+    bytes_put_u64(page + VFS_PAGE_BYTES - VFS_SEAL_BYTES, position);
+    bytes_put_u32(page + covered, crc32c(0, page, covered));
+}
+
+/* A free page may never have been written; in a table SQLite takes no page of zeros. */
+static bool seal_holds(const uint8_t page[VFS_PAGE_BYTES], uint64_t position)
+{
+    uint8_t expected[VFS_PAGE_BYTES] = { 0 };
+    if (memcmp(page, expected, sizeof expected) == 0) return true;
+    memcpy(expected, page, sizeof expected);
+    vfs_seal_page(expected, position);
+    return memcmp(page, expected, sizeof expected) == 0;
+}
+
+/* Of bytes that pass; the header says it for the whole file. */
+static bool is_sealed_page(struct vfs_file *f, const uint8_t *at, int n, sqlite3_int64 position)
+{
+    if (f->is_database && position == 0 && n > HEADER_RESERVED_AT)
+        f->has_seals = at[HEADER_RESERVED_AT] != 0;
+    return f->has_seals && n == VFS_PAGE_BYTES;
+}
+
+static int check_read(struct vfs_file *f, const uint8_t *at, int n, sqlite3_int64 position)
+{
+    if (!is_sealed_page(f, at, n, position) || seal_holds(at, (uint64_t)position)) return SQLITE_OK;
+    TRACE_ERROR(f->vfs->env->trace,
+                "metadata database %s: the page at %lld is not what was written there", f->path,
+                position);
+    return SQLITE_CORRUPT;
+}
+
+static struct vfs_file *file_of(sqlite3 *db)
+{
+    sqlite3_file *file = NULL;
+    ASSERT(sqlite3_file_control(db, "main", SQLITE_FCNTL_FILE_POINTER, &file) == SQLITE_OK);
+    return (struct vfs_file *)file;
+}
+
+void vfs_seal_like(sqlite3 *to, sqlite3 *from)
+{
+    file_of(to)->has_seals = file_of(from)->has_seals;
+}
+
 /* ---- one file ---- */
 
 static int file_close(sqlite3_file *base)
@@ -67,7 +120,8 @@ static int file_read(sqlite3_file *base, void *at, int n, sqlite3_int64 position
     size_t got = 0;
     int rc = result_of(f->vfs, env_file_read(f->file, at, (size_t)n, (uint64_t)position, &got),
                        "reading", f->path);
-    if (rc != SQLITE_OK || got == (size_t)n) return rc;
+    if (rc != SQLITE_OK) return rc;
+    if (got == (size_t)n) return check_read(f, at, n, position);
     memset((char *)at + got, 0, (size_t)n - got);
     return SQLITE_IOERR_SHORT_READ; /* beyond the end: zeros, as SQLite wants it */
 }
@@ -76,6 +130,11 @@ static int file_write(sqlite3_file *base, const void *at, int n, sqlite3_int64 p
 {
     struct vfs_file *f = (struct vfs_file *)base;
     if (f->vfs->has_ended) return SQLITE_IOERR;
+    uint8_t page[VFS_PAGE_BYTES];
+    if (is_sealed_page(f, at, n, position)) {
+        at = memcpy(page, at, sizeof page);
+        vfs_seal_page(page, (uint64_t)position);
+    }
     return result_of(f->vfs, env_file_write(f->file, at, (size_t)n, (uint64_t)position), "writing",
                      f->path);
 }
@@ -183,6 +242,7 @@ static int vfs_open(sqlite3_vfs *base, const char *path, sqlite3_file *file, int
     int rc = result_of(v, status, "opening", path);
     if (rc != SQLITE_OK) return rc;
     *f = (struct vfs_file){ .vfs = v, .file = opened, .is_new = !was_there };
+    f->is_database = flags & SQLITE_OPEN_MAIN_DB;
     f->is_deleted_on_close = flags & SQLITE_OPEN_DELETEONCLOSE;
     snprintf(f->path, sizeof f->path, "%s", path);
     f->base.pMethods = &file_methods;

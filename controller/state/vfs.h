@@ -6,6 +6,9 @@
  * owner   struct store, one each
  * fails   no room is SQLITE_FULL; any other failure of a read, write or sync ends the process here,
  *         before SQLite can have an opinion about it
+ * pages   SQLite has no checksums, and would hand out a value in which a bit has turned. So each page of a
+ *         database ends with its position and a CRC32C, in the bytes that SQLite reserves for that; one
+ *         that does not hold is SQLITE_CORRUPT. A database of format 1 has no such bytes.
  * locks   none: the process holds its data folder, and has one connection a file
  * chance  SQLite's own random numbers (the salts of its WAL) are seeded from env, too */
 #ifndef FLOTILLA_CONTROLLER_STATE_VFS_H
@@ -14,12 +17,18 @@
 #include "common/env/env.h"
 
 struct vfs;
+struct sqlite3;
+
+enum { VFS_PAGE_BYTES = 4096, VFS_SEAL_BYTES = 12 };
 
 struct vfs *vfs_new(struct env *env);
 void vfs_free(struct vfs *v);
 const char *vfs_name(const struct vfs *v);
 /* The env has ended: from now on files do nothing and say so to SQLite, for freeing memory. */
 void vfs_end(struct vfs *v);
+/* `to` is about to get the pages of `from`, and perhaps their header last. */
+void vfs_seal_like(struct sqlite3 *to, struct sqlite3 *from);
+void vfs_seal_page(uint8_t page[VFS_PAGE_BYTES], uint64_t position);
 /* The folder of a path, for syncing its entries. */
 void vfs_folder_of(const char *path, char *out, size_t size);
 

@@ -2,14 +2,17 @@
 /* runs: 100 */
 /* fuzz_snapshot -- the controllers' database as another controller sends it: what was changed on the way is
  * refused, and the own one stays as it was.
- * input   changes to a whole one: position u24, count u8 (little-endian), bytes */
+ * The same bytes as the own database are refused at a start, or say the same.
+ * input   changes to a whole one: position u24, count u8 (little-endian), bytes. For the one that is sent
+ *         the checksums of its pages are put right. */
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/assert.h"
 #include "controller/state/apply.h"
 #include "controller/state/snapshot.h"
-#include "tests/sim/env_sim.h"
+#include "controller/state/vfs.h"
+#include "tests/unit/controller/state/fixture.h"
 
 static struct {
     uint8_t *bytes;
@@ -48,18 +51,16 @@ static void on_exported(struct snapshot_export *op, enum status result)
 
 static void make_whole(void)
 {
-    struct importing x = { .s = sim_single_new(1, NULL, NULL) };
-    ASSERT(sim_process_call(x.s.process, open_call, &x));
-    for (whole.index = 0; whole.index < 3; whole.index++)
-        ASSERT(apply_nothing(x.store, whole.index + 1, 1) == STATUS_OK);
-    whole.hash = store_hash(x.store);
-    struct snapshot_export op = { .store = x.store, .path = "data/sent", .cb = on_exported };
+    struct fixture f;
+    fixture_orders(&f, 3);
+    whole.index = f.index;
+    whole.hash = store_hash(f.store);
+    struct snapshot_export op = { .store = f.store, .path = "data/sent", .cb = on_exported };
     snapshot_export_start(&op);
-    sim_run_for(x.s.sim, 10000);
+    sim_run_for(f.sim.sim, 10000);
     ASSERT(exported == STATUS_OK);
-    whole.bytes = sim_disk_read(x.s.disk, "data/sent", &whole.n);
-    store_close(x.store);
-    sim_single_free(&x.s);
+    whole.bytes = sim_disk_read(f.sim.disk, "data/sent", &whole.n);
+    fixture_close(&f);
 }
 
 /* ---- a changed one ---- */
@@ -68,7 +69,7 @@ static bool change(uint8_t *at, size_t n, struct slice input)
 {
     bool is_other = false;
     while (input.n > 4) {
-        size_t position = input.at[0] + 256u * input.at[1] + 65536u * input.at[2];
+        size_t position = (input.at[0] + 256u * input.at[1] + 65536u * input.at[2]) % n;
         size_t count = input.at[3];
         if (count > input.n - 4) count = input.n - 4;
         for (size_t i = 0; i < count && position + i < n; i++) at[position + i] = input.at[4 + i];
@@ -76,6 +77,15 @@ static bool change(uint8_t *at, size_t n, struct slice input)
     }
     is_other = memcmp(at, whole.bytes, n) != 0;
     return is_other;
+}
+
+static void start_call(void *arg)
+{
+    struct importing *x = arg;
+    struct store *own;
+    if (store_open(x->s.env, "data/own", &own, &x->err) == STATUS_OK)
+        ASSERT(store_hash(own) == whole.hash);
+    store_close(own);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -88,6 +98,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     bool is_other = change(sent, whole.n, slice_of(data, size));
     ASSERT(sim_process_call(x.s.process, open_call, &x));
     uint64_t before = store_hash(x.store);
+    sim_disk_put(x.s.disk, "data/own", sent, whole.n);
+    ASSERT(sim_process_call(x.s.process, start_call, &x));
+    for (size_t at = 0; at < whole.n; at += VFS_PAGE_BYTES) vfs_seal_page(sent + at, at);
     sim_disk_put(x.s.disk, "data/sent", sent, whole.n);
     ASSERT(sim_process_call(x.s.process, import_call, &x));
     ASSERT(is_other || x.status == STATUS_OK);

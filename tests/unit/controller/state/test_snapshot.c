@@ -1,5 +1,6 @@
 /* links: sim */
 #include "controller/state/snapshot.h"
+#include "controller/state/store_private.h"
 #include "tests/unit/controller/state/fixture.h"
 
 #define EXPORT_PATH "data/state.db"
@@ -145,6 +146,26 @@ static void what_is_applied_while_an_export_runs_is_in_it(void **state)
     assert_int_equal(snapshot_import(other, EXPORT_PATH, e.x.index, &err), STATUS_OK);
     assert_int_equal(store_facts(other)->applied_index, e.x.index);
     if (e.x.index == f.index) assert_int_equal(store_hash(other), store_hash(f.store));
+    store_close(other);
+    fixture_close(&f);
+}
+
+/* Its pages reach the file before the header does that says that they have checksums. */
+static void an_export_larger_than_the_cache_is_whole(void **state)
+{
+    struct fixture f;
+    struct exporting e;
+    struct err err;
+    fixture_orders(&f, 3);
+    store_exec(
+        f.store, f.store->db,
+        "INSERT INTO cluster_configs VALUES ('a', hex(zeroblob(2000000))), ('b', hex(zeroblob(50000)));"
+        "DELETE FROM cluster_configs WHERE name = 'b'");
+    start_export(&f, &e, EXPORT_PATH);
+    finish_export(&f, &e);
+    struct store *other = open_other(&f);
+    assert_int_equal(snapshot_import(other, EXPORT_PATH, e.x.index, &err), STATUS_OK);
+    assert_int_equal(store_hash(other), store_hash(f.store));
     store_close(other);
     fixture_close(&f);
 }
@@ -390,6 +411,7 @@ int main(void)
         cmocka_unit_test(a_checkpoint_without_room_changes_nothing),
         cmocka_unit_test(an_export_imported_elsewhere_is_the_same_state),
         cmocka_unit_test(what_is_applied_while_an_export_runs_is_in_it),
+        cmocka_unit_test(an_export_larger_than_the_cache_is_whole),
         cmocka_unit_test(an_export_without_room_says_so_and_leaves_nothing),
         cmocka_unit_test(a_cancelled_export_calls_nobody_and_leaves_nothing),
         cmocka_unit_test(a_file_that_knows_no_more_is_not_taken),

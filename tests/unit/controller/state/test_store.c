@@ -1,4 +1,5 @@
 /* links: sim */
+#include "controller/state/schema.h"
 #include "controller/state/snapshot.h"
 #include "controller/state/store_private.h"
 #include "tests/unit/controller/state/fixture.h"
@@ -105,6 +106,58 @@ static void damage_is_named_and_not_opened(void **state)
     fixture_close(&f);
 }
 
+/* For SQLite that is a whole row. One bit in a replica's fate, and the reconciler would erase it. */
+static void a_value_in_which_a_bit_has_turned_is_never_believed(void **state)
+{
+    struct fixture f;
+    struct err err;
+    fixture_orders(&f, 3);
+    store_close(f.store);
+    size_t n;
+    uint8_t *bytes = sim_disk_read(f.sim.disk, FIXTURE_PATH, &n);
+    const uint8_t *at = memmem(bytes, n, "orders", 6);
+    assert_non_null(at);
+    sim_disk_flip(f.sim.disk, FIXTURE_PATH, (uint64_t)(at - bytes), 1);
+    free(bytes);
+    assert_int_equal(store_open(f.sim.env, FIXTURE_PATH, &f.store, &err), STATUS_CORRUPT);
+    assert_non_null(sim_process_trace_find(f.sim.process, "is not what was written there"));
+    fixture_close(&f);
+}
+
+static void a_database_without_checksums_goes_on_as_it_is(void **state)
+{
+    static const char path[] = "data/old.db";
+    struct fixture f;
+    struct err err;
+    sqlite3 *old;
+    fixture_init(&f);
+    assert_int_equal(store_connect(f.store->vfs, path, &old, &err), STATUS_OK);
+    store_exec(
+        f.store, old,
+        "PRAGMA journal_mode = WAL; PRAGMA application_id = 0x466c6f74; PRAGMA user_version = 1");
+    store_exec(f.store, old, schema_sql);
+    sqlite3_close(old);
+    store_close(f.store);
+    assert_int_equal(store_open(f.sim.env, path, &f.store, &err), STATUS_OK);
+    assert_int_equal(found(&f), STATUS_OK);
+    uint64_t hash = store_hash(f.store);
+    store_close(f.store);
+    assert_int_equal(store_open(f.sim.env, path, &f.store, &err), STATUS_OK);
+    assert_int_equal(store_hash(f.store), hash);
+    fixture_close(&f);
+}
+
+/* As if it had been written so. */
+static void overwrite_sealed(struct fixture *f, size_t position, const void *with, size_t with_n)
+{
+    size_t n, page = position / VFS_PAGE_BYTES * VFS_PAGE_BYTES;
+    uint8_t *bytes = sim_disk_read(f->sim.disk, FIXTURE_PATH, &n);
+    memcpy(bytes + position, with, with_n);
+    vfs_seal_page(bytes + page, page);
+    sim_disk_put(f->sim.disk, FIXTURE_PATH, bytes, n);
+    free(bytes);
+}
+
 /* One letter of what the file says of its tables: whole for SQLite, and the process ended at each start. */
 static void a_column_that_got_another_name_is_damage(void **state)
 {
@@ -117,7 +170,7 @@ static void a_column_that_got_another_name_is_damage(void **state)
     uint8_t *bytes = sim_disk_read(f.sim.disk, FIXTURE_PATH, &n);
     const uint8_t *at = memmem(bytes, n, column, sizeof column - 1);
     assert_non_null(at);
-    sim_disk_flip(f.sim.disk, FIXTURE_PATH, (uint64_t)(at - bytes), 1);
+    overwrite_sealed(&f, (size_t)(at - bytes), "c", 1);
     free(bytes);
     struct err err;
     assert_int_equal(store_open(f.sim.env, FIXTURE_PATH, &f.store, &err), STATUS_CORRUPT);
@@ -132,12 +185,12 @@ static void another_format_or_another_program_s_file_is_refused(void **state)
     store_close(f.store);
     f.store = NULL;
     static const uint8_t format[4] = { 0, 0, 0, 99 }, application[4] = { 1, 2, 3, 4 };
-    sim_disk_overwrite(f.sim.disk, FIXTURE_PATH, 60, format, 4); /* user_version */
+    overwrite_sealed(&f, 60, format, 4); /* user_version */
     struct err err;
     assert_int_equal(store_open(f.sim.env, FIXTURE_PATH, &f.store, &err),
                      STATUS_UNSUPPORTED_VERSION);
     ASSERT_SAYS(err.text, "format 99 is not known here");
-    sim_disk_overwrite(f.sim.disk, FIXTURE_PATH, 68, application, 4);
+    overwrite_sealed(&f, 68, application, 4);
     assert_int_equal(store_open(f.sim.env, FIXTURE_PATH, &f.store, &err), STATUS_CORRUPT);
     ASSERT_SAYS(err.text, "no metadata database");
     sim_disk_put(f.sim.disk, FIXTURE_PATH, "this is a text, not a database at all", 37);
@@ -436,6 +489,8 @@ int main(void)
         cmocka_unit_test(two_stores_that_applied_the_same_have_the_same_hash),
         cmocka_unit_test(every_command_changes_the_hash),
         cmocka_unit_test(damage_is_named_and_not_opened),
+        cmocka_unit_test(a_value_in_which_a_bit_has_turned_is_never_believed),
+        cmocka_unit_test(a_database_without_checksums_goes_on_as_it_is),
         cmocka_unit_test(a_column_that_got_another_name_is_damage),
         cmocka_unit_test(another_format_or_another_program_s_file_is_refused),
         cmocka_unit_test(a_cluster_that_is_beyond_this_program_is_left_alone),
