@@ -1,6 +1,7 @@
 /* links: proto */
 /* fuzz_control -- every format of our own that the generator made: control protocol, metadata
- * commands, the image and records on disk. The message's name, a NUL, then its bytes. */
+ * commands, the image and records on disk. The message's name, a NUL, then its bytes, which
+ * are read as each of its versions. */
 #include <stdint.h>
 #include <string.h>
 
@@ -19,7 +20,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (nul == NULL) return 0;
     const struct message_type *type = message_type_find((const char *)data);
     if (type == NULL || !is_ours(type)) return 0;
-    struct reader r = reader_of(slice_of(nul + 1, size - (size_t)(nul + 1 - data)));
-    codec_check(type, type->version_max, &r);
+    for (int16_t version = type->version_min; version <= type->version_max; version++) {
+        struct reader r = reader_of(slice_of(nul + 1, size - (size_t)(nul + 1 - data)));
+        codec_check(type, version, &r);
+    }
     return 0;
 }

@@ -5,23 +5,11 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "common/base/crc32c.h"
 #include "common/base/limits.h"
-#include "proto/bytes.h"
 #include "proto/peer_frame.h"
-
-enum { HEADER_BYTES = 32, CRC_AT = 4, COVERED_FROM = 8, DESCRIPTORS_BYTES_AT = 28 };
+#include "tests/fuzz/peer_seal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static void seal(struct buf *b)
-{
-    if (b->size_bytes < HEADER_BYTES) return;
-    uint64_t covered = HEADER_BYTES - COVERED_FROM;
-    covered += bytes_get_u32(b->bytes + DESCRIPTORS_BYTES_AT);
-    if (covered > b->size_bytes - COVERED_FROM) return;
-    bytes_put_u32(b->bytes + CRC_AT, crc32c(0, b->bytes + COVERED_FROM, covered));
-}
 
 /* Every piece that is announced is there; the frame written again is the same. */
 static void check_frame(const struct peer_frame *frame, struct reader *payload, struct buf *b)
@@ -46,7 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size == 0) return 0;
     struct buf *b = buf_copy(NULL, slice_of(data + 1, size - 1));
-    if (data[0] % 2 == 1) seal(b);
+    if (data[0] % 2 == 1) peer_seal(b);
     struct arena a;
     arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
     struct reader r = reader_of_piece((struct piece){ b, buf_slice(b) });

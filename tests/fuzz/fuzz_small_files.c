@@ -11,7 +11,7 @@
 #include "broker/agent/image_file.h"
 #include "broker/agent/producer_ids.h"
 #include "broker/coordinator/ledger.h"
-#include "broker/partition/producers.h"
+#include "broker/partition/partition_impl.h"
 #include "common/base/crc32c.h"
 #include "common/control/identity.h"
 #include "common/storage/durable.h"
@@ -26,6 +26,9 @@ struct run {
     struct sim_single s;
     struct slice bytes;
     struct err err;
+    struct partition_shard shard;
+    struct partition partition;
+    struct state_import import;
 };
 
 /* ---- checksums ---- */
@@ -127,6 +130,29 @@ static void ledger(struct run *run)
     ledger_content.end(second);
 }
 
+static void on_imported(struct state_import *op, enum status result)
+{
+}
+
+/* It goes on in a job. */
+static void state(struct run *run)
+{
+    run->shard.env = run->s.env;
+    run->partition = (struct partition){ .shard = &run->shard,
+                                         .producers = producers_new(PRODUCER_EXPIRATION_MS),
+                                         .content_type = &ledger_content,
+                                         .content = ledger_content.begin() };
+    run->import = (struct state_import){ .path = "data/state", .index = 7, .cb = on_imported };
+    partition_import_state(&run->partition, &run->import);
+}
+
+static void state_end(struct run *run)
+{
+    sim_single_settle(&run->s);
+    producers_free(run->partition.producers);
+    ledger_content.end(run->partition.content);
+}
+
 static const struct {
     const char *path; /* NULL: it is handed over in memory */
     void (*seal)(uint8_t *at, size_t n);
@@ -138,8 +164,9 @@ static const struct {
     { "data/identity", seal_end, identity },
     { "data/founding", seal_end, founding },
     { "data/hard-states", seal_blocks, hard_states },
-    { NULL, NULL, producers },
+    { NULL, seal_end, producers },
     { NULL, NULL, ledger },
+    { "data/state", seal_end, state },
 };
 enum { KINDS = sizeof kinds / sizeof kinds[0] };
 
@@ -163,6 +190,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (kinds[which].path != NULL)
         sim_disk_put(run->s.disk, kinds[which].path, file->bytes, file->size_bytes);
     ASSERT(sim_process_call(run->s.process, read_call, run));
+    if (kinds[which].read == state) state_end(run);
     sim_single_free(&run->s);
     free(run);
     buf_unref(file);

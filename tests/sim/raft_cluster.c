@@ -148,6 +148,16 @@ static void on_death(void *arg, struct sim_process *p)
         if (c->nodes[i].process == p) node_is_gone(c, i); /* sim_disk_crash_at */
 }
 
+static void oracle_begin(struct cluster *c)
+{
+    c->chain = calloc(ORACLE_MAX, sizeof *c->chain);
+    c->crc = calloc(ORACLE_MAX, sizeof *c->crc);
+    c->applied_ms = calloc(ORACLE_MAX, sizeof *c->applied_ms);
+    c->acked_index = calloc(ACKS_MAX, sizeof *c->acked_index);
+    c->acked_crc = calloc(ACKS_MAX, sizeof *c->acked_crc);
+    c->leader_of_term = calloc(TERMS_MAX, sizeof *c->leader_of_term);
+}
+
 struct cluster *raft_cluster_new(uint64_t seed, const struct cluster_opts *o)
 {
     struct cluster *c = calloc(1, sizeof *c);
@@ -160,12 +170,7 @@ struct cluster *raft_cluster_new(uint64_t seed, const struct cluster_opts *o)
     if (c->opts.tail_bytes == 0) c->opts.tail_bytes = MIB(64);
     if (c->opts.link_ms.max == 0) c->opts.link_ms = (struct sim_range){ 1, 1 };
     c->sim = sim_new(seed, &so);
-    c->chain = calloc(ORACLE_MAX, sizeof *c->chain);
-    c->crc = calloc(ORACLE_MAX, sizeof *c->crc);
-    c->applied_ms = calloc(ORACLE_MAX, sizeof *c->applied_ms);
-    c->acked_index = calloc(ACKS_MAX, sizeof *c->acked_index);
-    c->acked_crc = calloc(ACKS_MAX, sizeof *c->acked_crc);
-    c->leader_of_term = calloc(TERMS_MAX, sizeof *c->leader_of_term);
+    if (cluster_is_honest(c)) oracle_begin(c);
     list_init(&c->all_writes);
     list_init(&c->all_compactions);
     list_init(&c->all_changes);

@@ -36,6 +36,9 @@ struct cluster_opts {
     /* Frames of one link overtake each other, arrive twice, or again seconds later, as no connection lets
      * them. */
     bool datagrams;
+    /* May change each frame, and each answer to a question, on its way. The oracle sleeps then. NULL: nobody does. */
+    void (*forge)(void *arg, struct buf *message, bool is_frame);
+    void *forge_arg;
     struct sim_range link_ms;
     struct sim_opts *sim; /* may be NULL */
     struct sim_disk_opts *disk;

@@ -92,6 +92,11 @@ struct cluster {
     uint64_t *leader_of_term;
 };
 
+static inline bool cluster_is_honest(const struct cluster *c)
+{
+    return c->opts.forge == NULL;
+}
+
 /* ---- raft_machine.c ---- */
 
 extern const struct state_machine cluster_machine,

@@ -81,6 +81,7 @@ void cluster_acknowledged(struct cluster *c, struct replica *leader, uint64_t in
                           uint32_t crc)
 {
     const struct rlog_configuration *all;
+    if (!cluster_is_honest(c)) return;
     size_t n = rlog_configurations(replica_log(leader), &all);
     bool is_safe = false;
     for (size_t i = n; i-- > 0 && !is_safe;) {
@@ -131,7 +132,7 @@ static void machine_apply(void *arg, const struct entry *e)
     ASSERT(record_batch_crc_holds(&b));
     m->hash = mix(m->hash, e);
     m->applied_index = e->index;
-    oracle_applied(m->c, m, e);
+    if (cluster_is_honest(m->c)) oracle_applied(m->c, m, e);
 }
 
 static void machine_role_changed(void *arg, enum replica_role role, uint32_t term, uint64_t leader)
@@ -141,7 +142,7 @@ static void machine_role_changed(void *arg, enum replica_role role, uint32_t ter
     m->role = role;
     m->term = term;
     m->serving = false;
-    if (role == REPLICA_LEADER) oracle_leads(m->c, term, m->replica_id);
+    if (role == REPLICA_LEADER && cluster_is_honest(m->c)) oracle_leads(m->c, term, m->replica_id);
 }
 
 static void machine_serving(void *arg, uint32_t term)
@@ -271,6 +272,11 @@ static void on_imported(struct env_job *job)
     struct machine *m = CONTAINER_OF(job, struct machine, job);
     struct state_import *op = m->import;
     m->import = NULL;
+    if (!cluster_is_honest(m->c)) {
+        m->applied_index = op->index;
+        op->cb(op, m->op_status);
+        return;
+    }
     if (m->path[0] == '\0' || op->index <= 2) {
         /* no state file: what a real machine keeps elsewhere, the oracle knows */
         m->op_index = op->index;

@@ -32,8 +32,9 @@ static void frame_received(void *arg)
     struct flight *f = arg;
     struct node *to = &f->c->nodes[f->to];
     struct process_id from = { .node_id = f->from, .role = PROCESS_BROKER };
+    if (!cluster_is_honest(f->c)) f->c->opts.forge(f->c->opts.forge_arg, f->frame, true);
     enum status s = host_receive(to->host, from, (struct piece){ f->frame, buf_slice(f->frame) });
-    ASSERT(s == STATUS_OK);
+    ASSERT(s == STATUS_OK || !cluster_is_honest(f->c));
 }
 
 /* It passes if its connection is the same still. */
@@ -148,13 +149,15 @@ static void ask_ends_here(void *arg)
         ask->cb(ask, a->result, NULL);
         return;
     }
+    if (!cluster_is_honest(a->c)) a->c->opts.forge(a->c->opts.forge_arg, a->bytes, false);
     struct arena arena;
     arena_init(&arena, MIB(64));
     struct read_entries_response response;
     struct reader rd = reader_of_piece((struct piece){ a->bytes, buf_slice(a->bytes) });
     read_entries_response_decode(&rd, host_ask_version(&a->request), &arena, &response);
-    ASSERT(reader_done(&rd) == STATUS_OK);
-    ask->cb(ask, STATUS_OK, &response);
+    enum status s = reader_done(&rd);
+    ASSERT(s == STATUS_OK || !cluster_is_honest(a->c));
+    ask->cb(ask, s, s == STATUS_OK ? &response : NULL);
     arena_close(&arena);
 }
 
