@@ -223,6 +223,8 @@ static void on_role_changed(void *machine, enum replica_role role, uint32_t term
     p->role = role;
     p->term = term;
     p->is_serving = false;
+    if (MUTATION(WATERMARK_FALLS) && role == REPLICA_LEADER)
+        p->high_watermark = p->log_start_offset;
     p->elected_ms = env_now_ms(p->shard->env);
     if (role != REPLICA_LEADER) {
         if (was_leader && !MUTATION(PENDING_KEPT)) producers_drop_pending(p->producers);

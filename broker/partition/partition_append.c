@@ -136,7 +136,7 @@ static enum status check_times(const struct partition *p, const struct record_ba
 static enum status check_place(const struct partition *p)
 {
     if (p->is_ended) return STATUS_CLOSED;
-    if (p->is_closing_committed) return STATUS_DELETED;
+    if (p->is_closing_committed && !MUTATION(STALE_IMAGE_SERVED)) return STATUS_DELETED;
     if (p->role != REPLICA_LEADER || p->replica == NULL) return STATUS_NOT_LEADER;
     if (!p->is_serving) return STATUS_NOT_READY;
     return p->shard->is_disk_low ? STATUS_DISK_FULL : STATUS_OK;

@@ -118,7 +118,10 @@
     X(95, FAILED_STORE_FORGOTTEN, "what could not be stored is never stored")                      \
     X(96, NO_LIMIT_IS_A_SIZE, "retention takes -1, no limit, for a number of bytes")               \
     X(97, FUTURE_TAKEN, "a client writes records of a far future, which retention never reaches")  \
-    X(98, RETENTION_TAKES_MORE, "retention leaves a log smaller than retention.bytes")
+    X(98, RETENTION_TAKES_MORE, "retention leaves a log smaller than retention.bytes")             \
+    X(99, WATERMARK_FALLS,                                                                         \
+      "a new leader counts its high watermark anew, as Kafka's did before KIP-207")                \
+    X(100, STALE_IMAGE_SERVED, "a broker takes records for as long as its image has the topic")
 
 enum mutation {
 #define X(number, name, wrong) MUTATION_##name = (number),

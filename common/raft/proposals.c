@@ -12,7 +12,8 @@ static enum status may_propose(const struct replica *r, enum entry_type type)
     if (!replica_can_step(r) || r->reopen != REOPEN_NOT || !replica_is_leader(r))
         return STATUS_NOT_LEADER;
     if (!r->serving) return STATUS_NOT_READY;
-    if (r->closing_index != 0 && !MUTATION(CLOSED_LOG_GROWS) && type != ENTRY_BARRIER)
+    if (r->closing_index != 0 && !MUTATION(CLOSED_LOG_GROWS) && !MUTATION(STALE_IMAGE_SERVED) &&
+        type != ENTRY_BARRIER)
         return STATUS_DELETED;
     struct rlog_facts log;
     rlog_facts(r->log, &log);

@@ -173,6 +173,15 @@ void sim_lose_streams(struct sim_process *a, struct sim_process *b);
 /* The name means `host`'s address from now on; NULL: there is no such name. Literals and localhost
  * need no name. */
 void sim_name_set(struct sim *sim, const char *name, struct sim_process *host);
+/* Sees all bytes as they leave; NULL: nobody does. */
+struct sim_sent {
+    const struct sim_process *from;
+    uint64_t stream; /* no other has this number */
+    struct env_ip to;
+    uint16_t port;
+    struct slice bytes;
+};
+void sim_on_sent(struct sim *sim, void (*fn)(void *arg, const struct sim_sent *x), void *arg);
 /* Streams open at p. */
 size_t sim_process_streams(const struct sim_process *p);
 

@@ -39,6 +39,7 @@ struct sim_stream {
     struct sim_delivery attention;
     struct sim_target peer;
     uint16_t peer_port;
+    uint64_t number;
 };
 
 static void attend(struct sim_delivery *d);
@@ -97,6 +98,20 @@ static void write_take(struct sim_write *w, uint8_t *to, size_t n)
     }
 }
 
+void sim_on_sent(struct sim *sim, void (*fn)(void *arg, const struct sim_sent *x), void *arg)
+{
+    sim->on_sent = fn;
+    sim->on_sent_arg = arg;
+}
+
+static void tell_sent(const struct sim_stream *s, struct slice bytes)
+{
+    const struct sim *sim = s->env->sim;
+    if (sim->on_sent == NULL) return;
+    struct sim_sent x = { s->env->process, s->number, sim_ip_of(s->peer), s->peer_port, bytes };
+    sim->on_sent(sim->on_sent_arg, &x);
+}
+
 static void pump(struct sim_stream *s)
 {
     struct end *end = s->end;
@@ -111,6 +126,7 @@ static void pump(struct sim_stream *s)
             uint8_t *bytes = sim_end_send(end, n);
             write_take(w, bytes, n);
             sim_mix_bytes(end->conn->sim, bytes, n);
+            tell_sent(s, slice_of(bytes, n));
         }
         if (n == left) write_done(s, w, STATUS_OK);
     }
@@ -316,6 +332,7 @@ struct sim_stream *sim_stream_new(struct sim_env *e, struct end *end, struct sim
     s->base.ops = &stream_ops;
     s->env = e;
     s->end = end;
+    s->number = ++e->sim->streams_made;
     s->peer = peer;
     s->peer_port = peer_port;
     s->attention.deliver = attend;

@@ -66,8 +66,6 @@ uint64_t kafka_writer_written(const struct kafka_writer *w);
 int64_t kafka_writer_offset(const struct kafka_writer *w, uint64_t n);
 /* Behind the last one that was acknowledged. */
 int64_t kafka_writer_end(const struct kafka_writer *w);
-/* Since its last acknowledgement. */
-uint64_t kafka_writer_silence_ms(const struct kafka_writer *w);
 /* The longest time without an acknowledgement since the last call, in virtual ms. */
 uint64_t kafka_writer_longest_gap_ms(struct kafka_writer *w);
 /* Runs until n more values are acknowledged; false if that takes longer. */

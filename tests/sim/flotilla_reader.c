@@ -119,6 +119,8 @@ struct kafka_reader {
     struct kafka_request request;
     struct env_timer timer;
     struct kafka_log *log;
+    int64_t high_watermark; /* as a leader told it last */
+    bool asks_leader;       /* a follower's may be lower (KIP-392) */
     bool stops_at_end, is_at_end;
     bool lost_its_place; /* what it wants is not in the log any more */
     size_t turn;
@@ -182,9 +184,11 @@ static void fetch(struct kafka_reader *r)
     q.max_wait_ms = FETCH_WAIT_MS;
     q.min_bytes = 1;
     q.max_bytes = FETCH_BYTES;
-    if (!r->stops_at_end) q.rack_id = slice_of_text("elsewhere"); /* else no follower serves it */
+    size_t broker = next_to_ask(r);
+    r->asks_leader = broker == kafka_at(r->kafka, r->at.place.leader);
+    if (!r->asks_leader) q.rack_id = slice_of_text("elsewhere"); /* else no follower serves it */
     q.topics = (struct fetch_topic_array){ .at = &t, .n = 1 };
-    kafka_begin(r->kafka, &r->request, next_to_ask(r), API_FETCH, &out);
+    kafka_begin(r->kafka, &r->request, broker, API_FETCH, &out);
     fetch_request_encode(&out, r->request.version, &q);
     kafka_send(&r->request, &out, KAFKA_ANSWER_MS, on_fetched);
 }
@@ -265,6 +269,10 @@ static void judge_fetched(struct kafka_reader *r, const struct fetch_response *a
         if (p->records.n > 0 && (int64_t)r->log->n > p->high_watermark) /* P2 */
             kafka_fail(k, "records up to %zu were read, and committed is what lies before %lld",
                        r->log->n, (long long)p->high_watermark);
+        if (r->asks_leader && p->high_watermark < r->high_watermark) /* I6 */
+            kafka_fail(k, "a reader is told of a high watermark of %lld after %lld",
+                       (long long)p->high_watermark, (long long)r->high_watermark);
+        if (r->asks_leader) r->high_watermark = p->high_watermark;
         r->is_at_end = r->stops_at_end && (int64_t)r->log->n >= p->high_watermark;
         fetch_in(r, 1);
         return;

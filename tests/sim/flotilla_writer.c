@@ -144,11 +144,6 @@ uint64_t kafka_writer_repeats(const struct kafka_writer *w)
     return w->repeats;
 }
 
-uint64_t kafka_writer_silence_ms(const struct kafka_writer *w)
-{
-    return sim_now_ms(w->kafka->sim) - w->last_ack_ms;
-}
-
 uint64_t kafka_writer_longest_gap_ms(struct kafka_writer *w)
 {
     uint64_t gap_ms = w->longest_gap_ms;

@@ -19,7 +19,7 @@ enum { ORDER_MS = 20000, WARM_MS = 500 };
 /* The weather is first: when it is calm, nothing is broken any more. */
 static const struct storm_part *const parts[] = { &weather_part,   &people_part, &rot_part,
                                                   &strangers_part, &crew_part,   &keys_part,
-                                                  &ends_part,      &ghost_part };
+                                                  &ends_part,      &ghost_part,  &echo_part };
 enum { PARTS = sizeof parts / sizeof *parts };
 
 const struct verbs *storm_verbs(size_t *n)
@@ -73,7 +73,7 @@ static const char *option(char out[48], const char *name, int32_t value, const c
 }
 
 struct option_texts {
-    char roll[48], keep[48], replace_after[48];
+    char roll[48], keep[48], replace_after[48], scrub[48];
 };
 
 static struct flotilla_opts options_of(const struct scenario *sc, struct option_texts *texts)
@@ -86,7 +86,9 @@ static struct flotilla_opts options_of(const struct scenario *sc, struct option_
     int32_t roll_ms = scenario_setting(sc, SETTING_roll_ms);
     int32_t keep_kib = scenario_setting(sc, SETTING_keep_kib);
     int32_t replace_after_ms = scenario_setting(sc, SETTING_replace_after_ms);
+    int32_t scrub_ms = scenario_setting(sc, SETTING_scrub_ms);
     size_t n = 2;
+    if (scrub_ms != 0) o.broker_sets[n++] = option(texts->scrub, "scrub_every", scrub_ms, "ms");
     o.broker_sets[n++] = sync[scenario_setting(sc, SETTING_sync)];
     if (roll_ms != 0) o.broker_sets[n++] = option(texts->roll, "log.roll.ms", roll_ms, "ms");
     if (keep_kib != 0)
@@ -131,6 +133,8 @@ static void begin(struct storm *s, const struct scenario *sc)
     o.sim = &so;
     *s = (struct storm){ .scenario = sc, .f = flotilla_new(sc->world, &o) };
     s->sim = flotilla_sim(s->f);
+    for (int i = 0; i < PARTS; i++)
+        if (parts[i]->prepare != NULL) parts[i]->prepare(s);
     flotilla_start_all(s->f);
     flotilla_settle(s->f, ORDER_MS);
     clients_begin(s);
@@ -192,7 +196,7 @@ static bool writers_are_idle(void *arg)
     return true;
 }
 
-/* I18: what should be comes about, by itself or because somebody asks for it. */
+/* I18, P16: what should be comes about, by itself or because somebody asks for it. */
 static void what_is_wanted_comes_about(struct storm *s)
 {
     char why[512];

@@ -23,6 +23,7 @@ struct rot;
 struct crew;
 struct ends;
 struct ghost;
+struct echo;
 
 enum { STORM_PARTITIONS = 3, STORM_WRITERS = 4, STORM_CALM_MS = 120000 };
 #define STORM_TOPIC "orders"
@@ -49,10 +50,12 @@ struct storm {
     struct crew *crew; /* NULL: this night has no consumer group */
     struct ends *ends;
     struct ghost *ghost;
+    struct echo *echo;
 };
 
 struct storm_part {
     struct verbs verbs;
+    void (*prepare)(struct storm *s);    /* nothing runs yet */
     void (*begin)(struct storm *s);      /* the cluster runs, nothing has gone wrong yet */
     void (*calm)(struct storm *s);       /* the storm is over: ends what it began; runs the world */
     void (*judge)(struct storm *s);      /* everything is at rest */
@@ -60,7 +63,7 @@ struct storm_part {
     void (*end)(struct storm *s);
 };
 extern const struct storm_part weather_part, people_part, rot_part, strangers_part, crew_part,
-    keys_part, ends_part, ghost_part;
+    keys_part, ends_part, ghost_part, echo_part;
 
 /* What can happen in a storm. */
 const struct verbs *storm_verbs(size_t *n);
@@ -71,7 +74,8 @@ __attribute__((format(printf, 2, 3))) _Noreturn void storm_fail(struct storm *s,
                                                                 ...);
 /* Whom a line means; 0: there is no such process now. */
 int storm_node(struct storm *s, int32_t argument);
-/* Has a replica made anew that cannot go on with what its disk has, if there is one. */
+/* Has a replica made anew that cannot go on with what its disk has, if there is one, and the controllers
+ * do not see to it themselves. */
 void storm_replace_faulty(struct storm *s);
 /* What was acknowledged to these writers, and nobody else, stands in the log, and the reader (or NULL)
  * saw a part of it. No writers: it is empty. */
@@ -85,7 +89,7 @@ void storm_drop(struct storm *s, const char *topic);
 /* Whether one broker may lose what it was trusted with: every partition has all its replicas, and nobody
  * else waits to be replaced. Asks the controllers. */
 bool storm_can_lose_one(struct storm *s);
-void storm_loses_one(struct storm *s);
+void storm_loses_one(struct storm *s, int node);
 /* Whether rot may have taken a replica from another broker than n. */
 bool storm_may_have_lost_another(const struct storm *s, int n);
 /* Whether some log there is not what was written any more. */

@@ -70,7 +70,7 @@ static const struct verb verbs[] = {
     { "member-crashes", 4, { MEMBER, MS(10, 3000) }, crash, false },
     { "member-leaves", 4, { MEMBER, MS(10, 2000) }, leave, false },
     { "member-hangs", 4, { MEMBER, MS(50, 5000) }, stall, false },
-    { "member-starts", 6, { MEMBER }, start, false },
+    { "member-starts", 10, { MEMBER }, start, false },
 };
 
 static void begin(struct storm *s)

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "tests/sim/storm.h"
+#include "tests/sim/storm_promises.h"
 
 enum { SIDES = 2, SIDE_PARTITIONS_MAX = 5, ORDER_MS = 3000, REPLICAS = 3, ANSWER_MS = 5000 };
 enum { HAND_OVER_MS = 1500 };
@@ -238,8 +238,9 @@ bool storm_can_lose_one(struct storm *s)
     return !storm_lost_one(s) && sysadmin_sees_all_settled(s->admin, why);
 }
 
-void storm_loses_one(struct storm *s)
+void storm_loses_one(struct storm *s, int node)
 {
+    promises_excuse(s->promises, node);
     s->people->lost_ms = sim_now_ms(s->sim);
 }
 
@@ -253,7 +254,7 @@ bool storm_lost_one(const struct storm *s)
 void storm_wipes_broker(struct storm *s, int n)
 {
     s->people->lost_broker = n;
-    storm_loses_one(s);
+    storm_loses_one(s, BROKER(n));
     wipe(s, BROKER(n));
 }
 
@@ -280,11 +281,16 @@ static void replace_controller(struct storm *s)
     command(s, &q);
 }
 
+static bool controllers_replace(const struct storm *s)
+{
+    return scenario_setting(s->scenario, SETTING_replace_after_ms) != 0;
+}
+
 static void replace_broker(struct storm *s)
 {
     int *lost = &s->people->lost_broker;
     if (*lost != 0 && flotilla_node_is_ready(s->f, BROKER(*lost))) *lost = 0;
-    if (*lost == 0) return;
+    if (*lost == 0 || controllers_replace(s)) return;
     struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_BROKER_REPLACE);
     q.broker_id = *lost;
     command(s, &q);
@@ -294,6 +300,7 @@ void storm_replace_faulty(struct storm *s)
 {
     char topic[64];
     struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_PARTITION_REPLACE);
+    if (controllers_replace(s)) return;
     if (!sysadmin_sees_faulty(s->admin, topic, &q.partition, &q.broker_id)) return;
     q.topic = slice_of_text(topic);
     command(s, &q);

@@ -25,6 +25,7 @@ enum {
     ELECTION_MS = 750,
     ONE_IN = 8, /* acknowledgements whose record is looked for on disks */
     ENTRIES_MAX = 65536,
+    TERMS_MAX = 1024,
     GONE_LOOKS_MAX = 6,
     FILES_MAX = 16, /* and for each replica */
     REPLICA_FILES_MAX = 4,
@@ -46,8 +47,9 @@ struct known_group {
     uint64_t raft_group;
     uint32_t *committed; /* term of each committed entry, by index; 0: not seen */
     uint64_t committed_end;
-    uint32_t leader_term; /* the highest that somebody led in, and who it was */
-    uint64_t leader;
+    uint32_t leader_term;        /* the highest that somebody led in */
+    uint64_t leaders[TERMS_MAX]; /* by term; 0: none was seen */
+    uint64_t healed_end;         /* committed_end when the storm was over */
     UT_hash_handle hh;
 };
 
@@ -78,6 +80,13 @@ struct known_controller {
     uint64_t incarnation, applied_index;
 };
 
+/* What one life of a process has heard of another. */
+struct known_boot {
+    uint64_t judge; /* its draw */
+    struct uuid folder_id;
+    uint64_t boot;
+};
+
 /* One replica as it was when its program ran last. */
 struct seen_now {
     int node;
@@ -106,8 +115,11 @@ struct promises {
     struct known_state *states;
     struct known_controller controllers[FLOTILLA_CONTROLLERS + 1];
     struct seen_process seen[FLOTILLA_NODES + 1];
+    struct known_boot boots[FLOTILLA_NODES + 1][FLOTILLA_BROKERS + 1];
     int at_node;
     uint64_t acked, next_long_ms;
+    int excused; /* the broker that lost something last */
+    uint64_t written_at_loss[STORM_WRITERS], written_at_healing[STORM_WRITERS];
     uint64_t gone_replica, gone_looks; /* whose folder is missed, and since how many long looks */
 };
 
@@ -144,18 +156,19 @@ static struct known_replica *replica_of(struct promises *p, const struct seen_no
 
 /* ---- promises about one replica ---- */
 
-/* I1: there is one leader a term. I11, P5: he was elected by votes that are on disk. */
+/* I1, P1: there is one leader a term. I11, P5: he was elected by votes that are on disk. */
 static void who_leads_was_elected_and_alone(struct promises *p, const struct seen_now *x)
 {
     const struct replica_facts *f = &x->facts;
     struct known_group *g = group_of(p, f->id.raft_group);
-    if (f->role != REPLICA_LEADER || f->term < g->leader_term) return;
-    if (f->term == g->leader_term && g->leader == f->id.replica_id) return;
-    if (f->term == g->leader_term)
+    ASSERT(f->term < TERMS_MAX);
+    if (f->role != REPLICA_LEADER || g->leaders[f->term] == f->id.replica_id) return;
+    if (g->leaders[f->term] != 0)
         BROKEN(p, "two leaders in one term: raft group %" PRIu64 ", term %u", f->id.raft_group,
                f->term);
+    g->leaders[f->term] = f->id.replica_id;
+    if (f->term < g->leader_term) return; /* its voters may have left since */
     g->leader_term = f->term;
-    g->leader = f->id.replica_id;
     size_t voters = 0, votes = 0;
     for (size_t i = 0; i < f->members_n; i++) {
         const struct member *m = &f->members[i];
@@ -217,7 +230,7 @@ static void what_is_called_durable_is(struct promises *p, const struct seen_now 
         BROKEN(p, "what is called durable is not on disk: %s, index %" PRIu64, x->folder, index);
 }
 
-/* I2: what has the same index and term is the same, and so is what stands before it. */
+/* I2, P2: what has the same index and term is the same, and so is what stands before it. */
 static void equal_entries_are_equal_everywhere(struct promises *p, const struct seen_now *x,
                                                const struct entry *e)
 {
@@ -366,7 +379,7 @@ static bool are_members(const struct replica_facts *f, const struct configuratio
     return true;
 }
 
-/* I12: a leader has begun one change of its members at a time, and acts by the newest. (Before it has a
+/* I12, P1: a leader has begun one change of its members at a time, and acts by the newest. (Before it has a
  * commit of its own it does not know yet which of those that it found are committed.) */
 static void members_change_one_step_at_a_time(struct promises *p, const struct seen_now *x)
 {
@@ -402,7 +415,7 @@ static void judge_replica(struct promises *p, const struct seen_now *x)
 
 /* ---- promises about processes ---- */
 
-/* I16: one that leaks, or has no end, passes this in a night. */
+/* I16, P13: one that leaks, or has no end, passes this in a night. */
 static void descriptors_stay_within_their_bound(struct promises *p, int node, size_t replicas)
 {
     const struct sim_process *process = flotilla_process(p->s->f, node);
@@ -433,7 +446,7 @@ static bool is_the_same_everywhere(struct promises *p, uint64_t raft_group, uint
     return true;
 }
 
-/* I14: controllers that have applied the same commands have the same state. */
+/* I14, P12: controllers that have applied the same commands have the same state. */
 static void equal_indexes_have_equal_states(struct promises *p, int node, struct controller *c)
 {
     struct store *store = metadata_group_store(c->metadata);
@@ -464,6 +477,22 @@ static void all_know_the_same_of_producers(void *arg, struct partition *partitio
                f.id.raft_group, f.id.replica_id, f.applied_index);
 }
 
+/* P6: who has heard of a later start does not go back to an earlier one. */
+static void no_earlier_boot_is_let_in(struct promises *p, int node)
+{
+    const struct node *n = flotilla_node(p->s->f, node);
+    for (int i = 1; i <= flotilla_brokers(p->s->f); i++) {
+        const struct greeting *now =
+            acquaintances_find(n->known, (struct process_id){ i, PROCESS_BROKER });
+        struct known_boot *k = &p->boots[node][i];
+        if (now == NULL) continue;
+        if (k->judge == n->identity.draw && uuid_equal(k->folder_id, now->folder_id) &&
+            now->boot < k->boot)
+            BROKEN(p, "an earlier boot is let in: of broker %d", i);
+        *k = (struct known_boot){ n->identity.draw, now->folder_id, now->boot };
+    }
+}
+
 static bool has_folder(struct flotilla *f, const struct wanted_partition *w,
                        const struct wanted_replica *r)
 {
@@ -478,13 +507,13 @@ static bool has_folder(struct flotilla *f, const struct wanted_partition *w,
 }
 
 /* 0: each replica that was made and is to stay has its folder. */
-static uint64_t some_folder_gone(struct flotilla *f, const struct wanted *w)
+static uint64_t some_folder_gone(struct flotilla *f, const struct wanted *w, int excused)
 {
     for (size_t i = 0; i < w->partitions_n; i++)
         for (size_t j = 0; j < w->partitions[i].n; j++) {
             const struct wanted_replica *r = &w->partitions[i].replicas[j];
             if (r->created && r->fate == FATE_STAYS && !w->partitions[i].deleting &&
-                !has_folder(f, &w->partitions[i], r))
+                BROKER(r->broker) != excused && !has_folder(f, &w->partitions[i], r))
                 return r->replica_id;
         }
     return 0;
@@ -495,12 +524,13 @@ static uint64_t some_folder_gone(struct flotilla *f, const struct wanted *w)
 static void no_folder_goes_without_a_tombstone(struct promises *p)
 {
     int chief = flotilla_leader(p->s->f);
-    if (chief == 0 || storm_lost_one(p->s)) {
+    if (chief == 0) {
         p->gone_replica = 0;
         return;
     }
     struct controller *c = flotilla_controller(p->s->f, chief);
-    uint64_t gone = some_folder_gone(p->s->f, reconciler_wanted(c->reconciler));
+    uint64_t gone = some_folder_gone(p->s->f, reconciler_wanted(c->reconciler),
+                                     storm_lost_one(p->s) ? p->excused : 0);
     p->gone_looks = gone != 0 && gone == p->gone_replica ? p->gone_looks + 1 : 0;
     p->gone_replica = gone;
     if (p->gone_looks > GONE_LOOKS_MAX)
@@ -567,6 +597,7 @@ static void look_long(struct promises *p)
         struct controller *c = flotilla_controller(f, i);
         if (c == NULL) continue;
         equal_indexes_have_equal_states(p, i, c);
+        no_earlier_boot_is_let_in(p, CONTROLLER(i));
         memory_stays_within_its_bound(p, &c->node.account);
         descriptors_stay_within_their_bound(p, CONTROLLER(i), 1);
     }
@@ -575,6 +606,7 @@ static void look_long(struct promises *p)
         if (b == NULL) continue;
         if (BROKER(i) != p->s->revenant)
             catalog_each(b->catalog, all_know_the_same_of_producers, p);
+        no_earlier_boot_is_let_in(p, BROKER(i));
         memory_stays_within_its_bound(p, &b->node.account);
         memory_stays_within_its_bound(p, &b->peers_account);
         descriptors_stay_within_their_bound(p, BROKER(i), flotilla_hosted(f, i));
@@ -594,46 +626,97 @@ static void look(void *arg)
 
 /* ---- promises to clients ---- */
 
-static bool has_three_replicas(const struct storm *s, const struct kafka_writer *w)
+/* -1: its topic may have fewer than three replicas. */
+static int writer_number(const struct storm *s, const struct kafka_writer *w)
 {
     for (int i = 0; i < STORM_WRITERS; i++)
-        if (s->writers[i] == w) return true;
-    return false;
+        if (s->writers[i] == w) return i;
+    return -1;
 }
 
-/* I5, P1. A folder that was lost a moment ago is no breach of it. */
+void promises_excuse(struct promises *p, int node)
+{
+    p->excused = node;
+    for (int i = 0; i < STORM_WRITERS; i++)
+        p->written_at_loss[i] = kafka_writer_written(p->s->writers[i]);
+}
+
+/* I5, P1. What was sent before a folder was lost may have been there. */
 static void what_is_acknowledged_is_on_two_disks(void *arg, const struct kafka_writer *w,
                                                  uint64_t value)
 {
     struct promises *p = arg;
     char text[64];
     int disks = 0;
-    if (!has_three_replicas(p->s, w) || p->acked++ % ONE_IN != 0 || storm_lost_one(p->s)) return;
+    int writer = writer_number(p->s, w);
+    if (writer < 0 || p->acked++ % ONE_IN != 0 || value < p->written_at_loss[writer]) return;
     snprintf(text, sizeof text, "%s/%" PRIu64, kafka_writer_name(w), value);
     for (int i = 1; i <= flotilla_brokers(p->s->f) && disks < 2; i++)
         disks += disks_have_value(p->s->f, BROKER(i), text);
     if (disks < 2) BROKEN(p, "an acknowledged record is on %d disks only: %s", disks, text);
 }
 
-/* A writer that has not been answered for an election timeout, or NULL. */
-static const struct kafka_writer *silent_writer(const struct storm *s)
+/* ---- when the storm is over ---- */
+
+/* One that has been acknowledged nothing of what it wrote since, or NULL. */
+static const struct kafka_writer *waiting_writer(const struct promises *p)
 {
     for (int i = 0; i < STORM_WRITERS; i++)
-        if (kafka_writer_silence_ms(s->writers[i]) > ELECTION_MS) return s->writers[i];
+        if (kafka_writer_acked(p->s->writers[i]) <= p->written_at_healing[i])
+            return p->s->writers[i];
     return NULL;
 }
 
-static bool all_write_again(void *arg)
+/* Damage may last until a replica is replaced; until then neither it nor who copies from it goes on. */
+static bool is_well(const struct seen_now *x)
 {
-    return silent_writer(arg) == NULL;
+    return x->facts.state != REPLICA_FAULTY && x->facts.problem == NULL;
 }
 
-/* I17: within ten election timeouts of the end of all faults writing goes on. */
+static bool is_voter_of_a_leader(const struct promises *p, const struct seen_now *x)
+{
+    for (const struct seen_process *s = p->seen; s <= p->seen + FLOTILLA_NODES; s++)
+        for (const struct seen_now *y = s->at; y < s->at + s->n; y++) {
+            const struct replica_facts *f = &y->facts;
+            if (f->id.raft_group != x->facts.id.raft_group || !f->serving || !is_well(y)) continue;
+            for (const struct member *m = f->members; m < f->members + f->members_n; m++)
+                if (m->replica_id == x->facts.id.replica_id) return m->role == MEMBER_VOTER;
+        }
+    return false;
+}
+
+/* One that lacks some of what was committed by then, or NULL. */
+static const struct seen_now *lagging_voter(struct promises *p)
+{
+    for (const struct seen_process *s = p->seen; s <= p->seen + FLOTILLA_NODES; s++)
+        for (const struct seen_now *x = s->at; x < s->at + s->n; x++)
+            if (x->facts.applied_index + 1 < group_of(p, x->facts.id.raft_group)->healed_end &&
+                is_well(x) && is_voter_of_a_leader(p, x))
+                return x;
+    return NULL;
+}
+
+static bool all_goes_on(void *arg)
+{
+    return waiting_writer(arg) == NULL && lagging_voter(arg) == NULL;
+}
+
+/* I17, P15 */
 void promises_healed(struct promises *p)
 {
-    if (!flotilla_run_until(p->s->f, all_write_again, p->s, 10 * ELECTION_MS))
+    for (int i = 0; i < STORM_WRITERS; i++)
+        p->written_at_healing[i] = kafka_writer_written(p->s->writers[i]);
+    for (struct known_group *g = p->groups; g != NULL; g = g->hh.next)
+        g->healed_end = g->committed_end;
+    if (flotilla_run_until(p->s->f, all_goes_on, p, 10 * ELECTION_MS)) return;
+    if (waiting_writer(p) != NULL)
         BROKEN(p, "all is whole again, and writing does not go on: %s waits",
-               kafka_writer_name(silent_writer(p->s)));
+               kafka_writer_name(waiting_writer(p)));
+    const struct rlog_id *id = &lagging_voter(p)->facts.id;
+    BROKEN(p,
+           "all is whole again, and a voter does not catch up: raft group %" PRIu64
+           ", replica %" PRIu64,
+           id->raft_group, id->replica_id);
 }
 
 /* ---- life ---- */

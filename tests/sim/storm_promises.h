@@ -13,7 +13,7 @@
  *   I5 acknowledged: on a majority's disks       I14 controllers at one index have one state
  *   I6 high watermarks never fall                I15 no folder goes without a tombstone
  *   I7 an offset is one record; none is missing  I16 memory and descriptors have a bound
- *   I8 what was read is in the final log         I17 healed, writing goes on in ten election timeouts
+ *   I8 what was read is in the final log         I17 healed, all goes on in ten election timeouts
  *   I9 leaders count only what is durable        I18 what is wanted comes about
  *
  * owner   struct storm */
@@ -24,7 +24,10 @@
 
 struct promises *promises_new(struct storm *s);
 void promises_free(struct promises *p);
-/* Nothing is broken from now on: writing must go on within ten election timeouts. Runs the world. */
+/* This broker loses what it has at this moment: none of that is missed there. */
+void promises_excuse(struct promises *p, int node);
+/* Nothing is broken from now on: within ten election timeouts new records are acknowledged, and voters have
+ * caught up. Runs the world. */
 void promises_healed(struct promises *p);
 
 #endif

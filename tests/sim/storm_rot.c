@@ -2,6 +2,7 @@
  * for another place, the end of a file is gone, votes are illegible, or somebody puts an old copy in its
  * place. It is the same broker all night, so two others have everything (P7), and it loses votes or ends
  * only when they do. What does not mend itself is replaced, by the controllers or by people.
+ * Bits turn in one controller's log, too.
  *
  * All of it happens to what is sealed: behind the seal damage may be a torn tail to anybody. */
 #include <stdlib.h>
@@ -21,11 +22,17 @@ static int bad_broker(const struct storm *s)
     return BROKER(1 + (int)(s->scenario->world % (uint64_t)flotilla_brokers(s->f)));
 }
 
+static int bad_controller(const struct storm *s)
+{
+    return CONTROLLER(1 + (int)(s->scenario->world % (uint64_t)flotilla_controllers(s->f)));
+}
+
 struct rot {
     /* Of the bad broker's folder, and of a controller's; NULL: nobody made one. */
     struct sim_disk *backups[2];
     struct greeting backed_up[2];
     bool has_hit[2]; /* indexes, logs */
+    bool has_hit_controller;
 };
 
 /* ---- some file ---- */
@@ -46,11 +53,13 @@ static size_t sealed_entries(const struct some_file *index, const struct sim_dis
 /* ---- what goes wrong ---- */
 
 /* An index, or the log beside it, up to its last sealed entry. */
-static bool some_sealed(struct storm *s, bool is_log, struct some_file *out, uint64_t *end)
+static bool some_sealed_of(struct storm *s, int node, bool is_log, struct some_file *out,
+                           uint64_t *end)
 {
-    struct sim_disk *d = flotilla_disk(s->f, bad_broker(s));
+    struct sim_disk *d = flotilla_disk(s->f, node);
+    const char *indexes = node < BROKER(1) ? "data/metadata/0*.index" : "data/partitions/*.index";
     size_t n, entries;
-    if (!some_file(s, "data/partitions/*.index", out) || (entries = sealed_entries(out, d)) < 2)
+    if (!disks_some_file(s, node, indexes, out) || (entries = sealed_entries(out, d)) < 2)
         return false;
     const uint8_t *index = sim_disk_peek_durable(d, out->path, &n);
     size_t last = INDEX_HEAD_BYTES + (entries - 1) * INDEX_RECORD_BYTES;
@@ -58,8 +67,13 @@ static bool some_sealed(struct storm *s, bool is_log, struct some_file *out, uin
     *end = is_log ? read_uint32(&r) : last;
     if (is_log) strcpy(strrchr(out->path, '.'), ".log");
     free(sim_disk_read(d, out->path, &n));
-    if (*end > n) return false; /* it was cut a moment ago */
-    if (*end == 0 || (s->rot->has_hit[!is_log] && storm_lost_one(s))) return false;
+    return *end > 0 && *end <= n; /* else it was cut a moment ago */
+}
+
+static bool some_sealed(struct storm *s, bool is_log, struct some_file *out, uint64_t *end)
+{
+    if (!some_sealed_of(s, bad_broker(s), is_log, out, end)) return false;
+    if (s->rot->has_hit[!is_log] && storm_lost_one(s)) return false;
     s->rot->has_hit[is_log] = true;
     return true;
 }
@@ -73,6 +87,7 @@ bool storm_may_have_lost_another(const struct storm *s, int n)
 
 bool storm_has_rotten_logs(const struct storm *s, int node)
 {
+    if (s->rot != NULL && node == bad_controller(s)) return s->rot->has_hit_controller;
     return s->rot != NULL && s->rot->has_hit[1] && bad_broker(s) == node;
 }
 
@@ -83,6 +98,19 @@ static bool flip(struct storm *s, const int32_t *a)
     if (!some_sealed(s, a[0] != 0, &file, &end)) return false;
     sim_disk_flip(flotilla_disk(s->f, bad_broker(s)), file.path, storm_dice(s, end),
                   (unsigned)storm_dice(s, 8));
+    return true;
+}
+
+/* Its next start meets it. */
+static bool flip_at_controller(struct storm *s, const int32_t *a)
+{
+    struct some_file file;
+    uint64_t end;
+    int node = bad_controller(s);
+    if (flotilla_controllers(s->f) < 3 || !some_sealed_of(s, node, true, &file, &end)) return false;
+    sim_disk_flip(flotilla_disk(s->f, node), file.path, storm_dice(s, end),
+                  (unsigned)storm_dice(s, 8));
+    s->rot->has_hit_controller = true;
     return true;
 }
 
@@ -128,7 +156,7 @@ static bool while_away(struct storm *s, bool (*happens)(struct storm *s, struct 
     int node = bad_broker(s);
     if (!storm_can_lose_one(s) || !flotilla_is_alive(s->f, node)) return false;
     flotilla_kill(s->f, node, SIM_POWER_LOSS);
-    storm_loses_one(s);
+    storm_loses_one(s, node);
     bool done = happens(s, flotilla_disk(s->f, node));
     flotilla_run(s->f, AWAY_MS);
     while (!flotilla_is_alive(s->f, node) && !flotilla_try_start(s->f, node))
@@ -197,8 +225,7 @@ static bool lose_index(struct storm *s, const int32_t *a)
 
 static int node_with_backup(const struct storm *s, int which)
 {
-    if (which == 0) return bad_broker(s);
-    return CONTROLLER(1 + (int)(s->scenario->world % (uint64_t)flotilla_controllers(s->f)));
+    return which == 0 ? bad_broker(s) : bad_controller(s);
 }
 
 static void back_up(struct storm *s, int which)
@@ -255,7 +282,7 @@ static bool old_copy(struct storm *s, const int32_t *a)
     if (s->rot->backups[which] == NULL || !can_be_lost(s, which) || !all_would_know(s, which))
         return false;
     if (flotilla_is_alive(s->f, node)) flotilla_kill(s->f, node, SIM_POWER_LOSS);
-    if (which == 0) storm_loses_one(s);
+    if (which == 0) storm_loses_one(s, node);
     flotilla_wipe(s->f, node);
     sim_disk_copy(flotilla_disk(s->f, node), "data", s->rot->backups[which], "data");
     s->revenant = node;
@@ -287,6 +314,7 @@ static void end(struct storm *s)
 
 static const struct verb verbs[] = {
     { "flip", 6, { { ARGUMENT_NUMBER, 0, 2 } }, flip, false },
+    { "flip-at-controller", 6, { { ARGUMENT_NONE, 0, 0 } }, flip_at_controller, false },
     { "stray-write",
       4,
       { { ARGUMENT_NUMBER, 0, 2 }, { ARGUMENT_NUMBER, 0, 1 } },
@@ -294,7 +322,7 @@ static const struct verb verbs[] = {
       false },
     { "unreadable", 5, { { ARGUMENT_NUMBER, 0, 2 } }, unreadable, false },
     { "lose-votes", 2, { { ARGUMENT_NONE, 0, 0 } }, lose_votes, true },
-    { "lose-end", 6, { { ARGUMENT_NONE, 0, 0 } }, lose_end, true },
+    { "lose-end", 9, { { ARGUMENT_NONE, 0, 0 } }, lose_end, true },
     { "lose-index", 2, { { ARGUMENT_NONE, 0, 0 } }, lose_index, true },
     { "old-copy", 9, { { ARGUMENT_MS, 200, 2000 }, { ARGUMENT_NUMBER, 0, 1 } }, old_copy, true },
 };

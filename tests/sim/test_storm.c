@@ -112,7 +112,7 @@ static void kept_storm(void *arg, uint64_t world)
 static void what_was_once_cut_short_ends_well(void **state)
 {
     glob_t found;
-    if (glob("tests/golden/storms/*.txt", 0, NULL, &found) != 0) return;
+    assert_int_equal(glob("tests/golden/storms/*.txt", 0, NULL, &found), 0);
     for (size_t i = 0; i < found.gl_pathc; i++) {
         fprintf(stderr, "%s\n", found.gl_pathv[i]);
         sim_for_seeds(1, 2, kept_storm, found.gl_pathv[i]);
