@@ -11,7 +11,7 @@ struct partition_view {
     int32_t leader_id, leader_epoch; /* -1: none known */
     bool is_presumed;                /* the leader: nobody said so */
     bool is_missed;                  /* the leader, by its follower here: another may be elected */
-    struct int32_array replicas;     /* voters and stand-bys that stay, in order of preference */
+    struct int32_array replicas;     /* that stay, by preference; then voters that leave */
     struct int32_array isr; /* voters on brokers that are heard; at the leader here: that keep up */
     struct int32_array offline; /* on brokers that are not heard */
 };
