@@ -309,8 +309,16 @@ static enum status begin_wal(struct store *s, struct err *err)
 {
     int reserved = VFS_SEAL_BYTES; /* a database that exists keeps what it has */
     sqlite3_file_control(s->db, "main", SQLITE_FCNTL_RESERVE_BYTES, &reserved);
-    int rc = sqlite3_exec(s->db, "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL", NULL,
-                          NULL, NULL);
+    /* No free pages: a start would not see rot there, and each export would. */
+    bool is_new = store_number(s->db, "PRAGMA page_count", -1) == 0;
+    int rc =
+        is_new ? sqlite3_exec(s->db, "PRAGMA auto_vacuum = FULL", NULL, NULL, NULL) : SQLITE_OK;
+    if (rc == SQLITE_OK)
+        rc =
+            sqlite3_exec(s->db,
+                         "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;"
+                         "SELECT count(*) FROM sqlite_schema" /* makes the WAL, if there is room */,
+                         NULL, NULL, NULL);
     if (rc == SQLITE_OK) return STATUS_OK;
     err_set(err, "%s: %s", s->path, sqlite3_errmsg(s->db));
     return (rc & 0xff) == SQLITE_FULL ? STATUS_DISK_FULL : STATUS_CORRUPT;

@@ -11,6 +11,11 @@
 
 enum { PATH_SIZE = 512 };
 enum { HEADER_RESERVED_AT = 20 }; /* sqlite.org/fileformat.html, 1.3.4 */
+enum {
+    WAL_HEADER_BYTES = 32,
+    FRAME_HEADER_BYTES = 24,
+    FRAME_BYTES = FRAME_HEADER_BYTES + VFS_PAGE_BYTES
+};
 
 struct vfs {
     sqlite3_vfs base; /* first: SQLite hands it back */
@@ -26,8 +31,10 @@ struct vfs_file {
     char path[PATH_SIZE];
     bool is_new; /* its entry in the folder is not synced yet */
     bool is_deleted_on_close;
-    bool is_database; /* no journal: those have checksums of their own */
+    bool is_database, is_wal;
     bool has_seals;
+    uint32_t *frame_crcs; /* of the pages in a WAL */
+    size_t frames_n;
 };
 
 void vfs_folder_of(const char *path, char *out, size_t size)
@@ -63,7 +70,7 @@ void vfs_seal_page(uint8_t page[VFS_PAGE_BYTES], uint64_t position)
     bytes_put_u32(page + covered, crc32c(0, page, covered));
 }
 
-/* A free page may never have been written; in a table SQLite takes no page of zeros. */
+/* Behind the end of the file are zeros; in a table SQLite takes no page of zeros. */
 static bool seal_holds(const uint8_t page[VFS_PAGE_BYTES], uint64_t position)
 {
     uint8_t expected[VFS_PAGE_BYTES] = { 0 };
@@ -73,16 +80,62 @@ static bool seal_holds(const uint8_t page[VFS_PAGE_BYTES], uint64_t position)
     return memcmp(page, expected, sizeof expected) == 0;
 }
 
-/* Of bytes that pass; the header says it for the whole file. */
+/* Of bytes that pass; the header says it for the whole file, if it has one yet. */
 static bool is_sealed_page(struct vfs_file *f, const uint8_t *at, int n, sqlite3_int64 position)
 {
-    if (f->is_database && position == 0 && n > HEADER_RESERVED_AT)
+    if (f->is_database && position == 0 && n > HEADER_RESERVED_AT && at[0] != 0)
         f->has_seals = at[HEADER_RESERVED_AT] != 0;
     return f->has_seals && n == VFS_PAGE_BYTES;
 }
 
+/* ---- the WAL: SQLite checks it at a start, and believes it from then on ---- */
+
+static size_t frame_at(sqlite3_int64 position)
+{
+    return position < WAL_HEADER_BYTES ? 0 : (size_t)(position - WAL_HEADER_BYTES) / FRAME_BYTES;
+}
+
+static void frames_end_at(struct vfs_file *f, sqlite3_int64 position)
+{
+    if (frame_at(position) < f->frames_n) f->frames_n = frame_at(position);
+}
+
+static void frame_learn(struct vfs_file *f, size_t frame, const uint8_t *page)
+{
+    if (frame == f->frames_n) {
+        f->frame_crcs = realloc(f->frame_crcs, ++f->frames_n * sizeof *f->frame_crcs);
+        ASSERT(f->frame_crcs != NULL);
+    }
+    if (frame < f->frames_n) f->frame_crcs[frame] = crc32c(0, page, VFS_PAGE_BYTES);
+}
+
+static void frame_check(struct vfs_file *f, size_t frame, const uint8_t *page)
+{
+    if (frame >= f->frames_n)
+        frame_learn(f, frame, page);
+    else if (f->frame_crcs[frame] != crc32c(0, page, VFS_PAGE_BYTES))
+        env_fatal(
+            f->vfs->env,
+            "metadata database %s: frame %zu is not what was written there; the next start takes it from the log",
+            f->path, frame);
+}
+
+/* A checkpoint begins with a sync of the WAL. One that ended half way, at a frame that the next start cuts
+ * off, would leave a database of two ages. */
+static void frames_check(struct vfs_file *f)
+{
+    uint8_t frame[FRAME_BYTES];
+    for (size_t i = 0; i < f->frames_n; i++)
+        f->base.pMethods->xRead(&f->base, frame, FRAME_BYTES,
+                                WAL_HEADER_BYTES + (sqlite3_int64)i * FRAME_BYTES);
+}
+
+/* ---- one file ---- */
+
 static int check_read(struct vfs_file *f, const uint8_t *at, int n, sqlite3_int64 position)
 {
+    if (f->is_wal && n >= VFS_PAGE_BYTES)
+        frame_check(f, frame_at(position), at + n - VFS_PAGE_BYTES);
     if (!is_sealed_page(f, at, n, position) || seal_holds(at, (uint64_t)position)) return SQLITE_OK;
     TRACE_ERROR(f->vfs->env->trace,
                 "metadata database %s: the page at %lld is not what was written there", f->path,
@@ -102,11 +155,10 @@ void vfs_seal_like(sqlite3 *to, sqlite3 *from)
     file_of(to)->has_seals = file_of(from)->has_seals;
 }
 
-/* ---- one file ---- */
-
 static int file_close(sqlite3_file *base)
 {
     struct vfs_file *f = (struct vfs_file *)base;
+    free(f->frame_crcs);
     if (f->vfs->has_ended) return SQLITE_OK; /* went with the env */
     env_file_close(f->file);
     if (!f->is_deleted_on_close) return SQLITE_OK;
@@ -121,8 +173,9 @@ static int file_read(sqlite3_file *base, void *at, int n, sqlite3_int64 position
     int rc = result_of(f->vfs, env_file_read(f->file, at, (size_t)n, (uint64_t)position, &got),
                        "reading", f->path);
     if (rc != SQLITE_OK) return rc;
-    if (got == (size_t)n) return check_read(f, at, n, position);
     memset((char *)at + got, 0, (size_t)n - got);
+    rc = check_read(f, at, n, position);
+    if (rc != SQLITE_OK || got == (size_t)n) return rc;
     return SQLITE_IOERR_SHORT_READ; /* beyond the end: zeros, as SQLite wants it */
 }
 
@@ -135,14 +188,20 @@ static int file_write(sqlite3_file *base, const void *at, int n, sqlite3_int64 p
         at = memcpy(page, at, sizeof page);
         vfs_seal_page(page, (uint64_t)position);
     }
-    return result_of(f->vfs, env_file_write(f->file, at, (size_t)n, (uint64_t)position), "writing",
-                     f->path);
+    int rc = result_of(f->vfs, env_file_write(f->file, at, (size_t)n, (uint64_t)position),
+                       "writing", f->path);
+    if (rc != SQLITE_OK || position == 0) /* a new header begins a WAL anew */
+        frames_end_at(f, position);
+    else if (f->is_wal && n == VFS_PAGE_BYTES)
+        frame_learn(f, frame_at(position), at);
+    return rc;
 }
 
 static int file_truncate(sqlite3_file *base, sqlite3_int64 size_bytes)
 {
     struct vfs_file *f = (struct vfs_file *)base;
     if (f->vfs->has_ended) return SQLITE_IOERR;
+    frames_end_at(f, size_bytes);
     return result_of(f->vfs, env_file_truncate(f->file, (uint64_t)size_bytes), "truncating",
                      f->path);
 }
@@ -151,6 +210,7 @@ static int file_sync(sqlite3_file *base, int flags)
 {
     struct vfs_file *f = (struct vfs_file *)base;
     if (f->vfs->has_ended) return SQLITE_IOERR;
+    frames_check(f);
     int rc = result_of(f->vfs, env_file_datasync(f->file), "syncing", f->path);
     if (rc == SQLITE_FULL) /* bytes that were taken are gone: the disk lies */
         env_fatal(f->vfs->env, "metadata database %s: no room at a sync", f->path);
@@ -242,6 +302,7 @@ static int vfs_open(sqlite3_vfs *base, const char *path, sqlite3_file *file, int
     int rc = result_of(v, status, "opening", path);
     if (rc != SQLITE_OK) return rc;
     *f = (struct vfs_file){ .vfs = v, .file = opened, .is_new = !was_there };
+    f->is_wal = flags & SQLITE_OPEN_WAL;
     f->is_database = flags & SQLITE_OPEN_MAIN_DB;
     f->is_deleted_on_close = flags & SQLITE_OPEN_DELETEONCLOSE;
     snprintf(f->path, sizeof f->path, "%s", path);

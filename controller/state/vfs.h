@@ -8,7 +8,8 @@
  *         before SQLite can have an opinion about it
  * pages   SQLite has no checksums, and would hand out a value in which a bit has turned. So each page of a
  *         database ends with its position and a CRC32C, in the bytes that SQLite reserves for that; one
- *         that does not hold is SQLITE_CORRUPT. A database of format 1 has no such bytes.
+ *         that does not hold is SQLITE_CORRUPT. A database of format 1 has no such bytes. Of pages in the WAL
+ *         the CRCs are in memory, and one that does not hold ends the process.
  * locks   none: the process holds its data folder, and has one connection a file
  * chance  SQLite's own random numbers (the salts of its WAL) are seeded from env, too */
 #ifndef FLOTILLA_CONTROLLER_STATE_VFS_H

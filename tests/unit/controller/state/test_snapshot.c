@@ -161,6 +161,7 @@ static void an_export_larger_than_the_cache_is_whole(void **state)
         f.store, f.store->db,
         "INSERT INTO cluster_configs VALUES ('a', hex(zeroblob(2000000))), ('b', hex(zeroblob(50000)));"
         "DELETE FROM cluster_configs WHERE name = 'b'");
+    assert_int_equal(store_number(f.store->db, "PRAGMA freelist_count", -1), 0);
     start_export(&f, &e, EXPORT_PATH);
     finish_export(&f, &e);
     struct store *other = open_other(&f);

@@ -124,6 +124,41 @@ static void a_value_in_which_a_bit_has_turned_is_never_believed(void **state)
     fixture_close(&f);
 }
 
+static void close_store(void *arg)
+{
+    store_close(arg);
+}
+
+/* SQLite looks at the checksums of its WAL at a start only. */
+static void rot_in_the_wal_never_reaches_the_database(void **state)
+{
+    struct fixture f;
+    size_t n;
+    fixture_orders(&f, 3);
+    uint64_t index = f.index;
+    free(sim_disk_read(f.sim.disk, FIXTURE_PATH "-wal", &n));
+    sim_disk_flip(f.sim.disk, FIXTURE_PATH "-wal", n - VFS_SEAL_BYTES - 1, 0);
+    sim_process_set_root(f.sim.process, f.store, NULL);
+    assert_false(sim_process_call(f.sim.process, close_store, f.store));
+    f.sim.env = sim_process_restart(f.sim.process);
+    fixture_open_store(&f);
+    assert_int_equal(f.index, index - 1); /* the log has the rest */
+    fixture_close(&f);
+}
+
+static void a_last_page_that_is_cut_short_is_damage(void **state)
+{
+    struct fixture f;
+    struct err err;
+    size_t n;
+    fixture_orders(&f, 3);
+    store_close(f.store);
+    free(sim_disk_read(f.sim.disk, FIXTURE_PATH, &n));
+    sim_disk_cut(f.sim.disk, FIXTURE_PATH, n - VFS_SEAL_BYTES - 1);
+    assert_int_equal(store_open(f.sim.env, FIXTURE_PATH, &f.store, &err), STATUS_CORRUPT);
+    fixture_close(&f);
+}
+
 static void a_database_without_checksums_goes_on_as_it_is(void **state)
 {
     static const char path[] = "data/old.db";
@@ -403,7 +438,7 @@ static void without_room_at_any_write_nothing_happens_and_the_same_works_later(v
     uint64_t hashes[STORY_STEPS + 1], operations;
     story_without_accidents(hashes, &operations);
     size_t met = 0;
-    for (uint32_t n = 1; n < 1000; n += 3) {
+    for (uint32_t n = 1; n < 1000; n += n < 20 ? 1 : 3) {
         struct story s;
         story_init(&s, n);
         sim_disk_fail_next(s.f.sim.disk, SIM_OP_WRITE | SIM_OP_CREATE, "*metadata*", n,
@@ -490,6 +525,8 @@ int main(void)
         cmocka_unit_test(every_command_changes_the_hash),
         cmocka_unit_test(damage_is_named_and_not_opened),
         cmocka_unit_test(a_value_in_which_a_bit_has_turned_is_never_believed),
+        cmocka_unit_test(rot_in_the_wal_never_reaches_the_database),
+        cmocka_unit_test(a_last_page_that_is_cut_short_is_damage),
         cmocka_unit_test(a_database_without_checksums_goes_on_as_it_is),
         cmocka_unit_test(a_column_that_got_another_name_is_damage),
         cmocka_unit_test(another_format_or_another_program_s_file_is_refused),
