@@ -142,6 +142,13 @@ void rlog_compact_close(struct rlog *l)
 
 /* ---- steps ---- */
 
+/* Learning a large log takes longer than retention waits, and nothing is written yet. */
+static void leave_dropped(struct compaction_run *run)
+{
+    while (run->group < run->inputs_n && run->inputs[run->group]->is_dropped)
+        leave_input(run, run->group++);
+}
+
 /* Somebody ends it, or retention took what it was to write anew. */
 static bool must_end(const struct compaction_run *run)
 {
@@ -184,20 +191,22 @@ static void begin_group(struct compaction_run *run)
 /* All keys are known that this run will know: what stands behind them stays as it is. */
 static void begin_to_sift(struct compaction_run *run)
 {
-    while (run->inputs_n > 0 && run->inputs[run->inputs_n - 1]->head.base_offset >= run->keys_end)
+    while (run->inputs_n > run->group &&
+           run->inputs[run->inputs_n - 1]->head.base_offset >= run->keys_end)
         leave_input(run, --run->inputs_n);
     run->sieve = (struct sieve){ .keys = run->keys,
                                  .keys_end = run->keys_end,
                                  .now_ms = run->op->now_ms,
                                  .delete_retention_ms = run->op->delete_retention_ms };
     run->stage = SIFT;
-    if (run->inputs_n > 0) begin_group(run);
+    if (run->inputs_n > run->group) begin_group(run);
 }
 
 static void learn_next(struct compaction_run *run)
 {
     size_t i = run->view.env == NULL ? 0 : run->at;
     if (run->view.env != NULL && run->next_index == run->end_index) i++;
+    if (i < run->group) i = run->group;
     while (i < run->inputs_n && run->inputs[i]->offset_end <= run->clean_offset) i++;
     if (i == run->inputs_n || run->keys_are_full) {
         begin_to_sift(run);
@@ -225,6 +234,7 @@ static void sift_next(struct compaction_run *run)
 static void on_next(struct env_timer *t)
 {
     struct compaction_run *run = CONTAINER_OF(t, struct compaction_run, next);
+    if (run->stage == LEARN) leave_dropped(run);
     if (must_end(run)) {
         finish(run, STATUS_CANCELED);
         return;

@@ -9,7 +9,7 @@
 /* What a first look at all records says. */
 struct look {
     uint64_t records_n, kept_n;
-    bool has_tombstone; /* among those that stay */
+    bool has_tombstone; /* among those that stay, and what they deleted goes in this run */
     int64_t max_timestamp_ms;
 };
 
@@ -77,6 +77,7 @@ static bool look(const struct sieve *s, const struct record_batch *batch, struct
             out->max_timestamp_ms = w.r.timestamp_ms;
         out->has_tombstone |= slice_is_null(w.r.value) && !slice_is_null(w.r.key);
     }
+    out->has_tombstone &= (uint64_t)record_batch_offset_end(batch) <= s->keys_end;
     return w.is_fine;
 }
 
@@ -153,8 +154,8 @@ static enum status write_rest(const struct sieve *s, const struct record_batch *
     return result;
 }
 
-/* All of it stays, as far as this run's map knows. An earlier one may have known more, and have left it whole
- * all the same: then it is too big for that again. */
+/* An earlier run may have known of records to take out that this one's map does not, and have left it whole
+ * all the same: then all of it is too big again, whatever is left of it now. */
 static enum status check_whole(const struct record_batch *batch, struct slice plain)
 {
     struct recompressed c;
@@ -178,8 +179,9 @@ static enum status sift(const struct sieve *s, const struct record_batch *batch,
         if (keep_place) out->batch = empty_batch(batch);
         return STATUS_OK;
     }
-    if (l.kept_n == l.records_n && (!l.has_tombstone || has_horizon))
-        return check_whole(batch, plain);
+    enum status fits = check_whole(batch, plain);
+    if (fits != STATUS_OK || (l.kept_n == l.records_n && (!l.has_tombstone || has_horizon)))
+        return fits;
     return write_rest(s, batch, plain, &l, out);
 }
 

@@ -242,6 +242,22 @@ static void what_is_dropped_meanwhile_stays_dropped(void **state)
     world_free(w);
 }
 
+/* Of a large log retention takes a segment more often than all keys can be learned. */
+static void what_is_dropped_while_keys_are_learned_ends_no_run(void **state)
+{
+    struct world *w = world_with_keys();
+    struct compact_call call = compact_call_of(w, model_last(w) - 1, 1000);
+    sim_disk_fail_next(w->s.disk, SIM_OP_READ, "*.log", 1, SIM_FAULT_HANG, 2000);
+    sim_process_call(w->s.process, compact_call, &call);
+    assert_int_equal(checkpoint(w, model_last(w) - 1, BASE + 12, ""), STATUS_OK);
+    sim_run_until(w->s.sim, is_true, &call.is_done, 60000);
+    assert_int_equal(call.result, STATUS_OK);
+    assert_true(facts_now(w).offset_base > 0);
+    assert_true(facts_now(w).clean_offset > facts_now(w).offset_base);
+    expect_start(w, world_restart(w, SIM_POWER_LOSS));
+    world_free(w);
+}
+
 static void retention_drops_what_was_compacted_too(void **state)
 {
     struct world *w = world_with_keys();
@@ -445,6 +461,7 @@ int main(void)
         cmocka_unit_test(what_a_run_that_ended_on_the_way_has_not_done_the_next_one_does),
         cmocka_unit_test(a_log_that_closes_does_not_wait_for_it),
         cmocka_unit_test(what_is_dropped_meanwhile_stays_dropped),
+        cmocka_unit_test(what_is_dropped_while_keys_are_learned_ends_no_run),
         cmocka_unit_test(retention_drops_what_was_compacted_too),
         cmocka_unit_test(a_time_is_found_among_what_is_left),
         cmocka_unit_test(a_batch_that_only_keeps_its_place_has_no_time),

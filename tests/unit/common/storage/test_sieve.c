@@ -338,6 +338,22 @@ static void what_such_a_batch_kept_is_not_brought_back(void **state)
     buf_unref(value);
 }
 
+static void nor_when_the_rest_of_it_would_fit_later(void **state)
+{
+    struct buf *value = value_of_words(MIB(12), 4096);
+    struct buf *b = batch_of_large(buf_slice(value), 2, CODEC_LZ4, lz4_that_tries_hard);
+    struct key_map *keys = key_map_new((struct siphash_secret){ 3, 4 }, 10);
+    struct sieve s = { .keys = keys, .keys_end = 3000, .now_ms = 2 * HOUR_MS };
+    struct record_batch batch = view_of(b);
+    struct sieved out;
+    key_map_put(keys, slice_of_text("c"), 100);
+    assert_int_equal(sieve_batch(&s, &batch, false, &out), STATUS_OK);
+    assert_int_equal(later_tombstone(&s), SIEVED_WHOLE);
+    key_map_free(keys);
+    buf_unref(b);
+    buf_unref(value);
+}
+
 static void control_batches_are_left_alone(void **state)
 {
     struct lines l = { { { 'a', 0, 10 }, { 'a', 0, 10 } }, 2 };
@@ -357,6 +373,21 @@ static void a_full_map_says_how_far_it_goes(void **state)
     struct sieve s = { keys, end, 0, HOUR_MS, false };
     assert_int_equal(sieve_batch(&s, &batch, false, &out), STATUS_OK);
     expect(out.batch, "51b220 52a330 53c45 ");
+    key_map_free(keys);
+    buf_unref(b);
+}
+
+/* What it deletes is still there, and may be read until both go at once. */
+static void the_time_of_a_tombstone_behind_the_map_does_not_begin(void **state)
+{
+    struct buf *b = batch_of(&(struct lines){ { { 'a', 0, 10 } }, 1 }, 50, CODEC_NONE);
+    struct record_batch batch = view_of(b);
+    struct key_map *keys = key_map_new((struct siphash_secret){ 3, 4 }, 2);
+    struct sieved out;
+    assert_int_equal(sieve_batch(&(struct sieve){ keys, 50, 0, HOUR_MS, false }, &batch, false,
+                                 &out),
+                     STATUS_OK);
+    assert_int_equal(out.kind, SIEVED_WHOLE);
     key_map_free(keys);
     buf_unref(b);
 }
@@ -427,8 +458,10 @@ int main(void)
         cmocka_unit_test(what_repeats_from_afar_is_found_again),
         cmocka_unit_test(a_batch_that_would_outgrow_all_batches_stays_whole),
         cmocka_unit_test(what_such_a_batch_kept_is_not_brought_back),
+        cmocka_unit_test(nor_when_the_rest_of_it_would_fit_later),
         cmocka_unit_test(control_batches_are_left_alone),
         cmocka_unit_test(a_full_map_says_how_far_it_goes),
+        cmocka_unit_test(the_time_of_a_tombstone_behind_the_map_does_not_begin),
         cmocka_unit_test(whatever_a_batch_holds_the_last_value_of_each_key_stays),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
