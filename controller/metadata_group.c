@@ -94,9 +94,8 @@ enum status metadata_group_open(const struct metadata_group_opts *opts, struct m
     snprintf(path, sizeof path, "%s/metadata.db", opts->data_folder);
     enum status s = store_open(g->env, path, &g->store, err);
     if (s == STATUS_CORRUPT)
-        err_wrap(
-            err,
-            "if other controllers run, start this one with an empty folder, and `flotilla cluster status` says how it comes back");
+        err_wrap(err, "if other controllers run, give this one an empty folder; "
+                      "else move metadata.db* away and start it once with --recover");
     if (s != STATUS_OK) {
         free(g);
         return s;
@@ -131,7 +130,6 @@ static struct rlog_id rlog_id_of(const struct metadata_birth *birth)
  * counts as applied, and must be durable there, else it would look like one that was lost. */
 static enum status apply_founding(struct metadata_group *g, struct err *err)
 {
-    enum { FOUNDING_INDEX = 2, FOUNDING_TERM = 1 };
     uint64_t index = 0;
     enum status s = apply_nothing(g->store, FOUNDING_INDEX, FOUNDING_TERM);
     if (s == STATUS_OK) s = snapshot_checkpoint(g->store, &index);

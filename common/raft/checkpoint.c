@@ -18,6 +18,9 @@
 
 enum { OVERLAP = LIMIT_INFLIGHT_ENTRIES + 1 };
 enum { RETRY_MS = 1000 };
+/* A leader whose followers sync faster is ahead of its disk for as long as anybody writes: after so long its
+ * writers wait for one sync. One whose disk hangs has handed over by then (host_watch.c). */
+enum { STARVES_MS = 7000 };
 /* A start gives libraft 40 bytes for each entry above X, on the loop, and applies it again: 5 MiB. */
 enum { DUE_ENTRIES = 1 << 17 };
 /* And it reads them: after a kill of all that a process hosts, before it serves. No state is larger. */
@@ -154,8 +157,21 @@ static bool is_due(const struct replica *r)
 void checkpoint_poll(struct replica *r)
 {
     struct checkpoint *c = &r->checkpoint;
-    if (c->is_running || r->closing != NULL || (!c->is_wanted && !is_due(r))) return;
+    if (c->is_running || r->closing != NULL || (!c->is_wanted && !is_due(r))) {
+        c->starves_from_ms = 0;
+        return;
+    }
+    if (r->applied_index <= rlog_durable_index(r->log))
+        c->starves_from_ms = 0;
+    else if (c->starves_from_ms == 0)
+        c->starves_from_ms = env_now_ms(r->host->env) + STARVES_MS;
     if (env_now_ms(r->host->env) >= c->rests_until_ms) begin(r); /* heartbeats bring us back */
+}
+
+bool checkpoint_starves(const struct replica *r)
+{
+    return r->checkpoint.starves_from_ms != 0 &&
+           env_now_ms(r->host->env) >= r->checkpoint.starves_from_ms;
 }
 
 bool checkpoint_last(struct replica *r)

@@ -54,7 +54,8 @@ struct install {
     uint32_t fulls;         /* tries that found no room since one succeeded */
     uint64_t full_ends_ms;
     uint64_t useless_below; /* the base of the last of them, if our log ends before it; else 0 */
-    uint32_t damages;       /* tries that ended at damage in the leader's log, likewise */
+    uint32_t damages;       /* tries that ended at one damaged place of a leader's log */
+    uint64_t damage_at;
     uint64_t damage_ends_ms;
     uint64_t free_bytes; /* when the last try began */
     uint64_t leader;     /* replica id that is asked */
@@ -243,6 +244,15 @@ static uint64_t pause_doubled(struct host *h, uint32_t *failures)
     return env_now_ms(h->env) + ms / 2 + rng_below(&h->rng, ms / 2 + 1);
 }
 
+/* Most is mended before the next try: only what is met again makes it wait longer. */
+static void meets_damage(struct install *in)
+{
+    uint64_t at = in->is_compacted ? in->compacted_offset : in->next_index;
+    if (at != in->damage_at) in->damages = 0;
+    in->damage_at = at;
+    in->damage_ends_ms = pause_doubled(in->replica->host, &in->damages);
+}
+
 /* The copy is not to go on: the replica closes, or the answer is none. */
 static bool answer_fails(struct install *in, enum status result,
                          const struct read_entries_response *answer)
@@ -251,10 +261,10 @@ static bool answer_fails(struct install *in, enum status result,
     enum status s = result == STATUS_OK ? status_of_code(answer->error_code) : result;
     if (in->replica->reopen != REOPEN_NOT) s = STATUS_CANCELED;
     if (s == STATUS_OK) return false;
+    if (s == STATUS_FAULTY) meets_damage(in);
     give_up(in, status_text(s));
     if (s == STATUS_DISK_FULL)
         in->pause_ends_ms = env_now_ms(in->replica->host->env) + LEADER_FULL_MS;
-    if (s == STATUS_FAULTY) in->damage_ends_ms = pause_doubled(in->replica->host, &in->damages);
     return true;
 }
 

@@ -572,9 +572,6 @@ static void on_log_closed(struct rlog_close *op)
 
 /* ---- a folder ---- */
 
-/* B = 2: with 1 libraft takes an empty newcomer for one that is not behind, and sends it nothing. */
-enum { FOUNDING_INDEX = 2, FOUNDING_TERM = 1 };
-
 static enum status create_founded(struct env *env, const char *folder, const struct rlog_id *id,
                                   const struct configuration *c, uint64_t base_index,
                                   uint32_t base_term, struct err *err)

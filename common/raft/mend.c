@@ -47,6 +47,7 @@ struct mend {
     struct damage now; /* until it is whole or stays: `log` may hold entries of its segment */
     struct damage waiting[DAMAGES_MAX];
     size_t waiting_n;
+    bool old_ones_first; /* the last new one was none: a reader that is stuck starves nobody */
     struct configuration members; /* who is asked, besides those that the control plane names */
     size_t asked;                 /* of both, in that order */
     bool by_offset;               /* as the others know it who have compacted it: asked second */
@@ -156,7 +157,7 @@ static size_t waiting_next(const struct mend *m)
     size_t next = m->waiting_n;
     for (size_t i = 0; i < m->waiting_n; i++) {
         if (m->waiting[i].where.from >= open_end(m->replica)) continue;
-        if (!has_stayed(&m->waiting[i])) return i;
+        if (has_stayed(&m->waiting[i]) == m->old_ones_first) return i;
         if (next == m->waiting_n) next = i;
     }
     return next;
@@ -202,6 +203,7 @@ void mend_run(struct replica *r)
     struct mend *m = r->mend;
     if (m == NULL || m->stage != MEND_IDLE || !may_go_on(r) || !mend_may_help(r)) return;
     if (m->now.where.end == 0) m->now = waiting_take(m, waiting_next(m));
+    m->old_ones_first = false;
     m->log.env = r->host->env;
     m->log.folder = r->spec.folder;
     m->log.raft_group = r->key.raft_group;
@@ -256,9 +258,9 @@ static bool tell_mended(struct mend *m)
 static void finish(struct mend *m)
 {
     struct replica *r = m->replica;
-    bool has_mended = tell_mended(m);
+    bool is_better = tell_mended(m) || has_stayed(&m->now);
     m->now = (struct damage){ .where = { 0, 0 } };
-    if (has_mended) {
+    if (is_better) {
         m->rests = 0;
         enter(m, MEND_IDLE);
     } else {
@@ -279,7 +281,8 @@ static void hand_over(struct mend *m)
 static bool stay(struct mend *m, const struct err *why)
 {
     struct damage d = { { m->log.where.from, m->now.where.end }, *why };
-    bool is_news = waiting_add(m, &d) && strcmp(m->now.problem.text, why->text) != 0;
+    m->old_ones_first = !waiting_add(m, &d);
+    bool is_news = !m->old_ones_first && strcmp(m->now.problem.text, why->text) != 0;
     m->now = (struct damage){ .where = { 0, 0 } };
     tell_mended(m);
     hand_over(m);

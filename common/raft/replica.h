@@ -15,6 +15,10 @@
 #include "common/storage/rlog.h"
 
 struct host;
+/* The base of a founder's log. With 1 libraft takes an empty newcomer for one that is not behind,
+ * and sends it nothing. */
+enum { FOUNDING_INDEX = 2, FOUNDING_TERM = 1 };
+
 struct replica;
 
 enum member_role { MEMBER_VOTER = 1, MEMBER_STANDBY = 2 };
@@ -126,6 +130,8 @@ void replica_facts(const struct replica *r, struct replica_facts *out);
 /* A leader answers only while a majority of voters was heard within the election timeout (a voter
  * counts if its process was heard, hosts that replica and has not reported it stopped). */
 bool replica_may_answer(const struct replica *r);
+/* Of a leader: that member, not only its process, has spoken within the election timeout. */
+bool replica_has_heard(const struct replica *r, uint64_t replica_id);
 /* A follower is worth reading: it heard its leader within the election timeout, and all but
  * REPLICA_LAG_ENTRIES of what that one had committed are applied here. */
 enum { REPLICA_LAG_ENTRIES = 4096 };

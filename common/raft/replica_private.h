@@ -36,6 +36,7 @@ struct checkpoint {
     bool was_last;             /* the one before a clean stop was begun */
     uint64_t log_start_offset; /* segments below may go */
     uint64_t rests_until_ms;   /* after a failure */
+    uint64_t starves_from_ms;  /* it is due, and what is applied is not durable here; else 0 */
     struct state_checkpoint state;
     struct rlog_checkpoint_op log;
     struct rlog_read read; /* of the entry at X, for its offset */
@@ -182,8 +183,6 @@ uint64_t replica_votes_until(const struct replica *r);
 const struct configuration *replica_configuration(const struct replica *r);
 int32_t replica_node_of(const struct replica *r, uint64_t replica_id); /* -1 = unknown */
 bool replica_is_leader(const struct replica *r);
-/* As its leader, in this term, within an election timeout. */
-bool replica_has_heard(const struct replica *r, uint64_t replica_id);
 /* Entry of a batch that is stamped; piece borrowed. */
 struct entry replica_stamp(struct replica *r, enum entry_type type, struct piece piece,
                            uint32_t count);
@@ -241,6 +240,8 @@ void confirms_answer(struct replica *r, int32_t node_id, uint64_t from,
 void confirms_heard(struct replica *r, uint64_t from, const struct peer_rpc_confirm_result *answer);
 
 void checkpoint_poll(struct replica *r);
+/* One has been due for long: a leader applies no more than its own disk has, until it begins. */
+bool checkpoint_starves(const struct replica *r);
 void checkpoint_forget_applied(struct replica *r);
 /* One more before a clean stop; false: none is needed, or it is done. */
 bool checkpoint_last(struct replica *r);

@@ -301,7 +301,10 @@ static void damage_that_stays_is_not_forgotten_over_some_that_is_mended(void **s
         cluster_run(c, 10000);
     }
     cluster_heal_all(c);
-    cluster_run(c, 200000);
+    for (int i = 0; i < 30; i++) { /* nor does a reader that is stuck at it take all turns */
+        assert_int_equal(when_somebody_reads(c, id, 10), STATUS_FAULTY);
+        cluster_run(c, 10000);
+    }
     assert_true(is_whole(c, id, 30));
     assert_non_null(cluster_facts(c, id).problem);
     assert_int_equal(times_said(c, id, "entry 10 is damaged"), 1);

@@ -788,6 +788,23 @@ static void what_a_start_applies_again_is_little_however_large_segments_are(void
     raft_cluster_free(c);
 }
 
+/* Its followers commit what it has not synced: what it had applied never was on its own disk. */
+static void a_leader_with_the_slowest_disk_checkpoints_under_steady_load(void **state)
+{
+    struct cluster *c = given(45, (struct cluster_opts){ .voters = 3 });
+    uint64_t leader = then_somebody_leads(c), x = log_of(c, leader).checkpoint.index;
+    struct sim_disk_opts *slow = sim_disk_options(cluster_disk(c, (int)leader));
+    slow->sync_us = slow->syncfs_us = (struct sim_range){ 100000, 100000 };
+    for (int i = 0; i < 1000; i++) {
+        if (i == 50) cluster_checkpoint(c, leader, 0);
+        cluster_propose(c, leader, 10);
+        cluster_run(c, 10);
+    }
+    assert_int_equal(cluster_leader(c), leader);
+    assert_true(log_of(c, leader).checkpoint.index > x);
+    raft_cluster_free(c);
+}
+
 /* None of them has enough for a checkpoint of its own accord. */
 static void what_a_start_applies_again_is_little_however_many_replicas_there_are(void **state)
 {
@@ -1061,6 +1078,7 @@ int main(void)
         cmocka_unit_test(checkpoints_without_room_leave_no_files_behind),
         cmocka_unit_test(many_small_entries_make_a_checkpoint_due),
         cmocka_unit_test(what_a_start_applies_again_is_little_however_large_segments_are),
+        cmocka_unit_test(a_leader_with_the_slowest_disk_checkpoints_under_steady_load),
         cmocka_unit_test(what_a_start_applies_again_is_little_however_many_replicas_there_are),
         cmocka_unit_test(whatever_lies_below_the_log_start_goes_at_once),
         cmocka_unit_test(a_closing_entry_that_a_full_disk_lost_closes_nothing),
