@@ -104,7 +104,9 @@ static size_t rows_of(struct quorum *q, const struct controller_rows *table,
     size_t n = table->n < PLAN_REPLICAS_MAX ? table->n : PLAN_REPLICAS_MAX;
     for (size_t i = 0; i < n; i++) {
         const struct controller_row *row = &table->at[i];
-        bool runs = quorum_is_present(q->node, row);
+        bool is_mute =
+            row->voter && !replica_has_heard(metadata_group_replica(q->metadata), row->replica_id);
+        bool runs = quorum_is_present(q->node, row) && !is_mute; /* a faulty one says hello, too */
         out[i] = (struct membership_row){ .replica_id = row->replica_id,
                                           .node_id = row->node_id,
                                           .fate = row->leaving ? FATE_LEAVES : FATE_STAYS,

@@ -1,6 +1,7 @@
 /* A recovery                                          and when it fails
  * 1 open            the folder, locked; its tables     not of a founded cluster, in use: refused
  * 2 on_log_opened   its log, which says who votes      cannot be read: said, the tables count
+ *   on_checked      read, as a start would
  * 3 on_answers      what those others say              they need no recovery: refused
  * 4 begin           `founding` says REFOUNDING         a crash before: nothing has happened
  *                                                      after: a normal start is refused, the next
@@ -31,6 +32,7 @@
 #include "controller/inquiry.h"
 #include "controller/metadata_group.h"
 #include "controller/refounding.h"
+#include "controller/state/apply.h"
 #include "controller/state/query.h"
 #include "controller/state/refound.h"
 
@@ -60,6 +62,7 @@ struct refounder {
     struct refounding_peer peers[PEERS_MAX + MEMBERS_MAX];
     size_t peers_n;
     bool votes;
+    bool has_bad_entry;
     /* 5 */
     struct state_import import;
     char import_path[320];
@@ -77,11 +80,14 @@ struct refounder {
 
 static void open_log(struct refounder *r);
 static void on_log_opened(struct rlog_open *op, enum status result, struct rlog *take_log);
+static void check_from(struct refounder *r, uint64_t index);
+static void on_checked(struct rlog_read *op, enum status result);
 static void inquire(struct refounder *r);
 static void on_answers(void *owner);
 static void begin(struct refounder *r);
 static void replay(struct refounder *r);
 static void on_imported(struct state_import *op, enum status result);
+static void read_next(struct refounder *r);
 static void on_entries(struct rlog_read *op, enum status result);
 static void close_log(struct refounder *r);
 static void on_log_closed(struct rlog_close *op);
@@ -283,6 +289,21 @@ struct refounder *refounder_start(const struct refounder_opts *opts)
 
 /* ---- 2: the log ---- */
 
+/* All zero without one. */
+static struct rlog_facts log_facts(const struct refounder *r)
+{
+    struct rlog_facts f = { .last_index = 0 };
+    if (r->log != NULL) rlog_facts(r->log, &f);
+    return f;
+}
+
+/* The database is gone, or is an old one, and the log's checkpoint names no other. */
+static bool tables_are_behind(const struct refounder *r)
+{
+    return store_facts(r->store)->applied_index < log_facts(r).checkpoint.index &&
+           rlog_state_name(r->log)[0] == '\0';
+}
+
 static uint64_t draw(struct refounder *r, uint64_t below)
 {
     uint64_t n;
@@ -327,14 +348,36 @@ static void on_log_opened(struct rlog_open *op, enum status result, struct rlog 
 {
     struct refounder *r = CONTAINER_OF(op, struct refounder, opening);
     r->log = take_log;
-    if (result == STATUS_DISK_FULL) {
+    if (result == STATUS_DISK_FULL || result == STATUS_DENIED) {
         say(r, "%s: %s\n", r->folder, status_text(result));
         end(r, false);
         return;
     }
     if (result != STATUS_OK)
         err_set(&r->unread, "%s", op->err.text[0] != '\0' ? op->err.text : status_text(result));
-    inquire(r);
+    check_from(r, log_facts(r).checkpoint.index + 1);
+}
+
+static void check_from(struct refounder *r, uint64_t index)
+{
+    uint64_t last = log_facts(r).last_index;
+    if (index > last || r->has_bad_entry) {
+        inquire(r);
+        return;
+    }
+    r->reading = (struct rlog_read){
+        .from_index = index, .to_index = last, .bytes_max = READ_BYTES, .cb = on_checked
+    };
+    if (rlog_read_start(r->log, &r->reading)) on_checked(&r->reading, STATUS_OK);
+}
+
+static void on_checked(struct rlog_read *op, enum status result)
+{
+    struct refounder *r = CONTAINER_OF(op, struct refounder, reading);
+    uint64_t next = op->from_index + op->n;
+    r->has_bad_entry = result != STATUS_OK || op->n == 0;
+    rlog_read_close(op);
+    check_from(r, next);
 }
 
 /* ---- 3: what the others say ---- */
@@ -368,8 +411,8 @@ static void refuse(struct refounder *r, const struct refounding_decision *d)
     case REFOUNDING_NOT_FOUNDED: UNREACHABLE();
     case REFOUNDING_NO_METADATA:
         say(r,
-            "Controller %d was to join the cluster and never got its metadata: recover another "
-            "one.\n",
+            "Controller %d never got its metadata, or has lost its database and its log does not "
+            "reach back to the founding. Nothing was changed: recover another one.\n",
             node_id);
         break;
     case REFOUNDING_ALONE:
@@ -389,7 +432,8 @@ static void refuse(struct refounder *r, const struct refounding_decision *d)
         say(r,
             "Controller %d at %s answers and has its metadata: with controller %d that is a "
             "majority. Nothing is lost, and nothing was changed.\nStart controller %d without "
-            "--recover.\n",
+            "--recover. If one of them then says that its files are damaged, stop that one, and "
+            "recover the other.\n",
             other, at, node_id, node_id);
         break;
     }
@@ -398,12 +442,13 @@ static void refuse(struct refounder *r, const struct refounding_decision *d)
     close_log(r);
 }
 
-/* Something was written since its founding. */
+/* Something was written since its founding, and is still here. */
 static bool has_metadata(const struct refounder *r)
 {
-    struct rlog_facts f = { .last_index = 0 };
-    if (r->log != NULL) rlog_facts(r->log, &f);
-    return !uuid_is_zero(store_facts(r->store)->cluster_id) || f.last_index > 2;
+    struct rlog_facts f = log_facts(r);
+    bool has_gap = tables_are_behind(r) && f.base_index > FOUNDING_INDEX;
+    return !uuid_is_zero(store_facts(r->store)->cluster_id) ||
+           (f.last_index > FOUNDING_INDEX && !has_gap);
 }
 
 static void on_answers(void *owner)
@@ -418,6 +463,7 @@ static void on_answers(void *owner)
     struct refounding_facts facts = {
         .phase = r->state.phase,
         .has_metadata = has_metadata(r),
+        .is_damaged = r->log == NULL || r->has_bad_entry || tables_are_behind(r),
         .votes = r->votes,
         .peers = r->peers,
         .peers_n = r->peers_n,
@@ -479,12 +525,17 @@ static void close_log(struct refounder *r)
 /* As a replica does at every start. */
 static void replay(struct refounder *r)
 {
-    struct rlog_facts f;
+    struct rlog_facts f = log_facts(r);
     if (r->log == NULL) {
         close_log(r);
         return;
     }
-    rlog_facts(r->log, &f);
+    if (tables_are_behind(r)) { /* the log may still have what they lack */
+        if (store_facts(r->store)->applied_index == 0)
+            r->is_full = apply_nothing(r->store, FOUNDING_INDEX, FOUNDING_TERM) != STATUS_OK;
+        read_next(r);
+        return;
+    }
     const char *name = rlog_state_name(r->log);
     snprintf(r->import_path, sizeof r->import_path, "%s/%s", r->folder, name);
     r->import = (struct state_import){ .path = name[0] != '\0' ? r->import_path : NULL,

@@ -82,6 +82,9 @@ static const char *problem_of(struct status_answer *x, const struct controller_r
                             row->node_id);
     if (!is_present) return absence_of(x, (struct process_id){ row->node_id, PROCESS_CONTROLLER });
     if (m == NULL) return "no member of the raft group yet";
+    struct metadata_group *g = x->controller->metadata;
+    if (metadata_group_leads(g) && !replica_has_heard(metadata_group_replica(g), row->replica_id))
+        return "it runs, but its replica does not answer: see its log lines";
     return NULL;
 }
 

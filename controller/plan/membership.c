@@ -61,6 +61,13 @@ static bool is_damaged(const struct scene *c, uint64_t replica_id)
     return row != NULL && row->is_damaged;
 }
 
+/* It is never started again: so nobody else is given up on its account. */
+static bool is_given_up(const struct scene *c, uint64_t replica_id)
+{
+    const struct membership_row *row = row_of(c, replica_id);
+    return row != NULL && row->fate == FATE_LOST;
+}
+
 static size_t voters_wanted(const struct scene *c)
 {
     size_t wanted = 0;
@@ -224,8 +231,8 @@ static size_t staying_voters(const struct scene *c)
 static bool is_dead_weight(const struct scene *c, const struct seen_member *m)
 {
     struct voters others = voters_of(c, m->replica_id, 0);
-    return is_damaged(c, m->replica_id) && !is_sound(c, m) && others.n % 2 == 0 &&
-           others.whole == others.n;
+    return is_given_up(c, m->replica_id) && is_damaged(c, m->replica_id) && !is_sound(c, m) &&
+           others.n % 2 == 0 && others.whole == others.n;
 }
 
 /* While some that stay are still to become voters, old and new take turns, so that a move neither
@@ -347,13 +354,6 @@ static bool elect(const struct scene *c, uint64_t preferred)
     if (m == NULL || !m->voter || !stays(c, preferred) || !is_sound(c, m)) return false;
     return say(c, MEMBERSHIP_TRANSFER, preferred, m->node_id, "node %d is the preferred leader",
                (int)m->node_id);
-}
-
-/* It is never started again: so nobody else is given up on its account. */
-static bool is_given_up(const struct scene *c, uint64_t replica_id)
-{
-    const struct membership_row *row = row_of(c, replica_id);
-    return row != NULL && row->fate == FATE_LOST;
 }
 
 bool membership_can_spare(const struct membership_row *rows, size_t n,

@@ -2,15 +2,15 @@
  * done before: a lost or damaged replica under a new id, a held broker with all that it had.
  *
  * Giving a log up is safe only where the others do not need it: every raft group that loses one has a
- * leader that serves, and a majority of its voters runs and has caught up, without it. Where that is
- * not so nothing acts alone, for as long as it takes. */
+ * leader that serves, and a majority of its voters runs and has caught up, without it, one of them
+ * without damage (P16). Where that is not so nothing acts alone, for as long as it takes. */
 #include "controller/plan/planning.h"
 
 #include <stdio.h>
 
 #include "controller/plan/seen.h"
 
-enum { WHEN_SIZE = 96 };
+enum { WHEN_SIZE = 112 };
 
 /* "it is replaced in 7 min, or by ", before the command that a person can give; "" = only by that. */
 static const char *tell_when(const struct planning *g, uint64_t due_ms, const char *once,
@@ -93,7 +93,7 @@ void plan_tell_held(struct planning *g, int32_t broker)
     char when[WHEN_SIZE];
     uint64_t due_ms = broker_due_ms(g, broker);
     bool is_late = due_ms != 0 && g->now_ms >= due_ms;
-    const char *once = "each of its partitions has a majority without it";
+    const char *once = "each of its partitions has a majority without it, not all damaged";
     planning_blocked(
         g,
         "broker %d is held: its folder is new; mount the old one, or else %sflotilla broker replace %d",

@@ -140,6 +140,12 @@ static inline void seat_wipe(struct seat *s)
     sim_disk_remove(s->disk, "data");
 }
 
+static inline void seat_lose_database(struct seat *s)
+{
+    sim_disk_remove(s->disk, "data/metadata.db");
+    sim_disk_remove(s->disk, "data/metadata.db-wal");
+}
+
 static inline void seat_on_stopped(void *arg)
 {
     ((struct seat *)arg)->is_stopped = true;

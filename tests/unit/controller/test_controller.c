@@ -473,6 +473,28 @@ static void one_that_is_removed_votes_no_more(void **state)
     council_free(&c);
 }
 
+/* Its process says hello. With it as one of two voters nobody led ever again. */
+static void nobody_is_removed_on_account_of_one_whose_replica_is_faulty(void **state)
+{
+    struct council c;
+    struct admin_command_request q;
+    council_new(&c, 1, 3);
+    council_start(&c);
+    council_settle(&c);
+    int faulty = council_leader(&c) % 3 + 1;
+    seat_stop(&c.seats[faulty]);
+    seat_lose_database(&c.seats[faulty]);
+    assert_true(seat_start(&c.seats[faulty]));
+    sim_run_for(c.sim, 3000);
+    admin_command_request_init(&q);
+    q.kind = ADMIN_COMMAND_KIND_CONTROLLER_REMOVE;
+    q.node_id = faulty % 3 + 1;
+    council_command(&c, &q);
+    sim_run_for(c.sim, 5000);
+    assert_int_not_equal(council_leader(&c), 0);
+    council_free(&c);
+}
+
 /* Removed before it began, and added again, while one controller hears neither: what that one says of its
  * folder is of the past. */
 static void a_newcomer_that_was_removed_and_added_again_joins_under_its_last_id(void **state)
@@ -649,6 +671,7 @@ int main(void)
         cmocka_unit_test(whoever_answers_instead_of_a_newcomer_is_named),
         cmocka_unit_test(one_grows_to_three_though_the_newcomers_started_first),
         cmocka_unit_test(one_that_is_removed_votes_no_more),
+        cmocka_unit_test(nobody_is_removed_on_account_of_one_whose_replica_is_faulty),
         cmocka_unit_test(a_newcomer_that_was_removed_and_added_again_joins_under_its_last_id),
         cmocka_unit_test(proposals_in_flight_together_never_take_the_same_id),
         cmocka_unit_test(a_majority_confirms_who_leads),

@@ -107,6 +107,44 @@ static void a_log_that_cannot_be_read_costs_its_end_alone(void **state)
     council_free(&s.c);
 }
 
+/* It founded an empty cluster, and removed the log that had everything. */
+static void a_database_that_is_gone_is_made_anew_from_the_log(void **state)
+{
+    struct scene s;
+    one_of_three_is_left(&s, 1);
+    seat_lose_database(&s.c.seats[1]);
+    assert_true(seat_recover(&s.c.seats[1], s.text));
+    assert_null(strstr(s.text, "Not kept"));
+    assert_non_null(strstr(s.text, "up to version"));
+    start_alone(&s, 1);
+    seat_kill(&s.c.seats[1], SIM_KILL);
+    seat_lose_database(&s.c.seats[1]); /* the new log begins behind it */
+    assert_false(seat_recover(&s.c.seats[1], s.text));
+    assert_non_null(strstr(s.text, "has lost"));
+    council_free(&s.c);
+}
+
+/* Nobody can mend it, and it was told that there is nothing to recover. */
+static void the_only_controller_is_recovered_from_what_damage_has_left(void **state)
+{
+    for (int what = 0; what < 3; what++) {
+        struct scene s;
+        council_new(&s.c, 1, 1);
+        council_start(&s.c);
+        council_settle(&s.c);
+        sim_run_for(s.c.sim, 12000);
+        struct seat *only = &s.c.seats[1];
+        seat_kill(only, SIM_KILL);
+        if (what == 0) seat_lose_database(only);
+        if (what == 1) sim_disk_remove(only->disk, "data/metadata/partition.meta");
+        if (what == 2) sim_disk_flip(only->disk, "data/metadata/00000000000000000003.log", 30, 0);
+        assert_true(seat_recover(only, s.text));
+        assert_non_null(strstr(s.text, "up to version"));
+        start_alone(&s, 1);
+        council_free(&s.c);
+    }
+}
+
 /* ---- what it refuses ---- */
 
 static void where_a_majority_can_be_reached_nothing_is_done(void **state)
@@ -163,6 +201,8 @@ int main(void)
         cmocka_unit_test(a_second_time_changes_nothing),
         cmocka_unit_test(a_power_loss_at_any_step_leaves_the_old_folder_or_a_recovery_that_goes_on),
         cmocka_unit_test(a_log_that_cannot_be_read_costs_its_end_alone),
+        cmocka_unit_test(a_database_that_is_gone_is_made_anew_from_the_log),
+        cmocka_unit_test(the_only_controller_is_recovered_from_what_damage_has_left),
         cmocka_unit_test(where_a_majority_can_be_reached_nothing_is_done),
         cmocka_unit_test(a_folder_of_no_cluster_is_refused_and_not_made),
         cmocka_unit_test(a_folder_in_use_is_refused),
