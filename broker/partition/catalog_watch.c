@@ -89,6 +89,7 @@ static void on_retention(struct env_timer *t)
     int64_t wall_ms = env_wall_ms(c->env);
     for (struct hosting *h = c->hostings; h != NULL; h = h->hh.next) {
         if (h->state != HOSTING_RUNNING) continue;
+        if (!h->place->topic->is_named) continue;     /* P1: our defaults are not its settings */
         partition_roll_if_due(h->partition, wall_ms); /* first: the last file does not go */
         partition_retain(h->partition, wall_ms);
     }

@@ -209,6 +209,7 @@ static void on_applied(void *machine, uint64_t index)
     struct partition *p = machine;
     if (p->log_start_offset > p->log_start_checkpointed) {
         p->log_start_checkpointed = p->log_start_offset;
+        partition_after_trim(p);
         replica_checkpoint(p->replica, p->log_start_offset);
     }
     appends_drain(p);

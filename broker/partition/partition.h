@@ -167,7 +167,8 @@ struct partition_trim {
     bool is_proposed;
 };
 void partition_trim_start(struct partition *p, struct partition_trim *t);
-/* Retention by time and bytes: proposes a new start if one is due. */
+/* Retention by time and bytes: a leader proposes a new start if one is due; any replica drops what an
+ * earlier one had to leave. */
 void partition_retain(struct partition *p, int64_t wall_ms);
 /* The last file never goes and is never compacted: so one with records ends when it is old, or when all of
  * it is due. */

@@ -349,46 +349,6 @@ static void on_trimmed(struct proposal *proposal, enum status result)
     t->cb(t, result);
 }
 
-/* A checkpoint keeps the newest entries for followers that lack them, however large they are. Where much of
- * what is deleted would stay for that, barriers take its place: the next writer may be long in coming, and on a low
- * disk there is none. */
-enum { KEPT_ENTRIES = LIMIT_INFLIGHT_ENTRIES + 1 };
-#define KEPT_BYTES_MAX MIB(8)
-
-static void on_filler(struct proposal *proposal, enum status result)
-{
-    free(proposal);
-}
-
-static bool would_stay(const struct rlog *log, uint64_t log_start_offset)
-{
-    size_t n;
-    uint64_t bytes = 0, end = rlog_last_index(log) + 1;
-    struct rlog_segment_facts *segments = rlog_all_segments(log, &n);
-    for (size_t i = 0; i + 1 < n && segments[i].offset_end <= log_start_offset; i++)
-        if (segments[i].last_index + KEPT_ENTRIES >= end) bytes += segments[i].size_bytes;
-    free(segments);
-    return bytes > KEPT_BYTES_MAX;
-}
-
-static void push_out(struct partition *p, uint64_t log_start_offset)
-{
-    if (!would_stay(replica_log(p->replica), log_start_offset)) return;
-    enum status s = STATUS_OK;
-    for (int i = 0; i < KEPT_ENTRIES && s == STATUS_OK; i++) {
-        struct proposal *filler = calloc(1, sizeof *filler);
-        ASSERT(filler != NULL);
-        struct buf *b = internal_batch_new(p->shard->account, INTERNAL_BARRIER, slice_of("", 0),
-                                           env_wall_ms(p->shard->env));
-        *filler = (struct proposal){ .type = ENTRY_BARRIER,
-                                     .piece = { .buf = b, .slice = buf_slice(b) },
-                                     .cb = on_filler };
-        s = replica_propose(p->replica, filler);
-        if (s != STATUS_OK) free(filler); /* what stays goes with a later start */
-        buf_unref(b);
-    }
-}
-
 static enum status trim_propose(struct partition *p, struct partition_trim *t)
 {
     enum status s = check_place(p);
@@ -396,7 +356,7 @@ static enum status trim_propose(struct partition *p, struct partition_trim *t)
     if (s != STATUS_OK || t->offset <= p->log_start_offset) return s;
     if (t->offset > p->high_watermark) return STATUS_OUT_OF_RANGE;
     if (MUTATION(LOG_START_UNCOMMITTED)) p->log_start_offset = t->offset;
-    push_out(p, t->offset);
+    partition_before_trim(p, t->offset);
     int64_t now_ms = env_wall_ms(p->shard->env);
     struct buf *b = internal_batch_log_start(p->shard->account, (int64_t)t->offset, now_ms);
     t->proposal = (struct proposal){

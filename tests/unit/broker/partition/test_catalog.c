@@ -1245,6 +1245,25 @@ static void records_that_are_too_old_go_also_from_the_last_file(void **state)
     assert_int_equal(facts(x, 7).high_watermark, 5);
 }
 
+/* Its image was damaged, and no controller answers: the broker's defaults are not the topic's. */
+static void nothing_goes_of_a_topic_whose_settings_are_not_known(void **state)
+{
+    struct fixture *x = *state;
+    open_all(x);
+    name(x);
+    start_founder(x, 7);
+    sim_run_for(x->s.sim, 2000);
+    write_batches(x, 7, 5);
+    reboot(x, SIM_KILL);
+    sim_wall_jump(x->s.sim, 2 * topic_config_default().retention_ms);
+    open_all(x);
+    sim_run_for(x->s.sim, 3 * RETENTION_CHECK_MS);
+    assert_int_equal(facts(x, 7).log_start_offset, 0);
+    name(x);
+    sim_run_for(x->s.sim, 3 * RETENTION_CHECK_MS);
+    assert_int_equal(facts(x, 7).log_start_offset, 5);
+}
+
 static size_t segments(struct fixture *x)
 {
     struct rlog_segment_facts all[16];
@@ -1400,6 +1419,7 @@ int main(void)
         TEST(room_on_a_low_disk_is_noticed_within_two_seconds),
         TEST(a_disk_is_low_until_a_quarter_more_is_free),
         TEST(records_that_are_too_old_go_also_from_the_last_file),
+        TEST(nothing_goes_of_a_topic_whose_settings_are_not_known),
         TEST(a_topics_segment_ms_ends_a_file_that_is_not_full),
         TEST(a_segment_size_that_changes_while_a_log_is_opened_counts),
         TEST(a_file_grows_old_over_restarts),

@@ -828,6 +828,22 @@ static void the_log_start_stays_until_its_move_is_committed(void **state)
     assert_int_equal(x.calls, 1);
 }
 
+/* It lay in the last file of each, and nobody writes any more. */
+static void a_log_that_was_emptied_gives_its_room_back_on_every_replica(void **state)
+{
+    struct trio *t = *state;
+    int leader = trio_leader(t);
+    for (int i = 0; i < 20; i++)
+        assert_int_equal(trio_write(t, leader, 1, KIB(500), NULL), STATUS_OK);
+    uint64_t before = sim_disk_used(t->disk[leader]);
+    assert_int_equal(trim(t, leader, 20), STATUS_OK);
+    for (int round = 0; round < 3; round++) {
+        for (int i = 1; i <= 3; i++) partition_retain(t->node[i]->partition, 0);
+        trio_run(t, 2000);
+    }
+    for (int i = 1; i <= 3; i++) assert_true(sim_disk_used(t->disk[i]) + MIB(9) < before);
+}
+
 static int setup_small_segments(void **state)
 {
     struct topic_config c = topic_config_default();
@@ -1010,6 +1026,7 @@ int main(void)
         THREE(what_was_sent_behind_one_that_waited_in_vain_is_refused_alike),
         THREE(the_log_start_moves_on_every_replica_and_survives_a_restart),
         THREE(the_log_start_stays_until_its_move_is_committed),
+        THREE(a_log_that_was_emptied_gives_its_room_back_on_every_replica),
         SMALL(retention_by_size_moves_the_start_and_drops_segments),
         SMALL(what_is_deleted_gives_its_room_back_though_nobody_writes_any_more),
         SMALL(retention_by_time_asks_the_records),
