@@ -424,6 +424,29 @@ static bool is_welcome(const struct host *h, const struct replica *r, const stru
     return r->mailbox.n == 0 || h->options.account == NULL || !account_is_short(h->options.account);
 }
 
+/* P13: leaders commit with others, so nothing but this holds back what is sent to a slow disk. */
+static bool has_room_for_entries(const struct host *h)
+{
+    return h->options.account == NULL || h->unwritten_bytes < h->options.account->limit_bytes / 2;
+}
+
+/* Without room an append is taken without its entries: who leads, and what is committed, is still heard. */
+static enum status take_message(struct host *h, const struct replica *r, int32_t node_id,
+                                const struct peer_message *pm, struct reader *payload,
+                                struct mailbox_message **out)
+{
+    struct peer_message bare;
+    if (pm->rpc.kind == PEER_RPC_APPEND_ENTRIES && !has_room_for_entries(h)) {
+        enum status s = peer_message_take(pm, payload, false, node_id, NULL, out);
+        if (s != STATUS_OK) return s;
+        bare = *pm;
+        bare.rpc.append_entries.entries.n = 0;
+        pm = &bare;
+    }
+    return peer_message_take(pm, payload, r != NULL && is_welcome(h, r, pm), node_id,
+                             h->options.account, out);
+}
+
 static enum status receive_messages(struct host *h, struct process_id from,
                                     const struct peer_frame *frame, struct reader *payload)
 {
@@ -432,9 +455,8 @@ static enum status receive_messages(struct host *h, struct process_id from,
         struct replica *r = addressee(h, from, pm);
         struct mailbox_message *m;
         if (is_about_confirming(r, from, pm)) continue;
-        if (r != NULL) lanes_heard(r, from.node_id, pm->from_replica_id);
-        enum status s = peer_message_take(pm, payload, r != NULL && is_welcome(h, r, pm),
-                                          from.node_id, h->options.account, &m);
+        if (r != NULL) lanes_heard(r, from.node_id, pm);
+        enum status s = take_message(h, r, from.node_id, pm, payload, &m);
         if (s == STATUS_CORRUPT && r != NULL)
             drop_damaged(h, r, pm);
         else if (s != STATUS_OK)

@@ -8,7 +8,7 @@
 #include "common/raft/peers.h"
 #include "common/raft/replica_private.h"
 
-enum { BEAT_MS = 50 /* less than a leader's tick */, REPEAT_MAX_MS = 5000 };
+enum { BEAT_MS = 50 /* less than a leader's tick */, REPEAT_MAX_MS = 5000, REPEAT_HEARD_MS = 400 };
 
 static void lane_on_read(struct rlog_read *op, enum status result);
 
@@ -191,12 +191,26 @@ void lanes_post(struct replica *r, const struct raft_message *m)
     lane_make_ready(l);
 }
 
-void lanes_heard(struct replica *r, int32_t node_id, uint64_t from)
+/* Who waits for its disk answers each append with what it had before. */
+static bool is_news(struct lane *l, const struct peer_message *m)
 {
+    const struct peer_rpc_append_entries_result *a = &m->rpc.append_entries_result;
+    if (m->rpc.kind != PEER_RPC_APPEND_ENTRIES_RESULT || a->rejected != 0) return true;
+    bool is_same = a->last_log_index == l->heard_index && l->heard_index < l->unheard_index;
+    l->heard_index = a->last_log_index;
+    return !is_same;
+}
+
+void lanes_heard(struct replica *r, int32_t node_id, const struct peer_message *m)
+{
+    uint64_t soon_ms = env_now_ms(r->host->env) + REPEAT_HEARD_MS;
     LIST_FOR_EACH(it, &r->lanes)
     {
         struct lane *l = LIST_ENTRY(it, struct lane, of_replica);
-        if (l->to == from && l->peer->id.node_id == node_id) l->unheard_index = 0;
+        if (l->to != m->from_replica_id || l->peer->id.node_id != node_id) continue;
+        if (is_news(l, m)) l->unheard_index = 0;
+        if (l->repeat_at_ms > soon_ms)
+            l->repeat_at_ms = soon_ms; /* it may have had no room for them */
     }
 }
 

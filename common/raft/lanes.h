@@ -51,17 +51,18 @@ struct lane {
     struct list starved; /* peer->starved: waits for a turn */
     bool is_reading;
     uint64_t sent_ms; /* its last append */
-    /* The last entry that was sent, if nothing was heard since; else 0. When it and those before may be sent
+    /* The last entry that was sent, if nothing new was heard since; else 0. When it and those before may be sent
      * once more, and how long after that. */
     uint64_t unheard_index, repeat_at_ms, repeat_ms;
-    bool has_read; /* read.entries are entries read.from_index .. */
+    uint64_t heard_index; /* up to which it said last that it has stored */
+    bool has_read;        /* read.entries are entries read.from_index .. */
     struct rlog_read read;
 };
 
 /* Queues a copy of what libraft wants sent; the peer is marked for this turn's last phase. */
 void lanes_post(struct replica *r, const struct raft_message *m);
 /* A message of that replica came. */
-void lanes_heard(struct replica *r, int32_t node_id, uint64_t from);
+void lanes_heard(struct replica *r, int32_t node_id, const struct peer_message *m);
 /* In place of the one before, if that has not left yet. */
 void lanes_ask(struct replica *r, const struct member *to, const struct peer_rpc_confirm *question);
 void lanes_answer(struct replica *r, int32_t node_id, uint64_t to,

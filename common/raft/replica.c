@@ -688,6 +688,14 @@ void replica_role_ends(struct replica *r)
     tell_role(r);
 }
 
+static void count_unwritten(struct replica *r)
+{
+    bool follows = r->log != NULL && r->reopen == REOPEN_NOT && !replica_is_leader(r);
+    r->host->unwritten_bytes -= r->unwritten_bytes;
+    r->unwritten_bytes = follows ? rlog_unwritten_bytes(r->log) : 0;
+    r->host->unwritten_bytes += r->unwritten_bytes;
+}
+
 void replica_run(struct replica *r)
 {
     while (r->reopen == REOPEN_NOT && replica_can_step(r) && step_next(r));
@@ -702,5 +710,6 @@ void replica_run(struct replica *r)
     if (r->reopen == REOPEN_NOT && r->raft_is_up) mend_run(r);
     if (r->reopen == REOPEN_NOT && r->closing != NULL && !checkpoint_last(r))
         replica_reopen(r, REOPEN_NEVER);
+    count_unwritten(r);
     if (r->reopen != REOPEN_NOT) replica_close_run(r);
 }

@@ -118,6 +118,7 @@ struct replica {
     uint64_t closing_index;   /* of a closing entry in the log, 0 = none */
     uint64_t applied_offset;  /* next offset behind applied_index */
     uint64_t told_applied;    /* machine->applied was called up to here */
+    uint64_t unwritten_bytes; /* its share of the host's */
     struct unsaved unsaved;   /* applied since the last checkpoint */
     struct list hungry;       /* host->hungry */
     struct rlog_read apply_read;

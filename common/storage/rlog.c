@@ -294,10 +294,30 @@ void rlog_is_full(struct rlog *l, uint64_t first)
 
 /* ---- the tail in memory ---- */
 
+uint64_t rlog_unwritten_bytes(const struct rlog *l)
+{
+    const struct tail_slot *first = tail_at(&l->tail, l->durable_index + 1);
+    uint64_t bytes = 0;
+    if (first == NULL) return 0;
+    for (size_t i = l->segments_n; i-- > 0 && segment_end(l->segments[i]) > first->entry.index;)
+        bytes += l->segments[i]->size_bytes;
+    return bytes - first->position;
+}
+
+/* A large entry keeps the frame that it came in. With their memory full of such, connections to peers are not
+ * read, and the commit that would release them never comes. */
+static bool crowds_out_peers(const struct rlog *l)
+{
+    const struct buf *b = tail_at(&l->tail, l->indexed_index)->entry.piece.buf;
+    const struct account *a = b != NULL ? b->account : NULL;
+    return a != NULL && a != l->shard->account && a->used_bytes > a->limit_bytes / 2;
+}
+
 static bool can_drop(const struct rlog *l)
 {
     uint64_t index = l->tail.first_index;
-    return l->tail.n > 0 && index <= l->released_index && index <= l->indexed_index;
+    return l->tail.n > 0 && index <= l->indexed_index &&
+           (index <= l->released_index || crowds_out_peers(l));
 }
 
 static void count_tail(struct rlog *l)

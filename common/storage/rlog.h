@@ -7,8 +7,8 @@
  *         bytes: the index is the seal (Alagappan et al., "Protocol-Aware Recovery", FAST 2018)
  * time    appends and cuts take effect in memory at once, and on disk in the order of the calls:
  *         bytes appended after a cut are written after the cut's own syncs.
- * memory  the last entries keep their pieces: always until durable and released by the owner
- *         (rlog_release_to), after that as long as the shard's tail budget lasts. Runs of terms,
+ * memory  the last entries keep their pieces: until durable, and released by the owner
+ *         (rlog_release_to) or in the way of what peers send, after that as long as the shard's tail budget lasts. Runs of terms,
  *         segment facts and configurations are in memory; index records of old segments on disk. */
 #ifndef FLOTILLA_STORAGE_RLOG_H
 #define FLOTILLA_STORAGE_RLOG_H
@@ -181,6 +181,8 @@ void rlog_facts(const struct rlog *l, struct rlog_facts *out);
 /* Two of them, for who asks after each message. */
 uint64_t rlog_last_index(const struct rlog *l);
 uint64_t rlog_durable_index(const struct rlog *l);
+/* Of the entries between the two. */
+uint64_t rlog_unwritten_bytes(const struct rlog *l);
 /* Whether a segment is to have it: an entry, or what has this number since a compaction. */
 bool rlog_has(const struct rlog *l, uint64_t index);
 /* Term of the entry at index, base_index included; 0 if outside [base_index, last_index]. */

@@ -197,6 +197,14 @@ static void cut_on_promised(struct hard_state_put *put)
 
 /* ---- 4 to 6 the disk ---- */
 
+/* Never longer: what stands before the cut may have found no room, and an index is believed as far as it goes. */
+static void cut_file(struct env *env, struct env_file *file, const char *path, uint64_t size_bytes)
+{
+    uint64_t now_bytes;
+    if (env_file_size(file, &now_bytes) != STATUS_OK || now_bytes > size_bytes)
+        durable_truncate(env, file, path, size_bytes);
+}
+
 static void cut_work(struct env_job *job)
 {
     struct cut_run *run = CONTAINER_OF(job, struct cut_run, job);
@@ -213,11 +221,10 @@ static void cut_work(struct env_job *job)
                       (unsigned long long)run->segment_first, status_text(s));
     }
     segment_path(path, folder, run->segment_first, SEGMENT_INDEX);
-    durable_truncate(job->env, run->files.index, path,
-                     index_position(run->segment_first, run->index));
+    cut_file(job->env, run->files.index, path, index_position(run->segment_first, run->index));
     if (!MUTATION(CUT_NOT_SYNCED)) durable_sync(job->env, run->files.index, path);
     segment_path(path, folder, run->segment_first, SEGMENT_LOG);
-    durable_truncate(job->env, run->files.log, path, run->position);
+    cut_file(job->env, run->files.log, path, run->position);
     durable_sync(job->env, run->files.log, path);
 }
 

@@ -155,7 +155,8 @@ static enum status write_rest(const struct sieve *s, const struct record_batch *
 }
 
 /* An earlier run may have known of records to take out that this one's map does not, and have left it whole
- * all the same: then all of it is too big again, whatever is left of it now. */
+ * all the same: then all of it is too big again, whatever is left of it now. So it stays, and the tombstones
+ * behind it, until all of its records are replaced. */
 static enum status check_whole(const struct record_batch *batch, struct slice plain)
 {
     struct recompressed c;

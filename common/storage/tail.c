@@ -24,9 +24,8 @@ static struct tail_slot *slot_at(const struct tail *t, size_t i)
     return &t->slots[(t->head + i) & (t->capacity - 1)];
 }
 
-static void grow(struct tail *t)
+static void resize(struct tail *t, size_t capacity)
 {
-    size_t capacity = t->capacity == 0 ? CAPACITY_FIRST : 2 * t->capacity;
     struct tail_slot *slots = malloc(capacity * sizeof *slots);
     ASSERT(slots != NULL);
     for (size_t i = 0; i < t->n; i++) slots[i] = *slot_at(t, i);
@@ -39,7 +38,7 @@ static void grow(struct tail *t)
 void tail_push(struct tail *t, const struct entry *e, uint32_t position)
 {
     ASSERT(e->index == tail_end(t));
-    if (t->n == t->capacity) grow(t);
+    if (t->n == t->capacity) resize(t, t->capacity == 0 ? CAPACITY_FIRST : 2 * t->capacity);
     *slot_at(t, t->n++) = (struct tail_slot){ .entry = *e, .position = position };
     if (e->piece.buf == NULL) {
         t->piece_first = tail_end(t);
@@ -78,6 +77,7 @@ void tail_drop_first(struct tail *t)
     t->first_index++;
     t->n--;
     if (t->piece_first < t->first_index) t->piece_first = t->first_index;
+    if (t->capacity > CAPACITY_FIRST && t->n < t->capacity / 4) resize(t, t->capacity / 2);
 }
 
 struct tail_slot *tail_find_offset(const struct tail *t, uint64_t offset)

@@ -793,6 +793,28 @@ static void who_waits_for_its_disk_is_not_sent_the_same_at_every_tick(void **sta
     raft_cluster_free(c);
 }
 
+/* The others commit without it, so nothing holds its leaders back. It answers, and only its log waits. */
+static void a_slow_follower_takes_what_it_has_memory_for_and_is_not_flooded(void **state)
+{
+    struct cluster *c = given_three(23);
+    uint64_t leader = then_somebody_leads(c);
+    struct traffic t = { .to = cluster_node_of(c, other_than(leader, 0)) };
+    struct account *account = host_shard(cluster_host(c, t.to))->account;
+    then_all_is_even(c);
+    account->limit_bytes = MIB(1);
+    sim_disk_fail_next(cluster_disk(c, t.to), SIM_OP_SYNC, "*.log", 1, SIM_FAULT_HANG, 4000);
+    cluster_on_frame(c, is_counted, &t);
+    for (int i = 0; i < 350; i++) {
+        for (int k = 0; k < 3; k++) cluster_propose(c, leader, KIB(10));
+        cluster_run(c, 10);
+    }
+    if (account->used_bytes > MIB(1) || t.bytes > MIB(30))
+        fail_msg("%zu bytes wait, %zu were sent", account->used_bytes, t.bytes);
+    assert_true(cluster_run_until_even(c, 3000));
+    assert_int_equal(cluster_leader(c), leader);
+    raft_cluster_free(c);
+}
+
 static void a_dead_process_hints_all_its_groups_at_once(void **state)
 {
     struct cluster *c = given(15, (struct cluster_opts){ .voters = 3, .hints = true });
@@ -862,6 +884,7 @@ int main(void)
         cmocka_unit_test(who_applies_many_logs_again_reads_some_at_a_time),
         cmocka_unit_test(who_waits_for_its_disk_keeps_no_more_than_it_has_memory_for),
         cmocka_unit_test(who_waits_for_its_disk_is_not_sent_the_same_at_every_tick),
+        cmocka_unit_test(a_slow_follower_takes_what_it_has_memory_for_and_is_not_flooded),
         cmocka_unit_test(a_dead_process_hints_all_its_groups_at_once),
         cmocka_unit_test(a_host_that_ends_moves_its_leaderships_away_first),
     };

@@ -805,6 +805,21 @@ static void a_leader_with_the_slowest_disk_checkpoints_under_steady_load(void **
     raft_cluster_free(c);
 }
 
+static void writers_do_not_wait_for_a_checkpoint_behind_a_sync_that_hangs(void **state)
+{
+    struct cluster *c = given_three(46);
+    uint64_t leader = then_somebody_leads(c);
+    sim_disk_fail_next(cluster_disk(c, (int)leader), SIM_OP_SYNC, "*.log", 1, SIM_FAULT_HANG,
+                       20000);
+    assert_true(cluster_write(c, leader, 1, 10));
+    cluster_checkpoint(c, leader, 0);
+    cluster_run(c, 10000);
+    assert_int_equal(cluster_propose(c, leader, 10), STATUS_OK);
+    cluster_run(c, 200);
+    assert_int_equal(cluster_writes(c).acknowledged, 2);
+    raft_cluster_free(c);
+}
+
 /* None of them has enough for a checkpoint of its own accord. */
 static void what_a_start_applies_again_is_little_however_many_replicas_there_are(void **state)
 {
@@ -1079,6 +1094,7 @@ int main(void)
         cmocka_unit_test(many_small_entries_make_a_checkpoint_due),
         cmocka_unit_test(what_a_start_applies_again_is_little_however_large_segments_are),
         cmocka_unit_test(a_leader_with_the_slowest_disk_checkpoints_under_steady_load),
+        cmocka_unit_test(writers_do_not_wait_for_a_checkpoint_behind_a_sync_that_hangs),
         cmocka_unit_test(what_a_start_applies_again_is_little_however_many_replicas_there_are),
         cmocka_unit_test(whatever_lies_below_the_log_start_goes_at_once),
         cmocka_unit_test(a_closing_entry_that_a_full_disk_lost_closes_nothing),

@@ -770,6 +770,33 @@ static void what_its_owner_has_not_released_stays_in_memory(void **state)
     world_free(w);
 }
 
+/* The commit that would release it comes over connections that are read only while there is memory. */
+static void unless_it_is_durable_and_holds_the_memory_that_peers_are_read_into(void **state)
+{
+    struct world *w = malloc(sizeof *w);
+    struct account peers;
+    account_init(&peers, 10000);
+    world_init(w, 1, NULL);
+    w->tail_bytes = 2500;
+    assert_int_equal(world_start(w), STATUS_OK);
+    world_promise(w);
+    for (int i = 0; i < 20; i++) {
+        struct buf *b = batch_of(1, 1000, 1000, 0);
+        struct buf *received = buf_copy(&peers, buf_slice(b));
+        buf_unref(b);
+        append(w, received);
+    }
+    settle(w);
+    run_ms(w, 100);
+    struct entry e;
+    assert_int_equal(rlog_entry(w->log, BASE + 10, &e), STATUS_BUSY);
+    cut(w, BASE + 5);
+    settle(w);
+    unsigned mask;
+    assert_int_equal(read_all(w, &mask), STATUS_OK);
+    world_free(w);
+}
+
 /* ---- others' turn ---- */
 
 enum { OPERATION_US = 10000 };
@@ -858,6 +885,7 @@ int main(void)
         cmocka_unit_test(eight_megabytes_are_sealed_at_once),
         cmocka_unit_test(memory_for_readers_stays_within_the_budget),
         cmocka_unit_test(what_its_owner_has_not_released_stays_in_memory),
+        cmocka_unit_test(unless_it_is_durable_and_holds_the_memory_that_peers_are_read_into),
         cmocka_unit_test(whoever_needs_a_new_file_does_not_wait_until_all_old_ones_are_gone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -207,6 +207,25 @@ static void a_full_disk_tells_the_owner_once_and_the_log_comes_back(void **state
     world_free(w);
 }
 
+/* To truncate a file behind its end makes it longer, and an index is believed as far as it goes. */
+static void a_cut_of_what_found_no_room_seals_nothing(void **state)
+{
+    struct world *w = world_new(1);
+    sim_disk_fail_next(w->s.disk, SIM_OP_WRITE, "*.log", 1, SIM_FAULT_HANG, 100);
+    append_records(w, 1, 3000);
+    run_ms(w, 50);
+    for (int i = 0; i < 4; i++) append_records(w, 1, 3000); /* all in the next round */
+    sim_disk_set_others(w->s.disk, sim_disk_options(w->s.disk)->size_bytes);
+    sim_disk_fail_next(w->s.disk, SIM_OP_WRITE, "*.log", 1, SIM_FAULT_HANG, 100);
+    run_ms(w, 100);
+    cut(w, BASE + 4);
+    settle(w);
+    assert_true(world_close(w));
+    sim_disk_set_others(w->s.disk, 0);
+    assert_int_equal(world_reopen(w), STATUS_OK);
+    world_free(w);
+}
+
 /* Its records wait while there is no room, and do not keep the processor busy with it. */
 static void an_index_without_room_is_tried_again_in_a_second_not_at_once(void **state)
 {
@@ -315,6 +334,7 @@ int main(void)
         cmocka_unit_test(a_disk_that_lies_about_the_logs_syncs_loses_what_was_acknowledged),
         cmocka_unit_test(no_room_at_any_write_stops_the_replica_and_loses_nothing),
         cmocka_unit_test(a_full_disk_tells_the_owner_once_and_the_log_comes_back),
+        cmocka_unit_test(a_cut_of_what_found_no_room_seals_nothing),
         cmocka_unit_test(an_index_without_room_is_tried_again_in_a_second_not_at_once),
         cmocka_unit_test(votes_are_taken_on_a_full_disk),
         cmocka_unit_test(no_room_from_a_sync_is_a_disk_error),

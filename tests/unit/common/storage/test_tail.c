@@ -62,6 +62,17 @@ static void a_cut_and_a_drop_shorten_it_at_its_ends(void **state)
     tail_close(&t);
 }
 
+static void a_log_that_was_busy_once_keeps_no_large_ring(void **state)
+{
+    struct tail t;
+    tail_init(&t, 1);
+    for (uint64_t i = 1; i <= 10000; i++) push(&t, i, 0);
+    while (t.n > 3) tail_drop_first(&t);
+    assert_in_range(t.capacity, 3, 64);
+    assert_int_equal(tail_at(&t, 9999)->position, 999900);
+    tail_close(&t);
+}
+
 static void pieces_are_known_from_some_index_on(void **state)
 {
     struct tail t;
@@ -153,6 +164,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_pushed_is_found_by_index_and_by_offset),
         cmocka_unit_test(a_cut_and_a_drop_shorten_it_at_its_ends),
+        cmocka_unit_test(a_log_that_was_busy_once_keeps_no_large_ring),
         cmocka_unit_test(pieces_are_known_from_some_index_on),
         cmocka_unit_test(it_behaves_like_an_array),
         cmocka_unit_test(over_its_budget_the_logs_drop_in_turn),
