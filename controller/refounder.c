@@ -322,6 +322,16 @@ static uint32_t term_above(struct refounder *r, uint64_t old_replica_id)
     return term + REFOUND_TERMS_MISSED_MAX + 1 + (uint32_t)draw(r, REFOUND_TERMS_MISSED_MAX);
 }
 
+/* No log is given up for what a person, or another try, can put right. True: it has ended. */
+static bool ends_for_no_damage(struct refounder *r, enum status s)
+{
+    if (s != STATUS_DISK_FULL && s != STATUS_DENIED && s != STATUS_UNSUPPORTED_VERSION)
+        return false;
+    say(r, "%s: %s\n", r->folder, status_text(s));
+    end(r, false);
+    return true;
+}
+
 static void open_log(struct refounder *r)
 {
     struct rlog_id old = { .replica_id = 0 };
@@ -332,6 +342,7 @@ static void open_log(struct refounder *r)
     }
     enum status s = rlog_identify(r->env, r->folder, &old);
     r->term = term_above(r, old.replica_id);
+    if (ends_for_no_damage(r, s)) return;
     if (s != STATUS_OK) {
         err_set(&r->unread, "%s: %s", r->folder, status_text(s));
         inquire(r);
@@ -348,14 +359,11 @@ static void on_log_opened(struct rlog_open *op, enum status result, struct rlog 
 {
     struct refounder *r = CONTAINER_OF(op, struct refounder, opening);
     r->log = take_log;
-    if (result == STATUS_DISK_FULL || result == STATUS_DENIED) {
-        say(r, "%s: %s\n", r->folder, status_text(result));
-        end(r, false);
-        return;
-    }
+    if (ends_for_no_damage(r, result)) return;
     if (result != STATUS_OK)
         err_set(&r->unread, "%s", op->err.text[0] != '\0' ? op->err.text : status_text(result));
-    check_from(r, log_facts(r).checkpoint.index + 1);
+    struct rlog_facts f = log_facts(r);
+    check_from(r, (tables_are_behind(r) ? f.base_index : f.checkpoint.index) + 1);
 }
 
 static void check_from(struct refounder *r, uint64_t index)
@@ -411,8 +419,8 @@ static void refuse(struct refounder *r, const struct refounding_decision *d)
     case REFOUNDING_NOT_FOUNDED: UNREACHABLE();
     case REFOUNDING_NO_METADATA:
         say(r,
-            "Controller %d never got its metadata, or has lost its database and its log does not "
-            "reach back to the founding. Nothing was changed: recover another one.\n",
+            "Controller %d never got its metadata, or has lost its database and its log is not "
+            "whole from the founding. Nothing was changed: recover another one.\n",
             node_id);
         break;
     case REFOUNDING_ALONE:
@@ -446,7 +454,7 @@ static void refuse(struct refounder *r, const struct refounding_decision *d)
 static bool has_metadata(const struct refounder *r)
 {
     struct rlog_facts f = log_facts(r);
-    bool has_gap = tables_are_behind(r) && f.base_index > FOUNDING_INDEX;
+    bool has_gap = tables_are_behind(r) && (f.base_index > FOUNDING_INDEX || r->has_bad_entry);
     return !uuid_is_zero(store_facts(r->store)->cluster_id) ||
            (f.last_index > FOUNDING_INDEX && !has_gap);
 }
@@ -590,6 +598,8 @@ static void on_log_closed(struct rlog_close *op)
         end(r, r->is_done);
     else if (r->is_full)
         no_room(r);
+    else if (r->unread.text[0] != '\0' && uuid_is_zero(store_facts(r->store)->cluster_id))
+        fail(r, &r->unread); /* nothing at all would be kept */
     else
         found(r);
 }
@@ -619,7 +629,16 @@ static struct rlog_id id_of(const struct refounder *r)
                              .replica_id = r->state.replica_id };
 }
 
-/* All that the old log had is in the tables. */
+/* All that it had is in the tables, or somebody may yet get more out of it. */
+static enum status put_log_away(struct refounder *r)
+{
+    char aside[sizeof r->folder + 8];
+    snprintf(aside, sizeof aside, "%s.unread", r->folder);
+    if (r->unread.text[0] == '\0') return rlog_remove(r->env, r->folder);
+    if (env_path_exists(r->env, aside) == STATUS_OK) (void)rlog_remove(r->env, aside);
+    return env_path_rename(r->env, r->folder, aside);
+}
+
 static enum status found_log(struct refounder *r, struct err *err)
 {
     const struct store_facts *facts = store_facts(r->store);
@@ -627,8 +646,7 @@ static enum status found_log(struct refounder *r, struct err *err)
     enum status s = STATUS_OK;
     bool is_old =
         rlog_identify(r->env, r->folder, &found) != STATUS_OK || found.replica_id != id.replica_id;
-    if (is_old && env_path_exists(r->env, r->folder) == STATUS_OK)
-        s = rlog_remove(r->env, r->folder);
+    if (is_old && env_path_exists(r->env, r->folder) == STATUS_OK) s = put_log_away(r);
     if (s != STATUS_OK) err_set(err, "%s: %s", r->folder, status_text(s));
     if (s == STATUS_OK)
         s = replica_refound_folder(r->env, r->folder, &id, r->opts.config->node_id,
@@ -675,7 +693,9 @@ static void say_done(struct refounder *r)
         "Kept: the metadata%s (topics: %zu). No partition was touched.\n",
         r->opts.config->node_id, cluster, kept, topics(r));
     if (r->unread.text[0] != '\0')
-        say(r, "Not kept: the last entries of its log, which cannot be read: %s\n", r->unread.text);
+        say(r,
+            "Not kept: the last entries of its log (now metadata.unread), which cannot be read: %s\n",
+            r->unread.text);
     say(r,
         "Perhaps lost: what the other controllers decided later than that, while this one was away. "
         "Records\nof a topic that was created then stay on the brokers' disks; one that was deleted "

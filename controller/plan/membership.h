@@ -38,9 +38,10 @@ struct membership_row {
     uint64_t replica_id;
     int32_t node_id;
     enum replica_fate fate;
-    bool created;    /* a process once had it */
-    bool runs;       /* reported running by a process that is heard now */
-    bool is_damaged; /* its log is there and not whole; it may run all the same */
+    bool created; /* a process once had it */
+    bool runs;    /* reported running by a process that is heard now */
+    bool
+        is_damaged; /* its log is not whole (it may run all the same), or is closed for lack of room */
 };
 
 struct seen_member {

@@ -137,6 +137,10 @@ static void keep_running(struct planning *g, const struct wanted_partition *p,
     case SEEN_FULL:
         planning_blocked(g, "replica %llu has no room on broker %d",
                          (unsigned long long)r->replica_id, (int)r->broker);
+        if (r->fate == FATE_STAYS && p->n >= 3 && plan_can_spare(g, p, r->replica_id))
+            planning_blocked(
+                g, "no retention reaches it: make room, or flotilla partition replace %s-%d %d",
+                p->topic, (int)p->partition, (int)r->broker);
         return;
     case SEEN_FAULTY:
         planning_blocked(g, "replica %llu on broker %d is faulty: %s",

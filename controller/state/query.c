@@ -223,11 +223,9 @@ enum status query_changes(struct store *s, struct arena *a, uint64_t since, stru
     uint64_t changes_from = sql_u64(&q), nodes_version = sql_u64(&q);
     sql_end(&q);
     out->is_full = since == 0 || since < changes_from || since > out->version;
-    if (out->is_full) {
-        out->nodes_changed = true;
-        return query_topics(s, a, &out->topics);
-    }
-    out->nodes_changed = nodes_version > since;
-    enum status status = read_topics_since(s, a, since, &out->topics);
+    if (out->is_full) since = 0;
+    out->nodes_changed = out->is_full || nodes_version > since;
+    enum status status = out->is_full ? query_topics(s, a, &out->topics)
+                                      : read_topics_since(s, a, since, &out->topics);
     return status == STATUS_OK ? read_deletions(s, a, since, &out->deleted) : status;
 }

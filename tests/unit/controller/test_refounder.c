@@ -103,6 +103,9 @@ static void a_log_that_cannot_be_read_costs_its_end_alone(void **state)
     sim_disk_remove(s.c.seats[1].disk, "data/metadata/partition.meta");
     assert_true(seat_recover(&s.c.seats[1], s.text));
     assert_non_null(strstr(s.text, "Not kept"));
+    assert_non_null(sim_disk_peek_durable(s.c.seats[1].disk,
+                                          "data/metadata.unread/00000000000000000003.log",
+                                          &(size_t){ 0 }));
     start_alone(&s, 1);
     council_free(&s.c);
 }
@@ -121,6 +124,19 @@ static void a_database_that_is_gone_is_made_anew_from_the_log(void **state)
     seat_lose_database(&s.c.seats[1]); /* the new log begins behind it */
     assert_false(seat_recover(&s.c.seats[1], s.text));
     assert_non_null(strstr(s.text, "has lost"));
+    council_free(&s.c);
+}
+
+static void without_a_database_a_damaged_log_is_refused_and_stays(void **state)
+{
+    static const char log[] = "data/metadata/00000000000000000003.log";
+    struct scene s;
+    size_t n;
+    one_of_three_is_left(&s, 1);
+    seat_lose_database(&s.c.seats[1]);
+    sim_disk_flip(s.c.seats[1].disk, log, 30, 0);
+    assert_false(seat_recover(&s.c.seats[1], s.text));
+    assert_non_null(sim_disk_peek_durable(s.c.seats[1].disk, log, &n));
     council_free(&s.c);
 }
 
@@ -202,6 +218,7 @@ int main(void)
         cmocka_unit_test(a_power_loss_at_any_step_leaves_the_old_folder_or_a_recovery_that_goes_on),
         cmocka_unit_test(a_log_that_cannot_be_read_costs_its_end_alone),
         cmocka_unit_test(a_database_that_is_gone_is_made_anew_from_the_log),
+        cmocka_unit_test(without_a_database_a_damaged_log_is_refused_and_stays),
         cmocka_unit_test(the_only_controller_is_recovered_from_what_damage_has_left),
         cmocka_unit_test(where_a_majority_can_be_reached_nothing_is_done),
         cmocka_unit_test(a_folder_of_no_cluster_is_refused_and_not_made),

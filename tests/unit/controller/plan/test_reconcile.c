@@ -848,6 +848,8 @@ static void a_faulty_voter_goes_first_where_the_others_are_needed_anyway(void **
     scene_has(&s, 1, "1:R"), scene_has(&s, 2, "2:R"), scene_has(&s, 3, "3:B 4:R");
     scene_leads(&s, 4, "1v 2v 3v");
     EXPECT(&s, "remove 3 at 1 term=4");
+    s.replicas[2][0].state = SEEN_FULL; /* closed, it hears of no retention either */
+    EXPECT(&s, "remove 3 at 1 term=4");
     s.partitions[0].replicas[3].fate = FATE_LEAVES; /* not given up: it may be mending itself */
     EXPECT(&s, "add_standby 4 at 1 term=4");
     s.partitions[0].replicas[3].fate = FATE_LOST;

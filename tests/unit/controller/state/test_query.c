@@ -231,6 +231,8 @@ static void who_is_too_far_behind_or_from_elsewhere_gets_everything(void **state
         assert_int_equal(apply(&f, &e), STATUS_OK);
     }
     assert_true(image_since(&f, version).is_full);
+    /* a new broker would take an offset of one of them for that of a topic yet to be heard of */
+    assert_int_equal(image_since(&f, -1).deleted_topics.n, 1000);
     assert_int_equal(image_since(&f, version + 8).deleted_topics.n, 1000);
     fixture_close(&f);
 }
