@@ -192,7 +192,7 @@ static void on_sweep(struct env_timer *t)
     struct desk *d = next_desk(c);
     if (d != NULL) {
         c->swept = d->number;
-        sweep_desk(c, d);
+        if (!writes_in_doubt(d)) sweep_desk(c, d); /* else it may erase what is yet to count */
     }
     env_timer_start(c->opts.env, &c->sweep_timer, SWEEP_MS, on_sweep);
 }

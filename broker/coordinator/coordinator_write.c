@@ -180,6 +180,9 @@ static bool is_larger(const struct ledger *l, const struct stored *s)
             ledger_offset(g, s->key.offset_commit.topic, s->key.offset_commit.partition);
         return before == NULL || value->metadata.n > before->metadata.n;
     }
+    if (s->key.kind ==
+        COORDINATOR_KEY_CONSUMER_GROUP) /* it grows by a date when the last member leaves */
+        return slice_is_null(ledger_value(g, &s->key));
     struct writer measure = writer_counting();
     stored_value_encode(&measure, s);
     return measure.size_bytes > ledger_value(g, &s->key).n;

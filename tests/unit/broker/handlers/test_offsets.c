@@ -14,6 +14,7 @@
 #include "broker/coordinator/lag.h"
 #include "common/config/internal_topic.h"
 #include "proto/gen/api.h"
+#include "proto/gen/consumer_value.h"
 #include "proto/gen/coordinator_value.h"
 #include "proto/gen/delete_groups.h"
 #include "proto/gen/find_coordinator.h"
@@ -616,6 +617,31 @@ static void a_full_ledger_takes_only_what_makes_it_no_larger(void **state)
     assert_int_equal(commit(s, at, 8, new_one), 0);
 }
 
+/* Else its last member could not leave, and nobody could delete the group that filled it. */
+static void a_full_ledger_takes_the_note_that_a_consumer_group_is_empty(void **state)
+{
+    struct scene *s = *state;
+    struct consumer_group_value value;
+    consumer_group_value_init(&value);
+    struct stored record = {
+        { .kind = COORDINATOR_KEY_CONSUMER_GROUP, .consumer_group = { slice_of_text("g") } }, &value
+    };
+    struct many m = { .write.cb = on_many_written,
+                      .scene = s,
+                      .at = find(s, "g", 4, 0),
+                      .records = &record,
+                      .n = 1,
+                      .fill_mib = 48 };
+    struct sim_process *broker = flotilla_process(s->f, BROKER(m.at));
+    assert_true(sim_process_call(broker, write_them, &m));
+    flotilla_run(s->f, 100);
+    assert_true(sim_process_call(broker, fill_ledger, &m));
+    value.empty_since_ms = 1000;
+    assert_true(sim_process_call(broker, write_them, &m));
+    flotilla_run(s->f, 100);
+    assert_int_equal(m.result, KAFKA_NONE);
+}
+
 struct crowd {
     struct many each[40];
     struct many *fill;
@@ -696,6 +722,21 @@ static void what_is_committed_while_offsets_expire_stays(void **state)
         assert_int_equal(fetch_t(s, at, "g", 0).offset, offset);
         while (sim_now_ms(flotilla_sim(s->f)) <= until_ms) flotilla_run(s->f, 1);
     }
+}
+
+static void so_does_what_was_committed_after_its_client_gave_up(void **state)
+{
+    struct scene *s = *state;
+    int at = find(s, "g", 4, 0);
+    struct commit old = a_commit(s, "g", 0, 1);
+    old.retention_ms = 1000;
+    assert_int_equal(commit(s, at, 3, old), 0);
+    for (int i = 1; i <= BROKERS; i++)
+        sim_disk_fail_always(flotilla_disk(s->f, BROKER(i)), SIM_OP_WRITE, "*.log", SIM_FAULT_STUCK,
+                             sim_now_ms(flotilla_sim(s->f)) + 40000);
+    assert_int_not_equal(commit(s, at, 8, a_commit(s, "g", 0, 2)), 0);
+    flotilla_run(s->f, 40000);
+    assert_int_equal(fetch_t(s, find(s, "g", 4, 0), "g", 0).offset, 2);
 }
 
 static void an_offset_may_be_kept_for_ever(void **state)
@@ -914,9 +955,11 @@ int main(void)
         TEST(a_consumer_group_with_many_offsets_is_deleted_whole),
         TEST(a_consumer_group_with_a_long_name_is_deleted_too),
         TEST(a_full_ledger_takes_only_what_makes_it_no_larger),
+        TEST(a_full_ledger_takes_the_note_that_a_consumer_group_is_empty),
         TEST(what_is_on_its_way_into_a_ledger_counts),
         TEST(offsets_expire_and_take_the_consumer_group_along),
         TEST(what_is_committed_while_offsets_expire_stays),
+        TEST(so_does_what_was_committed_after_its_client_gave_up),
         TEST(an_offset_may_be_kept_for_ever),
         TEST(a_topic_made_again_has_no_offsets),
         TEST(a_topic_that_is_newer_than_the_coordinators_image_has_its_offsets),
