@@ -75,6 +75,7 @@ enum status agent_new(const struct agent_opts *opts, struct agent **out, struct 
     list_init(&a->changes);
     if (err == NULL) err = &ignored;
     a->image = image_file_new(a->env, data, opts->cluster);
+    a->begun_ms = UINT64_MAX; /* not yet */
     enum status s = load_image(a, err);
     if (s == STATUS_OK) s = fence_open(a->env, data, &a->fence, err);
     if (s == STATUS_OK)
@@ -186,6 +187,7 @@ void agent_start(struct agent *a)
                    (unsigned long long)cluster_version(a->opts.cluster));
     use_view(a);
     catalog_open_all(a->opts.catalog, on_folders_known, a);
+    a->begun_ms = env_now_ms(a->env);
     session_start(a->session);
 }
 
@@ -202,6 +204,7 @@ static void on_registered(void *owner, uint32_t term)
 {
     struct agent *a = owner;
     fence_heard(a->fence, term);
+    a->was_registered = true;
     producer_ids_start(a->ids);
 }
 
@@ -272,6 +275,14 @@ bool agent_has_tombstone(const struct agent *a, uint64_t raft_group, uint64_t re
 bool agent_is_registered(const struct agent *a)
 {
     return session_is_registered(a->session);
+}
+
+bool agent_may_give_producer_ids(const struct agent *a)
+{
+    enum { VERDICT_MS = 2000 };
+    if (a->was_registered || a->opts.node->identity.boot == 1) return true;
+    return a->begun_ms != UINT64_MAX && session_refusal(a->session) == NULL &&
+           env_now_ms(a->env) - a->begun_ms >= VERDICT_MS;
 }
 
 struct producer_ids *agent_producer_ids(struct agent *a)

@@ -15,6 +15,8 @@ struct agent {
     struct image_file *image;
     struct fence_post *fence;
     struct producer_ids *ids;
+    uint64_t begun_ms;
+    bool was_registered; /* in this life */
     struct session *session;
     struct leaders *leaders;
     int32_t *wanted; /* brokers that the mesh keeps links to for us */

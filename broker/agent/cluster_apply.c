@@ -306,7 +306,8 @@ static bool check_against(const struct cluster *c, struct draft *d)
 {
     for (const struct cluster_topic *t = d->topics; t != NULL; t = t->by_id.next) {
         const struct cluster_topic *before = cluster_topic_by_id(c, t->topic_id);
-        if (before != NULL && before->partitions_n > t->partitions_n) {
+        /* recovered controllers may have missed that it grew */
+        if (!d->image->is_full && before != NULL && before->partitions_n > t->partitions_n) {
             err_set(d->err, "topic %s had %zu partitions, now %zu", t->name, before->partitions_n,
                     t->partitions_n);
             return false;
@@ -355,18 +356,25 @@ static void topic_drop(struct cluster *c, struct cluster_topic *t)
     cluster_topic_free(t);
 }
 
+static void forget_deleted(struct cluster *c, struct uuid topic_id)
+{
+    struct deleted_topic *d;
+    HASH_FIND(hh, c->deleted, &topic_id, sizeof topic_id, d);
+    if (d == NULL) return;
+    HASH_DEL(c->deleted, d);
+    free(d->name);
+    free(d);
+}
+
 static void remember_deleted(struct cluster *c, struct uuid topic_id, struct slice name)
 {
     if (cluster_is_deleted(c, topic_id)) return;
-    struct deleted_topic *d = array_of(1, sizeof *d), *oldest;
+    struct deleted_topic *d = array_of(1, sizeof *d);
     d->topic_id = topic_id;
     d->name = text_of(name);
     HASH_ADD(hh, c->deleted, topic_id, sizeof d->topic_id, d);
-    if (HASH_COUNT(c->deleted) <= DELETED_TOPICS_MAX) return;
-    oldest = c->deleted;
-    HASH_DEL(c->deleted, oldest);
-    free(oldest->name);
-    free(oldest);
+    if (HASH_COUNT(c->deleted) > DELETED_TOPICS_MAX)
+        forget_deleted(c, c->deleted->topic_id); /* the oldest */
 }
 
 /* What is in the draft too is replaced; of a full image what is not there is gone. */
@@ -401,6 +409,7 @@ static void take_topics(struct cluster *c, struct draft *d)
     HASH_CLEAR(by_name, d->names);
     HASH_ITER(by_id, d->topics, t, next)
     {
+        if (!t->is_deleting) forget_deleted(c, t->topic_id); /* recovered controllers missed that */
         HASH_DELETE(by_id, d->topics, t);
         HASH_ADD(by_id, c->topics_by_id, topic_id, sizeof t->topic_id, t);
         if (!t->is_deleting)

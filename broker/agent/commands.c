@@ -402,7 +402,7 @@ static void start_go(struct command *c)
                                  .raft_group = q->raft_group,
                                  .replica_id = q->replica_id };
     snprintf(spec->topic, sizeof spec->topic, "%s", c->topic);
-    spec->config = config_of(c); /* only now: an image may have come while the fence was synced */
+    if (known != NULL) spec->config = known->config; /* it may have come while the fence synced */
     c->starting.is_refounded = q->refound_from_replica_id != 0;
     c->starting.is_join = q->is_join || c->starting.is_refounded;
     c->starting.cb = on_started;
@@ -464,6 +464,7 @@ void agent_handle_start(struct request *take_r)
     c->pass = (struct fence_pass){ .term = q->fence.term,
                                    .applied_index = q->fence.applied_index,
                                    .cb = on_passed };
+    c->starting.spec.config = config_of(c);
     fence_pass_start(c->agent->fence, &c->pass);
 }
 

@@ -118,6 +118,11 @@ static void on_answer(struct ask *a, enum status result, struct reader *body)
     struct request *r = f->request;
     struct forward_response answer;
     char why[256];
+    if (result ==
+        STATUS_CANCELED) { /* clients take an error for final, and a lost connection not */
+        request_hang_up(r, "an admin request that this broker does not outlive");
+        return;
+    }
     if (result != STATUS_OK) {
         forward_fail(f, a->err.text[0] != '\0' ? a->err.text : status_text(result));
         return;

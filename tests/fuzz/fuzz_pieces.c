@@ -102,7 +102,7 @@ static void assignment(uint8_t unused, struct slice bytes)
 /* Of files and folders, and of networks. */
 static void names(uint8_t unused, struct slice bytes)
 {
-    char *name = strndup((const char *)bytes.at, bytes.n);
+    char *name = memcpy(calloc(1, bytes.n + 1), bytes.at, bytes.n);
     struct rlog_id id;
     struct err err;
     uint64_t index;

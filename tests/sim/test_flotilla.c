@@ -830,6 +830,27 @@ static void a_folder_from_an_old_copy_votes_no_more(void **state)
     sim_for_seeds(1, 3, broker_restored, &is_late);
 }
 
+/* The first batch of who got such an id would be taken for a repeat: acknowledged, and never written. */
+static void nor_does_it_hand_out_producer_ids_once_more(void **state)
+{
+    struct flotilla *f = three_and_three(1);
+    struct sim_disk *backup = sim_disk_new(flotilla_sim(f), NULL);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
+    flotilla_run(f, 1000);
+    sim_disk_copy(backup, "data", flotilla_disk(f, BROKER(1)), "data");
+    flotilla_stop(f, BROKER(1));
+    flotilla_start(f, BROKER(1));
+    int64_t id = kafka_init_producer(k, 5000);
+    assert_true(id >= 0);
+    flotilla_run(f, 10000);
+    flotilla_kill(f, BROKER(1), SIM_KILL);
+    flotilla_wipe(f, BROKER(1));
+    sim_disk_copy(flotilla_disk(f, BROKER(1)), "data", backup, "data");
+    flotilla_start(f, BROKER(1));
+    assert_int_not_equal(kafka_init_producer(k, 20000), id);
+    end(f, k);
+}
+
 /* What a controller had told its old folder waits for the broker, and reaches the new one. */
 static void wiped_while_it_is_told_to_start(void *arg, uint64_t seed)
 {
@@ -967,6 +988,7 @@ int main(void)
         cmocka_unit_test(who_comes_back_is_let_in_though_a_namesake_stays),
         cmocka_unit_test(a_leader_that_slept_and_wakes_up_cut_off_answers_nothing),
         cmocka_unit_test(a_folder_from_an_old_copy_votes_no_more),
+        cmocka_unit_test(nor_does_it_hand_out_producer_ids_once_more),
         cmocka_unit_test(a_start_that_waited_for_a_broker_is_not_for_its_new_folder),
         cmocka_unit_test(a_topic_deleted_with_a_majority_away_frees_its_name_when_they_are_back),
         cmocka_unit_test(everything_can_be_stopped_in_order_and_leaves_nothing_behind),

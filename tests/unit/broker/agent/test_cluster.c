@@ -361,6 +361,22 @@ static void what_a_full_image_leaves_out_is_deleted(void **state)
     assert_int_equal(cluster_topics(f->c), 1);
 }
 
+/* They went on from a folder that had missed a deletion, and the growth of a topic. */
+static void the_image_of_recovered_controllers_is_taken_though_it_knows_less(void **state)
+{
+    struct fixture *f = *state;
+    begin(f);
+    struct cluster_image x = images_full(&f->arena, 11);
+    images_add_topic(&x, &f->arena, "a", 1, 1001, 3);
+    assert_int_equal(apply(f, &x), STATUS_OK);
+    x = images_full(&f->arena, 1000000);
+    images_add_topic(&x, &f->arena, "b", 2, 1010, 1);
+    images_add_topic(&x, &f->arena, "a", 1, 1001, 2);
+    assert_int_equal(apply(f, &x), STATUS_OK);
+    assert_int_equal(topic(f, "a")->partitions_n, 2);
+    assert_false(cluster_is_deleted(f->c, images_uuid(2)));
+}
+
 static void the_higher_term_wins_whoever_said_it(void **state)
 {
     struct fixture *f = *state;
@@ -537,6 +553,7 @@ int main(void)
         TEST(a_deleted_topics_name_is_free_for_another_id_in_the_same_image),
         TEST(a_topic_that_is_being_deleted_is_known_by_id_alone),
         TEST(what_a_full_image_leaves_out_is_deleted),
+        TEST(the_image_of_recovered_controllers_is_taken_though_it_knows_less),
         TEST(the_higher_term_wins_whoever_said_it),
         TEST(in_one_term_the_leaders_own_word_beats_the_controllers),
         TEST(a_late_announcement_does_not_bind_the_controllers),
