@@ -13,7 +13,7 @@ static void on_read(struct rlog_read *op, enum status result);
 
 static uint64_t apply_limit(const struct replica *r)
 {
-    bool runs_ahead = replica_is_leader(r) && !checkpoint_starves(r);
+    bool runs_ahead = replica_is_leader(r) && (!checkpoint_starves(r) || r->host->is_sync_late);
     uint64_t held = runs_ahead ? rlog_last_index(r->log) : rlog_durable_index(r->log);
     return r->commit_index < held ? r->commit_index : held;
 }

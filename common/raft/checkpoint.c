@@ -19,7 +19,7 @@
 enum { OVERLAP = LIMIT_INFLIGHT_ENTRIES + 1 };
 enum { RETRY_MS = 1000 };
 /* A leader whose followers sync faster is ahead of its disk for as long as anybody writes: after so long its
- * writers wait for one sync. Not for one that hangs, which is known by then (host_watch.c). */
+ * writers wait for one sync. Not for one that is late: then it hands over (host_watch.c). */
 enum { STARVES_MS = 7000 };
 /* A start gives libraft 40 bytes for each entry above X, on the loop, and applies it again: 5 MiB. */
 enum { DUE_ENTRIES = 1 << 17 };
@@ -170,7 +170,7 @@ void checkpoint_poll(struct replica *r)
 
 bool checkpoint_starves(const struct replica *r)
 {
-    return r->checkpoint.starves_from_ms != 0 && !r->host->is_sync_late &&
+    return r->checkpoint.starves_from_ms != 0 &&
            env_now_ms(r->host->env) >= r->checkpoint.starves_from_ms;
 }
 

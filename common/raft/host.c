@@ -424,10 +424,16 @@ static bool is_welcome(const struct host *h, const struct replica *r, const stru
     return r->mailbox.n == 0 || h->options.account == NULL || !account_is_short(h->options.account);
 }
 
-/* P13: leaders commit with others, so nothing but this holds back what is sent to a slow disk. */
-static bool has_room_for_entries(const struct host *h)
+/* P13: leaders commit with others, so nothing but this holds back what is sent to a slow disk. A little of
+ * a replica that has nothing waiting always fits: busy partitions are not to starve quiet ones. */
+static bool has_room_for(const struct replica *r, const struct peer_rpc_append_entries *a)
 {
-    return h->options.account == NULL || h->unwritten_bytes < h->options.account->limit_bytes / 2;
+    const struct account *account = r->host->options.account;
+    uint64_t bytes = 0;
+    if (a->entries.n == 0 || account == NULL || r->host->unwritten_bytes < account->limit_bytes / 2)
+        return true;
+    for (uint32_t i = 0; i < a->entries.n; i++) bytes += a->entries.at[i].length_bytes;
+    return r->unwritten_bytes == 0 && r->mailbox.n == 0 && bytes <= KIB(16);
 }
 
 /* Without room an append is taken without its entries: who leads, and what is committed, is still heard. */
@@ -436,9 +442,12 @@ static enum status take_message(struct host *h, const struct replica *r, int32_t
                                 struct mailbox_message **out)
 {
     struct peer_message bare;
-    if (pm->rpc.kind == PEER_RPC_APPEND_ENTRIES && !has_room_for_entries(h)) {
+    if (r != NULL && pm->rpc.kind == PEER_RPC_APPEND_ENTRIES &&
+        !has_room_for(r, &pm->rpc.append_entries)) {
         enum status s = peer_message_take(pm, payload, false, node_id, NULL, out);
-        if (s != STATUS_OK) return s;
+        /* what follows entries that were left out would be rejected, and all be sent again at once */
+        if (s != STATUS_OK || pm->rpc.append_entries.prev_log_index > rlog_last_index(r->log))
+            return s;
         bare = *pm;
         bare.rpc.append_entries.entries.n = 0;
         pm = &bare;

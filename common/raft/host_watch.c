@@ -6,7 +6,8 @@
  * 2 5 s without an answer    every leadership here moves away
  * 3 30 s                     the process ends: what was promised may never be durable
  *
- * A sync of records that is late is said, and moves nothing. A read that has not come back after 10 s moves
+ * A sync of records that is late is said, and moves only leaders whose checkpoint waits for it.
+ * A read that has not come back after 10 s moves
  * the leadership of its log alone. */
 #include <inttypes.h>
 
@@ -29,7 +30,7 @@ static void move_all_away(struct host *h)
     replica_leave(LIST_ENTRY(it, struct replica, leading), TRANSFER_MS, NULL);
 }
 
-/* It may only wait for somebody else's data, and the others commit without this one: nothing moves. But no
+/* It may only wait for somebody else's data, and the others commit without this one: little moves. But no
  * record is durable here meanwhile, and nobody else would say why. */
 static void look_at_records(struct host *h)
 {
@@ -40,6 +41,12 @@ static void look_at_records(struct host *h)
                    " ms, replicas here fall behind",
                    h->options.data_folder, age_ms);
     h->is_sync_late = age_ms > MOVE_AWAY_MS;
+    if (!h->is_sync_late) return;
+    LIST_FOR_EACH(it, &h->leaders)
+    {
+        struct replica *r = LIST_ENTRY(it, struct replica, leading);
+        if (checkpoint_starves(r)) replica_step_aside(r);
+    }
 }
 
 /* A disk may write on while it tries one sector again and again. Readers come to the leader alone, and the

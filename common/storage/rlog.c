@@ -269,6 +269,7 @@ void rlog_append(struct rlog *l, const struct entry *e)
     rlog_roll_if_full(l, e->length_bytes);
     struct segment *s = rlog_segment_last(l);
     tail_push(&l->tail, e, (uint32_t)s->size_bytes);
+    if (e->piece.buf->account != l->shard->account) l->peers_account = e->piece.buf->account;
     segment_add(s, e);
     l->size_bytes += e->length_bytes;
     annals_add_entry(&l->meta.annals, e->index, e->offset, e->term);
@@ -299,8 +300,9 @@ uint64_t rlog_unwritten_bytes(const struct rlog *l)
     const struct tail_slot *first = tail_at(&l->tail, l->durable_index + 1);
     uint64_t bytes = 0;
     if (first == NULL) return 0;
-    for (size_t i = l->segments_n; i-- > 0 && segment_end(l->segments[i]) > first->entry.index;)
-        bytes += l->segments[i]->size_bytes;
+    for (size_t i = l->segments_n; i > 0 && segment_end(l->segments[i - 1]) > first->entry.index;
+         i--)
+        bytes += l->segments[i - 1]->size_bytes;
     return bytes - first->position;
 }
 
@@ -308,9 +310,8 @@ uint64_t rlog_unwritten_bytes(const struct rlog *l)
  * read, and the commit that would release them never comes. */
 static bool crowds_out_peers(const struct rlog *l)
 {
-    const struct buf *b = tail_at(&l->tail, l->indexed_index)->entry.piece.buf;
-    const struct account *a = b != NULL ? b->account : NULL;
-    return a != NULL && a != l->shard->account && a->used_bytes > a->limit_bytes / 2;
+    const struct account *a = l->peers_account;
+    return a != NULL && a->used_bytes > a->limit_bytes / 2;
 }
 
 static bool can_drop(const struct rlog *l)

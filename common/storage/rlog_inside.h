@@ -62,6 +62,8 @@ struct rlog {
     struct tail tail;
     struct tail_member tail_member;
     size_t tail_counted; /* of tail.piece_bytes in the budget */
+    const struct account
+        *peers_account; /* what entries count against that are not the shard's; or NULL */
     uint64_t released_index;
     uint64_t cut_generation;
     bool is_elsewhere; /* a mount or a link leads its folder to a disk that syncfs does not reach */

@@ -805,10 +805,10 @@ static void a_slow_follower_takes_what_it_has_memory_for_and_is_not_flooded(void
     sim_disk_fail_next(cluster_disk(c, t.to), SIM_OP_SYNC, "*.log", 1, SIM_FAULT_HANG, 4000);
     cluster_on_frame(c, is_counted, &t);
     for (int i = 0; i < 350; i++) {
-        for (int k = 0; k < 3; k++) cluster_propose(c, leader, KIB(10));
+        for (int k = 0; k < 3; k++) cluster_propose(c, leader, KIB(40));
         cluster_run(c, 10);
     }
-    if (account->used_bytes > MIB(1) || t.bytes > MIB(30))
+    if (account->used_bytes > MIB(1) || t.bytes > MIB(120))
         fail_msg("%zu bytes wait, %zu were sent", account->used_bytes, t.bytes);
     assert_true(cluster_run_until_even(c, 3000));
     assert_int_equal(cluster_leader(c), leader);

@@ -814,7 +814,8 @@ static void writers_do_not_wait_for_a_checkpoint_behind_a_sync_that_hangs(void *
     assert_true(cluster_write(c, leader, 1, 10));
     cluster_checkpoint(c, leader, 0);
     cluster_run(c, 10000);
-    assert_int_equal(cluster_propose(c, leader, 10), STATUS_OK);
+    assert_int_not_equal(cluster_leader(c), leader);
+    assert_int_equal(cluster_propose(c, cluster_leader(c), 10), STATUS_OK);
     cluster_run(c, 200);
     assert_int_equal(cluster_writes(c).acknowledged, 2);
     raft_cluster_free(c);
