@@ -362,8 +362,7 @@ static void on_log_opened(struct rlog_open *op, enum status result, struct rlog 
     if (ends_for_no_damage(r, result)) return;
     if (result != STATUS_OK)
         err_set(&r->unread, "%s", op->err.text[0] != '\0' ? op->err.text : status_text(result));
-    struct rlog_facts f = log_facts(r);
-    check_from(r, (tables_are_behind(r) ? f.base_index : f.checkpoint.index) + 1);
+    check_from(r, log_facts(r).checkpoint.index + 1);
 }
 
 static void check_from(struct refounder *r, uint64_t index)
@@ -454,7 +453,7 @@ static void refuse(struct refounder *r, const struct refounding_decision *d)
 static bool has_metadata(const struct refounder *r)
 {
     struct rlog_facts f = log_facts(r);
-    bool has_gap = tables_are_behind(r) && (f.base_index > FOUNDING_INDEX || r->has_bad_entry);
+    bool has_gap = tables_are_behind(r) && f.base_index > FOUNDING_INDEX;
     return !uuid_is_zero(store_facts(r->store)->cluster_id) ||
            (f.last_index > FOUNDING_INDEX && !has_gap);
 }
@@ -634,7 +633,9 @@ static enum status put_log_away(struct refounder *r)
 {
     char aside[sizeof r->folder + 8];
     snprintf(aside, sizeof aside, "%s.unread", r->folder);
-    if (r->unread.text[0] == '\0') return rlog_remove(r->env, r->folder);
+    bool was_read =
+        r->version != 0 && r->unread.text[0] == '\0'; /* by this try: of another nobody knows */
+    if (was_read) return rlog_remove(r->env, r->folder);
     if (env_path_exists(r->env, aside) == STATUS_OK) (void)rlog_remove(r->env, aside);
     return env_path_rename(r->env, r->folder, aside);
 }
