@@ -163,7 +163,8 @@ enum kafka_error coordinator_desk(struct coordinator *c, struct slice group_id, 
         cluster_topic_by_name(c->opts.cluster, slice_of_text(CONSUMER_OFFSETS_TOPIC));
     if (t == NULL || t->partitions_n == 0) return KAFKA_COORDINATOR_NOT_AVAILABLE;
     int32_t number = coordinator_partition(group_id, (int32_t)t->partitions_n);
-    struct partition *p = catalog_find(c->opts.catalog, t->topic_id, number);
+    struct partition *p =
+        catalog_find(c->opts.catalog, t->topic_id, number, t->partitions[number].raft_group);
     if (p == NULL || partition_content(p) == NULL || c->is_ended) return KAFKA_NOT_COORDINATOR;
     struct partition_facts f;
     partition_facts(p, &f);

@@ -86,7 +86,9 @@ static struct end_key key_of(struct uuid topic_id, int32_t partition)
 static void look(struct ends *e, struct end *x, const struct cluster_topic *t)
 {
     const struct cluster_partition *known = cluster_partition(t, x->key.partition);
-    struct partition *p = catalog_find(e->opts.catalog, t->topic_id, x->key.partition);
+    struct partition *p = known == NULL ? NULL
+                                        : catalog_find(e->opts.catalog, t->topic_id,
+                                                       known->partition, known->raft_group);
     x->leader = known != NULL && p == NULL ? known->leader_broker : -1;
     if (p == NULL) return;
     struct partition_facts f;

@@ -53,7 +53,8 @@ static void put_topic(struct log_dirs *d, const struct cluster_topic *t,
     to->name = slice_of_text(t->name);
     to->partitions.n = 0;
     for (size_t i = 0; i < t->partitions_n; i++) {
-        struct partition *p = catalog_find(d->broker->catalog, t->topic_id, (int32_t)i);
+        struct partition *p =
+            catalog_find(d->broker->catalog, t->topic_id, (int32_t)i, t->partitions[i].raft_group);
         if (p == NULL || partition_replica(p) == NULL || (is_asked != NULL && !is_asked[i]))
             continue;
         put_partition(p, (int32_t)i, &to->partitions.at[to->partitions.n++]);

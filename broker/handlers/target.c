@@ -9,7 +9,8 @@ static enum kafka_error check_epoch(int32_t client_epoch, uint32_t term)
 
 static void find_hosted(const struct broker *b, int32_t client_epoch, struct target *t)
 {
-    t->hosted = catalog_find(b->catalog, t->topic->topic_id, t->partition->partition);
+    t->hosted = catalog_find(b->catalog, t->topic->topic_id, t->partition->partition,
+                             t->partition->raft_group);
     t->error = KAFKA_NOT_LEADER_OR_FOLLOWER;
     if (t->hosted == NULL) return;
     partition_facts(t->hosted, &t->facts);

@@ -253,7 +253,8 @@ static bool is_better(const struct hosting *h, const struct hosting *than)
     return leads != than_leads ? leads : h->key.replica_id > than->key.replica_id;
 }
 
-struct partition *catalog_find(const struct catalog *c, struct uuid topic_id, int32_t partition)
+struct partition *catalog_find(const struct catalog *c, struct uuid topic_id, int32_t partition,
+                               uint64_t raft_group)
 {
     const struct place *p = place_find(c, topic_id, partition);
     if (p == NULL || !p->topic->is_named) return NULL;
@@ -261,6 +262,7 @@ struct partition *catalog_find(const struct catalog *c, struct uuid topic_id, in
     LIST_FOR_EACH(node, &p->hostings)
     {
         const struct hosting *h = LIST_ENTRY(node, struct hosting, in_place);
+        if (raft_group != CATALOG_ANY_RAFT_GROUP && h->key.raft_group != raft_group) continue;
         if (h->partition != NULL && h->state != HOSTING_STOPPING && is_better(h, best)) best = h;
     }
     return best != NULL ? best->partition : NULL;

@@ -118,8 +118,11 @@ struct catalog_refound {
 void catalog_refound(struct catalog *c, struct catalog_refound *op);
 
 /* The one that serves clients: the topic is known by this id and the replica is the current one.
- * NULL: not hosted here. */
-struct partition *catalog_find(const struct catalog *c, struct uuid topic_id, int32_t partition);
+ * NULL: not hosted here. Of the raft group that the image names: controllers that were recovered may have made
+ * a partition a second time, and the first one runs on. */
+enum { CATALOG_ANY_RAFT_GROUP = 0 };
+struct partition *catalog_find(const struct catalog *c, struct uuid topic_id, int32_t partition,
+                               uint64_t raft_group);
 struct partition *catalog_replica(const struct catalog *c, uint64_t raft_group,
                                   uint64_t replica_id);
 /* The replica of the raft group that leads it, as far as this broker knows; NULL: none does. */

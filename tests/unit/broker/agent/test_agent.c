@@ -50,7 +50,7 @@ static const struct broker_heartbeat_replica *reported(const struct one_broker *
 static bool is_served(const struct one_broker *b)
 {
     struct partition_facts f;
-    struct partition *p = catalog_find(b->b->catalog, images_uuid(1), 0);
+    struct partition *p = catalog_find(b->b->catalog, images_uuid(1), 0, CATALOG_ANY_RAFT_GROUP);
     if (p == NULL) return false;
     partition_facts(p, &f);
     return f.is_serving;

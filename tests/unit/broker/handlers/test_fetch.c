@@ -265,7 +265,8 @@ static int new_leader(struct scene *s)
     for (int ms = 0; ms < 5000; ms++, flotilla_run(s->f, 1)) {
         for (int n = 1; n <= 3; n++) {
             struct broker *b = flotilla_broker(s->f, n);
-            if (b != NULL && partition_is_about_to_serve(catalog_find(b->catalog, s->full, 0)))
+            if (b != NULL && partition_is_about_to_serve(
+                                 catalog_find(b->catalog, s->full, 0, CATALOG_ANY_RAFT_GROUP)))
                 return n;
         }
     }

@@ -180,7 +180,9 @@ static void a_follower_that_is_a_moment_behind_tells_nobody_that_the_log_was_cut
     struct fetch_partition *part = want(s, s->full, 4);
     int leader = leader_of(s), follower = follower_of(s);
     struct partition_facts facts;
-    partition_facts(catalog_find(flotilla_broker(s->f, leader)->catalog, s->full, 0), &facts);
+    partition_facts(catalog_find(flotilla_broker(s->f, leader)->catalog, s->full, 0,
+                                 CATALOG_ANY_RAFT_GROUP),
+                    &facts);
     part->last_fetched_epoch = (int32_t)facts.term;
     write_one(s, s->full);
     from(s, follower);

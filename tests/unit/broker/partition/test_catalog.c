@@ -325,7 +325,7 @@ static bool is_in(struct fixture *x, uint64_t replica_id, const char *in)
 
 static struct partition *found(struct fixture *x)
 {
-    return catalog_find(x->c, topic, 0);
+    return catalog_find(x->c, topic, 0, CATALOG_ANY_RAFT_GROUP);
 }
 
 static void name(struct fixture *x)
@@ -776,7 +776,8 @@ static void many_folders_are_all_started(void **state)
     open_all(x);
     sim_run_for(x->s.sim, 5000);
     assert_int_equal(catalog_count(x->c), MANY);
-    for (int32_t i = 0; i < MANY; i++) assert_non_null(catalog_find(x->c, topic, i));
+    for (int32_t i = 0; i < MANY; i++)
+        assert_non_null(catalog_find(x->c, topic, i, CATALOG_ANY_RAFT_GROUP));
 }
 
 /* ---- a log goes on under a new id ---- */
@@ -1264,6 +1265,19 @@ static void nothing_goes_of_a_topic_whose_settings_are_not_known(void **state)
     assert_int_equal(facts(x, 7).log_start_offset, 5);
 }
 
+static void a_partition_is_not_served_from_another_raft_group_than_the_image_names(void **state)
+{
+    struct fixture *x = *state;
+    open_all(x);
+    name(x);
+    start_founder(x, 7);
+    sim_run_for(x->s.sim, 2000);
+    uint64_t raft_group =
+        partition_spec(catalog_find(x->c, topic, 0, CATALOG_ANY_RAFT_GROUP))->id.raft_group;
+    assert_non_null(catalog_find(x->c, topic, 0, raft_group));
+    assert_null(catalog_find(x->c, topic, 0, raft_group + 1));
+}
+
 static size_t segments(struct fixture *x)
 {
     struct rlog_segment_facts all[16];
@@ -1420,6 +1434,7 @@ int main(void)
         TEST(a_disk_is_low_until_a_quarter_more_is_free),
         TEST(records_that_are_too_old_go_also_from_the_last_file),
         TEST(nothing_goes_of_a_topic_whose_settings_are_not_known),
+        TEST(a_partition_is_not_served_from_another_raft_group_than_the_image_names),
         TEST(a_topics_segment_ms_ends_a_file_that_is_not_full),
         TEST(a_segment_size_that_changes_while_a_log_is_opened_counts),
         TEST(a_file_grows_old_over_restarts),
