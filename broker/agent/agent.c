@@ -75,12 +75,12 @@ enum status agent_new(const struct agent_opts *opts, struct agent **out, struct 
     list_init(&a->changes);
     if (err == NULL) err = &ignored;
     a->image = image_file_new(a->env, data, opts->cluster);
-    a->begun_ms = UINT64_MAX; /* not yet */
     enum status s = load_image(a, err);
     if (s == STATUS_OK) s = fence_open(a->env, data, &a->fence, err);
     if (s == STATUS_OK)
         s = producer_ids_open(a->env, data, self->process.node_id, self->boot, opts->client,
                               &a->ids, err);
+    if (s == STATUS_OK) producer_ids_hold(a->ids, true); /* on_doubt */
     if (s != STATUS_OK) {
         agent_free(a);
         return s;
@@ -162,6 +162,17 @@ static void name_members(void *arg, struct partition *p)
     replica_set_known(partition_replica(p), members, n);
 }
 
+/* P4, P6: the producer ids in an old copy of a folder were handed out already. So none is before the controllers
+ * have taken this folder, or (P10) have said nothing against it for so long. */
+enum { DOUBT_MS = 2000 };
+
+static void on_doubt(struct env_timer *t)
+{
+    struct agent *a = CONTAINER_OF(t, struct agent, doubt);
+    producer_ids_hold(a->ids, session_refusal(a->session) != NULL);
+    env_timer_start(a->env, t, DOUBT_MS, on_doubt);
+}
+
 static void use_controllers(struct agent *a)
 {
     const struct cluster_controller *members;
@@ -187,7 +198,7 @@ void agent_start(struct agent *a)
                    (unsigned long long)cluster_version(a->opts.cluster));
     use_view(a);
     catalog_open_all(a->opts.catalog, on_folders_known, a);
-    a->begun_ms = env_now_ms(a->env);
+    env_timer_start(a->env, &a->doubt, DOUBT_MS, on_doubt);
     session_start(a->session);
 }
 
@@ -204,7 +215,8 @@ static void on_registered(void *owner, uint32_t term)
 {
     struct agent *a = owner;
     fence_heard(a->fence, term);
-    a->was_registered = true;
+    env_timer_stop(a->env, &a->doubt);
+    producer_ids_hold(a->ids, false);
     producer_ids_start(a->ids);
 }
 
@@ -275,14 +287,6 @@ bool agent_has_tombstone(const struct agent *a, uint64_t raft_group, uint64_t re
 bool agent_is_registered(const struct agent *a)
 {
     return session_is_registered(a->session);
-}
-
-bool agent_may_give_producer_ids(const struct agent *a)
-{
-    enum { VERDICT_MS = 2000 };
-    if (a->was_registered || a->opts.node->identity.boot == 1) return true;
-    return a->begun_ms != UINT64_MAX && session_refusal(a->session) == NULL &&
-           env_now_ms(a->env) - a->begun_ms >= VERDICT_MS;
 }
 
 struct producer_ids *agent_producer_ids(struct agent *a)
@@ -387,6 +391,7 @@ void agent_close(struct agent *a, void (*on_closed)(void *arg), void *arg)
     a->is_closing = true;
     a->on_closed = on_closed;
     a->on_closed_arg = arg;
+    env_timer_stop(a->env, &a->doubt);
     a->closing = 7;
     session_close(a->session, agent_child_closed, a);
     leaders_close(a->leaders, agent_child_closed, a);

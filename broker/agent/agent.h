@@ -48,9 +48,6 @@ bool agent_is_ready(const struct agent *a, char reason[256]);
 bool agent_is_registered(const struct agent *a);
 /* This replica was erased here, or is to be. */
 bool agent_has_tombstone(const struct agent *a, uint64_t raft_group, uint64_t replica_id);
-/* P4, P6: ids in an old copy of a folder were handed out already. So after a restart none is until the controllers
- * have taken this folder, or (P10) have said nothing against it for two seconds. */
-bool agent_may_give_producer_ids(const struct agent *a);
 struct producer_ids *agent_producer_ids(struct agent *a);
 /* Is this process a broker of the image, or one of the configured controllers? For authorize. */
 bool agent_knows(const struct agent *a, struct process_id p);

@@ -15,8 +15,7 @@ struct agent {
     struct image_file *image;
     struct fence_post *fence;
     struct producer_ids *ids;
-    uint64_t begun_ms;
-    bool was_registered; /* in this life */
+    struct env_timer doubt; /* of our folder: from a restart until the registration */
     struct session *session;
     struct leaders *leaders;
     int32_t *wanted; /* brokers that the mesh keeps links to for us */

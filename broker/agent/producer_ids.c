@@ -47,7 +47,7 @@ struct producer_ids {
     int64_t next;            /* of now.block */
     struct id_block fetched; /* not in the file yet */
     struct list waits;
-    bool is_started, is_asking, is_writing, is_closed;
+    bool is_started, is_held, is_asking, is_writing, is_closed;
     struct ask ask;
     struct env_job job;
     struct buf *bytes;
@@ -159,9 +159,15 @@ enum status producer_ids_next(struct producer_ids *ids, int64_t *producer_id)
 {
     if (ids->on_closed != NULL) return STATUS_CLOSED;
     env_defer(ids->env, &ids->turn, on_turn);
-    if (at_hand(ids) == 0 || !list_is_empty(&ids->waits)) return STATUS_BUSY;
+    if (ids->is_held || at_hand(ids) == 0 || !list_is_empty(&ids->waits)) return STATUS_BUSY;
     *producer_id = ids->next++;
     return STATUS_OK;
+}
+
+void producer_ids_hold(struct producer_ids *ids, bool is_held)
+{
+    ids->is_held = is_held;
+    if (!list_is_empty(&ids->waits)) env_defer(ids->env, &ids->turn, on_turn);
 }
 
 static void on_timeout(struct env_timer *t)
@@ -190,7 +196,7 @@ void producer_ids_forget(struct producer_id_wait *w)
 static void serve_waits(struct producer_ids *ids)
 {
     bool is_closing = ids->on_closed != NULL;
-    while (!list_is_empty(&ids->waits) && (is_closing || at_hand(ids) > 0)) {
+    while (!list_is_empty(&ids->waits) && (is_closing || (!ids->is_held && at_hand(ids) > 0))) {
         struct producer_id_wait *w =
             LIST_ENTRY(list_pop_front(&ids->waits), struct producer_id_wait, node);
         env_timer_stop(ids->env, &w->timer);

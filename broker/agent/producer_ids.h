@@ -35,6 +35,8 @@ enum status producer_ids_open(struct env *env, const char *data_folder, int32_t 
                               struct err *err);
 /* Asks for a block if there is need. Again after each registration: harmless. */
 void producer_ids_start(struct producer_ids *ids);
+/* While they are held none is handed out, and who wants one waits. */
+void producer_ids_hold(struct producer_ids *ids, bool is_held);
 /* Waiters are called back with CLOSED. */
 void producer_ids_close(struct producer_ids *ids, void (*on_closed)(void *arg), void *arg);
 void producer_ids_free(struct producer_ids *ids);

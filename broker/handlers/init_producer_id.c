@@ -53,10 +53,6 @@ void handle_init_producer_id(struct request *take_r)
         answer(take_r, KAFKA_INVALID_REQUEST, -1);
         return;
     }
-    if (!agent_may_give_producer_ids(b->agent)) {
-        answer(take_r, KAFKA_COORDINATOR_LOAD_IN_PROGRESS, -1);
-        return;
-    }
     int64_t producer_id;
     if (producer_ids_next(agent_producer_ids(b->agent), &producer_id) == STATUS_OK) {
         answer(take_r, KAFKA_NONE, producer_id);
