@@ -17,7 +17,7 @@
 #include "common/base/host_port.h"
 #include "proto/gen/api.h"
 
-enum { TRY_MS = 5000, PAUSE_MIN_MS = 50, PAUSE_MAX_MS = 1000, QUIET_MS = 1000 };
+enum { TRY_MS = 5000, PAUSE_MIN_MS = 50, PAUSE_MAX_MS = 250, QUIET_MS = 1000 };
 enum { PING_TIMEOUT_MS = 2000 };
 enum { LINKS_MAX = 2 * LIMIT_CONTROLLERS }; /* as many as were given, and as many that came later */
 

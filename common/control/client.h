@@ -5,7 +5,7 @@
  *     it does not lead; who does     ask that one
  *     link failed, timed out        ask the next; a request that may have been executed is repeated
  *                                   only if the call says that it is idempotent
- *     none leads, none answers      back-off 50 ms .. 1 s, until the deadline: TIMED_OUT
+ *     none leads, none answers      back-off 50 .. 250 ms, until the deadline: TIMED_OUT
  *
  * owner   the program; loop thread. Addresses may change (a controller was added). */
 #ifndef FLOTILLA_CONTROL_CLIENT_H

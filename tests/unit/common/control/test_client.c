@@ -314,7 +314,7 @@ static void while_none_leads_it_backs_off_and_finds_the_new_one(void **state)
     question_ask(&q, s, false, false, 20000);
     world_run(s->w, 5000);
     assert_int_equal(q.calls, 0);
-    assert_in_range(executed(s), 5, 14); /* 50 ms, doubling to a second */
+    assert_in_range(executed(s), 15, 30); /* 50 ms, doubling to 250 */
     leads(s, 2);
     world_run(s->w, 3100);
     assert_int_equal(q.result, STATUS_OK);
