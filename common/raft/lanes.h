@@ -6,7 +6,7 @@
  *   an append that goes on where the last one ends becomes part of it; one that goes back replaces
  *   what it goes back over; the newest of results, votes and snapshot pointers stays
  * what is dropped: everything for a process without a link, and appends of a leader that is none
- * what is rare: entries that were sent to a replica that has not said a word since. libraft sends all of them
+ * what is rare: entries that were sent to a replica that has said nothing new since. libraft sends all of them
  *   again at each tick; most of these appends go without them, or one hung disk takes all that a network gives
  * what overtakes: the newest question and answer of confirm.c, which need no order
  * bound   of the lanes to one process LANE_READERS hold what they read, LIMIT_APPEND_BYTES each at most, and
