@@ -362,7 +362,8 @@ static void on_log_opened(struct rlog_open *op, enum status result, struct rlog 
     if (ends_for_no_damage(r, result)) return;
     if (result != STATUS_OK)
         err_set(&r->unread, "%s", op->err.text[0] != '\0' ? op->err.text : status_text(result));
-    check_from(r, log_facts(r).checkpoint.index + 1);
+    struct rlog_facts f = log_facts(r);
+    check_from(r, (tables_are_behind(r) ? f.base_index : f.checkpoint.index) + 1);
 }
 
 static void check_from(struct refounder *r, uint64_t index)
@@ -449,11 +450,12 @@ static void refuse(struct refounder *r, const struct refounding_decision *d)
     close_log(r);
 }
 
-/* Something was written since its founding, and is still here. */
+/* Something was written since its founding, and is still here. A log up to some damage may be
+ * of any age: without tables that is nothing. */
 static bool has_metadata(const struct refounder *r)
 {
     struct rlog_facts f = log_facts(r);
-    bool has_gap = tables_are_behind(r) && f.base_index > FOUNDING_INDEX;
+    bool has_gap = tables_are_behind(r) && (f.base_index > FOUNDING_INDEX || r->has_bad_entry);
     return !uuid_is_zero(store_facts(r->store)->cluster_id) ||
            (f.last_index > FOUNDING_INDEX && !has_gap);
 }

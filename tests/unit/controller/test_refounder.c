@@ -136,6 +136,7 @@ static void without_a_database_a_damaged_log_is_refused_and_stays(void **state)
     seat_lose_database(&s.c.seats[1]);
     sim_disk_flip(s.c.seats[1].disk, log, 30, 0);
     assert_false(seat_recover(&s.c.seats[1], s.text));
+    assert_non_null(strstr(s.text, "Nothing was changed"));
     assert_non_null(sim_disk_peek_durable(s.c.seats[1].disk, log, &n));
     council_free(&s.c);
 }
