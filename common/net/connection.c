@@ -165,7 +165,9 @@ static void refuse_length(struct connection *c)
 static bool may_take(const struct connection *c)
 {
     const struct account *a = c->opts.account;
-    return has_room(c) && (a == NULL || c->opts.limits.never_waits || !account_is_flooded(a));
+    bool frees_much = inbox_is_paid_for(framed_inbox(c->framed)); /* once it is served */
+    return has_room(c) &&
+           (a == NULL || c->opts.limits.never_waits || frees_much || !account_is_flooded(a));
 }
 
 static void on_next_turn(struct env_timer *t)
@@ -215,7 +217,7 @@ static void take_late(struct connection *c)
 static bool account_has_room(const struct connection *c)
 {
     const struct account *a = c->opts.account;
-    if (a == NULL || !account_is_full(a)) return true;
+    if (a == NULL || !account_is_full(a) || inbox_is_paid_for(framed_inbox(c->framed))) return true;
     return inbox_bytes(framed_inbox(c->framed)) > 0 && !account_is_flooded(a);
 }
 
@@ -394,7 +396,9 @@ static void on_check(struct env_timer *t)
     bool is_short = c->opts.account != NULL && account_is_short(c->opts.account);
     c->check_at_us = UINT64_MAX;
     framed_look(c->framed);
+    take_frames(c);
     take_late(c);
+    read_or_pause(c);
     if (c->is_ending) return;
     if (still_at_us(c, is_short) <= now_us(c))
         end_still(c);
@@ -404,13 +408,15 @@ static void on_check(struct env_timer *t)
 
 /* The timer is moved only to ring earlier: at a busy connection it rings now and then for nothing,
  * which is cheaper than moving it with each frame. One that stands still is looked at again and again,
- * as memory may become short at any time. */
+ * as memory may become short at any time; one that waits for memory more often,
+ * for the account calls only when it is not short any more. */
 static void watch(struct connection *c)
 {
     if (c->is_ending) return;
     uint64_t now = now_us(c), again_us = c->opts.limits.progress_short_ms * 1000;
     uint64_t at_us = still_at_us(c, true);
     if (at_us <= now) at_us = least(now + again_us, still_at_us(c, false));
+    if (!c->is_reading && has_room(c)) at_us = least(at_us, now + again_us / 10);
     if (at_us >= c->check_at_us) return;
     c->check_at_us = at_us;
     env_timer_start_us(c->opts.env, &c->check, at_us > now ? at_us - now : 0, on_check);

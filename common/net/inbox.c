@@ -50,6 +50,12 @@ int32_t inbox_announced(const struct inbox *in)
     return frame_length(in->buf->bytes + in->begin);
 }
 
+bool inbox_is_paid_for(const struct inbox *in)
+{
+    int64_t whole = (int64_t)inbox_announced(in) + FRAME_LENGTH_BYTES;
+    return whole > (int64_t)READ_BYTES && (size_t)whole <= in->buf->size_bytes - in->begin;
+}
+
 /* How large a buf the frame that has begun may have now, its length included. */
 static size_t bytes_allowed(const struct inbox *in)
 {
@@ -106,6 +112,15 @@ static struct piece cut_frame(struct inbox *in, size_t size_bytes)
     return (struct piece){ copy, buf_slice(copy) };
 }
 
+/* It is to go with its frame: where memory is short nobody asks for the next one. */
+static void leave_large_buf(struct inbox *in)
+{
+    if (inbox_bytes(in) == 0)
+        inbox_close(in);
+    else if (inbox_bytes(in) <= SLACK_BYTES)
+        move_to_new_buf(in, 2 * SLACK_BYTES);
+}
+
 enum inbox_found inbox_take(struct inbox *in, struct piece *take_out)
 {
     if (inbox_bytes(in) < FRAME_LENGTH_BYTES) {
@@ -121,5 +136,6 @@ enum inbox_found inbox_take(struct inbox *in, struct piece *take_out)
     in->proven_bytes =
         max(in->proven_bytes, min(size_bytes + FRAME_LENGTH_BYTES + SLACK_BYTES, PROVEN_MAX));
     *take_out = cut_frame(in, size_bytes);
+    if (size_bytes + FRAME_LENGTH_BYTES > READ_BYTES) leave_large_buf(in);
     return INBOX_FRAME;
 }

@@ -43,5 +43,7 @@ static inline size_t inbox_bytes(const struct inbox *in)
 struct slice inbox_first_bytes(const struct inbox *in);
 /* What the next four bytes say; 0 before they are there. */
 int32_t inbox_announced(const struct inbox *in);
+/* The first frame is a large one, and all the memory that it needs is taken already. */
+bool inbox_is_paid_for(const struct inbox *in);
 
 #endif

@@ -369,6 +369,51 @@ static void a_whole_request_is_served_in_the_end_though_the_memory_stays_full(vo
     close(fd);
 }
 
+/* Who waits is woken below three quarters only, and others are served above that. */
+static void who_was_paused_goes_on_though_the_memory_stays_short(void **state)
+{
+    struct server s;
+    server_open(&s, *state, (struct connection_limits){ .progress_short_ms = 500 });
+    size_t limit = s.account.limit_bytes;
+    int read = server_connect(&s);
+    account_add(&s.account, 2 * limit);
+    int unread = server_connect(&s);
+    plain_send_text(read, "request1");
+    plain_send_text(unread, "request2");
+    fixture_run_ms(s.f, 20);
+    account_subtract(&s.account, 2 * limit - limit / 5 * 4);
+    RUN_UNTIL(s.f, s.n == 2 || s.closed > 0);
+    assert_int_equal(s.closed, 0);
+    account_subtract(&s.account, limit / 5 * 4);
+    server_close(&s);
+    close(read);
+    close(unread);
+}
+
+/* Many producers of large requests flood the memory with nothing but room for them. */
+static void a_large_frame_that_has_its_room_is_read_to_its_end_and_served(void **state)
+{
+    enum { PART = 20000, PARTS = 6 };
+    static char part[PART];
+    struct server s;
+    server_open(&s, *state, (struct connection_limits){ .progress_short_ms = 2000 });
+    int fd = server_connect(&s);
+    uint32_t length = htonl(PARTS * PART);
+    plain_send(fd, &length, 4);
+    for (int i = 0; i < PARTS; i++) {
+        RUN_UNTIL(s.f, i < 4 || s.account.used_bytes >= PARTS * PART);
+        if (i == 4) account_add(&s.account, 2 * s.account.limit_bytes);
+        plain_send(fd, part, PART);
+        fixture_run_ms(s.f, 10);
+    }
+    RUN_UNTIL(s.f, s.n == 1 || s.closed > 0);
+    assert_int_equal(s.closed, 0);
+    account_subtract(&s.account, 2 * s.account.limit_bytes);
+    assert_true(s.account.used_bytes < PART);
+    server_close(&s);
+    close(fd);
+}
+
 struct look {
     struct env_timer timer;
     struct server *server;
@@ -648,6 +693,8 @@ int main(void)
         TEST(when_memory_is_short_reading_stops_between_frames_and_goes_on_by_itself),
         TEST(while_there_is_far_too_little_memory_whole_requests_wait_too),
         TEST(a_whole_request_is_served_in_the_end_though_the_memory_stays_full),
+        TEST(who_was_paused_goes_on_though_the_memory_stays_short),
+        TEST(a_large_frame_that_has_its_room_is_read_to_its_end_and_served),
         TEST(whose_answers_are_large_has_one_in_a_turn),
         TEST(a_frame_larger_than_the_limit_ends_the_connection),
         TEST(a_frame_that_does_not_go_on_ends_the_connection),
