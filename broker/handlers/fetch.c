@@ -19,6 +19,8 @@
 
 /* Record batches of one answer, as Kafka's fetch.max.bytes; the first one comes whole, however big. */
 enum { ANSWER_BYTES_MAX = 55 << 20 };
+/* After so many partitions whose first batch did not fit, the disk is left alone until the next Fetch. */
+enum { MISFITS_MAX = 4 };
 
 struct fetch_part {
     struct fetch *fetch;
@@ -43,6 +45,7 @@ struct fetch {
     struct fetch_part *parts;
     uint32_t parts_n, at; /* at: the partition that the pass reads now */
     uint32_t served;      /* partitions of this pass that may bring something later */
+    uint32_t misfits;     /* of this pass */
     uint32_t watched;     /* the first so many are, or have moved */
     bool has_moved;       /* something of this pass, since it was looked at */
     size_t bytes;         /* found in this pass */
@@ -235,6 +238,9 @@ static void part_take(struct fetch_part *part, enum status result)
     bool is_more = n > 0 && entry_offset_end(&e->entries[n - 1]) < part->read.high_watermark;
     f->bytes += bytes;
     f->ready += is_more && bytes < room ? room : bytes;
+    if (n > 0 || e->n == 0) return;
+    f->misfits += f->bytes > 0;
+    part_let_go(part);
 }
 
 /* A follower serves who said where it stands. Anybody else comes here by mistake, or because the leader is
@@ -318,9 +324,10 @@ static bool part_read(struct fetch_part *part)
     bool has_room = room > 0 || f->bytes == 0;
     if (is_sent_on(part, &t) || has_diverged(part, &t) || (!has_room && is_in_range(part, &t)))
         return true;
+    bool memory_only = f->misfits >= MISFITS_MAX || account_is_short(&f->broker->node.account);
     part->read = (struct partition_read){ .offset = (uint64_t)part->q->fetch_offset,
                                           .bytes_max = room,
-                                          .memory_only = account_is_short(&f->broker->node.account),
+                                          .memory_only = memory_only,
                                           .cb = on_read };
     part->has_read = true;
     enum status result;
@@ -335,7 +342,7 @@ static void pass_start(struct fetch *f)
     f->is_passing = true;
     f->at = 0;
     f->bytes = f->ready = 0;
-    f->served = 0;
+    f->served = f->misfits = 0;
     f->has_news = f->is_waiting_for_leader = f->is_waiting_for_room = false;
     f->has_moved = false;
     f->watched = 0;

@@ -149,6 +149,8 @@ static void part_start(struct produce_part *part, struct piece records)
     struct target t;
     target_find(p->broker, part->topic_name, part->topic_id, part->result->index, -1, &t);
     enum kafka_error error = t.is_about_to_serve ? KAFKA_NONE : t.error;
+    /* P4: it may lead on in a moment, and what was sent behind this must not overtake it */
+    if (error != KAFKA_NONE && t.hosted != NULL) partition_found(t.hosted);
     if (t.topic != NULL && t.topic->is_internal) {
         error = KAFKA_INVALID_TOPIC;
         why = "only brokers write to an internal topic";

@@ -251,6 +251,21 @@ static void who_waits_for_more_keeps_nobody_from_the_disk(void **state)
     kafka_free(other);
 }
 
+/* Some room is always left, and a read brings one batch at least. */
+static void a_full_answer_does_not_read_all_other_partitions_in_vain(void **state)
+{
+    struct scene *s = *state;
+    struct fetch_partition many[50];
+    put_on_disk(s);
+    many[0] = *want(s, s->full, 0);
+    for (size_t i = 1; i < 50; i++) many[i] = many[0];
+    s->topics[0].partitions = (struct fetch_partition_array){ .at = many, .n = 50 };
+    s->q.max_bytes = 1500;
+    uint64_t before = sim_disk_ops(flotilla_disk(s->f, BROKER(1)), SIM_OP_READ);
+    assert_int_equal(fetch(s).batches, 1);
+    assert_in_range(sim_disk_ops(flotilla_disk(s->f, BROKER(1)), SIM_OP_READ) - before, 1, 49);
+}
+
 /* ---- a leader that does not serve yet ---- */
 
 static int setup_three(void **state)
@@ -354,6 +369,7 @@ int main(void)
         TEST(a_topic_may_go_while_another_is_read),
         TEST(who_waits_for_room_and_makes_it_ends_no_broker),
         TEST(who_waits_for_more_keeps_nobody_from_the_disk),
+        TEST(a_full_answer_does_not_read_all_other_partitions_in_vain),
         cmocka_unit_test_setup_teardown(who_does_not_serve_yet_says_where_its_log_ends, setup_three,
                                         teardown),
         cmocka_unit_test_setup_teardown(who_does_not_serve_in_time_is_no_leader, setup_three,

@@ -89,12 +89,59 @@ static void who_cannot_have_a_producer_id_yet_is_told_to_ask_again(void **state)
     buf_unref(x.body);
 }
 
+static void send_sequence(struct scene *s, struct question *x, int32_t sequence)
+{
+    struct record record = { .timestamp_ms = 5, .value = slice_of_text("value") };
+    struct buf *batch =
+        record_batch_new(NULL, &record, 1, (struct record_batch_options){ 77, 0, sequence, 0 });
+    struct piece piece = { batch, buf_slice(batch) };
+    struct produce_partition part = { .records = records_of(&piece) };
+    struct produce_topic topic = { .topic_id = s->full, .partitions = { .at = &part, .n = 1 } };
+    struct produce_request q = { .acks = -1,
+                                 .timeout_ms = 5000,
+                                 .topics = { .at = &topic, .n = 1 } };
+    struct writer w;
+    kafka_begin(s->k, &x->request, s->at, API_PRODUCE, &w);
+    produce_request_encode(&w, x->request.version, &q);
+    kafka_send(&x->request, &w, 20000, on_answer);
+    buf_unref(batch);
+}
+
+static int16_t error_of(struct question *x)
+{
+    struct produce_response a;
+    struct arena arena;
+    struct reader body = wait_on(x);
+    arena_init(&arena, MIB(1));
+    produce_response_decode(&body, x->request.version, &arena, &a);
+    int16_t error = a.topics.at->partitions.at->error_code;
+    arena_close(&arena);
+    buf_unref(x->body);
+    return error;
+}
+
+/* It stood still for less than an election, and doubts for a moment that it leads. */
+static void no_batch_overtakes_one_that_a_waking_leader_refused(void **state)
+{
+    struct scene *s = *state;
+    struct question first = { 0 }, second = { 0 };
+    flotilla_run(s->f, 5000);
+    sim_process_stall(flotilla_process(s->f, BROKER(flotilla_partition_leader(s->f, "full", 0))),
+                      550);
+    send_sequence(s, &first, 0);
+    flotilla_run(s->f, 600);
+    send_sequence(s, &second, 1);
+    assert_int_equal(error_of(&first), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(error_of(&second), KAFKA_NOT_LEADER_OR_FOLLOWER);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(who_leads_elsewhere_is_told_though_brokers_change_meanwhile),
         TEST(who_cannot_have_a_producer_id_yet_is_told_to_ask_again),
+        TEST(no_batch_overtakes_one_that_a_waking_leader_refused),
         TEST(batches_of_9_kb_one_after_the_other_leave_memory_for_others),
     };
 #undef TEST
