@@ -82,8 +82,8 @@ election_timeout: 750ms
 # Allowed: 16MiB to 1TiB, in B, KiB, MiB, GiB or TiB.
 memory: 256MiB
 
-# With less free space than this on the data folder's disk, writes are refused until there is
-# room again; reads, deletes and votes go on.
+# With less free space than this on the data folder's disk a broker hands its partitions over to
+# others. Those without a majority that has room refuse writes; reads, deletes and votes go on.
 # Allowed: 1MiB to 1024TiB, in B, KiB, MiB, GiB or TiB.
 low_disk: 256MiB
 

@@ -336,13 +336,6 @@ static const struct topic_place *place_of(struct reconciler *r, struct uuid topi
     return place;
 }
 
-static const struct wanted_replica *preferred_of(const struct wanted_partition *p)
-{
-    for (size_t i = 0; i < p->n; i++)
-        if (p->replicas[i].fate == FATE_STAYS) return &p->replicas[i];
-    return NULL;
-}
-
 /* The preferred replica is to lead, could, and does not yet. */
 static bool waits_for_preferred(const struct reconciler *r, const struct wanted_partition *p,
                                 const struct seen *seen)
@@ -350,13 +343,13 @@ static bool waits_for_preferred(const struct reconciler *r, const struct wanted_
     struct election_wish *w;
     HASH_FIND(hh, r->wishes, &p->raft_group, sizeof p->raft_group, w);
     if (w == NULL || reconciler_now_ms(r) >= w->until_ms) return false;
-    const struct wanted_replica *preferred = preferred_of(p);
+    const struct wanted_replica *preferred = wanted_preferred(p);
     const struct seen_group *g = reconcile_leader(p, seen);
     if (preferred == NULL || g == NULL || g->leader.replica_id == preferred->replica_id)
         return false;
     const struct seen_broker *b = seen_broker_find(seen, preferred->broker);
     const struct seen_replica *x = seen_replica_find(b, p->raft_group, preferred->replica_id);
-    return x != NULL && b->connected && seen_runs(x);
+    return x != NULL && b->connected && seen_runs(x) && seen_why_unfit(seen, p, preferred) == NULL;
 }
 
 bool reconciler_is_ready(struct reconciler *r, struct uuid topic_id, int32_t from)

@@ -34,7 +34,8 @@ static void judge_disk(struct catalog *c)
     if (c->shard.is_disk_low && !was_low)
         TRACE_ERROR(c->env->trace,
                     "%s: %" PRIu64 " bytes are free, fewer than low_disk (%" PRIu64
-                    "): writes are refused until %" PRIu64 " are",
+                    "): writes are refused until %" PRIu64
+                    " are, leaderships move to where a majority has room",
                     c->data_folder, c->disk.free_bytes, low, enough);
     else if (was_low && !c->shard.is_disk_low)
         TRACE_INFO(c->env->trace, "%s: %" PRIu64 " bytes are free: writes are taken again",

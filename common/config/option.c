@@ -105,8 +105,8 @@ const struct config_option config_options[] = {
               "until some have left; it is no cap on the process." },
     { "low_disk", CONFIG_BYTES, MIB(1), (int64_t)1 << 50, .preset = "256MiB",
       OF_BROKER(low_disk_bytes),
-      .help = "With less free space than this on the data folder's disk, writes are refused until "
-              "there is room again; reads, deletes and votes go on." },
+      .help =
+          "With less free space than this on the data folder's disk a broker hands its partitions over to others. Those without a majority that has room refuse writes; reads, deletes and votes go on." },
     { "max.connections", CONFIG_INT, 16, 1000000, .preset = "10000", OF_BOTH(max_connections),
       .help = "Connections at one time at each listener. One more is closed at once." },
     { "command_timeout", CONFIG_DURATION, SECONDS(1), MINUTES(10), .preset = "30s",

@@ -131,7 +131,8 @@ void host_read_entries(struct host *h, struct process_id from, const struct read
                        struct host_answer *a);
 /* The asker has gone: cb never comes. */
 void host_answer_forget(struct host_answer *a);
-/* While the disk is low no copy holds back what may go: one that still needed it begins anew. */
+/* While the disk is low no copy holds back what may go: one that still needed it begins anew.
+ * Leaders elsewhere are told, and those here hand over where a majority has room. */
 void host_set_disk_low(struct host *h, bool is_low);
 
 /* ---- what a test or a metric looks at ---- */

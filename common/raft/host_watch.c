@@ -7,8 +7,8 @@
  * 3 30 s                     the process ends: what was promised may never be durable
  *
  * A sync of records that is late is said, and moves only leaders whose checkpoint waits for it.
- * A read that has not come back after 10 s moves
- * the leadership of its log alone. */
+ * A read that has not come back after 10 s moves the leadership of its log alone. A disk that is low moves
+ * those that can be written to elsewhere. */
 #include <inttypes.h>
 
 #include "common/raft/host_private.h"
@@ -64,6 +64,12 @@ static void look_at_reads(struct replica *r)
     replica_step_aside(r);
 }
 
+/* P9. Where no majority has room the next leader would refuse as well. */
+static void look_at_room(struct replica *r)
+{
+    if (r->host->is_disk_low && replica_majority_has_room(r)) replica_step_aside(r);
+}
+
 static void on_watch(struct env_timer *t)
 {
     struct host *h = CONTAINER_OF(t, struct host, watch_timer);
@@ -72,7 +78,10 @@ static void on_watch(struct env_timer *t)
     hard_state_probe(h->shard.hard_state);
     look_at_records(h);
     LIST_FOR_EACH(it, &h->leaders)
-    look_at_reads(LIST_ENTRY(it, struct replica, leading));
+    {
+        look_at_reads(LIST_ENTRY(it, struct replica, leading));
+        look_at_room(LIST_ENTRY(it, struct replica, leading));
+    }
     if (age_ms > END_MS)
         env_fatal(h->env, "disk of %s: a sync has been running for %" PRIu64 " ms",
                   h->options.data_folder, age_ms);

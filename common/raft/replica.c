@@ -27,6 +27,8 @@
 enum { PATIENCE_MS = 100 };
 /* Two syncs of the slowest disk that keeps its roles (host_watch.c): one may have begun before the vote came. */
 enum { VOTES_MS_MAX = 10000 };
+/* In a follower's answers (peer.schema). libraft makes nothing of that field: it has no threshold (guard.c). */
+enum { CAPACITY_LOW = 1 };
 
 static void on_promise(struct hard_state_put *put);
 static void effects_finish(struct replica *r);
@@ -160,35 +162,66 @@ static struct contact *contact_of(struct replica *r, const struct configuration 
     return free_one;
 }
 
-static void contact_heard(struct replica *r, uint64_t replica_id)
+static void contact_heard(struct replica *r, const struct raft_message *m)
 {
     const struct configuration *c = replica_configuration(r);
-    if (configuration_find(c, replica_id) == NULL) return;
-    *contact_of(r, c, replica_id) =
-        (struct contact){ .replica_id = replica_id, .at_ms = host_said_ms(r->host) };
+    if (configuration_find(c, m->server_id) == NULL) return;
+    *contact_of(r, c, m->server_id) = (struct contact){
+        .replica_id = m->server_id,
+        .at_ms = host_said_ms(r->host),
+        .is_disk_low = m->append_entries_result.capacity == CAPACITY_LOW,
+    };
+}
+
+/* NULL: it was not heard within the election timeout. */
+static const struct contact *contact_if_heard(const struct replica *r, uint64_t replica_id)
+{
+    uint64_t now_ms = env_now_ms(r->host->env);
+    for (const struct contact *at = r->contacts; at < r->contacts + MEMBERS_MAX; at++)
+        if (at->replica_id == replica_id)
+            return now_ms - at->at_ms < r->host->options.election_timeout_ms ? at : NULL;
+    return NULL;
 }
 
 bool replica_has_heard(const struct replica *r, uint64_t replica_id)
 {
-    uint64_t now_ms = env_now_ms(r->host->env);
-    if (replica_id == r->key.replica_id) return true;
-    for (size_t i = 0; i < MEMBERS_MAX; i++)
-        if (r->contacts[i].replica_id == replica_id)
-            return now_ms - r->contacts[i].at_ms < r->host->options.election_timeout_ms;
-    return false;
+    return replica_id == r->key.replica_id || contact_if_heard(r, replica_id) != NULL;
+}
+
+bool replica_hears_of_room(const struct replica *r, uint64_t replica_id)
+{
+    if (replica_id == r->key.replica_id) return !r->host->is_disk_low;
+    const struct contact *contact = contact_if_heard(r, replica_id);
+    return contact != NULL && !contact->is_disk_low;
+}
+
+static bool holds_for_majority(const struct replica *r,
+                               bool (*holds)(const struct replica *r, uint64_t replica_id))
+{
+    const struct configuration *c = replica_configuration(r);
+    size_t voters = 0, n = 0;
+    for (size_t i = 0; i < c->n; i++) {
+        if (c->members[i].role != MEMBER_VOTER) continue;
+        voters++;
+        n += holds(r, c->members[i].replica_id);
+    }
+    return n > voters / 2;
 }
 
 bool replica_may_answer(const struct replica *r)
 {
     if (!r->serving || !replica_is_leader(r) || host_is_stalled(r->host)) return false;
-    const struct configuration *c = replica_configuration(r);
-    size_t voters = 0, heard = 0;
-    for (size_t i = 0; i < c->n; i++) {
-        if (c->members[i].role != MEMBER_VOTER) continue;
-        voters++;
-        heard += replica_has_heard(r, c->members[i].replica_id);
-    }
-    return heard > voters / 2 || MUTATION(DEPOSED_LEADER_ANSWERS);
+    return holds_for_majority(r, replica_has_heard) || MUTATION(DEPOSED_LEADER_ANSWERS);
+}
+
+bool replica_majority_has_room(const struct replica *r)
+{
+    return holds_for_majority(r, replica_hears_of_room);
+}
+
+bool replica_needs_low_disks(const struct replica *r)
+{
+    return !replica_majority_has_room(r) && holds_for_majority(r, replica_has_heard);
 }
 
 bool replica_keeps_up(const struct replica *r)
@@ -338,7 +371,12 @@ static void take_entries(struct replica *r)
 
 static void take_messages(struct replica *r)
 {
-    for (unsigned i = 0; i < r->update.messages.n; i++) lanes_post(r, &r->update.messages.batch[i]);
+    for (unsigned i = 0; i < r->update.messages.n; i++) {
+        struct raft_message *m = &r->update.messages.batch[i];
+        if (m->type == RAFT_APPEND_ENTRIES_RESULT)
+            m->append_entries_result.capacity = r->host->is_disk_low ? CAPACITY_LOW : 0;
+        lanes_post(r, m);
+    }
 }
 
 /* libraft's commit index may fall on a follower, pass a leader's own storage, and begins anew at a
@@ -572,7 +610,7 @@ static bool step_message(struct replica *r)
     if (confirm_former(r, &part)) return true;
     if (part.type == RAFT_APPEND_ENTRIES_RESULT && replica_is_leader(r) &&
         part.append_entries_result.term == raft_current_term(&r->raft))
-        contact_heard(r, part.server_id);
+        contact_heard(r, &part);
     if (part.type == RAFT_REQUEST_VOTE && !part.request_vote.pre_vote &&
         part.request_vote.term == raft_current_term(&r->raft))
         r->vote_is_split = true;

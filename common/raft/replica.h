@@ -132,6 +132,9 @@ void replica_facts(const struct replica *r, struct replica_facts *out);
 bool replica_may_answer(const struct replica *r);
 /* Of a leader: that member, not only its process, has spoken within the election timeout. */
 bool replica_has_heard(const struct replica *r, uint64_t replica_id);
+/* Of a leader: it hears a majority of voters only with those whose disks are low (host_set_disk_low). P9: they
+ * take what they are sent, and once they are full nobody leads. */
+bool replica_needs_low_disks(const struct replica *r);
 /* A follower is worth reading: it heard its leader within the election timeout, and all but
  * REPLICA_LAG_ENTRIES of what that one had committed are applied here. */
 enum { REPLICA_LAG_ENTRIES = 4096 };
@@ -183,8 +186,8 @@ struct replica_transfer {
 /* Holds proposals (BUSY), waits until the target has everything, then transfers; once more if it did
  * not take; gives up at the timeout and serves on. */
 void replica_transfer_start(struct replica *r, struct replica_transfer *t);
-/* It could lead on, and another one would do better: its leadership goes to the voter that has most, if
- * that one is there. */
+/* It could lead on, and another one would do better: its leadership goes to the best of the other voters,
+ * if that one is there. */
 void replica_step_aside(struct replica *r);
 
 /* X moves as far as applied, snapshots and W allow, and segments below `log_start_offset` go.

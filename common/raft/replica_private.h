@@ -24,6 +24,7 @@
 struct contact {
     uint64_t replica_id;
     uint64_t at_ms;
+    bool is_disk_low; /* as it said then */
 };
 
 struct replica_key {
@@ -184,6 +185,9 @@ uint64_t replica_votes_until(const struct replica *r);
 const struct configuration *replica_configuration(const struct replica *r);
 int32_t replica_node_of(const struct replica *r, uint64_t replica_id); /* -1 = unknown */
 bool replica_is_leader(const struct replica *r);
+/* Of a leader: that member is heard, and its disk is not low; a majority of the voters is so. */
+bool replica_hears_of_room(const struct replica *r, uint64_t replica_id);
+bool replica_majority_has_room(const struct replica *r);
 /* Entry of a batch that is stamped; piece borrowed. */
 struct entry replica_stamp(struct replica *r, enum entry_type type, struct piece piece,
                            uint32_t count);

@@ -64,22 +64,21 @@ bool transfer_holds(const struct replica *r)
     return t->to == 0 || replica_has_heard(r, t->to);
 }
 
-/* The other voter that has most; one that is heard comes first. */
+/* The other voter that has most; one that is heard comes first, and of those one with room. */
 static uint64_t best_target(const struct replica *r)
 {
     const struct configuration *c = replica_configuration(r);
     uint64_t best = 0, best_match = 0;
-    bool best_is_heard = false;
+    int best_rank = -1;
     for (size_t i = 0; i < c->n; i++) {
         const struct member *m = &c->members[i];
         if (m->role != MEMBER_VOTER || m->replica_id == r->key.replica_id) continue;
         uint64_t match = guard_match(&r->guard, m->replica_id);
-        bool is_heard = replica_has_heard(r, m->replica_id);
-        if (best != 0 && (is_heard != best_is_heard ? best_is_heard : match <= best_match))
-            continue;
+        int rank = replica_has_heard(r, m->replica_id) + replica_hears_of_room(r, m->replica_id);
+        if (rank < best_rank || (rank == best_rank && match <= best_match)) continue;
         best = m->replica_id;
         best_match = match;
-        best_is_heard = is_heard;
+        best_rank = rank;
     }
     return best;
 }

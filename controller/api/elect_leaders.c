@@ -78,9 +78,11 @@ static struct admin_outcome judge_unclean(struct admin_call *c, const struct see
                       "partition recover` goes on from one that may lack some, and says which.");
 }
 
-static struct admin_outcome judge_preferred(struct admin_call *c, const struct wanted_replica *r,
+static struct admin_outcome judge_preferred(struct elect *x, const struct wanted_partition *p,
                                             const struct seen_group *leader)
 {
+    struct admin_call *c = x->call;
+    const struct wanted_replica *r = wanted_preferred(p);
     if (leader == NULL || !leader->leader.serving)
         return admin_fail(c, KAFKA_PREFERRED_LEADER_NOT_AVAILABLE,
                           "The partition has no leader that could hand over.");
@@ -91,6 +93,10 @@ static struct admin_outcome judge_preferred(struct admin_call *c, const struct w
     if (m == NULL || !m->voter || !sessions_is_alive(c->controller->sessions, r->broker))
         return admin_fail(c, KAFKA_PREFERRED_LEADER_NOT_AVAILABLE,
                           "Broker %d, the preferred one, is away or not a voter yet.", r->broker);
+    const char *why = seen_why_unfit(&x->seen, p, r);
+    if (why != NULL)
+        return admin_fail(c, KAFKA_PREFERRED_LEADER_NOT_AVAILABLE,
+                          "Broker %d, the preferred one, %s.", r->broker, why);
     return admin_fine();
 }
 
@@ -99,9 +105,8 @@ static void begin(struct elect *x, const struct wanted_partition *p,
 {
     const struct wanted_replica *preferred = wanted_preferred(p);
     const struct seen_group *leader = reconcile_leader(p, &x->seen);
-    struct admin_outcome o = x->q.election_type == ELECTION_UNCLEAN
-                                 ? judge_unclean(x->call, leader)
-                                 : judge_preferred(x->call, preferred, leader);
+    struct admin_outcome o = x->q.election_type == ELECTION_UNCLEAN ? judge_unclean(x->call, leader)
+                                                                    : judge_preferred(x, p, leader);
     result->index = p->partition;
     result->error_code = o.code;
     result->error_message = o.text;

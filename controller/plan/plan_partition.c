@@ -133,14 +133,10 @@ static const enum action_kind action_of_step[] = {
     [MEMBERSHIP_TRANSFER] = ACTION_TRANSFER,
 };
 
-/* One that is damaged hands over whenever somebody reads there: it would go to and fro. */
 static uint64_t preferred_of(const struct planning *g, const struct wanted_partition *p)
 {
     const struct wanted_replica *r = p->elect_preferred ? wanted_preferred(p) : NULL;
-    if (r == NULL) return 0;
-    const struct seen_replica *seen =
-        seen_replica_find(seen_broker_find(g->s, r->broker), p->raft_group, r->replica_id);
-    return seen != NULL && seen->state == SEEN_DAMAGED ? 0 : r->replica_id;
+    return r == NULL || seen_why_unfit(g->s, p, r) != NULL ? 0 : r->replica_id;
 }
 
 static void change_members(struct planning *g, const struct wanted_partition *p,

@@ -121,6 +121,7 @@ struct seen_broker {
     /* Its session is alive, and it has not said that it is stopping: else the rest is what it said
      * last, and nothing is given to it, least of all leadership. */
     bool connected;
+    bool is_disk_low;
     uint64_t heard_ms; /* last heartbeat that brought what follows up to date; 0 = never */
     const struct seen_replica *replicas; /* sorted by (raft_group, replica_id) */
     size_t replicas_n;

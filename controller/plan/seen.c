@@ -105,6 +105,15 @@ const struct wanted_replica *wanted_preferred(const struct wanted_partition *p)
     return NULL;
 }
 
+const char *seen_why_unfit(const struct seen *s, const struct wanted_partition *p,
+                           const struct wanted_replica *r)
+{
+    const struct seen_broker *b = seen_broker_find(s, r->broker);
+    const struct seen_replica *x = seen_replica_find(b, p->raft_group, r->replica_id);
+    if (b != NULL && b->is_disk_low) return "has no room";
+    return x != NULL && x->state == SEEN_DAMAGED ? "has a damaged copy" : NULL;
+}
+
 const struct wanted_replica *wanted_replica_find(const struct wanted_partition *p,
                                                  uint64_t replica_id)
 {

@@ -31,6 +31,9 @@ const struct wanted_topic *wanted_topics_find(const struct wanted_topics *t, str
 const struct wanted_partition *wanted_topic_partition(const struct wanted_topic *t, int32_t number);
 /* The first replica that stays: it should lead. */
 const struct wanted_replica *wanted_preferred(const struct wanted_partition *p);
+/* Why it would not keep a leadership, which would go to and fro: "has no room", "has a damaged copy"; or NULL. */
+const char *seen_why_unfit(const struct seen *s, const struct wanted_partition *p,
+                           const struct wanted_replica *r);
 const struct wanted_replica *wanted_replica_find(const struct wanted_partition *p,
                                                  uint64_t replica_id);
 const struct seen_member *seen_member_find(const struct seen_leader *l, uint64_t replica_id);

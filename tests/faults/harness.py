@@ -51,6 +51,7 @@ class Load:
         for name, value in more.items():
             words += [f"--{name.replace('_', '-')}"] + ([] if value is True else [str(value)])
         self.out, self.acked, self.gap_longest, self.result = out, 0, 0, None
+        self.silent_ms = 0  # of the partition that has acknowledged nothing for longest
         with open(f"{out}.stderr", "w", encoding="utf-8") as errors:
             self.process = subprocess.Popen(words, stdout=subprocess.PIPE, stderr=errors, text=True)
         self.listener = threading.Thread(target=self._listen, daemon=True)
@@ -60,7 +61,7 @@ class Load:
         for line in self.process.stdout:
             word, _, rest = line.partition(" ")
             if word == "progress":
-                self.acked = int(rest)
+                self.acked, self.silent_ms = map(int, rest.split())
             elif word == "gap":
                 self.gap_longest = max(self.gap_longest, int(rest))
             else:

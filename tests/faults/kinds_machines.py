@@ -130,6 +130,8 @@ def full(trial):
         with open(path, "wb") as file:
             _fill(file, shutil.disk_usage(path).free - left)
     if len(nodes) == 1:
+        trial.a_while(6, 7)  # it has looked at its disk by then
+        eventually("every partition is written to though one broker has no room", lambda: trial.load.silent_ms < 500, 10)
         trial.load.wait_more(2000)
     trial.a_while(2, 8)
     if ended := [node for node in nodes if node.state() != "running"]:

@@ -3,7 +3,8 @@
  * told about each of them.
  *
  * One history file (tests/lib/history.h), one line a record: acked, refused or unknown. To stdout,
- * for who steers it: `progress ACKED` ten times a second, `gap MS` when one partition's
+ * for who steers it: `progress ACKED MS` ten times a second (for so long the most silent partition has
+ * acknowledged nothing), `gap MS` when one partition's
  * acknowledgements come again after a silence, at the end one line of JSON. SIGTERM ends the writing;
  * then it waits for outcomes.
  *
@@ -165,7 +166,11 @@ static void poll_all(struct load *l, int wait_ms)
 static void show_progress(struct load *l, uint64_t now, uint64_t *next)
 {
     if (now < *next) return;
-    printf("progress %" PRIu64 "\n", l->acked);
+    uint64_t oldest_us = now;
+    for (size_t i = 0; i < sizeof l->partition_acked_us / sizeof *l->partition_acked_us; i++)
+        if (l->partition_acked_us[i] != 0 && l->partition_acked_us[i] < oldest_us)
+            oldest_us = l->partition_acked_us[i];
+    printf("progress %" PRIu64 " %" PRIu64 "\n", l->acked, (now - oldest_us) / 1000);
     fflush(stdout);
     *next = now + PROGRESS_MS * 1000;
 }

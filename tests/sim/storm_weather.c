@@ -14,6 +14,7 @@
 
 enum {
     FULL_ROOM_BYTES_MAX = 256 << 10, /* what a full disk still has */
+    LOW_ROOM_BYTES = 900 << 10,      /* a little less than low_disk */
     SLOW_PPM = 200000,
     SLOW_MS = 700,
     RESET_PPM = 20000,
@@ -414,14 +415,25 @@ static void make_room(struct later *l)
     sim_disk_set_others(flotilla_disk(l->w->s->f, l->node), 0);
 }
 
-static bool fill_disk(struct storm *s, const int32_t *a)
+static bool leave_room(struct storm *s, const int32_t *a, uint64_t bytes)
 {
     int node = storm_node(s, a[0]);
     if (node == 0) return false;
     struct sim_disk *d = flotilla_disk(s->f, node);
-    uint64_t taken = sim_disk_used(d) + storm_dice(s, FULL_ROOM_BYTES_MAX);
+    uint64_t taken = sim_disk_used(d) + bytes;
     sim_disk_set_others(d, sim_disk_options(d)->size_bytes - taken);
     return undo_after(s, a[1], make_room, node, 0);
+}
+
+static bool fill_disk(struct storm *s, const int32_t *a)
+{
+    return leave_room(s, a, storm_dice(s, FULL_ROOM_BYTES_MAX));
+}
+
+/* For long enough to be noticed. */
+static bool nearly_fill_disk(struct storm *s, const int32_t *a)
+{
+    return leave_room(s, a, LOW_ROOM_BYTES);
 }
 
 /* By seconds. The sum of all stays below the hour that Kafka allows a record to lie ahead. */
@@ -458,6 +470,7 @@ static const struct verb verbs[] = {
     { "slow-disk", 3, { NODE, MS(100, 6000) }, slow_disk, false },
     { "hung-disk", 2, { NODE, NUMBER(1000, 40000) }, hang_disk, false },
     { "full-disk", 3, { NODE, MS(1000, 6000) }, fill_disk, false },
+    { "low-disk", 2, { NODE, MS(6000, 12000) }, nearly_fill_disk, false },
     { "sync-error", 3, { NODE, NUMBER(1, 50) }, sync_error, false },
     { "write-error", 3, { NODE, NUMBER(1, 50) }, write_error, false },
     { "unlink-error", 3, { NODE }, unlink_error, false },

@@ -410,6 +410,70 @@ static void a_broker_without_room_says_so_in_the_status(void **state)
     flotilla_free(f);
 }
 
+/* Less than low_disk, and more than is written here. */
+static void leave_little_room(struct flotilla *f, int broker)
+{
+    struct sim_disk *d = flotilla_disk(f, BROKER(broker));
+    sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d) - (900 << 10));
+}
+
+static void then_it_stays_with(struct flotilla *f, const char *topic, int32_t partition, int leader)
+{
+    for (int i = 0; i < 150; i++) {
+        WANT(f, flotilla_partition_leader(f, topic, partition) == leader);
+        flotilla_run(f, 20);
+    }
+}
+
+static void a_leader_without_room_hands_over_to_those_who_have_some(void **state)
+{
+    struct flotilla *f = three_and_three(1);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
+    create(k, "orders", 1, 3);
+    int low = flotilla_partition_leader(f, "orders", 0);
+    leave_little_room(f, low);
+    flotilla_run(f, 7000);
+    struct kafka_writer *w = kafka_writer_new(k, "w", "orders", 0, brisk);
+    WANT(f, kafka_writer_run(w, 20, 3000));
+    then_it_stays_with(f, "orders", 0, flotilla_partition_leader(f, "orders", 0));
+    read_and_check(f, k, "orders", w, NULL);
+    end(f, k);
+}
+
+static void a_preferred_leader_without_room_is_not_given_a_new_partition_again(void **state)
+{
+    struct flotilla *f = three_and_three(1);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
+    leave_little_room(f, 2);
+    flotilla_run(f, 7000);
+    create(k, "orders", 3, 3);
+    flotilla_run(f, 1200);
+    for (int i = 0; i < 300; i++) {
+        WANT(f, flotilla_partition_leader(f, "orders", i % 3) != 2);
+        flotilla_run(f, 10);
+    }
+    end(f, k);
+}
+
+/* Filled to the last byte they would leave the partition without a majority, and so without readers. */
+static void followers_without_room_are_not_filled_up_by_a_leader_that_has_some(void **state)
+{
+    struct flotilla *f = three_and_three(1);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
+    create(k, "orders", 1, 3);
+    int leader = flotilla_partition_leader(f, "orders", 0), next = leader % 3 + 1;
+    leave_little_room(f, next);
+    leave_little_room(f, next % 3 + 1);
+    flotilla_run(f, 7000);
+    struct kafka_writer *w = kafka_writer_new(k, "w", "orders", 0, brisk);
+    then_it_stays_with(f, "orders", 0, leader);
+    assert_int_equal(kafka_writer_acked(w), 0);
+    sim_disk_set_others(flotilla_disk(f, BROKER(next)), 0);
+    WANT(f, kafka_writer_run(w, 20, 4000));
+    read_and_check(f, k, "orders", w, NULL);
+    end(f, k);
+}
+
 /* ---- lost folders ---- */
 
 /* It runs, with an empty folder. */
@@ -978,6 +1042,9 @@ int main(void)
         cmocka_unit_test(a_topic_is_waited_for_though_the_leading_controller_dies),
         cmocka_unit_test(who_restarts_on_a_full_disk_can_delete_topics),
         cmocka_unit_test(a_broker_without_room_says_so_in_the_status),
+        cmocka_unit_test(a_leader_without_room_hands_over_to_those_who_have_some),
+        cmocka_unit_test(a_preferred_leader_without_room_is_not_given_a_new_partition_again),
+        cmocka_unit_test(followers_without_room_are_not_filled_up_by_a_leader_that_has_some),
         cmocka_unit_test(a_wiped_controller_waits_to_be_added_and_does_not_vote_before),
         cmocka_unit_test(each_of_five_controllers_can_be_replaced),
         cmocka_unit_test(who_was_away_hears_a_leader_that_joined_meanwhile),

@@ -363,6 +363,36 @@ static void a_slow_disk_moves_nothing(void **state)
     raft_cluster_free(c);
 }
 
+static void a_low_disk_moves_nothing_while_no_majority_has_room(void **state)
+{
+    struct cluster *c = given_three(18);
+    uint64_t leader = then_somebody_leads(c);
+    uint32_t term = cluster_facts(c, leader).term;
+    int node = cluster_node_of(c, leader);
+    cluster_set_disk_low(c, node % 3 + 1, true);
+    cluster_run(c, 500);
+    cluster_set_disk_low(c, node, true);
+    cluster_run(c, 5000);
+    assert_int_equal(cluster_facts(c, leader).term, term);
+    cluster_set_disk_low(c, node % 3 + 1, false);
+    assert_true(until_next_leader(c, leader, 3000) < 1500);
+    raft_cluster_free(c);
+}
+
+static void leadership_goes_to_a_voter_with_room_rather(void **state)
+{
+    for (int step = 0; step < 2; step++) {
+        struct cluster *c = given_three(18);
+        uint64_t leader = then_somebody_leads(c);
+        int low = (cluster_node_of(c, leader) + step) % 3 + 1;
+        cluster_set_disk_low(c, low, true);
+        cluster_run(c, 500);
+        assert_int_equal(cluster_transfer(c, leader, 0, 2000), STATUS_OK);
+        assert_int_not_equal(cluster_node_of(c, cluster_run_until_leader(c, 500)), low);
+        raft_cluster_free(c);
+    }
+}
+
 /* Of the two that are left either may ask for votes, and each vote takes a sync. */
 static void a_slow_disk_elects_though_a_vote_takes_longer_than_a_candidate_waits(void **state)
 {
@@ -873,6 +903,8 @@ int main(void)
         cmocka_unit_test(a_leader_whose_disk_hangs_gives_its_leadership_away),
         cmocka_unit_test(a_split_vote_is_followed_soon_by_one_that_is_not),
         cmocka_unit_test(a_slow_disk_moves_nothing),
+        cmocka_unit_test(a_low_disk_moves_nothing_while_no_majority_has_room),
+        cmocka_unit_test(leadership_goes_to_a_voter_with_room_rather),
         cmocka_unit_test(a_leader_whose_read_hangs_lets_another_feed_who_is_behind),
         cmocka_unit_test(a_slow_disk_elects_though_a_vote_takes_longer_than_a_candidate_waits),
         cmocka_unit_test(a_disk_that_syncs_votes_and_no_records_is_named),

@@ -180,9 +180,13 @@ static struct seen look(struct model *m, struct seen_broker out[TOY_BROKERS])
         struct toy_broker *b = toy_broker(&m->toy, id);
         if (b->up && (m->is_calm || !one_in(m, 3))) toy_report(&m->toy, id, m->now_ms);
         if (!b->up && m->now_ms > b->heard_ms + 1000) b->connected = false;
-        out[id - 1] =
-            (struct seen_broker){ id,     b->connected, b->heard_ms, b->replicas, b->replicas_n,
-                                  b->led, b->led_n };
+        out[id - 1] = (struct seen_broker){ .node_id = id,
+                                            .connected = b->connected,
+                                            .heard_ms = b->heard_ms,
+                                            .replicas = b->replicas,
+                                            .replicas_n = b->replicas_n,
+                                            .led = b->led,
+                                            .led_n = b->led_n };
     }
     return (struct seen){ out, TOY_BROKERS, &m->ailments };
 }
