@@ -377,6 +377,7 @@ static void take_facts(struct session *x, const struct broker_heartbeat_request 
 {
     enum { STRANGERS_MAX = 256, NAME_SIZE = 300 };
     struct session_facts *f = &x->facts;
+    f->is_disk_low = q->disk_free_bytes == 0 && q->disk_total_bytes > 0;
     f->disk_free_bytes = q->disk_free_bytes;
     f->image_version = q->image_version;
     f->disk_total_bytes = q->disk_total_bytes;
@@ -525,10 +526,9 @@ void sessions_seen(struct sessions *s, struct seen *out)
     for (struct session *x = s->by_node; x != NULL; x = x->hh.next) {
         if (x->is_dirty || x->seen == NULL) make_seen(x);
         bool is_here = x->is_alive && !x->facts.is_shutting_down;
-        bool is_low = x->facts.disk_free_bytes == 0 && x->facts.disk_total_bytes > 0;
         s->brokers[at++] = (struct seen_broker){ .node_id = x->node_id,
                                                  .connected = is_here,
-                                                 .is_disk_low = is_low,
+                                                 .is_disk_low = x->facts.is_disk_low,
                                                  .heard_ms = x->reported_ms,
                                                  .replicas = x->seen,
                                                  .replicas_n = x->seen_n,

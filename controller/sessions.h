@@ -46,6 +46,7 @@ struct session_facts {
     uint64_t heard_ms;        /* 0 = never since it registered */
     uint64_t disk_free_bytes; /* 0 while it takes no writes for want of room */
     uint64_t disk_total_bytes;
+    bool is_disk_low;
     uint64_t image_version; /* of the metadata that it serves from */
     bool is_shutting_down;
     int32_t feature_level_max;

@@ -139,8 +139,9 @@ static enum status check_place(const struct partition *p)
     if (p->is_closing_committed && !MUTATION(STALE_IMAGE_SERVED)) return STATUS_DELETED;
     if (p->role != REPLICA_LEADER || p->replica == NULL) return STATUS_NOT_LEADER;
     if (!p->is_serving) return STATUS_NOT_READY;
-    bool lacks_room = p->shard->is_disk_low || replica_needs_low_disks(p->replica); /* P9 */
-    return lacks_room ? STATUS_DISK_FULL : STATUS_OK;
+    if (p->shard->is_disk_low) return STATUS_DISK_FULL;
+    /* P9. What a coordinator writes is little, and consumer groups cannot read without it. */
+    return p->content == NULL && replica_needs_low_disks(p->replica) ? STATUS_DISK_FULL : STATUS_OK;
 }
 
 static struct inflight *inflight_at(struct partition *p, uint64_t index)

@@ -219,9 +219,16 @@ bool replica_majority_has_room(const struct replica *r)
     return holds_for_majority(r, replica_hears_of_room);
 }
 
+/* A new leader serves before all have answered. */
+static bool may_have_room(const struct replica *r, uint64_t replica_id)
+{
+    if (replica_has_heard(r, replica_id)) return replica_hears_of_room(r, replica_id);
+    return env_now_ms(r->host->env) - r->leads_since_ms < r->host->options.election_timeout_ms;
+}
+
 bool replica_needs_low_disks(const struct replica *r)
 {
-    return !replica_majority_has_room(r) && holds_for_majority(r, replica_has_heard);
+    return !holds_for_majority(r, may_have_room) && holds_for_majority(r, replica_has_heard);
 }
 
 bool replica_keeps_up(const struct replica *r)

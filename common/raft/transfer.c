@@ -64,7 +64,8 @@ bool transfer_holds(const struct replica *r)
     return t->to == 0 || replica_has_heard(r, t->to);
 }
 
-/* The other voter that has most; one that is heard comes first, and of those one with room. */
+/* The other voter that has most; one that is heard comes first, and of those one with room,
+ * unless it is behind: it might be waited for in vain. */
 static uint64_t best_target(const struct replica *r)
 {
     const struct configuration *c = replica_configuration(r);
@@ -74,7 +75,8 @@ static uint64_t best_target(const struct replica *r)
         const struct member *m = &c->members[i];
         if (m->role != MEMBER_VOTER || m->replica_id == r->key.replica_id) continue;
         uint64_t match = guard_match(&r->guard, m->replica_id);
-        int rank = replica_has_heard(r, m->replica_id) + replica_hears_of_room(r, m->replica_id);
+        bool is_fit = match >= r->commit_index && replica_hears_of_room(r, m->replica_id);
+        int rank = replica_has_heard(r, m->replica_id) + is_fit;
         if (rank < best_rank || (rank == best_rank && match <= best_match)) continue;
         best = m->replica_id;
         best_match = match;

@@ -22,6 +22,9 @@ bool placement_brokers_now(struct admin_call *c, struct placement_brokers *out)
     out->is_active = arena_array(c->arena, out->n, sizeof *out->is_active);
     if (out->is_alive == NULL || out->is_active == NULL) return false;
     for (size_t i = 0; i < out->n; i++) {
+        struct session_facts f;
+        out->at[i].is_disk_low =
+            sessions_find(k->sessions, out->at[i].node_id, &f) && f.is_disk_low;
         out->is_active[i] = out->at[i].usable;
         out->is_alive[i] = out->is_active[i] && is_alive(k, out->at[i].node_id);
     }

@@ -202,7 +202,8 @@ static const struct seen_member *unwanted_voter(const struct scene *c)
     return first;
 }
 
-/* Where the leadership may go: a sound voter without damage that stays; the preferred one, else the first row. */
+/* Where the leadership may go: a sound voter without damage that stays; the preferred one, else the
+ * first row, with room if there is one. */
 static const struct seen_member *heir(const struct scene *c, uint64_t preferred)
 {
     const struct seen_member *best = NULL;
@@ -213,7 +214,8 @@ static const struct seen_member *heir(const struct scene *c, uint64_t preferred)
             row->is_damaged || m->replica_id == c->leader->replica_id)
             continue;
         if (m->replica_id == preferred) return m;
-        if (best == NULL) best = m;
+        if (best == NULL || (row_of(c, best->replica_id)->is_disk_low && !row->is_disk_low))
+            best = m;
     }
     return best;
 }

@@ -40,8 +40,9 @@ struct membership_row {
     enum replica_fate fate;
     bool created; /* a process once had it */
     bool runs;    /* reported running by a process that is heard now */
-    bool
-        is_damaged; /* its log is not whole (it may run all the same), or is closed for lack of room */
+    /* Its log is not whole (it may run all the same), or is closed for lack of room. */
+    bool is_damaged;
+    bool is_disk_low;
 };
 
 struct seen_member {

@@ -118,6 +118,7 @@ static bool is_better(const struct placement_broker *a, uint32_t crowd_a,
                       const struct placement_broker *b, uint32_t crowd_b)
 {
     if (crowd_a != crowd_b) return crowd_a < crowd_b;
+    if (a->is_disk_low != b->is_disk_low) return b->is_disk_low;
     if (a->replicas != b->replicas) return a->replicas < b->replicas;
     return a->node_id < b->node_id;
 }

@@ -1,4 +1,4 @@
-/* placement -- on which brokers a partition's replicas go: different racks first, then the fewest
+/* placement -- on which brokers a partition's replicas go: different racks first, then room, then the fewest
  * replicas; the first one is the preferred leader, and leaders are spread, too.
  * Pure: values in, values out; ties go to the lower node id, so the same input gives the same
  * placement everywhere. */
@@ -24,6 +24,7 @@ struct placement_broker {
     bool usable;       /* takes new replicas now: active, its session alive */
     uint32_t replicas; /* that it hosts or will; counted on by every placement */
     uint32_t leaders;  /* partitions that prefer it; likewise */
+    bool is_disk_low;
 };
 
 struct placement {

@@ -156,15 +156,16 @@ static void fill_rows(const struct planning *g, const struct wanted_partition *p
 {
     for (size_t i = 0; i < p->n; i++) {
         const struct wanted_replica *r = &p->replicas[i];
-        const struct seen_replica *seen =
-            seen_replica_find(seen_broker_find(g->s, r->broker), p->raft_group, r->replica_id);
+        const struct seen_broker *b = seen_broker_find(g->s, r->broker);
+        const struct seen_replica *seen = seen_replica_find(b, p->raft_group, r->replica_id);
         bool is_full = seen != NULL && seen->state == SEEN_FULL;
         rows[i] = (struct membership_row){ .replica_id = r->replica_id,
                                            .node_id = r->broker,
                                            .fate = r->fate,
                                            .created = r->created,
                                            .runs = runs(g, p, r),
-                                           .is_damaged = seen_is_damaged(seen) || is_full };
+                                           .is_damaged = seen_is_damaged(seen) || is_full,
+                                           .is_disk_low = b != NULL && b->is_disk_low };
     }
 }
 

@@ -9,7 +9,8 @@ static void look_at_places(struct planning *g)
         const struct wanted_broker *w = &g->w->brokers[i];
         const struct seen_broker *b = seen_broker_find(g->s, w->place.node_id);
         g->places[i] = w->place;
-        g->places[i].usable = w->place.usable && !w->held && b != NULL && b->connected;
+        g->places[i].usable =
+            w->place.usable && !w->held && b != NULL && b->connected && !b->is_disk_low;
     }
     g->places_n = n;
 }

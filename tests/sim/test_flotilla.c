@@ -12,6 +12,7 @@
 #include "broker/broker.h"
 #include "controller/controller.h"
 #include "tests/sim/flotilla.h"
+#include "tests/sim/flotilla_crew.h"
 #include "tests/sim/flotilla_kafka.h"
 #include "tests/sim/flotilla_sysadmin.h"
 
@@ -471,6 +472,41 @@ static void followers_without_room_are_not_filled_up_by_a_leader_that_has_some(v
     sim_disk_set_others(flotilla_disk(f, BROKER(next)), 0);
     WANT(f, kafka_writer_run(w, 20, 4000));
     read_and_check(f, k, "orders", w, NULL);
+    end(f, k);
+}
+
+static void a_coordinator_with_room_commits_though_its_followers_have_none(void **state)
+{
+    struct flotilla_opts o = { .controllers = 1,
+                               .brokers = 3,
+                               .broker_sets = { "offsets.topic.num.partitions=2",
+                                                "group.min.session.timeout.ms=1s" } };
+    struct flotilla *f = flotilla_new(1, &o);
+    flotilla_start_all(f);
+    flotilla_settle(f, 20000);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
+    create(k, "orders", CREW_PARTITIONS, 3);
+    struct crew *crew = crew_new(f, "orders", CREW_CLASSIC);
+    crew_start(crew, 0);
+    flotilla_run(f, 5000);
+    for (int broker = 1; broker <= 3; broker++)
+        if (broker != crew_coordinator(crew)) leave_little_room(f, broker);
+    flotilla_run(f, 7000);
+    uint64_t commits = crew_commits(crew);
+    flotilla_run(f, 1000);
+    WANT(f, crew_commits(crew) > commits);
+    crew_free(crew);
+    end(f, k);
+}
+
+static void new_replicas_go_where_there_is_room(void **state)
+{
+    struct flotilla *f = three_and_three(1);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
+    leave_little_room(f, 2);
+    flotilla_run(f, 7000);
+    create(k, "orders", 3, 2);
+    assert_int_equal(flotilla_hosted(f, 2), 0);
     end(f, k);
 }
 
@@ -1045,6 +1081,8 @@ int main(void)
         cmocka_unit_test(a_leader_without_room_hands_over_to_those_who_have_some),
         cmocka_unit_test(a_preferred_leader_without_room_is_not_given_a_new_partition_again),
         cmocka_unit_test(followers_without_room_are_not_filled_up_by_a_leader_that_has_some),
+        cmocka_unit_test(a_coordinator_with_room_commits_though_its_followers_have_none),
+        cmocka_unit_test(new_replicas_go_where_there_is_room),
         cmocka_unit_test(a_wiped_controller_waits_to_be_added_and_does_not_vote_before),
         cmocka_unit_test(each_of_five_controllers_can_be_replaced),
         cmocka_unit_test(who_was_away_hears_a_leader_that_joined_meanwhile),

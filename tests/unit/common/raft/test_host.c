@@ -393,6 +393,35 @@ static void leadership_goes_to_a_voter_with_room_rather(void **state)
     }
 }
 
+static void room_makes_no_heir_of_who_is_behind(void **state)
+{
+    struct cluster *c = given_three(18);
+    uint64_t leader = then_somebody_leads(c), behind = other_than(leader, 0);
+    uint64_t low = other_than(leader, behind);
+    cluster_set_disk_low(c, cluster_node_of(c, low), true);
+    sim_disk_fail_next(cluster_disk(c, cluster_node_of(c, behind)), SIM_OP_WRITE, "*.log", 1,
+                       SIM_FAULT_HANG, 4000);
+    assert_true(cluster_write(c, leader, 5, 10));
+    assert_true(replica_has_heard(cluster_replica(c, leader), behind));
+    assert_int_equal(cluster_transfer(c, leader, 0, 300), STATUS_OK);
+    cluster_run(c, 5000);
+    raft_cluster_free(c);
+}
+
+static void a_new_leader_counts_on_the_room_of_who_has_not_answered_yet(void **state)
+{
+    struct cluster *c = given_three(18);
+    uint64_t low = then_somebody_leads(c), next = other_than(low, 0);
+    cluster_isolate(c, cluster_node_of(c, other_than(low, next)));
+    cluster_set_disk_low(c, cluster_node_of(c, low), true);
+    assert_int_equal(cluster_transfer(c, low, next, 500), STATUS_OK);
+    assert_int_equal(cluster_run_until_leader(c, 500), next);
+    assert_false(replica_needs_low_disks(cluster_replica(c, next)));
+    cluster_run(c, CLUSTER_ELECTION_MS);
+    assert_true(replica_needs_low_disks(cluster_replica(c, next)));
+    raft_cluster_free(c);
+}
+
 /* Of the two that are left either may ask for votes, and each vote takes a sync. */
 static void a_slow_disk_elects_though_a_vote_takes_longer_than_a_candidate_waits(void **state)
 {
@@ -905,6 +934,8 @@ int main(void)
         cmocka_unit_test(a_slow_disk_moves_nothing),
         cmocka_unit_test(a_low_disk_moves_nothing_while_no_majority_has_room),
         cmocka_unit_test(leadership_goes_to_a_voter_with_room_rather),
+        cmocka_unit_test(room_makes_no_heir_of_who_is_behind),
+        cmocka_unit_test(a_new_leader_counts_on_the_room_of_who_has_not_answered_yet),
         cmocka_unit_test(a_leader_whose_read_hangs_lets_another_feed_who_is_behind),
         cmocka_unit_test(a_slow_disk_elects_though_a_vote_takes_longer_than_a_candidate_waits),
         cmocka_unit_test(a_disk_that_syncs_votes_and_no_records_is_named),

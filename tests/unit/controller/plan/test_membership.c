@@ -14,7 +14,7 @@
 /* A story is told in words:
  *   rows     "1 2 3- 4x 5?"   replica ids, each on the node of its last digit; it runs, unless
  *            '-' leaves, 'x' is lost, 'o' was given up and runs on, '?' stays and does not run, '!' leaves and does not run,
- *            '*' runs and was asked for as leader, '+' the same and does not run
+ *            '*' runs and was asked for as leader, '+' the same and does not run, '_' has a low disk
  *   members  "1v 2v 3v 4s"    what the leader says; the first one leads; 's' stand-by
  *            "4s~"            '~' is behind */
 struct story {
@@ -24,9 +24,10 @@ struct story {
 static size_t read_rows(const char *text, struct membership_row out[], uint64_t *preferred)
 {
     size_t n = 0;
-    for (char *end; *text != '\0'; text = end + strspn(end, " -xo?!*+")) {
+    for (char *end; *text != '\0'; text = end + strspn(end, " -xo?!*+_")) {
         uint64_t id = strtoull(text, &end, 10);
-        struct membership_row row = { id, (int32_t)(id % 10), FATE_STAYS, true, true, false };
+        struct membership_row row = { id,    (int32_t)(id % 10), FATE_STAYS, true, true,
+                                      false, *end == '_' };
         if (*end == '-' || *end == '!') row.fate = FATE_LEAVES;
         if (*end == 'x' || *end == 'o') row.fate = FATE_LOST;
         if (*end == '?' || *end == '!' || *end == 'x' || *end == '+') row.runs = false;
@@ -144,6 +145,7 @@ static void a_moved_voter_is_removed_after_its_successor_votes(void **state)
 static void a_leader_that_leaves_gives_its_leadership_away_first(void **state)
 {
     EXPECT({ "1- 2 3 4", "1v 2v 3v 4v", "transfer 2" },
+           { "1- 2_ 3 4", "1v 2v 3v 4v", "transfer 3" }, { "2_ 1-", "1v 2v", "transfer 2" },
            { "1- 2? 3 4", "1v 2v~ 3v 4v", "transfer 3" }, { "2 1-", "1v 2s", "promote 2" },
            { "2 1-", "1v 2v", "transfer 2" }, { "2 1-", "2v 1v", "remove 1" },
            { "2 1-", "2v", "settled" });
@@ -214,7 +216,8 @@ static bool is_member(const struct walk *w, uint64_t replica_id)
 
 static void walk_add_row(struct walk *w, int32_t node)
 {
-    w->rows[w->n++] = (struct membership_row){ ++w->next_id, node, FATE_STAYS, true, true, false };
+    w->rows[w->n++] =
+        (struct membership_row){ ++w->next_id, node, FATE_STAYS, .created = true, .runs = true };
 }
 
 /* Whoever is there leaves, even where its node is named again: as the tables have it. */
