@@ -83,11 +83,22 @@ uint64_t sim_disk_faults_met(const struct sim_disk *d)
     return d->faults_met;
 }
 
-uint64_t sim_disk_ops(const struct sim_disk *d, unsigned ops)
+static uint64_t sum_of(const uint64_t counts[16], unsigned ops)
 {
     uint64_t n = 0;
-    for (unsigned k = 0; k < 16; k++) n += ops & (1u << k) ? d->ops[k] : 0;
+    for (unsigned bit = 0; bit < 16; bit++)
+        if (ops & 1u << bit) n += counts[bit];
     return n;
+}
+
+uint64_t sim_disk_ops(const struct sim_disk *d, unsigned ops)
+{
+    return sum_of(d->ops, ops);
+}
+
+uint64_t sim_disk_ops_failed(const struct sim_disk *d, unsigned ops)
+{
+    return sum_of(d->ops_failed, ops);
 }
 
 void sim_disk_crash_at(struct sim_disk *d, uint64_t n, unsigned how)
@@ -159,6 +170,7 @@ static void meet_faults(struct sim_env *e, struct sim_disk *d, unsigned op, cons
         if (!rule_strikes(d, r, op, path)) continue;
         if (!struck) verdict_of_fault(e, r, v);
         d->faults_met += !struck;
+        d->ops_failed[__builtin_ctz(op)] += !struck && r->fault == SIM_FAULT_IO;
         struck = true;
         if (r->is_once) rule_free(r);
     }

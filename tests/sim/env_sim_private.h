@@ -320,7 +320,7 @@ struct sim_disk {
     uint64_t errors, errors_told; /* of writebacks anywhere on it, for syncfs */
     uint64_t visit;
     struct list faults;
-    uint64_t faults_met, ops[16];
+    uint64_t faults_met, ops[16], ops_failed[16];
     uint64_t crash_in; /* changing operations until the crash; 0 = never */
     enum sim_crash crash_how;
 };

@@ -46,7 +46,7 @@ struct verb {
     const char *name;
     unsigned weight; /* how often it is drawn, against the others */
     struct argument arguments[ARGUMENTS_MAX];
-    /* False: nothing came of it (who should die was dead). */
+    /* False: nothing came of it (who should die was dead), or not yet: a trap counts when it is met. */
     bool (*happens)(struct storm *s, const int32_t *arguments);
     bool takes_time; /* it runs the world until it is done: such lines wait for each other */
 };

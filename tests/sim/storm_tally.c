@@ -56,6 +56,11 @@ void tally_deed(struct tally *t, const struct verb *verb)
     add(&t->deeds, name, 1);
 }
 
+void tally_trap(struct tally *t, const char *deed, uint64_t n)
+{
+    if (n > 0) add(&t->deeds, deed, n);
+}
+
 /* ---- corners ---- */
 
 void tally_corner(struct tally *t, const char *name, uint64_t n)

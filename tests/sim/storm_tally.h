@@ -14,6 +14,8 @@ struct tally *tally_new(struct storm *s);
 void tally_free(struct tally *t);
 /* Something came of a line with this verb. */
 void tally_deed(struct tally *t, const struct verb *verb);
+/* A trap that such a deed had set ("weather crash") was met n times. */
+void tally_trap(struct tally *t, const char *deed, uint64_t n);
 /* Something that a storm can see came about so often. */
 void tally_corner(struct tally *t, const char *name, uint64_t n);
 void tally_tell(struct tally *t);

@@ -9,7 +9,6 @@
 #include "common/control/node.h"
 #include "common/raft/host_private.h"
 #include "tests/sim/storm.h"
-#include "tests/sim/storm_disks.h"
 #include "tests/sim/storm_tally.h"
 
 enum {
@@ -120,6 +119,7 @@ static bool on_death(void *arg, int node)
     bool is_watch = was_watch(s, node);
     tally_corner(s->tally, "watch ends a process", is_watch);
     if (!is_watch && !was_disk(s, node)) return false;
+    tally_trap(s->tally, "weather crash", sim_process_fatal(flotilla_process(s->f, node)) == NULL);
     disk_is_well(s, node);
     return undo_after(s, 50 + (int32_t)storm_dice(s, 1000), come_back, node, 0);
 }
@@ -158,7 +158,7 @@ static bool crash(struct storm *s, const int32_t *a)
     if (node == 0 || !flotilla_is_alive(s->f, node)) return false;
     s->weather->is_to_crash[node] = true;
     sim_disk_crash_at(flotilla_disk(s->f, node), (uint64_t)a[1], SIM_POWER_LOSS);
-    return true;
+    return false; /* on_death counts it */
 }
 
 static void resume(struct later *l)
@@ -361,53 +361,42 @@ static bool hang_disk(struct storm *s, const int32_t *a)
     return undo_after(s, a[1], disk_answers, node, 0);
 }
 
+enum {
+    SYNCS = SIM_OP_SYNC | SIM_OP_SYNCFS | SIM_OP_SYNC_FOLDER,
+    WRITES = SIM_OP_WRITE | SIM_OP_RENAME,
+};
+
 /* The next such operation but n fails: once, as Linux tells it. */
 static bool disk_error(struct storm *s, int node, unsigned ops, int32_t n)
 {
     if (node == 0 || !flotilla_is_alive(s->f, node)) return false;
     storm_disk_fails(s, node);
     sim_disk_fail_next(flotilla_disk(s->f, node), ops, NULL, (uint32_t)n, SIM_FAULT_IO, 0);
-    return true;
+    return false; /* count_errors does */
 }
 
 static bool sync_error(struct storm *s, const int32_t *a)
 {
-    return disk_error(s, storm_node(s, a[0]), SIM_OP_SYNC | SIM_OP_SYNCFS | SIM_OP_SYNC_FOLDER,
-                      a[1]);
+    return disk_error(s, storm_node(s, a[0]), SYNCS, a[1]);
 }
 
 static bool write_error(struct storm *s, const int32_t *a)
 {
-    return disk_error(s, storm_node(s, a[0]), SIM_OP_WRITE | SIM_OP_RENAME, a[1]);
+    return disk_error(s, storm_node(s, a[0]), WRITES, a[1]);
 }
 
-struct oldest {
-    size_t folder_n;
-    char folder[512], path[512];
-};
-
-static void note_oldest(void *arg, const char *path, size_t bytes)
-{
-    struct oldest *o = arg;
-    (void)bytes;
-    if (o->path[0] == '\0' && strncmp(path, o->folder, o->folder_n) == 0 &&
-        strstr(path, ".log") != NULL)
-        strcpy(o->path, path);
-}
-
-/* The oldest file of some log stays when it should go, and who wanted it gone ends. */
+/* Some file stays when it should go. */
 static bool unlink_error(struct storm *s, const int32_t *a)
 {
-    struct some_file some;
-    struct oldest o = { 0 };
-    int node = storm_node(s, a[0]);
-    if (node == 0 || !disks_some_file(s, node, "data/*.log", &some)) return false;
-    strcpy(o.folder, some.path);
-    o.folder_n = (size_t)(strrchr(some.path, '/') + 1 - some.path);
-    sim_disk_walk(flotilla_disk(s->f, node), note_oldest, &o);
-    storm_disk_fails(s, node);
-    sim_disk_fail_next(flotilla_disk(s->f, node), SIM_OP_UNLINK, o.path, 1, SIM_FAULT_IO, 0);
-    return true;
+    return disk_error(s, storm_node(s, a[0]), SIM_OP_UNLINK, a[1]);
+}
+
+static void count_errors(struct storm *s, int node)
+{
+    const struct sim_disk *d = flotilla_disk(s->f, node);
+    tally_trap(s->tally, "weather sync-error", sim_disk_ops_failed(d, SYNCS));
+    tally_trap(s->tally, "weather write-error", sim_disk_ops_failed(d, WRITES));
+    tally_trap(s->tally, "weather unlink-error", sim_disk_ops_failed(d, SIM_OP_UNLINK));
 }
 
 static void make_room(struct later *l)
@@ -473,7 +462,7 @@ static const struct verb verbs[] = {
     { "low-disk", 2, { NODE, MS(6000, 12000) }, nearly_fill_disk, false },
     { "sync-error", 3, { NODE, NUMBER(1, 50) }, sync_error, false },
     { "write-error", 3, { NODE, NUMBER(1, 50) }, write_error, false },
-    { "unlink-error", 3, { NODE }, unlink_error, false },
+    { "unlink-error", 3, { NODE, NUMBER(1, 8) }, unlink_error, false },
     { "clock", 2, { NODE, NUMBER(-120, 120) }, turn_clock, false },
 };
 
@@ -489,8 +478,11 @@ static void begin(struct storm *s)
 static void calm(struct storm *s)
 {
     s->weather->recruit.is_awaited = false;
-    for (int i = 1; i <= FLOTILLA_NODES; i++)
-        if (storm_node(s, i) != 0) disk_is_well(s, i);
+    for (int i = 1; i <= FLOTILLA_NODES; i++) {
+        if (storm_node(s, i) == 0) continue;
+        disk_is_well(s, i);
+        count_errors(s, i);
+    }
     while (s->weather->due > 0) flotilla_run(s->f, 50);
     sim_heal_all(s->sim);
     flotilla_start_all(s->f);
