@@ -65,12 +65,11 @@ static struct slice stored_bytes(const struct desk *d, struct slice group_id)
 static bool stored_value(const struct desk *d, struct slice group_id, struct arena *a,
                          struct group_metadata_value *out)
 {
-    struct slice value = stored_bytes(d, group_id);
-    if (slice_is_null(value)) return false;
-    struct reader rd = reader_of(value);
-    int16_t version = read_int16(&rd);
-    group_metadata_value_decode(&rd, version, a, out);
-    return reader_done(&rd) == STATUS_OK;
+    union stored_value v;
+    enum status s =
+        stored_value_decode(COORDINATOR_KEY_GROUP_METADATA, stored_bytes(d, group_id), a, &v);
+    if (s == STATUS_OK) *out = v.classic;
+    return s == STATUS_OK;
 }
 
 /* Its own bytes, and its name's: clients may ask for very many, of long names. */
@@ -551,15 +550,21 @@ const struct consumer_group *consumer_group_next(const struct desk *d,
 
 /* ---- the desk ---------------------------------------------------------------------------------- */
 
+/* What cannot be read is said here, once, and not whenever somebody asks. */
 static bool has_members(const struct desk *d, const struct ledger_group *g)
 {
-    struct group_metadata_value stored;
+    struct coordinator_key key = { .kind = COORDINATOR_KEY_GROUP_METADATA,
+                                   .group_metadata = { g->id } };
+    struct slice bytes = ledger_value(g, &key);
+    union stored_value v;
     struct arena a;
     if (modern_group_is_stored(g)) return true; /* it finds out */
+    if (slice_is_null(bytes)) return false;
     arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
-    bool has = stored_value(d, g->id, &a, &stored) && stored.members.n > 0;
+    enum status s = stored_value_decode(key.kind, bytes, &a, &v);
+    if (s != STATUS_OK) stored_say_unread(d->coordinator->classic.trace, &key, s);
     arena_close(&a);
-    return has;
+    return s == STATUS_OK && v.classic.members.n > 0;
 }
 
 /* Those without members need nobody who watches over them. */

@@ -81,24 +81,18 @@ static int64_t empty_since_ms(const struct ledger_group *g)
                                        .group_metadata = { g->id } };
     struct coordinator_key modern = { .kind = COORDINATOR_KEY_CONSUMER_GROUP,
                                       .consumer_group = { g->id } };
-    struct group_metadata_value value = { .current_state_timestamp_ms = -1 };
-    struct consumer_group_value epoch = { .empty_since_ms = -1 };
-    struct reader r = reader_of(ledger_value(g, &classic));
-    struct arena arena;
-    arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
-    if (reader_left(&r) > 0) {
-        int16_t version = read_int16(&r);
-        group_metadata_value_decode(&r, version, &arena, &value);
-    }
-    r = reader_of(ledger_value(g, &modern));
-    if (reader_left(&r) > 0) {
-        read_int16(&r); /* version */
-        consumer_group_value_decode(&r, 0, &arena, &epoch);
-    }
-    arena_close(&arena);
-    return value.current_state_timestamp_ms > epoch.empty_since_ms
-               ? value.current_state_timestamp_ms
-               : epoch.empty_since_ms;
+    union stored_value v;
+    struct arena a;
+    int64_t since_ms = -1;
+    arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
+    if (stored_value_decode(classic.kind, ledger_value(g, &classic), &a, &v) == STATUS_OK &&
+        v.classic.current_state_timestamp_ms > since_ms)
+        since_ms = v.classic.current_state_timestamp_ms;
+    if (stored_value_decode(modern.kind, ledger_value(g, &modern), &a, &v) == STATUS_OK &&
+        v.modern.empty_since_ms > since_ms)
+        since_ms = v.modern.empty_since_ms;
+    arena_close(&a);
+    return since_ms;
 }
 
 static uint32_t sweep_offsets(struct sweep *s, const struct ledger_group *g, const struct expiry *e)

@@ -317,14 +317,10 @@ static enum status put(struct ledger *l, const struct coordinator_key *key, stru
         put_record(l, stored_group_id(key), key_bytes, value_bytes);
         return STATUS_OK;
     }
-    struct offset_commit_value value;
-    struct reader r = reader_of(value_bytes);
-    int16_t version = read_int16(&r);
-    if (version < 0 || version > 4) return STATUS_UNSUPPORTED_VERSION;
-    offset_commit_value_decode(&r, version, NULL, &value);
-    if (reader_done(&r) != STATUS_OK) return r.status;
-    put_offset(l, &key->offset_commit, &value);
-    return STATUS_OK;
+    union stored_value v;
+    enum status s = stored_value_decode(key->kind, value_bytes, NULL, &v);
+    if (s == STATUS_OK) put_offset(l, &key->offset_commit, &v.offset);
+    return s;
 }
 
 static enum status apply_record(struct ledger *l, struct slice key_bytes, struct slice value)

@@ -297,40 +297,32 @@ bool modern_group_is_stored(const struct ledger_group *g)
     return !slice_is_null(ledger_value(g, &key));
 }
 
-struct loading {
-    struct modern_group *g;
-    struct arena *a;
-    struct reader value; /* behind its version */
-};
-
-static struct modern_member *member_of(struct loading *l, struct slice id)
+static struct modern_member *member_of(struct modern_group *g, struct slice id)
 {
-    struct modern_member *m = modern_find(l->g, id);
+    struct modern_member *m = modern_find(g, id);
     if (m != NULL) return m;
-    m = modern_member_new(l->g->all->account, id);
-    modern_insert(l->g, m);
+    m = modern_member_new(g->all->account, id);
+    modern_insert(g, m);
     return m;
 }
 
-static void load_said(struct loading *l, struct slice id)
+static void load_said(struct modern_group *g, struct slice id,
+                      const struct consumer_member_value *v)
 {
-    struct consumer_member_value v;
-    struct modern_member *m = member_of(l, id);
-    consumer_member_value_decode(&l->value, 0, l->a, &v);
-    modern_member_say(m, &v);
-    modern_index_instance(l->g, m);
+    struct modern_member *m = member_of(g, id);
+    modern_member_say(m, v);
+    modern_index_instance(g, m);
 }
 
-static void load_target(struct loading *l, struct slice id)
+static void load_target(struct modern_group *g, struct slice id,
+                        const struct target_member_value *v)
 {
-    struct target_member_value v;
-    struct modern_member *m = member_of(l, id);
-    target_member_value_decode(&l->value, 0, l->a, &v);
-    for (uint32_t i = 0; i < v.topic_partitions.n; i++)
-        for (uint32_t j = 0; j < v.topic_partitions.at[i].partitions.n; j++)
+    struct modern_member *m = member_of(g, id);
+    for (uint32_t i = 0; i < v->topic_partitions.n; i++)
+        for (uint32_t j = 0; j < v->topic_partitions.at[i].partitions.n; j++)
             partition_set_add(&m->target,
-                              topic_partition_of(v.topic_partitions.at[i].topic_id,
-                                                 v.topic_partitions.at[i].partitions.at[j]));
+                              topic_partition_of(v->topic_partitions.at[i].topic_id,
+                                                 v->topic_partitions.at[i].partitions.at[j]));
     partition_set_sort(&m->target);
 }
 
@@ -358,42 +350,42 @@ static bool is_held(const struct modern_group *g, const struct partition_set *se
 }
 
 /* Without an epoch it is as one that was erased: two of whom only one may have a partition are too many. */
-static void load_assigned(struct loading *l, struct slice id)
+static void load_assigned(struct modern_group *g, struct slice id,
+                          const struct current_assignment_value *v)
 {
-    struct current_assignment_value v;
-    struct modern_member *m = member_of(l, id);
-    current_assignment_value_decode(&l->value, 0, l->a, &v);
-    m->epoch = v.member_epoch;
-    m->previous_epoch = v.previous_member_epoch;
-    m->state = (enum modern_member_state)v.state;
-    unpack(&v.assigned_partitions, m->epoch, &m->assigned);
-    unpack(&v.partitions_pending_revocation, m->epoch, &m->revoking);
-    if (is_held(l->g, &m->assigned) || is_held(l->g, &m->revoking)) {
+    struct modern_member *m = member_of(g, id);
+    m->epoch = v->member_epoch;
+    m->previous_epoch = v->previous_member_epoch;
+    m->state = (enum modern_member_state)v->state;
+    unpack(&v->assigned_partitions, m->epoch, &m->assigned);
+    unpack(&v->partitions_pending_revocation, m->epoch, &m->revoking);
+    if (is_held(g, &m->assigned) || is_held(g, &m->revoking)) {
         partition_set_clear(&m->assigned);
         partition_set_clear(&m->revoking);
         m->epoch = 0;
     }
-    modern_hold(l->g, m);
+    modern_hold(g, m);
 }
 
-static void load_record(struct loading *l, const struct coordinator_key *key)
+static void load_value(struct modern_group *g, const struct coordinator_key *key,
+                       const union stored_value *v)
 {
-    struct consumer_group_value group;
-    struct target_assignment_value target;
     switch (key->kind) {
     case COORDINATOR_KEY_CONSUMER_GROUP:
-        consumer_group_value_decode(&l->value, 0, l->a, &group);
-        l->g->epoch = group.epoch;
-        l->g->topics_hash = (uint64_t)group.metadata_hash;
+        g->epoch = v->modern.epoch;
+        g->topics_hash = (uint64_t)v->modern.metadata_hash;
         return;
     case COORDINATOR_KEY_TARGET_ASSIGNMENT:
-        target_assignment_value_decode(&l->value, 0, l->a, &target);
-        l->g->target_epoch = target.assignment_epoch;
+        g->target_epoch = v->target_epoch.assignment_epoch;
         return;
-    case COORDINATOR_KEY_CONSUMER_MEMBER: load_said(l, key->consumer_member.member_id); return;
-    case COORDINATOR_KEY_TARGET_MEMBER: load_target(l, key->target_member.member_id); return;
+    case COORDINATOR_KEY_CONSUMER_MEMBER:
+        load_said(g, key->consumer_member.member_id, &v->said);
+        return;
+    case COORDINATOR_KEY_TARGET_MEMBER:
+        load_target(g, key->target_member.member_id, &v->target);
+        return;
     case COORDINATOR_KEY_CURRENT_ASSIGNMENT:
-        load_assigned(l, key->current_assignment.member_id);
+        load_assigned(g, key->current_assignment.member_id, &v->assigned);
         return;
     case COORDINATOR_KEY_OFFSET_COMMIT:
     case COORDINATOR_KEY_GROUP_METADATA:
@@ -402,27 +394,42 @@ static void load_record(struct loading *l, const struct coordinator_key *key)
     UNREACHABLE();
 }
 
+/* False: it cannot be read, and is as one that was erased. */
+static bool load_record(struct modern_group *g, const struct ledger_record *r)
+{
+    struct coordinator_key key;
+    union stored_value v;
+    struct reader rd = reader_of(r->key);
+    struct arena a;
+    coordinator_key_decode(&rd, 0, NULL, &key);
+    ASSERT(reader_done(&rd) == STATUS_OK); /* the ledger has looked */
+    arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
+    enum status s = stored_value_decode(key.kind, r->value, &a, &v);
+    if (s == STATUS_OK && key.kind == COORDINATOR_KEY_CURRENT_ASSIGNMENT &&
+        (v.assigned.state < MODERN_STABLE || v.assigned.state > MODERN_UNRELEASED))
+        s = STATUS_MALFORMED;
+    if (s == STATUS_OK)
+        load_value(g, &key, &v);
+    else
+        stored_say_unread(g->all->trace, &key, s);
+    arena_close(&a);
+    return s == STATUS_OK;
+}
+
 struct modern_group *modern_group_load(struct modern_groups *all, const struct ledger_group *stored,
                                        uint64_t now_ms)
 {
     struct modern_group *g = modern_group_new(all, stored->id);
     bool is_whole = true;
     g->is_epoch_changed = false;
-    for (const struct ledger_record *r = NULL; (r = ledger_next_record(stored, r)) != NULL;) {
-        struct coordinator_key key;
-        struct reader rd = reader_of(r->key);
-        struct arena a;
-        struct loading l = { .g = g, .a = &a, .value = reader_of(r->value) };
-        coordinator_key_decode(&rd, 0, NULL, &key);
-        ASSERT(reader_done(&rd) == STATUS_OK); /* the ledger has looked */
-        arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
-        read_int16(&l.value); /* version */
-        load_record(&l, &key);
-        arena_close(&a);
-    }
+    for (const struct ledger_record *r = NULL; (r = ledger_next_record(stored, r)) != NULL;)
+        is_whole &= load_record(g, r);
+    /* An epoch that cannot be read was no less than those that can. */
+    if (!is_whole && g->epoch < g->target_epoch) g->epoch = g->target_epoch;
     LIST_FOR_EACH_SAFE(node, &g->members)
     {
         struct modern_member *m = LIST_ENTRY(node, struct modern_member, node);
+        if (!is_whole && g->epoch < m->epoch) g->epoch = m->epoch;
         if (m->said == NULL || m->epoch == 0) { /* half of it was erased: the rest goes, too */
             modern_remove(g, m);
             is_whole = false;

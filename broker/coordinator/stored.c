@@ -1,8 +1,6 @@
 #include "broker/coordinator/stored.h"
 
 #include "common/base/assert.h"
-#include "proto/gen/consumer_value.h"
-#include "proto/gen/coordinator_value.h"
 
 struct slice stored_group_id(const struct coordinator_key *key)
 {
@@ -53,4 +51,49 @@ void stored_value_encode(struct writer *w, const struct stored *s)
         return;
     }
     UNREACHABLE();
+}
+
+enum status stored_value_decode(enum coordinator_key_kind kind, struct slice bytes, struct arena *a,
+                                union stored_value *out)
+{
+    struct reader r = reader_of(bytes);
+    int16_t version = read_int16(&r);
+    bool is_classic =
+        kind == COORDINATOR_KEY_OFFSET_COMMIT || kind == COORDINATOR_KEY_GROUP_METADATA;
+    if (version < 0 || version > (is_classic ? 4 : 0)) return STATUS_UNSUPPORTED_VERSION;
+    switch (kind) {
+    case COORDINATOR_KEY_OFFSET_COMMIT:
+        offset_commit_value_decode(&r, version, a, &out->offset);
+        break;
+    case COORDINATOR_KEY_GROUP_METADATA:
+        group_metadata_value_decode(&r, version, a, &out->classic);
+        break;
+    case COORDINATOR_KEY_CONSUMER_GROUP:
+        consumer_group_value_decode(&r, version, a, &out->modern);
+        break;
+    case COORDINATOR_KEY_CONSUMER_MEMBER:
+        consumer_member_value_decode(&r, version, a, &out->said);
+        break;
+    case COORDINATOR_KEY_TARGET_ASSIGNMENT:
+        target_assignment_value_decode(&r, version, a, &out->target_epoch);
+        break;
+    case COORDINATOR_KEY_TARGET_MEMBER:
+        target_member_value_decode(&r, version, a, &out->target);
+        break;
+    case COORDINATOR_KEY_CURRENT_ASSIGNMENT:
+        current_assignment_value_decode(&r, version, a, &out->assigned);
+        break;
+    case COORDINATOR_KEY_REGULAR_EXPRESSION:
+        regular_expression_value_decode(&r, version, a, &out->pattern);
+        break;
+    }
+    return reader_done(&r);
+}
+
+void stored_say_unread(struct trace *t, const struct coordinator_key *key, enum status why)
+{
+    char name[TRACE_ESCAPED_SIZE];
+    TRACE_WARN(t,
+               "consumer_group=%s goes on without a stored record that cannot be read kind=%d: %s",
+               trace_escape(stored_group_id(key), name), (int)key->kind, status_text(why));
 }

@@ -61,6 +61,19 @@ static inline struct coordinator_key key_of_group(const char *group)
                                      .group_metadata = { slice_of_text(group) } };
 }
 
+/* Any bytes under the key. */
+static inline void put_into_ledger(struct ledger *l, struct coordinator_key key, struct slice value)
+{
+    struct record_batch b;
+    struct buf *key_bytes = bytes_of_key(&key);
+    struct record r = { .key = buf_slice(key_bytes), .value = value };
+    struct buf *bytes = record_batch_new(NULL, &r, 1, RECORD_BATCH_PLAIN);
+    ASSERT(record_batch_view(buf_slice(bytes), &b) == STATUS_OK);
+    ASSERT(ledger_apply(l, &b) == STATUS_OK);
+    buf_unref(bytes);
+    buf_unref(key_bytes);
+}
+
 static inline struct buf *bytes_of_ledger(const struct ledger *l)
 {
     return ledger_content.save(ledger_content.freeze(l));

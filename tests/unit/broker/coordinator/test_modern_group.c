@@ -239,6 +239,46 @@ static void what_is_left_of_a_member_that_was_half_erased_goes(void **state)
     modern_group_free(g);
 }
 
+static void a_member_whose_record_cannot_be_read_comes_again_and_that_is_said(void **state)
+{
+    const struct slice values[] = {
+        slice_of("\0\0\0\0\0\2\0\0\0\0\0\2", 12),     /* cut short */
+        slice_of("\0\1\0\0\0\2\0\0\0\0\0\1\1\0", 14), /* in version 1 */
+        slice_of("\0\0\0\0\0\2\0\0\0\0\3\1\1\0", 14), /* in state 3 */
+    };
+    const struct coordinator_key key = { .kind = COORDINATOR_KEY_CURRENT_ASSIGNMENT,
+                                         .current_assignment = { slice_of_text("g"),
+                                                                 slice_of_text("a") } };
+    struct crowd *f = *state;
+    struct consumer *a = consumer(f, "a");
+    f->trace.level_min = TRACE_WARN;
+    for (size_t i = 0; i < sizeof values / sizeof *values; i++) {
+        assert_int_equal(join(f, a), KAFKA_NONE);
+        assert_int_equal(a->uses_n, 4);
+        put_into_ledger(f->ledger, key, values[i]);
+        f->traced[0] = '\0';
+        take_over(f);
+        assert_int_equal(beat(f, a), KAFKA_UNKNOWN_MEMBER_ID);
+        assert_non_null(strstr(f->traced, "cannot be read kind=8"));
+    }
+}
+
+static void an_epoch_that_cannot_be_read_does_not_go_back(void **state)
+{
+    const struct coordinator_key key = { .kind = COORDINATOR_KEY_CONSUMER_GROUP,
+                                         .consumer_group = { slice_of_text("g") } };
+    struct crowd *f = *state;
+    join(f, consumer(f, "a"));
+    join(f, consumer(f, "b"));
+    int32_t before = facts(f).epoch;
+    put_into_ledger(f->ledger, key, slice_of("\0\0\0", 3));
+    take_over(f);
+    calm(f, 3);
+    assert_true(facts(f).epoch > before);
+    assert_true(facts(f).is_stable);
+    assert_int_equal(facts(f).members, 2);
+}
+
 /* Each that comes has the target made anew. If that looked for all members' matches again, this would take
  * hours. */
 static void a_hard_pattern_is_looked_at_once_however_many_say_it(void **state)
@@ -688,6 +728,8 @@ int main(void)
         TEST(a_member_that_says_too_much_is_refused),
         TEST(what_members_hold_counts_against_the_memory_that_there_is),
         TEST(what_is_left_of_a_member_that_was_half_erased_goes),
+        TEST(a_member_whose_record_cannot_be_read_comes_again_and_that_is_said),
+        TEST(an_epoch_that_cannot_be_read_does_not_go_back),
         TEST(who_has_what_another_has_in_the_ledger_comes_again),
         TEST(a_hard_pattern_is_looked_at_once_however_many_say_it),
         TEST(a_static_member_finds_its_partitions_when_it_is_back),

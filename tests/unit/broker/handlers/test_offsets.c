@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "broker/broker.h"
+#include "broker/coordinator/consumer_group.h"
 #include "broker/coordinator/coordinator.h"
 #include "broker/coordinator/lag.h"
 #include "common/config/internal_topic.h"
@@ -599,6 +600,29 @@ static void fill_ledger(void *arg)
     }
 }
 
+/* As a newer Flotilla would have stored it. */
+static void open_with_a_later_version(void *arg)
+{
+    static const char later[] = "\0\5\1\0\0\0\1\0\0\0\0\0\0\0\0\0\0\1";
+    struct desk *desk = NULL;
+    assert_int_equal(coordinator_desk(arg, slice_of_text("g"), &desk), KAFKA_NONE);
+    put_into_ledger((struct ledger *)desk->ledger, key_of_group("g"),
+                    slice_of(later, sizeof later));
+    consumer_groups_open(desk);
+}
+
+static void a_consumer_group_that_cannot_be_read_is_said_and_keeps_its_offsets(void **state)
+{
+    struct scene *s = *state;
+    int at = find(s, "g", 4, 0);
+    struct sim_process *p = flotilla_process(s->f, BROKER(at));
+    assert_int_equal(commit(s, at, 8, a_commit(s, "g", 0, 7)), 0);
+    assert_true(
+        sim_process_call(p, open_with_a_later_version, flotilla_broker(s->f, at)->coordinator));
+    assert_int_equal(fetch_t(s, at, "g", 0).offset, 7);
+    assert_int_equal(sim_process_trace_count(p, "cannot be read kind=2"), 1);
+}
+
 /* Whoever has committed before goes on, whoever filled it. */
 static void a_full_ledger_takes_only_what_makes_it_no_larger(void **state)
 {
@@ -968,6 +992,7 @@ int main(void)
         TEST(a_thousand_consumer_groups_have_their_own_lag_and_the_rest_is_other),
         TEST(who_is_named_as_coordinator_serves_already),
         TEST(a_new_coordinator_has_what_was_committed),
+        TEST(a_consumer_group_that_cannot_be_read_is_said_and_keeps_its_offsets),
         TEST(a_coordinator_that_hears_nobody_hands_out_no_offset),
         TEST(commits_that_come_together_share_a_batch),
     };
