@@ -1,5 +1,6 @@
 /* links: broker cli */
-/* fuzz_pieces -- the small parsers that are written by hand, of what the generated codecs pass on unread.
+/* fuzz_pieces -- the small parsers that are written by hand, of what the generated codecs pass on unread,
+ * and of what people type.
  * input   which (modulo their number), a number that it may use, then its bytes */
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +8,7 @@
 #include "broker/coordinator/subscription.h"
 #include "broker/coordinator/topic_pattern.h"
 #include "broker/partition/catalog_impl.h"
+#include "common/config/arguments.h"
 #include "common/config/topic.h"
 #include "common/net/allow.h"
 #include "common/net/bad_input.h"
@@ -14,6 +16,10 @@
 #include "common/raft/configuration.h"
 #include "common/storage/compacted.h"
 #include "controller/cli/group_view.h"
+#include "controller/cli/help.h"
+#include "controller/cli/order.h"
+#include "controller/cli/record_view.h"
+#include "controller/cli/start_at.h"
 #include "proto/bytes.h"
 
 /* However the bytes of a stream arrive, its frames are those that were sent. */
@@ -99,6 +105,63 @@ static void assignment(uint8_t unused, struct slice bytes)
     arena_close(&a);
 }
 
+/* Any producer writes them, and `flotilla consume` shows each as one line of JSON. */
+static void records(uint8_t count, struct slice bytes)
+{
+    struct record_batch batch = { .count = count, .last_offset_delta = count - 1 };
+    struct record_iterator it;
+    struct record r;
+    record_iterator_init(&it, &batch, bytes);
+    while (record_next(&it, &r)) {
+        json_t *tree = record_tree("orders", 0, &r);
+        char *line = json_dumps(tree, JSON_COMPACT);
+        json_t *again = json_loads(line, JSON_ALLOW_NUL, NULL);
+        ASSERT(json_equal(tree, again));
+        ASSERT(strchr(line, '\n') == NULL);
+        ASSERT(json_array_size(json_object_get(tree, "headers")) == r.headers_n);
+        json_decref(again);
+        free(line);
+        json_decref(tree);
+    }
+}
+
+/* Of any of the three programs. A zero ends a word; the last one comes 2 * `more` times again. */
+static void command_line(uint8_t more, struct slice bytes)
+{
+    char **argv = calloc(bytes.n + 2 * more + 2, sizeof *argv);
+    int argc = 0;
+    struct arguments server;
+    struct args tool;
+    struct err err;
+    argv[argc++] = strdup("flotilla");
+    for (size_t at = 0; at < bytes.n; at += strlen(argv[argc++]) + 1)
+        argv[argc] = strndup((const char *)bytes.at + at, bytes.n - at);
+    for (int i = 0; i < 2 * more; i++) argv[argc + i] = argv[argc - 1];
+    arguments_parse(argc + 2 * more, argv, &server, &err);
+    if (args_parse(argc + 2 * more, argv, &tool, &err) == STATUS_OK) {
+        ASSERT(tool.action != ARGS_RUN || tool.command != NULL);
+        if (tool.action == ARGS_HELP) free(help_text(tool.group, tool.command));
+    }
+    while (argc > 0) free(argv[--argc]);
+    free(argv);
+}
+
+/* One that a command looks into: a node, a partition, where to begin. */
+static void word(uint8_t end, struct slice bytes)
+{
+    char *text = strndup((const char *)bytes.at, bytes.n), said[256];
+    struct cli_opts opts = { .err = fmemopen(said, sizeof said, "w") };
+    struct cli cli = { .opts = &opts };
+    struct start_at start;
+    struct slice topic;
+    int32_t n;
+    if (order_parse_id(&cli, "broker", text, &n)) ASSERT(n >= 0);
+    if (order_parse_partition(&cli, text, &topic, &n)) ASSERT(n >= 0 && topic.n > 0);
+    if (start_at_parse(text, &start)) ASSERT(start_at_offset(&start, 0, end, 0) >= 0);
+    fclose(opts.err);
+    free(text);
+}
+
 /* Of files and folders, and of networks. */
 static void names(uint8_t unused, struct slice bytes)
 {
@@ -118,7 +181,8 @@ static void names(uint8_t unused, struct slice bytes)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static void (*const kinds[])(uint8_t number, struct slice bytes) = {
-        stream, members, topic_setting, pattern, subscriptions, assignment, names,
+        stream,     members, topic_setting, pattern,      subscriptions,
+        assignment, names,   records,       command_line, word,
     };
     if (size >= 2)
         kinds[data[0] % (sizeof kinds / sizeof *kinds)](data[1], slice_of(data + 2, size - 2));
