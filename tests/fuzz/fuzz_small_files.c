@@ -3,7 +3,9 @@
  * bytes in it are refused by name, or are what a whole file says.
  * input   which (modulo KINDS), then the file's bytes. Checksums are put right, so that what stands behind
  *         them is reached; an even first byte above 127 leaves them
- * holds   of states: what was loaded is saved, loaded and saved as the same bytes */
+ * holds   of states: what was loaded is saved, loaded and saved as the same bytes
+ *         of images: one that is refused changes nothing, and the next start takes what they amount to
+ *         of consumer groups: they live on, and what they store can be read */
 #include <stdlib.h>
 #include <string.h>
 
@@ -11,6 +13,7 @@
 #include "broker/agent/image_file.h"
 #include "broker/agent/producer_ids.h"
 #include "broker/coordinator/ledger.h"
+#include "broker/coordinator/modern_group.h"
 #include "broker/partition/partition_impl.h"
 #include "common/base/crc32c.h"
 #include "common/control/identity.h"
@@ -19,6 +22,8 @@
 #include "controller/founding_file.h"
 #include "proto/bytes.h"
 #include "tests/sim/env_sim.h"
+#include "tests/unit/broker/agent/images.h"
+#include "tests/unit/broker/coordinator/records.h"
 
 enum { CRC_BYTES = 4, HEAD_BYTES = 16, BLOCK_BYTES = 4096 };
 
@@ -26,9 +31,12 @@ struct run {
     struct sim_single s;
     struct slice bytes;
     struct err err;
+    struct arena arena;
     struct partition_shard shard;
     struct partition partition;
     struct state_import import;
+    struct classic_groups classic;
+    struct modern_groups modern;
 };
 
 /* ---- checksums ---- */
@@ -51,6 +59,17 @@ static void seal_head(uint8_t *at, size_t n)
                                       slice_of(at + HEAD_BYTES, n - HEAD_BYTES));
     memcpy(at, sealed->bytes, HEAD_BYTES);
     buf_unref(sealed);
+}
+
+/* The producers in it have a checksum of their own. */
+static void seal_state(uint8_t *at, size_t n)
+{
+    enum { PRODUCERS_AT = 35 }; /* behind their length */
+    if (n >= PRODUCERS_AT) {
+        uint32_t length = bytes_get_u32(at + PRODUCERS_AT - sizeof length);
+        if (length <= n - PRODUCERS_AT) seal_end(at + PRODUCERS_AT, length);
+    }
+    seal_end(at, n);
 }
 
 /* ---- each file by who reads it ---- */
@@ -153,6 +172,164 @@ static void state_end(struct run *run)
     ledger_content.end(run->partition.content);
 }
 
+/* ---- images, one upon the other ---- */
+
+static struct buf *bytes_of_cluster(struct run *run, const struct cluster *c)
+{
+    struct cluster_image x;
+    struct writer w;
+    ASSERT(cluster_image(c, &run->arena, &x) == STATUS_OK);
+    writer_init(&w, NULL);
+    cluster_image_encode(&w, 0, &x);
+    return writer_finish_buf(&w);
+}
+
+static void apply_next(struct run *run, struct cluster *c, struct reader *r)
+{
+    struct cluster_image x;
+    cluster_image_decode(r, 0, &run->arena, &x);
+    if (!reader_ok(r)) return;
+    struct buf *before = bytes_of_cluster(run, c);
+    enum status s = cluster_apply(c, &x, &run->err);
+    struct buf *after = bytes_of_cluster(run, c);
+    ASSERT(s == STATUS_OK || slice_equal(buf_slice(before), buf_slice(after)));
+    buf_unref(after);
+    buf_unref(before);
+}
+
+/* Two; between them a broker says what it leads: raft group, term and itself, a byte each. */
+static void images(struct run *run)
+{
+    struct topic_config defaults = topic_config_default();
+    struct cluster *c = cluster_new(&defaults), *restarted = cluster_new(&defaults);
+    struct reader r = reader_of(run->bytes);
+    struct cluster_image all;
+    apply_next(run, c, &r);
+    uint8_t raft_group = read_uint8(&r), term = read_uint8(&r);
+    cluster_announce(c, raft_group, term, read_int8(&r));
+    apply_next(run, c, &r);
+    ASSERT(cluster_image(c, &run->arena, &all) == STATUS_OK);
+    ASSERT(all.version == 0 || cluster_apply(restarted, &all, &run->err) == STATUS_OK);
+    cluster_free(restarted);
+    cluster_free(c);
+}
+
+/* ---- a ledger's consumer groups, at a new coordinator: until all members are silent ---- */
+
+static void store(struct run *run, const struct stored *s)
+{
+    union stored_value again;
+    if (s->value == NULL) return;
+    struct buf *bytes = bytes_of_value(s);
+    ASSERT(bytes != NULL);
+    ASSERT(stored_value_decode(s->key.kind, buf_slice(bytes), &run->arena, &again) == STATUS_OK);
+    buf_unref(bytes);
+}
+
+static void classic_settle(struct run *run, struct classic_group *g, uint64_t now_ms)
+{
+    struct group_metadata_value value;
+    if (!classic_group_wants_store(g)) return;
+    uint64_t number = classic_group_store(g, &value);
+    store(run, &(struct stored){ key_of_group("g"), &value });
+    classic_group_stored(g, number, KAFKA_NONE, now_ms);
+}
+
+static void classic_live(struct run *run, const struct group_metadata_value *stored)
+{
+    struct classic_group *g = classic_group_load(&run->classic, slice_of_text("g"), stored, 0);
+    classic_group_may_read(g, slice_of_text("orders"));
+    classic_group_store_all(g);
+    classic_settle(run, g, 0);
+    for (uint64_t now_ms = 1; !classic_group_is_idle(g); now_ms *= 16) {
+        ASSERT(now_ms < UINT64_MAX / 16); /* nobody stays for ever */
+        classic_group_tick(g, now_ms);
+        classic_settle(run, g, now_ms);
+    }
+    classic_group_free(g);
+}
+
+static void modern_settle(struct run *run, struct modern_group *g, uint64_t now_ms)
+{
+    struct stored *records;
+    uint32_t n;
+    if (!modern_group_wants_store(g)) return;
+    uint64_t number = modern_group_store(g, 0, &run->arena, &records, &n);
+    for (uint32_t i = 0; i < n; i++) store(run, &records[i]);
+    modern_group_stored(g, number, KAFKA_NONE, now_ms);
+}
+
+static void modern_beat(struct run *run, struct modern_group *g, const struct modern_member *m)
+{
+    struct consumer_group_heartbeat_request q;
+    struct modern_heartbeat h = { .q = &q,
+                                  .client_host = slice_of_text("/h"),
+                                  .arena = &run->arena };
+    consumer_group_heartbeat_request_init(&q);
+    q.member_id = m->id;
+    q.member_epoch = m->epoch;
+    if (m->is_classic)
+        modern_group_hear(
+            g, &(struct heartbeat_request){ .member_id = m->id, .generation_id = m->epoch }, 0);
+    else if (m->epoch > 0)
+        modern_group_heartbeat(g, &h, 0);
+    modern_settle(run, g, 0);
+    modern_group_next_answer(g);
+}
+
+static void modern_live(struct run *run, struct modern_group *take_g)
+{
+    struct modern_group *g = take_g;
+    struct group_metadata_value classic;
+    modern_group_reads(g, slice_of_text("orders"));
+    modern_group_store_all(g);
+    for (const struct modern_member *m = NULL; (m = modern_group_next_member(g, m)) != NULL;)
+        modern_beat(run, g, m);
+    for (uint64_t now_ms = 0; now_ms != UINT64_MAX; now_ms = modern_group_deadline_ms(g)) {
+        modern_group_tick(g, now_ms);
+        modern_settle(run, g, now_ms);
+        if (!modern_group_is_all_classic(g)) continue;
+        modern_group_as_classic(g, &run->arena, &classic);
+        classic_live(run, &classic);
+    }
+    ASSERT(modern_group_is_idle(g));
+    modern_group_free(g);
+}
+
+static void consumer_group(struct run *run, const struct ledger_group *g)
+{
+    struct coordinator_key key = { .kind = COORDINATOR_KEY_GROUP_METADATA,
+                                   .group_metadata = { g->id } };
+    union stored_value v;
+    if (modern_group_is_stored(g)) modern_live(run, modern_group_load(&run->modern, g, 0));
+    if (stored_value_decode(key.kind, ledger_value(g, &key), &run->arena, &v) != STATUS_OK) return;
+    classic_live(run, &v.classic);
+    struct modern_group *adopted = modern_group_adopt(&run->modern, g->id, &v.classic, 0);
+    if (adopted != NULL) modern_live(run, adopted);
+}
+
+static void consumer_groups(struct run *run)
+{
+    struct topic_config defaults = topic_config_default();
+    struct cluster *c = cluster_new(&defaults);
+    struct cluster_image x = images_full(&run->arena, 1);
+    struct ledger *l = ledger_new();
+    struct trace *trace = run->s.env->trace;
+    images_add_topic(&x, &run->arena, "orders", 1, 1000, 4);
+    ASSERT(cluster_apply(c, &x, &run->err) == STATUS_OK);
+    run->classic =
+        (struct classic_groups){ .session_timeout_min_ms = 1, .members_max = 2, .trace = trace };
+    run->modern =
+        (struct modern_groups){ .session_timeout_ms = 1000, .cluster = c, .trace = trace };
+    ledger_content.load(l, run->bytes); /* as far as it can */
+    for (const struct ledger_group *g = NULL; (g = ledger_next_group(l, g)) != NULL;)
+        consumer_group(run, g);
+    ledger_free(l);
+    cluster_free(c);
+}
+
+/* ---- all of them ---- */
+
 static const struct {
     const char *path; /* NULL: it is handed over in memory */
     void (*seal)(uint8_t *at, size_t n);
@@ -166,15 +343,24 @@ static const struct {
     { "data/hard-states", seal_blocks, hard_states },
     { NULL, seal_end, producers },
     { NULL, NULL, ledger },
-    { "data/state", seal_end, state },
+    { "data/state", seal_state, state },
+    { NULL, NULL, images },
+    { NULL, NULL, consumer_groups },
 };
 enum { KINDS = sizeof kinds / sizeof kinds[0] };
+static_assert(KINDS % 2 == 1, "each kind has an even first byte, which leaves its checksums");
 
 static uint8_t which;
 
 static void read_call(void *arg)
 {
     kinds[which].read(arg);
+}
+
+/* Without one the simulator buries what the process holds, and no leak is seen. */
+static void dispose(void *arg)
+{
+    arena_close(&((struct run *)arg)->arena);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -187,6 +373,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct run *run = calloc(1, sizeof *run);
     run->s = sim_single_new(1, NULL, NULL);
     run->bytes = buf_slice(file);
+    arena_init(&run->arena, LIMIT_REQUEST_ARENA_BYTES);
+    sim_process_set_root(run->s.process, run, dispose);
     if (kinds[which].path != NULL)
         sim_disk_put(run->s.disk, kinds[which].path, file->bytes, file->size_bytes);
     ASSERT(sim_process_call(run->s.process, read_call, run));
