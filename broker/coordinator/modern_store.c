@@ -349,6 +349,13 @@ static bool is_held(const struct modern_group *g, const struct partition_set *se
     return false;
 }
 
+static bool keeps_what_it_revokes(const struct modern_member *m)
+{
+    for (uint32_t i = 0; i < m->revoking.n; i++)
+        if (partition_set_has(&m->assigned, m->revoking.at[i])) return true;
+    return false;
+}
+
 /* Without an epoch it is as one that was erased: two of whom only one may have a partition are too many. */
 static void load_assigned(struct modern_group *g, struct slice id,
                           const struct current_assignment_value *v)
@@ -359,7 +366,7 @@ static void load_assigned(struct modern_group *g, struct slice id,
     m->state = (enum modern_member_state)v->state;
     unpack(&v->assigned_partitions, m->epoch, &m->assigned);
     unpack(&v->partitions_pending_revocation, m->epoch, &m->revoking);
-    if (is_held(g, &m->assigned) || is_held(g, &m->revoking)) {
+    if (is_held(g, &m->assigned) || is_held(g, &m->revoking) || keeps_what_it_revokes(m)) {
         partition_set_clear(&m->assigned);
         partition_set_clear(&m->revoking);
         m->epoch = 0;
