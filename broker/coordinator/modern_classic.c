@@ -434,16 +434,17 @@ void modern_group_part(struct modern_group *g, const struct classic_group *from)
     if (HASH_COUNT(g->by_id) < before) modern_raise(g, MODERN_MEMBER_LEFT, SLICE_NULL);
 }
 
-bool modern_group_is_all_classic(const struct modern_group *g)
+static struct consumer_member_value *all_said(const struct modern_group *g, struct arena *a)
 {
-    if (g->by_id == NULL || g->wants_store || g->is_storing || g->is_behind ||
-        !list_is_empty(&g->waiting) || !list_is_empty(&g->answered))
-        return false;
+    struct consumer_member_value *said = arena_array(a, HASH_COUNT(g->by_id), sizeof *said);
+    uint32_t i = 0;
+    ASSERT(said != NULL);
     LIST_FOR_EACH(node, &g->members)
-    if (!LIST_ENTRY(node, struct modern_member, node)->is_classic) return false;
-    return true;
+    modern_member_said(LIST_ENTRY(node, struct modern_member, node), a, &said[i++]);
+    return said;
 }
 
+/* Null: none. Nobody joins so (is_agreeable), but what was stored may say anything. */
 static struct slice agreed_protocol(const struct consumer_member_value *said, uint32_t n)
 {
     const struct consumer_member_value_protocol_array *first =
@@ -453,22 +454,34 @@ static struct slice agreed_protocol(const struct consumer_member_value *said, ui
         while (know < n && !slice_is_null(metadata_of(&said[know], first->at[i].name))) know++;
         if (know == n) return first->at[i].name;
     }
-    UNREACHABLE(); /* is_agreeable */
+    return SLICE_NULL;
+}
+
+bool modern_group_is_all_classic(const struct modern_group *g)
+{
+    if (g->by_id == NULL || g->wants_store || g->is_storing || g->is_behind ||
+        !list_is_empty(&g->waiting) || !list_is_empty(&g->answered))
+        return false;
+    LIST_FOR_EACH(node, &g->members)
+    if (!LIST_ENTRY(node, struct modern_member, node)->is_classic) return false;
+    struct arena a;
+    arena_init(&a, SIZE_MAX); /* bounded by the members that there may be */
+    bool agree = !slice_is_null(agreed_protocol(all_said(g, &a), HASH_COUNT(g->by_id)));
+    arena_close(&a);
+    return agree;
 }
 
 void modern_group_as_classic(const struct modern_group *g, struct arena *a,
                              struct group_metadata_value *out)
 {
-    uint32_t n = HASH_COUNT(g->by_id), i = 0;
-    struct consumer_member_value *said = arena_array(a, n, sizeof *said);
+    uint32_t n = HASH_COUNT(g->by_id);
+    struct consumer_member_value *said = all_said(g, a);
     group_metadata_value_init(out);
     out->protocol_type = slice_of_text(SUBSCRIPTION_PROTOCOL_TYPE);
     out->generation = n == 0 ? g->epoch : 0;
     out->members.at = arena_array(a, n, sizeof *out->members.at);
-    ASSERT(said != NULL && out->members.at != NULL);
+    ASSERT(out->members.at != NULL);
     if (n == 0) return;
-    LIST_FOR_EACH(node, &g->members)
-    modern_member_said(LIST_ENTRY(node, struct modern_member, node), a, &said[i++]);
     out->protocol = agreed_protocol(said, n);
     out->leader = LIST_ENTRY(g->members.next, struct modern_member, node)->id;
     LIST_FOR_EACH(node, &g->members)

@@ -106,7 +106,7 @@ struct modern_group *modern_group_adopt(struct modern_groups *all, struct slice 
                                         const struct group_metadata_value *stored, uint64_t now_ms);
 /* Who is not in the classic one any more has left since that was stored: what it had is for the others. */
 void modern_group_part(struct modern_group *g, const struct classic_group *from);
-/* All members speak the classic protocol, and nobody waits for anything. */
+/* All members speak the classic protocol, know a way to assign in common, and nobody waits for anything. */
 bool modern_group_is_all_classic(const struct modern_group *g);
 /* As a classic one would be stored: its generation is the last one that any of them was told, its protocol
  * one that all know. In the arena; strings are valid as long as the group is as it is. */
