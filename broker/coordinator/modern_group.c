@@ -98,7 +98,7 @@ void modern_remove(struct modern_group *g, struct modern_member *m)
 void modern_raise(struct modern_group *g, enum modern_reason reason, struct slice who)
 {
     char name[TRACE_ESCAPED_SIZE], member[TRACE_ESCAPED_SIZE];
-    g->epoch++;
+    g->epoch = g->epoch == INT32_MAX ? 1 : g->epoch + 1;
     g->is_epoch_changed = true;
     g->all->rebalances[reason]++;
     snprintf(g->why, sizeof g->why, "%s%s%s", modern_reason_word(reason),
