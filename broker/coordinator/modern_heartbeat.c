@@ -391,6 +391,7 @@ static bool reconcile(struct modern_group *g, struct modern_member *m, bool want
     struct step s = next_step(g, m);
     if (m->state == MODERN_UNRELEASED && m->epoch == g->target_epoch && s.gets.n == 0 && s.waits) {
         partition_set_clear(&s.keeps); /* nothing is new, but that it knows its epoch */
+        partition_set_clear(&s.revokes);
         if (m->previous_epoch != m->epoch) enter(g, m, m->state, m->epoch);
         return false;
     }
