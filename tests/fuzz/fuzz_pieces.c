@@ -125,9 +125,15 @@ static void records(uint8_t count, struct slice bytes)
     }
 }
 
+static char *text_of(struct slice bytes)
+{
+    return memcpy(calloc(1, bytes.n + 1), bytes.at, bytes.n);
+}
+
 /* Of any of the three programs. A zero ends a word; the last one comes 2 * `more` times again. */
 static void command_line(uint8_t more, struct slice bytes)
 {
+    char *line = text_of(bytes);
     char **argv = calloc(bytes.n + 2 * more + 2, sizeof *argv);
     int argc = 0;
     struct arguments server;
@@ -135,7 +141,7 @@ static void command_line(uint8_t more, struct slice bytes)
     struct err err;
     argv[argc++] = strdup("flotilla");
     for (size_t at = 0; at < bytes.n; at += strlen(argv[argc++]) + 1)
-        argv[argc] = strndup((const char *)bytes.at + at, bytes.n - at);
+        argv[argc] = strdup(line + at);
     for (int i = 0; i < 2 * more; i++) argv[argc + i] = argv[argc - 1];
     arguments_parse(argc + 2 * more, argv, &server, &err);
     if (args_parse(argc + 2 * more, argv, &tool, &err) == STATUS_OK) {
@@ -144,12 +150,13 @@ static void command_line(uint8_t more, struct slice bytes)
     }
     while (argc > 0) free(argv[--argc]);
     free(argv);
+    free(line);
 }
 
 /* One that a command looks into: a node, a partition, where to begin. */
 static void word(uint8_t end, struct slice bytes)
 {
-    char *text = strndup((const char *)bytes.at, bytes.n), said[256];
+    char *text = text_of(bytes), said[256];
     struct cli_opts opts = { .err = fmemopen(said, sizeof said, "w") };
     struct cli cli = { .opts = &opts };
     struct start_at start;
@@ -165,7 +172,7 @@ static void word(uint8_t end, struct slice bytes)
 /* Of files and folders, and of networks. */
 static void names(uint8_t unused, struct slice bytes)
 {
-    char *name = memcpy(calloc(1, bytes.n + 1), bytes.at, bytes.n);
+    char *name = text_of(bytes);
     struct rlog_id id;
     struct err err;
     uint64_t index;
