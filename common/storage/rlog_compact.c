@@ -50,6 +50,7 @@ struct compaction_run {
     size_t at; /* the input that is read */
     struct segment_view view;
     uint64_t next_index, end_index;
+    uint64_t next_offset, end_offset;
     struct key_map *keys;
     uint64_t keys_end;
     bool keys_are_full;
@@ -164,6 +165,8 @@ static void read_input(struct compaction_run *run, size_t i)
     run->view = rlog_view(run->log, run->inputs[i]);
     run->next_index = segment_first(run->inputs[i]);
     run->end_index = segment_end(run->inputs[i]);
+    run->next_offset = run->view.head.base_offset;
+    run->end_offset = run->inputs[i]->offset_end;
 }
 
 static void step(struct compaction_run *run, void (*work)(struct env_job *job))
@@ -262,6 +265,22 @@ static void on_worked(struct env_job *job)
 
 typedef enum status (*take_batch)(struct compaction_run *run, const struct record_batch *batch);
 
+/* Of old segments a start has seen the ends at most: offsets must rise from the one to the other. */
+static enum status check_offset(struct compaction_run *run, uint64_t index,
+                                const struct index_record *record)
+{
+    bool rises = record->offset >= run->next_offset, is_last = index + 1 == run->end_index;
+    if (record->type == ENTRY_BATCH) run->next_offset = record->offset + record->count;
+    if (rises &&
+        (is_last ? run->next_offset == run->end_offset : run->next_offset <= run->end_offset))
+        return STATUS_OK;
+    char path[STORAGE_PATH_SIZE];
+    segment_view_path(path, &run->view, SEGMENT_LOG);
+    err_set(&run->op->err, "%s at %" PRIu32 ": the batch's offsets are out of order", path,
+            record->position);
+    return STATUS_FAULTY;
+}
+
 static enum status take_batches(struct compaction_run *run, const struct index_record *records,
                                 size_t n, struct slice bytes, take_batch take)
 {
@@ -271,7 +290,8 @@ static enum status take_batches(struct compaction_run *run, const struct index_r
         size_t at = records[i].position - records[0].position;
         s = record_batch_view(slice_of(bytes.at + at, bytes.n - at), &b);
         ASSERT(s == STATUS_OK); /* it was checked against its record */
-        if (records[i].type == ENTRY_BATCH) s = take(run, &b);
+        s = check_offset(run, run->next_index + i, &records[i]);
+        if (s == STATUS_OK && records[i].type == ENTRY_BATCH) s = take(run, &b);
     }
     return s;
 }
