@@ -1,10 +1,11 @@
 /* links: storage sim */
 /* A replica's folder with any bytes in its files: a start answers OK or FAULTY (or that there is nothing),
- * and what it says OK to can be read, written on, closed and opened again. What a read serves has a
- * checksum that holds.
+ * and what it says OK to can be read, searched, written on, cut, compacted, closed and opened again. What a
+ * read serves has a checksum that holds.
  *
  * input   flags u8, then files: kind u8, size u16 (little-endian), bytes
- * flags   so that the search gets behind the checksums, they are put right where asked for */
+ * flags   so that the search gets behind the checksums, they are put right where asked for; and what
+ *         the log goes through */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,15 +15,18 @@
 #include "common/storage/index.h"
 #include "common/storage/replica_meta.h"
 #include "common/storage/rlog.h"
+#include "common/storage/segment.h"
 #include "proto/gen/disk.h"
 #include "proto/internal_batch.h"
 #include "tests/sim/env_sim.h"
 
 enum { GROUP = 1001, REPLICA = 7, HEAD_BYTES = 16, TERM_MAX = INT32_MAX };
 enum { SEAL_META = 1, SEAL_RECORDS = 2, SEAL_BATCHES = 4, SEAL_HEADS = 8, IS_COMPACTED = 16 };
+enum { RECORDS_OF_BATCHES = 32, CUTS = 64, COMPACTS = 128 };
 
 #define FOLDER "data/r"
 
+/* An index stands behind its log. */
 static const char *const names[] = {
     "partition.meta",
     "00000000000000000003.log",
@@ -45,6 +49,9 @@ struct run {
     struct rlog_open open;
     struct rlog_close close;
     struct rlog_read read;
+    struct rlog_find find;
+    struct rlog_checkpoint_op checkpoint;
+    struct rlog_compaction compaction;
     enum status status;
     bool is_done;
 };
@@ -100,12 +107,30 @@ static bool ends_with(const char *name, const char *suffix)
     return n >= m && strcmp(name + n - m, suffix) == 0;
 }
 
-static void put_file(struct run *run, unsigned flags, unsigned kind, struct slice bytes)
+static uint64_t first_index_of(const char *name)
 {
-    char path[200];
+    return (uint64_t)atoll(strrchr(name, '/') != NULL ? strrchr(name, '/') + 1 : name);
+}
+
+/* A record repeats its batch's header and CRC: no search changes both alike. */
+static void records_of_batches(struct buf *index, const struct buf *log, uint64_t first_index)
+{
+    struct record_batch b;
+    struct entry e;
+    uint32_t at = 0;
+    for (uint64_t i = first_index; index_position(first_index, i + 1) <= index->size_bytes; i++) {
+        if (record_batch_view(slice_of(log->bytes + at, log->size_bytes - at), &b) != STATUS_OK ||
+            entry_of_batch(&b, i, &e) != STATUS_OK)
+            return;
+        struct index_record record = index_record_of(&e, at);
+        index_record_encode(GROUP, i, &record, index->bytes + index_position(first_index, i));
+        at += e.length_bytes;
+    }
+}
+
+static struct buf *file_new(unsigned flags, unsigned kind, struct slice bytes)
+{
     const char *name = names[kind];
-    const char *digits = strrchr(name, '/') != NULL ? strrchr(name, '/') + 1 : name;
-    snprintf(path, sizeof path, FOLDER "/%s", name);
     struct buf *file = buf_copy(NULL, bytes);
     if ((flags & SEAL_META) && (kind == META || kind == ADOPT) && bytes.n >= HEAD_BYTES) {
         uint32_t magic = kind == META ? 0x464c4d54 : 0x464c4144;
@@ -115,24 +140,38 @@ static void put_file(struct run *run, unsigned flags, unsigned kind, struct slic
         file = sealed;
     }
     if ((flags & SEAL_RECORDS) && ends_with(name, ".index"))
-        seal_records(file->bytes, file->size_bytes, (uint64_t)atoll(digits));
+        seal_records(file->bytes, file->size_bytes, first_index_of(name));
     if ((flags & SEAL_HEADS) && ends_with(name, ".index")) seal_head(file->bytes, file->size_bytes);
     if ((flags & SEAL_BATCHES) && ends_with(name, ".log")) seal_batches(file);
-    sim_disk_put(run->s.disk, path, file->bytes, file->size_bytes);
-    buf_unref(file);
+    return file;
 }
 
-static void put_files(struct run *run, struct slice input)
+static void put_file(struct run *run, unsigned flags, unsigned kind, struct buf *files[KINDS])
 {
-    unsigned flags = input.n > 0 ? input.at[0] : 0;
+    char path[200];
+    snprintf(path, sizeof path, FOLDER "/%s", names[kind]);
+    if ((flags & RECORDS_OF_BATCHES) && ends_with(path, ".index") && files[kind - 1] != NULL)
+        records_of_batches(files[kind], files[kind - 1], first_index_of(path));
+    sim_disk_put(run->s.disk, path, files[kind]->bytes, files[kind]->size_bytes);
+}
+
+static void put_files(struct run *run, unsigned flags, struct slice input)
+{
+    struct buf *files[KINDS] = { NULL };
     for (size_t at = 1; at + 3 <= input.n;) {
         unsigned kind = input.at[at];
         size_t n = input.at[at + 1] + 256u * input.at[at + 2];
         at += 3;
         if (n > input.n - at) n = input.n - at;
-        if (kind < KINDS) put_file(run, flags, kind, slice_of(input.at + at, n));
+        if (kind < KINDS) {
+            buf_unref(files[kind]);
+            files[kind] = file_new(flags, kind, slice_of(input.at + at, n));
+        }
         at += n;
     }
+    for (unsigned kind = 0; kind < KINDS; kind++)
+        if (files[kind] != NULL) put_file(run, flags, kind, files);
+    for (unsigned kind = 0; kind < KINDS; kind++) buf_unref(files[kind]);
 }
 
 /* ---- a life ---- */
@@ -244,6 +283,95 @@ static void append_call(void *arg)
     buf_unref(batch);
 }
 
+static void on_found(struct rlog_find *op, enum status result)
+{
+    assert(result == STATUS_OK || result == STATUS_NOT_FOUND || result == STATUS_FAULTY);
+    if (result == STATUS_OK && op->timestamp_ms != INT64_MAX)
+        assert(op->entry.timestamp_max_ms >= op->timestamp_ms);
+}
+
+/* The largest time of all, then the first entry that has it. */
+static void find_call(void *arg)
+{
+    struct run *run = arg;
+    struct rlog_facts facts;
+    rlog_facts(run->log, &facts);
+    int64_t ms = run->find.timestamp_ms == INT64_MAX ? run->find.entry.timestamp_max_ms : INT64_MAX;
+    run->find = (struct rlog_find){ .timestamp_ms = ms > 0 ? ms : 0,
+                                    .from_offset = facts.offset_base,
+                                    .to_index = facts.last_index,
+                                    .cb = on_found };
+    rlog_find_start(run->log, &run->find);
+}
+
+/* Two thirds of what may go: that is in the segment before the last. */
+static void cut_call(void *arg)
+{
+    struct run *run = arg;
+    struct rlog_facts facts;
+    rlog_facts(run->log, &facts);
+    uint64_t n = facts.last_index - facts.checkpoint.index;
+    if (n > 0) rlog_cut(run->log, facts.checkpoint.index + 1 + n / 3);
+}
+
+static void roll_call(void *arg)
+{
+    struct run *run = arg;
+    rlog_roll(run->log);
+    append_call(run);
+}
+
+static void on_checkpoint(struct rlog_checkpoint_op *op, enum status result)
+{
+    assert(result == STATUS_OK || result == STATUS_INVALID); /* the old meta has lied */
+}
+
+/* At the end. The second one drops all that it can. */
+static void checkpoint_call(void *arg)
+{
+    struct run *run = arg;
+    struct rlog_facts facts;
+    const struct rlog_configuration *all;
+    size_t n = rlog_configurations(run->log, &all);
+    rlog_facts(run->log, &facts);
+    run->checkpoint = (struct rlog_checkpoint_op){
+        .to = { .index = facts.last_index,
+                .term = facts.last_term,
+                .offset = facts.offset_end,
+                .log_start_offset = facts.offset_base,
+                .configuration_index = n > 0 ? all[n - 1].index : 0 },
+        .drop_below_index = run->checkpoint.to.index,
+        .cb = on_checkpoint,
+    };
+    rlog_checkpoint_start(run->log, &run->checkpoint);
+}
+
+static bool may_replace(struct rlog_compaction *c)
+{
+    return true;
+}
+
+static void on_replaced(struct rlog_compaction *c)
+{
+}
+
+static void on_compacted(struct rlog_compaction *c, enum status result)
+{
+    CONTAINER_OF(c, struct run, compaction)->is_done = true;
+}
+
+static void compact_call(void *arg)
+{
+    struct run *run = arg;
+    run->is_done = false;
+    run->compaction = (struct rlog_compaction){ .below_index = run->checkpoint.to.index,
+                                                .keys_max = 4,
+                                                .may_replace = may_replace,
+                                                .on_replaced = on_replaced,
+                                                .cb = on_compacted };
+    rlog_compact_start(run->log, &run->compaction);
+}
+
 static void on_close(struct rlog_close *op)
 {
     struct run *run = CONTAINER_OF(op, struct run, close);
@@ -273,18 +401,45 @@ static void step(struct run *run, void (*call)(void *arg))
     }
 }
 
-/* A log that opened lives on, and opens again. */
-static void live(struct run *run)
+static void read_all(struct run *run)
 {
     step(run, read_call);
     check_read(run);
     step(run, read_oldest_call);
     check_read(run);
-    step(run, append_call);
+    step(run, find_call);
+    step(run, find_call);
+}
+
+static void reopen(struct run *run)
+{
     step(run, close_call);
     assert(run->log == NULL);
     step(run, open_call);
+    if (run->status != STATUS_OK) fprintf(stderr, "%s\n", run->open.err.text);
     assert(run->status == STATUS_OK);
+}
+
+static void compact_and_drop(struct run *run)
+{
+    step(run, roll_call);
+    step(run, checkpoint_call);
+    step(run, compact_call);
+    sim_run_for(run->s.sim, 1000); /* it rests between its steps */
+    assert(run->is_done);
+    reopen(run);
+    read_all(run);
+    step(run, checkpoint_call);
+}
+
+/* A log that opened lives on, and opens again. */
+static void live(struct run *run, unsigned flags)
+{
+    read_all(run);
+    if (flags & CUTS) step(run, cut_call);
+    step(run, append_call);
+    if (flags & COMPACTS) compact_and_drop(run);
+    reopen(run);
     step(run, close_call);
 }
 
@@ -292,11 +447,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct run *run = calloc(1, sizeof *run);
     run->s = sim_single_new(1, NULL, NULL);
-    put_files(run, slice_of(data, size));
+    unsigned flags = size > 0 ? data[0] : 0;
+    put_files(run, flags, slice_of(data, size));
     sim_disk_put(run->s.disk, "data/here", "", 0);
     step(run, start_call);
     if (run->status == STATUS_OK)
-        live(run);
+        live(run, flags);
     else
         assert(run->status == STATUS_FAULTY || run->status == STATUS_NOT_FOUND);
     step(run, end_call);
