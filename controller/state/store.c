@@ -324,6 +324,30 @@ static enum status begin_wal(struct store *s, struct err *err)
     return (rc & 0xff) == SQLITE_FULL ? STATUS_DISK_FULL : STATUS_CORRUPT;
 }
 
+/* What the file says without its WAL; 0: nothing, as in the middle of a checkpoint. */
+static uint64_t applied_in_file(struct store *s)
+{
+    char uri[3 * STORE_PATH_SIZE + 32] = "file:";
+    size_t n = strlen(uri);
+    for (const char *c = s->path; *c != '\0'; c++)
+        n += (size_t)snprintf(uri + n, sizeof uri - n, "%%%02x", (unsigned char)*c);
+    snprintf(uri + n, sizeof uri - n, "?immutable=1");
+    sqlite3 *db = NULL;
+    int rc = sqlite3_open_v2(uri, &db, SQLITE_OPEN_READONLY | SQLITE_OPEN_URI, vfs_name(s->vfs));
+    int64_t index = rc == SQLITE_OK ? store_number(db, "SELECT applied_index FROM meta", 0) : 0;
+    ASSERT(sqlite3_close(db) == SQLITE_OK);
+    return (uint64_t)index;
+}
+
+/* A WAL stays for a while after its checkpoint. If it rots then, SQLite lays the frames before the rot over
+ * newer pages: tables of two ages, each of them whole. */
+static enum status check_age(struct store *s, struct err *err)
+{
+    if (applied_in_file(s) <= s->facts.applied_index) return STATUS_OK;
+    err_set(err, "%s-wal: damaged: it ends before what the database has of it", s->path);
+    return STATUS_CORRUPT;
+}
+
 enum status store_reopen(struct store *s, struct err *err)
 {
     enum status status = store_connect(s->vfs, s->path, &s->db, err);
@@ -332,6 +356,9 @@ enum status store_reopen(struct store *s, struct err *err)
         status = make_tables(s, err);
     if (status == STATUS_OK) status = store_verify(s->db, err);
     if (status == STATUS_OK) read_facts(s);
+    if (status == STATUS_OK) status = check_age(s, err);
+    if (status == STATUS_CORRUPT) /* the next start is to find the same */
+        sqlite3_db_config(s->db, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL);
     return status;
 }
 
