@@ -215,7 +215,8 @@ static struct modern_member *find_static(struct modern_group *g, struct modern_h
     }
     if (slice_equal(m->id, h->q->member_id)) return m;
     /* A classic one does not say that it leaves: it is back with the new protocol. */
-    if (joins && (m->epoch == MODERN_LEFT_FOR_A_WHILE || m->is_classic)) {
+    bool has_left = m->epoch == MODERN_LEFT_FOR_A_WHILE || m->is_classic;
+    if (joins && has_left && modern_find(g, h->q->member_id) == NULL) {
         modern_rename(g, m, h->q->member_id);
         return m;
     }

@@ -325,6 +325,19 @@ static void a_static_member_finds_its_partitions_when_it_is_back(void **state)
     a->epoch = 0;
 }
 
+static void a_static_member_cannot_come_back_under_the_id_of_another(void **state)
+{
+    struct crowd *f = *state;
+    struct consumer *a = consumer(f, "a"), *b = consumer(f, "b"), *again = consumer(f, "b");
+    a->instance = again->instance = "one";
+    join(f, a);
+    join(f, b);
+    calm(f, 3);
+    assert_int_equal(crowd_ask(f, a, MODERN_LEFT_FOR_A_WHILE), KAFKA_NONE);
+    assert_int_equal(join(f, again), KAFKA_UNRELEASED_INSTANCE_ID);
+    a->epoch = 0;
+}
+
 static void a_static_member_that_does_not_come_back_is_out_after_its_session(void **state)
 {
     struct crowd *f = *state;
@@ -733,6 +746,7 @@ int main(void)
         TEST(who_has_what_another_has_in_the_ledger_comes_again),
         TEST(a_hard_pattern_is_looked_at_once_however_many_say_it),
         TEST(a_static_member_finds_its_partitions_when_it_is_back),
+        TEST(a_static_member_cannot_come_back_under_the_id_of_another),
         TEST(a_static_member_that_does_not_come_back_is_out_after_its_session),
         TEST(partitions_that_a_topic_gets_are_assigned_with_the_next_heartbeat),
         TEST(an_assignment_for_which_there_was_no_memory_is_told_the_next_time),
