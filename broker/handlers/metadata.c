@@ -22,10 +22,21 @@ struct metadata {
 
 /* ---- brokers ---- */
 
+/* A dead one stays for as long as in Kafka, whose sessions last that long: @platformatic/kafka looks for another
+ * coordinator when it cannot connect to its own, and never when that one is not listed. */
+enum { DEAD_LISTED_MS = 9000 };
+
+static bool is_listed(const struct metadata *m, const struct cluster_broker *b)
+{
+    struct process_id p = { b->node_id, PROCESS_BROKER };
+    return b->is_active &&
+           (!b->is_silent || mesh_was_up_within(m->broker->node.mesh, p, DEAD_LISTED_MS));
+}
+
 static void count_broker(void *arg, const struct cluster_broker *b)
 {
     struct metadata *m = arg;
-    if (!b->is_active || b->is_silent || cluster_listener(b, m->listener) == NULL) return;
+    if (!is_listed(m, b) || cluster_listener(b, m->listener) == NULL) return;
     m->has_self |= b->node_id == m->broker->config->node_id;
     m->filled++;
 }
@@ -34,7 +45,7 @@ static void fill_broker(void *arg, const struct cluster_broker *b)
 {
     struct metadata *m = arg;
     const struct cluster_listener *l = cluster_listener(b, m->listener);
-    if (!b->is_active || b->is_silent || l == NULL) return;
+    if (!is_listed(m, b) || l == NULL) return;
     struct metadata_broker *out = &m->a.brokers.at[m->filled++];
     out->node_id = b->node_id;
     out->host = slice_of_text(l->host);

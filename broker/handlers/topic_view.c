@@ -3,12 +3,14 @@
 #include "broker/handlers/target.h"
 
 /* A leader that died a moment ago is not named: a client that is told of nobody asks again soon, one
- * that is told of the dead goes on trying it. */
+ * that is told of the dead goes on trying it. P10: one that the controllers alone miss leads on. */
 static bool is_heard(const struct broker *b, int32_t node_id)
 {
     const struct cluster_broker *cb = cluster_broker(b->cluster, node_id);
-    return cb != NULL && cb->is_active && !cb->is_silent &&
-           !mesh_is_missed(b->node.mesh, (struct process_id){ node_id, PROCESS_BROKER });
+    struct process_id p = { node_id, PROCESS_BROKER };
+    if (cb == NULL || !cb->is_active) return false;
+    if (node_id == b->config->node_id) return true;
+    return cb->is_silent ? mesh_is_up(b->node.mesh, p) : !mesh_is_missed(b->node.mesh, p);
 }
 
 /* Our replica does not hear its leader, and perhaps it is electing another. The old one is named until then: it

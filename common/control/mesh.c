@@ -363,6 +363,13 @@ const char *mesh_refusal(const struct mesh *m, struct process_id process)
     return p != NULL && p->refusal.text[0] != '\0' ? p->refusal.text : NULL;
 }
 
+bool mesh_was_up_within(const struct mesh *m, struct process_id process, uint64_t ms)
+{
+    struct peer *p = find(m, process);
+    if (p == NULL || !p->was_up) return false;
+    return p->down_ms == 0 || env_now_ms(m->opts.env) - p->down_ms < ms;
+}
+
 bool mesh_is_missed(const struct mesh *m, struct process_id process)
 {
     struct peer *p = find(m, process);

@@ -45,6 +45,8 @@ void mesh_greet(struct mesh *m);
 /* NULL: not wanted. It may be down. */
 struct link *mesh_link(struct mesh *m, struct process_id p);
 bool mesh_is_up(const struct mesh *m, struct process_id p);
+/* It is up, or was less than so long ago. */
+bool mesh_was_up_within(const struct mesh *m, struct process_id p, uint64_t ms);
 /* Why whoever answers there was not taken for it, or did not take us; NULL: nobody answered, or it is up. */
 const char *mesh_refusal(const struct mesh *m, struct process_id p);
 /* It is proven dead, or its link has just ended and nobody knows yet whether it lives. */

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "broker/broker.h"
+#include "broker/handlers/topic_view.h"
 #include "controller/controller.h"
 #include "tests/sim/flotilla.h"
 #include "tests/sim/flotilla_crew.h"
@@ -507,6 +508,32 @@ static void new_replicas_go_where_there_is_room(void **state)
     flotilla_run(f, 7000);
     create(k, "orders", 3, 2);
     assert_int_equal(flotilla_hosted(f, 2), 0);
+    end(f, k);
+}
+
+/* ---- P10, for one broker ---- */
+
+static void a_leader_that_only_the_controllers_miss_is_still_named(void **state)
+{
+    struct flotilla *f = three_and_three(1);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
+    create(k, "orders", 1, 3);
+    int leader = flotilla_partition_leader(f, "orders", 0);
+    for (int i = 1; i <= 3; i++)
+        sim_cut(flotilla_process(f, BROKER(leader)), flotilla_process(f, CONTROLLER(i)),
+                SIM_BOTH_WAYS);
+    flotilla_run(f, 30000);
+    assert_int_equal(flotilla_partition_leader(f, "orders", 0), leader);
+    const struct broker *other = flotilla_broker(f, leader % 3 + 1);
+    const struct cluster_topic *t = cluster_topic_by_name(other->cluster, slice_of_text("orders"));
+    assert_true(cluster_broker(other->cluster, leader)->is_silent);
+    struct partition_view view;
+    struct arena a;
+    arena_init(&a, KIB(64));
+    assert_true(partition_view(other, t, cluster_partition(t, 0), &a, &view));
+    assert_int_equal(view.leader_id, leader);
+    assert_int_equal(view.isr.n, 3);
+    arena_close(&a);
     end(f, k);
 }
 
@@ -1083,6 +1110,7 @@ int main(void)
         cmocka_unit_test(followers_without_room_are_not_filled_up_by_a_leader_that_has_some),
         cmocka_unit_test(a_coordinator_with_room_commits_though_its_followers_have_none),
         cmocka_unit_test(new_replicas_go_where_there_is_room),
+        cmocka_unit_test(a_leader_that_only_the_controllers_miss_is_still_named),
         cmocka_unit_test(a_wiped_controller_waits_to_be_added_and_does_not_vote_before),
         cmocka_unit_test(each_of_five_controllers_can_be_replaced),
         cmocka_unit_test(who_was_away_hears_a_leader_that_joined_meanwhile),

@@ -103,6 +103,32 @@ static void a_broker_that_nobody_knows_yet_names_itself(void **state)
     world_free(x);
 }
 
+static bool is_listed(struct world *x, int32_t at, int32_t broker)
+{
+    struct asker k;
+    const struct metadata_response *a = asker_ask(&k, x, at);
+    bool is = false;
+    for (uint32_t i = 0; i < a->brokers.n; i++) is |= a->brokers.at[i].node_id == broker;
+    asker_close(&k);
+    return is;
+}
+
+static void a_dead_broker_is_listed_until_clients_have_tried_it(void **state)
+{
+    struct world *x = world_new(2);
+    struct cluster_image image = image_with_topic(x, 5);
+    image_set(x, &image);
+    broker_kill(&x->brokers[1], SIM_KILL);
+    image = image_with_topic(x, 6);
+    image.brokers.at[1].state = CLUSTER_IMAGE_BROKER_STATE_SILENT;
+    image_set(x, &image);
+    sim_run_for(x->sim, 7000);
+    assert_true(is_listed(x, 1, 2));
+    sim_run_for(x->sim, 2000);
+    assert_false(is_listed(x, 1, 2));
+    world_free(x);
+}
+
 /* librdkafka 2.16 asks for all topics with 7 bytes, of which 4 mean something: Kafka does not look at the rest.
  * So do list_topics() and consumers that subscribe to a pattern. */
 static void what_stands_behind_a_request_is_left_aside(void **state)
@@ -199,6 +225,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_broker_that_nobody_knows_yet_names_itself),
+        cmocka_unit_test(a_dead_broker_is_listed_until_clients_have_tried_it),
         cmocka_unit_test(what_stands_behind_a_request_is_left_aside),
         cmocka_unit_test(a_leader_that_has_just_died_is_not_named),
         cmocka_unit_test(a_partition_whose_follower_is_away_is_under_replicated_at_once),
