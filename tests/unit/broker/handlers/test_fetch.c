@@ -186,6 +186,7 @@ static void put_on_disk(struct scene *s)
     flotilla_stop(s->f, BROKER(1));
     flotilla_start(s->f, BROKER(1));
     flotilla_settle(s->f, 20000);
+    flotilla_run(s->f, 100); /* ready is not elected */
     sim_options(s->k->sim)->job_us[ENV_JOB_READ] = (struct sim_range){ 200000, 200000 };
 }
 
