@@ -188,6 +188,21 @@ static void free_barrier(struct guard *g, struct raft_update *u)
     barrier->batch = NULL;
 }
 
+static void note_leader(struct guard *g, const struct raft_message *m)
+{
+    uint64_t term = raft_current_term(g->raft);
+    if ((m->type == RAFT_APPEND_ENTRIES && m->append_entries.term == term) ||
+        (m->type == RAFT_INSTALL_SNAPSHOT && m->install_snapshot.term == term))
+        g->led_term = term;
+}
+
+uint64_t guard_followed(const struct guard *g, const char **address)
+{
+    raft_id leader = 0;
+    if (g->led_term == raft_current_term(g->raft)) raft_leader(g->raft, &leader, address);
+    return leader;
+}
+
 static enum guard_verdict step(struct guard *g, struct raft_event *event, uint64_t now_ms,
                                struct raft_update *u)
 {
@@ -197,6 +212,7 @@ static enum guard_verdict step(struct guard *g, struct raft_event *event, uint64
     if (g->rv != 0) return GUARD_FAILED;
     ASSERT((u->flags & UPDATE_SNAPSHOT) == 0); /* SNAPSHOT_HELD */
     if (u->flags & UPDATE_MESSAGES) note_snapshots_sent(g, u);
+    if (event->type == RAFT_RECEIVE) note_leader(g, event->receive.message);
     free_barrier(g, u);
     return GUARD_STEPPED;
 }

@@ -114,6 +114,7 @@ struct guard {
     struct trace *trace;
     const char *name;
     uint64_t time_ms;
+    uint64_t led_term; /* of the last leader that was heard */
     struct raft_entry submitted;
     struct guard_anchor anchors[MEMBERS_MAX];
 };
@@ -212,6 +213,9 @@ enum guard_verdict guard_transfer(struct guard *g, uint64_t now_ms, uint64_t rep
 uint64_t guard_term_at(const struct guard *g, uint64_t index);
 uint64_t guard_last_index(const struct guard *g);
 bool guard_is_leader(const struct guard *g);
+/* Whom it follows in the current term; 0 = nobody. libraft, asked for a vote in a transfer, takes the new term and
+ * goes on naming the leader of the old one. */
+uint64_t guard_followed(const struct guard *g, const char **address);
 /* This replica is the only voter of the configuration in effect. */
 bool guard_is_sole_voter(const struct guard *g);
 uint64_t guard_match(const struct guard *g, uint64_t replica_id); /* leader only; 0 = unknown */

@@ -64,12 +64,6 @@ static void look_at_reads(struct replica *r)
     replica_step_aside(r);
 }
 
-/* P9. Where no majority has room the next leader would refuse as well. */
-static void look_at_room(struct replica *r)
-{
-    if (r->host->is_disk_low && replica_majority_has_room(r)) replica_step_aside(r);
-}
-
 static void on_watch(struct env_timer *t)
 {
     struct host *h = CONTAINER_OF(t, struct host, watch_timer);
@@ -80,7 +74,7 @@ static void on_watch(struct env_timer *t)
     LIST_FOR_EACH(it, &h->leaders)
     {
         look_at_reads(LIST_ENTRY(it, struct replica, leading));
-        look_at_room(LIST_ENTRY(it, struct replica, leading));
+        transfer_to_room(LIST_ENTRY(it, struct replica, leading));
     }
     if (age_ms > END_MS)
         env_fatal(h->env, "disk of %s: a sync has been running for %" PRIu64 " ms",

@@ -214,13 +214,18 @@ bool replica_may_answer(const struct replica *r)
     return holds_for_majority(r, replica_has_heard) || MUTATION(DEPOSED_LEADER_ANSWERS);
 }
 
-bool replica_majority_has_room(const struct replica *r)
+static bool is_not_known_as_low(const struct replica *r, uint64_t replica_id)
 {
-    return holds_for_majority(r, replica_hears_of_room);
+    return replica_hears_of_room(r, replica_id) || !replica_has_heard(r, replica_id);
+}
+
+bool replica_majority_may_have_room(const struct replica *r)
+{
+    return holds_for_majority(r, is_not_known_as_low);
 }
 
 /* A new leader serves before all have answered. */
-static bool may_have_room(const struct replica *r, uint64_t replica_id)
+static bool counts_as_room(const struct replica *r, uint64_t replica_id)
 {
     if (replica_has_heard(r, replica_id)) return replica_hears_of_room(r, replica_id);
     return env_now_ms(r->host->env) - r->leads_since_ms < r->host->options.election_timeout_ms;
@@ -228,7 +233,7 @@ static bool may_have_room(const struct replica *r, uint64_t replica_id)
 
 bool replica_needs_low_disks(const struct replica *r)
 {
-    return !holds_for_majority(r, may_have_room) && holds_for_majority(r, replica_has_heard);
+    return !holds_for_majority(r, counts_as_room) && holds_for_majority(r, replica_has_heard);
 }
 
 bool replica_keeps_up(const struct replica *r)
@@ -431,9 +436,8 @@ static void take_role(struct replica *r)
 {
     enum replica_role role = role_of(&r->raft);
     uint32_t term = (uint32_t)raft_current_term(&r->raft);
-    raft_id leader = 0;
     const char *address = NULL;
-    raft_leader(&r->raft, &leader, &address);
+    raft_id leader = guard_followed(&r->guard, &address);
     struct member at = { .node_id = leader != 0 && leader == r->leader ? r->leader_node : -1 };
     if (leader != 0 && leader != r->leader && !member_parse_address(address, &at)) at.node_id = -1;
     if (role == REPLICA_LEADER) { /* libraft names nobody while it transfers */

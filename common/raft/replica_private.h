@@ -185,9 +185,10 @@ uint64_t replica_votes_until(const struct replica *r);
 const struct configuration *replica_configuration(const struct replica *r);
 int32_t replica_node_of(const struct replica *r, uint64_t replica_id); /* -1 = unknown */
 bool replica_is_leader(const struct replica *r);
-/* Of a leader: that member is heard, and its disk is not low; a majority of the voters is so. */
+/* Of a leader: that member is heard, and its disk is not low. */
 bool replica_hears_of_room(const struct replica *r, uint64_t replica_id);
-bool replica_majority_has_room(const struct replica *r);
+/* Who is not heard counts: another leader may hear it. */
+bool replica_majority_may_have_room(const struct replica *r);
 /* Entry of a batch that is stamped; piece borrowed. */
 struct entry replica_stamp(struct replica *r, enum entry_type type, struct piece piece,
                            uint32_t count);
@@ -232,6 +233,8 @@ void changes_applied(struct replica *r);
 void changes_end(struct replica *r, enum status why);
 
 bool transfer_step(struct replica *r);
+/* P9: a leader whose disk is low steps aside, if a voter with room has caught up and might take writes. */
+void transfer_to_room(struct replica *r);
 /* Nothing may be proposed: somebody who is there is about to lead. */
 bool transfer_holds(const struct replica *r);
 void transfer_end(struct replica *r, enum status why);

@@ -160,3 +160,11 @@ void replica_step_aside(struct replica *r)
         leave_to(r, &(struct replica_transfer){
                         .to = to, .timeout_ms = r->host->options.election_timeout_ms });
 }
+
+void transfer_to_room(struct replica *r)
+{
+    if (!r->host->is_disk_low || !replica_is_leader(r) || !replica_majority_may_have_room(r))
+        return;
+    uint64_t to = best_target(r);
+    if (to != 0 && replica_hears_of_room(r, to)) replica_step_aside(r);
+}

@@ -331,6 +331,21 @@ static void a_vote_asked_for_somebody_else_is_dropped(void **state)
     engine_close(&e);
 }
 
+static void who_votes_in_a_transfer_follows_nobody_in_the_new_term_yet(void **state)
+{
+    struct engine e;
+    const char *address;
+    given_follower(&e, "1v 2v 3v", 1, "");
+    struct raft_message m = ask_vote(3, 2, 9, 1);
+    assert_int_equal(receive(&e, append(&e, 2, 1, 1, 1, "")), GUARD_STEPPED);
+    assert_int_equal(guard_followed(&e.guard, &address), 2);
+    m.request_vote.disrupt_leader = true;
+    assert_int_equal(receive(&e, m), GUARD_STEPPED);
+    assert_int_equal(raft_current_term(&e.raft), 2);
+    assert_int_equal(guard_followed(&e.guard, &address), 0);
+    engine_close(&e);
+}
+
 static void a_candidate_with_an_impossible_log_is_dropped(void **state)
 {
     struct engine e;
@@ -1109,6 +1124,7 @@ int main(void)
         cmocka_unit_test(a_term_beyond_31_bits_is_dropped_also_when_we_are_near_it),
         cmocka_unit_test(an_unknown_message_type_is_dropped),
         cmocka_unit_test(a_vote_asked_for_somebody_else_is_dropped),
+        cmocka_unit_test(who_votes_in_a_transfer_follows_nobody_in_the_new_term_yet),
         cmocka_unit_test(a_candidate_with_an_impossible_log_is_dropped),
         cmocka_unit_test(a_vote_that_nobody_waits_for_changes_nothing),
         cmocka_unit_test(a_pre_vote_granted_beyond_the_next_term_does_not_bump_ours),
