@@ -9,8 +9,8 @@ static void look_at_places(struct planning *g)
         const struct wanted_broker *w = &g->w->brokers[i];
         const struct seen_broker *b = seen_broker_find(g->s, w->place.node_id);
         g->places[i] = w->place;
-        g->places[i].usable =
-            w->place.usable && !w->held && b != NULL && b->connected && !b->is_disk_low;
+        g->places[i].usable = w->place.usable && !w->held && b != NULL && b->connected;
+        g->places[i].is_disk_low = b != NULL && b->is_disk_low;
     }
     g->places_n = n;
 }
@@ -30,6 +30,8 @@ void plan_raise(struct planning *g, const struct wanted_partition *p)
     if (replication <= (int)x.placement.n) return;
     placement_extend(g->places, g->places_n, replication, &x.placement);
     if (x.placement.n < (size_t)replication) return; /* some of its own brokers are away */
+    for (size_t i = p->n; i < x.placement.n; i++)    /* P9: it might take no writes then */
+        if (seen_broker_find(g->s, x.placement.brokers[i])->is_disk_low) return;
     x.broker = x.placement.brokers[0];
     planning_take(g, &x);
 }

@@ -511,6 +511,27 @@ static void new_replicas_go_where_there_is_room(void **state)
     end(f, k);
 }
 
+static void a_lone_broker_without_room_is_relieved_by_two_that_have_some(void **state)
+{
+    struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 1, .brokers = 3 });
+    flotilla_start(f, CONTROLLER(1));
+    flotilla_start(f, BROKER(1));
+    flotilla_settle(f, 20000);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
+    create(k, "orders", 1, -1);
+    leave_little_room(f, 1);
+    leave_little_room(f, 3);
+    flotilla_run(f, 7000);
+    flotilla_start_all(f);
+    flotilla_run(f, 7000);
+    assert_int_equal(flotilla_hosted(f, 3), 0);
+    sim_disk_set_others(flotilla_disk(f, BROKER(3)), 0);
+    struct kafka_writer *w = kafka_writer_new(k, "w", "orders", 0, brisk);
+    WANT(f, kafka_writer_run(w, 20, 15000));
+    read_and_check(f, k, "orders", w, NULL);
+    end(f, k);
+}
+
 /* ---- P10, for one broker ---- */
 
 static void a_leader_that_only_the_controllers_miss_is_still_named(void **state)
@@ -1110,6 +1131,7 @@ int main(void)
         cmocka_unit_test(followers_without_room_are_not_filled_up_by_a_leader_that_has_some),
         cmocka_unit_test(a_coordinator_with_room_commits_though_its_followers_have_none),
         cmocka_unit_test(new_replicas_go_where_there_is_room),
+        cmocka_unit_test(a_lone_broker_without_room_is_relieved_by_two_that_have_some),
         cmocka_unit_test(a_leader_that_only_the_controllers_miss_is_still_named),
         cmocka_unit_test(a_wiped_controller_waits_to_be_added_and_does_not_vote_before),
         cmocka_unit_test(each_of_five_controllers_can_be_replaced),
