@@ -11,6 +11,7 @@
 
 #include <uthash.h>
 
+#include "common/base/limits.h"
 #include "common/base/uuid.h"
 #include "common/config/topic.h"
 #include "common/env/env.h"
@@ -53,6 +54,13 @@ struct cluster_replica {
     bool is_voter, is_leaving, is_lost;
 };
 
+/* What followers say, for who cannot hear the leader itself. */
+struct cluster_hearsay {
+    uint32_t term;
+    int32_t leader, witnesses[LIMIT_REPLICATION]; /* brokers */
+    uint32_t witnesses_n;
+};
+
 struct cluster_partition {
     int32_t partition;
     uint64_t raft_group;
@@ -62,6 +70,7 @@ struct cluster_partition {
     uint32_t leader_term;             /* leader epoch; 0 = never heard of one */
     struct cluster_replica *replicas; /* in order of preference */
     size_t replicas_n;
+    struct cluster_hearsay hearsay;
     /* private */
     bool is_announced; /* the leader's own word, not the controllers' */
     struct cluster_topic *topic;
@@ -92,6 +101,9 @@ enum status cluster_apply(struct cluster *c, const struct cluster_image *image, 
 /* A broker leads since `term`. True: news. -1: nobody (its leader stepped down), which ends that
  * term for good: no leader of the same term is believed after it. */
 bool cluster_announce(struct cluster *c, uint64_t raft_group, uint32_t term, int32_t broker);
+/* The broker `witness` follows `leader` in that term; -1: no longer. The highest term is kept. */
+void cluster_witness(struct cluster *c, uint64_t raft_group, int32_t witness, uint32_t term,
+                     int32_t leader);
 
 /* What a topic gets that sets nothing itself. */
 const struct topic_config *cluster_topic_defaults(const struct cluster *c);

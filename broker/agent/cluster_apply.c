@@ -330,6 +330,7 @@ static void carry_leader(struct cluster *c, struct cluster_partition *p)
     struct early_leader *e;
     const struct cluster_partition *known = cluster_group_find(c, p->raft_group);
     HASH_FIND(hh, c->early, &p->raft_group, sizeof p->raft_group, e);
+    if (known != NULL) p->hearsay = known->hearsay;
     if (known != NULL && (known->leader_term > p->leader_term ||
                           (known->leader_term == p->leader_term && known->is_announced))) {
         p->leader_term = known->leader_term;

@@ -18,12 +18,17 @@
 
 enum { TOLD_AT_ONCE = 5000, TELL_TIMEOUT_MS = 5000, TELL_AGAIN_MS = 500 };
 
-/* A raft group that is, or was, led here. */
-struct led {
+struct led_key {
     uint64_t raft_group;
+    uint64_t role; /* enum replica_role, of the replica here */
+};
+
+/* A raft group that is, or was, led or followed here. */
+struct led {
+    struct led_key key;
     uint64_t replica_id;
     uint32_t term;
-    bool stepped_down;
+    int32_t leader; /* broker; -1: no longer */
     uint64_t number;
     struct list node; /* leaders.changes, rising */
     UT_hash_handle hh;
@@ -45,7 +50,6 @@ struct leaders {
     struct led *led;
     struct list changes;
     uint64_t number;
-    size_t leading;
     struct hearer *brokers;
     struct env_deferred turn;
     bool is_closing;
@@ -89,23 +93,21 @@ void leaders_free(struct leaders *l)
 
 /* ---- 1: what changed ---- */
 
-static struct led *led_find(const struct leaders *l, uint64_t raft_group)
+static struct led *led_find(const struct leaders *l, struct led_key key)
 {
     struct led *x;
-    HASH_FIND(hh, l->led, &raft_group, sizeof raft_group, x);
+    HASH_FIND(hh, l->led, &key, sizeof key, x);
     return x;
 }
 
-static struct led *led_of(struct leaders *l, uint64_t raft_group)
+static struct led *led_new(struct leaders *l, struct led_key key)
 {
-    struct led *x = led_find(l, raft_group);
-    if (x != NULL) return x;
-    x = calloc(1, sizeof *x);
+    struct led *x = calloc(1, sizeof *x);
     ASSERT(x != NULL);
-    x->raft_group = raft_group;
-    x->stepped_down = true;
+    x->key = key;
+    x->leader = -1;
     list_init(&x->node);
-    HASH_ADD(hh, l->led, raft_group, sizeof x->raft_group, x);
+    HASH_ADD(hh, l->led, key, sizeof x->key, x);
     return x;
 }
 
@@ -114,41 +116,37 @@ static void changed(struct leaders *l, struct led *x)
     x->number = ++l->number;
     list_remove(&x->node);
     list_push_back(&l->changes, &x->node);
-    if (cluster_announce(l->opts.cluster, x->raft_group, x->term,
-                         x->stepped_down ? -1 : l->opts.self))
+    if (x->key.role == REPLICA_LEADER &&
+        cluster_announce(l->opts.cluster, x->key.raft_group, x->term, x->leader))
         l->opts.on_news(l->opts.owner);
     if (!l->is_closing) env_defer(l->env, &l->turn, on_turn);
 }
 
-static void serves(struct leaders *l, const struct rlog_id *id, uint32_t term)
+/* `leader` is -1 if the replica has not that role. Another one of its raft group here may have it. */
+static void note(struct leaders *l, const struct rlog_id *id, enum replica_role role, uint32_t term,
+                 int32_t leader)
 {
-    struct led *x = led_of(l, id->raft_group);
-    if (!x->stepped_down && x->term == term && x->replica_id == id->replica_id) return;
-    l->leading += x->stepped_down;
+    struct led_key key = { id->raft_group, role };
+    struct led *x = led_find(l, key);
+    bool had_it = x != NULL && x->leader >= 0 && x->replica_id == id->replica_id;
+    if (leader < 0 ? !had_it : had_it && x->term == term) return;
+    if (x == NULL) x = led_new(l, key);
+    if (leader >= 0) x->term = term;
     x->replica_id = id->replica_id;
-    x->term = term;
-    x->stepped_down = false;
-    changed(l, x);
-}
-
-static void serves_not(struct leaders *l, const struct rlog_id *id)
-{
-    struct led *x = led_find(l, id->raft_group);
-    if (x == NULL || x->stepped_down || x->replica_id != id->replica_id) return;
-    x->stepped_down = true;
-    l->leading--;
+    x->leader = leader;
     changed(l, x);
 }
 
 void leaders_on_change(struct leaders *l, const struct partition *p)
 {
-    struct replica_facts rf = { .role = REPLICA_FOLLOWER };
+    struct replica_facts rf = { .role = REPLICA_FOLLOWER, .leader_node = -1 };
+    const struct rlog_id *id = &partition_spec(p)->id;
     struct replica *r = partition_replica(p);
     if (r != NULL) replica_facts(r, &rf);
-    if (rf.role == REPLICA_LEADER && rf.serving)
-        serves(l, &partition_spec(p)->id, rf.term);
-    else
-        serves_not(l, &partition_spec(p)->id);
+    bool serves = rf.role == REPLICA_LEADER && rf.serving;
+    bool follows = rf.leader != 0 && rf.leader_node != l->opts.self;
+    note(l, id, REPLICA_LEADER, rf.term, serves ? l->opts.self : -1);
+    note(l, id, REPLICA_FOLLOWER, rf.term, follows ? rf.leader_node : -1);
 }
 
 /* ---- 2: telling ---- */
@@ -203,9 +201,9 @@ static void tell(struct hearer *b, struct link *k)
     for (; at != &l->changes && q.leaders.n < TOLD_AT_ONCE; at = at->next) {
         const struct led *x = LIST_ENTRY(at, struct led, node);
         q.leaders.at[q.leaders.n++] = (struct announce_leaders_leader){
-            .raft_group = x->raft_group,
+            .raft_group = x->key.raft_group,
             .term = x->term,
-            .broker_id = x->stepped_down ? -1 : l->opts.self,
+            .broker_id = x->leader,
             .replica_id = x->replica_id,
         };
         b->telling = x->number;
@@ -227,7 +225,7 @@ static void forget_stepped_down(struct leaders *l)
     {
         struct led *x = LIST_ENTRY(at, struct led, node);
         if (x->number > told_all) return;
-        if (!x->stepped_down) continue;
+        if (x->leader >= 0) continue;
         list_remove(at);
         HASH_DEL(l->led, x);
         free(x);
@@ -292,12 +290,13 @@ static void answer(struct request *take_r)
     request_answer(take_r, &w);
 }
 
-/* A broker speaks for itself alone: that it leads, or that it no longer does. */
+/* A broker speaks for itself alone: that it leads, or that it no longer does. The rest is hearsay. */
 static bool hear(struct leaders *l, int32_t from, const struct announce_leaders_leader *x)
 {
     if (x->raft_group == 0 || x->term == 0 || x->term > INT32_MAX) return false;
     if (x->broker_id == from)
         return cluster_announce(l->opts.cluster, x->raft_group, x->term, from);
+    cluster_witness(l->opts.cluster, x->raft_group, from, x->term, x->broker_id);
     const struct cluster_partition *p = cluster_raft_group(l->opts.cluster, x->raft_group, NULL);
     bool was_it = p != NULL && p->leader_broker == from && p->leader_term == x->term;
     return x->broker_id == -1 && was_it &&

@@ -1,6 +1,7 @@
 /* leaders -- leaders are told broker to broker: as soon as a replica here serves as its raft group's
  * leader, or no longer does, every broker that has a link hears it, and on each new link the whole of
  * what is led here. So clients of any broker find a new leader while no controller answers.
+ * Whom a replica follows is told alike, for brokers that hear this one and not the leader.
  *
  * order   every change has a number; a broker is told all changes above the newest that it has
  *         acknowledged on this link, in order, one request at a time
@@ -28,10 +29,10 @@ struct leaders *leaders_new(const struct leaders_opts *opts);
 void leaders_close(struct leaders *l, void (*on_closed)(void *arg), void *arg);
 void leaders_free(struct leaders *l);
 
-/* A replica here began to serve, stepped down, or is gone (its partition has no replica then). */
+/* A replica here began to serve or to follow, stepped down, or is gone (its partition has no replica then). */
 void leaders_on_change(struct leaders *l, const struct partition *p);
 void leaders_on_peer_up(struct leaders *l, struct process_id p);
-/* 1009: what another broker says of itself. */
+/* 1009: what another broker says of its replicas. */
 void leaders_handle(struct leaders *l, struct request *take_r);
 
 #endif

@@ -22,15 +22,24 @@ struct metadata {
 
 /* ---- brokers ---- */
 
-/* A dead one stays for as long as in Kafka, whose sessions last that long: @platformatic/kafka looks for another
- * coordinator when it cannot connect to its own, and never when that one is not listed. */
 enum { DEAD_LISTED_MS = 9000 };
 
+static bool is_named_as_leader(const struct metadata *m, int32_t node_id)
+{
+    for (uint32_t i = 0; i < m->a.topics.n; i++)
+        for (uint32_t j = 0; j < m->a.topics.at[i].partitions.n; j++)
+            if (m->a.topics.at[i].partitions.at[j].leader_id == node_id) return true;
+    return false;
+}
+
+/* A dead one stays for as long as in Kafka, whose sessions last that long: @platformatic/kafka looks for another
+ * coordinator when it cannot connect to its own, and never when that one is not listed. */
 static bool is_listed(const struct metadata *m, const struct cluster_broker *b)
 {
     struct process_id p = { b->node_id, PROCESS_BROKER };
     return b->is_active &&
-           (!b->is_silent || mesh_was_up_within(m->broker->node.mesh, p, DEAD_LISTED_MS));
+           (!b->is_silent || mesh_was_up_within(m->broker->node.mesh, p, DEAD_LISTED_MS) ||
+            is_named_as_leader(m, b->node_id));
 }
 
 static void count_broker(void *arg, const struct cluster_broker *b)
@@ -197,7 +206,7 @@ void handle_metadata(struct request *take_r)
     if (m.q.include_cluster_authorized_operations)
         m.a.cluster_authorized_operations = RIGHTS_OF_CLUSTER;
     bool wants_all = m.q.topics.is_null || (request_version(take_r) == 0 && m.q.topics.n == 0);
-    if (!fill_brokers(&m) || !(wants_all ? fill_all_topics(&m) : fill_asked_topics(&m))) {
+    if (!(wants_all ? fill_all_topics(&m) : fill_asked_topics(&m)) || !fill_brokers(&m)) {
         request_hang_up(take_r, "a Metadata answer over its memory budget");
         return;
     }

@@ -51,6 +51,20 @@ static int32_t presumed_leader(const struct broker *b, const struct cluster_part
     return n > voters / 2 ? unseen[env_now_ms(b->env) / 1000 % n] : -1;
 }
 
+/* A broker that we hear follows one that we cannot reach. Clients may well reach it. */
+static bool is_believed(const struct broker *b, const struct cluster_hearsay *word, int32_t epoch)
+{
+    struct process_id leader = { word->leader, PROCESS_BROKER };
+    const struct mesh *m = b->node.mesh;
+    if ((int64_t)word->term < epoch || word->leader == b->config->node_id || mesh_is_up(m, leader))
+        return false;
+    const struct cluster_broker *cb = cluster_broker(b->cluster, word->leader);
+    if (cb == NULL || !cb->is_active || mesh_is_missed(m, leader)) return false;
+    for (uint32_t i = 0; i < word->witnesses_n; i++)
+        if (mesh_is_up(m, (struct process_id){ word->witnesses[i], PROCESS_BROKER })) return true;
+    return false;
+}
+
 /* ---- replicas ---- */
 
 static bool keeps_up(const struct replica_facts *leading, uint64_t replica_id)
@@ -90,7 +104,11 @@ static void view_leader(const struct broker *b, const struct cluster_partition *
 {
     target_leader(t, -1, &out->leader_id, &out->leader_epoch);
     if (out->leader_epoch < 0) out->leader_epoch = (int32_t)p->leader_term;
-    if (out->leader_id < 0) {
+    if (is_believed(b, &p->hearsay, out->leader_epoch)) {
+        out->leader_id = p->hearsay.leader;
+        out->leader_epoch = (int32_t)p->hearsay.term;
+        out->is_presumed = true;
+    } else if (out->leader_id < 0) {
         out->leader_id = presumed_leader(b, p);
         out->is_presumed = out->leader_id >= 0;
     } else if (!is_heard(b, out->leader_id)) {

@@ -9,7 +9,7 @@
 struct partition_view {
     enum kafka_error error;          /* LEADER_NOT_AVAILABLE while nobody leads */
     int32_t leader_id, leader_epoch; /* -1: none known */
-    bool is_presumed;                /* the leader: nobody said so */
+    bool is_presumed;                /* the leader: it did not say so itself */
     bool is_missed;                  /* the leader, by its follower here: another may be elected */
     struct int32_array replicas;     /* that stay, by preference; then voters that leave */
     struct int32_array isr; /* voters on brokers that are heard; at the leader here: that keep up */

@@ -161,6 +161,24 @@ static void a_held_broker_is_not_active(void **state)
     assert_false(cluster_broker(f->c, 2)->is_active);
 }
 
+static void hearsay_lasts_while_somebody_says_it(void **state)
+{
+    struct fixture *f = *state;
+    begin(f);
+    const struct cluster_partition *p = group(f, 1001);
+    cluster_witness(f->c, p->raft_group, 2, 7, 1);
+    cluster_witness(f->c, p->raft_group, 3, 7, 1);
+    cluster_witness(f->c, p->raft_group, 3, 7, -1);
+    cluster_witness(f->c, p->raft_group, 4, 6, 3);
+    assert_int_equal(p->hearsay.leader, 1);
+    assert_int_equal(p->hearsay.witnesses_n, 1);
+    assert_int_equal(p->hearsay.witnesses[0], 2);
+    for (int32_t witness = 10; witness < 20; witness++)
+        cluster_witness(f->c, p->raft_group, witness, 8, 3);
+    assert_int_equal(p->hearsay.witnesses[0], 10);
+    assert_int_equal(p->hearsay.witnesses_n, LIMIT_REPLICATION);
+}
+
 static void an_older_image_is_refused_and_changes_nothing(void **state)
 {
     struct fixture *f = *state;
@@ -546,6 +564,7 @@ int main(void)
         TEST(changes_alter_what_they_name_and_leave_the_rest),
         TEST(brokers_are_replaced_only_when_the_image_has_all_of_them),
         TEST(a_held_broker_is_not_active),
+        TEST(hearsay_lasts_while_somebody_says_it),
         TEST(an_older_image_is_refused_and_changes_nothing),
         TEST(an_image_of_another_cluster_is_refused),
         TEST(changes_to_nothing_are_refused),
