@@ -148,6 +148,20 @@ bool cluster_announce(struct cluster *c, uint64_t raft_group, uint32_t term, int
     return news;
 }
 
+void cluster_witness(struct cluster *c, uint64_t raft_group, int32_t witness, uint32_t term,
+                     int32_t leader)
+{
+    struct cluster_partition *p = cluster_group_find(c, raft_group);
+    if (p == NULL || term < p->hearsay.term) return;
+    struct cluster_hearsay *h = &p->hearsay;
+    if (term > h->term) *h = (struct cluster_hearsay){ .term = term };
+    for (uint32_t i = 0; i < h->witnesses_n; i++)
+        if (h->witnesses[i] == witness) h->witnesses[i] = h->witnesses[--h->witnesses_n];
+    if (leader < 0 || h->witnesses_n == LIMIT_REPLICATION) return;
+    h->leader = leader;
+    h->witnesses[h->witnesses_n++] = witness;
+}
+
 /* ---- facts and look-ups ---- */
 
 const struct topic_config *cluster_topic_defaults(const struct cluster *c)
@@ -260,18 +274,4 @@ size_t cluster_controllers(const struct cluster *c, const struct cluster_control
 {
     *out = c->controllers;
     return c->controllers_n;
-}
-
-void cluster_witness(struct cluster *c, uint64_t raft_group, int32_t witness, uint32_t term,
-                     int32_t leader)
-{
-    struct cluster_partition *p = cluster_group_find(c, raft_group);
-    if (p == NULL || term < p->hearsay.term) return;
-    struct cluster_hearsay *h = &p->hearsay;
-    if (term > h->term) *h = (struct cluster_hearsay){ .term = term };
-    for (uint32_t i = 0; i < h->witnesses_n; i++)
-        if (h->witnesses[i] == witness) h->witnesses[i] = h->witnesses[--h->witnesses_n];
-    if (leader < 0 || h->witnesses_n == LIMIT_REPLICATION) return;
-    h->leader = leader;
-    h->witnesses[h->witnesses_n++] = witness;
 }

@@ -1,7 +1,7 @@
 /* Faults that are never healed. A storm asks for progress when all is whole again, and so cannot see what only
  * the heal put right. Here one broker, the outcast, and any of the controllers fail for good, longer than every
  * timeout; the other brokers reach each other, and may restart. Through each of them a new client must then be
- * served (P10). The idea is TigerBeetle's "liveness mode". */
+ * served (P10); clients reach every broker. The idea is TigerBeetle's "liveness mode". */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
