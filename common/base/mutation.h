@@ -1,6 +1,9 @@
 /* mutation -- single mistakes, of the kind that people make, in the one build that is wrong on purpose.
  * tests/mutants/run shows that some test sees each of them. In every other build MUTATION(NAME) is a
- * constant false, and the compiler leaves nothing of it. */
+ * constant false, and the compiler leaves nothing of it.
+ *
+ * It stands last in its condition, so that it is asked only where the mistake would change something: storms
+ * that never ask are not run again with it. */
 #ifndef FLOTILLA_BASE_MUTATION_H
 #define FLOTILLA_BASE_MUTATION_H
 
@@ -45,7 +48,7 @@
     X(29, CHANGE_WITHOUT_OWN_COMMIT,                                                               \
       "a leader changes the members before it has committed an entry of its own term")             \
     X(30, CHANGE_NOT_SPLIT, "a change of members is handed over in the middle of an append")       \
-    X(31, COMMIT_NOT_CLAMPED, "a follower commits beyond what the append proves")                  \
+    X(31, COMMIT_NOT_CLAMPED, "libraft is told of a commit beyond what the append proves")         \
     X(32, PROMOTED_TOO_EARLY, "a stand-by gets a vote before it has caught up")                    \
     X(33, COPY_BY_INDEX, "a copied log is joined to the own one by index, whatever the terms")     \
     X(34, OLD_VOTE_MISSED, "a replica whose vote is lost starts under its old id")                 \

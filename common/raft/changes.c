@@ -45,7 +45,8 @@ static enum status change_check(const struct replica *r, struct replica_change *
                                 struct configuration *to)
 {
     if (!replica_is_leader(r)) return STATUS_NOT_LEADER;
-    if (!r->serving || !list_is_empty(&r->transfers) || r->closing != NULL ||
+    if (!r->serving && !MUTATION(CHANGE_WITHOUT_OWN_COMMIT)) return STATUS_BUSY;
+    if (!list_is_empty(&r->transfers) || r->closing != NULL ||
         r->raft.configuration_uncommitted_index != 0)
         return STATUS_BUSY;
     enum status s = configuration_step(replica_configuration(r), c->kind, &c->member, to, &c->err);

@@ -524,7 +524,8 @@ static bool commit_beyond(struct guard *g, struct raft_message *m)
 {
     struct raft_append_entries *a = &m->append_entries;
     raft_index proven = a->prev_log_index + a->n_entries;
-    if (a->leader_commit <= proven || MUTATION(COMMIT_NOT_CLAMPED)) return false;
+    if (a->leader_commit <= proven) return false;
+    if (proven < g->raft->commit_index && MUTATION(COMMIT_NOT_CLAMPED)) return false;
     a->leader_commit = proven;
     return true;
 }

@@ -397,7 +397,7 @@ static void take_commit(struct replica *r)
 {
     uint64_t commit = raft_commit_index(&r->raft), last = rlog_last_index(r->log);
     if (commit > last) commit = last;
-    if (commit > r->commit_index || MUTATION(COMMIT_FALLS)) r->commit_index = commit;
+    if (commit >= r->commit_index || MUTATION(COMMIT_FALLS)) r->commit_index = commit;
     r->guard.commit = r->commit_index;
 }
 

@@ -341,6 +341,7 @@ uint64_t group_commit_stamp(const struct group_commit *gc)
 
 bool group_commit_covers(const struct group_commit *gc, uint64_t stamp)
 {
-    return gc->syncfs_ok_round + MUTATION(EARLIER_SYNC_COUNTS) > stamp &&
-           gc->syncfs_failed_round <= stamp;
+    if (gc->syncfs_failed_round > stamp) return false;
+    return gc->syncfs_ok_round > stamp ||
+           (gc->syncfs_ok_round == stamp && MUTATION(EARLIER_SYNC_COUNTS));
 }

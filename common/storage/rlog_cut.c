@@ -197,12 +197,14 @@ static void cut_on_promised(struct hard_state_put *put)
 
 /* ---- 4 to 6 the disk ---- */
 
-/* Never longer: what stands before the cut may have found no room, and an index is believed as far as it goes. */
-static void cut_file(struct env *env, struct env_file *file, const char *path, uint64_t size_bytes)
+/* Never longer: what stands before the cut may have found no room, and an index is believed as far as it goes.
+ * False: it was short enough. */
+static bool cut_file(struct env *env, struct env_file *file, const char *path, uint64_t size_bytes)
 {
     uint64_t now_bytes;
-    if (env_file_size(file, &now_bytes) != STATUS_OK || now_bytes > size_bytes)
-        durable_truncate(env, file, path, size_bytes);
+    if (env_file_size(file, &now_bytes) == STATUS_OK && now_bytes <= size_bytes) return false;
+    durable_truncate(env, file, path, size_bytes);
+    return true;
 }
 
 static void cut_work(struct env_job *job)
@@ -221,8 +223,9 @@ static void cut_work(struct env_job *job)
                       (unsigned long long)run->segment_first, status_text(s));
     }
     segment_path(path, folder, run->segment_first, SEGMENT_INDEX);
-    cut_file(job->env, run->files.index, path, index_position(run->segment_first, run->index));
-    if (!MUTATION(CUT_NOT_SYNCED)) durable_sync(job->env, run->files.index, path);
+    bool was_cut =
+        cut_file(job->env, run->files.index, path, index_position(run->segment_first, run->index));
+    if (!(was_cut && MUTATION(CUT_NOT_SYNCED))) durable_sync(job->env, run->files.index, path);
     segment_path(path, folder, run->segment_first, SEGMENT_LOG);
     cut_file(job->env, run->files.log, path, run->position);
     durable_sync(job->env, run->files.log, path);

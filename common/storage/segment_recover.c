@@ -265,7 +265,7 @@ static enum status look_sealed(struct segment_recovery *sr, struct window *w, st
                 s = accept(sr, c, &record, err);
         }
     }
-    return MUTATION(SEAL_IS_A_PREFIX) && sr->end == 0 ? STATUS_OK : s;
+    return s != STATUS_OK && sr->end == 0 && MUTATION(SEAL_IS_A_PREFIX) ? STATUS_OK : s;
 }
 
 /* Behind the seal: the first misfit is the end. */

@@ -53,8 +53,8 @@ static bool walk_next(struct walk *w)
 static bool is_over(const struct sieve *s, const struct record_batch *batch)
 {
     bool has_horizon = (batch->attributes & BATCH_DELETE_HORIZON) != 0;
-    if (MUTATION(TOMBSTONE_GOES_AT_ONCE)) return true;
-    return !s->has_deleted && has_horizon && s->now_ms >= batch->base_timestamp_ms;
+    return (!s->has_deleted && has_horizon && s->now_ms >= batch->base_timestamp_ms) ||
+           MUTATION(TOMBSTONE_GOES_AT_ONCE);
 }
 
 static bool stays(const struct sieve *s, const struct record_batch *batch, const struct record *r)

@@ -94,7 +94,7 @@ static void create(struct planning *g, const struct wanted_partition *p,
 {
     if (r->refound_from != 0)
         refound(g, p, r);
-    else if ((!p->founded || MUTATION(FOUNDED_AGAIN)) && r->founder)
+    else if (r->founder && (!p->founded || MUTATION(FOUNDED_AGAIN)))
         start(g, p, r, false);
     else if (!p->founded)
         planning_blocked(g, "the raft group is not founded yet");
@@ -176,7 +176,7 @@ void plan_replica(struct planning *g, const struct wanted_partition *p,
     if (!planning_broker_takes(g, r->broker)) return;
     if (seen != NULL)
         keep_running(g, p, r, seen);
-    else if ((!r->created || MUTATION(LOST_REPLICA_STARTED)) && !was_made)
+    else if (!was_made && (!r->created || MUTATION(LOST_REPLICA_STARTED)))
         create(g, p, r);
     else if (!was_made)
         tell_lost(g, p, r);
