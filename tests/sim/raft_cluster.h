@@ -21,7 +21,8 @@ enum {
     CLUSTER_GROUP = 1001,
     CLUSTER_ELECTION_MS = 750,
     CLUSTER_TICK_MS = 100,
-    CLUSTER_KEYS = 61,
+    CLUSTER_HOT_KEYS = 61,
+    CLUSTER_KEYS = 251,
 };
 
 struct cluster;
@@ -31,6 +32,7 @@ struct cluster_opts {
     uint64_t segment_bytes; /* 0: large */
     size_t tail_bytes;      /* kept in memory; small: cold reads */
     bool has_state_files;   /* the machine writes a state file at checkpoints and exports */
+    bool has_cold_keys;     /* some are written so seldom that their last word gets compacted */
     bool hints;             /* a crash is proven to the others (redial refused) */
     bool may_die;           /* a process may end by itself (env_fatal): its test looks at it */
     /* Frames of one link overtake each other, arrive twice, or again seconds later, as no connection lets
@@ -146,7 +148,7 @@ enum status cluster_compact(struct cluster *c, uint64_t replica_id, uint64_t del
 /* The same without waiting for what comes of it. */
 void cluster_compact_begin(struct cluster *c, uint64_t replica_id, uint64_t delete_retention_ms);
 /* Who reads the replica's log by offset, from its first to its last, ends with the last value of every
- * key, and without those that were deleted. Nothing may have been dropped. */
+ * key; a tombstone is there until its time is over; below the clean offset no key stands twice. Nothing may have been dropped. */
 void cluster_check_values(struct cluster *c, uint64_t replica_id);
 /* What the owner of the node's host says of its disk. */
 void cluster_set_disk_low(struct cluster *c, int node, bool is_low);

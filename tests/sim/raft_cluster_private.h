@@ -75,6 +75,7 @@ struct cluster {
         uint64_t offset_end; /* 0: never written */
         bool is_deleted;
     } last[CLUSTER_KEYS];
+    uint64_t horizon_ms; /* before it no compaction may take a tombstone; 0: there was none */
     struct list all_compactions;
     struct list all_changes;
     struct list all_writes; /* proposals in flight, freed when answered */
@@ -101,7 +102,8 @@ static inline bool cluster_is_honest(const struct cluster *c)
 
 extern const struct state_machine cluster_machine,
     cluster_plain_machine; /* with state files, without */
-void cluster_values_learn(struct last_value last[CLUSTER_KEYS], const struct entry *e);
+/* Returns how many of its records have a key that was known. */
+size_t cluster_values_learn(struct last_value last[CLUSTER_KEYS], const struct entry *e);
 void cluster_acknowledged(struct cluster *c, struct replica *leader, uint64_t index, uint32_t term,
                           uint32_t crc);
 

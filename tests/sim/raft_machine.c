@@ -17,17 +17,21 @@ static uint64_t mix(uint64_t hash, const struct entry *e)
     return (z ^ (z >> 31)) | 1;
 }
 
-void cluster_values_learn(struct last_value last[CLUSTER_KEYS], const struct entry *e)
+size_t cluster_values_learn(struct last_value last[CLUSTER_KEYS], const struct entry *e)
 {
     struct record_batch b;
     struct record_iterator it;
     struct record r;
-    if (e->type != ENTRY_BATCH) return;
+    size_t replaced = 0;
+    if (e->type != ENTRY_BATCH) return 0;
     ASSERT(record_batch_view(e->piece.slice, &b) == STATUS_OK);
     record_iterator_init(&it, &b, b.records);
-    while (record_next(&it, &r))
+    while (record_next(&it, &r)) {
+        replaced += last[r.key.at[0]].offset_end != 0;
         last[r.key.at[0]] = (struct last_value){ (uint64_t)r.offset + 1, slice_is_null(r.value) };
+    }
     ASSERT(it.status == STATUS_OK);
+    return replaced;
 }
 
 static void oracle_applied(struct cluster *c, const struct machine *m, const struct entry *e)
@@ -48,6 +52,16 @@ static void oracle_leads(struct cluster *c, uint32_t term, uint64_t replica_id)
     ASSERT(term < TERMS_MAX);
     ASSERT(c->leader_of_term[term] == 0 || c->leader_of_term[term] == replica_id);
     c->leader_of_term[term] = replica_id;
+}
+
+/* I12: else two leaders, each with a change of its own, can have majorities that do not meet (Ongaro, "bug in
+ * single-server membership changes", raft-dev, 2015). */
+static void no_change_came_before_the_own_commit(const struct machine *m)
+{
+    struct replica *r = cluster_replica(m->c, m->replica_id);
+    struct replica_facts f = cluster_facts(m->c, m->replica_id);
+    ASSERT(r == NULL || rlog_term(replica_log(r), f.configuration_index) < m->term ||
+           f.configuration_index <= FOUNDING_INDEX);
 }
 
 static bool holds_durably(struct cluster *c, uint64_t replica_id, uint64_t index, uint32_t term)
@@ -149,6 +163,7 @@ static void machine_serving(void *arg, uint32_t term)
 {
     struct machine *m = arg;
     ASSERT(m->role == REPLICA_LEADER && m->term == term);
+    if (cluster_is_honest(m->c)) no_change_came_before_the_own_commit(m);
     m->serving = true;
     m->stopped = STATUS_OK;
 }

@@ -51,11 +51,15 @@ static struct buf *batch_of(struct cluster *c, size_t value_bytes)
     uint8_t *value = calloc(1, value_bytes + 8);
     uint64_t number = ++c->value_next;
     memcpy(value, &number, sizeof number);
-    uint8_t key = (uint8_t)(number * number % CLUSTER_KEYS);
+    bool is_cold = c->opts.has_cold_keys && number % 5 == 0;
+    bool is_tombstone = number % (is_cold ? 3 : 9) == 0;
+    uint8_t key =
+        (uint8_t)(is_cold ? CLUSTER_HOT_KEYS + sim_random(c->sim, CLUSTER_KEYS - CLUSTER_HOT_KEYS)
+                          : number * number % CLUSTER_HOT_KEYS);
     struct record record = { .timestamp_ms = 1700000000000,
                              .key = slice_of(&key, 1),
                              .value =
-                                 number % 9 == 0 ? SLICE_NULL : slice_of(value, value_bytes + 8) };
+                                 is_tombstone ? SLICE_NULL : slice_of(value, value_bytes + 8) };
     struct buf *b = record_batch_new(NULL, &record, 1, RECORD_BATCH_PLAIN);
     free(value);
     return b;
@@ -374,9 +378,12 @@ static struct compacting *compact_begin(struct cluster *c, uint64_t replica_id,
     list_push_back(&c->all_compactions, &g->node);
     g->replica = cluster_replica(c, replica_id);
     g->op.cb = on_compacted;
-    g->op.log.keys_max = 1 + sim_random(c->sim, 2 * CLUSTER_KEYS);
+    g->op.log.keys_max =
+        1 + sim_random(c->sim, 2 * (c->opts.has_cold_keys ? CLUSTER_KEYS : CLUSTER_HOT_KEYS));
     g->op.log.now_ms = (int64_t)sim_now_ms(c->sim);
     g->op.log.delete_retention_ms = (int64_t)delete_retention_ms;
+    uint64_t horizon_ms = sim_now_ms(c->sim) + delete_retention_ms;
+    if (c->horizon_ms == 0 || horizon_ms < c->horizon_ms) c->horizon_ms = horizon_ms;
     if (g->replica != NULL)
         sim_process_call(c->nodes[c->home[replica_id]].process, compact_here, g);
     if (g->op.log.below_index == 0) g->is_over = true;
@@ -446,12 +453,16 @@ void cluster_check_values(struct cluster *c, uint64_t replica_id)
         bool over = sim_run_until(c->sim, reading_is_over, &g, 10000);
         ASSERT(over);
         ASSERT(g.op.n > 0);
-        for (size_t i = 0; i < g.op.n; i++) cluster_values_learn(read, &g.op.entries[i]);
+        for (size_t i = 0; i < g.op.n; i++) {
+            size_t replaced = cluster_values_learn(read, &g.op.entries[i]);
+            ASSERT(replaced == 0 || entry_offset_end(&g.op.entries[i]) > f.clean_offset);
+        }
         next = entry_offset_end(&g.op.entries[g.op.n - 1]);
         rlog_read_close(&g.op);
     }
+    bool may_be_gone = c->horizon_ms != 0 && sim_now_ms(c->sim) >= c->horizon_ms;
     for (size_t key = 0; key < CLUSTER_KEYS; key++) {
-        bool is_gone = read[key].offset_end == 0 && c->last[key].is_deleted;
+        bool is_gone = may_be_gone && read[key].offset_end == 0 && c->last[key].is_deleted;
         ASSERT(is_gone || read[key].offset_end == c->last[key].offset_end);
     }
 }

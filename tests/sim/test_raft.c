@@ -14,7 +14,7 @@
 #include "common/base/rng.h"
 #include "tests/sim/raft_cluster.h"
 
-enum { RUN_MS = 40000, HEAL_MS = 60000, SEEDS = 12 };
+enum { RUN_MS = 40000, HEAL_MS = 60000, FOR_LONG_MS = 3600000, SEEDS = 12 };
 
 struct storm {
     struct cluster *c;
@@ -25,6 +25,7 @@ struct storm {
     unsigned crash, cut, heal, reset, hint, pause, transfer, change, checkpoint, slow, disk, full,
         stop, compact, depose;
     unsigned writes; /* proposals per 20 ms, at most */
+    bool keeps_tombstones;
     bool is_down[CLUSTER_NODES + 1];
     uint64_t up_at[CLUSTER_NODES + 1];
     size_t crashes, changes, transfers, stops, compactions, deposed;
@@ -133,10 +134,8 @@ static void disk_fills(struct storm *s)
 }
 
 /* The control plane: a stand-by more, promoted when it caught up, members beyond three removed. */
-static void change(struct storm *s)
+static void change_at(struct storm *s, uint64_t leader)
 {
-    uint64_t leader = cluster_leader(s->c);
-    if (leader == 0) return;
     struct replica_facts f = cluster_facts(s->c, leader);
     const struct member *m = &f.members[below(s, f.members_n)];
     s->changes++;
@@ -153,6 +152,22 @@ static void change(struct storm *s)
         sim_disk_set_others(cluster_disk(s->c, node), 0); /* without room no folder is made */
         cluster_start_newcomer(s->c, node, s->next_replica);
         cluster_change_begin(s->c, leader, CHANGE_ADD_STANDBY, node, s->next_replica++);
+    }
+}
+
+static void change(struct storm *s)
+{
+    uint64_t leader = cluster_leader(s->c);
+    if (leader != 0) change_at(s, leader);
+}
+
+/* A command that was meant for the last leader meets one that is only just elected. */
+static void change_early(struct storm *s)
+{
+    for (uint64_t id = 1; s->change > 0 && id < s->next_replica; id++) {
+        struct replica_facts f = cluster_facts(s->c, id);
+        if (f.role == REPLICA_LEADER && !f.serving && f.members_n > 3 && chance(s, 500))
+            change_at(s, id);
     }
 }
 
@@ -211,7 +226,7 @@ static void compact(struct storm *s)
     uint64_t id = 1 + below(s, s->next_replica - 1);
     if (cluster_replica(s->c, id) == NULL) return;
     s->compactions++;
-    cluster_compact_begin(s->c, id, below(s, 5000));
+    cluster_compact_begin(s->c, id, s->keeps_tombstones ? FOR_LONG_MS : below(s, 5000));
 }
 
 static void write_some(struct storm *s)
@@ -251,6 +266,7 @@ static void minute(struct storm *s)
     if (chance(s, s->hint)) cluster_hint(s->c, some_node(s));
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
         if (chance(s, kinds[i].chance)) kinds[i].happens(s);
+    change_early(s);
     write_some(s);
     read_some(s);
     cluster_check_answers(s->c);
@@ -282,6 +298,7 @@ static void draw(struct storm *s)
     s->stop = some(s, 8);
     s->compact = chance(s, 500) ? 0 : 1 + (unsigned)below(s, 60);
     s->depose = some(s, 8);
+    s->keeps_tombstones = chance(s, 300);
 }
 
 static void calm(struct storm *s)
@@ -313,6 +330,7 @@ static void run(void *arg, uint64_t seed)
                                      .segment_bytes = chance(&s, 500) ? KIB(16) : KIB(128),
                                      .tail_bytes = chance(&s, 500) ? KIB(4) : MIB(8),
                                      .has_state_files = chance(&s, 500),
+                                     .has_cold_keys = true,
                                      .hints = chance(&s, 500),
                                      .datagrams = chance(&s, 150),
                                      .link_ms = { 1, 1 + below(&s, 5) },
