@@ -176,7 +176,7 @@ void sim_name_set(struct sim *sim, const char *name, struct sim_process *host);
 /* Sees all bytes as they leave; NULL: nobody does. */
 struct sim_sent {
     const struct sim_process *from;
-    uint64_t stream; /* no other has this number */
+    uint64_t connection; /* the same both ways; no other has this number */
     struct env_ip to;
     uint16_t port;
     struct slice bytes;

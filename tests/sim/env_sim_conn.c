@@ -296,6 +296,7 @@ struct env_stream *sim_conn_new(struct sim_env *dialer, struct sim_target to, ui
     uint16_t from_port = (uint16_t)(32768 + c->sim->ports_taken++ % 28000);
     end_init(&c->ends[0], c, from, from_port);
     end_init(&c->ends[1], c, to, port);
+    c->number = ++c->sim->conns_made;
     list_init(&c->node);
     list_push_back(&c->sim->conns, &c->node);
     c->ends[0].state = END_OPEN;

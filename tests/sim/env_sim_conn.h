@@ -48,6 +48,7 @@ struct end {
 struct conn {
     struct list node; /* sim->conns */
     struct sim *sim;
+    uint64_t number;
     struct end ends[2]; /* 0 dialed */
     bool is_hole;
 };

@@ -64,7 +64,7 @@ struct sim {
     struct list conns, listeners, names, calls;
     uint16_t ports_taken; /* ephemeral ones so far */
     uint32_t hosts, processes_made;
-    uint64_t streams_made;
+    uint64_t conns_made;
     void (*on_sent)(void *arg, const struct sim_sent *x);
     void *on_sent_arg;
     struct sim_link links[SIM_HOSTS_MAX + 1][SIM_HOSTS_MAX + 1];

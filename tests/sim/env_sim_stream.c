@@ -39,7 +39,6 @@ struct sim_stream {
     struct sim_delivery attention;
     struct sim_target peer;
     uint16_t peer_port;
-    uint64_t number;
 };
 
 static void attend(struct sim_delivery *d);
@@ -108,7 +107,8 @@ static void tell_sent(const struct sim_stream *s, struct slice bytes)
 {
     const struct sim *sim = s->env->sim;
     if (sim->on_sent == NULL) return;
-    struct sim_sent x = { s->env->process, s->number, sim_ip_of(s->peer), s->peer_port, bytes };
+    struct sim_sent x = { s->env->process, s->end->conn->number, sim_ip_of(s->peer), s->peer_port,
+                          bytes };
     sim->on_sent(sim->on_sent_arg, &x);
 }
 
@@ -332,7 +332,6 @@ struct sim_stream *sim_stream_new(struct sim_env *e, struct end *end, struct sim
     s->base.ops = &stream_ops;
     s->env = e;
     s->end = end;
-    s->number = ++e->sim->streams_made;
     s->peer = peer;
     s->peer_port = peer_port;
     s->attention.deliver = attend;

@@ -10,7 +10,7 @@
 #include "controller/controller.h"
 #include "controller/refounder.h"
 
-enum { CONTROLLER_PORT = 9190, KAFKA_PORT = 9092, BROKER_PORT = 9093, CONFIG_TEXT = 2048 };
+enum { CONFIG_TEXT = 2048 };
 
 struct node_of_flotilla;
 

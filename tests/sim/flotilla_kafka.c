@@ -470,6 +470,11 @@ int16_t kafka_delete_topic(struct kafka *k, const char *topic, uint64_t timeout_
     return order_send(k, &o, timeout_ms, text);
 }
 
+struct sim_process *kafka_process(const struct kafka *k)
+{
+    return k->process;
+}
+
 uint64_t kafka_unanswered(const struct kafka *k)
 {
     return k->unanswered;

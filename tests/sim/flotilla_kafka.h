@@ -35,6 +35,7 @@ int16_t kafka_delete_topic(struct kafka *k, const char *topic, uint64_t timeout_
 /* Of these three, how often a broker was asked that never answered: whether and when it obeys nobody
  * can tell. */
 uint64_t kafka_unanswered(const struct kafka *k);
+struct sim_process *kafka_process(const struct kafka *k);
 /* A producer id from any broker, tried until max_ms; -1: none. */
 int64_t kafka_init_producer(struct kafka *k, uint64_t max_ms);
 /* Whether Metadata names the topic, asked of broker n alone. */

@@ -188,11 +188,17 @@ bool sysadmin_sees_all_settled(struct sysadmin *o, char why[512])
     return settled;
 }
 
-/* It stands still, or runs on with damage that nobody can mend. */
-static bool is_to_be_replaced(const struct cluster_status_replica *r)
+/* It stands still, runs on with damage that nobody can mend, or the status says that its folder is gone. */
+static bool is_to_be_replaced(const struct cluster_status_partition *p,
+                              const struct cluster_status_replica *r)
 {
-    return r->is_wanted &&
-           (slice_equal_text(r->state, "faulty") || slice_equal_text(r->state, "damaged"));
+    char gone[64];
+    snprintf(gone, sizeof gone, "does not have replica %llu any more",
+             (unsigned long long)r->replica_id);
+    bool is_gone = p->blocked_by.n > 0 &&
+                   memmem(p->blocked_by.at, p->blocked_by.n, gone, strlen(gone)) != NULL;
+    return r->is_wanted && (is_gone || slice_equal_text(r->state, "faulty") ||
+                            slice_equal_text(r->state, "damaged"));
 }
 
 static bool first_faulty(const struct cluster_status_response *s, char topic[64],
@@ -201,7 +207,7 @@ static bool first_faulty(const struct cluster_status_response *s, char topic[64]
     for (uint32_t i = 0; i < s->partitions.n; i++) {
         const struct cluster_status_partition *p = &s->partitions.at[i];
         for (uint32_t j = 0; j < p->replicas.n; j++) {
-            if (!is_to_be_replaced(&p->replicas.at[j])) continue;
+            if (!is_to_be_replaced(p, &p->replicas.at[j])) continue;
             slice_to_text(p->topic, topic, 64);
             *partition = p->partition;
             *broker = p->replicas.at[j].broker_id;

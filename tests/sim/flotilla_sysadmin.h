@@ -19,7 +19,7 @@ int sysadmin_command(struct sysadmin *o, const struct admin_command_request *q, 
 /* Nothing is left to be done: every partition is settled. Else `why` says of the first what is in the
  * way. False too if no controller answers. */
 bool sysadmin_sees_all_settled(struct sysadmin *o, char why[512]);
-/* Some replica whose log is damaged beyond what it can mend; its topic, partition and broker. */
+/* Some replica whose log is gone, or damaged beyond what it can mend; its topic, partition and broker. */
 bool sysadmin_sees_faulty(struct sysadmin *o, char topic[64], int32_t *partition, int32_t *broker);
 /* Waits for it. */
 bool sysadmin_settle(struct sysadmin *o, uint64_t max_ms);

@@ -19,7 +19,8 @@ enum { ORDER_MS = 20000, WARM_MS = 500 };
 /* The weather is first: when it is calm, nothing is broken any more. */
 static const struct storm_part *const parts[] = { &weather_part,   &people_part, &rot_part,
                                                   &strangers_part, &crew_part,   &keys_part,
-                                                  &ends_part,      &ghost_part,  &echo_part };
+                                                  &ends_part,      &ghost_part,  &echo_part,
+                                                  &commands_part };
 enum { PARTS = sizeof parts / sizeof *parts };
 
 const struct verbs *storm_verbs(size_t *n)
@@ -63,7 +64,20 @@ int storm_node(struct storm *s, int32_t argument)
     return flotilla_process(s->f, argument) != NULL ? argument : 0;
 }
 
+int storm_node_of(struct storm *s, const struct sim_process *p)
+{
+    for (int i = 1; i <= FLOTILLA_NODES; i++)
+        if (flotilla_process(s->f, i) == p) return i;
+    return 0;
+}
+
 /* ---- 1 begin ---- */
+
+static void on_sent(void *arg, const struct sim_sent *x)
+{
+    for (int i = 0; i < PARTS; i++)
+        if (parts[i]->hears != NULL) parts[i]->hears(arg, x);
+}
 
 /* "name=value", if it is to be set. */
 static const char *option(char out[48], const char *name, int32_t value, const char *unit)
@@ -135,6 +149,7 @@ static void begin(struct storm *s, const struct scenario *sc)
     s->sim = flotilla_sim(s->f);
     for (int i = 0; i < PARTS; i++)
         if (parts[i]->prepare != NULL) parts[i]->prepare(s);
+    sim_on_sent(s->sim, on_sent, s);
     flotilla_start_all(s->f);
     flotilla_settle(s->f, ORDER_MS);
     clients_begin(s);
@@ -322,6 +337,7 @@ void storm_run(const struct scenario *scenario)
     judge(&s);
     clear_away(&s);
     tally_tell(s.tally);
+    sim_on_sent(s.sim, NULL, NULL);
     sysadmin_free(s.admin);
     kafka_free(s.k);
     for (int i = PARTS; i-- > 0;)

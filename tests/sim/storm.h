@@ -24,6 +24,7 @@ struct crew;
 struct ends;
 struct ghost;
 struct echo;
+struct commands;
 
 enum { STORM_PARTITIONS = 3, STORM_WRITERS = 4, STORM_CALM_MS = 120000 };
 #define STORM_TOPIC "orders"
@@ -51,19 +52,22 @@ struct storm {
     struct ends *ends;
     struct ghost *ghost;
     struct echo *echo;
+    struct commands *commands;
 };
 
 struct storm_part {
     struct verbs verbs;
-    void (*prepare)(struct storm *s);    /* nothing runs yet */
-    void (*begin)(struct storm *s);      /* the cluster runs, nothing has gone wrong yet */
+    void (*prepare)(struct storm *s); /* nothing runs yet */
+    void (*hears)(struct storm *s,
+                  const struct sim_sent *x); /* all that anybody sends, from then on */
+    void (*begin)(struct storm *s);          /* the cluster runs, nothing has gone wrong yet */
     void (*calm)(struct storm *s);       /* the storm is over: ends what it began; runs the world */
     void (*judge)(struct storm *s);      /* everything is at rest */
     void (*clear_away)(struct storm *s); /* afterwards no folder of a topic is to be left */
     void (*end)(struct storm *s);
 };
 extern const struct storm_part weather_part, people_part, rot_part, strangers_part, crew_part,
-    keys_part, ends_part, ghost_part, echo_part;
+    keys_part, ends_part, ghost_part, echo_part, commands_part;
 
 /* What can happen in a storm. */
 const struct verbs *storm_verbs(size_t *n);
@@ -74,6 +78,8 @@ __attribute__((format(printf, 2, 3))) _Noreturn void storm_fail(struct storm *s,
                                                                 ...);
 /* Whom a line means; 0: there is no such process now. */
 int storm_node(struct storm *s, int32_t argument);
+/* 0: it is none of the cluster's. */
+int storm_node_of(struct storm *s, const struct sim_process *p);
 /* Has a replica made anew that cannot go on with what its disk has, if there is one, and the controllers
  * do not see to it themselves. */
 void storm_replace_faulty(struct storm *s);
@@ -94,6 +100,8 @@ void storm_loses_one(struct storm *s, int node);
 bool storm_may_have_lost_another(const struct storm *s, int n);
 /* Whether some log there is not what was written any more. */
 bool storm_has_rotten_logs(const struct storm *s, int node);
+/* Whether that replica's folder is gone by nobody's order. */
+bool storm_has_removed_folder(const struct storm *s, uint64_t replica_id);
 /* Broker n gets an empty folder, and is replaced some time later. */
 void storm_wipes_broker(struct storm *s, int n);
 /* The same of controllers. */

@@ -6,7 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/assert.h"
 #include "common/base/crc32c.h"
+#include "common/storage/durable.h"
+#include "common/storage/index.h"
 #include "proto/gen/disk.h"
 #include "proto/record_batch.h"
 
@@ -58,6 +61,46 @@ bool disks_promise(struct flotilla *f, int node, uint64_t raft_group, uint64_t r
         any = true;
     }
     return any && (out->term > 0 || !is_damaged);
+}
+
+bool disks_twins_are_close(struct flotilla *f, int node)
+{
+    size_t n;
+    const uint8_t *at = sim_disk_peek_durable(flotilla_disk(f, node), "data/hard-state", &n);
+    for (size_t block = 0; at != NULL && (block + 2) * BLOCK_BYTES <= n; block += 2) {
+        struct disk_hard_block a, b;
+        if (twin_is_whole(at + block * BLOCK_BYTES, &a) &&
+            twin_is_whole(at + (block + 1) * BLOCK_BYTES, &b) &&
+            (a.counter > b.counter + 1 || b.counter > a.counter + 1))
+            return false;
+    }
+    return true;
+}
+
+/* ---- what a broker has obeyed ---- */
+
+struct disk_fence disks_fence(struct flotilla *f, int node, uint64_t raft_group,
+                              uint64_t replica_id)
+{
+    enum { MAGIC = 0x464c4643, FORMAT = 1 };
+    struct disk_fence found = { .term = 0 };
+    struct slice body;
+    size_t n;
+    const uint8_t *at = sim_disk_peek_durable(flotilla_disk(f, node), "data/fence", &n);
+    if (at == NULL) return found;
+    ASSERT(durable_unseal(MAGIC, FORMAT, slice_of(at, n), &body) == STATUS_OK);
+    struct reader r = reader_of(body);
+    found.term = read_uint32(&r);
+    found.applied_index = read_uint64(&r);
+    for (uint32_t left = read_uint32(&r); left > 0; left--) {
+        bool is_of_it = read_uint64(&r) == raft_group;
+        found.has_tombstone |= read_uint64(&r) == replica_id && is_of_it;
+        read_uuid(&r);
+        read_int32(&r);
+        read_bool(&r);
+    }
+    ASSERT(reader_done(&r) == STATUS_OK);
+    return found;
 }
 
 /* ---- records ---- */
@@ -150,16 +193,57 @@ bool disks_have_batch(struct flotilla *f, int node, const char *folder, uint64_t
     return has_batch(at, n, n < END_BYTES ? 0 : n - END_BYTES, crc) || has_batch(at, n, 0, crc);
 }
 
-bool disks_have_file(struct flotilla *f, int node, const char *folder, uint64_t segment_first)
+/* Its first bytes, or all if it has fewer. */
+static bool is_synced(const struct sim_disk *d, const char *path, size_t bytes)
 {
-    char path[640];
     size_t n = 0, durable_n = 0;
-    log_path(path, folder, segment_first);
-    uint8_t *cached = sim_disk_read(flotilla_disk(f, node), path, &n);
-    const uint8_t *durable = sim_disk_peek_durable(flotilla_disk(f, node), path, &durable_n);
+    uint8_t *cached = sim_disk_read(d, path, &n);
+    const uint8_t *durable = sim_disk_peek_durable(d, path, &durable_n);
+    if (n > bytes) n = bytes;
     bool is_same = n == 0 || (durable_n >= n && memcmp(cached, durable, n) == 0);
     free(cached);
     return is_same;
+}
+
+bool disks_have_file(struct flotilla *f, int node, const char *folder, uint64_t segment_first)
+{
+    char path[640];
+    log_path(path, folder, segment_first);
+    return is_synced(flotilla_disk(f, node), path, SIZE_MAX);
+}
+
+/* ---- indexes ---- */
+
+static void index_path(char out[640], const char *folder, uint64_t segment_first)
+{
+    snprintf(out, 640, "%s/%020" PRIu64 ".index", folder, segment_first);
+}
+
+bool disks_have_records(struct flotilla *f, int node, const char *folder, uint64_t segment_first,
+                        uint64_t index)
+{
+    char path[640];
+    index_path(path, folder, segment_first);
+    return is_synced(flotilla_disk(f, node), path, index_position(segment_first, index + 1));
+}
+
+struct disk_segment disks_segment(struct flotilla *f, int node, const char *folder,
+                                  uint64_t raft_group, uint64_t segment_first)
+{
+    char path[640];
+    size_t log_n = 0, n = 0;
+    struct index_record last = { .position = 0 };
+    log_path(path, folder, segment_first);
+    sim_disk_peek_durable(flotilla_disk(f, node), path, &log_n);
+    index_path(path, folder, segment_first);
+    const uint8_t *at = sim_disk_peek_durable(flotilla_disk(f, node), path, &n);
+    if (at == NULL || n < INDEX_HEAD_BYTES + INDEX_RECORD_BYTES)
+        return (struct disk_segment){ log_n, 0 };
+    uint64_t index = segment_first + (n - INDEX_HEAD_BYTES) / INDEX_RECORD_BYTES - 1;
+    bool is_whole =
+        index_record_decode(raft_group, index, at + index_position(segment_first, index), &last);
+    return (struct disk_segment){ log_n,
+                                  is_whole ? (uint64_t)last.position + last.length_bytes : 0 };
 }
 
 /* ---- some file ---- */

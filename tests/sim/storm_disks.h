@@ -15,11 +15,33 @@ struct disk_promise {
  * zero. */
 bool disks_promise(struct flotilla *f, int node, uint64_t raft_group, uint64_t replica_id,
                    struct disk_promise *out);
+/* Whether the elder twin of each block of hard states is the one right before the newer: what is left when the next
+ * write is torn. */
+bool disks_twins_are_close(struct flotilla *f, int node);
+
+struct disk_fence {
+    uint32_t term;
+    uint64_t applied_index;
+    bool has_tombstone; /* of the replica that was asked for */
+};
+/* All zero: the broker has obeyed nobody. */
+struct disk_fence disks_fence(struct flotilla *f, int node, uint64_t raft_group,
+                              uint64_t replica_id);
+
 /* Whether the batch of an entry stands in a file of a log, whole. */
 bool disks_have_batch(struct flotilla *f, int node, const char *folder, uint64_t segment_first,
                       uint32_t crc);
 /* Whether nothing in that file waits to be synced. */
 bool disks_have_file(struct flotilla *f, int node, const char *folder, uint64_t segment_first);
+/* The same of the segment's index, up to and with the record of that entry. */
+bool disks_have_records(struct flotilla *f, int node, const char *folder, uint64_t segment_first,
+                        uint64_t index);
+struct disk_segment {
+    uint64_t log_bytes;
+    uint64_t sealed_bytes; /* of the log, as the last whole record of the index has it */
+};
+struct disk_segment disks_segment(struct flotilla *f, int node, const char *folder,
+                                  uint64_t raft_group, uint64_t segment_first);
 /* Whether a record with this value stands near the end of some log file. */
 bool disks_have_value(struct flotilla *f, int node, const char *value);
 

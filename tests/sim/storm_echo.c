@@ -10,11 +10,10 @@
 #include "tests/sim/storm.h"
 
 enum { TAPES_MAX = 128, TAPE_BYTES = 64 << 10, DIAL_MS = 1000, LINGER_MS = 200 };
-enum { CONTROLLER_PORT = 9190, BROKER_PORT = 9093 };
 
 /* One connection, as far as it fits: it may end in the middle of a frame. */
 struct tape {
-    uint64_t stream;
+    uint64_t connection;
     int from;
     struct env_address to;
     struct buf *said;
@@ -29,41 +28,36 @@ struct tape {
 };
 
 struct echo {
+    bool is_wanted; /* by a line of this night */
     struct tape tapes[TAPES_MAX];
     size_t n;
 };
 
 /* ---- listening ---- */
 
-static int node_of(struct storm *s, const struct sim_process *p)
-{
-    for (int i = 1; i <= FLOTILLA_NODES; i++)
-        if (flotilla_process(s->f, i) == p) return i;
-    return 0;
-}
-
-/* NULL: nobody listens to that stream. */
+/* NULL: nobody listens to that connection. */
 static struct tape *tape_of(struct storm *s, const struct sim_sent *x)
 {
     struct echo *e = s->echo;
-    int from = node_of(s, x->from);
+    int from = storm_node_of(s, x->from);
     bool is_among_controllers = x->port == CONTROLLER_PORT && from < BROKER(1);
     if (from == 0 || (x->port != BROKER_PORT && !is_among_controllers)) return NULL;
     for (size_t i = 0; i < e->n; i++)
-        if (e->tapes[i].stream == x->stream) return &e->tapes[i];
+        if (e->tapes[i].connection == x->connection) return &e->tapes[i];
     if (e->n == TAPES_MAX) return NULL;
     struct tape *t = &e->tapes[e->n++];
-    *t = (struct tape){
-        .stream = x->stream, .from = from, .to.port = x->port, .said = buf_new(NULL, TAPE_BYTES)
-    };
+    *t = (struct tape){ .connection = x->connection,
+                        .from = from,
+                        .to.port = x->port,
+                        .said = buf_new(NULL, TAPE_BYTES) };
     const uint8_t *ip = x->to.bytes + 12;
     snprintf(t->to.host, sizeof t->to.host, "%u.%u.%u.%u", ip[0], ip[1], ip[2], ip[3]);
     return t;
 }
 
-static void on_sent(void *arg, const struct sim_sent *x)
+static void hears(struct storm *s, const struct sim_sent *x)
 {
-    struct tape *t = tape_of(arg, x);
+    struct tape *t = s->echo->is_wanted ? tape_of(s, x) : NULL;
     if (t == NULL) return;
     size_t n = x->bytes.n < TAPE_BYTES - t->n ? x->bytes.n : TAPE_BYTES - t->n;
     memcpy(t->said->bytes + t->n, x->bytes.at, n);
@@ -122,12 +116,11 @@ static void prepare(struct storm *s)
     s->echo = calloc(1, sizeof *s->echo);
     ASSERT(s->echo != NULL);
     for (size_t i = 0; i < s->scenario->n; i++)
-        if (s->scenario->deeds[i].verb->happens == replay) sim_on_sent(s->sim, on_sent, s);
+        s->echo->is_wanted |= s->scenario->deeds[i].verb->happens == replay;
 }
 
 static void end(struct storm *s)
 {
-    sim_on_sent(s->sim, NULL, NULL);
     for (struct tape *t = s->echo->tapes; t < s->echo->tapes + s->echo->n; t++) {
         if (t->proxy != NULL && sim_process_is_alive(t->proxy))
             sim_process_crash(t->proxy, SIM_KILL);
@@ -141,5 +134,6 @@ static const struct verb verbs[] = { { "replay", 6, { { ARGUMENT_NODE, 0, 0 } },
 const struct storm_part echo_part = {
     .verbs = { "echo", verbs, sizeof verbs / sizeof *verbs },
     .prepare = prepare,
+    .hears = hears,
     .end = end,
 };

@@ -277,7 +277,7 @@ static void replace_controller(struct storm *s)
     struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_CONTROLLER_ADD);
     q.node_id = q.replaces = *lost;
     q.host = slice_of_text(flotilla_name(CONTROLLER(*lost), name));
-    q.port = 9190;
+    q.port = CONTROLLER_PORT;
     command(s, &q);
 }
 

@@ -17,6 +17,7 @@
 #include "common/raft/replica_private.h"
 #include "controller/controller.h"
 #include "tests/sim/storm_disks.h"
+#include "tests/sim/storm_durable.h"
 
 enum {
     LOOK_MS = 5,
@@ -58,10 +59,9 @@ struct known_replica {
     struct replica_life {
         uint64_t raft_group, replica_id, incarnation;
     } key;
-    uint64_t high_watermark, log_start_offset, applied_index, last_index;
+    uint64_t high_watermark, log_start_offset, commit_index, applied_index, last_index;
+    uint64_t core_commit_index; /* libraft's, since it was started */
     uint32_t last_term, serving_term;
-    uint64_t durable_index;
-    bool has_begun;
     struct replica_facts facts; /* of the last look */
     UT_hash_handle hh;
 };
@@ -90,17 +90,18 @@ struct known_boot {
 /* One replica as it was when its program ran last. */
 struct seen_now {
     int node;
+    struct replica *replica;
     struct rlog *log;
     const char *folder;
     struct replica_facts facts;
     uint64_t high_watermark, log_start_offset; /* of a partition */
-    uint64_t vote_term, vote; /* as raft has them, on disk or not yet; 0: it has not begun */
     struct known_replica *known;
     bool is_news; /* something is not as it was at the look before */
 };
 
 /* Most processes rest at most times, and who has not run since the last look has not changed. */
 struct seen_process {
+    uint64_t incarnation, image_version; /* of a broker */
     struct seen_now at[SEEN_MAX];
     size_t n;
     uint64_t runs; /* of its program, when it was seen; 0: never, or it is not looked at now */
@@ -109,6 +110,7 @@ struct seen_process {
 
 struct promises {
     struct storm *s;
+    struct durable *durable;
     struct known_entry *entries;
     struct known_group *groups;
     struct known_replica *replicas;
@@ -120,6 +122,7 @@ struct promises {
     uint64_t acked, next_long_ms;
     int excused; /* the broker that lost something last */
     uint64_t written_at_loss[STORM_WRITERS], written_at_healing[STORM_WRITERS];
+    uint64_t repeats[STORM_WRITERS], written_at_repeat[STORM_WRITERS];
     uint64_t gone_replica, gone_looks; /* whose folder is missed, and since how many long looks */
 };
 
@@ -189,47 +192,6 @@ static void who_leads_was_elected_and_alone(struct promises *p, const struct see
                f->id.raft_group, f->term);
 }
 
-/* I11, P5: who begins again knows whom it voted for in its term. */
-static void who_has_voted_knows_it(struct promises *p, const struct seen_now *x,
-                                   struct known_replica *k)
-{
-    struct disk_promise d;
-    if (k->has_begun || x->vote_term == 0) return;
-    k->has_begun = true;
-    if (disks_promise(p->s->f, x->node, x->facts.id.raft_group, x->facts.id.replica_id, &d) &&
-        d.term == x->vote_term && d.vote != 0 && d.vote != x->vote)
-        BROKEN(p, "a vote is forgotten: raft group %" PRIu64 ", replica %" PRIu64 ", term %u",
-               x->facts.id.raft_group, x->facts.id.replica_id, d.term);
-}
-
-static uint64_t segment_with(const struct rlog *log, uint64_t index)
-{
-    size_t n;
-    uint64_t first = 0;
-    struct rlog_segment_facts *all = rlog_all_segments(log, &n);
-    for (size_t i = 0; i < n; i++)
-        if (!all[i].is_compacted && all[i].first_index <= index) first = all[i].first_index;
-    free(all);
-    return first;
-}
-
-/* I9, P1: what a replica calls durable is on its disk. Asked of the last entry, and of the last file when it
- * begins: it may have found there what stands in the cache alone. */
-static void what_is_called_durable_is(struct promises *p, const struct seen_now *x,
-                                      struct known_replica *k)
-{
-    struct entry e;
-    uint64_t index = x->facts.durable_index, first;
-    bool begins = k->durable_index == 0 && index == x->facts.last_index;
-    if (index == k->durable_index || (first = segment_with(x->log, index)) == 0) return;
-    k->durable_index = index;
-    if (storm_has_rotten_logs(p->s, x->node)) return; /* it was there */
-    if (begins ? !disks_have_file(p->s->f, x->node, x->folder, first)
-               : rlog_entry(x->log, index, &e) == STATUS_OK &&
-                     !disks_have_batch(p->s->f, x->node, x->folder, first, e.batch_crc))
-        BROKEN(p, "what is called durable is not on disk: %s, index %" PRIu64, x->folder, index);
-}
-
 /* I2, P2: what has the same index and term is the same, and so is what stands before it. */
 static void equal_entries_are_equal_everywhere(struct promises *p, const struct seen_now *x,
                                                const struct entry *e)
@@ -294,6 +256,28 @@ static void what_is_committed_never_changes(struct promises *p, const struct see
         if (i >= g->committed_end) g->committed_end = i + 1;
     }
     k->applied_index = x->facts.applied_index;
+}
+
+/* I4, P2 */
+static void the_commit_index_never_falls(struct promises *p, const struct seen_now *x,
+                                         struct known_replica *k)
+{
+    if (x->facts.commit_index < k->commit_index)
+        BROKEN(p, "a commit index falls: %s, %" PRIu64 " after %" PRIu64, x->folder,
+               x->facts.commit_index, k->commit_index);
+    k->commit_index = x->facts.commit_index;
+}
+
+/* Nor libraft's own, by which the guard allows changes and trims. It begins anew when it is started, which takes a while. */
+static void the_core_forgets_no_commit(struct promises *p, const struct seen_now *x,
+                                       struct known_replica *k)
+{
+    bool runs = x->facts.state == REPLICA_RUNNING && x->replica->raft_is_up;
+    uint64_t index = runs ? raft_commit_index(&x->replica->raft) : 0;
+    if (runs && index < k->core_commit_index)
+        BROKEN(p, "libraft's commit index falls: %s, %" PRIu64 " after %" PRIu64, x->folder, index,
+               k->core_commit_index);
+    k->core_commit_index = index;
 }
 
 /* I3, P3: a leader that serves has everything that was committed before its term. */
@@ -400,10 +384,11 @@ static void members_change_one_step_at_a_time(struct promises *p, const struct s
 static void judge_replica(struct promises *p, const struct seen_now *x)
 {
     the_high_watermark_never_falls(p, x, x->known);
+    the_core_forgets_no_commit(p, x, x->known);
     if (x->log == NULL) return;
+    durable_judge(p->durable, x->node, x->replica, &x->facts);
     if (!x->is_news) return;
-    who_has_voted_knows_it(p, x, x->known);
-    what_is_called_durable_is(p, x, x->known);
+    the_commit_index_never_falls(p, x, x->known);
     leaders_count_only_what_is_durable(p, x);
     who_leads_was_elected_and_alone(p, x);
     look_at_new_entries(p, x, x->known);
@@ -493,6 +478,18 @@ static void no_earlier_boot_is_let_in(struct promises *p, int node)
     }
 }
 
+/* P11: what a broker knows of the cluster, deletions among it, does not go back. */
+static void no_image_follows_a_newer_one(struct promises *p, int node, const struct broker *b)
+{
+    struct seen_process *s = &p->seen[node];
+    uint64_t incarnation = sim_process_incarnation(flotilla_process(p->s->f, node));
+    if (s->incarnation == incarnation && cluster_version(b->cluster) < s->image_version)
+        BROKEN(p, "an older image is taken: %" PRIu64 " after %" PRIu64,
+               cluster_version(b->cluster), s->image_version);
+    s->incarnation = incarnation;
+    s->image_version = cluster_version(b->cluster);
+}
+
 static bool has_folder(struct flotilla *f, const struct wanted_partition *w,
                        const struct wanted_replica *r)
 {
@@ -507,13 +504,14 @@ static bool has_folder(struct flotilla *f, const struct wanted_partition *w,
 }
 
 /* 0: each replica that was made and is to stay has its folder. */
-static uint64_t some_folder_gone(struct flotilla *f, const struct wanted *w, int excused)
+static uint64_t some_folder_gone(struct storm *s, const struct wanted *w, int excused)
 {
     for (size_t i = 0; i < w->partitions_n; i++)
         for (size_t j = 0; j < w->partitions[i].n; j++) {
             const struct wanted_replica *r = &w->partitions[i].replicas[j];
             if (r->created && r->fate == FATE_STAYS && !w->partitions[i].deleting &&
-                BROKER(r->broker) != excused && !has_folder(f, &w->partitions[i], r))
+                BROKER(r->broker) != excused && !storm_has_removed_folder(s, r->replica_id) &&
+                !has_folder(s->f, &w->partitions[i], r))
                 return r->replica_id;
         }
     return 0;
@@ -529,7 +527,7 @@ static void no_folder_goes_without_a_tombstone(struct promises *p)
         return;
     }
     struct controller *c = flotilla_controller(p->s->f, chief);
-    uint64_t gone = some_folder_gone(p->s->f, reconciler_wanted(c->reconciler),
+    uint64_t gone = some_folder_gone(p->s, reconciler_wanted(c->reconciler),
                                      storm_lost_one(p->s) ? p->excused : 0);
     p->gone_looks = gone != 0 && gone == p->gone_replica ? p->gone_looks + 1 : 0;
     p->gone_replica = gone;
@@ -546,10 +544,9 @@ static void see(struct promises *p, int node, struct replica *r, const struct pa
     ASSERT(s->n < SEEN_MAX);
     struct seen_now *x = &s->at[s->n++];
     x->node = node;
+    x->replica = r;
     x->log = replica_log(r);
     x->folder = replica_spec_of(r)->folder;
-    x->vote_term = r->raft_is_up ? raft_current_term(&r->raft) : 0;
-    x->vote = r->raft_is_up ? raft_voted_for(&r->raft) : 0;
     x->high_watermark = partition != NULL ? partition->high_watermark : 0;
     x->log_start_offset = partition != NULL ? partition->log_start_offset : 0;
     replica_facts(r, &x->facts);
@@ -579,7 +576,9 @@ static void see_process(struct promises *p, int node)
     s->n = 0;
     p->at_node = node;
     if (is_there && c != NULL) see(p, node, metadata_group_replica(c->metadata), NULL);
-    if (is_there && b != NULL) catalog_each(b->catalog, see_partition, p);
+    if (!is_there || b == NULL) return;
+    no_image_follows_a_newer_one(p, node, b);
+    catalog_each(b->catalog, see_partition, p);
 }
 
 static void look_at_replicas(struct promises *p)
@@ -593,6 +592,7 @@ static void look_long(struct promises *p)
 {
     struct flotilla *f = p->s->f;
     no_folder_goes_without_a_tombstone(p);
+    durable_judge_votes(p->durable);
     for (int i = 1; i <= flotilla_controllers(f); i++) {
         struct controller *c = flotilla_controller(f, i);
         if (c == NULL) continue;
@@ -641,6 +641,16 @@ void promises_excuse(struct promises *p, int node)
         p->written_at_loss[i] = kafka_writer_written(p->s->writers[i]);
 }
 
+/* A sample of them, and all that may have been sent twice: their answer takes another way. */
+static bool is_worth_a_look(struct promises *p, int writer, uint64_t value)
+{
+    const struct kafka_writer *w = p->s->writers[writer];
+    if (kafka_writer_repeats(w) != p->repeats[writer])
+        p->written_at_repeat[writer] = kafka_writer_written(w);
+    p->repeats[writer] = kafka_writer_repeats(w);
+    return p->acked++ % ONE_IN == 0 || value < p->written_at_repeat[writer];
+}
+
 /* I5, P1. What was sent before a folder was lost may have been there. */
 static void what_is_acknowledged_is_on_two_disks(void *arg, const struct kafka_writer *w,
                                                  uint64_t value)
@@ -649,7 +659,8 @@ static void what_is_acknowledged_is_on_two_disks(void *arg, const struct kafka_w
     char text[64];
     int disks = 0;
     int writer = writer_number(p->s, w);
-    if (writer < 0 || p->acked++ % ONE_IN != 0 || value < p->written_at_loss[writer]) return;
+    if (writer < 0 || !is_worth_a_look(p, writer, value) || value < p->written_at_loss[writer])
+        return;
     snprintf(text, sizeof text, "%s/%" PRIu64, kafka_writer_name(w), value);
     for (int i = 1; i <= flotilla_brokers(p->s->f) && disks < 2; i++)
         disks += disks_have_value(p->s->f, BROKER(i), text);
@@ -726,6 +737,7 @@ struct promises *promises_new(struct storm *s)
     struct promises *p = calloc(1, sizeof *p);
     ASSERT(p != NULL);
     p->s = s;
+    p->durable = durable_new(s);
     look(p);
     kafka_on_acked(s->k, what_is_acknowledged_is_on_two_disks, p);
     return p;
@@ -758,5 +770,6 @@ void promises_free(struct promises *p)
         HASH_DEL(p->states, s);
         free(s);
     }
+    durable_free(p->durable);
     free(p);
 }

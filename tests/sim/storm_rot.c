@@ -1,5 +1,5 @@
 /* One broker's disk does not keep what it was given: bits turn, blocks cannot be read or hold what was meant
- * for another place, the end of a file is gone, votes are illegible, or somebody puts an old copy in its
+ * for another place, the end of a file or a replica's folder is gone, votes are illegible, or somebody puts an old copy in its
  * place. It is the same broker all night, so two others have everything (P7), and it loses votes or ends
  * only when they do. What does not mend itself is replaced, by the controllers or by people.
  * Bits turn in one controller's log, too.
@@ -33,6 +33,7 @@ struct rot {
     struct greeting backed_up[2];
     bool has_hit[2]; /* indexes, logs */
     bool has_hit_controller;
+    uint64_t removed_replica; /* whose folder went last */
 };
 
 /* ---- some file ---- */
@@ -48,6 +49,24 @@ static size_t sealed_entries(const struct some_file *index, const struct sim_dis
     size_t n = 0;
     sim_disk_peek_durable(d, index->path, &n);
     return n < INDEX_HEAD_BYTES ? 0 : (n - INDEX_HEAD_BYTES) / INDEX_RECORD_BYTES;
+}
+
+/* A power loss may keep a later sector of an index and lose an earlier one. The next start fills the hole from the
+ * log: who damages that meanwhile has hit both. */
+static bool has_holes(struct storm *s, int node, const struct some_file *log)
+{
+    struct some_file index = *log;
+    struct index_head head;
+    struct index_record record;
+    size_t n;
+    strcpy(strrchr(index.path, '.'), ".index");
+    const uint8_t *at = sim_disk_peek_durable(flotilla_disk(s->f, node), index.path, &n);
+    if (index_head_decode(at, &head) != STATUS_OK) return true;
+    for (uint64_t i = head.first_index; index_position(head.first_index, i + 1) <= n; i++)
+        if (!index_record_decode(head.raft_group, i, at + index_position(head.first_index, i),
+                                 &record))
+            return true;
+    return false;
 }
 
 /* ---- what goes wrong ---- */
@@ -73,6 +92,7 @@ static bool some_sealed_of(struct storm *s, int node, bool is_log, struct some_f
 static bool some_sealed(struct storm *s, bool is_log, struct some_file *out, uint64_t *end)
 {
     if (!some_sealed_of(s, bad_broker(s), is_log, out, end)) return false;
+    if (is_log && !s->rot->has_hit[0] && has_holes(s, bad_broker(s), out)) return false;
     if (s->rot->has_hit[!is_log] && storm_lost_one(s)) return false;
     s->rot->has_hit[is_log] = true;
     return true;
@@ -107,7 +127,9 @@ static bool flip_at_controller(struct storm *s, const int32_t *a)
     struct some_file file;
     uint64_t end;
     int node = bad_controller(s);
-    if (flotilla_controllers(s->f) < 3 || !some_sealed_of(s, node, true, &file, &end)) return false;
+    if (flotilla_controllers(s->f) < 3 || !some_sealed_of(s, node, true, &file, &end) ||
+        has_holes(s, node, &file))
+        return false;
     sim_disk_flip(flotilla_disk(s->f, node), file.path, storm_dice(s, end),
                   (unsigned)storm_dice(s, 8));
     s->rot->has_hit_controller = true;
@@ -203,6 +225,21 @@ static bool index_gone(struct storm *s, struct sim_disk *d)
     return true;
 }
 
+static bool folder_gone(struct storm *s, struct sim_disk *d)
+{
+    struct some_file c;
+    if (!some_file(s, "data/partitions/*/partition.meta", &c)) return false;
+    *strrchr(c.path, '/') = '\0';
+    sim_disk_remove(d, c.path);
+    s->rot->removed_replica = strtoull(strrchr(c.path, '-') + 1, NULL, 10);
+    return true;
+}
+
+bool storm_has_removed_folder(const struct storm *s, uint64_t replica_id)
+{
+    return s->rot != NULL && s->rot->removed_replica == replica_id;
+}
+
 static bool lose_votes(struct storm *s, const int32_t *a)
 {
     (void)a;
@@ -219,6 +256,12 @@ static bool lose_index(struct storm *s, const int32_t *a)
 {
     (void)a;
     return while_away(s, index_gone);
+}
+
+static bool lose_folder(struct storm *s, const int32_t *a)
+{
+    (void)a;
+    return while_away(s, folder_gone);
 }
 
 /* ---- an old copy ---- */
@@ -324,6 +367,7 @@ static const struct verb verbs[] = {
     { "lose-votes", 2, { { ARGUMENT_NONE, 0, 0 } }, lose_votes, true },
     { "lose-end", 9, { { ARGUMENT_NONE, 0, 0 } }, lose_end, true },
     { "lose-index", 2, { { ARGUMENT_NONE, 0, 0 } }, lose_index, true },
+    { "lose-folder", 2, { { ARGUMENT_NONE, 0, 0 } }, lose_folder, true },
     { "old-copy", 9, { { ARGUMENT_MS, 200, 2000 }, { ARGUMENT_NUMBER, 0, 1 } }, old_copy, true },
 };
 

@@ -289,6 +289,24 @@ static bool flaky_link(struct storm *s, const int32_t *a)
     return undo_after(s, a[2], link_is_well, p.a, p.b);
 }
 
+static void client_is_reset(struct later *l)
+{
+    struct storm *s = l->w->s;
+    sim_reset_streams(kafka_process(s->k), flotilla_process(s->f, l->node));
+}
+
+/* Producers lose their connections while the leader waits for its followers, and repeat what it still has in hand. */
+static bool lose_answers(struct storm *s, const int32_t *a)
+{
+    enum { WRITING_MS = 20 };
+    int leader = storm_node(s, NODE_LEADER);
+    if (leader == 0) return false;
+    for (int i = 1; i <= flotilla_brokers(s->f); i++)
+        if (BROKER(i) != leader) cut_between(s, leader, BROKER(i), a[0]);
+    kafka_writer_rush(s->writers[0], WRITING_MS);
+    return undo_after(s, WRITING_MS, client_is_reset, leader, 0);
+}
+
 /* ---- a promotion that its voter does not hear of ---- */
 
 enum { RARELY_MS = 10, RECRUIT_CUT_MS = 1500 };
@@ -454,6 +472,7 @@ static const struct verb verbs[] = {
     { "bridge", 2, { NODE, MS(100, 6000) }, bridge, false },
     { "reset", 3, { NODE, NODE }, reset, false },
     { "lose-streams", 3, { NODE, NODE }, lose_streams, false },
+    { "lose-answers", 2, { MS(200, 1500) }, lose_answers, false },
     { "slow-link", 3, { NODE, NODE, MS(100, 6000) }, slow_link, false },
     { "flaky-link", 3, { NODE, NODE, MS(100, 6000) }, flaky_link, false },
     { "slow-disk", 3, { NODE, MS(100, 6000) }, slow_disk, false },
