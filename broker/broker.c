@@ -18,7 +18,6 @@
 #include "broker/handlers/fetch_session.h"
 #include "broker/handlers/handlers.h"
 #include "broker/partition/compactor.h"
-#include "broker/partition/scrub.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 #include "common/net/allow.h"
@@ -208,6 +207,7 @@ static enum status open_node(struct broker *b, struct err *err)
                          .segment_bytes = (uint64_t)c->segment_bytes,
                          .election_timeout_ms = (uint32_t)c->election_timeout_ms,
                          .tick_ms = TICK_MS,
+                         .scrub_every_ms = (uint64_t)c->scrub_every_ms,
                          .host = control->advertised.host,
                          .port = control->advertised.port,
                          .program = &b->program,
@@ -285,7 +285,6 @@ static enum status open_agent(struct broker *b, struct err *err)
         .is_tombstoned = is_tombstoned,
         .owner = b,
     });
-    b->scrub = scrub_new(b->env, b->catalog, (uint64_t)c->scrub_every_ms);
     b->compactor = compactor_new(b->env, b->catalog, (uint64_t)c->compaction_look_ms);
     b->auto_create = auto_create_new(b->env, b->config, b->forward_client);
     b->coordinator = coordinator_new(&(struct coordinator_opts){
@@ -378,7 +377,6 @@ void broker_stop(struct broker *b, void (*on_stopped)(void *arg), void *arg)
 {
     b->on_stopped = on_stopped;
     b->on_stopped_arg = arg;
-    scrub_stop(b->scrub);
     compactor_stop(b->compactor);
     agent_close(b->agent, on_agent_closed, b);
 }
@@ -437,7 +435,6 @@ void broker_free(struct broker *b)
     agent_free(b->agent);
     lag_free(b->lag);
     coordinator_free(b->coordinator);
-    scrub_free(b->scrub);
     compactor_free(b->compactor);
     catalog_free(b->catalog);
     cluster_free(b->cluster);

@@ -28,7 +28,6 @@ struct broker {
     struct account peers_account;
     struct cluster *cluster;
     struct catalog *catalog;
-    struct scrub *scrub;
     struct compactor *compactor;
     /* Of the controllers. Answers come in order, so what may wait has connections of its own: long
      * polls, and what clients ask for (a CreateTopics waits for what our own reports will say). */

@@ -6,7 +6,6 @@
 #include "broker/handlers/fetch_session.h"
 #include "broker/handlers/topic_view.h"
 #include "broker/partition/compactor.h"
-#include "broker/partition/scrub.h"
 
 struct counts {
     uint64_t hosted, leading, serving, stopped;
@@ -100,16 +99,6 @@ static void fetch_sessions_driven_out(void *arg, struct metrics_reading *into)
 {
     metrics_emit(into, NULL,
                  (double)fetch_sessions_facts(((struct broker *)arg)->fetch_sessions).driven_out);
-}
-
-static void scrub_bytes(void *arg, struct metrics_reading *into)
-{
-    metrics_emit(into, NULL, (double)scrub_facts(((struct broker *)arg)->scrub).bytes);
-}
-
-static void scrub_damages(void *arg, struct metrics_reading *into)
-{
-    metrics_emit(into, NULL, (double)scrub_facts(((struct broker *)arg)->scrub).damages);
 }
 
 static void rebalances(void *arg, struct metrics_reading *into)
@@ -256,11 +245,6 @@ void broker_metrics_open(struct broker *b)
     metrics_read(m, METRIC_COUNTER, "fetch_sessions_driven_out_total",
                  "Sessions of silent readers that had to make room for others.", NULL, 0,
                  fetch_sessions_driven_out, b);
-    metrics_read(m, METRIC_COUNTER, "scrub_bytes_total",
-                 "Bytes of logs that were read from disk to check them, and were whole.", NULL, 0,
-                 scrub_bytes, b);
-    metrics_read(m, METRIC_COUNTER, "scrub_damages_total",
-                 "Places of logs that such a read found damaged.", NULL, 0, scrub_damages, b);
     consumer_group_metrics_open(b);
     compaction_metrics_open(b);
 }

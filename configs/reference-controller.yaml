@@ -91,3 +91,8 @@ num.partitions: 1
 # raised as brokers join. 2 and 4 stand still sooner than 1 and 3 do.
 # Allowed: -1, or 1 to 5.
 default.replication.factor: -1
+
+# In this time all that lies on disk is read once, at most 5 MB a second, so that damage is
+# found before a reader needs those bytes. 0: never.
+# Allowed: 0ms to 365d, in ms, s, m, h or d.
+scrub_every: 7d

@@ -468,6 +468,7 @@ struct node_opts controller_node_opts(struct env *env, const struct config_contr
         .segment_bytes = SEGMENT_BYTES,
         .election_timeout_ms = (uint32_t)o->election_timeout_ms,
         .tick_ms = TICK_MS,
+        .scrub_every_ms = (uint64_t)o->scrub_every_ms,
         .host = o->advertised.host,
         .port = o->advertised.port,
     };

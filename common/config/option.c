@@ -156,7 +156,7 @@ const struct config_option config_options[] = {
       OF_BROKER(compaction_look_ms),
       .help = "How often a broker looks for partitions to compact, where a topic's cleanup.policy "
               "says so." },
-    { "scrub_every", CONFIG_DURATION, 0, DAYS(365), .preset = "7d", OF_BROKER(scrub_every_ms),
+    { "scrub_every", CONFIG_DURATION, 0, DAYS(365), .preset = "7d", OF_BOTH(scrub_every_ms),
       .help = "In this time all that lies on disk is read once, at most 5 MB a second, so that "
               "damage is found before a reader needs those bytes. 0: never." },
 

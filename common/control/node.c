@@ -119,6 +119,7 @@ static enum status host_begin(struct node *n, const struct node_opts *o, struct 
         .tail_budget_bytes = o->tail_bytes,
         .election_timeout_ms = o->election_timeout_ms,
         .tick_ms = o->tick_ms,
+        .scrub_every_ms = o->scrub_every_ms,
         .send_frame = send_frame,
         .peer_queued_bytes = peer_queued_bytes,
         .ask = node_ask,

@@ -47,7 +47,8 @@ struct node_opts {
     enum sync_mode sync_mode;
     uint64_t segment_bytes;
     uint32_t election_timeout_ms, tick_ms;
-    const char *host; /* where others reach the control listener */
+    uint64_t scrub_every_ms; /* 0 = never */
+    const char *host;        /* where others reach the control listener */
     uint16_t port;
     const struct node_program *program;
     void *owner;

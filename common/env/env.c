@@ -170,6 +170,11 @@ enum status env_file_syncfs(struct env_file *file)
     return file->ops->syncfs(file);
 }
 
+void env_file_uncache(struct env_file *file)
+{
+    if (file->ops->uncache != NULL) file->ops->uncache(file);
+}
+
 enum status env_file_lock(struct env_file *file)
 {
     return file->ops->lock(file);

@@ -144,6 +144,8 @@ enum status env_file_truncate(struct env_file *file, uint64_t size_bytes);
 enum status env_file_datasync(struct env_file *file);
 /* Everything written before on the file system that holds `file`. */
 enum status env_file_syncfs(struct env_file *file);
+/* What is on disk of it leaves the kernel's cache, so that the next read asks the disk. A wish. */
+void env_file_uncache(struct env_file *file);
 /* Exclusive, for the life of the env_file; BUSY if another process has it. */
 enum status env_file_lock(struct env_file *file);
 
@@ -304,6 +306,7 @@ struct env_file_ops {
     enum status (*truncate)(struct env_file *file, uint64_t size_bytes);
     enum status (*datasync)(struct env_file *file);
     enum status (*syncfs)(struct env_file *file);
+    void (*uncache)(struct env_file *file); /* may be NULL */
     enum status (*lock)(struct env_file *file);
 };
 struct env_file {

@@ -110,6 +110,11 @@ static enum status file_syncfs(struct env_file *file)
     return MUTATION(SKIP_SYNC) ? STATUS_OK : status_now(syncfs(fd_of(file)));
 }
 
+static void file_uncache(struct env_file *file)
+{
+    (void)posix_fadvise(fd_of(file), 0, 0, POSIX_FADV_DONTNEED);
+}
+
 /* Of the open file description: held against other processes and against this one's other opens,
  * gone with the descriptor, so also at kill -9. */
 static enum status file_lock(struct env_file *file)
@@ -126,6 +131,7 @@ static const struct env_file_ops file_ops = {
     .truncate = file_truncate,
     .datasync = file_datasync,
     .syncfs = file_syncfs,
+    .uncache = file_uncache,
     .lock = file_lock,
 };
 

@@ -15,6 +15,7 @@
 #include "common/base/assert.h"
 #include "common/raft/host_private.h"
 #include "common/raft/replica_private.h"
+#include "common/raft/scrub.h"
 
 /* Where nobody leads for certain: long enough for a vote over a local network, short enough that the
  * gap is a tenth of a second. */
@@ -68,6 +69,16 @@ static void emit_mended(void *arg, struct metrics_reading *into)
     metrics_emit(into, NULL, (double)((struct host *)arg)->entries_mended);
 }
 
+static void emit_scrub_bytes(void *arg, struct metrics_reading *into)
+{
+    metrics_emit(into, NULL, (double)((struct host *)arg)->scrubbed.bytes);
+}
+
+static void emit_scrub_damages(void *arg, struct metrics_reading *into)
+{
+    metrics_emit(into, NULL, (double)((struct host *)arg)->scrubbed.damages);
+}
+
 static void emit_finds(void *arg, struct metrics_reading *into)
 {
     static const char *const names[] = {
@@ -110,6 +121,11 @@ static void host_metrics(struct host *h, struct metrics *m)
     metrics_read(m, METRIC_COUNTER, "raft_entries_mended_total",
                  "Entries damaged on disk that were written anew with what another replica has.",
                  NULL, 0, emit_mended, h);
+    metrics_read(m, METRIC_COUNTER, "scrub_bytes_total",
+                 "Bytes of logs that were read from disk to check them, and were whole.", NULL, 0,
+                 emit_scrub_bytes, h);
+    metrics_read(m, METRIC_COUNTER, "scrub_damages_total",
+                 "Places of logs that such a read found damaged.", NULL, 0, emit_scrub_damages, h);
 }
 
 enum status host_new(const struct host_options *o, struct host **out, struct err *err)
@@ -147,6 +163,7 @@ enum status host_new(const struct host_options *o, struct host **out, struct err
     h->alive_ms = env_now_ms(h->env);
     env_timer_start(h->env, &h->tick_timer, h->options.tick_ms, on_tick);
     host_watch_begin(h);
+    h->scrub = scrub_new(h);
     *out = h;
     return STATUS_OK;
 }
@@ -158,6 +175,7 @@ void host_free(struct host *h)
     replica_dispose(r);
     for (struct list *node; (node = list_pop_front(&h->closed)) != NULL;)
         free(LIST_ENTRY(node, struct replica, dirty));
+    scrub_free(h->scrub);
     peers_free(h);
     frame_close(&h->frame);
     deadlines_close(&h->deadlines);
@@ -170,6 +188,11 @@ void host_free(struct host *h)
 const struct guard_hits *host_guard_hits(const struct host *h)
 {
     return &h->hits;
+}
+
+struct scrub_facts host_scrubbed(const struct host *h)
+{
+    return h->scrubbed;
 }
 
 uint64_t host_age(const struct host *h)

@@ -43,6 +43,7 @@ struct host_options {
     size_t tail_budget_bytes;
     uint32_t election_timeout_ms; /* T, 750 */
     uint32_t tick_ms;             /* leaders' heartbeat, 100 */
+    uint64_t scrub_every_ms;      /* in which all logs are read once (scrub.h); 0: never */
     /* Sends one finished frame to a process (the `frame` of api 1006, on its link). The pieces are
      * gone whatever it answers. BUSY, CLOSED: the frame is lost (raft copes), and the host sends
      * nothing more before host_peer_writable or host_peer_up. */
@@ -139,6 +140,11 @@ void host_set_disk_low(struct host *h, bool is_low);
 
 struct guard_hits;
 const struct guard_hits *host_guard_hits(const struct host *h);
+struct scrub_facts {
+    uint64_t bytes;   /* found whole since the start */
+    uint64_t damages; /* places that were found damaged */
+};
+struct scrub_facts host_scrubbed(const struct host *h);
 /* hard_state_age */
 uint64_t host_age(const struct host *h);
 struct rlog_shard *host_shard(struct host *h);

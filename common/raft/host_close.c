@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/raft/host_private.h"
 #include "common/raft/replica_private.h"
+#include "common/raft/scrub.h"
 
 static void on_transferred(struct replica_transfer *t, enum status result);
 static void on_begin(struct env_timer *t);
@@ -17,6 +18,7 @@ void host_close_start(struct host *h, uint64_t transfer_ms, struct host_close *o
 {
     ASSERT(h->closing == NULL);
     h->closing = op;
+    scrub_stop(h->scrub);
     op->host = h;
     op->transfers = 0;
     op->timer = (struct env_timer){ .cb = NULL };

@@ -50,6 +50,8 @@ struct host {
     uint32_t copies;          /* replicas that copy a log right now */
     uint32_t mends;           /* replicas that mend damage right now */
     uint64_t entries_mended;  /* with what others have */
+    struct scrub *scrub;
+    struct scrub_facts scrubbed;
 
     struct host_close *closing;
     struct replica_close each_close;

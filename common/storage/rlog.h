@@ -225,6 +225,7 @@ struct rlog_read {
      * entries below base_index have numbers, too: as in their files, and only until the next
      * compaction. Where there is none, both indexes move up to the next one. */
     bool from_disk;
+    bool uncaches; /* a segment that is read from its beginning leaves the kernel's cache first */
     /* OK (perhaps 0 entries), OUT_OF_RANGE, FAULTY (the first entry is damaged, from_disk any: file and
      * position in err), IO (no descriptor to look with: later again). */
     void (*cb)(struct rlog_read *op, enum status result);

@@ -26,7 +26,7 @@ struct read_run {
     uint64_t from_offset;
     uint64_t to_index; /* of this segment */
     size_t bytes_max;
-    bool skip_internal;
+    bool skip_internal, uncaches;
     struct entry *entries;
     size_t n, capacity;
     size_t bytes;
@@ -295,6 +295,7 @@ bool rlog_read_start(struct rlog *l, struct rlog_read *op)
     run->from_offset = op->from_offset;
     run->bytes_max = op->bytes_max;
     run->skip_internal = op->skip_internal;
+    run->uncaches = op->uncaches;
     op->log = l;
     op->entries = NULL;
     op->n = 0;
@@ -479,6 +480,10 @@ static void read_work(struct env_job *job)
     if (run->result != STATUS_OK) {
         run->result = segment_unopened(&run->view, run->result, &run->err);
         return;
+    }
+    if (run->uncaches && from == first) {
+        env_file_uncache(files.index);
+        env_file_uncache(files.log);
     }
     if (from == 0) run->result = find_offset(run, files.index, &from);
     if (run->result == STATUS_OK) run->result = read_entries(run, &files, from);

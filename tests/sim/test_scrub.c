@@ -1,15 +1,15 @@
-/* Rot on a broker's disk is found before anybody needs those bytes, at the pace that was asked for. */
+/* Rot on a disk is found before anybody needs those bytes, at the pace that was asked for. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
 
-#include "broker/broker.h"
-#include "broker/partition/scrub.h"
+#include "common/control/node.h"
 #include "tests/sim/flotilla_kafka.h"
 
 enum { BROKERS = 3, MINUTE = 60000 };
@@ -41,7 +41,7 @@ static struct flotilla *at_rest(const char *scrub_every)
 
 static struct scrub_facts facts_of(struct flotilla *f, int broker)
 {
-    return scrub_facts(flotilla_broker(f, broker)->scrub);
+    return host_scrubbed(flotilla_node(f, BROKER(broker))->host);
 }
 
 static void rot_log(void *arg, const char *path, size_t n)
@@ -142,5 +142,6 @@ int main(void)
         cmocka_unit_test(everything_is_read_once_in_the_time_given),
         cmocka_unit_test(by_default_a_broker_at_rest_reads_next_to_nothing),
     };
+    cmocka_set_test_filter(getenv("SIM_TEST"));
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,19 +4,21 @@
  * 2 on_read     whole: behind it next time     damaged: named, and read again in ever smaller steps, so
  *                                              that only the damaged entry is passed over
  * 3 rest        as long as its share of all the bytes is of the whole time */
-#include "broker/partition/scrub.h"
+#include "common/raft/scrub.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/raft/host_private.h"
+#include "common/raft/replica_private.h"
 
-enum { IDLE_MS = 60000, REST_MIN_MS = 100, STRIDE_MAX = 1 << 16 };
+enum { IDLE_MS = 60000, REST_MIN_MS = 100, STRIDE_MAX = 1 << 16, BYTES_A_SECOND = 5000000 };
 #define STEP_BYTES MIB(1)
 
 struct scrub {
     struct env *env;
-    const struct catalog *catalog;
+    struct host *host;
     uint64_t every_ms;
     struct env_timer due;
     bool is_stopped;
@@ -26,7 +28,6 @@ struct scrub {
     uint64_t all_bytes; /* of all logs, when this one was begun */
     struct rlog_read read;
     struct err told; /* the damage that was named last */
-    struct scrub_facts facts;
 };
 
 /* After a start, and when there was nothing to read. */
@@ -44,14 +45,14 @@ static void rest(struct scrub *s, uint64_t ms)
     if (!s->is_stopped) env_timer_start(s->env, &s->due, ms, on_due);
 }
 
-struct scrub *scrub_new(struct env *env, const struct catalog *catalog, uint64_t every_ms)
+struct scrub *scrub_new(struct host *h)
 {
     struct scrub *s = calloc(1, sizeof *s);
     ASSERT(s != NULL);
-    s->env = env;
-    s->catalog = catalog;
-    s->every_ms = every_ms;
-    if (every_ms > 0) rest(s, idle_ms(s));
+    s->env = h->env;
+    s->host = h;
+    s->every_ms = h->options.scrub_every_ms;
+    if (s->every_ms > 0) rest(s, idle_ms(s));
     return s;
 }
 
@@ -68,86 +69,75 @@ void scrub_free(struct scrub *s)
     free(s);
 }
 
-struct scrub_facts scrub_facts(const struct scrub *s)
-{
-    return s->facts;
-}
-
 /* ---- 1 which log ---- */
 
 /* What is committed of an open log, and what compaction left before it, which has numbers of its own;
  * false: nothing. */
-static bool extent(const struct partition *p, struct rlog **log, uint64_t *first, uint64_t *last)
+static bool extent(struct replica *r, struct rlog **log, uint64_t *first, uint64_t *last)
 {
-    struct replica *r = partition_replica(p);
-    struct replica_facts rf;
-    struct rlog_facts lf;
-    *log = r != NULL ? replica_log(r) : NULL;
+    struct rlog_facts f;
+    *log = r->closing == NULL ? replica_log(r) : NULL;
     if (*log == NULL) return false;
-    replica_facts(r, &rf);
-    rlog_facts(*log, &lf);
-    *first = lf.first_number;
-    *last = rf.applied_index;
+    rlog_facts(*log, &f);
+    *first = f.first_number;
+    *last = r->applied_index;
     return *first <= *last;
 }
 
 struct survey {
     const struct scrub *scrub;
-    const struct partition *next, *first, *last; /* by id: behind where it was; of all */
+    struct replica *next, *first, *last; /* by id: behind where it was; of all */
     uint64_t bytes;
 };
 
-static bool is_before(const struct partition *p, uint64_t raft_group, uint64_t replica_id)
+static bool is_before(const struct replica *r, uint64_t raft_group, uint64_t replica_id)
 {
-    const struct rlog_id *id = &partition_spec(p)->id;
+    const struct replica_key *id = &r->key;
     return id->raft_group != raft_group ? id->raft_group < raft_group : id->replica_id < replica_id;
 }
 
-static bool is_earlier(const struct partition *p, const struct partition *than)
+static bool is_earlier(const struct replica *r, const struct replica *than)
 {
-    if (than == NULL) return true;
-    const struct rlog_id *id = &partition_spec(than)->id;
-    return is_before(p, id->raft_group, id->replica_id);
+    return than == NULL || is_before(r, than->key.raft_group, than->key.replica_id);
 }
 
-static void look_at(void *arg, struct partition *p)
+static void look_at(struct survey *v, struct replica *r)
 {
-    struct survey *v = arg;
     struct rlog_facts f;
     struct rlog *log;
     uint64_t first, last;
-    if (!extent(p, &log, &first, &last)) return;
+    if (!extent(r, &log, &first, &last)) return;
     rlog_facts(log, &f);
     v->bytes += f.size_bytes;
-    if (is_earlier(p, v->first)) v->first = p;
-    if (v->last == NULL || is_earlier(v->last, p)) v->last = p;
-    bool is_behind = !is_before(p, v->scrub->raft_group, v->scrub->replica_id + 1);
-    if (is_behind && is_earlier(p, v->next)) v->next = p;
+    if (is_earlier(r, v->first)) v->first = r;
+    if (v->last == NULL || is_earlier(v->last, r)) v->last = r;
+    bool is_behind = !is_before(r, v->scrub->raft_group, v->scrub->replica_id + 1);
+    if (is_behind && is_earlier(r, v->next)) v->next = r;
 }
 
 /* So that a broker that is restarted often does not check the same logs each time. */
 static void begin_anywhere(struct scrub *s, const struct survey *v)
 {
-    uint64_t dice, first = partition_spec(v->first)->id.raft_group;
+    uint64_t dice, first = v->first->key.raft_group;
     env_random(s->env, &dice, sizeof dice);
-    s->raft_group = first + dice % (partition_spec(v->last)->id.raft_group - first + 1);
+    s->raft_group = first + dice % (v->last->key.raft_group - first + 1);
 }
 
 static bool next_log(struct scrub *s)
 {
     struct survey v = { .scrub = s };
     bool is_first = s->raft_group == 0;
-    catalog_each(s->catalog, look_at, &v);
+    for (struct replica *r = s->host->replicas; r != NULL; r = r->hh.next) look_at(&v, r);
     if (v.first == NULL) return false;
     if (is_first) {
         begin_anywhere(s, &v);
         return next_log(s);
     }
-    const struct partition *p = v.next != NULL ? v.next : v.first;
+    struct replica *r = v.next != NULL ? v.next : v.first;
     struct rlog *log;
-    extent(p, &log, &s->next_index, &s->end_index);
-    s->raft_group = partition_spec(p)->id.raft_group;
-    s->replica_id = partition_spec(p)->id.replica_id;
+    extent(r, &log, &s->next_index, &s->end_index);
+    s->raft_group = r->key.raft_group;
+    s->replica_id = r->key.replica_id;
     s->stride = STRIDE_MAX;
     s->all_bytes = v.bytes;
     return true;
@@ -156,10 +146,10 @@ static bool next_log(struct scrub *s)
 /* NULL: there is nothing to read there any more. What retention took meanwhile is passed over. */
 static struct rlog *this_log(struct scrub *s)
 {
-    const struct partition *p = catalog_replica(s->catalog, s->raft_group, s->replica_id);
+    struct replica *r = host_find(s->host, s->raft_group, s->replica_id);
     struct rlog *log;
     uint64_t first, last;
-    if (p == NULL || !extent(p, &log, &first, &last)) return NULL;
+    if (r == NULL || !extent(r, &log, &first, &last)) return NULL;
     if (s->next_index < first) s->next_index = first;
     return s->next_index <= s->end_index ? log : NULL;
 }
@@ -179,6 +169,8 @@ static void on_due(struct env_timer *t)
         .to_index = s->next_index + (left < s->stride ? left : s->stride) - 1,
         .bytes_max = STEP_BYTES,
         .from_disk = true,
+        /* A controller's few files would stay there for good; a broker's readers need theirs. */
+        .uncaches = s->host->options.self.role == PROCESS_CONTROLLER,
         .cb = on_read,
     };
     if (rlog_read_start(log, &s->read)) on_read(&s->read, STATUS_OK);
@@ -188,7 +180,7 @@ static void on_due(struct env_timer *t)
 
 static uint64_t least_ms(size_t bytes)
 {
-    uint64_t ms = bytes * 1000 / SCRUB_BYTES_A_SECOND;
+    uint64_t ms = bytes * 1000 / BYTES_A_SECOND;
     return ms > REST_MIN_MS ? ms : REST_MIN_MS;
 }
 
@@ -212,7 +204,7 @@ static uint64_t take_whole(struct scrub *s)
     else
         s->end_index = 0; /* not on disk yet */
     if (s->stride < STRIDE_MAX) s->stride *= 2;
-    s->facts.bytes += bytes;
+    s->host->scrubbed.bytes += bytes;
     return share_ms(s, bytes);
 }
 
@@ -220,7 +212,7 @@ static uint64_t take_damaged(struct scrub *s)
 {
     if (strcmp(s->told.text, s->read.err.text) != 0) {
         s->told = s->read.err;
-        s->facts.damages++;
+        s->host->scrubbed.damages++;
         TRACE_ERROR(s->env->trace, "damage found before it was needed: %s", s->told.text);
     }
     uint64_t looked_at = s->read.to_index - s->read.from_index + 1;
