@@ -15,6 +15,7 @@
 #include "controller/api/handlers.h"
 #include "controller/api_table.h"
 #include "controller/authority.h"
+#include "controller/state/page_scrub.h"
 
 enum {
     TRANSFER_MS = 3000,
@@ -518,6 +519,8 @@ static void open_parts(struct controller *c)
         .owner = c,
     });
     c->quorum = quorum_new(c->env, &c->node, c->metadata, &c->config->advertised);
+    c->page_scrub =
+        page_scrub_new(metadata_group_store(c->metadata), (uint64_t)c->config->scrub_every_ms);
 }
 
 static enum status open_listener(struct controller *c, struct err *err)
@@ -581,8 +584,17 @@ static double without_leader(void *arg)
     return (double)n;
 }
 
+static void scrub_pages(void *arg, struct metrics_reading *into)
+{
+    struct page_scrub_facts f = page_scrub_facts(((struct controller *)arg)->page_scrub);
+    metrics_emit(into, (const char *[]){ "whole" }, (double)f.whole);
+    metrics_emit(into, (const char *[]){ "mended" }, (double)f.mended);
+    metrics_emit(into, (const char *[]){ "damaged" }, (double)f.damaged);
+}
+
 static void open_metrics(struct controller *c)
 {
+    static const char *const page_labels[] = { "result" };
     struct metrics *m = c->node.metrics;
     metrics_gauge(m, "metadata_leader", "1 on the controller that leads.", leads, c);
     metrics_gauge(m, "metadata_applied_index", "Last applied entry of the metadata group.",
@@ -592,6 +604,10 @@ static void open_metrics(struct controller *c)
     metrics_gauge(m, "partitions_without_leader",
                   "Partitions that take no writes and answer no reads; 0 unless it leads.",
                   without_leader, c);
+    metrics_read(
+        m, METRIC_COUNTER, "scrub_pages_total",
+        "Pages of the database that were read from disk to check them; damaged: and not mended.",
+        page_labels, 1, scrub_pages, c);
 }
 
 enum status controller_open(struct env *env, const struct config_controller *config,
@@ -659,6 +675,7 @@ void controller_stop(struct controller *c, void (*on_stopped_cb)(void *arg), voi
     c->is_stopping = true;
     c->on_stopped = on_stopped_cb;
     c->on_stopped_arg = arg;
+    page_scrub_stop(c->page_scrub);
     founder_close(c->founder, on_founder_closed, c);
 }
 
@@ -697,6 +714,7 @@ void controller_free(struct controller *c)
     ASSERT(list_is_empty(&c->waits));
     ASSERT(list_is_empty(&c->watches));
     env_defer_cancel(&c->peers);
+    page_scrub_free(c->page_scrub);
     reconciler_free(c->reconciler);
     quorum_free(c->quorum);
     sessions_free(c->sessions);

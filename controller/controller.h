@@ -1,7 +1,7 @@
 /* controller -- the program: what it owns, in the order in which it is built.
  *
  *   node (identity, links, service, raft host) -> metadata group (store, machine, replica)
- *   -> broker sessions -> reconciler, quorum -> listener -> founder (finds or founds the cluster)
+ *   -> broker sessions -> reconciler, quorum, page scrub -> listener -> founder (finds or founds the cluster)
  *
  * life    controller_open (blocking, before the loop runs) -> controller_stop (leadership moves away
  *         first) -> on_stopped -> controller_free
@@ -19,6 +19,7 @@
 
 struct allow;
 struct listener;
+struct page_scrub;
 
 struct controller {
     struct env *env;
@@ -29,8 +30,9 @@ struct controller {
     struct sessions *sessions;
     struct reconciler *reconciler;
     struct quorum *quorum;
-    struct allow *allow;       /* the configured list */
-    struct allow *controllers; /* addresses of controllers, configured and members */
+    struct page_scrub *page_scrub; /* the log is scrubbed by the raft host */
+    struct allow *allow;           /* the configured list */
+    struct allow *controllers;     /* addresses of controllers, configured and members */
     struct listener *listener;
     bool is_stopping;
     uint64_t leading_since_ms; /* right after that not every broker was heard of */

@@ -93,9 +93,7 @@ enum status metadata_group_open(const struct metadata_group_opts *opts, struct m
     snprintf(g->folder, sizeof g->folder, "%s/metadata", opts->data_folder);
     snprintf(path, sizeof path, "%s/metadata.db", opts->data_folder);
     enum status s = store_open(g->env, path, &g->store, err);
-    if (s == STATUS_CORRUPT)
-        err_wrap(err, "if other controllers run, give this one an empty folder; "
-                      "else move metadata.db* away and start it once with --recover");
+    if (s == STATUS_CORRUPT) err_wrap(err, STORE_DAMAGE_ADVICE);
     if (s != STATUS_OK) {
         free(g);
         return s;

@@ -314,11 +314,12 @@ static enum status begin_wal(struct store *s, struct err *err)
     int rc =
         is_new ? sqlite3_exec(s->db, "PRAGMA auto_vacuum = FULL", NULL, NULL, NULL) : SQLITE_OK;
     if (rc == SQLITE_OK)
-        rc =
-            sqlite3_exec(s->db,
-                         "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;"
-                         "SELECT count(*) FROM sqlite_schema" /* makes the WAL, if there is room */,
-                         NULL, NULL, NULL);
+        rc = sqlite3_exec(
+            s->db,
+            "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;"
+            "PRAGMA cache_size = -65536;" /* KiB, if needed: page_scrub mends from it */
+            "SELECT count(*) FROM sqlite_schema" /* makes the WAL, if there is room */,
+            NULL, NULL, NULL);
     if (rc == SQLITE_OK) return STATUS_OK;
     err_set(err, "%s: %s", s->path, sqlite3_errmsg(s->db));
     return (rc & 0xff) == SQLITE_FULL ? STATUS_DISK_FULL : STATUS_CORRUPT;

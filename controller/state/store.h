@@ -7,7 +7,8 @@
  *         again from the log: the applied index is in the same transaction as its effects.
  * files   path, path-wal; through a VFS over struct env (vfs.h). Locking is EXCLUSIVE, so there is
  *         no shared-memory file.
- * fails   any I/O error or damage ends the process (env_fatal); no room is STATUS_DISK_FULL. */
+ * fails   any I/O error or damage that SQLite meets ends the process (env_fatal); no room is
+ *         STATUS_DISK_FULL. */
 #ifndef FLOTILLA_CONTROLLER_STATE_STORE_H
 #define FLOTILLA_CONTROLLER_STATE_STORE_H
 
@@ -22,6 +23,11 @@
  * program may propose what this one cannot read, and apply what it can to another effect: so this one
  * stops there. */
 #define FEATURE_LEVEL 1
+
+/* What a person does about a database that is damaged. */
+#define STORE_DAMAGE_ADVICE                                                                        \
+    "if other controllers run, give this one an empty folder; "                                    \
+    "else move metadata.db* away and start it once with --recover"
 
 struct store;
 

@@ -71,10 +71,14 @@ void vfs_seal_page(uint8_t page[VFS_PAGE_BYTES], uint64_t position)
 }
 
 /* Behind the end of the file are zeros; in a table SQLite takes no page of zeros. */
+static bool is_blank(const uint8_t page[VFS_PAGE_BYTES])
+{
+    return page[0] == 0 && memcmp(page, page + 1, VFS_PAGE_BYTES - 1) == 0;
+}
+
 static bool seal_holds(const uint8_t page[VFS_PAGE_BYTES], uint64_t position)
 {
-    uint8_t expected[VFS_PAGE_BYTES] = { 0 };
-    if (memcmp(page, expected, sizeof expected) == 0) return true;
+    uint8_t expected[VFS_PAGE_BYTES];
     memcpy(expected, page, sizeof expected);
     vfs_seal_page(expected, position);
     return memcmp(page, expected, sizeof expected) == 0;
@@ -136,7 +140,8 @@ static int check_read(struct vfs_file *f, const uint8_t *at, int n, sqlite3_int6
 {
     if (f->is_wal && n >= VFS_PAGE_BYTES)
         frame_check(f, frame_at(position), at + n - VFS_PAGE_BYTES);
-    if (!is_sealed_page(f, at, n, position) || seal_holds(at, (uint64_t)position)) return SQLITE_OK;
+    if (!is_sealed_page(f, at, n, position) || is_blank(at) || seal_holds(at, (uint64_t)position))
+        return SQLITE_OK;
     TRACE_ERROR(f->vfs->env->trace,
                 "metadata database %s: the page at %lld is not what was written there", f->path,
                 position);
@@ -274,6 +279,32 @@ static const sqlite3_io_methods file_methods = {
     .xSectorSize = file_sector_size,
     .xDeviceCharacteristics = file_characteristics,
 };
+
+/* ---- past SQLite ---- */
+
+void vfs_uncache(sqlite3 *db)
+{
+    env_file_uncache(file_of(db)->file);
+}
+
+bool vfs_page_is_whole(sqlite3 *db, uint64_t position)
+{
+    struct vfs_file *f = file_of(db);
+    uint8_t page[VFS_PAGE_BYTES];
+    size_t got = 0;
+    return env_file_read(f->file, page, sizeof page, position, &got) == STATUS_OK &&
+           got == sizeof page && (!f->has_seals || seal_holds(page, position));
+}
+
+bool vfs_rewrite_page(sqlite3 *db, const uint8_t page[VFS_PAGE_BYTES], uint64_t position)
+{
+    sqlite3_file *file = &file_of(db)->base;
+    if (is_blank(page)) return false;
+    if (file_write(file, page, VFS_PAGE_BYTES, (sqlite3_int64)position) != SQLITE_OK) return false;
+    file_sync(file, SQLITE_SYNC_NORMAL);
+    vfs_uncache(db);
+    return vfs_page_is_whole(db, position);
+}
 
 /* ---- all files ---- */
 

@@ -30,6 +30,12 @@ void vfs_end(struct vfs *v);
 /* `to` is about to get the pages of `from`, and perhaps their header last. */
 void vfs_seal_like(struct sqlite3 *to, struct sqlite3 *from);
 void vfs_seal_page(uint8_t page[VFS_PAGE_BYTES], uint64_t position);
+/* Past SQLite, in a database whose WAL is empty. A page that the disk refuses to read is not whole, and
+ * ends nothing. */
+void vfs_uncache(struct sqlite3 *db);
+bool vfs_page_is_whole(struct sqlite3 *db, uint64_t position);
+/* Sealed, written, synced; true if it is whole then. Zeros are no page. */
+bool vfs_rewrite_page(struct sqlite3 *db, const uint8_t page[VFS_PAGE_BYTES], uint64_t position);
 /* The folder of a path, for syncing its entries. */
 void vfs_folder_of(const char *path, char *out, size_t size);
 

@@ -134,6 +134,46 @@ static void by_default_a_broker_at_rest_reads_next_to_nothing(void **state)
     flotilla_free(f);
 }
 
+/* ---- controllers ---- */
+
+static void rot_metadata(void *arg, const char *path, size_t n)
+{
+    if (strcmp(path, "data/metadata.db") == 0) sim_disk_flip(arg, path, n - 2000, 3);
+    if (strncmp(path, "data/metadata/", 14) == 0 && strstr(path, ".log") != NULL && n > 1000)
+        sim_disk_flip(arg, path, 700, 3);
+}
+
+static size_t said(struct flotilla *f, int controller, const char *what)
+{
+    return sim_process_trace_count(flotilla_process(f, CONTROLLER(controller)), what);
+}
+
+static void rot_at_a_majority_of_controllers_is_mended_before_they_restart(void **state)
+{
+    struct flotilla *f = at_rest_with(&(struct flotilla_opts){
+        .controllers = 3, .brokers = BROKERS, .controller_sets = { "scrub_every=10s" } });
+    flotilla_run(f, 20000);
+    for (int n = 1; n <= 2; n++) {
+        struct sim_disk *disk = flotilla_disk(f, CONTROLLER(n));
+        sim_disk_walk(disk, rot_metadata, disk);
+    }
+    flotilla_run(f, 30000);
+    for (int n = 1; n <= 3; n++) {
+        assert_int_equal(said(f, n, "damage on disk is mended"), n <= 2);
+        assert_int_equal(said(f, n, "is written anew from memory"), n <= 2);
+        assert_int_equal(said(f, n, "cannot be mended"), 0);
+    }
+    flotilla_stop(f, CONTROLLER(1));
+    flotilla_kill(f, CONTROLLER(2), SIM_POWER_LOSS);
+    flotilla_kill(f, CONTROLLER(3), SIM_POWER_LOSS);
+    flotilla_start(f, CONTROLLER(1));
+    flotilla_start(f, CONTROLLER(2));
+    flotilla_settle(f, 20000);
+    flotilla_run(f, 2000); /* the follower hears what is committed */
+    assert_true(flotilla_metadata_is_even(f));
+    flotilla_free(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -141,6 +181,7 @@ int main(void)
         cmocka_unit_test(who_runs_on_with_damage_that_stays_is_replaced),
         cmocka_unit_test(everything_is_read_once_in_the_time_given),
         cmocka_unit_test(by_default_a_broker_at_rest_reads_next_to_nothing),
+        cmocka_unit_test(rot_at_a_majority_of_controllers_is_mended_before_they_restart),
     };
     cmocka_set_test_filter(getenv("SIM_TEST"));
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -487,6 +487,7 @@ static void a_command_larger_than_the_cache_finds_no_room_half_way_and_leaves_no
     enum { MANY = 5000 };
     struct fixture f;
     fixture_cluster(&f, 5);
+    store_exec(f.store, f.store->db, "PRAGMA cache_size = 500");
     struct metadata_command c = create_command(&f.arena, 9, "large", "1");
     command_placement_array_init(&c.create_topic.partitions, &f.arena, MANY);
     struct int32_array all = { 0 };
