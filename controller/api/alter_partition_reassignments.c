@@ -2,7 +2,8 @@
  * committed; the reconciler moves them, ListPartitionReassignments says how far it is.
  *
  * To stop one that runs is to assign the brokers that vote now: those from before it, until the first new
- * replica has caught up. One that had begun to leave does not stay after all: its broker gets a new one. */
+ * replica has caught up. Later the old list is not known: no table has it, and the row of a replica that has
+ * left is gone. One that had begun to leave does not stay after all: its broker gets a new one. */
 #include "proto/gen/alter_partition_reassignments.h"
 #include "controller/api/admin.h"
 #include "controller/api/handlers.h"
