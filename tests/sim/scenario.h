@@ -68,7 +68,7 @@ struct verbs {
     X(roll_ms, 0, 300, 3000, 50)          /* age at which a log begins its next file; 0: never */  \
     X(keep_kib, 0, 4, 100, 50)            /* of a log, if it rolls; 0: everything */               \
     X(replace_after_ms, 0, 500, 3000, 30) /* what does not mend itself; 0: people do it */         \
-    X(scrub_ms, 0, 1000, 5000, 25)        /* in which all logs are read once; 0: a week */         \
+    X(scrub_ms, 0, 1000, 5000, 25)        /* in which all disks are read once; 0: a week */        \
     X(sync, 0, 1, 2, 40)                  /* of logs: auto, file, filesystem */                    \
     X(consumers, 0, 1, 4, 40)             /* members of one consumer group */                      \
     X(keys, 0, 3, 60, 15)                 /* of a compacted topic; 0: there is none */             \

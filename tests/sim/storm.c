@@ -102,7 +102,10 @@ static struct flotilla_opts options_of(const struct scenario *sc, struct option_
     int32_t replace_after_ms = scenario_setting(sc, SETTING_replace_after_ms);
     int32_t scrub_ms = scenario_setting(sc, SETTING_scrub_ms);
     size_t n = 2;
-    if (scrub_ms != 0) o.broker_sets[n++] = option(texts->scrub, "scrub_every", scrub_ms, "ms");
+    size_t controller_n = 0;
+    if (scrub_ms != 0)
+        o.broker_sets[n++] = o.controller_sets[controller_n++] =
+            option(texts->scrub, "scrub_every", scrub_ms, "ms");
     o.broker_sets[n++] = sync[scenario_setting(sc, SETTING_sync)];
     if (roll_ms != 0) o.broker_sets[n++] = option(texts->roll, "log.roll.ms", roll_ms, "ms");
     if (keep_kib != 0)
@@ -115,7 +118,7 @@ static struct flotilla_opts options_of(const struct scenario *sc, struct option_
         o.broker_sets[n++] = "group.consumer.session.timeout.ms=4s";
     }
     if (replace_after_ms != 0)
-        o.controller_sets[0] =
+        o.controller_sets[controller_n++] =
             option(texts->replace_after, "replace_after", replace_after_ms, "ms");
     return o;
 }

@@ -121,7 +121,7 @@ static bool flip(struct storm *s, const int32_t *a)
     return true;
 }
 
-/* Its next start meets it. */
+/* Its next start meets it, or its scrub. */
 static bool flip_at_controller(struct storm *s, const int32_t *a)
 {
     struct some_file file;
