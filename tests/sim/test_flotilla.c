@@ -15,59 +15,8 @@
 #include "tests/sim/flotilla.h"
 #include "tests/sim/flotilla_crew.h"
 #include "tests/sim/flotilla_kafka.h"
+#include "tests/sim/flotilla_story.h"
 #include "tests/sim/flotilla_sysadmin.h"
-
-/* What must be so; else everything that the nodes say of themselves. */
-#define WANT(f, fact)                                                                              \
-    do {                                                                                           \
-        if (!(fact)) {                                                                             \
-            flotilla_print(f);                                                                     \
-            fail_msg("%s", #fact);                                                                 \
-        }                                                                                          \
-    } while (0)
-
-static const struct sim_range brisk = { 5, 40 };
-
-static struct flotilla *begin(uint64_t seed, int controllers, int brokers)
-{
-    struct flotilla_opts o = { .controllers = controllers, .brokers = brokers };
-    struct flotilla *f = flotilla_new(seed, &o);
-    flotilla_start_all(f);
-    flotilla_settle(f, 20000);
-    return f;
-}
-
-static struct flotilla *three_and_three(uint64_t seed)
-{
-    return begin(seed, 3, 3);
-}
-
-static void create(struct kafka *k, const char *topic, int32_t partitions, int16_t replication)
-{
-    char why[256] = "";
-    int16_t error = kafka_create_topic(k, topic, partitions, replication, 20000, why);
-    if (error != 0) fail_msg("CreateTopics %s: %d: %s", topic, error, why);
-}
-
-/* The writer comes to rest; what it was told is read back. */
-static void read_and_check(struct flotilla *f, struct kafka *k, const char *topic,
-                           struct kafka_writer *w, const struct kafka_reader *r)
-{
-    kafka_writer_stop(w);
-    for (int i = 0; i < 300 && !kafka_writer_is_idle(w); i++) flotilla_run(f, 100);
-    WANT(f, kafka_writer_is_idle(w));
-    struct kafka_log *log = kafka_read(k, topic, 0, 20000);
-    WANT(f, log != NULL);
-    kafka_check(log, &w, 1, r);
-    assert_int_equal(kafka_log_end(log), kafka_writer_acked(w));
-    kafka_log_free(log);
-}
-
-static void end(struct flotilla *f, struct kafka *k)
-{
-    kafka_free(k);
-    flotilla_free(f);
-}
 
 /* Elect, create a topic, write, lose the leader, write, lose the power of all, read. */
 static void the_story(void *arg, uint64_t seed)
@@ -354,127 +303,7 @@ static void a_topic_is_waited_for_though_the_leading_controller_dies(void **stat
     sim_for_seeds(1, 4, created_by_two, NULL);
 }
 
-/* ---- full disks ---- */
-
-/* Not a byte is free, and they are started anew. */
-static void restart_full(struct flotilla *f, enum sim_crash how)
-{
-    static const int nodes[] = { CONTROLLER(1), BROKER(1) };
-    for (size_t i = 0; i < 2; i++) {
-        struct sim_disk *d = flotilla_disk(f, nodes[i]);
-        flotilla_kill(f, nodes[i], how);
-        sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d));
-        WANT(f, flotilla_try_start(f, nodes[i]));
-    }
-    flotilla_settle(f, 20000);
-}
-
-static void restarted_full(void *arg, uint64_t seed)
-{
-    char why[256] = "";
-    struct flotilla *f = begin(seed, 1, 1);
-    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
-    for (int round = 0; round < 2; round++) {
-        create(k, "orders", 3, 1);
-        flotilla_run(f, 25000);
-        restart_full(f, seed % 2 == 0 ? SIM_KILL : SIM_POWER_LOSS);
-        int16_t error = kafka_delete_topic(k, "orders", 20000, why);
-        if (error != 0) fail_msg("DeleteTopics: %d: %s", error, why);
-        for (int i = 0; i < 100 && flotilla_hosted(f, 1) > 0; i++) flotilla_run(f, 1000);
-        WANT(f, flotilla_hosted(f, 1) == 0);
-        sim_disk_set_others(flotilla_disk(f, CONTROLLER(1)), 0);
-        sim_disk_set_others(flotilla_disk(f, BROKER(1)), 0);
-    }
-    end(f, k);
-}
-
-static void who_restarts_on_a_full_disk_can_delete_topics(void **state)
-{
-    sim_for_seeds(1, 4, restarted_full, NULL);
-}
-
-/* Nobody can write there, and all partitions are settled: it is the broker that has something to say. */
-static void a_broker_without_room_says_so_in_the_status(void **state)
-{
-    struct flotilla *f = three_and_three(1);
-    struct sysadmin *o = sysadmin_new(f, "desk");
-    struct sim_disk *d = flotilla_disk(f, BROKER(2));
-    char state_of[32];
-    sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d));
-    flotilla_run(f, 10000);
-    sysadmin_broker_state(o, 2, state_of);
-    assert_string_equal(state_of, "disk full");
-    sim_disk_set_others(d, 0);
-    flotilla_run(f, 10000);
-    sysadmin_broker_state(o, 2, state_of);
-    assert_string_equal(state_of, "active");
-    sysadmin_free(o);
-    flotilla_free(f);
-}
-
-/* Less than low_disk, and more than is written here. */
-static void leave_little_room(struct flotilla *f, int broker)
-{
-    struct sim_disk *d = flotilla_disk(f, BROKER(broker));
-    sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d) - (900 << 10));
-}
-
-static void then_it_stays_with(struct flotilla *f, const char *topic, int32_t partition, int leader)
-{
-    for (int i = 0; i < 150; i++) {
-        WANT(f, flotilla_partition_leader(f, topic, partition) == leader);
-        flotilla_run(f, 20);
-    }
-}
-
-static void a_leader_without_room_hands_over_to_those_who_have_some(void **state)
-{
-    struct flotilla *f = three_and_three(1);
-    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
-    create(k, "orders", 1, 3);
-    int low = flotilla_partition_leader(f, "orders", 0);
-    leave_little_room(f, low);
-    flotilla_run(f, 7000);
-    struct kafka_writer *w = kafka_writer_new(k, "w", "orders", 0, brisk);
-    WANT(f, kafka_writer_run(w, 20, 3000));
-    then_it_stays_with(f, "orders", 0, flotilla_partition_leader(f, "orders", 0));
-    read_and_check(f, k, "orders", w, NULL);
-    end(f, k);
-}
-
-static void a_preferred_leader_without_room_is_not_given_a_new_partition_again(void **state)
-{
-    struct flotilla *f = three_and_three(1);
-    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
-    leave_little_room(f, 2);
-    flotilla_run(f, 7000);
-    create(k, "orders", 3, 3);
-    flotilla_run(f, 1200);
-    for (int i = 0; i < 300; i++) {
-        WANT(f, flotilla_partition_leader(f, "orders", i % 3) != 2);
-        flotilla_run(f, 10);
-    }
-    end(f, k);
-}
-
-/* Filled to the last byte they would leave the partition without a majority, and so without readers. */
-static void followers_without_room_are_not_filled_up_by_a_leader_that_has_some(void **state)
-{
-    struct flotilla *f = three_and_three(1);
-    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
-    create(k, "orders", 1, 3);
-    int leader = flotilla_partition_leader(f, "orders", 0), next = leader % 3 + 1;
-    leave_little_room(f, next);
-    leave_little_room(f, next % 3 + 1);
-    flotilla_run(f, 7000);
-    struct kafka_writer *w = kafka_writer_new(k, "w", "orders", 0, brisk);
-    then_it_stays_with(f, "orders", 0, leader);
-    assert_int_equal(kafka_writer_acked(w), 0);
-    sim_disk_set_others(flotilla_disk(f, BROKER(next)), 0);
-    WANT(f, kafka_writer_run(w, 20, 4000));
-    read_and_check(f, k, "orders", w, NULL);
-    end(f, k);
-}
+/* ---- consumer groups ---- */
 
 static void a_coordinator_with_room_commits_though_its_followers_have_none(void **state)
 {
@@ -497,38 +326,6 @@ static void a_coordinator_with_room_commits_though_its_followers_have_none(void 
     flotilla_run(f, 1000);
     WANT(f, crew_commits(crew) > commits);
     crew_free(crew);
-    end(f, k);
-}
-
-static void new_replicas_go_where_there_is_room(void **state)
-{
-    struct flotilla *f = three_and_three(1);
-    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
-    leave_little_room(f, 2);
-    flotilla_run(f, 7000);
-    create(k, "orders", 3, 2);
-    assert_int_equal(flotilla_hosted(f, 2), 0);
-    end(f, k);
-}
-
-static void a_lone_broker_without_room_is_relieved_by_two_that_have_some(void **state)
-{
-    struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 1, .brokers = 3 });
-    flotilla_start(f, CONTROLLER(1));
-    flotilla_start(f, BROKER(1));
-    flotilla_settle(f, 20000);
-    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
-    create(k, "orders", 1, -1);
-    leave_little_room(f, 1);
-    leave_little_room(f, 3);
-    flotilla_run(f, 7000);
-    flotilla_start_all(f);
-    flotilla_run(f, 7000);
-    assert_int_equal(flotilla_hosted(f, 3), 0);
-    sim_disk_set_others(flotilla_disk(f, BROKER(3)), 0);
-    struct kafka_writer *w = kafka_writer_new(k, "w", "orders", 0, brisk);
-    WANT(f, kafka_writer_run(w, 20, 15000));
-    read_and_check(f, k, "orders", w, NULL);
     end(f, k);
 }
 
@@ -1124,14 +921,7 @@ int main(void)
         cmocka_unit_test(a_cluster_is_founded_once_whoever_dies_meanwhile),
         cmocka_unit_test(one_controller_and_one_broker_are_a_cluster),
         cmocka_unit_test(a_topic_is_waited_for_though_the_leading_controller_dies),
-        cmocka_unit_test(who_restarts_on_a_full_disk_can_delete_topics),
-        cmocka_unit_test(a_broker_without_room_says_so_in_the_status),
-        cmocka_unit_test(a_leader_without_room_hands_over_to_those_who_have_some),
-        cmocka_unit_test(a_preferred_leader_without_room_is_not_given_a_new_partition_again),
-        cmocka_unit_test(followers_without_room_are_not_filled_up_by_a_leader_that_has_some),
         cmocka_unit_test(a_coordinator_with_room_commits_though_its_followers_have_none),
-        cmocka_unit_test(new_replicas_go_where_there_is_room),
-        cmocka_unit_test(a_lone_broker_without_room_is_relieved_by_two_that_have_some),
         cmocka_unit_test(a_leader_that_only_the_controllers_miss_is_still_named),
         cmocka_unit_test(a_wiped_controller_waits_to_be_added_and_does_not_vote_before),
         cmocka_unit_test(each_of_five_controllers_can_be_replaced),
