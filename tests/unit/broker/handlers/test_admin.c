@@ -331,6 +331,29 @@ static void the_preferred_replica_leads_when_the_answer_comes(void **state)
     assert_int_equal(elected(s, 0, 5), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
 }
 
+static void a_preferred_replica_without_room_is_not_elected_until_it_has_some(void **state)
+{
+    struct scene *s = *state;
+    struct question x;
+    create(s, "t", 1, 3);
+    int32_t leader = flotilla_partition_leader(s->f, "t", 0);
+    int32_t order[BROKERS] = { leader % BROKERS + 1, leader, (leader + 1) % BROKERS + 1 };
+    struct sim_disk *d = flotilla_disk(s->f, BROKER(order[0]));
+    sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d) - KIB(900));
+    flotilla_run(s->f, 7000);
+    assert_int_equal(assign(s, 0, order, BROKERS, true), 0);
+    struct elect_leaders_partition_result r = elect(s, &x, 0, 0);
+    assert_int_equal(r.error_code, KAFKA_PREFERRED_LEADER_NOT_AVAILABLE);
+    assert_non_null(memmem(r.error_message.at, r.error_message.n, "has no room", 11));
+    question_end(&x);
+    assert_int_equal(flotilla_partition_leader(s->f, "t", 0), leader);
+
+    sim_disk_set_others(d, 0);
+    flotilla_run(s->f, 3000);
+    assert_int_equal(elected(s, 0, 0), 0);
+    assert_int_equal(flotilla_partition_leader(s->f, "t", 0), order[0]);
+}
+
 static void an_unclean_election_is_refused_and_says_what_there_is_instead(void **state)
 {
     struct scene *s = *state;
@@ -721,6 +744,7 @@ int main(void)
         TEST(an_assignment_that_cannot_be_is_refused_with_kafkas_code),
         TEST(a_request_that_leaves_no_memory_ends_its_connection_alone),
         TEST(the_preferred_replica_leads_when_the_answer_comes),
+        TEST(a_preferred_replica_without_room_is_not_elected_until_it_has_some),
         TEST(an_unclean_election_is_refused_and_says_what_there_is_instead),
         TEST(the_quorum_has_its_voters_and_the_brokers_that_follow),
         TEST(a_broker_without_replicas_is_forgotten),
