@@ -307,6 +307,8 @@ void hosting_run(struct hosting *h, const struct partition_spec *spec, const str
     h->partition = partition_new(&c->shard, spec);
     partition_configure(h->partition, config);
     rs.machine_arg = h->partition;
+    /* P9. What a coordinator writes is little, and consumer groups cannot read without it. */
+    rs.writes_little = partition_content(h->partition) != NULL;
     hosting_enter(h, HOSTING_STARTING);
     struct replica *replica;
     enum status s = host_start_replica(c->opts.host, &rs, &replica);

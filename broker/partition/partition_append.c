@@ -140,8 +140,7 @@ static enum status check_place(const struct partition *p)
     if (p->role != REPLICA_LEADER || p->replica == NULL) return STATUS_NOT_LEADER;
     if (!p->is_serving) return STATUS_NOT_READY;
     if (p->shard->is_disk_low) return STATUS_DISK_FULL;
-    /* P9. What a coordinator writes is little, and consumer groups cannot read without it. */
-    return p->content == NULL && replica_needs_low_disks(p->replica) ? STATUS_DISK_FULL : STATUS_OK;
+    return replica_needs_low_disks(p->replica) ? STATUS_DISK_FULL : STATUS_OK; /* P9 */
 }
 
 static struct inflight *inflight_at(struct partition *p, uint64_t index)

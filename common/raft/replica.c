@@ -233,6 +233,7 @@ static bool counts_as_room(const struct replica *r, uint64_t replica_id)
 
 bool replica_needs_low_disks(const struct replica *r)
 {
+    if (r->spec.writes_little) return false;
     return !holds_for_majority(r, counts_as_room) && holds_for_majority(r, replica_has_heard);
 }
 

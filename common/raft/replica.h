@@ -41,6 +41,8 @@ struct replica_spec {
     void *machine_arg;
     /* The folder was made just now by replica_create_folder: nothing was promised under this id. */
     bool is_new;
+    /* P9: so little is written that it needs room at the leader alone. */
+    bool writes_little;
     /* Whose replicas others are, besides the members of its configuration: NodeMembers of the newest
      * Start, and who was heard since. A newcomer has no configuration, and that of one that was away
      * may lack its leader. */
@@ -133,7 +135,7 @@ bool replica_may_answer(const struct replica *r);
 /* Of a leader: that member, not only its process, has spoken within the election timeout. */
 bool replica_has_heard(const struct replica *r, uint64_t replica_id);
 /* Of a leader: it hears a majority of voters only with those whose disks are low (host_set_disk_low). P9: they
- * take what they are sent, and once they are full nobody leads. */
+ * take what they are sent, and once they are full nobody leads. Never of one that writes little. */
 bool replica_needs_low_disks(const struct replica *r);
 /* A follower is worth reading: it heard its leader within the election timeout, and all but
  * REPLICA_LAG_ENTRIES of what that one had committed are applied here. */

@@ -163,8 +163,8 @@ void replica_step_aside(struct replica *r)
 
 void transfer_to_room(struct replica *r)
 {
-    if (!r->host->is_disk_low || !replica_is_leader(r) || !replica_majority_may_have_room(r))
-        return;
+    if (!r->host->is_disk_low || !replica_is_leader(r)) return;
+    if (!r->spec.writes_little && !replica_majority_may_have_room(r)) return;
     uint64_t to = best_target(r);
     if (to != 0 && replica_hears_of_room(r, to)) replica_step_aside(r);
 }

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "tests/sim/flotilla_crew.h"
 #include "tests/sim/flotilla_story.h"
 #include "tests/sim/flotilla_sysadmin.h"
 
@@ -125,6 +126,32 @@ static void followers_without_room_are_not_filled_up_by_a_leader_that_has_some(v
     end(f, k);
 }
 
+static void a_coordinator_without_room_hands_over_to_the_only_one_that_has_some(void **state)
+{
+    struct flotilla_opts o = { .controllers = 1,
+                               .brokers = 3,
+                               .broker_sets = { "offsets.topic.num.partitions=2",
+                                                "group.min.session.timeout.ms=1s" } };
+    struct flotilla *f = flotilla_new(1, &o);
+    flotilla_start_all(f);
+    flotilla_settle(f, 20000);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
+    create(k, "orders", CREW_PARTITIONS, 3);
+    struct crew *crew = crew_new(f, "orders", CREW_CLASSIC);
+    crew_start(crew, 0);
+    flotilla_run(f, 5000);
+    int roomy = crew_coordinator(crew) % 3 + 1;
+    for (int broker = 1; broker <= 3; broker++)
+        if (broker != roomy) leave_little_room(f, broker);
+    flotilla_run(f, 9000);
+    uint64_t commits = crew_commits(crew);
+    flotilla_run(f, 1000);
+    WANT(f, crew_commits(crew) > commits);
+    assert_int_equal(crew_coordinator(crew), roomy);
+    crew_free(crew);
+    end(f, k);
+}
+
 static void new_replicas_go_where_there_is_room(void **state)
 {
     struct flotilla *f = three_and_three(1);
@@ -165,6 +192,7 @@ int main(void)
         cmocka_unit_test(a_leader_without_room_hands_over_to_those_who_have_some),
         cmocka_unit_test(a_preferred_leader_without_room_is_not_given_a_new_partition_again),
         cmocka_unit_test(followers_without_room_are_not_filled_up_by_a_leader_that_has_some),
+        cmocka_unit_test(a_coordinator_without_room_hands_over_to_the_only_one_that_has_some),
         cmocka_unit_test(new_replicas_go_where_there_is_room),
         cmocka_unit_test(a_lone_broker_without_room_is_relieved_by_two_that_have_some),
     };
