@@ -148,6 +148,12 @@ bool cluster_announce(struct cluster *c, uint64_t raft_group, uint32_t term, int
     return news;
 }
 
+static void witness_remove(struct cluster_hearsay *h, int32_t witness)
+{
+    for (uint32_t i = 0; i < h->witnesses_n; i++)
+        if (h->witnesses[i] == witness) h->witnesses[i] = h->witnesses[--h->witnesses_n];
+}
+
 void cluster_witness(struct cluster *c, uint64_t raft_group, int32_t witness, uint32_t term,
                      int32_t leader)
 {
@@ -155,11 +161,16 @@ void cluster_witness(struct cluster *c, uint64_t raft_group, int32_t witness, ui
     if (p == NULL || term < p->hearsay.term) return;
     struct cluster_hearsay *h = &p->hearsay;
     if (term > h->term) *h = (struct cluster_hearsay){ .term = term };
-    for (uint32_t i = 0; i < h->witnesses_n; i++)
-        if (h->witnesses[i] == witness) h->witnesses[i] = h->witnesses[--h->witnesses_n];
+    witness_remove(h, witness);
     if (leader < 0 || h->witnesses_n == LIMIT_REPLICATION) return;
     h->leader = leader;
     h->witnesses[h->witnesses_n++] = witness;
+}
+
+void cluster_forget_witness(struct cluster *c, int32_t witness)
+{
+    for (struct cluster_partition *p = c->partitions; p != NULL; p = p->by_group.next)
+        witness_remove(&p->hearsay, witness);
 }
 
 /* ---- facts and look-ups ---- */

@@ -104,6 +104,8 @@ bool cluster_announce(struct cluster *c, uint64_t raft_group, uint32_t term, int
 /* The broker `witness` follows `leader` in that term; -1: no longer. The highest term is kept. */
 void cluster_witness(struct cluster *c, uint64_t raft_group, int32_t witness, uint32_t term,
                      int32_t leader);
+/* It follows nobody any longer. */
+void cluster_forget_witness(struct cluster *c, int32_t witness);
 
 /* What a topic gets that sets nothing itself. */
 const struct topic_config *cluster_topic_defaults(const struct cluster *c);

@@ -17,6 +17,9 @@
 #include "proto/gen/api.h"
 
 enum { TOLD_AT_ONCE = 5000, TELL_TIMEOUT_MS = 5000, TELL_AGAIN_MS = 500 };
+/* The number of the first change, a request without rows: "I follow nobody but whom I name from now on".
+ * What was taken back while there was no link, or said by an earlier process, is known here no more. */
+enum { ANEW = 1 };
 
 struct led_key {
     uint64_t raft_group;
@@ -67,6 +70,7 @@ struct leaders *leaders_new(const struct leaders_opts *opts)
     ASSERT(l != NULL);
     l->opts = *opts;
     l->env = opts->env;
+    l->number = ANEW;
     list_init(&l->changes);
     return l;
 }
@@ -185,8 +189,9 @@ static struct list *first_untold(const struct leaders *l, uint64_t told)
 static void tell(struct hearer *b, struct link *k)
 {
     struct leaders *l = b->leaders;
-    struct list *at = first_untold(l, b->told);
-    if (at == &l->changes) { /* the newest changes were step-downs, and are forgotten */
+    bool is_anew = b->told < ANEW;
+    struct list *at = is_anew ? &l->changes : first_untold(l, b->told);
+    if (!is_anew && at == &l->changes) { /* the newest changes were step-downs, and are forgotten */
         b->told = l->number;
         return;
     }
@@ -198,6 +203,7 @@ static void tell(struct hearer *b, struct link *k)
     bool fits = announce_leaders_leader_array_init(&q.leaders, &arena, TOLD_AT_ONCE);
     ASSERT(fits);
     q.leaders.n = 0;
+    b->telling = ANEW;
     for (; at != &l->changes && q.leaders.n < TOLD_AT_ONCE; at = at->next) {
         const struct led *x = LIST_ENTRY(at, struct led, node);
         q.leaders.at[q.leaders.n++] = (struct announce_leaders_leader){
@@ -314,6 +320,7 @@ void leaders_handle(struct leaders *l, struct request *take_r)
     }
     int32_t from = take_r->caller->greeting.process.node_id;
     bool is_news = false;
+    if (q.leaders.n == 0) cluster_forget_witness(l->opts.cluster, from); /* ANEW */
     for (uint32_t i = 0; i < q.leaders.n; i++) is_news |= hear(l, from, &q.leaders.at[i]);
     if (is_news) l->opts.on_news(l->opts.owner);
     answer(take_r);

@@ -1,7 +1,8 @@
 /* leaders -- leaders are told broker to broker: as soon as a replica here serves as its raft group's
  * leader, or no longer does, every broker that has a link hears it, and on each new link the whole of
  * what is led here. So clients of any broker find a new leader while no controller answers.
- * Whom a replica follows is told alike, for brokers that hear this one and not the leader.
+ * Whom a replica follows is told alike, for brokers that hear this one and not the leader; that word
+ * holds until the next link, which begins with a request without rows.
  *
  * order   every change has a number; a broker is told all changes above the newest that it has
  *         acknowledged on this link, in order, one request at a time

@@ -2,6 +2,8 @@
 
 #include "broker/handlers/target.h"
 
+enum { FOLLOWERS_NOTICE_MS = 1000 };
+
 /* A leader that died a moment ago is not named: a client that is told of nobody asks again soon, one
  * that is told of the dead goes on trying it. P10: one that the controllers alone miss leads on. */
 static bool is_heard(const struct broker *b, int32_t node_id)
@@ -51,15 +53,17 @@ static int32_t presumed_leader(const struct broker *b, const struct cluster_part
     return n > voters / 2 ? unseen[env_now_ms(b->env) / 1000 % n] : -1;
 }
 
-/* A broker that we hear follows one that we cannot reach. Clients may well reach it. */
+/* A broker that we hear follows one that we cannot reach. Clients may well reach it. Also if we saw it
+ * die, once its followers have had the time to see that, too: it may be back behind a cut. */
 static bool is_believed(const struct broker *b, const struct cluster_hearsay *word, int32_t epoch)
 {
     struct process_id leader = { word->leader, PROCESS_BROKER };
     const struct mesh *m = b->node.mesh;
-    if ((int64_t)word->term < epoch || word->leader == b->config->node_id || mesh_is_up(m, leader))
+    if ((int64_t)word->term < epoch || word->leader == b->config->node_id ||
+        mesh_was_up_within(m, leader, FOLLOWERS_NOTICE_MS))
         return false;
     const struct cluster_broker *cb = cluster_broker(b->cluster, word->leader);
-    if (cb == NULL || !cb->is_active || mesh_is_missed(m, leader)) return false;
+    if (cb == NULL || !cb->is_active) return false;
     for (uint32_t i = 0; i < word->witnesses_n; i++)
         if (mesh_is_up(m, (struct process_id){ word->witnesses[i], PROCESS_BROKER })) return true;
     return false;

@@ -779,7 +779,7 @@ static void a_newcomer_is_not_told_without_end_of_leaderships_that_are_forgotten
     sim_run_for(x->sim, 500);
     broker_restart(&x->brokers[1], SIM_KILL);
     sim_run_for(x->sim, 3000);
-    assert_int_equal(announcements_heard(&x->brokers[1]), 0); /* nobody leads anything */
+    assert_int_equal(announcements_heard(&x->brokers[1]), 1); /* a link's first: no rows */
 }
 
 static void brokers_that_left_the_image_are_not_dialed_any_more(void **state)

@@ -1,6 +1,6 @@
 /* links: sim controller */
-/* Who is said to lead, by brokers that hear it no more: three of them, a partition, and a client that
- * reaches them all. */
+/* Who is said to lead, and to be there, by brokers that hear it no more: three of them, a partition, and a
+ * client that reaches them all. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -20,23 +20,35 @@ struct scene {
     struct flotilla *f;
     struct kafka *k;
     int leader;   /* of "t" when it all began */
-    int other[2]; /* the other brokers */
+    int other[2]; /* the other brokers; the first has a replica */
 };
 
-static int setup(void **state)
+static int setup_with(void **state, int16_t replication)
 {
     struct scene *s = *state = calloc(1, sizeof *s);
     s->f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 1, .brokers = BROKERS });
     flotilla_start_all(s->f);
     flotilla_settle(s->f, 20000);
     s->k = kafka_new(s->f, "client", (int[]){ 1, 2, 3, 0 });
-    assert_int_equal(kafka_create_topic(s->k, "t", 1, BROKERS, 20000, NULL), 0);
+    assert_int_equal(kafka_create_topic(s->k, "t", 1, replication, 20000, NULL), 0);
     flotilla_run(s->f, 3000);
     s->leader = flotilla_partition_leader(s->f, "t", 0);
     assert_in_range(s->leader, 1, BROKERS);
     s->other[0] = s->leader % BROKERS + 1;
-    s->other[1] = s->other[0] % BROKERS + 1;
+    if (flotilla_hosted(s->f, s->other[0]) == 0) s->other[0] = s->other[0] % BROKERS + 1;
+    s->other[1] = 1 + 2 + 3 - s->leader - s->other[0];
     return 0;
+}
+
+static int setup(void **state)
+{
+    return setup_with(state, BROKERS);
+}
+
+/* other[1] has no replica: it knows what it is told. */
+static int setup_two_replicas(void **state)
+{
+    return setup_with(state, 2);
 }
 
 static int teardown(void **state)
@@ -126,17 +138,72 @@ static void a_follower_that_is_cut_off_names_its_leader_again(void **state)
     assert_int_equal(leader_by(s, s->other[0]), s->leader);
 }
 
+/* ---- what followers say ---- */
+
+static void cut(struct scene *s, int node, int from)
+{
+    sim_cut(flotilla_process(s->f, node), flotilla_process(s->f, from), SIM_BOTH_WAYS);
+}
+
+/* Of two replicas: who stops hands over. */
+static void let_lead(struct scene *s, int broker)
+{
+    int other = broker == s->leader ? s->other[0] : s->leader;
+    for (int i = 0; i < 10 && flotilla_partition_leader(s->f, "t", 0) != broker; i++) {
+        flotilla_stop(s->f, BROKER(other));
+        flotilla_start(s->f, BROKER(other));
+        flotilla_run(s->f, 3000);
+    }
+    assert_int_equal(flotilla_partition_leader(s->f, "t", 0), broker);
+}
+
+static void what_a_follower_said_ends_with_its_process(void **state)
+{
+    struct scene *s = *state;
+    flotilla_kill(s->f, BROKER(s->leader), SIM_POWER_LOSS);
+    flotilla_kill(s->f, BROKER(s->other[0]), SIM_KILL);
+    flotilla_start(s->f, BROKER(s->other[0]));
+    flotilla_run(s->f, 15000);
+    assert_int_equal(leader_by(s, s->other[1]), -1);
+}
+
+static void what_a_follower_took_back_behind_a_cut_is_not_believed_after_it(void **state)
+{
+    struct scene *s = *state;
+    cut(s, BROKER(s->other[0]), BROKER(s->other[1]));
+    flotilla_run(s->f, 5000);
+    flotilla_kill(s->f, BROKER(s->leader), SIM_POWER_LOSS);
+    flotilla_run(s->f, 5000);
+    sim_heal_all(flotilla_sim(s->f));
+    flotilla_run(s->f, 10000);
+    assert_int_equal(leader_by(s, s->other[1]), -1);
+}
+
+static void who_was_proven_dead_and_leads_again_behind_a_cut_is_named(void **state)
+{
+    struct scene *s = *state;
+    flotilla_kill(s->f, BROKER(s->leader), SIM_KILL);
+    flotilla_run(s->f, 100);
+    assert_int_equal(leader_by(s, s->other[1]), -1);
+    cut(s, BROKER(s->leader), BROKER(s->other[1]));
+    flotilla_start(s->f, BROKER(s->leader));
+    flotilla_run(s->f, 3000);
+    let_lead(s, s->leader);
+    assert_int_equal(leader_by(s, s->other[1]), s->leader);
+}
+
+#define TEST(name, setup) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(
-            a_leader_that_is_cut_off_sends_clients_to_those_whom_it_does_not_hear, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_leader_whose_followers_are_dead_sends_nobody_to_them,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(a_leader_that_hangs_is_named_until_another_is_elected,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(a_follower_that_is_cut_off_names_its_leader_again, setup,
-                                        teardown),
+        TEST(a_leader_that_is_cut_off_sends_clients_to_those_whom_it_does_not_hear, setup),
+        TEST(a_leader_whose_followers_are_dead_sends_nobody_to_them, setup),
+        TEST(a_leader_that_hangs_is_named_until_another_is_elected, setup),
+        TEST(a_follower_that_is_cut_off_names_its_leader_again, setup),
+        TEST(what_a_follower_said_ends_with_its_process, setup_two_replicas),
+        TEST(what_a_follower_took_back_behind_a_cut_is_not_believed_after_it, setup_two_replicas),
+        TEST(who_was_proven_dead_and_leads_again_behind_a_cut_is_named, setup_two_replicas),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
