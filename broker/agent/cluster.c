@@ -148,6 +148,13 @@ bool cluster_announce(struct cluster *c, uint64_t raft_group, uint32_t term, int
     return news;
 }
 
+static struct cluster_broker *broker_find(const struct cluster *c, int32_t node_id)
+{
+    struct cluster_broker *b;
+    HASH_FIND(hh, c->brokers, &node_id, sizeof node_id, b);
+    return b;
+}
+
 static void witness_remove(struct cluster_hearsay *h, int32_t witness)
 {
     for (uint32_t i = 0; i < h->witnesses_n; i++)
@@ -165,12 +172,29 @@ void cluster_witness(struct cluster *c, uint64_t raft_group, int32_t witness, ui
     if (leader < 0 || h->witnesses_n == LIMIT_REPLICATION) return;
     h->leader = leader;
     h->witnesses[h->witnesses_n++] = witness;
+    struct cluster_broker *b = broker_find(c, leader);
+    if (b != NULL) b->has_no_followers = false;
 }
 
 void cluster_forget_witness(struct cluster *c, int32_t witness)
 {
     for (struct cluster_partition *p = c->partitions; p != NULL; p = p->by_group.next)
         witness_remove(&p->hearsay, witness);
+}
+
+bool cluster_is_followed(struct cluster *c, int32_t leader,
+                         bool (*counts)(const void *arg, const struct cluster_hearsay *word),
+                         const void *arg)
+{
+    struct cluster_broker *b = broker_find(c, leader);
+    if (b == NULL || b->has_no_followers) return false;
+    b->has_no_followers = true;
+    for (const struct cluster_partition *p = c->partitions; p != NULL; p = p->by_group.next) {
+        if (p->hearsay.leader != leader || p->hearsay.witnesses_n == 0) continue;
+        b->has_no_followers = false;
+        if (counts(arg, &p->hearsay)) return true;
+    }
+    return false;
 }
 
 /* ---- facts and look-ups ---- */
@@ -263,9 +287,7 @@ bool cluster_is_news(const struct cluster *c, struct uuid topic_id)
 
 const struct cluster_broker *cluster_broker(const struct cluster *c, int32_t node_id)
 {
-    struct cluster_broker *b;
-    HASH_FIND(hh, c->brokers, &node_id, sizeof node_id, b);
-    return b;
+    return broker_find(c, node_id);
 }
 
 void cluster_each_broker(const struct cluster *c,

@@ -36,6 +36,7 @@ struct cluster_broker {
     struct cluster_listener *listeners;
     size_t listeners_n;
     /* private */
+    bool has_no_followers; /* as the last look found: no walk for each request while it is dead */
     UT_hash_handle hh;
 };
 
@@ -106,6 +107,10 @@ void cluster_witness(struct cluster *c, uint64_t raft_group, int32_t witness, ui
                      int32_t leader);
 /* It follows nobody any longer. */
 void cluster_forget_witness(struct cluster *c, int32_t witness);
+/* Somebody says that it follows this broker, in any raft group, and that word counts. */
+bool cluster_is_followed(struct cluster *c, int32_t leader,
+                         bool (*counts)(const void *arg, const struct cluster_hearsay *word),
+                         const void *arg);
 
 /* What a topic gets that sets nothing itself. */
 const struct topic_config *cluster_topic_defaults(const struct cluster *c);

@@ -3,11 +3,13 @@
 #include "broker/broker.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/rights.h"
+#include "broker/handlers/topic_view.h"
 #include "broker/kafka_error.h"
 
 enum endpoint_type { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2 };
 
 struct describe {
+    const struct broker *broker;
     struct describe_cluster_response *a;
     const char *listener;
     bool include_fenced;
@@ -18,7 +20,7 @@ static void each_broker(void *arg, const struct cluster_broker *b)
 {
     struct describe *d = arg;
     const struct cluster_listener *l = cluster_listener(b, d->listener);
-    bool fenced = !b->is_active || b->is_silent;
+    bool fenced = !broker_is_listed(d->broker, b);
     if (l == NULL || (fenced && !d->include_fenced)) return;
     if (d->a != NULL) {
         struct describe_cluster_broker *out = &d->a->brokers.at[d->n];
@@ -53,7 +55,8 @@ void handle_describe_cluster(struct request *take_r)
         a.controller_id = b->config->node_id;
         if (q.include_cluster_authorized_operations)
             a.cluster_authorized_operations = RIGHTS_OF_CLUSTER;
-        struct describe d = { .listener = take_r->caller->listener,
+        struct describe d = { .broker = b,
+                              .listener = take_r->caller->listener,
                               .include_fenced = q.include_fenced_brokers };
         cluster_each_broker(b->cluster, each_broker, &d);
         if (!describe_cluster_broker_array_init(&a.brokers, &take_r->arena, d.n)) {

@@ -22,30 +22,10 @@ struct metadata {
 
 /* ---- brokers ---- */
 
-enum { DEAD_LISTED_MS = 9000 };
-
-static bool is_named_as_leader(const struct metadata *m, int32_t node_id)
-{
-    for (uint32_t i = 0; i < m->a.topics.n; i++)
-        for (uint32_t j = 0; j < m->a.topics.at[i].partitions.n; j++)
-            if (m->a.topics.at[i].partitions.at[j].leader_id == node_id) return true;
-    return false;
-}
-
-/* A dead one stays for as long as in Kafka, whose sessions last that long: @platformatic/kafka looks for another
- * coordinator when it cannot connect to its own, and never when that one is not listed. */
-static bool is_listed(const struct metadata *m, const struct cluster_broker *b)
-{
-    struct process_id p = { b->node_id, PROCESS_BROKER };
-    return b->is_active &&
-           (!b->is_silent || mesh_was_up_within(m->broker->node.mesh, p, DEAD_LISTED_MS) ||
-            is_named_as_leader(m, b->node_id));
-}
-
 static void count_broker(void *arg, const struct cluster_broker *b)
 {
     struct metadata *m = arg;
-    if (!is_listed(m, b) || cluster_listener(b, m->listener) == NULL) return;
+    if (!broker_is_listed(m->broker, b) || cluster_listener(b, m->listener) == NULL) return;
     m->has_self |= b->node_id == m->broker->config->node_id;
     m->filled++;
 }
@@ -54,7 +34,7 @@ static void fill_broker(void *arg, const struct cluster_broker *b)
 {
     struct metadata *m = arg;
     const struct cluster_listener *l = cluster_listener(b, m->listener);
-    if (!is_listed(m, b) || l == NULL) return;
+    if (!broker_is_listed(m->broker, b) || l == NULL) return;
     struct metadata_broker *out = &m->a.brokers.at[m->filled++];
     out->node_id = b->node_id;
     out->host = slice_of_text(l->host);
@@ -206,7 +186,7 @@ void handle_metadata(struct request *take_r)
     if (m.q.include_cluster_authorized_operations)
         m.a.cluster_authorized_operations = RIGHTS_OF_CLUSTER;
     bool wants_all = m.q.topics.is_null || (request_version(take_r) == 0 && m.q.topics.n == 0);
-    if (!(wants_all ? fill_all_topics(&m) : fill_asked_topics(&m)) || !fill_brokers(&m)) {
+    if (!fill_brokers(&m) || !(wants_all ? fill_all_topics(&m) : fill_asked_topics(&m))) {
         request_hang_up(take_r, "a Metadata answer over its memory budget");
         return;
     }

@@ -2,7 +2,7 @@
 
 #include "broker/handlers/target.h"
 
-enum { FOLLOWERS_NOTICE_MS = 1000 };
+enum { FOLLOWERS_NOTICE_MS = 1000, DEAD_LISTED_MS = 9000 };
 
 /* A leader that died a moment ago is not named: a client that is told of nobody asks again soon, one
  * that is told of the dead goes on trying it. P10: one that the controllers alone miss leads on. */
@@ -53,6 +53,14 @@ static int32_t presumed_leader(const struct broker *b, const struct cluster_part
     return n > voters / 2 ? unseen[env_now_ms(b->env) / 1000 % n] : -1;
 }
 
+static bool has_witness(const void *mesh, const struct cluster_hearsay *word)
+{
+    for (uint32_t i = 0; i < word->witnesses_n; i++)
+        if (mesh_is_up(mesh, (struct process_id){ word->witnesses[i], PROCESS_BROKER }))
+            return true;
+    return false;
+}
+
 /* A broker that we hear follows one that we cannot reach. Clients may well reach it. Also if we saw it
  * die, once its followers have had the time to see that, too: it may be back behind a cut. */
 static bool is_believed(const struct broker *b, const struct cluster_hearsay *word, int32_t epoch)
@@ -63,10 +71,20 @@ static bool is_believed(const struct broker *b, const struct cluster_hearsay *wo
         mesh_was_up_within(m, leader, FOLLOWERS_NOTICE_MS))
         return false;
     const struct cluster_broker *cb = cluster_broker(b->cluster, word->leader);
-    if (cb == NULL || !cb->is_active) return false;
-    for (uint32_t i = 0; i < word->witnesses_n; i++)
-        if (mesh_is_up(m, (struct process_id){ word->witnesses[i], PROCESS_BROKER })) return true;
-    return false;
+    return cb != NULL && cb->is_active && has_witness(m, word);
+}
+
+/* ---- brokers ---- */
+
+/* A dead one stays for as long as in Kafka, whose sessions last that long: @platformatic/kafka looks for another
+ * coordinator when it cannot connect to its own, and never when that one is not listed. */
+bool broker_is_listed(const struct broker *b, const struct cluster_broker *cb)
+{
+    struct process_id p = { cb->node_id, PROCESS_BROKER };
+    if (!cb->is_active) return false;
+    return !cb->is_silent || cb->node_id == b->config->node_id ||
+           mesh_was_up_within(b->node.mesh, p, DEAD_LISTED_MS) ||
+           cluster_is_followed(b->cluster, cb->node_id, has_witness, b->node.mesh);
 }
 
 /* ---- replicas ---- */

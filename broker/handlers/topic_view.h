@@ -1,4 +1,4 @@
-/* topic_view -- a partition as Metadata and DescribeTopicPartitions show it. */
+/* topic_view -- a partition as Metadata and DescribeTopicPartitions show it, and the brokers that go with it. */
 #ifndef FLOTILLA_BROKER_HANDLERS_TOPIC_VIEW_H
 #define FLOTILLA_BROKER_HANDLERS_TOPIC_VIEW_H
 
@@ -16,6 +16,8 @@ struct partition_view {
     struct int32_array offline; /* on brokers that are not heard */
 };
 
+/* Clients are told of it, by Metadata and DescribeCluster alike. So is every leader that a view names. */
+bool broker_is_listed(const struct broker *b, const struct cluster_broker *cb);
 /* False: over the arena's limit. */
 bool partition_view(const struct broker *b, const struct cluster_topic *t,
                     const struct cluster_partition *p, struct arena *a, struct partition_view *out);

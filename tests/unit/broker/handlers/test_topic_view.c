@@ -11,6 +11,9 @@
 #include <cmocka.h>
 
 #include "proto/gen/api.h"
+#include "proto/gen/describe_cluster.h"
+#include "proto/gen/find_coordinator.h"
+#include "proto/gen/metadata.h"
 #include "proto/kafka_error.h"
 #include "tests/unit/broker/handlers/question.h"
 
@@ -192,6 +195,108 @@ static void who_was_proven_dead_and_leads_again_behind_a_cut_is_named(void **sta
     assert_int_equal(leader_by(s, s->other[1]), s->leader);
 }
 
+/* ---- who is listed ---- */
+
+static bool is_in_metadata(struct scene *s, int by, int32_t broker)
+{
+    struct question x;
+    struct metadata_request q;
+    struct metadata_response a;
+    bool is = false;
+    question_begin(&x, s->k, (size_t)by - 1, API_METADATA, 12);
+    metadata_request_init(&q);
+    q.topics = (struct metadata_topic_array){ .n = 0 };
+    metadata_request_encode(&x.w, 12, &q);
+    question_ask(&x);
+    metadata_response_decode(&x.body, 12, &x.arena, &a);
+    assert_int_equal(a.topics.n, 0);
+    for (uint32_t i = 0; i < a.brokers.n; i++) is |= a.brokers.at[i].node_id == broker;
+    question_end(&x);
+    return is;
+}
+
+static bool is_described(struct scene *s, int by, int32_t broker)
+{
+    struct question x;
+    struct describe_cluster_request q;
+    struct describe_cluster_response a;
+    bool is = false;
+    question_begin(&x, s->k, (size_t)by - 1, API_DESCRIBE_CLUSTER, 2);
+    describe_cluster_request_init(&q);
+    describe_cluster_request_encode(&x.w, 2, &q);
+    question_ask(&x);
+    describe_cluster_response_decode(&x.body, 2, &x.arena, &a);
+    for (uint32_t i = 0; i < a.brokers.n; i++) is |= a.brokers.at[i].broker_id == broker;
+    question_end(&x);
+    return is;
+}
+
+static bool is_listed(struct scene *s, int by, int32_t broker)
+{
+    bool is = is_in_metadata(s, by, broker);
+    assert_int_equal(is_described(s, by, broker), is);
+    return is;
+}
+
+static int32_t coordinator_by(struct scene *s, int broker)
+{
+    struct question x;
+    struct find_coordinator_request q;
+    struct find_coordinator_response a;
+    question_begin(&x, s->k, (size_t)broker - 1, API_FIND_COORDINATOR, 3);
+    find_coordinator_request_init(&q);
+    q.key = slice_of_text("g");
+    find_coordinator_request_encode(&x.w, 3, &q);
+    question_ask(&x);
+    find_coordinator_response_decode(&x.body, 3, &x.arena, &a);
+    question_end(&x);
+    return a.node_id;
+}
+
+static void a_coordinator_that_only_its_follower_hears_is_listed_while_it_lives(void **state)
+{
+    struct scene *s = *state;
+    coordinator_by(s, 1); /* its topic is made */
+    flotilla_run(s->f, 3000);
+    int coordinator = coordinator_by(s, 1), asked = coordinator % BROKERS + 1;
+    assert_in_range(coordinator, 1, BROKERS);
+    cut(s, BROKER(coordinator), CONTROLLER(1));
+    cut(s, BROKER(coordinator), BROKER(asked));
+    flotilla_run(s->f, 15000);
+    assert_int_equal(coordinator_by(s, asked), coordinator);
+    assert_true(is_listed(s, asked, coordinator));
+    flotilla_kill(s->f, BROKER(coordinator), SIM_POWER_LOSS);
+    flotilla_run(s->f, 3000);
+    assert_false(is_listed(s, asked, coordinator));
+}
+
+static void who_was_dropped_is_listed_again_when_somebody_follows_it(void **state)
+{
+    struct scene *s = *state;
+    cut(s, BROKER(s->leader), CONTROLLER(1));
+    cut(s, BROKER(s->leader), BROKER(s->other[1]));
+    flotilla_kill(s->f, BROKER(s->other[0]), SIM_KILL);
+    flotilla_run(s->f, 15000);
+    assert_false(is_listed(s, s->other[1], s->leader)); /* the word of the dead does not count */
+    flotilla_start(s->f, BROKER(s->other[0]));
+    flotilla_run(s->f, 3000);
+    let_lead(s, s->other[0]);
+    assert_false(is_listed(s, s->other[1], s->leader));
+    let_lead(s, s->leader);
+    assert_int_equal(leader_by(s, s->other[1]), s->leader);
+    assert_true(is_listed(s, s->other[1], s->leader));
+}
+
+static void describe_cluster_drops_a_dead_broker_when_metadata_does(void **state)
+{
+    struct scene *s = *state;
+    flotilla_kill(s->f, BROKER(s->leader), SIM_KILL);
+    flotilla_run(s->f, 8000);
+    assert_true(is_listed(s, s->other[0], s->leader));
+    flotilla_run(s->f, 2000);
+    assert_false(is_listed(s, s->other[0], s->leader));
+}
+
 #define TEST(name, setup) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -204,6 +309,9 @@ int main(void)
         TEST(what_a_follower_said_ends_with_its_process, setup_two_replicas),
         TEST(what_a_follower_took_back_behind_a_cut_is_not_believed_after_it, setup_two_replicas),
         TEST(who_was_proven_dead_and_leads_again_behind_a_cut_is_named, setup_two_replicas),
+        TEST(a_coordinator_that_only_its_follower_hears_is_listed_while_it_lives, setup),
+        TEST(who_was_dropped_is_listed_again_when_somebody_follows_it, setup_two_replicas),
+        TEST(describe_cluster_drops_a_dead_broker_when_metadata_does, setup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
