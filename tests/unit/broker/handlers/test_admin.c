@@ -714,6 +714,8 @@ static void who_makes_a_topic_that_another_has_just_made_does_not_complain(void 
     t.name = slice_of_text("new");
     metadata_request_init(&q);
     q.topics = (struct metadata_topic_array){ .at = &t, .n = 1 };
+    for (size_t i = 0; i < 2; i++) link_redial_now(s->k->brokers[i].link);
+    flotilla_run(s->f, 100); /* both are connected: a dial may take longer than a topic */
     for (size_t i = 0; i < 2; i++) {
         question_begin(&x[i], s->k, i, API_METADATA, 12);
         metadata_request_encode(&x[i].w, 12, &q);
