@@ -1,7 +1,8 @@
 /* Faults that are never healed. A storm asks for progress when all is whole again, and so cannot see what only
  * the heal put right. Here one broker, the outcast, and any of the controllers fail for good, longer than every
- * timeout; the other brokers reach each other, and may restart. Through each of them a new client must then be
- * served (P10); clients reach every broker. The idea is TigerBeetle's "liveness mode". */
+ * timeout; the other brokers reach each other. All may restart meanwhile, and a consumer group may live through it.
+ * Through each of the others a new client must then be served (P10); clients reach every broker.
+ * The idea is TigerBeetle's "liveness mode". */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,11 +16,12 @@
 #include "broker/broker.h"
 #include "broker/handlers/topic_view.h"
 #include "common/base/rng.h"
+#include "common/config/internal_topic.h"
 #include "tests/sim/flotilla_crew.h"
 #include "tests/sim/flotilla_kafka.h"
 
 #define TOPIC "orders"
-enum { CONTROLLERS = 3, FAULTS_MAX = 5, BETWEEN_MS = 12000, LASTS_MS = 15000, SERVED_MS = 8000 };
+enum { CONTROLLERS = 3, FAULTS_MAX = 7, BETWEEN_MS = 12000, LASTS_MS = 15000, SERVED_MS = 8000 };
 
 struct siege {
     struct flotilla *f;
@@ -110,24 +112,43 @@ static void the_sound_ones_come_back(struct siege *s)
     }
 }
 
+/* The outcast, too: behind whatever cuts there are. */
+static void a_broker_starts_anew(struct siege *s)
+{
+    int broker = BROKER(one_of(s, 2) == 1 ? s->outcast : sound_broker(s));
+    end(s, broker);
+    flotilla_run(s->f, rng_below(&s->rng, 2000));
+    flotilla_start(s->f, broker);
+    tell(s, ", start of", broker);
+}
+
 static void (*const deeds[])(struct siege *s) = {
     a_broker_loses_the_controllers, controllers_end, the_outcast_loses_a_broker,
     the_outcast_runs_out_of_room,   a_broker_ends,   the_sound_ones_come_back,
+    a_broker_starts_anew,
 };
 
 /* ---- what must hold ---- */
 
 /* Real clients ask one broker again and again; ours would go on to the next. */
-static bool names_a_leader(struct siege *s, int broker, int32_t partition)
+static bool names_the_leader(struct siege *s, int broker, const char *topic, int32_t partition)
 {
     const struct broker *b = flotilla_broker(s->f, broker);
-    const struct cluster_topic *t = cluster_topic_by_name(b->cluster, slice_of_text(TOPIC));
+    const struct cluster_topic *t = cluster_topic_by_name(b->cluster, slice_of_text(topic));
     struct partition_view view;
     struct arena a;
     arena_init(&a, KIB(64));
     assert_true(partition_view(b, t, cluster_partition(t, partition), &a, &view));
     arena_close(&a);
-    return view.leader_id > 0 && flotilla_is_alive(s->f, BROKER(view.leader_id));
+    return view.leader_id == flotilla_partition_leader(s->f, topic, partition) &&
+           broker_is_listed(b, cluster_broker(b->cluster, view.leader_id));
+}
+
+static void find_leader(struct siege *s, int broker, const char *topic, int32_t partition)
+{
+    for (int i = 0; i < 50 && !names_the_leader(s, broker, topic, partition); i++)
+        flotilla_run(s->f, 100);
+    want(s, names_the_leader(s, broker, topic, partition), broker, "a leader is not found");
 }
 
 static void serve_through(struct siege *s, int broker)
@@ -136,8 +157,7 @@ static void serve_through(struct siege *s, int broker)
     snprintf(host, sizeof host, "client%d", broker);
     struct kafka *k = kafka_new(s->f, host, (int[]){ broker, 0 });
     for (int32_t p = 0; p < CREW_PARTITIONS; p++) {
-        for (int i = 0; i < 50 && !names_a_leader(s, broker, p); i++) flotilla_run(s->f, 100);
-        want(s, names_a_leader(s, broker, p), broker, "no leader is found");
+        find_leader(s, broker, TOPIC, p);
         struct kafka_writer *w = kafka_writer_new(k, host, TOPIC, p, (struct sim_range){ 5, 40 });
         want(s, kafka_writer_run(w, 5, SERVED_MS), broker, "nothing is written");
         int64_t written = kafka_writer_end(w);
@@ -146,6 +166,8 @@ static void serve_through(struct siege *s, int broker)
         want(s, log != NULL && (int64_t)kafka_log_end(log) >= written, broker, "it is not read");
         kafka_log_free(log);
     }
+    for (int32_t p = 0; p < CREW_OFFSETS_PARTITIONS; p++)
+        find_leader(s, broker, CONSUMER_OFFSETS_TOPIC, p);
     kafka_free(k);
 }
 
@@ -171,7 +193,7 @@ static void siege(void *arg, uint64_t seed)
     struct crew *crew = crew_new(s.f, TOPIC, CREW_CLASSIC);
     crew_start(crew, 0);
     flotilla_run(s.f, 3000);
-    crew_crash(crew, 0);
+    if (one_of(&s, 2) == 1) crew_crash(crew, 0);
 
     for (int n = one_of(&s, FAULTS_MAX); n > 0; n--) {
         deeds[rng_below(&s.rng, sizeof deeds / sizeof *deeds)](&s);
