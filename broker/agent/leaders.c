@@ -200,11 +200,13 @@ static void tell(struct hearer *b, struct link *k)
     struct writer w;
     announce_leaders_request_init(&q);
     arena_init(&arena, MIB(4));
-    bool fits = announce_leaders_leader_array_init(&q.leaders, &arena, TOLD_AT_ONCE);
+    uint32_t n = 0;
+    for (const struct list *x = at; x != &l->changes && n < TOLD_AT_ONCE; x = x->next) n++;
+    bool fits = announce_leaders_leader_array_init(&q.leaders, &arena, n);
     ASSERT(fits);
     q.leaders.n = 0;
     b->telling = ANEW;
-    for (; at != &l->changes && q.leaders.n < TOLD_AT_ONCE; at = at->next) {
+    for (; q.leaders.n < n; at = at->next) {
         const struct led *x = LIST_ENTRY(at, struct led, node);
         q.leaders.at[q.leaders.n++] = (struct announce_leaders_leader){
             .raft_group = x->key.raft_group,
