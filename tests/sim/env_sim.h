@@ -132,6 +132,7 @@ struct env *sim_process_restart(struct sim_process *p);
 /* SIGSTOP and SIGCONT: its kernel still takes bytes and connections. */
 void sim_process_pause(struct sim_process *p);
 void sim_process_resume(struct sim_process *p);
+bool sim_process_is_paused(const struct sim_process *p);
 /* Its loop is busy for so long (a stall without a signal). */
 void sim_process_stall(struct sim_process *p, uint64_t ms);
 /* So long it takes still, whatever it waits for: what its loop does itself on a slow disk, too. */

@@ -425,6 +425,11 @@ void sim_process_resume(struct sim_process *p)
     sim_turn_arm(p->env);
 }
 
+bool sim_process_is_paused(const struct sim_process *p)
+{
+    return p->paused;
+}
+
 uint64_t sim_process_stalled_ms(const struct sim_process *p)
 {
     const struct sim_env *e = p->env;
