@@ -35,6 +35,41 @@ static void a_position_does_not_go_back(struct hand *m, int partition, int64_t f
            m->known[partition]);
 }
 
+/* Else a deposed coordinator would hand out old ones. */
+static void positions_are_told_when_a_majority_was_asked(struct hand *m)
+{
+    const struct post *p = desk_post(m);
+    if (p->alone_ms != 0 && p->alone_ms < m->sent_ms)
+        BROKEN(m, "a coordinator tells positions, and has reached nobody since it was asked");
+}
+
+/* Whatever it is waiting for meanwhile. A static one may be sent away by its namesake. */
+void who_is_heard_in_time_stays(struct hand *m)
+{
+    if (m->crew->protocol == CREW_MIXED || m->instance != NULL || m->sure_ms == 0) return;
+    if (m->sent_ms + SLACK_MS < m->sure_ms + m->speaks->patience_ms &&
+        desk_is_steady_since(m, m->sure_ms))
+        BROKEN(m, "%s was heard in time, and is unknown when it %s", m->id, hand_does(m));
+}
+
+/* ---- whims --------------------------------------------------------------------------------------- */
+
+bool hand_has_whim(struct hand *m, uint64_t one_in)
+{
+    return m->crew->has_whims && sim_random(m->crew->sim, one_in) == 0;
+}
+
+void hand_get_busy(struct hand *m)
+{
+    struct sim *sim = m->crew->sim;
+    m->busy_until_ms = sim_now_ms(sim) + SESSION_MS + sim_random(sim, REBALANCE_MS);
+}
+
+bool hand_is_busy(const struct hand *m)
+{
+    return sim_now_ms(m->crew->sim) < m->busy_until_ms;
+}
+
 /* ---- what comes of an answer ------------------------------------------------------------------- */
 
 static void on_step(struct env_timer *t);
@@ -47,13 +82,20 @@ void hand_go_on(struct hand *m, enum step step, uint64_t ms)
 
 void hand_drop(struct hand *m)
 {
-    m->mine = 0;
+    m->mine = m->clings_to = 0;
+    m->busy_until_ms = 0;
     m->has_positions = m->joins_next = false;
 }
 
 void hand_turn_off(struct hand *m)
 {
-    if (m->is_on && m->instance != NULL) m->crew->named_ms = sim_now_ms(m->crew->sim);
+    uint64_t now_ms = sim_now_ms(m->crew->sim);
+    if (m->is_on && m->instance != NULL) m->crew->named_ms = now_ms;
+    if (m->is_on && m->id[0] != '\0') {
+        memcpy(m->gone_id, m->id, sizeof m->id);
+        m->gone_ms = now_ms > m->hung_until_ms ? now_ms : m->hung_until_ms;
+    }
+    m->sure_ms = 0;
     m->is_on = false;
     hand_drop(m);
     env_timer_stop(m->k->env, &m->timer);
@@ -109,6 +151,7 @@ static void on_found(struct kafka_request *r, enum status result, struct reader 
     if (c->error_code == KAFKA_NONE) {
         kafka_learn_broker(m->k, c->node_id, c->host, c->port);
         m->coordinator = kafka_at(m->k, c->node_id);
+        m->found_ms = sim_now_ms(m->crew->sim);
     }
     bool is_found = c->error_code == KAFKA_NONE;
     hand_decoded(m, body, &arena);
@@ -141,6 +184,7 @@ static void fetch(struct hand *m)
     q.groups = (struct offset_fetch_group_array){ .at = &g, .n = 1 };
     offset_fetch_request_encode(&w, 8, &q);
     for (int p = 0; p < CREW_PARTITIONS; p++) m->known[p] = m->crew->places[p].acked;
+    m->sent_ms = sim_now_ms(m->crew->sim);
     kafka_send(&m->request, &w, KAFKA_ANSWER_MS, on_fetched);
 }
 
@@ -158,10 +202,11 @@ static void on_fetched(struct kafka_request *r, enum status result, struct reade
         int32_t partition = g->topics.at[0].partitions.at[i].partition_index;
         int64_t found = g->topics.at[0].partitions.at[i].committed_offset;
         a_position_does_not_go_back(m, partition, found);
-        m->position[partition] = found < 0 ? 0 : found;
+        if (!m->has_positions) m->position[partition] = found < 0 ? 0 : found;
     }
     hand_decoded(m, body, &arena);
-    m->has_positions = error == KAFKA_NONE;
+    if (error == KAFKA_NONE) positions_are_told_when_a_majority_was_asked(m);
+    m->has_positions |= error == KAFKA_NONE;
     if (m->speaks->obey(m, error)) hand_go_on(m, WORK, 0);
 }
 
@@ -169,7 +214,7 @@ static void on_fetched(struct kafka_request *r, enum status result, struct reade
 
 static void on_committed(struct kafka_request *r, enum status result, struct reader *body);
 
-static void commit(struct hand *m)
+void hand_commit(struct hand *m, uint32_t partitions)
 {
     struct writer w;
     struct offset_commit_request q;
@@ -187,7 +232,7 @@ static void commit(struct hand *m)
     t.name = slice_of_text(m->crew->topic);
     t.partitions = (struct offset_commit_partition_array){ .at = parts, .n = 0 };
     for (int p = 0; p < CREW_PARTITIONS; p++) {
-        if ((m->mine >> p & 1u) == 0) continue;
+        if ((partitions >> p & 1u) == 0) continue;
         struct offset_commit_partition *part = &parts[t.partitions.n++];
         offset_commit_partition_init(part);
         part->partition_index = p;
@@ -197,6 +242,7 @@ static void commit(struct hand *m)
     offset_commit_request_encode(&w, version, &q);
     m->sent_ms = sim_now_ms(m->crew->sim);
     m->commits = true;
+    m->offered = partitions;
     kafka_send(&m->request, &w, KAFKA_ANSWER_MS, on_committed);
 }
 
@@ -205,7 +251,7 @@ static void commit_is_unknown(struct hand *m)
 {
     for (int i = 0; i < CREW_PARTITIONS; i++) {
         struct place *p = &m->crew->places[i];
-        if ((m->mine >> i & 1u) != 0) p->unknown[p->unknown_n++ % UNKNOWN] = m->position[i];
+        if ((m->offered >> i & 1u) != 0) p->unknown[p->unknown_n++ % UNKNOWN] = m->position[i];
         if (p->unknown_n > UNKNOWN) p->unknown_n = UNKNOWN;
     }
 }
@@ -214,7 +260,7 @@ static void commit_is_acked(struct hand *m)
 {
     m->speaks->judge_commit(m);
     for (int p = 0; p < CREW_PARTITIONS; p++)
-        if ((m->mine >> p & 1u) != 0 && m->position[p] > m->crew->places[p].acked)
+        if ((m->offered >> p & 1u) != 0 && m->position[p] > m->crew->places[p].acked)
             m->crew->places[p].acked = m->position[p];
     m->committed_ms = sim_now_ms(m->crew->sim);
     m->crew->commits++;
@@ -235,6 +281,11 @@ static void on_committed(struct kafka_request *r, enum status result, struct rea
     if (error == KAFKA_NONE) commit_is_acked(m);
     if (error == KAFKA_NOT_COORDINATOR || error == KAFKA_COORDINATOR_NOT_AVAILABLE)
         commit_is_unknown(m); /* it may have been appended */
+    if (m->step == SYNC && (error == KAFKA_NONE || error == KAFKA_REBALANCE_IN_PROGRESS)) {
+        m->has_committed_early = error == KAFKA_NONE;
+        hand_go_on(m, SYNC, 0);
+        return;
+    }
     if (!m->speaks->obey(m, error)) return;
     if (m->joins_next)
         hand_go_on(m, JOIN, 0);
@@ -243,6 +294,16 @@ static void on_committed(struct kafka_request *r, enum status result, struct rea
 }
 
 /* ---- one after the other ------------------------------------------------------------------------- */
+
+static void work(struct hand *m)
+{
+    if (hand_has_whim(m, 6))
+        fetch(m); /* to show how far behind it is */
+    else if (m->mine != 0 && !m->is_news && (m->joins_next || sim_random(m->crew->sim, 3) != 0))
+        hand_commit(m, m->mine);
+    else
+        m->speaks->beat(m);
+}
 
 static void on_step(struct env_timer *t)
 {
@@ -256,12 +317,7 @@ static void on_step(struct env_timer *t)
     case JOIN: m->speaks->join(m); return;
     case SYNC: m->speaks->sync(m); return;
     case FETCH: fetch(m); return;
-    case WORK:
-        if (m->mine != 0 && !m->is_news && (m->joins_next || sim_random(m->crew->sim, 3) != 0))
-            commit(m);
-        else
-            m->speaks->beat(m);
-        return;
+    case WORK: work(m); return;
     case LEAVE: m->speaks->leave(m); return;
     }
 }
@@ -299,16 +355,23 @@ struct crew *crew_new(struct flotilla *f, const char *topic, enum crew_protocol 
         m->speaks = is_modern(m) ? &crew_modern : &crew_classic;
         m->instance = i >= CREW - 2 && protocol != CREW_MIXED ? "anchor" : NULL;
     }
+    desks_watch(c);
     return c;
 }
 
 void crew_free(struct crew *c)
 {
+    desks_leave(c);
     for (int i = 0; i < CREW; i++) {
         hand_turn_off(&c->members[i]);
         kafka_free(c->members[i].k);
     }
     free(c);
+}
+
+void crew_allow_whims(struct crew *c, bool are_allowed)
+{
+    c->has_whims = are_allowed;
 }
 
 bool crew_start(struct crew *c, int member)
@@ -353,6 +416,7 @@ bool crew_stall(struct crew *c, int member, uint64_t ms)
     struct hand *m = &c->members[member];
     if (!m->is_on) return false;
     sim_process_stall(m->k->process, ms);
+    m->hung_until_ms = sim_now_ms(c->sim) + sim_process_stalled_ms(m->k->process);
     return true;
 }
 

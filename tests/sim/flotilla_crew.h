@@ -3,11 +3,17 @@
  * judge of what they are told.
  *
  * What they read is their own invention: a position is a number that grows. So nothing but the
- * coordinator is asked, and everything it says can be checked:
+ * coordinator is asked, and everything it says can be checked, some of it by a look at its desk:
  *   in one generation, and at one time, a partition is one member's
  *   a committed position never goes back, also for who was not there when it was committed
+ *   positions are told only when a majority has been asked
  *   who was succeeded commits nothing more: an older generation, a static member that was replaced
  *   a static member is fenced by another one of its name, not by nobody
+ *   who was left behind in an old epoch, or does not let go in time, does not go on
+ * and, unless the crew is mixed:
+ *   what a member hears is committed: its partitions, its epoch, the new id of a static one
+ *   who is heard in time stays, who is silent is out, who was replaced is fenced
+ *   a generation is of those who came to it, and takes no commit before it is assigned
  *
  * life    crew_new -> crew_start, crew_crash, ... -> crew_free */
 #ifndef FLOTILLA_TESTS_SIM_FLOTILLA_CREW_H
@@ -26,6 +32,11 @@ struct crew;
 enum crew_protocol { CREW_CLASSIC, CREW_MODERN /* KIP-848 */, CREW_MIXED /* half of them each */ };
 struct crew *crew_new(struct flotilla *f, const char *topic, enum crew_protocol protocol);
 void crew_free(struct crew *c);
+
+/* Now and then a member does what some client out there does: it is slow to come again, to assign or to let
+ * go, and sends heartbeats meanwhile; it wants something else all of a sudden; as a leader it leaves somebody
+ * out, or commits before it assigns; it says an epoch of long ago; it looks up positions for no reason. */
+void crew_allow_whims(struct crew *c, bool are_allowed);
 
 /* False: it runs already, or does not. */
 bool crew_start(struct crew *c, int member);

@@ -65,6 +65,66 @@ static void nobody_is_fenced_by_nobody(struct hand *m)
         BROKEN(m, "%s is fenced, and no other has joined by its name", m->id);
 }
 
+/* Were it told to come again, it would take the name back, and so on for ever. */
+static void who_was_replaced_is_fenced(struct hand *m)
+{
+    const struct post *p = desk_post(m);
+    if (m->instance != NULL && p->holder[0] != '\0' && strcmp(p->holder, m->id) != 0 &&
+        p->holder_ms < m->sent_ms)
+        BROKEN(m, "%s was replaced by %s, and is not fenced", m->id, p->holder);
+}
+
+/* P14: a new coordinator goes on with it. */
+static void an_assignment_is_committed_before_it_is_told(struct hand *m, struct slice assignment)
+{
+    struct committed is;
+    if (!desk_committed(m, &is)) return;
+    if (is.generation < m->generation)
+        BROKEN(m, "%s is assigned in generation %d, and %d is committed", m->id, m->generation,
+               is.generation);
+    if (is.generation == m->generation && is.has_member && !slice_equal(is.assignment, assignment))
+        BROKEN(m, "%s is assigned something else than what is committed", m->id);
+}
+
+/* P14: else a new coordinator would fence the static member that is back, in the name of the one before. */
+static void who_joins_a_committed_generation_is_in_it(struct hand *m)
+{
+    struct committed is;
+    if (desk_committed(m, &is) && is.generation == m->generation && !is.has_member &&
+        desk_post(m)->opened_ms < m->sent_ms && desk_has(m))
+        BROKEN(m, "%s has joined generation %d, which is committed without it", m->id,
+               m->generation);
+}
+
+/* All the time since it came to an earlier generation than m's, at the same coordinator. */
+static bool has_stayed_away(const struct hand *o, const struct hand *m)
+{
+    return o->is_on && o->step == WORK && o->generation < m->generation &&
+           desk_post(o) == desk_post(m) && desk_is_steady_since(o, o->came_ms) &&
+           desk_is_steady_since(m, m->sent_ms);
+}
+
+/* Nobody would assign, or nobody would read what is assigned. A static member keeps its place, not the lead. */
+static void a_generation_is_of_those_who_came(struct hand *m, struct slice leader)
+{
+    const struct crew *c = m->crew;
+    for (const struct hand *o = c->members; o < c->members + CREW; o++) {
+        if (c->protocol == CREW_MIXED || !has_stayed_away(o, m)) continue;
+        if (slice_equal_text(leader, o->id))
+            BROKEN(m, "%s leads generation %d, and has not come to it", o->id, m->generation);
+        for (uint32_t i = 0; o->instance == NULL && i < m->seen_n; i++)
+            if (strcmp(m->seen[i], o->id) == 0)
+                BROKEN(m, "%s is in generation %d, and has not come to it", o->id, m->generation);
+    }
+}
+
+/* It has assigned. A commit before that is taken only if the generation is given up already. */
+static void nothing_is_committed_while_partitions_change_hands(struct hand *m)
+{
+    if (m->has_committed_early && desk_post(m)->opened_ms < m->came_ms)
+        BROKEN(m, "%s commits in generation %d before that is assigned", m->id, m->generation);
+}
+
 /* As clients do. True: nothing was wrong. */
 static bool obey(struct hand *m, int16_t error)
 {
@@ -74,7 +134,10 @@ static bool obey(struct hand *m, int16_t error)
     case KAFKA_COORDINATOR_NOT_AVAILABLE:
     case KAFKA_NOT_COORDINATOR: hand_go_on(m, FIND, KAFKA_RETRY_MS); return false;
     case KAFKA_UNKNOWN_MEMBER_ID:
+        who_is_heard_in_time_stays(m);
+        who_was_replaced_is_fenced(m);
         m->id[0] = '\0';
+        m->sure_ms = 0;
         hand_go_on(m, JOIN, 0);
         return false;
     case KAFKA_ILLEGAL_GENERATION:
@@ -96,8 +159,10 @@ static void join(struct hand *m)
 {
     struct writer w;
     struct join_group_request q;
-    struct join_group_protocol turns = { slice_of_text("turns"),
-                                         slice_of("\0\0\0\0\0\1\0\6orders\377\377\377\377", 18) };
+    /* A subscription to one topic; its last byte is for the assignor. */
+    uint8_t wish[] = "\0\0\0\0\0\1\0\6orders\0\0\0\1";
+    wish[sizeof wish - 1] = m->wishes;
+    struct join_group_protocol turns = { slice_of_text("turns"), slice_of(wish, sizeof wish) };
     kafka_begin(m->k, &m->request, m->coordinator, API_JOIN_GROUP, &w);
     join_group_request_init(&q);
     q.group_id = slice_of_text(m->crew->group);
@@ -110,8 +175,32 @@ static void join(struct hand *m)
     join_group_request_encode(&w, m->request.version, &q);
     m->sent_ms = sim_now_ms(m->crew->sim);
     if (m->instance != NULL && m->id[0] == '\0') m->asked_ms = m->sent_ms;
+    m->came_ms = m->sent_ms;
+    m->had = m->has_positions ? m->mine : 0;
     hand_drop(m);
     kafka_send(&m->request, &w, JOIN_ANSWER_MS, on_joined);
+}
+
+/* Its subscription is another one: all have to come again, whatever they are doing. */
+static void change_mind(struct hand *m)
+{
+    m->wishes++;
+    hand_go_on(m, JOIN, 0);
+}
+
+static bool is_to_assign(const struct hand *m)
+{
+    return !m->skips && m->seen_n > 0;
+}
+
+static void go_on_in_generation(struct hand *m)
+{
+    m->has_committed_early = false;
+    if (is_to_assign(m) && hand_has_whim(m, 10)) hand_get_busy(m);
+    if (hand_has_whim(m, 12))
+        change_mind(m);
+    else /* at once: then what members say meets what is on its way into the ledger */
+        hand_go_on(m, SYNC, m->crew->has_whims ? 0 : sim_random(m->crew->sim, STEP_MS));
 }
 
 static void on_joined(struct kafka_request *r, enum status result, struct reader *body)
@@ -127,6 +216,7 @@ static void on_joined(struct kafka_request *r, enum status result, struct reader
     join_group_response_decode(body, r->version, &arena, &a);
     if (a.error_code == KAFKA_NONE || a.error_code == KAFKA_MEMBER_ID_REQUIRED)
         slice_to_text(a.member_id, m->id, sizeof m->id);
+    if (a.generation_id != m->generation + 1) m->had = 0; /* others may have moved on in them */
     m->generation = a.generation_id;
     m->skips = a.skip_assignment;
     m->seen_n = a.members.n;
@@ -134,17 +224,20 @@ static void on_joined(struct kafka_request *r, enum status result, struct reader
     for (uint32_t i = 0; i < a.members.n; i++)
         slice_to_text(a.members.at[i].member_id, m->seen[i], sizeof m->seen[i]);
     int16_t error = a.error_code;
+    if (error == KAFKA_NONE) a_generation_is_of_those_who_came(m, a.leader);
     hand_decoded(m, body, &arena);
     if (error == KAFKA_MEMBER_ID_REQUIRED) {
         hand_go_on(m, JOIN, 0);
         return;
     }
     if (!obey(m, error)) return;
+    who_joins_a_committed_generation_is_in_it(m);
+    m->sure_ms = m->sent_ms;
     if (m->instance != NULL && was_new) {
         m->joined_ms = c->taken_ms = sim_now_ms(c->sim);
         c->taken_asked_ms = m->sent_ms;
     }
-    hand_go_on(m, SYNC, sim_random(c->sim, STEP_MS));
+    go_on_in_generation(m);
 }
 
 /* ---- what members tell each other ---------------------------------------------------------------- */
@@ -184,8 +277,15 @@ static uint32_t bits_of(struct hand *m, struct slice assignment, struct arena *a
 
 static void on_synced(struct kafka_request *r, enum status result, struct reader *body);
 
+/* Some leaders do not name whom they give nothing. */
+static void leave_one_out(struct hand *m)
+{
+    uint64_t out = sim_random(m->crew->sim, m->seen_n);
+    memmove(m->seen[out], m->seen[--m->seen_n], ID_SIZE);
+}
+
 /* In each generation a partition is somebody else's, if there are others. */
-static void sync(struct hand *m)
+static void send_sync(struct hand *m)
 {
     struct writer w;
     struct sync_group_request q;
@@ -200,7 +300,8 @@ static void sync(struct hand *m)
     q.group_instance_id = slice_of_text(m->instance);
     q.protocol_type = slice_of_text("consumer");
     q.protocol_name = slice_of_text("turns");
-    if (!m->skips && m->seen_n > 0) {
+    if (is_to_assign(m)) {
+        if (m->seen_n > 1 && hand_has_whim(m, 5)) leave_one_out(m);
         for (uint32_t p = 0; p < CREW_PARTITIONS; p++)
             bits[(p + (uint32_t)m->generation) % m->seen_n] |= 1u << p;
         for (uint32_t i = 0; i < m->seen_n; i++) {
@@ -216,6 +317,21 @@ static void sync(struct hand *m)
     kafka_send(&m->request, &w, JOIN_ANSWER_MS, on_synced);
 }
 
+static void beat(struct hand *m);
+
+/* Other threads of a client go on while one assigns: heartbeats, and commits by the clock. */
+static void sync(struct hand *m)
+{
+    uint32_t had = m->had;
+    m->had = 0;
+    if (had != 0 && is_to_assign(m) && m->crew->protocol == CREW_CLASSIC && hand_has_whim(m, 4))
+        hand_commit(m, had);
+    else if (hand_is_busy(m))
+        beat(m);
+    else
+        send_sync(m);
+}
+
 static void on_synced(struct kafka_request *r, enum status result, struct reader *body)
 {
     struct hand *m = CONTAINER_OF(r, struct hand, request);
@@ -227,10 +343,13 @@ static void on_synced(struct kafka_request *r, enum status result, struct reader
     sync_group_response_decode(body, r->version, &arena, &a);
     int16_t error = a.error_code;
     uint32_t mine = error == KAFKA_NONE ? bits_of(m, a.assignment, &arena) : 0;
+    if (error == KAFKA_NONE) an_assignment_is_committed_before_it_is_told(m, a.assignment);
     hand_decoded(m, body, &arena);
     if (!obey(m, error)) return;
+    nothing_is_committed_while_partitions_change_hands(m);
     m->mine = mine;
-    m->heard_ms = m->sent_ms;
+    m->heard_ms = m->sure_ms = m->sent_ms;
+    m->busy_until_ms = 0;
     for (int p = 0; p < CREW_PARTITIONS; p++)
         if ((mine >> p & 1u) != 0) judge_owner(m, p);
     if (m->generation > c->generation && c->protocol != CREW_MIXED) {
@@ -260,6 +379,18 @@ static void beat(struct hand *m)
     kafka_send(&m->request, &w, KAFKA_ANSWER_MS, on_beaten);
 }
 
+/* It may have much to finish first, and commits meanwhile; or it commits once more; or it comes at once. */
+static void come_again(struct hand *m)
+{
+    if (m->busy_until_ms == 0 && hand_has_whim(m, 6)) hand_get_busy(m);
+    if (hand_is_busy(m)) {
+        hand_rest(m);
+        return;
+    }
+    m->joins_next = m->mine != 0 && sim_random(m->crew->sim, 2) == 0;
+    hand_go_on(m, m->joins_next ? WORK : JOIN, 0);
+}
+
 static void on_beaten(struct kafka_request *r, enum status result, struct reader *body)
 {
     struct hand *m = CONTAINER_OF(r, struct hand, request);
@@ -269,14 +400,20 @@ static void on_beaten(struct kafka_request *r, enum status result, struct reader
     arena_init(&arena, MIB(1));
     heartbeat_response_decode(body, r->version, &arena, &a);
     hand_decoded(m, body, &arena);
-    if (a.error_code == KAFKA_NONE) m->heard_ms = m->sent_ms;
-    if (a.error_code == KAFKA_REBALANCE_IN_PROGRESS && m->mine != 0 &&
-        sim_random(m->crew->sim, 2) == 0) {
-        m->joins_next = true;
-        hand_go_on(m, WORK, 0);
-    } else if (obey(m, a.error_code)) {
-        hand_rest(m);
+    if (a.error_code == KAFKA_REBALANCE_IN_PROGRESS && m->step == WORK) {
+        come_again(m);
+        return;
     }
+    if (!obey(m, a.error_code)) return;
+    if (m->step == SYNC) { /* it is still assigning */
+        hand_go_on(m, SYNC, 4 * STEP_MS);
+        return;
+    }
+    m->heard_ms = m->sure_ms = m->sent_ms;
+    if (hand_has_whim(m, 30))
+        change_mind(m);
+    else
+        hand_rest(m);
 }
 
 /* ---- LEAVE ------------------------------------------------------------------------------------- */
@@ -309,4 +446,5 @@ const struct crew_speaks crew_classic = {
     .judge_commit = who_was_succeeded_commits_nothing,
     .commit_version = 8,
     .patience_ms = SESSION_MS,
+    .session_ms = SESSION_MS,
 };

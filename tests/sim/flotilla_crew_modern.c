@@ -47,6 +47,30 @@ static void a_name_is_taken_by_somebody(struct hand *m)
         BROKEN(m, "%s is refused for its name, and nobody else has it", m->id);
 }
 
+/* P14: a new coordinator goes on with it. */
+static void an_epoch_is_committed_before_it_is_told(struct hand *m, int32_t epoch)
+{
+    struct committed is;
+    if (desk_committed(m, &is) && is.generation < epoch)
+        BROKEN(m, "%s is told epoch %d, and %d is committed", m->id, epoch, is.generation);
+}
+
+/* One answer may be lost. Who is farther behind may use what is another's by now. */
+static void who_was_left_behind_does_not_go_on(struct hand *m)
+{
+    if (m->says_old_epoch)
+        BROKEN(m, "%s goes on in epoch %d, and was in %d and %d since", m->id, m->epochs_before[1],
+               m->epochs_before[0], m->generation);
+}
+
+/* Others wait for those partitions. */
+static void who_does_not_let_go_in_time_is_out(struct hand *m)
+{
+    if (m->clings_to != 0 && m->sent_ms > m->told_ms + REBALANCE_MS + SLACK_MS &&
+        desk_is_steady_since(m, m->told_ms))
+        BROKEN(m, "%s has not let go in its rebalance timeout, and is a member still", m->id);
+}
+
 /* ---- heartbeats -------------------------------------------------------------------------------- */
 
 static void on_beaten(struct kafka_request *r, enum status result, struct reader *body);
@@ -57,7 +81,7 @@ static void send_heartbeat(struct hand *m, int32_t epoch,
 {
     struct writer w;
     struct consumer_group_heartbeat_request q;
-    struct slice topic = slice_of_text(m->crew->topic);
+    struct slice topics[] = { slice_of_text(m->crew->topic), slice_of_text("never-made") };
     int32_t partitions[CREW_PARTITIONS];
     struct consumer_group_heartbeat_topic_partitions mine = { .topic_id = m->topic_id,
                                                               .partitions.at = partitions };
@@ -71,7 +95,7 @@ static void send_heartbeat(struct hand *m, int32_t epoch,
         for (int32_t p = 0; p < CREW_PARTITIONS; p++)
             if ((m->mine >> p & 1u) != 0) partitions[mine.partitions.n++] = p;
         q.rebalance_timeout_ms = REBALANCE_MS;
-        q.subscribed_topic_names = (struct string_array){ .at = &topic, .n = 1 };
+        q.subscribed_topic_names = (struct string_array){ .at = topics, .n = 1u + m->wishes % 2 };
         q.topic_partitions =
             (struct consumer_group_heartbeat_topic_partitions_array){ .at = &mine,
                                                                       .n = mine.partitions.n > 0 };
@@ -86,12 +110,45 @@ static void join(struct hand *m)
     if (m->id[0] == '\0') snprintf(m->id, sizeof m->id, "hand%d-%" PRIu64, m->number, ++m->lives);
     hand_drop(m);
     m->is_news = true;
+    m->says_old_epoch = false;
+    m->generation = m->epochs_before[0] = m->epochs_before[1] = 0;
     send_heartbeat(m, JOINS, on_beaten);
 }
 
 static void beat(struct hand *m)
 {
-    send_heartbeat(m, m->generation, on_beaten);
+    if (m->clings_to != 0 && !hand_is_busy(m)) {
+        m->mine &= ~m->clings_to;
+        m->clings_to = 0;
+        m->is_news = true;
+    }
+    if (hand_has_whim(m, 15)) { /* one topic more, or less: a new epoch for all */
+        m->wishes++;
+        m->is_news = true;
+    }
+    /* As a heartbeat does that was held up on its way for long. */
+    m->says_old_epoch = m->epochs_before[1] != 0 && hand_has_whim(m, 20);
+    send_heartbeat(m, m->says_old_epoch ? m->epochs_before[1] : m->generation, on_beaten);
+}
+
+static void enter_epoch(struct hand *m, int32_t epoch)
+{
+    if (epoch == m->generation) return;
+    m->crew->generations++;
+    m->epochs_before[1] = m->epochs_before[0];
+    m->epochs_before[0] = m->generation;
+    m->generation = epoch;
+}
+
+/* It has much to finish first, and commits meanwhile. */
+static void cling(struct hand *m, uint32_t revoked)
+{
+    if (revoked != 0 && m->clings_to == 0) {
+        if (!hand_has_whim(m, 3)) return;
+        hand_get_busy(m);
+        m->told_ms = sim_now_ms(m->crew->sim);
+    }
+    m->clings_to = revoked;
 }
 
 /* It goes on with what it may keep, and says so. */
@@ -106,8 +163,9 @@ static void take(struct hand *m, const struct consumer_group_heartbeat_assignmen
     for (int p = 0; p < CREW_PARTITIONS; p++)
         if (((given & ~m->mine) >> p & 1u) != 0) judge_given(m, p);
     if ((given & ~m->mine) != 0) m->has_positions = false;
-    m->is_news = given != m->mine;
-    m->mine = given;
+    cling(m, m->mine & ~given);
+    m->is_news = (given | m->clings_to) != m->mine;
+    m->mine = given | m->clings_to;
 }
 
 static void on_beaten(struct kafka_request *r, enum status result, struct reader *body)
@@ -124,11 +182,13 @@ static void on_beaten(struct kafka_request *r, enum status result, struct reader
         BROKEN(m, "one heartbeat that is lost ends a session: they come every %d ms",
                a.heartbeat_interval_ms);
     if (error == KAFKA_NONE) {
-        if (a.member_epoch > m->generation) m->crew->generations++;
-        m->generation = a.member_epoch;
-        m->heard_ms = m->sent_ms;
+        an_epoch_is_committed_before_it_is_told(m, a.member_epoch);
+        who_was_left_behind_does_not_go_on(m);
+        who_does_not_let_go_in_time_is_out(m);
+        enter_epoch(m, a.member_epoch);
         m->is_news = false;
         if (a.assignment != NULL) take(m, a.assignment);
+        if (m->clings_to == 0) m->heard_ms = m->sure_ms = m->sent_ms; /* else its time runs */
     }
     hand_decoded(m, body, &arena);
     if (!crew_modern.obey(m, error)) return;
@@ -165,6 +225,7 @@ static bool obey(struct hand *m, int16_t error)
     case KAFKA_UNKNOWN_MEMBER_ID:
     case KAFKA_FENCED_MEMBER_EPOCH:
     case KAFKA_GROUP_ID_NOT_FOUND:
+        if (error == KAFKA_UNKNOWN_MEMBER_ID) who_is_heard_in_time_stays(m);
         hand_drop(m);
         hand_go_on(m, JOIN, 0);
         return false;
@@ -185,6 +246,7 @@ const struct crew_speaks crew_modern = {
     .obey = obey,
     .judge_commit = judge_commit_of_given,
     .commit_version = 9,
+    .session_ms = MODERN_SESSION_MS,
     .patience_ms =
         REBALANCE_MS, /* its session is longer: it can be told to let go and not hear it */
 };

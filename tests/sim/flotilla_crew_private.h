@@ -1,5 +1,6 @@
 /* flotilla_crew_private -- what flotilla_crew.c (finding a coordinator, positions, commits; the crew) shares
- * with the two protocols that a crew may speak: flotilla_crew_classic.c, flotilla_crew_modern.c. */
+ * with the two protocols that a crew may speak: flotilla_crew_classic.c, flotilla_crew_modern.c; and what
+ * their judges see of the coordinators: flotilla_crew_desk.c. */
 #ifndef FLOTILLA_TESTS_SIM_FLOTILLA_CREW_PRIVATE_H
 #define FLOTILLA_TESTS_SIM_FLOTILLA_CREW_PRIVATE_H
 
@@ -17,7 +18,8 @@ enum {
     SESSION_MS = 2000,
     REBALANCE_MS = 3000,
     JOIN_ANSWER_MS = 8000,
-    STEP_MS = 40, /* between two requests at work; up to four times as long */
+    SLACK_MS = 400, /* more than a request is under way while nobody stands still */
+    STEP_MS = 40,   /* between two requests at work; up to four times as long */
     GENERATIONS = 4096,
     UNKNOWN = 64,
     SEEN = 32, /* members that a leader assigns to: also those that died a moment ago */
@@ -38,6 +40,7 @@ struct crew_speaks {
     void (*judge_commit)(struct hand *m);
     int16_t commit_version;
     uint64_t patience_ms; /* so long who is silent keeps its partitions, at least */
+    uint64_t session_ms;  /* and at most */
 };
 extern const struct crew_speaks crew_classic, crew_modern;
 
@@ -69,6 +72,35 @@ struct hand {
     uint64_t heard_ms;            /* its last heartbeat that was answered was sent then */
     struct uuid topic_id;
     uint64_t lives;
+    uint32_t offered; /* the partitions of its last commit */
+
+    /* whims */
+    uint64_t busy_until_ms; /* so long it puts off what it is to do next; 0: it has not begun to */
+    uint8_t wishes;         /* how often it has changed its mind */
+    uint32_t had;           /* classic: its partitions of the generation before this one */
+    bool has_committed_early; /* classic: as a leader that had yet to assign */
+    uint32_t clings_to;       /* modern: of `mine`, what it was told to let go of */
+    uint64_t told_ms;         /* modern: when it heard that */
+    int32_t epochs_before[2]; /* modern: that it was told, the later one first; 0: none */
+    bool says_old_epoch;      /* modern: in the heartbeat that is under way */
+
+    /* for the judge */
+    uint64_t found_ms;      /* since when it asks this coordinator */
+    uint64_t hung_until_ms; /* the last time */
+    uint64_t came_ms;       /* classic: when it sent its last JoinGroup */
+    uint64_t sure_ms;       /* it sent the last request then that found all well; 0: none did */
+    char gone_id[ID_SIZE];  /* that it had when it was last turned off */
+    uint64_t gone_ms;
+};
+
+/* What the judge knows of a broker as the crew's coordinator. Times are those at which it looked. */
+struct post {
+    uint32_t term;        /* 0: it is none */
+    uint64_t opened_ms;   /* since when it is the one, in this term */
+    uint64_t unsteady_ms; /* that, or when its process last stood still */
+    uint64_t alone_ms;    /* since when it reaches no other broker; 0: it does */
+    char holder[ID_SIZE]; /* classic: who has the static name there; empty: nobody */
+    uint64_t holder_ms;   /* since when */
 };
 
 /* What the judge knows of one partition. */
@@ -102,6 +134,9 @@ struct crew {
     uint64_t taken_ms, taken_asked_ms, ghost_ms;
     uint64_t named_ms; /* when somebody of that name was last turned off */
     uint64_t commits, generations;
+    bool has_whims;
+    struct post posts[FLOTILLA_BROKERS + 1]; /* by n */
+    bool is_watched, is_ending;
 };
 
 #define BROKEN(m, ...) kafka_fail((m)->k, __VA_ARGS__)
@@ -115,6 +150,36 @@ void hand_drop(struct hand *m); /* its partitions */
 bool hand_hears(struct hand *m, enum status result);
 void hand_decoded(struct hand *m, struct reader *body, struct arena *a);
 const char *hand_does(const struct hand *m);
+void hand_commit(struct hand *m, uint32_t partitions);
+/* Once in so many times, while whims are allowed. */
+bool hand_has_whim(struct hand *m, uint64_t one_in);
+/* For about its rebalance timeout: longer than a classic session, and often too long. */
+void hand_get_busy(struct hand *m);
+bool hand_is_busy(const struct hand *m);
+
+/* ---- over the coordinators' shoulders ---- */
+
+void desks_watch(struct crew *c);
+void desks_leave(struct crew *c); /* runs the world */
+/* The others are of the broker that the member takes for its coordinator. */
+const struct post *desk_post(const struct hand *m);
+/* All the time it has been the one, and neither it nor the member stood still. */
+bool desk_is_steady_since(const struct hand *m, uint64_t ms);
+bool desk_has(const struct hand *m); /* as a member, committed or not */
+
+struct committed {
+    int32_t generation;      /* or the consumer group's epoch; 0: nothing is */
+    bool has_member;         /* classic */
+    struct slice assignment; /* classic; lies in the ledger */
+};
+/* What its ledger has now: no less than when it answered. False: it is no coordinator any more, or the crew is
+ * mixed, and its numbers may go back with a change of the protocol. */
+bool desk_committed(const struct hand *m, struct committed *out);
+
+/* ---- the judge, in either protocol ---- */
+
+/* It was told that it is unknown. */
+void who_is_heard_in_time_stays(struct hand *m);
 
 /* ---- the judge, where a coordinator assigns ---- */
 

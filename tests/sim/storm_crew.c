@@ -78,6 +78,7 @@ static void begin(struct storm *s)
     static const enum crew_protocol protocols[] = { CREW_CLASSIC, CREW_MODERN, CREW_MIXED };
     if (scenario_setting(s->scenario, SETTING_consumers) == 0) return;
     s->crew = crew_new(s->f, STORM_TOPIC, protocols[scenario_setting(s->scenario, SETTING_modern)]);
+    crew_allow_whims(s->crew, scenario_setting(s->scenario, SETTING_whims) != 0);
     for (int i = 0; i < CREW; i++)
         if (is_hired(s, i)) crew_start(s->crew, i);
 }
@@ -96,7 +97,9 @@ static void wait_for_work(struct storm *s)
 
 static void calm(struct storm *s)
 {
-    if (s->crew != NULL) wait_for_work(s);
+    if (s->crew == NULL) return;
+    crew_allow_whims(s->crew, false);
+    wait_for_work(s);
 }
 
 /* Whoever comes when all have gone goes on where they were. */
