@@ -34,7 +34,32 @@ static void nothing_acknowledged_is_lost_doubled_or_moved_in_a_storm(void **stat
     sim_for_seeds(1, 6, one_storm, NULL);
 }
 
+static const struct verb *verb(const char *name)
+{
+    size_t n;
+    for (const struct verbs *v = storm_verbs(&n);; v++)
+        for (size_t i = 0; i < v->n; i++)
+            if (strcmp(v->at[i].name, name) == 0) return &v->at[i];
+}
+
 /* ---- a consumer group in each of them ---- */
+
+/* Chance alone seldom brings the two together. */
+static void add_trouble_of_member_and_coordinator(struct scenario *s, uint64_t seed)
+{
+    enum { AT_MS = 4000, AWAY_MS = 3000 };
+    static const struct {
+        const char *verb;
+        int32_t ms;
+    } blows[] = { { "kill", 1000 }, { "isolate", 2000 }, { "low-disk", 6000 }, { "stop", 500 } };
+    size_t blow = seed % (sizeof blows / sizeof *blows);
+    scenario_add(s, (struct deed){ .at_ms = AT_MS,
+                                   .verb = verb("member-crashes"),
+                                   .arguments = { (int32_t)(seed / 4 % CREW), AWAY_MS } });
+    scenario_add(s, (struct deed){ .at_ms = AT_MS,
+                                   .verb = verb(blows[blow].verb),
+                                   .arguments = { NODE_COORDINATOR, blows[blow].ms } });
+}
 
 static void crew_storm(void *arg, uint64_t seed)
 {
@@ -43,6 +68,7 @@ static void crew_storm(void *arg, uint64_t seed)
     const struct verbs *verbs = storm_verbs(&n);
     scenario_draw_with(&s, seed, verbs, n, SETTING_consumers, CREW);
     s.settings[SETTING_modern] = seed % 3;
+    add_trouble_of_member_and_coordinator(&s, seed);
     storm_run(&s);
     scenario_free(&s);
 }
@@ -53,14 +79,6 @@ static void a_consumer_group_shares_its_partitions_and_loses_no_position(void **
 }
 
 /* ---- controllers whose folders are lost, one after the other ---- */
-
-static const struct verb *verb(const char *name)
-{
-    size_t n;
-    for (const struct verbs *v = storm_verbs(&n);; v++)
-        for (size_t i = 0; i < v->n; i++)
-            if (strcmp(v->at[i].name, name) == 0) return &v->at[i];
-}
 
 static void controllers_storm(void *arg, uint64_t seed)
 {
