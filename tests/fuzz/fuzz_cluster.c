@@ -26,14 +26,7 @@
 #include "tests/sim/flotilla_kafka.h"
 #include "tests/sim/flotilla_sysadmin.h"
 
-enum {
-    BROKERS_MAX = 3,
-    FILL_BATCHES = 300,
-    GROUPS_MAX = 1100,
-    KAFKA_PORT = 9092,
-    CONTROL_PORT = 9093,
-    CONTROLLER_PORT = 9190
-};
+enum { BROKERS_MAX = 3, FILL_BATCHES = 300, GROUPS_MAX = 1100 };
 enum { LIARS_LINK = 4, LINKS }; /* to each node; those before it are clients' */
 enum { ANSWER_MS = 40, ORDER_MS = 20000, FOR_EVER_MS = 3600 * 1000 };
 
@@ -320,7 +313,7 @@ static void wires_open(struct world *w, int n)
                            .silence_ms = FOR_EVER_MS };
     o.name = flotilla_name(nth_node(n), o.to.host);
     for (size_t i = 0; i < LIARS_LINK; i++) w->wires[n][i].link = link_new(&o);
-    if (n != 0) o.to.port = CONTROL_PORT;
+    if (n != 0) o.to.port = BROKER_PORT;
     w->wires[n][LIARS_LINK].link = link_new(&o);
 }
 

@@ -357,7 +357,6 @@ static void read_call(void *arg)
     kinds[which].read(arg);
 }
 
-/* Without one the simulator buries what the process holds, and no leak is seen. */
 static void dispose(void *arg)
 {
     arena_close(&((struct run *)arg)->arena);

@@ -267,6 +267,8 @@ struct sim_single sim_single_new(uint64_t seed, const struct sim_opts *opts,
 
 void sim_single_free(struct sim_single *s)
 {
+    if (sim_process_is_alive(s->process) && s->process->dispose == NULL)
+        (void)sim_process_exit(s->process);
     sim_free(s->sim);
     *s = (struct sim_single){ 0 };
 }

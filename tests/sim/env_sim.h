@@ -125,7 +125,7 @@ enum sim_crash {
 /* Also from inside its own callbacks: then it happens when the callback returns. */
 void sim_process_crash(struct sim_process *p, enum sim_crash how);
 /* The program has closed everything: like SIM_KILL, but answers how much it left behind (files,
- * streams, listeners, timers, jobs, dials, deferred): 0 is clean. */
+ * streams, listeners, timers, jobs, dials, deferred): 0 is clean. Memory that it has not freed is a leak. */
 size_t sim_process_exit(struct sim_process *p);
 /* A new incarnation with a fresh env. p must be dead. */
 struct env *sim_process_restart(struct sim_process *p);
@@ -206,6 +206,7 @@ struct sim_single {
 /* opts and disk_opts may be NULL. */
 struct sim_single sim_single_new(uint64_t seed, const struct sim_opts *opts,
                                  const struct sim_disk_opts *disk_opts);
+/* A process that lives and has no dispose function ends as by sim_process_exit. */
 void sim_single_free(struct sim_single *s);
 /* Runs all that is under way to its end; ASSERTs that it does end within an hour. */
 void sim_single_settle(struct sim_single *s);

@@ -383,6 +383,10 @@ void sim_process_crash(struct sim_process *p, enum sim_crash how)
     if (e->guards == 0) death(e, true);
 }
 
+static void nothing_is_left(void *root)
+{
+}
+
 size_t sim_process_exit(struct sim_process *p)
 {
     const struct sim_env *e = p->env;
@@ -393,7 +397,7 @@ size_t sim_process_exit(struct sim_process *p)
                                   &e->listeners,    &e->dials, &e->resolves };
     for (size_t i = 0; i < sizeof held / sizeof held[0]; i++) LIST_FOR_EACH(it, held[i])
     left++;
-    p->root = NULL;
+    sim_process_set_root(p, NULL, nothing_is_left);
     sim_process_crash(p, SIM_KILL);
     return left;
 }

@@ -292,7 +292,7 @@ static inline void world_stop(struct world *w)
 
 static inline void world_free(struct world *w)
 {
-    if (alive(w) && w->shard.group_commit != NULL && w->opened == STATUS_OK) world_stop(w);
+    if (alive(w) && w->shard.hard_state != NULL) world_stop(w);
     for (size_t i = 0; i < w->versions_n; i++) version_free(w->versions[i]);
     sim_single_free(&w->s);
     free(w);
