@@ -254,6 +254,7 @@ static void note_foundings(struct storm *s, struct controller *c)
 static void look(void *arg)
 {
     struct storm *s = arg;
+    if (s->commands == NULL) return;
     int chief = flotilla_leader(s->f);
     if (chief != 0) note_foundings(s, flotilla_controller(s->f, chief));
     for (int i = 1; i <= flotilla_brokers(s->f); i++)
@@ -288,6 +289,7 @@ static void end(struct storm *s)
         free(t);
     }
     free(s->commands);
+    s->commands = NULL; /* the world runs on while other parts end */
 }
 
 const struct storm_part commands_part = {

@@ -16,6 +16,7 @@
 #include "common/raft/configuration.h"
 #include "common/raft/replica_private.h"
 #include "controller/controller.h"
+#include "controller/reconciler_private.h"
 #include "tests/sim/storm_disks.h"
 #include "tests/sim/storm_durable.h"
 
@@ -28,6 +29,7 @@ enum {
     ENTRIES_MAX = 65536,
     TERMS_MAX = 1024,
     GONE_LOOKS_MAX = 6,
+    REPLICA_IDS_MAX = 1024,
     FILES_MAX = 16, /* and for each replica */
     REPLICA_FILES_MAX = 4,
     STREAMS_MAX = 256, /* who hangs for 40 s is called again and again */
@@ -118,6 +120,7 @@ struct promises {
     struct known_controller controllers[FLOTILLA_CONTROLLERS + 1];
     struct seen_process seen[FLOTILLA_NODES + 1];
     struct known_boot boots[FLOTILLA_NODES + 1][FLOTILLA_BROKERS + 1];
+    struct uuid homes[REPLICA_IDS_MAX]; /* the data folder that each was made in */
     int at_node;
     uint64_t acked, next_long_ms;
     int excused; /* the broker that lost something last */
@@ -535,6 +538,21 @@ static void no_folder_goes_without_a_tombstone(struct promises *p)
         BROKEN(p, "a folder was removed without a tombstone: replica %" PRIu64, gone);
 }
 
+/* P6: a broker with another data folder is not taken for the one before while replicas are wanted there. */
+static void no_replica_is_wanted_in_another_folder(struct promises *p, struct controller *c)
+{
+    const struct wanted *w = reconciler_wanted(c->reconciler);
+    for (const struct wanted_partition *x = w->partitions; x < w->partitions + w->partitions_n; x++)
+        for (const struct wanted_replica *r = x->replicas; r < x->replicas + x->n; r++) {
+            if (!r->created || r->fate != FATE_STAYS || x->deleting) continue;
+            ASSERT(r->replica_id < REPLICA_IDS_MAX);
+            struct uuid folder_id = reconciler_broker(c->reconciler, r->broker)->folder_id;
+            if (uuid_is_zero(p->homes[r->replica_id])) p->homes[r->replica_id] = folder_id;
+            if (!uuid_equal(p->homes[r->replica_id], folder_id))
+                BROKEN(p, "a replica is wanted in another data folder: %" PRIu64, r->replica_id);
+        }
+}
+
 /* ---- looking ---- */
 
 static void see(struct promises *p, int node, struct replica *r, const struct partition *partition)
@@ -592,6 +610,8 @@ static void look_long(struct promises *p)
 {
     struct flotilla *f = p->s->f;
     no_folder_goes_without_a_tombstone(p);
+    if (flotilla_leader(f) != 0)
+        no_replica_is_wanted_in_another_folder(p, flotilla_controller(f, flotilla_leader(f)));
     durable_judge_votes(p->durable);
     for (int i = 1; i <= flotilla_controllers(f); i++) {
         struct controller *c = flotilla_controller(f, i);
