@@ -47,9 +47,13 @@ static void framed_end(struct framed *f, enum status why)
     f->events->on_end(f->owner, why);
 }
 
+/* P13: the room that the last read did not need goes at once. Thousands may end in one turn, and the memory
+ * would be short until its end. */
 static void on_end(void *owner, enum status why)
 {
-    framed_end(owner, why);
+    struct framed *f = owner;
+    if (inbox_bytes(&f->in) == 0) inbox_close(&f->in);
+    framed_end(f, why);
 }
 
 void framed_read_start(struct framed *f)

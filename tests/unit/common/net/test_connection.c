@@ -16,6 +16,7 @@ struct server {
     bool keeps_frames, echoes, closes_in_frame, calls_bad_input;
     struct piece frames[SLOTS_MAX];
     int closed;
+    size_t used_bytes_max; /* when one was closed */
     enum status why;
     bool is_listener_closed;
     struct slice big;       /* the answer to all, at once */
@@ -72,6 +73,7 @@ static void on_closed(void *owner, struct connection *c, enum status why)
     struct server *s = owner;
     if (s->connection == c) s->connection = NULL;
     s->closed++;
+    if (s->account.used_bytes > s->used_bytes_max) s->used_bytes_max = s->account.used_bytes;
     s->why = why;
 }
 
@@ -457,6 +459,20 @@ static void a_frame_larger_than_the_limit_ends_the_connection(void **state)
     close(fd);
 }
 
+/* The read that finds the end is given room like any other. */
+static void many_that_hang_up_at_once_take_no_memory(void **state)
+{
+    enum { MANY = 100 };
+    struct server s;
+    int fds[MANY];
+    server_open(&s, *state, (struct connection_limits){ 0 });
+    for (int i = 0; i < MANY; i++) fds[i] = server_connect(&s);
+    for (int i = 0; i < MANY; i++) close(fds[i]);
+    RUN_UNTIL(s.f, s.closed == MANY);
+    assert_int_equal(s.used_bytes_max, 0);
+    server_close(&s);
+}
+
 /* ---- standing still ---- */
 
 static void a_frame_that_does_not_go_on_ends_the_connection(void **state)
@@ -697,6 +713,7 @@ int main(void)
         TEST(a_large_frame_that_has_its_room_is_read_to_its_end_and_served),
         TEST(whose_answers_are_large_has_one_in_a_turn),
         TEST(a_frame_larger_than_the_limit_ends_the_connection),
+        TEST(many_that_hang_up_at_once_take_no_memory),
         TEST(a_frame_that_does_not_go_on_ends_the_connection),
         TEST(a_slow_frame_that_makes_progress_is_waited_for),
         TEST(a_connection_with_nothing_in_flight_ends_after_a_while),
