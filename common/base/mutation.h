@@ -2,7 +2,7 @@
  * tests/mutants/run shows that some test sees each of them. In every other build MUTATION(NAME) is a
  * constant false, and the compiler leaves nothing of it.
  *
- * It stands last in its condition, so that it is asked only where the mistake would change something: storms
+ * Put it last in its condition, so that it is asked only where the mistake would change something: storms
  * that never ask are not run again with it. */
 #ifndef FLOTILLA_BASE_MUTATION_H
 #define FLOTILLA_BASE_MUTATION_H

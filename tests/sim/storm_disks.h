@@ -1,6 +1,7 @@
-/* storm_disks -- what a power loss at this moment would leave on a node's disk, read without any of the
- * product's code for files: if that has forgotten to sync, it shows here.
- * The formats are those of proto/schema/disk. */
+/* storm_disks -- what a power loss at this moment would leave on a node's disk, read without the
+ * product's file operations: if one has forgotten to sync, it shows here.
+ * The formats are those of proto/schema/disk and common/storage, by their decoders; that of the fence is
+ * written again here, after broker/agent/fence.c. */
 #ifndef FLOTILLA_TESTS_SIM_STORM_DISKS_H
 #define FLOTILLA_TESTS_SIM_STORM_DISKS_H
 
