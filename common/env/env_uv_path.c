@@ -120,11 +120,18 @@ static int read_entries(DIR *folder, struct entries *all)
     }
 }
 
+/* Not opendir: ThreadSanitizer sees neither its descriptor begin nor those of libuv end, and would take a job's
+ * folder for the socket that had its number before. */
 enum status env_uv_list(struct env *env, const char *path,
                         void (*each)(void *arg, const char *name, bool is_folder), void *arg)
 {
-    DIR *folder = opendir(path);
-    if (folder == NULL) return env_uv_status_of_errno(errno);
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    DIR *folder = fd < 0 ? NULL : fdopendir(fd);
+    if (folder == NULL) {
+        enum status why = env_uv_status_of_errno(errno);
+        if (fd >= 0) close(fd);
+        return why;
+    }
     struct entries all = { 0 };
     enum status s = env_uv_status_of_errno(read_entries(folder, &all));
     closedir(folder);
