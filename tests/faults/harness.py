@@ -228,12 +228,13 @@ class Stage(TestCluster):
 
     def insist(self, *words, done_before=()):
         """The flotilla command, again while it cannot say whether it was done: a leader of the controllers
-        was lost meanwhile. done_before: exit statuses that then say that it was."""
+        was lost meanwhile, or waiting ran out. done_before: exit statuses that then say that it was."""
         unknown, until = 3, time.monotonic() + 180
         done = self.run(*words, "--wait", "--timeout", "60s")
         while done.returncode == unknown and time.monotonic() < until:
             done = self.run(*words, "--wait", "--timeout", "60s")
             if done.returncode in done_before:
+                self.wait_settled(120)
                 return
         if done.returncode != 0:
             raise Wrong(f"flotilla {' '.join(map(str, words))} ended with {done.returncode}: {done.stderr.strip()}")

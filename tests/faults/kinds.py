@@ -79,7 +79,7 @@ def wipe_broker(trial):
     node.start()
     trial.stage.wait_held(node)
     trial.load.wait_more(300)
-    trial.stage.insist("broker", "replace", node.number)
+    trial.stage.insist("broker", "replace", node.number, done_before=(1,))  # refused: it is held no more
 
 
 def _twin(trial, node, data):

@@ -185,7 +185,7 @@ def rollback_broker(trial):
     node = trial.dice.choice(trial.stage.brokers())
     _roll_back(trial, node)
     trial.stage.wait_held(node)
-    trial.stage.insist("broker", "replace", node.number)
+    trial.stage.insist("broker", "replace", node.number, done_before=(1,))  # refused: it is held no more
 
 
 def rollback_controller(trial):
