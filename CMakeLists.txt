@@ -34,7 +34,9 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 # Our ASSERT is always on and looks at no NDEBUG; -g so that a core of a release tells the story.
 set(CMAKE_C_FLAGS_RELEASE "-O2 -g")
-set(CMAKE_C_FLAGS_DEBUG "-O1 -g -fno-omit-frame-pointer")
+# Tests need lines, not variables, which cost a quarter of the compiler's time. For a debugger: -DCMAKE_C_FLAGS=-g.
+set(CMAKE_C_FLAGS_DEBUG "-O1 -fno-omit-frame-pointer")
+string(PREPEND CMAKE_C_FLAGS "-g1 ")
 
 include_directories(${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/gen)
 add_compile_definitions(_GNU_SOURCE FLOTILLA_VERSION="${PROJECT_VERSION}")

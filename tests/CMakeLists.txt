@@ -79,6 +79,7 @@ foreach(test ${sim_tests})
     add_test(NAME sim/${name} COMMAND sim_${name} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
     set_tests_properties(sim/${name} PROPERTIES LABELS "sim;slow" TIMEOUT ${hangs_s} ENVIRONMENT "${test_environment}")
 endforeach()
+set_tests_properties(sim/storm PROPERTIES COST 100) # the longest begins first, not last as its name would have it
 
 add_custom_command(OUTPUT shapes.c
                    COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/shapes.py shapes.c ${schemas}
