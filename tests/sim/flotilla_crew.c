@@ -24,7 +24,7 @@ const char *hand_does(const struct hand *m)
     return words[m->step];
 }
 
-/* I13, P14 */
+/* I13, P17 */
 static void a_position_does_not_go_back(struct hand *m, int partition, int64_t found)
 {
     const struct place *p = &m->crew->places[partition];

@@ -103,7 +103,10 @@ uint64_t kafka_reader_offset(const struct kafka_reader *r);
  * test with the first thing that is wrong. */
 void kafka_check(const struct kafka_log *log, struct kafka_writer *const *writers, size_t n,
                  const struct kafka_reader *reader);
-/* The same of the one writer of a compacted topic: of each of its keys the last value that was acknowledged
+/* What can be said of that at any moment, of what a reader has read. */
+void kafka_check_so_far(const struct kafka_reader *reader, struct kafka_writer *const *writers,
+                        size_t n);
+/* kafka_check of the one writer of a compacted topic: of each of its keys the last value that was acknowledged
  * is there, or a later one. The offsets that are missing. */
 uint64_t kafka_check_keys(const struct kafka_log *log, const struct kafka_writer *w);
 

@@ -48,12 +48,17 @@ static void log_skip_to(struct kafka_log *log, uint64_t offset)
     while (log->n < offset) *log_next(log) = (struct kafka_value){ .name = "" };
 }
 
-/* I7: offsets follow each other. */
+/* I7, P2 */
+static void offsets_follow_each_other(struct kafka *k, const struct kafka_log *log, int64_t offset)
+{
+    if ((uint64_t)offset != log->n)
+        kafka_fail(k, "offset %lld where %zu should follow", (long long)offset, log->n);
+}
+
 static void log_add(struct kafka *k, struct kafka_log *log, const struct record *r)
 {
     if (log->is_compacted) log_skip_to(log, (uint64_t)r->offset);
-    if ((uint64_t)r->offset != log->n)
-        kafka_fail(k, "offset %lld where %zu should follow", (long long)r->offset, log->n);
+    offsets_follow_each_other(k, log, r->offset);
     char text[64];
     struct kafka_value *v = log_next(log);
     slice_to_text(r->value, text, sizeof text);
@@ -258,6 +263,15 @@ static void on_log_start(struct kafka_request *q, enum status result, struct rea
     arena_close(&arena);
 }
 
+/* I6, P2 */
+static void a_reader_sees_no_high_watermark_fall(struct kafka_reader *r, int64_t told)
+{
+    if (told < r->high_watermark)
+        kafka_fail(r->kafka, "a reader is told of a high watermark of %lld after %lld",
+                   (long long)told, (long long)r->high_watermark);
+    r->high_watermark = told;
+}
+
 static void judge_fetched(struct kafka_reader *r, const struct fetch_response *a)
 {
     struct kafka *k = r->kafka;
@@ -269,10 +283,7 @@ static void judge_fetched(struct kafka_reader *r, const struct fetch_response *a
         if (p->records.n > 0 && (int64_t)r->log->n > p->high_watermark) /* P2 */
             kafka_fail(k, "records up to %zu were read, and committed is what lies before %lld",
                        r->log->n, (long long)p->high_watermark);
-        if (r->asks_leader && p->high_watermark < r->high_watermark) /* I6 */
-            kafka_fail(k, "a reader is told of a high watermark of %lld after %lld",
-                       (long long)p->high_watermark, (long long)r->high_watermark);
-        if (r->asks_leader) r->high_watermark = p->high_watermark;
+        if (r->asks_leader) a_reader_sees_no_high_watermark_fall(r, p->high_watermark);
         r->is_at_end = r->stops_at_end && (int64_t)r->log->n >= p->high_watermark;
         fetch_in(r, 1);
         return;
@@ -383,8 +394,9 @@ static const struct kafka_writer *writer_of(struct kafka_writer *const *writers,
     return NULL;
 }
 
-/* Its values stand in the log in order, without a gap but where the log has one (I10, P4). */
-static void check_order(struct kafka *k, const struct kafka_log *log, const struct kafka_writer *w)
+/* I10, P4. Without a gap, too, but where the log has one. */
+static void records_stand_once_and_in_order(struct kafka *k, const struct kafka_log *log,
+                                            const struct kafka_writer *w)
 {
     uint64_t next = 0;
     bool may_skip = false;
@@ -404,18 +416,14 @@ static void check_order(struct kafka *k, const struct kafka_log *log, const stru
                    (unsigned long long)next - 1);
 }
 
-/* Every acknowledged one stands where it was said to be (I7, P1). */
-static void check_acknowledged(struct kafka *k, const struct kafka_log *log,
-                               const struct kafka_writer *w)
+/* I7, P1. As far as this log goes. */
+static void records_stand_where_they_were_acknowledged(struct kafka *k, const struct kafka_log *log,
+                                                       const struct kafka_writer *w)
 {
     const char *name = kafka_writer_name(w);
     for (uint64_t n = 0; n < kafka_writer_written(w); n++) {
         int64_t at = kafka_writer_offset(w, n);
-        if (at < 0) continue;
-        if ((uint64_t)at >= log->n)
-            kafka_fail(k,
-                       "LOST: %s/%llu was acknowledged at offset %lld and is not in the log of %zu",
-                       name, (unsigned long long)n, (long long)at, log->n);
+        if (at < 0 || (uint64_t)at >= log->n) continue;
         const struct kafka_value *v = &log->at[at];
         if (!is_hole(v) && (v->n != n || strcmp(v->name, name) != 0))
             kafka_fail(k, "LOST: %s/%llu was acknowledged at offset %lld, where %s/%llu stands",
@@ -424,8 +432,23 @@ static void check_acknowledged(struct kafka *k, const struct kafka_log *log,
     }
 }
 
-/* What was read stands there still (I7, I8, P2). */
-static void check_read(struct kafka *k, const struct kafka_log *log, const struct kafka_log *read)
+/* I7, P1 */
+static void the_log_ends_behind_all_that_was_acknowledged(struct kafka *k,
+                                                          const struct kafka_log *log,
+                                                          const struct kafka_writer *w)
+{
+    for (uint64_t n = 0; n < kafka_writer_written(w); n++) {
+        int64_t at = kafka_writer_offset(w, n);
+        if (at >= (int64_t)log->n)
+            kafka_fail(k,
+                       "LOST: %s/%llu was acknowledged at offset %lld and is not in the log of %zu",
+                       kafka_writer_name(w), (unsigned long long)n, (long long)at, log->n);
+    }
+}
+
+/* I8, P2 */
+static void what_was_read_is_in_the_final_log(struct kafka *k, const struct kafka_log *log,
+                                              const struct kafka_log *read)
 {
     if (read->n > log->n) kafka_fail(k, "%zu records were read, the log has %zu", read->n, log->n);
     for (size_t at = 0; at < read->n; at++) {
@@ -437,18 +460,33 @@ static void check_read(struct kafka *k, const struct kafka_log *log, const struc
     }
 }
 
-void kafka_check(const struct kafka_log *log, struct kafka_writer *const *writers, size_t n,
-                 const struct kafka_reader *reader)
+static void check_beginning(const struct kafka_log *log, struct kafka_writer *const *writers,
+                            size_t n)
 {
     struct kafka *k = kafka_writer_client(writers[0]);
     for (size_t at = 0; at < log->n; at++)
         if (!is_hole(&log->at[at]) && writer_of(writers, n, log->at[at].name) == NULL)
             kafka_fail(k, "'%s' at offset %zu was written by nobody", log->at[at].name, at);
     for (size_t i = 0; i < n; i++) {
-        check_order(k, log, writers[i]);
-        check_acknowledged(k, log, writers[i]);
+        records_stand_once_and_in_order(k, log, writers[i]);
+        records_stand_where_they_were_acknowledged(k, log, writers[i]);
     }
-    if (reader != NULL) check_read(k, log, reader->log);
+}
+
+void kafka_check_so_far(const struct kafka_reader *reader, struct kafka_writer *const *writers,
+                        size_t n)
+{
+    check_beginning(reader->log, writers, n);
+}
+
+void kafka_check(const struct kafka_log *log, struct kafka_writer *const *writers, size_t n,
+                 const struct kafka_reader *reader)
+{
+    struct kafka *k = kafka_writer_client(writers[0]);
+    check_beginning(log, writers, n);
+    for (size_t i = 0; i < n; i++)
+        the_log_ends_behind_all_that_was_acknowledged(k, log, writers[i]);
+    if (reader != NULL) what_was_read_is_in_the_final_log(k, log, reader->log);
 }
 
 /* P2: what is missing is never the last record of a key. */

@@ -14,7 +14,7 @@
 #include "tests/sim/storm_promises.h"
 #include "tests/sim/storm_tally.h"
 
-enum { ORDER_MS = 20000, WARM_MS = 500 };
+enum { ORDER_MS = 20000, WARM_MS = 500, READERS_MS = 1000 };
 
 /* The weather is first: when it is calm, nothing is broken any more. */
 static const struct storm_part *const parts[] = { &weather_part,   &people_part, &rot_part,
@@ -123,6 +123,27 @@ static struct flotilla_opts options_of(const struct scenario *sc, struct option_
     return o;
 }
 
+static size_t writers_of(const struct storm *s, int32_t partition,
+                         struct kafka_writer *out[STORM_WRITERS])
+{
+    size_t n = 0;
+    for (int i = partition; i < STORM_WRITERS; i += STORM_PARTITIONS) out[n++] = s->writers[i];
+    return n;
+}
+
+/* For as long as there are clients. */
+static void judge_readers(void *arg)
+{
+    struct storm *s = arg;
+    struct kafka_writer *writers[STORM_WRITERS];
+    if (s->k == NULL) return;
+    for (int32_t p = 0; p < STORM_PARTITIONS; p++) {
+        size_t n = writers_of(s, p, writers);
+        kafka_check_so_far(s->readers[p], writers, n);
+    }
+    sim_at(s->sim, READERS_MS, judge_readers, s);
+}
+
 static void clients_begin(struct storm *s)
 {
     int known[FLOTILLA_BROKERS + 1] = { 0 };
@@ -138,7 +159,9 @@ static void clients_begin(struct storm *s)
         s->writers[i] =
             kafka_writer_new(s->k, name, STORM_TOPIC, i % STORM_PARTITIONS, storm_pace(s));
     }
-    s->reader = kafka_reader_new(s->k, STORM_TOPIC, 0);
+    for (int32_t p = 0; p < STORM_PARTITIONS; p++)
+        s->readers[p] = kafka_reader_new(s->k, STORM_TOPIC, p);
+    judge_readers(s);
 }
 
 static void begin(struct storm *s, const struct scenario *sc)
@@ -287,16 +310,14 @@ static void judge(struct storm *s)
 {
     for (int32_t p = 0; p < STORM_PARTITIONS; p++) {
         struct kafka_writer *here[STORM_WRITERS];
-        size_t n = 0;
-        for (int i = 0; i < STORM_WRITERS; i++)
-            if (i % STORM_PARTITIONS == p) here[n++] = s->writers[i];
-        storm_judge_log(s, STORM_TOPIC, p, here, n, p == 0 ? s->reader : NULL);
+        size_t n = writers_of(s, p, here);
+        storm_judge_log(s, STORM_TOPIC, p, here, n, s->readers[p]);
     }
     if (kafka_init_producer(s->k, ORDER_MS) < 0) storm_fail(s, "a new producer gets no id");
     for (int i = 0; i < PARTS; i++)
         if (parts[i]->judge != NULL) parts[i]->judge(s);
     if (!flotilla_run_until(s->f, metadata_is_even, s, ORDER_MS))
-        storm_fail(s, "the controllers' states differ"); /* I14 */
+        storm_fail(s, "the controllers' states differ"); /* I14, P18 */
 }
 
 /* ---- 5 nothing stays behind ---- */
@@ -343,6 +364,7 @@ void storm_run(const struct scenario *scenario)
     sim_on_sent(s.sim, NULL, NULL);
     sysadmin_free(s.admin);
     kafka_free(s.k);
+    s.k = NULL;
     for (int i = PARTS; i-- > 0;)
         if (parts[i]->end != NULL) parts[i]->end(&s);
     promises_free(s.promises);

@@ -39,8 +39,8 @@ struct storm {
     struct kafka *k;
     struct sysadmin *admin;
     struct kafka_writer *writers[STORM_WRITERS]; /* i writes to partition i % STORM_PARTITIONS */
-    struct kafka_reader *reader;                 /* of the first partition */
-    struct kafka_writer *bookkeeper;             /* of a compacted topic, if there is one */
+    struct kafka_reader *readers[STORM_PARTITIONS];
+    struct kafka_writer *bookkeeper; /* of a compacted topic, if there is one */
     struct promises *promises;
     struct tally *tally;
     struct weather *weather;

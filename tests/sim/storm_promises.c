@@ -434,7 +434,7 @@ static bool is_the_same_everywhere(struct promises *p, uint64_t raft_group, uint
     return true;
 }
 
-/* I14, P12: controllers that have applied the same commands have the same state. */
+/* I14, P18: controllers that have applied the same commands have the same state. */
 static void equal_indexes_have_equal_states(struct promises *p, int node, struct controller *c)
 {
     struct store *store = metadata_group_store(c->metadata);
