@@ -12,6 +12,7 @@ enum {
     PAUSE_MS_MIN = 100,
     PAUSE_MS_MAX = 1500, /* between two deeds */
     LEFT_OUT_PERCENT = 30,
+    CLIENT_PERCENT = 15,
     VERBS_MAX = 128,
     LINE_SIZE = 256,
 };
@@ -70,6 +71,8 @@ static int32_t draw_argument(struct rng *dice, const struct scenario *s, const s
     switch (a->kind) {
     case ARGUMENT_NONE: return 0;
     case ARGUMENT_NODE: return draw_node(dice, s);
+    case ARGUMENT_HOST:
+        return rng_below(dice, 100) < CLIENT_PERCENT ? HOST_CLIENT : draw_node(dice, s);
     case ARGUMENT_MS: return between(dice, a->min, between(dice, a->min, a->max));
     case ARGUMENT_NUMBER: return between(dice, a->min, a->max);
     }
@@ -147,17 +150,20 @@ void scenario_draw_with(struct scenario *s, uint64_t seed, const struct verbs *a
 
 /* ---- as text ---- */
 
+static const char *const roles[] = { [-NODE_LEADER] = "leader",
+                                     [-NODE_CHIEF] = "chief",
+                                     [-NODE_COORDINATOR] = "coordinator",
+                                     [-HOST_CLIENT] = "client" };
+
+static bool is_name(const struct argument *a)
+{
+    return a->kind == ARGUMENT_NODE || a->kind == ARGUMENT_HOST;
+}
+
 static void node_write(int32_t node, FILE *to)
 {
     char name[32];
-    if (node == NODE_LEADER)
-        fputs(" leader", to);
-    else if (node == NODE_CHIEF)
-        fputs(" chief", to);
-    else if (node == NODE_COORDINATOR)
-        fputs(" coordinator", to);
-    else
-        fprintf(to, " %s", flotilla_name(node, name));
+    fprintf(to, " %s", node <= 0 ? roles[-node] : flotilla_name(node, name));
 }
 
 void scenario_write(const struct scenario *s, FILE *to)
@@ -169,7 +175,7 @@ void scenario_write(const struct scenario *s, FILE *to)
     for (const struct deed *d = s->deeds; d < s->deeds + s->n; d++) {
         fprintf(to, "%u %s", d->at_ms, d->verb->name);
         for (int i = 0; i < ARGUMENTS_MAX; i++) {
-            if (d->verb->arguments[i].kind == ARGUMENT_NODE)
+            if (is_name(&d->verb->arguments[i]))
                 node_write(d->arguments[i], to);
             else if (d->verb->arguments[i].kind != ARGUMENT_NONE)
                 fprintf(to, " %d", d->arguments[i]);
@@ -190,11 +196,8 @@ static bool node_read(const char *word, int32_t *out)
 {
     char name[32];
     if (word == NULL) return false;
-    static const char *const roles[] = { "leader", "chief", "coordinator" };
-    for (int i = 0; i < 3; i++) {
-        *out = -i;
-        if (strcmp(word, roles[i]) == 0) return true;
-    }
+    for (*out = HOST_CLIENT; *out <= 0; ++*out)
+        if (strcmp(word, roles[-*out]) == 0) return true;
     for (*out = 1; *out <= FLOTILLA_NODES; ++*out)
         if (strcmp(word, flotilla_name(*out, name)) == 0) return true;
     return false;
@@ -217,10 +220,10 @@ static bool deed_read(struct deed *d, char **rest, const struct verbs *all, size
         int64_t number = 0;
         if (a->kind == ARGUMENT_NONE) break;
         char *word = strtok_r(NULL, " \n", rest);
-        if (a->kind == ARGUMENT_NODE ? !node_read(word, &d->arguments[i])
-                                     : !number_read(word, &number))
+        if (is_name(a) ? !node_read(word, &d->arguments[i]) : !number_read(word, &number))
             return false;
-        if (a->kind != ARGUMENT_NODE) d->arguments[i] = (int32_t)number;
+        if (!is_name(a)) d->arguments[i] = (int32_t)number;
+        if (a->kind == ARGUMENT_NODE && d->arguments[i] == HOST_CLIENT) return false;
     }
     return strtok_r(NULL, " \n", rest) == NULL;
 }

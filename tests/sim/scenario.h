@@ -26,6 +26,7 @@ struct storm;
 enum argument_kind {
     ARGUMENT_NONE,
     ARGUMENT_NODE,   /* a process, or who leads at that moment: see below */
+    ARGUMENT_HOST,   /* the same, or the client */
     ARGUMENT_MS,     /* short ones are drawn more often */
     ARGUMENT_NUMBER, /* min..max */
 };
@@ -34,6 +35,7 @@ enum {
     NODE_LEADER = 0,       /* of the first partition */
     NODE_CHIEF = -1,       /* of the controllers */
     NODE_COORDINATOR = -2, /* of the consumer group */
+    HOST_CLIENT = -3,      /* no node: where writers and readers run */
 };
 
 enum { ARGUMENTS_MAX = 3 };

@@ -157,6 +157,27 @@ static bool stray_write(struct storm *s, const int32_t *a)
     return true;
 }
 
+/* Both halves of it: a sector's bytes stand in the place of another, and its own was never written. */
+static bool misdirected_write(struct storm *s, const int32_t *a)
+{
+    static const uint8_t zeros[SECTOR_BYTES];
+    struct sim_disk *d = flotilla_disk(s->f, bad_broker(s));
+    struct some_file file;
+    uint64_t end;
+    size_t n;
+    if (storm_lost_one(s) || !some_sealed(s, a[0] != 0, &file, &end) || end < 2 * SECTOR_BYTES)
+        return false;
+    uint64_t sectors = end / SECTOR_BYTES, meant = storm_dice(s, sectors);
+    uint64_t hit = (meant + 1 + storm_dice(s, sectors - 1)) % sectors;
+    uint8_t *bytes = sim_disk_read(d, file.path, &n);
+    sim_disk_overwrite(d, file.path, hit * SECTOR_BYTES, bytes + meant * SECTOR_BYTES,
+                       SECTOR_BYTES);
+    free(bytes);
+    sim_disk_overwrite(d, file.path, meant * SECTOR_BYTES, zeros, sizeof zeros);
+    s->rot->has_hit[0] = s->rot->has_hit[1] = true;
+    return true;
+}
+
 /* For good, or once. */
 static bool unreadable(struct storm *s, const int32_t *a)
 {
@@ -363,6 +384,7 @@ static const struct verb verbs[] = {
       { { ARGUMENT_NUMBER, 0, 2 }, { ARGUMENT_NUMBER, 0, 1 } },
       stray_write,
       false },
+    { "misdirected-write", 6, { { ARGUMENT_NUMBER, 0, 4 } }, misdirected_write, false },
     { "unreadable", 5, { { ARGUMENT_NUMBER, 0, 2 } }, unreadable, false },
     { "lose-votes", 2, { { ARGUMENT_NONE, 0, 0 } }, lose_votes, true },
     { "lose-end", 9, { { ARGUMENT_NONE, 0, 0 } }, lose_end, true },

@@ -11,7 +11,7 @@
 #include "controller/controller.h"
 #include "proto/gen/api.h"
 
-/* Families whose series are corners, and the label that names them. */
+/* Families whose series are corners, and the label that names them; without one, kind is the whole name. */
 static const struct corner {
     const char *family, *label, *kind;
 } corners[] = {
@@ -19,6 +19,8 @@ static const struct corner {
     { "reconciler_actions_total", "action", "action" },
     { "log_recoveries_total", "found", "recovery" },
     { "request_errors_total", "code", "error" },
+    { "raft_entries_mended_total", NULL, "repair entries mended" },
+    { "scrub_damages_total", NULL, "repair found by the scrub" },
 };
 
 struct count {
@@ -89,6 +91,10 @@ static void read_line(struct tally *t, const struct corner *c, const char *line)
 {
     char label[32], name[64];
     if (line[0] == '#' || !is_about_kafka(line)) return;
+    if (c->label == NULL) {
+        add(&t->corners, c->kind, strtoull(strrchr(line, ' '), NULL, 10));
+        return;
+    }
     snprintf(label, sizeof label, "%s=\"", c->label);
     const char *value = strstr(line, label), *number = strstr(line, "} ");
     ASSERT(value != NULL && number != NULL);

@@ -32,7 +32,7 @@ struct recruit {
 struct weather {
     struct storm *s;
     struct recruit recruit;
-    bool is_to_crash[FLOTILLA_NODES + 1];
+    const char *ends_by[FLOTILLA_NODES + 1]; /* the deed that waits at its disk; NULL: none */
     bool has_hung[FLOTILLA_NODES + 1];
     /* An error that nobody heard of is told to whoever syncs that file next, also after a restart. */
     bool has_met_errors[FLOTILLA_NODES + 1];
@@ -88,7 +88,7 @@ static void disk_is_well(struct storm *s, int node)
 {
     sim_disk_heal(flotilla_disk(s->f, node));
     sim_disk_crash_at(flotilla_disk(s->f, node), 0, SIM_POWER_LOSS);
-    s->weather->is_to_crash[node] = false;
+    s->weather->ends_by[node] = NULL;
 }
 
 void storm_disk_fails(struct storm *s, int node)
@@ -108,7 +108,7 @@ static bool was_disk(const struct storm *s, int node)
 {
     const char *why = sim_process_fatal(flotilla_process(s->f, node));
     return why == NULL
-               ? s->weather->is_to_crash[node]
+               ? s->weather->ends_by[node] != NULL
                : s->weather->has_met_errors[node] && strstr(why, status_text(STATUS_IO)) != NULL;
 }
 
@@ -119,7 +119,8 @@ static bool on_death(void *arg, int node)
     bool is_watch = was_watch(s, node);
     tally_corner(s->tally, "watch ends a process", is_watch);
     if (!is_watch && !was_disk(s, node)) return false;
-    tally_trap(s->tally, "weather crash", sim_process_fatal(flotilla_process(s->f, node)) == NULL);
+    if (sim_process_fatal(flotilla_process(s->f, node)) == NULL)
+        tally_trap(s->tally, s->weather->ends_by[node], 1);
     disk_is_well(s, node);
     return undo_after(s, 50 + (int32_t)storm_dice(s, 1000), come_back, node, 0);
 }
@@ -151,14 +152,25 @@ static bool lose_a_room(struct storm *s, const int32_t *a)
     return any;
 }
 
-/* The power fails in the middle of what its disk does then. */
-static bool crash(struct storm *s, const int32_t *a)
+/* It ends in the middle of what its disk does then. */
+static bool end_midway(struct storm *s, const int32_t *a, enum sim_crash how, const char *deed)
 {
     int node = storm_node(s, a[0]);
     if (node == 0 || !flotilla_is_alive(s->f, node)) return false;
-    s->weather->is_to_crash[node] = true;
-    sim_disk_crash_at(flotilla_disk(s->f, node), (uint64_t)a[1], SIM_POWER_LOSS);
+    s->weather->ends_by[node] = deed;
+    sim_disk_crash_at(flotilla_disk(s->f, node), (uint64_t)a[1], how);
     return false; /* on_death counts it */
+}
+
+static bool crash(struct storm *s, const int32_t *a)
+{
+    return end_midway(s, a, SIM_POWER_LOSS, "weather crash");
+}
+
+/* The next start finds half a procedure in the cache, and nothing of it need be durable. */
+static bool kill_midway(struct storm *s, const int32_t *a)
+{
+    return end_midway(s, a, SIM_KILL, "weather kill-midway");
 }
 
 static void resume(struct later *l)
@@ -190,19 +202,30 @@ struct pair {
     struct sim_process *from, *to;
 };
 
+static struct sim_process *process_at(struct storm *s, int host)
+{
+    return host == HOST_CLIENT ? kafka_process(s->k) : flotilla_process(s->f, host);
+}
+
+static int host_of(struct storm *s, int32_t argument)
+{
+    return argument == HOST_CLIENT ? HOST_CLIENT : storm_node(s, argument);
+}
+
 static bool pair_of(struct storm *s, const int32_t *a, struct pair *out)
 {
-    *out = (struct pair){ .a = storm_node(s, a[0]), .b = storm_node(s, a[1]) };
+    *out = (struct pair){ .a = host_of(s, a[0]), .b = host_of(s, a[1]) };
     if (out->a == 0 || out->b == 0 || out->a == out->b) return false;
-    out->from = flotilla_process(s->f, out->a);
-    out->to = flotilla_process(s->f, out->b);
+    bool has_client = out->a == HOST_CLIENT || out->b == HOST_CLIENT;
+    if (has_client && out->a < BROKER(1) && out->b < BROKER(1)) return false; /* they never meet */
+    out->from = process_at(s, out->a);
+    out->to = process_at(s, out->b);
     return true;
 }
 
 static void heal(struct later *l)
 {
-    struct flotilla *f = l->w->s->f;
-    sim_heal(flotilla_process(f, l->node), flotilla_process(f, l->other), SIM_BOTH_WAYS);
+    sim_heal(process_at(l->w->s, l->node), process_at(l->w->s, l->other), SIM_BOTH_WAYS);
 }
 
 static bool cut(struct storm *s, const int32_t *a)
@@ -223,7 +246,7 @@ static bool cut_one_way(struct storm *s, const int32_t *a)
 
 static void cut_between(struct storm *s, int a, int b, int32_t ms)
 {
-    sim_cut(flotilla_process(s->f, a), flotilla_process(s->f, b), SIM_BOTH_WAYS);
+    sim_cut(process_at(s, a), process_at(s, b), SIM_BOTH_WAYS);
     undo_after(s, ms, heal, a, b);
 }
 
@@ -233,6 +256,15 @@ static bool isolate(struct storm *s, const int32_t *a)
     for (int i = 1; node != 0 && i <= FLOTILLA_NODES; i++)
         if (i != node && storm_node(s, i) != 0) cut_between(s, node, i, a[1]);
     return node != 0;
+}
+
+/* The client is on the leader's side of a cut, and hears of no successor from anybody else. */
+static bool strand(struct storm *s, const int32_t *a)
+{
+    int leader = storm_node(s, NODE_LEADER);
+    for (int i = 1; leader != 0 && i <= flotilla_brokers(s->f); i++)
+        if (BROKER(i) != leader) cut_between(s, HOST_CLIENT, BROKER(i), a[0]);
+    return isolate(s, (int32_t[]){ NODE_LEADER, a[0] });
 }
 
 /* Two sides that do not hear each other, and one process that hears both. */
@@ -267,7 +299,7 @@ static bool lose_streams(struct storm *s, const int32_t *a)
 static void link_is_well(struct later *l)
 {
     struct storm *s = l->w->s;
-    struct sim_process *a = flotilla_process(s->f, l->node), *b = flotilla_process(s->f, l->other);
+    struct sim_process *a = process_at(s, l->node), *b = process_at(s, l->other);
     sim_link_delay(a, b, SIM_BOTH_WAYS, sim_options(s->sim)->link_us);
     sim_link_resets(a, b, SIM_BOTH_WAYS, 0);
 }
@@ -455,6 +487,7 @@ static bool turn_clock(struct storm *s, const int32_t *a)
 /* ---- the part ---- */
 
 #define NODE { ARGUMENT_NODE, 0, 0 }
+#define HOST { ARGUMENT_HOST, 0, 0 }
 #define MS(least, most) { ARGUMENT_MS, (least), (most) }
 #define NUMBER(least, most) { ARGUMENT_NUMBER, (least), (most) }
 
@@ -464,17 +497,19 @@ static const struct verb verbs[] = {
     { "silence", 3, { NODE, MS(50, 5000) }, fall_silent, false },
     { "room", 2, { NUMBER(0, 2), MS(50, 5000) }, lose_a_room, false },
     { "crash", 4, { NODE, NUMBER(1, 200) }, crash, false },
+    { "kill-midway", 4, { NODE, NUMBER(1, 200) }, kill_midway, false },
     { "stop", 4, { NODE, MS(100, 4000) }, stop, false },
     { "stall", 2, { NODE, MS(100, 4000) }, stall, false },
-    { "cut", 5, { NODE, NODE, MS(100, 6000) }, cut, false },
-    { "cut-one-way", 4, { NODE, NODE, MS(100, 6000) }, cut_one_way, false },
+    { "cut", 5, { HOST, HOST, MS(100, 6000) }, cut, false },
+    { "cut-one-way", 4, { HOST, HOST, MS(100, 6000) }, cut_one_way, false },
     { "isolate", 3, { NODE, MS(100, 6000) }, isolate, false },
+    { "strand", 2, { MS(500, 6000) }, strand, false },
     { "bridge", 2, { NODE, MS(100, 6000) }, bridge, false },
-    { "reset", 3, { NODE, NODE }, reset, false },
-    { "lose-streams", 3, { NODE, NODE }, lose_streams, false },
+    { "reset", 3, { HOST, HOST }, reset, false },
+    { "lose-streams", 3, { HOST, HOST }, lose_streams, false },
     { "lose-answers", 2, { MS(200, 1500) }, lose_answers, false },
-    { "slow-link", 3, { NODE, NODE, MS(100, 6000) }, slow_link, false },
-    { "flaky-link", 3, { NODE, NODE, MS(100, 6000) }, flaky_link, false },
+    { "slow-link", 3, { HOST, HOST, MS(100, 6000) }, slow_link, false },
+    { "flaky-link", 3, { HOST, HOST, MS(100, 6000) }, flaky_link, false },
     { "slow-disk", 3, { NODE, MS(100, 6000) }, slow_disk, false },
     { "hung-disk", 2, { NODE, NUMBER(1000, 40000) }, hang_disk, false },
     { "full-disk", 3, { NODE, MS(1000, 6000) }, fill_disk, false },

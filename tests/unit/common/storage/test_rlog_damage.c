@@ -331,7 +331,7 @@ static void an_end_that_was_lost_whole_is_missed_by_the_hard_state(void **state)
     world_free(from);
 }
 
-static void a_write_that_landed_elsewhere_is_found_when_it_is_read(void **state)
+static void is_found_when_it_is_read(enum sim_fault of_a_write)
 {
     struct world *w = malloc(sizeof *w);
     world_init(w, 3, NULL);
@@ -340,7 +340,7 @@ static void a_write_that_landed_elsewhere_is_found_when_it_is_read(void **state)
     assert_true(world_promise(w));
     append_records(w, 1, 6000);
     settle(w);
-    sim_disk_fail_next(w->s.disk, SIM_OP_WRITE, "*.log", 1, SIM_FAULT_MISDIRECT, 0);
+    sim_disk_fail_next(w->s.disk, SIM_OP_WRITE, "*.log", 1, of_a_write, 0);
     append_records(w, 1, 6000);
     settle(w);
     append_records(w, 1, 6000);
@@ -350,6 +350,16 @@ static void a_write_that_landed_elsewhere_is_found_when_it_is_read(void **state)
     settle(w);
     assert_int_equal(read_through(w), STATUS_FAULTY);
     world_free(w);
+}
+
+static void a_write_that_landed_elsewhere_is_found_when_it_is_read(void **state)
+{
+    is_found_when_it_is_read(SIM_FAULT_MISDIRECT);
+}
+
+static void a_write_that_was_kept_as_zeros_is_found_when_it_is_read(void **state)
+{
+    is_found_when_it_is_read(SIM_FAULT_ZERO);
 }
 
 static void damage_that_a_read_meets_names_file_and_position(void **state)
@@ -436,6 +446,7 @@ int main(void)
         cmocka_unit_test(a_log_shorter_than_its_seal_is_faulty),
         cmocka_unit_test(an_end_that_was_lost_whole_is_missed_by_the_hard_state),
         cmocka_unit_test(a_write_that_landed_elsewhere_is_found_when_it_is_read),
+        cmocka_unit_test(a_write_that_was_kept_as_zeros_is_found_when_it_is_read),
         cmocka_unit_test(damage_that_a_read_meets_names_file_and_position),
         cmocka_unit_test(what_stands_before_damage_and_behind_it_is_read),
         cmocka_unit_test(an_entry_of_an_unknown_type_stops_the_replica_and_is_not_cut_away),
