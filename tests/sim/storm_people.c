@@ -42,6 +42,7 @@ struct people {
     struct handover handover;
     int lost_controller, lost_broker; /* wait to be replaced */
     uint64_t lost_ms;                 /* when a broker last lost something */
+    int loser;                        /* which one */
     bool has_lost_a_controller;
     char refusal[512]; /* why they still wait */
 };
@@ -234,7 +235,9 @@ static bool lose_controller(struct storm *s, const int32_t *a)
 
 bool storm_can_lose_one(struct storm *s)
 {
-    char why[512]; /* and what was lost a moment ago nobody may have heard of yet */
+    char why[512];                /* and what was lost a moment ago nobody may have heard of yet */
+    int loser = s->people->loser; /* nor of what it lost, for as long as its start hangs */
+    if (loser != 0 && !flotilla_node_is_ready(s->f, loser)) return false;
     return !storm_lost_one(s) && sysadmin_sees_all_settled(s->admin, why);
 }
 
@@ -242,6 +245,7 @@ void storm_loses_one(struct storm *s, int node)
 {
     promises_excuse(s->promises, node);
     s->people->lost_ms = sim_now_ms(s->sim);
+    s->people->loser = node;
 }
 
 bool storm_lost_one(const struct storm *s)
