@@ -4,11 +4,13 @@
  *            pages is what SQLite has in memory    rot in the WAL: the process ends (vfs.h)
  * 2 check    some pages, past all caches           unreadable is damaged
  * 3 mend     written into its place, synced,       a crash: it is as damaged as it was
- *            read again                            not in memory, or not kept by the disk: said each time
+ *            read again                            not in memory, refused or not kept by the disk: said
+ *                                                  each time
  * 4 rest     its share of the whole time */
 #include "controller/state/page_scrub.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
@@ -68,17 +70,35 @@ struct page_scrub_facts page_scrub_facts(const struct page_scrub *p)
     return p->facts;
 }
 
-/* All pages as SQLite has them; zeros for one that it has not, and cannot read. */
+/* All pages as SQLite has them; zeros for one that it has not. */
 struct image {
     uint8_t *at;
-    sqlite3_int64 size_bytes;
+    size_t size_bytes;
 };
+
+static void set_cache_size(struct store *s, int64_t size)
+{
+    char pragma[64];
+    snprintf(pragma, sizeof pragma, "PRAGMA cache_size = %" PRId64, size);
+    store_exec(s, s->db, pragma);
+}
+
+/* A full cache gives up a page before it tries to read another, and that may be the only good copy: so it
+ * is not full meanwhile. As nothing is read, it has not grown afterwards. */
+static void image_take(struct store *s, struct image *image)
+{
+    int64_t size = store_number(s->db, "PRAGMA cache_size", 0);
+    if (size == 0) return; /* no memory */
+    set_cache_size(s, 2 * size);
+    image->at = vfs_cached_pages(s->db, &image->size_bytes);
+    set_cache_size(s, size);
+}
 
 static void mend(struct page_scrub *p, struct image *image, uint64_t position)
 {
     struct store *s = p->store;
-    if (image->at == NULL) image->at = sqlite3_serialize(s->db, "main", &image->size_bytes, 0);
-    bool is_there = image->at != NULL && position + VFS_PAGE_BYTES <= (uint64_t)image->size_bytes;
+    if (image->at == NULL) image_take(s, image);
+    bool is_there = position + VFS_PAGE_BYTES <= image->size_bytes;
     if (is_there && vfs_rewrite_page(s->db, image->at + position, position)) {
         p->facts.mended++;
         TRACE_WARN(s->env->trace,

@@ -33,6 +33,7 @@ struct vfs_file {
     bool is_deleted_on_close;
     bool is_database, is_wal;
     bool has_seals;
+    bool refuses_reads;   /* to SQLite, during vfs_cached_pages */
     uint32_t *frame_crcs; /* of the pages in a WAL */
     size_t frames_n;
 };
@@ -173,7 +174,7 @@ static int file_close(sqlite3_file *base)
 static int file_read(sqlite3_file *base, void *at, int n, sqlite3_int64 position)
 {
     struct vfs_file *f = (struct vfs_file *)base;
-    if (f->vfs->has_ended) return SQLITE_IOERR;
+    if (f->vfs->has_ended || f->refuses_reads) return SQLITE_IOERR;
     size_t got = 0;
     int rc = result_of(f->vfs, env_file_read(f->file, at, (size_t)n, (uint64_t)position, &got),
                        "reading", f->path);
@@ -296,12 +297,30 @@ bool vfs_page_is_whole(sqlite3 *db, uint64_t position)
            got == sizeof page && (!f->has_seals || seal_holds(page, position));
 }
 
+uint8_t *vfs_cached_pages(sqlite3 *db, size_t *size_bytes)
+{
+    struct vfs_file *f = file_of(db);
+    sqlite3_int64 n = 0;
+    f->refuses_reads = true;
+    uint8_t *pages = sqlite3_serialize(db, "main", &n, 0);
+    f->refuses_reads = false;
+    *size_bytes = pages != NULL ? (size_t)n : 0;
+    return pages;
+}
+
+/* P8: a failed write or sync is no end here, for nobody relies on these bytes yet. Nor can that sync hide the loss
+ * of others: the checkpoint that emptied the WAL has synced all that was written to this file. */
 bool vfs_rewrite_page(sqlite3 *db, const uint8_t page[VFS_PAGE_BYTES], uint64_t position)
 {
-    sqlite3_file *file = &file_of(db)->base;
+    struct vfs_file *f = file_of(db);
+    uint8_t sealed[VFS_PAGE_BYTES];
     if (is_blank(page)) return false;
-    if (file_write(file, page, VFS_PAGE_BYTES, (sqlite3_int64)position) != SQLITE_OK) return false;
-    file_sync(file, SQLITE_SYNC_NORMAL);
+    memcpy(sealed, page, sizeof sealed);
+    if (is_sealed_page(f, page, VFS_PAGE_BYTES, (sqlite3_int64)position))
+        vfs_seal_page(sealed, position);
+    if (env_file_write(f->file, sealed, sizeof sealed, position) != STATUS_OK ||
+        env_file_datasync(f->file) != STATUS_OK)
+        return false;
     vfs_uncache(db);
     return vfs_page_is_whole(db, position);
 }

@@ -30,10 +30,12 @@ void vfs_end(struct vfs *v);
 /* `to` is about to get the pages of `from`, and perhaps their header last. */
 void vfs_seal_like(struct sqlite3 *to, struct sqlite3 *from);
 void vfs_seal_page(uint8_t page[VFS_PAGE_BYTES], uint64_t position);
-/* Past SQLite, in a database whose WAL is empty. A page that the disk refuses to read is not whole, and
- * ends nothing. */
+/* Past SQLite, in a database whose WAL a checkpoint has just emptied. A page that the disk refuses to read
+ * or to take is not whole, and ends nothing. */
 void vfs_uncache(struct sqlite3 *db);
 bool vfs_page_is_whole(struct sqlite3 *db, uint64_t position);
+/* The database as SQLite has it in memory, with zeros for every other page: nothing is read. For sqlite3_free. */
+uint8_t *vfs_cached_pages(struct sqlite3 *db, size_t *size_bytes);
 /* Sealed, written, synced; true if it is whole then. Zeros are no page. */
 bool vfs_rewrite_page(struct sqlite3 *db, const uint8_t page[VFS_PAGE_BYTES], uint64_t position);
 /* The folder of a path, for syncing its entries. */

@@ -147,6 +147,80 @@ static void a_page_that_the_disk_does_not_keep_is_not_called_mended(void **state
     fixture_close(&f);
 }
 
+/* What env_file_uncache does on Linux, and not in the simulator: a failed sync leaves its pages clean. */
+static void forget_what_the_disk_has_not(struct fixture *f)
+{
+    size_t n;
+    uint8_t *durable = sim_disk_read_durable(f->sim.disk, FIXTURE_PATH, &n);
+    sim_disk_overwrite(f->sim.disk, FIXTURE_PATH, 0, durable, n);
+    free(durable);
+}
+
+/* P8. What was applied before is in that file, too: the checkpoint has synced it. */
+static void mending_survives(enum sim_disk_op op, enum sim_fault fault)
+{
+    struct fixture f;
+    at_rest(&f, 10);
+    assert_int_equal(assign(&f, 1, 0, "3 2 1"), STATUS_OK);
+    uint64_t hash = store_hash(f.store);
+    checkpoint(&f);
+    sim_disk_flip(f.sim.disk, FIXTURE_PATH, 6 * VFS_PAGE_BYTES - 1, 0);
+    sim_disk_fail_next(f.sim.disk, op, "*.db", 1, fault, 0);
+    assert_int_equal(scrub_once(&f).damaged, 1);
+    assert_int_equal(sim_disk_faults_met(f.sim.disk), 1);
+    forget_what_the_disk_has_not(&f);
+    assert_int_equal(scrub_once(&f).mended, 1);
+    assert_starts_after_a_power_loss(&f, hash);
+    fixture_close(&f);
+}
+
+static void a_write_or_sync_that_fails_while_mending_ends_nothing(void **state)
+{
+    mending_survives(SIM_OP_WRITE, SIM_FAULT_FULL);
+    mending_survives(SIM_OP_WRITE, SIM_FAULT_IO);
+    mending_survives(SIM_OP_SYNC, SIM_FAULT_FULL);
+    mending_survives(SIM_OP_SYNC, SIM_FAULT_IO);
+}
+
+static void a_page_that_is_neither_in_memory_nor_readable_is_said_and_ends_nothing(void **state)
+{
+    struct fixture f;
+    at_rest(&f, 10);
+    sqlite3_db_release_memory(f.store->db);
+    sim_disk_break(f.sim.disk, FIXTURE_PATH, 5 * VFS_PAGE_BYTES, 1);
+    assert_int_equal(scrub_once(&f).damaged, 1);
+    ASSERT_SAYS(sim_process_trace_find(f.sim.process, "the page at 20480 is damaged"),
+                "give this one an empty folder");
+    fixture_close(&f);
+}
+
+static int cache_bytes(struct fixture *f)
+{
+    int bytes;
+    sqlite3_db_status(f->store->db, SQLITE_DBSTATUS_CACHE_USED, &bytes, &(int){ 0 }, 0);
+    return bytes;
+}
+
+static void mending_pushes_no_page_out_of_a_full_cache(void **state)
+{
+    struct fixture f;
+    at_rest(&f, 2000);
+    uint64_t hash = store_hash(f.store);
+    size_t pages = pages_on_disk(&f);
+    assert_int_equal(store_exec(f.store, f.store->db, "PRAGMA cache_size = 20"), STATUS_OK);
+    sqlite3_db_release_memory(f.store->db);
+    sqlite3_free(sqlite3_serialize(f.store->db, "main", NULL, 0)); /* the last pages stay */
+    int before = cache_bytes(&f);
+    for (size_t i = pages - 10; i < pages; i++)
+        sim_disk_flip(f.sim.disk, FIXTURE_PATH, i * VFS_PAGE_BYTES + 1000, 0);
+    assert_int_equal(scrub_once(&f).mended, 10);
+    assert_int_equal(cache_bytes(&f), before);
+    assert_int_equal(store_number(f.store->db, "PRAGMA cache_size", 0), 20);
+    assert_int_equal(store_hash(f.store), hash);
+    assert_starts_after_a_power_loss(&f, hash);
+    fixture_close(&f);
+}
+
 static void a_database_that_grows_shrinks_and_finds_no_room_raises_no_alarm(void **state)
 {
     struct fixture f;
@@ -178,6 +252,9 @@ int main(void)
         cmocka_unit_test(what_was_applied_since_the_start_is_mended_as_it_is_now),
         cmocka_unit_test(a_page_that_memory_has_not_either_is_said_with_what_to_do),
         cmocka_unit_test(a_page_that_the_disk_does_not_keep_is_not_called_mended),
+        cmocka_unit_test(a_write_or_sync_that_fails_while_mending_ends_nothing),
+        cmocka_unit_test(a_page_that_is_neither_in_memory_nor_readable_is_said_and_ends_nothing),
+        cmocka_unit_test(mending_pushes_no_page_out_of_a_full_cache),
         cmocka_unit_test(a_database_that_grows_shrinks_and_finds_no_room_raises_no_alarm),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
