@@ -330,6 +330,8 @@ static bool take_replica(struct sessions *s, struct session *x,
         .closing_committed = q->is_closing_committed,
         .last_index = q->last_index,
         .problem = r->problem,
+        .topic_id = q->topic_id,
+        .partition = q->partition,
     };
     r->is_leader = q->is_leader;
     r->offset_end = q->offset_end;

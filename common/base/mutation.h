@@ -124,7 +124,9 @@
     X(98, RETENTION_TAKES_MORE, "retention leaves a log smaller than retention.bytes")             \
     X(99, WATERMARK_FALLS,                                                                         \
       "a new leader counts its high watermark anew, as Kafka's did before KIP-207")                \
-    X(100, STALE_IMAGE_SERVED, "a broker takes records for as long as its image has the topic")
+    X(100, STALE_IMAGE_SERVED, "a broker takes records for as long as its image has the topic")    \
+    X(101, UNKNOWN_FOLDER_ERASED,                                                                  \
+      "the reconciler erases a folder that stands in none of its tables")
 
 enum mutation {
 #define X(number, name, wrong) MUTATION_##name = (number),

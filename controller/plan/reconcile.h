@@ -108,6 +108,8 @@ struct seen_replica {
     bool closing_committed; /* knows that the closing batch is committed */
     uint64_t last_index;    /* of its log; 0: it has none */
     const char *problem;    /* FAULTY, DAMAGED, FULL: file and position; else "" */
+    struct uuid topic_id;   /* as its folder says */
+    int32_t partition;
 };
 
 struct seen_group {

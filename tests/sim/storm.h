@@ -25,6 +25,7 @@ struct ends;
 struct ghost;
 struct echo;
 struct commands;
+struct orphans;
 
 enum { STORM_PARTITIONS = 3, STORM_WRITERS = 4, STORM_CALM_MS = 120000 };
 #define STORM_TOPIC "orders"
@@ -53,6 +54,7 @@ struct storm {
     struct ghost *ghost;
     struct echo *echo;
     struct commands *commands;
+    struct orphans *orphans;
 };
 
 struct storm_part {
@@ -67,7 +69,7 @@ struct storm_part {
     void (*end)(struct storm *s);
 };
 extern const struct storm_part weather_part, people_part, rot_part, strangers_part, crew_part,
-    keys_part, ends_part, ghost_part, echo_part, commands_part;
+    keys_part, ends_part, ghost_part, echo_part, commands_part, orphans_part;
 
 /* What can happen in a storm. */
 const struct verbs *storm_verbs(size_t *n);
