@@ -21,6 +21,7 @@ struct people;
 struct strangers;
 struct rot;
 struct crew;
+struct keys;
 struct ends;
 struct ghost;
 struct echo;
@@ -50,6 +51,7 @@ struct storm {
     struct rot *rot;
     int revenant; /* runs with an old copy of its folder, of which nothing is asked; 0: nobody */
     struct crew *crew; /* NULL: this night has no consumer group */
+    struct keys *keys; /* NULL: nor a compacted topic */
     struct ends *ends;
     struct ghost *ghost;
     struct echo *echo;
