@@ -229,6 +229,24 @@ bool sysadmin_sees_faulty(struct sysadmin *o, char topic[64], int32_t *partition
     return any;
 }
 
+int sysadmin_leader(struct sysadmin *o, const char *topic, int32_t partition)
+{
+    struct cluster_status_response s;
+    struct arena arena;
+    struct buf *body = NULL;
+    int leader = 0;
+    arena_init(&arena, MIB(16));
+    bool is_read = status_read(o, &arena, &body, &s);
+    for (uint32_t i = 0; is_read && i < s.partitions.n; i++) {
+        const struct cluster_status_partition *p = &s.partitions.at[i];
+        if (slice_equal_text(p->topic, topic) && p->partition == partition && p->leader_term != 0)
+            leader = p->leader_broker_id;
+    }
+    arena_close(&arena);
+    buf_unref(body);
+    return leader;
+}
+
 bool sysadmin_settle(struct sysadmin *o, uint64_t max_ms)
 {
     char why[512];

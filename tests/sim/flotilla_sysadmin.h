@@ -21,7 +21,9 @@ int sysadmin_command(struct sysadmin *o, const struct admin_command_request *q, 
 bool sysadmin_sees_all_settled(struct sysadmin *o, char why[512]);
 /* Some replica whose log is gone, or damaged beyond what it can mend; its topic, partition and broker. */
 bool sysadmin_sees_faulty(struct sysadmin *o, char topic[64], int32_t *partition, int32_t *broker);
-/* Waits for it. */
+/* The broker that the status names as the partition's leader; 0: none. */
+int sysadmin_leader(struct sysadmin *o, const char *topic, int32_t partition);
+/* Waits until all is settled. */
 bool sysadmin_settle(struct sysadmin *o, uint64_t max_ms);
 /* Brokers that the controllers hear. */
 int sysadmin_brokers(struct sysadmin *o);
