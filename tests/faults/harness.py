@@ -9,6 +9,7 @@
 
 What is written is never kept in Python: load, readers and judge are the C programs of this folder.
 """
+import collections
 import datetime
 import json
 import os
@@ -160,6 +161,7 @@ class Stage(TestCluster):
         self.journal = self.folder.with_name(f"{self.folder.name}-journal")
         self.network = None
         self.ills = {}  # by node
+        self.decks = {}  # what is left of each (Trial.deal)
         if mutation:
             self.environment = {"FLOTILLA_MUTATION": mutation}
         if lossdisk:  # each node's folder is a disk of its own that forgets
@@ -191,6 +193,10 @@ class Stage(TestCluster):
             self.network.heal()
         for ills in self.ills.values():
             ills.end()
+
+    def hits(self):
+        """How many syncs were delayed and have failed, on all machines."""
+        return collections.Counter({hit: sum(getattr(ills, hit) for ills in self.ills.values()) for hit in world.Ills.HITS})
 
     def _leave_world(self):
         if self.network:
@@ -306,6 +312,8 @@ class Trial:
         self.verdict = self.said = self.result = None
         self.lost = []  # what each disk lost, of every power loss
         self.struck = None
+        self.strikes = collections.Counter()  # what has really happened, by name
+        self.hits_before = stage.hits()
 
     def __enter__(self):
         try:
@@ -343,6 +351,7 @@ class Trial:
     def _judge(self):
         """The load ends, everybody reads to the end, the judge compares."""
         begun = time.monotonic()
+        self.strikes += self.stage.hits() - self.hits_before
         self.result = self.load.stop()
         for follower in self.followers:
             follower.stop()
@@ -352,6 +361,12 @@ class Trial:
         self.verdict["judged_in_s"] = round(time.monotonic() - begun, 1)
 
     # -- what faults are made of --
+
+    def deal(self, cards):
+        """One of them, and none again before all have had their turn on this stage."""
+        if not self.stage.decks.get(cards):
+            self.stage.decks[cards] = self.dice.sample(cards, len(cards))
+        return self.stage.decks[cards].pop()
 
     def any_partition(self):
         return self.dice.randrange(PARTITIONS)

@@ -73,18 +73,13 @@ def cut_bridge(trial):
 
 # ---- disks --------------------------------------------------------------------------------------------
 
-
-def _sick(trial, nodes):
-    node = trial.dice.choice(nodes)
-    return node, trial.stage.ills[node.name]
+# Each way to sync has a broker; the third chooses by itself. On an ext4 of their own, where syncfs may be used.
+SYNCS = {"machines": True, "disk_mib": 4096, "settings": ("broker1:sync=file", "broker2:sync=filesystem")}
 
 
 def slow(trial):
     """syncs of one broker take a fifth of a second: the others do not wait for it"""
-    number = trial.any_partition()
-    leader = trial.leader_of(number)
-    node, ills = _sick(trial, [node for node in trial.stage.brokers() if node != leader])
-    ills.sync_ms = 200
+    trial.stage.ills[trial.deal(("broker1", "broker2", "broker3"))].sync_ms = 200
     trial.load.wait_more(3000)
     trial.a_while()
 
@@ -115,8 +110,9 @@ def _ends(trial, node, why, seconds):
 
 def sync_error(trial):
     """a sync fails (EIO): the process ends with the reason and never asks again; it comes back with what it has"""
-    node, ills = _sick(trial, list(trial.stage.nodes.values()))
-    ills.errors = 1
+    name, errors = trial.deal((("broker1", "errors"), ("broker2", "errors_at_syncfs"), (None, "errors")))
+    node = trial.stage[name or trial.dice.choice(("broker3", *(node.name for node in trial.stage.controllers())))]
+    setattr(trial.stage.ills[node.name], errors, 1)
     _ends(trial, node, "sync", 30)
     trial.load.wait_more(300)
 
@@ -268,9 +264,9 @@ KINDS = {
     "cut-alone": {"act": cut_alone, "stage": MACHINES},
     "cut-bridge": {"act": cut_bridge, "stage": MACHINES},
     "cut-minority": {"act": cut_minority, "stage": {"machines": True, "brokers": 5}},
-    "slow": {"act": slow, "stage": MACHINES},
+    "slow": {"act": slow, "stage": SYNCS, "strikes": (3, ("fdatasync_delayed", "syncfs_delayed"))},
     "hang": {"act": hang, "stage": MACHINES},
-    "sync-error": {"act": sync_error, "stage": MACHINES},
+    "sync-error": {"act": sync_error, "stage": SYNCS, "strikes": (3, ("fdatasync_failed", "syncfs_failed"))},
     "clock": {"act": clock, "stage": MACHINES},
     "rollback-broker": {"act": rollback_broker},
     "rollback-controller": {"act": rollback_controller},

@@ -114,7 +114,9 @@ def drop_disk(folder):
 class Ills:
     """What ails one process, which has tests/lib/ailing.c preloaded. All is well at the beginning."""
 
-    FIELDS = ("sync_ms", "errors", "ahead_ms", "fooled")
+    AILS = ("sync_ms", "errors", "errors_at_syncfs", "ahead_ms")
+    HITS = ("fdatasync_delayed", "fdatasync_failed", "syncfs_delayed", "syncfs_failed")
+    FIELDS = (*AILS, "fooled", *HITS)
 
     def __init__(self, path):
         path.write_bytes(bytes(8 * len(self.FIELDS)))
@@ -127,5 +129,5 @@ class Ills:
         os.pwrite(self.file, struct.pack("q", value), 8 * self.FIELDS.index(name))
 
     def end(self):
-        for name in self.FIELDS[:3]:
+        for name in self.AILS:
             setattr(self, name, 0)

@@ -1,9 +1,8 @@
 /* ailing -- a machine that ails, preloaded into one process (LD_PRELOAD=.../ailing.so): its syncs take
  * long or fail, its wall clock is wrong.
  *
- * what    AILING names a file of four int64: milliseconds that a sync takes longer, syncs of files that
- *         fail with EIO, milliseconds by which the wall clock is ahead, and, counted here, files that
- *         were synced again after they had failed. All may change at any moment (harness.py, class Ills).
+ * what    AILING names a file that holds a struct ills: what ails, and what that has hit. All may
+ *         change at any moment (tests/faults/world.py, class Ills).
  * errors  as ext4 has them: a syncfs fails while a file's sync would, and the file's own sync says it
  *         once; the next one returns 0 though the bytes are lost. Who asks again is fooled.
  * calls   go on to the next library, so that lossdisk may stand behind.
@@ -24,10 +23,13 @@
 enum { FAILED_MAX = 64, STEP_MS = 5 };
 
 struct ills {
-    _Atomic int64_t sync_ms;
-    _Atomic int64_t errors;
-    _Atomic int64_t ahead_ms;
-    _Atomic int64_t fooled;
+    _Atomic int64_t sync_ms;          /* that a sync takes longer */
+    _Atomic int64_t errors;           /* syncs of files that fail with EIO */
+    _Atomic int64_t errors_at_syncfs; /* become errors when a syncfs comes: it meets them first */
+    _Atomic int64_t ahead_ms;         /* of the wall clock */
+    /* counted here */
+    _Atomic int64_t fooled; /* files that were synced again after they had failed */
+    _Atomic int64_t fdatasync_delayed, fdatasync_failed, syncfs_delayed, syncfs_failed;
 };
 
 static struct ills healthy, *ills = &healthy;
@@ -87,6 +89,7 @@ static int sync_file(int fd, int (*next)(int))
         if (inode != 0 && failed[i] == inode) ills->fooled++;
     if (inode == 0 || ills->errors <= 0) return next(fd);
     ills->errors--;
+    if (next == next_fdatasync) ills->fdatasync_failed++;
     failed[failed_n++ % FAILED_MAX] = inode;
     errno = EIO;
     return -1;
@@ -94,6 +97,7 @@ static int sync_file(int fd, int (*next)(int))
 
 int fdatasync(int fd)
 {
+    if (ills->sync_ms > 0) ills->fdatasync_delayed++;
     return sync_file(fd, next_fdatasync);
 }
 
@@ -104,8 +108,11 @@ int fsync(int fd)
 
 int syncfs(int fd)
 {
+    if (ills->sync_ms > 0) ills->syncfs_delayed++;
     take_long();
+    ills->errors += atomic_exchange(&ills->errors_at_syncfs, 0);
     if (ills->errors <= 0) return next_syncfs(fd);
+    ills->syncfs_failed++;
     errno = EIO;
     return -1;
 }
