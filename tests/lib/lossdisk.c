@@ -145,11 +145,12 @@ static void note_write(const struct tracked *t, int fd, uint64_t position, uint6
     if (position + n > size) note_size(t, size, position + n);
 }
 
-/* Locks if the descriptor is ours; the caller unlocks then. */
+/* Locks if the descriptor is ours; the caller unlocks then. Nobody writes to a folder: closedir has
+ * closed that unseen, and the number is a socket's now. */
 static bool begin_write(int fd, uint64_t n, off_t position, bool is_positioned)
 {
     const struct tracked *t = tracked(fd); /* the caller's own descriptor: nobody changes it */
-    if (t == NULL) return false;
+    if (t == NULL || t->is_folder) return false;
     lossdisk_lock();
     if (fcntl(fd, F_GETFL) & O_APPEND)
         position = (off_t)size_of(fd);

@@ -191,6 +191,15 @@ static void creates_the_name_only(void)
     sync_folder(".");
 }
 
+static void lists_and_writes_to_a_pipe(void)
+{
+    int fd = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC), ends[2];
+    ASSERT(pipe(ends) == 0);
+    ASSERT(closedir(fdopendir(fd)) == 0);
+    ASSERT(fcntl(ends[1], F_DUPFD_CLOEXEC, fd) == fd);
+    ASSERT(write(fd, "x", 1) == 1);
+}
+
 static void makes_a_folder(void)
 {
     make("f");
@@ -325,6 +334,7 @@ static const struct victim {
     VICTIM(creates),
     VICTIM(creates_durably),
     VICTIM(creates_the_name_only),
+    VICTIM(lists_and_writes_to_a_pipe),
     VICTIM(makes_a_folder),
     VICTIM(makes_a_folder_durably),
     VICTIM(replaces),
@@ -514,6 +524,11 @@ static void a_sync_covers_what_was_written_before_it(void **state)
 static void syncfs_covers_files_and_names(void **state)
 {
     expect("syncs_all_and_goes_on", "a=AAA b=BBBer c=CCC d=DDD", "a=AAA b=other c=CCC");
+}
+
+static void who_gets_the_number_of_a_listed_folder_is_no_file(void **state)
+{
+    expect("lists_and_writes_to_a_pipe", "a=old b=other", "a=old b=other");
 }
 
 static void sizes_come_back(void **state)
@@ -720,6 +735,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_sync_of_one_file_is_none_of_another),
         cmocka_unit_test(a_sync_covers_what_was_written_before_it),
         cmocka_unit_test(syncfs_covers_files_and_names),
+        cmocka_unit_test(who_gets_the_number_of_a_listed_folder_is_no_file),
         cmocka_unit_test(sizes_come_back),
         cmocka_unit_test(a_name_is_durable_when_its_folder_is),
         cmocka_unit_test(a_rename_is_durable_when_a_folder_of_it_is),
