@@ -9,13 +9,14 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
 #include "tests/lib/lossdisk_private.h"
 
-enum { FDS_MAX = 1 << 18, PIECE = 1 << 20 };
+enum { FDS_MAX = 1 << 18, PIECE = 1 << 20, FULL_BYTES = 16 << 20 };
 
 /* What a descriptor means, if it is one of ours. */
 static struct tracked {
@@ -258,6 +259,29 @@ int posix_fallocate(int fd, off_t position, off_t n)
 
 /* ---- syncs: what was noted when it began is durable when it returns ---- */
 
+static bool is_open(const struct disk *d, uint64_t inode)
+{
+    for (size_t fd = 0; fd < FDS_MAX; fd++)
+        if (fds[fd].disk == d && fds[fd].inode == inode && !fds[fd].is_folder) return true;
+    return false;
+}
+
+/* Who removes a file from a full disk and syncs its folder wants the room: it is kept no longer. */
+static void give_room(int fd, const struct tracked *folder, uint64_t covers)
+{
+    struct disk *d = folder->disk;
+    char name[KEPT_NAME_SIZE];
+    struct statvfs room;
+    struct stat st;
+    if (d->kept_folder != folder->inode || d->kept_last > covers) return;
+    if (fstatvfs(fd, &room) != 0 || room.f_bavail * room.f_frsize >= FULL_BYTES) return;
+    disk_kept_name(d, d->kept_last, name);
+    if (stat(name, &st) != 0 || st.st_nlink > 1 || is_open(d, st.st_ino)) return;
+    disk_note_sync(d, LOSSDISK_SYNC_FILE, st.st_ino, d->end); /* nothing of it is put back */
+    syscall(SYS_unlinkat, AT_FDCWD, name, 0);
+    syscall(SYS_fsync, fd); /* ext4 has the blocks back when its journal is written */
+}
+
 static int sync_one(int fd, long call)
 {
     lossdisk_lock();
@@ -272,6 +296,7 @@ static int sync_one(int fd, long call)
                                                      : LOSSDISK_SYNC_FILE;
         lossdisk_lock();
         disk_note_sync(of.disk, kind, of.inode, covers);
+        if (kind == LOSSDISK_SYNC_FOLDER) give_room(fd, &of, covers);
         lossdisk_unlock();
     }
     errno = error;
@@ -457,7 +482,7 @@ int unlinkat(int folder_fd, const char *path, int flags)
                                      .object = p.inode,
                                      .folders = { p.folder },
                                      .length = p.mode,
-                                     .kept = is_folder ? 0 : disk_keep(p.disk, p.path) };
+                                     .kept = is_folder ? 0 : disk_keep(&p) };
         disk_note(p.disk, &r, p.relative, NULL, NULL);
     }
     return (int)end_write(true, syscall(SYS_unlinkat, folder_fd, path, flags));
@@ -509,7 +534,7 @@ int renameat2(int from_fd, const char *from, int to_fd, const char *to, unsigned
         struct lossdisk_record r = { .kind = LOSSDISK_RENAME,
                                      .object = a.inode,
                                      .folders = { a.folder, b.folder },
-                                     .kept = b.exists ? disk_keep(b.disk, b.path) : 0 };
+                                     .kept = b.exists ? disk_keep(&b) : 0 };
         disk_note(a.disk, &r, a.relative, b.relative, NULL);
     }
     return (int)end_write(true, syscall(SYS_renameat2, from_fd, from, to_fd, to, flags));

@@ -156,17 +156,26 @@ void disk_note_sync(struct disk *d, enum lossdisk_kind kind, uint64_t inode, uin
     disk_note(d, &r, NULL, NULL, NULL);
 }
 
-uint64_t disk_keep(struct disk *d, const char *path)
+void disk_kept_name(const struct disk *d, uint64_t kept, char out[KEPT_NAME_SIZE])
 {
-    char name[PATH_MAX + 32];
+    snprintf(out, KEPT_NAME_SIZE, "%s/%llu", d->kept_path, (unsigned long long)kept);
+}
+
+uint64_t disk_keep(const struct place *p)
+{
+    struct disk *d = p->disk;
+    const char *path = p->path;
+    char name[KEPT_NAME_SIZE];
     uint64_t kept = d->end + 1; /* grows with the journal, and is never 0 */
-    snprintf(name, sizeof name, "%s/%llu", d->kept_path, (unsigned long long)kept);
+    disk_kept_name(d, kept, name);
     long result = syscall(SYS_linkat, AT_FDCWD, path, AT_FDCWD, name, 0);
     if (result != 0 && errno == EEXIST) { /* of a record that the last kill cut short */
         syscall(SYS_unlinkat, AT_FDCWD, name, 0);
         result = syscall(SYS_linkat, AT_FDCWD, path, AT_FDCWD, name, 0);
     }
     if (result != 0) lossdisk_die("cannot be kept; is the journal on another file system?", path);
+    d->kept_last = kept;
+    d->kept_folder = p->folder;
     return kept;
 }
 

@@ -28,13 +28,16 @@
 /* Only the names of libc's functions are seen from outside. */
 #pragma GCC visibility push(hidden)
 
+enum { KEPT_NAME_SIZE = PATH_MAX + 32 };
+
 struct disk {
     char root[PATH_MAX];
     char journal_path[PATH_MAX];
     char kept_path[PATH_MAX];
     size_t root_n;
     int journal;
-    uint64_t end; /* of the journal */
+    uint64_t end;                    /* of the journal */
+    uint64_t kept_last, kept_folder; /* the file that was kept last, and where it stood */
     struct disk *next;
 };
 
@@ -59,7 +62,8 @@ struct disk *disk_of(const char *path);
 void disk_note(struct disk *d, struct lossdisk_record *r, const char *path_a, const char *path_b,
                const void *bytes);
 /* A second name for a file that will lose its only one: what to write into record.kept. Locked. */
-uint64_t disk_keep(struct disk *d, const char *path);
+uint64_t disk_keep(const struct place *p);
+void disk_kept_name(const struct disk *d, uint64_t kept, char out[KEPT_NAME_SIZE]);
 void disk_note_sync(struct disk *d, enum lossdisk_kind kind, uint64_t inode, uint64_t covers);
 void disk_each(void (*each)(struct disk *d));
 
