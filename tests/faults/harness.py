@@ -157,22 +157,21 @@ class Stage(TestCluster):
     def __init__(self, folder, preset, brokers=3, lossdisk=False, machines=False, disk_mib=0, mutation=None, settings=()):
         super().__init__(folder, brokers=brokers, binaries=build_bin(preset),
                          settings=[*settings, "insecure=true", f"allow={world.NET}"] if machines else settings)
-        self.disks = f"{self.folder}/*"
         self.journal = self.folder.with_name(f"{self.folder.name}-journal")
         self.network = None
         self.ills = {}  # by node
+        self.small_disks = {node.name: node.folder / "disk" if lossdisk else node.data  # where they are mounted
+                            for node in self.brokers() if disk_mib}
         self.decks = {}  # what is left of each (Trial.deal)
+        self.node_environment = {name: {} for name in self.nodes}
         if mutation:
             self.environment = {"FLOTILLA_MUTATION": mutation}
-        if lossdisk:  # each node's folder is a disk of its own that forgets
-            self.journal.mkdir()
-            self.environment |= {"LD_PRELOAD": self._preloaded("lossdisk"),
-                                 "LOSSDISK_ROOT": self.disks, "LOSSDISK_JOURNAL": str(self.journal)}
         if machines:
             self._give_machines()
-        self.small_disks = [node.data for node in self.brokers()] if disk_mib else []
-        for disk in self.small_disks:
+        for disk in self.small_disks.values():
             world.make_disk(disk, disk_mib)
+        if lossdisk:
+            self._give_lossdisks()
 
     @staticmethod
     def _preloaded(name):
@@ -186,6 +185,31 @@ class Stage(TestCluster):
             path = self.folder / f"{node.name}.ills"
             self.ills[node.name] = world.Ills(path)
             self.node_environment[node.name] = {"LD_PRELOAD": self._preloaded("ailing"), "AILING": str(path)}
+
+    def _give_lossdisks(self):
+        """Each node's folder is a disk of its own that forgets. lossdisk stands behind ailing."""
+        self.journal.mkdir()
+        for node in self.nodes.values():
+            disks, journal = self.folder, self.journal
+            if node.name in self.small_disks:
+                disks, journal = self._onto_small_disk(node)
+            own = self.node_environment[node.name]
+            own |= {"LD_PRELOAD": f"{own.get('LD_PRELOAD', '')} {self._preloaded('lossdisk')}".strip(),
+                    "LOSSDISK_ROOT": f"{disks}/*", "LOSSDISK_JOURNAL": str(journal)}
+
+    def _onto_small_disk(self, node):
+        """lossdisk keeps removed files by links, so on that disk, and must go on when it is full: its journal lies
+        outside, and the folder of the links is made large beforehand (those of ext4 never shrink)."""
+        disk = self.small_disks[node.name]
+        node.data, journal = disk / node.name / "data", disk / "journal"
+        node.data.parent.mkdir()
+        kept = journal / f"{node.name}.kept"
+        kept.mkdir(parents=True)
+        (journal / f"{node.name}.journal").symlink_to(self.journal / f"{node.name}.journal")
+        for change in Path.touch, Path.unlink:
+            for number in range(4000):
+                change(kept / f"{number:0250}")
+        return disk, journal
 
     def get_well(self):
         """Nothing is cut, nothing ails."""
@@ -201,7 +225,7 @@ class Stage(TestCluster):
     def _leave_world(self):
         if self.network:
             self.network.close()
-        for disk in self.small_disks:
+        for disk in self.small_disks.values():
             world.drop_disk(disk)
 
     def __enter__(self):
@@ -250,6 +274,21 @@ class Stage(TestCluster):
         eventually(f"{node.name}, whose folder is new, is held", lambda: any(
             b["node_id"] == node.number and b["state"] == "held" for b in self.cluster_status()["brokers"]), 30)
 
+    def wipe(self, node):
+        """Its folder is lost, and with it what lossdisk has noted of it."""
+        if "LOSSDISK_ROOT" in self.node_environment[node.name]:
+            self.forget_unsynced([node], "--all")
+        node.wipe()
+
+    def replace(self, node):
+        """What a person does for one that runs with an empty folder (a broker: once it is held).
+        If that is refused, it was done before."""
+        if node.role == "broker":
+            self.insist("broker", "replace", node.number, done_before=(1,))
+        else:
+            self.insist("controller", "add", f"{node.number}@{node.address('control')}", "--replaces", node.number,
+                        done_before=(1,))
+
     def make_topic(self, name, partitions=2):
         self.insist("topic", "create", name, "--partitions", partitions, "--replication", REPLICATION, "--if-not-exists")
 
@@ -263,13 +302,16 @@ class Stage(TestCluster):
         for node in nodes:
             node.wait_gone(10)
 
-    def start_all(self, seconds=90):
-        """Everything runs, and is as wanted."""
-        until = time.monotonic() + seconds
+    def refuse_ended(self):
         for node in self.nodes.values():
             if node.state() == "exited":
                 raise Wrong(f"{node.name} ended by itself:{node.log_tail()}")
-            node.start()
+
+    def start_all(self, seconds=90):
+        """Everything runs, and is as wanted."""
+        until = time.monotonic() + seconds
+        self.refuse_ended()
+        self.up(wait=False)
         for node in self.nodes.values():
             node.wait_ready(max(1, until - time.monotonic()))
         self.wait_settled(max(1, until - time.monotonic()))
@@ -278,9 +320,14 @@ class Stage(TestCluster):
         """They die at once and their disks forget what was not synced; each of it or not by the dice
         (--seed N), or all of it (--all). What each disk lost, as the tool tells it."""
         self.kill_at_once(nodes)
+        return self.forget_unsynced(nodes, *how)
+
+    def forget_unsynced(self, nodes, *how):
+        """The same for those that are dead."""
         lost = []
         for node in nodes:
-            done = subprocess.run([tool("power_loss"), "--root", self.disks, "--journal", str(self.journal), "--disk",
+            own = self.node_environment[node.name]
+            done = subprocess.run([tool("power_loss"), "--root", own["LOSSDISK_ROOT"], "--journal", own["LOSSDISK_JOURNAL"], "--disk",
                                    node.name, *map(str, how)], text=True, capture_output=True, timeout=120, check=False)
             if done.returncode != 0:
                 raise ClusterError(f"power_loss: {done.stderr.strip()}")

@@ -3,13 +3,14 @@
 After a round the harness heals: everything runs again, is as it should be, and records get through.
 What must not be is lost, doubled or forked records, and those the judge finds at the end of all rounds.
 """
-import os
 import subprocess
 import threading
 import time
 from cluster import TestCluster, build_bin, eventually, free_ports
 import kinds_machines
+import storm
 from harness import PARTITIONS, Load, Wrong
+from world import byte_at
 
 # ---- brokers ----------------------------------------------------------------------------------------
 
@@ -74,12 +75,12 @@ def wipe_broker(trial):
     """a broker loses its data folder: it is held, and replaced on command"""
     node = trial.dice.choice(trial.stage.brokers())
     node.kill()
-    node.wipe()
+    trial.stage.wipe(node)
     trial.load.wait_more(300)
     node.start()
     trial.stage.wait_held(node)
     trial.load.wait_more(300)
-    trial.stage.insist("broker", "replace", node.number, done_before=(1,))  # refused: it is held no more
+    trial.stage.replace(node)
 
 
 def _twin(trial, node, data):
@@ -139,14 +140,6 @@ def upkeep(trial):
         stage.drop_topic(name)
 
 
-def byte_at(path, position, flip=0):
-    with path.open("r+b", buffering=0) as file:
-        was = os.pread(file.fileno(), 1, position)[0]
-        if flip:
-            os.pwrite(file.fileno(), bytes([was ^ flip]), position)
-    return was
-
-
 def rot(trial):
     """bits flip in the logs of two replicas of three, one running, one stopped: they are mended in place"""
     trial.load.wait_more(3000)
@@ -197,11 +190,10 @@ def wipe_controller(trial):
     """a controller loses its folder: it comes back as a newcomer that replaces its old self"""
     node = trial.dice.choice(trial.stage.controllers())
     node.kill()
-    node.wipe()
+    trial.stage.wipe(node)
     trial.load.wait_more(300)
     node.start()
-    trial.stage.insist("controller", "add", f"{node.number}@{node.address('control')}", "--replaces", node.number,
-                       done_before=(1,))  # refused: it is a member; same_hashes asks it
+    trial.stage.replace(node)
     same_hashes(trial)
 
 
@@ -348,6 +340,7 @@ KINDS = {
     "power": {"act": power, "stage": {"lossdisk": True}},
     "power-one": {"act": power_one, "stage": {"lossdisk": True}},
     **kinds_machines.KINDS,
+    **storm.KINDS,
 }
 # The mutants build, with a mistake made: what shows it, and what the judge must find. An idempotent producer and
 # a reader along the way give up when records are gone: the judge shall say it.

@@ -2,9 +2,10 @@
 
 As in kinds.py: a function a kind, one call a round, and the harness heals.
 """
+import contextlib
+import os
 import re
 import shutil
-import time
 from cluster import eventually
 from harness import Wrong
 from world import CLIENTS
@@ -93,10 +94,10 @@ def hang(trial):
     trial.leader_of(number, but=old.name)
     trial.load.wait_more(300)
     if trial.dice.random() < 0.2:
-        _ends(trial, old, "a sync has been running for 3", 60)
+        ends(trial, old, "a sync has been running for 3", 60)
 
 
-def _ends(trial, node, why, seconds):
+def ends(trial, node, why, seconds):
     """The process ends by itself, says why, and has synced nothing again that failed."""
     eventually(f"{node.name} ends by itself", lambda: node.state() == "exited", seconds)
     last = node.log_tail(5)
@@ -113,7 +114,7 @@ def sync_error(trial):
     name, errors = trial.deal((("broker1", "errors"), ("broker2", "errors_at_syncfs"), (None, "errors")))
     node = trial.stage[name or trial.dice.choice(("broker3", *(node.name for node in trial.stage.controllers())))]
     setattr(trial.stage.ills[node.name], errors, 1)
-    _ends(trial, node, "sync", 30)
+    ends(trial, node, "sync", 30)
     trial.load.wait_more(300)
 
 
@@ -123,8 +124,7 @@ def full(trial):
     ballast = [node.data / "ballast" for node in nodes]
     left = trial.dice.choice((0, 0, 8 << 20))
     for path in ballast:
-        with open(path, "wb") as file:
-            _fill(file, shutil.disk_usage(path).free - left)
+        fill(path, left)
     if len(nodes) == 1:
         trial.a_while(6, 7)  # it has looked at its disk by then
         eventually("every partition is written to though one broker has no room", lambda: trial.load.silent_ms < 500, 10)
@@ -137,18 +137,19 @@ def full(trial):
     trial.load.wait_more(2000, 20)
 
 
-def _fill(file, size):
-    """Until nothing more fits, if so much does not."""
-    block = bytes(1 << 20)
-    try:
-        while size > 0:
-            size -= file.write(block[:size])
-            file.flush()
-    except OSError:
-        pass
+def fill(path, left):
+    """The file grows until so much is left on its disk; if that is nothing, until no byte more fits."""
+    with open(path, "ab", buffering=0) as file, contextlib.suppress(OSError):
+        most = shutil.disk_usage(path).free - max(left, 1 << 20)
+        if most > 0:
+            os.posix_fallocate(file.fileno(), file.tell(), most)
+        while not left:
+            file.write(bytes(1 << 16))
 
 
 # ---- folders of the past --------------------------------------------------------------------------------
+
+OLD_COPY = r"is an old copy|from a copy of its data folder|from copies of one data folder"
 
 
 def _roll_back(trial, node):
@@ -163,16 +164,15 @@ def _roll_back(trial, node):
         trial.stage.wait_settled(60)
         trial.load.wait_more(500)
         node.kill()
-    node.wipe()
-    old.rename(node.data)
+    trial.stage.wipe(node)
+    shutil.move(old, node.data)
     said = len(list(trial.stage.log_lines(node.name)))
     node.start()
     eventually(f"{node.name}, whose folder is an old copy, is refused", lambda: any(
-        re.search(r"is an old copy|from a copy of its data folder|from copies of one data folder", text)
-        for _, _, text in list(trial.stage.log_lines(node.name))[said:]), 30)
+        re.search(OLD_COPY, text) for _, _, text in list(trial.stage.log_lines(node.name))[said:]), 30)
     trial.load.wait_more(300)
     node.kill()
-    node.wipe()
+    trial.stage.wipe(node)
     node.start()
 
 
@@ -181,15 +181,14 @@ def rollback_broker(trial):
     node = trial.dice.choice(trial.stage.brokers())
     _roll_back(trial, node)
     trial.stage.wait_held(node)
-    trial.stage.insist("broker", "replace", node.number, done_before=(1,))  # refused: it is held no more
+    trial.stage.replace(node)
 
 
 def rollback_controller(trial):
     """an old copy of a controller's folder is put back: it is refused, and comes back with an empty one"""
     node = trial.dice.choice(trial.stage.controllers())
     _roll_back(trial, node)
-    trial.stage.insist("controller", "add", f"{node.number}@{node.address('control')}", "--replaces", node.number,
-                       done_before=(1,))
+    trial.stage.replace(node)
 
 
 # ---- clocks -------------------------------------------------------------------------------------------
@@ -211,52 +210,6 @@ def _terms(trial):
     return [(p["leader"], p["leader_term"]) for p in trial.stage.topic(trial.topic)["partitions"]]
 
 
-# ---- all at once --------------------------------------------------------------------------------------
-
-
-def storm(trial):
-    """all of it at once: nodes die, hang and stop, machines are cut off, disks are slow, hang and fail, clocks jump"""
-    until = time.monotonic() + trial.dice.uniform(5, 15)
-    while time.monotonic() < until:
-        trial.dice.choice(STRIKES)(trial, trial.dice.choice(list(trial.stage.nodes.values())))
-        trial.a_while(0, 1)
-    for node in trial.stage.nodes.values():
-        if node.state() == "exited":  # by an error of its disk, which storms bring
-            _ends(trial, node, "sync", 1)
-
-
-def _strike_process(trial, node):
-    state = node.state()
-    if state == "running":
-        does_hang = trial.stage.ills[node.name].sync_ms > 1000  # a clean end would wait for many a sync
-        trial.dice.choice((node.kill, node.pause, node.kill if does_hang else node.stop))()
-    elif state == "paused":
-        trial.dice.choice((node.resume, node.kill))()
-    elif state == "stopped":
-        node.start()
-
-
-def _strike_network(trial, node):
-    net = trial.stage.network
-    if net.cuts and trial.dice.random() < 0.5:
-        net.heal()
-        return
-    some, others = [node.number], trial.dice.sample([*net.machines, CLIENTS], 2)
-    trial.dice.choice((net.part, net.cut, lambda a, b: net.cut(b, a)))(some, others)
-
-
-def _strike_disk(trial, node):
-    ills = trial.stage.ills[node.name]
-    ills.sync_ms = trial.dice.choice((0, 0, 20, 200, 7000))
-    ills.errors = int(trial.dice.random() < 0.1 and node.state() == "running")
-
-
-def _strike_clock(trial, node):
-    trial.stage.ills[node.name].ahead_ms = trial.dice.randint(-3000, 3000) * 1000
-
-
-STRIKES = (_strike_process, _strike_process, _strike_process, _strike_network, _strike_network, _strike_disk, _strike_clock)
-
 MACHINES = {"machines": True}
 KINDS = {
     "cut": {"act": cut, "stage": MACHINES},
@@ -271,5 +224,4 @@ KINDS = {
     "rollback-broker": {"act": rollback_broker},
     "rollback-controller": {"act": rollback_controller},
     "full": {"act": full, "stage": {"disk_mib": 256, "settings": ("brokers:low_disk=16MiB",)}},
-    "storm": {"act": storm, "stage": MACHINES},
 }

@@ -111,6 +111,14 @@ def drop_disk(folder):
     run("umount", folder)
 
 
+def byte_at(path, position, flip=0):
+    with path.open("r+b", buffering=0) as file:
+        was = os.pread(file.fileno(), 1, position)[0]
+        if flip:
+            os.pwrite(file.fileno(), bytes([was ^ flip]), position)
+    return was
+
+
 class Ills:
     """What ails one process, which has tests/lib/ailing.c preloaded. All is well at the beginning."""
 
