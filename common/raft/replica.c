@@ -760,6 +760,8 @@ void replica_run(struct replica *r)
     if (r->reopen == REOPEN_NOT && r->raft_is_up) mend_run(r);
     if (r->reopen == REOPEN_NOT && r->closing != NULL && !checkpoint_last(r))
         replica_reopen(r, REOPEN_NEVER);
+    if (r->reopen == REOPEN_WITH_ROOM && r->closing != NULL)
+        replica_reopen(r, REOPEN_NEVER); /* P9: an end needs no room */
     count_unwritten(r);
     if (r->reopen != REOPEN_NOT) replica_close_run(r);
 }

@@ -590,6 +590,23 @@ static void a_follower_with_a_full_disk_comes_back_when_there_is_room(void **sta
     raft_cluster_free(c);
 }
 
+static void a_replica_that_waits_for_room_is_stopped_without_it(void **state)
+{
+    struct cluster *c = given_three(20);
+    uint64_t leader = then_somebody_leads(c), a = other_than(leader, 0);
+    int node = cluster_node_of(c, a);
+    struct sim_disk *disk = cluster_disk(c, node);
+    then_all_is_even(c);
+    sim_disk_set_others(disk, sim_disk_options(disk)->size_bytes - sim_disk_used(disk));
+    assert_true(cluster_write(c, leader, 200, 3000));
+    assert_true(cluster_run_until_state(c, a, REPLICA_FULL, 5000));
+    assert_true(cluster_stop(c, node, 0));
+    sim_disk_set_others(disk, 0);
+    cluster_restart(c, node);
+    then_all_is_even(c);
+    raft_cluster_free(c);
+}
+
 static void a_leader_with_a_full_disk_yields_and_comes_back(void **state)
 {
     struct cluster *c = given_three(21);
@@ -1084,6 +1101,7 @@ int main(void)
         cmocka_unit_test(a_folder_restored_from_an_old_copy_does_not_start_under_its_id),
         cmocka_unit_test(who_may_lead_hears_of_a_later_term),
         cmocka_unit_test(a_follower_with_a_full_disk_comes_back_when_there_is_room),
+        cmocka_unit_test(a_replica_that_waits_for_room_is_stopped_without_it),
         cmocka_unit_test(a_leader_with_a_full_disk_yields_and_comes_back),
         cmocka_unit_test(a_replica_that_finds_no_descriptor_is_opened_when_there_is_one),
         cmocka_unit_test(one_open_that_finds_no_descriptor_makes_no_replica_faulty),
