@@ -323,6 +323,13 @@ static bool is_free(const char *path)
     return lstat(path, &st) != 0;
 }
 
+static bool has_folder(const char *path)
+{
+    char folder[PATH_MAX];
+    snprintf(folder, sizeof folder, "%.*s", (int)(strrchr(path, '/') - path), path);
+    return !is_free(folder);
+}
+
 static void undo_name(struct loss *l, const struct lossdisk_record *r)
 {
     char a[PATH_MAX], b[PATH_MAX], kept[PATH_MAX], gone[PATH_MAX];
@@ -330,6 +337,7 @@ static void undo_name(struct loss *l, const struct lossdisk_record *r)
     snprintf(b, sizeof b, "%s/%s", l->root, r->path_bytes[1] > 0 ? path_in(r, 1) : "");
     snprintf(kept, sizeof kept, "%s.kept/%llu", l->journal, (unsigned long long)r->kept);
     snprintf(gone, sizeof gone, "%s.kept/gone-%llu", l->journal, (unsigned long long)r->object);
+    if (!has_folder(a)) return; /* that has gone durably, and this change with it */
     int result = 0;
     switch ((enum lossdisk_kind)r->kind) {
     case LOSSDISK_CREATE:

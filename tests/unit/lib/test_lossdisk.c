@@ -191,6 +191,16 @@ static void creates_the_name_only(void)
     sync_folder(".");
 }
 
+static void removes_a_folder_durably_and_not_its_file(void)
+{
+    make("f");
+    put("f/c", 0, "new");
+    sync_all();
+    drop("f/c");
+    ASSERT(rmdir("f") == 0);
+    sync_folder(".");
+}
+
 static void lists_and_writes_to_a_pipe(void)
 {
     int fd = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC), ends[2];
@@ -335,6 +345,7 @@ static const struct victim {
     VICTIM(creates_durably),
     VICTIM(creates_the_name_only),
     VICTIM(lists_and_writes_to_a_pipe),
+    VICTIM(removes_a_folder_durably_and_not_its_file),
     VICTIM(makes_a_folder),
     VICTIM(makes_a_folder_durably),
     VICTIM(replaces),
@@ -529,6 +540,11 @@ static void syncfs_covers_files_and_names(void **state)
 static void who_gets_the_number_of_a_listed_folder_is_no_file(void **state)
 {
     expect("lists_and_writes_to_a_pipe", "a=old b=other", "a=old b=other");
+}
+
+static void nothing_comes_back_into_a_folder_that_is_gone(void **state)
+{
+    expect("removes_a_folder_durably_and_not_its_file", "a=old b=other", "a=old b=other");
 }
 
 static void sizes_come_back(void **state)
@@ -736,6 +752,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_sync_covers_what_was_written_before_it),
         cmocka_unit_test(syncfs_covers_files_and_names),
         cmocka_unit_test(who_gets_the_number_of_a_listed_folder_is_no_file),
+        cmocka_unit_test(nothing_comes_back_into_a_folder_that_is_gone),
         cmocka_unit_test(sizes_come_back),
         cmocka_unit_test(a_name_is_durable_when_its_folder_is),
         cmocka_unit_test(a_rename_is_durable_when_a_folder_of_it_is),
