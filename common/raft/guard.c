@@ -477,7 +477,15 @@ static bool change_not_first(struct guard *g, struct raft_message *m)
 
 static bool change_unconfirmed(struct guard *g, struct raft_message *m)
 {
-    return guard_unconfirmed(g, m) != 0;
+    const struct raft_append_entries *a = &m->append_entries;
+    uint64_t waits = g->raft->configuration_uncommitted_index;
+    bool has_change =
+        m->type == RAFT_APPEND_ENTRIES && a->n_entries > 0 && a->entries[0].type == RAFT_CHANGE;
+    if (!has_change || waits == 0 || waits > a->prev_log_index || a->term < g->raft->current_term)
+        return false;
+    /* the same entry before it: by log matching the waiting one is the leader's too, and a leader
+     * appends no change before the former is committed */
+    return guard_term_at(g, a->prev_log_index) == a->prev_log_term;
 }
 
 static bool contradicts(const struct guard *g, uint64_t index, uint64_t term)
@@ -629,12 +637,16 @@ static const struct receive_row {
       GUARD_STEPPED },
 };
 
+static bool is_about(const struct receive_row *row, const struct raft_message *m)
+{
+    return row->types == TYPES_ALL || (row->types & TYPE(m->type)) != 0;
+}
+
 static enum guard_verdict receive_check(struct guard *g, struct raft_message *m)
 {
     for (size_t i = 0; i < sizeof receive_rows / sizeof receive_rows[0]; i++) {
         const struct receive_row *row = &receive_rows[i];
-        if (row->types != TYPES_ALL && (row->types & TYPE(m->type)) == 0) continue;
-        if (!row->hits(g, m)) continue;
+        if (!is_about(row, m) || !row->hits(g, m)) continue;
         guard_hit(g, row->rule);
         if (row->verdict != GUARD_STEPPED) return row->verdict;
     }
@@ -650,17 +662,14 @@ size_t guard_split(const struct raft_entry *entries, size_t n)
     return part < n ? part : n;
 }
 
+/* What an earlier row refuses proves nothing, and a change that was confirmed is never rolled back. */
 uint64_t guard_unconfirmed(struct guard *g, const struct raft_message *m)
 {
-    const struct raft_append_entries *a = &m->append_entries;
-    uint64_t waits = g->raft->configuration_uncommitted_index;
-    bool has_change =
-        m->type == RAFT_APPEND_ENTRIES && a->n_entries > 0 && a->entries[0].type == RAFT_CHANGE;
-    if (!has_change || waits == 0 || waits > a->prev_log_index || a->term < g->raft->current_term)
-        return 0;
-    /* the same entry before it: by log matching the waiting one is the leader's too, and a leader
-     * appends no change before the former is committed */
-    return guard_term_at(g, a->prev_log_index) == a->prev_log_term ? waits : 0;
+    struct raft_message asked = *m;
+    if (!change_unconfirmed(g, &asked)) return 0;
+    for (const struct receive_row *row = receive_rows; row->rule != GUARD_CHANGE_UNCONFIRMED; row++)
+        if (row->verdict != GUARD_STEPPED && is_about(row, m) && row->hits(g, &asked)) return 0;
+    return g->raft->configuration_uncommitted_index;
 }
 
 static void set_versions(struct raft_message *m)

@@ -628,6 +628,24 @@ static void a_second_change_waits_until_the_first_is_confirmed(void **state)
     engine_close(&e);
 }
 
+static void a_second_change_that_is_dropped_confirms_nothing(void **state)
+{
+    struct engine e;
+    given_follower(&e, "1v 2v 3v", 1, "");
+    struct raft_message m = append(&e, 2, 1, 2, 1, "1");
+    make_change(&e, 0, "1v 2v 3v 4s");
+    assert_int_equal(receive(&e, m), GUARD_STEPPED);
+    m = append(&e, 2, 1, 3, 1, "2"); /* an entry above its leader's term */
+    make_change(&e, 0, "1v 2v 3v 4v");
+    assert_int_equal(guard_unconfirmed(&e.guard, &m), 0);
+    m = append(&e, 2, 1, 3, 1, "1");
+    make_change(&e, 0, "1v 2v 3v 4v");
+    e.entries[0].buf.len = 0;
+    assert_int_equal(guard_unconfirmed(&e.guard, &m), 0);
+    THEN_DROPPED(&e, GUARD_CONFIGURATION_BYTES, receive(&e, m));
+    engine_close(&e);
+}
+
 static void a_change_that_replaces_the_unconfirmed_one_rolls_it_back(void **state)
 {
     struct engine e;
@@ -1144,6 +1162,7 @@ int main(void)
         cmocka_unit_test(a_configuration_that_does_not_decode_is_dropped),
         cmocka_unit_test(a_change_that_is_not_first_is_dropped_and_split_puts_it_first),
         cmocka_unit_test(a_second_change_waits_until_the_first_is_confirmed),
+        cmocka_unit_test(a_second_change_that_is_dropped_confirms_nothing),
         cmocka_unit_test(a_change_that_replaces_the_unconfirmed_one_rolls_it_back),
         cmocka_unit_test(a_leader_that_contradicts_what_is_committed_here_stops_the_replica),
         cmocka_unit_test(a_commit_index_does_not_fall_by_an_append_that_proves_less),
