@@ -27,6 +27,7 @@ struct ghost;
 struct echo;
 struct commands;
 struct orphans;
+struct liar;
 
 enum { STORM_PARTITIONS = 3, STORM_WRITERS = 4, STORM_CALM_MS = 120000 };
 #define STORM_TOPIC "orders"
@@ -57,6 +58,7 @@ struct storm {
     struct echo *echo;
     struct commands *commands;
     struct orphans *orphans;
+    struct liar *liars;
 };
 
 struct storm_part {
@@ -71,7 +73,7 @@ struct storm_part {
     void (*end)(struct storm *s);
 };
 extern const struct storm_part weather_part, people_part, rot_part, strangers_part, crew_part,
-    keys_part, ends_part, ghost_part, echo_part, commands_part, orphans_part;
+    keys_part, ends_part, ghost_part, echo_part, commands_part, orphans_part, liar_part;
 
 /* What can happen in a storm. */
 const struct verbs *storm_verbs(size_t *n);
@@ -100,6 +102,8 @@ void storm_drop(struct storm *s, const char *topic);
  * else waits to be replaced. Asks the controllers. */
 bool storm_can_lose_one(struct storm *s);
 void storm_loses_one(struct storm *s, int node);
+/* The one whose disk rots, all night. */
+int storm_bad_broker(const struct storm *s);
 /* Whether rot may have taken a replica from another broker than n. */
 bool storm_may_have_lost_another(const struct storm *s, int n);
 /* Whether some log there is not what was written any more. */

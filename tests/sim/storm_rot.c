@@ -22,6 +22,11 @@ static int bad_broker(const struct storm *s)
     return BROKER(1 + (int)(s->scenario->world % (uint64_t)flotilla_brokers(s->f)));
 }
 
+int storm_bad_broker(const struct storm *s)
+{
+    return bad_broker(s);
+}
+
 static int bad_controller(const struct storm *s)
 {
     return CONTROLLER(1 + (int)(s->scenario->world % (uint64_t)flotilla_controllers(s->f)));
