@@ -30,6 +30,7 @@ struct acquaintance {
 struct acquaintances {
     struct env *env;
     struct acquaintance *by_process;
+    bool have_taken_us;
 };
 
 struct acquaintances *acquaintances_new(struct env *env)
@@ -84,8 +85,8 @@ static bool is_alive(const struct acquaintances *a, const struct acquaintance *q
     return q->connections > 0 && env_now_ms(a->env) - q->heard_ms < SILENT_MS;
 }
 
-/* A copy counts its boots on from what it was: only its age tells. Once it was told so it may grow older
- * than what it should have been, with each start alone, and remains what it is. */
+/* A copy counts its boots on from what it was: only its age tells. Once it was told so it remains what it is,
+ * though it may grow older among those who never met the real one. */
 static bool is_old_copy(struct folder_memory *m, const struct greeting *g)
 {
     const struct greeting *known = &m->greeting;
@@ -194,6 +195,12 @@ void acquaintances_heard(struct acquaintances *a, const struct greeting *g)
 {
     struct acquaintance *q = find(a, g->process);
     if (q != NULL && same_run(&q->now.greeting, g)) q->heard_ms = env_now_ms(a->env);
+    a->have_taken_us = true;
+}
+
+bool acquaintances_have_taken_us(const struct acquaintances *a)
+{
+    return a->have_taken_us;
 }
 
 void acquaintances_connected(struct acquaintances *a, const struct greeting *g)

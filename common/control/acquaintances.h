@@ -46,8 +46,10 @@ enum status acquaintances_judge(struct acquaintances *a, struct uuid own_cluster
 /* Before it is judged: this folder has the right to its id, and whoever lives under that with another one
  * does not count. */
 void acquaintances_make_way(struct acquaintances *a, const struct greeting *g);
-/* It said something else on a connection. (A judged hello counts by itself.) */
+/* It said what it says only to whom it has not refused: yes to our hello, or anything after its own. */
 void acquaintances_heard(struct acquaintances *a, const struct greeting *g);
+/* Somebody did, since this process began. */
+bool acquaintances_have_taken_us(const struct acquaintances *a);
 /* A connection with it begins or ends. Counted. */
 void acquaintances_connected(struct acquaintances *a, const struct greeting *g);
 void acquaintances_disconnected(struct acquaintances *a, const struct greeting *g);

@@ -90,8 +90,10 @@ static enum status judge(struct hello *h, const struct hello_response *a, struct
     }
     *theirs = greeting_of(&a->me);
     enum status s = versions_meet(a->me.version_min, a->me.version_max, &h->err);
-    if (s != STATUS_OK) return s;
-    return acquaintances_judge(h->known, h->self->cluster_id, theirs, news, &h->err);
+    if (s == STATUS_OK)
+        s = acquaintances_judge(h->known, h->self->cluster_id, theirs, news, &h->err);
+    if (s == STATUS_OK) acquaintances_heard(h->known, theirs);
+    return s;
 }
 
 static void on_answer(struct call *c, enum status result, struct reader *body)

@@ -52,6 +52,11 @@ static size_t peer_queued_bytes(void *owner, struct process_id to)
     return mesh_queued_bytes(((struct node *)owner)->mesh, to);
 }
 
+static bool is_known(void *owner)
+{
+    return acquaintances_have_taken_us(((struct node *)owner)->known);
+}
+
 static enum status authorize(void *owner, const struct request *r, struct err *err)
 {
     struct node *n = owner;
@@ -122,6 +127,7 @@ static enum status host_begin(struct node *n, const struct node_opts *o, struct 
         .scrub_every_ms = o->scrub_every_ms,
         .send_frame = send_frame,
         .peer_queued_bytes = peer_queued_bytes,
+        .is_known = is_known,
         .ask = node_ask,
         .ask_cancel = node_ask_cancel,
         .owner = n,

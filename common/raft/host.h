@@ -50,6 +50,8 @@ struct host_options {
     enum status (*send_frame)(void *owner, struct process_id to, struct piece *take_pieces,
                               size_t n);
     size_t (*peer_queued_bytes)(void *owner, struct process_id to);
+    /* Some other process has taken this run for what it says it is: only then the folder ages. NULL: never. */
+    bool (*is_known)(void *owner);
     /* Asks a process (api 1012): a->cb exactly once, never from inside. NULL: nobody can be asked,
      * a replica that is far behind stays so. */
     void (*ask)(void *owner, struct host_ask *a);

@@ -69,7 +69,9 @@ static void on_watch(struct env_timer *t)
     struct host *h = CONTAINER_OF(t, struct host, watch_timer);
     uint64_t age_ms = hard_state_sync_age_us(h->shard.hard_state) / 1000;
     env_timer_start(h->env, t, WATCH_MS, on_watch);
-    hard_state_probe(h->shard.hard_state);
+    /* P6: an old copy that ran where nobody heard it must not overtake what is remembered of the real one. */
+    hard_state_probe(h->shard.hard_state,
+                     h->options.is_known != NULL && h->options.is_known(h->options.owner));
     look_at_records(h);
     LIST_FOR_EACH(it, &h->leaders)
     {

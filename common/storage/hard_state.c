@@ -10,7 +10,8 @@
  * 5 refresh           a second of silence: the other twin gets the same
  *
  * The file: block b has its twins at 2b and 2b + 1 times BLOCK_BYTES. At every start it is written
- * anew: what is read may stand in the page cache alone, after a sync that failed. */
+ * anew: what is read may stand in the page cache alone, after a sync that failed. Its first value is
+ * no replica's: under raft group 0 stands the folder's age, as a durable end. */
 #include "common/storage/hard_state.h"
 
 #include <stdio.h>
@@ -67,6 +68,7 @@ struct hard_state {
     struct env_file *file;
     bool lost;
     uint64_t counter_next; /* of the next image: more than any block's */
+    uint64_t age;          /* a pulse behind the first value: the elder twin has it, too */
 
     struct hard_state_slot *slots;
     size_t slots_n; /* in memory; what is beyond blocks_n * BLOCK_VALUES is not in the file yet */
@@ -164,6 +166,11 @@ static size_t slot_take(struct hard_state *hs, uint64_t raft_group, uint64_t rep
     hs->keys[place] = (struct hard_key){ raft_group, replica_id, slot };
     hs->keys_n++;
     return slot;
+}
+
+static uint64_t *stored_age(struct hard_state *hs)
+{
+    return &hs->slots[0].value.durable_end;
 }
 
 static bool slot_is_in_file(const struct hard_state *hs, size_t slot)
@@ -317,7 +324,6 @@ static size_t blocks_wanted(const struct hard_state *hs)
     return blocks < BLOCKS_MIN ? BLOCKS_MIN : blocks;
 }
 
-/* Counters never begin anew, so that hard_state_age grows for as long as the folder lives. */
 static struct buf *image_encode(const struct hard_state *hs, size_t blocks)
 {
     struct buf *image = buf_new(NULL, blocks * 2 * BLOCK_BYTES);
@@ -361,6 +367,7 @@ enum status hard_state_open(struct env *env, const char *path, bool may_create,
     list_init(&hs->waiting);
     list_init(&hs->told);
     snprintf(hs->path, sizeof hs->path, "%s", path);
+    slot_take(hs, 0, 0);
 
     struct buf *file = NULL;
     enum status s = read_twins(hs, &file);
@@ -371,6 +378,9 @@ enum status hard_state_open(struct env *env, const char *path, bool may_create,
     else
         err_set(err, "%s", status_text(s));
     buf_unref(file);
+    if (*stored_age(hs) == 0)
+        *stored_age(hs) = hs->counter_next; /* which earlier versions told as their age */
+    hs->age = *stored_age(hs);
     if (s == STATUS_OK) s = write_anew(hs, err);
     if (s != STATUS_OK) {
         err_wrap(err, "%s", path);
@@ -451,9 +461,10 @@ void hard_state_forget(struct hard_state *hs, uint64_t raft_group, uint64_t repl
     wake(hs);
 }
 
-void hard_state_probe(struct hard_state *hs)
+void hard_state_probe(struct hard_state *hs, bool ages)
 {
     if (hs->runs) return;
+    if (ages && !hs->blocks[0].dirty) hs->age = (*stored_age(hs))++;
     hs->blocks[0].dirty = true;
     wake(hs);
 }
@@ -465,7 +476,7 @@ uint64_t hard_state_sync_age_us(const struct hard_state *hs)
 
 uint64_t hard_state_age(const struct hard_state *hs)
 {
-    return hs->lost ? 0 : hs->blocks[0].counter;
+    return hs->lost ? 0 : hs->age;
 }
 
 /* ---- 2 the round begins ---- */

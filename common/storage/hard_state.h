@@ -58,8 +58,8 @@ void hard_state_put(struct hard_state *hs, uint64_t raft_group, uint64_t replica
 /* Forgets a replica that was erased; its room is used again after the next round. */
 void hard_state_forget(struct hard_state *hs, uint64_t raft_group, uint64_t replica_id);
 /* A write and a sync for nothing but their duration, unless some run already: the watchdog's pulse. */
-void hard_state_probe(struct hard_state *hs);
-/* A number that the file holds durably. It grows with each pulse, also over restarts: a file that says
+void hard_state_probe(struct hard_state *hs, bool ages);
+/* A number that the file holds durably. It grows with each pulse that `ages`, and in no other way: a file that says
  * less than was heard of it is an old copy. 0: not known, a block was lost. */
 uint64_t hard_state_age(const struct hard_state *hs);
 /* How long the sync that runs now has been running; 0 = none runs. */

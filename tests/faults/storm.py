@@ -9,7 +9,7 @@ not promise (ARCHITECTURE.md) is left out:
 - A second harm before the first is mended. No record need survive the loss of a majority of its disks, and what
   has rotted cannot be mended from a folder that is gone.
 - The end of the victim's fellows (the other brokers, or the other controllers) in a round with an old copy, and a
-  copy younger than five seconds. Only processes that have met the later folder need know the copy for old; with
+  copy younger than seven seconds. Only processes that have met the later folder need know the copy for old; with
   one that does not, it is a majority that has forgotten records. They are still cut off, paused, slow and full.
 - Rot in bytes that are not sealed. That is a torn tail to who finds it, and is cut.
 - A full disk under a wiped folder. Where nothing can be written no node can begin; that needs a person.
@@ -174,7 +174,7 @@ def prepare(now):
     if "rollback" in now.harm:
         shutil.copytree(node.data, now.copy)
     now.trial.heal()
-    time.sleep(6 if "rollback" in now.harm else 0)
+    time.sleep(8 if "rollback" in now.harm else 0)
 
 
 def wipe(now):

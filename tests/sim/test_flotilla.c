@@ -732,10 +732,27 @@ static void replace_and_wipe(struct flotilla *f, int broker)
     for (int i = 1; i <= 3; i++) flotilla_kill(f, CONTROLLER(i), SIM_KILL);
 }
 
+enum restored { AT_ONCE, AFTER_AN_EMPTY_ONE, AFTER_A_RUN_ALONE };
+
+/* For longer than it is behind, and with more starts than the real folder had. */
+static void run_alone(struct flotilla *f, int node)
+{
+    for (int i = 1; i <= FLOTILLA_NODES; i++)
+        if (i != node && flotilla_process(f, i) != NULL)
+            sim_cut(flotilla_process(f, i), flotilla_process(f, node), SIM_BOTH_WAYS);
+    for (int i = 0; i < 3; i++) {
+        flotilla_start(f, node);
+        flotilla_run(f, 10000);
+        flotilla_kill(f, node, SIM_KILL);
+    }
+    sim_heal_all(flotilla_sim(f));
+}
+
 /* A broker is given a copy of its folder that is some seconds old: it has forgotten what it promised last.
  * With the one that was cut off it would be a majority that knows nothing of what was acknowledged. */
 static void broker_restored(void *arg, uint64_t seed)
 {
+    enum restored how = *(const enum restored *)arg;
     struct flotilla *f = three_and_three(seed);
     struct sim_disk *backup = sim_disk_new(flotilla_sim(f), NULL);
     struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
@@ -756,8 +773,9 @@ static void broker_restored(void *arg, uint64_t seed)
     flotilla_kill(f, BROKER(restored), SIM_POWER_LOSS);
     sim_heal_all(flotilla_sim(f));
     flotilla_wipe(f, BROKER(restored));
-    if (*(const bool *)arg) replace_and_wipe(f, restored);
+    if (how == AFTER_AN_EMPTY_ONE) replace_and_wipe(f, restored);
     sim_disk_copy(flotilla_disk(f, BROKER(restored)), "data", backup, "data");
+    if (how == AFTER_A_RUN_ALONE) run_alone(f, BROKER(restored));
     flotilla_start(f, BROKER(restored));
     WANT(f, !kafka_writer_run(w, 1, 10000));
 
@@ -769,10 +787,13 @@ static void broker_restored(void *arg, uint64_t seed)
 
 static void a_folder_from_an_old_copy_votes_no_more(void **state)
 {
-    bool is_late = false;
-    sim_for_seeds(1, 3, broker_restored, &is_late);
-    is_late = true;
-    sim_for_seeds(1, 3, broker_restored, &is_late);
+    sim_for_seeds(1, 3, broker_restored, &(enum restored){ AT_ONCE });
+    sim_for_seeds(1, 3, broker_restored, &(enum restored){ AFTER_AN_EMPTY_ONE });
+}
+
+static void nor_when_it_has_run_where_nobody_heard_it(void **state)
+{
+    sim_for_seeds(1, 2, broker_restored, &(enum restored){ AFTER_A_RUN_ALONE });
 }
 
 /* The first batch of who got such an id would be taken for a repeat: acknowledged, and never written. */
@@ -933,6 +954,7 @@ int main(void)
         cmocka_unit_test(who_comes_back_is_let_in_though_a_namesake_stays),
         cmocka_unit_test(a_leader_that_slept_and_wakes_up_cut_off_answers_nothing),
         cmocka_unit_test(a_folder_from_an_old_copy_votes_no_more),
+        cmocka_unit_test(nor_when_it_has_run_where_nobody_heard_it),
         cmocka_unit_test(nor_does_it_hand_out_producer_ids_once_more),
         cmocka_unit_test(a_start_that_waited_for_a_broker_is_not_for_its_new_folder),
         cmocka_unit_test(a_topic_deleted_with_a_majority_away_frees_its_name_when_they_are_back),

@@ -187,30 +187,64 @@ static void more_replicas_than_the_file_has_room_for_make_it_grow(void **state)
     fixture_free(f);
 }
 
-static void its_age_grows_whatever_happens(void **state)
+static void probe_call(void *arg)
+{
+    hard_state_probe(((struct fixture *)arg)->hs, false);
+}
+
+static void age_call(void *arg)
+{
+    hard_state_probe(((struct fixture *)arg)->hs, true);
+}
+
+static void pulses(struct fixture *f, int n, void (*call)(void *arg))
+{
+    for (int i = 0; i < n; i++) {
+        sim_process_call(f->s.process, call, f);
+        sim_run_for(f->s.sim, 1000);
+    }
+}
+
+static void its_age_never_falls(void **state)
 {
     struct fixture *f = fixture_new(1);
-    uint64_t age = hard_state_age(f->hs);
-    assert_true(age > 0);
+    assert_true(hard_state_age(f->hs) > 0);
     for (uint64_t i = 0; i < 1000; i++) { /* beyond the room that it has, too */
         put(f, i, 1);
         if (i % 100 != 0) continue;
+        uint64_t before = hard_state_age(f->hs);
         settle(f);
-        assert_true(hard_state_age(f->hs) >= age);
-        age = hard_state_age(f->hs);
+        pulses(f, 3, age_call);
+        uint64_t told = hard_state_age(f->hs);
+        assert_true(told > before);
+        sim_disk_flip(f->s.disk, PATH, i / 100 % 2 * 4096 + 100, 1); /* either twin */
         assert_int_equal(reopen(f, SIM_POWER_LOSS), STATUS_OK);
-        assert_true(hard_state_age(f->hs) > age);
+        assert_true(hard_state_age(f->hs) >= told);
     }
+    settle(f);
+    fixture_free(f);
+}
+
+static void neither_starts_nor_votes_nor_other_pulses_make_it_older(void **state)
+{
+    struct fixture *f = fixture_new(1);
+    uint64_t age = hard_state_age(f->hs);
+    for (uint32_t term = 1; term < 5; term++) {
+        put(f, 1, term);
+        pulses(f, 3, probe_call);
+        assert_int_equal(reopen(f, SIM_KILL), STATUS_OK);
+    }
+    assert_int_equal(hard_state_age(f->hs), age);
     fixture_free(f);
 }
 
 static void a_file_that_cannot_grow_lets_the_others_vote(void **state)
 {
     struct fixture *f = fixture_new(1);
-    for (uint64_t i = 0; i < 448; i++) put(f, i, 3); /* what the first file holds */
+    for (uint64_t i = 0; i < 447; i++) put(f, i, 3); /* what the first file holds */
     settle(f);
     size_t told = f->told_n;
-    assert_int_equal(told, 448);
+    assert_int_equal(told, 447);
     sim_disk_set_others(f->s.disk, sim_disk_options(f->s.disk)->size_bytes);
     put(f, 5, 4);
     settle(f);
@@ -402,11 +436,6 @@ static void a_file_that_is_not_there_or_cut_short_is_no_fresh_start(void **state
     fixture_free(f);
 }
 
-static void probe_call(void *arg)
-{
-    hard_state_probe(((struct fixture *)arg)->hs);
-}
-
 static void a_probe_syncs_even_when_nobody_votes(void **state)
 {
     struct fixture *f = fixture_new(1);
@@ -465,7 +494,8 @@ int main(void)
         cmocka_unit_test(a_thousand_elections_cost_one_sync_or_two),
         cmocka_unit_test(puts_of_one_replica_become_durable_in_order),
         cmocka_unit_test(more_replicas_than_the_file_has_room_for_make_it_grow),
-        cmocka_unit_test(its_age_grows_whatever_happens),
+        cmocka_unit_test(its_age_never_falls),
+        cmocka_unit_test(neither_starts_nor_votes_nor_other_pulses_make_it_older),
         cmocka_unit_test(a_file_that_cannot_grow_lets_the_others_vote),
         cmocka_unit_test(a_forgotten_replicas_room_is_used_again),
         cmocka_unit_test(a_failed_sync_ends_the_process_and_the_next_start_writes_anew),

@@ -110,7 +110,7 @@ static void no_new_header_is_ever_accepted_before_an_old_entry(void **state)
 static void probe_call(void *arg)
 {
     struct world *w = arg;
-    hard_state_probe(w->shard.hard_state);
+    hard_state_probe(w->shard.hard_state, true);
 }
 
 /* The vote's durable end is below the cut already, in memory; the disk still has the one above it. */
