@@ -121,8 +121,12 @@ static int run(struct running *r, const struct config *config)
     enum status s = r->program->open(r->env, config, &r->self, &err);
     if (s == STATUS_OK) s = http_begin(r, config, &err);
     if (s != STATUS_OK) {
-        TRACE_ERROR(r->env->trace, "%s cannot begin: %s", config_program_name(r->program->which),
-                    err.text[0] != '\0' ? err.text : status_text(s));
+        TRACE_ERROR(
+            r->env->trace, "%s cannot begin: %s%s", config_program_name(r->program->which),
+            err.text[0] != '\0' ? err.text : status_text(s),
+            s == STATUS_DISK_FULL
+                ? "; make a few MiB of room on that disk, not by removing anything from the data folder, and start it again"
+                : "");
         _exit(1); /* nothing was answered or promised yet */
     }
     env_timer_start(r->env, &r->memory_timer, MEMORY_LOOK_MS, on_memory_timer);

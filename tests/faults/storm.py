@@ -19,6 +19,7 @@ import re
 import shutil
 import time
 from cluster import ClusterError, eventually
+from harness import Wrong
 from kinds_machines import OLD_COPY, SYNCS, ends, fill
 from world import CLIENTS, byte_at
 
@@ -56,7 +57,16 @@ class Round:
                   f"acked {self.trial.load.acked}, cuts {sorted(self.stage.network.cuts)}",
                   *(f"{node.name} {node.state()}" for node in self.nodes if node.state() != "running"), file=diary)
         self.trial.a_while(0, 1)
-        self.stage.refuse_ended()
+        for node in [node for node in self.nodes if node.state() == "exited"]:
+            self.bear_refused_start(node)
+
+    def bear_refused_start(self, node):
+        """P9: on a disk without a byte a start needs the reserve. Any other end is wrong."""
+        had_reserve = (node.data / "reserve").exists() or "`reserve`" in node.log_tail(3)
+        if had_reserve or not re.search("cannot begin: .*no space left", node.log_tail(1)):
+            raise Wrong(f"{node.name} ended by itself:{node.log_tail()}")
+        node.wait_gone(1)
+        self.trial.strikes["start_without_room"] += 1
 
 
 # ---- weather ------------------------------------------------------------------------------------------

@@ -184,9 +184,33 @@ static void a_lone_broker_without_room_is_relieved_by_two_that_have_some(void **
     end(f, k);
 }
 
+static void restart_without_a_byte(struct flotilla *f, bool is_possible)
+{
+    struct sim_disk *d = flotilla_disk(f, BROKER(1));
+    flotilla_kill(f, BROKER(1), SIM_KILL);
+    sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d));
+    WANT(f, flotilla_try_start(f, BROKER(1)) == is_possible);
+}
+
+/* P9 */
+static void the_reserve_is_room_for_one_start_and_is_made_again(void **state)
+{
+    struct flotilla *f = three_and_three(1);
+    for (int i = 0; i < 2; i++) {
+        flotilla_run(f, 11000);
+        restart_without_a_byte(f, true);
+        restart_without_a_byte(f, false);
+        sim_disk_set_others(flotilla_disk(f, BROKER(1)), 0);
+        flotilla_start(f, BROKER(1));
+        flotilla_settle(f, 20000);
+    }
+    flotilla_free(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_reserve_is_room_for_one_start_and_is_made_again),
         cmocka_unit_test(who_restarts_on_a_full_disk_can_delete_topics),
         cmocka_unit_test(a_broker_without_room_says_so_in_the_status),
         cmocka_unit_test(a_leader_without_room_hands_over_to_those_who_have_some),
