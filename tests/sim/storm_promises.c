@@ -184,7 +184,8 @@ static void who_leads_was_elected_and_alone(struct promises *p, const struct see
         if (m->role != MEMBER_VOTER) continue;
         voters++;
         bool is_known = disks_promise(p->s->f, node, f->id.raft_group, m->replica_id, &d);
-        bool was_lost = d.term == 0 && storm_lost_one(p->s); /* a moment after it had voted */
+        bool was_lost = d.term == 0 && node == p->excused &&
+                        storm_lost_one(p->s); /* a moment after it had voted */
         votes += !is_known || was_lost || d.term > f->term ||
                  (d.term == f->term && d.vote == f->id.replica_id);
     }
@@ -501,9 +502,7 @@ static bool has_folder(struct flotilla *f, const struct wanted_partition *w,
     uuid_to_text(w->topic_id, topic);
     snprintf(path, sizeof path, "data/partitions/%s-%d-%" PRIu64 "/partition.meta", topic,
              w->partition, r->replica_id);
-    uint8_t *meta = sim_disk_read(flotilla_disk(f, BROKER(r->broker)), path, &n);
-    free(meta);
-    return meta != NULL;
+    return sim_disk_peek_durable(flotilla_disk(f, BROKER(r->broker)), path, &n) != NULL;
 }
 
 /* 0: each replica that was made and is to stay has its folder. */
