@@ -30,7 +30,7 @@ struct acquaintance {
 struct acquaintances {
     struct env *env;
     struct acquaintance *by_process;
-    bool have_taken_us;
+    bool have_taken_us, have_fenced_us;
 };
 
 struct acquaintances *acquaintances_new(struct env *env)
@@ -198,9 +198,14 @@ void acquaintances_heard(struct acquaintances *a, const struct greeting *g)
     a->have_taken_us = true;
 }
 
+void acquaintances_fenced_us(struct acquaintances *a)
+{
+    a->have_fenced_us = true;
+}
+
 bool acquaintances_have_taken_us(const struct acquaintances *a)
 {
-    return a->have_taken_us;
+    return a->have_taken_us && !a->have_fenced_us;
 }
 
 void acquaintances_connected(struct acquaintances *a, const struct greeting *g)

@@ -48,7 +48,9 @@ enum status acquaintances_judge(struct acquaintances *a, struct uuid own_cluster
 void acquaintances_make_way(struct acquaintances *a, const struct greeting *g);
 /* It said what it says only to whom it has not refused: yes to our hello, or anything after its own. */
 void acquaintances_heard(struct acquaintances *a, const struct greeting *g);
-/* Somebody did, since this process began. */
+/* Somebody called our folder an old copy: who takes it all the same only knows no better. */
+void acquaintances_fenced_us(struct acquaintances *a);
+/* Since this process began somebody was heard, and nobody fenced us. */
 bool acquaintances_have_taken_us(const struct acquaintances *a);
 /* A connection with it begins or ends. Counted. */
 void acquaintances_connected(struct acquaintances *a, const struct greeting *g);

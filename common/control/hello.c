@@ -86,6 +86,7 @@ static enum status judge(struct hello *h, const struct hello_response *a, struct
         char text[256];
         slice_to_text(a->error_message, text, sizeof text);
         err_set(&h->err, "%s", text);
+        if (a->error_code == status_code(STATUS_FENCED)) acquaintances_fenced_us(h->known);
         return STATUS_DENIED;
     }
     *theirs = greeting_of(&a->me);

@@ -68,7 +68,9 @@ struct hard_state {
     struct env_file *file;
     bool lost;
     uint64_t counter_next; /* of the next image: more than any block's */
-    uint64_t age;          /* a pulse behind the first value: the elder twin has it, too */
+    uint64_t newer_age,
+        elder_age;  /* in the twins of the first block: either may be all that is left */
+    bool wants_age; /* the next round makes it older */
 
     struct hard_state_slot *slots;
     size_t slots_n; /* in memory; what is beyond blocks_n * BLOCK_VALUES is not in the file yet */
@@ -343,6 +345,7 @@ static void blocks_reset(struct hard_state *hs, size_t blocks)
     ASSERT(hs->blocks != NULL);
     hs->blocks_n = blocks;
     for (size_t b = 0; b < blocks; b++) hs->blocks[b].counter = hs->counter_next;
+    hs->newer_age = hs->elder_age = *stored_age(hs);
 }
 
 static enum status write_anew(struct hard_state *hs, struct err *err)
@@ -380,7 +383,6 @@ enum status hard_state_open(struct env *env, const char *path, bool may_create,
     buf_unref(file);
     if (*stored_age(hs) == 0)
         *stored_age(hs) = hs->counter_next; /* which earlier versions told as their age */
-    hs->age = *stored_age(hs);
     if (s == STATUS_OK) s = write_anew(hs, err);
     if (s != STATUS_OK) {
         err_wrap(err, "%s", path);
@@ -463,8 +465,8 @@ void hard_state_forget(struct hard_state *hs, uint64_t raft_group, uint64_t repl
 
 void hard_state_probe(struct hard_state *hs, bool ages)
 {
+    hs->wants_age |= ages;
     if (hs->runs) return;
-    if (ages && !hs->blocks[0].dirty) hs->age = (*stored_age(hs))++;
     hs->blocks[0].dirty = true;
     wake(hs);
 }
@@ -476,7 +478,7 @@ uint64_t hard_state_sync_age_us(const struct hard_state *hs)
 
 uint64_t hard_state_age(const struct hard_state *hs)
 {
-    return hs->lost ? 0 : hs->age;
+    return hs->lost ? 0 : hs->elder_age;
 }
 
 /* ---- 2 the round begins ---- */
@@ -531,7 +533,9 @@ static void round_start(struct env_deferred *d)
         hs->on_ended(hs->owner);
         return;
     }
-    hs->grows = false;
+    *stored_age(hs) += hs->wants_age;
+    hs->blocks[0].dirty |= hs->wants_age;
+    hs->wants_age = hs->grows = false;
     hs->writes_n = 0;
     if (needs_growth(hs))
         take_growth(hs);
@@ -609,6 +613,9 @@ static void blocks_done(struct hard_state *hs)
         block->counter++;
         if (!MUTATION(GOOD_TWIN_OVERWRITTEN)) block->twin = 1 - block->twin;
         block->elder_behind = hs->writes[i].changed;
+        if (block != hs->blocks) continue;
+        hs->elder_age = hs->newer_age;
+        hs->newer_age = *stored_age(hs);
     }
 }
 

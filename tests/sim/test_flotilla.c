@@ -732,12 +732,12 @@ static void replace_and_wipe(struct flotilla *f, int broker)
     for (int i = 1; i <= 3; i++) flotilla_kill(f, CONTROLLER(i), SIM_KILL);
 }
 
-enum restored { AT_ONCE, AFTER_AN_EMPTY_ONE, AFTER_A_RUN_ALONE };
+enum restored { AT_ONCE, AFTER_AN_EMPTY_ONE, AFTER_A_RUN_ALONE, AFTER_A_RUN_AMONG_CONTROLLERS };
 
-/* For longer than it is behind, and with more starts than the real folder had. */
-static void run_alone(struct flotilla *f, int node)
+/* Cut off from the nodes from `first` on, for longer than it is behind, and with more starts than the real folder had. */
+static void run_apart(struct flotilla *f, int node, int first)
 {
-    for (int i = 1; i <= FLOTILLA_NODES; i++)
+    for (int i = first; i <= FLOTILLA_NODES; i++)
         if (i != node && flotilla_process(f, i) != NULL)
             sim_cut(flotilla_process(f, i), flotilla_process(f, node), SIM_BOTH_WAYS);
     for (int i = 0; i < 3; i++) {
@@ -775,7 +775,8 @@ static void broker_restored(void *arg, uint64_t seed)
     flotilla_wipe(f, BROKER(restored));
     if (how == AFTER_AN_EMPTY_ONE) replace_and_wipe(f, restored);
     sim_disk_copy(flotilla_disk(f, BROKER(restored)), "data", backup, "data");
-    if (how == AFTER_A_RUN_ALONE) run_alone(f, BROKER(restored));
+    if (how == AFTER_A_RUN_ALONE) run_apart(f, BROKER(restored), CONTROLLER(1));
+    if (how == AFTER_A_RUN_AMONG_CONTROLLERS) run_apart(f, BROKER(restored), BROKER(1));
     flotilla_start(f, BROKER(restored));
     WANT(f, !kafka_writer_run(w, 1, 10000));
 
@@ -794,6 +795,12 @@ static void a_folder_from_an_old_copy_votes_no_more(void **state)
 static void nor_when_it_has_run_where_nobody_heard_it(void **state)
 {
     sim_for_seeds(1, 2, broker_restored, &(enum restored){ AFTER_A_RUN_ALONE });
+}
+
+/* Those that follow have not heard its age since their link came up, and say yes. */
+static void nor_when_only_the_leading_controller_has_refused_it(void **state)
+{
+    sim_for_seeds(1, 2, broker_restored, &(enum restored){ AFTER_A_RUN_AMONG_CONTROLLERS });
 }
 
 /* The first batch of who got such an id would be taken for a repeat: acknowledged, and never written. */
@@ -955,6 +962,7 @@ int main(void)
         cmocka_unit_test(a_leader_that_slept_and_wakes_up_cut_off_answers_nothing),
         cmocka_unit_test(a_folder_from_an_old_copy_votes_no_more),
         cmocka_unit_test(nor_when_it_has_run_where_nobody_heard_it),
+        cmocka_unit_test(nor_when_only_the_leading_controller_has_refused_it),
         cmocka_unit_test(nor_does_it_hand_out_producer_ids_once_more),
         cmocka_unit_test(a_start_that_waited_for_a_broker_is_not_for_its_new_folder),
         cmocka_unit_test(a_topic_deleted_with_a_majority_away_frees_its_name_when_they_are_back),

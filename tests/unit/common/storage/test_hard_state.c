@@ -225,6 +225,38 @@ static void its_age_never_falls(void **state)
     fixture_free(f);
 }
 
+static void an_age_is_told_when_both_twins_have_it(void **state)
+{
+    for (uint64_t twin = 0; twin < 2; twin++) {
+        struct fixture *f = fixture_new(1);
+        pulses(f, 3, age_call);
+        sim_disk_options(f->s.disk)->loss = SIM_LOSS_ALL;
+        sim_disk_crash_at(f->s.disk, 1, SIM_POWER_LOSS);
+        sim_process_call(f->s.process, age_call, f);
+        uint64_t told = hard_state_age(f->hs);
+        sim_run_for(f->s.sim, 1000);
+        sim_disk_flip(f->s.disk, PATH, twin * 4096 + 100, 1);
+        assert_int_equal(reopen(f, SIM_POWER_LOSS), STATUS_OK);
+        assert_true(hard_state_age(f->hs) >= told);
+        fixture_free(f);
+    }
+}
+
+static void it_ages_while_votes_keep_the_disk_busy(void **state)
+{
+    struct fixture *f = fixture_new(1);
+    uint64_t age = hard_state_age(f->hs);
+    sim_disk_fail_always(f->s.disk, SIM_OP_SYNC, NULL, SIM_FAULT_HANG, 300);
+    for (uint32_t tenth = 1; tenth <= 100; tenth++) {
+        put(f, 1, tenth);
+        sim_run_for(f->s.sim, 100);
+        if (tenth % 10 == 0) sim_process_call(f->s.process, age_call, f);
+    }
+    assert_true(hard_state_age(f->hs) >= age + 8);
+    settle(f);
+    fixture_free(f);
+}
+
 static void neither_starts_nor_votes_nor_other_pulses_make_it_older(void **state)
 {
     struct fixture *f = fixture_new(1);
@@ -495,6 +527,8 @@ int main(void)
         cmocka_unit_test(puts_of_one_replica_become_durable_in_order),
         cmocka_unit_test(more_replicas_than_the_file_has_room_for_make_it_grow),
         cmocka_unit_test(its_age_never_falls),
+        cmocka_unit_test(an_age_is_told_when_both_twins_have_it),
+        cmocka_unit_test(it_ages_while_votes_keep_the_disk_busy),
         cmocka_unit_test(neither_starts_nor_votes_nor_other_pulses_make_it_older),
         cmocka_unit_test(a_file_that_cannot_grow_lets_the_others_vote),
         cmocka_unit_test(a_forgotten_replicas_room_is_used_again),
