@@ -71,6 +71,12 @@ int storm_node_of(struct storm *s, const struct sim_process *p)
     return 0;
 }
 
+void storm_starts_again(struct storm *s, int node, uint64_t pause_ms)
+{
+    while (!flotilla_is_alive(s->f, node) && !flotilla_try_start(s->f, node))
+        flotilla_run(s->f, pause_ms);
+}
+
 /* ---- 1 begin ---- */
 
 static void on_sent(void *arg, const struct sim_sent *x)

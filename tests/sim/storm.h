@@ -86,6 +86,8 @@ __attribute__((format(printf, 2, 3))) _Noreturn void storm_fail(struct storm *s,
 int storm_node(struct storm *s, int32_t argument);
 /* 0: it is none of the cluster's. */
 int storm_node_of(struct storm *s, const struct sim_process *p);
+/* Tries until it runs: its disk may be full, or fail. Runs the world. */
+void storm_starts_again(struct storm *s, int node, uint64_t pause_ms);
 /* Has a replica made anew that cannot go on with what its disk has, if there is one, and the controllers
  * do not see to it themselves. */
 void storm_replace_faulty(struct storm *s);

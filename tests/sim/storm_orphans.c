@@ -104,12 +104,6 @@ static void plant(struct storm *s, struct orphan *o)
     sim_single_free(&elsewhere);
 }
 
-static void start_again(struct storm *s, int node)
-{
-    while (!flotilla_is_alive(s->f, node) && !flotilla_try_start(s->f, node))
-        flotilla_run(s->f, AWAY_MS);
-}
-
 static bool orphan(struct storm *s, const int32_t *a)
 {
     struct orphans *all = s->orphans;
@@ -124,7 +118,7 @@ static bool orphan(struct storm *s, const int32_t *a)
     if (!flotilla_try_stop(s->f, node)) return false;
     plant(s, &o);
     all->at[all->n++] = o;
-    start_again(s, node);
+    storm_starts_again(s, node, AWAY_MS);
     return true;
 }
 
@@ -144,7 +138,7 @@ static void clear_away(struct storm *s)
         const struct orphan *o = &s->orphans->at[--s->orphans->n];
         flotilla_stop(s->f, BROKER(o->broker));
         sim_disk_remove(disk_of(s, o), o->folder);
-        start_again(s, BROKER(o->broker));
+        storm_starts_again(s, BROKER(o->broker), AWAY_MS);
         flotilla_settle(s->f, STORM_CALM_MS);
     }
 }

@@ -198,8 +198,7 @@ static bool restart(struct storm *s, const int32_t *a)
     if (node == 0 || !flotilla_node_is_ready(s->f, node)) return false;
     if (!flotilla_try_stop(s->f, node)) return false;
     flotilla_run(s->f, (uint64_t)a[1]);
-    while (!flotilla_is_alive(s->f, node) && !flotilla_try_start(s->f, node))
-        flotilla_run(s->f, 100);
+    storm_starts_again(s, node, 100);
     return true;
 }
 

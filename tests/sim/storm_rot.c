@@ -207,8 +207,7 @@ static bool while_away(struct storm *s, bool (*happens)(struct storm *s, struct 
     storm_loses_one(s, node);
     bool done = happens(s, flotilla_disk(s->f, node));
     flotilla_run(s->f, AWAY_MS);
-    while (!flotilla_is_alive(s->f, node) && !flotilla_try_start(s->f, node))
-        flotilla_run(s->f, AWAY_MS);
+    storm_starts_again(s, node, AWAY_MS);
     return done;
 }
 
