@@ -9,6 +9,7 @@
  *                            known, for a backup may be put back after an empty one was tried
  *   higher boot              news: the process known before is dead
  *
+ * us     the other way round: whether others have taken this run. Only then our folder ages (P6)
  * alive  a connection is open, and something was said on one lately: who lost its power leaves them open
  * owner  one per process; loop thread */
 #ifndef FLOTILLA_CONTROL_ACQUAINTANCES_H

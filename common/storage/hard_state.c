@@ -68,8 +68,8 @@ struct hard_state {
     struct env_file *file;
     bool lost;
     uint64_t counter_next; /* of the next image: more than any block's */
-    uint64_t newer_age,
-        elder_age;  /* in the twins of the first block: either may be all that is left */
+    /* in the twins of the first block: the elder is told, for it may be all that is left */
+    uint64_t newer_age, elder_age;
     bool wants_age; /* the next round makes it older */
 
     struct hard_state_slot *slots;

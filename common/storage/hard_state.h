@@ -11,6 +11,7 @@
  *         creates a replica puts its first value before the log is opened.
  * room    a file holds at least twice the replicas found at open; beyond it is written anew, larger
  *         (no room for that: those puts wait, the others go on).
+ * age     the folder's stands here too, under raft group 0: no replica may be put or forgotten there.
  * watch   the duration of its own fdatasync is the watchdog of a hung disk (hard_state_sync_age_us).
  * owner   struct host; loop thread, but hard_state_open which may run in a job */
 #ifndef FLOTILLA_STORAGE_HARD_STATE_H
