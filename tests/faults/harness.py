@@ -302,15 +302,12 @@ class Stage(TestCluster):
         for node in nodes:
             node.wait_gone(10)
 
-    def refuse_ended(self):
-        for node in self.nodes.values():
-            if node.state() == "exited":
-                raise Wrong(f"{node.name} ended by itself:{node.log_tail()}")
-
     def start_all(self, seconds=90):
         """Everything runs, and is as wanted."""
         until = time.monotonic() + seconds
-        self.refuse_ended()
+        for node in self.nodes.values():
+            if node.state() == "exited":
+                raise Wrong(f"{node.name} ended by itself:{node.log_tail()}")
         self.up(wait=False)
         for node in self.nodes.values():
             node.wait_ready(max(1, until - time.monotonic()))
