@@ -2,6 +2,9 @@
 #ifndef FLOTILLA_TESTS_SIM_FLOTILLA_STORY_H
 #define FLOTILLA_TESTS_SIM_FLOTILLA_STORY_H
 
+#include <stdio.h>
+#include <string.h>
+
 #include "tests/sim/flotilla_kafka.h"
 
 /* What must be so; else everything that the nodes say of themselves. */
@@ -27,6 +30,15 @@ static inline struct flotilla *begin(uint64_t seed, int controllers, int brokers
 static inline struct flotilla *three_and_three(uint64_t seed)
 {
     return begin(seed, 3, 3);
+}
+
+static inline bool a_node_says(struct flotilla *f, const char *words)
+{
+    char why[320] = "";
+    flotilla_is_ready(f, why);
+    bool said = strstr(why, words) != NULL;
+    if (!said) fprintf(stderr, "'%s' is not in: %s\n", words, why);
+    return said;
 }
 
 static inline void create(struct kafka *k, const char *topic, int32_t partitions,
