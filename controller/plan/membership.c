@@ -237,13 +237,28 @@ static bool is_dead_weight(const struct scene *c, const struct seen_member *m)
            others.n % 2 == 0 && others.whole == others.n;
 }
 
+/* It does not run, and a stand-by could vote in its place. Promoted beside it, that one would be needed for every
+ * majority (three of four), and its hanging would stop the raft group: so the old one goes first, as in etcd. */
+static bool makes_way(const struct scene *c, const struct seen_member *m)
+{
+    const struct membership_row *row = row_of(c, m->replica_id);
+    if (row == NULL || row->runs || is_sound(c, m)) return false;
+    for (size_t i = 0; i < c->leader->members_n; i++) {
+        const struct seen_member *next = &c->leader->members[i];
+        if (!next->voter && is_sound(c, next) &&
+            majority_is_sound(c, m->replica_id, next->replica_id))
+            return true;
+    }
+    return false;
+}
+
 /* While some that stay are still to become voters, old and new take turns, so that a move neither
  * thins the raft group out nor makes its majority large. */
 static bool can_go(const struct scene *c, const struct seen_member *m)
 {
     size_t wanted = voters_wanted(c);
     size_t floor = wanted > REDUNDANCY_VOTERS ? wanted : REDUNDANCY_VOTERS;
-    return is_double(c, m) || is_dead_weight(c, m) ||
+    return is_double(c, m) || is_dead_weight(c, m) || makes_way(c, m) ||
            voters_of(c, 0, 0).n > (staying_voters(c) == wanted ? wanted : floor);
 }
 

@@ -4,9 +4,10 @@
  *
  *   grow      add stand-by -> it catches up -> promote; from 1 to 3 only when both have caught up,
  *             for two voters are worse than one
- *   replace   add stand-by -> promote -> remove the old one: never fewer voters than wanted, and where
- *             old and new have one node the old one at once, or one disk had a majority (P1)
- *             (a damaged one that is of no use goes first: the new one needs its room)
+ *   replace   add stand-by -> promote -> remove the old one: never fewer living voters, and where
+ *             old and new have one node the old one at once, or one disk had a majority (P1).
+ *             One that does not run goes between the first two steps, when the new one has caught up; a
+ *             damaged one that is of no use goes first of all: the new one needs its room
  *   shrink    move the leadership away from what leaves -> remove it, unless all others are damaged
  *
  * A voter is removed and a stand-by promoted only if a majority of the voters after it is alive, has

@@ -224,6 +224,46 @@ static void a_wiped_broker_is_held_and_does_not_vote_under_its_old_id(void **sta
     sim_for_seeds(1, 3, broker_wiped, NULL);
 }
 
+/* It hangs at the moment it gets its vote. Beside a lost one that still has a vote, too, it would be needed
+ * for every majority: three of four. */
+static void successor_hangs(void *arg, uint64_t seed)
+{
+    char words[512];
+    struct flotilla *f = three_and_three(seed);
+    struct sysadmin *o = sysadmin_new(f, "desk");
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
+    create(k, "orders", 1, 3);
+    struct kafka_writer *w = kafka_writer_new(k, "w", "orders", 0, brisk);
+    WANT(f, kafka_writer_run(w, 100, 20000));
+    int leader = flotilla_partition_leader(f, "orders", 0), wiped = leader % 3 + 1, standby = 0;
+    flotilla_kill(f, BROKER(wiped), SIM_KILL);
+    flotilla_wipe(f, BROKER(wiped));
+    flotilla_start(f, BROKER(wiped));
+    flotilla_run(f, 3000);
+    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_BROKER_REPLACE);
+    q.broker_id = wiped;
+    assert_int_equal(sysadmin_command(o, &q, 20000, words), 0);
+    for (int ms = 0; ms < 20000; ms++) {
+        if (flotilla_partition_standby(f, "orders", 0, &leader, &standby) == 0 && standby != 0)
+            break;
+        flotilla_run(f, 1);
+    }
+    assert_int_equal(standby, wiped);
+
+    sim_process_pause(flotilla_process(f, BROKER(wiped)));
+    WANT(f, kafka_writer_run(w, 100, 10000));
+    sim_process_resume(flotilla_process(f, BROKER(wiped)));
+    WANT(f, sysadmin_settle(o, 60000));
+    read_and_check(f, k, "orders", w, NULL);
+    sysadmin_free(o);
+    end(f, k);
+}
+
+static void a_successor_that_hangs_stops_no_writer(void **state)
+{
+    sim_for_seeds(1, 3, successor_hangs, NULL);
+}
+
 /* What a broker had sent before it was cut off, killed and wiped arrives after those who come in its place
  * have been met: TCP resends for as long as it takes. */
 static void late_words_of_a_wiped_one(void *arg, uint64_t seed)
@@ -477,6 +517,7 @@ int main(void)
         cmocka_unit_test(who_was_away_hears_a_leader_that_joined_meanwhile),
         cmocka_unit_test(a_newcomer_hears_a_leader_that_it_was_never_told_of),
         cmocka_unit_test(a_wiped_broker_is_held_and_does_not_vote_under_its_old_id),
+        cmocka_unit_test(a_successor_that_hangs_stops_no_writer),
         cmocka_unit_test(the_last_words_of_a_wiped_broker_silence_nobody),
         cmocka_unit_test(a_start_that_waited_for_a_broker_is_not_for_its_new_folder),
         cmocka_unit_test(a_namesake_takes_no_brokers_place),

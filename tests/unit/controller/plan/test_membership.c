@@ -123,18 +123,21 @@ static void one_grows_to_two_on_request(void **state)
     EXPECT({ "1 2", "1v 2s~", "waits" }, { "1 2", "1v 2s", "promote 2" });
 }
 
-static void a_lost_voter_is_removed_after_its_successor_votes(void **state)
+static void a_dead_voter_is_removed_when_its_successor_has_caught_up(void **state)
 {
-    EXPECT({ "1 2 3x 4", "1v 2v 3v", "add 4" }, { "1 2 3x 4", "1v 2v 3v 4s", "promote 4" },
+    EXPECT({ "1 2 3x 4", "1v 2v 3v", "add 4" }, { "1 2 3x 4", "1v 2v 3v 4s~", "waits: stand-by 4" },
+           { "1 2 3x 4", "1v 2v 3v 4s", "remove 3" }, { "1 2 3x 4", "1v 2v 4s", "promote 4" },
+           { "1 2 3! 4", "1v 2v 3v 4s", "remove 3" }, { "1 2 3- 4", "1v 2v 3v 4s", "promote 4" },
+           { "1- 2 3x 11 4?", "1v 2v 3v 11s", "promote 11" }, /* without 3, node 1 had a majority */
            { "1 2 3x 4", "1v 2v 3v 4v", "remove 3" }, { "1 2 3x 4", "1v 2v 4v", "settled" });
 }
 
 /* "flotilla partition replace" of one that runs with damage, while another is gone for good. */
 static void a_voter_that_was_given_up_counts_while_it_runs(void **state)
 {
-    EXPECT({ "1 2o 3x 4 5", "1v 2v 3v 4s 5s", "promote 4" },
-           { "1 2o 3x 4 5", "1v 2v 3v 4v 5s", "remove 3" },
-           { "1 2o 4 5", "1v 2v 4v 5s", "promote 5" }, { "1 2o 4 5", "1v 2v 4v 5v", "remove 2" });
+    EXPECT({ "1 2o 3x 4 5", "1v 2v 3v 4s 5s", "remove 3" },
+           { "1 2o 4 5", "1v 2v 4s 5s", "promote 4" }, { "1 2o 4 5", "1v 2v 4v 5s", "promote 5" },
+           { "1 2o 4 5", "1v 2v 4v 5v", "remove 2" });
 }
 
 static void a_moved_voter_is_removed_after_its_successor_votes(void **state)
@@ -441,7 +444,7 @@ int main(void)
         cmocka_unit_test(a_replica_that_does_not_run_is_not_added_and_is_named),
         cmocka_unit_test(one_grows_to_three_only_when_both_have_caught_up),
         cmocka_unit_test(one_grows_to_two_on_request),
-        cmocka_unit_test(a_lost_voter_is_removed_after_its_successor_votes),
+        cmocka_unit_test(a_dead_voter_is_removed_when_its_successor_has_caught_up),
         cmocka_unit_test(a_voter_that_was_given_up_counts_while_it_runs),
         cmocka_unit_test(a_moved_voter_is_removed_after_its_successor_votes),
         cmocka_unit_test(a_leader_that_leaves_gives_its_leadership_away_first),
