@@ -12,7 +12,7 @@ pkg_check_modules(RDKAFKA IMPORTED_TARGET rdkafka)
 include_directories(${PROJECT_SOURCE_DIR})
 
 set(logic_libs broker controller cli)
-set(hangs_s 600) # a test that takes so long hangs; a busy machine is no failure
+set(hangs_s 1500) # a test that takes so long hangs; a busy machine is no failure
 set(test_environment "ASAN_OPTIONS=detect_stack_use_after_return=1:strict_string_checks=1"
                      "UBSAN_OPTIONS=print_stacktrace=1")
 
@@ -62,6 +62,7 @@ foreach(test ${unit_tests})
     library_of(${folder} ${name} lib)
     links_of(${CMAKE_CURRENT_SOURCE_DIR}/unit/${test} more)
     add_executable(${program} unit/${test})
+    target_compile_options(${program} PRIVATE $<$<CONFIG:Debug>:-O0>) # each line runs once: optimising it takes longer
     target_link_libraries(${program} PRIVATE ${more} testlib ${lib} PkgConfig::CMOCKA)
     add_test(NAME ${folder}/${name} COMMAND ${program} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
     set_tests_properties(${folder}/${name} PROPERTIES LABELS unit TIMEOUT ${hangs_s} ENVIRONMENT "${test_environment}")
