@@ -51,7 +51,8 @@ static void who_was_succeeded_commits_nothing(struct hand *m)
  * the next one knows the id before it. */
 static bool may_be_unknown(const struct hand *m)
 {
-    return m->heard_ms <= m->joined_ms;
+    desk_post(m); /* as it is now */
+    return m->heard_ms <= m->joined_ms && m->joined_ms <= m->crew->moved_ms + JOIN_ANSWER_MS;
 }
 
 static void nobody_is_fenced_by_nobody(struct hand *m)

@@ -64,6 +64,7 @@ static const struct post *look_at(struct crew *c, int n)
     uint64_t now_ms = sim_now_ms(c->sim);
     struct replica_facts facts = { .term = 0 };
     if (d != NULL) replica_facts(partition_replica(d->partition), &facts);
+    if (facts.term != p->term) c->moved_ms = now_ms;
     if (d == NULL || facts.term != p->term)
         *p = (struct post){ .term = facts.term, .opened_ms = now_ms, .unsteady_ms = now_ms };
     if (d == NULL) return p;

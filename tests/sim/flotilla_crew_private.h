@@ -133,6 +133,7 @@ struct crew {
      * got no answer. */
     uint64_t taken_ms, taken_asked_ms, ghost_ms;
     uint64_t named_ms; /* when somebody of that name was last turned off */
+    uint64_t moved_ms; /* when a broker last became the coordinator, or ceased to be */
     uint64_t commits, generations;
     bool has_whims;
     struct post posts[FLOTILLA_BROKERS + 1]; /* by n */

@@ -108,8 +108,8 @@ void storm_loses_one(struct storm *s, int node);
 int storm_bad_broker(const struct storm *s);
 /* Whether rot may have taken a replica from another broker than n. */
 bool storm_may_have_lost_another(const struct storm *s, int n);
-/* Whether some log there is not what was written any more. */
-bool storm_has_rotten_logs(const struct storm *s, int node);
+/* Whether that log is not what was written any more. */
+bool storm_log_is_rotten(const struct storm *s, int node, const char *folder);
 /* Whether that replica's folder is gone by nobody's order. */
 bool storm_has_removed_folder(const struct storm *s, uint64_t replica_id);
 /* Broker n gets an empty folder, and is replaced some time later. */

@@ -79,7 +79,8 @@ static struct disk_segment last_segment(const struct look *x)
 /* P7: the rest of a torn write would lie behind the next entry, where the next start looks for more. */
 static void no_torn_tail_is_left(const struct look *x)
 {
-    if (x->h->life.has_log || is_cutting(x->log) || storm_has_rotten_logs(x->s, x->node)) return;
+    if (x->h->life.has_log || is_cutting(x->log) || storm_log_is_rotten(x->s, x->node, x->folder))
+        return;
     if (last_segment(x).log_bytes > rlog_segment_last(x->log)->size_bytes)
         storm_fail(x->s, "a start leaves bytes behind the last entry: %s", x->folder);
 }
@@ -97,7 +98,7 @@ static void what_is_called_durable_is(const struct look *x)
     const struct segment *in = rlog_segment_at(x->log, index);
     if (in == NULL) return;
     x->h->life.durable_index = index;
-    if (storm_has_rotten_logs(x->s, x->node)) return; /* it was there */
+    if (storm_log_is_rotten(x->s, x->node, x->folder)) return; /* it was there */
     if (begins ? !disks_have_file(x->s->f, x->node, x->folder, segment_first(in))
                : rlog_entry(x->log, index, &e) == STATUS_OK &&
                      !disks_have_batch(x->s->f, x->node, x->folder, segment_first(in), e.batch_crc))

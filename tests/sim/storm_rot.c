@@ -15,7 +15,7 @@
 #include "tests/sim/storm.h"
 #include "tests/sim/storm_disks.h"
 
-enum { BLOCK_BYTES = 4096, SECTOR_BYTES = 512, AWAY_MS = 300 };
+enum { BLOCK_BYTES = 4096, SECTOR_BYTES = 512, AWAY_MS = 300, LOGS = 64 };
 
 static int bad_broker(const struct storm *s)
 {
@@ -37,7 +37,11 @@ struct rot {
     struct sim_disk *backups[2];
     struct greeting backed_up[2];
     bool has_hit[2]; /* indexes, logs */
-    bool has_hit_controller;
+    struct rotten {
+        int node;
+        char folder[sizeof(struct some_file){ 0 }.path]; /* a partition's up to its replica id */
+    } logs[LOGS];
+    size_t logs_n;
     uint64_t removed_replica; /* whose folder went last */
 };
 
@@ -76,6 +80,18 @@ static bool has_holes(struct storm *s, int node, const struct some_file *log)
 
 /* ---- what goes wrong ---- */
 
+/* Under whatever replica id: one that is founded anew goes on with the files of another. */
+static void note_rotten(struct storm *s, int node, const struct some_file *log)
+{
+    if (storm_log_is_rotten(s, node, log->path)) return;
+    ASSERT(s->rot->logs_n < LOGS);
+    struct rotten *r = &s->rot->logs[s->rot->logs_n++];
+    r->node = node;
+    strcpy(r->folder, log->path);
+    *strrchr(r->folder, '/') = '\0';
+    if (node >= BROKER(1)) strrchr(r->folder, '-')[1] = '\0';
+}
+
 /* An index, or the log beside it, up to its last sealed entry. */
 static bool some_sealed_of(struct storm *s, int node, bool is_log, struct some_file *out,
                            uint64_t *end)
@@ -100,6 +116,7 @@ static bool some_sealed(struct storm *s, bool is_log, struct some_file *out, uin
     if (is_log && !s->rot->has_hit[0] && has_holes(s, bad_broker(s), out)) return false;
     if (s->rot->has_hit[!is_log] && storm_lost_one(s)) return false;
     s->rot->has_hit[is_log] = true;
+    if (is_log) note_rotten(s, bad_broker(s), out);
     return true;
 }
 
@@ -110,10 +127,13 @@ bool storm_may_have_lost_another(const struct storm *s, int n)
     return s->rot->has_hit[0] && s->rot->has_hit[1] && bad_broker(s) != BROKER(n);
 }
 
-bool storm_has_rotten_logs(const struct storm *s, int node)
+bool storm_log_is_rotten(const struct storm *s, int node, const char *folder)
 {
-    if (s->rot != NULL && node == bad_controller(s)) return s->rot->has_hit_controller;
-    return s->rot != NULL && s->rot->has_hit[1] && bad_broker(s) == node;
+    for (size_t i = 0; s->rot != NULL && i < s->rot->logs_n; i++) {
+        const struct rotten *r = &s->rot->logs[i];
+        if (r->node == node && strncmp(folder, r->folder, strlen(r->folder)) == 0) return true;
+    }
+    return false;
 }
 
 static bool flip(struct storm *s, const int32_t *a)
@@ -137,7 +157,7 @@ static bool flip_at_controller(struct storm *s, const int32_t *a)
         return false;
     sim_disk_flip(flotilla_disk(s->f, node), file.path, storm_dice(s, end),
                   (unsigned)storm_dice(s, 8));
-    s->rot->has_hit_controller = true;
+    note_rotten(s, node, &file);
     return true;
 }
 
