@@ -2,7 +2,7 @@
  * time, decided by plan/membership as for any raft group, carried out by this leader itself.
  *
  *   controller add      row -> its folder runs -> stand-by -> caught up -> voter -> recorded
- *   its place is taken  the old one is removed once the new one votes -> row gone
+ *   its place is taken  the old one is removed once the new one votes, a dead one just before -> row gone
  *
  *   a member was moved  it is reached where its neighbours' files say -> the table says so, too
  *   nobody leads        says for how long, and who cannot be reached

@@ -39,8 +39,7 @@ static void add(struct admin_command *c)
                           arena_printf(c->arena,
                                        "joins: stand-by first, a voter once it has caught up%s; "
                                        "`flotilla controller list` shows how far it is",
-                                       c->q.replaces >= 0 ? ", then the one it replaces goes"
-                                                          : ""));
+                                       c->q.replaces >= 0 ? ", in place of the old one" : ""));
 }
 
 static bool is_member(struct admin_command *c, const struct greeting *theirs)

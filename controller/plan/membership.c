@@ -238,11 +238,12 @@ static bool is_dead_weight(const struct scene *c, const struct seen_member *m)
 }
 
 /* It does not run, and a stand-by could vote in its place. Promoted beside it, that one would be needed for every
- * majority (three of four), and its hanging would stop the raft group: so the old one goes first, as in etcd. */
+ * majority (three of four), and its hanging would stop the raft group: so the old one goes first, as in etcd.
+ * P1: only where a majority is as many without it as with it. */
 static bool makes_way(const struct scene *c, const struct seen_member *m)
 {
     const struct membership_row *row = row_of(c, m->replica_id);
-    if (row == NULL || row->runs || is_sound(c, m)) return false;
+    if (row == NULL || row->runs || is_sound(c, m) || voters_of(c, 0, 0).n % 2 == 0) return false;
     for (size_t i = 0; i < c->leader->members_n; i++) {
         const struct seen_member *next = &c->leader->members[i];
         if (!next->voter && is_sound(c, next) &&

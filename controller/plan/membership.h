@@ -6,7 +6,7 @@
  *             for two voters are worse than one
  *   replace   add stand-by -> promote -> remove the old one: never fewer living voters, and where
  *             old and new have one node the old one at once, or one disk had a majority (P1).
- *             One that does not run goes between the first two steps, when the new one has caught up; a
+ *             Of three or five, one that does not run goes before the new one is promoted; a
  *             damaged one that is of no use goes first of all: the new one needs its room
  *   shrink    move the leadership away from what leaves -> remove it, unless all others are damaged
  *

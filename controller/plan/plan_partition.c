@@ -212,6 +212,21 @@ static bool members_are_changing(const struct planning *g, const struct wanted_p
            t->ended_ms >= seen_broker_find(g->s, leader->node_id)->heard_ms;
 }
 
+/* It made way, and its successor is no voter yet. A move that is cancelled goes back to the voters of the table,
+ * which must not be fewer than they were. But a log that was given up takes the room that the new one needs. */
+static bool keeps_its_row(const struct planning *g, const struct wanted_partition *p,
+                          const struct wanted_replica *r)
+{
+    const struct seen_broker *b = seen_broker_find(g->s, r->broker);
+    size_t voters = 0, wanted = 0;
+    for (size_t i = 0; i < p->n; i++) {
+        voters += p->replicas[i].voter;
+        wanted += p->replicas[i].fate == FATE_STAYS;
+    }
+    return r->voter && voters <= wanted &&
+           (r->fate != FATE_LOST || seen_replica_find(b, p->raft_group, r->replica_id) == NULL);
+}
+
 /* On its way out, and no longer a member: from now on its folder may be erased. */
 static void bury(struct planning *g, const struct wanted_partition *p,
                  const struct seen_leader *leader)
@@ -220,6 +235,7 @@ static void bury(struct planning *g, const struct wanted_partition *p,
     for (size_t i = 0; i < p->n; i++) {
         const struct wanted_replica *r = &p->replicas[i];
         if (r->fate == FATE_STAYS || seen_member_find(leader, r->replica_id) != NULL) continue;
+        if (keeps_its_row(g, p, r)) continue;
         if (members_are_changing(g, p, leader)) {
             planning_blocked(g, "replica %llu leaves once the leader has reported its members",
                              (unsigned long long)r->replica_id);

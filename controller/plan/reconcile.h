@@ -6,7 +6,8 @@
  *   create   START join=false to the founding voters -> RECORD created -> their leader reports an
  *            entry of its own term -> RECORD founded: from then on nobody gets join=false
  *   grow     (a row appears) START join=true -> RECORD created -> ADD_STANDBY -> PROMOTE -> RECORD voter
- *   move     grow, then TRANSFER if the leader leaves, REMOVE -> TOMBSTONE -> STOP -> ERASE -> ERASED
+ *   move     grow, then TRANSFER if the leader leaves, REMOVE -> TOMBSTONE -> STOP -> ERASE -> ERASED;
+ *            the REMOVE of one that does not run comes before the PROMOTE
  *   delete   CLOSE at the leader -> a majority reports it committed, of every partition
  *            -> FINISH_DELETE (name free, tombstones) -> STOP -> ERASE -> ERASED
  *   recover  (by a person) REFOUND at the survivor -> RECORD created, founded -> grow; the others are

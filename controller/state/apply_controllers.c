@@ -101,7 +101,7 @@ static bool has_folder(struct applying *a, struct uuid folder_id)
     return has;
 }
 
-/* The replaced one is a member until the new one votes; which of the two then goes is the planner's. */
+/* The replaced one is a member until the new one has caught up; when it goes is the planner's. */
 void apply_add_controller(struct applying *a, const struct metadata_command_add_controller *x)
 {
     bool replaces = x->replaces_node_id >= 0;

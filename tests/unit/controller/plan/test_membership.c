@@ -132,6 +132,13 @@ static void a_dead_voter_is_removed_when_its_successor_has_caught_up(void **stat
            { "1 2 3x 4", "1v 2v 3v 4v", "remove 3" }, { "1 2 3x 4", "1v 2v 4v", "settled" });
 }
 
+/* P1: that it does not run is only what the controller hears. One voter alone would acknowledge. */
+static void nobody_makes_way_if_a_majority_is_fewer_then(void **state)
+{
+    EXPECT({ "1 2! 3", "1v 2v 3s", "promote 3" }, { "1 2 3 4! 5", "1v 2v 3v 4v 5s", "promote 5" },
+           { "1 2 3 4x 5x 6 7", "1v 2v 3v 4v 5v 6s 7s", "remove 4" });
+}
+
 /* "flotilla partition replace" of one that runs with damage, while another is gone for good. */
 static void a_voter_that_was_given_up_counts_while_it_runs(void **state)
 {
@@ -445,6 +452,7 @@ int main(void)
         cmocka_unit_test(one_grows_to_three_only_when_both_have_caught_up),
         cmocka_unit_test(one_grows_to_two_on_request),
         cmocka_unit_test(a_dead_voter_is_removed_when_its_successor_has_caught_up),
+        cmocka_unit_test(nobody_makes_way_if_a_majority_is_fewer_then),
         cmocka_unit_test(a_voter_that_was_given_up_counts_while_it_runs),
         cmocka_unit_test(a_moved_voter_is_removed_after_its_successor_votes),
         cmocka_unit_test(a_leader_that_leaves_gives_its_leadership_away_first),

@@ -407,6 +407,25 @@ static void a_replica_that_leaves_is_removed_then_gets_its_tombstone(void **stat
     scene_close(&s);
 }
 
+/* Whoever cancels the move meanwhile gets the voters of the table, and would be left with two. */
+static void one_that_made_way_keeps_its_row_until_its_successor_votes(void **state)
+{
+    struct scene s;
+    scene_init(&s, 4);
+    scene_founded(&s, "1@1:FC 2@2:FC 4@4:C 3@3:FCL");
+    for (int b = 1; b <= 4; b++) scene_has(&s, b, (char[]){ (char)('0' + b), ':', 'R', 0 });
+    scene_away(&s, 3);
+    struct seen_group *g = scene_leads(&s, 4, "2v 1v 3v 4s");
+    EXPECT(&s, "remove 3 at 2 term=4");
+    g->leader.members[2] = g->leader.members[--g->leader.members_n];
+    EXPECT(&s, "promote 4 at 2 term=4");
+    g->leader.members[2].voter = true;
+    EXPECT(&s, "record 4 voter");
+    s.partitions[0].replicas[2].voter = true;
+    EXPECT(&s, "tombstone 3@3");
+    scene_close(&s);
+}
+
 static void one_change_of_members_runs_at_a_time_and_the_next_follows_the_report(void **state)
 {
     struct scene s;
@@ -1044,6 +1063,7 @@ int main(void)
         cmocka_unit_test(a_leader_that_was_succeeded_has_no_say_while_its_successor_is_away),
         cmocka_unit_test(a_new_replica_is_started_added_promoted_and_recorded),
         cmocka_unit_test(a_replica_that_leaves_is_removed_then_gets_its_tombstone),
+        cmocka_unit_test(one_that_made_way_keeps_its_row_until_its_successor_votes),
         cmocka_unit_test(one_change_of_members_runs_at_a_time_and_the_next_follows_the_report),
         cmocka_unit_test(a_success_is_not_repeated_until_the_report_could_show_it),
         cmocka_unit_test(the_leadership_leaves_before_its_holder_does),
