@@ -12,7 +12,8 @@ pkg_check_modules(RDKAFKA IMPORTED_TARGET rdkafka)
 include_directories(${PROJECT_SOURCE_DIR})
 
 set(logic_libs broker controller cli)
-set(hangs_s 1500) # a test that takes so long hangs; a busy machine is no failure
+set(hangs_s 600) # a test that takes so long hangs; a busy machine is no failure
+set(hangs_behind_s 1500) # of those that get only what other parts leave of the processors (run)
 set(test_environment "ASAN_OPTIONS=detect_stack_use_after_return=1:strict_string_checks=1"
                      "UBSAN_OPTIONS=print_stacktrace=1")
 
@@ -78,7 +79,7 @@ foreach(test ${sim_tests})
     add_executable(sim_${name} sim/${test})
     target_link_libraries(sim_${name} PRIVATE sim ${only} PkgConfig::CMOCKA)
     add_test(NAME sim/${name} COMMAND sim_${name} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
-    set_tests_properties(sim/${name} PROPERTIES LABELS "sim;slow" TIMEOUT ${hangs_s} ENVIRONMENT "${test_environment}")
+    set_tests_properties(sim/${name} PROPERTIES LABELS "sim;slow" TIMEOUT ${hangs_behind_s} ENVIRONMENT "${test_environment}")
 endforeach()
 set_tests_properties(sim/storm PROPERTIES COST 100) # the longest begins first, not last as its name would have it
 
