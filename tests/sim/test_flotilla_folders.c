@@ -249,6 +249,7 @@ static void successor_hangs(void *arg, uint64_t seed)
         flotilla_run(f, 1);
     }
     assert_int_equal(standby, wiped);
+    WANT(f, flotilla_partition_standby(f, "orders", 0, &leader, &standby) == 0); /* it votes */
 
     sim_process_pause(flotilla_process(f, BROKER(wiped)));
     WANT(f, kafka_writer_run(w, 100, 10000));
