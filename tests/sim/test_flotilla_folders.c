@@ -178,9 +178,18 @@ static void a_newcomer_hears_a_leader_that_it_was_never_told_of(void **state)
 
 /* ---- brokers ---- */
 
+static void replace_broker(struct sysadmin *o, int broker)
+{
+    char words[512] = "";
+    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_BROKER_REPLACE);
+    q.broker_id = broker;
+    int error = sysadmin_command(o, &q, 20000, words);
+    if (error != 0) fail_msg("broker replace: %d: %s", error, words);
+}
+
 static void broker_wiped(void *arg, uint64_t seed)
 {
-    char words[512], state_of[32];
+    char state_of[32];
     struct flotilla *f = three_and_three(seed);
     struct sysadmin *o = sysadmin_new(f, "desk");
     struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
@@ -205,10 +214,7 @@ static void broker_wiped(void *arg, uint64_t seed)
     flotilla_start(f, BROKER(other));
     WANT(f, kafka_writer_run(w, 100, 20000));
 
-    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_BROKER_REPLACE);
-    q.broker_id = wiped;
-    int error = sysadmin_command(o, &q, 20000, words);
-    if (error != 0) fail_msg("broker replace: %d: %s", error, words);
+    replace_broker(o, wiped);
     WANT(f, sysadmin_settle(o, 60000));
     assert_int_equal(flotilla_hosted(f, wiped), 1);
     flotilla_kill(f, BROKER(other), SIM_KILL); /* under its new id it is worth a majority */
@@ -228,7 +234,6 @@ static void a_wiped_broker_is_held_and_does_not_vote_under_its_old_id(void **sta
  * for every majority: three of four. */
 static void successor_hangs(void *arg, uint64_t seed)
 {
-    char words[512];
     struct flotilla *f = three_and_three(seed);
     struct sysadmin *o = sysadmin_new(f, "desk");
     struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
@@ -240,9 +245,7 @@ static void successor_hangs(void *arg, uint64_t seed)
     flotilla_wipe(f, BROKER(wiped));
     flotilla_start(f, BROKER(wiped));
     flotilla_run(f, 3000);
-    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_BROKER_REPLACE);
-    q.broker_id = wiped;
-    assert_int_equal(sysadmin_command(o, &q, 20000, words), 0);
+    replace_broker(o, wiped);
     for (int ms = 0; ms < 20000; ms++) {
         if (flotilla_partition_standby(f, "orders", 0, &leader, &standby) == 0 && standby != 0)
             break;
@@ -269,7 +272,6 @@ static void a_successor_that_hangs_stops_no_writer(void **state)
  * have been met: TCP resends for as long as it takes. */
 static void late_words_of_a_wiped_one(void *arg, uint64_t seed)
 {
-    char words[512];
     struct flotilla *f = begin(seed, 1, 3);
     struct sysadmin *o = sysadmin_new(f, "desk");
     struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
@@ -288,10 +290,7 @@ static void late_words_of_a_wiped_one(void *arg, uint64_t seed)
     flotilla_wipe(f, BROKER(wiped));
     flotilla_start(f, BROKER(wiped));
     flotilla_run(f, 1000);
-    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_BROKER_REPLACE);
-    q.broker_id = wiped;
-    int error = sysadmin_command(o, &q, 20000, words);
-    if (error != 0) fail_msg("broker replace: %d: %s", error, words);
+    replace_broker(o, wiped);
     flotilla_run(f, 3000);
     sim_options(flotilla_sim(f))->heal_us = (struct sim_range){ 3000000, 3000000 };
     sim_heal_all(flotilla_sim(f));
@@ -403,14 +402,10 @@ static void who_comes_back_is_let_in_though_a_namesake_stays(void **state)
 /* Somebody tried an empty folder first, and gave the old one up. Then no controller is there to tell. */
 static void replace_and_wipe(struct flotilla *f, int broker)
 {
-    char words[512] = "";
     struct sysadmin *o = sysadmin_new(f, "desk");
-    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_BROKER_REPLACE);
-    q.broker_id = broker;
     flotilla_start(f, BROKER(broker));
     flotilla_run(f, 10000);
-    int error = sysadmin_command(o, &q, 20000, words);
-    if (error != 0) fail_msg("broker replace: %d: %s", error, words);
+    replace_broker(o, broker);
     flotilla_run(f, 1000);
     sysadmin_free(o);
     flotilla_kill(f, BROKER(broker), SIM_KILL);
