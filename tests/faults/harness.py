@@ -47,11 +47,13 @@ class Load:
     """faults_load, running. `acked` grows; `result` is there after stop()."""
 
     def __init__(self, bootstrap, topic, out, rate=4000, producers=2, **more):
-        words = [tool("load"), "--bootstrap", bootstrap, "--topic", topic, "--partitions", str(PARTITIONS),
-                 "--producers", str(producers), "--rate", str(rate), "--out", str(out)]
+        # librdkafka's threads spin while they wait for a slow broker. As its equals they would take the processors
+        # from it, and it would never be quick again.
+        words = ["nice", "-n", "10", tool("load"), "--bootstrap", bootstrap, "--topic", topic,
+                 "--partitions", str(PARTITIONS), "--producers", str(producers), "--rate", str(rate), "--out", str(out)]
         for name, value in more.items():
             words += [f"--{name.replace('_', '-')}"] + ([] if value is True else [str(value)])
-        self.out, self.acked, self.gap_longest, self.result = out, 0, 0, None
+        self.out, self.rate, self.acked, self.gap_longest, self.result = out, rate, 0, 0, None
         self.silent_ms = 0  # of the partition that has acknowledged nothing for longest
         with open(f"{out}.stderr", "w", encoding="utf-8") as errors:
             self.process = subprocess.Popen(words, stdout=subprocess.PIPE, stderr=errors, text=True)

@@ -128,7 +128,7 @@ def upkeep(trial):
         for name, (config, words) in topics.items():
             before = said(words)
             stage.insist("topic", "create", name, "--partitions", PARTITIONS, "--if-not-exists", "--config", config, "--config", "segment.ms=300")
-            loads.append(Load(stage.bootstrap, name, trial.folder / name, rate=500, linger_ms=0))
+            loads.append(Load(stage.bootstrap, name, trial.folder / name, rate=trial.load.rate // 8, linger_ms=0))
             eventually(f"a log is {name}", lambda: said(words) > before, 90)
         wipe_broker(trial)
         trial.heal()
