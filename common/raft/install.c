@@ -8,6 +8,8 @@
  * 3 on_entries     chunk by chunk into incoming/, checked;    any failure: begin anew with the next
  *                  what compaction left of older ones first   InstallSnapshot, which comes each tick
  *                                                             (no room, damage: ever more rarely)
+ *                                                             no answer: it goes on from there with the
+ *                                                             next one of the same leader
  * 4 on_state       the machine's state at the end
  * 5 install_adopt  log closed, everything synced, `adopt` durable (the point of no return), opened
  *                  again and started as after any restart
@@ -65,6 +67,8 @@ struct install {
     struct host_answer answer; /* the leader lives in this process */
     bool is_local;
     uint64_t lease;
+    bool is_interrupted;
+    struct env_timer lease_timer; /* while it is */
 
     /* facts; owned copies */
     struct rlog_adoption adoption;
@@ -95,6 +99,7 @@ static void on_entries(struct host_ask *a, enum status result,
                        const struct read_entries_response *answer);
 static void entries_work(struct env_job *job);
 static void on_entries_written(struct env_job *job);
+static void ask_next(struct install *in);
 static void on_state(struct host_ask *a, enum status result,
                      const struct read_entries_response *answer);
 static void state_work(struct env_job *job);
@@ -133,7 +138,7 @@ static void reset(struct install *in)
     facts_free(in);
     if (in->incoming != NULL) rlog_incoming_close(in->incoming);
     in->incoming = NULL;
-    if (in->stage != INSTALL_IDLE) in->replica->host->copies--;
+    if (in->stage != INSTALL_IDLE && !in->is_interrupted) in->replica->host->copies--;
     in->stage = INSTALL_IDLE;
     in->lease = 0;
     in->next_index = in->state_position = 0;
@@ -178,10 +183,50 @@ static void give_up(struct install *in, const char *why)
     job_start(in, forget_work, on_forgotten);
 }
 
+static void interruption_ends(struct install *in)
+{
+    if (!in->is_interrupted) return;
+    in->is_interrupted = false;
+    in->replica->host->copies++;
+    env_timer_stop(in->replica->host->env, &in->lease_timer);
+}
+
+static void on_lease_over(struct env_timer *t)
+{
+    struct install *in = CONTAINER_OF(t, struct install, lease_timer);
+    interruption_ends(in);
+    give_up(in, "nobody has called for it since it was interrupted");
+}
+
+/* What is here stays: a copy that takes longer than a link lasts would else never end. */
+static void interrupt(struct install *in, enum status why)
+{
+    struct replica *r = in->replica;
+    TRACE_WARN(r->host->env->trace, "replica=%s copy from replica %" PRIu64 " interrupted: %s",
+               r->name, in->leader, status_text(why));
+    in->is_interrupted = true;
+    r->host->copies--; /* its leader may be gone for good: others have its turn */
+    in->pause_ends_ms = env_now_ms(r->host->env) + PAUSE_MS;
+    env_timer_start(r->host->env, &in->lease_timer, LEASE_IDLE_MS, on_lease_over);
+}
+
+static void go_on(struct install *in, uint64_t leader)
+{
+    const struct host *h = in->replica->host;
+    if (leader == in->leader && (env_now_ms(h->env) < in->pause_ends_ms || h->copies >= COPIES_MAX))
+        return;
+    interruption_ends(in);
+    if (leader == in->leader)
+        ask_next(in);
+    else
+        give_up(in, "another leads");
+}
+
 void install_stop(struct replica *r)
 {
     struct install *in = r->install;
     if (in == NULL) return;
+    interruption_ends(in);
     if (in->is_asking && in->is_local) {
         host_answer_forget(&in->answer);
         in->is_asking = false;
@@ -253,7 +298,7 @@ static void meets_damage(struct install *in)
     in->damage_ends_ms = pause_doubled(in->replica->host, &in->damages);
 }
 
-/* The copy is not to go on: the replica closes, or the answer is none. */
+/* The copy is not to go on now: the replica closes, or the answer is none. */
 static bool answer_fails(struct install *in, enum status result,
                          const struct read_entries_response *answer)
 {
@@ -261,6 +306,11 @@ static bool answer_fails(struct install *in, enum status result,
     enum status s = result == STATUS_OK ? status_of_code(answer->error_code) : result;
     if (in->replica->reopen != REOPEN_NOT) s = STATUS_CANCELED;
     if (s == STATUS_OK) return false;
+    /* BUSY: with a question that we took for lost */
+    if (in->lease != 0 && s != STATUS_CANCELED && (result != STATUS_OK || s == STATUS_BUSY)) {
+        interrupt(in, s);
+        return true;
+    }
     if (s == STATUS_FAULTY) meets_damage(in);
     give_up(in, status_text(s));
     if (s == STATUS_DISK_FULL)
@@ -308,6 +358,10 @@ void install_hold(struct replica *r, const struct raft_message *m)
         r->install->replica = r;
     }
     struct install *in = r->install;
+    if (in->is_interrupted) {
+        go_on(in, m->server_id);
+        return;
+    }
     if (m->server_id == in->leader && env_now_ms(r->host->env) < in->damage_ends_ms) return;
     if (in->stage != INSTALL_IDLE || env_now_ms(r->host->env) < in->pause_ends_ms ||
         r->host->copies >= COPIES_MAX || !may_find_room(in))
@@ -460,8 +514,6 @@ static const char *take_facts(struct install *in, const struct read_entries_fact
     in->next_index = in->adoption.base_index + 1;
     return NULL;
 }
-
-static void ask_next(struct install *in);
 
 /* It has compacted, and was not told that we know of such. */
 static bool is_asked_again(struct install *in, enum status result,

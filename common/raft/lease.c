@@ -5,9 +5,10 @@
  * 2 on_question         no lease yet: begin one          another export runs: refused, asked again
  *   on_exported         the state file is there          it cannot be made: refused, lease ends;
  *                                                        the asker did not wait: for its next try
+ *   on_summed           its checksums are noted
  * 3 answer_facts        base, end, terms, configurations, size of the state file
  *   on_read             entries from the log's disk      below the base by now: asker begins anew
- *   on_chunk            a piece of the state file
+ *   on_chunk            a piece of the state file        not as it was written: refused, lease ends
  * 4 on_idle             60 s without a question, or the leadership lost: pin and file go
  *   host_set_disk_low   low disk: pins count for nothing. Room is worth more than a copy's progress: it
  *                       goes on if what it still needs is there, else begins anew
@@ -25,7 +26,7 @@
 #include "proto/gen/read_entries.h"
 #include "proto/status_code.h"
 
-enum { LEASE_IDLE_MS = 60000, LEASES_MAX = 2 * LIMIT_REPLICATION, LOANS_MAX = 2 };
+enum { LEASES_MAX = 2 * LIMIT_REPLICATION, LOANS_MAX = 2 };
 #define CHUNK_BYTES MIB(1)
 
 struct question {
@@ -55,6 +56,7 @@ struct lease {
     struct buf *chunk;
     uint64_t chunk_position, state_bytes;
     size_t chunk_n;
+    uint32_t *chunk_crcs; /* of the file when it was new: it may lie there for hours */
     enum status chunk_status;
     struct env_timer idle_timer;
 };
@@ -73,6 +75,8 @@ static void on_question(struct env_deferred *d);
 static void loan_work(struct env_job *job);
 static void on_loan(struct env_job *job);
 static void on_exported(struct state_export *op, enum status result);
+static void sum_work(struct env_job *job);
+static void on_summed(struct env_job *job);
 static void on_offset(struct rlog_read *op, enum status result);
 static void on_read(struct rlog_read *op, enum status result);
 static void chunk_work(struct env_job *job);
@@ -131,6 +135,7 @@ static void lease_free(struct lease *l)
 {
     list_remove(&l->node);
     buf_unref(l->chunk);
+    free(l->chunk_crcs);
     free(l);
 }
 
@@ -335,10 +340,51 @@ static void export_done(struct lease *l)
 static void on_exported(struct state_export *op, enum status result)
 {
     struct lease *l = CONTAINER_OF(op, struct lease, export);
-    struct replica *r = l->replica;
+    struct host *h = l->replica->host;
     l->is_exporting = false;
-    if (result != STATUS_OK || r->log == NULL) {
-        export_fails(l, result != STATUS_OK ? result : STATUS_NOT_LEADER);
+    l->chunk_status = result;
+    if (result != STATUS_OK || l->path[0] == '\0') {
+        on_summed(&l->job);
+        return;
+    }
+    l->chunk = buf_new(h->options.account, CHUNK_BYTES);
+    env_spawn(h->env, &l->job, ENV_JOB_READ, sum_work, on_summed);
+}
+
+/* The one at chunk_position; behind the end there is an empty one. */
+static uint32_t chunk_read(struct lease *l)
+{
+    struct env_file *file;
+    l->chunk_n = 0;
+    l->chunk_status = env_file_open(l->replica->host->env, l->path, ENV_OPEN_READ, &file);
+    if (l->chunk_status != STATUS_OK) return 0;
+    l->chunk_status =
+        env_file_read(file, l->chunk->bytes, CHUNK_BYTES, l->chunk_position, &l->chunk_n);
+    env_file_close(file);
+    return crc32c(0, l->chunk->bytes, l->chunk_n);
+}
+
+static void sum_work(struct env_job *job)
+{
+    struct lease *l = CONTAINER_OF(job, struct lease, job);
+    for (size_t i = 0; l->chunk_status == STATUS_OK && l->state_bytes == i * CHUNK_BYTES; i++) {
+        l->chunk_crcs = realloc(l->chunk_crcs, (i + 1) * sizeof *l->chunk_crcs);
+        ASSERT(l->chunk_crcs != NULL);
+        l->chunk_position = l->state_bytes;
+        l->chunk_crcs[i] = chunk_read(l);
+        l->state_bytes += l->chunk_n;
+    }
+}
+
+static void on_summed(struct env_job *job)
+{
+    struct lease *l = CONTAINER_OF(job, struct lease, job);
+    struct replica *r = l->replica;
+    const struct state_export *op = &l->export;
+    buf_unref(l->chunk);
+    l->chunk = NULL;
+    if (l->chunk_status != STATUS_OK || r->log == NULL) {
+        export_fails(l, l->chunk_status != STATUS_OK ? l->chunk_status : STATUS_NOT_LEADER);
         return;
     }
     l->offset = l->asked_offset;
@@ -386,6 +432,11 @@ static void read_entries(struct lease *l, const struct read_entries_request *ask
     if (rlog_read_start(r->log, &l->read)) on_read(&l->read, STATUS_OK);
 }
 
+static bool is_chunk(const struct lease *l, uint64_t position)
+{
+    return l->chunk_crcs != NULL && position % CHUNK_BYTES == 0 && position <= l->state_bytes;
+}
+
 static void work(struct lease *l, struct question *q)
 {
     struct replica *r = l->replica;
@@ -394,6 +445,9 @@ static void work(struct lease *l, struct question *q)
     l->is_busy = true;
     if (q->ask.wants_facts) {
         answer_facts(l);
+        lease_rest(l);
+    } else if (q->ask.wants_state && !is_chunk(l, q->ask.state_position)) {
+        refuse(question_of(l), STATUS_OUT_OF_RANGE);
         lease_rest(l);
     } else if (q->ask.wants_state) {
         l->chunk_position = q->ask.state_position;
@@ -577,16 +631,10 @@ static void on_read(struct rlog_read *op, enum status result)
 static void chunk_work(struct env_job *job)
 {
     struct lease *l = CONTAINER_OF(job, struct lease, job);
-    struct env_file *file;
-    l->chunk_n = 0;
-    l->chunk_status = env_file_open(l->replica->host->env, l->path, ENV_OPEN_READ, &file);
-    if (l->chunk_status != STATUS_OK) return;
-    l->chunk_status = env_file_size(file, &l->state_bytes);
-    if (l->chunk_position > l->state_bytes) l->chunk_position = l->state_bytes;
-    if (l->chunk_status == STATUS_OK)
-        l->chunk_status = env_file_read(file, l->chunk->bytes, l->chunk->size_bytes,
-                                        l->chunk_position, &l->chunk_n);
-    env_file_close(file);
+    uint32_t crc = chunk_read(l);
+    /* P7: the asker reads it when its old log is gone, and cannot go back then. */
+    if (l->chunk_status == STATUS_OK && crc != l->chunk_crcs[l->chunk_position / CHUNK_BYTES])
+        l->chunk_status = STATUS_FAULTY;
 }
 
 static void on_chunk(struct env_job *job)
@@ -604,10 +652,14 @@ static void on_chunk(struct env_job *job)
     if (l->chunk_status == STATUS_OK) {
         piece.slice = slice_of(l->chunk->bytes, l->chunk_n);
         chunk.position = l->chunk_position;
-        chunk.crc = crc32c(0, l->chunk->bytes, l->chunk_n);
+        chunk.crc = l->chunk_crcs[l->chunk_position / CHUNK_BYTES];
         chunk.is_last = l->chunk_position + l->chunk_n == l->state_bytes;
         chunk.bytes = records_of(&piece);
         response.state = &chunk;
+    } else {
+        TRACE_WARN(r->host->env->trace, "replica=%s %s: %s; the next try gets a new one", r->name,
+                   l->path, status_text(l->chunk_status));
+        l->is_ending = true;
     }
     answer(question_of(l), &response);
     lease_rest(l);

@@ -292,6 +292,7 @@ void mend_dispose(struct replica *r);
 
 /* Lowest index that somebody still copies from; UINT64_MAX = nobody does. */
 uint64_t lease_pin(struct replica *r);
+enum { LEASE_IDLE_MS = 60000 /* without a question it ends */ };
 /* Somebody does, and what was compacted must not be compacted again meanwhile. */
 bool lease_holds(const struct replica *r);
 void lease_end_all(struct replica *r);

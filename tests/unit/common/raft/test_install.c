@@ -1,5 +1,6 @@
 /* links: sim */
 /* A replica that is far behind copies the log: install.c, and lease.c at its leader. */
+#include "common/raft/replica_private.h"
 #include "tests/unit/common/raft/cluster_fixture.h"
 
 static void drop_all_segments(struct cluster *c, uint64_t not_this)
@@ -486,6 +487,100 @@ static void a_leader_that_dies_while_it_is_copied_from_leaves_no_file_behind(voi
     raft_cluster_free(c);
 }
 
+static void flip_export(void *disk, const char *path, size_t n)
+{
+    if (strstr(path, "export") != NULL) sim_disk_flip(disk, path, n - 1, 0);
+}
+
+static void break_export(void *disk, const char *path, size_t n)
+{
+    if (strstr(path, "export") != NULL) sim_disk_break(disk, path, 0, n);
+}
+
+/* It lies at the leader for as long as the entries take. */
+static void when_an_export_is_harmed(void (*harm)(void *disk, const char *path, size_t n))
+{
+    uint64_t leader, behind;
+    size_t exports = 0;
+    struct cluster *c = given_one_far_behind(22, &leader, &behind);
+    int node = cluster_node_of(c, behind);
+    struct sim_disk *disk = cluster_disk(c, cluster_node_of(c, leader));
+    sim_disk_fail_next(cluster_disk(c, node), SIM_OP_WRITE, "*incoming*", 1, SIM_FAULT_HANG, 3000);
+    cluster_restart(c, node);
+    cluster_run(c, 1500);
+    sim_disk_walk(disk, count_exports, &exports);
+    assert_int_equal(exports, 1);
+    sim_disk_walk(disk, harm, disk);
+    then_all_is_even(c);
+    assert_int_equal(cluster_leader(c), leader);
+    raft_cluster_free(c);
+}
+
+static void an_export_that_has_rotted_is_given_to_nobody(void **state)
+{
+    when_an_export_is_harmed(flip_export);
+}
+
+static void an_export_that_cannot_be_read_is_made_anew(void **state)
+{
+    when_an_export_is_harmed(break_export);
+}
+
+/* The entries are there, and the question for the state gets no answer. */
+static struct cluster *given_a_copy_that_is_interrupted(uint64_t *leader, uint64_t *behind)
+{
+    struct cluster *c = given_one_far_behind(22, leader, behind);
+    int node = cluster_node_of(c, *behind);
+    sim_disk_fail_next(cluster_disk(c, node), SIM_OP_WRITE, "*incoming*", 1, SIM_FAULT_HANG, 3000);
+    cluster_restart(c, node);
+    cluster_run(c, 1500);
+    cluster_isolate(c, node);
+    cluster_run(c, 20000);
+    return c;
+}
+
+static size_t copies_begun(struct cluster *c, uint64_t id)
+{
+    return sim_process_trace_count(cluster_process(c, cluster_node_of(c, id)), "far behind");
+}
+
+/* Else one that takes longer than a link lasts would never end. */
+static void a_copy_goes_on_where_a_cut_has_stopped_it(void **state)
+{
+    uint64_t leader, behind;
+    struct cluster *c = given_a_copy_that_is_interrupted(&leader, &behind);
+    cluster_heal_all(c);
+    then_all_is_even(c);
+    assert_int_equal(copies_begun(c, behind), 1);
+    raft_cluster_free(c);
+}
+
+static void an_interrupted_copy_waits_for_no_leader_that_was(void **state)
+{
+    uint64_t leader, behind;
+    struct cluster *c = given_a_copy_that_is_interrupted(&leader, &behind);
+    cluster_crash(c, cluster_node_of(c, leader), SIM_KILL);
+    cluster_heal_all(c);
+    assert_int_not_equal(cluster_run_until_leader(c, 5000), 0); /* a commit needs its log */
+    assert_int_equal(copies_begun(c, behind), 2);
+    raft_cluster_free(c);
+}
+
+static void an_interrupted_copy_leaves_its_turn_to_others_and_ends_with_its_lease(void **state)
+{
+    uint64_t leader, behind;
+    struct cluster *c = given_a_copy_that_is_interrupted(&leader, &behind);
+    int node = cluster_node_of(c, behind);
+    assert_int_equal(cluster_host(c, node)->copies, 0);
+    assert_int_equal(sim_process_trace_count(cluster_process(c, node), "given up"), 0);
+    cluster_run(c, 60000);
+    assert_int_equal(sim_process_trace_count(cluster_process(c, node), "given up"), 1);
+    cluster_heal_all(c);
+    then_all_is_even(c);
+    assert_int_equal(cluster_host(c, node)->copies, 0);
+    raft_cluster_free(c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -509,6 +604,11 @@ int main(void)
         cmocka_unit_test(a_copy_that_ends_below_what_was_applied_takes_nothing_back),
         cmocka_unit_test(a_copy_that_everything_has_overtaken_is_not_adopted),
         cmocka_unit_test(a_leader_that_dies_while_it_is_copied_from_leaves_no_file_behind),
+        cmocka_unit_test(an_export_that_has_rotted_is_given_to_nobody),
+        cmocka_unit_test(an_export_that_cannot_be_read_is_made_anew),
+        cmocka_unit_test(a_copy_goes_on_where_a_cut_has_stopped_it),
+        cmocka_unit_test(an_interrupted_copy_waits_for_no_leader_that_was),
+        cmocka_unit_test(an_interrupted_copy_leaves_its_turn_to_others_and_ends_with_its_lease),
     };
     return cmocka_run_group_tests_name("install", tests, NULL, NULL);
 }
