@@ -71,6 +71,15 @@ def restart(trial):
         trial.load.wait_more(200)
 
 
+def impatient(trial):
+    """leaders die, hang and leave, and a producer gives each record one try: what was refused is in no log"""
+    load = trial.add_load(trial.stage.bootstrap, rate=trial.load.rate // 2, plain=True, impatient=True)
+    load.wait_more(200)
+    trial.deal((leader, pause, restart))(trial)
+    result = load.stop()
+    trial.strikes.update({f"record {outcome}": result[outcome] for outcome in ("refused", "unknown") if result[outcome]})
+
+
 def wipe_broker(trial):
     """a broker loses its data folder: it is held, and replaced on command"""
     node = trial.dice.choice(trial.stage.brokers())
@@ -328,6 +337,7 @@ KINDS = {
     "brokers": {"act": brokers, "chief": True},
     "pause": {"act": pause},
     "restart": {"act": restart},
+    "impatient": {"act": impatient, "strikes": (9, ("record refused", "record unknown"))},
     "twins": {"act": twins, "chief": True},
     "controller": {"act": controller, "chief": True},
     "wipe-controller": {"act": wipe_controller, "chief": True},

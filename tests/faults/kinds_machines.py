@@ -20,6 +20,11 @@ def _hold(trial, number, old):
     trial.a_while(0.5, 4)
 
 
+def _all_are_written(trial, though):
+    """A sum of acknowledgements does not miss one partition of six."""
+    eventually(f"every partition is written to though {though}", lambda: trial.load.silent_ms < 500, 10)
+
+
 def cut(trial):
     """the machine of a leader is cut off: from the others, or from their clients, too"""
     number, net = trial.any_partition(), trial.stage.network
@@ -58,8 +63,8 @@ def cut_minority(trial):
     net = trial.stage.network
     few = trial.dice.sample(net.machines, 2)
     net.part(few, [n for n in net.machines if n not in few])
-    trial.load.wait_more(2000)
-    trial.a_while(0.5, 4)
+    trial.a_while(1, 4)
+    _all_are_written(trial, "two machines are cut off")
 
 
 def cut_bridge(trial):
@@ -68,8 +73,8 @@ def cut_bridge(trial):
     old = trial.leader_of(number)
     other = trial.dice.choice([n for n in net.machines if n != old.number])
     net.part([old.number], [other])
-    trial.load.wait_more(2000)
-    trial.a_while(0.5, 4)
+    trial.a_while(1, 4)
+    _all_are_written(trial, "two machines do not see each other")
 
 
 # ---- disks --------------------------------------------------------------------------------------------
@@ -81,7 +86,14 @@ SYNCS = {"machines": True, "disk_mib": 4096, "settings": ("broker1:sync=file", "
 def slow(trial):
     """syncs of one broker take a fifth of a second: the others do not wait for it"""
     trial.stage.ills[trial.deal(("broker1", "broker2", "broker3"))].sync_ms = 200
-    trial.load.wait_more(3000)
+    gaps = []
+
+    def is_brisk():
+        gaps.append(trial.load.take_gap())
+        trial.load.wait_more(3000)
+        return max(trial.load.gap_longest, trial.load.silent_ms) < 150
+    eventually("no partition waits for the slow one", is_brisk, 30)
+    trial.load.gap_longest = max(trial.load.gap_longest, *gaps)
     trial.a_while()
 
 
@@ -127,7 +139,7 @@ def full(trial):
         fill(path, left)
     if len(nodes) == 1:
         trial.a_while(6, 7)  # it has looked at its disk by then
-        eventually("every partition is written to though one broker has no room", lambda: trial.load.silent_ms < 500, 10)
+        _all_are_written(trial, "one broker has no room")
         trial.load.wait_more(2000)
     trial.a_while(2, 8)
     if ended := [node for node in nodes if node.state() != "running"]:

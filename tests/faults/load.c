@@ -25,7 +25,7 @@ enum { PRODUCERS_MAX = 64, PARTITIONS_MAX = 1000, GAP_MS = 20, PROGRESS_MS = 100
 struct load {
     const char *bootstrap, *topic, *out_path, *codec;
     int64_t partitions, producers, rate, seconds, bytes, drain_s, limit, linger_ms, timeout_ms;
-    bool is_plain;
+    bool is_plain, is_impatient;
 
     FILE *out;
     struct producer {
@@ -117,7 +117,8 @@ static void producer_open(struct load *l, uint32_t number)
     conf_set_number(conf, "linger.ms", l->linger_ms);
     conf_set_number(conf, "request.timeout.ms", l->timeout_ms);
     conf_set_number(conf, "socket.timeout.ms", l->timeout_ms);
-    conf_set(conf, "message.timeout.ms", "120000");
+    conf_set_number(conf, "message.timeout.ms", l->is_impatient ? l->timeout_ms : 120000);
+    if (l->is_impatient) conf_set(conf, "retries", "0");
     conf_set(conf, "queue.buffering.max.messages", "1000000");
     rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
     rd_kafka_conf_set_error_cb(conf, on_error);
@@ -252,11 +253,12 @@ int main(int argc, char **argv)
         { "timeout-ms", .number = &l.timeout_ms, .meaning = "until a silent broker is given up" },
         { "drain", .number = &l.drain_s, .meaning = "seconds to wait for outcomes at the end" },
         { "plain", .flag = &l.is_plain, .meaning = "not idempotent" },
+        { "impatient", .flag = &l.is_impatient, .meaning = "of a plain one: one try a record" },
     };
     options_read(argc, argv, specs, sizeof specs / sizeof *specs);
     if (l.bootstrap == NULL || l.topic == NULL || l.out_path == NULL || l.producers < 1 ||
         l.producers > PRODUCERS_MAX || l.partitions < 1 || l.partitions > PARTITIONS_MAX ||
-        l.bytes > 60000 || l.rate < 1)
+        (l.is_impatient && !l.is_plain) || l.bytes > 60000 || l.rate < 1)
         options_help(argv[0], specs, sizeof specs / sizeof *specs);
     l.out = fopen(l.out_path, "w");
     if (l.out == NULL) die("%s cannot be written", l.out_path);
