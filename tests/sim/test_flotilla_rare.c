@@ -165,6 +165,37 @@ static void a_move_that_is_refused_does_not_happen(void **state)
     end(f, k);
 }
 
+/* ---- a replica that is needed ---- */
+
+/* P16. Of the two that are to stay one is down: with them alone there would be no majority, nor a way back. */
+/* sees MOVED_TOO_EARLY */
+static void a_replica_leaves_no_partition_that_would_stand_still_without_it(void **state)
+{
+    char text[512] = "";
+    struct flotilla *f = three_and_three(1);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
+    struct sysadmin *o = sysadmin_new(f, "desk");
+    create(k, "orders", 1, 3);
+    flotilla_run(f, 2000);
+    int leader = flotilla_partition_leader(f, "orders", 0);
+    int down = next_of_three(leader), leaving = next_of_three(down);
+    flotilla_kill(f, BROKER(down), SIM_KILL);
+    struct kafka_writer *w = kafka_writer_new(k, "w", "orders", 0, brisk);
+    WANT(f, kafka_writer_run(w, 100, 20000));
+
+    WANT(f, reassign(o, (int32_t[]){ leader, down }, 2, text) == 0);
+    flotilla_run(f, 10000);
+    WANT(f, kafka_writer_run(w, 100, 20000));
+
+    flotilla_start(f, BROKER(down));
+    WANT(f, sysadmin_settle(o, 30000));
+    flotilla_run(f, 10000);
+    WANT(f, flotilla_hosted(f, leaving) == 0);
+    read_and_check(f, k, "orders", w, NULL);
+    sysadmin_free(o);
+    end(f, k);
+}
+
 /* ---- a folder under another's name ---- */
 
 /* P11. Somebody has mixed up two folders while their broker was down, and then one's topic is deleted. */
@@ -202,6 +233,7 @@ int main(void)
         cmocka_unit_test(who_has_rotted_makes_no_majority_with_one_who_lags),
         cmocka_unit_test(the_controllers_believe_the_successor_of_a_leader_that_hangs),
         cmocka_unit_test(a_move_that_is_refused_does_not_happen),
+        cmocka_unit_test(a_replica_leaves_no_partition_that_would_stand_still_without_it),
         cmocka_unit_test(a_tombstone_takes_no_other_log_that_lies_under_its_name),
     };
     cmocka_set_test_filter(getenv("SIM_TEST"));

@@ -80,6 +80,19 @@ static void rot_beyond_help(void *arg, const char *path, size_t n)
         sim_disk_flip(arg, path, at, 1);
 }
 
+struct largest {
+    char path[256];
+    size_t n;
+};
+
+static void note_largest_log(void *arg, const char *path, size_t n)
+{
+    struct largest *x = arg;
+    if (strstr(path, "/00000000000000000003.log") == NULL || n <= x->n) return;
+    snprintf(x->path, sizeof x->path, "%s", path);
+    x->n = n;
+}
+
 static void who_runs_on_with_damage_that_stays_is_replaced(void **state)
 {
     struct flotilla_opts o = { .controllers = 1,
@@ -91,6 +104,9 @@ static void who_runs_on_with_damage_that_stays_is_replaced(void **state)
     struct sim_process *controller = flotilla_process(f, CONTROLLER(1));
     struct sim_disk *disk = flotilla_disk(f, BROKER(2));
     flotilla_run(f, 3 * MINUTE);
+    struct largest rotten = { .n = 0 }, successor = { .n = 0 };
+    sim_disk_walk(disk, note_largest_log, &rotten);
+    uint8_t *whole = sim_disk_read(disk, rotten.path, &rotten.n);
     sim_disk_walk(disk, rot_beyond_help, disk);
     flotilla_run(f, 4 * MINUTE);
     assert_true(sim_process_trace_count(flotilla_process(f, BROKER(2)),
@@ -98,7 +114,14 @@ static void who_runs_on_with_damage_that_stays_is_replaced(void **state)
     assert_int_equal(sim_process_trace_count(controller, "its log is damaged"), 0);
     flotilla_run(f, 8 * MINUTE);
     assert_true(sim_process_trace_count(controller, "its log is damaged") > 0);
-    assert_true(flotilla_metadata_is_even(f));
+
+    /* Under another id, with the bytes as they were. */
+    size_t n;
+    assert_null(sim_disk_peek_durable(disk, rotten.path, &n));
+    sim_disk_walk(disk, note_largest_log, &successor);
+    assert_true(successor.n >= rotten.n);
+    assert_memory_equal(sim_disk_peek_durable(disk, successor.path, &n), whole, rotten.n);
+    free(whole);
     flotilla_free(f);
 }
 
