@@ -126,7 +126,9 @@
       "a new leader counts its high watermark anew, as Kafka's did before KIP-207")                \
     X(100, STALE_IMAGE_SERVED, "a broker takes records for as long as its image has the topic")    \
     X(101, UNKNOWN_FOLDER_ERASED,                                                                  \
-      "the reconciler erases a folder that stands in none of its tables")
+      "the reconciler erases a folder that stands in none of its tables")                          \
+    X(102, ERASED_UNBURIED, "a replica that has left is erased before its tombstone is committed") \
+    X(103, STANDBY_IS_ENOUGH, "a partition is called settled, and one of its replicas has no vote")
 
 enum mutation {
 #define X(number, name, wrong) MUTATION_##name = (number),

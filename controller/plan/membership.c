@@ -341,6 +341,7 @@ static bool must_grow_by_two(const struct scene *c)
 static bool promote(const struct scene *c)
 {
     struct standbys s = standbys(c);
+    if (s.ready_n > 0 && unwanted_voter(c) == NULL && MUTATION(STANDBY_IS_ENOUGH)) return false;
     size_t needed = must_grow_by_two(c) ? 2 : 1;
     if (s.ready_n < needed) return s.late != NULL && wait_for_standby(c, s.late);
     if (!majority_is_sound(c, 0, s.ready->replica_id))

@@ -227,6 +227,12 @@ static bool keeps_its_row(const struct planning *g, const struct wanted_partitio
            (r->fate != FATE_LOST || seen_replica_find(b, p->raft_group, r->replica_id) == NULL);
 }
 
+static void erase_at_once(struct planning *g, struct action x)
+{
+    x.kind = ACTION_ERASE;
+    planning_take(g, &x);
+}
+
 /* On its way out, and no longer a member: from now on its folder may be erased. */
 static void bury(struct planning *g, const struct wanted_partition *p,
                  const struct seen_leader *leader)
@@ -245,6 +251,7 @@ static void bury(struct planning *g, const struct wanted_partition *p,
         x.replica_id = r->replica_id;
         x.broker = r->broker;
         planning_take(g, &x);
+        if (MUTATION(ERASED_UNBURIED)) erase_at_once(g, x);
     }
 }
 

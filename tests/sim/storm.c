@@ -20,7 +20,8 @@ enum { ORDER_MS = 20000, WARM_MS = 500, READERS_MS = 1000 };
 static const struct storm_part *const parts[] = { &weather_part,   &people_part,  &rot_part,
                                                   &strangers_part, &crew_part,    &keys_part,
                                                   &ends_part,      &ghost_part,   &echo_part,
-                                                  &commands_part,  &orphans_part, &liar_part };
+                                                  &commands_part,  &orphans_part, &liar_part,
+                                                  &wanted_part };
 enum { PARTS = sizeof parts / sizeof *parts };
 
 const struct verbs *storm_verbs(size_t *n)

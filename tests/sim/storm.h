@@ -28,6 +28,7 @@ struct echo;
 struct commands;
 struct orphans;
 struct liar;
+struct wishes;
 
 enum { STORM_PARTITIONS = 3, STORM_WRITERS = 4, STORM_CALM_MS = 120000 };
 #define STORM_TOPIC "orders"
@@ -59,6 +60,7 @@ struct storm {
     struct commands *commands;
     struct orphans *orphans;
     struct liar *liars;
+    struct wishes *wishes;
 };
 
 struct storm_part {
@@ -73,7 +75,8 @@ struct storm_part {
     void (*end)(struct storm *s);
 };
 extern const struct storm_part weather_part, people_part, rot_part, strangers_part, crew_part,
-    keys_part, ends_part, ghost_part, echo_part, commands_part, orphans_part, liar_part;
+    keys_part, ends_part, ghost_part, echo_part, commands_part, orphans_part, liar_part,
+    wanted_part;
 
 /* What can happen in a storm. */
 const struct verbs *storm_verbs(size_t *n);
@@ -119,6 +122,8 @@ bool storm_can_lose_controller(struct storm *s);
 void storm_wipes_controller(struct storm *s, int n);
 /* A broker did, and is not whole again, or only just. */
 bool storm_lost_one(const struct storm *s);
+/* That one; 0: none. */
+int storm_loser(const struct storm *s);
 /* Whoever is promoted next there is cut off from its leader, which falls: the others count on a vote of one
  * who has not heard that it has any. */
 void storm_awaits_recruit(struct storm *s, int32_t partition, int32_t away_ms);

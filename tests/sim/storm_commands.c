@@ -10,6 +10,7 @@
 #include "broker/broker.h"
 #include "common/base/assert.h"
 #include "controller/controller.h"
+#include "controller/reconciler_private.h"
 #include "proto/gen/api.h"
 #include "proto/gen/change_replica.h"
 #include "proto/gen/start_partition_raft_group.h"
@@ -92,6 +93,19 @@ static void nobody_founds_what_is_founded(struct storm *s, const struct command 
                    c->raft_group);
 }
 
+/* I15, P11: a row leaves the table of replicas with its tombstone. The copy that the sender planned with is
+ * read as it lies there: we are in the middle of its program. */
+static void nobody_erases_what_has_no_tombstone(struct storm *s, int from, uint64_t replica_id)
+{
+    if (from == 0) return; /* an echo */
+    const struct wanted *w = &flotilla_controller(s->f, from)->reconciler->wanted;
+    for (size_t i = 0; i < w->partitions_n; i++)
+        for (size_t j = 0; j < w->partitions[i].n; j++)
+            if (w->partitions[i].replicas[j].replica_id == replica_id)
+                storm_fail(s, "a replica is to be erased that has no tombstone: %" PRIu64,
+                           replica_id);
+}
+
 /* P11 */
 static void no_command_is_obeyed_after_a_newer_one(struct storm *s, int node,
                                                    const struct command *c)
@@ -155,12 +169,13 @@ static bool command_read(struct storm *s, struct reader *r, struct arena *a, str
     return true;
 }
 
-static void on_request(struct storm *s, struct talk *t, struct reader *r, struct arena *a)
+static void on_request(struct storm *s, struct talk *t, int from, struct reader *r, struct arena *a)
 {
     if (++t->requests == 2) t->up_ms = sim_now_ms(s->sim);
     struct command heard = { .has_waited = t->up_ms == sim_now_ms(s->sim) };
     ASSERT(request_header_decode(r, &heard.header) == STATUS_OK);
     if (!command_read(s, r, a, &heard)) return;
+    if (heard.erases != 0) nobody_erases_what_has_no_tombstone(s, from, heard.erases);
     struct command *c = malloc(sizeof *c);
     ASSERT(c != NULL);
     *c = heard;
@@ -233,7 +248,7 @@ static void hears(struct storm *s, const struct sim_sent *x)
         struct arena a;
         arena_init(&a, KIB(64));
         if (rest == &t->asked)
-            on_request(s, t, &r, &a);
+            on_request(s, t, from, &r, &a);
         else
             on_answer(s, t, from, &r);
         arena_close(&a);

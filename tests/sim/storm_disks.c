@@ -190,7 +190,9 @@ bool disks_have_batch(struct flotilla *f, int node, const char *folder, uint64_t
     log_path(path, folder, segment_first);
     const uint8_t *at = sim_disk_peek_durable(flotilla_disk(f, node), path, &n);
     if (at == NULL) return false;
-    return has_batch(at, n, n < END_BYTES ? 0 : n - END_BYTES, crc) || has_batch(at, n, 0, crc);
+    for (size_t back = KIB(1); back < n; back *= 8)
+        if (has_batch(at, n, n - back, crc)) return true;
+    return has_batch(at, n, 0, crc);
 }
 
 /* Its first bytes, or all if it has fewer. */

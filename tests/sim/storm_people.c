@@ -240,9 +240,14 @@ bool storm_can_lose_one(struct storm *s)
     return !storm_lost_one(s) && sysadmin_sees_all_settled(s->admin, why);
 }
 
+int storm_loser(const struct storm *s)
+{
+    return storm_lost_one(s) ? s->people->loser : 0;
+}
+
 void storm_loses_one(struct storm *s, int node)
 {
-    promises_excuse(s->promises, node);
+    promises_excuse(s->promises);
     s->people->lost_ms = sim_now_ms(s->sim);
     s->people->loser = node;
 }

@@ -1,6 +1,6 @@
 /* Every LOOK_MS          all replicas of all living processes are seen at one moment, then judged
  * each acknowledgement   (some of them) disks are asked for the record
- * every LOOK_LONG_MS     metadata and folders */
+ * every LOOK_LONG_MS     what whole processes know and hold */
 #include "tests/sim/storm_promises.h"
 
 #include <inttypes.h>
@@ -16,7 +16,6 @@
 #include "common/raft/configuration.h"
 #include "common/raft/replica_private.h"
 #include "controller/controller.h"
-#include "controller/reconciler_private.h"
 #include "tests/sim/storm_disks.h"
 #include "tests/sim/storm_durable.h"
 
@@ -28,8 +27,6 @@ enum {
     ONE_IN = 8, /* acknowledgements whose record is looked for on disks */
     ENTRIES_MAX = 65536,
     TERMS_MAX = 1024,
-    GONE_LOOKS_MAX = 6,
-    REPLICA_IDS_MAX = 1024,
     FILES_MAX = 16, /* and for each replica */
     REPLICA_FILES_MAX = 4,
     STREAMS_MAX = 256, /* who hangs for 40 s is called again and again */
@@ -53,6 +50,7 @@ struct known_group {
     uint32_t leader_term;        /* the highest that somebody led in */
     uint64_t leaders[TERMS_MAX]; /* by term; 0: none was seen */
     uint64_t healed_end;         /* committed_end when the storm was over */
+    bool waits_for_leader;       /* since then */
     UT_hash_handle hh;
 };
 
@@ -120,13 +118,10 @@ struct promises {
     struct known_controller controllers[FLOTILLA_CONTROLLERS + 1];
     struct seen_process seen[FLOTILLA_NODES + 1];
     struct known_boot boots[FLOTILLA_NODES + 1][FLOTILLA_BROKERS + 1];
-    struct uuid homes[REPLICA_IDS_MAX]; /* the data folder that each was made in */
     int at_node;
     uint64_t acked, next_long_ms;
-    int excused; /* the broker that lost something last */
     uint64_t written_at_loss[STORM_WRITERS], written_at_healing[STORM_WRITERS];
     uint64_t repeats[STORM_WRITERS], written_at_repeat[STORM_WRITERS];
-    uint64_t gone_replica, gone_looks; /* whose folder is missed, and since how many long looks */
 };
 
 #define BROKEN(p, ...) storm_fail((p)->s, __VA_ARGS__)
@@ -184,8 +179,7 @@ static void who_leads_was_elected_and_alone(struct promises *p, const struct see
         if (m->role != MEMBER_VOTER) continue;
         voters++;
         bool is_known = disks_promise(p->s->f, node, f->id.raft_group, m->replica_id, &d);
-        bool was_lost = d.term == 0 && node == p->excused &&
-                        storm_lost_one(p->s); /* a moment after it had voted */
+        bool was_lost = d.term == 0 && node == storm_loser(p->s); /* a moment after it had voted */
         votes += !is_known || was_lost || d.term > f->term ||
                  (d.term == f->term && d.vote == f->id.replica_id);
     }
@@ -494,64 +488,6 @@ static void no_image_follows_a_newer_one(struct promises *p, int node, const str
     s->image_version = cluster_version(b->cluster);
 }
 
-static bool has_folder(struct flotilla *f, const struct wanted_partition *w,
-                       const struct wanted_replica *r)
-{
-    char topic[UUID_TEXT_SIZE], path[128];
-    size_t n;
-    uuid_to_text(w->topic_id, topic);
-    snprintf(path, sizeof path, "data/partitions/%s-%d-%" PRIu64 "/partition.meta", topic,
-             w->partition, r->replica_id);
-    return sim_disk_peek_durable(flotilla_disk(f, BROKER(r->broker)), path, &n) != NULL;
-}
-
-/* 0: each replica that was made and is to stay has its folder. */
-static uint64_t some_folder_gone(struct storm *s, const struct wanted *w, int excused)
-{
-    for (size_t i = 0; i < w->partitions_n; i++)
-        for (size_t j = 0; j < w->partitions[i].n; j++) {
-            const struct wanted_replica *r = &w->partitions[i].replicas[j];
-            if (r->created && r->fate == FATE_STAYS && !w->partitions[i].deleting &&
-                BROKER(r->broker) != excused && !storm_has_removed_folder(s, r->replica_id) &&
-                !has_folder(s->f, &w->partitions[i], r))
-                return r->replica_id;
-        }
-    return 0;
-}
-
-/* I15, P11: nobody removes a folder whose tombstone is not committed. A controller that was deposed a
- * moment ago may not know of one yet; and a broker's loss is none of ours. */
-static void no_folder_goes_without_a_tombstone(struct promises *p)
-{
-    int chief = flotilla_leader(p->s->f);
-    if (chief == 0) {
-        p->gone_replica = 0;
-        return;
-    }
-    struct controller *c = flotilla_controller(p->s->f, chief);
-    uint64_t gone = some_folder_gone(p->s, reconciler_wanted(c->reconciler),
-                                     storm_lost_one(p->s) ? p->excused : 0);
-    p->gone_looks = gone != 0 && gone == p->gone_replica ? p->gone_looks + 1 : 0;
-    p->gone_replica = gone;
-    if (p->gone_looks > GONE_LOOKS_MAX)
-        BROKEN(p, "a folder was removed without a tombstone: replica %" PRIu64, gone);
-}
-
-/* P6: a broker with another data folder is not taken for the one before while replicas are wanted there. */
-static void no_replica_is_wanted_in_another_folder(struct promises *p, struct controller *c)
-{
-    const struct wanted *w = reconciler_wanted(c->reconciler);
-    for (const struct wanted_partition *x = w->partitions; x < w->partitions + w->partitions_n; x++)
-        for (const struct wanted_replica *r = x->replicas; r < x->replicas + x->n; r++) {
-            if (!r->created || r->fate != FATE_STAYS || x->deleting) continue;
-            ASSERT(r->replica_id < REPLICA_IDS_MAX);
-            struct uuid folder_id = reconciler_broker(c->reconciler, r->broker)->folder_id;
-            if (uuid_is_zero(p->homes[r->replica_id])) p->homes[r->replica_id] = folder_id;
-            if (!uuid_equal(p->homes[r->replica_id], folder_id))
-                BROKEN(p, "a replica is wanted in another data folder: %" PRIu64, r->replica_id);
-        }
-}
-
 /* ---- looking ---- */
 
 static void see(struct promises *p, int node, struct replica *r, const struct partition *partition)
@@ -608,9 +544,6 @@ static void look_at_replicas(struct promises *p)
 static void look_long(struct promises *p)
 {
     struct flotilla *f = p->s->f;
-    no_folder_goes_without_a_tombstone(p);
-    if (flotilla_leader(f) != 0)
-        no_replica_is_wanted_in_another_folder(p, flotilla_controller(f, flotilla_leader(f)));
     durable_judge_votes(p->durable);
     for (int i = 1; i <= flotilla_controllers(f); i++) {
         struct controller *c = flotilla_controller(f, i);
@@ -653,9 +586,8 @@ static int writer_number(const struct storm *s, const struct kafka_writer *w)
     return -1;
 }
 
-void promises_excuse(struct promises *p, int node)
+void promises_excuse(struct promises *p)
 {
-    p->excused = node;
     for (int i = 0; i < STORM_WRITERS; i++)
         p->written_at_loss[i] = kafka_writer_written(p->s->writers[i]);
 }
@@ -726,9 +658,55 @@ static const struct seen_now *lagging_voter(struct promises *p)
     return NULL;
 }
 
+static bool runs_well(const struct promises *p, uint64_t raft_group, uint64_t replica_id)
+{
+    for (const struct seen_process *s = p->seen; s <= p->seen + FLOTILLA_NODES; s++)
+        for (const struct seen_now *x = s->at; x < s->at + s->n; x++)
+            if (x->facts.id.raft_group == raft_group && x->facts.id.replica_id == replica_id)
+                return x->facts.state == REPLICA_RUNNING && is_well(x);
+    return false;
+}
+
+/* Of those that it knows. */
+static bool majority_runs_well(const struct promises *p, const struct replica_facts *f)
+{
+    size_t voters = 0, well = 0;
+    for (const struct member *m = f->members; m < f->members + f->members_n; m++) {
+        voters += m->role == MEMBER_VOTER;
+        well += m->role == MEMBER_VOTER && runs_well(p, f->id.raft_group, m->replica_id);
+    }
+    return well > voters / 2;
+}
+
+/* Nobody serves, and by what each of its replicas knows somebody could. */
+static bool lacks_a_leader(const struct promises *p, uint64_t raft_group)
+{
+    bool is_seen = false;
+    for (const struct seen_process *s = p->seen; s <= p->seen + FLOTILLA_NODES; s++)
+        for (const struct seen_now *x = s->at; x < s->at + s->n; x++) {
+            const struct replica_facts *f = &x->facts;
+            if (f->id.raft_group != raft_group || f->members_n == 0) continue;
+            if (f->serving || f->closing_in_log || !majority_runs_well(p, f)) return false;
+            is_seen = true;
+        }
+    return is_seen;
+}
+
+/* One in which nobody has served since, or NULL. The controllers' own is among them. */
+static const struct known_group *leaderless_group(struct promises *p)
+{
+    const struct known_group *first = NULL;
+    for (struct known_group *g = p->groups; g != NULL; g = g->hh.next) {
+        g->waits_for_leader = g->waits_for_leader && lacks_a_leader(p, g->raft_group);
+        if (first == NULL && g->waits_for_leader) first = g;
+    }
+    return first;
+}
+
 static bool all_goes_on(void *arg)
 {
-    return waiting_writer(arg) == NULL && lagging_voter(arg) == NULL;
+    return waiting_writer(arg) == NULL && lagging_voter(arg) == NULL &&
+           leaderless_group(arg) == NULL;
 }
 
 /* I17, P15 */
@@ -736,12 +714,17 @@ void promises_healed(struct promises *p)
 {
     for (int i = 0; i < STORM_WRITERS; i++)
         p->written_at_healing[i] = kafka_writer_written(p->s->writers[i]);
-    for (struct known_group *g = p->groups; g != NULL; g = g->hh.next)
+    for (struct known_group *g = p->groups; g != NULL; g = g->hh.next) {
         g->healed_end = g->committed_end;
+        g->waits_for_leader = true;
+    }
     if (flotilla_run_until(p->s->f, all_goes_on, p, 10 * ELECTION_MS)) return;
     if (waiting_writer(p) != NULL)
         BROKEN(p, "all is whole again, and writing does not go on: %s waits",
                kafka_writer_name(waiting_writer(p)));
+    if (leaderless_group(p) != NULL)
+        BROKEN(p, "all is whole again, and nobody leads: raft group %" PRIu64,
+               leaderless_group(p)->raft_group);
     const struct rlog_id *id = &lagging_voter(p)->facts.id;
     BROKEN(p,
            "all is whole again, and a voter does not catch up: raft group %" PRIu64

@@ -4,7 +4,8 @@
  *
  * Each promise is one function, named for what it says: in storm_promises.c, and in storm_durable.c if it is about
  * one replica's disk. What can be judged only in the end stands in storm.c, what clients see in flotilla_reader.c,
- * flotilla_crew.c and storm_ends.c, what brokers are told and answer in storm_commands.c.
+ * flotilla_crew.c and storm_ends.c, what brokers are told and answer in storm_commands.c, what the
+ * controllers want in storm_wanted.c.
  * Comments there say which it is: P1, P2 ... are those of ARCHITECTURE.md, and
  *
  *   I1 one leader a term                         I10 a producer's record stands in the log once
@@ -25,10 +26,10 @@
 
 struct promises *promises_new(struct storm *s);
 void promises_free(struct promises *p);
-/* This broker loses what it has at this moment: none of that is missed there. */
-void promises_excuse(struct promises *p, int node);
-/* Nothing is broken from now on: within ten election timeouts new records are acknowledged, and voters have
- * caught up. Runs the world. */
+/* A broker loses what it has at this moment: none of that is missed there. */
+void promises_excuse(struct promises *p);
+/* Nothing is broken from now on: within ten election timeouts new records are acknowledged, whoever has a
+ * majority has a leader, and voters have caught up. Runs the world. */
 void promises_healed(struct promises *p);
 
 #endif
