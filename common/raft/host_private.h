@@ -43,13 +43,14 @@ struct host {
     struct unsaved {
         uint64_t bytes, entries;
     } unsaved, unsaved_max;
-    uint64_t unwritten_bytes; /* that followers here have in their logs, and not on disk yet */
-    uint32_t checkpoints;     /* under way */
-    uint32_t appliers;        /* replicas that read what they apply, right now */
-    struct list hungry;       /* replicas that would */
-    uint32_t copies;          /* replicas that copy a log right now */
-    uint32_t mends;           /* replicas that mend damage right now */
-    uint64_t entries_mended;  /* with what others have */
+    uint64_t unwritten_bytes;    /* that followers here have in their logs, and not on disk yet */
+    uint32_t checkpoints;        /* under way */
+    uint32_t appliers;           /* replicas that read what they apply, right now */
+    struct list hungry;          /* replicas that would */
+    uint32_t copies;             /* replicas that copy a log right now */
+    uint32_t copies_interrupted; /* of these */
+    uint32_t mends;              /* replicas that mend damage right now */
+    uint64_t entries_mended;     /* with what others have */
     struct scrub *scrub;
     struct scrub_facts scrubbed;
 

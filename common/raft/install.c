@@ -138,7 +138,7 @@ static void reset(struct install *in)
     facts_free(in);
     if (in->incoming != NULL) rlog_incoming_close(in->incoming);
     in->incoming = NULL;
-    if (in->stage != INSTALL_IDLE && !in->is_interrupted) in->replica->host->copies--;
+    if (in->stage != INSTALL_IDLE) in->replica->host->copies--;
     in->stage = INSTALL_IDLE;
     in->lease = 0;
     in->next_index = in->state_position = 0;
@@ -187,7 +187,7 @@ static void interruption_ends(struct install *in)
 {
     if (!in->is_interrupted) return;
     in->is_interrupted = false;
-    in->replica->host->copies++;
+    in->replica->host->copies_interrupted--;
     env_timer_stop(in->replica->host->env, &in->lease_timer);
 }
 
@@ -205,16 +205,14 @@ static void interrupt(struct install *in, enum status why)
     TRACE_WARN(r->host->env->trace, "replica=%s copy from replica %" PRIu64 " interrupted: %s",
                r->name, in->leader, status_text(why));
     in->is_interrupted = true;
-    r->host->copies--; /* its leader may be gone for good: others have its turn */
+    r->host->copies_interrupted++;
     in->pause_ends_ms = env_now_ms(r->host->env) + PAUSE_MS;
     env_timer_start(r->host->env, &in->lease_timer, LEASE_IDLE_MS, on_lease_over);
 }
 
 static void go_on(struct install *in, uint64_t leader)
 {
-    const struct host *h = in->replica->host;
-    if (leader == in->leader && (env_now_ms(h->env) < in->pause_ends_ms || h->copies >= COPIES_MAX))
-        return;
+    if (leader == in->leader && env_now_ms(in->replica->host->env) < in->pause_ends_ms) return;
     interruption_ends(in);
     if (leader == in->leader)
         ask_next(in);
@@ -349,6 +347,12 @@ static bool may_find_room(struct install *in)
     return true;
 }
 
+/* The leader of one that is interrupted may be gone for good, so others begin; and if it is not, both go on. */
+static bool may_begin_copy(const struct host *h)
+{
+    return h->copies - h->copies_interrupted < COPIES_MAX && h->copies < 2 * COPIES_MAX;
+}
+
 void install_hold(struct replica *r, const struct raft_message *m)
 {
     if (r->host->options.ask == NULL) return;
@@ -364,7 +368,7 @@ void install_hold(struct replica *r, const struct raft_message *m)
     }
     if (m->server_id == in->leader && env_now_ms(r->host->env) < in->damage_ends_ms) return;
     if (in->stage != INSTALL_IDLE || env_now_ms(r->host->env) < in->pause_ends_ms ||
-        r->host->copies >= COPIES_MAX || !may_find_room(in))
+        !may_begin_copy(r->host) || !may_find_room(in))
         return; /* it comes again with every tick */
     TRACE_INFO(r->host->env->trace,
                "replica=%s far behind, copies from replica %llu up to %llu or later", r->name,

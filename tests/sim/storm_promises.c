@@ -50,7 +50,7 @@ struct known_group {
     uint32_t leader_term;        /* the highest that somebody led in */
     uint64_t leaders[TERMS_MAX]; /* by term; 0: none was seen */
     uint64_t healed_end;         /* committed_end when the storm was over */
-    bool waits_for_leader;       /* since then */
+    uint64_t led_ms;             /* since then: when it had a leader last, or could have none */
     UT_hash_handle hh;
 };
 
@@ -692,21 +692,22 @@ static bool lacks_a_leader(const struct promises *p, uint64_t raft_group)
     return is_seen;
 }
 
-/* One in which nobody has served since, or NULL. The controllers' own is among them. */
-static const struct known_group *leaderless_group(struct promises *p)
+/* I17, P15: of every raft group, the controllers' own too, and from when its replicas have started. */
+static void who_has_a_majority_has_a_leader(void *arg)
 {
-    const struct known_group *first = NULL;
+    struct promises *p = arg;
+    uint64_t now_ms = sim_now_ms(p->s->sim);
     for (struct known_group *g = p->groups; g != NULL; g = g->hh.next) {
-        g->waits_for_leader = g->waits_for_leader && lacks_a_leader(p, g->raft_group);
-        if (first == NULL && g->waits_for_leader) first = g;
+        if (g->led_ms == 0 || !lacks_a_leader(p, g->raft_group)) g->led_ms = now_ms;
+        if (now_ms - g->led_ms > 10 * ELECTION_MS)
+            BROKEN(p, "all is whole again, and nobody leads: raft group %" PRIu64, g->raft_group);
     }
-    return first;
+    sim_at(p->s->sim, LOOK_LONG_MS, who_has_a_majority_has_a_leader, p);
 }
 
 static bool all_goes_on(void *arg)
 {
-    return waiting_writer(arg) == NULL && lagging_voter(arg) == NULL &&
-           leaderless_group(arg) == NULL;
+    return waiting_writer(arg) == NULL && lagging_voter(arg) == NULL;
 }
 
 /* I17, P15 */
@@ -714,17 +715,13 @@ void promises_healed(struct promises *p)
 {
     for (int i = 0; i < STORM_WRITERS; i++)
         p->written_at_healing[i] = kafka_writer_written(p->s->writers[i]);
-    for (struct known_group *g = p->groups; g != NULL; g = g->hh.next) {
+    for (struct known_group *g = p->groups; g != NULL; g = g->hh.next)
         g->healed_end = g->committed_end;
-        g->waits_for_leader = true;
-    }
+    who_has_a_majority_has_a_leader(p);
     if (flotilla_run_until(p->s->f, all_goes_on, p, 10 * ELECTION_MS)) return;
     if (waiting_writer(p) != NULL)
         BROKEN(p, "all is whole again, and writing does not go on: %s waits",
                kafka_writer_name(waiting_writer(p)));
-    if (leaderless_group(p) != NULL)
-        BROKEN(p, "all is whole again, and nobody leads: raft group %" PRIu64,
-               leaderless_group(p)->raft_group);
     const struct rlog_id *id = &lagging_voter(p)->facts.id;
     BROKEN(p,
            "all is whole again, and a voter does not catch up: raft group %" PRIu64

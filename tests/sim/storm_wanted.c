@@ -14,13 +14,18 @@ enum { LOOK_MS = 500, GONE_LOOKS_MAX = 6, REPLICA_IDS_MAX = 1024, COMES_ABOUT_MS
 struct wishes {
     struct uuid homes[REPLICA_IDS_MAX]; /* the data folder that each was made in */
     uint64_t gone_replica, gone_looks;  /* whose folder is missed, and since how many looks */
+    uint32_t term;                      /* the highest that a controller was seen to lead in */
 };
 
-/* NULL: no controller leads. */
+/* NULL: no controller leads, or only one that hangs and has not heard that others have led since. */
 static struct reconciler *reconciler_of(struct storm *s)
 {
     int chief = flotilla_leader(s->f);
-    return chief == 0 ? NULL : flotilla_controller(s->f, chief)->reconciler;
+    if (chief == 0) return NULL;
+    struct controller *c = flotilla_controller(s->f, chief);
+    if (metadata_group_term(c->metadata) < s->wishes->term) return NULL;
+    s->wishes->term = metadata_group_term(c->metadata);
+    return c->reconciler;
 }
 
 /* ---- all night ---- */

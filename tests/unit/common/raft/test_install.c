@@ -571,13 +571,13 @@ static void an_interrupted_copy_leaves_its_turn_to_others_and_ends_with_its_leas
     uint64_t leader, behind;
     struct cluster *c = given_a_copy_that_is_interrupted(&leader, &behind);
     int node = cluster_node_of(c, behind);
-    assert_int_equal(cluster_host(c, node)->copies, 0);
+    assert_int_equal(cluster_host(c, node)->copies_interrupted, 1);
     assert_int_equal(sim_process_trace_count(cluster_process(c, node), "given up"), 0);
     cluster_run(c, 60000);
     assert_int_equal(sim_process_trace_count(cluster_process(c, node), "given up"), 1);
     cluster_heal_all(c);
     then_all_is_even(c);
-    assert_int_equal(cluster_host(c, node)->copies, 0);
+    assert_int_equal(cluster_host(c, node)->copies + cluster_host(c, node)->copies_interrupted, 0);
     raft_cluster_free(c);
 }
 
