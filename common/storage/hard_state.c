@@ -7,7 +7,7 @@
  * 3 round_work        write, one fdatasync      the end: a promise may or may not be on disk
  * 4 round_done        twins trade places,       -
  *                     everybody hears
- * 5 refresh           a second of silence: the other twin gets the same
+ * 5 refresh           within a second: the other twin gets the same
  *
  * The file: block b has its twins at 2b and 2b + 1 times BLOCK_BYTES. At every start it is written
  * anew: what is read may stand in the page cache alone, after a sync that failed. Its first value is
@@ -627,7 +627,9 @@ static void round_done(struct env_job *job)
         growth_done(hs);
     else
         blocks_done(hs);
-    if (hs->on_ended == NULL) env_timer_start(hs->env, &hs->refresh, REFRESH_MS, on_refresh);
+    /* P5: votes in one block do not put off the twin of another. */
+    if (hs->on_ended == NULL && !env_timer_is_running(&hs->refresh))
+        env_timer_start(hs->env, &hs->refresh, REFRESH_MS, on_refresh);
     wake(hs);
     for (struct list *node; (node = list_pop_front(&hs->told)) != NULL;) {
         struct hard_state_put *put = LIST_ENTRY(node, struct hard_state_put, node);

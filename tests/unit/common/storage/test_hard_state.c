@@ -401,6 +401,26 @@ static void any_flipped_byte_of_one_twin_is_no_loss(void **state)
     fixture_free(f);
 }
 
+static void both_twins_get_a_vote_though_others_vote_without_a_pause(void **state)
+{
+    for (uint64_t twin = 0; twin < 2; twin++) {
+        struct fixture *f = fixture_new(1);
+        for (uint64_t i = 0; i < 150; i++) put(f, i, 4); /* two blocks */
+        settle(f);
+        sim_run_for(f->s.sim, 3000);
+        put(f, 149, 5);
+        for (uint32_t term = 5; term < 15; term++) {
+            put(f, 1, term);
+            sim_run_for(f->s.sim, 300);
+        }
+        sim_process_crash(f->s.process, SIM_KILL);
+        sim_disk_flip(f->s.disk, PATH, (2 + twin) * 4096 + 100, 1);
+        assert_int_equal(reopen(f, SIM_POWER_LOSS), STATUS_OK);
+        assert_int_equal(term_of(f, 149), 5);
+        fixture_free(f);
+    }
+}
+
 static void a_block_with_no_whole_twin_makes_unknown_replicas_faulty_for_good(void **state)
 {
     struct fixture *f = fixture_new(1);
@@ -535,6 +555,7 @@ int main(void)
         cmocka_unit_test(a_failed_sync_ends_the_process_and_the_next_start_writes_anew),
         cmocka_unit_test(a_start_may_crash_anywhere),
         cmocka_unit_test(any_flipped_byte_of_one_twin_is_no_loss),
+        cmocka_unit_test(both_twins_get_a_vote_though_others_vote_without_a_pause),
         cmocka_unit_test(a_block_with_no_whole_twin_makes_unknown_replicas_faulty_for_good),
         cmocka_unit_test(a_twin_that_cannot_be_read_is_no_loss),
         cmocka_unit_test(a_file_that_is_not_there_or_cut_short_is_no_fresh_start),
