@@ -69,8 +69,9 @@ void partition_configure(struct partition *p, const struct topic_config *config)
 {
     p->spec.config = *config;
     if (p->replica != NULL)
-        replica_set_options(p->replica, (struct rlog_options){
-                                            .segment_bytes = (uint64_t)config->segment_bytes });
+        replica_set_options(p->replica,
+                            (struct rlog_options){ .segment_bytes = (uint64_t)config->segment_bytes,
+                                                   .segment_ms = config->segment_ms });
 }
 
 void partition_found(struct partition *p)

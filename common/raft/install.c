@@ -495,6 +495,7 @@ static const char *take_facts(struct install *in, const struct read_entries_fact
         return "two histories";
     }
     keep_own_runs(in, keep);
+    in->adoption.options = r->spec.options;
     in->adoption.keep_to = keep;
     in->adoption.base_index = keep > 0 ? keep : f->base_index;
     in->adoption.base_term = leader_term(in, f, in->adoption.base_index);

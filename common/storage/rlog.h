@@ -112,6 +112,8 @@ struct rlog_shard { /* what the logs of one loop share */
 
 struct rlog_options {
     uint64_t segment_bytes; /* topic's segment.bytes; 0: as the shard says */
+    int64_t
+        segment_ms; /* topic's segment.ms; 0: none. Of a copy: the own log is rolled by its owner */
 };
 
 /* Blocking, for a job: writes partition.meta and the first segment into `folder` (made here), all
@@ -395,6 +397,7 @@ struct rlog_adoption {
     const struct rlog_term_run *runs;
     size_t runs_n;
     char state_name[64];
+    struct rlog_options options; /* where its files end; segment_bytes 0: at 256 MiB */
 };
 /* Blocking, for a job. Begins anew: what incoming/ held is gone. */
 enum status rlog_incoming_open(struct env *env, const char *folder, const struct rlog_id *id,

@@ -22,7 +22,7 @@
 #include "common/storage/rlog_inside.h"
 #include "proto/record_batch.h"
 
-enum { WRITE_BYTES = 1 << 20 };
+enum { WRITE_BYTES = 1 << 20, SMALL_SEGMENTS_MAX = 1000 };
 #define INCOMING_SEGMENT_BYTES MIB(256)
 
 struct rlog_incoming {
@@ -157,6 +157,17 @@ static enum status begin_segment(struct rlog_incoming *in)
     return segment_make(in->env, in->incoming, &head, &in->files);
 }
 
+/* P13: of small batches a segment has millions. */
+static enum status write_records(struct rlog_incoming *in)
+{
+    char path[STORAGE_PATH_SIZE];
+    uint64_t first = segment_first(in->segment);
+    segment_path(path, in->incoming, first, SEGMENT_INDEX);
+    enum status s = record_run_write(&in->run, in->env, in->files.index, path, first);
+    record_run_close(&in->run);
+    return s;
+}
+
 /* Data and records of the segment are complete and synced. */
 static enum status end_segment(struct rlog_incoming *in)
 {
@@ -165,9 +176,8 @@ static enum status end_segment(struct rlog_incoming *in)
     segment_path(path, in->incoming, first, SEGMENT_LOG);
     durable_sync(in->env, in->files.log, path);
     segment_path(path, in->incoming, first, SEGMENT_INDEX);
-    enum status s = record_run_write(&in->run, in->env, in->files.index, path, first);
+    enum status s = write_records(in);
     if (s == STATUS_OK) durable_sync(in->env, in->files.index, path);
-    record_run_close(&in->run);
     segment_files_close(&in->files);
     return s;
 }
@@ -195,11 +205,24 @@ static enum status check_incoming(const struct rlog_incoming *in, const struct e
     return STATUS_OK;
 }
 
+/* Retention takes whole files, so they end about where the leader's do. Clients choose the times, and each
+ * file costs syncs: of small ones there are only so many. */
+static bool segment_ends_before(const struct rlog_incoming *in, const struct entry *e)
+{
+    const struct segment *s = in->segment;
+    const struct rlog_options *o = &in->facts.options;
+    if (s->n == 0) return false;
+    if (s->size_bytes + e->piece.slice.n > INCOMING_SEGMENT_BYTES) return true;
+    if (in->firsts_n >= SMALL_SEGMENTS_MAX) return false;
+    if (o->segment_bytes != 0 && s->size_bytes >= o->segment_bytes) return true;
+    return o->segment_ms != 0 && e->count > 0 && s->timestamp_first_ms >= 0 &&
+           e->timestamp_max_ms >= 0 && e->timestamp_max_ms - s->timestamp_first_ms >= o->segment_ms;
+}
+
 static enum status append_one(struct rlog_incoming *in, const struct entry *e, struct err *err)
 {
     enum status s = check_incoming(in, e, err);
-    if (s == STATUS_OK && in->segment != NULL &&
-        in->segment->size_bytes + e->piece.slice.n > INCOMING_SEGMENT_BYTES && in->segment->n > 0) {
+    if (s == STATUS_OK && in->segment != NULL && segment_ends_before(in, e)) {
         s = end_segment(in);
         if (s == STATUS_OK) s = begin_segment(in);
     } else if (s == STATUS_OK && in->segment == NULL) {
@@ -231,6 +254,7 @@ enum status rlog_incoming_append(struct rlog_incoming *in, const struct entry *e
 {
     enum status s = in->is_broken ? STATUS_CONFLICT : STATUS_OK;
     for (size_t i = 0; i < n && s == STATUS_OK; i++) s = append_one(in, &entries[i], err);
+    if (s == STATUS_OK && in->run.n > 0) s = write_records(in);
     if (s == STATUS_DISK_FULL || s == STATUS_DENIED)
         err_set(err, "%s: %s", in->incoming, status_text(s));
     in->is_broken |= s != STATUS_OK;

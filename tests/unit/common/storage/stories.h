@@ -219,7 +219,8 @@ static inline void model_of_the_leader(struct world *w, uint64_t keep_to, size_t
         struct version *v = model(w);
         uint64_t offset = v->n == 0 ? 0 : entry_offset_end(v->at[v->n - 1]);
         struct entry *e = malloc(sizeof *e);
-        *e = entry_for(batch_of(1, 40 + i, 77, 9), BASE + 1 + v->n, offset, w->term);
+        *e = entry_for(batch_of(1, 40 + i, 77 + 60000 * (int64_t)i, 9), BASE + 1 + v->n, offset,
+                       w->term);
         v->at[v->n++] = e;
     }
 }

@@ -2,6 +2,7 @@
 /* Crashes at every disk operation of every procedure, each with several things that a power loss may
  * leave, and then again during the start that follows. A start never finds the log faulty after a
  * mere crash, finds all that was durable, and nothing that never was. */
+#include "common/storage/index.h"
 #include "tests/unit/common/storage/stories.h"
 
 enum { OUTCOMES = 6 };
@@ -165,6 +166,56 @@ static void a_copy_whose_terms_fall_is_not_adopted(void **state)
     world_free(w);
 }
 
+static void note_index_bytes(void *arg, const char *path, size_t n)
+{
+    if (strstr(path, "incoming/") != NULL && strstr(path, ".index") != NULL) *(size_t *)arg += n;
+}
+
+/* The copy is never adopted, for its terms fall. */
+static void a_copy_keeps_no_index_records_in_memory(void **state)
+{
+    struct world *w = world_before(&stories[ADOPT_BEHIND_A_COMMON_PREFIX], 1);
+    struct adopt_call call;
+    size_t bytes = 0;
+    model_of_the_leader(w, BASE + 9, 20);
+    adopt_facts(&call, w, BASE + 9, BASE + 9, BASE + 25);
+    call.runs[1].first_index = call.runs[0].first_index;
+    sim_process_call(w->s.process, adopt_call, &call);
+    sim_disk_walk(w->s.disk, note_index_bytes, &bytes);
+    assert_int_equal(bytes, INDEX_HEAD_BYTES + 20 * INDEX_RECORD_BYTES);
+    world_free(w);
+}
+
+/* Of 20 entries that come a minute after each other. */
+static size_t segments_of_a_copy(struct rlog_options options)
+{
+    struct world *w = world_before(&stories[ADOPT_BEHIND_A_COMMON_PREFIX], 1);
+    struct adopt_call call;
+    size_t n, copied = 0;
+    model_of_the_leader(w, BASE + 9, 20);
+    adopt_facts(&call, w, BASE + 9, BASE + 9, BASE + 25);
+    call.facts.options = options;
+    assert_true(world_close(w));
+    call.configuration.bytes = buf_copy(NULL, slice_of_text("members of then"));
+    sim_process_call(w->s.process, adopt_call, &call);
+    buf_unref(call.configuration.bytes);
+    assert_int_equal(world_reopen(w), STATUS_OK);
+    expect_found(w);
+    struct rlog_segment_facts *segments = rlog_all_segments(w->log, &n);
+    for (size_t i = 0; i < n; i++) copied += segments[i].first_index > BASE + 9;
+    free(segments);
+    world_free(w);
+    return copied;
+}
+
+/* Else a week's records lie in one file, and retention takes none of them for another week. */
+static void the_files_of_a_copy_end_as_its_topic_says(void **state)
+{
+    assert_int_equal(segments_of_a_copy((struct rlog_options){ .segment_ms = 0 }), 1);
+    assert_int_equal(segments_of_a_copy((struct rlog_options){ .segment_ms = 5 * 60000 }), 4);
+    assert_int_equal(segments_of_a_copy((struct rlog_options){ .segment_bytes = 200 }), 10);
+}
+
 static void crash_at_every_operation_of_an_adoption(void **state)
 {
     crash_everywhere(&stories[ADOPT_BEHIND_A_COMMON_PREFIX]);
@@ -186,6 +237,8 @@ int main(void)
         cmocka_unit_test(crash_at_every_operation_of_a_checkpoint),
         cmocka_unit_test(crash_at_every_operation_of_a_compaction),
         cmocka_unit_test(a_copy_whose_terms_fall_is_not_adopted),
+        cmocka_unit_test(a_copy_keeps_no_index_records_in_memory),
+        cmocka_unit_test(the_files_of_a_copy_end_as_its_topic_says),
         cmocka_unit_test(crash_at_every_operation_of_an_adoption),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
