@@ -3,7 +3,7 @@
  *                      missing, and listed             without its folders would call them lost
  * 2 identify_next      a few jobs at a time: whose is  no replica's name, another cluster's, a
  *   identify_work      each folder                     tombstone: a stranger, kept
- * 3 on_identified      ours: it runs                   damaged: named as such, kept
+ * 3 judge_all          ours: it runs                   damaged: named as such, kept
  * 4 done               what is not here now, is not here */
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,13 +19,16 @@ struct names {
     size_t n, capacity;
 };
 
+struct folder {
+    const char *name; /* NULL: no replica's */
+    struct rlog_id named, found;
+    enum status result;
+};
+
 struct identify {
     struct env_job job;
     struct opening *opening;
-    char *name; /* NULL: idle */
-    struct rlog_id named, found;
-    char folder[STORAGE_PATH_SIZE];
-    enum status result;
+    struct folder *of; /* NULL: idle */
 };
 
 struct opening {
@@ -35,6 +38,7 @@ struct opening {
     struct env_job job;
     struct names folders, trash, half_made;
     enum status result;
+    struct folder *identified; /* one for each of `folders` */
     size_t next;
     size_t running;
     struct identify identify[IDENTIFY_JOBS];
@@ -45,6 +49,7 @@ static void on_listed(struct env_job *job);
 static void identify_next(struct opening *o);
 static void identify_work(struct env_job *job);
 static void on_identified(struct env_job *job);
+static void judge_all(struct opening *o);
 
 /* ---- strangers ---- */
 
@@ -109,6 +114,7 @@ void opening_free(struct opening *o)
     names_close(&o->folders);
     names_close(&o->trash);
     names_close(&o->half_made);
+    free(o->identified);
     free(o);
 }
 
@@ -178,6 +184,8 @@ static void on_listed(struct env_job *job)
     if (o->result != STATUS_OK)
         env_fatal(c->env, "%s: %s", c->partitions_folder, status_text(o->result));
     for (size_t i = 0; i < o->trash.n; i++) trash_found(c, o->trash.at[i]);
+    o->identified = calloc(o->folders.n + 1, sizeof *o->identified);
+    ASSERT(o->identified != NULL);
     identify_next(o);
 }
 
@@ -186,7 +194,7 @@ static void on_listed(struct env_job *job)
 static struct identify *idle(struct opening *o)
 {
     for (size_t i = 0; i < IDENTIFY_JOBS; i++)
-        if (o->identify[i].name == NULL) return &o->identify[i];
+        if (o->identify[i].of == NULL) return &o->identify[i];
     return NULL;
 }
 
@@ -195,61 +203,28 @@ static void identify_next(struct opening *o)
     struct catalog *c = o->catalog;
     struct identify *i;
     while (o->next < o->folders.n && (i = idle(o)) != NULL) {
-        char *name = o->folders.at[o->next++];
-        if (!folder_name_parse(name, &i->named)) {
+        struct folder *f = &o->identified[o->next];
+        const char *name = o->folders.at[o->next++];
+        if (!folder_name_parse(name, &f->named)) {
             quarantine(c, name, "not the name of a replica's folder");
             continue;
         }
-        i->name = name;
+        f->name = name;
+        i->of = f;
         i->opening = o;
-        path_join(i->folder, c->partitions_folder, name);
         o->running++;
         catalog_spawn(c, &i->job, identify_work, on_identified);
     }
-    if (o->running == 0 && o->next == o->folders.n) opening_end(o);
+    if (o->running == 0 && o->next == o->folders.n) judge_all(o);
 }
 
 static void identify_work(struct env_job *job)
 {
     struct identify *i = CONTAINER_OF(job, struct identify, job);
-    i->result = rlog_identify(i->opening->catalog->env, i->folder, &i->found);
-}
-
-/* ---- 3 ---- */
-
-static void run_found(struct catalog *c, const struct identify *i)
-{
-    struct hosting *h = hosting_new(c, &i->found);
-    struct partition_spec spec = { .id = i->found, .config = h->place->topic->config };
-    snprintf(spec.topic, sizeof spec.topic, "%s", h->place->topic->name);
-    hosting_run(h, &spec, NULL, 0);
-}
-
-static void name_damaged(struct catalog *c, const struct identify *i)
-{
-    struct err what;
-    err_set(&what, "%s/partition.meta: %s", i->folder, status_text(i->result));
-    hosting_damage(hosting_new(c, &i->named), &what); /* raft group 0: nobody can tell */
-}
-
-static void judge(struct catalog *c, const struct identify *i)
-{
-    bool is_named = uuid_equal(i->named.topic_id, i->found.topic_id) &&
-                    i->named.partition == i->found.partition &&
-                    i->named.replica_id == i->found.replica_id;
-    if (i->result == STATUS_NOT_FOUND)
-        quarantine(c, i->name, "it has no partition.meta: it was never finished, or is not ours");
-    else if (i->result != STATUS_OK)
-        name_damaged(c, i);
-    else if (!is_named)
-        quarantine(c, i->name, "its partition.meta names another replica");
-    else if (!uuid_is_zero(c->cluster_id) && !uuid_equal(c->cluster_id, i->found.cluster_id) &&
-             !MUTATION(FOREIGN_CLUSTER_STARTED))
-        quarantine(c, i->name, "it belongs to another cluster");
-    else if (c->opts.is_tombstoned(c->opts.owner, i->found.raft_group, i->found.replica_id))
-        quarantine(c, i->name, "its replica was deleted and waits to be erased");
-    else
-        run_found(c, i);
+    const struct catalog *c = i->opening->catalog;
+    char path[STORAGE_PATH_SIZE];
+    path_join(path, c->partitions_folder, i->of->name);
+    i->of->result = rlog_identify(c->env, path, &i->of->found);
 }
 
 static void on_identified(struct env_job *job)
@@ -258,8 +233,54 @@ static void on_identified(struct env_job *job)
     struct opening *o = i->opening;
     struct catalog *c = o->catalog;
     o->running--;
-    if (!c->is_quiet) judge(c, i);
-    i->name = NULL;
+    i->of = NULL;
     catalog_job_done(c);
     if (!c->is_quiet) identify_next(o);
+}
+
+/* ---- 3 ---- */
+
+static void run_found(struct catalog *c, const struct folder *f)
+{
+    struct hosting *h = hosting_new(c, &f->found);
+    struct partition_spec spec = { .id = f->found, .config = h->place->topic->config };
+    snprintf(spec.topic, sizeof spec.topic, "%s", h->place->topic->name);
+    hosting_run(h, &spec, NULL, 0);
+}
+
+static void name_damaged(struct catalog *c, const struct folder *f)
+{
+    struct err what;
+    err_set(&what, "%s/%s/partition.meta: %s", c->partitions_folder, f->name,
+            status_text(f->result));
+    hosting_damage(hosting_new(c, &f->named), &what); /* raft group 0: nobody can tell */
+}
+
+static void judge(struct catalog *c, const struct folder *f)
+{
+    bool is_named = uuid_equal(f->named.topic_id, f->found.topic_id) &&
+                    f->named.partition == f->found.partition &&
+                    f->named.replica_id == f->found.replica_id;
+    if (f->result == STATUS_NOT_FOUND)
+        quarantine(c, f->name, "it has no partition.meta: it was never finished, or is not ours");
+    else if (f->result != STATUS_OK)
+        name_damaged(c, f);
+    else if (!is_named)
+        quarantine(c, f->name, "its partition.meta names another replica");
+    else if (!uuid_is_zero(c->cluster_id) && !uuid_equal(c->cluster_id, f->found.cluster_id) &&
+             !MUTATION(FOREIGN_CLUSTER_STARTED))
+        quarantine(c, f->name, "it belongs to another cluster");
+    else if (c->opts.is_tombstoned(c->opts.owner, f->found.raft_group, f->found.replica_id))
+        quarantine(c, f->name, "its replica was deleted and waits to be erased");
+    else
+        run_found(c, f);
+}
+
+/* Only now: logs that are opened may take the last descriptors. They wait for more; a folder that could not be
+ * identified for want of one would be called damaged. */
+static void judge_all(struct opening *o)
+{
+    for (size_t i = 0; i < o->folders.n; i++)
+        if (o->identified[i].name != NULL) judge(o->catalog, &o->identified[i]);
+    opening_end(o);
 }

@@ -139,6 +139,8 @@ void sim_process_stall(struct sim_process *p, uint64_t ms);
 uint64_t sim_process_stalled_ms(const struct sim_process *p);
 /* Files that it has open. */
 size_t sim_process_files(const struct sim_process *p);
+/* With so many, opening another is DENIED (EMFILE); 0: no limit. */
+void sim_process_limit_files(struct sim_process *p, size_t n);
 /* Wall clock of this process alone. */
 void sim_process_wall_jump(struct sim_process *p, int64_t by_ms);
 /* What env_fatal said in the newest incarnation that died of it; NULL = none did. */

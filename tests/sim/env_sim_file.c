@@ -448,6 +448,11 @@ size_t sim_process_files(const struct sim_process *p)
     return n;
 }
 
+void sim_process_limit_files(struct sim_process *p, size_t n)
+{
+    p->files_max = n;
+}
+
 void sim_files_detach(struct sim_env *e)
 {
     LIST_FOR_EACH(it, &e->files)
@@ -514,6 +519,8 @@ enum status sim_file_open(struct env *env, const char *path, unsigned flags, str
     bool exists = sim_disk_find(d, normal, false) != NULL;
     struct verdict v = op_begin(e, !exists && may_create ? SIM_OP_CREATE : SIM_OP_OPEN, normal);
     if (v.refused) return v.status;
+    if (e->process->files_max != 0 && sim_process_files(e->process) >= e->process->files_max)
+        return STATUS_DENIED;
     if (exists && (flags & ENV_OPEN_CREATE)) return STATUS_EXISTS;
     if (!exists && !may_create) return STATUS_NOT_FOUND;
     if (!exists && (v.status = create(e, normal, false)) != STATUS_OK) return v.status;

@@ -131,7 +131,8 @@ struct sim_process {
     struct list envs; /* newest last */
     struct sim_env *env;
     uint32_t incarnation;
-    uint64_t runs; /* times its program was called */
+    uint64_t runs;    /* times its program was called */
+    size_t files_max; /* 0: no limit */
     bool paused, silent;
     int64_t wall_offset_ms;
     void *root;

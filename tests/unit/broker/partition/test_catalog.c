@@ -757,10 +757,10 @@ static void a_damaged_folder_is_named_and_not_started(void **state)
     assert_int_equal(hosted(x).n, 0);
 }
 
-static void many_folders_are_all_started(void **state)
+enum { MANY = 40 };
+
+static void given_many_folders(struct fixture *x)
 {
-    struct fixture *x = *state;
-    enum { MANY = 40 };
     static struct start s[MANY];
     open_all(x);
     for (uint64_t i = 0; i < MANY; i++) {
@@ -773,11 +773,32 @@ static void many_folders_are_all_started(void **state)
     for (size_t i = 0; i < MANY; i++) assert_int_equal(s[i].result, STATUS_OK);
     reboot(x, SIM_POWER_LOSS);
     name(x);
-    open_all(x);
+}
+
+static void then_all_of_them_run(struct fixture *x)
+{
     sim_run_for(x->s.sim, 5000);
     assert_int_equal(catalog_count(x->c), MANY);
     for (int32_t i = 0; i < MANY; i++)
         assert_non_null(catalog_find(x->c, topic, i, CATALOG_ANY_RAFT_GROUP));
+}
+
+static void many_folders_are_all_started(void **state)
+{
+    given_many_folders(*state);
+    open_all(*state);
+    then_all_of_them_run(*state);
+}
+
+/* Else they would be replaced, whole as they are. */
+static void folders_for_which_descriptors_do_not_last_are_not_called_damaged(void **state)
+{
+    struct fixture *x = *state;
+    given_many_folders(x);
+    sim_process_limit_files(x->s.process, sim_process_files(x->s.process) + 4);
+    open_all(x);
+    sim_process_limit_files(x->s.process, 0);
+    then_all_of_them_run(x);
 }
 
 /* ---- a log goes on under a new id ---- */
@@ -1417,6 +1438,7 @@ int main(void)
         TEST(folders_that_are_not_ours_are_kept_and_named),
         TEST(a_damaged_folder_is_named_and_not_started),
         TEST(many_folders_are_all_started),
+        TEST(folders_for_which_descriptors_do_not_last_are_not_called_damaged),
         TEST(a_survivors_log_goes_on_under_a_new_id_with_a_vote_of_its_own),
         TEST(a_raft_group_without_a_majority_lives_again),
         TEST(a_refounding_that_is_repeated_changes_nothing),
