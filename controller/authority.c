@@ -32,7 +32,9 @@ const char *authority_may_greet(enum process_role role, bool is_known_controller
 {
     if (role == PROCESS_CONTROLLER) {
         if (!is_where_controllers_are(c)) return "that is no controller's address";
-        return is_known_controller ? NULL : "no controller of this list has that node id";
+        return is_known_controller
+                   ? NULL
+                   : "no controller of this list has that node id: if it has joined, add it to `controllers` there";
     }
     if (role == PROCESS_BROKER)
         return is_near(c) ? NULL : "the address is neither loopback nor in `allow`";

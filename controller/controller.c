@@ -300,10 +300,9 @@ static void want_peers(struct wanted_peers *w, struct arena *arena)
         const struct candidate *x = LIST_ENTRY(it, struct candidate, node);
         want(w, x->process, x->at.host, x->at.port); /* before the one whose place it takes */
     }
-    if (controllers.n > 0)
-        want_members(w, &controllers);
-    else
-        want_configured(w);
+    if (controllers.n > 0) want_members(w, &controllers);
+    /* Who was away does not know who has joined meanwhile, and may have nobody else to hear it from. */
+    if (controllers.n == 0 || !metadata_group_is_current(c->metadata)) want_configured(w);
     want_brokers(w, &brokers);
     want_also_as_configured(w);
     mesh_each(c->node.mesh, note_stale, w);

@@ -253,7 +253,8 @@ const struct command controller_commands[] = {
       .help =
           "Start the new controller first, with an empty folder and the usual list of controllers:\n"
           "it finds the cluster and waits. It copies the metadata, then votes in place of the\n"
-          "old one, which is taken out. A controller whose folder was wiped replaces itself.\n",
+          "old one, which is taken out. A controller whose folder was wiped replaces itself.\n"
+          "Then put a new id into `controllers` in all files: one that is down now needs it.\n",
       .examples = "# controller 2 is gone for good, 4 stands in\n"
                   "flotilla controller add 4@10.0.0.4:9190 --replaces 2 --wait\n"
                   "# controller 2 came back with an empty folder\n"

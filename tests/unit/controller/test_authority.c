@@ -67,8 +67,9 @@ static void there_are_no_records_here(void **state)
 static void a_hello_of_an_unknown_controller_is_refused(void **state)
 {
     assert_null(authority_may_greet(PROCESS_CONTROLLER, true, &at_a_controller));
-    assert_string_equal(authority_may_greet(PROCESS_CONTROLLER, false, &at_a_controller),
-                        "no controller of this list has that node id");
+    assert_string_equal(
+        authority_may_greet(PROCESS_CONTROLLER, false, &at_a_controller),
+        "no controller of this list has that node id: if it has joined, add it to `controllers` there");
     assert_string_equal(authority_may_greet(PROCESS_CONTROLLER, true, &beside),
                         "that is no controller's address");
 }

@@ -529,6 +529,34 @@ static void a_newcomer_that_was_removed_and_added_again_joins_under_its_last_id(
     council_free(&c);
 }
 
+static void who_was_away_makes_a_majority_with_a_newcomer_that_its_file_names(void **state)
+{
+    struct council c;
+    char list[512];
+    council_new(&c, 1, 4);
+    for (int i = 1; i <= 3; i++) assert_true(seat_start(&c.seats[i]));
+    council_settle(&c);
+    int leader = council_leader(&c), old = leader % 3 + 1, away = old % 3 + 1;
+    seat_kill(&c.seats[away], SIM_KILL);
+    assert_true(seat_start(&c.seats[4]));
+    sim_run_for(c.sim, 1000);
+    assert_int_equal(council_add(&c, 4, old).error_code, 0);
+    sim_run_for(c.sim, 10000);
+    assert_true(council_has_three_voters(&c));
+    seat_kill(&c.seats[old], SIM_KILL);
+    seat_kill(&c.seats[leader], SIM_KILL);
+
+    council_list(1, 4, list);
+    char *gone = strchr(list, '0' + old); /* "2@controller2:9190, " */
+    while (gone[1] != '@') gone = strchr(gone + 1, '0' + old);
+    memmove(gone, strchr(gone, ' ') + 1, strlen(strchr(gone, ' ')));
+    seat_configure(&c.seats[away], list);
+    assert_true(seat_start(&c.seats[away]));
+    sim_run_for(c.sim, 10000);
+    assert_int_equal(council_leader(&c), 4);
+    council_free(&c);
+}
+
 /* ---- commands ---- */
 
 enum { AT_ONCE = 4 };
@@ -673,6 +701,7 @@ int main(void)
         cmocka_unit_test(one_that_is_removed_votes_no_more),
         cmocka_unit_test(nobody_is_removed_on_account_of_one_whose_replica_is_faulty),
         cmocka_unit_test(a_newcomer_that_was_removed_and_added_again_joins_under_its_last_id),
+        cmocka_unit_test(who_was_away_makes_a_majority_with_a_newcomer_that_its_file_names),
         cmocka_unit_test(proposals_in_flight_together_never_take_the_same_id),
         cmocka_unit_test(a_majority_confirms_who_leads),
         cmocka_unit_test(a_leader_that_is_cut_off_does_not_say_that_it_leads),
