@@ -103,6 +103,16 @@ static bool founder_is_lost(const struct wanted_partition *p)
     return false;
 }
 
+/* Somebody has given it up, or its broker has not got it any more. */
+static bool founding_voter_is_gone(const struct planning *g, const struct wanted_partition *p)
+{
+    for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++)
+        if (r->founder && !runs(g, p, r) &&
+            (r->fate != FATE_STAYS || (r->created && !may_have_log(g, p, r))))
+            return true;
+    return false;
+}
+
 static void tell_leaderless(struct planning *g, const struct wanted_partition *p)
 {
     size_t voters = 0, running = 0;
@@ -118,6 +128,12 @@ static void tell_leaderless(struct planning *g, const struct wanted_partition *p
                          "the log that it was to be founded anew from is lost; another may be "
                          "whole: flotilla partition recover %s-%d",
                          p->topic, (int)p->partition);
+    else if (!p->founded && !p->deleting && founding_voter_is_gone(g, p))
+        planning_blocked(
+            g,
+            "not founded: %zu of %zu voters run; no others can found it, and if "
+            "those are lost for good only a new topic helps: flotilla topic delete %s --force",
+            running, voters, p->topic);
     else if (!p->founded && !p->deleting)
         planning_blocked(g, "not founded: %zu of %zu voters run", running, voters);
     else

@@ -142,8 +142,24 @@ static void set_topic_config(struct applying *a, struct uuid topic_id, const str
     sql_run(&q);
 }
 
+/* P13: topics come and go while a broker stays away, and it is given replicas if the others are too few. */
+static bool need_erasing_brokers(struct applying *a)
+{
+    struct sql q =
+        sql_begin(a->s, "SELECT broker FROM tombstones GROUP BY broker HAVING count(*) >= ?");
+    sql_bind_int(&q, LIMIT_PARTITIONS);
+    if (sql_row(&q))
+        reject(a, STATUS_BUSY, KAFKA_POLICY_VIOLATION,
+               "Broker %lld has %d deleted replicas or more still to erase: start it, or give it "
+               "up with `flotilla broker remove`.",
+               (long long)sql_int(&q), LIMIT_PARTITIONS);
+    sql_end(&q);
+    return !is_rejected(a);
+}
+
 static bool need_room_in_cluster(struct applying *a, uint32_t more)
 {
+    if (!need_erasing_brokers(a)) return false;
     int64_t before = count_rows(a->s, "SELECT count(*) FROM partitions WHERE raft_group > ?", 0);
     if (before + more > LIMIT_PARTITIONS)
         reject(a, STATUS_BUSY, KAFKA_POLICY_VIOLATION,

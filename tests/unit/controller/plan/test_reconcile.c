@@ -211,6 +211,7 @@ static void a_founding_voter_lost_before_the_founding_is_not_made_anew(void **st
     scene_explain(&s, 0, &v);
     assert_says(v.blocked, "broker 1 does not have founding voter 1 any more");
     assert_says(v.blocked, "not founded: 0 of 1 voters run");
+    assert_says(v.blocked, "only a new topic helps: flotilla topic delete orders --force");
     scene_close(&s);
 }
 

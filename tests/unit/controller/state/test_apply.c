@@ -235,6 +235,22 @@ static void more_partitions_than_controllers_can_watch_are_refused(void **state)
     fixture_close(&f);
 }
 
+/* Nobody says that anything is erased. */
+static void nothing_is_created_while_a_broker_has_too_much_to_erase(void **state)
+{
+    struct fixture f;
+    fixture_cluster(&f, 1);
+    for (uint8_t id = 1; id <= LIMIT_PARTITIONS / LIMIT_PARTITIONS_PER_TOPIC; id++) {
+        assert_int_equal(create_many(&f, id, LIMIT_PARTITIONS_PER_TOPIC, false), STATUS_OK);
+        assert_int_equal(delete_topic(&f, id), STATUS_OK);
+        assert_int_equal(finish_delete(&f, id), STATUS_OK);
+    }
+    assert_int_equal(create_many(&f, 9, 1, false), STATUS_BUSY);
+    assert_int_equal(about_replica(&f, METADATA_COMMAND_ERASED_REPLICAS, 1001, 1), STATUS_OK);
+    assert_int_equal(create_many(&f, 9, 1, false), STATUS_OK);
+    fixture_close(&f);
+}
+
 static void partitions_are_added_only_to_the_number_that_was_seen(void **state)
 {
     struct fixture f;
@@ -861,6 +877,7 @@ int main(void)
         cmocka_unit_test(an_id_that_was_used_is_not_used_again),
         cmocka_unit_test(impossible_topics_are_rejected),
         cmocka_unit_test(more_partitions_than_controllers_can_watch_are_refused),
+        cmocka_unit_test(nothing_is_created_while_a_broker_has_too_much_to_erase),
         cmocka_unit_test(partitions_are_added_only_to_the_number_that_was_seen),
         cmocka_unit_test(configs_are_set_changed_and_reset),
         cmocka_unit_test(an_assignment_keeps_who_stays_adds_who_comes_and_marks_who_leaves),
