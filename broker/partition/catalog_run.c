@@ -295,7 +295,7 @@ void hosting_run(struct hosting *h, const struct partition_spec *spec, const str
         h->place->topic->is_named ? &h->place->topic->config : &spec->config;
     struct replica_spec rs = {
         .id = h->id,
-        .options = { .segment_bytes = (uint64_t)config->segment_bytes },
+        .options = partition_log_options(config),
         .machine = &partition_machine,
         .is_new = h->is_new,
         .known_n = known_n,

@@ -52,6 +52,8 @@ void partition_set_replica(struct partition *p, struct replica *r);
 /* Waiters are answered, nothing new is taken; the replica may be closed then. */
 void partition_end(struct partition *p);
 void partition_configure(struct partition *p, const struct topic_config *config);
+/* What of it a replica's log needs. */
+struct rlog_options partition_log_options(const struct topic_config *config);
 /* Until now requests of clients were refused without it: they did not find it, or took it for no leader. */
 void partition_found(struct partition *p);
 
