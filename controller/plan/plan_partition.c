@@ -103,11 +103,11 @@ static bool founder_is_lost(const struct wanted_partition *p)
     return false;
 }
 
-/* Somebody has given it up, or its broker has not got it any more. */
+/* Somebody wants it elsewhere, or its broker has not got it any more. Not of a recovery: other logs may be whole. */
 static bool founding_voter_is_gone(const struct planning *g, const struct wanted_partition *p)
 {
     for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++)
-        if (r->founder && !runs(g, p, r) &&
+        if (r->founder && r->refound_from == 0 && !runs(g, p, r) &&
             (r->fate != FATE_STAYS || (r->created && !may_have_log(g, p, r))))
             return true;
     return false;
