@@ -74,8 +74,18 @@ static enum status authorize(void *owner, const struct request *r, struct err *e
     return STATUS_DENIED;
 }
 
+/* Its table of controllers says who they are. That holds not from the first word of a leader that has joined
+ * while this one was away. */
+static bool table_is_current(const struct controller *c, const struct controller_rows *rows)
+{
+    bool has_leader = false;
+    for (size_t i = 0; i < rows->n; i++)
+        has_leader |= rows->at[i].node_id == metadata_group_leader(c->metadata);
+    return has_leader && metadata_group_is_current(c->metadata);
+}
+
 struct membership_facts {
-    bool has_node, has_folder, is_empty;
+    bool has_node, has_folder, is_current;
 };
 
 static struct membership_facts look_up(struct controller *c, const struct greeting *g)
@@ -90,19 +100,16 @@ static struct membership_facts look_up(struct controller *c, const struct greeti
         f.has_folder |= uuid_equal(rows.at[i].folder_id, g->folder_id) ||
                         uuid_is_zero(rows.at[i].folder_id); /* nobody has said yet whose it is */
     }
-    f.is_empty = rows.n == 0;
+    f.is_current = table_is_current(c, &rows);
     arena_close(&arena);
     return f;
 }
 
 /* One that was removed, or that a recovery left behind, would take the place of whoever has its node id
  * now. Who does not hear the leader may not know of a newcomer yet. */
-static const char *judge_controller(struct controller *c, const struct greeting *g,
-                                    const struct membership_facts *f)
+static const char *judge_controller(const struct greeting *g, const struct membership_facts *f)
 {
-    if (f->has_folder || f->is_empty || uuid_is_zero(g->cluster_id) ||
-        !metadata_group_is_current(c->metadata))
-        return NULL;
+    if (f->has_folder || !f->is_current || uuid_is_zero(g->cluster_id)) return NULL;
     return "its data folder is no member's any more: give it an empty one, then `flotilla controller "
            "add`";
 }
@@ -145,7 +152,7 @@ static const char *may_greet(void *owner, const struct greeting *theirs,
     if (is_controller) facts = look_up(c, theirs);
     bool is_known = is_controller && (founder_is_configured(c->founder, node_id) || facts.has_node);
     const char *why = authority_may_greet(theirs->process.role, is_known, &from);
-    if (why == NULL && is_controller) why = judge_controller(c, theirs, &facts);
+    if (why == NULL && is_controller) why = judge_controller(theirs, &facts);
     if (why == NULL && theirs->process.role == PROCESS_BROKER) why = judge_broker(c, theirs);
     return why;
 }
@@ -302,7 +309,7 @@ static void want_peers(struct wanted_peers *w, struct arena *arena)
     }
     if (controllers.n > 0) want_members(w, &controllers);
     /* Who was away does not know who has joined meanwhile, and may have nobody else to hear it from. */
-    if (controllers.n == 0 || !metadata_group_is_current(c->metadata)) want_configured(w);
+    if (!table_is_current(c, &controllers)) want_configured(w);
     want_brokers(w, &brokers);
     want_also_as_configured(w);
     mesh_each(c->node.mesh, note_stale, w);

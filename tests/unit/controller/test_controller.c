@@ -529,34 +529,6 @@ static void a_newcomer_that_was_removed_and_added_again_joins_under_its_last_id(
     council_free(&c);
 }
 
-static void who_was_away_makes_a_majority_with_a_newcomer_that_its_file_names(void **state)
-{
-    struct council c;
-    char list[512];
-    council_new(&c, 1, 4);
-    for (int i = 1; i <= 3; i++) assert_true(seat_start(&c.seats[i]));
-    council_settle(&c);
-    int leader = council_leader(&c), old = leader % 3 + 1, away = old % 3 + 1;
-    seat_kill(&c.seats[away], SIM_KILL);
-    assert_true(seat_start(&c.seats[4]));
-    sim_run_for(c.sim, 1000);
-    assert_int_equal(council_add(&c, 4, old).error_code, 0);
-    sim_run_for(c.sim, 10000);
-    assert_true(council_has_three_voters(&c));
-    seat_kill(&c.seats[old], SIM_KILL);
-    seat_kill(&c.seats[leader], SIM_KILL);
-
-    council_list(1, 4, list);
-    char *gone = strchr(list, '0' + old); /* "2@controller2:9190, " */
-    while (gone[1] != '@') gone = strchr(gone + 1, '0' + old);
-    memmove(gone, strchr(gone, ' ') + 1, strlen(strchr(gone, ' ')));
-    seat_configure(&c.seats[away], list);
-    assert_true(seat_start(&c.seats[away]));
-    sim_run_for(c.sim, 10000);
-    assert_int_equal(council_leader(&c), 4);
-    council_free(&c);
-}
-
 /* ---- commands ---- */
 
 enum { AT_ONCE = 4 };
@@ -614,6 +586,40 @@ static void proposals_in_flight_together_never_take_the_same_id(void **state)
 }
 
 /* ---- who leads ---- */
+
+static void who_was_away_makes_a_majority_with_a_newcomer_that_its_file_names(void **state)
+{
+    struct council c;
+    struct burst b = { .c = &c };
+    char list[512];
+    council_new(&c, 1, 4);
+    for (int i = 1; i <= 3; i++) assert_true(seat_start(&c.seats[i]));
+    council_settle(&c);
+    int leader = council_leader(&c), old = leader % 3 + 1, away = old % 3 + 1;
+    seat_kill(&c.seats[away], SIM_KILL);
+    for (int i = 0; i < 3000; i++) { /* more than one message brings */
+        sim_process_call(c.seats[leader].process, propose_a_broker, &b);
+        sim_run_for(c.sim, 50);
+    }
+    assert_true(seat_start(&c.seats[4]));
+    sim_run_for(c.sim, 1000);
+    assert_int_equal(council_add(&c, 4, old).error_code, 0);
+    sim_run_for(c.sim, 10000);
+    assert_true(council_has_three_voters(&c));
+    seat_kill(&c.seats[old], SIM_KILL);
+    seat_kill(&c.seats[leader], SIM_KILL);
+
+    council_list(1, 4, list);
+    char *gone = strchr(list, '0' + old); /* "2@controller2:9190, " */
+    while (gone[1] != '@') gone = strchr(gone + 1, '0' + old);
+    memmove(gone, strchr(gone, ' ') + 1, strlen(strchr(gone, ' ')));
+    seat_configure(&c.seats[away], list);
+    assert_true(seat_start(&c.seats[away]));
+    sim_run_for(c.sim, 3000);
+    assert_int_equal(council_leader(&c), 4);
+    assert_int_equal(sim_process_trace_count(c.seats[4].process, "leads the metadata group in"), 1);
+    council_free(&c);
+}
 
 static void a_majority_confirms_who_leads(void **state)
 {
