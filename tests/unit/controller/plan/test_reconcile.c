@@ -781,6 +781,20 @@ static void what_an_old_replica_leads_founds_nothing(void **state)
     scene_close(&s);
 }
 
+/* Its founder is moved away before it runs; the log that it was to go on from is whole. */
+static void who_waits_for_a_recovery_is_not_told_to_delete_the_topic(void **state)
+{
+    struct scene s;
+    struct verdict v;
+    scene_init(&s, 2);
+    struct wanted_partition *p = scene_partition(&s, "11@2:C 10@1:FL");
+    p->replicas[1].refound_from = 1;
+    scene_explain(&s, 0, &v);
+    assert_says(v.blocked, "not founded: 0 of 1 voters run");
+    assert_null(strstr(v.blocked, "topic delete"));
+    scene_close(&s);
+}
+
 /* ---- replace ---- */
 
 /* Replicas 1 to 3 of the partition are on brokers 1 to 3; the first leads, the last is not there. */
@@ -1090,6 +1104,7 @@ int main(void)
         cmocka_unit_test(recovering_refounds_from_the_survivor_then_grows),
         cmocka_unit_test(a_recovery_whose_log_is_lost_proposes_another_one),
         cmocka_unit_test(what_an_old_replica_leads_founds_nothing),
+        cmocka_unit_test(who_waits_for_a_recovery_is_not_told_to_delete_the_topic),
         cmocka_unit_test(a_damaged_replica_is_replaced_after_a_while_and_the_status_says_when),
         cmocka_unit_test(one_that_runs_on_with_damage_is_replaced_if_the_others_are_a_majority),
         cmocka_unit_test(of_several_damaged_replicas_one_is_given_up_and_only_beside_a_whole_one),
