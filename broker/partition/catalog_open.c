@@ -1,9 +1,10 @@
 /* What is on disk at start                            and when it fails
  * 1 list_work (job)    the two folders are made if     cannot be read: the process ends, for a broker
  *                      missing, and listed             without its folders would call them lost
- * 2 identify_next      a few jobs at a time: whose is  no replica's name, another cluster's, a
- *   identify_work      each folder                     tombstone: a stranger, kept
- * 3 judge_all          ours: it runs                   damaged: named as such, kept
+ * 2 identify_next      a few jobs at a time: whose is  no replica's name: a stranger, kept
+ *   identify_work      each folder
+ * 3 judge_all          when all are known: ours run    another cluster's, a tombstone: a stranger;
+ *                                                      damaged: named as such; both kept
  * 4 done               what is not here now, is not here */
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,11 +5,10 @@
  * 2 on_facts       where the leader's log begins and the copy ends; what of ours stays (the common
  *                  prefix, found by terms)                    ours contradicts: two histories, stop
  *                  a leader that has compacted refuses who does not say that it takes that: asked again
- * 3 on_entries     chunk by chunk into incoming/, checked;    any failure: begin anew with the next
- *                  what compaction left of older ones first   InstallSnapshot, which comes each tick
+ * 3 on_entries     chunk by chunk into incoming/, checked;    no answer: on from there with the next
+ *                  what compaction left of older ones first   InstallSnapshot, which comes each tick;
+ *                                                             another leader, any other failure: anew
  *                                                             (no room, damage: ever more rarely)
- *                                                             no answer: it goes on from there with the
- *                                                             next one of the same leader
  * 4 on_state       the machine's state at the end
  * 5 install_adopt  log closed, everything synced, `adopt` durable (the point of no return), opened
  *                  again and started as after any restart

@@ -112,8 +112,8 @@ struct rlog_shard { /* what the logs of one loop share */
 
 struct rlog_options {
     uint64_t segment_bytes; /* topic's segment.bytes; 0: as the shard says */
-    int64_t
-        segment_ms; /* topic's segment.ms; 0: none. Of a copy: the own log is rolled by its owner */
+    /* Topic's segment.ms; 0: none. For copies alone: a living log is rolled by its owner. */
+    int64_t segment_ms;
 };
 
 /* Blocking, for a job: writes partition.meta and the first segment into `folder` (made here), all

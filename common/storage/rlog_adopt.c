@@ -22,7 +22,7 @@
 #include "common/storage/rlog_inside.h"
 #include "proto/record_batch.h"
 
-enum { WRITE_BYTES = 1 << 20, SMALL_SEGMENTS_MAX = 1000 };
+enum { SMALL_SEGMENTS_MAX = 1000 };
 #define INCOMING_SEGMENT_BYTES MIB(256)
 
 struct rlog_incoming {
