@@ -29,8 +29,8 @@
 
 /* Where a broker takes the place of another, all its replicas are far behind at one moment. With all of
  * them asking, each answer would wait behind those of the others for longer than ASK_MS, and nobody would ever
- * come to an end. */
-enum { ASK_MS = 10000, PAUSE_MS = 500, COPIES_MAX = 8 };
+ * come to an end. Some of those places are for voters alone: a commit may wait for one, and for no stand-by. */
+enum { ASK_MS = 10000, PAUSE_MS = 500, COPIES_MAX = 8, COPIES_OF_VOTERS = 2 };
 /* A try that ends for lack of room has filled the disk for everybody there, and its lease holds the leader's
  * log: the next one comes when there is more room, or after a pause that doubles up to 17 minutes. */
 enum { DOUBLINGS_MAX = 11, MORE_BYTES = MIB(32) };
@@ -51,6 +51,7 @@ enum install_stage {
 struct install {
     struct replica *replica;
     enum install_stage stage;
+    bool is_waiting;        /* for other copies to end, and has said so */
     uint64_t pause_ends_ms; /* after a failure */
     uint32_t fulls;         /* tries that found no room since one succeeded */
     uint64_t full_ends_ms;
@@ -347,9 +348,19 @@ static bool may_find_room(struct install *in)
 }
 
 /* The leader of one that is interrupted may be gone for good, so others begin; and if it is not, both go on. */
-static bool may_begin_copy(const struct host *h)
+static bool has_its_turn(struct install *in)
 {
-    return h->copies - h->copies_interrupted < COPIES_MAX && h->copies < 2 * COPIES_MAX;
+    const struct replica *r = in->replica;
+    const struct host *h = r->host;
+    const struct member *self = configuration_find(replica_configuration(r), r->key.replica_id);
+    bool is_voter = self != NULL && self->role == MEMBER_VOTER;
+    uint32_t max = is_voter ? COPIES_MAX : COPIES_MAX - COPIES_OF_VOTERS;
+    bool waits = h->copies - h->copies_interrupted >= max || h->copies >= max + COPIES_MAX;
+    if (waits && !in->is_waiting)
+        TRACE_INFO(h->env->trace, "replica=%s has to copy, and waits for one of %u others that do",
+                   r->name, h->copies);
+    in->is_waiting = waits;
+    return !waits;
 }
 
 void install_hold(struct replica *r, const struct raft_message *m)
@@ -367,7 +378,7 @@ void install_hold(struct replica *r, const struct raft_message *m)
     }
     if (m->server_id == in->leader && env_now_ms(r->host->env) < in->damage_ends_ms) return;
     if (in->stage != INSTALL_IDLE || env_now_ms(r->host->env) < in->pause_ends_ms ||
-        !may_begin_copy(r->host) || !may_find_room(in))
+        !has_its_turn(in) || !may_find_room(in))
         return; /* it comes again with every tick */
     TRACE_INFO(r->host->env->trace,
                "replica=%s far behind, copies from replica %llu up to %llu or later", r->name,

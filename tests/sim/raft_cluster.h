@@ -32,6 +32,7 @@ struct cluster_opts {
     uint64_t segment_bytes; /* 0: large */
     size_t tail_bytes;      /* kept in memory; small: cold reads */
     bool has_state_files;   /* the machine writes a state file at checkpoints and exports */
+    size_t state_bytes;     /* of such a file; 0: a few */
     bool has_cold_keys;     /* some are written so seldom that their last word gets compacted */
     bool hints;             /* a crash is proven to the others (redial refused) */
     bool may_die;           /* a process may end by itself (env_fatal): its test looks at it */

@@ -1,6 +1,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/base/assert.h"
 #include "proto/record.h"
@@ -190,6 +191,38 @@ struct state_file {
     uint64_t index, hash;
 };
 
+/* What fills a state file behind its head follows from that, and from its place. */
+static uint8_t *filling_new(const struct machine *m, const struct state_file *s, size_t *n)
+{
+    size_t bytes = m->c->opts.state_bytes;
+    *n = bytes > sizeof *s ? bytes - sizeof *s : 0;
+    uint8_t *filling = malloc(*n + 1);
+    ASSERT(filling != NULL);
+    for (size_t i = 0; i < *n; i++) filling[i] = (uint8_t)((s->hash + i) % 251);
+    return filling;
+}
+
+static enum status filling_write(const struct machine *m, const struct state_file *s,
+                                 struct env_file *file)
+{
+    size_t n;
+    uint8_t *filling = filling_new(m, s, &n);
+    enum status result = n == 0 ? STATUS_OK : env_file_write(file, filling, n, sizeof *s);
+    free(filling);
+    return result;
+}
+
+static void filling_check(const struct machine *m, const struct state_file *s,
+                          struct env_file *file)
+{
+    size_t n, got;
+    uint8_t *filling = filling_new(m, s, &n), *found = malloc(n + 1);
+    if (n > 0 && env_file_read(file, found, n + 1, sizeof *s, &got) == STATUS_OK)
+        ASSERT(got == n && memcmp(found, filling, n) == 0);
+    free(filling);
+    free(found);
+}
+
 static void write_work(struct env_job *job)
 {
     struct machine *m = CONTAINER_OF(job, struct machine, job);
@@ -199,6 +232,7 @@ static void write_work(struct env_job *job)
     if (m->op_status != STATUS_OK) return;
     m->op_status = env_file_truncate(file, 0);
     if (m->op_status == STATUS_OK) m->op_status = env_file_write(file, &s, sizeof s, 0);
+    if (m->op_status == STATUS_OK) m->op_status = filling_write(m, &s, file);
     if (m->op_status == STATUS_OK) m->op_status = env_file_datasync(file);
     env_file_close(file);
 }
@@ -258,6 +292,7 @@ static void machine_export(void *arg, struct state_export *op)
     m->is_exporting = true;
     x->of = m;
     x->op = op;
+    x->copy.c = m->c;
     x->copy.env = m->env;
     x->copy.op_index = op->index = m->applied_index;
     x->copy.op_hash = m->hash;
@@ -277,6 +312,7 @@ static void read_work(struct env_job *job)
     if (m->op_status != STATUS_OK) return;
     m->op_status = env_file_read(file, &s, sizeof s, 0, &got);
     if (got != sizeof s) m->op_status = STATUS_FAULTY;
+    if (m->op_status == STATUS_OK) filling_check(m, &s, file);
     m->op_index = s.index;
     m->op_hash = s.hash;
     env_file_close(file);

@@ -20,11 +20,13 @@ static uint64_t base_of(struct cluster *c, uint64_t id)
     return f.base_index;
 }
 
-static struct cluster *given_one_far_behind(uint64_t seed, uint64_t *leader, uint64_t *behind)
+static struct cluster *given_one_far_behind_a_state(uint64_t seed, size_t state_bytes,
+                                                    uint64_t *leader, uint64_t *behind)
 {
-    struct cluster *c =
-        given(seed, (struct cluster_opts){
-                        .voters = 3, .segment_bytes = KIB(16), .has_state_files = true });
+    struct cluster *c = given(seed, (struct cluster_opts){ .voters = 3,
+                                                           .segment_bytes = KIB(16),
+                                                           .has_state_files = true,
+                                                           .state_bytes = state_bytes });
     *leader = then_somebody_leads(c);
     *behind = other_than(*leader, 0);
     assert_true(cluster_write(c, *leader, 50, 100));
@@ -34,6 +36,16 @@ static struct cluster *given_one_far_behind(uint64_t seed, uint64_t *leader, uin
     drop_all_segments(c, *behind);
     assert_true(base_of(c, *leader) > 500);
     return c;
+}
+
+static struct cluster *given_one_far_behind(uint64_t seed, uint64_t *leader, uint64_t *behind)
+{
+    return given_one_far_behind_a_state(seed, 0, leader, behind);
+}
+
+static size_t copies_begun(struct cluster *c, uint64_t id)
+{
+    return sim_process_trace_count(cluster_process(c, cluster_node_of(c, id)), "far behind");
 }
 
 static void a_replica_behind_the_start_of_the_log_copies_and_goes_on(void **state)
@@ -120,6 +132,50 @@ static void two_newcomers_at_once_get_their_copies_in_turn(void **state)
     assert_int_equal(cluster_change(c, leader, CHANGE_ADD_STANDBY, 5, 5, 5000), STATUS_OK);
     then_all_is_even(c);
     assert_int_equal(cluster_leader(c), leader);
+    raft_cluster_free(c);
+}
+
+/* It comes in chunks of a MiB. */
+static void a_state_of_any_size_is_copied_at_the_first_try(void **state)
+{
+    const size_t sizes[] = { MIB(1) - 1, MIB(1), MIB(1) + 1, MIB(3) };
+    for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
+        uint64_t leader, behind;
+        struct cluster *c = given_one_far_behind_a_state(15, sizes[i], &leader, &behind);
+        cluster_restart(c, cluster_node_of(c, behind));
+        then_all_is_even(c);
+        assert_int_equal(copies_begun(c, behind), 1);
+        raft_cluster_free(c);
+    }
+}
+
+/* As on a broker to which much is being moved, and which was away for a while. */
+static void stand_bys_that_copy_leave_a_place_for_a_voter(void **state)
+{
+    enum { STAND_BYS = 8 };
+    uint64_t leader, behind;
+    struct cluster *c = given_one_far_behind(27, &leader, &behind);
+    int node = cluster_node_of(c, behind);
+    cluster_isolate(c, node);
+    cluster_restart(c, node);
+    cluster_run(c, 500);
+    cluster_stop_replica(c, node, behind);
+    cluster_heal_all(c);
+    struct sim_disk *leaders = cluster_disk(c, cluster_node_of(c, leader));
+    sim_disk_fail_always(leaders, SIM_OP_READ, "*export*", SIM_FAULT_HANG, 8000);
+    for (uint64_t id = 4; id < 4 + STAND_BYS; id++) {
+        cluster_start_newcomer(c, node, id);
+        assert_int_equal(cluster_change(c, leader, CHANGE_ADD_STANDBY, node, id, 5000), STATUS_OK);
+    }
+    cluster_run(c, 5000);
+    assert_int_equal(cluster_host(c, node)->copies, 6);
+    assert_in_range(sim_process_trace_count(cluster_process(c, node), "waits for one of 6"), 2,
+                    STAND_BYS); /* not with each tick */
+    cluster_start_replica(c, node, behind);
+    cluster_run(c, 1000);
+    assert_int_equal(cluster_host(c, node)->copies, 7);
+    sim_disk_heal(leaders);
+    then_all_is_even(c);
     raft_cluster_free(c);
 }
 
@@ -502,7 +558,7 @@ static void when_an_export_is_harmed(void (*harm)(void *disk, const char *path, 
 {
     uint64_t leader, behind;
     size_t exports = 0;
-    struct cluster *c = given_one_far_behind(22, &leader, &behind);
+    struct cluster *c = given_one_far_behind_a_state(22, MIB(2) + 5, &leader, &behind);
     int node = cluster_node_of(c, behind);
     struct sim_disk *disk = cluster_disk(c, cluster_node_of(c, leader));
     sim_disk_fail_next(cluster_disk(c, node), SIM_OP_WRITE, "*incoming*", 1, SIM_FAULT_HANG, 3000);
@@ -537,11 +593,6 @@ static struct cluster *given_a_copy_that_is_interrupted(uint64_t *leader, uint64
     cluster_isolate(c, node);
     cluster_run(c, 20000);
     return c;
-}
-
-static size_t copies_begun(struct cluster *c, uint64_t id)
-{
-    return sim_process_trace_count(cluster_process(c, cluster_node_of(c, id)), "far behind");
 }
 
 /* Else one that takes longer than a link lasts would never end. */
@@ -588,6 +639,8 @@ int main(void)
         cmocka_unit_test(entries_that_a_deposed_leader_alone_has_do_not_survive_a_copy),
         cmocka_unit_test(a_replica_that_falls_behind_again_copies_again),
         cmocka_unit_test(two_newcomers_at_once_get_their_copies_in_turn),
+        cmocka_unit_test(a_state_of_any_size_is_copied_at_the_first_try),
+        cmocka_unit_test(stand_bys_that_copy_leave_a_place_for_a_voter),
         cmocka_unit_test(an_export_that_takes_longer_than_its_question_serves_the_next),
         cmocka_unit_test(a_leader_without_room_for_its_state_is_asked_now_and_then),
         cmocka_unit_test(who_copies_keeps_voting_with_its_old_log),
