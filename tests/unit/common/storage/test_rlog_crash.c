@@ -186,13 +186,13 @@ static void a_copy_keeps_no_index_records_in_memory(void **state)
     world_free(w);
 }
 
-/* Of 20 entries that come a minute after each other. */
-static size_t segments_of_a_copy(struct rlog_options options)
+/* Of so many entries that come a minute after each other. */
+static size_t segments_of_a_copy(size_t entries, struct rlog_options options)
 {
     struct world *w = world_before(&stories[ADOPT_BEHIND_A_COMMON_PREFIX], 1);
     struct adopt_call call;
     size_t n, copied = 0;
-    model_of_the_leader(w, BASE + 9, 20);
+    model_of_the_leader(w, BASE + 9, entries);
     adopt_facts(&call, w, BASE + 9, BASE + 9, BASE + 25);
     call.facts.options = options;
     assert_true(world_close(w));
@@ -211,9 +211,15 @@ static size_t segments_of_a_copy(struct rlog_options options)
 /* Else a week's records lie in one file, and retention takes none of them for another week. */
 static void the_files_of_a_copy_end_as_its_topic_says(void **state)
 {
-    assert_int_equal(segments_of_a_copy((struct rlog_options){ .segment_ms = 0 }), 1);
-    assert_int_equal(segments_of_a_copy((struct rlog_options){ .segment_ms = 5 * 60000 }), 4);
-    assert_int_equal(segments_of_a_copy((struct rlog_options){ .segment_bytes = 200 }), 10);
+    assert_int_equal(segments_of_a_copy(20, (struct rlog_options){ .segment_ms = 0 }), 1);
+    assert_int_equal(segments_of_a_copy(20, (struct rlog_options){ .segment_ms = 5 * 60000 }), 4);
+    assert_int_equal(segments_of_a_copy(20, (struct rlog_options){ .segment_bytes = 200 }), 10);
+}
+
+/* P13: clients choose the times. */
+static void a_copy_makes_a_thousand_small_files_at_most(void **state)
+{
+    assert_int_equal(segments_of_a_copy(1010, (struct rlog_options){ .segment_ms = 1 }), 1000);
 }
 
 static void crash_at_every_operation_of_an_adoption(void **state)
@@ -239,6 +245,7 @@ int main(void)
         cmocka_unit_test(a_copy_whose_terms_fall_is_not_adopted),
         cmocka_unit_test(a_copy_keeps_no_index_records_in_memory),
         cmocka_unit_test(the_files_of_a_copy_end_as_its_topic_says),
+        cmocka_unit_test(a_copy_makes_a_thousand_small_files_at_most),
         cmocka_unit_test(crash_at_every_operation_of_an_adoption),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
