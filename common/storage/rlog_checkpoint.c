@@ -28,6 +28,7 @@ struct checkpoint_run {
     struct rlog_checkpoint_op *op;
     struct list node;
     struct rlog *log;
+    uint64_t drop_below_offset; /* what drop_below_index meant when it was said */
     struct env_job job;
     struct seal_plan seal;
     bool seals;
@@ -85,6 +86,23 @@ void rlog_checkpoint_close(struct rlog *l)
 
 /* ---- 1 its turn ---- */
 
+/* Segments whose every entry lies below `index`; the last one stays whatever it holds. */
+static size_t droppable(const struct rlog *l, uint64_t index)
+{
+    size_t n = 0;
+    while (n + 1 < l->segments_n && segment_end(l->segments[n]) <= index) n++;
+    return n;
+}
+
+/* P1: a compaction may come first, and give the numbers of what is dropped to batches of the files behind it. */
+static uint64_t offset_below(const struct rlog *l, uint64_t index)
+{
+    size_t n = droppable(l, index);
+    if (n > 0) return l->segments[n - 1]->offset_end;
+    while (n < l->compacted_n && segment_end(l->compacted[n]) <= index) n++;
+    return n > 0 ? l->compacted[n - 1]->offset_end : 0;
+}
+
 void rlog_checkpoint_start(struct rlog *l, struct rlog_checkpoint_op *op)
 {
     ASSERT(l->closing == NULL);
@@ -92,18 +110,11 @@ void rlog_checkpoint_start(struct rlog *l, struct rlog_checkpoint_op *op)
     ASSERT(run != NULL);
     run->op = op;
     run->log = l;
+    run->drop_below_offset = offset_below(l, op->drop_below_index);
     op->log = l;
     list_init(&run->node);
     list_push_back(&l->checkpoints, &run->node);
     rlog_dirty(l);
-}
-
-/* Segments whose every entry lies below `index`; the last one stays whatever it holds. */
-static size_t droppable(const struct rlog *l, uint64_t index)
-{
-    size_t n = 0;
-    while (n + 1 < l->segments_n && segment_end(l->segments[n]) <= index) n++;
-    return n;
 }
 
 /* The compacted part as it will be. */
@@ -119,7 +130,8 @@ static void prepare_compacted(struct checkpoint_run *run)
         return;
     }
     for (size_t i = 0; i < l->compacted_n; i++)
-        if (segment_end(l->compacted[i]) > op->drop_below_index)
+        if (segment_end(l->compacted[i]) > op->drop_below_index ||
+            l->compacted[i]->offset_end > run->drop_below_offset)
             run->compacted[run->compacted_n++] = l->compacted[i];
 }
 
@@ -229,18 +241,13 @@ static void drop(struct rlog *l, struct segment *s)
     segments_push(&l->dropped, &l->dropped_n, &l->dropped_capacity, s);
 }
 
-static bool is_among(const struct segment *s, struct segment *const *list, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        if (list[i] == s) return true;
-    return false;
-}
-
 static void drop_segments(struct rlog *l, struct checkpoint_run *run)
 {
     size_t n = run->dropped_n;
+    for (size_t i = 0; i < l->compacted_n; i++) l->compacted[i]->is_dropped = true;
+    for (size_t i = 0; i < run->compacted_n; i++) run->compacted[i]->is_dropped = false;
     for (size_t i = 0; i < l->compacted_n; i++)
-        if (!is_among(l->compacted[i], run->compacted, run->compacted_n)) drop(l, l->compacted[i]);
+        if (l->compacted[i]->is_dropped) drop(l, l->compacted[i]);
     free(l->compacted);
     l->compacted = run->compacted;
     l->compacted_n = run->compacted_n;

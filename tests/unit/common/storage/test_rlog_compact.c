@@ -258,6 +258,34 @@ static void what_is_dropped_while_keys_are_learned_ends_no_run(void **state)
     world_free(w);
 }
 
+/* False: the compaction was over before so many events. */
+static bool drop_a_file_after(size_t events)
+{
+    struct world *w = world_with_keys();
+    struct rlog_segment_facts files[32];
+    rlog_set_options(w->log, (struct rlog_options){ .segment_bytes = 10000 });
+    struct compact_call call = compact_call_of(w, BASE + 26, 1000);
+    sim_process_call(w->s.process, compact_call, &call);
+    for (size_t i = 0; i < events && call.replaced == 0; i++) sim_step(w->s.sim);
+    bool is_in_time = call.replaced == 0;
+    if (is_in_time) {
+        rlog_segments(w->log, files, 32);
+        assert_int_equal(checkpoint(w, model_last(w) - 1, files[0].last_index + 1, ""), STATUS_OK);
+        assert_true(facts_now(w).offset_base <= files[0].offset_end);
+    }
+    sim_run_until(w->s.sim, is_true, &call.is_done, 60000);
+    world_free(w);
+    return is_in_time;
+}
+
+/* P1. The file that is made of several numbers its few batches from the first index of the first of them on. */
+static void what_is_merged_with_a_dropped_file_at_any_moment_stays(void **state)
+{
+    size_t events = 0;
+    while (drop_a_file_after(events)) events++;
+    assert_true(events > 3);
+}
+
 static void retention_drops_what_was_compacted_too(void **state)
 {
     struct world *w = world_with_keys();
@@ -462,6 +490,7 @@ int main(void)
         cmocka_unit_test(a_log_that_closes_does_not_wait_for_it),
         cmocka_unit_test(what_is_dropped_meanwhile_stays_dropped),
         cmocka_unit_test(what_is_dropped_while_keys_are_learned_ends_no_run),
+        cmocka_unit_test(what_is_merged_with_a_dropped_file_at_any_moment_stays),
         cmocka_unit_test(retention_drops_what_was_compacted_too),
         cmocka_unit_test(a_time_is_found_among_what_is_left),
         cmocka_unit_test(a_batch_that_only_keeps_its_place_has_no_time),
