@@ -1,6 +1,8 @@
 /* Find by time: segment after segment, those skipped whose largest timestamp says that nothing is in
  * them; of a segment the part that left memory by a job, the rest in memory. How far it is stands in
- * an offset: a compaction may come meanwhile, which leaves no index as it was. */
+ * an offset: a compaction may come meanwhile, which leaves no index as it was.
+ * The largest time is sought only in segments that may have as large a one as any other claims. That claim may
+ * be of records that are gone: then all are looked at. */
 #include <stdlib.h>
 
 #include "common/storage/rlog_inside.h"
@@ -14,6 +16,7 @@ struct find_run {
     struct rlog *log;
     uint64_t from_offset; /* all before it was looked at, or is not wanted */
     uint64_t end_offset;  /* of what the job looks at */
+    int64_t claimed_ms;   /* the largest time is expected to be no less */
     /* the job's */
     struct segment_view view;
     uint64_t to_index; /* of this segment */
@@ -66,7 +69,28 @@ static bool worth_looking(const struct find_run *run, const struct segment *s)
 {
     if (s->offset_end <= run->from_offset || s->offset_end == s->head.base_offset) return false;
     if (!wants_largest(run)) return s->timestamp_max_ms >= run->timestamp_ms;
+    if (s->timestamp_max_ms < run->claimed_ms) return false;
     return !run->found || s->timestamp_max_ms > run->best.timestamp_max_ms;
+}
+
+/* By segments that lie wholly in what is asked for. */
+static int64_t largest_claimed(const struct rlog *l, const struct rlog_find *op)
+{
+    int64_t ms = INT64_MIN;
+    for (size_t i = 0; i < l->compacted_n + l->segments_n; i++) {
+        const struct segment *s =
+            i < l->compacted_n ? l->compacted[i] : l->segments[i - l->compacted_n];
+        if (s->head.base_offset >= op->from_offset && segment_end(s) - 1 <= op->to_index &&
+            s->timestamp_max_ms > ms)
+            ms = s->timestamp_max_ms;
+    }
+    return ms;
+}
+
+static bool is_claim_wrong(const struct find_run *run)
+{
+    return run->result == STATUS_OK && run->claimed_ms != INT64_MIN &&
+           (!run->found || run->best.timestamp_max_ms < run->claimed_ms);
 }
 
 static void on_later(struct env_deferred *d)
@@ -84,6 +108,7 @@ void rlog_find_start(struct rlog *l, struct rlog_find *op)
     run->log = l;
     run->from_offset = op->from_offset;
     run->timestamp_ms = op->timestamp_ms;
+    run->claimed_ms = wants_largest(run) ? largest_claimed(l, op) : INT64_MIN;
     op->log = l;
     op->err.text[0] = '\0';
     rlog_read_job_begin(l, &run->base, find_run_free);
@@ -135,7 +160,14 @@ static void find_next(struct find_run *run)
         }
         run->from_offset = s->offset_end;
     }
-    env_defer(l->env, &run->base.later, on_later);
+    if (!is_claim_wrong(run)) {
+        env_defer(l->env, &run->base.later, on_later);
+        return;
+    }
+    run->claimed_ms = INT64_MIN;
+    run->found = false;
+    run->from_offset = run->op->from_offset;
+    find_next(run);
 }
 
 static enum status look_at_records(struct find_run *run, struct env_file *index)

@@ -614,6 +614,23 @@ static void a_time_finds_the_first_entry_that_is_not_older(void **state)
     world_free(w);
 }
 
+/* Times rise, mostly, and the indexes of a large log are gigabytes. */
+static void the_newest_time_is_found_without_reading_every_index(void **state)
+{
+    struct world *w = small_segments(17, 0);
+    struct rlog_segment_facts files[64];
+    for (unsigned i = 0; i < 60; i++) append(w, batch_of(2, 200, 1000 + 10 * (int64_t)i, i));
+    settle(w);
+    forget(w);
+    assert_true(rlog_segments(w->log, files, 64) > 10);
+    for (uint64_t to = model_last(w); to > model_last(w) - 5; to--) {
+        uint64_t opened = sim_disk_ops(w->s.disk, SIM_OP_OPEN);
+        assert_int_equal(find(w, INT64_MAX, 0, to), to);
+        assert_in_range(sim_disk_ops(w->s.disk, SIM_OP_OPEN) - opened, 0, 2);
+    }
+    world_free(w);
+}
+
 /* The copied log's first file cannot say how new the records are that stood before it. */
 static void what_a_replica_kept_before_a_copy_is_found_by_its_time_and_grows_old(void **state)
 {
@@ -877,6 +894,7 @@ int main(void)
         cmocka_unit_test(segments_are_not_unlinked_under_a_reader),
         cmocka_unit_test(bytes_on_their_way_from_disk_count_before_they_are_there),
         cmocka_unit_test(a_time_finds_the_first_entry_that_is_not_older),
+        cmocka_unit_test(the_newest_time_is_found_without_reading_every_index),
         cmocka_unit_test(what_a_replica_kept_before_a_copy_is_found_by_its_time_and_grows_old),
         cmocka_unit_test(a_folder_is_created_once_and_for_one_replica),
         cmocka_unit_test(a_newcomers_log_begins_at_one),
