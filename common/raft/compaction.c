@@ -28,14 +28,16 @@ static uint64_t heard_ms(const struct replica *r, uint64_t replica_id)
     return r->leads_since_ms;
 }
 
-/* A follower that was away for a moment goes on where it was: a leader keeps the entries that it lacks. */
+/* A follower that was away for a moment goes on where it was: a leader keeps the entries that it lacks.
+ * One whose entries have left already has to copy, however well it answers; a new leader knows no match at first. */
 static uint64_t followers_need(const struct replica *r)
 {
     uint64_t need = UINT64_MAX, now_ms = env_now_ms(r->host->env);
     const struct configuration *c = replica_configuration(r);
     for (size_t i = 0; i < c->n && replica_is_leader(r); i++) {
         uint64_t id = c->members[i].replica_id, match = guard_match(&r->guard, id);
-        bool is_waited_for = now_ms - heard_ms(r, id) < FOLLOWERS_WAITED_FOR_MS;
+        uint64_t since_ms = match < r->raft.trail.offset ? r->leads_since_ms : heard_ms(r, id);
+        bool is_waited_for = now_ms - since_ms < FOLLOWERS_WAITED_FOR_MS;
         if (id != r->key.replica_id && is_waited_for && match < need) need = match;
     }
     return need;

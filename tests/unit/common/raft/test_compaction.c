@@ -179,6 +179,26 @@ static void what_is_being_copied_is_not_compacted(void **state)
     raft_cluster_free(c);
 }
 
+/* It answers, and needs no entry: it has to copy anyway, and the more the longer the leader waits. */
+static void who_cannot_copy_holds_up_no_compaction_for_ever(void **state)
+{
+    uint64_t leader;
+    struct cluster *c = given_a_long_log(5, &leader);
+    when_compacted(c, leader);
+    sim_disk_fail_always(cluster_disk(c, 4), SIM_OP_WRITE, "*incoming*", SIM_FAULT_FULL, 0);
+    cluster_start_newcomer(c, 4, 4);
+    assert_int_equal(cluster_change(c, leader, CHANGE_ADD_STANDBY, 4, 4, 5000), STATUS_OK);
+    uint64_t base = base_of(c, leader);
+    assert_true(cluster_write(c, leader, 1500, 100));
+    cluster_checkpoint(c, leader, 0);
+    cluster_run(c, 11 * 60 * 1000);
+    for (int i = 0; i < 120; i++)
+        if (cluster_compact(c, leader, HOUR_MS) != STATUS_OK)
+            cluster_run(c, 10000); /* a try's lease */
+    assert_true(base_of(c, leader) > base + 1000);
+    raft_cluster_free(c);
+}
+
 static void a_replica_that_is_stopped_ends_its_compaction(void **state)
 {
     uint64_t leader;
@@ -377,6 +397,7 @@ int main(void)
         cmocka_unit_test(who_was_away_for_long_copies_and_keeps_nothing_that_was_deleted),
         cmocka_unit_test(a_log_that_is_gone_on_with_by_a_copy_keeps_its_own_terms),
         cmocka_unit_test(what_is_being_copied_is_not_compacted),
+        cmocka_unit_test(who_cannot_copy_holds_up_no_compaction_for_ever),
         cmocka_unit_test(a_replica_that_is_stopped_ends_its_compaction),
         cmocka_unit_test(a_damaged_batch_that_compaction_left_comes_from_another_replica),
         cmocka_unit_test(a_damaged_entry_comes_from_replicas_that_have_compacted_theirs),
