@@ -2,7 +2,8 @@
  * 1 on_due      the log where it was: goes on  at its end, or gone: the next one by its id, as it is now
  *                                              no log has anything: looks again within a minute
  * 2 on_read     whole: behind it next time     damaged: named, and read again in ever smaller steps, so
- *                                              that only the damaged entry is passed over
+ *                                              that only the damaged entry is passed over; of many in
+ *                                              a row ever more, for a whole file may be gone
  * 3 rest        as long as its share of all the bytes is of the whole time */
 #include "common/raft/scrub.h"
 
@@ -25,6 +26,7 @@ struct scrub {
     /* where it is: entries [next_index, end_index] of this log, stride at a time */
     uint64_t raft_group, replica_id;
     uint64_t next_index, end_index, stride;
+    uint64_t passed;    /* entries, since the last that was whole */
     uint64_t all_bytes; /* of all logs, when this one was begun */
     struct rlog_read read;
     struct err told; /* the damage that was named last */
@@ -139,6 +141,7 @@ static bool next_log(struct scrub *s)
     s->raft_group = r->key.raft_group;
     s->replica_id = r->key.replica_id;
     s->stride = STRIDE_MAX;
+    s->passed = 0;
     s->all_bytes = v.bytes;
     return true;
 }
@@ -204,6 +207,7 @@ static uint64_t take_whole(struct scrub *s)
     else
         s->end_index = 0; /* not on disk yet */
     if (s->stride < STRIDE_MAX) s->stride *= 2;
+    s->passed = 0;
     s->host->scrubbed.bytes += bytes;
     return share_ms(s, bytes);
 }
@@ -216,10 +220,13 @@ static uint64_t take_damaged(struct scrub *s)
         TRACE_ERROR(s->env->trace, "damage found before it was needed: %s", s->told.text);
     }
     uint64_t looked_at = s->read.to_index - s->read.from_index + 1;
-    if (looked_at == 1)
-        s->next_index = s->read.from_index + 1;
-    else
+    if (looked_at == 1) {
+        uint64_t step = 1 + s->passed / 16;
+        s->next_index = s->read.from_index + step;
+        s->passed += step;
+    } else {
         s->stride = looked_at / 2;
+    }
     return least_ms(STEP_BYTES);
 }
 

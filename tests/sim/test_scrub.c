@@ -64,6 +64,9 @@ static void rot_is_found_and_mended_though_nobody_reads(void **state)
     assert_true(flotilla_run_until(f, second_has_found_some, f, 6 * MINUTE));
     assert_int_equal(facts_of(f, 2).damages, 1);
     assert_int_equal(facts_of(f, 1).damages + facts_of(f, 3).damages, 0);
+    assert_int_equal(sim_process_trace_count(flotilla_process(f, BROKER(2)),
+                                             "damage found before it was needed"),
+                     1);
     flotilla_run(f, 1000);
     assert_int_equal(sim_process_trace_count(flotilla_process(f, BROKER(2)),
                                              "damage on disk is mended"),
@@ -122,6 +125,37 @@ static void who_runs_on_with_damage_that_stays_is_replaced(void **state)
     assert_true(successor.n >= rotten.n);
     assert_memory_equal(sim_disk_peek_durable(disk, successor.path, &n), whole, rotten.n);
     free(whole);
+    flotilla_free(f);
+}
+
+/* Nobody else has it, so it stays: and each look at it costs a rest. */
+static void a_file_that_is_gone_keeps_the_scrub_from_no_other_log(void **state)
+{
+    struct flotilla_opts o = { .controllers = 1,
+                               .brokers = 1,
+                               .broker_sets = { "scrub_every=10s", "log.roll.ms=60000",
+                                                "log.retention.check.interval.ms=60000" } };
+    struct flotilla *f = flotilla_new(1, &o);
+    struct sim_disk *disk = flotilla_disk(f, BROKER(1));
+    struct largest gone = { .n = 0 };
+    flotilla_start_all(f);
+    flotilla_settle(f, 20000);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
+    assert_int_equal(kafka_create_topic(k, "orders", 2, 1, 20000, NULL), 0);
+    for (int32_t p = 0; p < 2; p++) {
+        struct kafka_writer *w = kafka_writer_new(k, "w", "orders", p, (struct sim_range){ 8, 9 });
+        assert_true(kafka_writer_run(w, p == 0 ? 3000 : 10, MINUTE));
+        kafka_writer_stop(w);
+    }
+    flotilla_run(f, 3 * MINUTE);
+    sim_disk_walk(disk, note_largest_log, &gone);
+    sim_disk_remove(disk, gone.path);
+    flotilla_run(f, 20000);
+    assert_true(facts_of(f, 1).damages > 0);
+    uint64_t bytes = facts_of(f, 1).bytes;
+    flotilla_run(f, MINUTE);
+    assert_true(facts_of(f, 1).bytes > bytes);
+    kafka_free(k);
     flotilla_free(f);
 }
 
@@ -202,6 +236,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rot_is_found_and_mended_though_nobody_reads),
         cmocka_unit_test(who_runs_on_with_damage_that_stays_is_replaced),
+        cmocka_unit_test(a_file_that_is_gone_keeps_the_scrub_from_no_other_log),
         cmocka_unit_test(everything_is_read_once_in_the_time_given),
         cmocka_unit_test(by_default_a_broker_at_rest_reads_next_to_nothing),
         cmocka_unit_test(rot_at_a_majority_of_controllers_is_mended_before_they_restart),
