@@ -14,6 +14,7 @@ struct record {
     struct list node;
     size_t n;
     struct attempt_key keys[RECORD_MAX];
+    struct err news; /* to be said if it is done; "": nothing */
 };
 
 static void on_recorded(struct command_op *op, enum status result);
@@ -91,17 +92,16 @@ static void fill_replace_broker(const struct reconciler *r, const struct action 
 }
 
 /* Nobody has asked for it: so it is said. */
-static void tell_replacement(const struct reconciler *r, const struct action *a)
+static void word_replacement(const struct action *a, struct err *news)
 {
     if (a->kind == ACTION_REPLACE_REPLICA)
-        TRACE_INFO(r->opts.env->trace,
-                   "replica %llu of %s-%d on broker %d is replaced under a new id: %s",
-                   (unsigned long long)a->replica_id, a->topic, a->partition, a->broker, a->why);
+        err_set(news, "replica %llu of %s-%d on broker %d is replaced under a new id: %s",
+                (unsigned long long)a->replica_id, a->topic, a->partition, a->broker, a->why);
     else if (a->kind == ACTION_REPLACE_BROKER)
-        TRACE_INFO(r->opts.env->trace,
-                   "all replicas of broker %d are replaced under new ids: its data folder is new, "
-                   "and the old one has not come back",
-                   a->broker);
+        err_set(news,
+                "all replicas of broker %d are replaced under new ids: its data folder is new, "
+                "and the old one has not come back",
+                a->broker);
 }
 
 static void propose(struct record *x, const struct action *actions, size_t n)
@@ -155,7 +155,7 @@ size_t record_start(struct reconciler *r, const struct action *actions, size_t n
         x->keys[i] = actions[i].key;
         attempts_started(&r->attempts, actions[i].key, actions[i].basis, reconciler_now_ms(r));
     }
-    tell_replacement(r, &actions[0]);
+    word_replacement(&actions[0], &x->news);
     propose(x, actions, x->n);
     return x->n;
 }
@@ -178,6 +178,8 @@ static void on_recorded(struct command_op *op, enum status result)
         error = op->applied.text;
     if (error != NULL)
         TRACE_WARN(r->opts.env->trace, "a metadata command came to nothing: %s", error);
+    else if (x->news.text[0] != '\0')
+        TRACE_INFO(r->opts.env->trace, "%s", x->news.text);
     for (size_t i = 0; i < x->n; i++) reconciler_ended(r, x->keys[i], error);
     record_free(x);
 }

@@ -401,6 +401,10 @@ static void a_wiped_broker_is_replaced_after_a_while_if_nobody_comes(void **stat
     flotilla_start(s.f, CONTROLLER(leader));
     settle(&s);
     assert_int_equal(flotilla_hosted(s.f, wiped), 1);
+    assert_int_equal(sim_process_trace_count(flotilla_process(s.f,
+                                                              CONTROLLER(flotilla_leader(s.f))),
+                                             "are replaced under new ids"),
+                     1);
     check(&s, "orders", w, NULL);
     end(&s);
 }
