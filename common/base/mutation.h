@@ -37,7 +37,7 @@
     X(20, PROMISE_NOT_KEPT, "a vote leaves without being written down")                            \
     X(21, PERSISTED_IN_MEMORY, "an entry counts as persisted as soon as it is in memory")          \
     X(22, OFFSET_USED_AGAIN,                                                                       \
-      "a leader counts offsets from what is committed, not from its log's end")                    \
+      "a new leader counts offsets from what is committed, not from its log's end")                \
     X(23, COMMIT_FALLS, "the commit index goes back with libraft's")                               \
     X(24, SERVES_TOO_EARLY, "a new leader serves before an entry of its own term is committed")    \
     X(25, DEPOSED_LEADER_ANSWERS, "a leader that hears no majority goes on answering")             \
@@ -128,7 +128,14 @@
     X(101, UNKNOWN_FOLDER_ERASED,                                                                  \
       "the reconciler erases a folder that stands in none of its tables")                          \
     X(102, ERASED_UNBURIED, "a replica that has left is erased before its tombstone is committed") \
-    X(103, STANDBY_IS_ENOUGH, "a partition is called settled, and one of its replicas has no vote")
+    X(103, STANDBY_IS_ENOUGH,                                                                      \
+      "a partition is called settled, and one of its replicas has no vote")                        \
+    X(104, CANDIDATE_WAITS_FOR_EVER, "a candidate whose questions were lost does not ask again")   \
+    X(105, VOTE_BEFORE_SYNC, "a vote leaves while it is on its way to the disk")                   \
+    X(106, COMMITS_ALONE, "a leader commits all that is on its own disk")                          \
+    X(107, CHANGES_AT_ONCE, "a change of members begins before the last one is committed")         \
+    X(108, OWN_CLOCK_APPLIED, "each controller asks its own clock when a topic was made")          \
+    X(109, FILE_LEFT_OPEN, "a file that takes the place of another is not closed")
 
 enum mutation {
 #define X(number, name, wrong) MUTATION_##name = (number),

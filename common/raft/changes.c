@@ -47,7 +47,7 @@ static enum status change_check(const struct replica *r, struct replica_change *
     if (!replica_is_leader(r)) return STATUS_NOT_LEADER;
     if (!r->serving && !MUTATION(CHANGE_WITHOUT_OWN_COMMIT)) return STATUS_BUSY;
     if (!list_is_empty(&r->transfers) || r->closing != NULL ||
-        r->raft.configuration_uncommitted_index != 0)
+        (r->raft.configuration_uncommitted_index != 0 && !MUTATION(CHANGES_AT_ONCE)))
         return STATUS_BUSY;
     enum status s = configuration_step(replica_configuration(r), c->kind, &c->member, to, &c->err);
     if (s != STATUS_OK) return s;

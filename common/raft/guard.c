@@ -858,7 +858,8 @@ static enum guard_verdict change_check(struct guard *g, struct slice bytes)
     struct configuration from, to;
     if (!has_own_commit(g) && !MUTATION(CHANGE_WITHOUT_OWN_COMMIT))
         return refuse(g, GUARD_CHANGE_OWN_COMMIT);
-    if (g->raft->configuration_uncommitted_index != 0) return refuse(g, GUARD_CHANGE_RUNNING);
+    if (g->raft->configuration_uncommitted_index != 0 && !MUTATION(CHANGES_AT_ONCE))
+        return refuse(g, GUARD_CHANGE_RUNNING);
     if (configuration_decode(bytes, &to) != STATUS_OK ||
         configuration_from_raft(&g->raft->configuration, &from) != STATUS_OK ||
         !configuration_is_one_step(&from, &to))

@@ -261,6 +261,8 @@ void replica_fail(struct replica *r, enum status why, const char *format, ...)
 
 /* ---- effect 1: the promise ---- */
 
+static void take_messages(struct replica *r);
+
 static void promise_start(struct replica *r)
 {
     struct rlog_facts log;
@@ -273,6 +275,7 @@ static void promise_start(struct replica *r)
                                               .vote = raft_voted_for(&r->raft),
                                               .durable_end = log.durable_index },
                    &r->promise, on_promise);
+    if ((r->update.flags & UPDATE_MESSAGES) && MUTATION(VOTE_BEFORE_SYNC)) take_messages(r);
 }
 
 static void on_promise(struct hard_state_put *put)
@@ -303,8 +306,8 @@ struct entry replica_stamp(struct replica *r, enum entry_type type, struct piece
 {
     struct rlog_facts log;
     rlog_facts(r->log, &log);
-    if (MUTATION(OFFSET_USED_AGAIN)) log.offset_end = r->applied_offset;
     uint32_t term = (uint32_t)raft_current_term(&r->raft);
+    if (log.last_term != term && MUTATION(OFFSET_USED_AGAIN)) log.offset_end = r->applied_offset;
     record_batch_stamp(piece.buf, piece.slice, (int64_t)log.offset_end, term);
     struct record_batch b;
     enum status s = record_batch_view(piece.slice, &b);
@@ -397,6 +400,8 @@ static void take_messages(struct replica *r)
 static void take_commit(struct replica *r)
 {
     uint64_t commit = raft_commit_index(&r->raft), last = rlog_last_index(r->log);
+    if (replica_is_leader(r) && r->raft.last_stored > commit && MUTATION(COMMITS_ALONE))
+        commit = r->raft.last_stored;
     if (commit > last) commit = last;
     if (commit >= r->commit_index || MUTATION(COMMIT_FALLS)) r->commit_index = commit;
     r->guard.commit = r->commit_index;
@@ -677,6 +682,7 @@ static bool step_timeout(struct replica *r)
     bool due = leads ? r->tick_is_due : r->timeout_is_due;
     r->tick_is_due = r->timeout_is_due = false;
     if (!due) return false;
+    if (r->raft.state == RAFT_CANDIDATE && MUTATION(CANDIDATE_WAITS_FOR_EVER)) return false;
     uint64_t silent_at = replica_silent_at(r);
     if (silent_at != 0 && silent_at <= now_ms(r)) host_elect_now(r->host, r);
     if (replica_votes_until(r) != 0 && !r->vote_is_split) wait_longer_for_votes(r);

@@ -99,7 +99,7 @@ enum status durable_replace(struct env *env, const char *path, struct slice cont
     if (s != STATUS_OK) return s;
     s = durable_write(env, file, temporary, content.at, content.n, 0);
     if (s == STATUS_OK) durable_sync(env, file, temporary);
-    env_file_close(file);
+    if (!MUTATION(FILE_LEFT_OPEN)) env_file_close(file);
     if (s != STATUS_OK) {
         durable_unlink(env, temporary);
         return s;

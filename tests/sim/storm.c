@@ -21,7 +21,7 @@ static const struct storm_part *const parts[] = { &weather_part,   &people_part,
                                                   &strangers_part, &crew_part,    &keys_part,
                                                   &ends_part,      &ghost_part,   &echo_part,
                                                   &commands_part,  &orphans_part, &liar_part,
-                                                  &wanted_part };
+                                                  &wanted_part,    &votes_part };
 enum { PARTS = sizeof parts / sizeof *parts };
 
 const struct verbs *storm_verbs(size_t *n)

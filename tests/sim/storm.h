@@ -29,6 +29,7 @@ struct commands;
 struct orphans;
 struct liar;
 struct wishes;
+struct votes;
 
 enum { STORM_PARTITIONS = 3, STORM_WRITERS = 4, STORM_CALM_MS = 120000 };
 #define STORM_TOPIC "orders"
@@ -61,6 +62,7 @@ struct storm {
     struct orphans *orphans;
     struct liar *liars;
     struct wishes *wishes;
+    struct votes *votes;
 };
 
 struct storm_part {
@@ -76,7 +78,7 @@ struct storm_part {
 };
 extern const struct storm_part weather_part, people_part, rot_part, strangers_part, crew_part,
     keys_part, ends_part, ghost_part, echo_part, commands_part, orphans_part, liar_part,
-    wanted_part;
+    wanted_part, votes_part;
 
 /* What can happen in a storm. */
 const struct verbs *storm_verbs(size_t *n);

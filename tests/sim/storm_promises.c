@@ -351,6 +351,45 @@ static void leaders_count_only_what_is_durable(struct promises *p, const struct 
         }
 }
 
+/* Of one that does not run, or is damaged, nothing can be said. That what the others call durable is on their
+ * disks is storm_durable.c's to see. */
+static bool may_have_durably(const struct promises *p, const struct seen_now *leader,
+                             uint64_t replica_id)
+{
+    uint64_t index = leader->facts.commit_index;
+    for (const struct seen_process *s = p->seen; s <= p->seen + FLOTILLA_NODES; s++)
+        for (const struct seen_now *y = s->at; y < s->at + s->n; y++) {
+            const struct replica_facts *f = &y->facts;
+            if (f->id.replica_id != replica_id || f->id.raft_group != leader->facts.id.raft_group)
+                continue;
+            if (y->log == NULL || f->state == REPLICA_FAULTY) return true;
+            uint32_t term = rlog_term(y->log, index); /* 0: below its base */
+            return f->durable_index >= index && (term == 0 || term == leader->facts.term);
+        }
+    return true;
+}
+
+/* I5, P1: of the voters of now, or of those before a change that came behind the entry. Stand-bys count for nothing. */
+static void what_a_leader_commits_is_on_a_majority(struct promises *p, const struct seen_now *x,
+                                                   const struct known_replica *k)
+{
+    const struct replica_facts *f = &x->facts;
+    const struct rlog_configuration *all;
+    if (!f->serving || f->commit_index == k->commit_index) return;
+    for (size_t i = rlog_configurations(x->log, &all); i-- > 0;) {
+        struct configuration c;
+        size_t have = 0;
+        ASSERT(configuration_decode(buf_slice(all[i].bytes), &c) == STATUS_OK);
+        for (const struct member *m = c.members; m < c.members + c.n; m++)
+            have += m->role == MEMBER_VOTER && may_have_durably(p, x, m->replica_id);
+        if (have > configuration_voters(&c) / 2) return;
+        if (all[i].index <= f->commit_index) break;
+    }
+    BROKEN(p,
+           "committed, and not on a majority of the voters: raft group %" PRIu64 ", index %" PRIu64,
+           f->id.raft_group, f->commit_index);
+}
+
 static bool are_members(const struct replica_facts *f, const struct configuration *c)
 {
     if (c->n != f->members_n) return false;
@@ -386,6 +425,7 @@ static void judge_replica(struct promises *p, const struct seen_now *x)
     if (x->log == NULL) return;
     durable_judge(p->durable, x->node, x->replica, &x->facts);
     if (!x->is_news) return;
+    what_a_leader_commits_is_on_a_majority(p, x, x->known);
     the_commit_index_never_falls(p, x, x->known);
     leaders_count_only_what_is_durable(p, x);
     who_leads_was_elected_and_alone(p, x);

@@ -5,7 +5,7 @@
  * Each promise is one function, named for what it says: in storm_promises.c, and in storm_durable.c if it is about
  * one replica's disk. What can be judged only in the end stands in storm.c, what clients see in flotilla_reader.c,
  * flotilla_crew.c and storm_ends.c, what brokers are told and answer in storm_commands.c, what the
- * controllers want in storm_wanted.c.
+ * controllers want in storm_wanted.c, votes as they leave in storm_votes.c.
  * Comments there say which it is: P1, P2 ... are those of ARCHITECTURE.md, and
  *
  *   I1 one leader a term                         I10 a producer's record stands in the log once
