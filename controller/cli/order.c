@@ -16,6 +16,22 @@ bool order_parse_id(struct cli *cli, const char *what, const char *text, int32_t
     return false;
 }
 
+bool order_parse_brokers(struct cli *cli, const char *text, struct int32_array *out)
+{
+    out->at = arena_array(&cli->arena, LIMIT_REPLICATION, sizeof *out->at);
+    out->n = 0;
+    for (const char *at = text; out->at != NULL && out->n < LIMIT_REPLICATION;) {
+        size_t n = strcspn(at, ",");
+        char *word = arena_text(&cli->arena, slice_of(at, n));
+        if (word == NULL || !order_parse_id(cli, "broker", word, &out->at[out->n++])) return false;
+        at += n;
+        if (*at++ == '\0') return true;
+    }
+    cli_fail(cli, CLI_USAGE, "'%s': 1 to %d brokers are meant, as in 1,2,3", text,
+             LIMIT_REPLICATION);
+    return false;
+}
+
 bool order_parse_partition(struct cli *cli, const char *text, struct slice *topic,
                            int32_t *partition)
 {

@@ -19,21 +19,6 @@ static bool begin(struct cli *cli, enum admin_command_kind kind, struct admin_co
     return true;
 }
 
-static bool brokers_parse(struct cli *cli, const char *text, struct int32_array *out)
-{
-    out->at = arena_array(&cli->arena, strlen(text) + 1, sizeof *out->at);
-    for (const char *at = text; out->at != NULL && out->n < LIMIT_REPLICATION;) {
-        size_t n = strcspn(at, ",");
-        char *word = arena_text(&cli->arena, slice_of(at, n));
-        if (word == NULL || !order_parse_id(cli, "broker", word, &out->at[out->n++])) return false;
-        at += n;
-        if (*at++ == '\0') return true;
-    }
-    cli_fail(cli, CLI_USAGE, "--brokers %s: 1 to %d brokers are meant, as in 1,2,3", text,
-             LIMIT_REPLICATION);
-    return false;
-}
-
 static int run_reassign(struct cli *cli, const struct args *args)
 {
     struct admin_command_request q;
@@ -41,7 +26,7 @@ static int run_reassign(struct cli *cli, const struct args *args)
     const char *brokers = args_text(args, "brokers", NULL);
     if (!begin(cli, ADMIN_COMMAND_KIND_PARTITION_REASSIGN, &q, &a)) return CLI_USAGE;
     if (brokers == NULL) return cli_fail(cli, CLI_USAGE, "--brokers is missing, as in 1,2,3");
-    if (!brokers_parse(cli, brokers, &q.brokers)) return CLI_USAGE;
+    if (!order_parse_brokers(cli, brokers, &q.brokers)) return CLI_USAGE;
     return order_send(cli, &q, args_positional(args, 0), &a);
 }
 

@@ -6,6 +6,7 @@
 #include "controller/cli/admin.h"
 #include "controller/cli/await.h"
 #include "controller/cli/cli.h"
+#include "controller/cli/order.h"
 #include "controller/cli/status_view.h"
 #include "controller/cli/topic_config.h"
 #include "proto/kafka_error.h"
@@ -58,23 +59,6 @@ static bool configs_parse(struct cli *cli, struct create_topics_topic *t)
     return true;
 }
 
-/* "1,2,3" */
-static bool brokers_parse(struct cli *cli, const char *text, struct int32_array *out)
-{
-    out->at = arena_array(&cli->arena, strlen(text) + 1, sizeof *out->at);
-    out->n = 0;
-    for (const char *at = text; out->at != NULL; at++) {
-        char *end;
-        long id = strtol(at, &end, 10);
-        if (end == at || id < 0 || id > INT32_MAX || (*end != ',' && *end != '\0')) break;
-        out->at[out->n++] = (int32_t)id;
-        at = end;
-        if (*end == '\0') return true;
-    }
-    cli_fail(cli, CLI_USAGE, "'%s': brokers are meant, as in 1,2,3", text);
-    return false;
-}
-
 static bool places_parse(struct cli *cli, struct create_topics_topic *t)
 {
     uint32_t n = 0;
@@ -82,8 +66,8 @@ static bool places_parse(struct cli *cli, struct create_topics_topic *t)
     create_topics_assignment_array_init(&t->assignments, &cli->arena, n);
     for (uint32_t i = 0; i < n; i++) {
         t->assignments.at[i].partition = (int32_t)i;
-        if (!brokers_parse(cli, args_repeated(cli->args, "place", i),
-                           &t->assignments.at[i].broker_ids))
+        if (!order_parse_brokers(cli, args_repeated(cli->args, "place", i),
+                                 &t->assignments.at[i].broker_ids))
             return false;
     }
     if (n > 0 && (args_has(cli->args, "partitions") || args_has(cli->args, "replication"))) {

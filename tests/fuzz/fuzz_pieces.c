@@ -20,6 +20,7 @@
 #include "controller/cli/order.h"
 #include "controller/cli/record_view.h"
 #include "controller/cli/start_at.h"
+#include "controller/cli/topic_config.h"
 #include "proto/bytes.h"
 
 /* However the bytes of a stream arrive, its frames are those that were sent. */
@@ -153,18 +154,23 @@ static void command_line(uint8_t more, struct slice bytes)
     free(line);
 }
 
-/* One that a command looks into: a node, a partition, where to begin. */
+/* One that a command looks into: a node or several, a partition, a setting, where to begin. */
 static void word(uint8_t end, struct slice bytes)
 {
     char *text = text_of(bytes), said[256];
     struct cli_opts opts = { .err = fmemopen(said, sizeof said, "w") };
     struct cli cli = { .opts = &opts };
     struct start_at start;
-    struct slice topic;
+    struct slice topic, name, value;
+    struct int32_array brokers;
     int32_t n;
+    arena_init(&cli.arena, MIB(1));
+    if (order_parse_brokers(&cli, text, &brokers)) ASSERT(brokers.n - 1 < LIMIT_REPLICATION);
+    if (topic_config_split(text, &name, &value)) ASSERT(name.n + 1 + value.n == strlen(text));
     if (order_parse_id(&cli, "broker", text, &n)) ASSERT(n >= 0);
     if (order_parse_partition(&cli, text, &topic, &n)) ASSERT(n >= 0 && topic.n > 0);
     if (start_at_parse(text, &start)) ASSERT(start_at_offset(&start, 0, end, 0) >= 0);
+    arena_close(&cli.arena);
     fclose(opts.err);
     free(text);
 }
