@@ -16,6 +16,7 @@
 #include "common/control/node.h"
 #include "proto/gen/api.h"
 #include "proto/gen/find_coordinator.h"
+#include "proto/gen/genesis.h"
 #include "proto/gen/hello.h"
 #include "proto/gen/metadata.h"
 #include "proto/gen/produce.h"
@@ -271,6 +272,82 @@ static void restart(struct world *w)
     flotilla_run(w->f, 200);
 }
 
+static void on_closed(void *arg)
+{
+    ((struct world *)arg)->closing--;
+}
+
+/* Mostly what the lowest of three would say; each part may be any other. */
+static struct genesis_request *invent_genesis(struct world *w, struct controller_member right[3],
+                                              char hosts[3][32])
+{
+    struct genesis_request *q = inventor_make(w->v, codec_of_api(API_GENESIS, false), 0, 0);
+    for (int i = 0; i < 3; i++) {
+        const struct node *n = flotilla_node(w->f, CONTROLLER(i + 1));
+        right[i] = (struct controller_member){
+            .node_id = i + 1,
+            .replica_id = (uint64_t)i + 1,
+            .host = slice_of_text(flotilla_name(CONTROLLER(i + 1), hosts[i])),
+            .port = CONTROLLER_PORT,
+            .role = q->members.n > 0 ? q->members.at[0].role : GROUP_ROLE_VOTER
+        };
+        if (n != NULL) right[i].folder_id = n->identity.folder_id;
+    }
+    if (inventor_dice(w->v, 6) == 0) {
+        struct controller_member *m = &right[inventor_dice(w->v, 3)];
+        uint64_t replica_id = m->replica_id;
+        *m = right[inventor_dice(w->v, 3)]; /* one of them twice */
+        m->replica_id = replica_id;
+    }
+    if (inventor_dice(w->v, 6) != 0) q->from_node_id = 1;
+    if (inventor_dice(w->v, 6) != 0) q->cluster_id = (struct uuid){ { 7 } };
+    if (inventor_dice(w->v, 6) != 0)
+        q->members = (struct controller_member_array){ .at = right, .n = 3 };
+    return q;
+}
+
+/* In a world of its own: two controllers wait for the third, and the second is told of a genesis in the name of the
+ * first. It starts again with whatever it has stored. */
+static void found(struct world *outer)
+{
+    static const struct link_events events = { 0 };
+    struct world w = { .f = flotilla_new(1,
+                                         &(struct flotilla_opts){ .controllers = 3, .brokers = 1 }),
+                       .v = outer->v };
+    struct controller_member members[3];
+    char hosts[3][32];
+    w.sim = flotilla_sim(w.f);
+    for (int i = 1; i <= 2; i++) flotilla_start(w.f, CONTROLLER(i));
+    flotilla_run(w.f, 200);
+    w.client = sim_process_new_beside(flotilla_process(w.f, CONTROLLER(1)), "liar",
+                                      sim_disk_new(w.sim, NULL));
+    struct link_opts o = { .env = sim_process_env(w.client),
+                           .to.port = CONTROLLER_PORT,
+                           .events = &events,
+                           .mode = LINK_ON_DEMAND,
+                           .silence_ms = FOR_EVER_MS };
+    o.name = flotilla_name(CONTROLLER(2), o.to.host);
+    struct wire wire = { .link = link_new(&o), .doomed = UINT64_MAX };
+    struct hello_request hello = { .me =
+                                       hello_facts(&flotilla_node(w.f, CONTROLLER(1))->identity) };
+    ask_this(&w, &wire, API_HELLO, 0, &hello);
+    for (uint64_t left = 1 + inventor_dice(w.v, 6); left > 0; left--) {
+        const struct genesis_request *q = invent_genesis(&w, members, hosts);
+        inventor_print(codec_of_api(API_GENESIS, false), 0, q);
+        ask_this(&w, &wire, API_GENESIS, 0, q);
+    }
+    flotilla_run(w.f, 200);
+    flotilla_stop(w.f, CONTROLLER(2));
+    for (int i = 2; i <= 3; i++) flotilla_start(w.f, CONTROLLER(i));
+    flotilla_run(w.f, 1000);
+    for (int i = 1; i <= 3; i++)
+        if (flotilla_is_alive(w.f, CONTROLLER(i))) flotilla_stop(w.f, CONTROLLER(i));
+    w.closing = 1;
+    link_close(wire.link, on_closed, &w);
+    while (w.closing > 0) ASSERT(sim_step(w.sim));
+    flotilla_free(w.f);
+}
+
 static void lie(struct world *w)
 {
     w->lies = true;
@@ -293,6 +370,7 @@ static const struct {
     { "leave", leave },
     { "restart", restart },
     { "lie", lie },
+    { "found", found },
 };
 enum { DEEDS = sizeof deeds / sizeof *deeds };
 
@@ -409,11 +487,6 @@ static void what_is_wanted_comes_about(struct world *w)
     }
     sysadmin_free(admin);
     if (!w->may_lose) each_partition(w, who_serves_has_what_was_committed);
-}
-
-static void on_closed(void *arg)
-{
-    ((struct world *)arg)->closing--;
 }
 
 static void end(struct world *w)
