@@ -221,7 +221,7 @@ class Stage(TestCluster):
             ills.end()
 
     def hits(self):
-        """How many syncs were delayed and have failed, on all machines."""
+        """How many syncs were delayed and have failed, and how often a wrong clock was read, on all machines."""
         return collections.Counter({hit: sum(getattr(ills, hit) for ills in self.ills.values()) for hit in world.Ills.HITS})
 
     def _leave_world(self):

@@ -232,7 +232,7 @@ KINDS = {
     "slow": {"act": slow, "stage": SYNCS, "strikes": (3, ("fdatasync_delayed", "syncfs_delayed"))},
     "hang": {"act": hang, "stage": MACHINES},
     "sync-error": {"act": sync_error, "stage": SYNCS, "strikes": (3, ("fdatasync_failed", "syncfs_failed"))},
-    "clock": {"act": clock, "stage": MACHINES},
+    "clock": {"act": clock, "stage": MACHINES, "strikes": (3, ("clock_wrong",))},
     "rollback-broker": {"act": rollback_broker},
     "rollback-controller": {"act": rollback_controller},
     "full": {"act": full, "stage": {"disk_mib": 256, "settings": ("brokers:low_disk=16MiB",)}},

@@ -250,5 +250,5 @@ def storm(trial):
 
 STAGE = SYNCS | {"lossdisk": True, "settings": (*SYNCS["settings"], "brokers:scrub_every=1s")}
 STRIKES = ("kill", "stop", "pause", "cut", "clock", "hung_disk", "full_disk", "power_one", "power_all", "fdatasync_delayed",
-           "syncfs_delayed", "fdatasync_failed", *HARMS)
+           "syncfs_delayed", "fdatasync_failed", "clock_wrong", *HARMS)
 KINDS = {"storm": {"act": storm, "stage": STAGE, "strikes": (2 * len(HARMS), STRIKES)}}

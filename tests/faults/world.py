@@ -123,7 +123,7 @@ class Ills:
     """What ails one process, which has tests/lib/ailing.c preloaded. All is well at the beginning."""
 
     AILS = ("sync_ms", "errors", "errors_at_syncfs", "ahead_ms")
-    HITS = ("fdatasync_delayed", "fdatasync_failed", "syncfs_delayed", "syncfs_failed")
+    HITS = ("fdatasync_delayed", "fdatasync_failed", "syncfs_delayed", "syncfs_failed", "clock_wrong")
     FIELDS = (*AILS, "fooled", *HITS)
 
     def __init__(self, path):

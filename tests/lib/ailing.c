@@ -30,6 +30,7 @@ struct ills {
     /* counted here */
     _Atomic int64_t fooled; /* files that were synced again after they had failed */
     _Atomic int64_t fdatasync_delayed, fdatasync_failed, syncfs_delayed, syncfs_failed;
+    _Atomic int64_t clock_wrong; /* times that the wall clock was read while it was */
 };
 
 static struct ills healthy, *ills = &healthy;
@@ -123,6 +124,7 @@ int clock_gettime(clockid_t clock, struct timespec *t)
 {
     int result = next_clock_gettime(clock, t);
     if (result != 0 || (clock != CLOCK_REALTIME && clock != CLOCK_REALTIME_COARSE)) return result;
+    if (ills->ahead_ms != 0) ills->clock_wrong++;
     int64_t ns = t->tv_nsec + ills->ahead_ms % 1000 * 1000000;
     t->tv_sec += ills->ahead_ms / 1000 + (ns >= 1000000000) - (ns < 0);
     t->tv_nsec = ns - 1000000000 * ((ns >= 1000000000) - (ns < 0));
