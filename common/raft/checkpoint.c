@@ -313,12 +313,21 @@ uint64_t checkpoint_base_max(const struct replica *r)
     return index > OVERLAP ? index - OVERLAP : 0;
 }
 
+/* Where the log will begin. Libraft can be told once for each X: so of what is being dropped at this X, too. */
+static uint64_t base_to_come(const struct replica *r, const struct rlog_facts *log)
+{
+    const struct rlog_checkpoint_op *op = &r->checkpoint.log;
+    uint64_t base = compaction_base(r) > log->base_index ? compaction_base(r) : log->base_index;
+    bool drops = r->checkpoint.is_running && op->to.index == log->checkpoint.index;
+    return drops && op->drop_below_index > base ? op->drop_below_index - 1 : base;
+}
+
 bool checkpoint_trim(struct replica *r)
 {
     if (!r->trim_is_due) return false;
     struct rlog_facts log;
     rlog_facts(r->log, &log);
-    uint64_t base = compaction_base(r) > log.base_index ? compaction_base(r) : log.base_index;
+    uint64_t base = base_to_come(r, &log);
     if (base < guard_base_min(log.last_index)) base = guard_base_min(log.last_index);
     if (base <= r->raft.trail.offset) {
         r->trim_is_due = false;

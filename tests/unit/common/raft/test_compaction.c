@@ -199,6 +199,28 @@ static void who_cannot_copy_holds_up_no_compaction_for_ever(void **state)
     raft_cluster_free(c);
 }
 
+/* As when a copy ends that held back both. Libraft can be told once for each checkpoint where the log begins. */
+static void a_compaction_that_begins_while_more_is_dropped_leaves_no_follower_behind(void **state)
+{
+    uint64_t leader;
+    struct cluster *c = given_a_long_log(5, &leader);
+    int away = cluster_node_of(c, other_than(leader, 0));
+    struct sim_disk *disk = cluster_disk(c, cluster_node_of(c, leader));
+    cluster_crash(c, away, SIM_KILL);
+    assert_true(cluster_write(c, leader, 1500, 100));
+    cluster_checkpoint(c, leader, 0);
+    cluster_run(c, 1000);
+    sim_disk_fail_next(disk, SIM_OP_WRITE, "*partition.meta*", 1, SIM_FAULT_HANG, 500);
+    cluster_checkpoint(c, leader, 1000000);
+    cluster_run(c, 100);
+    cluster_compact_begin(c, leader, HOUR_MS);
+    cluster_run(c, 2000);
+    assert_true(base_of(c, leader) > 2000);
+    cluster_restart(c, away);
+    then_all_is_even(c);
+    raft_cluster_free(c);
+}
+
 static void a_replica_that_is_stopped_ends_its_compaction(void **state)
 {
     uint64_t leader;
@@ -398,6 +420,7 @@ int main(void)
         cmocka_unit_test(a_log_that_is_gone_on_with_by_a_copy_keeps_its_own_terms),
         cmocka_unit_test(what_is_being_copied_is_not_compacted),
         cmocka_unit_test(who_cannot_copy_holds_up_no_compaction_for_ever),
+        cmocka_unit_test(a_compaction_that_begins_while_more_is_dropped_leaves_no_follower_behind),
         cmocka_unit_test(a_replica_that_is_stopped_ends_its_compaction),
         cmocka_unit_test(a_damaged_batch_that_compaction_left_comes_from_another_replica),
         cmocka_unit_test(a_damaged_entry_comes_from_replicas_that_have_compacted_theirs),
