@@ -189,6 +189,7 @@ static void on_log_opened(struct rlog_open *op, enum status result, struct rlog 
     r->log = take_log;
     if (result == STATUS_OK && is_of_this_replica(r)) {
         rlog_set_options(r->log, r->spec.options); /* they may have changed meanwhile */
+        mend_recall(r, op->marked_index);
         import_begin(r);
         return;
     }

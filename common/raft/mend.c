@@ -18,7 +18,7 @@
  *                synced; then 2 goes on            The disk does not take it: damaged for good
  *
  * Each place is remembered until it is whole or gone, for the scrub comes by only once a week: new ones are
- * looked at first, those that stayed in turn.
+ * looked at first, those that stayed in turn. The first of these is marked in the folder, for the next start (P16).
  * One entry at a time and MENDS_MAX replicas of a host at a time: a disk that rots all over asks no
  * more of its peers than a slow reader. */
 #include <inttypes.h>
@@ -57,7 +57,11 @@ struct mend {
     struct host_ask ask;
     struct read_entries_request request;
     struct env_timer timer;
+    uint64_t marked_index; /* in the folder, or on its way there; UINT64_MAX: who knows */
+    bool is_marking;
     /* the jobs' */
+    struct env_job marking;
+    enum status marking_result;
     struct env_job job;
     struct rlog_mending log;
     struct buf *configuration;
@@ -163,17 +167,72 @@ static size_t waiting_next(const struct mend *m)
     return next;
 }
 
+static const struct damage *first_that_stayed(const struct mend *m)
+{
+    const struct damage *first = has_stayed(&m->now) ? &m->now : NULL;
+    for (const struct damage *d = m->waiting; d < m->waiting + m->waiting_n; d++)
+        if (has_stayed(d) && (first == NULL || d->where.from < first->where.from)) first = d;
+    return first;
+}
+
+static struct mend *mend_of(struct replica *r)
+{
+    if (r->mend != NULL) return r->mend;
+    r->mend = calloc(1, sizeof *r->mend);
+    ASSERT(r->mend != NULL);
+    r->mend->replica = r;
+    return r->mend;
+}
+
+/* ---- what a start is to know ---- */
+
+static void mark(struct mend *m);
+
+static void mark_work(struct env_job *job)
+{
+    struct mend *m = CONTAINER_OF(job, struct mend, marking);
+    m->marking_result = rlog_mark_damage(job->env, m->replica->spec.folder, m->marked_index);
+}
+
+static void on_marked(struct env_job *job)
+{
+    struct mend *m = CONTAINER_OF(job, struct mend, marking);
+    m->is_marking = false;
+    if (m->marking_result == STATUS_OK)
+        mark(m); /* it may be another by now */
+    else
+        m->marked_index = UINT64_MAX; /* again after the next look */
+    replica_child_end(m->replica);
+}
+
+static void mark(struct mend *m)
+{
+    const struct damage *first = first_that_stayed(m);
+    uint64_t index = first != NULL ? first->where.from : 0;
+    if (m->is_marking || index == m->marked_index || !may_go_on(m->replica)) return;
+    m->marked_index = index;
+    m->is_marking = true;
+    replica_child_begin(m->replica);
+    env_spawn(m->replica->host->env, &m->marking, ENV_JOB_OTHER, mark_work, on_marked);
+}
+
+void mend_recall(struct replica *r, uint64_t index)
+{
+    struct damage d = { .where = { index, index + 1 } };
+    if (index == 0) return;
+    struct mend *m = mend_of(r);
+    if (m->is_marking || m->marked_index != 0) return; /* it was only opened again */
+    err_set(&d.problem, "entry %" PRIu64 " was damaged before this start", index);
+    waiting_add(m, &d);
+    m->marked_index = index;
+}
+
 /* ---- 1 ---- */
 
 void mend_note(struct replica *r, struct rlog_range where)
 {
-    struct mend *m = r->mend;
     if (where.end == 0) return;
-    if (m == NULL) {
-        m = r->mend = calloc(1, sizeof *m);
-        ASSERT(m != NULL);
-        m->replica = r;
-    }
+    struct mend *m = mend_of(r);
     if (m->is_given_up) return;
     if (!overlap(m->now.where, where)) waiting_add(m, &(struct damage){ .where = where });
     m->is_met = true;
@@ -190,11 +249,7 @@ bool mend_may_help(const struct replica *r)
 
 const char *mend_problem(const struct replica *r)
 {
-    const struct mend *m = r->mend;
-    if (m == NULL) return NULL;
-    const struct damage *first = has_stayed(&m->now) ? &m->now : NULL;
-    for (const struct damage *d = m->waiting; d < m->waiting + m->waiting_n; d++)
-        if (has_stayed(d) && (first == NULL || d->where.from < first->where.from)) first = d;
+    const struct damage *first = r->mend != NULL ? first_that_stayed(r->mend) : NULL;
     return first != NULL ? first->problem.text : NULL;
 }
 
@@ -260,6 +315,7 @@ static void finish(struct mend *m)
     struct replica *r = m->replica;
     bool is_better = tell_mended(m) || has_stayed(&m->now);
     m->now = (struct damage){ .where = { 0, 0 } };
+    mark(m);
     if (is_better) {
         m->rests = 0;
         enter(m, MEND_IDLE);
@@ -284,6 +340,7 @@ static bool stay(struct mend *m, const struct err *why)
     m->old_ones_first = !waiting_add(m, &d);
     bool is_news = !m->old_ones_first && strcmp(m->now.problem.text, why->text) != 0;
     m->now = (struct damage){ .where = { 0, 0 } };
+    mark(m);
     tell_mended(m);
     hand_over(m);
     rest_longer(m);

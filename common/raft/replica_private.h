@@ -280,6 +280,8 @@ void install_dispose(struct replica *r);
 
 /* A start or a reader met damage there. */
 void mend_note(struct replica *r, struct rlog_range where);
+/* Its folder says that this entry stayed damaged; 0: none did. */
+void mend_recall(struct replica *r, uint64_t index);
 /* Goes on with it if it can: while the replica runs, and while it is faulty. */
 void mend_run(struct replica *r);
 /* Damage was noted, and is looked at now. Of a log that is open only what is committed can be. */

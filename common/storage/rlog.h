@@ -140,6 +140,7 @@ struct rlog_open {
     void (*cb)(struct rlog_open *op, enum status result, struct rlog *take_log);
     struct err err;
     struct rlog_range damage; /* FAULTY: where rlog_mending may help */
+    uint64_t marked_index;    /* OK: as rlog_mark_damage has left it */
     /* private */
     struct env_job job;
     struct rlog *log;
@@ -300,6 +301,9 @@ enum status rlog_mend_look(struct rlog_mending *m);
 /* The batch of the entry that is wanted. CORRUPT: it is another one. Else as above. */
 enum status rlog_mend_take(struct rlog_mending *m, struct slice batch);
 void rlog_mend_close(struct rlog_mending *m);
+/* For the next start, which reads no old segment: this entry is damaged, and stays so; 0: none is. An empty file,
+ * damaged-<index>, that is not synced: without it the scrub finds the damage again. */
+enum status rlog_mark_damage(struct env *env, const char *folder, uint64_t index);
 /* The entry's batch, checked; NOT_FOUND: it is not here, or not whole. */
 enum status rlog_lend(struct env *env, const char *folder, uint64_t raft_group,
                       const struct rlog_address *entry, struct buf **out);

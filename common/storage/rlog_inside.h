@@ -7,6 +7,7 @@
  *   rlog_compact    segments written anew; they take their place by a checkpoint
  *   rlog_read, rlog_find
  *   rlog_mend       damage in sealed bytes, undone in place with what another replica has
+ *   rlog_mark       damage that stays, remembered for the next start
  *   rlog_recover    from a folder to a struct rlog; rlog_adopt, rlog_create, rlog_close, rlog_remove
  *
  * Two lanes, each with at most one operation at a time:
@@ -237,8 +238,11 @@ struct recovery {
     struct hard_state_value hard_state;
     struct err *err;
     struct rlog_range damage; /* FAULTY: the entries whose bytes were read in vain */
+    uint64_t marked_index;
     bool found[LOG_FINDS_N];
 };
+/* Of the file that rlog_mark_damage makes; 0: it is another. */
+uint64_t damage_mark_index(const char *name);
 /* OK, FAULTY, NOT_FOUND, DISK_FULL, DENIED. */
 enum status rlog_recover(struct recovery *r);
 /* Finishes an adoption up to its meta. OK: *index is what the log ends with at least now; 0 = there

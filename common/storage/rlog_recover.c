@@ -31,6 +31,7 @@ struct listing {
     size_t n, capacity;
     char (*strays)[64]; /* state files and compacted segments that meta may not name */
     size_t strays_n, strays_capacity;
+    uint64_t marked_index;
 };
 
 struct look {
@@ -101,6 +102,7 @@ static void each_name(void *arg, const char *name, bool is_folder)
     uint64_t first_index;
     enum segment_part part;
     if (is_folder) return;
+    if (damage_mark_index(name) != 0) f->marked_index = damage_mark_index(name);
     if (segment_name_parse(name, &first_index, &part)) {
         struct found_segment *s = found(f, first_index);
         s->has_log |= part == SEGMENT_LOG;
@@ -123,6 +125,7 @@ static enum status list_segments(struct look *k)
     struct rlog *l = k->log;
     char path[STORAGE_PATH_SIZE];
     enum status s = env_path_list(l->env, l->folder, each_name, &k->listing);
+    k->recovery->marked_index = k->listing.marked_index;
     if (s != STATUS_OK && s != STATUS_NOT_FOUND && s != STATUS_DENIED) {
         err_set(k->recovery->err, "%s: cannot be listed (%s)", l->folder, status_text(s));
         return STATUS_FAULTY;

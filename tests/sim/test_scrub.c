@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "broker/broker.h"
 #include "common/control/node.h"
 #include "tests/sim/flotilla_kafka.h"
 
@@ -128,6 +129,49 @@ static void who_runs_on_with_damage_that_stays_is_replaced(void **state)
     flotilla_free(f);
 }
 
+static void count_marks(void *arg, const char *path, size_t n)
+{
+    *(size_t *)arg += strstr(path, "/damaged-") != NULL;
+}
+
+static void count_problems(void *arg, struct partition *p)
+{
+    struct replica_facts facts;
+    replica_facts(partition_replica(p), &facts);
+    *(size_t *)arg += facts.problem != NULL;
+}
+
+/* P16: a start does not read old files, and the scrub comes by in a week. Meanwhile the others might leave. */
+static void a_restart_does_not_forget_damage_that_stays(void **state)
+{
+    struct flotilla_opts o = { .controllers = 1,
+                               .brokers = BROKERS,
+                               .broker_sets = { "scrub_every=2m", "log.roll.ms=60000",
+                                                "log.retention.check.interval.ms=60000" } };
+    struct flotilla *f = at_rest_with(&o);
+    struct sim_disk *disk = flotilla_disk(f, BROKER(2));
+    struct largest log = { .n = 0 };
+    char index[300];
+    flotilla_run(f, 3 * MINUTE);
+    sim_disk_walk(disk, note_largest_log, &log);
+    snprintf(index, sizeof index, "%.*s.index", (int)strlen(log.path) - 4, log.path);
+    for (int is_damaged = 1; is_damaged >= 0; is_damaged--) { /* the same flips make it whole */
+        sim_disk_flip(disk, log.path, 700, 3);
+        for (size_t at = 64 + 2 * 40; at < 64 + 16 * 40; at += 40)
+            sim_disk_flip(disk, index, at, 1);
+        flotilla_run(f, 4 * MINUTE);
+        flotilla_stop(f, BROKER(2));
+        flotilla_start(f, BROKER(2));
+        flotilla_run(f, 5000);
+        size_t problems = 0, marks = 0;
+        catalog_each(flotilla_broker(f, 2)->catalog, count_problems, &problems);
+        assert_int_equal(problems, is_damaged);
+        sim_disk_walk(disk, count_marks, &marks);
+        assert_int_equal(marks, is_damaged);
+    }
+    flotilla_free(f);
+}
+
 /* Nobody else has it, so it stays: and each look at it costs a rest. */
 static void a_file_that_is_gone_keeps_the_scrub_from_no_other_log(void **state)
 {
@@ -236,6 +280,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rot_is_found_and_mended_though_nobody_reads),
         cmocka_unit_test(who_runs_on_with_damage_that_stays_is_replaced),
+        cmocka_unit_test(a_restart_does_not_forget_damage_that_stays),
         cmocka_unit_test(a_file_that_is_gone_keeps_the_scrub_from_no_other_log),
         cmocka_unit_test(everything_is_read_once_in_the_time_given),
         cmocka_unit_test(by_default_a_broker_at_rest_reads_next_to_nothing),
