@@ -147,6 +147,7 @@ void agent_handle_change(struct request *take_r)
     env_timer_start(a->env, &c->deadline, ANSWER_MS, on_deadline);
     c->pass = (struct fence_pass){ .term = c->q.fence.term,
                                    .applied_index = c->q.fence.applied_index,
+                                   .frees_room = c->q.kind == CHANGE_REPLICA_KIND_CLOSE,
                                    .cb = on_passed };
     fence_pass_start(a->fence, &c->pass);
 }

@@ -554,6 +554,7 @@ void agent_handle_stop(struct request *take_r)
         .term = q->fence.term,
         .applied_index = q->fence.applied_index,
         .is_tombstone = q->is_erase,
+        .frees_room = q->is_erase,
         .tombstone = { .raft_group = q->raft_group,
                        .replica_id = q->replica_id,
                        .topic_id = q->topic_id,

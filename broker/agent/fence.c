@@ -3,7 +3,8 @@
  * 2 fence_pass_start   its place is seen from now on;  -
  *                      what is durable already passes
  *                      at the end of the turn
- * 3 write_work (job)   everything seen, in one file    no room: those that waited for it hear
+ * 3 write_work (job)   everything seen, in one file    no room: a deletion takes that of the reserve;
+ *                                                      else those that waited for it hear
  *                                                      DISK_FULL and are not obeyed; a failed sync
  *                                                      ends the process
  * 4 on_written         calls back; writes again if     -
@@ -16,6 +17,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mutation.h"
+#include "common/control/reserve.h"
 #include "common/storage/durable.h"
 
 enum { FENCE_MAGIC = 0x464c4643 /* "FLFC" */, FENCE_FORMAT = 1 };
@@ -45,6 +47,7 @@ struct fence_post {
     struct list passes; /* waiting, oldest first */
     struct env_job job;
     struct buf *bytes;
+    bool frees_room; /* what waits for this write */
     enum status result;
     struct env_deferred turn;
     void (*on_closed)(void *arg);
@@ -299,6 +302,9 @@ static void on_turn(struct env_deferred *d)
         f->is_dirty = f->has_erased = false;
         f->writes++;
         f->bytes = post_encode(f);
+        f->frees_room = false;
+        LIST_FOR_EACH(it, &f->passes)
+        f->frees_room |= LIST_ENTRY(it, struct fence_pass, node)->frees_room;
         env_spawn(f->env, &f->job, ENV_JOB_OTHER, write_work, on_written);
     }
     answer(f, MUTATION(FENCE_NOT_DURABLE) ? UINT64_MAX : f->writes_done, STATUS_OK);
@@ -309,7 +315,11 @@ static void on_turn(struct env_deferred *d)
 static void write_work(struct env_job *job)
 {
     struct fence_post *f = CONTAINER_OF(job, struct fence_post, job);
+    char folder[STORAGE_PATH_SIZE];
     f->result = post_write(f, buf_slice(f->bytes));
+    if (f->result != STATUS_DISK_FULL || !f->frees_room) return;
+    path_parent(folder, f->path);
+    if (reserve_give_up(f->env, folder)) f->result = post_write(f, buf_slice(f->bytes)); /* P9 */
 }
 
 static void on_written(struct env_job *job)

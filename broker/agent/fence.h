@@ -45,6 +45,7 @@ struct fence_pass {
     uint32_t term;
     uint64_t applied_index;
     bool is_tombstone;
+    bool frees_room; /* a step of a deletion: on a full disk it is worth the reserve (P9) */
     struct fence_tombstone tombstone;
     /* Exactly once, never from inside fence_pass_start. OK: durable, obey. DISK_FULL: do not. */
     void (*cb)(struct fence_pass *p, enum status result);

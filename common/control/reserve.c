@@ -33,16 +33,17 @@ static void must_sync(struct env *env, enum status synced, const char *path)
                   status_text(synced));
 }
 
-void reserve_give_up(struct env *env, const char *folder)
+bool reserve_give_up(struct env *env, const char *folder)
 {
     char path[PATH_SIZE];
     path_in(folder, path);
-    if (has_free(env, folder, RESERVE_BYTES) || env_path_exists(env, path) != STATUS_OK) return;
-    TRACE_WARN(env->trace, "%s: the disk is full: this start takes the room of the file `reserve`",
-               folder);
+    if (has_free(env, folder, RESERVE_BYTES) || env_path_exists(env, path) != STATUS_OK)
+        return false;
+    TRACE_WARN(env->trace, "%s: the disk is full: the room of the file `reserve` is taken", folder);
     /* ext4 has the blocks back when its journal is written */
-    if (env_path_unlink(env, path) == STATUS_OK)
-        must_sync(env, env_path_sync_folder(env, folder), folder);
+    if (env_path_unlink(env, path) != STATUS_OK) return false;
+    must_sync(env, env_path_sync_folder(env, folder), folder);
+    return true;
 }
 
 void reserve_open(struct reserve *r, struct env *env, const char *folder)
@@ -74,6 +75,7 @@ static void make_work(struct env_job *job)
     struct env_file *file;
     char path[PATH_SIZE];
     path_in(r->folder, path);
+    if (r->is_made && env_path_exists(r->env, path) == STATUS_OK) return;
     if (!has_free(r->env, r->folder, ENOUGH_BYTES)) return;
     enum status s = env_file_open(r->env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE_OR_OPEN, &file);
     if (s != STATUS_OK) return;
@@ -99,7 +101,7 @@ static void on_made(struct env_job *job)
     r->is_running = false;
     if (r->on_closed != NULL)
         tell_closed(&r->closed);
-    else if (!r->is_made)
+    else
         env_timer_start(r->env, &r->look, LOOK_MS, on_look);
 }
 

@@ -50,6 +50,24 @@ static void who_restarts_on_a_full_disk_can_delete_topics(void **state)
     sim_for_seeds(1, 4, restarted_full, NULL);
 }
 
+/* P9: a deletion is written down before it frees anything. */
+static void who_runs_on_a_full_disk_can_delete_topics(void **state)
+{
+    struct flotilla *f = begin(1, 1, 1);
+    struct sim_disk *d = flotilla_disk(f, BROKER(1));
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
+    for (int round = 0; round < 2; round++) {
+        create(k, "orders", 3, 1);
+        flotilla_run(f, 25000);
+        sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d));
+        WANT(f, kafka_delete_topic(k, "orders", 20000, NULL) == 0);
+        for (int i = 0; i < 100 && flotilla_hosted(f, 1) > 0; i++) flotilla_run(f, 1000);
+        WANT(f, flotilla_hosted(f, 1) == 0);
+        sim_disk_set_others(d, 0);
+    }
+    end(f, k);
+}
+
 /* Nobody can write there, and all partitions are settled: it is the broker that has something to say. */
 static void a_broker_without_room_says_so_in_the_status(void **state)
 {
@@ -212,6 +230,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_reserve_is_room_for_one_start_and_is_made_again),
         cmocka_unit_test(who_restarts_on_a_full_disk_can_delete_topics),
+        cmocka_unit_test(who_runs_on_a_full_disk_can_delete_topics),
         cmocka_unit_test(a_broker_without_room_says_so_in_the_status),
         cmocka_unit_test(a_leader_without_room_hands_over_to_those_who_have_some),
         cmocka_unit_test(a_preferred_leader_without_room_is_not_given_a_new_partition_again),
