@@ -136,6 +136,7 @@ static struct topic_ref *topic_ref_of(struct catalog *c, struct uuid topic_id)
     ASSERT(t != NULL);
     t->topic_id = topic_id;
     t->config = c->opts.defaults;
+    list_init(&t->places);
     uuid_to_text(topic_id, t->name);
     HASH_ADD(hh, c->topics, topic_id, sizeof t->topic_id, t);
     return t;
@@ -143,7 +144,7 @@ static struct topic_ref *topic_ref_of(struct catalog *c, struct uuid topic_id)
 
 static void topic_drop_if_unused(struct catalog *c, struct topic_ref *t)
 {
-    if (t->places > 0 || t->is_named) return;
+    if (!list_is_empty(&t->places) || t->is_named) return;
     HASH_DEL(c->topics, t);
     free(t);
 }
@@ -168,7 +169,8 @@ struct place *place_of(struct catalog *c, const struct rlog_id *id)
     p->key.topic_id = id->topic_id;
     p->key.partition = id->partition;
     p->topic = topic_ref_of(c, id->topic_id);
-    p->topic->places++;
+    list_init(&p->in_topic);
+    list_push_back(&p->topic->places, &p->in_topic);
     list_init(&p->hostings);
     HASH_ADD(hh, c->places, key, sizeof p->key, p);
     return p;
@@ -177,10 +179,32 @@ struct place *place_of(struct catalog *c, const struct rlog_id *id)
 void place_drop_if_unused(struct catalog *c, struct place *p)
 {
     if (!list_is_empty(&p->hostings)) return;
-    p->topic->places--;
+    list_remove(&p->in_topic);
     topic_drop_if_unused(c, p->topic);
     HASH_DEL(c->places, p);
     free(p);
+}
+
+static void topic_each(struct topic_ref *t, void (*fn)(struct hosting *h))
+{
+    LIST_FOR_EACH(place, &t->places)
+    {
+        LIST_FOR_EACH(it, &LIST_ENTRY(place, struct place, in_topic)->hostings)
+        {
+            struct hosting *h = LIST_ENTRY(it, struct hosting, in_place);
+            if (h->partition != NULL) fn(h);
+        }
+    }
+}
+
+static void tell_config(struct hosting *h)
+{
+    partition_configure(h->partition, &h->place->topic->config);
+}
+
+static void tell_found(struct hosting *h)
+{
+    partition_found(h->partition);
 }
 
 void catalog_name_topic(struct catalog *c, struct uuid topic_id, const char *name,
@@ -192,9 +216,7 @@ void catalog_name_topic(struct catalog *c, struct uuid topic_id, const char *nam
     snprintf(t->name, sizeof t->name, "%s", name);
     t->config = *config;
     t->is_named = true;
-    if (is_same || t->places == 0) return;
-    for (struct hosting *h = c->hostings; h != NULL; h = h->hh.next)
-        if (h->place->topic == t && h->partition != NULL) partition_configure(h->partition, config);
+    if (!is_same) topic_each(t, tell_config);
 }
 
 void catalog_list_topic(struct catalog *c, struct uuid topic_id)
@@ -202,8 +224,7 @@ void catalog_list_topic(struct catalog *c, struct uuid topic_id)
     struct topic_ref *t = topic_find(c, topic_id);
     if (t == NULL || t->is_listed) return;
     t->is_listed = true;
-    for (struct hosting *h = c->hostings; t->places > 0 && h != NULL; h = h->hh.next)
-        if (h->place->topic == t && h->partition != NULL) partition_found(h->partition);
+    topic_each(t, tell_found);
 }
 
 void catalog_forget_topic(struct catalog *c, struct uuid topic_id)

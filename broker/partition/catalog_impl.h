@@ -44,8 +44,8 @@ struct topic_ref {
     char name[LIMIT_TOPIC_NAME + 1];
     struct topic_config config;
     bool is_named;
-    bool is_listed; /* in the cluster's image: clients' requests find it */
-    size_t places;  /* that point here */
+    bool is_listed;     /* in the cluster's image: clients' requests find it */
+    struct list places; /* that point here */
     UT_hash_handle hh;
 };
 
@@ -53,6 +53,7 @@ struct topic_ref {
 struct place {
     struct place_key key;
     struct topic_ref *topic;
+    struct list in_topic;
     struct list hostings;
     UT_hash_handle hh;
 };
