@@ -107,7 +107,7 @@ struct catalog_refound {
     struct rlog_close closing;
     struct rlog_adoption adoption;
     struct rlog_incoming *incoming;
-    uint64_t next_index, last_index, offset_end;
+    uint64_t next_index, last_index, offset_end, size_bytes;
     uint64_t compacted_offset; /* of what compaction left is copied so far */
     uint32_t term;
     struct hard_state_put promise;

@@ -5,7 +5,7 @@
  * 2 prepare_work (job)    <data>/refound/<new> is     no room: nothing is left that counts
  *                         made anew, a newcomer
  * 3 on_log_opened         the survivor's log is       damaged: FAULTY, and where
- *                         opened, checked
+ *                         opened, checked             a copy would not fit: DISK_FULL
  * 4 copy_next .. append_work   what compaction left,  DISK_FULL; FAULTY
  *                         its entries from the first
  *                         held to the last
@@ -149,6 +149,11 @@ void catalog_refound(struct catalog *c, struct catalog_refound *op)
         answer(op, STATUS_OK); /* it was made before */
         return;
     }
+    if (survivor != NULL && survivor->state == HOSTING_CREATING) {
+        err_set(&op->err, "the survivor is being started");
+        answer(op, STATUS_BUSY);
+        return;
+    }
     if (refound_holds(c, op->id.raft_group, op->id.replica_id) ||
         refound_holds(c, op->id.raft_group, op->from_replica_id)) {
         err_set(&op->err, "it is being made");
@@ -218,6 +223,7 @@ static void take_facts(struct catalog_refound *op)
         (promised.term > f.last_term ? promised.term : f.last_term) + REFOUND_TERMS_MISSED_MAX + 1;
     op->last_index = f.last_index;
     op->offset_end = f.offset_end;
+    op->size_bytes = f.size_bytes;
     op->next_index = f.base_index + 1;
     op->compacted_offset = f.offset_base;
     op->adoption = (struct rlog_adoption){
@@ -255,11 +261,28 @@ static void on_log_opened(struct rlog_open *open, enum status result, struct rlo
     env_spawn(op->catalog->env, &op->job, ENV_JOB_OTHER, open_incoming_work, on_appended);
 }
 
+/* It is tried until it succeeds: one that cannot would fill the disk for all others, again and again. */
+static enum status check_room(struct catalog_refound *op)
+{
+    struct env_disk disk;
+    uint64_t needed_bytes = op->size_bytes + 2 * LIMIT_BATCH_BYTES;
+    if (env_path_disk(op->catalog->env, op->folder, &disk) != STATUS_OK ||
+        disk.free_bytes >= needed_bytes)
+        return STATUS_OK;
+    err_set(&op->err,
+            "a copy of the survivor's log needs %" PRIu64 " bytes, and %" PRIu64
+            " are free: make room on its disk",
+            needed_bytes, disk.free_bytes);
+    return STATUS_DISK_FULL;
+}
+
 static void open_incoming_work(struct env_job *job)
 {
     struct catalog_refound *op = CONTAINER_OF(job, struct catalog_refound, job);
-    op->result = rlog_incoming_open(op->catalog->env, op->folder, &op->id, &op->adoption,
-                                    &op->incoming, &op->err);
+    op->result = check_room(op);
+    if (op->result == STATUS_OK)
+        op->result = rlog_incoming_open(op->catalog->env, op->folder, &op->id, &op->adoption,
+                                        &op->incoming, &op->err);
 }
 
 /* What is copied now was compacted. */

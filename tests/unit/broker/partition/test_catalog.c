@@ -1051,6 +1051,40 @@ static void while_a_log_is_copied_neither_replica_is_touched(void **state)
     assert_int_equal(r.result, STATUS_OK);
 }
 
+/* A new leader of the controllers may say both at once. */
+static void a_survivor_that_is_being_started_is_not_copied(void **state)
+{
+    struct fixture *x = *state;
+    struct refound r;
+    struct start s;
+    open_all(x);
+    start_founder(x, 7);
+    assert_int_equal(stop(x, 7, false), STATUS_OK);
+    founder(&s, 7);
+    start_begin(x, &s);
+    refound_begin(x, &r, 7, 20);
+    sim_run_for(x->s.sim, 5000);
+    assert_int_equal(s.result, STATUS_OK);
+    assert_int_equal(r.result, STATUS_BUSY);
+}
+
+/* It is tried again and again, and each time nobody else could write. */
+static void a_refounding_that_cannot_fit_says_so_and_fills_no_disk(void **state)
+{
+    struct fixture *x = *state;
+    struct refound r;
+    open_all(x);
+    start_founder(x, 7);
+    sim_run_for(x->s.sim, 2000);
+    write_batches(x, 7, 5);
+    uint64_t free_bytes = sim_disk_options(x->s.disk)->size_bytes - sim_disk_used(x->s.disk);
+    sim_disk_set_others(x->s.disk, free_bytes - MIB(1));
+    refound_begin(x, &r, 7, 20);
+    sim_run_for(x->s.sim, 5000);
+    assert_int_equal(r.result, STATUS_DISK_FULL);
+    assert_non_null(strstr(r.op.err.text, "make room"));
+}
+
 static void what_has_no_log_is_no_survivor(void **state)
 {
     struct fixture *x = *state;
@@ -1447,6 +1481,8 @@ int main(void)
         TEST(what_compaction_left_goes_on_too),
         TEST(what_is_too_old_goes_and_the_rest_is_compacted),
         TEST(while_a_log_is_copied_neither_replica_is_touched),
+        TEST(a_survivor_that_is_being_started_is_not_copied),
+        TEST(a_refounding_that_cannot_fit_says_so_and_fills_no_disk),
         TEST(what_has_no_log_is_no_survivor),
         TEST(without_room_a_refounding_is_given_up_and_the_survivor_runs_on),
         TEST(a_crash_at_any_moment_of_a_refounding_loses_nothing),
