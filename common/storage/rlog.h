@@ -348,7 +348,8 @@ void rlog_compact_stop(struct rlog_compaction *c);
 
 /* Moves X: index complete and synced up to X, then the state file (already written and synced by the
  * owner as <folder>/<state_name>, or NULL), then meta, durable. Afterwards segments that lie wholly
- * below drop_below_index (<= X - W, see raft) are unlinked, oldest first, and older state files. */
+ * below drop_below_index (<= X - W, see raft) are unlinked, oldest first, and older state files. The index
+ * counts as segments are numbered at this call: what a compaction merges into them meanwhile stays. */
 struct rlog_checkpoint_op {
     struct rlog_checkpoint to;
     uint64_t drop_below_index;                                     /* 0 = drop nothing */

@@ -2,7 +2,8 @@
 /* runs: 20 */
 /* fuzz_cluster -- a controller and its brokers on virtual time, and clients who ask what they like (P13).
  * input   a script: the name of an API, or a deed of the table below. With "three" in it there are three brokers;
- *         after "lie" our own APIs are called in the name of a process of the cluster
+ *         after "lie" our own APIs are called in the name of a process of the cluster; "found" lies to controllers
+ *         that wait for their founding, in a world of its own
  * world   made anew for every input, with two topics and a coordinator: what fails once fails again
  * holds   nobody ends; what is well formed is answered in its own version, and not hung up on; all stop, leave
  *         nothing behind, and begin again with whatever was stored; unless somebody has lied, all that people
