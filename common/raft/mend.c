@@ -58,7 +58,7 @@ struct mend {
     struct read_entries_request request;
     struct env_timer timer;
     uint64_t marked_index; /* in the folder, or on its way there; UINT64_MAX: who knows */
-    bool is_marking;
+    bool is_marking, has_marking_failed;
     /* the jobs' */
     struct env_job marking;
     enum status marking_result;
@@ -198,10 +198,16 @@ static void on_marked(struct env_job *job)
 {
     struct mend *m = CONTAINER_OF(job, struct mend, marking);
     m->is_marking = false;
-    if (m->marking_result == STATUS_OK)
-        mark(m); /* it may be another by now */
-    else
+    if (m->marking_result != STATUS_OK && !m->has_marking_failed)
+        TRACE_WARN(m->replica->host->env->trace,
+                   "replica=%s cannot note in its folder where it is damaged (%s): after a restart "
+                   "it may count as whole until the scrub comes by",
+                   m->replica->name, status_text(m->marking_result));
+    m->has_marking_failed = m->marking_result != STATUS_OK;
+    if (m->has_marking_failed)
         m->marked_index = UINT64_MAX; /* again after the next look */
+    else
+        mark(m); /* it may be another by now */
     replica_child_end(m->replica);
 }
 

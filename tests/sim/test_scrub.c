@@ -141,34 +141,68 @@ static void count_problems(void *arg, struct partition *p)
     *(size_t *)arg += facts.problem != NULL;
 }
 
-/* P16: a start does not read old files, and the scrub comes by in a week. Meanwhile the others might leave. */
-static void a_restart_does_not_forget_damage_that_stays(void **state)
+static struct flotilla *at_rest_with_a_full_file(struct largest *log)
 {
     struct flotilla_opts o = { .controllers = 1,
                                .brokers = BROKERS,
                                .broker_sets = { "scrub_every=2m", "log.roll.ms=60000",
                                                 "log.retention.check.interval.ms=60000" } };
     struct flotilla *f = at_rest_with(&o);
-    struct sim_disk *disk = flotilla_disk(f, BROKER(2));
-    struct largest log = { .n = 0 };
-    char index[300];
     flotilla_run(f, 3 * MINUTE);
-    sim_disk_walk(disk, note_largest_log, &log);
-    snprintf(index, sizeof index, "%.*s.index", (int)strlen(log.path) - 4, log.path);
-    for (int is_damaged = 1; is_damaged >= 0; is_damaged--) { /* the same flips make it whole */
-        sim_disk_flip(disk, log.path, 700, 3);
-        for (size_t at = 64 + 2 * 40; at < 64 + 16 * 40; at += 40)
-            sim_disk_flip(disk, index, at, 1);
+    *log = (struct largest){ .n = 0 };
+    sim_disk_walk(flotilla_disk(f, BROKER(2)), note_largest_log, log);
+    return f;
+}
+
+/* A batch and the records that say what it was: no peer can be asked for it. Done twice, it is whole again. */
+static void flip_beyond_mending(struct sim_disk *disk, const struct largest *log)
+{
+    char index[300];
+    snprintf(index, sizeof index, "%.*s.index", (int)strlen(log->path) - 4, log->path);
+    sim_disk_flip(disk, log->path, 700, 3);
+    for (size_t at = 64 + 2 * 40; at < 64 + 16 * 40; at += 40) sim_disk_flip(disk, index, at, 1);
+}
+
+static size_t marks_on(const struct sim_disk *disk)
+{
+    size_t marks = 0;
+    sim_disk_walk(disk, count_marks, &marks);
+    return marks;
+}
+
+/* P16: a start does not read old files, and the scrub comes by in a week. Meanwhile the others might leave. */
+static void a_restart_does_not_forget_damage_that_stays(void **state)
+{
+    struct largest log;
+    struct flotilla *f = at_rest_with_a_full_file(&log);
+    struct sim_disk *disk = flotilla_disk(f, BROKER(2));
+    for (int is_damaged = 1; is_damaged >= 0; is_damaged--) {
+        flip_beyond_mending(disk, &log);
         flotilla_run(f, 4 * MINUTE);
         flotilla_stop(f, BROKER(2));
         flotilla_start(f, BROKER(2));
         flotilla_run(f, 5000);
-        size_t problems = 0, marks = 0;
+        size_t problems = 0;
         catalog_each(flotilla_broker(f, 2)->catalog, count_problems, &problems);
         assert_int_equal(problems, is_damaged);
-        sim_disk_walk(disk, count_marks, &marks);
-        assert_int_equal(marks, is_damaged);
+        assert_int_equal(marks_on(disk), is_damaged);
     }
+    flotilla_free(f);
+}
+
+static void damage_that_cannot_be_marked_is_said_once_and_marked_later(void **state)
+{
+    struct largest log;
+    struct flotilla *f = at_rest_with_a_full_file(&log);
+    struct sim_disk *disk = flotilla_disk(f, BROKER(2));
+    sim_disk_fail_always(disk, SIM_OP_CREATE, "*damaged-*", SIM_FAULT_FULL, 0);
+    flip_beyond_mending(disk, &log);
+    flotilla_run(f, 4 * MINUTE);
+    assert_true(sim_disk_faults_met(disk) > 1);
+    assert_int_equal(sim_process_trace_count(flotilla_process(f, BROKER(2)), "cannot note in"), 1);
+    sim_disk_heal(disk);
+    flotilla_run(f, 2 * MINUTE);
+    assert_int_equal(marks_on(disk), 1);
     flotilla_free(f);
 }
 
@@ -281,6 +315,7 @@ int main(void)
         cmocka_unit_test(rot_is_found_and_mended_though_nobody_reads),
         cmocka_unit_test(who_runs_on_with_damage_that_stays_is_replaced),
         cmocka_unit_test(a_restart_does_not_forget_damage_that_stays),
+        cmocka_unit_test(damage_that_cannot_be_marked_is_said_once_and_marked_later),
         cmocka_unit_test(a_file_that_is_gone_keeps_the_scrub_from_no_other_log),
         cmocka_unit_test(everything_is_read_once_in_the_time_given),
         cmocka_unit_test(by_default_a_broker_at_rest_reads_next_to_nothing),
