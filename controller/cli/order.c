@@ -6,29 +6,35 @@
 #include "controller/cli/admin.h"
 #include "proto/status_code.h"
 
-bool order_parse_id(struct cli *cli, const char *what, const char *text, int32_t *out)
+/* What follows the id that text begins with; NULL: it begins with none. */
+static const char *behind_id(const char *text, int32_t *out)
 {
     char *end;
     long id = strtol(text, &end, 10);
     *out = (int32_t)id;
-    if (text[0] >= '0' && text[0] <= '9' && *end == '\0' && id <= INT32_MAX) return true;
+    return text[0] >= '0' && text[0] <= '9' && id <= INT32_MAX ? end : NULL;
+}
+
+bool order_parse_id(struct cli *cli, const char *what, const char *text, int32_t *out)
+{
+    const char *end = behind_id(text, out);
+    if (end != NULL && *end == '\0') return true;
     cli_fail(cli, CLI_USAGE, "'%s' is no node id of a %s", text, what);
     return false;
 }
 
-bool order_parse_brokers(struct cli *cli, const char *text, struct int32_array *out)
+bool order_parse_brokers(struct cli *cli, const char *option, const char *text,
+                         struct int32_array *out)
 {
     out->at = arena_array(&cli->arena, LIMIT_REPLICATION, sizeof *out->at);
     out->n = 0;
     for (const char *at = text; out->at != NULL && out->n < LIMIT_REPLICATION;) {
-        size_t n = strcspn(at, ",");
-        char *word = arena_text(&cli->arena, slice_of(at, n));
-        if (word == NULL || !order_parse_id(cli, "broker", word, &out->at[out->n++])) return false;
-        at += n;
-        if (*at++ == '\0') return true;
+        at = behind_id(at, &out->at[out->n++]);
+        if (at != NULL && *at == '\0') return true;
+        if (at == NULL || *at++ != ',') break;
     }
-    cli_fail(cli, CLI_USAGE, "'%s': 1 to %d brokers are meant, as in 1,2,3", text,
-             LIMIT_REPLICATION);
+    cli_fail(cli, CLI_USAGE, "--%s '%s': the node ids of 1 to %d brokers are meant, as in 1,2,3",
+             option, text, LIMIT_REPLICATION);
     return false;
 }
 

@@ -9,8 +9,9 @@
 
 /* "3" -> 3; otherwise it is said what is meant. */
 bool order_parse_id(struct cli *cli, const char *what, const char *text, int32_t *out);
-/* "1,2,3": as many as a partition may have replicas, in cli->arena. */
-bool order_parse_brokers(struct cli *cli, const char *text, struct int32_array *out);
+/* "1,2,3", given to --option: as many as a partition may have replicas, in cli->arena. */
+bool order_parse_brokers(struct cli *cli, const char *option, const char *text,
+                         struct int32_array *out);
 /* "orders-3": the topic's name may hold dashes itself, the last one counts. */
 bool order_parse_partition(struct cli *cli, const char *text, struct slice *topic,
                            int32_t *partition);

@@ -26,7 +26,7 @@ static int run_reassign(struct cli *cli, const struct args *args)
     const char *brokers = args_text(args, "brokers", NULL);
     if (!begin(cli, ADMIN_COMMAND_KIND_PARTITION_REASSIGN, &q, &a)) return CLI_USAGE;
     if (brokers == NULL) return cli_fail(cli, CLI_USAGE, "--brokers is missing, as in 1,2,3");
-    if (!order_parse_brokers(cli, brokers, &q.brokers)) return CLI_USAGE;
+    if (!order_parse_brokers(cli, "brokers", brokers, &q.brokers)) return CLI_USAGE;
     return order_send(cli, &q, args_positional(args, 0), &a);
 }
 

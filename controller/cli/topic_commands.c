@@ -66,7 +66,7 @@ static bool places_parse(struct cli *cli, struct create_topics_topic *t)
     create_topics_assignment_array_init(&t->assignments, &cli->arena, n);
     for (uint32_t i = 0; i < n; i++) {
         t->assignments.at[i].partition = (int32_t)i;
-        if (!order_parse_brokers(cli, args_repeated(cli->args, "place", i),
+        if (!order_parse_brokers(cli, "place", args_repeated(cli->args, "place", i),
                                  &t->assignments.at[i].broker_ids))
             return false;
     }

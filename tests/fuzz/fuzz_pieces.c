@@ -15,6 +15,7 @@
 #include "common/net/inbox.h"
 #include "common/raft/configuration.h"
 #include "common/storage/compacted.h"
+#include "common/storage/rlog_inside.h"
 #include "controller/cli/group_view.h"
 #include "controller/cli/help.h"
 #include "controller/cli/order.h"
@@ -165,7 +166,8 @@ static void word(uint8_t end, struct slice bytes)
     struct int32_array brokers;
     int32_t n;
     arena_init(&cli.arena, MIB(1));
-    if (order_parse_brokers(&cli, text, &brokers)) ASSERT(brokers.n - 1 < LIMIT_REPLICATION);
+    if (order_parse_brokers(&cli, "brokers", text, &brokers))
+        ASSERT(brokers.n - 1 < LIMIT_REPLICATION);
     if (topic_config_split(text, &name, &value)) ASSERT(name.n + 1 + value.n == strlen(text));
     if (order_parse_id(&cli, "broker", text, &n)) ASSERT(n >= 0);
     if (order_parse_partition(&cli, text, &topic, &n)) ASSERT(n >= 0 && topic.n > 0);
@@ -187,6 +189,7 @@ static void names(uint8_t unused, struct slice bytes)
     folder_name_parse(name, &id);
     segment_name_parse(name, &index, &part);
     compacted_name_parse(name, &index, &generation, &part);
+    ASSERT(damage_mark_index(name) <= INT64_MAX);
     allow_check(name, &err);
     free(name);
 }

@@ -369,6 +369,7 @@ static void what_was_asked_for_is_what_is_sent(void **state)
     assert_int_equal(t->assignments.at[1].broker_ids.n, 3);
     assert_int_equal(t->assignments.at[1].broker_ids.at[0], 3);
     assert_int_equal(flotilla(&s->fake, "topic create orders --place 1,x"), CLI_USAGE);
+    assert_says(s->fake.err, "--place '1,x': the node ids of 1 to");
     assert_int_equal(flotilla(&s->fake, "topic create orders --place 1 -p 1"), CLI_USAGE);
 }
 
@@ -642,6 +643,8 @@ static void orders_say_what_they_mean(void **state)
     assert_int_equal(s->command.brokers.n, 3);
     assert_int_equal(s->command.brokers.at[2], 4);
     assert_string_equal(s->fake.out, "my-orders-2: it is on its way\n");
+    assert_int_equal(flotilla(&s->fake, "partition reassign orders-2 --brokers 3,"), CLI_USAGE);
+    assert_says(s->fake.err, "--brokers '3,'");
     assert_int_equal(flotilla(&s->fake, "partition replace orders-0 3"), CLI_DONE);
     assert_int_equal(s->command.kind, ADMIN_COMMAND_KIND_PARTITION_REPLACE);
     assert_int_equal(s->command.broker_id, 3);
