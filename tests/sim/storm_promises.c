@@ -7,8 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <uthash.h>
-
 #include "broker/broker.h"
 #include "broker/partition/partition_impl.h"
 #include "common/base/assert.h"
@@ -18,115 +16,18 @@
 #include "controller/controller.h"
 #include "tests/sim/storm_disks.h"
 #include "tests/sim/storm_durable.h"
+#include "tests/sim/storm_seen.h"
 
 enum {
     LOOK_MS = 5,
-    LOOK_LONG_MS = 500,
-    SEEN_MAX = 256, /* replicas of one process */
-    ELECTION_MS = 750,
     ONE_IN = 8, /* acknowledgements whose record is looked for on disks */
     ENTRIES_MAX = 65536,
-    TERMS_MAX = 1024,
     FILES_MAX = 16, /* and for each replica */
     REPLICA_FILES_MAX = 4,
     STREAMS_MAX = 256, /* who hangs for 40 s is called again and again */
 };
 
-/* ---- what was seen before ---- */
-
-/* What stands at (raft group, index, term), wherever that is. */
-struct known_entry {
-    struct {
-        uint64_t raft_group, index, term;
-    } key;
-    uint32_t crc, term_before;
-    UT_hash_handle hh;
-};
-
-struct known_group {
-    uint64_t raft_group;
-    uint32_t *committed; /* term of each committed entry, by index; 0: not seen */
-    uint64_t committed_end;
-    uint32_t leader_term;        /* the highest that somebody led in */
-    uint64_t leaders[TERMS_MAX]; /* by term; 0: none was seen */
-    uint64_t healed_end;         /* committed_end when the storm was over */
-    uint64_t led_ms;             /* since then: when it had a leader last, or could have none */
-    UT_hash_handle hh;
-};
-
-/* One replica in one life of its process. */
-struct known_replica {
-    struct replica_life {
-        uint64_t raft_group, replica_id, incarnation;
-    } key;
-    uint64_t high_watermark, log_start_offset, commit_index, applied_index, last_index;
-    uint64_t core_commit_index; /* libraft's, since it was started */
-    uint32_t last_term, serving_term;
-    struct replica_facts facts; /* of the last look */
-    UT_hash_handle hh;
-};
-
-/* What a replica makes of its log up to some entry. */
-struct known_state {
-    struct {
-        uint64_t raft_group, applied_index;
-    } key;
-    uint64_t hash;
-    UT_hash_handle hh;
-};
-
-/* What was judged of one controller in one life of its process. */
-struct known_controller {
-    uint64_t incarnation, applied_index;
-};
-
-/* What one life of a process has heard of another. */
-struct known_boot {
-    uint64_t judge; /* its draw */
-    struct uuid folder_id;
-    uint64_t boot;
-};
-
-/* One replica as it was when its program ran last. */
-struct seen_now {
-    int node;
-    struct replica *replica;
-    struct rlog *log;
-    const char *folder;
-    struct replica_facts facts;
-    uint64_t high_watermark, log_start_offset; /* of a partition */
-    struct known_replica *known;
-    bool is_news; /* something is not as it was at the look before */
-};
-
-/* Most processes rest at most times, and who has not run since the last look has not changed. */
-struct seen_process {
-    uint64_t incarnation, image_version; /* of a broker */
-    struct seen_now at[SEEN_MAX];
-    size_t n;
-    uint64_t runs; /* of its program, when it was seen; 0: never, or it is not looked at now */
-    bool is_news;
-};
-
-struct promises {
-    struct storm *s;
-    struct durable *durable;
-    struct known_entry *entries;
-    struct known_group *groups;
-    struct known_replica *replicas;
-    struct known_state *states;
-    struct known_controller controllers[FLOTILLA_CONTROLLERS + 1];
-    struct seen_process seen[FLOTILLA_NODES + 1];
-    struct known_boot boots[FLOTILLA_NODES + 1][FLOTILLA_BROKERS + 1];
-    int at_node;
-    uint64_t acked, next_long_ms;
-    uint64_t written_at_loss[STORM_WRITERS], written_at_healing[STORM_WRITERS];
-    uint64_t repeats[STORM_WRITERS], written_at_repeat[STORM_WRITERS];
-};
-
-#define BROKEN(p, ...) storm_fail((p)->s, __VA_ARGS__)
-
-static struct known_group *group_of(struct promises *p, uint64_t raft_group)
+struct known_group *promises_group(struct promises *p, uint64_t raft_group)
 {
     struct known_group *g;
     HASH_FIND(hh, p->groups, &raft_group, sizeof raft_group, g);
@@ -161,7 +62,7 @@ static struct known_replica *replica_of(struct promises *p, const struct seen_no
 static void who_leads_was_elected_and_alone(struct promises *p, const struct seen_now *x)
 {
     const struct replica_facts *f = &x->facts;
-    struct known_group *g = group_of(p, f->id.raft_group);
+    struct known_group *g = promises_group(p, f->id.raft_group);
     ASSERT(f->term < TERMS_MAX);
     if (f->role != REPLICA_LEADER || g->leaders[f->term] == f->id.replica_id) return;
     if (g->leaders[f->term] != 0)
@@ -241,7 +142,7 @@ static void look_at_new_entries(struct promises *p, const struct seen_now *x,
 static void what_is_committed_never_changes(struct promises *p, const struct seen_now *x,
                                             struct known_replica *k)
 {
-    struct known_group *g = group_of(p, x->facts.id.raft_group);
+    struct known_group *g = promises_group(p, x->facts.id.raft_group);
     for (uint64_t i = k->applied_index + 1; i <= x->facts.applied_index && i < ENTRIES_MAX; i++) {
         uint32_t term = rlog_term(x->log, i);
         if (term == 0) continue; /* below its base */
@@ -283,7 +184,7 @@ static void who_serves_has_all_that_was_committed(struct promises *p, const stru
                                                   struct known_replica *k)
 {
     const struct replica_facts *f = &x->facts;
-    const struct known_group *g = group_of(p, f->id.raft_group);
+    const struct known_group *g = promises_group(p, f->id.raft_group);
     if (!f->serving || k->serving_term == f->term) return;
     k->serving_term = f->term;
     uint64_t i = g->committed_end;
@@ -401,7 +302,8 @@ static bool are_members(const struct replica_facts *f, const struct configuratio
 }
 
 /* I12, P1: a leader has begun one change of its members at a time, and acts by the newest. (Before it has a
- * commit of its own it does not know yet which of those that it found are committed.) */
+ * commit of its own it does not know yet which of those that it found are committed.) No mutation
+ * shows the first half: behind the reconciler, changes.c and the guard, libraft refuses, too (RAFT_CANTCHANGE). */
 static void members_change_one_step_at_a_time(struct promises *p, const struct seen_now *x)
 {
     const struct rlog_configuration *all;
@@ -656,117 +558,6 @@ static void what_is_acknowledged_is_on_two_disks(void *arg, const struct kafka_w
     for (int i = 1; i <= flotilla_brokers(p->s->f) && disks < 2; i++)
         disks += disks_have_value(p->s->f, BROKER(i), text);
     if (disks < 2) BROKEN(p, "an acknowledged record is on %d disks only: %s", disks, text);
-}
-
-/* ---- when the storm is over ---- */
-
-/* One that has been acknowledged nothing of what it wrote since, or NULL. */
-static const struct kafka_writer *waiting_writer(const struct promises *p)
-{
-    for (int i = 0; i < STORM_WRITERS; i++)
-        if (kafka_writer_acked(p->s->writers[i]) <= p->written_at_healing[i])
-            return p->s->writers[i];
-    return NULL;
-}
-
-/* Damage may last until a replica is replaced; until then neither it nor who copies from it goes on. */
-static bool is_well(const struct seen_now *x)
-{
-    return x->facts.state != REPLICA_FAULTY && x->facts.problem == NULL;
-}
-
-static bool is_voter_of_a_leader(const struct promises *p, const struct seen_now *x)
-{
-    for (const struct seen_process *s = p->seen; s <= p->seen + FLOTILLA_NODES; s++)
-        for (const struct seen_now *y = s->at; y < s->at + s->n; y++) {
-            const struct replica_facts *f = &y->facts;
-            if (f->id.raft_group != x->facts.id.raft_group || !f->serving || !is_well(y)) continue;
-            for (const struct member *m = f->members; m < f->members + f->members_n; m++)
-                if (m->replica_id == x->facts.id.replica_id) return m->role == MEMBER_VOTER;
-        }
-    return false;
-}
-
-/* One that lacks some of what was committed by then, or NULL. */
-static const struct seen_now *lagging_voter(struct promises *p)
-{
-    for (const struct seen_process *s = p->seen; s <= p->seen + FLOTILLA_NODES; s++)
-        for (const struct seen_now *x = s->at; x < s->at + s->n; x++)
-            if (x->facts.applied_index + 1 < group_of(p, x->facts.id.raft_group)->healed_end &&
-                is_well(x) && is_voter_of_a_leader(p, x))
-                return x;
-    return NULL;
-}
-
-static bool runs_well(const struct promises *p, uint64_t raft_group, uint64_t replica_id)
-{
-    for (const struct seen_process *s = p->seen; s <= p->seen + FLOTILLA_NODES; s++)
-        for (const struct seen_now *x = s->at; x < s->at + s->n; x++)
-            if (x->facts.id.raft_group == raft_group && x->facts.id.replica_id == replica_id)
-                return x->facts.state == REPLICA_RUNNING && is_well(x);
-    return false;
-}
-
-/* Of those that it knows. */
-static bool majority_runs_well(const struct promises *p, const struct replica_facts *f)
-{
-    size_t voters = 0, well = 0;
-    for (const struct member *m = f->members; m < f->members + f->members_n; m++) {
-        voters += m->role == MEMBER_VOTER;
-        well += m->role == MEMBER_VOTER && runs_well(p, f->id.raft_group, m->replica_id);
-    }
-    return well > voters / 2;
-}
-
-/* Nobody serves, and by what each of its replicas knows somebody could. */
-static bool lacks_a_leader(const struct promises *p, uint64_t raft_group)
-{
-    bool is_seen = false;
-    for (const struct seen_process *s = p->seen; s <= p->seen + FLOTILLA_NODES; s++)
-        for (const struct seen_now *x = s->at; x < s->at + s->n; x++) {
-            const struct replica_facts *f = &x->facts;
-            if (f->id.raft_group != raft_group || f->members_n == 0) continue;
-            if (f->serving || f->closing_in_log || !majority_runs_well(p, f)) return false;
-            is_seen = true;
-        }
-    return is_seen;
-}
-
-/* I17, P15: of every raft group, the controllers' own too, and from when its replicas have started. */
-static void who_has_a_majority_has_a_leader(void *arg)
-{
-    struct promises *p = arg;
-    uint64_t now_ms = sim_now_ms(p->s->sim);
-    for (struct known_group *g = p->groups; g != NULL; g = g->hh.next) {
-        if (g->led_ms == 0 || !lacks_a_leader(p, g->raft_group)) g->led_ms = now_ms;
-        if (now_ms - g->led_ms > 10 * ELECTION_MS)
-            BROKEN(p, "all is whole again, and nobody leads: raft group %" PRIu64, g->raft_group);
-    }
-    sim_at(p->s->sim, LOOK_LONG_MS, who_has_a_majority_has_a_leader, p);
-}
-
-static bool all_goes_on(void *arg)
-{
-    return waiting_writer(arg) == NULL && lagging_voter(arg) == NULL;
-}
-
-/* I17, P15 */
-void promises_healed(struct promises *p)
-{
-    for (int i = 0; i < STORM_WRITERS; i++)
-        p->written_at_healing[i] = kafka_writer_written(p->s->writers[i]);
-    for (struct known_group *g = p->groups; g != NULL; g = g->hh.next)
-        g->healed_end = g->committed_end;
-    who_has_a_majority_has_a_leader(p);
-    if (flotilla_run_until(p->s->f, all_goes_on, p, 10 * ELECTION_MS)) return;
-    if (waiting_writer(p) != NULL)
-        BROKEN(p, "all is whole again, and writing does not go on: %s waits",
-               kafka_writer_name(waiting_writer(p)));
-    const struct rlog_id *id = &lagging_voter(p)->facts.id;
-    BROKEN(p,
-           "all is whole again, and a voter does not catch up: raft group %" PRIu64
-           ", replica %" PRIu64,
-           id->raft_group, id->replica_id);
 }
 
 /* ---- life ---- */

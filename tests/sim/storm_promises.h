@@ -2,8 +2,9 @@
  * are looked at, and disks are asked what a power loss would leave: so a promise is seen to be broken when
  * it is, and not only when the one crash comes that makes it matter.
  *
- * Each promise is one function, named for what it says: in storm_promises.c, and in storm_durable.c if it is about
- * one replica's disk. What can be judged only in the end stands in storm.c, what clients see in flotilla_reader.c,
+ * Each promise is one function, named for what it says: in storm_promises.c, in storm_durable.c if it is about
+ * one replica's disk, in storm_healed.c if about the time after the storm.
+ * What can be judged only in the end stands in storm.c, what clients see in flotilla_reader.c,
  * flotilla_crew.c and storm_ends.c, what brokers are told and answer in storm_commands.c, what the
  * controllers want in storm_wanted.c, votes as they leave in storm_votes.c.
  * Comments there say which it is: P1, P2 ... are those of ARCHITECTURE.md, and
