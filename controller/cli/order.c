@@ -31,7 +31,8 @@ bool order_parse_brokers(struct cli *cli, const char *option, const char *text,
     for (const char *at = text; out->at != NULL && out->n < LIMIT_REPLICATION;) {
         at = behind_id(at, &out->at[out->n++]);
         if (at != NULL && *at == '\0') return true;
-        if (at == NULL || *at++ != ',') break;
+        if (at == NULL || *at != ',') break;
+        at++;
     }
     cli_fail(cli, CLI_USAGE, "--%s '%s': the node ids of 1 to %d brokers are meant, as in 1,2,3",
              option, text, LIMIT_REPLICATION);
