@@ -58,7 +58,8 @@ struct mend {
     struct read_entries_request request;
     struct env_timer timer;
     uint64_t marked_index; /* in the folder, or on its way there; UINT64_MAX: who knows */
-    bool is_marking, has_marking_failed;
+    bool is_marking;
+    bool is_unmarked; /* damage stays, its mark could not be written, and that was said */
     /* the jobs' */
     struct env_job marking;
     enum status marking_result;
@@ -198,13 +199,15 @@ static void on_marked(struct env_job *job)
 {
     struct mend *m = CONTAINER_OF(job, struct mend, marking);
     m->is_marking = false;
-    if (m->marking_result != STATUS_OK && !m->has_marking_failed)
+    /* A mark that cannot be removed costs one look at the next start, and no more. */
+    bool is_unmarked = m->marking_result != STATUS_OK && m->marked_index != 0;
+    if (is_unmarked && !m->is_unmarked)
         TRACE_WARN(m->replica->host->env->trace,
                    "replica=%s cannot note in its folder where it is damaged (%s): after a restart "
                    "it may count as whole until the scrub comes by",
                    m->replica->name, status_text(m->marking_result));
-    m->has_marking_failed = m->marking_result != STATUS_OK;
-    if (m->has_marking_failed)
+    m->is_unmarked = is_unmarked;
+    if (m->marking_result != STATUS_OK)
         m->marked_index = UINT64_MAX; /* again after the next look */
     else
         mark(m); /* it may be another by now */

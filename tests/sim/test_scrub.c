@@ -203,6 +203,14 @@ static void damage_that_cannot_be_marked_is_said_once_and_marked_later(void **st
     sim_disk_heal(disk);
     flotilla_run(f, 2 * MINUTE);
     assert_int_equal(marks_on(disk), 1);
+
+    /* Whole again, and the mark cannot go: nobody is told of damage. */
+    uint64_t met = sim_disk_faults_met(disk);
+    sim_disk_fail_always(disk, SIM_OP_UNLINK, "*damaged-*", SIM_FAULT_DENIED, 0);
+    flip_beyond_mending(disk, &log);
+    flotilla_run(f, 4 * MINUTE);
+    assert_true(sim_disk_faults_met(disk) > met);
+    assert_int_equal(sim_process_trace_count(flotilla_process(f, BROKER(2)), "cannot note in"), 1);
     flotilla_free(f);
 }
 
