@@ -2,7 +2,8 @@
 """results -- what long runs found out: tests/results/NAME.json, and its table in a README.
 
     results.py            writes the tables into the READMEs, each between its two markers
-    results.py --check    says whether they stand there already, and whether clients.json is about this code; writes nothing
+    results.py --check    says whether they stand there already; writes nothing
+    results.py --release  before a release: also fails if proto/ or broker/handlers changed since all clients were tried
 
 A script of tests keeps its figures with
 
@@ -106,11 +107,12 @@ def write():
 
 
 def main():
-    if sys.argv[1:] == ["--check"]:
+    if sys.argv[1:] in (["--check"], ["--release"]):
         for path, text in readmes().items():
             if text != path.read_text(encoding="utf-8"):
                 sys.exit(f"{path} shows other figures than tests/results: run tests/lib/results.py")
-        if json.loads((FOLDER / "clients.json").read_text(encoding="utf-8")).get("served") != served():
+        tried = json.loads((FOLDER / "clients.json").read_text(encoding="utf-8")).get("served")
+        if sys.argv[1] == "--release" and tried != served():
             sys.exit(f"{' or '.join(SERVES)} has changed since all clients were tried: run tests/clients/run --all")
     elif sys.argv[1:]:
         sys.exit(__doc__)
