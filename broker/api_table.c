@@ -1,6 +1,5 @@
 #include "broker/api_table.h"
 
-#include "broker/agent/agent.h"
 #include "broker/handlers/handlers.h"
 #include "common/control/node.h"
 #include "proto/gen/api.h"
@@ -48,16 +47,16 @@ const struct api_row broker_api_table[] = {
     KAFKA(API_LIST_CONFIG_RESOURCES, API_METADATA_READ, handle_list_config_resources),
     KAFKA(API_DESCRIBE_TOPIC_PARTITIONS, API_METADATA_READ, handle_describe_topic_partitions),
     { API_START_PARTITION_RAFT_GROUP, API_CONTROLLER, LISTENER_CONTROL, "start_raft_group",
-      agent_handle_start, refuse_start },
+      handle_start_raft_group, refuse_start },
     { API_STOP_PARTITION_RAFT_GROUP, API_CONTROLLER, LISTENER_CONTROL, "stop_raft_group",
-      agent_handle_stop, refuse_stop },
+      handle_stop_raft_group, refuse_stop },
     { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, "hello", node_handle_hello, NULL },
     { API_PEER_FRAME, API_INTER_BROKER, LISTENER_CONTROL, NULL, node_handle_peer_frame, NULL },
     { API_ANNOUNCE_LEADERS, API_INTER_BROKER, LISTENER_CONTROL, "announce_leaders",
-      agent_handle_leaders, NULL },
+      handle_announce_leaders, NULL },
     { API_READ_ENTRIES, API_INTER_BROKER, LISTENER_CONTROL, "read_entries",
       node_handle_read_entries, NULL },
-    { API_CHANGE_REPLICA, API_CONTROLLER, LISTENER_CONTROL, "change_replica", agent_handle_change,
+    { API_CHANGE_REPLICA, API_CONTROLLER, LISTENER_CONTROL, "change_replica", handle_change_replica,
       refuse_change },
 };
 

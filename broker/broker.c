@@ -32,16 +32,6 @@ static void on_part_closed(void *arg);
 static void on_allow_closed(void *arg);
 static void on_controllers_closed(void *arg);
 
-struct broker *broker_of(const struct request *r)
-{
-    return node_of(r)->owner;
-}
-
-struct agent *agent_of(const struct request *r)
-{
-    return broker_of(r)->agent;
-}
-
 /* ---- who may call ---- */
 
 static bool is_controllers_address(struct broker *b, const struct caller *c)

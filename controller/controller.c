@@ -12,150 +12,23 @@
 
 #include "common/base/assert.h"
 #include "common/net/allow.h"
+#include "controller/api/admission.h"
 #include "controller/api/handlers.h"
 #include "controller/api_table.h"
-#include "controller/authority.h"
+#include "controller/context/peers.h"
 #include "controller/state/page_scrub.h"
 
 enum {
     TRANSFER_MS = 3000,
-    TICK_MS = 100,
-    SEGMENT_BYTES = 64 << 20,
     /* Of one connection: as many as a link sends, for all clients of a broker wait for their topics on one. */
     REQUESTS_MAX = 1024,
-    PEERS_MAX = LIMIT_BROKERS + 32
 };
 
 static void on_founder_closed(void *arg);
 static void on_replicas_closed(void *owner);
 static void on_node_closed(void *arg);
 static void on_allow_closed(void *arg);
-static void on_peers(struct env_deferred *d);
 static void on_found(struct command_op *op, enum status result);
-
-struct controller *controller_of(const struct request *r)
-{
-    return node_of(r)->owner;
-}
-
-bool controller_leads(const struct controller *c)
-{
-    return metadata_group_leads(c->metadata) &&
-           !uuid_is_zero(store_facts(metadata_group_store(c->metadata))->cluster_id);
-}
-
-int32_t controller_leader(const struct controller *c)
-{
-    return metadata_group_leader(c->metadata);
-}
-
-/* ---- who may call ---- */
-
-static struct authority_caller caller_of(struct controller *c, const struct caller *from)
-{
-    return (struct authority_caller){
-        .is_loopback = env_ip_is_loopback(&from->ip),
-        .is_allowed = allow_has(c->allow, &from->ip),
-        .is_controller_address = allow_has(c->controllers, &from->ip),
-        .said_hello = from->said_hello,
-        .role = from->greeting.process.role,
-    };
-}
-
-static enum status authorize(void *owner, const struct request *r, struct err *err)
-{
-    struct controller *c = owner;
-    if (r->row->handle == node_handle_hello) return STATUS_OK; /* may_greet says */
-    struct authority_caller caller = caller_of(c, r->caller);
-    if (authority_may(r->row->api_class, &caller)) return STATUS_OK;
-    const char *why = authority_may_greet(PROCESS_BROKER, false, &caller); /* if it is from afar */
-    err_set(err, "unauthorized inter-broker request from %s%s%s", r->caller->address,
-            why != NULL ? ": " : "", why != NULL ? why : "");
-    return STATUS_DENIED;
-}
-
-/* Its table of controllers says who they are. That holds not from the first word of a leader that has joined
- * while this one was away. */
-static bool table_is_current(const struct controller *c, const struct controller_rows *rows)
-{
-    bool has_leader = false;
-    for (size_t i = 0; i < rows->n; i++)
-        has_leader |= rows->at[i].node_id == metadata_group_leader(c->metadata);
-    return has_leader && metadata_group_is_current(c->metadata);
-}
-
-struct membership_facts {
-    bool has_node, has_folder, is_current;
-};
-
-static struct membership_facts look_up(struct controller *c, const struct greeting *g)
-{
-    struct arena arena;
-    struct controller_rows rows = { .n = 0 };
-    struct membership_facts f = { .has_node = false };
-    arena_init(&arena, KIB(256));
-    (void)query_controllers(metadata_group_store(c->metadata), &arena, &rows);
-    for (size_t i = 0; i < rows.n; i++) {
-        f.has_node |= rows.at[i].node_id == g->process.node_id;
-        f.has_folder |= uuid_equal(rows.at[i].folder_id, g->folder_id) ||
-                        uuid_is_zero(rows.at[i].folder_id); /* nobody has said yet whose it is */
-    }
-    f.is_current = table_is_current(c, &rows);
-    arena_close(&arena);
-    return f;
-}
-
-/* One that was removed, or that a recovery left behind, would take the place of whoever has its node id
- * now. Who does not hear the leader may not know of a newcomer yet. */
-static const char *judge_controller(const struct greeting *g, const struct membership_facts *f)
-{
-    if (f->has_folder || !f->is_current || uuid_is_zero(g->cluster_id)) return NULL;
-    return "its data folder is no member's any more: give it an empty one, then `flotilla controller "
-           "add`";
-}
-
-/* What every controller remembers of brokers: an old copy of a folder, a second process on a copy,
- * a broker that was removed. NULL = nothing against it. */
-static const char *judge_broker(struct controller *c, const struct greeting *g)
-{
-    struct arena arena;
-    struct broker_row row;
-    const char *why = NULL;
-    arena_init(&arena, MIB(1));
-    enum status s =
-        query_broker(metadata_group_store(c->metadata), &arena, g->process.node_id, &row);
-    bool is_offered =
-        s == STATUS_OK && row.state == BROKER_HELD && uuid_equal(row.folder_offered, g->folder_id);
-    bool is_same = is_offered || (s == STATUS_OK && uuid_equal(row.folder_id, g->folder_id));
-    uint64_t boot = is_offered ? row.boot : row.folder_boot;
-    uint64_t draw = is_offered ? row.draw : row.folder_draw;
-    if (is_same && g->boot < boot)
-        why = "its data folder is an old copy: a later boot of it was here; give it an empty one";
-    else if (is_same && g->boot == boot && g->draw != draw)
-        why = "another process runs from a copy of its data folder";
-    else if (is_same && row.state == BROKER_REMOVED)
-        why = "the broker was removed; it may come back with an empty data folder";
-    if (why == NULL && is_same && !is_offered)
-        acquaintances_make_way(c->node.known, g); /* a namesake may have come first */
-    arena_close(&arena);
-    return why;
-}
-
-static const char *may_greet(void *owner, const struct greeting *theirs,
-                             const struct caller *caller)
-{
-    struct controller *c = owner;
-    struct authority_caller from = caller_of(c, caller);
-    int32_t node_id = theirs->process.node_id;
-    bool is_controller = theirs->process.role == PROCESS_CONTROLLER;
-    struct membership_facts facts = { .has_node = false };
-    if (is_controller) facts = look_up(c, theirs);
-    bool is_known = is_controller && (founder_is_configured(c->founder, node_id) || facts.has_node);
-    const char *why = authority_may_greet(theirs->process.role, is_known, &from);
-    if (why == NULL && is_controller) why = judge_controller(theirs, &facts);
-    if (why == NULL && theirs->process.role == PROCESS_BROKER) why = judge_broker(c, theirs);
-    return why;
-}
 
 static bool on_unsupported(void *owner, struct request *take_r)
 {
@@ -198,159 +71,15 @@ static void on_caller_gone(void *owner, struct caller *caller)
 
 static const struct node_program node_program = {
     .rows = controller_api_table,
-    .authorize = authorize,
+    .authorize = admission_authorize,
     .on_unsupported = on_unsupported,
-    .may_greet = may_greet,
+    .may_greet = admission_may_greet,
     .on_greeted = on_greeted,
     .on_peer_up = on_peer_up,
     .on_peer_down = on_peer_down,
     .on_caller_gone = on_caller_gone,
     .on_replicas_closed = on_replicas_closed,
 };
-
-/* ---- whom to be linked to: controllers always, brokers while leading ---- */
-
-struct wanted_peers {
-    struct controller *controller;
-    struct process_id at[PEERS_MAX];
-    size_t n;
-    struct process_id stale[PEERS_MAX];
-    size_t stale_n;
-};
-
-static bool is_wanted(const struct wanted_peers *w, struct process_id p)
-{
-    for (size_t i = 0; i < w->n; i++)
-        if (w->at[i].node_id == p.node_id && w->at[i].role == p.role) return true;
-    return false;
-}
-
-/* Where it was named first. */
-static void want(struct wanted_peers *w, struct process_id p, const char *host, uint16_t port)
-{
-    struct env_address at = { .port = port };
-    if (w->n == PEERS_MAX || is_wanted(w, p)) return;
-    snprintf(at.host, sizeof at.host, "%s", host);
-    mesh_want(w->controller->node.mesh, p, &at);
-    w->at[w->n++] = p;
-}
-
-static void want_configured(struct wanted_peers *w)
-{
-    const struct config_controllers *list = &w->controller->config->controllers;
-    for (size_t i = 0; i < list->count; i++)
-        want(w, (struct process_id){ list->item[i].node_id, PROCESS_CONTROLLER },
-             list->item[i].address.host, list->item[i].address.port);
-}
-
-/* Who was moved, and nobody could say so since, is where the file says. */
-static void want_also_as_configured(struct wanted_peers *w)
-{
-    const struct config_controllers *list = &w->controller->config->controllers;
-    for (size_t i = 0; i < list->count; i++) {
-        struct env_address at = { .port = list->item[i].address.port };
-        snprintf(at.host, sizeof at.host, "%s", list->item[i].address.host);
-        mesh_want_also(w->controller->node.mesh,
-                       (struct process_id){ list->item[i].node_id, PROCESS_CONTROLLER }, &at);
-    }
-}
-
-/* Members say where they are; their addresses are those of controllers from now on. */
-static void want_members(struct wanted_peers *w, const struct controller_rows *rows)
-{
-    struct member known[MEMBERS_MAX];
-    struct controller *c = w->controller;
-    size_t n = 0;
-    for (size_t i = rows->n; i-- > 0;) /* the latest of a node first: it takes the others' place */
-        want(w, (struct process_id){ rows->at[i].node_id, PROCESS_CONTROLLER }, rows->at[i].host,
-             rows->at[i].port);
-    for (size_t i = 0; i < rows->n && n < MEMBERS_MAX; i++) {
-        const struct controller_row *row = &rows->at[i];
-        struct err err;
-        allow_add(c->controllers, row->host, &err);
-        known[n++] = (struct member){ .node_id = row->node_id,
-                                      .replica_id = row->replica_id,
-                                      .role = row->voter ? MEMBER_VOTER : MEMBER_STANDBY };
-    }
-    replica_set_known(metadata_group_replica(c->metadata), known, n);
-}
-
-static void want_brokers(struct wanted_peers *w, const struct broker_rows *rows)
-{
-    for (size_t i = 0; i < rows->n; i++) {
-        const struct broker_row *row = &rows->at[i];
-        if (row->state == BROKER_REMOVED) continue;
-        for (size_t j = 0; j < row->listeners_n; j++)
-            if (strcmp(row->listeners[j].name, "control") == 0)
-                want(w, (struct process_id){ row->node_id, PROCESS_BROKER }, row->listeners[j].host,
-                     row->listeners[j].port);
-    }
-}
-
-static void note_stale(void *arg, struct process_id p, struct link *k)
-{
-    struct wanted_peers *w = arg;
-    if (!is_wanted(w, p) && w->stale_n < PEERS_MAX) w->stale[w->stale_n++] = p;
-}
-
-static void want_peers(struct wanted_peers *w, struct arena *arena)
-{
-    struct controller *c = w->controller;
-    struct store *store = metadata_group_store(c->metadata);
-    struct controller_rows controllers = { 0 };
-    struct broker_rows brokers = { 0 };
-    if (query_controllers(store, arena, &controllers) != STATUS_OK) return;
-    if (metadata_group_leads(c->metadata) && query_brokers(store, arena, &brokers) != STATUS_OK)
-        return;
-    LIST_FOR_EACH(it, &c->candidates)
-    {
-        const struct candidate *x = LIST_ENTRY(it, struct candidate, node);
-        want(w, x->process, x->at.host, x->at.port); /* before the one whose place it takes */
-    }
-    if (controllers.n > 0) want_members(w, &controllers);
-    /* Who was away does not know who has joined meanwhile, and may have nobody else to hear it from. */
-    if (!table_is_current(c, &controllers)) want_configured(w);
-    want_brokers(w, &brokers);
-    want_also_as_configured(w);
-    mesh_each(c->node.mesh, note_stale, w);
-    for (size_t i = 0; i < w->stale_n; i++) mesh_unwant(c->node.mesh, w->stale[i]);
-}
-
-static void on_peers(struct env_deferred *d)
-{
-    struct controller *c = CONTAINER_OF(d, struct controller, peers);
-    struct arena arena;
-    if (c->is_stopping || !founder_is_started(c->founder)) return; /* till then the founder says */
-    struct wanted_peers *w = calloc(1, sizeof *w);
-    ASSERT(w != NULL);
-    w->controller = c;
-    arena_init(&arena, MIB(16));
-    want_peers(w, &arena);
-    arena_close(&arena);
-    free(w);
-}
-
-void controller_meet(struct controller *c, struct candidate *x)
-{
-    list_init(&x->node);
-    list_push_back(&c->candidates, &x->node);
-    env_defer(c->env, &c->peers, on_peers);
-}
-
-static void candidates_end(struct controller *c)
-{
-    while (!list_is_empty(&c->candidates)) {
-        struct candidate *x = LIST_ENTRY(c->candidates.next, struct candidate, node);
-        controller_part(c, x);
-        x->on_end(x);
-    }
-}
-
-void controller_part(struct controller *c, struct candidate *x)
-{
-    list_remove(&x->node);
-    env_defer(c->env, &c->peers, on_peers);
-}
 
 /* ---- the metadata group ---- */
 
@@ -401,7 +130,7 @@ static void on_leading(void *owner, uint32_t term)
     propose_found(c);
     reconciler_lead(c->reconciler);
     quorum_lead(c->quorum);
-    env_defer(c->env, &c->peers, on_peers);
+    controller_update_peers(c);
 }
 
 static void on_following(void *owner)
@@ -413,8 +142,8 @@ static void on_following(void *owner)
     sessions_clear(c->sessions);
     waits_end(c);
     watches_look(c);
-    candidates_end(c);
-    env_defer(c->env, &c->peers, on_peers);
+    controller_end_candidates(c);
+    controller_update_peers(c);
 }
 
 static void on_changed(void *owner)
@@ -425,7 +154,7 @@ static void on_changed(void *owner)
     quorum_poke(c->quorum);
     waits_look(c);
     watches_look(c);
-    env_defer(c->env, &c->peers, on_peers);
+    controller_update_peers(c);
 }
 
 static void on_stopped(void *owner, const char *why)
@@ -462,24 +191,6 @@ static void on_compared(void *owner)
 }
 
 /* ---- birth ---- */
-
-struct node_opts controller_node_opts(struct env *env, const struct config_controller *o)
-{
-    return (struct node_opts){
-        .env = env,
-        .self = { .node_id = o->node_id, .role = PROCESS_CONTROLLER },
-        .data_folder = o->data,
-        .memory_bytes = (size_t)o->memory_bytes,
-        .tail_bytes = (size_t)o->memory_bytes / 4,
-        .sync_mode = (enum sync_mode)o->sync,
-        .segment_bytes = SEGMENT_BYTES,
-        .election_timeout_ms = (uint32_t)o->election_timeout_ms,
-        .tick_ms = TICK_MS,
-        .scrub_every_ms = (uint64_t)o->scrub_every_ms,
-        .host = o->advertised.host,
-        .port = o->advertised.port,
-    };
-}
 
 static enum status open_node(struct controller *c, struct err *err)
 {
@@ -553,7 +264,7 @@ static enum status open_listener(struct controller *c, struct err *err)
 static void on_started(void *owner)
 {
     struct controller *c = owner;
-    env_defer(c->env, &c->peers, on_peers);
+    controller_update_peers(c);
 }
 
 static double leads(void *arg)
@@ -698,7 +409,7 @@ static void on_replicas_closed(void *owner)
     quorum_follow(c->quorum);
     waits_end(c);
     watches_close(c);
-    candidates_end(c);
+    controller_end_candidates(c);
 }
 
 static void on_node_closed(void *arg)

@@ -27,7 +27,7 @@
 #include "common/base/host_port.h"
 #include "common/control/node.h"
 #include "common/raft/configuration.h"
-#include "controller/controller.h"
+#include "controller/context/context.h"
 #include "controller/founding_file.h"
 #include "controller/inquiry.h"
 #include "controller/metadata_group.h"

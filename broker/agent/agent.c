@@ -256,9 +256,9 @@ void agent_on_peer_up(struct agent *a, struct process_id p)
     leaders_on_peer_up(a->leaders, p);
 }
 
-void agent_handle_leaders(struct request *take_r)
+void agent_handle_leaders(struct agent *a, struct request *take_r)
 {
-    leaders_handle(agent_of(take_r)->leaders, take_r);
+    leaders_handle(a->leaders, take_r);
 }
 
 /* ---- facts ---- */

@@ -54,12 +54,10 @@ bool agent_knows(const struct agent *a, struct process_id p);
 /* A controller with a data folder that is no member's: it was removed, or left behind by a recovery. */
 bool agent_is_outsider(const struct agent *a, const struct greeting *controller);
 
-/* Rows of the control listener. service_owner is the node; node->owner the broker: these find their
- * agent by agent_of (broker.c). */
-void agent_handle_start(struct request *take_r);   /* 1003 */
-void agent_handle_stop(struct request *take_r);    /* 1004 */
-void agent_handle_change(struct request *take_r);  /* 1013 */
-void agent_handle_leaders(struct request *take_r); /* 1009 */
-struct agent *agent_of(const struct request *r);
+/* Requests on the control listener; broker/handlers/agent_requests.c dispatches them. */
+void agent_handle_start(struct agent *a, struct request *take_r);   /* 1003 */
+void agent_handle_stop(struct agent *a, struct request *take_r);    /* 1004 */
+void agent_handle_change(struct agent *a, struct request *take_r);  /* 1013 */
+void agent_handle_leaders(struct agent *a, struct request *take_r); /* 1009 */
 
 #endif

@@ -123,9 +123,8 @@ static enum status check(const struct change *c, struct err *err)
     return agent_check_fence(c->agent, &q->fence, err);
 }
 
-void agent_handle_change(struct request *take_r)
+void agent_handle_change(struct agent *a, struct request *take_r)
 {
-    struct agent *a = agent_of(take_r);
     struct err err = { { 0 } };
     struct change *c = calloc(1, sizeof *c);
     ASSERT(c != NULL);

@@ -137,9 +137,8 @@ static void finish(struct command *c, enum status result, const char *text)
     command_free(c);
 }
 
-static struct command *command_new(struct request *take_r, bool is_start)
+static struct command *command_new(struct agent *a, struct request *take_r, bool is_start)
 {
-    struct agent *a = agent_of(take_r);
     struct command *c = calloc(1, sizeof *c);
     ASSERT(c != NULL);
     c->agent = a;
@@ -440,9 +439,9 @@ static void on_started(struct catalog_start *op, enum status result)
     finish(c, STATUS_OK, text);
 }
 
-void agent_handle_start(struct request *take_r)
+void agent_handle_start(struct agent *a, struct request *take_r)
 {
-    struct command *c = command_new(take_r, true);
+    struct command *c = command_new(a, take_r, true);
     struct start_partition_raft_group_request *q = &c->start;
     start_partition_raft_group_request_decode(&take_r->body, 0, &take_r->arena, q);
     if (reader_done(&take_r->body) != STATUS_OK) {
@@ -528,9 +527,9 @@ static void on_stopped(struct catalog_stop *op, enum status result)
     finish(c, STATUS_OK, text);
 }
 
-void agent_handle_stop(struct request *take_r)
+void agent_handle_stop(struct agent *a, struct request *take_r)
 {
-    struct command *c = command_new(take_r, false);
+    struct command *c = command_new(a, take_r, false);
     struct stop_partition_raft_group_request *q = &c->stop;
     stop_partition_raft_group_request_decode(&take_r->body, 0, &take_r->arena, q);
     if (reader_done(&take_r->body) != STATUS_OK) {

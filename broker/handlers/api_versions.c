@@ -2,7 +2,7 @@
  * answered in the form of version 0, with error 35 and our own range, so that every client can go
  * on. */
 #include "proto/gen/api_versions.h"
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/kafka_error.h"
 #include "proto/gen/api.h"

@@ -1,6 +1,6 @@
 #include "broker/handlers/assent.h"
 
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "common/base/assert.h"
 #include "common/base/mutation.h"
 

@@ -1,7 +1,7 @@
 /* ConsumerGroupDescribe (KIP-848): consumer groups whose partitions the coordinator assigns. Tools that
  * hear GROUP_ID_NOT_FOUND go on to DescribeGroups. */
 #include "proto/gen/consumer_group_describe.h"
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/coordinator/consumer_group.h"
 #include "broker/handlers/assent.h"
 #include "broker/handlers/handlers.h"

@@ -2,7 +2,7 @@
  * 1 handle_consumer_group_heartbeat  who coordinates?    not here: the client looks for its coordinator
  *                                    does it make sense?  refused, with a text
  * 2 on_answered  what it may use, once that is committed  fenced: it drops all, and comes again */
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/coordinator/consumer_group.h"
 #include "broker/handlers/client_host.h"
 #include "broker/handlers/handlers.h"

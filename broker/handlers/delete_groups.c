@@ -3,7 +3,7 @@
  * 2 on_erased     the ledger has forgotten it           led elsewhere meanwhile: the client asks there
  * 3 group_done    the last one: answer */
 #include "proto/gen/delete_groups.h"
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/coordinator/erasure.h"
 #include "broker/handlers/group_view.h"
 #include "broker/handlers/handlers.h"

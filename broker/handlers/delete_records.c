@@ -1,7 +1,7 @@
 /* DeleteRecords (KIP-107): the log start moves, by an entry of the raft group, so that all replicas
  * agree; answered when it is applied here. */
 #include "proto/gen/delete_records.h"
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 

@@ -1,6 +1,6 @@
 /* DescribeCluster (KIP-700, KIP-919). */
 #include "proto/gen/describe_cluster.h"
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/rights.h"
 #include "broker/handlers/topic_view.h"

@@ -1,6 +1,6 @@
 /* DescribeGroups: consumer groups of the classic protocol, with their members. */
 #include "proto/gen/describe_groups.h"
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/handlers/assent.h"
 #include "broker/handlers/group_view.h"
 #include "broker/handlers/handlers.h"

@@ -1,7 +1,7 @@
 /* DescribeLogDirs (KIP-113): this broker's data folder, and what lies in it. There is one folder, and a
  * replica never moves within a broker. */
 #include "proto/gen/describe_log_dirs.h"
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
 
 struct log_dirs {

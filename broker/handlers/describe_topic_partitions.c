@@ -1,7 +1,7 @@
 /* DescribeTopicPartitions (KIP-966): topics in order of name, page by page. */
 #include <stdlib.h>
 
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/rights.h"
 #include "broker/handlers/topic_view.h"

@@ -11,7 +11,7 @@
  *   on_deadline    max_wait_ms are over: answer what is there
  * gone             the client left: nothing is kept */
 #include "proto/gen/fetch.h"
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/handlers/fetch_session.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/nearest.h"

@@ -7,7 +7,7 @@
  * Waiting here, and not in the client, saves the first consumer group of a cluster its back-offs. */
 #include "proto/gen/find_coordinator.h"
 #include "broker/auto_create.h"
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/coordinator/coordinator.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"

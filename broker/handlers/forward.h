@@ -4,7 +4,7 @@
 #ifndef FLOTILLA_BROKER_HANDLERS_FORWARD_H
 #define FLOTILLA_BROKER_HANDLERS_FORWARD_H
 
-#include "broker/broker.h"
+#include "broker/context/context.h"
 
 /* What is left of the request's bytes; to be asked before it is decoded. */
 struct slice forward_body(const struct request *r);

@@ -43,6 +43,12 @@ void handle_list_partition_reassignments(struct request *take_r);
 void handle_describe_quorum(struct request *take_r);
 void handle_unregister_broker(struct request *take_r);
 
+/* Requests from controllers and other brokers, which the agent serves. */
+void handle_start_raft_group(struct request *take_r);
+void handle_stop_raft_group(struct request *take_r);
+void handle_change_replica(struct request *take_r);
+void handle_announce_leaders(struct request *take_r);
+
 /* How the controllers' commands are refused, in their own form. */
 void refuse_start(struct request *take_r, enum status why, const char *text);
 void refuse_stop(struct request *take_r, enum status why, const char *text);

@@ -1,6 +1,6 @@
 /* Heartbeat: a member is alive, and hears whether it is to come again. What it is told may be as old as
  * any read of a leader (P3): next to a session that is little. */
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/coordinator/consumer_group.h"
 #include "broker/handlers/handlers.h"
 

@@ -3,7 +3,7 @@
  * transactions are not served. */
 #include <stdio.h>
 
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/kafka_error.h"
 #include "proto/gen/init_producer_id.h"

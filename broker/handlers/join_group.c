@@ -5,7 +5,7 @@
  *                      up: its generation                says what the client does next
  *   on_gone            the connection ended: the member  -
  *                      may come again, on another */
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/coordinator/consumer_group.h"
 #include "broker/handlers/client_host.h"
 #include "broker/handlers/handlers.h"

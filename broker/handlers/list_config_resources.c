@@ -2,7 +2,7 @@
  * asks for client metrics alone, and there are none. */
 #include <stdio.h>
 
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
 #include "proto/gen/list_config_resources.h"
 #include "proto/kafka_error.h"

@@ -4,7 +4,7 @@
 
 #include <strings.h>
 
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/handlers/assent.h"
 #include "broker/handlers/group_view.h"
 #include "broker/handlers/handlers.h"

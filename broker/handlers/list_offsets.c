@@ -5,7 +5,7 @@
  *                  partitions at a time: that reads batches
  * All partitions are asked at once; the answer leaves when the last one is done. */
 #include "proto/gen/list_offsets.h"
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 #include "broker/partition/partition_find.h"

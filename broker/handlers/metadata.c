@@ -3,7 +3,7 @@
  * as admin requests go on to the controllers from any broker. */
 #include "proto/gen/metadata.h"
 #include "broker/auto_create.h"
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/rights.h"
 #include "broker/handlers/topic_view.h"

@@ -5,7 +5,7 @@
  * 3 on_written            the ledger has them:      led elsewhere meanwhile: the client commits again,
  *                         answer                    there */
 #include "proto/gen/offset_commit.h"
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/coordinator/consumer_group.h"
 #include "broker/coordinator/modern_group.h"
 #include "broker/handlers/handlers.h"

@@ -5,7 +5,7 @@
  *                         for each                    partition. None was committed: done already
  * 3 on_written            the ledger forgot them */
 #include "proto/gen/offset_delete.h"
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/coordinator/subscription.h"
 #include "broker/handlers/group_view.h"
 #include "broker/handlers/handlers.h"

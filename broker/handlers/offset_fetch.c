@@ -5,7 +5,7 @@
  * 2 on_assent            from the ledger                 -
  * Versions below 8 ask for one, in fields of their own. */
 #include "proto/gen/offset_fetch.h"
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/coordinator/consumer_group.h"
 #include "broker/handlers/assent.h"
 #include "broker/handlers/handlers.h"

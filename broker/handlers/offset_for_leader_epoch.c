@@ -1,7 +1,7 @@
 /* OffsetForLeaderEpoch (KIP-101, KIP-320): where an epoch ends in this log, so that a reader finds the
  * place where its own history parts from ours. */
 #include "proto/gen/offset_for_leader_epoch.h"
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 

@@ -6,7 +6,7 @@
  * 5 produce_answer    when the last one is done      acks=0: nothing, or the connection ends
  * gone                the client left: nobody waits, what was appended stays */
 #include "proto/gen/produce.h"
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 #include "proto/record.h"

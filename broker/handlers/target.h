@@ -3,7 +3,7 @@
 #ifndef FLOTILLA_BROKER_HANDLERS_TARGET_H
 #define FLOTILLA_BROKER_HANDLERS_TARGET_H
 
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/kafka_error.h"
 
 struct target {

@@ -2,7 +2,7 @@
 #ifndef FLOTILLA_BROKER_HANDLERS_TOPIC_VIEW_H
 #define FLOTILLA_BROKER_HANDLERS_TOPIC_VIEW_H
 
-#include "broker/broker.h"
+#include "broker/context/context.h"
 #include "broker/kafka_error.h"
 #include "proto/wire.h"
 

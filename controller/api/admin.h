@@ -5,7 +5,7 @@
 #define FLOTILLA_CONTROLLER_API_ADMIN_H
 
 #include "common/config/topic.h"
-#include "controller/controller.h"
+#include "controller/context/context.h"
 #include "proto/kafka_error.h"
 
 struct admin_call {

@@ -4,7 +4,7 @@
 #ifndef FLOTILLA_CONTROLLER_API_ADMIN_COMMAND_H
 #define FLOTILLA_CONTROLLER_API_ADMIN_COMMAND_H
 
-#include "controller/controller.h"
+#include "controller/context/peers.h"
 #include "controller/state/query.h"
 #include "proto/gen/admin_command.h"
 

@@ -5,7 +5,7 @@
 #ifndef FLOTILLA_CONTROLLER_API_HANDLERS_H
 #define FLOTILLA_CONTROLLER_API_HANDLERS_H
 
-#include "controller/controller.h"
+#include "controller/context/context.h"
 
 /* ---- ours ---- */
 

@@ -3,7 +3,7 @@
 #ifndef FLOTILLA_CONTROLLER_API_REASSIGNMENT_H
 #define FLOTILLA_CONTROLLER_API_REASSIGNMENT_H
 
-#include "controller/controller.h"
+#include "controller/context/context.h"
 #include "controller/plan/placement.h"
 #include "controller/state/query.h"
 

@@ -3,7 +3,7 @@
 #ifndef FLOTILLA_CONTROLLER_API_WAITS_H
 #define FLOTILLA_CONTROLLER_API_WAITS_H
 
-#include "controller/controller.h"
+#include "controller/context/context.h"
 
 struct wait {
     bool (*is_over)(struct wait *w);

@@ -1,0 +1,48 @@
+/* The components of a running broker, as its request handlers see them.
+ *
+ * broker_open (broker/broker.h) creates the struct and broker_free releases it. It is used only on
+ * the event loop. */
+#ifndef FLOTILLA_BROKER_CONTEXT_CONTEXT_H
+#define FLOTILLA_BROKER_CONTEXT_CONTEXT_H
+
+#include "broker/agent/agent.h"
+#include "common/config/config.h"
+#include "common/control/node.h"
+
+struct auto_create;
+struct coordinator;
+struct lag;
+struct fetch_sessions;
+
+struct broker {
+    struct env *env;
+    const struct config_broker *config;
+    struct topic_config topic_defaults;
+    struct node node;
+    /* What is read from processes of the cluster: when clients have filled theirs, raft and the
+     * controllers must still be heard. */
+    struct account peers_account;
+    struct cluster *cluster;
+    struct catalog *catalog;
+    struct compactor *compactor;
+    /* Of the controllers. Answers come in order, so what may wait has connections of its own: long
+     * polls, and what clients ask for (a CreateTopics waits for what our own reports will say). */
+    struct client *client, *poll_client, *forward_client;
+    struct agent *agent;
+    struct auto_create *auto_create;
+    struct coordinator *coordinator; /* of consumer groups */
+    struct lag *lag;                 /* theirs, for the metrics */
+    struct fetch_sessions *fetch_sessions;
+    struct allow *allow;       /* the configured list */
+    struct allow *controllers; /* addresses of the configured controllers */
+    /* private */
+    struct node_program program;
+    int closing; /* parts that are on their way out */
+    void (*on_stopped)(void *arg);
+    void *on_stopped_arg;
+};
+
+/* The broker of a request. */
+struct broker *broker_of(const struct request *r);
+
+#endif

@@ -1,0 +1,101 @@
+#include "controller/api/admission.h"
+
+#include "common/net/allow.h"
+#include "controller/authority.h"
+#include "controller/context/context.h"
+
+static struct authority_caller caller_of(struct controller *c, const struct caller *from)
+{
+    return (struct authority_caller){
+        .is_loopback = env_ip_is_loopback(&from->ip),
+        .is_allowed = allow_has(c->allow, &from->ip),
+        .is_controller_address = allow_has(c->controllers, &from->ip),
+        .said_hello = from->said_hello,
+        .role = from->greeting.process.role,
+    };
+}
+
+enum status admission_authorize(void *owner, const struct request *r, struct err *err)
+{
+    struct controller *c = owner;
+    if (r->row->handle == node_handle_hello) return STATUS_OK; /* may_greet says */
+    struct authority_caller caller = caller_of(c, r->caller);
+    if (authority_may(r->row->api_class, &caller)) return STATUS_OK;
+    const char *why = authority_may_greet(PROCESS_BROKER, false, &caller); /* if it is from afar */
+    err_set(err, "unauthorized inter-broker request from %s%s%s", r->caller->address,
+            why != NULL ? ": " : "", why != NULL ? why : "");
+    return STATUS_DENIED;
+}
+
+struct membership_facts {
+    bool has_node, has_folder, is_current;
+};
+
+static struct membership_facts look_up(struct controller *c, const struct greeting *g)
+{
+    struct arena arena;
+    struct controller_rows rows = { .n = 0 };
+    struct membership_facts f = { .has_node = false };
+    arena_init(&arena, KIB(256));
+    (void)query_controllers(metadata_group_store(c->metadata), &arena, &rows);
+    for (size_t i = 0; i < rows.n; i++) {
+        f.has_node |= rows.at[i].node_id == g->process.node_id;
+        f.has_folder |= uuid_equal(rows.at[i].folder_id, g->folder_id) ||
+                        uuid_is_zero(rows.at[i].folder_id); /* nobody has said yet whose it is */
+    }
+    f.is_current = controller_table_is_current(c, &rows);
+    arena_close(&arena);
+    return f;
+}
+
+/* One that was removed, or that a recovery left behind, would take the place of whoever has its node id
+ * now. Who does not hear the leader may not know of a newcomer yet. */
+static const char *judge_controller(const struct greeting *g, const struct membership_facts *f)
+{
+    if (f->has_folder || !f->is_current || uuid_is_zero(g->cluster_id)) return NULL;
+    return "its data folder is no member's any more: give it an empty one, then `flotilla controller "
+           "add`";
+}
+
+/* What every controller remembers of brokers: an old copy of a folder, a second process on a copy,
+ * a broker that was removed. NULL = nothing against it. */
+static const char *judge_broker(struct controller *c, const struct greeting *g)
+{
+    struct arena arena;
+    struct broker_row row;
+    const char *why = NULL;
+    arena_init(&arena, MIB(1));
+    enum status s =
+        query_broker(metadata_group_store(c->metadata), &arena, g->process.node_id, &row);
+    bool is_offered =
+        s == STATUS_OK && row.state == BROKER_HELD && uuid_equal(row.folder_offered, g->folder_id);
+    bool is_same = is_offered || (s == STATUS_OK && uuid_equal(row.folder_id, g->folder_id));
+    uint64_t boot = is_offered ? row.boot : row.folder_boot;
+    uint64_t draw = is_offered ? row.draw : row.folder_draw;
+    if (is_same && g->boot < boot)
+        why = "its data folder is an old copy: a later boot of it was here; give it an empty one";
+    else if (is_same && g->boot == boot && g->draw != draw)
+        why = "another process runs from a copy of its data folder";
+    else if (is_same && row.state == BROKER_REMOVED)
+        why = "the broker was removed; it may come back with an empty data folder";
+    if (why == NULL && is_same && !is_offered)
+        acquaintances_make_way(c->node.known, g); /* a namesake may have come first */
+    arena_close(&arena);
+    return why;
+}
+
+const char *admission_may_greet(void *owner, const struct greeting *theirs,
+                                const struct caller *caller)
+{
+    struct controller *c = owner;
+    struct authority_caller from = caller_of(c, caller);
+    int32_t node_id = theirs->process.node_id;
+    bool is_controller = theirs->process.role == PROCESS_CONTROLLER;
+    struct membership_facts facts = { .has_node = false };
+    if (is_controller) facts = look_up(c, theirs);
+    bool is_known = is_controller && (founder_is_configured(c->founder, node_id) || facts.has_node);
+    const char *why = authority_may_greet(theirs->process.role, is_known, &from);
+    if (why == NULL && is_controller) why = judge_controller(theirs, &facts);
+    if (why == NULL && theirs->process.role == PROCESS_BROKER) why = judge_broker(c, theirs);
+    return why;
+}
