@@ -95,20 +95,15 @@ pkg_check_modules(CODECS REQUIRED IMPORTED_TARGET liblz4 libzstd snappy zlib)
 pkg_check_modules(PCRE REQUIRED IMPORTED_TARGET libpcre2-8)
 
 # ---------------------------------------------------------------------------------------------
-# flotilla_library(name DIR folder [RECURSE] [ONLY regex] [NOT regex] [SOURCES ...] [LIBS ...])
+# flotilla_library(name DIR folder [ONLY regex] [NOT regex] [SOURCES ...] [LIBS ...])
 #
 # One folder, one static library. Files named main.c belong to executables. ONLY and NOT choose by
 # path below the folder. A folder without sources makes an empty library that only passes LIBS on.
 # ---------------------------------------------------------------------------------------------
 function(flotilla_library name)
-    cmake_parse_arguments(PARSE_ARGV 1 arg "RECURSE" "DIR;ONLY;NOT" "SOURCES;LIBS")
-    if(arg_RECURSE)
-        set(glob GLOB_RECURSE)
-    else()
-        set(glob GLOB)
-    endif()
+    cmake_parse_arguments(PARSE_ARGV 1 arg "" "DIR;ONLY;NOT" "SOURCES;LIBS")
     set(folder ${PROJECT_SOURCE_DIR}/${arg_DIR})
-    file(${glob} sources CONFIGURE_DEPENDS RELATIVE ${folder} ${folder}/*.c)
+    file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${folder} ${folder}/*.c)
     list(FILTER sources EXCLUDE REGEX "(^|/)main\\.c$")
     if(arg_ONLY)
         list(FILTER sources INCLUDE REGEX "${arg_ONLY}")
@@ -173,13 +168,31 @@ flotilla_library(net      DIR common/net     NOT ^http                 LIBS env 
 flotilla_library(net_http DIR common/net     ONLY ^http                LIBS net PkgConfig::MICROHTTPD)
 flotilla_library(storage  DIR common/storage                           LIBS env proto compress)
 flotilla_library(raft     DIR common/raft                              LIBS storage net PkgConfig::RAFT)
-flotilla_library(control  DIR common/control NOT ^node                 LIBS net proto)
-flotilla_library(node     DIR common/control ONLY ^node                LIBS raft control)
-flotilla_library(broker   DIR broker RECURSE                           LIBS node config compress PkgConfig::PCRE)
-flotilla_library(controller DIR controller RECURSE NOT ^cli/           LIBS node config PkgConfig::SQLITE)
-flotilla_library(cli      DIR controller/cli                           LIBS control config compress PkgConfig::JANSSON PkgConfig::SMARTCOLS)
-
+flotilla_library(identity DIR common/identity                          LIBS env proto)
+flotilla_library(rpc      DIR common/rpc                               LIBS identity net)
+flotilla_library(node     DIR common/node                              LIBS raft rpc)
 flotilla_library(program  DIR common/program                           LIBS config env_uv net_http)
+
+flotilla_library(broker_metadata       DIR broker/metadata       LIBS rpc storage config)
+flotilla_library(broker_partition      DIR broker/partition      LIBS raft config)
+flotilla_library(broker_agent          DIR broker/agent          LIBS broker_metadata broker_partition node)
+flotilla_library(broker_group_core     DIR broker/group/core     LIBS broker_partition PkgConfig::PCRE)
+flotilla_library(broker_group_classic  DIR broker/group/classic  LIBS broker_group_core)
+flotilla_library(broker_group_consumer DIR broker/group/consumer LIBS broker_group_classic broker_metadata)
+flotilla_library(broker_group          DIR broker/group          LIBS broker_group_consumer)
+flotilla_library(broker_context        DIR broker/context        LIBS broker_agent broker_group)
+flotilla_library(broker_handlers       DIR broker/handlers       LIBS broker_context)
+flotilla_library(broker                DIR broker                LIBS broker_handlers)
+
+flotilla_library(controller_plan       DIR controller/plan       LIBS proto)
+flotilla_library(controller_state      DIR controller/state      LIBS controller_plan node PkgConfig::SQLITE)
+flotilla_library(controller_bootstrap  DIR controller/bootstrap  LIBS controller_state config)
+flotilla_library(controller_reconcile  DIR controller/reconcile  LIBS controller_state config)
+flotilla_library(controller_context    DIR controller/context    LIBS controller_bootstrap controller_reconcile)
+flotilla_library(controller_recovery   DIR controller/recovery   LIBS controller_context)
+flotilla_library(controller_api        DIR controller/api        LIBS controller_context)
+flotilla_library(controller            DIR controller            LIBS controller_api controller_recovery)
+flotilla_library(cli                   DIR controller/cli        LIBS rpc config compress PkgConfig::JANSSON PkgConfig::SMARTCOLS)
 
 flotilla_program(flotilla-broker     MAIN broker/main.c         LIBS broker program)
 flotilla_program(flotilla-controller MAIN controller/main.c     LIBS controller program)
@@ -200,5 +213,5 @@ if(CLANG_FORMAT AND our_files)
     add_custom_target(format COMMAND ${CLANG_FORMAT} -i ${our_files}
                       WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} VERBATIM)
 endif()
-add_custom_target(tidy COMMAND ${CMAKE_COMMAND} -E env TESTS_DEV=${PROJECT_BINARY_DIR} tests/parts/05-tidy
+add_custom_target(tidy COMMAND ${CMAKE_COMMAND} -E env TESTS_DEV=${PROJECT_BINARY_DIR} tests/lint/05-tidy
                   DEPENDS proto WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} VERBATIM)

@@ -10,13 +10,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "broker/api_table.h"
-#include "broker/auto_create.h"
 #include "broker/broker_metrics.h"
-#include "broker/coordinator/coordinator.h"
-#include "broker/coordinator/lag.h"
+#include "broker/group/coordinator.h"
+#include "broker/group/lag.h"
+#include "broker/handlers/api_table.h"
 #include "broker/handlers/fetch_session.h"
 #include "broker/handlers/handlers.h"
+#include "broker/metadata/auto_create.h"
 #include "broker/partition/compactor.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"

@@ -1,8 +1,8 @@
 #include "broker/broker_metrics.h"
 
-#include "broker/coordinator/coordinator.h"
-#include "broker/coordinator/lag.h"
-#include "broker/coordinator/modern_group.h"
+#include "broker/group/consumer/modern_group.h"
+#include "broker/group/coordinator.h"
+#include "broker/group/lag.h"
 #include "broker/handlers/fetch_session.h"
 #include "broker/handlers/topic_view.h"
 #include "broker/partition/compactor.h"

@@ -13,8 +13,8 @@
 #include "common/base/assert.h"
 #include "common/net/allow.h"
 #include "controller/api/admission.h"
+#include "controller/api/api_table.h"
 #include "controller/api/handlers.h"
-#include "controller/api_table.h"
 #include "controller/context/peers.h"
 #include "controller/state/page_scrub.h"
 

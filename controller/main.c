@@ -2,7 +2,7 @@
 
 #include "common/program/program.h"
 #include "controller/controller.h"
-#include "controller/refounder.h"
+#include "controller/recovery/refounder.h"
 
 static enum status open_controller(struct env *env, const struct config *config, void **out,
                                    struct err *err)

@@ -1,5 +1,5 @@
 /* status_code -- enum status as a number of our own protocols. The numbers are fixed; the order of
- * STATUS_LIST is not. Kafka's APIs have codes of their own (broker/kafka_error). */
+ * STATUS_LIST is not. Kafka's APIs have codes of their own (proto/kafka_error_map). */
 #ifndef FLOTILLA_PROTO_STATUS_CODE_H
 #define FLOTILLA_PROTO_STATUS_CODE_H
 

@@ -1,12 +1,12 @@
 # Tests are found by file list (see README.md here):
 #   unit/<folder>/test_x.c    program test_<folder>_x, linked with the library of <folder>
-#   sim/test_x.c              program sim_x, linked with every product library except env_uv
+#   sim/<folder>/test_x.c     program sim_x, linked with the cluster harness
 #   fuzz/fuzz_x.c             program fuzz_x, corpus in fuzz/corpus/x/; a slow one says /* runs: 200 */
 #   bench|clients|faults/x.c  program bench_x, clients_x, faults_x: tools of scripts, no tests of ctest
-#   lib/*.c, sim/*.c          helpers: libraries testlib and sim
+#   lib/*.c, sim/<folder>/*.c helpers: libraries testlib, sim and the three harnesses
 #   fuzz/x.c                  helpers of fuzz targets: library inventor
 #   ../examples/x.c           program x
-# A file that needs another library says so in one comment line:   /* links: control rdkafka */
+# A file that needs another library says so in one comment line:   /* links: rpc rdkafka */
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 pkg_check_modules(RDKAFKA IMPORTED_TARGET rdkafka)
 include_directories(${PROJECT_SOURCE_DIR})
@@ -33,8 +33,6 @@ function(library_of folder name out)
         set(lib env_uv)
     elseif(folder STREQUAL common/net AND name MATCHES ^http)
         set(lib net_http)
-    elseif(folder STREQUAL common/control AND name MATCHES ^node)
-        set(lib node)
     elseif(folder MATCHES "^controller/cli")
         set(lib cli)
     elseif(folder MATCHES "^lib") # tests of the tests' own helpers
@@ -53,7 +51,10 @@ endfunction()
 # Helpers see the seams and the formats, not the programs, so that a test of storage builds
 # while the broker does not.
 flotilla_library(testlib DIR tests/lib NOT "^(lossdisk|ailing)" LIBS env proto)
-flotilla_library(sim DIR tests/sim NOT ^test_ LIBS testlib)
+flotilla_library(sim DIR tests/sim/env NOT ^test_ LIBS testlib)
+flotilla_library(raft_harness DIR tests/sim/raft NOT ^test_ LIBS sim raft)
+flotilla_library(cluster_harness DIR tests/sim/cluster NOT ^test_ LIBS sim broker controller)
+flotilla_library(random_harness DIR tests/sim/random NOT ^test_ LIBS cluster_harness cli)
 
 file(GLOB_RECURSE unit_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/unit unit/test_*.c)
 foreach(test ${unit_tests})
@@ -69,15 +70,15 @@ foreach(test ${unit_tests})
     set_tests_properties(${folder}/${name} PROPERTIES LABELS unit TIMEOUT ${hangs_s} ENVIRONMENT "${test_environment}")
 endforeach()
 
-file(GLOB sim_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/sim sim/test_*.c)
+file(GLOB sim_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/sim sim/*/test_*.c)
 foreach(test ${sim_tests})
-    string(REGEX REPLACE "^test_(.*)\\.c$" "\\1" name ${test})
+    string(REGEX REPLACE "^.*/test_(.*)\\.c$" "\\1" name ${test})
     links_of(${CMAKE_CURRENT_SOURCE_DIR}/sim/${test} only)
     if(NOT only)
-        set(only ${logic_libs})
+        set(only cluster_harness cli)
     endif()
     add_executable(sim_${name} sim/${test})
-    target_link_libraries(sim_${name} PRIVATE sim ${only} PkgConfig::CMOCKA)
+    target_link_libraries(sim_${name} PRIVATE ${only} PkgConfig::CMOCKA)
     add_test(NAME sim/${name} COMMAND sim_${name} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
     set_tests_properties(sim/${name} PROPERTIES LABELS "sim;slow" TIMEOUT ${hangs_behind_s} ENVIRONMENT "${test_environment}")
 endforeach()
@@ -89,7 +90,7 @@ add_custom_command(OUTPUT shapes.c
                    VERBATIM)
 flotilla_library(inventor DIR tests/fuzz NOT "^(fuzz_|driver)" SOURCES shapes.c LIBS proto compress)
 if(FLOTILLA_FUZZ) # the product's branches lead the fuzzer, not those of the world around it
-    foreach(helper testlib sim inventor)
+    foreach(helper testlib sim raft_harness cluster_harness inventor)
         target_compile_options(${helper} PRIVATE -fno-sanitize=fuzzer-no-link)
     endforeach()
 endif()
@@ -153,5 +154,5 @@ endforeach()
 file(GLOB examples CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/examples/*.c)
 foreach(source ${examples})
     get_filename_component(name ${source} NAME_WE)
-    tool(${name} ${source} LIBS control env_uv config)
+    tool(${name} ${source} LIBS rpc env_uv config)
 endforeach()

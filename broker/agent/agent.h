@@ -9,12 +9,12 @@
 #ifndef FLOTILLA_BROKER_AGENT_AGENT_H
 #define FLOTILLA_BROKER_AGENT_AGENT_H
 
-#include "broker/agent/cluster.h"
 #include "broker/agent/producer_ids.h"
+#include "broker/metadata/cluster.h"
 #include "broker/partition/catalog.h"
 #include "common/config/config.h"
-#include "common/control/client.h"
-#include "common/control/node.h"
+#include "common/node/node.h"
+#include "common/rpc/client.h"
 
 struct agent;
 

@@ -5,9 +5,9 @@
 
 #include "broker/agent/agent.h"
 #include "broker/agent/fence.h"
-#include "broker/agent/image_file.h"
 #include "broker/agent/leaders.h"
 #include "broker/agent/session.h"
+#include "broker/metadata/image_file.h"
 
 struct agent {
     struct agent_opts opts;

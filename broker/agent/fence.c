@@ -17,7 +17,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/mutation.h"
-#include "common/control/reserve.h"
+#include "common/identity/reserve.h"
 #include "common/storage/durable.h"
 
 enum { FENCE_MAGIC = 0x464c4643 /* "FLFC" */, FENCE_FORMAT = 1 };

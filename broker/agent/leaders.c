@@ -12,7 +12,7 @@
 #include <uthash.h>
 
 #include "common/base/assert.h"
-#include "common/control/call.h"
+#include "common/rpc/call.h"
 #include "proto/gen/announce_leaders.h"
 #include "proto/gen/api.h"
 

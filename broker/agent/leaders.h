@@ -11,9 +11,9 @@
 #ifndef FLOTILLA_BROKER_AGENT_LEADERS_H
 #define FLOTILLA_BROKER_AGENT_LEADERS_H
 
-#include "broker/agent/cluster.h"
+#include "broker/metadata/cluster.h"
 #include "broker/partition/partition.h"
-#include "common/control/mesh.h"
+#include "common/rpc/mesh.h"
 
 struct leaders;
 

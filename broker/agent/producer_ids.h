@@ -11,8 +11,8 @@
 #define FLOTILLA_BROKER_AGENT_PRODUCER_IDS_H
 
 #include "common/base/err.h"
-#include "common/control/client.h"
 #include "common/env/env.h"
+#include "common/rpc/client.h"
 
 struct producer_ids;
 

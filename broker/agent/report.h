@@ -8,7 +8,7 @@
 #ifndef FLOTILLA_BROKER_AGENT_REPORT_H
 #define FLOTILLA_BROKER_AGENT_REPORT_H
 
-#include "broker/agent/cluster.h"
+#include "broker/metadata/cluster.h"
 #include "broker/partition/catalog.h"
 #include "proto/gen/broker_heartbeat.h"
 

@@ -12,10 +12,10 @@
 #ifndef FLOTILLA_BROKER_AGENT_SESSION_H
 #define FLOTILLA_BROKER_AGENT_SESSION_H
 
-#include "broker/agent/cluster.h"
+#include "broker/metadata/cluster.h"
 #include "broker/partition/catalog.h"
 #include "common/config/config.h"
-#include "common/control/client.h"
+#include "common/rpc/client.h"
 
 struct session;
 

@@ -7,7 +7,7 @@
 
 #include "broker/agent/agent.h"
 #include "common/config/config.h"
-#include "common/control/node.h"
+#include "common/node/node.h"
 
 struct auto_create;
 struct coordinator;

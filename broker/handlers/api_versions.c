@@ -4,8 +4,8 @@
 #include "proto/gen/api_versions.h"
 #include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
-#include "broker/kafka_error.h"
 #include "proto/gen/api.h"
+#include "proto/kafka_error_map.h"
 
 enum { APIS_MAX = 128 };
 

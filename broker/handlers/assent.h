@@ -5,8 +5,8 @@
 #ifndef FLOTILLA_BROKER_HANDLERS_ASSENT_H
 #define FLOTILLA_BROKER_HANDLERS_ASSENT_H
 
-#include "broker/coordinator/coordinator.h"
-#include "common/control/request.h"
+#include "broker/group/coordinator.h"
+#include "common/rpc/request.h"
 
 struct assent_ask {
     struct partition_confirm confirm;

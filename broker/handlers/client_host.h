@@ -2,7 +2,7 @@
 #ifndef FLOTILLA_BROKER_HANDLERS_CLIENT_HOST_H
 #define FLOTILLA_BROKER_HANDLERS_CLIENT_HOST_H
 
-#include "common/control/request.h"
+#include "common/rpc/request.h"
 
 /* In the request's arena. Its caller is there. */
 struct slice client_host(struct request *r);

@@ -2,7 +2,7 @@
  * hear GROUP_ID_NOT_FOUND go on to DescribeGroups. */
 #include "proto/gen/consumer_group_describe.h"
 #include "broker/context/context.h"
-#include "broker/coordinator/consumer_group.h"
+#include "broker/group/consumer_group.h"
 #include "broker/handlers/assent.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/rights.h"

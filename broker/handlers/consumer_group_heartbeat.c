@@ -3,7 +3,7 @@
  *                                    does it make sense?  refused, with a text
  * 2 on_answered  what it may use, once that is committed  fenced: it drops all, and comes again */
 #include "broker/context/context.h"
-#include "broker/coordinator/consumer_group.h"
+#include "broker/group/consumer_group.h"
 #include "broker/handlers/client_host.h"
 #include "broker/handlers/handlers.h"
 

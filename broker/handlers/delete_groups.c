@@ -4,7 +4,7 @@
  * 3 group_done    the last one: answer */
 #include "proto/gen/delete_groups.h"
 #include "broker/context/context.h"
-#include "broker/coordinator/erasure.h"
+#include "broker/group/erasure.h"
 #include "broker/handlers/group_view.h"
 #include "broker/handlers/handlers.h"
 

@@ -4,7 +4,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/rights.h"
 #include "broker/handlers/topic_view.h"
-#include "broker/kafka_error.h"
+#include "proto/kafka_error_map.h"
 
 enum endpoint_type { ENDPOINT_BROKERS = 1, ENDPOINT_CONTROLLERS = 2 };
 

@@ -6,8 +6,8 @@
 
 #include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
-#include "broker/kafka_error.h"
 #include "proto/gen/describe_configs.h"
+#include "proto/kafka_error_map.h"
 
 enum resource_type { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
 enum config_source { SOURCE_TOPIC = 1, SOURCE_CLUSTER = 3, SOURCE_STATIC = 4, SOURCE_DEFAULT = 5 };

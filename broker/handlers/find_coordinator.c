@@ -6,12 +6,12 @@
  *                            made, and all wait a while
  * Waiting here, and not in the client, saves the first consumer group of a cluster its back-offs. */
 #include "proto/gen/find_coordinator.h"
-#include "broker/auto_create.h"
 #include "broker/context/context.h"
-#include "broker/coordinator/coordinator.h"
+#include "broker/group/coordinator.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 #include "broker/handlers/topic_view.h"
+#include "broker/metadata/auto_create.h"
 #include "common/config/internal_topic.h"
 
 enum {

@@ -11,9 +11,9 @@
  * gone              the ask goes on, nobody hears its answer */
 #include "broker/handlers/forward.h"
 
-#include "broker/kafka_error.h"
 #include "proto/gen/api.h"
 #include "proto/gen/forward.h"
+#include "proto/kafka_error_map.h"
 #include "proto/status_code.h"
 
 enum { TIMEOUT_MS = 30000, SLACK_MS = 2000 };

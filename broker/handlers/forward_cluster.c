@@ -1,12 +1,12 @@
 /* Requests about the cluster that go on to the controllers: who leads, where replicas are, who is there. */
 #include "broker/handlers/forward.h"
 #include "broker/handlers/handlers.h"
-#include "broker/kafka_error.h"
 #include "proto/gen/alter_partition_reassignments.h"
 #include "proto/gen/describe_quorum.h"
 #include "proto/gen/elect_leaders.h"
 #include "proto/gen/list_partition_reassignments.h"
 #include "proto/gen/unregister_broker.h"
+#include "proto/kafka_error_map.h"
 
 /* ---- ElectLeaders ---- */
 

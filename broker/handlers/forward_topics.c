@@ -1,12 +1,12 @@
 /* Requests about topics that go on to the controllers. */
 #include "broker/handlers/forward.h"
 #include "broker/handlers/handlers.h"
-#include "broker/kafka_error.h"
 #include "proto/gen/alter_configs.h"
 #include "proto/gen/create_partitions.h"
 #include "proto/gen/create_topics.h"
 #include "proto/gen/delete_topics.h"
 #include "proto/gen/incremental_alter_configs.h"
+#include "proto/kafka_error_map.h"
 
 static bool fail_create_topics(struct request *r, struct writer *w, const char *why)
 {

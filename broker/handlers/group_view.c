@@ -1,6 +1,6 @@
 #include "broker/handlers/group_view.h"
 
-#include "broker/coordinator/subscription.h"
+#include "broker/group/core/subscription.h"
 #include "proto/gen/coordinator_value.h"
 
 static struct slice stored_protocol_type(const struct ledger_group *g)

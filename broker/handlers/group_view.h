@@ -3,7 +3,7 @@
 #ifndef FLOTILLA_BROKER_HANDLERS_GROUP_VIEW_H
 #define FLOTILLA_BROKER_HANDLERS_GROUP_VIEW_H
 
-#include "broker/coordinator/consumer_group.h"
+#include "broker/group/consumer_group.h"
 
 #define GROUP_TYPE_CLASSIC "classic"
 #define GROUP_TYPE_CONSUMER "consumer" /* KIP-848 */

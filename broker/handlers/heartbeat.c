@@ -1,7 +1,7 @@
 /* Heartbeat: a member is alive, and hears whether it is to come again. What it is told may be as old as
  * any read of a leader (P3): next to a session that is little. */
 #include "broker/context/context.h"
-#include "broker/coordinator/consumer_group.h"
+#include "broker/group/consumer_group.h"
 #include "broker/handlers/handlers.h"
 
 void handle_heartbeat(struct request *take_r)

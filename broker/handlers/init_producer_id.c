@@ -5,8 +5,8 @@
 
 #include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
-#include "broker/kafka_error.h"
 #include "proto/gen/init_producer_id.h"
+#include "proto/kafka_error_map.h"
 
 enum { WAIT_MS = 10000 };
 

@@ -6,7 +6,7 @@
  *   on_gone            the connection ended: the member  -
  *                      may come again, on another */
 #include "broker/context/context.h"
-#include "broker/coordinator/consumer_group.h"
+#include "broker/group/consumer_group.h"
 #include "broker/handlers/client_host.h"
 #include "broker/handlers/handlers.h"
 

@@ -1,7 +1,7 @@
 /* LeaveGroup: one member goes, or several are sent away. Answered at once; when nobody is left, after that is
  * committed. Before version 3 the one member and its outcome stand in fields of their own. */
 #include "broker/context/context.h"
-#include "broker/coordinator/consumer_group.h"
+#include "broker/group/consumer_group.h"
 #include "broker/handlers/handlers.h"
 
 struct leave {

@@ -2,11 +2,11 @@
  * Addresses are those of the listener that the client came in on; the controller is whoever answers,
  * as admin requests go on to the controllers from any broker. */
 #include "proto/gen/metadata.h"
-#include "broker/auto_create.h"
 #include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/rights.h"
 #include "broker/handlers/topic_view.h"
+#include "broker/metadata/auto_create.h"
 #include "common/base/repeats.h"
 
 struct metadata {

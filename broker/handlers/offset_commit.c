@@ -6,8 +6,8 @@
  *                         answer                    there */
 #include "proto/gen/offset_commit.h"
 #include "broker/context/context.h"
-#include "broker/coordinator/consumer_group.h"
-#include "broker/coordinator/modern_group.h"
+#include "broker/group/consumer/modern_group.h"
+#include "broker/group/consumer_group.h"
 #include "broker/handlers/handlers.h"
 #include "proto/gen/coordinator_value.h"
 

@@ -6,7 +6,7 @@
  * 3 on_written            the ledger forgot them */
 #include "proto/gen/offset_delete.h"
 #include "broker/context/context.h"
-#include "broker/coordinator/subscription.h"
+#include "broker/group/core/subscription.h"
 #include "broker/handlers/group_view.h"
 #include "broker/handlers/handlers.h"
 #include "common/base/repeats.h"

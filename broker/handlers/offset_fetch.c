@@ -6,7 +6,7 @@
  * Versions below 8 ask for one, in fields of their own. */
 #include "proto/gen/offset_fetch.h"
 #include "broker/context/context.h"
-#include "broker/coordinator/consumer_group.h"
+#include "broker/group/consumer_group.h"
 #include "broker/handlers/assent.h"
 #include "broker/handlers/handlers.h"
 

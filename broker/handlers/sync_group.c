@@ -1,7 +1,7 @@
 /* SyncGroup: the leader brings everybody's partitions, each member takes its own. It waits until the leader
  * has come and what it brings is committed; story and failures are those of JoinGroup. */
 #include "broker/context/context.h"
-#include "broker/coordinator/consumer_group.h"
+#include "broker/group/consumer_group.h"
 #include "broker/handlers/handlers.h"
 
 struct sync {

@@ -4,7 +4,7 @@
 #define FLOTILLA_BROKER_HANDLERS_TARGET_H
 
 #include "broker/context/context.h"
-#include "broker/kafka_error.h"
+#include "proto/kafka_error_map.h"
 
 struct target {
     enum kafka_error error;

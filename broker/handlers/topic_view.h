@@ -3,7 +3,7 @@
 #define FLOTILLA_BROKER_HANDLERS_TOPIC_VIEW_H
 
 #include "broker/context/context.h"
-#include "broker/kafka_error.h"
+#include "proto/kafka_error_map.h"
 #include "proto/wire.h"
 
 struct partition_view {

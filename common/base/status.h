@@ -1,5 +1,5 @@
 /* status -- the one list of outcomes. Foreign codes (errno, libuv, libraft, SQLite) are translated
- * where they enter, Kafka codes are made where they leave (broker/kafka_error).
+ * where they enter, Kafka codes are made where they leave (proto/kafka_error_map).
  * A switch over enum status has no default, so that a new row is a compiler warning. */
 #ifndef FLOTILLA_BASE_STATUS_H
 #define FLOTILLA_BASE_STATUS_H

@@ -1,7 +1,7 @@
 #include "controller/api/admission.h"
 
 #include "common/net/allow.h"
-#include "controller/authority.h"
+#include "controller/api/authority.h"
 #include "controller/context/context.h"
 
 static struct authority_caller caller_of(struct controller *c, const struct caller *from)

@@ -5,7 +5,7 @@
 #ifndef FLOTILLA_CONTROLLER_API_ADMISSION_H
 #define FLOTILLA_CONTROLLER_API_ADMISSION_H
 
-#include "common/control/service.h"
+#include "common/rpc/service.h"
 
 enum status admission_authorize(void *owner, const struct request *r, struct err *err);
 /* Returns NULL to accept the handshake, or the reason to reject it. */

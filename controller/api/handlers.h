@@ -1,5 +1,5 @@
 /* handlers -- what a controller answers, one file an API or a family. Every function takes a request
- * whose caller was checked and answers it exactly once (common/control/request.h).
+ * whose caller was checked and answers it exactly once (common/rpc/request.h).
  *
  * Kafka's admin APIs come directly or in a Forward (api/admin.h): the same code answers both. */
 #ifndef FLOTILLA_CONTROLLER_API_HANDLERS_H

@@ -5,7 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
-#include "common/control/call.h"
+#include "common/rpc/call.h"
 #include "controller/cli/admin.h"
 #include "proto/gen/api.h"
 #include "proto/gen/metadata.h"

@@ -3,7 +3,7 @@
  *                                                   until the deadline, TIMED_OUT
  * 2 client_use      a client whose first address    no leader known: as given, the client asks round
  *                   is the leader's
- * 3 ask_wait        start, wait for the callback,   as common/control/client.h says
+ * 3 ask_wait        start, wait for the callback,   as common/rpc/client.h says
  *                   keep the body in the arena */
 #include "controller/cli/controllers.h"
 
@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "common/control/client.h"
+#include "common/rpc/client.h"
 #include "proto/gen/api.h"
 #include "proto/gen/controller_discover.h"
 #include "proto/status_code.h"

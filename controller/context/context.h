@@ -6,12 +6,12 @@
 #define FLOTILLA_CONTROLLER_CONTEXT_CONTEXT_H
 
 #include "common/config/config.h"
-#include "common/control/node.h"
-#include "controller/founder.h"
-#include "controller/metadata_group.h"
-#include "controller/quorum.h"
-#include "controller/reconciler.h"
-#include "controller/sessions.h"
+#include "common/node/node.h"
+#include "controller/bootstrap/founder.h"
+#include "controller/reconcile/quorum.h"
+#include "controller/reconcile/reconciler.h"
+#include "controller/reconcile/sessions.h"
+#include "controller/state/metadata_group.h"
 
 struct allow;
 struct listener;

@@ -25,7 +25,7 @@ GOLDEN = ROOT / "tests/golden/kafka/answers.txt"
 ANYTHING = object()  # of a decided difference: that it differs is all
 
 # Where Flotilla answers otherwise on purpose: path (* is anything) and its answer. The reasons stand in
-# broker/handlers/README.md, in the same order; those of members in broker/coordinator/README.md.
+# broker/handlers/README.md, in the same order; those of members in broker/group/README.md.
 DECIDED = [
     # batches stay closed
     ("produce_bad_batches/not gzip", 0),

@@ -1,4 +1,4 @@
-/* links: inventor sim broker controller cli */
+/* links: inventor cluster_harness cli */
 /* runs: 20 */
 /* fuzz_cluster -- a controller and its brokers on virtual time, and clients who ask what they like (P13).
  * input   a script: the name of an API, or a deed of the table below. With "three" in it there are three brokers;
@@ -13,8 +13,8 @@
 
 #include "broker/broker.h"
 #include "common/base/assert.h"
-#include "common/control/hello.h"
-#include "common/control/node.h"
+#include "common/node/node.h"
+#include "common/rpc/hello.h"
 #include "proto/gen/api.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/genesis.h"
@@ -25,8 +25,8 @@
 #include "tests/fuzz/codec_check.h"
 #include "tests/fuzz/inventor.h"
 #include "tests/fuzz/script.h"
-#include "tests/sim/flotilla_kafka.h"
-#include "tests/sim/flotilla_sysadmin.h"
+#include "tests/sim/cluster/flotilla_kafka.h"
+#include "tests/sim/cluster/flotilla_sysadmin.h"
 
 enum { BROKERS_MAX = 3, FILL_BATCHES = 300, GROUPS_MAX = 1100 };
 enum { LIARS_LINK = 4, LINKS }; /* to each node; those before it are clients' */

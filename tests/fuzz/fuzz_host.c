@@ -1,4 +1,4 @@
-/* links: sim raft */
+/* links: raft_harness */
 /* runs: 60 */
 /* fuzz_host -- a raft group lives through elections, writes, a copy, a mending and a change of members, while
  * some of what its hosts tell each other is changed on the way, with checksums that fit.
@@ -11,7 +11,7 @@
 #include "proto/gen/read_entries.h"
 #include "proto/record_batch.h"
 #include "tests/fuzz/peer_seal.h"
-#include "tests/sim/raft_cluster.h"
+#include "tests/sim/raft/raft_cluster.h"
 
 enum { CHANGE_BYTES = 5, CHANGES_MAX = 16, VALUE_BYTES = 20 };
 enum chapter { FOUNDING, WRITING, COPYING, MENDING, CHANGING, RESTARTING, CHAPTERS };

@@ -14,7 +14,7 @@
 #include "tests/fuzz/codec_check.h"
 #include "tests/fuzz/inventor.h"
 #include "tests/fuzz/script.h"
-#include "tests/sim/env_sim.h"
+#include "tests/sim/env/env_sim.h"
 
 enum { ACTIONS_MAX = 64 };
 

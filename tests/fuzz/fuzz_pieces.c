@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "broker/coordinator/subscription.h"
-#include "broker/coordinator/topic_pattern.h"
+#include "broker/group/core/subscription.h"
+#include "broker/group/core/topic_pattern.h"
 #include "broker/partition/catalog_impl.h"
 #include "common/config/arguments.h"
 #include "common/config/topic.h"

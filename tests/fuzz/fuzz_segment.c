@@ -18,7 +18,7 @@
 #include "common/storage/segment.h"
 #include "proto/gen/disk.h"
 #include "proto/internal_batch.h"
-#include "tests/sim/env_sim.h"
+#include "tests/sim/env/env_sim.h"
 
 enum { GROUP = 1001, REPLICA = 7, HEAD_BYTES = 16, TERM_MAX = INT32_MAX };
 enum { SEAL_META = 1, SEAL_RECORDS = 2, SEAL_BATCHES = 4, SEAL_HEADS = 8, IS_COMPACTED = 16 };

@@ -10,20 +10,20 @@
 #include <string.h>
 
 #include "broker/agent/fence.h"
-#include "broker/agent/image_file.h"
 #include "broker/agent/producer_ids.h"
-#include "broker/coordinator/ledger.h"
-#include "broker/coordinator/modern_group.h"
+#include "broker/group/consumer/modern_group.h"
+#include "broker/group/core/ledger.h"
+#include "broker/metadata/image_file.h"
 #include "broker/partition/partition_impl.h"
 #include "common/base/crc32c.h"
-#include "common/control/identity.h"
+#include "common/identity/identity.h"
 #include "common/storage/durable.h"
 #include "common/storage/hard_state.h"
-#include "controller/founding_file.h"
+#include "controller/bootstrap/founding_file.h"
 #include "proto/bytes.h"
-#include "tests/sim/env_sim.h"
-#include "tests/unit/broker/agent/images.h"
-#include "tests/unit/broker/coordinator/records.h"
+#include "tests/sim/env/env_sim.h"
+#include "tests/unit/broker/group/core/records.h"
+#include "tests/unit/broker/metadata/images.h"
 
 enum { CRC_BYTES = 4, HEAD_BYTES = 16, BLOCK_BYTES = 4096 };
 

@@ -3,15 +3,15 @@
 #ifndef FLOTILLA_TESTS_UNIT_CONTROLLER_COUNCIL_H
 #define FLOTILLA_TESTS_UNIT_CONTROLLER_COUNCIL_H
 
-#include "common/control/hello.h"
+#include "common/rpc/hello.h"
 #include "controller/controller.h"
-#include "controller/refounder.h"
+#include "controller/recovery/refounder.h"
 #include "controller/state/query.h"
 #include "proto/gen/admin_command.h"
 #include "proto/gen/api.h"
 #include "proto/gen/controller_discover.h"
 #include "proto/gen/controller_verify.h"
-#include "tests/unit/common/control/raw.h"
+#include "tests/unit/common/rpc/raw.h"
 
 enum { COUNCIL_MAX = 5, COUNCIL_PORT = 9190 };
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "broker/broker.h"
-#include "common/control/mesh.h"
+#include "common/rpc/mesh.h"
 #include "proto/gen/allocate_producer_ids.h"
 #include "proto/gen/broker_heartbeat.h"
 #include "proto/gen/broker_register.h"
@@ -18,7 +18,7 @@
 #include "proto/gen/stop_partition_raft_group.h"
 #include "proto/status_code.h"
 #include "tests/unit/broker/agent/fake_controller.h"
-#include "tests/unit/broker/agent/images.h"
+#include "tests/unit/broker/metadata/images.h"
 
 enum { BROKERS = 3, HEARTBEAT_MS = 500 };
 

@@ -6,10 +6,10 @@
 #include <assert.h>
 #include <string.h>
 
-#include "common/control/hello.h"
-#include "common/control/service.h"
+#include "common/rpc/hello.h"
+#include "common/rpc/service.h"
 #include "proto/gen/api.h"
-#include "tests/sim/env_sim.h"
+#include "tests/sim/env/env_sim.h"
 
 struct fake_controller {
     struct sim_process *process;

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "broker/agent/fence.h"
-#include "tests/sim/env_sim.h"
+#include "tests/sim/env/env_sim.h"
 
 static const struct uuid cluster = { { 0xc1 } };
 

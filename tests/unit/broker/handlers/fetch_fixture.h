@@ -16,7 +16,7 @@
 #include "proto/gen/produce.h"
 #include "proto/kafka_error.h"
 #include "proto/record.h"
-#include "tests/sim/flotilla_kafka_private.h"
+#include "tests/sim/cluster/flotilla_kafka_private.h"
 
 enum { WAIT_MS = 1000, PARTS_MAX = 2 };
 

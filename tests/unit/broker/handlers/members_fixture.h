@@ -13,8 +13,8 @@
 #include <cmocka.h>
 
 #include "broker/broker.h"
-#include "broker/coordinator/classic_group.h"
-#include "broker/coordinator/coordinator.h"
+#include "broker/group/classic/classic_group.h"
+#include "broker/group/coordinator.h"
 #include "common/config/internal_topic.h"
 #include "proto/gen/api.h"
 #include "proto/gen/delete_groups.h"

@@ -5,7 +5,7 @@
 #ifndef FLOTILLA_TESTS_UNIT_BROKER_HANDLERS_QUESTION_H
 #define FLOTILLA_TESTS_UNIT_BROKER_HANDLERS_QUESTION_H
 
-#include "tests/sim/flotilla_kafka_private.h"
+#include "tests/sim/cluster/flotilla_kafka_private.h"
 
 struct question {
     struct kafka_request request;

@@ -1,4 +1,4 @@
-/* links: sim controller */
+/* links: cluster_harness */
 /* What Kafka's admin tools ask of a cluster, asked of a broker: three of them, with their controller, on
  * virtual time. */
 #include <setjmp.h>

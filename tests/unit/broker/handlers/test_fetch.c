@@ -1,4 +1,4 @@
-/* links: sim controller */
+/* links: cluster_harness */
 /* When a Fetch is answered, and with how much: a broker with its controller on virtual time. */
 #include "broker/broker.h"
 #include "tests/unit/broker/handlers/fetch_fixture.h"

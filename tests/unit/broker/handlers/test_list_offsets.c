@@ -1,4 +1,4 @@
-/* links: sim controller */
+/* links: cluster_harness */
 /* Where a partition ends, said by a leader that others may have replaced: brokers on virtual time. */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -11,7 +11,7 @@
 #include "proto/gen/api.h"
 #include "proto/gen/list_offsets.h"
 #include "proto/kafka_error.h"
-#include "tests/sim/flotilla_kafka_private.h"
+#include "tests/sim/cluster/flotilla_kafka_private.h"
 
 struct question {
     struct kafka_request request;

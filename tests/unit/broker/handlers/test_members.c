@@ -1,6 +1,6 @@
-/* links: sim controller */
+/* links: cluster_harness */
 /* JoinGroup, SyncGroup, Heartbeat, LeaveGroup over the wire: three brokers with their controller on virtual
- * time. What a consumer group decides is tested in unit/broker/coordinator. */
+ * time. What a consumer group decides is tested in unit/broker/group. */
 #include "tests/unit/broker/handlers/members_fixture.h"
 
 #include "proto/gen/offset_commit.h"

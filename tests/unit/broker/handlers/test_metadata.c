@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "broker/kafka_error.h"
 #include "proto/gen/metadata.h"
+#include "proto/kafka_error_map.h"
 #include "tests/unit/broker/agent/agent_fixture.h"
 
 /* A client on the controller's host. */

@@ -1,6 +1,6 @@
-/* links: sim controller */
+/* links: cluster_harness */
 /* ConsumerGroupHeartbeat, ConsumerGroupDescribe over the wire, and consumer groups whose members change from
- * one protocol to the other while they work. What is decided is tested in unit/broker/coordinator. */
+ * one protocol to the other while they work. What is decided is tested in unit/broker/group. */
 #include "tests/unit/broker/handlers/members_fixture.h"
 
 #include "proto/gen/consumer_assignment.h"

@@ -1,4 +1,4 @@
-/* links: sim controller */
+/* links: cluster_harness */
 /* Readers that say where they stand, and followers that serve them: three brokers in three racks. */
 #include "broker/broker.h"
 #include "proto/gen/alter_partition_reassignments.h"

@@ -1,4 +1,4 @@
-/* links: sim controller */
+/* links: cluster_harness */
 /* Committed offsets, as clients ask for them: three brokers with their controller on virtual time. */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -10,9 +10,9 @@
 #include <cmocka.h>
 
 #include "broker/broker.h"
-#include "broker/coordinator/consumer_group.h"
-#include "broker/coordinator/coordinator.h"
-#include "broker/coordinator/lag.h"
+#include "broker/group/consumer_group.h"
+#include "broker/group/coordinator.h"
+#include "broker/group/lag.h"
 #include "common/config/internal_topic.h"
 #include "proto/gen/api.h"
 #include "proto/gen/consumer_value.h"
@@ -23,7 +23,7 @@
 #include "proto/gen/offset_commit.h"
 #include "proto/gen/offset_fetch.h"
 #include "proto/kafka_error.h"
-#include "tests/unit/broker/coordinator/records.h"
+#include "tests/unit/broker/group/core/records.h"
 #include "tests/unit/broker/handlers/question.h"
 
 enum { BROKERS = 3, NEWEST = 10 };

@@ -1,4 +1,4 @@
-/* links: sim controller */
+/* links: cluster_harness */
 /* What a Produce hears that is for several partitions: three brokers, and a client that writes to one. */
 #include "broker/broker.h"
 #include "tests/unit/broker/handlers/fetch_fixture.h"

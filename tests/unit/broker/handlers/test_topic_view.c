@@ -1,4 +1,4 @@
-/* links: sim controller */
+/* links: cluster_harness */
 /* Who is said to lead, and to be there, by brokers that hear it no more: three of them, a partition, and a
  * client that reaches them all. */
 #include <setjmp.h>

@@ -15,7 +15,7 @@
 
 #include "broker/partition/catalog.h"
 #include "proto/record.h"
-#include "tests/sim/env_sim.h"
+#include "tests/sim/env/env_sim.h"
 
 enum { GRACE_MS = 60000, RETENTION_CHECK_MS = 1000, LOW_DISK = 1 << 20, NODE = 1 };
 

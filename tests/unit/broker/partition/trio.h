@@ -15,10 +15,10 @@
 #include <cmocka.h>
 
 #include "broker/partition/partition.h"
-#include "common/control/node.h"
+#include "common/node/node.h"
 #include "proto/gen/api.h"
 #include "proto/record.h"
-#include "tests/sim/env_sim.h"
+#include "tests/sim/env/env_sim.h"
 
 enum { TRIO_MAX = 3, TRIO_PORT = 9093, TRIO_GROUP = 1001, TRIO_APPENDS = 64 };
 

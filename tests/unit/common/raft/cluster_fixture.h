@@ -12,7 +12,7 @@
 
 #include "proto/internal_batch.h"
 #include "proto/peer_frame.h"
-#include "tests/sim/raft_cluster.h"
+#include "tests/sim/raft/raft_cluster.h"
 
 static inline struct cluster *given(uint64_t seed, struct cluster_opts o)
 {

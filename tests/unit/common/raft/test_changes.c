@@ -1,4 +1,4 @@
-/* links: sim */
+/* links: raft_harness */
 /* Members come and go, leadership moves. */
 #include "tests/unit/common/raft/cluster_fixture.h"
 

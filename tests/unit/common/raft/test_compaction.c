@@ -1,4 +1,4 @@
-/* links: sim */
+/* links: raft_harness */
 /* Compaction among followers that are away, newcomers and copies: who reads the log of any replica gets
  * the last value of every key. */
 #include "tests/unit/common/raft/cluster_fixture.h"

@@ -1,4 +1,4 @@
-/* links: sim */
+/* links: raft_harness */
 /* A leader that says that it still leads, and one that does not any more. That a confirmed read is not
  * old is checked by the cluster itself (raft_cluster.h). */
 #include "tests/unit/common/raft/cluster_fixture.h"

@@ -1,4 +1,4 @@
-/* links: sim */
+/* links: raft_harness */
 /* What replicas of one process share: time, links, hints, the end. */
 #include "tests/unit/common/raft/cluster_fixture.h"
 

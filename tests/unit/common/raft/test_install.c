@@ -1,4 +1,4 @@
-/* links: sim */
+/* links: raft_harness */
 /* A replica that is far behind copies the log: install.c, and lease.c at its leader. */
 #include "common/raft/replica_private.h"
 #include "tests/unit/common/raft/cluster_fixture.h"

@@ -1,4 +1,4 @@
-/* links: sim */
+/* links: raft_harness */
 /* Messages of one replica on their way out. */
 #include "common/raft/replica_private.h"
 #include "tests/unit/common/raft/cluster_fixture.h"

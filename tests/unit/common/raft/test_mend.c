@@ -1,4 +1,4 @@
-/* links: sim */
+/* links: raft_harness */
 /* Damage on disk, and what the other replicas do about it. */
 #include "common/storage/index.h"
 #include "common/storage/segment.h"

@@ -1,4 +1,4 @@
-/* links: sim */
+/* links: raft_harness */
 /* One raft group over simulated disks and links: leading, losing the lead, coming back. */
 #include "common/base/crc32c.h"
 #include "common/raft/replica_private.h"

@@ -19,7 +19,7 @@
 #include "common/storage/rlog.h"
 #include "proto/internal_batch.h"
 #include "proto/record.h"
-#include "tests/sim/env_sim.h"
+#include "tests/sim/env/env_sim.h"
 
 enum { GROUP = 1001, REPLICA = 7, VERSIONS_MAX = 16, ENTRIES_MAX = 4096 };
 #define FOLDER "data/replica"

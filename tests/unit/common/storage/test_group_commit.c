@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "common/storage/group_commit.h"
-#include "tests/sim/env_sim.h"
+#include "tests/sim/env/env_sim.h"
 
 enum { MEMBERS = 40 };
 

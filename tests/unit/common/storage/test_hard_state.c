@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "common/storage/hard_state.h"
-#include "tests/sim/env_sim.h"
+#include "tests/sim/env/env_sim.h"
 #include "tests/unit/common/storage/flips.h"
 
 #define PATH "hard-states"

@@ -16,7 +16,7 @@
 #include "controller/state/query.h"
 #include "controller/state/store.h"
 #include "proto/gen/metadata_commands.h"
-#include "tests/sim/env_sim.h"
+#include "tests/sim/env/env_sim.h"
 
 #define FIXTURE_PATH "data/metadata/metadata.db"
 

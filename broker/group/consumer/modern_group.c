@@ -1,0 +1,326 @@
+/* Members of a modern consumer group: who they are, what they have, and how long they may be silent.
+ *
+ * Every partition that a member has, or is to let go of, is a holding; only a partition without one goes
+ * to somebody else. */
+#include "broker/group/consumer/modern_group.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/group/consumer/modern_group_impl.h"
+#include "broker/group/core/assignor.h"
+#include "common/base/mutation.h"
+
+const char *modern_reason_word(enum modern_reason reason)
+{
+    static const char *const words[] = {
+#define X(name, word) word,
+        MODERN_REASON_LIST(X)
+#undef X
+    };
+    return words[reason];
+}
+
+/* ---- members ----------------------------------------------------------------------------------- */
+
+static struct modern_member *member_at(struct list *node)
+{
+    return LIST_ENTRY(node, struct modern_member, node);
+}
+
+struct modern_member *modern_find(const struct modern_group *g, struct slice id)
+{
+    struct modern_member *m = NULL;
+    if (id.n > 0) HASH_FIND(hh, g->by_id, id.at, id.n, m);
+    return m;
+}
+
+struct modern_member *modern_find_instance(const struct modern_group *g, struct slice instance)
+{
+    struct modern_member *m = NULL;
+    if (instance.n > 0) HASH_FIND(hh_instance, g->by_instance, instance.at, instance.n, m);
+    return m;
+}
+
+void modern_index_instance(struct modern_group *g, struct modern_member *m)
+{
+    if (m->instance_id.n > 0)
+        HASH_ADD_KEYPTR(hh_instance, g->by_instance, m->instance_id.at, m->instance_id.n, m);
+}
+
+void modern_unindex_instance(struct modern_group *g, struct modern_member *m)
+{
+    if (m->instance_id.n > 0) HASH_DELETE(hh_instance, g->by_instance, m);
+}
+
+void modern_insert(struct modern_group *g, struct modern_member *m)
+{
+    HASH_ADD_KEYPTR(hh, g->by_id, m->id.at, m->id.n, m);
+    modern_index_instance(g, m);
+    list_push_back(&g->members, &m->node);
+}
+
+/* Its records go with the next store. */
+static void bury(struct modern_group *g, struct slice id)
+{
+    g->gone = realloc(g->gone, (g->gone_n + 1) * sizeof *g->gone);
+    ASSERT(g->gone != NULL);
+    g->gone[g->gone_n++] = buf_copy(g->all->account, id);
+    modern_want_store(g);
+}
+
+void modern_rename(struct modern_group *g, struct modern_member *m, struct slice id)
+{
+    bury(g, m->id);
+    HASH_DELETE(hh, g->by_id, m);
+    modern_member_rename(m, id);
+    HASH_ADD_KEYPTR(hh, g->by_id, m->id.at, m->id.n, m);
+    m->is_said_changed = m->is_assigned_changed = m->is_target_changed = true;
+}
+
+static void take_out(struct modern_group *g, struct modern_member *m)
+{
+    modern_release(g, m);
+    deadlines_disarm(&g->alarms, &m->silence.deadline);
+    deadlines_disarm(&g->alarms, &m->revocation.deadline);
+    modern_unindex_instance(g, m);
+    HASH_DELETE(hh, g->by_id, m);
+    list_remove(&m->node);
+    modern_member_free(m);
+}
+
+void modern_remove(struct modern_group *g, struct modern_member *m)
+{
+    bury(g, m->id);
+    take_out(g, m);
+}
+
+void modern_raise(struct modern_group *g, enum modern_reason reason, struct slice who)
+{
+    char name[TRACE_ESCAPED_SIZE], member[TRACE_ESCAPED_SIZE];
+    g->epoch = g->epoch == INT32_MAX ? 1 : g->epoch + 1;
+    g->is_epoch_changed = true;
+    g->all->rebalances[reason]++;
+    snprintf(g->why, sizeof g->why, "%s%s%s", modern_reason_word(reason),
+             who.n > 0 ? " member=" : "", trace_escape(who, member));
+    TRACE_INFO(g->all->trace, "consumer_group=%s epoch=%d rebalances reason=%s",
+               trace_escape(buf_slice(g->name), name), g->epoch, g->why);
+    modern_want_store(g);
+}
+
+/* ---- what they have ---------------------------------------------------------------------------- */
+
+const struct modern_member *modern_holder(const struct modern_group *g, struct topic_partition p)
+{
+    struct modern_holding *h;
+    HASH_FIND(hh, g->holdings, &p, TOPIC_PARTITION_KEY_BYTES, h);
+    return h != NULL ? h->by : NULL;
+}
+
+/* The holding, and its place in the sets of its member: a pattern of one character may match all there is. */
+enum { HOLDING_BYTES = sizeof(struct modern_holding) + 2 * sizeof(struct topic_partition) };
+
+static void hold(struct modern_group *g, const struct modern_member *m,
+                 const struct partition_set *set)
+{
+    if (g->all->account != NULL) account_add(g->all->account, set->n * HOLDING_BYTES);
+    for (uint32_t i = 0; i < set->n; i++) {
+        struct modern_holding *h = calloc(1, sizeof *h);
+        ASSERT(h != NULL);
+        ASSERT(modern_holder(g, set->at[i]) == NULL); /* nobody else has it */
+        h->partition = set->at[i];
+        h->by = m;
+        HASH_ADD(hh, g->holdings, partition, TOPIC_PARTITION_KEY_BYTES, h);
+    }
+}
+
+static void release(struct modern_group *g, const struct partition_set *set)
+{
+    for (uint32_t i = 0; i < set->n; i++) {
+        struct modern_holding *h;
+        HASH_FIND(hh, g->holdings, &set->at[i], TOPIC_PARTITION_KEY_BYTES, h);
+        ASSERT(h != NULL);
+        HASH_DEL(g->holdings, h);
+        free(h);
+    }
+    if (g->all->account != NULL) account_subtract(g->all->account, set->n * HOLDING_BYTES);
+}
+
+void modern_hold(struct modern_group *g, const struct modern_member *m)
+{
+    hold(g, m, &m->assigned);
+    hold(g, m, &m->revoking);
+}
+
+void modern_release(struct modern_group *g, const struct modern_member *m)
+{
+    release(g, &m->assigned);
+    release(g, &m->revoking);
+}
+
+/* ---- their time -------------------------------------------------------------------------------- */
+
+static void lose(struct modern_group *g, struct modern_member *m, enum modern_reason reason)
+{
+    struct buf *id = buf_copy(NULL, m->id);
+    modern_remove(g, m);
+    modern_raise(g, reason, buf_slice(id));
+    buf_unref(id);
+}
+
+static void on_silence(struct modern_group *g, struct modern_alarm *a, uint64_t now_ms)
+{
+    lose(g, CONTAINER_OF(a, struct modern_member, silence), MODERN_MEMBER_SILENT);
+}
+
+static void on_not_revoked(struct modern_group *g, struct modern_alarm *a, uint64_t now_ms)
+{
+    lose(g, CONTAINER_OF(a, struct modern_member, revocation), MODERN_PARTITIONS_NOT_REVOKED);
+}
+
+void modern_arm(struct modern_group *g, struct modern_alarm *a, uint64_t at_ms,
+                void (*ring)(struct modern_group *g, struct modern_alarm *a, uint64_t now_ms))
+{
+    a->ring = ring;
+    deadlines_arm(&g->alarms, &a->deadline, at_ms);
+}
+
+void modern_expect(struct modern_group *g, struct modern_member *m, uint64_t now_ms)
+{
+    int32_t time_ms =
+        m->session_timeout_ms > 0 ? m->session_timeout_ms : g->all->session_timeout_ms;
+    modern_arm(g, &m->silence, now_ms + (uint32_t)time_ms, on_silence);
+}
+
+void modern_group_stood_still(struct modern_group *g, uint64_t now_ms)
+{
+    LIST_FOR_EACH(node, &g->members)
+    {
+        struct modern_member *m = member_at(node);
+        modern_expect(g, m, now_ms);
+        if (deadline_is_armed(&m->revocation.deadline)) modern_expect_revocation(g, m, now_ms);
+    }
+}
+
+void modern_expect_revocation(struct modern_group *g, struct modern_member *m, uint64_t now_ms)
+{
+    if (MUTATION(REVOCATION_FOR_EVER)) return;
+    uint32_t time_ms = m->rebalance_timeout_ms > 0 ? (uint32_t)m->rebalance_timeout_ms : 0;
+    modern_arm(g, &m->revocation, now_ms + time_ms, on_not_revoked);
+}
+
+void modern_forget_revocation(struct modern_group *g, struct modern_member *m)
+{
+    deadlines_disarm(&g->alarms, &m->revocation.deadline);
+}
+
+uint64_t modern_group_deadline_ms(const struct modern_group *g)
+{
+    const struct deadline *first = deadlines_first(&g->alarms);
+    return first == NULL ? UINT64_MAX : first->at;
+}
+
+void modern_group_tick(struct modern_group *g, uint64_t now_ms)
+{
+    struct deadline *first;
+    while ((first = deadlines_first(&g->alarms)) != NULL && first->at <= now_ms) {
+        struct modern_alarm *a = CONTAINER_OF(first, struct modern_alarm, deadline);
+        deadlines_disarm(&g->alarms, first);
+        a->ring(g, a, now_ms);
+    }
+}
+
+/* ---- its beginning and end --------------------------------------------------------------------- */
+
+struct modern_group *modern_group_new(struct modern_groups *all, struct slice name)
+{
+    struct modern_group *g = calloc(1, sizeof *g);
+    ASSERT(g != NULL);
+    ASSERT(all->session_timeout_ms > 0);
+    g->all = all;
+    if (all->account != NULL) account_add(all->account, sizeof *g);
+    g->name = buf_copy(all->account, name);
+    g->epoch = 1;
+    g->is_epoch_changed = true; /* there is no record of it */
+    g->first_version = cluster_version(all->cluster);
+    g->assignor = &assignors[0];
+    g->store_next = 1;
+    list_init(&g->members);
+    list_init(&g->waiting);
+    list_init(&g->answered);
+    deadlines_init(&g->alarms);
+    return g;
+}
+
+void modern_group_free(struct modern_group *g)
+{
+    ASSERT(list_is_empty(&g->waiting));
+    ASSERT(list_is_empty(&g->answered)); /* whoever waited was told, by modern_group_end */
+    while (!list_is_empty(&g->members)) take_out(g, member_at(g->members.next));
+    for (uint32_t i = 0; i < g->gone_n; i++) buf_unref(g->gone[i]);
+    free(g->gone);
+    deadlines_close(&g->alarms);
+    modern_patterns_free(g);
+    buf_unref(g->name);
+    if (g->all->account != NULL) account_subtract(g->all->account, sizeof *g);
+    free(g);
+}
+
+bool modern_group_is_idle(const struct modern_group *g)
+{
+    return g->by_id == NULL && !g->is_storing && !g->wants_store && !g->is_behind &&
+           list_is_empty(&g->answered);
+}
+
+/* ---- facts ------------------------------------------------------------------------------------- */
+
+static const char *state_of(const struct modern_group *g)
+{
+    if (g->by_id == NULL) return "Empty";
+    if (g->epoch != g->target_epoch) return "Assigning";
+    LIST_FOR_EACH(node, &g->members)
+    {
+        const struct modern_member *m = member_at(node);
+        if (m->epoch != g->target_epoch || m->state != MODERN_STABLE) return "Reconciling";
+    }
+    return "Stable";
+}
+
+void modern_group_facts(const struct modern_group *g, struct modern_facts *out)
+{
+    const char *state = state_of(g);
+    *out = (struct modern_facts){ .state = state,
+                                  .is_stable = strcmp(state, "Stable") == 0,
+                                  .epoch = g->epoch,
+                                  .target_epoch = g->target_epoch,
+                                  .assignor = g->assignor->name,
+                                  .members = HASH_COUNT(g->by_id),
+                                  .why = g->why };
+}
+
+const struct modern_member *modern_group_next_member(const struct modern_group *g,
+                                                     const struct modern_member *after)
+{
+    struct list *node = after == NULL ? g->members.next : after->node.next;
+    return node == &g->members ? NULL : member_at(node);
+}
+
+enum kafka_error modern_group_check(const struct modern_group *g, struct slice member_id,
+                                    int32_t epoch)
+{
+    if (g->by_id == NULL && epoch < 0) return KAFKA_NONE; /* a tool, with nobody in the way */
+    const struct modern_member *m = modern_find(g, member_id);
+    if (m == NULL) return KAFKA_UNKNOWN_MEMBER_ID;
+    if (m->epoch == epoch) return KAFKA_NONE;
+    return m->is_classic ? KAFKA_ILLEGAL_GENERATION : KAFKA_STALE_MEMBER_EPOCH;
+}
+
+bool modern_group_had(const struct modern_group *g, struct slice member_id, int32_t epoch,
+                      struct topic_partition p)
+{
+    const struct modern_member *m = modern_find(g, member_id);
+    if (m == NULL || epoch > m->epoch) return false;
+    const struct topic_partition *its = partition_set_find(&m->assigned, p);
+    if (its == NULL) its = partition_set_find(&m->revoking, p);
+    return its != NULL && epoch >= its->since;
+}

@@ -1,0 +1,101 @@
+/* modern_group_impl -- the inside of struct modern_group, for the files of this noun alone:
+ * modern_group.c (members and their time), modern_heartbeat.c (what a member asks), modern_target.c (who
+ * shall have what), modern_store.c. */
+#ifndef FLOTILLA_BROKER_GROUP_CONSUMER_MODERN_GROUP_IMPL_H
+#define FLOTILLA_BROKER_GROUP_CONSUMER_MODERN_GROUP_IMPL_H
+
+#include "broker/group/consumer/modern_group.h"
+#include "common/base/assert.h"
+#include "common/base/limits.h"
+
+/* Who has a partition, or is still to let go of it. */
+struct modern_holding {
+    struct topic_partition partition;
+    const struct modern_member *by;
+    UT_hash_handle hh;
+};
+
+struct modern_group {
+    struct modern_groups *all;
+    struct buf *name;
+    int32_t epoch, target_epoch;
+    uint64_t topics_hash;    /* of what is read: other partitions, another epoch */
+    uint64_t topics_version; /* of the metadata in which that was looked up */
+    uint64_t first_version;  /* that this coordinator had: the one before may have had a newer */
+    size_t looked_at;        /* the last time: topics, each for all members that name or match it */
+    uint64_t rests_until_ms; /* before it looks again */
+    const struct assignor *assignor; /* of the last target */
+    struct modern_pattern *patterns; /* that members say, with what they match */
+    struct modern_member *by_id, *by_instance;
+    struct list members; /* in the order in which they came */
+    struct modern_holding *holdings;
+    struct deadlines alarms;
+    struct list waiting, answered; /* struct classic_wait: for a store; ready */
+    /* stores */
+    bool wants_store, is_storing;
+    bool is_behind; /* one failed, and what was in it is to be stored again */
+    struct modern_alarm again;
+    bool is_epoch_changed, is_target_changed;
+    bool is_epoch_sent, is_target_sent; /* with the last store */
+    uint64_t store_next;
+    struct buf **gone; /* ids of members that are no more, since the last store that went well */
+    uint32_t gone_n;
+    uint32_t gone_stored; /* of them in the store that runs */
+    char why[512];
+};
+
+/* modern_group.c */
+struct modern_member *modern_find(const struct modern_group *g, struct slice id);
+struct modern_member *modern_find_instance(const struct modern_group *g, struct slice instance);
+void modern_insert(struct modern_group *g, struct modern_member *m);
+void modern_index_instance(struct modern_group *g, struct modern_member *m);
+void modern_unindex_instance(struct modern_group *g, struct modern_member *m);
+/* A static member is back in another process. */
+void modern_rename(struct modern_group *g, struct modern_member *m, struct slice id);
+void modern_remove(struct modern_group *g, struct modern_member *m);
+void modern_raise(struct modern_group *g, enum modern_reason reason, struct slice who);
+/* It was heard. */
+void modern_expect(struct modern_group *g, struct modern_member *m, uint64_t now_ms);
+/* It is to let go of partitions, or need not any more. */
+void modern_expect_revocation(struct modern_group *g, struct modern_member *m, uint64_t now_ms);
+void modern_forget_revocation(struct modern_group *g, struct modern_member *m);
+
+/* What it has is what the others cannot have. */
+const struct modern_member *modern_holder(const struct modern_group *g, struct topic_partition p);
+void modern_hold(struct modern_group *g, const struct modern_member *m);
+void modern_release(struct modern_group *g, const struct modern_member *m);
+
+/* modern_heartbeat.c: what all members' requests have in common, whichever protocol they speak.
+ *
+ * Told when all that it tells is committed. */
+void modern_answer(struct modern_group *g, struct classic_wait *w);
+/* `now` is what it says of itself, `before` what it said. True: it wants partitions of other topics. */
+bool modern_listen(struct modern_group *g, struct modern_member *m, bool is_new,
+                   const struct consumer_member_value *before,
+                   const struct consumer_member_value *now);
+typedef struct consumer_group_heartbeat_topic_partitions_array modern_owned;
+/* It was heard: another epoch, if it wants other topics, or most want another assignor now; a target; its next
+ * step there. True: what it can use is not what it was. */
+bool modern_advance(struct modern_group *g, struct modern_member *m, bool is_new, bool wants_other,
+                    const modern_owned *owned, uint64_t now_ms);
+/* What names take in memory. */
+size_t modern_names_bytes(const struct string_array *names);
+/* In order and each once: clients list them as they come. */
+struct string_array modern_in_order(struct string_array names);
+
+/* modern_target.c: looks at the topics if the metadata is newer; makes the target of this epoch, if there is none.
+ * Where very many members read very many topics, that takes long: there it waits, and a later heartbeat finds it. */
+void modern_renew_target(struct modern_group *g, uint64_t now_ms);
+/* What it has of topics that it does not read, in order. */
+void modern_unread(struct modern_group *g, struct modern_member *m, struct partition_set *to);
+/* Most members want another assignor than made the last target. */
+bool modern_elects_other(const struct modern_group *g);
+void modern_patterns_free(struct modern_group *g);
+
+void modern_arm(struct modern_group *g, struct modern_alarm *a, uint64_t at_ms,
+                void (*ring)(struct modern_group *g, struct modern_alarm *a, uint64_t now_ms));
+
+/* modern_store.c */
+void modern_want_store(struct modern_group *g);
+
+#endif

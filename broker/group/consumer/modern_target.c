@@ -1,0 +1,454 @@
+/* Who shall have what: the topics that members read, in the newest metadata, and an assignor's word on
+ * them. Whoever has a partition now is told to the assignor, so that little moves. */
+#include <stdlib.h>
+
+#include "broker/group/consumer/modern_group_impl.h"
+#include "broker/group/core/assignor.h"
+#include "broker/group/core/topic_pattern.h"
+#include "common/base/crc32c.h"
+
+enum {
+    AT_ONCE = 20000, /* that many topics of members are looked at in a few ms */
+    /* and of the rest of its time a broker spends a fiftieth with one consumer group. */
+    LOOKED_AT_A_MS = 100,
+    REST_MS_MAX = 5000, /* a heartbeat comes that often */
+};
+
+/* A topic that somebody reads. */
+struct read_topic {
+    struct uuid id;
+    uint32_t partitions;
+    uint32_t place; /* in order of ids */
+    UT_hash_handle hh;
+};
+
+struct reader_of_topics {
+    struct modern_member *member;
+    struct read_topic **topics; /* that it reads, each once */
+    uint32_t topics_n, capacity;
+    uint32_t *places;
+    struct partition_set unheard_of; /* that it was to have, and has not been heard of here */
+};
+
+struct reading {
+    struct modern_group *g;
+    struct read_topic *topics;
+    struct reader_of_topics *readers; /* in the order of the assignors */
+    uint32_t readers_n;
+    bool is_old; /* some have such partitions */
+};
+
+/* The topics that a pattern matches: looked for once in each metadata, however many members say it. */
+struct modern_pattern {
+    uint64_t version; /* of the metadata */
+    struct uuid *topics;
+    uint32_t n, capacity;
+    bool is_said; /* by a member, still */
+    UT_hash_handle hh;
+    size_t text_bytes;
+    uint8_t text[];
+};
+
+struct looking {
+    struct modern_pattern *into;
+    struct topic_pattern *pattern;
+};
+
+/* ---- what they read ---------------------------------------------------------------------------- */
+
+static void reads(struct reading *x, struct reader_of_topics *r, const struct cluster_topic *t)
+{
+    struct read_topic *known;
+    HASH_FIND(hh, x->topics, &t->topic_id, sizeof t->topic_id, known);
+    if (known == NULL) {
+        known = calloc(1, sizeof *known);
+        ASSERT(known != NULL);
+        known->id = t->topic_id;
+        known->partitions = (uint32_t)t->partitions_n;
+        HASH_ADD(hh, x->topics, id, sizeof known->id, known);
+    }
+    if (r->topics_n == r->capacity) {
+        r->capacity = r->capacity == 0 ? 8 : 2 * r->capacity;
+        r->topics = realloc(r->topics, r->capacity * sizeof *r->topics);
+        ASSERT(r->topics != NULL);
+    }
+    r->topics[r->topics_n++] = known;
+}
+
+static void look_at_one(void *arg, const struct cluster_topic *t)
+{
+    const struct looking *l = arg;
+    struct modern_pattern *p = l->into;
+    if (t->is_internal || !topic_pattern_matches(l->pattern, slice_of_text(t->name))) return;
+    if (p->n == p->capacity) {
+        p->capacity = p->capacity == 0 ? 8 : 2 * p->capacity;
+        p->topics = realloc(p->topics, p->capacity * sizeof *p->topics);
+        ASSERT(p->topics != NULL);
+    }
+    p->topics[p->n++] = t->topic_id;
+}
+
+static size_t pattern_bytes(const struct modern_pattern *p)
+{
+    return sizeof *p + p->text_bytes + p->capacity * sizeof *p->topics;
+}
+
+static struct modern_pattern *pattern_of(struct modern_group *g, struct slice text)
+{
+    struct modern_pattern *p;
+    HASH_FIND(hh, g->patterns, text.at, text.n, p);
+    if (p != NULL) return p;
+    p = calloc(1, sizeof *p + text.n);
+    ASSERT(p != NULL);
+    p->version = UINT64_MAX;
+    p->text_bytes = text.n;
+    memcpy(p->text, text.at, text.n);
+    if (g->all->account != NULL) account_add(g->all->account, pattern_bytes(p));
+    HASH_ADD_KEYPTR(hh, g->patterns, p->text, p->text_bytes, p);
+    return p;
+}
+
+static const struct modern_pattern *matches_of(struct modern_group *g, struct slice text)
+{
+    struct modern_pattern *p = pattern_of(g, text);
+    uint64_t version = cluster_version(g->all->cluster);
+    p->is_said = true;
+    if (p->version == version) return p;
+    size_t before = pattern_bytes(p);
+    struct looking l = { p, topic_pattern_new(text, NULL) };
+    p->version = version;
+    p->n = 0;
+    if (l.pattern != NULL) cluster_each_topic(g->all->cluster, look_at_one, &l);
+    if (g->all->account != NULL) account_add(g->all->account, pattern_bytes(p) - before);
+    topic_pattern_free(l.pattern);
+    return p;
+}
+
+static void pattern_free(struct modern_group *g, struct modern_pattern *p)
+{
+    HASH_DEL(g->patterns, p);
+    if (g->all->account != NULL) account_subtract(g->all->account, pattern_bytes(p));
+    free(p->topics);
+    free(p);
+}
+
+/* Those that nobody says any more. */
+static void forget_patterns(struct modern_group *g)
+{
+    struct modern_pattern *p, *next;
+    HASH_ITER(hh, g->patterns, p, next)
+    {
+        bool stays = p->is_said;
+        p->is_said = false;
+        if (!stays) pattern_free(g, p);
+    }
+}
+
+void modern_patterns_free(struct modern_group *g)
+{
+    while (g->patterns != NULL) pattern_free(g, g->patterns);
+}
+
+static int by_id(const void *a, const void *b)
+{
+    const struct read_topic *const *x = a, *const *y = b;
+    return memcmp((*x)->id.bytes, (*y)->id.bytes, sizeof(*x)->id.bytes);
+}
+
+/* A topic may be named and match, too. */
+static void each_once(struct reader_of_topics *r)
+{
+    uint32_t kept = 0;
+    if (r->topics_n == 0) return;
+    qsort(r->topics, r->topics_n, sizeof(struct read_topic *), by_id);
+    for (uint32_t i = 1; i < r->topics_n; i++)
+        if (r->topics[i] != r->topics[kept]) r->topics[++kept] = r->topics[i];
+    r->topics_n = kept + 1;
+}
+
+/* Topics that do not exist are read as soon as they do. */
+static void look_at_member(struct reading *x, struct reader_of_topics *r)
+{
+    const struct cluster *c = x->g->all->cluster;
+    struct consumer_member_value said;
+    struct arena a;
+    arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
+    modern_member_said(r->member, &a, &said);
+    for (uint32_t i = 0; i < said.subscribed_topic_names.n; i++) {
+        const struct cluster_topic *t = cluster_topic_by_name(c, said.subscribed_topic_names.at[i]);
+        if (t != NULL) reads(x, r, t);
+    }
+    if (said.subscribed_topic_regex.n > 0) {
+        const struct modern_pattern *p = matches_of(x->g, said.subscribed_topic_regex);
+        for (uint32_t i = 0; i < p->n; i++) {
+            const struct cluster_topic *t = cluster_topic_by_id(c, p->topics[i]);
+            if (t != NULL) reads(x, r, t);
+        }
+        x->g->looked_at += p->n;
+    }
+    x->g->looked_at += said.subscribed_topic_names.n;
+    arena_close(&a);
+    each_once(r);
+}
+
+/* Static members first, by the names that their people gave them: after a restart each is where it was. */
+static int by_name(const void *x, const void *y)
+{
+    const struct modern_member *a = ((const struct reader_of_topics *)x)->member;
+    const struct modern_member *b = ((const struct reader_of_topics *)y)->member;
+    bool is_static = a->instance_id.n > 0;
+    if (is_static != (b->instance_id.n > 0)) return is_static ? -1 : 1;
+    struct slice s = is_static ? a->instance_id : a->id, t = is_static ? b->instance_id : b->id;
+    int order = memcmp(s.at, t.at, s.n < t.n ? s.n : t.n);
+    return order != 0 ? order : (s.n > t.n) - (s.n < t.n);
+}
+
+static int topics_by_id(struct read_topic *a, struct read_topic *b)
+{
+    return memcmp(a->id.bytes, b->id.bytes, sizeof a->id.bytes);
+}
+
+static void reading_open(struct reading *x, struct modern_group *g)
+{
+    uint32_t place = 0;
+    *x = (struct reading){ .g = g };
+    x->readers = calloc(HASH_COUNT(g->by_id) + 1, sizeof *x->readers);
+    ASSERT(x->readers != NULL);
+    LIST_FOR_EACH(node, &g->members)
+    x->readers[x->readers_n++].member = LIST_ENTRY(node, struct modern_member, node);
+    qsort(x->readers, x->readers_n, sizeof *x->readers, by_name);
+    g->looked_at = 0;
+    for (uint32_t i = 0; i < x->readers_n; i++) look_at_member(x, &x->readers[i]);
+    forget_patterns(g);
+    HASH_SORT(x->topics, topics_by_id);
+    for (struct read_topic *t = x->topics; t != NULL; t = t->hh.next) t->place = place++;
+}
+
+static void reading_close(struct reading *x)
+{
+    struct read_topic *t, *next;
+    for (uint32_t i = 0; i < x->readers_n; i++) {
+        free(x->readers[i].topics);
+        free(x->readers[i].places);
+        partition_set_clear(&x->readers[i].unheard_of);
+    }
+    free(x->readers);
+    HASH_ITER(hh, x->topics, t, next)
+    {
+        HASH_DEL(x->topics, t);
+        free(t);
+    }
+}
+
+void modern_unread(struct modern_group *g, struct modern_member *m, struct partition_set *to)
+{
+    struct reading x = { .g = g, .readers = calloc(1, sizeof *x.readers), .readers_n = 1 };
+    ASSERT(x.readers != NULL);
+    x.readers[0].member = m;
+    look_at_member(&x, &x.readers[0]);
+    for (uint32_t i = 0; i < m->assigned.n; i++) {
+        struct read_topic *t;
+        HASH_FIND(hh, x.topics, &m->assigned.at[i].topic_id, sizeof t->id, t);
+        if (t == NULL) partition_set_add(to, m->assigned.at[i]);
+    }
+    reading_close(&x);
+}
+
+/* ---- did the topics change? -------------------------------------------------------------------- */
+
+/* 0: of none, as in a consumer group that is new. */
+static uint64_t hash_of(const struct reading *x)
+{
+    uint32_t low = 0, high = 1;
+    for (const struct read_topic *t = x->topics; t != NULL; t = t->hh.next) {
+        uint8_t is[sizeof t->id.bytes + sizeof t->partitions];
+        memcpy(is, t->id.bytes, sizeof t->id.bytes);
+        memcpy(is + sizeof t->id.bytes, &t->partitions, sizeof t->partitions);
+        low = crc32c(low, is, sizeof is);
+        high = crc32c(high, is, sizeof is) + 1; /* not linear in the other */
+    }
+    return x->topics == NULL ? 0 : (uint64_t)high << 32 | low;
+}
+
+/* Who coordinated before knew of its topic, or of more of its partitions: with the next metadata, so do we. */
+static bool is_unheard_of(const struct modern_group *g, const struct read_topic *t,
+                          struct topic_partition p)
+{
+    return cluster_version(g->all->cluster) == g->first_version &&
+           (t != NULL || cluster_is_news(g->all->cluster, p.topic_id));
+}
+
+/* Some are to have what we have not heard of: then what they read did not change, we know less of it. */
+static bool knows_less(const struct reading *x)
+{
+    for (uint32_t i = 0; i < x->readers_n; i++) {
+        const struct partition_set *had = &x->readers[i].member->target;
+        for (uint32_t j = 0; j < had->n; j++) {
+            struct read_topic *t;
+            HASH_FIND(hh, x->topics, &had->at[j].topic_id, sizeof t->id, t);
+            if ((t == NULL || (uint32_t)had->at[j].partition >= t->partitions) &&
+                is_unheard_of(x->g, t, had->at[j]))
+                return true;
+        }
+    }
+    return false;
+}
+
+static void look_at_topics(struct modern_group *g)
+{
+    struct reading x;
+    uint64_t version = cluster_version(g->all->cluster);
+    if (g->epoch != g->target_epoch || version == g->topics_version) return;
+    reading_open(&x, g);
+    bool is_other = hash_of(&x) != g->topics_hash && !knows_less(&x);
+    reading_close(&x);
+    g->topics_version = version;
+    if (is_other) modern_raise(g, MODERN_TOPICS_CHANGED, SLICE_NULL);
+}
+
+/* ---- the target -------------------------------------------------------------------------------- */
+
+/* The one that most members name; nobody names any: the first there is. */
+static const struct assignor *elect(const struct modern_group *g)
+{
+    const struct assignor *best = &assignors[0];
+    uint32_t most = 0;
+    for (size_t i = 0; i < assignors_n; i++) {
+        uint32_t votes = 0;
+        LIST_FOR_EACH(node, &g->members)
+        votes += slice_equal_text(LIST_ENTRY(node, struct modern_member, node)->assignor,
+                                  assignors[i].name);
+        if (votes > most) {
+            most = votes;
+            best = &assignors[i];
+        }
+    }
+    return best;
+}
+
+bool modern_elects_other(const struct modern_group *g)
+{
+    return elect(g) != g->assignor;
+}
+
+static void put_topics(struct reading *x, struct assignment *a, struct assignor_topic *topics)
+{
+    a->topics = topics;
+    for (const struct read_topic *t = x->topics; t != NULL; t = t->hh.next) {
+        struct assignor_topic *to = &topics[a->topics_n++];
+        to->partitions = t->partitions;
+        to->owners = calloc(t->partitions + 1, sizeof *to->owners);
+        ASSERT(to->owners != NULL);
+        for (uint32_t p = 0; p < t->partitions; p++) to->owners[p] = ASSIGNOR_NOBODY;
+    }
+}
+
+/* What each was to have until now. */
+static void put_members(struct reading *x, struct assignment *a, struct assignor_member *members)
+{
+    a->members = members;
+    for (uint32_t i = 0; i < x->readers_n; i++) {
+        struct reader_of_topics *r = &x->readers[i];
+        const struct partition_set *had = &r->member->target;
+        r->places = calloc(r->topics_n + 1, sizeof *r->places);
+        ASSERT(r->places != NULL);
+        for (uint32_t j = 0; j < r->topics_n; j++) r->places[j] = r->topics[j]->place;
+        members[a->members_n++] = (struct assignor_member){ r->places, r->topics_n };
+        for (uint32_t j = 0; j < had->n; j++) {
+            struct read_topic *t;
+            HASH_FIND(hh, x->topics, &had->at[j].topic_id, sizeof t->id, t);
+            if (t != NULL && (uint32_t)had->at[j].partition < t->partitions)
+                a->topics[t->place].owners[had->at[j].partition] = (int32_t)i;
+            else if (is_unheard_of(x->g, t, had->at[j]))
+                partition_set_add(&r->unheard_of, had->at[j]);
+        }
+        x->is_old |= r->unheard_of.n > 0;
+    }
+}
+
+static void take_target(struct reading *x, const struct assignment *a)
+{
+    struct partition_set *targets = calloc(x->readers_n + 1, sizeof *targets);
+    ASSERT(targets != NULL);
+    for (const struct read_topic *t = x->topics; t != NULL; t = t->hh.next)
+        for (uint32_t p = 0; p < t->partitions; p++) {
+            int32_t owner = a->topics[t->place].owners[p];
+            if (owner != ASSIGNOR_NOBODY)
+                partition_set_add(&targets[owner], topic_partition_of(t->id, (int32_t)p));
+        }
+    for (uint32_t i = 0; i < x->readers_n; i++) {
+        struct modern_member *m = x->readers[i].member;
+        const struct partition_set *stay = &x->readers[i].unheard_of;
+        for (uint32_t j = 0; j < stay->n; j++) partition_set_add(&targets[i], stay->at[j]);
+        partition_set_sort(&targets[i]);
+        if (!partition_set_equal(&targets[i], &m->target)) m->is_target_changed = true;
+        partition_set_move(&m->target, &targets[i]);
+    }
+    free(targets);
+}
+
+static void assign(struct modern_group *g)
+{
+    struct reading x;
+    struct assignment a = { .topics_n = 0 };
+    reading_open(&x, g);
+    struct assignor_topic *topics = calloc(HASH_COUNT(x.topics) + 1, sizeof *topics);
+    struct assignor_member *members = calloc(x.readers_n + 1, sizeof *members);
+    ASSERT(topics != NULL && members != NULL);
+    put_topics(&x, &a, topics);
+    put_members(&x, &a, members);
+    g->assignor = elect(g);
+    g->assignor->assign(&a);
+    take_target(&x, &a);
+    g->topics_hash = x.is_old ? ~hash_of(&x) : hash_of(&x); /* another one, whatever comes */
+    g->topics_version = cluster_version(g->all->cluster);
+    g->target_epoch = g->epoch;
+    g->is_target_changed = true;
+    modern_want_store(g);
+    for (uint32_t t = 0; t < a.topics_n; t++) free(topics[t].owners);
+    free(topics);
+    free(members);
+    reading_close(&x);
+}
+
+/* A thousand members that come at once would else hold up the broker for seconds. */
+static uint64_t rest_ms(const struct modern_group *g)
+{
+    size_t rest = g->looked_at / LOOKED_AT_A_MS;
+    if (g->looked_at < AT_ONCE) return 0;
+    return rest < REST_MS_MAX ? rest : REST_MS_MAX;
+}
+
+void modern_renew_target(struct modern_group *g, uint64_t now_ms)
+{
+    if (now_ms < g->rests_until_ms) return;
+    g->looked_at = 0;
+    look_at_topics(g);
+    if (g->target_epoch != g->epoch) assign(g);
+    g->rests_until_ms = now_ms + rest_ms(g);
+}
+
+/* ---- facts ------------------------------------------------------------------------------------- */
+
+bool modern_group_reads(const struct modern_group *g, struct slice topic)
+{
+    bool does = false;
+    struct slice tried = SLICE_NULL; /* most say the same pattern */
+    for (struct list *node = g->members.next; !does && node != &g->members; node = node->next) {
+        struct consumer_member_value said;
+        struct arena a;
+        arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
+        modern_member_said(LIST_ENTRY(node, struct modern_member, node), &a, &said);
+        for (uint32_t i = 0; i < said.subscribed_topic_names.n; i++)
+            does = does || slice_equal(said.subscribed_topic_names.at[i], topic);
+        if (!does && said.subscribed_topic_regex.n > 0 &&
+            !slice_equal(said.subscribed_topic_regex, tried)) {
+            struct topic_pattern *p = topic_pattern_new(said.subscribed_topic_regex, NULL);
+            tried = said.subscribed_topic_regex;
+            does = p != NULL && topic_pattern_matches(p, topic);
+            topic_pattern_free(p);
+        }
+        arena_close(&a);
+    }
+    return does;
+}

@@ -1,0 +1,112 @@
+/* coordinator -- the consumer groups of this broker: those that fall into the partitions of
+ * __consumer_offsets that it leads.
+ *
+ * desk    one such partition, from the moment at which this broker serves it until it does no longer.
+ *         Its ledger is what is committed; whatever else a desk knows is gone with it.
+ * write   the only way to change a ledger: records -> one batch a desk and loop turn -> raft -> applied
+ *         -> the ledger has it -> callback. No uncommitted state is ever shown to anybody.
+ * life    coordinator_new -> coordinator_on_change: desks come and go -> coordinator_end: all go, who
+ *         waits is told -> coordinator_free, after the partitions have answered everything
+ * owner   struct broker; loop thread */
+#ifndef FLOTILLA_BROKER_GROUP_COORDINATOR_H
+#define FLOTILLA_BROKER_GROUP_COORDINATOR_H
+
+#include <uthash.h>
+
+#include "broker/group/core/ledger.h"
+#include "broker/group/core/stored.h"
+#include "broker/metadata/cluster.h"
+#include "broker/partition/catalog.h"
+#include "proto/kafka_error_map.h"
+
+struct coordinator;
+struct classic_groups;
+struct modern_groups;
+struct consumer_group;
+
+struct coordinator_opts {
+    struct env *env;
+    struct account *account;
+    const struct catalog *catalog;
+    const struct cluster *cluster;
+    int64_t offsets_retention_ms;
+    /* Of members of the classic protocol. */
+    int32_t session_timeout_min_ms, session_timeout_max_ms;
+    int32_t modern_session_timeout_ms; /* of members of KIP-848's */
+    int32_t members_max;               /* of one consumer group */
+};
+
+struct coordinator *coordinator_new(const struct coordinator_opts *opts);
+/* Leadership or state of some partition changed. */
+void coordinator_on_change(struct coordinator *c, struct partition *p);
+void coordinator_end(struct coordinator *c);
+void coordinator_free(struct coordinator *c);
+/* How often its consumer groups rebalanced, and why. */
+const struct classic_groups *coordinator_classic_groups(const struct coordinator *c);
+const struct modern_groups *coordinator_modern_groups(const struct coordinator *c);
+
+/* Where a consumer group falls, as Kafka's clients and tools compute it, too. */
+int32_t coordinator_partition(struct slice group_id, int32_t partitions);
+
+/* ---- desks ---- */
+
+struct desk {
+    struct coordinator *coordinator;
+    struct partition *partition;
+    const struct ledger *ledger; /* of the partition */
+    int32_t number;              /* of the partition */
+    /* private */
+    struct consumer_group *groups; /* that live, by id (consumer_group.h) */
+    struct write_batch *filling;   /* records of this turn; NULL: none yet */
+    struct list sent;              /* struct write_batch: on their way */
+    size_t sent_bytes;             /* by so much they may make the ledger larger */
+    /* Of those whose outcome is unknown: applied or not, once the partition is so far. */
+    size_t doubtful_bytes;
+    uint64_t doubtful_until; /* offset */
+    UT_hash_handle hh;
+};
+
+/* Where this consumer group is coordinated. NONE: at *out, valid in this turn. NOT_COORDINATOR: not
+ * here. COORDINATOR_LOAD_IN_PROGRESS: here, in a moment. COORDINATOR_NOT_AVAILABLE: there is no
+ * __consumer_offsets yet. */
+enum kafka_error coordinator_desk(struct coordinator *c, struct slice group_id, struct desk **out);
+/* NULL begins and ends. */
+struct desk *coordinator_next_desk(const struct coordinator *c, const struct desk *after);
+
+struct coordinator_facts {
+    size_t groups, offsets; /* stored, at all desks */
+    uint64_t offsets_expired;
+    uint64_t records, batches; /* written: how many share one */
+};
+void coordinator_facts(const struct coordinator *c, struct coordinator_facts *out);
+
+/* ---- writing ---- */
+
+struct coordinator_write {
+    /* Exactly once, never from inside coordinator_write_start. NONE: committed, and in the ledger.
+     * NOT_COORDINATOR: led elsewhere now; it may have been committed. COORDINATOR_NOT_AVAILABLE: not in
+     * time, or no room. MESSAGE_TOO_LARGE: more than one batch holds, or the ledger is full and this would
+     * make it larger. The desk may be gone. */
+    void (*cb)(struct coordinator_write *w, enum kafka_error result);
+    /* private */
+    struct list node;
+    struct env_deferred answer;
+    enum kafka_error result;
+    unsigned group_hash; /* whose records they are */
+};
+/* All of them or none, in this order; n > 0. They are encoded at once. Of one consumer group, unless they only
+ * erase. */
+void coordinator_write_start(struct desk *d, struct coordinator_write *w,
+                             const struct stored *records, uint32_t n);
+
+/* ---- waiting for a coordinator ---- */
+
+struct coordinator_wait {
+    void (*cb)(struct coordinator_wait *w);
+    /* private */
+    struct list node;
+};
+/* Called once, soon: look again. False: nothing comes any more, this broker stops. */
+bool coordinator_wait(struct coordinator *c, struct coordinator_wait *w);
+
+#endif

@@ -1,0 +1,484 @@
+#include "broker/group/core/ledger.h"
+
+#include <stdlib.h>
+
+#include "broker/group/core/stored.h"
+#include "common/base/assert.h"
+#include "proto/gen/coordinator_value.h"
+#include "proto/record.h"
+
+struct ledger {
+    struct ledger_group *groups;
+    size_t offsets_n, bytes;
+};
+
+/* ---- memory ---- */
+
+/* A struct with a copy of the text behind it. */
+static void *new_with_text(size_t struct_bytes, struct slice text, struct slice *copy)
+{
+    uint8_t *at = calloc(1, struct_bytes + text.n + 1);
+    ASSERT(at != NULL);
+    if (text.n > 0) memcpy(at + struct_bytes, text.at, text.n);
+    *copy = slice_of(at + struct_bytes, text.n);
+    return at;
+}
+
+static struct slice text_copy(struct slice text)
+{
+    struct slice copy;
+    if (text.n == 0) return slice_of("", 0);
+    new_with_text(0, text, &copy);
+    return copy;
+}
+
+static void text_free(struct slice text)
+{
+    if (text.n > 0) free((void *)text.at);
+}
+
+static size_t offset_bytes(const struct ledger_group *g, const struct ledger_topic *t,
+                           const struct ledger_offset *o)
+{
+    enum { FIXED = 64 }; /* lengths, numbers, the topic's id */
+    return FIXED + g->id.n + t->name.n + o->metadata.n;
+}
+
+static size_t record_bytes(const struct ledger_record *r)
+{
+    return 2 * sizeof(uint32_t) + r->key.n + r->value.n;
+}
+
+struct ledger *ledger_new(void)
+{
+    struct ledger *l = calloc(1, sizeof *l);
+    ASSERT(l != NULL);
+    return l;
+}
+
+static void record_free(struct ledger *l, struct ledger_group *g, struct ledger_record *r)
+{
+    l->bytes -= record_bytes(r);
+    HASH_DEL(g->records, r);
+    free(r);
+}
+
+static void topic_free(struct ledger *l, struct ledger_group *g, struct ledger_topic *t)
+{
+    for (uint32_t i = 0; i < t->offsets_n; i++) {
+        l->bytes -= offset_bytes(g, t, &t->offsets[i]);
+        text_free(t->offsets[i].metadata);
+    }
+    g->offsets_n -= t->offsets_n;
+    l->offsets_n -= t->offsets_n;
+    HASH_DEL(g->topics, t);
+    free(t->offsets);
+    free(t);
+}
+
+static void group_free(struct ledger *l, struct ledger_group *g)
+{
+    while (g->topics != NULL) topic_free(l, g, g->topics);
+    while (g->records != NULL) record_free(l, g, g->records);
+    HASH_DEL(l->groups, g);
+    free(g);
+}
+
+void ledger_free(struct ledger *l)
+{
+    if (l == NULL) return;
+    while (l->groups != NULL) group_free(l, l->groups);
+    free(l);
+}
+
+/* ---- look-ups ---- */
+
+size_t ledger_groups(const struct ledger *l)
+{
+    return HASH_COUNT(l->groups);
+}
+
+size_t ledger_offsets(const struct ledger *l)
+{
+    return l->offsets_n;
+}
+
+size_t ledger_bytes(const struct ledger *l)
+{
+    return l->bytes;
+}
+
+static struct ledger_group *group_at(const struct ledger *l, struct slice group_id)
+{
+    struct ledger_group *g;
+    HASH_FIND(hh, l->groups, group_id.at, group_id.n, g);
+    return g;
+}
+
+const struct ledger_group *ledger_group(const struct ledger *l, struct slice group_id)
+{
+    return group_at(l, group_id);
+}
+
+uint32_t ledger_topics(const struct ledger_group *g)
+{
+    return HASH_COUNT(g->topics);
+}
+
+static struct ledger_topic *topic_at(const struct ledger_group *g, struct slice name)
+{
+    struct ledger_topic *t;
+    HASH_FIND(hh, g->topics, name.at, name.n, t);
+    return t;
+}
+
+const struct ledger_topic *ledger_topic(const struct ledger_group *g, struct slice name)
+{
+    return topic_at(g, name);
+}
+
+/* Where the partition's offset is, or would be. */
+static uint32_t place_of(const struct ledger_topic *t, int32_t partition)
+{
+    uint32_t low = 0, high = t->offsets_n;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (t->offsets[middle].partition < partition)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static struct ledger_offset *offset_at(const struct ledger_topic *t, int32_t partition)
+{
+    uint32_t i = place_of(t, partition);
+    return i < t->offsets_n && t->offsets[i].partition == partition ? &t->offsets[i] : NULL;
+}
+
+const struct ledger_offset *ledger_offset(const struct ledger_group *g, struct slice topic,
+                                          int32_t partition)
+{
+    const struct ledger_topic *t = g != NULL ? ledger_topic(g, topic) : NULL;
+    return t != NULL ? offset_at(t, partition) : NULL;
+}
+
+static struct ledger_record *record_at(const struct ledger_group *g, struct slice key)
+{
+    struct ledger_record *r;
+    HASH_FIND(hh, g->records, key.at, key.n, r);
+    return r;
+}
+
+struct slice ledger_value(const struct ledger_group *g, const struct coordinator_key *key)
+{
+    if (g == NULL) return SLICE_NULL;
+    struct writer w;
+    writer_init(&w, NULL);
+    coordinator_key_encode(&w, 0, key);
+    struct buf *bytes = writer_finish_buf(&w);
+    ASSERT(bytes != NULL);
+    const struct ledger_record *r = record_at(g, buf_slice(bytes));
+    buf_unref(bytes);
+    return r != NULL ? r->value : SLICE_NULL;
+}
+
+const struct ledger_group *ledger_next_group(const struct ledger *l,
+                                             const struct ledger_group *after)
+{
+    return after == NULL ? l->groups : after->hh.next;
+}
+
+const struct ledger_topic *ledger_next_topic(const struct ledger_group *g,
+                                             const struct ledger_topic *after)
+{
+    return after == NULL ? g->topics : after->hh.next;
+}
+
+const struct ledger_record *ledger_next_record(const struct ledger_group *g,
+                                               const struct ledger_record *after)
+{
+    return after == NULL ? g->records : after->hh.next;
+}
+
+/* ---- one record ---- */
+
+static struct ledger_group *group_of(struct ledger *l, struct slice id)
+{
+    struct ledger_group *g = group_at(l, id);
+    if (g != NULL) return g;
+    struct slice copy;
+    g = new_with_text(sizeof *g, id, &copy);
+    g->id = copy;
+    HASH_ADD_KEYPTR(hh, l->groups, g->id.at, g->id.n, g);
+    return g;
+}
+
+static struct ledger_topic *topic_of(struct ledger_group *g, struct slice name)
+{
+    struct ledger_topic *t = topic_at(g, name);
+    if (t != NULL) return t;
+    struct slice copy;
+    t = new_with_text(sizeof *t, name, &copy);
+    t->name = copy;
+    HASH_ADD_KEYPTR(hh, g->topics, t->name.at, t->name.n, t);
+    return t;
+}
+
+static struct ledger_offset *offset_insert(struct ledger_topic *t, int32_t partition)
+{
+    uint32_t i = place_of(t, partition);
+    if (t->offsets_n == t->capacity) {
+        t->capacity = t->capacity == 0 ? 1 : 2 * t->capacity;
+        t->offsets = realloc(t->offsets, t->capacity * sizeof *t->offsets);
+        ASSERT(t->offsets != NULL);
+    }
+    memmove(&t->offsets[i + 1], &t->offsets[i], (t->offsets_n - i) * sizeof *t->offsets);
+    t->offsets_n++;
+    t->offsets[i] = (struct ledger_offset){ .partition = partition };
+    return &t->offsets[i];
+}
+
+static void put_offset(struct ledger *l, const struct coordinator_key_offset_commit *key,
+                       const struct offset_commit_value *value)
+{
+    struct ledger_group *g = group_of(l, key->group_id);
+    struct ledger_topic *t = topic_of(g, key->topic);
+    struct ledger_offset *o = offset_at(t, key->partition);
+    if (o == NULL) {
+        o = offset_insert(t, key->partition);
+        g->offsets_n++;
+        l->offsets_n++;
+    } else {
+        l->bytes -= offset_bytes(g, t, o);
+        text_free(o->metadata);
+    }
+    *o = (struct ledger_offset){
+        .partition = key->partition,
+        .leader_epoch = value->leader_epoch,
+        .offset = value->offset,
+        .commit_ms = value->commit_timestamp_ms,
+        .expire_ms = value->expire_timestamp_ms,
+        .topic_id = value->topic_id,
+        .metadata = text_copy(value->metadata),
+    };
+    l->bytes += offset_bytes(g, t, o);
+}
+
+static void put_record(struct ledger *l, struct slice group_id, struct slice key,
+                       struct slice value)
+{
+    struct ledger_group *g = group_of(l, group_id);
+    struct ledger_record *r = record_at(g, key);
+    if (r != NULL) record_free(l, g, r);
+    r = calloc(1, sizeof *r + key.n + value.n);
+    ASSERT(r != NULL);
+    uint8_t *bytes = (uint8_t *)(r + 1);
+    memcpy(bytes, key.at, key.n);
+    memcpy(bytes + key.n, value.at, value.n);
+    r->key = slice_of(bytes, key.n);
+    r->value = slice_of(bytes + key.n, value.n);
+    HASH_ADD_KEYPTR(hh, g->records, r->key.at, r->key.n, r);
+    l->bytes += record_bytes(r);
+}
+
+static void erase_offset(struct ledger *l, struct ledger_group *g,
+                         const struct coordinator_key_offset_commit *key)
+{
+    struct ledger_topic *t = topic_at(g, key->topic);
+    struct ledger_offset *o = t != NULL ? offset_at(t, key->partition) : NULL;
+    if (o == NULL) return;
+    l->bytes -= offset_bytes(g, t, o);
+    text_free(o->metadata);
+    size_t i = (size_t)(o - t->offsets);
+    memmove(o, o + 1, (t->offsets_n - i - 1) * sizeof *o);
+    t->offsets_n--;
+    g->offsets_n--;
+    l->offsets_n--;
+    if (t->offsets_n == 0) topic_free(l, g, t);
+}
+
+static void erase(struct ledger *l, struct slice group_id, const struct coordinator_key *key,
+                  struct slice key_bytes)
+{
+    struct ledger_group *g = group_at(l, group_id);
+    struct ledger_record *r = g != NULL ? record_at(g, key_bytes) : NULL;
+    if (g == NULL) return;
+    if (key->kind == COORDINATOR_KEY_OFFSET_COMMIT) erase_offset(l, g, &key->offset_commit);
+    if (r != NULL) record_free(l, g, r);
+    if (g->topics == NULL && g->records == NULL) group_free(l, g);
+}
+
+static enum status put(struct ledger *l, const struct coordinator_key *key, struct slice key_bytes,
+                       struct slice value_bytes)
+{
+    if (key->kind != COORDINATOR_KEY_OFFSET_COMMIT) {
+        put_record(l, stored_group_id(key), key_bytes, value_bytes);
+        return STATUS_OK;
+    }
+    union stored_value v;
+    enum status s = stored_value_decode(key->kind, value_bytes, NULL, &v);
+    if (s == STATUS_OK) put_offset(l, &key->offset_commit, &v.offset);
+    return s;
+}
+
+static enum status apply_record(struct ledger *l, struct slice key_bytes, struct slice value)
+{
+    struct coordinator_key key;
+    struct reader r = reader_of(key_bytes);
+    coordinator_key_decode(&r, 0, NULL, &key);
+    enum status s = reader_done(&r);
+    if (s != STATUS_OK) return s;
+    if (!slice_is_null(value)) return put(l, &key, key_bytes, value);
+    erase(l, stored_group_id(&key), &key, key_bytes);
+    return STATUS_OK;
+}
+
+enum status ledger_apply(struct ledger *l, const struct record_batch *b)
+{
+    struct record_iterator it;
+    struct record r;
+    if (record_batch_codec(b) != CODEC_NONE) return STATUS_MALFORMED;
+    record_iterator_init(&it, b, b->records);
+    while (record_next(&it, &r)) {
+        enum status s = apply_record(l, r.key, r.value);
+        if (s != STATUS_OK) return s;
+    }
+    return it.status;
+}
+
+/* ---- as it was ---- */
+
+/* A topic's offsets of one consumer group, or a record; in the order in which the ledger has them. */
+struct frozen_part {
+    struct frozen_part *next;
+    struct slice group_id, topic;
+    struct ledger_offset *offsets; /* NULL: a record */
+    uint32_t offsets_n;
+    struct slice key, value;
+};
+
+struct frozen {
+    struct arena memory;
+    struct frozen_part *parts, **end;
+};
+
+static struct frozen_part *freeze_part(struct frozen *f, struct slice group_id)
+{
+    struct frozen_part *x = *f->end = arena_alloc(&f->memory, sizeof *x);
+    f->end = &x->next;
+    x->group_id = group_id;
+    return x;
+}
+
+static void freeze_topic(struct frozen *f, struct slice group_id, const struct ledger_topic *t)
+{
+    struct frozen_part *x = freeze_part(f, group_id);
+    x->topic = arena_slice(&f->memory, t->name);
+    x->offsets_n = t->offsets_n;
+    x->offsets = arena_array(&f->memory, t->offsets_n, sizeof *x->offsets);
+    memcpy(x->offsets, t->offsets, t->offsets_n * sizeof *x->offsets);
+    for (uint32_t i = 0; i < t->offsets_n; i++)
+        if (t->offsets[i].metadata.n > 0)
+            x->offsets[i].metadata = arena_slice(&f->memory, t->offsets[i].metadata);
+}
+
+static void *freeze(const void *content)
+{
+    const struct ledger *l = content;
+    struct frozen *f = calloc(1, sizeof *f);
+    ASSERT(f != NULL);
+    arena_init(&f->memory, SIZE_MAX); /* it is as large as the ledger */
+    f->end = &f->parts;
+    for (const struct ledger_group *g = l->groups; g != NULL; g = g->hh.next) {
+        struct slice id = arena_slice(&f->memory, g->id);
+        for (const struct ledger_topic *t = g->topics; t != NULL; t = t->hh.next)
+            freeze_topic(f, id, t);
+        for (const struct ledger_record *r = g->records; r != NULL; r = r->hh.next) {
+            struct frozen_part *x = freeze_part(f, id);
+            x->key = arena_slice(&f->memory, r->key);
+            x->value = arena_slice(&f->memory, r->value);
+        }
+    }
+    return f;
+}
+
+/* ---- as bytes: the records that would make it, key and value, each with its length in front ---- */
+
+static void save_offset(struct writer *w, const struct frozen_part *x,
+                        const struct ledger_offset *o)
+{
+    struct offset_commit_value value = { .offset = o->offset,
+                                         .leader_epoch = o->leader_epoch,
+                                         .metadata = o->metadata,
+                                         .commit_timestamp_ms = o->commit_ms,
+                                         .expire_timestamp_ms = o->expire_ms,
+                                         .topic_id = o->topic_id };
+    struct stored s = { .key = { .kind = COORDINATOR_KEY_OFFSET_COMMIT,
+                                 .offset_commit = { x->group_id, x->topic, o->partition } },
+                        .value = &value };
+    struct writer_mark mark = writer_reserve_int32(w);
+    coordinator_key_encode(w, 0, &s.key);
+    writer_patch_size(w, &mark);
+    mark = writer_reserve_int32(w);
+    stored_value_encode(w, &s);
+    writer_patch_size(w, &mark);
+}
+
+static void save_part(struct writer *w, const struct frozen_part *x)
+{
+    for (uint32_t i = 0; i < x->offsets_n; i++) save_offset(w, x, &x->offsets[i]);
+    if (x->offsets != NULL) return;
+    write_bytes(w, WIRE_CLASSIC, x->key);
+    write_bytes(w, WIRE_CLASSIC, x->value);
+}
+
+static struct buf *save(void *take_frozen)
+{
+    struct frozen *f = take_frozen;
+    struct writer w;
+    writer_init(&w, NULL);
+    for (const struct frozen_part *x = f->parts; x != NULL; x = x->next) save_part(&w, x);
+    struct buf *out = writer_finish_buf(&w);
+    ASSERT(out != NULL);
+    arena_close(&f->memory);
+    free(f);
+    return out;
+}
+
+static enum status load(void *content, struct slice bytes)
+{
+    struct reader r = reader_of(bytes);
+    while (reader_left(&r) > 0 && reader_ok(&r)) {
+        struct slice key = read_bytes(&r, WIRE_CLASSIC);
+        struct slice value = read_bytes(&r, WIRE_CLASSIC);
+        enum status s = reader_ok(&r) ? apply_record(content, key, value) : r.status;
+        if (s != STATUS_OK) return s;
+    }
+    return reader_done(&r);
+}
+
+static void *begin(void)
+{
+    return ledger_new();
+}
+
+static void end(void *content)
+{
+    ledger_free(content);
+}
+
+static enum status apply(void *content, const struct record_batch *b)
+{
+    return ledger_apply(content, b);
+}
+
+const struct content_type ledger_content = {
+    .begin = begin,
+    .end = end,
+    .apply = apply,
+    .freeze = freeze,
+    .save = save,
+    .load = load,
+};

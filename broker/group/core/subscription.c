@@ -1,0 +1,52 @@
+#include "broker/group/core/subscription.h"
+
+#include <stdlib.h>
+
+#include "common/base/limits.h"
+
+static bool read_topics(struct slice subscription, struct arena *a, struct string_array *topics)
+{
+    struct reader rd = reader_of(subscription);
+    read_int16(&rd); /* version */
+    *topics = read_string_array(&rd, WIRE_CLASSIC, a);
+    return reader_ok(&rd);
+}
+
+bool subscription_may_name(struct slice subscription, struct slice topic)
+{
+    struct string_array topics;
+    struct arena a;
+    arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
+    bool may = !read_topics(subscription, &a, &topics);
+    for (uint32_t i = 0; i < topics.n && !may; i++) may = slice_equal(topics.at[i], topic);
+    arena_close(&a);
+    return may;
+}
+
+static int compare_texts(const void *left, const void *right)
+{
+    return slice_compare(*(const struct slice *)left, *(const struct slice *)right);
+}
+
+/* Clients list topics in the order of a hash table, another one after each start. */
+static bool is_same_set(struct string_array *a, struct string_array *b)
+{
+    if (a->n != b->n) return false;
+    if (a->n == 0) return true;
+    qsort(a->at, a->n, sizeof *a->at, compare_texts);
+    qsort(b->at, b->n, sizeof *b->at, compare_texts);
+    for (uint32_t i = 0; i < a->n; i++)
+        if (!slice_equal(a->at[i], b->at[i])) return false;
+    return true;
+}
+
+bool subscription_is_same(struct slice subscription, struct slice other)
+{
+    struct string_array topics, others;
+    struct arena a;
+    arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
+    bool is_same = read_topics(subscription, &a, &topics) && read_topics(other, &a, &others) &&
+                   is_same_set(&topics, &others);
+    arena_close(&a);
+    return is_same;
+}

@@ -1,0 +1,18 @@
+/* subscription -- what a member of a consumer group says of itself when its protocol type is
+ * "consumer": the topics that it reads. Other types' bytes (Connect's) are opaque here.
+ *
+ * Every version of those bytes begins with the version, the topics and data of the client's own
+ * (KIP-429). The topics are read; what follows is the clients' alone. */
+#ifndef FLOTILLA_BROKER_GROUP_CORE_SUBSCRIPTION_H
+#define FLOTILLA_BROKER_GROUP_CORE_SUBSCRIPTION_H
+
+#include "proto/wire.h"
+
+#define SUBSCRIPTION_PROTOCOL_TYPE "consumer"
+
+/* Does it name the topic? What cannot be read may. */
+bool subscription_may_name(struct slice subscription, struct slice topic);
+/* The same topics, in whatever order. False, too, if either cannot be read. */
+bool subscription_is_same(struct slice subscription, struct slice other);
+
+#endif

@@ -1,0 +1,202 @@
+#include "broker/group/ends.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/rpc/call.h"
+#include "proto/gen/api.h"
+#include "proto/gen/list_offsets.h"
+
+enum {
+    VERSION = 6,
+    TIMESTAMP_LATEST = -1,
+    ASK_MS = 5000,
+    ASKED_MAX = 10000, /* in one question */
+};
+
+struct end_key {
+    struct uuid topic_id;
+    int32_t partition;
+};
+
+struct end {
+    struct end_key key;
+    int64_t offset; /* -1: not known */
+    int32_t leader; /* -1: its replica is here, or nobody leads */
+    uint64_t round; /* in which it was wanted last */
+    UT_hash_handle hh;
+};
+
+struct ends {
+    struct ends_opts opts;
+    struct end *ends;
+    uint64_t round;
+    size_t asking;
+};
+
+/* What one leader is asked; the answer has the same order. */
+struct question {
+    struct ends *ends;
+    struct call call;
+    struct end_key keys[ASKED_MAX];
+    uint32_t n;
+};
+
+static void on_answer(struct call *c, enum status result, struct reader *body);
+
+struct ends *ends_new(const struct ends_opts *opts)
+{
+    struct ends *e = calloc(1, sizeof *e);
+    ASSERT(e != NULL);
+    e->opts = *opts;
+    return e;
+}
+
+void ends_free(struct ends *e)
+{
+    struct end *x, *next;
+    if (e == NULL) return;
+    ASSERT(e->asking == 0);
+    HASH_ITER(hh, e->ends, x, next)
+    {
+        HASH_DEL(e->ends, x);
+        free(x);
+    }
+    free(e);
+}
+
+/* ---- one partition ---- */
+
+static struct end *find(struct ends *e, const struct end_key *key)
+{
+    struct end *x;
+    HASH_FIND(hh, e->ends, key, sizeof *key, x);
+    return x;
+}
+
+static struct end_key key_of(struct uuid topic_id, int32_t partition)
+{
+    struct end_key key;
+    memset(&key, 0, sizeof key);
+    key.topic_id = topic_id;
+    key.partition = partition;
+    return key;
+}
+
+static void look(struct ends *e, struct end *x, const struct cluster_topic *t)
+{
+    const struct cluster_partition *known = cluster_partition(t, x->key.partition);
+    struct partition *p = known == NULL ? NULL
+                                        : catalog_find(e->opts.catalog, t->topic_id,
+                                                       known->partition, known->raft_group);
+    x->leader = known != NULL && p == NULL ? known->leader_broker : -1;
+    if (p == NULL) return;
+    struct partition_facts f;
+    partition_facts(p, &f);
+    x->offset = (int64_t)f.high_watermark;
+}
+
+int64_t ends_of(struct ends *e, const struct cluster_topic *t, int32_t partition)
+{
+    struct end_key key = key_of(t->topic_id, partition);
+    struct end *x = find(e, &key);
+    if (x == NULL) {
+        x = calloc(1, sizeof *x);
+        ASSERT(x != NULL);
+        x->key = key;
+        x->offset = -1;
+        HASH_ADD(hh, e->ends, key, sizeof x->key, x);
+    } else if (x->round == e->round) {
+        return x->offset;
+    }
+    x->round = e->round;
+    look(e, x, t);
+    return x->offset;
+}
+
+/* ---- asking ---- */
+
+static void encode(struct question *q, struct writer *w)
+{
+    struct list_offsets_request request;
+    struct list_offsets_topic *topics = calloc(q->n, sizeof *topics);
+    struct list_offsets_partition *parts = calloc(q->n, sizeof *parts);
+    ASSERT(topics != NULL && parts != NULL);
+    list_offsets_request_init(&request);
+    request.replica_id = -1;
+    request.topics.at = topics;
+    for (uint32_t i = 0; i < q->n; i++) {
+        const struct cluster_topic *t =
+            cluster_topic_by_id(q->ends->opts.cluster, q->keys[i].topic_id);
+        list_offsets_topic_init(&topics[i]);
+        list_offsets_partition_init(&parts[i]);
+        topics[i].name = slice_of_text(t != NULL ? t->name : "");
+        topics[i].partitions = (struct list_offsets_partition_array){ .at = &parts[i], .n = 1 };
+        parts[i].index = q->keys[i].partition;
+        parts[i].timestamp = TIMESTAMP_LATEST;
+    }
+    request.topics.n = q->n;
+    list_offsets_request_encode(w, VERSION, &request);
+    free(parts);
+    free(topics);
+}
+
+static void ask(struct ends *e, int32_t leader)
+{
+    struct link *link = mesh_link(e->opts.mesh, (struct process_id){ leader, PROCESS_BROKER });
+    struct question *q;
+    struct writer w;
+    if (link == NULL) return;
+    q = calloc(1, sizeof *q);
+    ASSERT(q != NULL);
+    q->ends = e;
+    for (struct end *x = e->ends; x != NULL && q->n < ASKED_MAX; x = x->hh.next) {
+        if (x->leader != leader) continue;
+        x->leader = -1;
+        q->keys[q->n++] = x->key;
+    }
+    e->asking++;
+    call_begin(&q->call, link, API_LIST_OFFSETS, VERSION, &w);
+    encode(q, &w);
+    call_send(&q->call, &w, ASK_MS, on_answer);
+}
+
+static void take(struct question *q, const struct list_offsets_response *a)
+{
+    for (uint32_t i = 0; i < a->topics.n && i < q->n; i++) {
+        const struct list_offsets_partition_result_array *parts = &a->topics.at[i].partitions;
+        struct end *x = find(q->ends, &q->keys[i]);
+        if (x != NULL && parts->n == 1 && parts->at[0].error_code == 0)
+            x->offset = parts->at[0].offset;
+    }
+}
+
+static void on_answer(struct call *c, enum status result, struct reader *body)
+{
+    struct question *q = CONTAINER_OF(c, struct question, call);
+    struct list_offsets_response a;
+    struct arena arena;
+    q->ends->asking--;
+    if (result == STATUS_OK) {
+        arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
+        list_offsets_response_decode(body, VERSION, &arena, &a);
+        if (reader_done(body) == STATUS_OK) take(q, &a);
+        arena_close(&arena);
+    }
+    free(q);
+}
+
+void ends_ask(struct ends *e)
+{
+    struct end *x, *next;
+    HASH_ITER(hh, e->ends, x, next)
+    {
+        if (x->round == e->round) continue;
+        HASH_DEL(e->ends, x);
+        free(x);
+    }
+    e->round++;
+    if (e->asking > 0) return; /* somebody is slow: not twice */
+    for (x = e->ends; x != NULL; x = x->hh.next)
+        if (x->leader >= 0) ask(e, x->leader);
+}

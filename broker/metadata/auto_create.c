@@ -1,0 +1,201 @@
+#include "broker/metadata/auto_create.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/config/internal_topic.h"
+#include "proto/gen/api.h"
+#include "proto/gen/create_topics.h"
+#include "proto/gen/forward.h"
+#include "proto/kafka_error.h"
+#include "proto/status_code.h"
+
+enum { VERSION = 5, TIMEOUT_MS = 15000 };
+
+struct creation {
+    struct auto_create *all;
+    char name[LIMIT_TOPIC_NAME + 1];
+    char client_address[ENV_PEER_TEXT_SIZE];
+    struct uuid request_id;
+    struct ask ask;
+    struct list node;
+};
+
+struct auto_create {
+    struct env *env;
+    const struct config_broker *config;
+    struct client *client;
+    struct list creations;
+    size_t n;
+};
+
+static void encode(struct ask *a, struct writer *w);
+static bool is_not_leading(struct ask *a, struct reader body, int32_t *leader_id);
+static void on_answer(struct ask *a, enum status result, struct reader *body);
+
+struct auto_create *auto_create_new(struct env *env, const struct config_broker *config,
+                                    struct client *client)
+{
+    struct auto_create *a = calloc(1, sizeof *a);
+    ASSERT(a != NULL);
+    a->env = env;
+    a->config = config;
+    a->client = client;
+    list_init(&a->creations);
+    return a;
+}
+
+void auto_create_free(struct auto_create *a)
+{
+    if (a == NULL) return;
+    ASSERT(list_is_empty(&a->creations));
+    free(a);
+}
+
+static bool is_running(const struct auto_create *a, struct slice name)
+{
+    LIST_FOR_EACH(node, &a->creations)
+    {
+        if (slice_equal_text(name, LIST_ENTRY(node, struct creation, node)->name)) return true;
+    }
+    return false;
+}
+
+void auto_create_topic(struct auto_create *a, struct slice name, const struct request *asked_by)
+{
+    if (is_running(a, name) || a->n >= AUTO_CREATE_MAX) return;
+    struct creation *c = calloc(1, sizeof *c);
+    ASSERT(c != NULL);
+    c->all = a;
+    slice_to_text(name, c->name, sizeof c->name);
+    if (asked_by->caller != NULL)
+        slice_to_text(slice_of_text(asked_by->caller->address), c->client_address,
+                      sizeof c->client_address);
+    env_random(a->env, &c->request_id, sizeof c->request_id);
+    list_init(&c->node);
+    list_push_back(&a->creations, &c->node);
+    a->n++;
+    TRACE_INFO(a->env->trace, "topic '%s' is created because %s asked for it", c->name,
+               c->client_address);
+    c->ask = (struct ask){
+        .api_key = API_FORWARD,
+        .timeout_ms = TIMEOUT_MS,
+        .try_ms = TIMEOUT_MS,
+        .is_idempotent = true, /* by its request_id */
+        .encode = encode,
+        .is_not_leading = is_not_leading,
+        .cb = on_answer,
+    };
+    ask_start(a->client, &c->ask);
+}
+
+/* As Kafka has __consumer_offsets: small files, so that what was replaced goes soon. */
+static void configure_internal(struct create_topics_topic *topic,
+                               struct create_topics_config configs[2])
+{
+    create_topics_config_init(&configs[0]);
+    configs[0].name = slice_of_text("cleanup.policy");
+    configs[0].value = slice_of_text("compact");
+    create_topics_config_init(&configs[1]);
+    configs[1].name = slice_of_text("segment.bytes");
+    configs[1].value = slice_of_text("104857600");
+    topic->configs = (struct create_topics_config_array){ .at = configs, .n = 2 };
+}
+
+static struct buf *encode_create(const struct creation *c)
+{
+    struct create_topics_config configs[2];
+    struct create_topics_topic topic;
+    struct create_topics_request q;
+    struct writer w;
+    const struct config_broker *config = c->all->config;
+    create_topics_topic_init(&topic);
+    topic.name = slice_of_text(c->name);
+    bool is_internal = internal_topic_named(topic.name) != INTERNAL_TOPIC_NONE;
+    topic.num_partitions = is_internal ? config->offsets_partitions : config->default_partitions;
+    topic.replication_factor =
+        (int16_t)(is_internal ? config->offsets_replication : config->default_replication);
+    if (is_internal) configure_internal(&topic, configs);
+    create_topics_request_init(&q);
+    q.topics.at = &topic;
+    q.topics.n = 1;
+    q.timeout_ms = TIMEOUT_MS;
+    writer_init(&w, NULL);
+    create_topics_request_encode(&w, VERSION, &q);
+    return writer_finish_buf(&w);
+}
+
+static void encode(struct ask *a, struct writer *w)
+{
+    struct creation *c = CONTAINER_OF(a, struct creation, ask);
+    struct forward_request q;
+    struct buf *body = encode_create(c);
+    struct piece piece = { .buf = body, .slice = buf_slice(body) };
+    forward_request_init(&q);
+    q.principal = slice_of_text("User:ANONYMOUS");
+    q.client_address = slice_of_text(c->client_address);
+    q.listener = slice_of_text("");
+    q.api_key = API_CREATE_TOPICS;
+    q.api_version = VERSION;
+    q.timeout_ms = TIMEOUT_MS;
+    q.request_id = c->request_id;
+    q.body = records_of(&piece);
+    forward_request_encode(w, 0, &q);
+    buf_unref(body);
+}
+
+static bool is_not_leading(struct ask *a, struct reader body, int32_t *leader_id)
+{
+    struct arena arena;
+    struct forward_response answer;
+    arena_init(&arena, KIB(64));
+    forward_response_decode(&body, 0, &arena, &answer);
+    bool decoded = reader_done(&body) == STATUS_OK;
+    arena_close(&arena);
+    if (!decoded) return false;
+    *leader_id = answer.leader_id;
+    return status_of_code(answer.error_code) == STATUS_NOT_LEADER;
+}
+
+/* Another broker may have been asked, too; or one of that name is still being deleted. */
+static void trace_refusal(const struct creation *c, int16_t code, const char *text)
+{
+    struct trace *t = c->all->env->trace;
+    if (code == KAFKA_TOPIC_ALREADY_EXISTS)
+        TRACE_INFO(t, "topic '%s' is not made anew: %s", c->name, text);
+    else
+        TRACE_WARN(t, "topic '%s' was not created: error %d %s", c->name, code, text);
+}
+
+/* The outcome reaches clients through the metadata; here it is only traced. */
+static void trace_outcome(struct creation *c, struct reader *body)
+{
+    struct arena arena;
+    struct forward_response outer;
+    struct create_topics_response inner;
+    arena_init(&arena, KIB(64));
+    forward_response_decode(body, 0, &arena, &outer);
+    struct reader rd = reader_of(records_piece(&outer.body).slice);
+    if (reader_done(body) == STATUS_OK && outer.error_code == 0) {
+        create_topics_response_decode(&rd, VERSION, &arena, &inner);
+        if (reader_done(&rd) == STATUS_OK && inner.topics.n == 1 &&
+            inner.topics.at[0].error_code != 0) {
+            char text[256];
+            slice_to_text(inner.topics.at[0].error_message, text, sizeof text);
+            trace_refusal(c, inner.topics.at[0].error_code, text);
+        }
+    }
+    arena_close(&arena);
+}
+
+static void on_answer(struct ask *a, enum status result, struct reader *body)
+{
+    struct creation *c = CONTAINER_OF(a, struct creation, ask);
+    if (result == STATUS_OK)
+        trace_outcome(c, body);
+    else
+        TRACE_WARN(c->all->env->trace, "topic '%s' was not created: %s", c->name, a->err.text);
+    list_remove(&c->node);
+    c->all->n--;
+    free(c);
+}

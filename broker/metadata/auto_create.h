@@ -1,0 +1,23 @@
+/* auto_create -- topics that come into being because somebody asks for them
+ * (auto.create.topics.enable): one request to the controllers a name, at most so many at a time. The
+ * client is answered LEADER_NOT_AVAILABLE meanwhile and asks again. */
+#ifndef FLOTILLA_BROKER_METADATA_AUTO_CREATE_H
+#define FLOTILLA_BROKER_METADATA_AUTO_CREATE_H
+
+#include "common/config/config.h"
+#include "common/rpc/client.h"
+#include "common/rpc/request.h"
+
+enum { AUTO_CREATE_MAX = 64 }; /* at once; beyond it a name is left for the client's next try */
+
+struct auto_create;
+
+struct auto_create *auto_create_new(struct env *env, const struct config_broker *config,
+                                    struct client *client);
+/* After client_close's callback. */
+void auto_create_free(struct auto_create *a);
+/* With num.partitions and default.replication.factor of this broker, as in Kafka; an internal topic with
+ * its own two. */
+void auto_create_topic(struct auto_create *a, struct slice name, const struct request *asked_by);
+
+#endif

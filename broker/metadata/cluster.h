@@ -1,0 +1,151 @@
+/* cluster -- what this broker knows of the cluster: brokers, topics, who leads. From the controllers
+ * (images: full, then changes), and from the brokers themselves, who announce what they lead.
+ *
+ * rule    a version never goes back; of two words about a leader the higher term wins, whoever said
+ *         it, and the controllers' word never overrides an announcement of the same term
+ * rule    a value of a topic's configuration that this build does not know is left at its default:
+ *         the controllers refused what nobody can honour
+ * owner   struct broker; loop thread. Pointers into it are valid until the next cluster_apply. */
+#ifndef FLOTILLA_BROKER_METADATA_CLUSTER_H
+#define FLOTILLA_BROKER_METADATA_CLUSTER_H
+
+#include <uthash.h>
+
+#include "common/base/limits.h"
+#include "common/base/uuid.h"
+#include "common/config/topic.h"
+#include "common/env/env.h"
+#include "proto/gen/cluster_image.h"
+
+struct cluster;
+
+struct cluster_listener {
+    char *name;
+    char *host;
+    uint16_t port;
+};
+
+struct cluster_broker {
+    int32_t node_id;
+    char *rack;     /* "" = none */
+    bool is_active; /* takes part: neither held nor removed */
+    bool is_silent; /* active, but its session with the controllers has ended */
+    enum cluster_image_broker_state state;
+    struct uuid folder_id;
+    uint64_t boot, draw;
+    struct cluster_listener *listeners;
+    size_t listeners_n;
+    /* private */
+    bool has_no_followers; /* as the last look found: no walk for each request while it is dead */
+    UT_hash_handle hh;
+};
+
+struct cluster_controller {
+    int32_t node_id;
+    uint64_t replica_id; /* in the metadata group */
+    char *host;
+    uint16_t port;
+    enum group_role role;
+    struct uuid folder_id;
+};
+
+struct cluster_replica {
+    int32_t broker;
+    uint64_t replica_id;
+    bool is_voter, is_leaving, is_lost;
+};
+
+/* What followers say, for who cannot hear the leader itself. */
+struct cluster_hearsay {
+    uint32_t term;
+    int32_t leader, witnesses[LIMIT_REPLICATION]; /* brokers */
+    uint32_t witnesses_n;
+};
+
+struct cluster_partition {
+    int32_t partition;
+    uint64_t raft_group;
+    bool is_founded;
+    int32_t preferred_broker;         /* -1 = none */
+    int32_t leader_broker;            /* -1 = unknown */
+    uint32_t leader_term;             /* leader epoch; 0 = never heard of one */
+    struct cluster_replica *replicas; /* in order of preference */
+    size_t replicas_n;
+    struct cluster_hearsay hearsay;
+    /* private */
+    bool is_announced; /* the leader's own word, not the controllers' */
+    struct cluster_topic *topic;
+    UT_hash_handle by_group;
+};
+
+struct cluster_topic {
+    struct uuid topic_id;
+    char *name;
+    bool is_internal, is_deleting;
+    struct topic_config config; /* in force: what was set over this broker's defaults */
+    struct config_entry_text {
+        char *name, *value;
+    } *configs; /* what was set */
+    size_t configs_n;
+    struct cluster_partition *partitions; /* by partition number: partitions[i].partition == i */
+    size_t partitions_n;
+    /* private */
+    UT_hash_handle by_name, by_id;
+};
+
+struct cluster *cluster_new(const struct topic_config *defaults);
+void cluster_free(struct cluster *c);
+
+/* CONFLICT: another cluster's. FENCED: older than what is known. INVALID: it contradicts itself, or
+ * what it builds upon is not known here (err says where); nothing changed. */
+enum status cluster_apply(struct cluster *c, const struct cluster_image *image, struct err *err);
+/* A broker leads since `term`. True: news. -1: nobody (its leader stepped down), which ends that
+ * term for good: no leader of the same term is believed after it. */
+bool cluster_announce(struct cluster *c, uint64_t raft_group, uint32_t term, int32_t broker);
+/* The broker `witness` follows `leader` in that term; -1: no longer. The highest term is kept. */
+void cluster_witness(struct cluster *c, uint64_t raft_group, int32_t witness, uint32_t term,
+                     int32_t leader);
+/* It follows nobody any longer. */
+void cluster_forget_witness(struct cluster *c, int32_t witness);
+/* Somebody says that it follows this broker, in any raft group, and that word counts. */
+bool cluster_is_followed(struct cluster *c, int32_t leader,
+                         bool (*counts)(const void *arg, const struct cluster_hearsay *word),
+                         const void *arg);
+
+/* What a topic gets that sets nothing itself. */
+const struct topic_config *cluster_topic_defaults(const struct cluster *c);
+uint64_t cluster_version(const struct cluster *c); /* 0 = none */
+uint32_t cluster_term(const struct cluster *c);    /* of the controller whose word that was */
+struct uuid cluster_id(const struct cluster *c);
+
+/* As clients see it: a topic that is being deleted has no name any more, only its id. */
+const struct cluster_topic *cluster_topic_by_name(const struct cluster *c, struct slice name);
+const struct cluster_topic *cluster_topic_by_id(const struct cluster *c, struct uuid id);
+/* Active topics in order of name. */
+void cluster_each_topic(const struct cluster *c,
+                        void (*each)(void *arg, const struct cluster_topic *t), void *arg);
+size_t cluster_topics(const struct cluster *c);
+/* Also those that are being deleted, in no order. */
+void cluster_each_known_topic(const struct cluster *c,
+                              void (*each)(void *arg, const struct cluster_topic *t), void *arg);
+/* NULL: no such partition. */
+const struct cluster_partition *cluster_partition(const struct cluster_topic *t, int32_t partition);
+const struct cluster_partition *cluster_raft_group(const struct cluster *c, uint64_t raft_group,
+                                                   const struct cluster_topic **topic);
+/* It was known, or named as deleted, and is gone. Being deleted is not deleted yet. */
+bool cluster_is_deleted(const struct cluster *c, struct uuid topic_id);
+/* Neither here nor gone: whoever speaks of it has a newer image. */
+bool cluster_is_news(const struct cluster *c, struct uuid topic_id);
+
+const struct cluster_broker *cluster_broker(const struct cluster *c, int32_t node_id);
+void cluster_each_broker(const struct cluster *c,
+                         void (*each)(void *arg, const struct cluster_broker *b), void *arg);
+size_t cluster_controllers(const struct cluster *c, const struct cluster_controller **out);
+/* The listener of that name, else NULL. */
+const struct cluster_listener *cluster_listener(const struct cluster_broker *b, const char *name);
+
+/* Everything again as a full image, for the disk. The arrays are in the arena, texts stay the
+ * view's: encode it before the next cluster_apply. NO_MEMORY: the arena is full. */
+enum status cluster_image(const struct cluster *c, struct arena *a, struct cluster_image *out);
+
+#endif

@@ -1,0 +1,56 @@
+/* cluster_impl -- the inside of struct cluster, for the files of this noun alone: cluster.c (look-ups,
+ * announcements), cluster_apply.c (an image becomes the view), cluster_image.c (and back). */
+#ifndef FLOTILLA_BROKER_METADATA_CLUSTER_IMPL_H
+#define FLOTILLA_BROKER_METADATA_CLUSTER_IMPL_H
+
+#include "broker/metadata/cluster.h"
+
+/* A leader of a raft group that no image named yet: announcements overtake images. */
+struct early_leader {
+    uint64_t raft_group;
+    uint32_t term;
+    int32_t broker;
+    UT_hash_handle hh;
+};
+
+struct deleted_topic {
+    struct uuid topic_id;
+    char *name;
+    UT_hash_handle hh; /* oldest first */
+};
+
+enum {
+    EARLY_LEADERS_MAX = 100000, /* the oldest go first: each new link says them again */
+    DELETED_TOPICS_MAX = 10000, /* the oldest go first; the fence refuses their late commands too */
+};
+
+struct config_texts {
+    struct config_entry_text *at;
+    size_t n;
+};
+
+struct cluster {
+    struct topic_config defaults_local; /* this broker's */
+    struct topic_config defaults;       /* with what is set for the cluster over them */
+    struct uuid id;
+    uint64_t version;
+    uint32_t term;
+    int32_t feature_level;
+    struct cluster_topic *topics_by_id;
+    struct cluster_topic *topics_by_name; /* active ones, in order of name */
+    struct cluster_partition *partitions; /* by raft group, of all topics */
+    struct cluster_broker *brokers;       /* in order of id */
+    struct cluster_controller *controllers;
+    size_t controllers_n;
+    struct config_texts configs;
+    struct deleted_topic *deleted;
+    struct early_leader *early;
+};
+
+void cluster_topic_free(struct cluster_topic *t);
+void cluster_brokers_free(struct cluster_broker *brokers);
+void cluster_controllers_free(struct cluster_controller *controllers, size_t n);
+void config_texts_free(struct config_texts *t);
+struct cluster_partition *cluster_group_find(const struct cluster *c, uint64_t raft_group);
+
+#endif

@@ -1,0 +1,201 @@
+/* Keeping the image                                   and when it fails
+ * 1 image_file_changed   a timer, so that a burst of  -
+ *                        changes is written once
+ * 2 write_start          the view is encoded          -
+ * 3 write_work (job)     beside, sync, rename, sync   no room: the old file stays, a line, again
+ *                                                     later; a failed sync ends the process
+ * 4 on_written           changed meanwhile: 1 again   - */
+#include "broker/metadata/image_file.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/storage/durable.h"
+
+enum { IMAGE_MAGIC = 0x464c494d /* "FLIM" */, IMAGE_FORMAT = 1, AGAIN_MS = 5000 };
+
+/* A million partitions are about 100 MiB; decoded they take up to eight times that. */
+#define IMAGE_FILE_BYTES MIB(256)
+#define IMAGE_ARENA_BYTES MIB(2048)
+
+struct image_file {
+    struct env *env;
+    struct cluster *cluster;
+    char path[STORAGE_PATH_SIZE];
+    struct env_timer timer;
+    uint64_t due_us;
+    struct env_job job;
+    bool is_dirty, is_writing, is_closing;
+    struct buf *bytes; /* being written */
+    uint64_t version_writing, version_written;
+    enum status result;
+    struct env_deferred closed;
+    void (*on_closed)(void *arg);
+    void *on_closed_arg;
+};
+
+static void on_timer(struct env_timer *t);
+static void write_work(struct env_job *job);
+static void on_written(struct env_job *job);
+static void on_close_done(struct env_deferred *d);
+
+struct image_file *image_file_new(struct env *env, const char *data_folder, struct cluster *cluster)
+{
+    struct image_file *f = calloc(1, sizeof *f);
+    ASSERT(f != NULL);
+    f->env = env;
+    f->cluster = cluster;
+    path_join(f->path, data_folder, "image");
+    return f;
+}
+
+void image_file_free(struct image_file *f)
+{
+    if (f == NULL) return;
+    env_timer_stop(f->env, &f->timer);
+    env_defer_cancel(&f->closed);
+    buf_unref(f->bytes);
+    free(f);
+}
+
+/* ---- at start ---- */
+
+static enum status image_decode(struct image_file *f, struct slice file, struct err *err)
+{
+    struct slice body;
+    struct arena arena;
+    struct cluster_image image;
+    enum status s = durable_unseal(IMAGE_MAGIC, IMAGE_FORMAT, file, &body);
+    if (s != STATUS_OK) {
+        err_set(err, "%s", status_text(s));
+        return s;
+    }
+    arena_init(&arena, IMAGE_ARENA_BYTES);
+    struct reader r = reader_of(body);
+    cluster_image_decode(&r, 0, &arena, &image);
+    s = reader_done(&r);
+    if (s != STATUS_OK)
+        err_set(err, "%s", status_text(s));
+    else
+        s = cluster_apply(f->cluster, &image, err);
+    arena_close(&arena);
+    return s == STATUS_OK || s == STATUS_CONFLICT || s == STATUS_UNSUPPORTED_VERSION
+               ? s
+               : STATUS_CORRUPT;
+}
+
+enum status image_file_load(struct image_file *f, struct err *err)
+{
+    struct buf *file;
+    enum status s = durable_read(f->env, f->path, IMAGE_FILE_BYTES, &file);
+    if (s == STATUS_NOT_FOUND) return s;
+    if (s == STATUS_IO || s == STATUS_TOO_BIG) s = STATUS_CORRUPT; /* it is written anew soon */
+    if (s == STATUS_OK) {
+        s = image_decode(f, buf_slice(file), err);
+        buf_unref(file);
+    } else {
+        err_set(err, "%s", status_text(s));
+    }
+    if (s == STATUS_OK)
+        f->version_written = cluster_version(f->cluster);
+    else
+        err_wrap(err, "%s", f->path);
+    return s;
+}
+
+/* ---- while it runs ---- */
+
+static struct buf *image_encode(const struct cluster *c)
+{
+    struct arena arena;
+    struct cluster_image image;
+    struct writer w;
+    arena_init(&arena, IMAGE_ARENA_BYTES);
+    enum status s = cluster_image(c, &arena, &image);
+    ASSERT(s == STATUS_OK);
+    writer_init(&w, NULL);
+    cluster_image_encode(&w, 0, &image);
+    arena_close(&arena);
+    struct buf *body = writer_finish_buf(&w);
+    ASSERT(body != NULL);
+    struct buf *file = durable_seal(IMAGE_MAGIC, IMAGE_FORMAT, buf_slice(body));
+    buf_unref(body);
+    return file;
+}
+
+static void write_start(struct image_file *f)
+{
+    ASSERT(!f->is_writing);
+    f->is_writing = true;
+    f->is_dirty = false;
+    f->version_writing = cluster_version(f->cluster);
+    f->bytes = image_encode(f->cluster);
+    env_spawn(f->env, &f->job, ENV_JOB_OTHER, write_work, on_written);
+}
+
+static void write_within(struct image_file *f, uint64_t delay_ms)
+{
+    uint64_t due_us = env_now_us(f->env) + delay_ms * 1000;
+    if (env_timer_is_running(&f->timer) && f->due_us <= due_us) return;
+    f->due_us = due_us;
+    env_timer_start(f->env, &f->timer, delay_ms, on_timer);
+}
+
+void image_file_changed(struct image_file *f, uint64_t delay_ms)
+{
+    if (f->is_closing) return;
+    f->is_dirty = true;
+    write_within(f, delay_ms);
+}
+
+static void on_timer(struct env_timer *t)
+{
+    struct image_file *f = CONTAINER_OF(t, struct image_file, timer);
+    if (!f->is_writing && f->is_dirty) write_start(f);
+}
+
+static void write_work(struct env_job *job)
+{
+    struct image_file *f = CONTAINER_OF(job, struct image_file, job);
+    f->result = durable_replace(f->env, f->path, buf_slice(f->bytes));
+}
+
+static void on_written(struct env_job *job)
+{
+    struct image_file *f = CONTAINER_OF(job, struct image_file, job);
+    f->is_writing = false;
+    buf_unref(f->bytes);
+    f->bytes = NULL;
+    if (f->result == STATUS_OK) {
+        f->version_written = f->version_writing;
+    } else {
+        f->is_dirty = true;
+        TRACE_WARN(f->env->trace, "%s: not written: %s", f->path, status_text(f->result));
+    }
+    if (f->is_closing)
+        env_defer(f->env, &f->closed, on_close_done);
+    else if (f->is_dirty)
+        write_within(f, f->result == STATUS_OK ? 0 : AGAIN_MS);
+}
+
+uint64_t image_file_version(const struct image_file *f)
+{
+    return f->version_written;
+}
+
+void image_file_close(struct image_file *f, void (*on_closed)(void *arg), void *arg)
+{
+    ASSERT(!f->is_closing);
+    f->on_closed = on_closed;
+    f->on_closed_arg = arg;
+    env_timer_stop(f->env, &f->timer);
+    if (!f->is_writing && f->is_dirty) write_start(f);
+    f->is_closing = true;
+    if (!f->is_writing) env_defer(f->env, &f->closed, on_close_done);
+}
+
+static void on_close_done(struct env_deferred *d)
+{
+    struct image_file *f = CONTAINER_OF(d, struct image_file, closed);
+    f->on_closed(f->on_closed_arg);
+}

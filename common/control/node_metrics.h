@@ -1,9 +1,0 @@
-/* node_metrics -- what controllers and brokers alike show: syncs, logs per sync, bytes, connections. */
-#ifndef FLOTILLA_CONTROL_NODE_METRICS_H
-#define FLOTILLA_CONTROL_NODE_METRICS_H
-
-#include "common/control/node.h"
-
-void node_metrics_open(struct node *n);
-
-#endif

@@ -1,0 +1,62 @@
+/* acquaintances -- what this process heard other processes say of themselves in their hellos, and
+ * which hello is refused because of it. In memory: controllers also remember brokers in their state.
+ *
+ *   foreign cluster          refused
+ *   boot lower than known    refused: a folder that was rolled back, or a frame of the past
+ *   same boot, other draw    refused: two processes run from copies of one folder; a younger one is an old copy
+ *   higher boot, but younger refused, and all later boots of that folder: an old copy, too
+ *   other folder             refused while the known one is alive; else it is news. The one before it stays
+ *                            known, for a backup may be put back after an empty one was tried
+ *   higher boot              news: the process known before is dead
+ *
+ * us     the other way round: whether others have taken this run. Only then our folder ages (P6)
+ * alive  a connection is open, and something was said on one lately: who lost its power leaves them open
+ * owner  one per process; loop thread */
+#ifndef FLOTILLA_IDENTITY_ACQUAINTANCES_H
+#define FLOTILLA_IDENTITY_ACQUAINTANCES_H
+
+#include <stdbool.h>
+
+#include "common/base/err.h"
+#include "common/base/process.h"
+#include "common/base/status.h"
+#include "common/base/uuid.h"
+
+struct env;
+
+struct greeting {
+    struct process_id process;
+    struct uuid cluster_id; /* zero = it knows none yet */
+    struct uuid folder_id;
+    uint64_t boot;
+    uint64_t draw;
+    uint64_t age, age_at_start; /* of its folder; 0: not known */
+};
+
+enum greeting_news { GREETING_SAME, GREETING_FIRST, GREETING_REBOOTED, GREETING_OTHER_FOLDER };
+
+struct acquaintances;
+
+struct acquaintances *acquaintances_new(struct env *env);
+void acquaintances_free(struct acquaintances *a);
+/* OK: remembered, *news says what changed. FENCED (boot), CONFLICT (draw, folder, cluster): the text
+ * says which, and what to do; nothing is remembered. */
+enum status acquaintances_judge(struct acquaintances *a, struct uuid own_cluster_id,
+                                const struct greeting *g, enum greeting_news *news,
+                                struct err *err);
+/* Before it is judged: this folder has the right to its id, and whoever lives under that with another one
+ * does not count. */
+void acquaintances_make_way(struct acquaintances *a, const struct greeting *g);
+/* It said what it says only to whom it has not refused: yes to our hello, or anything after its own. */
+void acquaintances_heard(struct acquaintances *a, const struct greeting *g);
+/* Somebody called our folder an old copy: who takes it all the same only knows no better. */
+void acquaintances_fenced_us(struct acquaintances *a);
+/* Since this process began somebody was heard, and nobody fenced us. */
+bool acquaintances_have_taken_us(const struct acquaintances *a);
+/* A connection with it begins or ends. Counted. */
+void acquaintances_connected(struct acquaintances *a, const struct greeting *g);
+void acquaintances_disconnected(struct acquaintances *a, const struct greeting *g);
+/* NULL: never heard of. Borrowed until the next judge. */
+const struct greeting *acquaintances_find(const struct acquaintances *a, struct process_id process);
+
+#endif

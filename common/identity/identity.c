@@ -1,0 +1,271 @@
+#include "common/identity/identity.h"
+
+#include <stdio.h>
+
+#include "common/base/crc32c.h"
+#include "common/identity/reserve.h"
+#include "proto/wire.h"
+
+enum {
+    IDENTITY_MAGIC = 0x464c4944 /* "FLID" */,
+    IDENTITY_VERSION = 1,
+    BODY_BYTES = 4 + 2 + 1 + 4 + 16 + 16 + 8,
+    FILE_BYTES = BODY_BYTES + 4,
+};
+
+static const char FILE_NAME[] = "identity", TWIN_NAME[] = "identity.twin";
+
+static void path_in(const struct identity *id, const char *name, char out[256])
+{
+    snprintf(out, 256, "%s/%s", id->folder, name);
+}
+
+static struct buf *identity_encode(const struct identity *id)
+{
+    struct writer w;
+    writer_init(&w, NULL);
+    write_uint32(&w, IDENTITY_MAGIC);
+    write_uint16(&w, IDENTITY_VERSION);
+    write_uint8(&w, (uint8_t)id->process.role);
+    write_int32(&w, id->process.node_id);
+    write_uuid(&w, id->cluster_id);
+    write_uuid(&w, id->folder_id);
+    write_uint64(&w, id->boot);
+    struct buf *body = writer_finish_buf(&w);
+    ASSERT(body->size_bytes == BODY_BYTES);
+    writer_init(&w, NULL);
+    write_raw(&w, buf_slice(body));
+    write_uint32(&w, crc32c(0, body->bytes, body->size_bytes));
+    buf_unref(body);
+    return writer_finish_buf(&w);
+}
+
+static enum status identity_decode(struct slice bytes, struct identity *out)
+{
+    struct reader rd = reader_of(bytes);
+    if (read_uint32(&rd) != IDENTITY_MAGIC) return STATUS_CORRUPT;
+    if (read_uint16(&rd) != IDENTITY_VERSION) return STATUS_UNSUPPORTED_VERSION;
+    out->process.role = read_uint8(&rd);
+    out->process.node_id = read_int32(&rd);
+    out->cluster_id = read_uuid(&rd);
+    out->folder_id = read_uuid(&rd);
+    out->boot = read_uint64(&rd);
+    bool sealed = bytes.n == FILE_BYTES && read_uint32(&rd) == crc32c(0, bytes.at, BODY_BYTES);
+    return sealed && reader_done(&rd) == STATUS_OK ? STATUS_OK : STATUS_CORRUPT;
+}
+
+/* Written beside, synced, renamed, folder synced: the file is whole at any moment. */
+static enum status write_file(const struct identity *id, const char *name, struct slice bytes)
+{
+    char path[256], beside[256];
+    path_in(id, name, path);
+    path_in(id, "identity.new", beside);
+    struct env_file *file = NULL;
+    enum status s = env_file_open(id->env, beside, ENV_OPEN_WRITE | ENV_OPEN_CREATE_OR_OPEN, &file);
+    if (s == STATUS_OK) s = env_file_truncate(file, 0);
+    if (s == STATUS_OK) s = env_file_write(file, bytes.at, bytes.n, 0);
+    enum status synced = s == STATUS_OK ? env_file_datasync(file) : STATUS_OK;
+    if (synced != STATUS_OK)
+        env_fatal(id->env, "%s: sync failed (%s), what is on the disk is unknown", beside,
+                  status_text(synced));
+    env_file_close(file);
+    if (s == STATUS_OK) s = env_path_rename(id->env, beside, path);
+    if (s == STATUS_OK) s = env_path_sync_folder(id->env, id->folder);
+    return s;
+}
+
+/* Nobody hears of it before both are written, so either will do. */
+static enum status identity_write(const struct identity *id)
+{
+    struct buf *bytes = identity_encode(id);
+    enum status s = write_file(id, FILE_NAME, buf_slice(bytes));
+    if (s == STATUS_OK) s = write_file(id, TWIN_NAME, buf_slice(bytes));
+    buf_unref(bytes);
+    return s;
+}
+
+static enum status read_file(const struct identity *id, const char *name, struct identity *out)
+{
+    char path[256];
+    path_in(id, name, path);
+    struct env_file *file = NULL;
+    enum status s = env_file_open(id->env, path, ENV_OPEN_READ, &file);
+    if (s != STATUS_OK) return s;
+    uint8_t bytes[FILE_BYTES + 1];
+    size_t n = 0;
+    s = env_file_read(file, bytes, sizeof bytes, 0, &n);
+    env_file_close(file);
+    *out = *id;
+    return s == STATUS_OK ? identity_decode(slice_of(bytes, n), out) : s;
+}
+
+/* As durable_may_take_twin, which stands above this folder. */
+static bool may_take_twin(enum status why)
+{
+    return why == STATUS_CORRUPT || why == STATUS_IO || why == STATUS_NOT_FOUND;
+}
+
+static enum status identity_read(struct identity *id, struct err *err)
+{
+    char path[256];
+    struct identity found;
+    struct process_id self = id->process;
+    path_in(id, FILE_NAME, path);
+    enum status s = read_file(id, FILE_NAME, &found);
+    if (may_take_twin(s) && read_file(id, TWIN_NAME, &found) == STATUS_OK) {
+        TRACE_WARN(id->env->trace, "%s is damaged or missing: its twin is taken", path);
+        s = STATUS_OK;
+    }
+    if (s == STATUS_NOT_FOUND) return s;
+    if (s != STATUS_OK) {
+        err_set(err, "%s: %s", path, status_text(s));
+        return s;
+    }
+    *id = found;
+    if (id->process.role != self.role || id->process.node_id != self.node_id) {
+        err_set(err, "%s belongs to %s %d, this is %s %d: is the data folder the right one?", path,
+                id->process.role == PROCESS_CONTROLLER ? "controller" : "broker",
+                id->process.node_id, self.role == PROCESS_CONTROLLER ? "controller" : "broker",
+                self.node_id);
+        return STATUS_CONFLICT;
+    }
+    return STATUS_OK;
+}
+
+static enum status sync_parent(struct identity *id, size_t length)
+{
+    char path[256];
+    size_t n = length;
+    while (n > 0 && id->folder[n - 1] != '/') n--;
+    while (n > 1 && id->folder[n - 1] == '/') n--;
+    snprintf(path, sizeof path, "%.*s", n > 0 ? (int)n : 1, n > 0 ? id->folder : ".");
+    return env_path_sync_folder(id->env, path);
+}
+
+/* With its parents: the default is ./flotilla-data/<name>, where nothing is yet. What is made is
+ * durable: a folder that a power loss takes away again would come back as another's, and a start that
+ * finds ours made and not yet durable (it died in between) makes it so. */
+static enum status make_folders(struct identity *id)
+{
+    char path[256];
+    size_t length = strlen(id->folder);
+    enum status s = STATUS_OK;
+    for (size_t i = 1; s == STATUS_OK && i <= length; i++) {
+        if (id->folder[i] != '/' && id->folder[i] != '\0') continue;
+        snprintf(path, sizeof path, "%.*s", (int)i, id->folder);
+        if (i < length && env_path_exists(id->env, path) == STATUS_OK) continue;
+        s = env_path_make_folder(id->env, path);
+        if (s != STATUS_OK) break;
+        s = sync_parent(id, i);
+        if (s == STATUS_DENIED && i == length)
+            s = STATUS_OK; /* not ours to open: made by its owner */
+    }
+    return s;
+}
+
+static const char *why_no_folder(enum status s)
+{
+    if (s == STATUS_DENIED) return "this process may not write there";
+    if (s == STATUS_NOT_FOUND) return "no folder can be made there";
+    if (s == STATUS_EXISTS)
+        return "that is a file, and `data` names a folder: name another one, or move the file away";
+    return status_text(s);
+}
+
+static enum status lock_folder(struct identity *id, struct err *err)
+{
+    char path[256];
+    enum status s = make_folders(id);
+    path_in(id, "lock", path);
+    if (s == STATUS_OK)
+        s = env_file_open(id->env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE_OR_OPEN, &id->lock);
+    if (s == STATUS_OK) s = env_file_lock(id->lock);
+    if (s == STATUS_BUSY)
+        err_set(err, "%s: another process uses this data folder", id->folder);
+    else if (s != STATUS_OK)
+        err_set(err, "%s: %s", id->folder, why_no_folder(s));
+    return s;
+}
+
+/* A folder without identity must not hold anything else of ours: its identity was lost, and with it
+ * the boot number that tells an old copy. */
+static void note_entry(void *arg, const char *name, bool is_folder)
+{
+    static const char *const harmless[] = { "lock", "identity.new", "lost+found" };
+    for (size_t i = 0; i < sizeof harmless / sizeof *harmless; i++) {
+        if (strcmp(name, harmless[i]) == 0) return;
+    }
+    bool *others = arg;
+    *others = true;
+}
+
+static enum status identity_begin(struct identity *id, struct err *err)
+{
+    bool others = false;
+    enum status s = env_path_list(id->env, id->folder, note_entry, &others);
+    if (s == STATUS_OK && others) {
+        err_set(err, "%s has files but no identity: it is no data folder, or lost its identity",
+                id->folder);
+        return STATUS_CORRUPT;
+    }
+    uint8_t random[16];
+    env_random(id->env, random, sizeof random);
+    id->folder_id = uuid_from_random(random);
+    id->is_new = true;
+    return s;
+}
+
+enum status identity_open(struct env *env, const char *folder, struct process_id process,
+                          struct identity *out, struct err *err)
+{
+    *out = (struct identity){ .env = env, .process = process };
+    if (strlen(folder) > IDENTITY_FOLDER_MAX) {
+        err_set(
+            err,
+            "data folder %.40s...: a path of more than %d bytes leaves no room for what lies in it",
+            folder, IDENTITY_FOLDER_MAX);
+        return STATUS_INVALID;
+    }
+    strcpy(out->folder, folder);
+    enum status s = lock_folder(out, err);
+    if (s != STATUS_OK) goto fail;
+    reserve_give_up(env, folder);
+    s = identity_read(out, err);
+    if (s == STATUS_NOT_FOUND) s = identity_begin(out, err);
+    if (s != STATUS_OK) goto fail;
+    out->boot++;
+    env_random(env, &out->draw, sizeof out->draw);
+    s = identity_write(out);
+    if (s != STATUS_OK) {
+        err_set(err, "%s/identity: %s", folder, status_text(s));
+        goto fail;
+    }
+    return STATUS_OK;
+fail:
+    identity_close(out);
+    return s;
+}
+
+void identity_close(struct identity *id)
+{
+    env_file_close(id->lock);
+    id->lock = NULL;
+}
+
+enum status identity_set_cluster(struct identity *id, struct uuid cluster_id, struct err *err)
+{
+    if (uuid_equal(id->cluster_id, cluster_id)) return STATUS_OK;
+    if (!uuid_is_zero(id->cluster_id)) {
+        char ours[UUID_TEXT_SIZE], theirs[UUID_TEXT_SIZE];
+        uuid_to_text(id->cluster_id, ours);
+        uuid_to_text(cluster_id, theirs);
+        err_set(err, "%s belongs to cluster %s, not to %s", id->folder, ours, theirs);
+        return STATUS_CONFLICT;
+    }
+    id->cluster_id = cluster_id;
+    enum status s = identity_write(id);
+    if (s == STATUS_OK) return s;
+    id->cluster_id = (struct uuid){ { 0 } }; /* who tries again must not find it done */
+    err_set(err, "%s/identity: %s", id->folder, status_text(s));
+    return s;
+}

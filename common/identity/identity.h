@@ -1,0 +1,43 @@
+/* identity -- who this process is, for as long as its data folder lives.
+ *
+ * The folder holds `identity`, and the same as `identity.twin`: cluster id (zero until it is known), folder
+ * id (drawn once), node id, role, boot number. Every start counts the boot up and makes it durable before the
+ * first hello, so that a folder restored from an old copy is recognised by its lower boot (or, if the copy is
+ * of the last run, by its age), and two processes that think they are one node by their different draws.
+ * life    identity_open (blocking, at start: lock, read, boot + 1, durable) -> identity_close
+ * owner   the program; one process per folder: the lock is held until identity_close */
+#ifndef FLOTILLA_IDENTITY_IDENTITY_H
+#define FLOTILLA_IDENTITY_IDENTITY_H
+
+#include "common/base/err.h"
+#include "common/base/process.h"
+#include "common/base/uuid.h"
+#include "common/env/env.h"
+
+enum { IDENTITY_FOLDER_MAX = 180 }; /* bytes of a data folder's path */
+
+struct identity {
+    struct process_id process;
+    struct uuid cluster_id; /* zero = none known yet */
+    struct uuid folder_id;
+    uint64_t boot;              /* from 1, one per start */
+    uint64_t draw;              /* random number of this start */
+    uint64_t age, age_at_start; /* the program sets them: see hard_state_age */
+    bool is_new;                /* the folder was made by this start */
+    char host[256]; /* where others reach the control listener: the program sets it; "" = unset */
+    uint16_t port;
+    /* private */
+    struct env *env;
+    char folder[IDENTITY_FOLDER_MAX + 1];
+    struct env_file *lock;
+};
+
+/* Makes the folder if there is none. BUSY: another process holds it. CONFLICT: the folder belongs to
+ * another node or role. CORRUPT, UNSUPPORTED_VERSION, IO: said which file. */
+enum status identity_open(struct env *env, const char *folder, struct process_id process,
+                          struct identity *out, struct err *err);
+void identity_close(struct identity *id);
+/* Blocking; durable when it returns. CONFLICT if the folder belongs to another cluster. */
+enum status identity_set_cluster(struct identity *id, struct uuid cluster_id, struct err *err);
+
+#endif

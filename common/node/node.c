@@ -1,0 +1,317 @@
+/* Birth, in the order in which things depend on each other     and when it fails
+ * 1 identity_open      lock, boot + 1, durable                 another process, another node: refused
+ * 2 hard_state_open    before the first step of any replica    damaged blocks: their replicas only
+ * 3 host, mesh, service                                        out of descriptors: said
+ * The end, in reverse
+ * 1 on_host_closed     leaderships moved, logs closed clean; what waits is answered
+ * 2 on_drained         answers had DRAIN_MS to leave
+ * 3 on_mesh_closed     no link is left, nobody calls back
+ * 4 on_service_closed  connections gone: node_free */
+#include "common/node/node.h"
+
+#include <stdio.h>
+
+#include "common/base/assert.h"
+#include "common/node/node_copies.h"
+#include "common/node/node_metrics.h"
+#include "proto/gen/api.h"
+#include "proto/gen/peer_frame.h"
+
+enum { DRAIN_MS = 100, TELL_AGE_MS = 5000 };
+
+static void on_peer_up(void *owner, struct process_id p, const struct greeting *theirs);
+static void on_peer_down(void *owner, struct process_id p, bool proven_dead);
+static void on_peer_writable(void *owner, struct process_id p);
+static void on_host_closed(struct host_close *op);
+static void on_drained(struct env_timer *t);
+static void on_older(struct env_timer *t);
+static void on_mesh_closed(void *arg);
+static void on_service_closed(void *arg);
+
+static const struct mesh_events mesh_events = {
+    .on_up = on_peer_up,
+    .on_down = on_peer_down,
+    .on_writable = on_peer_writable,
+};
+
+struct node *node_of(const struct request *r)
+{
+    return service_owner(r->service);
+}
+
+/* ---- what the host and the service ask for ---- */
+
+static enum status send_frame(void *owner, struct process_id to, struct piece *take_pieces,
+                              size_t n)
+{
+    return mesh_send_frame(((struct node *)owner)->mesh, to, take_pieces, n);
+}
+
+static size_t peer_queued_bytes(void *owner, struct process_id to)
+{
+    return mesh_queued_bytes(((struct node *)owner)->mesh, to);
+}
+
+static bool is_known(void *owner)
+{
+    return acquaintances_have_taken_us(((struct node *)owner)->known);
+}
+
+static enum status authorize(void *owner, const struct request *r, struct err *err)
+{
+    struct node *n = owner;
+    if (r->caller != NULL && r->caller->said_hello)
+        acquaintances_heard(n->known, &r->caller->greeting);
+    return n->program->authorize(n->owner, r, err);
+}
+
+static bool on_unsupported(void *owner, struct request *take_r)
+{
+    struct node *n = owner;
+    return n->program->on_unsupported != NULL && n->program->on_unsupported(n->owner, take_r);
+}
+
+static void on_caller_gone(void *owner, struct caller *c)
+{
+    struct node *n = owner;
+    if (c->said_hello) acquaintances_disconnected(n->known, &c->greeting);
+    if (n->program->on_caller_gone != NULL) n->program->on_caller_gone(n->owner, c);
+}
+
+/* ---- birth ---- */
+
+/* Votes may be missing only where no replica can have cast one: P6. */
+static bool has_replicas(struct node *n, const char *folder)
+{
+    static const char *const places[] = { "partitions", "metadata" };
+    char path[256];
+    for (size_t i = 0; i < sizeof places / sizeof *places; i++) {
+        snprintf(path, sizeof path, "%s/%s", folder, places[i]);
+        if (env_path_exists(n->env, path) != STATUS_NOT_FOUND) return true;
+    }
+    return false;
+}
+
+static enum status hard_state_begin(struct node *n, const char *folder, struct hard_state **out,
+                                    struct err *err)
+{
+    char path[256];
+    snprintf(path, sizeof path, "%s/hard-state", folder);
+    enum status s = hard_state_open(n->env, path, !has_replicas(n, folder), out, err);
+    if (s == STATUS_NOT_FOUND)
+        err_set(err,
+                "%s is missing: with it the votes of the replicas here are lost, and they may not "
+                "vote again under their ids. Give this node an empty data folder and replace it",
+                path);
+    return s;
+}
+
+static enum status host_begin(struct node *n, const struct node_opts *o, struct err *err)
+{
+    struct hard_state *hard_state = NULL;
+    enum status s = hard_state_begin(n, o->data_folder, &hard_state, err);
+    if (s != STATUS_OK) return s;
+    struct host_options ho = {
+        .env = n->env,
+        .metrics = n->metrics,
+        .account = &n->account,
+        .self = o->self,
+        .boot = n->identity.boot,
+        .data_folder = o->data_folder,
+        .hard_state = hard_state,
+        .sync_mode = o->sync_mode,
+        .segment_bytes = o->segment_bytes,
+        .tail_budget_bytes = o->tail_bytes,
+        .election_timeout_ms = o->election_timeout_ms,
+        .tick_ms = o->tick_ms,
+        .scrub_every_ms = o->scrub_every_ms,
+        .send_frame = send_frame,
+        .peer_queued_bytes = peer_queued_bytes,
+        .is_known = is_known,
+        .ask = node_ask,
+        .ask_cancel = node_ask_cancel,
+        .owner = n,
+    };
+    s = host_new(&ho, &n->host, err);
+    if (s != STATUS_OK) hard_state_close(hard_state);
+    return s;
+}
+
+/* Logs count on the order in which ext4 writes data and sizes. */
+static void warn_of_writeback(struct node *n, const char *folder)
+{
+    struct env_disk disk;
+    if (env_path_disk(n->env, folder, &disk) != STATUS_OK || !disk.is_writeback) return;
+    TRACE_WARN(
+        n->env->trace,
+        "%s is on an ext4 with data=writeback, or without a journal: after a power loss a file may "
+        "hold what was never written to it. Mount it data=ordered",
+        folder);
+}
+
+static double account_used(void *arg)
+{
+    return (double)((struct account *)arg)->used_bytes;
+}
+
+enum status node_open(struct node *n, const struct node_opts *opts, struct err *err)
+{
+    *n = (struct node){ .env = opts->env, .program = opts->program, .owner = opts->owner };
+    enum status s = identity_open(opts->env, opts->data_folder, opts->self, &n->identity, err);
+    if (s != STATUS_OK) return s;
+    snprintf(n->identity.host, sizeof n->identity.host, "%s", opts->host);
+    n->identity.port = opts->port;
+    n->metrics = metrics_new();
+    account_init(&n->account, opts->memory_bytes);
+    metrics_gauge(n->metrics, "memory_account_bytes",
+                  "Bytes that are read, queued, unsynced, kept or on their way out.", account_used,
+                  &n->account);
+    n->known = acquaintances_new(n->env);
+    warn_of_writeback(n, opts->data_folder);
+    s = host_begin(n, opts, err);
+    if (s != STATUS_OK) {
+        node_free(n);
+        return s;
+    }
+    n->identity.age = n->identity.age_at_start = host_age(n->host);
+    env_timer_start(n->env, &n->aging, TELL_AGE_MS, on_older);
+    n->mesh = mesh_new(&(struct mesh_opts){ .env = n->env,
+                                            .account = &n->account,
+                                            .self = &n->identity,
+                                            .known = n->known,
+                                            .events = &mesh_events,
+                                            .owner = n });
+    n->service = service_new(&(struct service_opts){ .env = n->env,
+                                                     .account = &n->account,
+                                                     .metrics = n->metrics,
+                                                     .rows = n->program->rows,
+                                                     .rows_n = n->program->rows_n,
+                                                     .owner = n,
+                                                     .authorize = authorize,
+                                                     .on_caller_gone = on_caller_gone,
+                                                     .on_unsupported = on_unsupported });
+    node_metrics_open(n);
+    reserve_open(&n->reserve, n->env, n->identity.folder);
+    return STATUS_OK;
+}
+
+/* Others remember how old our folder was: an older copy of it, started in its place, is none of us. */
+static void on_older(struct env_timer *t)
+{
+    struct node *n = CONTAINER_OF(t, struct node, aging);
+    env_timer_start(n->env, t, TELL_AGE_MS, on_older);
+    n->identity.age = host_age(n->host);
+    mesh_greet(n->mesh);
+}
+
+/* ---- peers ---- */
+
+static void on_peer_up(void *owner, struct process_id p, const struct greeting *theirs)
+{
+    struct node *n = owner;
+    /* What an earlier run sent may still be on its way. With another folder boots are counted anew, and the
+     * host would take those frames for the newer ones. */
+    service_cut_callers(n->service, theirs);
+    host_peer_up(n->host, p);
+    if (n->program->on_greeted != NULL) n->program->on_greeted(n->owner, theirs, GREETING_SAME);
+    if (n->program->on_peer_up != NULL) n->program->on_peer_up(n->owner, p);
+}
+
+static void on_peer_down(void *owner, struct process_id p, bool proven_dead)
+{
+    struct node *n = owner;
+    host_peer_down(n->host, p, proven_dead);
+    if (n->program->on_peer_down != NULL) n->program->on_peer_down(n->owner, p, proven_dead);
+}
+
+static void on_peer_writable(void *owner, struct process_id p)
+{
+    host_peer_writable(((struct node *)owner)->host, p);
+}
+
+/* ---- rows of every program ---- */
+
+static const char *may_greet(void *arg, const struct greeting *theirs, const struct caller *caller)
+{
+    struct node *n = arg;
+    return n->program->may_greet(n->owner, theirs, caller);
+}
+
+void node_handle_hello(struct request *take_r)
+{
+    struct node *n = node_of(take_r);
+    struct greeting theirs;
+    enum greeting_news news;
+    if (!hello_answer(take_r, &n->identity, n->known, may_greet, n, &theirs, &news)) return;
+    if (news == GREETING_REBOOTED || news == GREETING_OTHER_FOLDER) {
+        service_cut_callers(n->service, &theirs);
+        host_peer_down(n->host, theirs.process, true);
+    }
+    struct link *k = mesh_link(n->mesh, theirs.process);
+    if (k != NULL) link_redial_now(k); /* it is there: no reason to wait out a back-off */
+    if (n->program->on_greeted != NULL) n->program->on_greeted(n->owner, &theirs, news);
+}
+
+void node_handle_peer_frame(struct request *take_r)
+{
+    struct node *n = node_of(take_r);
+    struct peer_frame_request q;
+    peer_frame_request_decode(&take_r->body, 0, &take_r->arena, &q);
+    if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL) {
+        request_hang_up(take_r, "a peer frame that does not decode");
+        return;
+    }
+    enum status s =
+        host_receive(n->host, take_r->caller->greeting.process, records_piece(&q.frame));
+    if (s == STATUS_OK)
+        request_drop(take_r);
+    else
+        request_hang_up(take_r, "a peer frame that does not hold");
+}
+
+/* ---- the end ---- */
+
+void node_close(struct node *n, uint64_t transfer_ms, void (*on_closed)(void *arg), void *arg)
+{
+    n->on_closed = on_closed;
+    n->on_closed_arg = arg;
+    n->host_closing.cb = on_host_closed;
+    host_close_start(n->host, transfer_ms, &n->host_closing);
+}
+
+static void on_host_closed(struct host_close *op)
+{
+    struct node *n = CONTAINER_OF(op, struct node, host_closing);
+    env_timer_stop(n->env, &n->aging);
+    if (n->program->on_replicas_closed != NULL) n->program->on_replicas_closed(n->owner);
+    service_drain(n->service);
+    env_timer_start(n->env, &n->draining, DRAIN_MS, on_drained);
+}
+
+static void on_drained(struct env_timer *t)
+{
+    struct node *n = CONTAINER_OF(t, struct node, draining);
+    mesh_close(n->mesh, on_mesh_closed, n);
+}
+
+static void on_mesh_closed(void *arg)
+{
+    struct node *n = arg;
+    service_close(n->service, on_service_closed, n);
+}
+
+static void on_service_closed(void *arg)
+{
+    struct node *n = arg;
+    reserve_close(&n->reserve, n->on_closed, n->on_closed_arg);
+}
+
+void node_free(struct node *n)
+{
+    service_free(n->service);
+    mesh_free(n->mesh);
+    if (n->host != NULL) host_free(n->host);
+    acquaintances_free(n->known);
+    metrics_free(n->metrics);
+    identity_close(&n->identity);
+}

@@ -1,0 +1,90 @@
+/* node -- what a controller and a broker have in common: an identity, metrics, a memory account, hard
+ * states, the raft host, the mesh of links to others, the service with its listeners. The programs
+ * embed it, add their rows and their say on who may call.
+ *
+ *     client/peer -> service -> rows[key].handle            (node_handle_* for what is common)
+ *     host -> send_frame -> mesh -> link -> peer's service -> node_handle_peer_frame -> its host
+ *
+ * life    node_open (blocking, before the loop runs) -> node_listen ... -> node_close -> on_closed ->
+ *         node_free
+ * owner   the program; loop thread */
+#ifndef FLOTILLA_NODE_NODE_H
+#define FLOTILLA_NODE_NODE_H
+
+#include "common/identity/identity.h"
+#include "common/identity/reserve.h"
+#include "common/raft/host.h"
+#include "common/rpc/mesh.h"
+#include "common/rpc/service.h"
+
+struct node;
+
+/* The program's part; `owner` is given back everywhere. */
+struct node_program {
+    const struct api_row *rows; /* sorted by key; node's own handlers among them */
+    size_t rows_n;
+    /* As in service_opts. */
+    enum status (*authorize)(void *owner, const struct request *r, struct err *err);
+    bool (*on_unsupported)(void *owner, struct request *take_r);
+    /* Whether this process may say hello on this connection: NULL = yes, else why not. */
+    const char *(*may_greet)(void *owner, const struct greeting *theirs,
+                             const struct caller *caller);
+    /* A hello was accepted, on their link or on ours. */
+    void (*on_greeted)(void *owner, const struct greeting *theirs, enum greeting_news news);
+    void (*on_peer_up)(void *owner, struct process_id p);
+    void (*on_peer_down)(void *owner, struct process_id p, bool proven_dead);
+    void (*on_caller_gone)(void *owner, struct caller *c);
+    /* node_close: every replica is closed. The program answers what still waits. */
+    void (*on_replicas_closed)(void *owner);
+};
+
+struct node_opts {
+    struct env *env;
+    struct process_id self;
+    const char *data_folder;
+    size_t memory_bytes; /* of frames, unsynced and kept bytes: the account */
+    size_t tail_bytes;
+    enum sync_mode sync_mode;
+    uint64_t segment_bytes;
+    uint32_t election_timeout_ms, tick_ms;
+    uint64_t scrub_every_ms; /* 0 = never */
+    const char *host;        /* where others reach the control listener */
+    uint16_t port;
+    const struct node_program *program;
+    void *owner;
+};
+
+struct node {
+    struct env *env;
+    struct identity identity;
+    struct acquaintances *known;
+    struct metrics *metrics;
+    struct account account;
+    struct host *host;
+    struct mesh *mesh;
+    struct service *service;
+    /* private */
+    const struct node_program *program;
+    void *owner;
+    struct reserve reserve;
+    struct host_close host_closing;
+    struct env_timer draining, aging;
+    void (*on_closed)(void *arg);
+    void *on_closed_arg;
+};
+
+/* On failure nothing is left open and err says why, as identity_open and hard_state_open do. */
+enum status node_open(struct node *n, const struct node_opts *opts, struct err *err);
+/* Leaderships move away (at most transfer_ms), connections are drained, links end. */
+void node_close(struct node *n, uint64_t transfer_ms, void (*on_closed)(void *arg), void *arg);
+void node_free(struct node *n);
+
+/* Rows of every program. */
+void node_handle_hello(struct request *take_r);        /* 1005 */
+void node_handle_peer_frame(struct request *take_r);   /* 1006 */
+void node_handle_read_entries(struct request *take_r); /* 1012 */
+
+/* `service_owner` of a node's requests. */
+struct node *node_of(const struct request *r);
+
+#endif

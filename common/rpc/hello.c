@@ -1,0 +1,189 @@
+/* Saying hello                                   and when it fails
+ * 1 hello_start   who we are, as identity says   link ends: its status
+ * 2 on_answer     decode                         not decodable: MALFORMED
+ * 3 judge         error of theirs, versions,     DENIED; UNSUPPORTED_VERSION; FENCED, CONFLICT:
+ *                 acquaintances_judge            the text says what to do about it */
+#include "common/rpc/hello.h"
+
+#include <string.h>
+
+#include "common/rpc/service.h"
+#include "proto/gen/api.h"
+#include "proto/gen/hello.h"
+#include "proto/status_code.h"
+
+static void on_answer(struct call *c, enum status result, struct reader *body);
+
+struct greeting_facts hello_facts(const struct identity *self)
+{
+    struct greeting_facts me;
+    greeting_facts_init(&me);
+    me.cluster_id = self->cluster_id;
+    me.node_id = self->process.node_id;
+    me.role = (enum node_role)self->process.role;
+    me.folder_id = self->folder_id;
+    me.boot = self->boot;
+    me.draw = self->draw;
+    me.age = self->age;
+    me.age_at_start = self->age_at_start;
+    me.version_min = HELLO_VERSION_MIN;
+    me.version_max = HELLO_VERSION_MAX;
+    me.is_founding = uuid_is_zero(self->cluster_id);
+    return me;
+}
+
+struct greeting greeting_of(const struct greeting_facts *facts)
+{
+    return (struct greeting){
+        .process = { .node_id = facts->node_id, .role = (enum process_role)facts->role },
+        .cluster_id = facts->cluster_id,
+        .folder_id = facts->folder_id,
+        .boot = facts->boot,
+        .draw = facts->draw,
+        .age = facts->age,
+        .age_at_start = facts->age_at_start,
+    };
+}
+
+static void encode(struct hello *h, struct link *k, struct writer *w)
+{
+    struct hello_request q;
+    hello_request_init(&q);
+    q.me = hello_facts(h->self);
+    q.host = slice_of_text(h->self->host);
+    q.port = h->self->port;
+    h->err = (struct err){ { 0 } };
+    call_begin(&h->call, k, API_HELLO, 0, w);
+    hello_request_encode(w, 0, &q);
+}
+
+void hello_start(struct hello *h, struct link *k)
+{
+    struct writer w;
+    encode(h, k, &w);
+    call_send_hello(&h->call, &w, on_answer);
+}
+
+void hello_ping(struct hello *h, struct link *k, uint64_t timeout_ms)
+{
+    struct writer w;
+    encode(h, k, &w);
+    call_send(&h->call, &w, timeout_ms, on_answer);
+}
+
+static enum status versions_meet(int16_t min, int16_t max, struct err *err)
+{
+    if (min <= HELLO_VERSION_MAX && max >= HELLO_VERSION_MIN) return STATUS_OK;
+    err_set(err, "speaks versions %d..%d, this process %d..%d: upgrade one step at a time", min,
+            max, HELLO_VERSION_MIN, HELLO_VERSION_MAX);
+    return STATUS_UNSUPPORTED_VERSION;
+}
+
+static enum status judge(struct hello *h, const struct hello_response *a, struct greeting *theirs,
+                         enum greeting_news *news)
+{
+    if (a->error_code != 0) {
+        char text[256];
+        slice_to_text(a->error_message, text, sizeof text);
+        err_set(&h->err, "%s", text);
+        if (a->error_code == status_code(STATUS_FENCED)) acquaintances_fenced_us(h->known);
+        return STATUS_DENIED;
+    }
+    *theirs = greeting_of(&a->me);
+    enum status s = versions_meet(a->me.version_min, a->me.version_max, &h->err);
+    if (s == STATUS_OK)
+        s = acquaintances_judge(h->known, h->self->cluster_id, theirs, news, &h->err);
+    if (s == STATUS_OK) acquaintances_heard(h->known, theirs);
+    return s;
+}
+
+static void on_answer(struct call *c, enum status result, struct reader *body)
+{
+    struct hello *h = CONTAINER_OF(c, struct hello, call);
+    struct hello_response answer;
+    struct greeting theirs = { 0 };
+    enum greeting_news news = GREETING_SAME;
+    struct arena arena;
+    arena_init(&arena, KIB(4));
+    if (result == STATUS_OK) {
+        hello_response_decode(body, 0, &arena, &answer);
+        result = reader_done(body);
+    }
+    if (result == STATUS_OK)
+        result = judge(h, &answer, &theirs, &news);
+    else
+        err_set(&h->err, "%s", status_text(result));
+    arena_close(&arena);
+    h->cb(h, result, &theirs, news);
+}
+
+/* ---- the other side ---- */
+
+static void answer(struct request *take_r, const struct identity *self, enum status result,
+                   const char *text)
+{
+    int16_t error_code = status_code(result);
+    struct hello_response a;
+    hello_response_init(&a);
+    a.error_code = error_code;
+    a.error_message = slice_of_text(text);
+    a.me = hello_facts(self);
+    struct writer w;
+    request_count_error(take_r, error_code);
+    request_begin_answer(take_r, &w);
+    hello_response_encode(&w, 0, &a);
+    request_answer(take_r, &w);
+}
+
+/* A connection belongs to the process that greeted on it first: who is alive is counted by it, and
+ * frames that came on it are that process's. A later hello on it is a sign of life. */
+static bool is_somebody_else(const struct caller *caller, const struct greeting *g)
+{
+    const struct greeting *first = &caller->greeting;
+    return caller->said_hello && (first->process.role != g->process.role ||
+                                  first->process.node_id != g->process.node_id ||
+                                  !uuid_equal(first->folder_id, g->folder_id) ||
+                                  first->boot != g->boot || first->draw != g->draw);
+}
+
+/* Without the port, which is another at every try: who is refused again says it once. */
+static void unauthorized(const struct caller *caller, const char *why, struct err *err)
+{
+    int ip_n = (int)(strrchr(caller->address, ':') - caller->address);
+    err_set(err, "unauthorized inter-broker request from %.*s: %s", ip_n, caller->address, why);
+}
+
+bool hello_answer(struct request *take_r, const struct identity *self, struct acquaintances *known,
+                  const char *(*may)(void *arg, const struct greeting *theirs,
+                                     const struct caller *caller),
+                  void *arg, struct greeting *theirs, enum greeting_news *news)
+{
+    struct hello_request q;
+    struct err err = { { 0 } };
+    hello_request_decode(&take_r->body, 0, &take_r->arena, &q);
+    if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL) {
+        request_hang_up(take_r, "a hello that does not decode");
+        return false;
+    }
+    *theirs = greeting_of(&q.me);
+    if (is_somebody_else(take_r->caller, theirs)) {
+        request_hang_up(take_r, "a hello of another process on the same connection");
+        return false;
+    }
+    const char *refusal = may(arg, theirs, take_r->caller);
+    if (refusal != NULL) unauthorized(take_r->caller, refusal, &err);
+    enum status s =
+        refusal != NULL ? STATUS_DENIED : versions_meet(q.me.version_min, q.me.version_max, &err);
+    if (s == STATUS_OK) s = acquaintances_judge(known, self->cluster_id, theirs, news, &err);
+    if (s != STATUS_OK) {
+        request_trace_refused(take_r, err.text);
+        answer(take_r, self, s, err.text);
+        return false;
+    }
+    struct caller *caller = take_r->caller;
+    if (!caller->said_hello) acquaintances_connected(known, theirs);
+    caller->said_hello = true;
+    caller->greeting = *theirs;
+    answer(take_r, self, STATUS_OK, "");
+    return true;
+}

@@ -1,0 +1,45 @@
+/* hello -- the first exchange on every link between processes (api 1005): each says who it is, each
+ * judges the other. After it the link, and the connection at the other end, belong to that process.
+ * The same exchange later on a link that is up is the sign of life when nothing else is said. */
+#ifndef FLOTILLA_RPC_HELLO_H
+#define FLOTILLA_RPC_HELLO_H
+
+#include "common/identity/acquaintances.h"
+#include "common/identity/identity.h"
+#include "common/rpc/call.h"
+#include "common/rpc/request.h"
+
+/* Versions of peer frames and control messages that this build speaks. */
+enum { HELLO_VERSION_MIN = 1, HELLO_VERSION_MAX = 1 };
+
+struct hello {
+    const struct identity *self;
+    struct acquaintances *known;
+    /* Called once. OK: `theirs` was judged good, *news says what it brought. Else the link's status,
+     * UNSUPPORTED_VERSION, DENIED (the other side refused us), FENCED, CONFLICT: err has the text. */
+    void (*cb)(struct hello *h, enum status result, const struct greeting *theirs,
+               enum greeting_news news);
+    struct err err;
+    /* private */
+    struct call call;
+};
+
+struct greeting_facts;
+/* What this process says of itself. */
+struct greeting_facts hello_facts(const struct identity *self);
+struct greeting greeting_of(const struct greeting_facts *facts);
+
+/* From on_connected of a link (state HELLO). */
+void hello_start(struct hello *h, struct link *k);
+/* On a link that is up. */
+void hello_ping(struct hello *h, struct link *k, uint64_t timeout_ms);
+
+/* The other side: decodes, judges, remembers in r->caller, answers. `may` is the program's word on
+ * whether this process may say it at all (allow lists, known controllers): why not; NULL = yes.
+ * Returns true and the news when it was accepted. */
+bool hello_answer(struct request *take_r, const struct identity *self, struct acquaintances *known,
+                  const char *(*may)(void *arg, const struct greeting *theirs,
+                                     const struct caller *caller),
+                  void *arg, struct greeting *theirs, enum greeting_news *news);
+
+#endif

@@ -1,0 +1,78 @@
+/* request -- one request from a frame to its answer, whoever sent it and whatever it asks.
+ *
+ *   1 service    frame -> header -> row of the table -> may this caller? -> handler
+ *   2 handler    allowed? sensible? do it; answer. May keep the request over any number of turns.
+ *   3 answer     request_begin_answer writes the header, the handler encodes the body,
+ *                request_answer sends it in its place of the connection's order and frees the request
+ *
+ * A handler answers exactly once: request_answer, request_refuse, request_drop or request_hang_up.
+ * The frame's bytes, and with them every decoded slice, live as long as the request.
+ * owner   the handler, from its call to its answer */
+#ifndef FLOTILLA_RPC_REQUEST_H
+#define FLOTILLA_RPC_REQUEST_H
+
+#include "common/base/arena.h"
+#include "common/identity/acquaintances.h"
+#include "common/net/connection.h"
+#include "proto/api.h"
+#include "proto/header.h"
+#include "proto/wire.h"
+
+struct service;
+struct api_row;
+
+enum listener_kind { LISTENER_KAFKA = 1, LISTENER_CONTROL = 2 };
+
+/* Who speaks on a connection. */
+struct caller {
+    const char *listener;             /* its name */
+    char address[ENV_PEER_TEXT_SIZE]; /* numeric, with port */
+    struct env_ip ip;
+    bool said_hello;          /* its greeting was judged and accepted */
+    struct greeting greeting; /* then: who it is */
+    void *user;               /* of the program, for the connection's life; NULL at first */
+};
+
+struct request {
+    struct service *service;
+    const struct api_row *row; /* NULL while and when the key is not known here */
+    const struct api *api;     /* its name and versions */
+    enum listener_kind listener;
+    struct caller *caller; /* borrowed; NULL once the connection has gone (on_gone was called) */
+    struct request_header header;
+    struct piece frame; /* one reference */
+    struct reader body; /* behind the header */
+    struct arena arena; /* for decoding, and for whatever lives as long as the request */
+    uint64_t received_us;
+    void *user; /* the handler's */
+    /* Set by a handler that waits; called once when the connection ends first, with caller NULL. The
+     * request must still be answered (into the void), then or later. */
+    void (*on_gone)(struct request *r);
+    /* private */
+    struct reply_slot *slot;
+    bool is_answering, failed;
+};
+
+static inline int16_t request_version(const struct request *r)
+{
+    return r->header.api_version;
+}
+
+/* Begins an answer: w is initialised and holds the response header. */
+void request_begin_answer(struct request *r, struct writer *w);
+/* Sends what was encoded; frees the request. An encoding error closes the connection and says so. */
+void request_answer(struct request *take_r, struct writer *take_w);
+/* Counts an error code (Kafka's, or our protocols') against the API; 0 counts nothing. */
+void request_count_error(struct request *r, int16_t code);
+/* "Hello from 10.0.0.7:4431 refused: <text>", but not one line per attempt of a flood. */
+void request_trace_refused(const struct request *r, const char *text);
+/* It may wait for long: others on its connection are answered meanwhile (reply_slot_let_pass). */
+void request_let_pass(struct request *r);
+/* The row's own form of "no", or the end of the connection where it has none. */
+void request_refuse(struct request *take_r, enum status why, const char *text);
+/* No answer is due: acks=0, one-way frames. */
+void request_drop(struct request *take_r);
+/* The bytes make no sense, or must not be answered: one line, and the connection ends. */
+void request_hang_up(struct request *take_r, const char *why);
+
+#endif

@@ -1,0 +1,459 @@
+/* From a frame to its handler                     and when it fails
+ * 1 on_frame      a frame came: a request is made     memory full: the listener stopped reading before
+ * 2 request_open  header, row of the table            not decodable: one line, the connection ends
+ * 3 on_unsupported                                    no such key or version here: ApiVersions is
+ *                                                     answered with what is, others end
+ * 4 authorize     by class, before the body is read   no: the row's own refusal, counted
+ * 5 handle        the handler's from here on
+ * 6 request_answer  counted, timed, put in its slot   connection gone: dropped there */
+#include "common/rpc/service.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+
+struct row_facts {
+    const struct api *api;
+    uint64_t *requests, *refused;
+    struct histogram *duration;
+    struct histogram *inter_broker_duration; /* NULL unless the row has a metric label */
+    uint64_t *inter_broker_ok, *inter_broker_failed;
+};
+
+struct service_listener {
+    struct service *service;
+    struct listener *listener;
+    enum listener_kind kind;
+    struct service_listener *next;
+};
+
+struct service {
+    struct service_opts opts;
+    struct service_listener *listeners;
+    struct row_facts *facts; /* one per row */
+    struct metric_family *errors;
+    struct trace_ration refusals;
+    size_t requests_kept, connections;
+    struct account arenas;            /* of requests: a few bytes of a frame become many here */
+    struct service_listener *closing; /* freed with the service: their connections point to them */
+    size_t listeners_closing;
+    struct env_deferred closed;
+    void (*on_closed)(void *arg);
+    void *on_closed_arg;
+};
+
+static void on_open(void *owner, struct connection *c);
+static void on_frame(void *owner, struct connection *c, struct reply_slot *take_slot,
+                     struct piece take_frame);
+static void on_closed(void *owner, struct connection *c, enum status why);
+static void on_slot_gone(struct reply_slot *slot);
+
+static const struct listener_events listener_events = {
+    .on_open = on_open,
+    .connection = { .on_frame = on_frame, .on_closed = on_closed },
+};
+
+/* ---- birth ---- */
+
+static void facts_open(struct service *s)
+{
+    static const char *const api[] = { "api" }, *const api_code[] = { "api", "code" };
+    static const char *const type[] = { "type" }, *const type_status[] = { "type", "status" };
+    struct metrics *m = s->opts.metrics;
+    struct metric_family *requests =
+        metrics_counters(m, "requests_total", "Requests that came, by API.", api, 1);
+    struct metric_family *refused =
+        metrics_counters(m, "requests_refused_total", "Requests whose caller may not ask, by API.",
+                         api, 1);
+    struct metric_family *duration =
+        metrics_histograms(m, "request_duration_seconds", "From the frame to its answer, by API.",
+                           api, 1, &histogram_latency_us);
+    struct metric_family *inter =
+        metrics_histograms(m, "inter_broker_request_duration_seconds",
+                           "Requests between processes of the cluster, by type.", type, 1,
+                           &histogram_latency_us);
+    struct metric_family *inter_total =
+        metrics_counters(m, "inter_broker_requests_total",
+                         "Requests between processes of the cluster, by type and outcome.",
+                         type_status, 2);
+    s->errors = metrics_counters(m, "request_errors_total", "Errors answered, by API and code.",
+                                 api_code, 2);
+    s->facts = calloc(s->opts.rows_n, sizeof *s->facts);
+    ASSERT(s->facts != NULL);
+    for (size_t i = 0; i < s->opts.rows_n; i++) {
+        const struct api_row *row = &s->opts.rows[i];
+        struct row_facts *rf = &s->facts[i];
+        rf->api = api_find(row->key);
+        ASSERT(rf->api != NULL);
+        rf->requests = metric_counter(requests, &rf->api->name);
+        rf->refused = metric_counter(refused, &rf->api->name);
+        rf->duration = metric_histogram(duration, &rf->api->name);
+        if (row->metric == NULL) continue;
+        rf->inter_broker_duration = metric_histogram(inter, &row->metric);
+        rf->inter_broker_ok =
+            metric_counter(inter_total, (const char *const[]){ row->metric, "success" });
+        rf->inter_broker_failed =
+            metric_counter(inter_total, (const char *const[]){ row->metric, "error" });
+    }
+}
+
+struct service *service_new(const struct service_opts *opts)
+{
+    struct service *s = calloc(1, sizeof *s);
+    ASSERT(s != NULL);
+    s->opts = *opts;
+    account_init(&s->arenas, opts->account != NULL ? 2 * opts->account->limit_bytes : SIZE_MAX);
+    for (size_t i = 1; i < opts->rows_n; i++) ASSERT(opts->rows[i - 1].key < opts->rows[i].key);
+    facts_open(s);
+    return s;
+}
+
+enum status service_listen(struct service *s, const struct service_listener_opts *opts,
+                           struct listener **out, struct err *err)
+{
+    struct service_listener *sl = calloc(1, sizeof *sl);
+    ASSERT(sl != NULL);
+    *sl = (struct service_listener){ .service = s, .kind = opts->kind, .next = s->listeners };
+    struct listener_opts lo = {
+        .env = s->opts.env,
+        .name = opts->name,
+        .at = opts->at,
+        .account = opts->account != NULL ? opts->account : s->opts.account,
+        .events = &listener_events,
+        .owner = sl,
+        .limits = opts->limits,
+        .connections_max = opts->connections_max,
+        .connections_per_ip_max = opts->connections_per_ip_max,
+    };
+    lo.limits.never_waits = opts->kind == LISTENER_CONTROL;
+    enum status result = listener_open(&lo, &sl->listener, err);
+    if (result != STATUS_OK) {
+        free(sl);
+        return result;
+    }
+    s->listeners = sl;
+    if (out != NULL) *out = sl->listener;
+    return STATUS_OK;
+}
+
+/* ---- connections and their callers ---- */
+
+static void on_open(void *owner, struct connection *c)
+{
+    struct service_listener *sl = owner;
+    struct caller *caller = calloc(1, sizeof *caller);
+    ASSERT(caller != NULL);
+    caller->listener = connection_listener(c);
+    caller->ip = *connection_ip(c);
+    snprintf(caller->address, sizeof caller->address, "%s", connection_peer(c));
+    connection_set_user(c, caller);
+    sl->service->connections++;
+}
+
+static void on_closed(void *owner, struct connection *c, enum status why)
+{
+    struct service *s = ((struct service_listener *)owner)->service;
+    struct caller *caller = connection_user(c);
+    if (s->opts.on_caller_gone != NULL) s->opts.on_caller_gone(s->opts.owner, caller);
+    free(caller);
+    s->connections--;
+}
+
+static void on_slot_gone(struct reply_slot *slot)
+{
+    struct request *r = slot->user;
+    r->caller = NULL;                      /* freed soon, with its connection */
+    if (r->on_gone != NULL) r->on_gone(r); /* may answer it, which frees it */
+}
+
+struct cut {
+    const struct greeting *stale;
+};
+
+static void cut_if_stale(void *arg, struct connection *c)
+{
+    const struct greeting *stale = ((const struct cut *)arg)->stale;
+    const struct caller *caller = connection_user(c);
+    if (caller != NULL && caller->said_hello &&
+        caller->greeting.process.role == stale->process.role &&
+        caller->greeting.process.node_id == stale->process.node_id &&
+        (caller->greeting.boot != stale->boot || caller->greeting.draw != stale->draw))
+        connection_close(c);
+}
+
+void service_cut_callers(struct service *s, const struct greeting *current)
+{
+    struct cut cut = { .stale = current };
+    for (struct service_listener *sl = s->listeners; sl != NULL; sl = sl->next)
+        listener_each(sl->listener, cut_if_stale, &cut);
+}
+
+/* ---- requests ---- */
+
+static const struct api_row *row_find(const struct service *s, int16_t key)
+{
+    size_t low = 0, high = s->opts.rows_n;
+    while (low < high) {
+        size_t mid = (low + high) / 2;
+        if (s->opts.rows[mid].key < key)
+            low = mid + 1;
+        else
+            high = mid;
+    }
+    return low < s->opts.rows_n && s->opts.rows[low].key == key ? &s->opts.rows[low] : NULL;
+}
+
+static struct row_facts *facts_of(const struct request *r)
+{
+    return &r->service->facts[r->row - r->service->opts.rows];
+}
+
+/* The cluster's own requests never go short because of what clients ask for. */
+static size_t arena_limit(const struct service *s, enum listener_kind kind)
+{
+    return kind == LISTENER_KAFKA && account_is_full(&s->arenas) ? LIMIT_REQUEST_ARENA_SHORT_BYTES
+                                                                 : LIMIT_REQUEST_ARENA_BYTES;
+}
+
+static struct request *request_new(struct service *s, enum listener_kind kind,
+                                   struct caller *caller, struct reply_slot *slot,
+                                   struct piece take_frame)
+{
+    struct request *r = calloc(1, sizeof *r);
+    ASSERT(r != NULL);
+    r->service = s;
+    r->listener = kind;
+    r->caller = caller;
+    r->frame = take_frame;
+    r->body = reader_of_piece(take_frame);
+    r->received_us = env_now_us(s->opts.env);
+    r->slot = slot;
+    arena_init(&r->arena, arena_limit(s, kind));
+    r->arena.account = &s->arenas;
+    slot->user = r;
+    slot->on_gone = on_slot_gone;
+    s->requests_kept++;
+    return r;
+}
+
+static void request_free(struct request *r)
+{
+    ASSERT(r->slot == NULL);
+    r->service->requests_kept--;
+    arena_close(&r->arena);
+    buf_unref(r->frame.buf);
+    free(r);
+}
+
+static void not_served(struct service *s, struct request *r)
+{
+    if (s->opts.on_unsupported != NULL && s->opts.on_unsupported(s->opts.owner, r)) return;
+    char why[96];
+    snprintf(why, sizeof why, "api key %d version %d is not served on this listener",
+             r->header.api_key, r->header.api_version);
+    request_hang_up(r, why);
+}
+
+static void dispatch(struct service *s, struct request *r)
+{
+    ++*facts_of(r)->requests;
+    struct err err = { { 0 } };
+    enum status may = s->opts.authorize(s->opts.owner, r, &err);
+    if (may != STATUS_OK) {
+        request_trace_refused(r, err.text);
+        request_refuse(r, may, err.text);
+        return;
+    }
+    r->row->handle(r);
+}
+
+static void on_frame(void *owner, struct connection *c, struct reply_slot *take_slot,
+                     struct piece take_frame)
+{
+    struct service_listener *sl = owner;
+    struct service *s = sl->service;
+    struct request *r = request_new(s, sl->kind, connection_user(c), take_slot, take_frame);
+    enum status decoded = request_header_decode(&r->body, &r->header);
+    if (decoded != STATUS_OK && decoded != STATUS_UNSUPPORTED_VERSION) {
+        request_hang_up(r, "no request header");
+        return;
+    }
+    r->row = row_find(s, r->header.api_key);
+    r->api = r->row != NULL ? facts_of(r)->api : NULL;
+    if (decoded == STATUS_OK && r->row != NULL && (r->row->listeners & (unsigned)r->listener) != 0)
+        dispatch(s, r);
+    else
+        not_served(s, r);
+}
+
+void request_begin_answer(struct request *r, struct writer *w)
+{
+    ASSERT(!r->is_answering);
+    r->is_answering = true;
+    writer_init(w, r->service->opts.account);
+    w->bytes_max = LIMIT_FRAME_BYTES;
+    response_header_encode(w, r->header.api_key, r->header.api_version, r->header.correlation_id);
+}
+
+static void request_measure(struct request *r)
+{
+    if (r->row == NULL) return;
+    struct row_facts *rf = facts_of(r);
+    uint64_t took_us = env_now_us(r->service->opts.env) - r->received_us;
+    histogram_add(rf->duration, took_us);
+    if (rf->inter_broker_duration == NULL) return;
+    histogram_add(rf->inter_broker_duration, took_us);
+    ++*(r->failed ? rf->inter_broker_failed : rf->inter_broker_ok);
+}
+
+void request_answer(struct request *take_r, struct writer *take_w)
+{
+    struct request *r = take_r;
+    struct message m;
+    ASSERT(r->is_answering);
+    enum status s = writer_finish(take_w, &m);
+    if (s != STATUS_OK) {
+        r->is_answering = false;
+        request_hang_up(r, "the answer does not fit its version or the size limit");
+        return;
+    }
+    request_measure(r);
+    reply_slot_send(r->slot, &m);
+    r->slot = NULL;
+    request_free(r);
+}
+
+void request_count_error(struct request *r, int16_t code)
+{
+    if (code == 0 || r->row == NULL) return;
+    char text[8];
+    snprintf(text, sizeof text, "%d", code);
+    r->failed = true;
+    ++*metric_counter(r->service->errors, (const char *const[]){ r->api->name, text });
+}
+
+void request_trace_refused(const struct request *r, const char *text)
+{
+    struct service *s = r->service;
+    char left_out[TRACE_LEFT_OUT_SIZE];
+    if (!trace_ration_take(&s->refusals, env_now_us(s->opts.env), left_out)) return;
+    TRACE_WARN(s->opts.env->trace, "%s from %s refused: %s%s", r->api->name,
+               r->caller != NULL ? r->caller->address : "one that has gone", text, left_out);
+}
+
+void request_refuse(struct request *take_r, enum status why, const char *text)
+{
+    struct request *r = take_r;
+    ++*facts_of(r)->refused;
+    r->failed = true;
+    if (r->row->refuse != NULL)
+        r->row->refuse(r, why, text);
+    else
+        request_hang_up(r, text);
+}
+
+void request_let_pass(struct request *r)
+{
+    reply_slot_let_pass(r->slot);
+}
+
+void request_drop(struct request *take_r)
+{
+    request_measure(take_r);
+    reply_slot_skip(take_r->slot);
+    take_r->slot = NULL;
+    request_free(take_r);
+}
+
+void request_hang_up(struct request *take_r, const char *why)
+{
+    struct connection *c = reply_slot_connection(take_r->slot);
+    take_r->slot->on_gone = NULL;
+    if (c != NULL) connection_bad_input(c, why, take_r->frame.slice);
+    reply_slot_skip(take_r->slot);
+    take_r->slot = NULL;
+    request_free(take_r);
+}
+
+/* ---- the end ---- */
+
+void service_drain(struct service *s)
+{
+    for (struct service_listener *sl = s->listeners; sl != NULL; sl = sl->next)
+        listener_drain(sl->listener);
+}
+
+static void on_listener_closed(void *arg)
+{
+    struct service *s = arg;
+    ASSERT(s->listeners_closing > 0);
+    if (--s->listeners_closing == 0 && s->on_closed != NULL) s->on_closed(s->on_closed_arg);
+}
+
+static void on_close_asked(struct env_deferred *d)
+{
+    on_listener_closed(CONTAINER_OF(d, struct service, closed));
+}
+
+void service_close(struct service *s, void (*on_closed_cb)(void *arg), void *arg)
+{
+    s->on_closed = on_closed_cb;
+    s->on_closed_arg = arg;
+    s->listeners_closing = 1; /* ours: so that none is the last before all were asked */
+    while (s->listeners != NULL) {
+        struct service_listener *sl = s->listeners;
+        s->listeners = sl->next;
+        s->listeners_closing++;
+        listener_close(sl->listener, on_listener_closed, s);
+        sl->next = s->closing;
+        s->closing = sl;
+    }
+    env_defer(s->opts.env, &s->closed, on_close_asked);
+}
+
+void service_free(struct service *s)
+{
+    if (s == NULL) return;
+    ASSERT(s->requests_kept == 0);
+    env_defer_cancel(&s->closed);
+    while (s->closing != NULL) {
+        struct service_listener *sl = s->closing;
+        s->closing = sl->next;
+        free(sl);
+    }
+    free(s->facts);
+    free(s);
+}
+
+void service_each_listener(const struct service *s, void (*each)(void *arg, struct listener *l),
+                           void *arg)
+{
+    for (struct service_listener *sl = s->listeners; sl != NULL; sl = sl->next)
+        each(arg, sl->listener);
+}
+
+void *service_owner(const struct service *s)
+{
+    return s->opts.owner;
+}
+
+size_t service_apis(const struct service *s, enum listener_kind kind, const struct api *out[],
+                    size_t max)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < s->opts.rows_n && n < max; i++) {
+        if ((s->opts.rows[i].listeners & (unsigned)kind) != 0) out[n++] = s->facts[i].api;
+    }
+    return n;
+}
+
+size_t service_requests(const struct service *s)
+{
+    return s->requests_kept;
+}
+
+size_t service_connections(const struct service *s)
+{
+    return s->connections;
+}

@@ -1,0 +1,81 @@
+/* service -- listeners, the one table of APIs, and what happens between a frame and its handler.
+ *
+ * Every API is one row: key, class, where it is served, handler. The class decides who may call (the program's
+ * `authorize`) before anything of the body is decoded; ApiVersions, dispatch and metrics all come
+ * from the table.
+ * life    service_new -> service_listen ... -> service_drain -> service_close -> on_closed
+ * owner   the program; one per process
+ * thread  loop thread */
+#ifndef FLOTILLA_RPC_SERVICE_H
+#define FLOTILLA_RPC_SERVICE_H
+
+#include "common/base/metrics.h"
+#include "common/net/listener.h"
+#include "common/rpc/request.h"
+#include "proto/api.h"
+
+enum api_class {
+    API_METADATA_WRITE, /* changes the cluster: admin */
+    API_METADATA_READ,
+    API_DATA,         /* records */
+    API_CONTROLLER,   /* commands of the controllers to brokers */
+    API_INTER_BROKER, /* between processes of the cluster */
+};
+
+/* Names and versions of a key are proto's (proto/api.h); here stands what we do with it. */
+struct api_row {
+    int16_t key;
+    enum api_class api_class;
+    unsigned listeners; /* enum listener_kind, or-ed: where it is served */
+    const char *metric; /* label `type` of inter_broker_*; NULL = none */
+    void (*handle)(struct request *take_r);
+    /* Answers in the API's own form; NULL = the connection ends. */
+    void (*refuse)(struct request *take_r, enum status why, const char *text);
+};
+
+struct service_opts {
+    struct env *env;
+    struct account *account;
+    struct metrics *metrics;
+    const struct api_row *rows; /* sorted by key; outlive the service */
+    size_t rows_n;
+    void *owner; /* service_owner: the program, for handlers */
+    /* OK, or DENIED with *text ("unauthorized inter-broker request from 10.0.0.9:40312"). */
+    enum status (*authorize)(void *owner, const struct request *r, struct err *err);
+    /* A connection ended; its caller is still whole. May be NULL. */
+    void (*on_caller_gone)(void *owner, struct caller *c);
+    /* Request whose key or version is not served. Answers it (ApiVersions) and returns true, or
+     * returns false: the connection ends. May be NULL. */
+    bool (*on_unsupported)(void *owner, struct request *take_r);
+};
+
+struct service *service_new(const struct service_opts *opts);
+struct service_listener_opts {
+    const char *name;
+    enum listener_kind kind;
+    struct env_address at;
+    struct account *account; /* of what is read here; NULL = the service's */
+    struct connection_limits limits;
+    size_t connections_max, connections_per_ip_max; /* 0 = the listener's defaults */
+};
+enum status service_listen(struct service *s, const struct service_listener_opts *opts,
+                           struct listener **out, struct err *err);
+/* Accepts no more; connections answer what they have and close. */
+void service_drain(struct service *s);
+/* Ends every connection; on_closed comes when all are gone. Requests that handlers still keep must
+ * be answered before service_free. */
+void service_close(struct service *s, void (*on_closed)(void *arg), void *arg);
+void service_free(struct service *s);
+
+void service_each_listener(const struct service *s, void (*each)(void *arg, struct listener *l),
+                           void *arg);
+void *service_owner(const struct service *s);
+/* The n-th row's API, for ApiVersions: those served on listeners of this kind. */
+size_t service_apis(const struct service *s, enum listener_kind kind, const struct api *out[],
+                    size_t max);
+size_t service_requests(const struct service *s); /* kept by handlers now */
+size_t service_connections(const struct service *s);
+/* A process greeted anew: connections of its earlier runs end. */
+void service_cut_callers(struct service *s, const struct greeting *current);
+
+#endif

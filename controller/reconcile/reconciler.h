@@ -1,0 +1,52 @@
+/* reconciler -- runs on the leading controller: compares what should be with what brokers report
+ * (plan/reconcile decides), sends requests, proposes commands, and compares again. It keeps nothing
+ * that another leader would need: whatever is lost is found by the next comparison.
+ *
+ * life    reconciler_new -> (reconciler_lead, reconciler_follow)* -> reconciler_free
+ * owner   struct controller; loop thread */
+#ifndef FLOTILLA_CONTROLLER_RECONCILE_RECONCILER_H
+#define FLOTILLA_CONTROLLER_RECONCILE_RECONCILER_H
+
+#include "controller/reconcile/sessions.h"
+#include "controller/state/metadata_group.h"
+
+struct reconciler;
+
+struct reconciler_opts {
+    struct env *env;
+    struct node *node;
+    struct metadata_group *metadata;
+    struct sessions *sessions;
+    uint64_t request_timeout_ms;
+    uint64_t replace_after_ms; /* 0 = never */
+    /* A comparison was made: who waits for something may look. */
+    void (*on_compared)(void *owner);
+    void *owner;
+};
+
+struct reconciler *reconciler_new(const struct reconciler_opts *opts);
+void reconciler_free(struct reconciler *r);
+void reconciler_lead(struct reconciler *r);
+/* Requests in flight are forgotten: what they did, the next leader sees. */
+void reconciler_follow(struct reconciler *r);
+
+/* The metadata or a report has changed: compares soon, once for all that changes meanwhile. */
+void reconciler_poke(struct reconciler *r);
+void reconciler_on_peer_up(struct reconciler *r, struct process_id p);
+
+/* What should be, as of now. Borrowed until the next call of anything here. */
+const struct wanted *reconciler_wanted(struct reconciler *r);
+void reconciler_explain(struct reconciler *r, const struct wanted_partition *p,
+                        struct verdict *out);
+/* A majority of each partition's replicas runs and a leader serves, from partition `from` on; where a
+ * preferred leader was asked for and can lead, it does. False, too, if there is no such topic. */
+bool reconciler_is_ready(struct reconciler *r, struct uuid topic_id, int32_t from);
+/* The first partition of a topic that is not ready, or not closed: why. */
+void reconciler_why_not(struct reconciler *r, struct uuid topic_id, char *out, size_t size);
+/* The last try to found it anew, as a person told, failed. */
+bool reconciler_refounding_failed(struct reconciler *r, const struct wanted_partition *p);
+/* The preferred replica shall lead; tried for so long. */
+void reconciler_elect(struct reconciler *r, uint64_t raft_group, uint64_t for_ms);
+uint64_t reconciler_now_ms(const struct reconciler *r);
+
+#endif

@@ -1,0 +1,542 @@
+/* A heartbeat                                        and when it does not fit
+ * 1 find the session    folder, boot and draw         none: register anew; a newer run: fenced
+ * 2 in sequence?        a delta needs the one before  a full one is asked for; it counts as alive
+ *                                                     known already: likewise, and nothing is asked for
+ * 3 take its replicas   and what is gone
+ * 4 tell                what a plan depends on has changed; who is alive */
+#include "controller/reconcile/sessions.h"
+
+#include <stdlib.h>
+#include <uthash.h>
+
+#include "common/base/assert.h"
+#include "common/base/limits.h"
+
+struct report_key {
+    uint64_t raft_group, replica_id;
+};
+
+struct report {
+    struct report_key key;
+    struct seen_replica seen;
+    struct seen_group group; /* if is_leader */
+    bool is_leader;
+    uint64_t offset_end, size_bytes;
+    char *problem;
+    bool is_mentioned; /* in the full heartbeat that is being taken */
+    UT_hash_handle hh;
+};
+
+struct session {
+    int32_t node_id;
+    struct greeting greeting;
+    bool is_registered, has_reported, is_alive;
+    uint64_t registered_ms, heard_ms, sequence;
+    uint64_t reported_ms; /* when `reports` were brought up to date last */
+    struct report *reports;
+    struct session_facts facts;
+    /* for the planner, made anew when is_dirty */
+    struct seen_replica *seen;
+    struct seen_group *led;
+    size_t seen_n, led_n;
+    bool is_dirty;
+    UT_hash_handle hh;
+};
+
+/* Who leads a raft group, of all that was reported. */
+struct known_leader {
+    uint64_t raft_group, replica_id;
+    int32_t broker;
+    uint32_t term;
+    UT_hash_handle hh;
+};
+
+struct sessions {
+    struct sessions_opts opts;
+    struct session *by_node;
+    struct known_leader *leaders;
+    struct seen_broker *brokers; /* sessions_seen's answer */
+    size_t brokers_capacity;
+    struct env_timer watch;
+};
+
+static void on_watch(struct env_timer *t);
+static void take_gone(struct sessions *s, struct session *x, struct report *r);
+
+/* ---- life ---- */
+
+struct sessions *sessions_new(const struct sessions_opts *opts)
+{
+    struct sessions *s = calloc(1, sizeof *s);
+    ASSERT(s != NULL);
+    s->opts = *opts;
+    env_timer_start(opts->env, &s->watch, opts->timeout_ms / 8, on_watch);
+    return s;
+}
+
+static void report_free(struct session *x, struct report *r)
+{
+    HASH_DEL(x->reports, r);
+    free(r->problem);
+    free(r);
+}
+
+static void forget_reports(struct sessions *s, struct session *x)
+{
+    struct report *r, *next;
+    HASH_ITER(hh, x->reports, r, next)
+    take_gone(s, x, r);
+    x->is_dirty = true;
+}
+
+static void forget_strangers(struct session *x)
+{
+    for (size_t i = 0; i < x->facts.strangers_n; i++) free(x->facts.strangers[i]);
+    free(x->facts.strangers);
+    x->facts.strangers = NULL;
+    x->facts.strangers_n = 0;
+}
+
+static void session_free(struct sessions *s, struct session *x)
+{
+    forget_reports(s, x);
+    forget_strangers(x);
+    free(x->seen);
+    free(x->led);
+    HASH_DEL(s->by_node, x);
+    free(x);
+}
+
+void sessions_clear(struct sessions *s)
+{
+    struct session *x, *next;
+    HASH_ITER(hh, s->by_node, x, next)
+    session_free(s, x);
+    struct known_leader *l, *next_leader;
+    HASH_ITER(hh, s->leaders, l, next_leader)
+    {
+        HASH_DEL(s->leaders, l);
+        free(l);
+    }
+}
+
+void sessions_free(struct sessions *s)
+{
+    if (s == NULL) return;
+    sessions_clear(s);
+    env_timer_stop(s->opts.env, &s->watch);
+    free(s->brokers);
+    free(s);
+}
+
+static struct session *find(const struct sessions *s, int32_t node_id)
+{
+    struct session *x;
+    HASH_FIND_INT(s->by_node, &node_id, x);
+    return x;
+}
+
+/* ---- alive or not ---- */
+
+static void set_alive(struct sessions *s, struct session *x, bool is_alive)
+{
+    if (x->is_alive == is_alive) return;
+    x->is_alive = is_alive;
+    s->opts.on_alive_changed(s->opts.owner);
+    s->opts.on_changed(s->opts.owner);
+}
+
+static void on_watch(struct env_timer *t)
+{
+    struct sessions *s = CONTAINER_OF(t, struct sessions, watch);
+    uint64_t now_ms = env_now_ms(s->opts.env);
+    env_timer_start(s->opts.env, t, s->opts.timeout_ms / 8, on_watch);
+    for (struct session *x = s->by_node; x != NULL; x = x->hh.next) {
+        if (!x->is_alive || now_ms - x->heard_ms < s->opts.timeout_ms) continue;
+        TRACE_WARN(s->opts.env->trace, "broker %d is silent for %llu ms: taken for gone",
+                   x->node_id, (unsigned long long)(now_ms - x->heard_ms));
+        set_alive(s, x, false);
+    }
+}
+
+void sessions_end(struct sessions *s, int32_t node_id)
+{
+    struct session *x = find(s, node_id);
+    if (x == NULL) return;
+    x->has_reported = false; /* what it reports next is whole again */
+    set_alive(s, x, false);
+}
+
+void sessions_register(struct sessions *s, const struct greeting *g, int32_t feature_level_max)
+{
+    int32_t node_id = g->process.node_id;
+    struct session *x = find(s, node_id);
+    if (x == NULL) {
+        x = calloc(1, sizeof *x);
+        ASSERT(x != NULL);
+        x->node_id = x->facts.node_id = node_id;
+        HASH_ADD_INT(s->by_node, node_id, x);
+    }
+    bool is_same_run = x->is_registered && uuid_equal(x->greeting.folder_id, g->folder_id) &&
+                       x->greeting.boot == g->boot && x->greeting.draw == g->draw;
+    if (!is_same_run) {
+        forget_reports(s, x);
+        set_alive(s, x, false);
+        x->heard_ms = x->reported_ms = 0;
+        x->facts.is_shutting_down = false;
+    }
+    x->greeting = *g;
+    x->facts.folder_id = g->folder_id;
+    x->facts.feature_level_max = feature_level_max;
+    x->is_registered = true;
+    x->registered_ms = env_now_ms(s->opts.env);
+    x->has_reported = false;
+    x->sequence = 0;
+}
+
+/* ---- who leads ---- */
+
+static void note_leader(struct sessions *s, const struct session *x, const struct report *r)
+{
+    struct known_leader *l;
+    HASH_FIND(hh, s->leaders, &r->key.raft_group, sizeof r->key.raft_group, l);
+    bool leads = r->is_leader && r->group.leader.serving;
+    if (!leads) {
+        if (l != NULL && l->broker == x->node_id && l->replica_id == r->key.replica_id) {
+            HASH_DEL(s->leaders, l);
+            free(l);
+        }
+        return;
+    }
+    if (l == NULL) {
+        l = calloc(1, sizeof *l);
+        ASSERT(l != NULL);
+        l->raft_group = r->key.raft_group;
+        HASH_ADD(hh, s->leaders, raft_group, sizeof l->raft_group, l);
+    }
+    if (r->group.leader.term < l->term) return;
+    l->term = r->group.leader.term;
+    l->broker = x->node_id;
+    l->replica_id = r->key.replica_id;
+}
+
+bool sessions_leader(const struct sessions *s, uint64_t raft_group, int32_t *broker, uint32_t *term)
+{
+    struct known_leader *l;
+    HASH_FIND(hh, s->leaders, &raft_group, sizeof raft_group, l);
+    if (l == NULL) return false;
+    *broker = l->broker;
+    *term = l->term;
+    return true;
+}
+
+/* ---- taking a heartbeat ---- */
+
+static enum seen_state state_of(const struct broker_heartbeat_replica *q)
+{
+    switch (q->state) {
+    case BROKER_HEARTBEAT_REPLICA_STATE_OPENING: return SEEN_OPENING;
+    case BROKER_HEARTBEAT_REPLICA_STATE_RUNNING:
+        return q->problem.n > 0 ? SEEN_DAMAGED : SEEN_RUNNING;
+    case BROKER_HEARTBEAT_REPLICA_STATE_STOPPED: return SEEN_STOPPED;
+    case BROKER_HEARTBEAT_REPLICA_STATE_FULL: return SEEN_FULL;
+    case BROKER_HEARTBEAT_REPLICA_STATE_FAULTY: return SEEN_FAULTY;
+    }
+    UNREACHABLE(); /* the decoder refuses others */
+}
+
+static struct report *report_find(const struct session *x, uint64_t raft_group, uint64_t replica_id)
+{
+    struct report_key key = { raft_group, replica_id };
+    struct report *r;
+    HASH_FIND(hh, x->reports, &key, sizeof key, r);
+    return r;
+}
+
+static struct report *report_room(struct session *x, uint64_t raft_group, uint64_t replica_id)
+{
+    struct report *r = report_find(x, raft_group, replica_id);
+    if (r != NULL) return r;
+    r = calloc(1, sizeof *r);
+    ASSERT(r != NULL);
+    r->key = (struct report_key){ raft_group, replica_id };
+    HASH_ADD(hh, x->reports, key, sizeof r->key, r);
+    return r;
+}
+
+static void take_group(const struct session *x, const struct broker_heartbeat_replica *q,
+                       struct report *r)
+{
+    struct seen_leader *l = &r->group.leader;
+    r->group =
+        (struct seen_group){ .raft_group = q->raft_group, .closing_in_log = q->is_closing_in_log };
+    l->replica_id = q->replica_id;
+    l->node_id = x->node_id;
+    l->term = q->term;
+    l->serving = q->is_serving;
+    l->configuration_committed = q->is_configuration_committed;
+    l->configuration_index = q->configuration_index;
+    l->commit_index = q->commit_index;
+    for (uint32_t i = 0; i < q->members.n && i < PLAN_REPLICAS_MAX; i++)
+        l->members[l->members_n++] =
+            (struct seen_member){ .replica_id = q->members.at[i].replica_id,
+                                  .node_id = q->members.at[i].broker_id,
+                                  .voter = q->members.at[i].role == GROUP_ROLE_VOTER,
+                                  .match_index = q->members.at[i].match_index };
+}
+
+/* Whether a plan may be another one: wherever records are written indexes rise, and of those it looks only
+ * at who has caught up. */
+static bool is_same_leader(const struct seen_leader *a, const struct seen_leader *b)
+{
+    bool is_same = a->term == b->term && a->serving == b->serving &&
+                   a->configuration_committed == b->configuration_committed &&
+                   a->configuration_index == b->configuration_index && a->members_n == b->members_n;
+    for (size_t i = 0; i < a->members_n && is_same; i++) {
+        const struct seen_member *m = &a->members[i], *n = &b->members[i];
+        is_same = m->replica_id == n->replica_id && m->node_id == n->node_id &&
+                  m->voter == n->voter &&
+                  (m->match_index + PLAN_LAG_ENTRIES >= a->commit_index) ==
+                      (n->match_index + PLAN_LAG_ENTRIES >= b->commit_index);
+    }
+    return is_same;
+}
+
+static bool is_same_to_a_plan(const struct report *a, const struct report *b)
+{
+    return a->seen.state == b->seen.state &&
+           a->seen.closing_committed == b->seen.closing_committed &&
+           (a->seen.last_index == 0) == (b->seen.last_index == 0) && a->is_leader == b->is_leader &&
+           (!a->is_leader || (a->group.closing_in_log == b->group.closing_in_log &&
+                              is_same_leader(&a->group.leader, &b->group.leader)));
+}
+
+/* True: a plan may depend on what is new. */
+static bool take_replica(struct sessions *s, struct session *x,
+                         const struct broker_heartbeat_replica *q)
+{
+    enum { PROBLEM_SIZE = 256 };
+    struct report *r = report_room(x, q->raft_group, q->replica_id);
+    const struct report before = *r;
+    bool is_new = r->problem == NULL;
+    free(r->problem);
+    r->problem = calloc(1, PROBLEM_SIZE);
+    ASSERT(r->problem != NULL);
+    slice_to_text(q->problem, r->problem, PROBLEM_SIZE);
+    r->seen = (struct seen_replica){
+        .raft_group = q->raft_group,
+        .replica_id = q->replica_id,
+        .state = state_of(q),
+        .closing_committed = q->is_closing_committed,
+        .last_index = q->last_index,
+        .problem = r->problem,
+        .topic_id = q->topic_id,
+        .partition = q->partition,
+    };
+    r->is_leader = q->is_leader;
+    r->offset_end = q->offset_end;
+    r->size_bytes = q->size_bytes;
+    r->is_mentioned = true;
+    take_group(x, q, r);
+    note_leader(s, x, r);
+    x->is_dirty = true;
+    return is_new || !is_same_to_a_plan(&before, r);
+}
+
+static void take_gone(struct sessions *s, struct session *x, struct report *r)
+{
+    r->is_leader = false;
+    note_leader(s, x, r);
+    report_free(x, r);
+    x->is_dirty = true;
+}
+
+static void take_full(struct sessions *s, struct session *x,
+                      const struct broker_heartbeat_request *q)
+{
+    struct report *r, *next;
+    for (r = x->reports; r != NULL; r = r->hh.next) r->is_mentioned = false;
+    for (uint32_t i = 0; i < q->replicas.n; i++) take_replica(s, x, &q->replicas.at[i]);
+    HASH_ITER(hh, x->reports, r, next)
+    {
+        if (!r->is_mentioned) take_gone(s, x, r);
+    }
+}
+
+static bool take_delta(struct sessions *s, struct session *x,
+                       const struct broker_heartbeat_request *q)
+{
+    bool is_news = q->gone.n > 0;
+    for (uint32_t i = 0; i < q->replicas.n; i++) is_news |= take_replica(s, x, &q->replicas.at[i]);
+    for (uint32_t i = 0; i < q->gone.n; i++) {
+        struct report *r = report_find(x, q->gone.at[i].raft_group, q->gone.at[i].replica_id);
+        if (r != NULL) take_gone(s, x, r);
+    }
+    return is_news;
+}
+
+static void take_facts(struct session *x, const struct broker_heartbeat_request *q)
+{
+    enum { STRANGERS_MAX = 256, NAME_SIZE = 300 };
+    struct session_facts *f = &x->facts;
+    f->is_disk_low = q->disk_free_bytes == 0 && q->disk_total_bytes > 0;
+    f->disk_free_bytes = q->disk_free_bytes;
+    f->image_version = q->image_version;
+    f->disk_total_bytes = q->disk_total_bytes;
+    f->is_shutting_down = q->is_shutting_down;
+    if (!q->is_full && q->strangers.n == 0) return;
+    forget_strangers(x);
+    size_t n = q->strangers.n < STRANGERS_MAX ? q->strangers.n : STRANGERS_MAX;
+    f->strangers = calloc(n + 1, sizeof *f->strangers);
+    ASSERT(f->strangers != NULL);
+    for (size_t i = 0; i < n; i++) {
+        char *name = calloc(1, NAME_SIZE);
+        ASSERT(name != NULL);
+        slice_to_text(q->strangers.at[i], name, NAME_SIZE);
+        f->strangers[f->strangers_n++] = name;
+    }
+}
+
+static enum status judge(const struct session *x, const struct broker_heartbeat_request *q)
+{
+    if (x == NULL || !x->is_registered) return STATUS_NOT_FOUND;
+    if (x->greeting.boot == q->boot && x->greeting.draw == q->draw) return STATUS_OK;
+    return q->boot < x->greeting.boot ? STATUS_FENCED : STATUS_NOT_FOUND;
+}
+
+enum status sessions_heartbeat(struct sessions *s, const struct broker_heartbeat_request *q,
+                               bool *wants_full)
+{
+    struct session *x = find(s, q->node_id);
+    enum status result = judge(x, q);
+    *wants_full = false;
+    if (result != STATUS_OK) return result;
+    bool is_known = x->has_reported && q->sequence <= x->sequence;
+    bool fits = q->is_full || (x->has_reported && q->sequence == x->sequence + 1);
+    bool was_alive = x->is_alive;
+    x->heard_ms = env_now_ms(s->opts.env);
+    if (is_known) { /* sent again, as our answer was late, or overtaken by the next */
+        set_alive(s, x, true);
+        return STATUS_OK;
+    }
+    take_facts(x, q);
+    if (!fits) {
+        *wants_full = true;
+        if (x->has_reported) set_alive(s, x, true);
+        return STATUS_OK;
+    }
+    bool is_news = q->is_full || q->is_shutting_down;
+    if (q->is_full)
+        take_full(s, x, q);
+    else
+        is_news |= take_delta(s, x, q);
+    x->has_reported = true;
+    x->reported_ms = x->heard_ms;
+    x->sequence = q->sequence;
+    set_alive(s, x, true);
+    if (was_alive && is_news) s->opts.on_changed(s->opts.owner);
+    return STATUS_OK;
+}
+
+/* ---- facts ---- */
+
+bool sessions_find(struct sessions *s, int32_t node_id, struct session_facts *out)
+{
+    struct session *x = find(s, node_id);
+    if (x == NULL) return false;
+    x->facts.is_alive = x->is_alive;
+    x->facts.is_expected =
+        x->heard_ms == 0 && env_now_ms(s->opts.env) - x->registered_ms < s->opts.timeout_ms;
+    x->facts.heard_ms = x->heard_ms;
+    *out = x->facts;
+    return true;
+}
+
+bool sessions_is_alive(const struct sessions *s, int32_t node_id)
+{
+    const struct session *x = find(s, node_id);
+    return x != NULL && x->is_alive;
+}
+
+int32_t sessions_feature_level_max(const struct sessions *s, int32_t of_this)
+{
+    for (const struct session *x = s->by_node; x != NULL; x = x->hh.next)
+        if (x->facts.feature_level_max < of_this) of_this = x->facts.feature_level_max;
+    return of_this;
+}
+
+bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_group,
+                     uint64_t replica_id, struct replica_report *out)
+{
+    const struct session *x = find(s, node_id);
+    const struct report *r = x == NULL ? NULL : report_find(x, raft_group, replica_id);
+    if (r == NULL) return false;
+    *out = (struct replica_report){ .state = r->seen.state,
+                                    .offset_end = r->offset_end,
+                                    .last_index = r->seen.last_index,
+                                    .size_bytes = r->size_bytes,
+                                    .problem = r->problem };
+    return true;
+}
+
+/* ---- for the planner ---- */
+
+static int by_replica(const void *a, const void *b)
+{
+    const struct seen_replica *x = a, *y = b;
+    if (x->raft_group != y->raft_group) return x->raft_group < y->raft_group ? -1 : 1;
+    return (x->replica_id > y->replica_id) - (x->replica_id < y->replica_id);
+}
+
+static int by_group(const void *a, const void *b)
+{
+    const struct seen_group *x = a, *y = b;
+    return (x->raft_group > y->raft_group) - (x->raft_group < y->raft_group);
+}
+
+static int by_broker(const void *a, const void *b)
+{
+    const struct seen_broker *x = a, *y = b;
+    return (x->node_id > y->node_id) - (x->node_id < y->node_id);
+}
+
+static void make_seen(struct session *x)
+{
+    size_t n = HASH_COUNT(x->reports);
+    x->seen = realloc(x->seen, (n + 1) * sizeof *x->seen);
+    x->led = realloc(x->led, (n + 1) * sizeof *x->led);
+    ASSERT(x->seen != NULL);
+    ASSERT(x->led != NULL);
+    x->seen_n = x->led_n = 0;
+    for (const struct report *r = x->reports; r != NULL; r = r->hh.next) {
+        x->seen[x->seen_n++] = r->seen;
+        if (r->is_leader) x->led[x->led_n++] = r->group;
+    }
+    if (x->seen_n > 1) qsort(x->seen, x->seen_n, sizeof *x->seen, by_replica);
+    if (x->led_n > 1) qsort(x->led, x->led_n, sizeof *x->led, by_group);
+    x->is_dirty = false;
+}
+
+void sessions_seen(struct sessions *s, struct seen *out)
+{
+    size_t n = HASH_COUNT(s->by_node), at = 0;
+    if (n > s->brokers_capacity) {
+        s->brokers = realloc(s->brokers, n * sizeof *s->brokers);
+        ASSERT(s->brokers != NULL);
+        s->brokers_capacity = n;
+    }
+    for (struct session *x = s->by_node; x != NULL; x = x->hh.next) {
+        if (x->is_dirty || x->seen == NULL) make_seen(x);
+        bool is_here = x->is_alive && !x->facts.is_shutting_down;
+        s->brokers[at++] = (struct seen_broker){ .node_id = x->node_id,
+                                                 .connected = is_here,
+                                                 .is_disk_low = x->facts.is_disk_low,
+                                                 .heard_ms = x->reported_ms,
+                                                 .replicas = x->seen,
+                                                 .replicas_n = x->seen_n,
+                                                 .led = x->led,
+                                                 .led_n = x->led_n };
+    }
+    if (at > 1) qsort(s->brokers, at, sizeof *s->brokers, by_broker);
+    *out = (struct seen){ .brokers = s->brokers, .brokers_n = at };
+}

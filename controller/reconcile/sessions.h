@@ -1,0 +1,75 @@
+/* sessions -- what the brokers say of themselves, kept in memory by the leading controller: who is
+ * there, what it hosts, who leads what. A new leader begins with none and hears all of it anew.
+ *
+ *   (none) -register-> REGISTERED -a full heartbeat-> ALIVE <-silence / a heartbeat again-> SILENT
+ *
+ * owner   struct controller; loop thread. What is borrowed is valid until the next heartbeat. */
+#ifndef FLOTILLA_CONTROLLER_RECONCILE_SESSIONS_H
+#define FLOTILLA_CONTROLLER_RECONCILE_SESSIONS_H
+
+#include "common/env/env.h"
+#include "common/identity/acquaintances.h"
+#include "controller/plan/reconcile.h"
+#include "proto/gen/broker_heartbeat.h"
+
+struct sessions;
+
+struct sessions_opts {
+    struct env *env;
+    uint64_t timeout_ms;
+    /* Something that a plan may depend on is different. */
+    void (*on_changed)(void *owner);
+    /* Who is alive is different: brokers want to know. */
+    void (*on_alive_changed)(void *owner);
+    void *owner;
+};
+
+struct sessions *sessions_new(const struct sessions_opts *opts);
+void sessions_free(struct sessions *s);
+/* Another controller leads: what is remembered here would be stale when this one leads again. */
+void sessions_clear(struct sessions *s);
+
+/* A broker has registered; reports of an earlier run of it are forgotten. */
+void sessions_register(struct sessions *s, const struct greeting *g, int32_t feature_level_max);
+/* NOT_FOUND: no such session, register anew. FENCED: a newer run has registered. OK: *wants_full is
+ * whether a delta could not be used. */
+enum status sessions_heartbeat(struct sessions *s, const struct broker_heartbeat_request *q,
+                               bool *wants_full);
+/* Its process is proven dead, or was removed: no need to wait for its silence. */
+void sessions_end(struct sessions *s, int32_t node_id);
+
+struct session_facts {
+    int32_t node_id;
+    struct uuid folder_id;
+    bool is_alive;
+    bool is_expected;         /* registered a moment ago: its first report is on its way */
+    uint64_t heard_ms;        /* 0 = never since it registered */
+    uint64_t disk_free_bytes; /* 0 while it takes no writes for want of room */
+    uint64_t disk_total_bytes;
+    bool is_disk_low;
+    uint64_t image_version; /* of the metadata that it serves from */
+    bool is_shutting_down;
+    int32_t feature_level_max;
+    char **strangers;
+    size_t strangers_n;
+};
+bool sessions_find(struct sessions *s, int32_t node_id, struct session_facts *out);
+bool sessions_is_alive(const struct sessions *s, int32_t node_id);
+/* The highest feature level that every registered broker can run with. */
+int32_t sessions_feature_level_max(const struct sessions *s, int32_t of_this);
+
+/* For the planner; sorted as it wants it. */
+void sessions_seen(struct sessions *s, struct seen *out);
+/* For people. */
+struct replica_report {
+    enum seen_state state;
+    uint64_t offset_end, last_index, size_bytes;
+    const char *problem;
+};
+bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_group,
+                     uint64_t replica_id, struct replica_report *out);
+/* Who serves as the raft group's leader, by what brokers reported; the highest term. */
+bool sessions_leader(const struct sessions *s, uint64_t raft_group, int32_t *broker,
+                     uint32_t *term);
+
+#endif

@@ -1,0 +1,122 @@
+/* scenario -- what happens to one simulated cluster, line by line: when, what, to whom, for how long.
+ *
+ *   world 48                    the dice of all that is not written here: delays, turns, lost sectors
+ *   brokers 4                   a setting; those left out have their first value
+ *   1200 power broker2 900      at 1.2 s of the storm broker 2 loses its power for 0.9 s
+ *   3000 kill leader 50         whoever leads the first partition then
+ *
+ * A seed draws one. Each line means something without the others, so a long night that ended badly is
+ * cut down to the lines that did it (tests/sim/run --shrink), kept as text under tests/golden/storms,
+ * and run ever after.
+ *
+ * verbs   belong to the parts of a storm (storm.h); this file knows only their names and arguments
+ * life    scenario_draw or scenario_read -> ... -> scenario_free */
+#ifndef FLOTILLA_TESTS_SIM_RANDOM_SCENARIO_H
+#define FLOTILLA_TESTS_SIM_RANDOM_SCENARIO_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+struct storm;
+
+/* ---- verbs ---- */
+
+enum argument_kind {
+    ARGUMENT_NONE,
+    ARGUMENT_NODE,   /* a process, or who leads at that moment: see below */
+    ARGUMENT_HOST,   /* the same, or the client */
+    ARGUMENT_MS,     /* short ones are drawn more often */
+    ARGUMENT_NUMBER, /* min..max */
+};
+/* Nodes that are found when the line's time comes; others are CONTROLLER(n) and BROKER(n). */
+enum {
+    NODE_LEADER = 0,       /* of the first partition */
+    NODE_CHIEF = -1,       /* of the controllers */
+    NODE_COORDINATOR = -2, /* of the consumer group */
+    HOST_CLIENT = -3,      /* no node: where writers and readers run */
+};
+
+enum { ARGUMENTS_MAX = 3 };
+struct argument {
+    enum argument_kind kind;
+    int32_t min, max;
+};
+
+struct verb {
+    const char *name;
+    unsigned weight; /* how often it is drawn, against the others */
+    struct argument arguments[ARGUMENTS_MAX];
+    /* False: nothing came of it (who should die was dead), or not yet: a trap counts when it is met. */
+    bool (*happens)(struct storm *s, const int32_t *arguments);
+    bool takes_time; /* it runs the world until it is done: such lines wait for each other */
+};
+
+struct verbs {
+    const char *part; /* of a storm, that they belong to */
+    const struct verb *at;
+    size_t n;
+};
+
+/* ---- settings ---- */
+
+/* name, when left out, least and most that is drawn, chance of a draw in percent */
+#define SCENARIO_SETTINGS(X)                                                                       \
+    X(controllers, 3, 1, 5, 10) /* even numbers become odd */                                      \
+    X(brokers, 3, 4, 5, 30)                                                                        \
+    X(length_ms, 14000, 7000, 17000, 100)                                                          \
+    X(link_ms, 1, 2, 20, 25)              /* the slowest way between two hosts */                  \
+    X(roll_ms, 0, 300, 3000, 50)          /* age at which a log begins its next file; 0: never */  \
+    X(keep_kib, 0, 4, 100, 50)            /* of a log, if it rolls; 0: everything */               \
+    X(replace_after_ms, 0, 500, 3000, 30) /* what does not mend itself; 0: people do it */         \
+    X(scrub_ms, 0, 1000, 5000, 25)        /* in which all disks are read once; 0: a week */        \
+    X(sync, 0, 1, 2, 40)                  /* of logs: auto, file, filesystem */                    \
+    X(consumers, 0, 1, 4, 40)             /* members of one consumer group */                      \
+    X(keys, 0, 3, 60, 15)                 /* of a compacted topic; 0: there is none */             \
+    X(modern, 0, 1, 2, 60) /* they speak the protocol consumer (KIP-848); 2: half of them */       \
+    X(whims, 0, 1, 1, 75)  /* they do all that clients may (crew_allow_whims) */                   \
+    X(pace_ms, 100, 200, 1500, 80) /* the longest that a writer pauses between two batches */
+
+enum setting {
+#define X(name, first, min, max, percent) SETTING_##name,
+    SCENARIO_SETTINGS(X)
+#undef X
+        SETTINGS
+};
+
+/* ---- a scenario ---- */
+
+struct deed {
+    uint32_t at_ms; /* from the beginning of the storm */
+    const struct verb *verb;
+    int32_t arguments[ARGUMENTS_MAX];
+};
+
+struct scenario {
+    uint64_t world;
+    int32_t settings[SETTINGS];
+    struct deed *deeds; /* by time */
+    size_t n;
+};
+
+static inline int32_t scenario_setting(const struct scenario *s, enum setting which)
+{
+    return s->settings[which];
+}
+
+/* The same seed draws the same, as long as the verbs are the same. Each seed leaves some verbs out,
+ * so that others get room. */
+void scenario_draw(struct scenario *s, uint64_t seed, const struct verbs *all, size_t n);
+/* One setting is decided already. */
+void scenario_draw_with(struct scenario *s, uint64_t seed, const struct verbs *all, size_t n,
+                        enum setting which, int32_t value);
+/* One line more, behind those of the same time. */
+void scenario_add(struct scenario *s, struct deed d);
+/* False: a line that does not read; it is said to stderr. */
+bool scenario_read(struct scenario *s, FILE *from, const char *name, const struct verbs *all,
+                   size_t n);
+void scenario_write(const struct scenario *s, FILE *to);
+void scenario_free(struct scenario *s);
+
+#endif

@@ -1,0 +1,244 @@
+/* P9: whole clusters whose disks are low, or full. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "tests/sim/cluster/flotilla_crew.h"
+#include "tests/sim/cluster/flotilla_story.h"
+#include "tests/sim/cluster/flotilla_sysadmin.h"
+
+/* Not a byte is free, and they are started anew. */
+static void restart_full(struct flotilla *f, enum sim_crash how)
+{
+    static const int nodes[] = { CONTROLLER(1), BROKER(1) };
+    for (size_t i = 0; i < 2; i++) {
+        struct sim_disk *d = flotilla_disk(f, nodes[i]);
+        flotilla_kill(f, nodes[i], how);
+        sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d));
+        WANT(f, flotilla_try_start(f, nodes[i]));
+    }
+    flotilla_settle(f, 20000);
+}
+
+static void restarted_full(void *arg, uint64_t seed)
+{
+    char why[256] = "";
+    struct flotilla *f = begin(seed, 1, 1);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
+    for (int round = 0; round < 2; round++) {
+        create(k, "orders", 3, 1);
+        flotilla_run(f, 25000);
+        restart_full(f, seed % 2 == 0 ? SIM_KILL : SIM_POWER_LOSS);
+        int16_t error = kafka_delete_topic(k, "orders", 20000, why);
+        if (error != 0) fail_msg("DeleteTopics: %d: %s", error, why);
+        for (int i = 0; i < 100 && flotilla_hosted(f, 1) > 0; i++) flotilla_run(f, 1000);
+        WANT(f, flotilla_hosted(f, 1) == 0);
+        sim_disk_set_others(flotilla_disk(f, CONTROLLER(1)), 0);
+        sim_disk_set_others(flotilla_disk(f, BROKER(1)), 0);
+    }
+    end(f, k);
+}
+
+static void who_restarts_on_a_full_disk_can_delete_topics(void **state)
+{
+    sim_for_seeds(1, 4, restarted_full, NULL);
+}
+
+/* P9: a deletion is written down before it frees anything. */
+static void who_runs_on_a_full_disk_can_delete_topics(void **state)
+{
+    struct flotilla *f = begin(1, 1, 1);
+    struct sim_disk *d = flotilla_disk(f, BROKER(1));
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
+    for (int round = 0; round < 2; round++) {
+        create(k, "orders", 3, 1);
+        flotilla_run(f, 25000);
+        sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d));
+        WANT(f, kafka_delete_topic(k, "orders", 20000, NULL) == 0);
+        for (int i = 0; i < 100 && flotilla_hosted(f, 1) > 0; i++) flotilla_run(f, 1000);
+        WANT(f, flotilla_hosted(f, 1) == 0);
+        sim_disk_set_others(d, 0);
+    }
+    end(f, k);
+}
+
+/* Nobody can write there, and all partitions are settled: it is the broker that has something to say. */
+static void a_broker_without_room_says_so_in_the_status(void **state)
+{
+    struct flotilla *f = three_and_three(1);
+    struct sysadmin *o = sysadmin_new(f, "desk");
+    struct sim_disk *d = flotilla_disk(f, BROKER(2));
+    char state_of[32];
+    sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d));
+    flotilla_run(f, 10000);
+    sysadmin_broker_state(o, 2, state_of);
+    assert_string_equal(state_of, "disk full");
+    sim_disk_set_others(d, 0);
+    flotilla_run(f, 10000);
+    sysadmin_broker_state(o, 2, state_of);
+    assert_string_equal(state_of, "active");
+    sysadmin_free(o);
+    flotilla_free(f);
+}
+
+static void then_it_stays_with(struct flotilla *f, const char *topic, int32_t partition, int leader)
+{
+    for (int i = 0; i < 150; i++) {
+        WANT(f, flotilla_partition_leader(f, topic, partition) == leader);
+        flotilla_run(f, 20);
+    }
+}
+
+static void a_leader_without_room_hands_over_to_those_who_have_some(void **state)
+{
+    struct flotilla *f = three_and_three(1);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
+    create(k, "orders", 1, 3);
+    int low = flotilla_partition_leader(f, "orders", 0);
+    leave_little_room(f, low);
+    flotilla_run(f, 7000);
+    struct kafka_writer *w = kafka_writer_new(k, "w", "orders", 0, brisk);
+    WANT(f, kafka_writer_run(w, 20, 3000));
+    then_it_stays_with(f, "orders", 0, flotilla_partition_leader(f, "orders", 0));
+    read_and_check(f, k, "orders", w, NULL);
+    end(f, k);
+}
+
+static void a_preferred_leader_without_room_is_not_given_a_new_partition_again(void **state)
+{
+    struct flotilla *f = three_and_three(1);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
+    leave_little_room(f, 2);
+    flotilla_run(f, 7000);
+    create(k, "orders", 3, 3);
+    flotilla_run(f, 1200);
+    for (int i = 0; i < 300; i++) {
+        WANT(f, flotilla_partition_leader(f, "orders", i % 3) != 2);
+        flotilla_run(f, 10);
+    }
+    end(f, k);
+}
+
+/* Filled to the last byte they would leave the partition without a majority, and so without readers. */
+static void followers_without_room_are_not_filled_up_by_a_leader_that_has_some(void **state)
+{
+    struct flotilla *f = three_and_three(1);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
+    create(k, "orders", 1, 3);
+    int leader = flotilla_partition_leader(f, "orders", 0), next = leader % 3 + 1;
+    leave_little_room(f, next);
+    leave_little_room(f, next % 3 + 1);
+    flotilla_run(f, 7000);
+    struct kafka_writer *w = kafka_writer_new(k, "w", "orders", 0, brisk);
+    then_it_stays_with(f, "orders", 0, leader);
+    assert_int_equal(kafka_writer_acked(w), 0);
+    sim_disk_set_others(flotilla_disk(f, BROKER(next)), 0);
+    WANT(f, kafka_writer_run(w, 20, 4000));
+    read_and_check(f, k, "orders", w, NULL);
+    end(f, k);
+}
+
+static void a_coordinator_without_room_hands_over_to_the_only_one_that_has_some(void **state)
+{
+    struct flotilla_opts o = { .controllers = 1,
+                               .brokers = 3,
+                               .broker_sets = { "offsets.topic.num.partitions=2",
+                                                "group.min.session.timeout.ms=1s" } };
+    struct flotilla *f = flotilla_new(1, &o);
+    flotilla_start_all(f);
+    flotilla_settle(f, 20000);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
+    create(k, "orders", CREW_PARTITIONS, 3);
+    struct crew *crew = crew_new(f, "orders", CREW_CLASSIC);
+    crew_start(crew, 0);
+    flotilla_run(f, 5000);
+    int roomy = crew_coordinator(crew) % 3 + 1;
+    for (int broker = 1; broker <= 3; broker++)
+        if (broker != roomy) leave_little_room(f, broker);
+    flotilla_run(f, 9000);
+    uint64_t commits = crew_commits(crew);
+    flotilla_run(f, 1000);
+    WANT(f, crew_commits(crew) > commits);
+    assert_int_equal(crew_coordinator(crew), roomy);
+    crew_free(crew);
+    end(f, k);
+}
+
+static void new_replicas_go_where_there_is_room(void **state)
+{
+    struct flotilla *f = three_and_three(1);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 2, 3, 0 });
+    leave_little_room(f, 2);
+    flotilla_run(f, 7000);
+    create(k, "orders", 3, 2);
+    assert_int_equal(flotilla_hosted(f, 2), 0);
+    end(f, k);
+}
+
+static void a_lone_broker_without_room_is_relieved_by_two_that_have_some(void **state)
+{
+    struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 1, .brokers = 3 });
+    flotilla_start(f, CONTROLLER(1));
+    flotilla_start(f, BROKER(1));
+    flotilla_settle(f, 20000);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
+    create(k, "orders", 1, -1);
+    leave_little_room(f, 1);
+    leave_little_room(f, 3);
+    flotilla_run(f, 7000);
+    flotilla_start_all(f);
+    flotilla_run(f, 7000);
+    assert_int_equal(flotilla_hosted(f, 3), 0);
+    sim_disk_set_others(flotilla_disk(f, BROKER(3)), 0);
+    struct kafka_writer *w = kafka_writer_new(k, "w", "orders", 0, brisk);
+    WANT(f, kafka_writer_run(w, 20, 15000));
+    read_and_check(f, k, "orders", w, NULL);
+    end(f, k);
+}
+
+static void restart_without_a_byte(struct flotilla *f, bool is_possible)
+{
+    struct sim_disk *d = flotilla_disk(f, BROKER(1));
+    flotilla_kill(f, BROKER(1), SIM_KILL);
+    sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d));
+    WANT(f, flotilla_try_start(f, BROKER(1)) == is_possible);
+}
+
+/* P9 */
+static void the_reserve_is_room_for_one_start_and_is_made_again(void **state)
+{
+    struct flotilla *f = three_and_three(1);
+    for (int i = 0; i < 2; i++) {
+        flotilla_run(f, 11000);
+        restart_without_a_byte(f, true);
+        restart_without_a_byte(f, false);
+        sim_disk_set_others(flotilla_disk(f, BROKER(1)), 0);
+        flotilla_start(f, BROKER(1));
+        flotilla_settle(f, 20000);
+    }
+    flotilla_free(f);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_reserve_is_room_for_one_start_and_is_made_again),
+        cmocka_unit_test(who_restarts_on_a_full_disk_can_delete_topics),
+        cmocka_unit_test(who_runs_on_a_full_disk_can_delete_topics),
+        cmocka_unit_test(a_broker_without_room_says_so_in_the_status),
+        cmocka_unit_test(a_leader_without_room_hands_over_to_those_who_have_some),
+        cmocka_unit_test(a_preferred_leader_without_room_is_not_given_a_new_partition_again),
+        cmocka_unit_test(followers_without_room_are_not_filled_up_by_a_leader_that_has_some),
+        cmocka_unit_test(a_coordinator_without_room_hands_over_to_the_only_one_that_has_some),
+        cmocka_unit_test(new_replicas_go_where_there_is_room),
+        cmocka_unit_test(a_lone_broker_without_room_is_relieved_by_two_that_have_some),
+    };
+    cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

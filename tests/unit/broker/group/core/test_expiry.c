@@ -1,0 +1,107 @@
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "broker/group/core/expiry.h"
+
+enum { DAY = 86400000, KEPT = 7 * DAY };
+
+static const struct uuid deleted = { { 1 } }, living = { { 2 } };
+
+static bool is_deleted(void *arg, struct uuid topic_id)
+{
+    return uuid_equal(topic_id, deleted);
+}
+
+static uint32_t times_asked;
+
+static bool is_read(void *arg, struct slice topic)
+{
+    times_asked++;
+    return slice_equal_text(topic, "read");
+}
+
+/* Looked at on that day. */
+static bool expires(int64_t day, struct expiry e, struct ledger_offset o, const char *topic)
+{
+    e.now_ms = day * DAY;
+    e.retention_ms = KEPT;
+    e.is_deleted = is_deleted;
+    e.is_read = is_read;
+    return offset_is_expired(&e, slice_of_text(topic), &o);
+}
+
+static const struct ledger_offset on_day_10 = { .commit_ms = 10 * (int64_t)DAY,
+                                                .expire_ms = -1,
+                                                .topic_id = { { 2 } } };
+
+static void without_a_consumer_group_the_commit_counts(void **state)
+{
+    struct expiry e = { .empty_since_ms = -1 };
+    assert_false(expires(16, e, on_day_10, "t"));
+    assert_true(expires(17, e, on_day_10, "t"));
+}
+
+static void an_empty_consumer_group_keeps_its_offsets_from_when_the_last_member_left(void **state)
+{
+    struct expiry e = { .empty_since_ms = 20 * (int64_t)DAY };
+    assert_false(expires(26, e, on_day_10, "t"));
+    assert_true(expires(27, e, on_day_10, "t"));
+    e.empty_since_ms = 1 * (int64_t)DAY; /* and somebody set its offsets since */
+    assert_false(expires(16, e, on_day_10, "t"));
+}
+
+static void where_members_are_only_what_none_of_them_reads_expires(void **state)
+{
+    struct expiry e = { .has_members = true, .empty_since_ms = -1 };
+    assert_false(expires(400, e, on_day_10, "read"));
+    assert_false(expires(16, e, on_day_10, "dropped"));
+    assert_true(expires(17, e, on_day_10, "dropped"));
+}
+
+static void a_client_that_gave_a_date_is_taken_at_its_word(void **state)
+{
+    struct expiry e = { .empty_since_ms = -1 };
+    struct ledger_offset o = on_day_10;
+    o.expire_ms = 12 * (int64_t)DAY;
+    assert_false(expires(11, e, o, "t"));
+    assert_true(expires(12, e, o, "t"));
+    o.expire_ms = 100 * (int64_t)DAY;
+    assert_false(expires(99, e, o, "t"));
+}
+
+static void a_deleted_topic_takes_its_offsets_along(void **state)
+{
+    struct expiry e = { .has_members = true };
+    struct ledger_offset o = on_day_10;
+    o.topic_id = deleted;
+    assert_true(expires(10, e, o, "read"));
+    o.topic_id = living;
+    assert_false(expires(10, e, o, "read"));
+}
+
+/* That looks at what each member reads: with many of them, and many topics that none reads any more, a sweep
+ * held up its broker for seconds. */
+static void nobody_is_asked_what_he_reads_while_an_offset_is_young(void **state)
+{
+    struct expiry e = { .has_members = true };
+    times_asked = 0;
+    assert_false(expires(16, e, on_day_10, "dropped"));
+    assert_int_equal(times_asked, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(without_a_consumer_group_the_commit_counts),
+        cmocka_unit_test(an_empty_consumer_group_keeps_its_offsets_from_when_the_last_member_left),
+        cmocka_unit_test(where_members_are_only_what_none_of_them_reads_expires),
+        cmocka_unit_test(nobody_is_asked_what_he_reads_while_an_offset_is_young),
+        cmocka_unit_test(a_client_that_gave_a_date_is_taken_at_its_word),
+        cmocka_unit_test(a_deleted_topic_takes_its_offsets_along),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

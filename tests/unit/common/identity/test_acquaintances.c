@@ -1,0 +1,203 @@
+/* links: sim */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/identity/acquaintances.h"
+#include "tests/sim/env/env_sim.h"
+
+static struct sim_single world; /* for its time */
+
+static const struct uuid cluster = { { 1 } }, other_cluster = { { 2 } }, folder = { { 3 } },
+                         other_folder = { { 4 } };
+
+static struct greeting hello(uint64_t boot, uint64_t draw)
+{
+    return (struct greeting){ .process = { .node_id = 7, .role = PROCESS_BROKER },
+                              .cluster_id = cluster,
+                              .folder_id = folder,
+                              .boot = boot,
+                              .draw = draw };
+}
+
+static int setup(void **state)
+{
+    world = sim_single_new(1, NULL, NULL);
+    *state = acquaintances_new(world.env);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    acquaintances_free(*state);
+    sim_single_free(&world);
+    return 0;
+}
+
+static enum status judge(struct acquaintances *a, struct greeting g, enum greeting_news *news,
+                         struct err *err)
+{
+    *err = (struct err){ { 0 } };
+    return acquaintances_judge(a, cluster, &g, news, err);
+}
+
+static void the_first_the_same_and_the_rebooted_are_told_apart(void **state)
+{
+    enum greeting_news news;
+    struct err err;
+    assert_int_equal(judge(*state, hello(5, 50), &news, &err), STATUS_OK);
+    assert_int_equal(news, GREETING_FIRST);
+    assert_int_equal(judge(*state, hello(5, 50), &news, &err), STATUS_OK);
+    assert_int_equal(news, GREETING_SAME);
+    assert_int_equal(judge(*state, hello(6, 60), &news, &err), STATUS_OK);
+    assert_int_equal(news, GREETING_REBOOTED);
+}
+
+static void a_lower_boot_is_an_old_copy_of_the_folder(void **state)
+{
+    enum greeting_news news;
+    struct err err;
+    judge(*state, hello(6, 60), &news, &err);
+    assert_int_equal(judge(*state, hello(5, 50), &news, &err), STATUS_FENCED);
+    assert_non_null(strstr(err.text, "broker 7 says boot 5, boot 6 was seen"));
+    assert_int_equal(acquaintances_find(*state, hello(0, 0).process)->boot, 6);
+}
+
+static void one_boot_with_two_draws_is_one_folder_copied(void **state)
+{
+    enum greeting_news news;
+    struct err err;
+    judge(*state, hello(5, 50), &news, &err);
+    assert_int_equal(judge(*state, hello(5, 51), &news, &err), STATUS_CONFLICT);
+    assert_non_null(strstr(err.text, "runs twice from copies of one data folder"));
+}
+
+static void a_second_folder_is_refused_while_the_first_is_alive(void **state)
+{
+    enum greeting_news news;
+    struct err err;
+    struct greeting first = hello(5, 50), second = hello(1, 10);
+    second.folder_id = other_folder;
+    judge(*state, first, &news, &err);
+    acquaintances_connected(*state, &first);
+    assert_int_equal(judge(*state, second, &news, &err), STATUS_CONFLICT);
+    assert_non_null(strstr(err.text, "alive with another data folder"));
+    acquaintances_disconnected(*state, &first);
+    assert_int_equal(judge(*state, second, &news, &err), STATUS_OK);
+    assert_int_equal(news, GREETING_OTHER_FOLDER);
+}
+
+/* Its disk was lost, the broker came with an empty one, and now a backup is put back. */
+static void an_old_copy_is_known_though_another_folder_came_between(void **state)
+{
+    enum greeting_news news;
+    struct err err;
+    struct greeting first = hello(5, 50), between = hello(1, 10), copy = hello(6, 60);
+    first.age = first.age_at_start = 1000;
+    between.folder_id = other_folder;
+    copy.age = copy.age_at_start = 999;
+    judge(*state, first, &news, &err);
+    assert_int_equal(judge(*state, between, &news, &err), STATUS_OK);
+    assert_int_equal(judge(*state, hello(4, 40), &news, &err), STATUS_FENCED);
+    assert_int_equal(judge(*state, copy, &news, &err), STATUS_FENCED);
+    copy.boot++; /* it stays one, however old it grows */
+    copy.age = copy.age_at_start = 2000;
+    assert_int_equal(judge(*state, copy, &news, &err), STATUS_FENCED);
+    assert_int_equal(judge(*state, first, &news, &err), STATUS_OK);
+    assert_int_equal(news, GREETING_OTHER_FOLDER);
+    assert_int_equal(judge(*state, between, &news, &err), STATUS_OK);
+}
+
+/* It counts to the same boot, and whoever starts it again and again makes it older than it was. */
+static void an_old_copy_of_the_last_boot_stays_one_however_often_it_starts(void **state)
+{
+    enum greeting_news news;
+    struct err err;
+    struct greeting first = hello(2, 20), copy = hello(2, 21);
+    first.age = first.age_at_start = 6;
+    copy.age = copy.age_at_start = 5;
+    judge(*state, first, &news, &err);
+    assert_int_equal(judge(*state, copy, &news, &err), STATUS_FENCED);
+    for (int start = 1; start < 4; start++) {
+        copy.boot++;
+        copy.draw++;
+        copy.age = ++copy.age_at_start;
+        assert_int_equal(judge(*state, copy, &news, &err), STATUS_FENCED);
+    }
+}
+
+static void a_connection_on_which_nobody_speaks_keeps_nobody_alive(void **state)
+{
+    enum greeting_news news;
+    struct err err;
+    struct greeting first = hello(5, 50), second = hello(1, 10);
+    second.folder_id = other_folder;
+    judge(*state, first, &news, &err);
+    acquaintances_connected(*state, &first);
+    sim_run_for(world.sim, 4000);
+    acquaintances_heard(*state, &first);
+    sim_run_for(world.sim, 4000);
+    assert_int_equal(judge(*state, second, &news, &err), STATUS_CONFLICT);
+    sim_run_for(world.sim, 4000); /* its power is gone, and the kernel here does not know */
+    assert_int_equal(judge(*state, second, &news, &err), STATUS_OK);
+    assert_int_equal(news, GREETING_OTHER_FOLDER);
+}
+
+static void connections_of_an_earlier_boot_keep_nobody_alive(void **state)
+{
+    enum greeting_news news;
+    struct err err;
+    struct greeting first = hello(5, 50), rebooted = hello(6, 60), second = hello(1, 10);
+    second.folder_id = other_folder;
+    judge(*state, first, &news, &err);
+    acquaintances_connected(*state, &first);
+    judge(*state, rebooted, &news, &err);
+    acquaintances_disconnected(*state, &first); /* late: of the run before */
+    assert_int_equal(judge(*state, second, &news, &err), STATUS_OK);
+}
+
+static void a_foreign_cluster_is_refused_and_an_unborn_one_is_not(void **state)
+{
+    enum greeting_news news;
+    struct err err;
+    struct greeting g = hello(5, 50);
+    g.cluster_id = other_cluster;
+    assert_int_equal(judge(*state, g, &news, &err), STATUS_CONFLICT);
+    assert_non_null(strstr(err.text, "belongs to cluster"));
+    g.cluster_id = (struct uuid){ { 0 } };
+    assert_int_equal(judge(*state, g, &news, &err), STATUS_OK);
+}
+
+static void a_controller_and_a_broker_may_have_one_number(void **state)
+{
+    enum greeting_news news;
+    struct err err;
+    struct greeting g = hello(1, 1);
+    judge(*state, hello(5, 50), &news, &err);
+    g.process.role = PROCESS_CONTROLLER;
+    assert_int_equal(judge(*state, g, &news, &err), STATUS_OK);
+    assert_int_equal(news, GREETING_FIRST);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(the_first_the_same_and_the_rebooted_are_told_apart),
+        TEST(a_lower_boot_is_an_old_copy_of_the_folder),
+        TEST(one_boot_with_two_draws_is_one_folder_copied),
+        TEST(a_second_folder_is_refused_while_the_first_is_alive),
+        TEST(an_old_copy_is_known_though_another_folder_came_between),
+        TEST(an_old_copy_of_the_last_boot_stays_one_however_often_it_starts),
+        TEST(a_connection_on_which_nobody_speaks_keeps_nobody_alive),
+        TEST(connections_of_an_earlier_boot_keep_nobody_alive),
+        TEST(a_foreign_cluster_is_refused_and_an_unborn_one_is_not),
+        TEST(a_controller_and_a_broker_may_have_one_number),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

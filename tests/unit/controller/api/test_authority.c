@@ -1,0 +1,103 @@
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "controller/api/authority.h"
+
+static const struct authority_caller stranger = { .is_loopback = false };
+static const struct authority_caller beside = { .is_loopback = true };
+static const struct authority_caller allowed = { .is_allowed = true };
+static const struct authority_caller at_a_controller = { .is_controller_address = true };
+
+static struct authority_caller greeted(struct authority_caller from, enum process_role role)
+{
+    from.said_hello = true;
+    from.role = role;
+    return from;
+}
+
+static bool may(enum api_class api_class, struct authority_caller c)
+{
+    return authority_may(api_class, &c);
+}
+
+static void admin_requests_come_from_loopback_the_list_or_a_controller(void **state)
+{
+    static const enum api_class admin[] = { API_METADATA_READ, API_METADATA_WRITE };
+    for (size_t i = 0; i < 2; i++) {
+        assert_true(may(admin[i], beside));
+        assert_true(may(admin[i], allowed));
+        assert_true(may(admin[i], at_a_controller));
+        assert_false(may(admin[i], stranger));
+        assert_false(may(admin[i], greeted(stranger, PROCESS_CONTROLLER)));
+    }
+}
+
+static void what_controllers_say_to_each_other_needs_a_controllers_hello(void **state)
+{
+    assert_true(may(API_CONTROLLER, greeted(at_a_controller, PROCESS_CONTROLLER)));
+    assert_true(may(API_CONTROLLER, greeted(allowed, PROCESS_CONTROLLER)));
+    assert_false(may(API_CONTROLLER, at_a_controller));
+    assert_false(may(API_CONTROLLER, greeted(at_a_controller, PROCESS_BROKER)));
+}
+
+static void loopback_alone_makes_no_controller(void **state)
+{
+    assert_false(may(API_CONTROLLER, greeted(beside, PROCESS_CONTROLLER)));
+    assert_false(may(API_CONTROLLER, greeted(stranger, PROCESS_CONTROLLER)));
+}
+
+static void brokers_report_after_a_brokers_hello(void **state)
+{
+    assert_true(may(API_INTER_BROKER, greeted(beside, PROCESS_BROKER)));
+    assert_true(may(API_INTER_BROKER, greeted(allowed, PROCESS_BROKER)));
+    assert_false(may(API_INTER_BROKER, beside));
+    assert_false(may(API_INTER_BROKER, greeted(beside, PROCESS_CONTROLLER)));
+    assert_false(may(API_INTER_BROKER, greeted(stranger, PROCESS_BROKER)));
+}
+
+static void there_are_no_records_here(void **state)
+{
+    assert_false(may(API_DATA, greeted(allowed, PROCESS_BROKER)));
+}
+
+static void a_hello_of_an_unknown_controller_is_refused(void **state)
+{
+    assert_null(authority_may_greet(PROCESS_CONTROLLER, true, &at_a_controller));
+    assert_string_equal(
+        authority_may_greet(PROCESS_CONTROLLER, false, &at_a_controller),
+        "no controller of this list has that node id: if it has joined, add it to `controllers` there");
+    assert_string_equal(authority_may_greet(PROCESS_CONTROLLER, true, &beside),
+                        "that is no controller's address");
+}
+
+static void a_hello_of_a_broker_needs_only_its_address(void **state)
+{
+    assert_null(authority_may_greet(PROCESS_BROKER, false, &beside));
+    assert_null(authority_may_greet(PROCESS_BROKER, false, &allowed));
+    assert_non_null(authority_may_greet(PROCESS_BROKER, false, &stranger));
+}
+
+static void a_tool_says_no_hello(void **state)
+{
+    enum { CLIENT = 3 };
+    assert_non_null(authority_may_greet((enum process_role)CLIENT, true, &allowed));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(admin_requests_come_from_loopback_the_list_or_a_controller),
+        cmocka_unit_test(what_controllers_say_to_each_other_needs_a_controllers_hello),
+        cmocka_unit_test(loopback_alone_makes_no_controller),
+        cmocka_unit_test(brokers_report_after_a_brokers_hello),
+        cmocka_unit_test(there_are_no_records_here),
+        cmocka_unit_test(a_hello_of_an_unknown_controller_is_refused),
+        cmocka_unit_test(a_hello_of_a_broker_needs_only_its_address),
+        cmocka_unit_test(a_tool_says_no_hello),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
