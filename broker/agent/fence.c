@@ -16,7 +16,6 @@
 #include <uthash.h>
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 #include "common/identity/reserve.h"
 #include "common/storage/durable.h"
 
@@ -146,7 +145,7 @@ static enum status post_decode(struct fence_post *f, struct slice file)
         t.topic_id = read_uuid(&r);
         t.partition = read_int32(&r);
         t.is_erased = read_bool(&r);
-        if (reader_ok(&r) && !MUTATION(TOMBSTONES_FORGOTTEN)) tombstone_add(f, &t);
+        if (reader_ok(&r)) tombstone_add(f, &t);
     }
     return reader_done(&r) == STATUS_OK ? STATUS_OK : STATUS_CORRUPT;
 }
@@ -231,12 +230,12 @@ enum status fence_check(const struct fence_post *f, struct uuid cluster_id,
     }
     bool is_older =
         place->term != f->term ? place->term < f->term : place->applied_index < f->applied_index;
-    if (is_older && f->applied_index == 0 && !MUTATION(OLD_COMMAND_OBEYED)) {
+    if (is_older && f->applied_index == 0) {
         err_set(err, "stale command of term %u: another controller leads in term %u", place->term,
                 f->term);
         return STATUS_FENCED;
     }
-    if (is_older && !MUTATION(OLD_COMMAND_OBEYED)) {
+    if (is_older) {
         err_set(err, "stale command of term %u, index %llu: one of term %u, index %llu was obeyed",
                 place->term, (unsigned long long)place->applied_index, f->term,
                 (unsigned long long)f->applied_index);
@@ -307,7 +306,7 @@ static void on_turn(struct env_deferred *d)
         f->frees_room |= LIST_ENTRY(it, struct fence_pass, node)->frees_room;
         env_spawn(f->env, &f->job, ENV_JOB_OTHER, write_work, on_written);
     }
-    answer(f, MUTATION(FENCE_NOT_DURABLE) ? UINT64_MAX : f->writes_done, STATUS_OK);
+    answer(f, f->writes_done, STATUS_OK);
     if (f->on_closed != NULL && !f->is_writing && list_is_empty(&f->passes))
         f->on_closed(f->on_closed_arg);
 }

@@ -12,7 +12,6 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 #include "common/storage/durable.h"
 #include "proto/gen/allocate_producer_ids.h"
 #include "proto/gen/api.h"
@@ -116,7 +115,7 @@ static enum status ids_load(struct producer_ids *ids)
     s = marked_decode(buf_slice(file), &ids->now);
     buf_unref(file);
     /* the rest of the step may have been handed out */
-    ids->next = MUTATION(PRODUCER_IDS_AGAIN) ? ids->now.block.first : ids->now.mark;
+    ids->next = ids->now.mark;
     return s;
 }
 

@@ -2,7 +2,6 @@
 
 #include "broker/context/context.h"
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 
 static void on_confirmed(struct partition_confirm *confirm, enum status result);
 
@@ -20,7 +19,6 @@ void assent_ask_desk(struct assent *a, uint32_t i, struct desk *d)
     struct assent_ask *ask = &a->asks[i];
     ASSERT(i < a->n);
     *ask = (struct assent_ask){ .assent = a, .confirm.cb = on_confirmed };
-    if (MUTATION(OFFSETS_UNCONFIRMED)) return;
     a->waiting++;
     partition_confirm_start(d->partition, &ask->confirm);
 }

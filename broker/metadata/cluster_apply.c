@@ -9,7 +9,6 @@
 
 #include "broker/metadata/cluster_impl.h"
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 #include "common/config/topic.h"
 
 struct draft {
@@ -98,7 +97,7 @@ static enum status check_place(const struct cluster *c, const struct cluster_ima
         err_set(err, "an image without a version");
         return STATUS_INVALID;
     }
-    if (image->version < c->version && !MUTATION(OLD_IMAGE_TAKEN)) {
+    if (image->version < c->version) {
         err_set(err, "image %llu is older than %llu", (unsigned long long)image->version,
                 (unsigned long long)c->version);
         return STATUS_FENCED;

@@ -11,7 +11,6 @@
 
 #include "broker/partition/catalog_impl.h"
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 
 enum { IDENTIFY_JOBS = 8 };
 
@@ -268,8 +267,7 @@ static void judge(struct catalog *c, const struct folder *f)
         name_damaged(c, f);
     else if (!is_named)
         quarantine(c, f->name, "its partition.meta names another replica");
-    else if (!uuid_is_zero(c->cluster_id) && !uuid_equal(c->cluster_id, f->found.cluster_id) &&
-             !MUTATION(FOREIGN_CLUSTER_STARTED))
+    else if (!uuid_is_zero(c->cluster_id) && !uuid_equal(c->cluster_id, f->found.cluster_id))
         quarantine(c, f->name, "it belongs to another cluster");
     else if (c->opts.is_tombstoned(c->opts.owner, f->found.raft_group, f->found.replica_id))
         quarantine(c, f->name, "its replica was deleted and waits to be erased");

@@ -15,7 +15,6 @@
 
 #include "broker/partition/catalog_impl.h"
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 
 enum { STARTING_POLL_MS = 10 };
 
@@ -235,7 +234,7 @@ static enum status put_in_place(struct hosting *h)
 static enum status create_folder(struct hosting *h, const struct catalog_start *op)
 {
     if (op->is_refounded) return put_in_place(h);
-    if (h->had_folder && !MUTATION(WIPED_REPLICA_BEGINS_ANEW)) {
+    if (h->had_folder) {
         err_set(&h->err, "%s: gone, though it was here", h->folder);
         return STATUS_FAULTY;
     }

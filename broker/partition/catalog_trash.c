@@ -15,7 +15,6 @@
 
 #include "broker/partition/catalog_impl.h"
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 
 enum { FILES_AT_ONCE = 8 };
 
@@ -95,7 +94,7 @@ static void rename_work(struct env_job *job)
     path_join(to, c->trash_folder, t->name);
     t->result = env_path_exists(c->env, from);
     if (t->result != STATUS_OK) return;
-    if (!is_folder_of(t, from) && !MUTATION(FOREIGN_FOLDER_ERASED)) {
+    if (!is_folder_of(t, from)) {
         t->result = STATUS_CONFLICT;
         return;
     }

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 #include "proto/internal_batch.h"
 
 struct partition *partition_new(struct partition_shard *shard, const struct partition_spec *spec)
@@ -159,7 +158,7 @@ static void apply_batch(struct partition *p, const struct entry *e)
     struct record_batch b;
     enum status s = record_batch_view(e->piece.slice, &b);
     ASSERT(s == STATUS_OK); /* it was checked when it was appended, and by its index record */
-    if (b.producer_id >= 0 && !(MUTATION(PRODUCERS_AT_LEADER_ONLY) && p->role != REPLICA_LEADER)) {
+    if (b.producer_id >= 0) {
         struct producer_batch pb = {
             .producer_id = b.producer_id,
             .epoch = b.producer_epoch,
@@ -171,8 +170,7 @@ static void apply_batch(struct partition *p, const struct entry *e)
         };
         producers_commit(p->producers, &pb);
     }
-    if (p->content_type != NULL && !(MUTATION(CONTENT_AT_LEADER_ONLY) && p->role != REPLICA_LEADER))
-        apply_to_content(p, e, &b);
+    if (p->content_type != NULL) apply_to_content(p, e, &b);
     ASSERT(entry_offset_end(e) > p->high_watermark); /* P2 */
     p->high_watermark = entry_offset_end(e);
 }
@@ -228,11 +226,9 @@ static void on_role_changed(void *machine, enum replica_role role, uint32_t term
     p->role = role;
     p->term = term;
     p->is_serving = false;
-    if (MUTATION(WATERMARK_FALLS) && role == REPLICA_LEADER)
-        p->high_watermark = p->log_start_offset;
     p->elected_ms = env_now_ms(p->shard->env);
     if (role != REPLICA_LEADER) {
-        if (was_leader && !MUTATION(PENDING_KEPT)) producers_drop_pending(p->producers);
+        if (was_leader) producers_drop_pending(p->producers);
         appends_fail_waiting(p, STATUS_NOT_LEADER);
     }
     p->shard->on_leadership(p->shard->owner, p);
@@ -337,7 +333,7 @@ bool partition_read_start(struct partition *p, struct partition_read *rd, enum s
         return true; /* a full disk cost the end of the log, and it has not come again yet */
     rd->entries.from_offset = rd->offset;
     /* P2: nothing above the high watermark */
-    rd->entries.to_index = MUTATION(UNCOMMITTED_READ) ? rf.last_index : rf.applied_index;
+    rd->entries.to_index = rf.applied_index;
     rd->entries.bytes_max = rd->bytes_max;
     rd->entries.skip_internal = true;
     rd->entries.memory_only = rd->memory_only;

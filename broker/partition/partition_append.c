@@ -16,7 +16,6 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 #include "proto/internal_batch.h"
 #include "proto/record.h"
 
@@ -128,15 +127,15 @@ static enum status check_times(const struct partition *p, const struct record_ba
     if (b->max_timestamp_ms < 0) return STATUS_OK;
     int64_t now_ms = env_wall_ms(p->shard->env);
     bool is_ahead = is_later(b->max_timestamp_ms, now_ms, c->timestamp_after_max_ms);
-    bool is_refused = (is_ahead && !MUTATION(FUTURE_TAKEN)) ||
-                      is_later(now_ms, b->base_timestamp_ms, c->timestamp_before_max_ms);
+    bool is_refused =
+        is_ahead || is_later(now_ms, b->base_timestamp_ms, c->timestamp_before_max_ms);
     return is_refused ? STATUS_BAD_TIMESTAMP : STATUS_OK;
 }
 
 static enum status check_place(const struct partition *p)
 {
     if (p->is_ended) return STATUS_CLOSED;
-    if (p->is_closing_committed && !MUTATION(STALE_IMAGE_SERVED)) return STATUS_DELETED;
+    if (p->is_closing_committed) return STATUS_DELETED;
     if (p->role != REPLICA_LEADER || p->replica == NULL) return STATUS_NOT_LEADER;
     if (!p->is_serving) return STATUS_NOT_READY;
     if (p->shard->is_disk_low) return STATUS_DISK_FULL;
@@ -356,7 +355,6 @@ static enum status trim_propose(struct partition *p, struct partition_trim *t)
     if (s == STATUS_DISK_FULL) s = STATUS_OK; /* it makes room */
     if (s != STATUS_OK || t->offset <= p->log_start_offset) return s;
     if (t->offset > p->high_watermark) return STATUS_OUT_OF_RANGE;
-    if (MUTATION(LOG_START_UNCOMMITTED)) p->log_start_offset = t->offset;
     partition_before_trim(p, t->offset);
     int64_t now_ms = env_wall_ms(p->shard->env);
     struct buf *b = internal_batch_log_start(p->shard->account, (int64_t)t->offset, now_ms);

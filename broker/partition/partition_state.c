@@ -17,7 +17,6 @@
 #include "broker/partition/partition_impl.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
-#include "common/base/mutation.h"
 #include "common/storage/durable.h"
 #include "proto/wire.h"
 
@@ -191,7 +190,7 @@ static enum status state_decode(struct state_job *j)
     j->producers = read_raw(&rd, read_uint32(&rd));
     struct slice content = version < 2 ? SLICE_NULL : read_raw(&rd, read_uint32(&rd));
     enum status s = reader_done(&rd);
-    if (s != STATUS_OK || MUTATION(CONTENT_NOT_IN_SNAPSHOT)) return s;
+    if (s != STATUS_OK) return s;
     if (j->content_type == NULL) return content.n == 0 ? STATUS_OK : STATUS_CORRUPT;
     j->content = j->content_type->begin();
     return j->content_type->load(j->content, content);
@@ -224,9 +223,7 @@ static void content_replace(struct partition *p, void *take_content)
 
 static enum status state_take(struct partition *p, struct state_job *j)
 {
-    enum status s = MUTATION(PRODUCERS_NOT_IN_SNAPSHOT)
-                        ? STATUS_OK
-                        : producers_load(p->producers, j->producers);
+    enum status s = producers_load(p->producers, j->producers);
     if (s != STATUS_OK) return s;
     if (j->content != NULL) content_replace(p, j->content);
     j->content = NULL;

@@ -6,7 +6,6 @@
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/base/list.h"
-#include "common/base/mutation.h"
 #include "proto/wire.h"
 
 enum { SNAPSHOT_MAGIC = 0x464c5053 /* "FLPS" */, SNAPSHOT_VERSION = 1 };
@@ -139,7 +138,7 @@ static bool find_repeat(const struct producer *r, const struct producer_batch *b
     {
         const struct pending *q = LIST_ENTRY(node, struct pending, node);
         if (q->epoch == b->epoch && same_sequences(&q->range, &range)) {
-            *verdict = MUTATION(DUPLICATE_ANSWERED_EARLY) ? PRODUCERS_REPEAT : PRODUCERS_IN_FLIGHT;
+            *verdict = PRODUCERS_IN_FLIGHT;
             *offset = q->range.offset;
             *index = q->range.index;
             return true;
@@ -161,7 +160,6 @@ enum producers_verdict producers_check(struct producers *p, const struct produce
 {
     ASSERT(b->producer_id >= 0);
     ASSERT(b->count >= 1);
-    if (MUTATION(NO_DEDUP)) return PRODUCERS_APPEND;
     const struct producer *r = producer_find(p, b->producer_id);
     if (r == NULL) return b->sequence_first == 0 ? PRODUCERS_APPEND : PRODUCERS_MIDDLE;
     enum producers_verdict verdict;

@@ -1,7 +1,5 @@
 #include "broker/partition/retention.h"
 
-#include "common/base/mutation.h"
-
 static bool is_too_old(const struct rlog_segment_facts *s, const struct topic_config *config,
                        int64_t now_ms)
 {
@@ -17,9 +15,8 @@ uint64_t retention_log_start(const struct rlog_segment_facts *segments, size_t n
     for (size_t i = 0; i + 1 < n; i++) {
         const struct rlog_segment_facts *s = &segments[i];
         size_bytes -= s->size_bytes; /* without it */
-        bool has_limit = config->retention_bytes >= 0 || MUTATION(NO_LIMIT_IS_A_SIZE);
-        uint64_t left_bytes = size_bytes + (MUTATION(RETENTION_TAKES_MORE) ? s->size_bytes : 0);
-        bool too_big = has_limit && (int64_t)left_bytes >= config->retention_bytes;
+        bool has_limit = config->retention_bytes >= 0;
+        bool too_big = has_limit && (int64_t)size_bytes >= config->retention_bytes;
         bool gone_already = s->offset_end <= log_start_offset;
         if (s->offset_end > high_watermark) break;
         if (!gone_already && !too_big && s->timestamp_max_ms < 0) continue; /* with the next */

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 #include "common/env/env_uv_loop.h"
 
 struct uv_file {
@@ -102,12 +101,12 @@ static enum status file_truncate(struct env_file *file, uint64_t size_bytes)
 /* No loop on EINTR: a sync is never tried again, and on a regular file it does not come. */
 static enum status file_datasync(struct env_file *file)
 {
-    return MUTATION(SKIP_SYNC) ? STATUS_OK : status_now(fdatasync(fd_of(file)));
+    return status_now(fdatasync(fd_of(file)));
 }
 
 static enum status file_syncfs(struct env_file *file)
 {
-    return MUTATION(SKIP_SYNC) ? STATUS_OK : status_now(syncfs(fd_of(file)));
+    return status_now(syncfs(fd_of(file)));
 }
 
 static void file_uncache(struct env_file *file)

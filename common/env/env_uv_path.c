@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 #include "common/env/env_uv_loop.h"
 
 enum { FOLDER_TRIES = 750, FOLDER_PAUSE_US = 20000 };
@@ -60,7 +59,7 @@ enum status env_uv_sync_folder(struct env *env, const char *path)
 {
     int fd = open_folder(path);
     if (fd < 0) return env_uv_status_of_errno(errno);
-    enum status s = MUTATION(SKIP_SYNC) ? STATUS_OK : status_now(fsync(fd));
+    enum status s = status_now(fsync(fd));
     close(fd);
     return s;
 }

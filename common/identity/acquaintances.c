@@ -4,7 +4,6 @@
 #include <uthash.h>
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 #include "common/env/env.h"
 
 /* Who lives says hello on a link that is silent for a second (mesh.c). */
@@ -105,7 +104,7 @@ static bool is_of(const struct folder_memory *m, const struct greeting *g)
 static enum status judge_start(struct folder_memory *m, const struct greeting *g, struct err *err)
 {
     const struct greeting *known = &m->greeting;
-    if (g->boot < known->boot && !MUTATION(LOWER_BOOT_ACCEPTED)) {
+    if (g->boot < known->boot) {
         err_set(err,
                 "%s %d says boot %llu, boot %llu was seen: its data folder is an old copy, give it "
                 "an empty one",

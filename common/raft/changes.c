@@ -6,7 +6,6 @@
 #include <inttypes.h>
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 #include "common/raft/replica_private.h"
 #include "proto/internal_batch.h"
 
@@ -33,7 +32,6 @@ static void end_first(struct replica *r, enum status result)
 static enum status promotion_check(const struct replica *r, struct replica_change *c)
 {
     uint64_t match = guard_match(&r->guard, c->member.replica_id);
-    if (MUTATION(PROMOTED_TOO_EARLY)) return STATUS_OK;
     if (match + PROMOTE_LAG_ENTRIES >= r->commit_index && match >= r->confirmed_index)
         return STATUS_OK; /* and it knows that it is a member: else it could not vote yet */
     err_set(&c->err, "stand-by %" PRIu64 " has entries up to %" PRIu64 " of %" PRIu64,
@@ -45,9 +43,9 @@ static enum status change_check(const struct replica *r, struct replica_change *
                                 struct configuration *to)
 {
     if (!replica_is_leader(r)) return STATUS_NOT_LEADER;
-    if (!r->serving && !MUTATION(CHANGE_WITHOUT_OWN_COMMIT)) return STATUS_BUSY;
+    if (!r->serving) return STATUS_BUSY;
     if (!list_is_empty(&r->transfers) || r->closing != NULL ||
-        (r->raft.configuration_uncommitted_index != 0 && !MUTATION(CHANGES_AT_ONCE)))
+        r->raft.configuration_uncommitted_index != 0)
         return STATUS_BUSY;
     enum status s = configuration_step(replica_configuration(r), c->kind, &c->member, to, &c->err);
     if (s != STATUS_OK) return s;

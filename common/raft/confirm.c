@@ -13,15 +13,13 @@
  * one by one, and no second change begins before the first is committed, so the voters of now overlap
  * with those that elect anybody. Questions and answers need no order and bring no term to libraft. */
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 #include "common/raft/replica_private.h"
 
 void replica_confirm_start(struct replica *r, struct replica_confirm *c)
 {
     list_init(&c->node);
     c->began_ms = env_now_ms(r->host->env);
-    list_push_back(MUTATION(CONFIRMED_BY_OLD_ANSWERS) ? &r->confirms.asking : &r->confirms.waiting,
-                   &c->node);
+    list_push_back(&r->confirms.waiting, &c->node);
     replica_wake(r);
 }
 
@@ -56,7 +54,7 @@ void confirms_heard(struct replica *r, uint64_t from, const struct peer_rpc_conf
     struct confirms *f = &r->confirms;
     if (a->term != f->term || a->round != f->round || has_said(f, from) || f->said_n == MEMBERS_MAX)
         return;
-    if (a->newest_term > f->term && !MUTATION(CONFIRMED_BY_THE_DISLOYAL)) return;
+    if (a->newest_term > f->term) return;
     f->said[f->said_n++] = from;
     replica_wake(r);
 }

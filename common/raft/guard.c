@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 
 /* Terms are Kafka leader epochs, 31 bits; and one bad frame may not use them up. */
 static const uint64_t term_max = INT32_MAX;
@@ -533,7 +532,6 @@ static bool commit_beyond(struct guard *g, struct raft_message *m)
     struct raft_append_entries *a = &m->append_entries;
     raft_index proven = a->prev_log_index + a->n_entries;
     if (a->leader_commit <= proven) return false;
-    if (proven < g->raft->commit_index && MUTATION(COMMIT_NOT_CLAMPED)) return false;
     a->leader_commit = proven;
     return true;
 }
@@ -658,7 +656,7 @@ static enum guard_verdict receive_check(struct guard *g, struct raft_message *m)
 size_t guard_split(const struct raft_entry *entries, size_t n)
 {
     size_t part = 1;
-    while (part < n && (entries[part].type != RAFT_CHANGE || MUTATION(CHANGE_NOT_SPLIT))) part++;
+    while (part < n && entries[part].type != RAFT_CHANGE) part++;
     return part < n ? part : n;
 }
 
@@ -856,10 +854,8 @@ static bool has_own_commit(const struct guard *g)
 static enum guard_verdict change_check(struct guard *g, struct slice bytes)
 {
     struct configuration from, to;
-    if (!has_own_commit(g) && !MUTATION(CHANGE_WITHOUT_OWN_COMMIT))
-        return refuse(g, GUARD_CHANGE_OWN_COMMIT);
-    if (g->raft->configuration_uncommitted_index != 0 && !MUTATION(CHANGES_AT_ONCE))
-        return refuse(g, GUARD_CHANGE_RUNNING);
+    if (!has_own_commit(g)) return refuse(g, GUARD_CHANGE_OWN_COMMIT);
+    if (g->raft->configuration_uncommitted_index != 0) return refuse(g, GUARD_CHANGE_RUNNING);
     if (configuration_decode(bytes, &to) != STATUS_OK ||
         configuration_from_raft(&g->raft->configuration, &from) != STATUS_OK ||
         !configuration_is_one_step(&from, &to))

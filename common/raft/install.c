@@ -22,7 +22,6 @@
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
-#include "common/base/mutation.h"
 #include "common/raft/replica_private.h"
 #include "proto/gen/read_entries.h"
 #include "proto/status_code.h"
@@ -445,9 +444,7 @@ static uint64_t common_prefix(const struct install *in, const struct read_entrie
     uint64_t index = log.last_index < f->checkpoint.index ? log.last_index : f->checkpoint.index;
     uint64_t low = log.base_index > f->base_index ? log.base_index : f->base_index;
     for (; index >= low && index > 0; index--)
-        if (rlog_term(in->replica->log, index) == leader_term(in, f, index) ||
-            MUTATION(COPY_BY_INDEX))
-            return index;
+        if (rlog_term(in->replica->log, index) == leader_term(in, f, index)) return index;
     return 0;
 }
 
@@ -580,8 +577,7 @@ static void ask_next(struct install *in)
         give_up(in, "nothing is missing any more");
         return;
     }
-    in->is_compacted = in->compacted_offset < in->adoption.base_offset &&
-                       in->adoption.keep_to == 0 && !MUTATION(COMPACTED_NOT_COPIED);
+    in->is_compacted = in->compacted_offset < in->adoption.base_offset && in->adoption.keep_to == 0;
     if (in->is_compacted) {
         in->stage = INSTALL_ENTRIES;
         in->request.wants_compacted = true;

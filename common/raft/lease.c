@@ -21,7 +21,6 @@
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
-#include "common/base/mutation.h"
 #include "common/raft/replica_private.h"
 #include "proto/gen/read_entries.h"
 #include "proto/status_code.h"
@@ -199,7 +198,7 @@ uint64_t lease_pin(struct replica *r)
  * deleted. */
 bool lease_holds(const struct replica *r)
 {
-    return !list_is_empty(&r->leases) && !MUTATION(COMPACTED_WHILE_COPIED);
+    return !list_is_empty(&r->leases);
 }
 
 /* Said again as long as it is so: what was held back may go only now. */

@@ -16,7 +16,6 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 #include "common/raft/replica_private.h"
 
 /* A full disk is looked at again so often; two batches of any size must fit, else it would be full
@@ -264,13 +263,12 @@ static void on_imported(struct state_import *op, enum status result)
     rlog_facts(r->log, &log);
     enum status s =
         hard_state_get(r->host->shard.hard_state, r->key.raft_group, r->key.replica_id, &v);
-    if (s != STATUS_OK && !(s == STATUS_NOT_FOUND && is_newborn(&log)) &&
-        !MUTATION(OLD_VOTE_MISSED)) {
+    if (s != STATUS_OK && !(s == STATUS_NOT_FOUND && is_newborn(&log))) {
         opening_fails(r, "its vote is lost: it must come back under a new replica id");
         return;
     }
     r->start_term = v.term > log.base_term ? v.term : log.base_term;
-    r->start_vote = v.term >= log.base_term && !MUTATION(VOTE_FORGOTTEN) ? v.vote : 0;
+    r->start_vote = v.term >= log.base_term ? v.vote : 0;
     r->start_term_is_new = is_lone_voter(r, log.last_index);
     if (r->start_term_is_new) { /* GUARD_SOLE_VOTER: it leads at once, so in a term of its own */
         r->start_term++;

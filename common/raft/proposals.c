@@ -3,7 +3,6 @@
  * 2 (durable on a majority, committed, applied)    leadership lost: the outcome is unknown
  * 3 proposals_applied   the entry there is ours    another term stands there: as lost */
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 #include "common/raft/replica_private.h"
 
 static enum status may_propose(const struct replica *r, enum entry_type type)
@@ -12,9 +11,7 @@ static enum status may_propose(const struct replica *r, enum entry_type type)
     if (!replica_can_step(r) || r->reopen != REOPEN_NOT || !replica_is_leader(r))
         return STATUS_NOT_LEADER;
     if (!r->serving) return STATUS_NOT_READY;
-    if (r->closing_index != 0 && !MUTATION(CLOSED_LOG_GROWS) && !MUTATION(STALE_IMAGE_SERVED) &&
-        type != ENTRY_BARRIER)
-        return STATUS_DELETED;
+    if (r->closing_index != 0 && type != ENTRY_BARRIER) return STATUS_DELETED;
     struct rlog_facts log;
     rlog_facts(r->log, &log);
     bool is_busy = transfer_holds(r) || r->closing != NULL ||
@@ -50,9 +47,9 @@ void proposals_applied(struct replica *r)
 {
     while (!list_is_empty(&r->proposals)) {
         struct proposal *p = LIST_ENTRY(r->proposals.next, struct proposal, node);
-        if (p->index > r->applied_index && !MUTATION(ACK_BEFORE_COMMIT)) return;
+        if (p->index > r->applied_index) return;
         list_remove(&p->node);
-        bool is_ours = rlog_term(r->log, p->index) == p->term || MUTATION(ACK_BY_INDEX);
+        bool is_ours = rlog_term(r->log, p->index) == p->term;
         p->cb(p, is_ours ? STATUS_OK : STATUS_LEADERSHIP_LOST);
     }
 }

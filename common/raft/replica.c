@@ -19,7 +19,6 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 #include "common/raft/replica_private.h"
 #include "proto/internal_batch.h"
 
@@ -211,7 +210,7 @@ static bool holds_for_majority(const struct replica *r,
 bool replica_may_answer(const struct replica *r)
 {
     if (!r->serving || !replica_is_leader(r) || host_is_stalled(r->host)) return false;
-    return holds_for_majority(r, replica_has_heard) || MUTATION(DEPOSED_LEADER_ANSWERS);
+    return holds_for_majority(r, replica_has_heard);
 }
 
 static bool is_not_known_as_low(const struct replica *r, uint64_t replica_id)
@@ -275,7 +274,6 @@ static void promise_start(struct replica *r)
                                               .vote = raft_voted_for(&r->raft),
                                               .durable_end = log.durable_index },
                    &r->promise, on_promise);
-    if ((r->update.flags & UPDATE_MESSAGES) && MUTATION(VOTE_BEFORE_SYNC)) take_messages(r);
 }
 
 static void on_promise(struct hard_state_put *put)
@@ -307,7 +305,6 @@ struct entry replica_stamp(struct replica *r, enum entry_type type, struct piece
     struct rlog_facts log;
     rlog_facts(r->log, &log);
     uint32_t term = (uint32_t)raft_current_term(&r->raft);
-    if (log.last_term != term && MUTATION(OFFSET_USED_AGAIN)) log.offset_end = r->applied_offset;
     record_batch_stamp(piece.buf, piece.slice, (int64_t)log.offset_end, term);
     struct record_batch b;
     enum status s = record_batch_view(piece.slice, &b);
@@ -335,7 +332,6 @@ static bool append_one(struct replica *r, const struct entry *e)
         return false;
     }
     rlog_append(r->log, e);
-    if (MUTATION(PERSISTED_IN_MEMORY)) r->durable_index = e->index;
     r->members_are_old = r->members_are_old || e->type == ENTRY_CONFIGURATION;
     if (e->type == ENTRY_CLOSING && r->closing_index == 0) r->closing_index = e->index;
     return true;
@@ -400,10 +396,8 @@ static void take_messages(struct replica *r)
 static void take_commit(struct replica *r)
 {
     uint64_t commit = raft_commit_index(&r->raft), last = rlog_last_index(r->log);
-    if (replica_is_leader(r) && r->raft.last_stored > commit && MUTATION(COMMITS_ALONE))
-        commit = r->raft.last_stored;
     if (commit > last) commit = last;
-    if (commit >= r->commit_index || MUTATION(COMMIT_FALLS)) r->commit_index = commit;
+    if (commit >= r->commit_index) r->commit_index = commit;
     r->guard.commit = r->commit_index;
 }
 
@@ -502,7 +496,7 @@ static void effects_finish(struct replica *r)
 void replica_effects(struct replica *r)
 {
     ASSERT(r->effects == EFFECTS_NONE);
-    if ((r->update.flags & UPDATE_PROMISE) && !MUTATION(PROMISE_NOT_KEPT))
+    if (r->update.flags & UPDATE_PROMISE)
         promise_start(r);
     else
         effects_finish(r);
@@ -682,7 +676,6 @@ static bool step_timeout(struct replica *r)
     bool due = leads ? r->tick_is_due : r->timeout_is_due;
     r->tick_is_due = r->timeout_is_due = false;
     if (!due) return false;
-    if (r->raft.state == RAFT_CANDIDATE && MUTATION(CANDIDATE_WAITS_FOR_EVER)) return false;
     uint64_t silent_at = replica_silent_at(r);
     if (silent_at != 0 && silent_at <= now_ms(r)) host_elect_now(r->host, r);
     if (replica_votes_until(r) != 0 && !r->vote_is_split) wait_longer_for_votes(r);
@@ -707,7 +700,7 @@ static void tell_role(struct replica *r)
     r->role_is_untold = false;
     if (r->leadership_was_lost) {
         r->leadership_was_lost = false;
-        if (!MUTATION(ACK_BY_INDEX)) proposals_end(r, STATUS_LEADERSHIP_LOST);
+        proposals_end(r, STATUS_LEADERSHIP_LOST);
         changes_end(r, STATUS_LEADERSHIP_LOST);
         transfer_end(r, STATUS_OK);
     }
@@ -717,8 +710,7 @@ static void tell_role(struct replica *r)
 static void tell_serving(struct replica *r)
 {
     if (r->serving || !replica_is_leader(r) || r->role_is_untold ||
-        (r->applied_index < r->own_first && !MUTATION(SERVES_TOO_EARLY)) ||
-        rlog_term(r->log, r->own_first) != r->term)
+        r->applied_index < r->own_first || rlog_term(r->log, r->own_first) != r->term)
         return;
     r->serving = true;
     TRACE_INFO(r->host->env->trace, "replica=%s leads term=%u from index=%" PRIu64, r->name,

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 #include "proto/record_batch.h"
 
 enum { NAME_DIGITS = 20, WRITE_BYTES = 1 << 20 };
@@ -119,7 +118,7 @@ enum status compacted_flush(struct compacted_writer *w)
     enum status s = durable_write(w->view.env, w->files.log, path, w->bytes, w->bytes_n,
                                   w->segment->size_bytes - w->bytes_n);
     if (s != STATUS_OK) return s;
-    if (!MUTATION(COMPACTED_NOT_SYNCED)) durable_sync(w->view.env, w->files.log, path);
+    durable_sync(w->view.env, w->files.log, path);
     w->bytes_n = 0;
     segment_view_path(path, &w->view, SEGMENT_INDEX);
     s = record_run_write(&w->run, w->view.env, w->files.index, path, w->view.head.first_index);

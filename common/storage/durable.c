@@ -5,7 +5,6 @@
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
-#include "common/base/mutation.h"
 #include "proto/gen/disk.h"
 
 enum { HEAD_BYTES = 16, HEAD_CRC_AT = 12 };
@@ -99,7 +98,7 @@ enum status durable_replace(struct env *env, const char *path, struct slice cont
     if (s != STATUS_OK) return s;
     s = durable_write(env, file, temporary, content.at, content.n, 0);
     if (s == STATUS_OK) durable_sync(env, file, temporary);
-    if (!MUTATION(FILE_LEFT_OPEN)) env_file_close(file);
+    env_file_close(file);
     if (s != STATUS_OK) {
         durable_unlink(env, temporary);
         return s;
@@ -109,7 +108,7 @@ enum status durable_replace(struct env *env, const char *path, struct slice cont
         durable_unlink(env, temporary);
         return s;
     }
-    if (!MUTATION(RENAME_NOT_SYNCED)) durable_sync_folder(env, folder);
+    durable_sync_folder(env, folder);
     return STATUS_OK;
 }
 

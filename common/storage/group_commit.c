@@ -21,7 +21,6 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 
 enum {
     SYNC_JOBS = 16,
@@ -194,9 +193,8 @@ static void member_write(struct group_commit *gc, struct commit_member *m)
 
 static void member_sync(struct group_commit *gc, struct commit_member *m)
 {
-    if (m->result != STATUS_OK || MUTATION(ACK_BEFORE_SYNC)) return;
+    if (m->result != STATUS_OK) return;
     enum status s = env_file_datasync(m->file);
-    if (s != STATUS_OK && MUTATION(SYNC_TRIED_AGAIN)) s = env_file_datasync(m->file);
     if (s != STATUS_OK)
         env_fatal(gc->env, "fdatasync failed (%s), what the disk holds is unknown", status_text(s));
 }
@@ -342,6 +340,5 @@ uint64_t group_commit_stamp(const struct group_commit *gc)
 bool group_commit_covers(const struct group_commit *gc, uint64_t stamp)
 {
     if (gc->syncfs_failed_round > stamp) return false;
-    return gc->syncfs_ok_round > stamp ||
-           (gc->syncfs_ok_round == stamp && MUTATION(EARLIER_SYNC_COUNTS));
+    return gc->syncfs_ok_round > stamp;
 }

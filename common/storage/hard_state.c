@@ -19,7 +19,6 @@
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
-#include "common/base/mutation.h"
 #include "common/storage/durable.h"
 #include "proto/gen/disk.h"
 
@@ -611,7 +610,7 @@ static void blocks_done(struct hard_state *hs)
     for (size_t i = 0; i < hs->writes_n; i++) {
         struct hard_block *block = &hs->blocks[hs->writes[i].block];
         block->counter++;
-        if (!MUTATION(GOOD_TWIN_OVERWRITTEN)) block->twin = 1 - block->twin;
+        block->twin = 1 - block->twin;
         block->elder_behind = hs->writes[i].changed;
         if (block != hs->blocks) continue;
         hs->elder_age = hs->newer_age;

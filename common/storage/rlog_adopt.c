@@ -17,7 +17,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "common/base/mutation.h"
 #include "common/storage/compacted.h"
 #include "common/storage/rlog_inside.h"
 #include "proto/record_batch.h"
@@ -639,7 +638,7 @@ static enum status finish(struct env *env, const char *folder, const struct adop
 {
     char incoming[STORAGE_PATH_SIZE];
     path_join(incoming, folder, INCOMING_NAME);
-    if (all_still_incoming(env, incoming, a) || MUTATION(ADOPTION_CUTS_TWICE)) {
+    if (all_still_incoming(env, incoming, a)) {
         enum status s = cut_own(env, folder, a, err);
         if (s != STATUS_OK) return s;
     }

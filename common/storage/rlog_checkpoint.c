@@ -16,7 +16,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "common/base/mutation.h"
 #include "common/storage/compacted.h"
 #include "common/storage/rlog_inside.h"
 
@@ -226,8 +225,6 @@ static void checkpoint_work(struct env_job *job)
         run->result = STATUS_INVALID;
     }
     if (run->result != STATUS_OK) return;
-    if (MUTATION(REPLACED_TOO_EARLY) && run->op->compaction != NULL)
-        segment_remove(job->env, folder, segment_first(run->log->segments[0]));
     struct buf *encoded = replica_meta_encode(&run->meta);
     run->result = replica_meta_write(job->env, folder, encoded);
     buf_unref(encoded);

@@ -19,7 +19,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "common/base/mutation.h"
 #include "common/storage/compacted.h"
 #include "common/storage/rlog_inside.h"
 #include "common/storage/sieve.h"
@@ -461,7 +460,7 @@ size_t compaction_takes(const struct compaction_run *run)
 
 uint64_t compaction_clean_offset(const struct compaction_run *run)
 {
-    bool is_last = run->group_end == run->inputs_n || MUTATION(CLEAN_TOO_EARLY);
+    bool is_last = run->group_end == run->inputs_n;
     return is_last ? run->keys_end : run->log->clean_offset;
 }
 

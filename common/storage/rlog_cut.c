@@ -21,8 +21,6 @@
 
 #include "common/storage/rlog_inside.h"
 
-#include "common/base/mutation.h"
-
 struct cut_run {
     struct rlog *log;
     struct hard_state_put put;
@@ -130,7 +128,7 @@ void rlog_cut(struct rlog *l, uint64_t index)
     shorten(&l->durable_index, l->last_index);
     shorten(&l->indexed_index, l->last_index);
     shorten(&l->sealed_index, l->last_index);
-    if (!MUTATION(STALE_COMPLETION)) shorten(&l->round_last, l->last_index);
+    shorten(&l->round_last, l->last_index);
     shorten(&l->seal_target, l->last_index);
     /* no record is waited for any more: else its timer would ring in every turn */
     if (l->indexed_index == l->durable_index) l->queued_since_us = 0;
@@ -183,8 +181,7 @@ static void cut_start(struct rlog *l)
         return;
     }
     /* also if it is below t already: a vote may have lowered it, and still be on its way to the disk */
-    if (value.durable_end >= run->index && !MUTATION(CUT_UNPROMISED))
-        value.durable_end = run->index - 1;
+    if (value.durable_end >= run->index) value.durable_end = run->index - 1;
     hard_state_put(l->shard->hard_state, id->raft_group, id->replica_id, value, &run->put,
                    cut_on_promised);
 }
@@ -197,14 +194,12 @@ static void cut_on_promised(struct hard_state_put *put)
 
 /* ---- 4 to 6 the disk ---- */
 
-/* Never longer: what stands before the cut may have found no room, and an index is believed as far as it goes.
- * False: it was short enough. */
-static bool cut_file(struct env *env, struct env_file *file, const char *path, uint64_t size_bytes)
+/* Never longer: what stands before the cut may have found no room, and an index is believed as far as it goes. */
+static void cut_file(struct env *env, struct env_file *file, const char *path, uint64_t size_bytes)
 {
     uint64_t now_bytes;
-    if (env_file_size(file, &now_bytes) == STATUS_OK && now_bytes <= size_bytes) return false;
+    if (env_file_size(file, &now_bytes) == STATUS_OK && now_bytes <= size_bytes) return;
     durable_truncate(env, file, path, size_bytes);
-    return true;
 }
 
 static void cut_work(struct env_job *job)
@@ -223,9 +218,8 @@ static void cut_work(struct env_job *job)
                       (unsigned long long)run->segment_first, status_text(s));
     }
     segment_path(path, folder, run->segment_first, SEGMENT_INDEX);
-    bool was_cut =
-        cut_file(job->env, run->files.index, path, index_position(run->segment_first, run->index));
-    if (!(was_cut && MUTATION(CUT_NOT_SYNCED))) durable_sync(job->env, run->files.index, path);
+    cut_file(job->env, run->files.index, path, index_position(run->segment_first, run->index));
+    durable_sync(job->env, run->files.index, path);
     segment_path(path, folder, run->segment_first, SEGMENT_LOG);
     cut_file(job->env, run->files.log, path, run->position);
     durable_sync(job->env, run->files.log, path);

@@ -14,7 +14,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "common/base/mutation.h"
 #include "common/storage/compacted.h"
 #include "common/storage/rlog_inside.h"
 #include "common/storage/segment_recover.h"
@@ -358,7 +357,6 @@ static enum status judge(struct look *k)
                 l->folder, last_index, l->meta.checkpoint.index);
         return STATUS_FAULTY;
     }
-    if (MUTATION(OLD_VOTE_MISSED)) return STATUS_OK;
     k->recovery->found[LOG_FOUND_LOST_VOTE] = r->hard_state_status == STATUS_FAULTY;
     if (r->hard_state_status == STATUS_FAULTY) {
         err_set(r->err, "%s: its hard state was lost, so it may not vote", l->folder);
@@ -368,8 +366,7 @@ static enum status judge(struct look *k)
         err_set(r->err, "%s: holds entries, but has no hard state", l->folder);
         return STATUS_FAULTY;
     }
-    if (r->hard_state_status == STATUS_OK && last_index < r->hard_state.durable_end &&
-        !MUTATION(LOST_END_ACCEPTED)) {
+    if (r->hard_state_status == STATUS_OK && last_index < r->hard_state.durable_end) {
         k->recovery->found[LOG_FOUND_LOST_END] = true;
         err_set(r->err, "%s: ends at index %" PRIu64 ", but %" PRIu64 " was durable", l->folder,
                 last_index, r->hard_state.durable_end);
@@ -473,7 +470,7 @@ static void take_over(struct look *k)
     l->handed_index = l->durable_index = l->indexed_index = l->sealed_index = l->last_index;
     uint64_t suspect = l->meta.checkpoint.index + 1;
     if (suspect < segment_first(l->writing)) suspect = segment_first(l->writing);
-    l->index_suspect = suspect <= l->last_index && !MUTATION(INDEX_NOT_REWRITTEN) ? suspect : 0;
+    l->index_suspect = suspect <= l->last_index ? suspect : 0;
     free(l->meta.compacted); /* the segments say it from here on */
     l->meta.compacted = NULL;
     l->meta.compacted_n = 0;

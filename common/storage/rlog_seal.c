@@ -14,8 +14,6 @@
 
 #include "common/storage/rlog_inside.h"
 
-#include "common/base/mutation.h"
-
 enum { PAGE_BYTES = 4096 };
 
 struct seal_run {
@@ -181,8 +179,7 @@ static void seal_start(struct rlog *l, bool sync)
     struct seal_run *run = calloc(1, sizeof *run);
     ASSERT(run != NULL);
     run->log = l;
-    run->plan =
-        rlog_seal_plan(l, MUTATION(INDEX_BEFORE_SYNC) ? l->handed_index : l->durable_index, sync);
+    run->plan = rlog_seal_plan(l, l->durable_index, sync);
     run->durable_bytes = l->durable_bytes;
     l->seal_target = l->durable_index;
     l->index_pressed = false;

@@ -18,8 +18,6 @@
 
 #include "common/storage/rlog_inside.h"
 
-#include "common/base/mutation.h"
-
 struct roll_run {
     struct env_job job;
     struct rlog *log;
@@ -199,7 +197,7 @@ static void roll_start(struct rlog *l)
     ASSERT(!next->is_made);
     run->log = l;
     run->seal_target = l->durable_index;
-    run->seal = rlog_seal_plan(l, l->durable_index, !MUTATION(ROLL_NOT_SYNCED));
+    run->seal = rlog_seal_plan(l, l->durable_index, true);
     run->full = l->files;
     run->next = next->head;
     l->files = (struct segment_files){ 0 };

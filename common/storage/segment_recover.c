@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 #include "proto/record_batch.h"
 
 enum { RECORDS_AT_ONCE = 512, READ_AHEAD_BYTES = 256 * 1024, REWRITE_BYTES = 256 * 1024 };
@@ -265,7 +264,7 @@ static enum status look_sealed(struct segment_recovery *sr, struct window *w, st
                 s = accept(sr, c, &record, err);
         }
     }
-    return s != STATUS_OK && sr->end == 0 && MUTATION(SEAL_IS_A_PREFIX) ? STATUS_OK : s;
+    return s;
 }
 
 /* Behind the seal: the first misfit is the end. */
@@ -438,9 +437,8 @@ static enum status mend_log(struct segment_recovery *sr)
 {
     enum status s = STATUS_OK;
     if (!segment_has_torn_tail(sr) && sr->sealed_bytes == sr->size_bytes) return STATUS_OK;
-    if (segment_has_torn_tail(sr) && !MUTATION(TORN_TAIL_STAYS))
-        s = env_file_truncate(sr->files.log, sr->size_bytes);
-    if (s == STATUS_OK && !MUTATION(TAIL_NOT_REWRITTEN)) s = rewrite_tail(sr);
+    if (segment_has_torn_tail(sr)) s = env_file_truncate(sr->files.log, sr->size_bytes);
+    if (s == STATUS_OK) s = rewrite_tail(sr);
     return s == STATUS_OK ? env_file_datasync(sr->files.log) : s;
 }
 

@@ -2,7 +2,6 @@
 
 #include "common/base/assert.h"
 #include "common/base/limits.h"
-#include "common/base/mutation.h"
 #include "common/compress/recompress.h"
 #include "proto/record.h"
 
@@ -53,8 +52,7 @@ static bool walk_next(struct walk *w)
 static bool is_over(const struct sieve *s, const struct record_batch *batch)
 {
     bool has_horizon = (batch->attributes & BATCH_DELETE_HORIZON) != 0;
-    return (!s->has_deleted && has_horizon && s->now_ms >= batch->base_timestamp_ms) ||
-           MUTATION(TOMBSTONE_GOES_AT_ONCE);
+    return !s->has_deleted && has_horizon && s->now_ms >= batch->base_timestamp_ms;
 }
 
 static bool stays(const struct sieve *s, const struct record_batch *batch, const struct record *r)
@@ -221,7 +219,7 @@ static void learn_all(struct key_map *keys, const struct record_batch *batch, st
 {
     struct walk w = walk_begin(batch, plain);
     while (walk_next(&w));
-    if (!w.is_fine && !MUTATION(BROKEN_BATCH_COUNTS)) return;
+    if (!w.is_fine) return;
     w = walk_begin(batch, plain);
     while (walk_next(&w)) {
         if (learn(keys, &w, from)) continue;

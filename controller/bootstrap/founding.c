@@ -1,7 +1,6 @@
 #include "controller/bootstrap/founding.h"
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 
 static void wait_for(struct founding_decision *out, size_t peer, int why)
 {
@@ -31,7 +30,7 @@ static bool is_anyone_missing(const struct founding_facts *f, struct founding_de
         else if (!f->peers[i].has_same_list)
             wait_for(out, i, FOUNDING_OTHER_LIST);
     }
-    return out->waits_n > (MUTATION(FOUNDED_BY_MAJORITY) ? f->peers_n / 2 : 0);
+    return out->waits_n > 0;
 }
 
 static size_t lowest_peer(const struct founding_facts *f)
@@ -53,8 +52,7 @@ static void lead(const struct founding_facts *f, struct founding_decision *out)
     }
     for (size_t i = 0; i < f->peers_n; i++)
         if (!f->peers[i].has_acknowledged) wait_for(out, i, FOUNDING_NO_ACK);
-    out->step = out->waits_n > (MUTATION(FOUNDED_BY_MAJORITY) ? f->peers_n : 0) ? FOUNDING_SEND
-                                                                                : FOUNDING_DECLARE;
+    out->step = out->waits_n > 0 ? FOUNDING_SEND : FOUNDING_DECLARE;
 }
 
 static bool is_ours(const struct founding_facts *f, const struct founding_peer *p)

@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 
 /* A move keeps at least so many voters until the new ones vote. */
 enum { REDUNDANCY_VOTERS = 3 };
@@ -114,7 +113,7 @@ static bool majority_is_sound(const struct scene *c, uint64_t without, uint64_t 
     struct voters now = voters_of(c, 0, 0), then = voters_of(c, without, with);
     size_t disks = (voters_wanted(c) + 1) / 2;
     bool is_spread = then.disks >= disks || then.disks >= now.disks;
-    return (then.sound > then.n / 2 && is_spread) || MUTATION(MOVED_TOO_EARLY);
+    return then.sound > then.n / 2 && is_spread;
 }
 
 /* ---- answers; each returns true once it has said what is next ---- */
@@ -341,7 +340,6 @@ static bool must_grow_by_two(const struct scene *c)
 static bool promote(const struct scene *c)
 {
     struct standbys s = standbys(c);
-    if (s.ready_n > 0 && unwanted_voter(c) == NULL && MUTATION(STANDBY_IS_ENOUGH)) return false;
     size_t needed = must_grow_by_two(c) ? 2 : 1;
     if (s.ready_n < needed) return s.late != NULL && wait_for_standby(c, s.late);
     if (!majority_is_sound(c, 0, s.ready->replica_id))

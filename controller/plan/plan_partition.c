@@ -2,7 +2,6 @@
 #include "controller/plan/planning.h"
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 #include "controller/plan/seen.h"
 
 /* ---- what all partitions have in common ---- */
@@ -243,12 +242,6 @@ static bool keeps_its_row(const struct planning *g, const struct wanted_partitio
            (r->fate != FATE_LOST || seen_replica_find(b, p->raft_group, r->replica_id) == NULL);
 }
 
-static void erase_at_once(struct planning *g, struct action x)
-{
-    x.kind = ACTION_ERASE;
-    planning_take(g, &x);
-}
-
 /* On its way out, and no longer a member: from now on its folder may be erased. */
 static void bury(struct planning *g, const struct wanted_partition *p,
                  const struct seen_leader *leader)
@@ -267,7 +260,6 @@ static void bury(struct planning *g, const struct wanted_partition *p,
         x.replica_id = r->replica_id;
         x.broker = r->broker;
         planning_take(g, &x);
-        if (MUTATION(ERASED_UNBURIED)) erase_at_once(g, x);
     }
 }
 
@@ -319,7 +311,7 @@ static bool majority_has_closed(struct planning *g, const struct wanted_partitio
         voters += votes;
         closed += votes && is_closed(g, p, &p->replicas[i]);
     }
-    if (closed > voters / 2 || MUTATION(DELETED_UNCLOSED)) return true;
+    if (closed > voters / 2) return true;
     planning_blocked(g, "%zu of %zu voters have closed, a majority must have", closed, voters);
     return false;
 }

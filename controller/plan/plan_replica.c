@@ -5,7 +5,6 @@
  *   created, stopped    START join=true: runs again from its own folder
  *   created, not there  lost: it must never vote under its id again; replaced (plan_replace.c)
  *   faulty, damaged     named; replaced, too */
-#include "common/base/mutation.h"
 #include "controller/plan/planning.h"
 #include "controller/plan/seen.h"
 
@@ -94,7 +93,7 @@ static void create(struct planning *g, const struct wanted_partition *p,
 {
     if (r->refound_from != 0)
         refound(g, p, r);
-    else if (r->founder && (!p->founded || MUTATION(FOUNDED_AGAIN)))
+    else if (r->founder && !p->founded)
         start(g, p, r, false);
     else if (!p->founded)
         planning_blocked(g, "the raft group is not founded yet");
@@ -176,7 +175,7 @@ void plan_replica(struct planning *g, const struct wanted_partition *p,
     if (!planning_broker_takes(g, r->broker)) return;
     if (seen != NULL)
         keep_running(g, p, r, seen);
-    else if (!was_made && (!r->created || MUTATION(LOST_REPLICA_STARTED)))
+    else if (!was_made && !r->created)
         create(g, p, r);
     else if (!was_made)
         tell_lost(g, p, r);

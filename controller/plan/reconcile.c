@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 #include "controller/plan/planning.h"
 #include "controller/plan/seen.h"
 
@@ -31,21 +30,6 @@ static void plan_topic(struct planning *g, const struct wanted_partition *first,
     if (closed == n) finish_delete(g, first);
 }
 
-/* P11: the mistake. The tables may be older than the folder, and then its records are nowhere else. */
-static void erase_a_stranger(struct planning *g)
-{
-    struct stranger x;
-    if (reconcile_strangers(g->w, g->s, &x, 1) == 0) return;
-    const struct seen_replica *r =
-        seen_replica_find(seen_broker_find(g->s, x.broker), x.raft_group, x.replica_id);
-    plan_tombstone(g, &(struct wanted_tombstone){ .raft_group = x.raft_group,
-                                                  .replica_id = x.replica_id,
-                                                  .topic = "unknown",
-                                                  .topic_id = r->topic_id,
-                                                  .partition = r->partition,
-                                                  .broker = x.broker });
-}
-
 size_t reconcile_plan(const struct wanted *w, const struct seen *s, const struct attempts *a,
                       uint64_t now_ms, struct action out[], size_t out_max)
 {
@@ -57,7 +41,6 @@ size_t reconcile_plan(const struct wanted *w, const struct seen *s, const struct
         i += n;
     }
     for (size_t i = 0; i < w->tombstones_n; i++) plan_tombstone(&g, &w->tombstones[i]);
-    if (MUTATION(UNKNOWN_FOLDER_ERASED)) erase_a_stranger(&g);
     plan_held_brokers(&g);
     return g.n;
 }

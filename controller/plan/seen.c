@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/base/mutation.h"
 
 static int by_broker(const void *key, const void *item)
 {
@@ -152,12 +151,11 @@ const struct seen_group *reconcile_leader(const struct wanted_partition *p, cons
         if (g == NULL || wanted_replica_find(p, g->leader.replica_id) == NULL) continue;
         if (g->leader.term > newest_term) newest_term = g->leader.term;
         if (!b->connected) continue;
-        if (best == NULL || g->leader.term > best->leader.term || MUTATION(OLD_LEADER_BELIEVED))
-            best = g;
+        if (best == NULL || g->leader.term > best->leader.term) best = g;
     }
     /* who was succeeded has no say, though its successor is away: members may have changed since */
     bool is_old = best != NULL && best->leader.term < newest_term;
-    return is_old && !MUTATION(OLD_LEADER_BELIEVED) ? NULL : best;
+    return is_old ? NULL : best;
 }
 
 bool reconcile_is_ready(const struct wanted_partition *p, const struct seen *s)

@@ -5,7 +5,6 @@
 
 #include "common/base/assert.h"
 #include "common/base/limits.h"
-#include "common/base/mutation.h"
 #include "controller/state/applying.h"
 
 void reject(struct applying *a, enum status status, enum kafka_error code, const char *format, ...)
@@ -91,7 +90,7 @@ static enum status apply_decoded(struct store *s, uint64_t index, uint32_t term,
     store_begin(s);
     dispatch(&a, c);
     if (is_rejected(&a)) {
-        if (!MUTATION(REJECTED_HALF_DONE)) store_undo(s);
+        store_undo(s);
         forget_results(&a);
     }
     enum status status = store_commit(s, index, term);
@@ -111,7 +110,7 @@ enum status apply_command(struct store *s, uint64_t index, uint32_t term, struct
                           struct apply_result *out)
 {
     *out = (struct apply_result){ .index = index, .version = s->facts.version };
-    if (index <= s->facts.applied_index && !MUTATION(COMMAND_APPLIED_TWICE)) return STATUS_OK;
+    if (index <= s->facts.applied_index) return STATUS_OK;
     struct arena arena;
     arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
     struct reader r = reader_of(command);

@@ -11,7 +11,6 @@
  * of the folder from the past, an equal one with another draw a second process on a copy. */
 #include "common/base/assert.h"
 #include "common/base/limits.h"
-#include "common/base/mutation.h"
 #include "controller/state/applying.h"
 
 struct broker {
@@ -133,8 +132,7 @@ static void judge(struct applying *a, const struct metadata_command_register_bro
     } else if (is_same_folder) {
         if (need_newest_start(a, x, b->boot, b->draw))
             take_folder(b, x->folder_id, x->boot, x->draw);
-    } else if (!is_known || b->state == BROKER_REMOVED || has_nothing(a, x->node_id) ||
-               MUTATION(WIPED_BROKER_TAKEN)) {
+    } else if (!is_known || b->state == BROKER_REMOVED || has_nothing(a, x->node_id)) {
         forget_tombstones_of(a, x->node_id);
         take_folder(b, x->folder_id, x->boot, x->draw);
     } else if (b->state == BROKER_HELD && uuid_equal(b->offered_folder_id, x->folder_id) &&

@@ -1,7 +1,6 @@
 /* Commands about topics. */
 #include "common/base/assert.h"
 #include "common/base/limits.h"
-#include "common/base/mutation.h"
 #include "controller/plan/placement.h"
 #include "controller/state/applying.h"
 
@@ -94,7 +93,7 @@ static void insert_topic(struct applying *a, const struct metadata_command_creat
     sql_bind_text(&q, x->name);
     sql_bind_int(&q, x->is_internal);
     sql_bind_int(&q, x->replication_wish);
-    sql_bind_int(&q, MUTATION(OWN_CLOCK_APPLIED) ? env_wall_ms(a->s->env) : x->created_ms);
+    sql_bind_int(&q, x->created_ms);
     sql_bind_u64(&q, a->index);
     sql_run(&q);
 }

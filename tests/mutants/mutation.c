@@ -1,9 +1,9 @@
-/* Which mistake a program of the mutants build makes: FLOTILLA_MUTATION=SKIP_SYNC, or the number of it;
- * FLOTILLA_MUTATION=list prints the table. Without it, none.
+/* Which mistake a program of the mutants build makes: FLOTILLA_MUTATION=SKIP_SYNC, or the number of it.
+ * Without it, none.
  *
  * FLOTILLA_REACHED=file: byte n of it becomes 1 when the code is reached where mistake n would be made. A run
  * that comes nowhere near it is the same with the mistake as without. */
-#include "common/base/mutation.h"
+#include "tests/mutants/mutation.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -18,13 +18,6 @@ static unsigned char reached_by_nobody[REACHED_BYTES];
 
 int mutation_in_force = MUTATION_NONE;
 volatile unsigned char *mutation_reached = reached_by_nobody;
-
-static void list(void)
-{
-#define X(number, name, wrong) printf("%d\t%s\t%s\n", number, #name, wrong);
-    MUTATION_LIST(X)
-#undef X
-}
 
 static int number_of(const char *chosen)
 {
@@ -57,13 +50,9 @@ __attribute__((constructor)) static void mutation_choose(void)
     unsetenv("FLOTILLA_REACHED");
     const char *chosen = getenv("FLOTILLA_MUTATION");
     if (chosen == NULL) return;
-    if (strcmp(chosen, "list") == 0) {
-        list();
-        exit(0);
-    }
     mutation_in_force = number_of(chosen);
     if (mutation_in_force == MUTATION_NONE) {
-        fprintf(stderr, "FLOTILLA_MUTATION=%s: not in common/base/mutation.h\n", chosen);
+        fprintf(stderr, "FLOTILLA_MUTATION=%s: not in tests/mutants/pairs\n", chosen);
         exit(1);
     }
     unsetenv("FLOTILLA_MUTATION"); /* it is no option of the programs, which would refuse it */

@@ -129,7 +129,7 @@ void classic_disarm(struct classic_group *g, struct classic_alarm *a)
 
 void classic_expect(struct classic_group *g, struct classic_member *m, uint64_t now_ms)
 {
-    if ((m->join == NULL && m->sync == NULL) || MUTATION(WAITING_IS_SILENCE))
+    if (m->join == NULL && m->sync == NULL)
         classic_arm(g, &m->silence, now_ms + (uint32_t)m->session_timeout_ms, classic_on_silence);
     else
         classic_disarm(g, &m->silence);
@@ -290,7 +290,7 @@ static uint32_t rebalance_timeout_ms(const struct classic_group *g)
 static void elect_leader(struct classic_group *g)
 {
     struct list *node = g->members.next;
-    if (g->leader->join != NULL || MUTATION(LEADER_IS_AWAY)) return;
+    if (g->leader->join != NULL) return;
     while (member_at(node)->join == NULL) node = node->next;
     g->leader = member_at(node);
 }
@@ -324,8 +324,7 @@ static void join_complete(struct classic_group *g, uint64_t now_ms)
     LIST_FOR_EACH_SAFE(node, &g->members)
     {
         struct classic_member *m = member_at(node);
-        if (m->join == NULL && slice_is_null(m->is.instance_id) && !MUTATION(ABSENT_MEMBERS_STAY))
-            classic_remove(g, m);
+        if (m->join == NULL && slice_is_null(m->is.instance_id)) classic_remove(g, m);
     }
     if (g->joined_n == 0 && g->by_id != NULL) { /* static ones: until they come, or fall silent */
         classic_arm(g, &g->join_end, now_ms + rebalance_timeout_ms(g), on_join_end);

@@ -25,8 +25,7 @@ static enum kafka_error member_check(const struct classic_group *g, struct slice
     if (!slice_is_null(instance_id)) {
         const struct classic_member *holder = classic_find_instance(g, instance_id);
         if (holder == NULL) return KAFKA_UNKNOWN_MEMBER_ID;
-        if (!slice_equal(holder->is.id, id) && !MUTATION(FENCED_MEMBER_UNKNOWN))
-            return KAFKA_FENCED_INSTANCE_ID;
+        if (!slice_equal(holder->is.id, id)) return KAFKA_FENCED_INSTANCE_ID;
     }
     *out = classic_find(g->by_id, id);
     return *out == NULL ? KAFKA_UNKNOWN_MEMBER_ID : KAFKA_NONE;
@@ -173,7 +172,6 @@ static void member_return(struct classic_group *g, struct classic_member *m,
     } else {
         classic_want_store(g); /* then classic_group_stored answers it */
         j->wait.store = g->change;
-        if (MUTATION(RETURN_UNSTORED)) classic_answer_join(g, classic_take_join(g, m), m);
     }
 }
 
@@ -294,8 +292,7 @@ static bool has_room_for(const struct classic_group *g,
 static void assign(struct classic_group *g, const struct sync_group_assignment_array *assignments)
 {
     LIST_FOR_EACH(node, &g->members)
-    if (!MUTATION(LEFT_OUT_KEEPS))
-        classic_member_assign(LIST_ENTRY(node, struct classic_member, node), slice_of("", 0));
+    classic_member_assign(LIST_ENTRY(node, struct classic_member, node), slice_of("", 0));
     for (uint32_t i = 0; i < assignments->n; i++) {
         struct classic_member *m = classic_find(g->by_id, assignments->at[i].member_id);
         if (m != NULL) classic_member_assign(m, assignments->at[i].assignment);
@@ -325,10 +322,6 @@ void classic_group_sync(struct classic_group *g, struct classic_sync *s, uint64_
         m->sync = s;
         s->wait.member = m;
         if (m == g->leader && g->assignment_change == 0) assign(g, &s->q->assignments);
-        if (MUTATION(ASSIGNMENT_UNSTORED) && m == g->leader) {
-            m->sync = NULL;
-            classic_answer_sync(g, s, m);
-        }
     }
     classic_expect(g, m, now_ms);
 }
@@ -404,13 +397,10 @@ enum kafka_error classic_group_commit(struct classic_group *g, struct slice memb
     if (generation < 0 && g->state == CLASSIC_EMPTY) return KAFKA_NONE;
     enum kafka_error why = member_check(g, member_id, instance_id, &m);
     if (why != KAFKA_NONE) return why;
-    if (generation != g->generation && !MUTATION(OLD_GENERATION_COMMITS))
-        return KAFKA_ILLEGAL_GENERATION;
+    if (generation != g->generation) return KAFKA_ILLEGAL_GENERATION;
     classic_expect(g, m, now_ms);
     /* COMPLETING: it does not know yet whether the partition is still its own */
-    return g->state == CLASSIC_COMPLETING && !MUTATION(COMMIT_DURING_ASSIGNMENT)
-               ? KAFKA_REBALANCE_IN_PROGRESS
-               : KAFKA_NONE;
+    return g->state == CLASSIC_COMPLETING ? KAFKA_REBALANCE_IN_PROGRESS : KAFKA_NONE;
 }
 
 /* ---- nobody listens any more ------------------------------------------------------------------- */

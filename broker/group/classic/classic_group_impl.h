@@ -6,7 +6,6 @@
 #include "broker/group/classic/classic_group.h"
 #include "common/base/assert.h"
 #include "common/base/limits.h"
-#include "common/base/mutation.h"
 
 struct classic_group {
     struct classic_groups *all;

@@ -118,8 +118,7 @@ void classic_group_stored(struct classic_group *g, uint64_t number, enum kafka_e
         struct classic_leave *l = LIST_ENTRY(node, struct classic_leave, wait.node);
         if (l->wait.store <= number) classic_answer_leave(g, l);
     }
-    if (g->state == CLASSIC_COMPLETING &&
-        (g->assignment_change == number || MUTATION(OLD_ASSIGNMENT_COUNTS)))
+    if (g->state == CLASSIC_COMPLETING && g->assignment_change == number)
         assignment_stored(g, error, now_ms);
     else if (g->state == CLASSIC_STABLE)
         returns_stored(g, number, error, now_ms);
@@ -154,7 +153,7 @@ struct classic_group *classic_group_load(struct classic_groups *all, struct slic
 {
     struct classic_group *g = classic_group_new(all, name);
     g->protocol_type = buf_copy(all->account, stored->protocol_type);
-    g->generation = MUTATION(GENERATIONS_BEGIN_ANEW) ? 0 : stored->generation;
+    g->generation = stored->generation;
     for (uint32_t i = 0; i < stored->members.n; i++) member_load(g, stored, &stored->members.at[i]);
     if (g->by_id == NULL) return g;
     struct classic_member *leader = classic_find(g->by_id, stored->leader);
@@ -162,8 +161,7 @@ struct classic_group *classic_group_load(struct classic_groups *all, struct slic
     g->protocol = buf_copy(all->account, stored->protocol);
     g->state = CLASSIC_STABLE;
     LIST_FOR_EACH(node, &g->members)
-    if (!MUTATION(NOBODY_WATCHES))
-        classic_expect(g, LIST_ENTRY(node, struct classic_member, node), now_ms);
+    classic_expect(g, LIST_ENTRY(node, struct classic_member, node), now_ms);
     if (classic_members_n(g) > all->members_max)
         classic_rebalance(g, CLASSIC_TOO_MANY_MEMBERS, SLICE_NULL, SLICE_NULL, now_ms);
     return g;

@@ -9,7 +9,6 @@
 
 #include "broker/group/consumer/modern_group_impl.h"
 #include "broker/group/core/assignor.h"
-#include "common/base/mutation.h"
 
 const char *modern_reason_word(enum modern_reason reason)
 {
@@ -204,7 +203,6 @@ void modern_group_stood_still(struct modern_group *g, uint64_t now_ms)
 
 void modern_expect_revocation(struct modern_group *g, struct modern_member *m, uint64_t now_ms)
 {
-    if (MUTATION(REVOCATION_FOR_EVER)) return;
     uint32_t time_ms = m->rebalance_timeout_ms > 0 ? (uint32_t)m->rebalance_timeout_ms : 0;
     modern_arm(g, &m->revocation, now_ms + time_ms, on_not_revoked);
 }

@@ -14,7 +14,6 @@
 #include "broker/group/consumer/modern_group_impl.h"
 #include "broker/group/core/assignor.h"
 #include "broker/group/core/topic_pattern.h"
-#include "common/base/mutation.h"
 
 enum { JOINS = 0, LEAVES = -1 };
 
@@ -101,7 +100,7 @@ enum kafka_error modern_heartbeat_check(const struct consumer_group_heartbeat_re
 /* Now, if all that it tells is committed; else with the store that is next, or the last one under way. */
 void modern_answer(struct modern_group *g, struct classic_wait *w)
 {
-    bool is_stored = (!g->wants_store && !g->is_storing) || MUTATION(EPOCH_UNSTORED);
+    bool is_stored = !g->wants_store && !g->is_storing;
     w->store = g->wants_store ? g->store_next : g->store_next - 1;
     w->member = NULL;
     list_init(&w->node);
@@ -169,7 +168,7 @@ static bool is_epoch_right(struct modern_group *g, struct modern_heartbeat *h,
                            const struct modern_member *m)
 {
     int32_t said = h->q->member_epoch;
-    if (said == JOINS || said == m->epoch || MUTATION(LEFT_BEHIND_GOES_ON)) return true;
+    if (said == JOINS || said == m->epoch) return true;
     if (said == m->previous_epoch && said < m->epoch &&
         uses_only(&h->q->topic_partitions, &m->assigned))
         return true;
@@ -345,7 +344,7 @@ static struct step next_step(const struct modern_group *g, const struct modern_m
     for (uint32_t i = 0; i < m->target.n; i++) {
         const struct modern_member *holder = modern_holder(g, m->target.at[i]);
         if (partition_set_has(&m->assigned, m->target.at[i])) continue;
-        if (holder == NULL || holder == m || MUTATION(PARTITION_SHARED))
+        if (holder == NULL || holder == m)
             partition_set_add(&s.gets, m->target.at[i]);
         else
             s.waits = true;

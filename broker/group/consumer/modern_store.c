@@ -7,7 +7,6 @@
 #include <stdlib.h>
 
 #include "broker/group/consumer/modern_group_impl.h"
-#include "common/base/mutation.h"
 #include "proto/gen/consumer_value.h"
 
 enum { AGAIN_MS = 1000 };
@@ -255,7 +254,7 @@ void modern_group_stored(struct modern_group *g, uint64_t number, enum kafka_err
     g->is_storing = false;
     if (error == KAFKA_NONE) {
         forget_gone(g);
-    } else if (!MUTATION(FAILED_STORE_FORGOTTEN)) {
+    } else {
         change_again(g);
         g->is_behind = !g->wants_store;
         modern_arm(g, &g->again, now_ms + AGAIN_MS, on_again);

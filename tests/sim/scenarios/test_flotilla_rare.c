@@ -1,5 +1,5 @@
 /* Whole clusters in corners that storms do not come to, or not with all that it takes to do harm. Above each
- * story stands the mistake that it sees (common/base/mutation.h); tests/mutants/run holds it to that. */
+ * story stands the mistake that it sees (tests/mutants/pairs); tests/mutants/run holds it to that. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
