@@ -1,0 +1,83 @@
+#!/usr/bin/env python3
+"""Prints the files that a linter must check, one per line, leaving out those in exempt.txt.
+
+    files.py python    Python files, for ruff
+    files.py typed     Python files that are not tests or their helpers, for mypy
+    files.py shell     shell scripts, for shellcheck
+    files.py c         C sources, for clang-tidy
+    files.py exempt    prints nothing; fails if exempt.txt has grown or names a missing file
+"""
+
+import os
+import subprocess
+import sys
+from collections import Counter
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+EXEMPT = "tests/lint/exempt.txt"
+SOURCE_DIRECTORIES = (".ci", "broker", "common", "configs", "controller", "docs", "examples", "proto", "tests")
+SKIPPED_DIRECTORIES = {"corpus", "golden", "node_modules", "target", "__pycache__"}
+TYPED_TEST_TOOLS = ("tests/lint/", "tests/mutants/")
+
+
+def entries(text: str) -> list[str]:
+    return [line for line in text.splitlines() if line and not line.startswith("#")]
+
+
+def all_files() -> list[str]:
+    found: list[str] = []
+    for top in SOURCE_DIRECTORIES:
+        for directory, below, names in os.walk(ROOT / top):
+            below[:] = [name for name in below if name not in SKIPPED_DIRECTORIES]
+            found += (str(Path(directory, name).relative_to(ROOT)) for name in names)
+    return sorted(found)
+
+
+def language(name: str) -> str | None:
+    path = ROOT / name
+    if path.suffix:
+        return {".py": "python", ".sh": "shell", ".c": "c"}.get(path.suffix)
+    with path.open("rb") as file:
+        first_line = file.readline(100)
+    if not first_line.startswith(b"#!"):
+        return None
+    return "python" if b"python" in first_line else "shell"
+
+
+def git(*arguments: str) -> str:
+    """The command's output, or nothing where git or the history is missing."""
+    try:
+        return subprocess.run(["git", *arguments], cwd=ROOT, text=True, capture_output=True, check=False).stdout
+    except FileNotFoundError:
+        return ""
+
+
+def exempt_problems(exempt: list[str]) -> list[str]:
+    """Compares base names with every committed version of the list, so that a file may move."""
+    problems = {f"{EXEMPT}: {name} does not exist" for name in exempt if not (ROOT / name).exists()}
+    now = Counter(Path(name).name for name in exempt)
+    for commit in git("log", "--format=%h", "--", EXEMPT).split():
+        then = Counter(Path(name).name for name in entries(git("show", f"{commit}:{EXEMPT}")))
+        problems |= {f"{EXEMPT}: {name} was added, but the list only shrinks" for name in now - then}
+    return sorted(problems)
+
+
+def main(arguments: list[str]) -> str | None:
+    exempt = entries((ROOT / EXEMPT).read_text(encoding="utf-8"))
+    checked = [name for name in all_files() if name not in exempt]
+    match arguments:
+        case ["exempt"]:
+            return "\n".join(exempt_problems(exempt)) or None
+        case ["typed"]:
+            sources = [name for name in checked if not name.startswith("tests/") or name.startswith(TYPED_TEST_TOOLS)]
+            print(*(name for name in sources if language(name) == "python"), sep="\n")
+        case ["python" | "shell" | "c" as wanted]:
+            print(*(name for name in checked if language(name) == wanted), sep="\n")
+        case _:
+            return __doc__
+    return None
+
+
+if __name__ == "__main__":
+    sys.exit(main(sys.argv[1:]))
