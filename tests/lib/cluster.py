@@ -51,16 +51,34 @@ def build_bin(preset="dev"):
     return Path(os.environ.get("TESTS_BUILD", ROOT / "build")) / preset / "bin"
 
 
+PORT_RANGES = [base for base in range(10000, 32000, local_cluster.PORTS_END) if not 18600 < base < 20000]
+RESERVATIONS_MAX = 4
+_reservations = {}  # first port -> the socket whose abstract name reserves the range
+
+
 def free_ports(count=local_cluster.PORTS_END):
-    """The first of `count` ports in a row, below the ones the kernel gives to clients, that nobody uses.
-    Begins somewhere else in every process."""
-    first, last = 20000, 32000
-    slots = (last - first) // count
-    for i in range(slots):
-        base = first + (os.getpid() + i) % slots * count
-        if all(_is_free(port) for port in range(base, base + count)):
-            return base
-    raise ClusterError(f"no {count} free ports in a row between {first} and {last}")
+    """Reserves a range of unused ports below the ephemeral range and returns its first port.
+
+    The reservation keeps other test processes out of the range while its servers start or restart.
+    It lasts until release_ports, until this process exits, or for RESERVATIONS_MAX more calls."""
+    assert count <= local_cluster.PORTS_END
+    if len(_reservations) == RESERVATIONS_MAX:
+        release_ports(next(iter(_reservations)))
+    for i in range(len(PORT_RANGES)):
+        base = PORT_RANGES[(os.getpid() + i) % len(PORT_RANGES)]
+        reservation = socket.socket(socket.AF_UNIX)
+        with contextlib.suppress(OSError):
+            reservation.bind(f"\0flotilla-test-ports-{base}")
+            if all(_is_free(port) for port in range(base, base + count)):
+                _reservations[base] = reservation
+                return base
+        reservation.close()
+    raise ClusterError(f"no range of {count} ports is free between {PORT_RANGES[0]} and {PORT_RANGES[-1]}")
+
+
+def release_ports(base):
+    if reservation := _reservations.pop(base, None):
+        reservation.close()
 
 
 def _is_free(port):
@@ -106,8 +124,8 @@ class TestCluster(local_cluster.Cluster):
     __test__ = False  # not a test case, whatever its name suggests to collectors
 
     def __init__(self, folder, controllers=3, brokers=3, settings=(), binaries=None, port=None):
-        local_cluster.Cluster.make(folder, controllers, brokers, port or free_ports(), settings,
-                                   binaries or build_bin())
+        self.first_port = port or free_ports()
+        local_cluster.Cluster.make(folder, controllers, brokers, self.first_port, settings, binaries or build_bin())
         super().__init__(folder)
 
     def __enter__(self):
@@ -123,6 +141,7 @@ class TestCluster(local_cluster.Cluster):
         if kind is not None:
             self._tell()
         killed = self.down(seconds=5 if kind else local_cluster.STOP_SECONDS)
+        release_ports(self.first_port)
         if kind is None and killed:
             raise ClusterError(f"{', '.join(killed)} did not end on SIGTERM")
 

@@ -1,0 +1,27 @@
+"""Fixtures for the pytest suites, which run real processes of the dev build (or of $TESTS_DEV)."""
+
+import contextlib
+import itertools
+
+import pytest
+from cluster import TestCluster
+
+
+@pytest.fixture
+def start_cluster(tmp_path):
+    """Starts a ready cluster that only this test uses. The arguments are those of TestCluster."""
+    numbers = itertools.count(1)
+    with contextlib.ExitStack() as stack:
+
+        def start(controllers=1, brokers=1, **options):
+            directory = tmp_path / f"cluster{next(numbers)}"
+            return stack.enter_context(TestCluster(directory, controllers, brokers, **options))
+
+        yield start
+
+
+@pytest.fixture(scope="module")
+def shared_cluster(tmp_path_factory):
+    """One controller and one broker for all tests of a file. Each test uses its own topics."""
+    with TestCluster(tmp_path_factory.mktemp("shared") / "cluster", controllers=1, brokers=1) as cluster:
+        yield cluster
