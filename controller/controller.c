@@ -94,7 +94,7 @@ static void propose_found(struct controller *c)
     metadata_command_found_init(&x.found);
     x.found.cluster_id = s->cluster;
     x.found.created_ms = s->created_ms;
-    x.found.feature_level = FEATURE_LEVEL;
+    x.found.feature_level = s->feature_level;
     for (size_t i = 0; i < s->members_n; i++) {
         controller_member_init(&members[i]);
         members[i].node_id = s->members[i].node_id;

@@ -43,8 +43,6 @@ enum {
     POLL_AGAIN_MS = 500,
     LOOK_EVERY_MS = 5000,
     LOOK_ASK_MS = 2000,
-    FEATURE_LEVEL_MIN = 1,
-    FEATURE_LEVEL_MAX = 1,
 };
 
 /* An image of a million partitions, decoded. */
@@ -249,8 +247,8 @@ static void register_encode(struct ask *a, struct writer *w)
     q.listeners.at = listeners;
     q.listeners.n = (uint32_t)config->listeners.count;
     q.software_version = slice_of_text(FLOTILLA_VERSION);
-    q.feature_level_min = FEATURE_LEVEL_MIN;
-    q.feature_level_max = FEATURE_LEVEL_MAX;
+    q.feature_level_min = FEATURE_LEVEL_OLDEST;
+    q.feature_level_max = q.me.feature_level_max;
     broker_register_request_encode(w, 0, &q);
 }
 

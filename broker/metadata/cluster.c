@@ -209,6 +209,11 @@ uint64_t cluster_version(const struct cluster *c)
     return c->version;
 }
 
+int32_t cluster_feature_level(const struct cluster *c)
+{
+    return c->feature_level;
+}
+
 uint32_t cluster_term(const struct cluster *c)
 {
     return c->term;

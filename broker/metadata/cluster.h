@@ -117,6 +117,8 @@ const struct topic_config *cluster_topic_defaults(const struct cluster *c);
 uint64_t cluster_version(const struct cluster *c); /* 0 = none */
 uint32_t cluster_term(const struct cluster *c);    /* of the controller whose word that was */
 struct uuid cluster_id(const struct cluster *c);
+/* See common/base/feature_level.h. FEATURE_LEVEL_UNKNOWN before the first image. */
+int32_t cluster_feature_level(const struct cluster *c);
 
 /* As clients see it: a topic that is being deleted has no name any more, only its id. */
 const struct cluster_topic *cluster_topic_by_name(const struct cluster *c, struct slice name);

@@ -31,6 +31,7 @@ struct greeting {
     uint64_t boot;
     uint64_t draw;
     uint64_t age, age_at_start; /* of its folder; 0: not known */
+    int32_t feature_level_max;  /* the highest that its program supports */
 };
 
 enum greeting_news { GREETING_SAME, GREETING_FIRST, GREETING_REBOOTED, GREETING_OTHER_FOLDER };

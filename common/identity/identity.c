@@ -8,7 +8,6 @@
 
 enum {
     IDENTITY_MAGIC = 0x464c4944 /* "FLID" */,
-    IDENTITY_VERSION = 1,
     BODY_BYTES = 4 + 2 + 1 + 4 + 16 + 16 + 8,
     FILE_BYTES = BODY_BYTES + 4,
 };
@@ -25,7 +24,7 @@ static struct buf *identity_encode(const struct identity *id)
     struct writer w;
     writer_init(&w, NULL);
     write_uint32(&w, IDENTITY_MAGIC);
-    write_uint16(&w, IDENTITY_VERSION);
+    write_uint16(&w, (uint16_t)id->feature_level);
     write_uint8(&w, (uint8_t)id->process.role);
     write_int32(&w, id->process.node_id);
     write_uuid(&w, id->cluster_id);
@@ -44,7 +43,9 @@ static enum status identity_decode(struct slice bytes, struct identity *out)
 {
     struct reader rd = reader_of(bytes);
     if (read_uint32(&rd) != IDENTITY_MAGIC) return STATUS_CORRUPT;
-    if (read_uint16(&rd) != IDENTITY_VERSION) return STATUS_UNSUPPORTED_VERSION;
+    out->feature_level = read_uint16(&rd);
+    if (out->feature_level < FEATURE_LEVEL_OLDEST || out->feature_level > FEATURE_LEVEL_NEWEST)
+        return STATUS_UNSUPPORTED_VERSION;
     out->process.role = read_uint8(&rd);
     out->process.node_id = read_int32(&rd);
     out->cluster_id = read_uuid(&rd);
@@ -218,7 +219,10 @@ static enum status identity_begin(struct identity *id, struct err *err)
 enum status identity_open(struct env *env, const char *folder, struct process_id process,
                           struct identity *out, struct err *err)
 {
-    *out = (struct identity){ .env = env, .process = process };
+    *out = (struct identity){ .env = env,
+                              .process = process,
+                              .feature_level = FEATURE_LEVEL_OLDEST,
+                              .feature_level_max = FEATURE_LEVEL_NEWEST };
     if (strlen(folder) > IDENTITY_FOLDER_MAX) {
         err_set(
             err,
@@ -250,6 +254,19 @@ void identity_close(struct identity *id)
 {
     env_file_close(id->lock);
     id->lock = NULL;
+}
+
+enum status identity_raise_feature_level(struct identity *id, int32_t level, struct err *err)
+{
+    int32_t before = id->feature_level;
+    if (level <= before) return STATUS_OK;
+    id->feature_level = level;
+    enum status s = identity_write(id);
+    if (s == STATUS_OK) return s;
+    id->feature_level = before; /* so that the next call writes the file again */
+    err_set(err, "cannot record feature level %d in %s/identity: %s", (int)level, id->folder,
+            status_text(s));
+    return s;
 }
 
 enum status identity_set_cluster(struct identity *id, struct uuid cluster_id, struct err *err)

@@ -10,6 +10,7 @@
 #define FLOTILLA_IDENTITY_IDENTITY_H
 
 #include "common/base/err.h"
+#include "common/base/feature_level.h"
 #include "common/base/process.h"
 #include "common/base/uuid.h"
 #include "common/env/env.h"
@@ -26,6 +27,8 @@ struct identity {
     bool is_new;                /* the folder was made by this start */
     char host[256]; /* where others reach the control listener: the program sets it; "" = unset */
     uint16_t port;
+    int32_t feature_level;     /* the highest that the cluster is known to have reached */
+    int32_t feature_level_max; /* the highest that this program supports */
     /* private */
     struct env *env;
     char folder[IDENTITY_FOLDER_MAX + 1];
@@ -39,5 +42,9 @@ enum status identity_open(struct env *env, const char *folder, struct process_id
 void identity_close(struct identity *id);
 /* Blocking; durable when it returns. CONFLICT if the folder belongs to another cluster. */
 enum status identity_set_cluster(struct identity *id, struct uuid cluster_id, struct err *err);
+/* Records that the cluster has reached `level`; a lower level changes nothing. The level is the
+ * format version of the identity file, so an older program refuses to open the data directory from
+ * then on. Blocking; durable when it returns OK. */
+enum status identity_raise_feature_level(struct identity *id, int32_t level, struct err *err);
 
 #endif

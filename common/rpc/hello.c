@@ -29,6 +29,8 @@ struct greeting_facts hello_facts(const struct identity *self)
     me.version_min = HELLO_VERSION_MIN;
     me.version_max = HELLO_VERSION_MAX;
     me.is_founding = uuid_is_zero(self->cluster_id);
+    if (self->feature_level_max != FEATURE_LEVEL_UNKNOWN)
+        me.feature_level_max = self->feature_level_max;
     return me;
 }
 
@@ -42,6 +44,7 @@ struct greeting greeting_of(const struct greeting_facts *facts)
         .draw = facts->draw,
         .age = facts->age,
         .age_at_start = facts->age_at_start,
+        .feature_level_max = facts->feature_level_max,
     };
 }
 
@@ -79,6 +82,20 @@ static enum status versions_meet(int16_t min, int16_t max, struct err *err)
     return STATUS_UNSUPPORTED_VERSION;
 }
 
+/* A program that is too old for the cluster would misread what its peers send. */
+static enum status check_feature_level(const struct identity *self, const struct greeting *theirs,
+                                       struct err *err)
+{
+    enum process_role role = theirs->process.role;
+    if (theirs->feature_level_max >= self->feature_level) return STATUS_OK;
+    err_set(err,
+            "%s %d supports feature levels up to %d, but the cluster is at level %d. Upgrade its "
+            "program.",
+            role == PROCESS_CONTROLLER ? "controller" : "broker", theirs->process.node_id,
+            theirs->feature_level_max, self->feature_level);
+    return STATUS_UNSUPPORTED_VERSION;
+}
+
 static enum status judge(struct hello *h, const struct hello_response *a, struct greeting *theirs,
                          enum greeting_news *news)
 {
@@ -91,6 +108,7 @@ static enum status judge(struct hello *h, const struct hello_response *a, struct
     }
     *theirs = greeting_of(&a->me);
     enum status s = versions_meet(a->me.version_min, a->me.version_max, &h->err);
+    if (s == STATUS_OK) s = check_feature_level(h->self, theirs, &h->err);
     if (s == STATUS_OK)
         s = acquaintances_judge(h->known, h->self->cluster_id, theirs, news, &h->err);
     if (s == STATUS_OK) acquaintances_heard(h->known, theirs);
@@ -174,6 +192,7 @@ bool hello_answer(struct request *take_r, const struct identity *self, struct ac
     if (refusal != NULL) unauthorized(take_r->caller, refusal, &err);
     enum status s =
         refusal != NULL ? STATUS_DENIED : versions_meet(q.me.version_min, q.me.version_max, &err);
+    if (s == STATUS_OK) s = check_feature_level(self, theirs, &err);
     if (s == STATUS_OK) s = acquaintances_judge(known, self->cluster_id, theirs, news, &err);
     if (s != STATUS_OK) {
         request_trace_refused(take_r, err.text);

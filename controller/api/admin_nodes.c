@@ -179,7 +179,7 @@ void admin_feature_level(struct admin_command *take_c)
 {
     struct admin_command *c = take_c;
     struct metadata_command m = { .kind = METADATA_COMMAND_SET_FEATURE_LEVEL };
-    int32_t max = sessions_feature_level_max(c->controller->sessions, FEATURE_LEVEL);
+    int32_t max = sessions_feature_level_max(c->controller->sessions, FEATURE_LEVEL_NEWEST);
     if (c->q.level > max) {
         admin_command_refuse(c, STATUS_UNSUPPORTED_VERSION,
                              "Level %d is above %d, the highest that this controller and every "

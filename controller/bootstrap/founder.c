@@ -397,6 +397,19 @@ static struct uuid folder_of(const struct founder *f, int32_t node_id)
     return g != NULL ? g->folder_id : (struct uuid){ { 0 } };
 }
 
+/* A new cluster starts at the highest level that all of its first controllers support. */
+static int32_t common_feature_level(const struct founder *f)
+{
+    int32_t level = f->opts.node->identity.feature_level_max;
+    for (size_t i = 0; i < f->peers_n; i++) {
+        struct process_id process = { f->peers[i].node_id, PROCESS_CONTROLLER };
+        const struct greeting *g = acquaintances_find(f->opts.node->known, process);
+        int32_t supported = g != NULL ? g->feature_level_max : FEATURE_LEVEL_OLDEST;
+        if (supported < level) level = supported;
+    }
+    return level;
+}
+
 static void propose(struct founder *f)
 {
     const struct config_controllers *list = &f->opts.config->controllers;
@@ -405,6 +418,7 @@ static void propose(struct founder *f)
     env_random(f->opts.env, random, sizeof random);
     next.cluster = uuid_from_random(random);
     next.created_ms = env_wall_ms(f->opts.env);
+    next.feature_level = common_feature_level(f);
     for (size_t i = 0; i < list->count; i++)
         add_member(&next, list->item[i].node_id, &list->item[i].address,
                    folder_of(f, list->item[i].node_id));
@@ -425,6 +439,7 @@ static void encode_genesis(const struct founder *f, enum genesis_phase phase, st
     q.from_node_id = f->opts.config->node_id;
     q.cluster_id = f->state.cluster;
     q.created_ms = f->state.created_ms;
+    q.feature_level = f->state.feature_level;
     for (size_t i = 0; i < f->state.members_n; i++) {
         const struct founding_member *m = &f->state.members[i];
         controller_member_init(&members[i]);
@@ -515,6 +530,7 @@ static void join(struct founder *f, struct uuid cluster)
         return;
     }
     f->state = (struct founding_state){ .cluster = in->cluster,
+                                        .feature_level = FEATURE_LEVEL_OLDEST,
                                         .replica_id = in->replica_id,
                                         .members_n = in->members_n };
     memcpy(f->state.members, in->members, sizeof in->members);
@@ -663,7 +679,8 @@ static enum status store_theirs(struct founder *f, const struct genesis_request 
 {
     struct founding_state next = { .phase = FOUNDING_STORED,
                                    .cluster = q->cluster_id,
-                                   .created_ms = q->created_ms };
+                                   .created_ms = q->created_ms,
+                                   .feature_level = q->feature_level };
     for (uint32_t i = 0; i < q->members.n; i++) {
         take_member(&q->members.at[i], &next.members[next.members_n++]);
         if (q->members.at[i].node_id == f->opts.config->node_id)

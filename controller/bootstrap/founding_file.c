@@ -38,6 +38,7 @@ static struct buf *encode(const struct founding_state *x)
     q.phase = GENESIS_PHASE_PROPOSE;
     q.cluster_id = x->cluster;
     q.created_ms = x->created_ms;
+    q.feature_level = x->feature_level;
     fill_members(x, &q, members);
     writer_init(&w, NULL);
     write_uint32(&w, FOUNDING_MAGIC);
@@ -88,6 +89,7 @@ static enum status decode_body(struct slice body, struct arena *arena, struct fo
     out->phase = (enum founding_phase)phase;
     out->cluster = q.cluster_id;
     out->created_ms = q.created_ms;
+    out->feature_level = q.feature_level;
     return take_members(&q.members, out);
 }
 

@@ -24,7 +24,8 @@ struct founding_state {
     bool made_genesis;   /* by this node */
     struct uuid cluster; /* names the genesis, too */
     int64_t created_ms;
-    uint64_t replica_id; /* ours */
+    int32_t feature_level; /* at which the cluster starts */
+    uint64_t replica_id;   /* ours */
     struct founding_member members[FOUNDING_MEMBERS_MAX];
     size_t members_n;
 };

@@ -495,6 +495,7 @@ static void begin(struct refounder *r)
     struct founding_state next = { .phase = FOUNDING_REFOUNDING,
                                    .cluster = r->state.cluster,
                                    .created_ms = r->state.created_ms,
+                                   .feature_level = r->state.feature_level,
                                    .members_n = 1 };
     next.replica_id = refound_replica_id(r->store, draw(r, REFOUND_MISSED_MAX));
     next.members[0] = (struct founding_member){ .node_id = o->node_id,
@@ -617,7 +618,7 @@ static enum status found_tables(struct refounder *r)
                          .port = self->at.port,
                          .term = r->term,
                          .cluster_id = r->state.cluster,
-                         .feature_level = FEATURE_LEVEL,
+                         .feature_level = r->state.feature_level,
                          .chance = draw(r, REFOUND_MISSED_MAX) };
     if (!refound_is_done(r->store, x.replica_id)) r->version = store_facts(r->store)->version;
     return refound_tables(r->store, &x);

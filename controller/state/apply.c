@@ -102,8 +102,8 @@ static enum status apply_decoded(struct store *s, uint64_t index, uint32_t term,
 static bool is_beyond_us(const struct metadata_command *c)
 {
     return (c->kind == METADATA_COMMAND_SET_FEATURE_LEVEL &&
-            c->set_feature_level.level > FEATURE_LEVEL) ||
-           (c->kind == METADATA_COMMAND_FOUND && c->found.feature_level > FEATURE_LEVEL);
+            c->set_feature_level.level > FEATURE_LEVEL_NEWEST) ||
+           (c->kind == METADATA_COMMAND_FOUND && c->found.feature_level > FEATURE_LEVEL_NEWEST);
 }
 
 enum status apply_command(struct store *s, uint64_t index, uint32_t term, struct slice command,

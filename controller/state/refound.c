@@ -70,7 +70,8 @@ enum status refound_tables(struct store *s, const struct refound *x)
         raise_counters(s, x);
         begin_versions(s, index);
         s->facts.cluster_id = x->cluster_id;
-        if (s->facts.feature_level < x->feature_level) s->facts.feature_level = x->feature_level;
+        if (s->facts.feature_level == FEATURE_LEVEL_UNKNOWN)
+            s->facts.feature_level = x->feature_level;
         status = store_commit(s, index, x->term);
     }
     return status == STATUS_OK ? snapshot_checkpoint(s, &index) : status;

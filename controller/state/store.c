@@ -213,11 +213,11 @@ static enum status check_format(sqlite3 *db, struct err *err)
         return STATUS_UNSUPPORTED_VERSION;
     }
     int64_t level = store_number(db, "SELECT feature_level FROM meta", 0);
-    if (level > FEATURE_LEVEL) {
+    if (level > FEATURE_LEVEL_NEWEST) {
         err_set(err,
                 "%s: the cluster has feature level %lld, this program knows %d at most: it is "
                 "too old",
-                sqlite3_db_filename(db, "main"), (long long)level, FEATURE_LEVEL);
+                sqlite3_db_filename(db, "main"), (long long)level, FEATURE_LEVEL_NEWEST);
         return STATUS_UNSUPPORTED_VERSION;
     }
     return STATUS_OK;
@@ -404,6 +404,11 @@ void store_end(struct store *s)
 const struct store_facts *store_facts(const struct store *s)
 {
     return &s->facts;
+}
+
+int32_t store_feature_level(const struct store *s)
+{
+    return s->facts.feature_level;
 }
 
 const char *store_path(const struct store *s)

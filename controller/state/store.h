@@ -13,16 +13,13 @@
 #define FLOTILLA_CONTROLLER_STATE_STORE_H
 
 #include "common/base/err.h"
+#include "common/base/feature_level.h"
 #include "common/base/uuid.h"
 #include "common/env/env.h"
 
 /* A higher number in the file is refused. 1 has the same tables in pages without checksums (vfs.h), and
  * stays so. */
 #define STORE_FORMAT 2
-/* The highest that this program knows, and what it founds clusters with. From a higher one on a newer
- * program may propose what this one cannot read, and apply what it can to another effect: so this one
- * stops there. */
-#define FEATURE_LEVEL 1
 
 /* What a person does about a database that is damaged. */
 #define STORE_DAMAGE_ADVICE                                                                        \
@@ -52,6 +49,8 @@ void store_end(struct store *s);
 
 /* From memory: kept in step with the table. */
 const struct store_facts *store_facts(const struct store *s);
+/* See common/base/feature_level.h. FEATURE_LEVEL_UNKNOWN before the cluster is bootstrapped. */
+int32_t store_feature_level(const struct store *s);
 const char *store_path(const struct store *s);
 
 /* One number over every row of every table in canonical order, equal on all controllers at an equal

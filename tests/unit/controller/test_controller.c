@@ -200,7 +200,7 @@ static void one_whose_disk_was_full_is_ready_again_by_itself(void **state)
     sim_disk_fail_next(s->disk, SIM_OP_WRITE, "*metadata/*.log", 1, SIM_FAULT_FULL, 0);
     admin_command_request_init(&q);
     q.kind = ADMIN_COMMAND_KIND_FEATURE_LEVEL;
-    q.level = FEATURE_LEVEL;
+    q.level = FEATURE_LEVEL_NEWEST;
     assert_int_equal(council_command(&c, &q).error_code, 0);
     sim_run_for(c.sim, 300);
     assert_false(seat_is_ready(s, why));
@@ -223,7 +223,7 @@ static void one_whose_database_has_no_room_lets_another_lead(void **state)
     sim_disk_fail_always(c.seats[full].disk, SIM_OP_WRITE, "*metadata.db*", SIM_FAULT_FULL, 0);
     admin_command_request_init(&q);
     q.kind = ADMIN_COMMAND_KIND_FEATURE_LEVEL;
-    q.level = FEATURE_LEVEL;
+    q.level = FEATURE_LEVEL_NEWEST;
     assert_int_not_equal(council_command(&c, &q).error_code, 0);
     sim_run_for(c.sim, 5000);
     assert_int_not_equal(council_leader(&c), full);

@@ -49,7 +49,7 @@ static inline void register_broker(struct scene *s, int32_t node_id)
     struct writer w;
     broker_register_request_init(&q);
     q.me = facts_of(node_id);
-    q.feature_level_min = q.feature_level_max = FEATURE_LEVEL;
+    q.feature_level_min = q.feature_level_max = FEATURE_LEVEL_NEWEST;
     writer_init(&w, NULL);
     broker_register_request_encode(&w, 0, &q);
     struct reader r = council_send(&s->c, API_BROKER_REGISTER, 0, &w);

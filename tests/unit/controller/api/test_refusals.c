@@ -287,7 +287,7 @@ static struct broker_register_response register_as(struct scene *s, struct greet
     broker_register_request_init(&q);
     q.me = me;
     q.software_version = slice_of_text("test");
-    q.feature_level_min = q.feature_level_max = FEATURE_LEVEL;
+    q.feature_level_min = q.feature_level_max = FEATURE_LEVEL_NEWEST;
     writer_init(&w, NULL);
     broker_register_request_encode(&w, 0, &q);
     struct reader r = council_send(&s->council, API_BROKER_REGISTER, 0, &w);

@@ -849,16 +849,16 @@ static void nothing_is_applied_beyond_the_highest_feature_level_known(void **sta
     struct apply_result result;
     fixture_init(&f);
     struct metadata_command c = found_command(&f.arena);
-    c.found.feature_level = FEATURE_LEVEL + 1;
+    c.found.feature_level = FEATURE_LEVEL_NEWEST + 1;
     assert_int_equal(apply_command(f.store, 1, 1, encode_command(&f.arena, &c), &result),
                      STATUS_UNSUPPORTED_VERSION);
     assert_int_equal(found(&f), STATUS_OK);
     c = command_of(METADATA_COMMAND_SET_FEATURE_LEVEL);
-    c.set_feature_level.level = FEATURE_LEVEL + 1;
+    c.set_feature_level.level = FEATURE_LEVEL_NEWEST + 1;
     assert_int_equal(apply_command(f.store, 2, 1, encode_command(&f.arena, &c), &result),
                      STATUS_UNSUPPORTED_VERSION);
     assert_int_equal(store_facts(f.store)->applied_index, 1);
-    assert_int_equal(store_facts(f.store)->feature_level, FEATURE_LEVEL);
+    assert_int_equal(store_feature_level(f.store), FEATURE_LEVEL_1);
     fixture_close(&f);
 }
 

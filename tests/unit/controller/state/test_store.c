@@ -243,7 +243,7 @@ static void a_cluster_that_is_beyond_this_program_is_left_alone(void **state)
     store_close(f.store);
     assert_int_equal(store_open(f.sim.env, FIXTURE_PATH, &f.store, &err),
                      STATUS_UNSUPPORTED_VERSION);
-    ASSERT_SAYS(err.text, "has feature level 99, this program knows 1 at most");
+    ASSERT_SAYS(err.text, "has feature level 99, this program knows 2 at most");
     fixture_close(&f);
 }
 

@@ -1,0 +1,35 @@
+/* Feature levels: which formats and features a cluster may use.
+ *
+ * The level is part of the cluster metadata. It never falls, and `flotilla cluster upgrade
+ * --finalize` raises it once every process supports the new level. Until then a process must write
+ * to disk, to Raft logs and to other processes only what a program of the current level can read,
+ * so that any node can be rolled back.
+ *
+ * Controllers read the level with store_feature_level, brokers with cluster_feature_level. Both
+ * return FEATURE_LEVEL_UNKNOWN until the first metadata arrives. Processes learn of a new level at
+ * different times, so gate what a process writes, never what it reads. */
+#ifndef FLOTILLA_BASE_FEATURE_LEVEL_H
+#define FLOTILLA_BASE_FEATURE_LEVEL_H
+
+#include <stdint.h>
+
+#include "common/base/err.h"
+#include "common/base/status.h"
+
+enum {
+    FEATURE_LEVEL_UNKNOWN = 0,
+    FEATURE_LEVEL_1 = 1, /* the formats of the first release */
+    FEATURE_LEVEL_2 = 2,
+
+    /* The range that this build supports. */
+    FEATURE_LEVEL_OLDEST = FEATURE_LEVEL_1,
+    FEATURE_LEVEL_NEWEST = FEATURE_LEVEL_2,
+};
+
+/* Returns OK if a cluster at level `current` may use a feature of level `needed`. Otherwise returns
+ * UNSUPPORTED_VERSION, and `err` says "<feature> needs feature level 2, but the cluster is at level
+ * 1. Upgrade every controller and broker, then run `flotilla cluster upgrade --finalize`." */
+enum status feature_level_require(int32_t current, int32_t needed, const char *feature,
+                                  struct err *err);
+
+#endif
