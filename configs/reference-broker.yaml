@@ -5,17 +5,18 @@
 #
 #   flotilla-broker --config FILE
 
-# Who this process is: unique among the brokers, and among the controllers. Never give the id of
-# a process whose data folder still exists to another one.
+# Id of this node. It must be unique among the brokers, or among the controllers. Never reuse
+# the id of a node whose data directory still exists.
 # Allowed: 0 to 2147483647.
 node_id: 1
 
-# The data folder, made when it is missing. One process at a time has it locked.
+# Data directory. It is created if it is missing, and only one process can use it at a time. A
+# leading ~ and $VARIABLES are expanded.
 # Allowed: text of 1 to 511 bytes. Default: ./flotilla-data/broker-<node_id>.
 data: ./flotilla-data/broker-1
 
-# Which rack, room or zone this broker fails with. Replicas of a partition go to different racks
-# first; consumers that name the same one (client.rack) read here. Empty: none.
+# Rack or availability zone of this broker. Replicas of a partition are spread over racks, and
+# consumers whose client.rack matches can fetch from this broker. Empty means no rack.
 # Allowed: text of 0 to 255 bytes.
 rack: ""
 
@@ -23,16 +24,17 @@ rack: ""
 # default ones; environment and --set change or add single ones.
 #
 #   kind
-#     Who connects here: Kafka clients, or controllers and other brokers. A broker has one
-#     control listener and at least one for kafka.
+#     Traffic that this listener accepts: kafka for clients, control for controllers and other
+#     brokers. A broker needs exactly one control listener and at least one kafka listener.
 #     Allowed: kafka or control.
 #
 #   bind
-#     Where this listener listens. [::]:9092 takes IPv6 and IPv4.
+#     Address that this listener binds to. "[::]:9092" accepts both IPv6 and IPv4.
 #     Allowed: host:port, as in 10.0.0.1:9092 or [::1]:9092.
 #
 #   advertised
-#     What those who come through this listener are told to connect to.
+#     Address that clients or nodes using this listener are told to connect to. Required if bind
+#     is a wildcard address.
 #     Allowed: host:port, as in 10.0.0.1:9092 or [::1]:9092. Default: the same as bind.
 listeners:
   kafka:
@@ -44,132 +46,148 @@ listeners:
     bind: 127.0.0.1:9093
     advertised: 127.0.0.1:9093
 
-# All controllers, 1, 3 or 5. Names are resolved anew at every connection. With the node id in
-# front (1@host:port) the one that answers must have it.
+# Addresses of all controllers (1, 3 or 5). Host names are resolved again for every connection.
+# If an entry has a node id (1@host:port), the controller at that address must have that id.
 # Allowed: 1, 3 or 5 different ones, each host:port or node id@host:port.
 controllers: [127.0.0.1:9190]
 
-# From where, beside loopback and the addresses of configured controllers, calls are taken: from
-# processes of the cluster, whose node id, role and cluster are checked as well, and by
-# controllers from the flotilla command.
+# Networks from which other nodes may connect, in addition to loopback and the addresses in
+# controllers. The node id, role and cluster id of a connecting node are checked as well. On a
+# controller the list also applies to the flotilla command. It does not restrict Kafka clients
+# of a broker.
 # Allowed: up to 64 addresses and networks, as in 10.1.2.3, 10.1.0.0/16, fd00::/8.
 allow: []
 
-# Listen beyond loopback although nothing is encrypted and nobody is asked who they are. Whoever
-# reaches the port can read, write and delete.
+# Allow listening on addresses other than loopback. Connections are neither encrypted nor
+# authenticated, so any client that can reach a port can read, write and delete data.
 # Allowed: true or false.
 insecure: false
 
-# Where /metrics, /healthz and /readyz are served.
+# Address of the HTTP server for /metrics, /healthz and /readyz.
 # Allowed: host:port, as in 10.0.0.1:9092 or [::1]:9092.
 http: 127.0.0.1:9644
 
-# The least important line that still goes to stderr.
+# Lowest severity of the log lines that are written to standard error.
 # Allowed: debug, info, warn or error.
 log_level: info
 
-# How many files are made durable at once: file syncs each, filesystem syncs them together, auto
-# does the latter where the file system reports its errors.
+# How writes to several files are made durable. file calls fdatasync for each file, filesystem
+# calls syncfs once for all of them, and auto uses syncfs only where the file system reports
+# write errors through it.
 # Allowed: auto, file or filesystem.
 sync: auto
 
-# How long a leader may be silent before others elect a new one. The same in all processes.
+# Time without a message from a Raft leader after which its followers start an election. Use the
+# same value on all nodes.
 # Allowed: 300ms to 1m, in ms, s, m, h or d.
 election_timeout: 750ms
 
-# Bytes of requests and answers held at one time. At the limit sockets are not read until some
-# have left; it is no cap on the process.
+# Memory budget for requests and responses in flight. At the limit the node stops reading from
+# sockets until memory is released. This does not limit the total memory of the process.
 # Allowed: 16MiB to 1TiB, in B, KiB, MiB, GiB or TiB.
 memory: 256MiB
 
-# With less free space than this on the data folder's disk a broker hands its partitions over to
-# others. Those without a majority that has room refuse writes; reads, deletes and votes go on.
+# Free space on the data directory's disk below which the broker hands leadership to other
+# replicas. A partition rejects writes if a majority of its replicas is below this limit. Reads,
+# deletions and elections continue.
 # Allowed: 1MiB to 1024TiB, in B, KiB, MiB, GiB or TiB.
 low_disk: 256MiB
 
-# Connections at one time at each listener. One more is closed at once.
+# Maximum number of open connections per listener. Further connections are closed immediately.
 # Allowed: 16 to 1000000.
 max.connections: 10000
 
-# How long the files of a deleted topic stay in the trash folder before they are removed.
+# Time for which the files of a deleted topic stay in the trash directory before they are
+# removed.
 # Allowed: 0ms to 365d, in ms, s, m, h or d.
 erase_grace: 1m
 
-# Create a topic when a client that allows it asks for one that does not exist.
+# Create a topic automatically when a client asks for one that does not exist and the client
+# allows automatic creation.
 # Allowed: true or false.
 auto.create.topics.enable: true
 
-# Partitions of a topic that is created without a number: by brokers for topics that they create
-# themselves, by controllers for requests that leave it open.
+# Default number of partitions of a new topic. The broker's value applies to automatically
+# created topics, and the controller's value to CreateTopics requests that give no number.
 # Allowed: 1 to 10000.
 num.partitions: 1
 
-# Replicas of a topic that is created without a number. -1: 3, or 1 with fewer than 3 brokers,
-# raised as brokers join. 2 and 4 stand still sooner than 1 and 3 do.
+# Default number of replicas of a new topic. -1 means 3, or 1 while there are fewer than 3
+# brokers, raised as brokers join. Use an odd number: 2 replicas tolerate no broker failure, and
+# 4 tolerate only one, as 3 do.
 # Allowed: -1, or 1 to 5.
 default.replication.factor: -1
 
-# The largest record batch that is taken.
+# Largest record batch that the broker accepts. The topic setting max.message.bytes overrides
+# it.
 # Allowed: 1KiB to 16MiB, in B, KiB, MiB, GiB or TiB.
 message.max.bytes: 1048588
 
-# Size at which a partition begins its next file.
+# Size at which a partition starts a new segment file. The topic setting segment.bytes overrides
+# it.
 # Allowed: 1MiB to 2147483647, in B, KiB, MiB, GiB or TiB.
 log.segment.bytes: 1GiB
 
-# Age at which a partition begins its next file.
+# Age at which a partition starts a new segment file. The topic setting segment.ms overrides it.
 # Allowed: 1ms to 36500d, in ms, s, m, h or d (a plain number is ms).
 log.roll.ms: 7d
 
-# Age at which records may be deleted, whole files at a time. -1: never.
+# Age after which records may be deleted. Whole segments are deleted at a time. -1 keeps records
+# forever. The topic setting retention.ms overrides it.
 # Allowed: -1, or 1ms to 36500d, in ms, s, m, h or d (a plain number is ms).
 log.retention.ms: 7d
 
-# Size of a partition above which its oldest files are deleted. -1: no limit.
+# Size of a partition above which its oldest segments are deleted. -1 means no limit. The topic
+# setting retention.bytes overrides it.
 # Allowed: -1, or 1 or more, in B, KiB, MiB, GiB or TiB.
 log.retention.bytes: -1
 
-# How often a partition looks for files to delete.
+# Interval at which each partition checks for segments that retention allows it to delete.
 # Allowed: 100ms to 1d, in ms, s, m, h or d (a plain number is ms).
 log.retention.check.interval.ms: 5m
 
-# How often a broker looks for partitions to compact, where a topic's cleanup.policy says so.
+# Interval at which the broker checks for partitions to compact. It applies to topics whose
+# cleanup.policy includes compact.
 # Allowed: 1ms to 1d, in ms, s, m, h or d (a plain number is ms).
 log.cleaner.backoff.ms: 15s
 
-# In this time all that lies on disk is read once, at most 5 MB a second, so that damage is
-# found before a reader needs those bytes. 0: never.
+# Period in which the background scrub reads and verifies all data on disk, at no more than 5 MB
+# per second, to find corruption before the data is needed. 0 disables the scrub.
 # Allowed: 0ms to 365d, in ms, s, m, h or d.
 scrub_every: 7d
 
-# Partitions of __consumer_offsets, which is made with the first consumer group: over so many
-# leaders the consumer groups can be spread. It cannot be changed later.
+# Number of partitions of __consumer_offsets, over whose leaders the consumer groups are spread.
+# The topic is created with the first consumer group, and the number cannot be changed
+# afterwards.
 # Allowed: 1 to 10000.
 offsets.topic.num.partitions: 50
 
-# Replicas of __consumer_offsets, as default.replication.factor.
+# Number of replicas of __consumer_offsets. -1 has the same meaning as in
+# default.replication.factor.
 # Allowed: -1, or 1 to 5.
 offsets.topic.replication.factor: -1
 
-# How long committed offsets are kept after the last member of their consumer group has left,
-# or, without members, after their commit.
+# Minutes for which committed offsets are kept after the last member has left their consumer
+# group. For a group that has no members, the time counts from the commit.
 # Allowed: 1 to 2147483647.
 offsets.retention.minutes: 10080
 
-# The shortest session.timeout.ms that a member of a consumer group may have: who is silent for
-# so long is taken for dead, and the others get its partitions.
+# Smallest session.timeout.ms that a consumer may request. A member that sends no heartbeat for
+# its session timeout is removed from its group, and its partitions are reassigned.
 # Allowed: 1ms to 1d, in ms, s, m, h or d (a plain number is ms).
 group.min.session.timeout.ms: 6s
 
-# The longest session.timeout.ms that a member of a consumer group may have.
+# Largest session.timeout.ms that a consumer may request.
 # Allowed: 1ms to 1d, in ms, s, m, h or d (a plain number is ms).
 group.max.session.timeout.ms: 30m
 
-# The same for members that speak the protocol of KIP-848 (group.protocol=consumer), who cannot
-# ask for one. They are told to be heard every 5 s, or three times as often as this.
+# Session timeout of consumers that use group.protocol=consumer (KIP-848), which cannot request
+# their own. Their heartbeat interval is 5 seconds or a third of this value, whichever is
+# shorter.
 # Allowed: 1ms to 1d, in ms, s, m, h or d (a plain number is ms).
 group.consumer.session.timeout.ms: 45s
 
-# Members that one consumer group may have. The next one is turned away.
+# Maximum number of members of a consumer group. Further consumers are rejected with
+# GROUP_MAX_SIZE_REACHED.
 # Allowed: 1 to 2147483647.
 group.max.size: 10000

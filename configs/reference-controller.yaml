@@ -5,94 +5,102 @@
 #
 #   flotilla-controller --config FILE
 
-# Who this process is: unique among the brokers, and among the controllers. Never give the id of
-# a process whose data folder still exists to another one.
+# Id of this node. It must be unique among the brokers, or among the controllers. Never reuse
+# the id of a node whose data directory still exists.
 # Allowed: 0 to 2147483647.
 node_id: 1
 
-# The data folder, made when it is missing. One process at a time has it locked.
+# Data directory. It is created if it is missing, and only one process can use it at a time. A
+# leading ~ and $VARIABLES are expanded.
 # Allowed: text of 1 to 511 bytes. Default: ./flotilla-data/controller-<node_id>.
 data: ./flotilla-data/controller-1
 
-# Where this controller listens for brokers, other controllers, the flotilla command and Kafka's
-# admin tools.
+# Address on which this controller accepts connections from brokers, other controllers, the
+# flotilla command and Kafka admin tools.
 # Allowed: host:port, as in 10.0.0.1:9092 or [::1]:9092.
 listen: 127.0.0.1:9190
 
-# How others reach this controller. Needed only by a newcomer, which is not in its own list of
-# controllers.
+# Address at which other nodes reach this controller. Set it on a controller that joins an
+# existing cluster and is therefore not in its own controllers list.
 # Allowed: host:port, as in 10.0.0.1:9092 or [::1]:9092. Default: this node's entry in controllers.
 advertised: 127.0.0.1:9190
 
-# All controllers, 1, 3 or 5, this one among them; the same list for each. A new cluster is born
-# when all of them are there; later it only says where to look, so who moves one changes its
-# address in all files and restarts them.
-# Allowed: 1, 3 or 5 different ones, each node id@host:port, as in 1@10.0.0.1:9190. Default: this controller alone.
+# Node ids and addresses of all controllers (1, 3 or 5), including this one. Use the same list
+# on every controller. A new cluster is bootstrapped once all of them are running. After that
+# the list only supplies addresses: to move a controller, change its address on every node and
+# restart the nodes.
+# Allowed: 1, 3 or 5 different ones, each node id@host:port, as in 1@10.0.0.1:9190. Default: only this controller.
 controllers: [1@127.0.0.1:9190]
 
-# From where, beside loopback and the addresses of configured controllers, calls are taken: from
-# processes of the cluster, whose node id, role and cluster are checked as well, and by
-# controllers from the flotilla command.
+# Networks from which other nodes may connect, in addition to loopback and the addresses in
+# controllers. The node id, role and cluster id of a connecting node are checked as well. On a
+# controller the list also applies to the flotilla command. It does not restrict Kafka clients
+# of a broker.
 # Allowed: up to 64 addresses and networks, as in 10.1.2.3, 10.1.0.0/16, fd00::/8.
 allow: []
 
-# Listen beyond loopback although nothing is encrypted and nobody is asked who they are. Whoever
-# reaches the port can read, write and delete.
+# Allow listening on addresses other than loopback. Connections are neither encrypted nor
+# authenticated, so any client that can reach a port can read, write and delete data.
 # Allowed: true or false.
 insecure: false
 
-# Where /metrics, /healthz and /readyz are served.
+# Address of the HTTP server for /metrics, /healthz and /readyz.
 # Allowed: host:port, as in 10.0.0.1:9092 or [::1]:9092.
 http: 127.0.0.1:9645
 
-# The least important line that still goes to stderr.
+# Lowest severity of the log lines that are written to standard error.
 # Allowed: debug, info, warn or error.
 log_level: info
 
-# How many files are made durable at once: file syncs each, filesystem syncs them together, auto
-# does the latter where the file system reports its errors.
+# How writes to several files are made durable. file calls fdatasync for each file, filesystem
+# calls syncfs once for all of them, and auto uses syncfs only where the file system reports
+# write errors through it.
 # Allowed: auto, file or filesystem.
 sync: auto
 
-# How long a leader may be silent before others elect a new one. The same in all processes.
+# Time without a message from a Raft leader after which its followers start an election. Use the
+# same value on all nodes.
 # Allowed: 300ms to 1m, in ms, s, m, h or d.
 election_timeout: 750ms
 
-# Bytes of requests and answers held at one time. At the limit sockets are not read until some
-# have left; it is no cap on the process.
+# Memory budget for requests and responses in flight. At the limit the node stops reading from
+# sockets until memory is released. This does not limit the total memory of the process.
 # Allowed: 16MiB to 1TiB, in B, KiB, MiB, GiB or TiB.
 memory: 256MiB
 
-# Connections at one time at each listener. One more is closed at once.
+# Maximum number of open connections per listener. Further connections are closed immediately.
 # Allowed: 16 to 1000000.
 max.connections: 10000
 
-# How long a broker may take to start or stop a partition before the command is sent again.
+# Time that a broker has to start or stop a partition replica before the controller sends the
+# request again.
 # Allowed: 1s to 10m, in ms, s, m, h or d.
 command_timeout: 30s
 
-# How long a broker may be silent before the controllers take it for gone.
+# Time without a heartbeat after which the controllers consider a broker offline.
 # Allowed: 1s to 10m, in ms, s, m, h or d (a plain number is ms).
 broker.session.timeout.ms: 9s
 
-# How long a replica whose log is lost or damaged, and a broker that came back with an empty
-# data folder, wait for a person; then they are made anew from the others, if a majority of each
-# partition is well without them. Counted by the leading controller from when it first saw it,
-# anew by each new leader. 0: never.
+# Time to wait for an operator before replacing a replica whose log is lost or corrupt, or the
+# replicas of a broker that restarted with an empty data directory. They are rebuilt from the
+# other replicas, provided that each partition has a healthy majority without them. The time
+# counts from when the controller leader first sees the problem, and restarts when that leader
+# changes. 0 disables automatic replacement.
 # Allowed: 0ms to 365d, in ms, s, m, h or d.
 replace_after: 10m
 
-# Partitions of a topic that is created without a number: by brokers for topics that they create
-# themselves, by controllers for requests that leave it open.
+# Default number of partitions of a new topic. The broker's value applies to automatically
+# created topics, and the controller's value to CreateTopics requests that give no number.
 # Allowed: 1 to 10000.
 num.partitions: 1
 
-# Replicas of a topic that is created without a number. -1: 3, or 1 with fewer than 3 brokers,
-# raised as brokers join. 2 and 4 stand still sooner than 1 and 3 do.
+# Default number of replicas of a new topic. -1 means 3, or 1 while there are fewer than 3
+# brokers, raised as brokers join. Use an odd number: 2 replicas tolerate no broker failure, and
+# 4 tolerate only one, as 3 do.
 # Allowed: -1, or 1 to 5.
 default.replication.factor: -1
 
-# In this time all that lies on disk is read once, at most 5 MB a second, so that damage is
-# found before a reader needs those bytes. 0: never.
+# Period in which the background scrub reads and verifies all data on disk, at no more than 5 MB
+# per second, to find corruption before the data is needed. 0 disables the scrub.
 # Allowed: 0ms to 365d, in ms, s, m, h or d.
 scrub_every: 7d

@@ -38,153 +38,181 @@ static_assert(offsetof(struct config_broker, node_id) == 0 && CONFIG_BROKER == 0
 /* What Kafka has too goes by Kafka's name, what is ours by a short one. */
 const struct config_option config_options[] = {
     { "node_id", CONFIG_INT, 0, INT32_MAX, .preset = "1", OF_BOTH(node_id),
-      .help =
-          "Who this process is: unique among the brokers, and among the controllers. Never give "
-          "the id of a process whose data folder still exists to another one." },
+      .help = "Id of this node. It must be unique among the brokers, or among the controllers. "
+              "Never reuse the id of a node whose data directory still exists." },
     { "data", CONFIG_TEXT, 1, CONFIG_TEXT_SIZE - 1,
       .preset_help = "./flotilla-data/broker-<node_id>", OF_BROKER(data),
-      .help = "The data folder, made when it is missing. One process at a time has it locked." },
+      .help = "Data directory. It is created if it is missing, and only one process can use it "
+              "at a time. A leading ~ and $VARIABLES are expanded." },
     { "data", CONFIG_TEXT, 1, CONFIG_TEXT_SIZE - 1,
       .preset_help = "./flotilla-data/controller-<node_id>", OF_CONTROLLER(data),
-      .help = "The data folder, made when it is missing. One process at a time has it locked." },
+      .help = "Data directory. It is created if it is missing, and only one process can use it "
+              "at a time. A leading ~ and $VARIABLES are expanded." },
     { "rack", CONFIG_TEXT, 0, 255, .preset = "", OF_BROKER(rack),
-      .help = "Which rack, room or zone this broker fails with. Replicas of a partition go to "
-              "different racks first; consumers that name the same one (client.rack) read here. "
-              "Empty: none." },
+      .help = "Rack or availability zone of this broker. Replicas of a partition are spread "
+              "over racks, and consumers whose client.rack matches can fetch from this broker. "
+              "Empty means no rack." },
 
     { "listeners.*.kind", CONFIG_ENUM, .names = kind_names, .preset = "kafka", OF_LISTENER(kind),
-      .help =
-          "Who connects here: Kafka clients, or controllers and other brokers. A broker has one "
-          "control listener and at least one for kafka." },
+      .help = "Traffic that this listener accepts: kafka for clients, control for controllers and "
+              "other brokers. A broker needs exactly one control listener and at least one kafka "
+              "listener." },
     { "listeners.*.bind", CONFIG_ADDRESS, OF_LISTENER(bind),
-      .help = "Where this listener listens. [::]:9092 takes IPv6 and IPv4." },
+      .help = "Address that this listener binds to. \"[::]:9092\" accepts both IPv6 and IPv4." },
     { "listeners.*.advertised", CONFIG_ADDRESS, .preset_help = "the same as bind",
       OF_LISTENER(advertised),
-      .help = "What those who come through this listener are told to connect to." },
+      .help = "Address that clients or nodes using this listener are told to connect to. "
+              "Required if bind is a wildcard address." },
 
     { "listen", CONFIG_ADDRESS, .preset = CONFIG_DEFAULT_CONTROLLER_ADDRESS, OF_CONTROLLER(listen),
-      .help = "Where this controller listens for brokers, other controllers, the flotilla command "
-              "and Kafka's admin tools." },
+      .help = "Address on which this controller accepts connections from brokers, other "
+              "controllers, the flotilla command and Kafka admin tools." },
     { "advertised", CONFIG_ADDRESS, .preset_help = "this node's entry in controllers",
       OF_CONTROLLER(advertised),
-      .help =
-          "How others reach this controller. Needed only by a newcomer, which is not in its own "
-          "list of controllers." },
+      .help = "Address at which other nodes reach this controller. Set it on a controller that "
+              "joins an existing cluster and is therefore not in its own controllers list." },
     { "controllers", CONFIG_CONTROLLERS, .preset = CONFIG_DEFAULT_CONTROLLER_ADDRESS,
       OF_BROKER(controllers),
-      .help = "All controllers, 1, 3 or 5. Names are resolved anew at every connection. With the "
-              "node id in front (1@host:port) the one that answers must have it." },
+      .help = "Addresses of all controllers (1, 3 or 5). Host names are resolved again for "
+              "every connection. If an entry has a node id (1@host:port), the controller at "
+              "that address must have that id." },
     { "controllers", CONFIG_CONTROLLERS, .with_node_id = true,
-      .preset_help = "this controller alone", OF_CONTROLLER(controllers),
-      .help = "All controllers, 1, 3 or 5, this one among them; the same list for each. A new "
-              "cluster is born when all of them are there; later it only says where to look, "
-              "so who moves one changes its address in all files and restarts them." },
+      .preset_help = "only this controller", OF_CONTROLLER(controllers),
+      .help = "Node ids and addresses of all controllers (1, 3 or 5), including this one. Use "
+              "the same list on every controller. A new cluster is bootstrapped once all of "
+              "them are running. After that the list only supplies addresses: to move a "
+              "controller, change its address on every node and restart the nodes." },
     { "allow", CONFIG_NETWORKS, .preset = "", OF_BOTH(allow),
-      .help = "From where, beside loopback and the addresses of configured controllers, calls are "
-              "taken: from processes of the cluster, whose node id, role and cluster are checked "
-              "as well, and by controllers from the flotilla command." },
+      .help = "Networks from which other nodes may connect, in addition to loopback and the "
+              "addresses in controllers. The node id, role and cluster id of a connecting node "
+              "are checked as well. On a controller the list also applies to the flotilla "
+              "command. It does not restrict Kafka clients of a broker." },
     { "insecure", CONFIG_BOOL, .preset = "false", OF_BOTH(insecure),
-      .help = "Listen beyond loopback although nothing is encrypted and nobody is asked who they "
-              "are. Whoever reaches the port can read, write and delete." },
+      .help = "Allow listening on addresses other than loopback. Connections are neither "
+              "encrypted nor authenticated, so any client that can reach a port can read, write "
+              "and delete data." },
     { "http", CONFIG_ADDRESS, .preset = CONFIG_DEFAULT_BROKER_HTTP, OF_BROKER(http),
-      .help = "Where /metrics, /healthz and /readyz are served." },
+      .help = "Address of the HTTP server for /metrics, /healthz and /readyz." },
     { "http", CONFIG_ADDRESS, .preset = CONFIG_DEFAULT_CONTROLLER_HTTP, OF_CONTROLLER(http),
-      .help = "Where /metrics, /healthz and /readyz are served." },
+      .help = "Address of the HTTP server for /metrics, /healthz and /readyz." },
     { "log_level", CONFIG_ENUM, .names = level_names, .preset = "info", OF_BOTH(log_level),
-      .help = "The least important line that still goes to stderr." },
+      .help = "Lowest severity of the log lines that are written to standard error." },
 
     { "sync", CONFIG_ENUM, .names = sync_names, .preset = "auto", OF_BOTH(sync),
-      .help = "How many files are made durable at once: file syncs each, filesystem syncs them "
-              "together, auto does the latter where the file system reports its errors." },
+      .help = "How writes to several files are made durable. file calls fdatasync for each "
+              "file, filesystem calls syncfs once for all of them, and auto uses syncfs only "
+              "where the file system reports write errors through it." },
     { "election_timeout", CONFIG_DURATION, 300, MINUTES(1), .preset = "750ms",
       OF_BOTH(election_timeout_ms),
-      .help = "How long a leader may be silent before others elect a new one. The same in all "
-              "processes." },
+      .help = "Time without a message from a Raft leader after which its followers start an "
+              "election. Use the same value on all nodes." },
     { "memory", CONFIG_BYTES, MIB(16), (int64_t)1 << 40, .preset = "256MiB", OF_BOTH(memory_bytes),
-      .help = "Bytes of requests and answers held at one time. At the limit sockets are not read "
-              "until some have left; it is no cap on the process." },
+      .help = "Memory budget for requests and responses in flight. At the limit the node stops "
+              "reading from sockets until memory is released. This does not limit the total "
+              "memory of the process." },
     { "low_disk", CONFIG_BYTES, MIB(1), (int64_t)1 << 50, .preset = "256MiB",
       OF_BROKER(low_disk_bytes),
-      .help =
-          "With less free space than this on the data folder's disk a broker hands its partitions over to others. Those without a majority that has room refuse writes; reads, deletes and votes go on." },
+      .help = "Free space on the data directory's disk below which the broker hands leadership to "
+              "other replicas. A partition rejects writes if a majority of its replicas is below "
+              "this limit. Reads, deletions and elections continue." },
     { "max.connections", CONFIG_INT, 16, 1000000, .preset = "10000", OF_BOTH(max_connections),
-      .help = "Connections at one time at each listener. One more is closed at once." },
+      .help = "Maximum number of open connections per listener. Further connections are closed "
+              "immediately." },
     { "command_timeout", CONFIG_DURATION, SECONDS(1), MINUTES(10), .preset = "30s",
       OF_CONTROLLER(command_timeout_ms),
-      .help = "How long a broker may take to start or stop a partition before the command is sent "
-              "again." },
+      .help = "Time that a broker has to start or stop a partition replica before the "
+              "controller sends the request again." },
     { "broker.session.timeout.ms", CONFIG_DURATION, SECONDS(1), MINUTES(10), .plain_ms = true,
       .preset = "9s", OF_CONTROLLER(broker_session_timeout_ms),
-      .help = "How long a broker may be silent before the controllers take it for gone." },
+      .help = "Time without a heartbeat after which the controllers consider a broker offline." },
     { "replace_after", CONFIG_DURATION, 0, DAYS(365), .preset = "10m",
       OF_CONTROLLER(replace_after_ms),
       .help =
-          "How long a replica whose log is lost or damaged, and a broker that came back with an "
-          "empty data folder, wait for a person; then they are made anew from the others, if a "
-          "majority of each partition is well without them. Counted by the leading controller "
-          "from when it first saw it, anew by each new leader. 0: never." },
+          "Time to wait for an operator before replacing a replica whose log is lost or "
+          "corrupt, or the replicas of a broker that restarted with an empty data directory. "
+          "They are rebuilt from the other replicas, provided that each partition has a healthy "
+          "majority without them. The time counts from when the controller leader first sees "
+          "the problem, and restarts when that leader changes. 0 disables automatic replacement." },
     { "erase_grace", CONFIG_DURATION, 0, DAYS(365), .preset = "1m", OF_BROKER(erase_grace_ms),
-      .help = "How long the files of a deleted topic stay in the trash folder before they are "
-              "removed." },
+      .help = "Time for which the files of a deleted topic stay in the trash directory before "
+              "they are removed." },
 
     { "auto.create.topics.enable", CONFIG_BOOL, .preset = "true", OF_BROKER(auto_create_topics),
-      .help = "Create a topic when a client that allows it asks for one that does not exist." },
+      .help = "Create a topic automatically when a client asks for one that does not exist and "
+              "the client allows automatic creation." },
     { "num.partitions", CONFIG_INT, 1, LIMIT_PARTITIONS_PER_TOPIC, .preset = "1",
       OF_BOTH(default_partitions),
-      .help = "Partitions of a topic that is created without a number: by brokers for topics that "
-              "they create themselves, by controllers for requests that leave it open." },
+      .help = "Default number of partitions of a new topic. The broker's value applies to "
+              "automatically created topics, and the controller's value to CreateTopics "
+              "requests that give no number." },
     { "default.replication.factor", CONFIG_INT, 1, LIMIT_REPLICATION, .or_minus_one = true,
       .preset = "-1", OF_BOTH(default_replication),
-      .help = "Replicas of a topic that is created without a number. -1: 3, or 1 with fewer than 3 "
-              "brokers, raised as brokers join. 2 and 4 stand still sooner than 1 and 3 do." },
+      .help = "Default number of replicas of a new topic. -1 means 3, or 1 while there are "
+              "fewer than 3 brokers, raised as brokers join. Use an odd number: 2 replicas "
+              "tolerate no broker failure, and 4 tolerate only one, as 3 do." },
     { "message.max.bytes", CONFIG_BYTES, KIB(1), LIMIT_BATCH_BYTES, .preset = "1048588",
-      OF_BROKER(message_max_bytes), .help = "The largest record batch that is taken." },
+      OF_BROKER(message_max_bytes),
+      .help = "Largest record batch that the broker accepts. The topic setting "
+              "max.message.bytes overrides it." },
     { "log.segment.bytes", CONFIG_BYTES, MIB(1), INT32_MAX, .preset = "1GiB",
-      OF_BROKER(segment_bytes), .help = "Size at which a partition begins its next file." },
+      OF_BROKER(segment_bytes),
+      .help = "Size at which a partition starts a new segment file. "
+              "The topic setting segment.bytes overrides it." },
     { "log.roll.ms", CONFIG_DURATION, 1, DAYS(36500), .plain_ms = true, .preset = "7d",
-      OF_BROKER(segment_ms), .help = "Age at which a partition begins its next file." },
+      OF_BROKER(segment_ms),
+      .help = "Age at which a partition starts a new segment file. The "
+              "topic setting segment.ms overrides it." },
     { "log.retention.ms", CONFIG_DURATION, 1, DAYS(36500), .or_minus_one = true, .plain_ms = true,
       .preset = "7d", OF_BROKER(retention_ms),
-      .help = "Age at which records may be deleted, whole files at a time. -1: never." },
+      .help = "Age after which records may be deleted. Whole segments are deleted at a time. -1 "
+              "keeps records forever. The topic setting retention.ms overrides it." },
     { "log.retention.bytes", CONFIG_BYTES, 1, INT64_MAX, .or_minus_one = true, .preset = "-1",
       OF_BROKER(retention_bytes),
-      .help = "Size of a partition above which its oldest files are deleted. -1: no limit." },
+      .help = "Size of a partition above which its oldest segments are deleted. -1 means no "
+              "limit. The topic setting retention.bytes overrides it." },
     { "log.retention.check.interval.ms", CONFIG_DURATION, 100, DAYS(1), .plain_ms = true,
       .preset = "5m", OF_BROKER(retention_check_ms),
-      .help = "How often a partition looks for files to delete." },
+      .help = "Interval at which each partition checks for segments that retention allows it to "
+              "delete." },
     { "log.cleaner.backoff.ms", CONFIG_DURATION, 1, DAYS(1), .plain_ms = true, .preset = "15s",
       OF_BROKER(compaction_look_ms),
-      .help = "How often a broker looks for partitions to compact, where a topic's cleanup.policy "
-              "says so." },
+      .help = "Interval at which the broker checks for partitions to compact. It applies to "
+              "topics whose cleanup.policy includes compact." },
     { "scrub_every", CONFIG_DURATION, 0, DAYS(365), .preset = "7d", OF_BOTH(scrub_every_ms),
-      .help = "In this time all that lies on disk is read once, at most 5 MB a second, so that "
-              "damage is found before a reader needs those bytes. 0: never." },
+      .help = "Period in which the background scrub reads and verifies all data on disk, at no "
+              "more than 5 MB per second, to find corruption before the data is needed. 0 "
+              "disables the scrub." },
 
     { "offsets.topic.num.partitions", CONFIG_INT, 1, LIMIT_PARTITIONS_PER_TOPIC, .preset = "50",
       OF_BROKER(offsets_partitions),
-      .help = "Partitions of __consumer_offsets, which is made with the first consumer group: over "
-              "so many leaders the consumer groups can be spread. It cannot be changed later." },
+      .help = "Number of partitions of __consumer_offsets, over whose leaders the consumer "
+              "groups are spread. The topic is created with the first consumer group, and the "
+              "number cannot be changed afterwards." },
     { "offsets.topic.replication.factor", CONFIG_INT, 1, LIMIT_REPLICATION, .or_minus_one = true,
       .preset = "-1", OF_BROKER(offsets_replication),
-      .help = "Replicas of __consumer_offsets, as default.replication.factor." },
+      .help = "Number of replicas of __consumer_offsets. -1 has the same meaning as in "
+              "default.replication.factor." },
     { "offsets.retention.minutes", CONFIG_INT, 1, INT32_MAX, .preset = "10080",
       OF_BROKER(offsets_retention_minutes),
-      .help = "How long committed offsets are kept after the last member of their consumer group "
-              "has left, or, without members, after their commit." },
+      .help = "Minutes for which committed offsets are kept after the last member has left "
+              "their consumer group. For a group that has no members, the time counts from the "
+              "commit." },
     { "group.min.session.timeout.ms", CONFIG_DURATION, 1, DAYS(1), .plain_ms = true, .preset = "6s",
       OF_BROKER(group_session_min_ms),
-      .help = "The shortest session.timeout.ms that a member of a consumer group may have: who is "
-              "silent for so long is taken for dead, and the others get its partitions." },
+      .help = "Smallest session.timeout.ms that a consumer may request. A member that sends no "
+              "heartbeat for its session timeout is removed from its group, and its partitions "
+              "are reassigned." },
     { "group.max.session.timeout.ms", CONFIG_DURATION, 1, DAYS(1), .plain_ms = true,
       .preset = "30m", OF_BROKER(group_session_max_ms),
-      .help = "The longest session.timeout.ms that a member of a consumer group may have." },
+      .help = "Largest session.timeout.ms that a consumer may request." },
     { "group.consumer.session.timeout.ms", CONFIG_DURATION, 1, DAYS(1), .plain_ms = true,
       .preset = "45s", OF_BROKER(group_consumer_session_ms),
-      .help = "The same for members that speak the protocol of KIP-848 (group.protocol=consumer), "
-              "who cannot ask for one. They are told to be heard every 5 s, or three times as "
-              "often as this." },
+      .help = "Session timeout of consumers that use group.protocol=consumer (KIP-848), which "
+              "cannot request their own. Their heartbeat interval is 5 seconds or a third of "
+              "this value, whichever is shorter." },
     { "group.max.size", CONFIG_INT, 1, INT32_MAX, .preset = "10000", OF_BROKER(group_members_max),
-      .help = "Members that one consumer group may have. The next one is turned away." },
+      .help = "Maximum number of members of a consumer group. Further consumers are rejected "
+              "with GROUP_MAX_SIZE_REACHED." },
 };
 
 const size_t config_options_count = sizeof config_options / sizeof config_options[0];

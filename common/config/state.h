@@ -19,7 +19,7 @@ struct config_origin {
     struct config_mark mark; /* of FILE */
 };
 
-enum { CONFIG_OPTIONS_MAX = 48, CONFIG_KEY_SIZE = 128, CONFIG_WHERE_SIZE = 256 };
+enum { CONFIG_OPTIONS_MAX = 64, CONFIG_KEY_SIZE = 128, CONFIG_WHERE_SIZE = 256 };
 
 struct config {
     enum config_program program;
