@@ -26,9 +26,9 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 FOLDER = ROOT / "tests/results"
 SHOWN = {  # in this order
-    "README.md": ("bench", "groups", "first-record", "compose"),
-    "tests/README.md": ("faults", "churn", "soak", "sim", "mutations", "crashes", "fuzz"),
-    "tests/clients/README.md": ("clients", "kafka-tools", "apps", "compaction", "differ"),
+    "docs/benchmarks.md": ("bench", "groups", "first-record", "scale", "compose"),
+    "docs/development/test-results.md": ("faults", "churn", "soak", "sim", "mutations", "crashes", "fuzz"),
+    "docs/reference/clients.md": ("clients", "kafka-tools", "apps", "compaction", "differ"),
 }
 SERVES = ("proto", "broker/handlers")  # what clients talk to
 BEGIN = "<!-- figures: made by tests/lib/results.py from tests/results -->"
