@@ -1,6 +1,8 @@
 #include "common/base/siphash.h"
 
-enum { WORD_BYTES = 8, ROUNDS = 2, FINAL_ROUNDS = 4 };
+#include <endian.h>
+
+enum { WORD_BYTES = 8 };
 
 struct state {
     uint64_t v0, v1, v2, v3;
@@ -11,7 +13,7 @@ static uint64_t rotate(uint64_t x, unsigned bits)
     return x << bits | x >> (64 - bits);
 }
 
-static void mix(struct state *s, int rounds)
+static inline void mix(struct state *s, int rounds)
 {
     for (int i = 0; i < rounds; i++) {
         s->v0 += s->v1;
@@ -35,29 +37,56 @@ static uint64_t word_at(const uint8_t *at, size_t n)
     return word;
 }
 
-static void take(struct state *s, uint64_t word)
+static inline void take(struct state *s, uint64_t word, int rounds)
 {
     s->v3 ^= word;
-    mix(s, ROUNDS);
+    mix(s, rounds);
     s->v0 ^= word;
+}
+
+static struct state state_of(const struct siphash_secret *secret)
+{
+    return (struct state){ secret->k0 ^ UINT64_C(0x736f6d6570736575),
+                           secret->k1 ^ UINT64_C(0x646f72616e646f6d),
+                           secret->k0 ^ UINT64_C(0x6c7967656e657261),
+                           secret->k1 ^ UINT64_C(0x7465646279746573) };
+}
+
+static inline void take_all(struct state *s, struct slice bytes, int rounds)
+{
+    size_t at = 0;
+    for (; at + WORD_BYTES <= bytes.n; at += WORD_BYTES) {
+        uint64_t word;
+        memcpy(&word, bytes.at + at, sizeof word);
+        take(s, le64toh(word), rounds);
+    }
+    uint64_t rest = at < bytes.n ? word_at(bytes.at + at, bytes.n - at) : 0;
+    take(s, (uint64_t)(bytes.n & 0xff) << 56 | rest, rounds);
+}
+
+static inline uint64_t finish(struct state *s, int rounds)
+{
+    mix(s, rounds);
+    return s->v0 ^ s->v1 ^ s->v2 ^ s->v3;
 }
 
 struct fingerprint siphash(const struct siphash_secret *secret, struct slice bytes)
 {
     struct fingerprint out;
-    struct state s = { secret->k0 ^ UINT64_C(0x736f6d6570736575),
-                       secret->k1 ^ UINT64_C(0x646f72616e646f6d) ^ 0xee,
-                       secret->k0 ^ UINT64_C(0x6c7967656e657261),
-                       secret->k1 ^ UINT64_C(0x7465646279746573) };
-    size_t at = 0;
-    for (; at + WORD_BYTES <= bytes.n; at += WORD_BYTES)
-        take(&s, word_at(bytes.at + at, WORD_BYTES));
-    take(&s, (uint64_t)(bytes.n & 0xff) << 56 | word_at(bytes.at + at, bytes.n - at));
+    struct state s = state_of(secret);
+    s.v1 ^= 0xee;
+    take_all(&s, bytes, 2);
     s.v2 ^= 0xee;
-    mix(&s, FINAL_ROUNDS);
-    out.low = s.v0 ^ s.v1 ^ s.v2 ^ s.v3;
+    out.low = finish(&s, 4);
     s.v1 ^= 0xdd;
-    mix(&s, FINAL_ROUNDS);
-    out.high = s.v0 ^ s.v1 ^ s.v2 ^ s.v3;
+    out.high = finish(&s, 4);
     return out;
+}
+
+uint64_t siphash13(const struct siphash_secret *secret, struct slice bytes)
+{
+    struct state s = state_of(secret);
+    take_all(&s, bytes, 1);
+    s.v2 ^= 0xff;
+    return finish(&s, 3);
 }

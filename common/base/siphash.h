@@ -13,5 +13,8 @@ struct fingerprint {
 };
 
 struct fingerprint siphash(const struct siphash_secret *secret, struct slice bytes);
+/* SipHash-1-3 with 64 bits of output: faster, and strong enough where the result stays private, as
+ * in a hash table. */
+uint64_t siphash13(const struct siphash_secret *secret, struct slice bytes);
 
 #endif

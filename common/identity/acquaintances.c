@@ -1,9 +1,9 @@
 #include "common/identity/acquaintances.h"
 
 #include <stdlib.h>
-#include <uthash.h>
 
 #include "common/base/assert.h"
+#include "common/base/hash_table.h"
 #include "common/env/env.h"
 
 /* Who lives says hello on a link that is silent for a second (mesh.c). */

@@ -3,9 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <uthash.h>
-
 #include "common/base/assert.h"
+#include "common/base/hash_table.h"
 #include "common/base/host_port.h"
 
 enum { CONNECTIONS_MAX_DEFAULT = 10000 };

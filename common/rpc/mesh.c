@@ -8,9 +8,9 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <uthash.h>
 
 #include "common/base/assert.h"
+#include "common/base/hash_table.h"
 #include "common/base/host_port.h"
 #include "proto/gen/api.h"
 #include "proto/gen/peer_frame.h"

@@ -30,8 +30,22 @@ static void fingerprints_are_those_of_the_reference(void **state)
     }
 }
 
+/* The expected values are hash(bytes(range(n))) of CPython 3.11 with PYTHONHASHSEED=0. */
+static void siphash13_matches_cpython(void **state)
+{
+    static const struct siphash_secret zero;
+    uint8_t bytes[16];
+    for (size_t i = 0; i < sizeof bytes; i++) bytes[i] = (uint8_t)i;
+    assert_int_equal(siphash13(&zero, slice_of(bytes, 1)), UINT64_C(0x68a914128e01e473));
+    assert_int_equal(siphash13(&zero, slice_of(bytes, 8)), UINT64_C(0xead411e67ebe2eea));
+    assert_int_equal(siphash13(&zero, slice_of(bytes, 15)), UINT64_C(0xf30eb725bb91c9ea));
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = { cmocka_unit_test(fingerprints_are_those_of_the_reference) };
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(fingerprints_are_those_of_the_reference),
+        cmocka_unit_test(siphash13_matches_cpython),
+    };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
