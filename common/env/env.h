@@ -16,6 +16,7 @@
 
 #include "common/base/buf.h"
 #include "common/base/deadlines.h"
+#include "common/base/err.h"
 #include "common/base/limits.h"
 #include "common/base/list.h"
 #include "common/base/slice.h"
@@ -116,9 +117,30 @@ void env_spawn(struct env *env, struct env_job *job, enum env_job_class job_clas
 
 /* ---- files and paths: any thread, blocking ----------------------------------------------------- */
 /* Outcomes: OK, NOT_FOUND, EXISTS, DISK_FULL, BUSY (a lock held elsewhere), DENIED (permissions,
- * descriptor limit), IO (everything else). Paths are relative to the process's working folder or
- * absolute. A file written must be synced through the same env_file (the kernel's error cursor is
- * the descriptor's). A failed sync is never tried again: see env_fatal. */
+ * read-only file system, descriptor limit), IO (everything else). Paths are relative to the
+ * process's working folder or absolute. A file written must be synced through the same env_file
+ * (the kernel's error cursor is the descriptor's). A failed sync is never tried again: see
+ * env_fatal. */
+
+/* The system's own account of a failed file or path operation. A status only says how a caller
+ * should react; messages for operators need this. */
+struct env_failure {
+    enum status status;
+    int error;             /* errno; 0 if unknown */
+    const char *operation; /* a verb phrase for "cannot %s PATH"; NULL if unknown */
+    char path[256];        /* empty if unknown */
+};
+
+/* Returns the calling thread's latest failure if its status is `status`, and otherwise a record
+ * that holds only `status`. Like errno, it must be read before the next operation fails. A job's
+ * `done` callback sees the latest failure of its `work`. NOT_FOUND and EXISTS are ordinary results:
+ * they are not recorded and do not replace an earlier failure. */
+struct env_failure env_last_failure(struct env *env, enum status status);
+/* Like status_text, but prefers the system's words: "Permission denied". */
+const char *env_failure_reason(struct env *env, enum status status);
+/* Sets `err` to "cannot open /data/x: Permission denied", followed by the remedy if the error has
+ * an obvious one. `path` is used if the failure names no file. */
+void env_failure_explain(struct env *env, enum status status, const char *path, struct err *err);
 
 struct env_file;
 
@@ -127,6 +149,10 @@ enum env_open {
     ENV_OPEN_WRITE = 2,          /* read and write */
     ENV_OPEN_CREATE = 4,         /* with WRITE: create, EXISTS if it is there */
     ENV_OPEN_CREATE_OR_OPEN = 8, /* with WRITE */
+    /* With WRITE: the file will be overwritten in place, also when the disk is full. While the file
+     * is still empty, this turns off copy-on-write for it on btrfs. It is only a hint: after a
+     * snapshot, or on ZFS, an overwrite can still fail with DISK_FULL. */
+    ENV_OPEN_IN_PLACE = 16,
 };
 
 enum status env_file_open(struct env *env, const char *path, unsigned flags, struct env_file **out);
@@ -160,8 +186,13 @@ enum status env_path_list(struct env *env, const char *path,
 enum status env_path_exists(struct env *env, const char *path); /* OK or NOT_FOUND */
 
 enum env_fs_kind { ENV_FS_OTHER, ENV_FS_EXT4, ENV_FS_XFS };
+/* The free space of a file system that reports no size, as some FUSE and network ones do. */
+#define ENV_DISK_UNKNOWN_BYTES ((uint64_t)INT64_MAX)
 struct env_disk {
-    uint64_t free_bytes, total_bytes;
+    /* 0 if lacks_inodes. ENV_DISK_UNKNOWN_BYTES if total_bytes is 0, which means unknown. */
+    uint64_t free_bytes;
+    uint64_t total_bytes;
+    bool lacks_inodes; /* too few are left to create the files of another segment */
     enum env_fs_kind kind;
     uint64_t id;                /* the same for all that one syncfs reaches */
     bool syncfs_reports_errors; /* the file system itself and Linux >= 5.17 */
@@ -294,6 +325,7 @@ struct env_ops {
     void (*dial_cancel)(struct env *env, struct env_dial *d);
     void (*resolve_start)(struct env *env, struct env_resolve *r);
     void (*resolve_cancel)(struct env *env, struct env_resolve *r);
+    const struct env_failure *(*last_failure)(struct env *env); /* may be NULL */
 };
 
 /* Backends' handles begin with these; the inline wrappers of env.c go through them. */

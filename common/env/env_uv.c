@@ -15,10 +15,11 @@
 #include <unistd.h>
 
 #include "common/base/assert.h"
+#include "common/base/hash_table.h"
 #include "common/env/env_uv_loop.h"
 
 enum { EXIT_FATAL = 70 /* EX_SOFTWARE */, ALARM_OFF_MS = -1 };
-enum { AT_REST_BYTES = 1 << 20, KEPT_BYTES_MAX = 16 << 20 };
+enum { KEPT_BYTES_MAX = 16 << 20 };
 enum { READER_PATIENCE_MS = 20 };
 
 /* ---- trace sink ---- */
@@ -51,6 +52,11 @@ static void write_line(struct env_uv *u, const char *line, size_t n)
     (void)written; /* nobody left to tell */
 }
 
+static bool is_control_character(char c)
+{
+    return (unsigned char)c < ' ' || c == '\x7f';
+}
+
 static void on_trace(struct trace *t, enum trace_level level, const char *text)
 {
     struct env_uv *u = CONTAINER_OF(t, struct env_uv, trace);
@@ -63,7 +69,7 @@ static void on_trace(struct trace *t, enum trace_level level, const char *text)
     n += (size_t)snprintf(line + n, sizeof line - n, ".%03dZ [%s] ", (int)(now.tv_nsec / 1000000),
                           trace_level_name(level));
     for (; *text != '\0' && n < sizeof line - 1; text++)
-        line[n++] = *text >= 0 && *text < ' ' ? ' ' : *text; /* one decision, one line */
+        line[n++] = is_control_character(*text) ? ' ' : *text; /* one decision, one line */
     line[n++] = '\n';
     uv_mutex_lock(&u->trace_mutex);
     write_line(u, line, n);
@@ -103,6 +109,14 @@ static void random_bytes(struct env *env, void *out, size_t n)
         at += got;
         n -= (size_t)got;
     }
+}
+
+/* Runs before main in every program that links the real environment, so no table can exist yet. */
+__attribute__((constructor)) static void seed_hash_tables(void)
+{
+    struct siphash_secret secret;
+    random_bytes(NULL, &secret, sizeof secret);
+    hash_table_set_secret(secret);
 }
 
 static void fatal(struct env *env, const char *line)
@@ -174,12 +188,22 @@ static void on_uv_signal(uv_signal_t *handle, int signal)
     u->on_signal(u->on_signal_arg, signal, ++u->signals);
 }
 
-static void watch_signals(struct env_uv *u)
+/* Log rotation and service managers send SIGHUP to request a reload, and a closing terminal sends it
+ * too. None of them means to stop a server. */
+static void on_hangup(uv_signal_t *handle, int signal)
+{
+    struct env_uv *u = handle->data;
+    TRACE_INFO(&u->trace, "SIGHUP ignored: restart the process to apply configuration changes");
+}
+
+static void watch_signals(struct env_uv *u, const struct env_uv_opts *opts)
 {
     signal(SIGPIPE, SIG_IGN); /* a peer that is gone is a write's EPIPE */
     uv_signal_init(&u->loop, &u->on_term);
     uv_signal_init(&u->loop, &u->on_int);
-    u->on_term.data = u->on_int.data = u;
+    uv_signal_init(&u->loop, &u->on_hangup);
+    u->on_term.data = u->on_int.data = u->on_hangup.data = u;
+    if (opts->ignores_hangup) uv_signal_start(&u->on_hangup, on_hangup, SIGHUP);
     if (u->on_signal == NULL) return;
     uv_signal_start(&u->on_term, on_uv_signal, SIGTERM);
     uv_signal_start(&u->on_int, on_uv_signal, SIGINT);
@@ -228,17 +252,33 @@ uint64_t env_uv_memory_bytes(void)
     return uv_resident_set_memory(&bytes) == 0 ? bytes : 0;
 }
 
+/* Resident memory that malloc does not count as in use: code, stacks, and freed pages it keeps. */
+static uint64_t memory_overhead(size_t in_use_bytes)
+{
+    uint64_t resident_bytes = env_uv_memory_bytes();
+    return resident_bytes > in_use_bytes ? resident_bytes - in_use_bytes : 0;
+}
+
+/* A burst can begin and end between two calls, so the bytes in use do not reveal it. The growth of
+ * the resident memory does. */
 void env_uv_memory_trim(struct env_uv *u)
 {
     struct mallinfo2 m = mallinfo2();
-    size_t before = u->memory_in_use, now = m.uordblks + m.hblkhd;
-    u->memory_in_use = now;
-    bool is_at_rest = now < before + AT_REST_BYTES && before < now + AT_REST_BYTES;
-    if (is_at_rest && !u->memory_is_trimmed && m.fordblks > KEPT_BYTES_MAX) malloc_trim(0);
-    u->memory_is_trimmed = is_at_rest;
+    size_t in_use_bytes = m.uordblks + m.hblkhd;
+    uint64_t overhead_bytes = memory_overhead(in_use_bytes);
+    if (overhead_bytes < u->memory_overhead) u->memory_overhead = overhead_bytes;
+    if (m.fordblks <= KEPT_BYTES_MAX || overhead_bytes <= u->memory_overhead + KEPT_BYTES_MAX)
+        return;
+    malloc_trim(0);
+    u->memory_overhead = memory_overhead(in_use_bytes);
 }
 
 /* ---- life ---- */
+
+static const struct env_failure *last_failure(struct env *env)
+{
+    return env_uv_thread_failure();
+}
 
 static const struct env_ops ops = {
     .now_us = now_us,
@@ -263,6 +303,7 @@ static const struct env_ops ops = {
     .dial_cancel = env_uv_dial_cancel,
     .resolve_start = env_uv_resolve_start,
     .resolve_cancel = env_uv_resolve_cancel,
+    .last_failure = last_failure,
 };
 
 /* Before uv's first job: its pool has one size for life. Malloc's arena per thread would cost more
@@ -311,7 +352,7 @@ struct env_uv *env_uv_new(const struct env_uv_opts *opts)
     uv_timer_init(&u->loop, &u->pulse);
     u->prepare.data = u->alarm.data = u;
     uv_prepare_start(&u->prepare, on_prepare); /* also keeps uv_run going while nothing is open */
-    watch_signals(u);
+    watch_signals(u, opts);
     raise_descriptor_limit(u, opts->descriptors_wanted);
     return u;
 }
@@ -350,6 +391,7 @@ void env_uv_free(struct env_uv *u)
     uv_close((uv_handle_t *)&u->pulse, NULL);
     uv_close((uv_handle_t *)&u->on_term, NULL);
     uv_close((uv_handle_t *)&u->on_int, NULL);
+    uv_close((uv_handle_t *)&u->on_hangup, NULL);
     uv_walk(&u->loop, check_closed, &u->trace);
     uv_run(&u->loop, UV_RUN_DEFAULT);
     ASSERT(uv_loop_close(&u->loop) == 0);

@@ -19,6 +19,7 @@ struct env_uv_opts {
      * once. NULL: the signals keep their default. SIGPIPE is ignored in any case. */
     void (*on_signal)(void *arg, int signal, unsigned count);
     void *arg;
+    bool ignores_hangup; /* for servers: SIGHUP is logged instead of ending the process */
     /* The descriptor limit is raised as far as this process may; when it stays below, one line says
      * so. 0 = do not touch it. */
     uint64_t descriptors_wanted;
@@ -43,7 +44,7 @@ uint64_t env_uv_descriptors_limit(void);
 uint64_t env_uv_memory_bytes(void); /* resident */
 
 /* Malloc keeps what a load has freed, in pieces between what is in use: hundreds of MiB. Gives it back to
- * the kernel, if it is much and this process has been at rest since the last call; milliseconds. */
+ * the kernel, if that has grown by much since the last time; milliseconds. */
 void env_uv_memory_trim(struct env_uv *u);
 
 #endif

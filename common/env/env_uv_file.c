@@ -1,9 +1,13 @@
 /* Files: positioned, blocking, any thread. EINTR and short transfers end here. */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 #include "common/base/assert.h"
@@ -12,6 +16,7 @@
 struct uv_file {
     struct env_file file; /* first */
     int fd;
+    char path[]; /* as it was opened; for error messages */
 };
 
 enum { PIECES_AT_ONCE = 128, FOR_FOLDERS = 16 };
@@ -21,9 +26,10 @@ static int fd_of(struct env_file *file)
     return ((struct uv_file *)file)->fd;
 }
 
-static enum status status_now(int result)
+/* Reports errno as the failure of `operation`. */
+static enum status fail(struct env_file *file, const char *operation)
 {
-    return result == 0 ? STATUS_OK : env_uv_status_of_errno(errno);
+    return env_uv_fail(errno, operation, ((struct uv_file *)file)->path);
 }
 
 static void file_close(struct env_file *file)
@@ -43,7 +49,7 @@ static enum status file_read(struct env_file *file, void *at, size_t n, uint64_t
         if (result > 0)
             *got += (size_t)result;
         else if (errno != EINTR)
-            return env_uv_status_of_errno(errno);
+            return fail(file, "read");
     }
     return STATUS_OK;
 }
@@ -74,7 +80,7 @@ static enum status file_writev(struct env_file *file, const struct slice *pieces
         struct iovec vec[PIECES_AT_ONCE];
         int n = gather(pieces, count, skip, vec);
         ssize_t result = pwritev(fd_of(file), vec, n, (off_t)position);
-        if (result < 0 && errno != EINTR) return env_uv_status_of_errno(errno);
+        if (result < 0 && errno != EINTR) return fail(file, "write");
         if (result > 0) {
             position += (size_t)result;
             skip += (size_t)result;
@@ -85,7 +91,7 @@ static enum status file_writev(struct env_file *file, const struct slice *pieces
 static enum status file_size(struct env_file *file, uint64_t *out)
 {
     struct stat st;
-    if (fstat(fd_of(file), &st) != 0) return env_uv_status_of_errno(errno);
+    if (fstat(fd_of(file), &st) != 0) return fail(file, "get the size of");
     *out = (uint64_t)st.st_size;
     return STATUS_OK;
 }
@@ -95,18 +101,18 @@ static enum status file_truncate(struct env_file *file, uint64_t size_bytes)
     int result;
     do result = ftruncate(fd_of(file), (off_t)size_bytes);
     while (result != 0 && errno == EINTR);
-    return status_now(result);
+    return result == 0 ? STATUS_OK : fail(file, "truncate");
 }
 
 /* No loop on EINTR: a sync is never tried again, and on a regular file it does not come. */
 static enum status file_datasync(struct env_file *file)
 {
-    return status_now(fdatasync(fd_of(file)));
+    return fdatasync(fd_of(file)) == 0 ? STATUS_OK : fail(file, "sync");
 }
 
 static enum status file_syncfs(struct env_file *file)
 {
-    return status_now(syncfs(fd_of(file)));
+    return syncfs(fd_of(file)) == 0 ? STATUS_OK : fail(file, "sync the file system of");
 }
 
 static void file_uncache(struct env_file *file)
@@ -119,7 +125,7 @@ static void file_uncache(struct env_file *file)
 static enum status file_lock(struct env_file *file)
 {
     struct flock all = { .l_type = F_WRLCK, .l_whence = SEEK_SET };
-    return status_now(fcntl(fd_of(file), F_OFD_SETLK, &all));
+    return fcntl(fd_of(file), F_OFD_SETLK, &all) == 0 ? STATUS_OK : fail(file, "lock");
 }
 
 static const struct env_file_ops file_ops = {
@@ -149,6 +155,19 @@ static bool leaves_enough_for_folders(int fd)
     return (uint64_t)fd + FOR_FOLDERS < env_uv_descriptors_limit();
 }
 
+/* btrfs honours the attribute only for an empty file. If it cannot be set, the file still works. */
+static void disable_copy_on_write(int fd)
+{
+    struct statfs fs;
+    struct stat st;
+    int attributes = 0;
+    if (fstatfs(fd, &fs) != 0 || (uint32_t)fs.f_type != BTRFS_SUPER_MAGIC) return;
+    if (fstat(fd, &st) != 0 || st.st_size > 0 || ioctl(fd, FS_IOC_GETFLAGS, &attributes) != 0)
+        return;
+    attributes = (attributes & ~FS_COMPR_FL) | FS_NOCOW_FL;
+    (void)ioctl(fd, FS_IOC_SETFLAGS, &attributes);
+}
+
 enum status env_uv_file_open(struct env *env, const char *path, unsigned flags,
                              struct env_file **out)
 {
@@ -158,15 +177,18 @@ enum status env_uv_file_open(struct env *env, const char *path, unsigned flags,
     int fd;
     do fd = open(path, open_flags(flags), 0640);
     while (fd < 0 && errno == EINTR);
-    if (fd < 0) return env_uv_status_of_errno(errno);
+    if (fd < 0) return env_uv_fail(errno, "open", path);
     if (!leaves_enough_for_folders(fd)) {
         close(fd);
         if (flags & ENV_OPEN_CREATE) unlink(path); /* it is ours alone */
-        return STATUS_DENIED;
+        return env_uv_fail(EMFILE, "open", path);
     }
-    struct uv_file *file = malloc(sizeof *file);
+    if (flags & ENV_OPEN_IN_PLACE) disable_copy_on_write(fd);
+    size_t path_bytes = strlen(path) + 1;
+    struct uv_file *file = malloc(sizeof *file + path_bytes);
     ASSERT(file != NULL);
     *file = (struct uv_file){ .file.ops = &file_ops, .fd = fd };
+    memcpy(file->path, path, path_bytes);
     *out = &file->file;
     return STATUS_OK;
 }

@@ -49,7 +49,10 @@ static void on_work(uv_work_t *work)
     struct env_uv_worker *worker = CONTAINER_OF(work, struct env_uv_worker, work);
     bool is_idle = worker->job->job_class == ENV_JOB_IDLE;
     if (is_idle) set_disk_priority(true);
+    struct env_failure *failure = env_uv_thread_failure();
+    failure->status = STATUS_OK;
     worker->job->work(worker->job);
+    worker->failure = *failure;
     if (is_idle) set_disk_priority(false);
 }
 
@@ -60,6 +63,7 @@ static void on_done(uv_work_t *work, int canceled)
     struct env_uv *u = env_uv_of(job->env);
     struct env_uv_class *class = &u->classes[job->job_class];
     ASSERT(canceled == 0); /* nobody cancels jobs */
+    if (worker->failure.status != STATUS_OK) *env_uv_thread_failure() = worker->failure;
     worker->job = NULL;
     class->running--;
     struct list *next = list_pop_front(&class->queue);

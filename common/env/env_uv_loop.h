@@ -29,7 +29,8 @@ enum {
 
 struct env_uv_worker {
     uv_work_t work;
-    struct env_job *job; /* NULL = free */
+    struct env_job *job;        /* NULL = free */
+    struct env_failure failure; /* the job's latest, on its way to the loop thread */
 };
 
 struct env_uv_class {
@@ -53,7 +54,7 @@ struct env_uv {
     uint64_t now_us;
     bool now_is_known;
 
-    uv_signal_t on_term, on_int;
+    uv_signal_t on_term, on_int, on_hangup;
     void (*on_signal)(void *arg, int signal, unsigned count);
     void *on_signal_arg;
     unsigned signals;
@@ -61,8 +62,7 @@ struct env_uv {
     struct env_uv_class classes[ENV_JOB_CLASSES];
     struct env_uv_worker workers[WIDTH_ALL - WIDTH_LOOKUP];
 
-    size_t memory_in_use;   /* by malloc's count, when it was last asked */
-    bool memory_is_trimmed; /* since it last moved */
+    uint64_t memory_overhead; /* least resident bytes beyond those in use since the last trim */
 
     struct env_uv_lookup *lookups[WIDTH_LOOKUP]; /* that run; NULL = free */
     struct list lookups_waiting;
@@ -88,6 +88,9 @@ static inline struct env_uv *env_uv_of(struct env *env)
 }
 
 /* env_uv_status.c */
+struct env_failure *env_uv_thread_failure(void); /* of the calling thread */
+/* Returns the status of errno `error`, and records the failure for env_last_failure. */
+enum status env_uv_fail(int error, const char *operation, const char *path);
 enum status env_uv_status_of_errno(int error);  /* files */
 enum status env_uv_status_of_stream(int error); /* of a connected stream; uv's negative codes */
 enum status env_uv_status_of_dial(int error);   /* of a connection to be; uv's negative codes */
@@ -114,6 +117,8 @@ enum status env_uv_list(struct env *env, const char *path,
                         void (*each)(void *arg, const char *name, bool is_folder), void *arg);
 enum status env_uv_exists(struct env *env, const char *path);
 enum status env_uv_disk(struct env *env, const char *path, struct env_disk *out);
+struct statfs;
+void env_uv_disk_space(const struct statfs *fs, struct env_disk *out);
 bool env_uv_orders_no_data(const char *path); /* /proc/fs/ext4/sda1/options */
 
 /* env_uv_address.c */

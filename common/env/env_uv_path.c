@@ -15,33 +15,35 @@
 #include "common/env/env_uv_loop.h"
 
 enum { FOLDER_TRIES = 750, FOLDER_PAUSE_US = 20000 };
+/* A segment roll, a checkpoint and a restart each create a few files. */
+enum { FREE_INODES_MIN = 16 };
 
-static enum status status_now(int result)
+static enum status status_now(int result, const char *operation, const char *path)
 {
-    return result == 0 ? STATUS_OK : env_uv_status_of_errno(errno);
+    return result == 0 ? STATUS_OK : env_uv_fail(errno, operation, path);
 }
 
 enum status env_uv_make_folder(struct env *env, const char *path)
 {
     struct stat st;
     if (mkdir(path, 0750) == 0) return STATUS_OK;
-    if (errno != EEXIST) return env_uv_status_of_errno(errno);
+    if (errno != EEXIST) return env_uv_fail(errno, "create the directory", path);
     return stat(path, &st) == 0 && S_ISDIR(st.st_mode) ? STATUS_OK : STATUS_EXISTS;
 }
 
 enum status env_uv_rename(struct env *env, const char *from, const char *to)
 {
-    return status_now(rename(from, to));
+    return status_now(rename(from, to), "rename", from);
 }
 
 enum status env_uv_unlink(struct env *env, const char *path)
 {
-    return unlink(path) != 0 && errno != ENOENT ? env_uv_status_of_errno(errno) : STATUS_OK;
+    return unlink(path) != 0 && errno != ENOENT ? env_uv_fail(errno, "delete", path) : STATUS_OK;
 }
 
 enum status env_uv_remove_folder(struct env *env, const char *path)
 {
-    return status_now(rmdir(path));
+    return status_now(rmdir(path), "delete the directory", path);
 }
 
 /* Who cannot sync a folder ends the process, for want of a descriptor that comes back: the last ones may be
@@ -58,8 +60,8 @@ static int open_folder(const char *path)
 enum status env_uv_sync_folder(struct env *env, const char *path)
 {
     int fd = open_folder(path);
-    if (fd < 0) return env_uv_status_of_errno(errno);
-    enum status s = status_now(fsync(fd));
+    if (fd < 0) return env_uv_fail(errno, "open the directory", path);
+    enum status s = status_now(fsync(fd), "sync the directory", path);
     close(fd);
     return s;
 }
@@ -67,7 +69,7 @@ enum status env_uv_sync_folder(struct env *env, const char *path)
 enum status env_uv_exists(struct env *env, const char *path)
 {
     struct stat st;
-    return status_now(stat(path, &st));
+    return status_now(stat(path, &st), "access", path);
 }
 
 /* ---- listing ---- */
@@ -127,12 +129,12 @@ enum status env_uv_list(struct env *env, const char *path,
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     DIR *folder = fd < 0 ? NULL : fdopendir(fd);
     if (folder == NULL) {
-        enum status why = env_uv_status_of_errno(errno);
+        enum status why = env_uv_fail(errno, "open the directory", path);
         if (fd >= 0) close(fd);
         return why;
     }
     struct entries all = { 0 };
-    enum status s = env_uv_status_of_errno(read_entries(folder, &all));
+    enum status s = env_uv_fail(read_entries(folder, &all), "read the directory", path);
     closedir(folder);
     if (all.n > 0) qsort(all.at, all.n, sizeof *all.at, entry_compare);
     for (size_t i = 0; i < all.n; i++) {
@@ -194,19 +196,29 @@ static uint32_t block_of(const struct statfs *fs)
     return (uint32_t)(fs->f_bsize < page ? page : fs->f_bsize > most ? most : fs->f_bsize);
 }
 
+/* A total of 0 means that the file system does not count: btrfs reports no inodes, and some FUSE
+ * file systems report no blocks. */
+void env_uv_disk_space(const struct statfs *fs, struct env_disk *out)
+{
+    uint64_t block_bytes = (uint64_t)(fs->f_frsize > 0 ? fs->f_frsize : fs->f_bsize);
+    out->total_bytes = fs->f_blocks * block_bytes;
+    out->free_bytes = out->total_bytes > 0 ? fs->f_bavail * block_bytes : ENV_DISK_UNKNOWN_BYTES;
+    out->lacks_inodes = fs->f_files > 0 && fs->f_ffree < FREE_INODES_MIN;
+    if (out->lacks_inodes) out->free_bytes = 0;
+}
+
 enum status env_uv_disk(struct env *env, const char *path, struct env_disk *out)
 {
     struct statfs fs;
     struct stat st;
-    if (statfs(path, &fs) != 0 || stat(path, &st) != 0) return env_uv_status_of_errno(errno);
-    uint64_t block_bytes = (uint64_t)(fs.f_frsize > 0 ? fs.f_frsize : fs.f_bsize);
+    if (statfs(path, &fs) != 0 || stat(path, &st) != 0)
+        return env_uv_fail(errno, "get the free space of", path);
     *out = (struct env_disk){
-        .free_bytes = fs.f_bavail * block_bytes,
-        .total_bytes = fs.f_blocks * block_bytes,
         .kind = fs_kind_of(&fs),
         .id = st.st_dev,
         .block_bytes = block_of(&fs),
     };
+    env_uv_disk_space(&fs, out);
     out->syncfs_reports_errors = out->kind != ENV_FS_OTHER && kernel_reports_syncfs_errors();
     out->is_writeback = out->kind == ENV_FS_EXT4 && is_writeback(st.st_dev);
     return STATUS_OK;

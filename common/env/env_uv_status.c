@@ -1,5 +1,6 @@
 /* Where the system's error codes become statuses: once, here. */
 #include <errno.h>
+#include <stdio.h>
 
 #include "common/env/env_uv_loop.h"
 
@@ -21,6 +22,24 @@ enum status env_uv_status_of_errno(int error)
     case ENFILE: return STATUS_DENIED;
     default: return STATUS_IO;
     }
+}
+
+struct env_failure *env_uv_thread_failure(void)
+{
+    static _Thread_local struct env_failure failure;
+    return &failure;
+}
+
+enum status env_uv_fail(int error, const char *operation, const char *path)
+{
+    enum status status = env_uv_status_of_errno(error);
+    if (status == STATUS_OK || status == STATUS_NOT_FOUND || status == STATUS_EXISTS) return status;
+    struct env_failure *failure = env_uv_thread_failure();
+    failure->status = status;
+    failure->error = error;
+    failure->operation = operation;
+    snprintf(failure->path, sizeof failure->path, "%s", path);
+    return status;
 }
 
 enum status env_uv_status_of_stream(int error)

@@ -16,9 +16,12 @@
 
 enum {
     BUFS_ON_STACK = 64,
-    KEEPALIVE_S = 30,
     /* Bytes that the other side's kernel does not acknowledge end the stream after this. */
     UNACKNOWLEDGED_MS = 30000,
+    /* The same timeout ends an idle stream whose keepalive probes go unanswered, counted from the
+     * last packet received. Probing starts early enough for five probes to fit. */
+    KEEPALIVE_IDLE_S = 15,
+    KEEPALIVE_INTERVAL_S = 3,
     /* A close while unread bytes wait makes the kernel send RST, which may destroy what we said
      * last on its way: so much is read away before. */
     DRAIN_BYTES = 64 << 10,
@@ -239,14 +242,21 @@ struct env_uv_stream *env_uv_stream_new(struct env_uv *u)
     return s;
 }
 
+static void set_tcp_option(int fd, int option, int value)
+{
+    (void)setsockopt(fd, IPPROTO_TCP, option, &value, sizeof value);
+}
+
 void env_uv_stream_connected(struct env_uv_stream *s)
 {
     struct sockaddr_storage peer = { 0 };
-    int size = sizeof peer, fd = -1, unacknowledged_ms = UNACKNOWLEDGED_MS;
+    int size = sizeof peer, fd = -1;
     uv_tcp_nodelay(&s->tcp, 1);
-    uv_tcp_keepalive(&s->tcp, 1, KEEPALIVE_S);
-    if (uv_fileno((uv_handle_t *)&s->tcp, &fd) == 0)
-        setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &unacknowledged_ms, sizeof unacknowledged_ms);
+    uv_tcp_keepalive(&s->tcp, 1, KEEPALIVE_IDLE_S);
+    if (uv_fileno((uv_handle_t *)&s->tcp, &fd) == 0) {
+        set_tcp_option(fd, TCP_KEEPINTVL, KEEPALIVE_INTERVAL_S);
+        set_tcp_option(fd, TCP_USER_TIMEOUT, UNACKNOWLEDGED_MS);
+    }
     /* fails if the other side is gone already: reading will say so */
     if (uv_tcp_getpeername(&s->tcp, (struct sockaddr *)&peer, &size) != 0) peer.ss_family = AF_INET;
     env_uv_ip_of_sockaddr((struct sockaddr *)&peer, &s->ip);

@@ -187,6 +187,7 @@ int program_main(const struct program *program, int argc, char *const *argv,
     r.uv = env_uv_new(&(struct env_uv_opts){ .trace_level_min = level,
                                              .on_signal = on_signal,
                                              .arg = &r,
+                                             .ignores_hangup = true,
                                              .descriptors_wanted = DESCRIPTORS_WANTED,
                                              .stands_still_ms_max = STANDS_STILL_MS_MAX });
     r.env = env_uv_env(r.uv);
