@@ -13,9 +13,8 @@
 
 #include <stdlib.h>
 
-#include <uthash.h>
-
 #include "common/base/assert.h"
+#include "common/base/hash_table.h"
 #include "common/identity/reserve.h"
 #include "common/storage/durable.h"
 

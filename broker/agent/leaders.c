@@ -9,9 +9,8 @@
 
 #include <stdlib.h>
 
-#include <uthash.h>
-
 #include "common/base/assert.h"
+#include "common/base/hash_table.h"
 #include "common/rpc/call.h"
 #include "proto/gen/announce_leaders.h"
 #include "proto/gen/api.h"

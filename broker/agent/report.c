@@ -2,10 +2,9 @@
 
 #include <stdlib.h>
 
-#include <uthash.h>
-
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
+#include "common/base/hash_table.h"
 
 enum { PROGRESS_MS = 5000, LAG_ENTRIES = 64, STRANGERS_MAX = 256 };
 

@@ -11,12 +11,11 @@
 #ifndef FLOTILLA_BROKER_GROUP_COORDINATOR_H
 #define FLOTILLA_BROKER_GROUP_COORDINATOR_H
 
-#include <uthash.h>
-
 #include "broker/group/core/ledger.h"
 #include "broker/group/core/stored.h"
 #include "broker/metadata/cluster.h"
 #include "broker/partition/catalog.h"
+#include "common/base/hash_table.h"
 #include "proto/kafka_error_map.h"
 
 struct coordinator;

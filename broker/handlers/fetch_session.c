@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <uthash.h>
 
 #include "common/base/assert.h"
+#include "common/base/hash_table.h"
 #include "common/base/limits.h"
 #include "common/base/list.h"
 #include "common/base/rng.h"

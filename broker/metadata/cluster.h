@@ -9,8 +9,7 @@
 #ifndef FLOTILLA_BROKER_METADATA_CLUSTER_H
 #define FLOTILLA_BROKER_METADATA_CLUSTER_H
 
-#include <uthash.h>
-
+#include "common/base/hash_table.h"
 #include "common/base/limits.h"
 #include "common/base/uuid.h"
 #include "common/config/topic.h"

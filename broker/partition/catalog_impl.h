@@ -13,9 +13,8 @@
 #ifndef FLOTILLA_BROKER_PARTITION_CATALOG_IMPL_H
 #define FLOTILLA_BROKER_PARTITION_CATALOG_IMPL_H
 
-#include <uthash.h>
-
 #include "broker/partition/catalog.h"
+#include "common/base/hash_table.h"
 #include "common/storage/durable.h"
 
 /* 22 characters of a uuid, two numbers. */

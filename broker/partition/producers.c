@@ -1,10 +1,10 @@
 #include "broker/partition/producers.h"
 
 #include <stdlib.h>
-#include <uthash.h>
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
+#include "common/base/hash_table.h"
 #include "common/base/list.h"
 #include "proto/wire.h"
 

@@ -7,8 +7,7 @@
 #ifndef FLOTILLA_RAFT_PEERS_H
 #define FLOTILLA_RAFT_PEERS_H
 
-#include <uthash.h>
-
+#include "common/base/hash_table.h"
 #include "common/base/list.h"
 #include "common/base/process.h"
 

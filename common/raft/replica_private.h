@@ -13,8 +13,7 @@
 #ifndef FLOTILLA_RAFT_REPLICA_PRIVATE_H
 #define FLOTILLA_RAFT_REPLICA_PRIVATE_H
 
-#include <uthash.h>
-
+#include "common/base/hash_table.h"
 #include "common/raft/guard.h"
 #include "common/raft/host_private.h"
 #include "common/raft/lanes.h"

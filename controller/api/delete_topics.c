@@ -5,9 +5,8 @@
 #include "controller/api/handlers.h"
 #include "controller/api/topic_checks.h"
 
-#include <uthash.h>
-
 #include "common/base/assert.h"
+#include "common/base/hash_table.h"
 #include "common/base/repeats.h"
 
 struct delete;

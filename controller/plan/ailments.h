@@ -9,7 +9,8 @@
 #define FLOTILLA_CONTROLLER_PLAN_AILMENTS_H
 
 #include <stdint.h>
-#include <uthash.h>
+
+#include "common/base/hash_table.h"
 
 struct seen;
 struct wanted;

@@ -10,7 +10,8 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <uthash.h>
+
+#include "common/base/hash_table.h"
 
 /* An action without an answer after this is taken as failed, unless its owner says another time; its
  * late answer is ignored. */

@@ -3,9 +3,8 @@
 #ifndef FLOTILLA_CONTROLLER_RECONCILE_RECONCILER_PRIVATE_H
 #define FLOTILLA_CONTROLLER_RECONCILE_RECONCILER_PRIVATE_H
 
-#include <uthash.h>
-
 #include "common/base/arena.h"
+#include "common/base/hash_table.h"
 #include "controller/reconcile/reconciler.h"
 #include "controller/state/query.h"
 

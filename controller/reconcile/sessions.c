@@ -7,9 +7,9 @@
 #include "controller/reconcile/sessions.h"
 
 #include <stdlib.h>
-#include <uthash.h>
 
 #include "common/base/assert.h"
+#include "common/base/hash_table.h"
 #include "common/base/limits.h"
 
 struct report_key {

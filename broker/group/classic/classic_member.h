@@ -6,10 +6,9 @@
 #ifndef FLOTILLA_BROKER_GROUP_CLASSIC_CLASSIC_MEMBER_H
 #define FLOTILLA_BROKER_GROUP_CLASSIC_CLASSIC_MEMBER_H
 
-#include <uthash.h>
-
 #include "common/base/buf.h"
 #include "common/base/deadlines.h"
+#include "common/base/hash_table.h"
 #include "common/base/list.h"
 #include "proto/gen/join_group.h"
 

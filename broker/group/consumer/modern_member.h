@@ -10,11 +10,10 @@
 #ifndef FLOTILLA_BROKER_GROUP_CONSUMER_MODERN_MEMBER_H
 #define FLOTILLA_BROKER_GROUP_CONSUMER_MODERN_MEMBER_H
 
-#include <uthash.h>
-
 #include "broker/group/core/partition_set.h"
 #include "common/base/buf.h"
 #include "common/base/deadlines.h"
+#include "common/base/hash_table.h"
 #include "common/base/list.h"
 #include "proto/gen/consumer_value.h"
 

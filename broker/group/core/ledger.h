@@ -9,9 +9,8 @@
 #ifndef FLOTILLA_BROKER_GROUP_CORE_LEDGER_H
 #define FLOTILLA_BROKER_GROUP_CORE_LEDGER_H
 
-#include <uthash.h>
-
 #include "broker/partition/content.h"
+#include "common/base/hash_table.h"
 #include "common/base/uuid.h"
 #include "proto/gen/coordinator_key.h"
 
