@@ -1,4 +1,4 @@
-# Tests are found by file list (see README.md here):
+# Tests are found by file list (see docs/development/testing.md):
 #   unit/<folder>/test_x.c    program test_<folder>_x, linked with the library of <folder>
 #   sim/<folder>/test_x.c     program sim_x, linked with the cluster harness
 #   fuzz/fuzz_x.c             program fuzz_x, corpus in fuzz/corpus/x/; a slow one says /* runs: 200 */
@@ -71,6 +71,7 @@ foreach(test ${unit_tests})
 endforeach()
 
 file(GLOB sim_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/sim sim/*/test_*.c)
+add_custom_target(simulation_tests)
 foreach(test ${sim_tests})
     string(REGEX REPLACE "^.*/test_(.*)\\.c$" "\\1" name ${test})
     links_of(${CMAKE_CURRENT_SOURCE_DIR}/sim/${test} only)
@@ -79,6 +80,7 @@ foreach(test ${sim_tests})
     endif()
     add_executable(sim_${name} sim/${test})
     target_link_libraries(sim_${name} PRIVATE ${only} PkgConfig::CMOCKA)
+    add_dependencies(simulation_tests sim_${name})
     add_test(NAME sim/${name} COMMAND sim_${name} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
     set_tests_properties(sim/${name} PROPERTIES LABELS "sim;slow" TIMEOUT ${hangs_behind_s} ENVIRONMENT "${test_environment}")
 endforeach()

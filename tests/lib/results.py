@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""results -- what long runs found out: tests/results/NAME.json, and its table in a README.
+"""results -- what long runs found out: tests/results/NAME.json, and its table in the documentation.
 
-    results.py            writes the tables into the READMEs, each between its two markers
+    results.py            writes the tables into their pages, each between its two markers
     results.py --check    says whether they stand there already; writes nothing
     results.py --release  before a release: also fails if proto/ or broker/handlers changed since all clients were tried
 
@@ -9,7 +9,7 @@ A script of tests keeps its figures with
 
     results.save("bench", "tests/bench/run", begun, table=[["", "Flotilla"], ["memory", "8 MiB"]], figures={...})
 
-which notes commit, date and machine, too. SHOWN says which README has the table; the rest is for who wants to
+which notes commit, date and machine, too. SHOWN says which page has the table; the rest is for who wants to
 know more.
 """
 import datetime
@@ -89,7 +89,7 @@ def readmes():
     """{file: its text as it should be}"""
     found = {path.stem: json.loads(path.read_text(encoding="utf-8")) for path in FOLDER.glob("*.json")}
     if nowhere := found.keys() - {name for names in SHOWN.values() for name in names}:
-        sys.exit(f"no README shows {', '.join(sorted(nowhere))}: SHOWN in tests/lib/results.py")
+        sys.exit(f"no page shows {', '.join(sorted(nowhere))}: SHOWN in tests/lib/results.py")
     return {ROOT / readme: filled(ROOT / readme, [section(found[name]) for name in names if name in found])
             for readme, names in SHOWN.items()}
 
