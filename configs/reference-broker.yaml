@@ -1,7 +1,7 @@
 # Every option, with its default.
-# Any of them can be left out. In the environment log.segment.bytes is
-# FLOTILLA_LOG__SEGMENT__BYTES, on the command line --set log.segment.bytes=64MiB;
-# --set wins over the environment, the environment over the file.
+# All of them are optional. In the environment, log.segment.bytes is written
+# FLOTILLA_LOG__SEGMENT__BYTES, and on the command line --set log.segment.bytes=64MiB.
+# --set overrides the environment, and the environment overrides the file.
 #
 #   flotilla-broker --config FILE
 
@@ -20,8 +20,8 @@ data: ./flotilla-data/broker-1
 # Allowed: text of 0 to 255 bytes.
 rack: ""
 
-# Where this broker listens, by names of your choice. A file that has listeners replaces the
-# default ones; environment and --set change or add single ones.
+# The listeners of this broker, under names of your choice. Listeners in a file replace the
+# default ones. The environment and --set change or add individual listeners.
 #
 #   kind
 #     Traffic that this listener accepts: kafka for clients, control for controllers and other
@@ -30,12 +30,12 @@ rack: ""
 #
 #   bind
 #     Address that this listener binds to. "[::]:9092" accepts both IPv6 and IPv4.
-#     Allowed: host:port, as in 10.0.0.1:9092 or [::1]:9092.
+#     Allowed: HOST:PORT, as in 10.0.0.1:9092 or "[::1]:9092".
 #
 #   advertised
 #     Address that clients or nodes using this listener are told to connect to. Required if bind
 #     is a wildcard address.
-#     Allowed: host:port, as in 10.0.0.1:9092 or [::1]:9092. Default: the same as bind.
+#     Allowed: HOST:PORT, as in 10.0.0.1:9092 or "[::1]:9092". Default: the same as bind.
 listeners:
   kafka:
     kind: kafka
@@ -48,7 +48,7 @@ listeners:
 
 # Addresses of all controllers (1, 3 or 5). Host names are resolved again for every connection.
 # If an entry has a node id (1@host:port), the controller at that address must have that id.
-# Allowed: 1, 3 or 5 different ones, each host:port or node id@host:port.
+# Allowed: 1, 3 or 5 different controllers, each HOST:PORT or ID@HOST:PORT.
 controllers: [127.0.0.1:9190]
 
 # Networks from which other nodes may connect, in addition to loopback and the addresses in
@@ -64,7 +64,7 @@ allow: []
 insecure: false
 
 # Address of the HTTP server for /metrics, /healthz and /readyz.
-# Allowed: host:port, as in 10.0.0.1:9092 or [::1]:9092.
+# Allowed: HOST:PORT, as in 10.0.0.1:9092 or "[::1]:9092".
 http: 127.0.0.1:9644
 
 # Lowest severity of the log lines that are written to standard error.
@@ -84,13 +84,13 @@ election_timeout: 750ms
 
 # Memory budget for requests and responses in flight. At the limit the node stops reading from
 # sockets until memory is released. This does not limit the total memory of the process.
-# Allowed: 16MiB to 1TiB, in B, KiB, MiB, GiB or TiB.
+# Allowed: 16MiB to 1TiB, with a unit such as KiB, MiB, GiB, MB or GB.
 memory: 256MiB
 
 # Free space on the data directory's disk below which the broker hands leadership to other
 # replicas. A partition rejects writes if a majority of its replicas is below this limit. Reads,
 # deletions and elections continue.
-# Allowed: 1MiB to 1024TiB, in B, KiB, MiB, GiB or TiB.
+# Allowed: 1MiB to 1024TiB, with a unit such as KiB, MiB, GiB, MB or GB.
 low_disk: 256MiB
 
 # Maximum number of open connections per listener. Further connections are closed immediately.
@@ -120,12 +120,12 @@ default.replication.factor: -1
 
 # Largest record batch that the broker accepts. The topic setting max.message.bytes overrides
 # it.
-# Allowed: 1KiB to 16MiB, in B, KiB, MiB, GiB or TiB.
+# Allowed: 1KiB to 16MiB, with a unit such as KiB, MiB, GiB, MB or GB.
 message.max.bytes: 1048588
 
 # Size at which a partition starts a new segment file. The topic setting segment.bytes overrides
 # it.
-# Allowed: 1MiB to 2147483647, in B, KiB, MiB, GiB or TiB.
+# Allowed: 1MiB to 2147483647, with a unit such as KiB, MiB, GiB, MB or GB.
 log.segment.bytes: 1GiB
 
 # Age at which a partition starts a new segment file. The topic setting segment.ms overrides it.
@@ -139,7 +139,7 @@ log.retention.ms: 7d
 
 # Size of a partition above which its oldest segments are deleted. -1 means no limit. The topic
 # setting retention.bytes overrides it.
-# Allowed: -1, or 1 or more, in B, KiB, MiB, GiB or TiB.
+# Allowed: -1, or 1 or more, with a unit such as KiB, MiB, GiB, MB or GB.
 log.retention.bytes: -1
 
 # Interval at which each partition checks for segments that retention allows it to delete.

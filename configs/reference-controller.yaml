@@ -1,7 +1,7 @@
 # Every option, with its default.
-# Any of them can be left out. In the environment log.segment.bytes is
-# FLOTILLA_LOG__SEGMENT__BYTES, on the command line --set log.segment.bytes=64MiB;
-# --set wins over the environment, the environment over the file.
+# All of them are optional. In the environment, log.segment.bytes is written
+# FLOTILLA_LOG__SEGMENT__BYTES, and on the command line --set log.segment.bytes=64MiB.
+# --set overrides the environment, and the environment overrides the file.
 #
 #   flotilla-controller --config FILE
 
@@ -17,19 +17,19 @@ data: ./flotilla-data/controller-1
 
 # Address on which this controller accepts connections from brokers, other controllers, the
 # flotilla command and Kafka admin tools.
-# Allowed: host:port, as in 10.0.0.1:9092 or [::1]:9092.
+# Allowed: HOST:PORT, as in 10.0.0.1:9092 or "[::1]:9092".
 listen: 127.0.0.1:9190
 
 # Address at which other nodes reach this controller. Set it on a controller that joins an
 # existing cluster and is therefore not in its own controllers list.
-# Allowed: host:port, as in 10.0.0.1:9092 or [::1]:9092. Default: this node's entry in controllers.
+# Allowed: HOST:PORT, as in 10.0.0.1:9092 or "[::1]:9092". Default: this node's entry in controllers.
 advertised: 127.0.0.1:9190
 
 # Node ids and addresses of all controllers (1, 3 or 5), including this one. Use the same list
 # on every controller. A new cluster is bootstrapped once all of them are running. After that
 # the list only supplies addresses: to move a controller, change its address on every node and
 # restart the nodes.
-# Allowed: 1, 3 or 5 different ones, each node id@host:port, as in 1@10.0.0.1:9190. Default: only this controller.
+# Allowed: 1, 3 or 5 different controllers, each ID@HOST:PORT, as in 1@10.0.0.1:9190. Default: only this controller.
 controllers: [1@127.0.0.1:9190]
 
 # Networks from which other nodes may connect, in addition to loopback and the addresses in
@@ -45,7 +45,7 @@ allow: []
 insecure: false
 
 # Address of the HTTP server for /metrics, /healthz and /readyz.
-# Allowed: host:port, as in 10.0.0.1:9092 or [::1]:9092.
+# Allowed: HOST:PORT, as in 10.0.0.1:9092 or "[::1]:9092".
 http: 127.0.0.1:9645
 
 # Lowest severity of the log lines that are written to standard error.
@@ -65,7 +65,7 @@ election_timeout: 750ms
 
 # Memory budget for requests and responses in flight. At the limit the node stops reading from
 # sockets until memory is released. This does not limit the total memory of the process.
-# Allowed: 16MiB to 1TiB, in B, KiB, MiB, GiB or TiB.
+# Allowed: 16MiB to 1TiB, with a unit such as KiB, MiB, GiB, MB or GB.
 memory: 256MiB
 
 # Maximum number of open connections per listener. Further connections are closed immediately.

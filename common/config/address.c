@@ -38,6 +38,7 @@ static bool is_name(struct slice host)
 {
     size_t label = 0;
     bool digits = true;
+    if (host.n > 1 && host.at[host.n - 1] == '.') host.n--; /* a fully qualified name */
     for (size_t i = 0; i < host.n; i++) {
         uint8_t c = host.at[i];
         if (c == '.') {
@@ -76,23 +77,46 @@ static bool refuse(const char **why, const char *text)
 static bool host_parse(struct slice host, bool in_brackets, char out[256], const char **why)
 {
     uint8_t ip[16];
-    if (host.n == 0) return refuse(why, "has no host");
+    if (host.n == 0) return refuse(why, "has no host (0.0.0.0 listens on all interfaces)");
     if (host.n > 253 || memchr(host.at, '\0', host.n) != NULL)
-        return refuse(why, "has no valid host");
+        return refuse(why, "has an invalid host name");
     slice_to_text(host, out, 256);
     if (in_brackets) {
-        *why = "has no valid IPv6 address in its brackets";
+        *why = "has an invalid IPv6 address in its brackets";
         return inet_pton(AF_INET6, out, ip) == 1;
     }
     if (memchr(host.at, ':', host.n) != NULL)
         return refuse(why, "has too many colons (IPv6 goes in brackets)");
-    *why = "has no valid host";
+    if (strcasecmp(out, "localhost.") == 0) out[host.n - 1] = '\0'; /* /etc/hosts has no dot */
+    *why = "has an invalid host name";
     return inet_pton(AF_INET, out, ip) == 1 || is_name(host);
+}
+
+/* Kafka writes an address as LISTENER://host:port, and other tools as a URL. The prefix is dropped,
+ * unless it asks for security that the connection would not have. */
+static bool strip_scheme(struct slice *text, const char **why)
+{
+    static const char *const secure[] = { "ssl", "tls", "sasl", "https" };
+    char scheme[64];
+    size_t n = 0;
+    while (n < text->n && (is_alnum(text->at[n]) || text->at[n] == '_' || text->at[n] == '-')) n++;
+    if (n == 0 || text->n - n < 3 || memcmp(text->at + n, "://", 3) != 0 ||
+        !slice_to_text(slice_of(text->at, n), scheme, sizeof scheme))
+        return true;
+    for (size_t i = 0; i < sizeof secure / sizeof secure[0]; i++)
+        if (strcasestr(scheme, secure[i]) != NULL)
+            return refuse(why, "asks for TLS or SASL, which Flotilla does not support");
+    *text = slice_of(text->at + n + 3, text->n - n - 3);
+    if (text->n > 0 && text->at[text->n - 1] == '/') text->n--;
+    return true;
 }
 
 bool config_address_parse(struct slice text, struct config_address *out, const char **why)
 {
     struct slice host, port = SLICE_NULL;
+    if (text.n > 0 && memchr(text.at, ',', text.n) != NULL)
+        return refuse(why, "is a list, but only one address is expected");
+    if (!strip_scheme(&text, why)) return false;
     bool in_brackets = text.n > 0 && text.at[0] == '[';
     if (in_brackets) {
         const uint8_t *close = memchr(text.at, ']', text.n);
@@ -109,7 +133,7 @@ bool config_address_parse(struct slice text, struct config_address *out, const c
     if (!host_parse(host, in_brackets, out->host, why)) return false;
     if (slice_is_null(port)) return refuse(why, "has no port");
     int64_t number = number_parse(port, UINT16_MAX);
-    if (number <= 0) return refuse(why, "has no valid port");
+    if (number <= 0) return refuse(why, "has an invalid port");
     out->port = (uint16_t)number;
     return true;
 }
@@ -121,7 +145,7 @@ bool config_controller_address_parse(struct slice text, struct config_controller
     out->node_id = -1;
     if (at == NULL) return config_address_parse(text, &out->address, why);
     int64_t node_id = number_parse(slice_of(text.at, (size_t)(at - text.at)), INT32_MAX);
-    if (node_id < 0) return refuse(why, "has no valid node id before the @");
+    if (node_id < 0) return refuse(why, "has an invalid node id before the @");
     out->node_id = (int32_t)node_id;
     return config_address_parse(slice_of(at + 1, text.n - (size_t)(at + 1 - text.at)),
                                 &out->address, why);
@@ -151,12 +175,20 @@ bool config_address_is_set(const struct config_address *a)
 
 /* ---- what a host means ---------------------------------------------------------------------- */
 
+static size_t length_without_final_dot(const char *name)
+{
+    size_t n = strlen(name);
+    return n > 0 && name[n - 1] == '.' ? n - 1 : n;
+}
+
 static bool host_equal(const char *a, const char *b)
 {
     uint8_t ip_a[16], ip_b[16];
     bool is_ip = ip_parse(a, ip_a);
     if (is_ip != ip_parse(b, ip_b)) return false;
-    return is_ip ? memcmp(ip_a, ip_b, sizeof ip_a) == 0 : strcasecmp(a, b) == 0;
+    if (is_ip) return memcmp(ip_a, ip_b, sizeof ip_a) == 0;
+    size_t n = length_without_final_dot(a);
+    return n == length_without_final_dot(b) && strncasecmp(a, b, n) == 0;
 }
 
 bool config_address_equal(const struct config_address *a, const struct config_address *b)
@@ -214,14 +246,14 @@ bool config_network_parse(struct slice text, struct config_network *out, const c
     char host[INET6_ADDRSTRLEN];
     const uint8_t *slash = text.n == 0 ? NULL : memchr(text.at, '/', text.n);
     struct slice ip = slice_of(text.at, slash == NULL ? text.n : (size_t)(slash - text.at));
-    *why = "is no IP address (names are not allowed here)";
+    *why = "is not an IP address (host names are not supported here)";
     if (ip.n == 0 || memchr(ip.at, '\0', ip.n) != NULL || !slice_to_text(ip, host, sizeof host) ||
         !ip_parse(host, out->bytes))
         return false;
     bool is_v6 = strchr(host, ':') != NULL;
     int64_t prefix = is_v6 ? 128 : 32;
     if (slash != NULL) prefix = number_parse(slice_of(slash + 1, text.n - ip.n - 1), prefix);
-    if (prefix < 0) return refuse(why, "has no valid prefix length");
+    if (prefix < 0) return refuse(why, "has an invalid prefix length");
     out->prefix_bits = (uint8_t)(is_v6 ? prefix : prefix + 96);
     *why = "has bits set beyond its prefix";
     return !has_bits_beyond(out->bytes, out->prefix_bits);

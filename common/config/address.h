@@ -27,7 +27,8 @@ struct config_network {
     uint8_t prefix_bits; /* 0 to 128 */
 };
 
-/* "host:port"; an IPv6 literal stands in brackets. On false *why says what is wrong with it. */
+/* "host:port" or "PLAINTEXT://host:port"; an IPv6 literal stands in brackets.
+ * On false *why says what is wrong with it. */
 bool config_address_parse(struct slice text, struct config_address *out, const char **why);
 bool config_controller_address_parse(struct slice text, struct config_controller_address *out,
                                      const char **why);
@@ -42,7 +43,7 @@ enum { CONFIG_NETWORK_TEXT_SIZE = 52 };
 const char *config_network_text(const struct config_network *n, char out[CONFIG_NETWORK_TEXT_SIZE]);
 
 bool config_address_is_set(const struct config_address *a);
-/* Names are compared without case, literals by value. */
+/* Names are compared without case and final dot, literals by value. */
 bool config_address_equal(const struct config_address *a, const struct config_address *b);
 /* 127.0.0.0/8, ::1 and the name localhost; any other name counts as beyond loopback. */
 bool config_address_is_loopback(const struct config_address *a);

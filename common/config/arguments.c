@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/config/kafka_names.h"
 #include "common/config/option.h"
 #include "common/config/text.h"
 #include "common/config/value.h"
@@ -19,17 +20,17 @@ struct word {
 
 static const struct word words[] = {
     { "--config", true, ARGUMENTS_RUN, "--config FILE",
-      "read FILE (YAML); without it there is none" },
-    { "--set", true, ARGUMENTS_RUN, "--set KEY=VALUE",
-      "set one option; may be given again and again" },
+      "Read the configuration from FILE (YAML). By default no file is read." },
+    { "--set", true, ARGUMENTS_RUN, "--set KEY=VALUE", "Set one option. Can be repeated." },
     { "--check-config", false, ARGUMENTS_CHECK_CONFIG, "--check-config",
-      "say whether the configuration is valid, and end" },
+      "Validate the configuration and exit." },
     { "--print-config", false, ARGUMENTS_PRINT_CONFIG, "--print-config",
-      "print the values in force and where each comes from, as YAML, and end" },
+      "Print the effective configuration as YAML, with the source of each value, and exit." },
     { "--recover", false, ARGUMENTS_RECOVER, "--recover",
-      "go on from this data folder alone, most other controllers' are lost, and end" },
-    { "--version", false, ARGUMENTS_VERSION, "--version", "print the version and end" },
-    { "--help", false, ARGUMENTS_HELP, "--help", "print this and end" },
+      "Rebuild the controller quorum from this data directory and exit. Use only when a "
+      "majority of controller data directories is permanently lost." },
+    { "--version", false, ARGUMENTS_VERSION, "--version", "Print the version and exit." },
+    { "--help", false, ARGUMENTS_HELP, "--help", "Print this help and exit." },
     { "-h", false, ARGUMENTS_HELP, NULL, NULL },
 };
 
@@ -38,8 +39,7 @@ enum { WORDS = sizeof words / sizeof words[0] };
 static bool refuse(struct err *err, const char *argument, const char *why)
 {
     char escaped[TRACE_ESCAPED_SIZE];
-    err_set(err, "%s: %s; --help shows what there is",
-            trace_escape(slice_of_text(argument), escaped), why);
+    err_set(err, "%s: %s; see --help", trace_escape(slice_of_text(argument), escaped), why);
     return false;
 }
 
@@ -59,12 +59,12 @@ static bool take_value(struct arguments *a, const struct word *w, const char *va
 {
     if (strcmp(w->name, "--config") == 0) {
         if (a->config_file != NULL) return refuse(err, w->name, "given twice");
-        if (value[0] == '\0') return refuse(err, w->name, "needs the name of a file");
+        if (value[0] == '\0') return refuse(err, w->name, "needs a file name");
         a->config_file = value;
         return true;
     }
     if (a->sets_count == ARGUMENTS_SETS_MAX)
-        return refuse(err, w->name, "given too often, write a file");
+        return refuse(err, w->name, "given too many times; use a configuration file");
     a->sets[a->sets_count++] = value;
     return true;
 }
@@ -83,7 +83,11 @@ static bool parse(int argc, char *const *argv, struct arguments *a, struct err *
         const char *value;
         const struct word *w = word_find(argv[i], &value);
         if (w == NULL)
-            return refuse(err, argv[i], argv[i][0] == '-' ? "unknown" : "nothing is expected here");
+            return refuse(
+                err, argv[i],
+                argv[i][0] == '-'
+                    ? "unknown option"
+                    : "unexpected argument (a configuration file is given with --config FILE)");
         if (!w->with_value && value != NULL) return refuse(err, w->name, "takes no value");
         if (w->with_value && value == NULL && i + 1 == argc)
             return refuse(err, w->name, "needs a value");
@@ -105,30 +109,35 @@ enum status arguments_parse(int argc, char *const *argv, struct arguments *out, 
 enum { HELP_WIDTH = 96 };
 
 static const char *const abouts[CONFIG_PROGRAMS] = {
-    "A broker: keeps partitions, serves Kafka clients. Which partitions it keeps is told to it by "
-    "the controllers.",
-    "A controller: 1, 3 or 5 of them decide together which topics there are and where their "
-    "replicas live.",
+    "Runs a broker, which stores partition replicas and serves Kafka clients. The controllers "
+    "decide which replicas it stores.",
+    "Runs a controller. A quorum of 1, 3 or 5 controllers stores the cluster metadata: which "
+    "topics exist and which brokers hold their replicas.",
 };
 
 static const char *const examples[CONFIG_PROGRAMS] = {
-    "  # one broker, for the one controller that runs beside it: nothing to configure\n"
-    "  flotilla-broker\n\n"
-    "  # a second one on the same machine\n"
-    "  flotilla-broker --set node_id=2 --set listeners.kafka.bind=127.0.0.1:9094 \\\n"
-    "      --set listeners.control.bind=127.0.0.1:9095 --set http=127.0.0.1:9646\n\n"
-    "  # reachable by others: named as they see it, and knowingly without encryption\n"
-    "  flotilla-broker --config broker.yaml --set insecure=true \\\n"
-    "      --set listeners.kafka.bind=[::]:9092 --set listeners.kafka.advertised=broker1:9092\n\n"
-    "  # what would it do?\n"
-    "  FLOTILLA_RACK=cellar flotilla-broker --config broker.yaml --print-config\n",
-    "  # a cluster of one, for the one broker that runs beside it: nothing to configure\n"
-    "  flotilla-controller\n\n"
-    "  # the first of three: each has the same list and its own node id\n"
-    "  flotilla-controller --set node_id=1 --set listen=10.0.0.1:9190 --set insecure=true \\\n"
-    "      --set controllers=1@10.0.0.1:9190,2@10.0.0.2:9190,3@10.0.0.3:9190 \\\n"
-    "      --set allow=10.0.0.0/24\n\n"
-    "  # what would it do?\n"
+    "  # A single broker for a local controller needs no configuration.\n"
+    "  flotilla-broker\n"
+    "\n"
+    "  # Start a second broker on the same machine.\n"
+    "  flotilla-broker --set node_id=2 --set listeners.kafka.bind=127.0.0.1:9094 \\\n      --set "
+    "listeners.control.bind=127.0.0.1:9095 --set http=127.0.0.1:9646\n"
+    "\n"
+    "  # Accept clients from other machines, without encryption or authentication.\n"
+    "  flotilla-broker --config broker.yaml --set insecure=true \\\n      --set "
+    "'listeners.kafka.bind=[::]:9092' --set listeners.kafka.advertised=broker1:9092\n"
+    "\n"
+    "  # Show the effective configuration without starting.\n"
+    "  FLOTILLA_RACK=zone-a flotilla-broker --config broker.yaml --print-config\n",
+    "  # A single controller for a local broker needs no configuration.\n"
+    "  flotilla-controller\n"
+    "\n"
+    "  # Start the first of three controllers. Each has the same list and its own node id.\n"
+    "  flotilla-controller --set node_id=1 --set listen=10.0.0.1:9190 --set insecure=true \\\n      "
+    "--set controllers=1@10.0.0.1:9190,2@10.0.0.2:9190,3@10.0.0.3:9190 \\\n      --set "
+    "allow=10.0.0.0/24\n"
+    "\n"
+    "  # Show the effective configuration without starting.\n"
     "  FLOTILLA_NODE_ID=2 flotilla-controller --config controller.yaml --print-config\n",
 };
 
@@ -137,10 +146,19 @@ static void help_words(enum config_program program, struct config_text *t)
     for (size_t i = 0; i < WORDS; i++) {
         bool is_foreign = words[i].action == ARGUMENTS_RECOVER && program != CONFIG_CONTROLLER;
         if (words[i].usage == NULL || is_foreign) continue;
-        config_text_add(t, "  %s", words[i].usage);
-        config_text_pad(t, 20);
-        config_text_add(t, "%s\n", words[i].help);
+        config_text_add(t, "  %s\n", words[i].usage);
+        config_text_wrap(t, "      ", HELP_WIDTH, words[i].help);
     }
+}
+
+static void help_aliases(const struct config_option *o, struct config_text *t)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < config_aliases_count; i++)
+        if (strcmp(config_aliases[i].option_key, o->key) == 0)
+            config_text_add(t, "%s%s", count++ == 0 ? "      Also accepted: " : ", ",
+                            config_aliases[i].key);
+    if (count > 0) config_text_add(t, ".\n");
 }
 
 static void help_options(enum config_program program, struct config_text *t)
@@ -156,6 +174,7 @@ static void help_options(enum config_program program, struct config_text *t)
         config_text_wrap(t, "      ", HELP_WIDTH, o->help);
         config_text_add(t, "      Allowed: %s.\n",
                         config_value_allowed(o, allowed, sizeof allowed));
+        help_aliases(o, t);
     }
 }
 
@@ -167,13 +186,19 @@ char *arguments_help(enum config_program program)
     config_text_wrap(&t, "", HELP_WIDTH, abouts[program]);
     config_text_add(&t, "\n");
     help_words(program, &t);
-    config_text_add(&t,
-                    "\nOptions come from, later ones winning: their defaults, the file, the "
-                    "environment, --set.\n"
-                    "In the environment log.segment.bytes is FLOTILLA_LOG__SEGMENT__BYTES: upper "
-                    "case, a dot is two\nunderscores. A list is written a,b,c there and in "
-                    "--set. What is unknown is refused.\n\nExamples\n\n%s\nOptions\n",
-                    examples[program]);
+    config_text_add(
+        &t,
+        "\n"
+        "Options are read from the defaults, the file, the environment and --set, in that order, and\n"
+        "later sources win. In the environment, write a key in upper case with two underscores for each\n"
+        "dot: log.segment.bytes is FLOTILLA_LOG__SEGMENT__BYTES. Lists are comma-separated. An unknown\n"
+        "key is an error. An unknown FLOTILLA_* variable, or any KAFKA_* variable, causes a warning.\n"
+        "\n"
+        "Examples\n"
+        "\n"
+        "%s\n"
+        "Options\n",
+        examples[program]);
     help_options(program, &t);
     return config_text_take(&t);
 }

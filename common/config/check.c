@@ -45,7 +45,7 @@ static bool check_pair(struct config *c, const struct bound *a, const struct bou
     char text[LIMIT_ADDRESS];
     if (!config_address_collides(a->address, b->address)) return true;
     return config_refuse(c, &wrong->slot, address_slice(wrong->address, text), err,
-                         "is taken by %s; allowed: a port of its own", other->slot.key);
+                         "is already used by %s; choose another port", other->slot.key);
 }
 
 static bool check_ports(struct config *c, const struct bound *bound, size_t n, struct err *err)
@@ -63,8 +63,9 @@ static bool check_loopback(struct config *c, const struct bound *bound, size_t n
     for (size_t i = 0; i < n && !insecure; i++)
         if (!config_address_is_loopback(bound[i].address))
             return config_refuse(c, &bound[i].slot, address_slice(bound[i].address, text), err,
-                                 "is beyond loopback and nothing is encrypted; allowed: a loopback "
-                                 "address, or any with insecure: true");
+                                 "is not a loopback address, and connections are neither "
+                                 "encrypted nor authenticated. Use a loopback address, or "
+                                 "accept the risk with insecure: true");
     return true;
 }
 
@@ -112,16 +113,16 @@ static bool complete_listener(struct config *c, int i, struct err *err)
     struct config_slot advertised = config_slot_of(c, o, i);
     char text[LIMIT_ADDRESS];
     if (!config_address_is_set(&l->bind))
-        return refuse_listener(c, i, "has no bind, the address where it listens", err);
+        return refuse_listener(c, i, "has no bind address; add bind: HOST:PORT", err);
     if (config_address_is_set(&l->advertised) && config_address_is_wildcard(&l->advertised))
         return config_refuse(c, &advertised, address_slice(&l->advertised, text), err,
-                             "is no address to connect to; allowed: a name or an address of "
-                             "this machine");
+                             "is a wildcard address, to which others cannot connect; allowed: a "
+                             "name or an address of this machine");
     if (config_address_is_set(&l->advertised)) return true;
     if (config_address_is_wildcard(&l->bind))
         return config_refuse(c, &bind, address_slice(&l->bind, text), err,
-                             "is every address of this machine; say with %s which one others are "
-                             "told",
+                             "is a wildcard address; set %s to the address that others should "
+                             "connect to",
                              advertised.key);
     l->advertised = l->bind;
     return true;
@@ -136,17 +137,20 @@ static bool complete_listeners(struct config *c, struct err *err)
         of_kind[all->item[i].kind]++;
     }
     if (of_kind[CONFIG_LISTENER_KAFKA] == 0)
-        return refuse_listeners(c, "none is of kind kafka, so no client could connect", err);
+        return refuse_listeners(c,
+                                "no listener has kind kafka, so clients could not connect; "
+                                "add one",
+                                err);
     if (of_kind[CONFIG_LISTENER_CONTROL] != 1)
         return refuse_listeners(c,
-                                "one has to be of kind control, for controllers and other "
-                                "brokers, and only one",
+                                "exactly one listener must have kind control, for controllers "
+                                "and other brokers",
                                 err);
     for (size_t i = 0; i < all->count; i++)
         if (all->item[i].kind == CONFIG_LISTENER_KAFKA && strcmp(all->item[i].name, "control") == 0)
             return refuse_listener(c, (int)i,
-                                   "is of kind kafka, and the cluster calls the other kind so; "
-                                   "allowed: another name",
+                                   "has kind kafka, but this name is reserved for kind control; "
+                                   "rename it or set kind: control",
                                    err);
     return true;
 }
@@ -183,17 +187,35 @@ static const struct config_address *own_entry(const struct config_controller *k)
     return NULL;
 }
 
+/* An ignored FLOTILLA_CONTROLLERS that lists several controllers may have been meant for this one.
+ * Each of them would then bootstrap a cluster of its own. */
+static bool may_be_in_ignored_list(const struct config *c)
+{
+    const struct config_controller *k = &c->values.controller;
+    const struct config_controllers *list = &c->ignored_controllers;
+    if (list->count < 2) return false;
+    for (size_t i = 0; i < list->count; i++)
+        if (config_address_collides(&list->item[i].address, &k->listen)) return true;
+    return !config_address_is_loopback(&k->listen);
+}
+
 /* Without a list this controller is all of them. */
 static bool complete_alone(struct config *c, struct err *err)
 {
     struct config_controller *k = &c->values.controller;
     struct config_slot listen = config_slot_named(c, "listen");
     char text[LIMIT_ADDRESS];
+    if (may_be_in_ignored_list(c)) {
+        err_set(err, "environment FLOTILLA_CONTROLLERS: a controller needs 1, 3 or 5 different "
+                     "entries, each ID@HOST:PORT. Without a valid list it would start a cluster "
+                     "of its own. Correct or unset the variable, or use --set controllers=...");
+        return false;
+    }
     if (!config_address_is_set(&k->advertised)) {
         if (config_address_is_wildcard(&k->listen))
             return config_refuse(c, &listen, address_slice(&k->listen, text), err,
-                                 "is every address of this machine; say with controllers or "
-                                 "advertised which one others are told");
+                                 "is a wildcard address; set controllers or advertised to the "
+                                 "address that others should connect to");
         k->advertised = k->listen;
     }
     k->controllers.count = 1;
@@ -210,8 +232,8 @@ static bool refuse_stranger(struct config *c, struct err *err)
     config_where(c, blame_list ? controllers.origin : node_id.origin,
                  blame_list ? controllers.key : node_id.key, where);
     err_set(err,
-            "%s: node_id: '%d' is not among controllers; allowed: one of them, or with "
-            "advertised set a newcomer",
+            "%s: node_id: '%d' is not in controllers. Use one of the ids in that list or, to "
+            "join as a new controller, set advertised",
             where, (int)c->values.controller.node_id);
     return false;
 }
@@ -227,7 +249,8 @@ static bool complete_in_list(struct config *c, struct err *err)
     if (own == NULL) return true;
     if (config_address_is_set(&k->advertised) && !config_address_equal(own, &k->advertised))
         return config_refuse(c, &advertised, address_slice(&k->advertised, text), err,
-                             "is not this node's address in controllers; leave it out");
+                             "differs from this node's address in controllers; remove "
+                             "advertised or correct the list");
     k->advertised = *own;
     return true;
 }
@@ -241,8 +264,8 @@ static bool complete_controller(struct config *c, struct err *err)
         snprintf(k->data, sizeof k->data, "./flotilla-data/controller-%d", (int)k->node_id);
     if (config_address_is_set(&k->advertised) && config_address_is_wildcard(&k->advertised))
         return config_refuse(c, &advertised, address_slice(&k->advertised, text), err,
-                             "is no address to connect to; allowed: a name or an address of this "
-                             "machine");
+                             "is a wildcard address, to which others cannot connect; allowed: a "
+                             "name or an address of this machine");
     bool ok = k->controllers.count == 0 ? complete_alone(c, err) : complete_in_list(c, err);
     return ok && check_bound(c, k->insecure, err);
 }

@@ -1,9 +1,9 @@
 /* How the sources become one struct (config_load):
  * 1 defaults       the presets of the table, through the same parser as everything else
  * 2 file           the document's walk asks on_key for each key, then hands over its values
- * 3 environment    FLOTILLA_LOG__SEGMENT__BYTES is log.segment.bytes
+ * 3 environment    environment.c: FLOTILLA_LOG__SEGMENT__BYTES is log.segment.bytes
  * 4 --set          key=value, in the order of the command line
- * 5 completion     check.c: values made from others, and what must fit together
+ * 5 completion     data_path.c and check.c: values made from others, and what must fit together
  * The first fault ends it, with its place and what is allowed. */
 #include "common/config/config.h"
 
@@ -22,7 +22,7 @@ const char *config_program_name(enum config_program program)
     return program == CONFIG_BROKER ? "flotilla-broker" : "flotilla-controller";
 }
 
-static enum config_program other_program(enum config_program program)
+enum config_program config_other_program(enum config_program program)
 {
     return program == CONFIG_BROKER ? CONFIG_CONTROLLER : CONFIG_BROKER;
 }
@@ -43,7 +43,8 @@ const char *config_where(const struct config *c, const struct config_origin *ori
         break;
     }
     case CONFIG_FROM_ENVIRONMENT:
-        config_option_variable(key, variable, sizeof variable);
+        config_option_variable(origin->alias != NULL ? origin->alias->key : key, variable,
+                               sizeof variable);
         snprintf(out, CONFIG_WHERE_SIZE, "environment %s", variable);
         break;
     case CONFIG_FROM_SET: snprintf(out, CONFIG_WHERE_SIZE, "--set"); break;
@@ -64,20 +65,58 @@ bool config_refuse(const struct config *c, const struct config_slot *slot, struc
     return false;
 }
 
+void config_warn(struct config *c, const char *format, ...)
+{
+    va_list args;
+    if (c->warnings_count == CONFIG_WARNINGS_MAX) return;
+    char **warning = &c->warnings[c->warnings_count++];
+    va_start(args, format);
+    int n = c->warnings_count < CONFIG_WARNINGS_MAX
+                ? vasprintf(warning, format, args)
+                : asprintf(warning, "further configuration warnings are not shown");
+    va_end(args);
+    ASSERT(n >= 0);
+}
+
+/* A key that is renamed as suggested keeps its number, so a different unit must be pointed out. */
+static const char *unit_remark(const char *key, const char *suggestion)
+{
+    const char *typed = strrchr(key, '.'), *unit = strrchr(suggestion, '.');
+    if (unit == NULL || (typed != NULL && strcmp(typed, unit) == 0)) return "";
+    if (strcmp(unit, ".ms") == 0) return " It is in milliseconds, unless it has a unit as in 7d.";
+    if (strcmp(unit, ".minutes") == 0) return " It is in minutes.";
+    if (strcmp(unit, ".hours") == 0) return " It is in hours.";
+    return "";
+}
+
+static void explain_unknown(enum config_program program, const char *key, struct err *err)
+{
+    char nearest[CONFIG_KEY_SIZE];
+    struct config_kafka_advice advice = { 0 };
+    enum config_program other = config_other_program(program);
+    bool is_of_kafka = config_kafka_advice(program, key, &advice);
+    if (config_option_resolve(other, key) != NULL || config_option_is_section(other, key))
+        err_set(err, "is an option of %s, not of %s%s%s", config_program_name(other),
+                config_program_name(program), advice.replacement != NULL ? "; use " : "",
+                advice.replacement != NULL ? advice.replacement : "");
+    else if (is_of_kafka && advice.replacement != NULL)
+        err_set(err, "this Kafka setting is called %s here%s%s", advice.replacement,
+                advice.text != NULL ? "; " : "", advice.text != NULL ? advice.text : "");
+    else if (is_of_kafka)
+        err_set(err, "this Kafka setting does not exist here; %s", advice.text);
+    else if (config_option_suggest(program, key, nearest, sizeof nearest))
+        err_set(err, "unknown key; did you mean %s?%s", nearest, unit_remark(key, nearest));
+    else
+        err_set(err, "unknown key; --help lists all keys");
+}
+
 static bool refuse_unknown(const struct config *c, const struct config_origin *origin,
                            const char *key, struct err *err)
 {
-    char where[CONFIG_WHERE_SIZE], meant[CONFIG_KEY_SIZE], escaped[TRACE_ESCAPED_SIZE];
-    enum config_program other = other_program(c->program);
-    config_where(c, origin, key, where);
-    trace_escape(slice_of_text(key), escaped);
-    if (config_option_find(other, key) != NULL || config_option_is_section(other, key))
-        err_set(err, "%s: %s: is of %s, %s has no such key", where, escaped,
-                config_program_name(other), config_program_name(c->program));
-    else if (config_option_suggest(c->program, key, meant, sizeof meant))
-        err_set(err, "%s: %s: unknown key; did you mean %s?", where, escaped, meant);
-    else
-        err_set(err, "%s: %s: unknown key; --help lists them", where, escaped);
+    char where[CONFIG_WHERE_SIZE], escaped[TRACE_ESCAPED_SIZE];
+    explain_unknown(c->program, key, err);
+    err_wrap(err, "%s: %s", config_where(c, origin, key, where),
+             trace_escape(slice_of_text(key), escaped));
     return false;
 }
 
@@ -161,14 +200,16 @@ static int listener_of(struct config *c, const char *key, struct config_origin o
     if (!listener_name_is_valid(name, n)) {
         char escaped[TRACE_ESCAPED_SIZE];
         err_set(err,
-                "%s: listeners: '%s' is no name of a listener; allowed: up to %d of a to z, "
-                "0 to 9 and -, beginning with a letter",
+                "%s: listeners: '%s' is not a valid listener name; allowed: up to %d characters "
+                "from a-z, 0-9 and -, beginning with a letter",
                 where, trace_escape(slice_of(name, n), escaped), CONFIG_NAME_SIZE - 1);
         return -1;
     }
     if (all->count == CONFIG_LISTENERS_MAX) {
-        err_set(err, "%s: listeners: '%.*s' is one too many; allowed: up to %d", where, (int)n,
-                name, CONFIG_LISTENERS_MAX);
+        err_set(err,
+                "%s: listeners: '%.*s' exceeds the maximum number of entries; allowed: up "
+                "to %d",
+                where, (int)n, name, CONFIG_LISTENERS_MAX);
         return -1;
     }
     int listener = (int)all->count++;
@@ -178,16 +219,18 @@ static int listener_of(struct config *c, const char *key, struct config_origin o
     return listener;
 }
 
-/* The slot of a key that somebody wrote. */
-static bool slot_find(struct config *c, const char *key, struct config_origin origin,
+bool config_slot_find(struct config *c, const char *key, struct config_origin origin,
                       struct config_slot *out, struct err *err)
 {
-    const struct config_option *o = config_option_find(c->program, key);
+    const struct config_option *o = config_option_resolve(c->program, key);
     int listener = -1;
     if (o == NULL) return refuse_unknown(c, &origin, key, err);
     if (config_option_is_of_listener(o) && (listener = listener_of(c, key, origin, err)) < 0)
         return false;
     *out = config_slot_of(c, o, listener);
+    out->assigning = origin;
+    out->assigning.alias = config_alias_find(c->program, key);
+    snprintf(out->key, sizeof out->key, "%s", key);
     return true;
 }
 
@@ -197,8 +240,10 @@ static bool refuse_value(const struct config *c, const struct config_slot *slot,
                          const char *why, struct err *err)
 {
     char allowed[160];
+    struct config_option option = *slot->option;
+    if (slot->origin->alias != NULL) option.plain_ms = false; /* the alias has its own unit */
     return config_refuse(c, slot, value, err, "%s; allowed: %s", why,
-                         config_value_allowed(slot->option, allowed, sizeof allowed));
+                         config_value_allowed(&option, allowed, sizeof allowed));
 }
 
 /* Fills the slot, or adds to its list. */
@@ -206,7 +251,17 @@ static bool take_value(const struct config *c, struct config_slot *slot, struct 
                        struct err *err)
 {
     const char *why;
-    return config_value_parse(slot->option, value, slot->field, &why) ||
+    const struct config_alias *alias = slot->origin->alias;
+    char with_unit[48];
+    if (slot->option->type != CONFIG_TEXT) value = config_text_unwrap(value);
+    struct slice parsed = value;
+    if (alias != NULL && alias->unit != NULL && value.n > 0 && value.n < 32 &&
+        isdigit(value.at[0]) && isdigit(value.at[value.n - 1])) {
+        snprintf(with_unit, sizeof with_unit, "%.*s%s", (int)value.n, (const char *)value.at,
+                 alias->unit);
+        parsed = slice_of_text(with_unit);
+    }
+    return config_value_parse(slot->option, parsed, slot->field, &why) ||
            refuse_value(c, slot, value, why, err);
 }
 
@@ -225,33 +280,56 @@ static bool end_list(const struct config *c, struct config_slot *slot, struct er
     return false;
 }
 
-static struct slice trim(struct slice s)
-{
-    while (s.n > 0 && s.at[0] == ' ') s = slice_of(s.at + 1, s.n - 1);
-    while (s.n > 0 && s.at[s.n - 1] == ' ') s.n--;
-    return s;
-}
-
-/* "a, b" */
+/* "a, b" or "[a, b]" */
 static bool take_items(const struct config *c, struct config_slot *slot, struct slice text,
                        struct err *err)
 {
-    begin_list(slot);
-    while (trim(text).n > 0) {
-        const uint8_t *comma = memchr(text.at, ',', text.n);
-        size_t n = comma == NULL ? text.n : (size_t)(comma - text.at);
-        if (!take_value(c, slot, trim(slice_of(text.at, n)), err)) return false;
-        text = comma == NULL ? SLICE_NULL : slice_of(comma + 1, text.n - n - 1);
-    }
-    return end_list(c, slot, err);
+    struct slice item;
+    text = config_text_unwrap(text);
+    if (text.n >= 2 && text.at[0] == '[' && text.at[text.n - 1] == ']')
+        text = slice_of(text.at + 1, text.n - 2);
+    while (config_list_next(&text, &item))
+        if (!take_value(c, slot, item, err)) return false;
+    return true;
 }
 
 /* A whole option as one text: a default, a variable, a --set. */
 static bool take_text(const struct config *c, struct config_slot *slot, struct slice text,
                       struct err *err)
 {
-    return config_option_is_list(slot->option) ? take_items(c, slot, text, err)
-                                               : take_value(c, slot, text, err);
+    if (!config_option_is_list(slot->option)) return take_value(c, slot, text, err);
+    begin_list(slot);
+    return take_items(c, slot, text, err) && end_list(c, slot, err);
+}
+
+/* Whether the slot keeps its value because the same source has set it under a stronger name. */
+static bool is_outranked(struct config *c, const struct config_slot *slot)
+{
+    const struct config_alias *earlier = slot->origin->alias, *now = slot->assigning.alias;
+    if (slot->origin->source != slot->assigning.source || earlier == now) return false;
+    bool earlier_wins = earlier == NULL || (now != NULL && earlier < now);
+    const struct config_alias *winner = earlier_wins ? earlier : now;
+    config_warn(c, "ignoring an option that is also set under another name key=%s in_effect=%s",
+                (earlier_wins ? now : earlier)->key,
+                winner != NULL ? winner->key : slot->option->key);
+    return earlier_wins;
+}
+
+bool config_slot_assign(struct config *c, const struct config_slot *slot, struct slice text,
+                        struct err *err)
+{
+    struct config_slot draft = *slot;
+    if (is_outranked(c, slot)) return true;
+    draft.origin = &draft.assigning;
+    draft.field = calloc(1, slot->option->size_bytes);
+    ASSERT(draft.field != NULL);
+    bool ok = take_text(c, &draft, text, err);
+    if (ok) {
+        memcpy(slot->field, draft.field, slot->option->size_bytes);
+        *slot->origin = slot->assigning;
+    }
+    free(draft.field);
+    return ok;
 }
 
 /* ---- 1 defaults ----------------------------------------------------------------------------- */
@@ -292,6 +370,7 @@ struct file_reader {
     struct config *c;
     struct err *err;
     struct config_slot slot; /* of the last key */
+    bool is_skipping;        /* the last key is outranked */
 };
 
 static bool is_about_listeners(const char *path)
@@ -318,22 +397,24 @@ static enum config_shape on_key(struct config_reader *r, const char *path, struc
         listeners_clear(c);
     }
     if (config_option_is_section(c->program, path)) return enter_section(f, path, origin);
-    if (!slot_find(c, path, origin, &f->slot, f->err)) return CONFIG_SHAPE_REFUSED;
-    *f->slot.origin = origin;
-    begin_list(&f->slot);
+    if (!config_slot_find(c, path, origin, &f->slot, f->err)) return CONFIG_SHAPE_REFUSED;
+    f->is_skipping = is_outranked(c, &f->slot);
+    if (!f->is_skipping) {
+        *f->slot.origin = f->slot.assigning;
+        begin_list(&f->slot);
+    }
     return config_option_is_list(f->slot.option) ? CONFIG_SHAPE_LIST : CONFIG_SHAPE_VALUE;
 }
 
 static bool on_scalar(struct config_reader *r, const struct config_scalar *s)
 {
     struct file_reader *f = CONTAINER_OF(r, struct file_reader, reader);
-    struct config_origin at_value = { .source = CONFIG_FROM_FILE, .mark = s->mark };
     struct config_slot slot = f->slot;
-    slot.origin = &at_value;
-    enum config_type type = slot.option->type;
-    if (s->quoted && (type == CONFIG_BOOL || type == CONFIG_INT))
-        return refuse_value(f->c, &slot, s->text, "is a text, because of its quotes", f->err);
-    if (!config_option_is_list(slot.option)) *f->slot.origin = at_value;
+    if (f->is_skipping) return true;
+    slot.assigning.mark = s->mark;
+    slot.origin = &slot.assigning;
+    if (config_option_is_list(slot.option)) return take_items(f->c, &slot, s->text, f->err);
+    *f->slot.origin = slot.assigning;
     return take_value(f->c, &slot, s->text, f->err);
 }
 
@@ -351,7 +432,9 @@ static void on_fault(struct config_reader *r, const char *path, struct config_ma
     char where[CONFIG_WHERE_SIZE], escaped[TRACE_ESCAPED_SIZE];
     config_where(f->c, &origin, path, where);
     trace_escape(slice_of_text(path), escaped);
-    err_set(f->err, "%s: %s%s%s", where, escaped, path[0] == '\0' ? "" : ": ", what);
+    bool is_listeners = strcmp(path, "listeners") == 0; /* one line of text in Kafka */
+    err_set(f->err, "%s: %s%s%s%s", where, escaped, path[0] == '\0' ? "" : ": ", what,
+            is_listeners ? "; a listener is written as listeners.<name>.bind: HOST:PORT" : "");
 }
 
 static bool load_file(struct config *c, struct slice text, struct err *err)
@@ -360,128 +443,44 @@ static bool load_file(struct config *c, struct slice text, struct err *err)
                              .c = c,
                              .err = err };
     if (text.n > CONFIG_FILE_BYTES_MAX) {
-        err_set(err, "%s: is larger than 1 MiB, which no configuration is", c->file_name);
+        err_set(err,
+                "%s: the file is larger than the limit of 1 MiB; check that it is a "
+                "configuration file",
+                c->file_name);
         return false;
     }
     return config_document_walk(text, &f.reader);
 }
 
-/* ---- 3 environment -------------------------------------------------------------------------- */
-
-/* "FLOTILLA_LOG__SEGMENT__BYTES" -> "log.segment.bytes"; false if it is not written as we would. */
-static bool key_of_variable(struct slice variable, char *key, size_t size)
-{
-    static const size_t skip = sizeof "FLOTILLA_" - 1;
-    char again[CONFIG_KEY_SIZE + 16];
-    size_t n = 0;
-    for (size_t i = skip; i < variable.n && n + 1 < size; i++) {
-        bool is_dot = i + 1 < variable.n && variable.at[i] == '_' && variable.at[i + 1] == '_';
-        key[n++] = is_dot ? '.' : (char)tolower(variable.at[i]);
-        i += is_dot;
-    }
-    key[n] = '\0';
-    config_option_variable(key, again, sizeof again);
-    return slice_equal_text(variable, again);
-}
-
-static bool refuse_variable(const struct config *c, struct slice variable, const char *key,
-                            struct err *err)
-{
-    char escaped[TRACE_ESCAPED_SIZE], meant[CONFIG_KEY_SIZE], meant_variable[CONFIG_KEY_SIZE + 16];
-    trace_escape(variable, escaped);
-    if (!config_option_suggest(c->program, key, meant, sizeof meant)) {
-        err_set(err, "environment %s: unknown variable; --help lists them", escaped);
-        return false;
-    }
-    config_option_variable(meant, meant_variable, sizeof meant_variable);
-    err_set(err, "environment %s: unknown variable; did you mean %s?", escaped, meant_variable);
-    return false;
-}
-
-/* What is meant for the flotilla command; FLOTILLA_CONTROLLERS means the same to all. */
-static const char *const command_variables[] = { "FLOTILLA_BOOTSTRAP" };
-
-static bool is_of_command(struct slice variable)
-{
-    for (size_t i = 0; i < sizeof command_variables / sizeof command_variables[0]; i++)
-        if (slice_equal_text(variable, command_variables[i])) return true;
-    return false;
-}
-
-/* Kubernetes tells every container of a namespace where its Services are: of one that is called flotilla, or
- * flotilla-broker, in variables that begin like ours: ..._SERVICE_HOST, ..._SERVICE_PORT_KAFKA,
- * ..._PORT=tcp://10.0.0.1:9092, ..._PORT_9092_TCP_ADDR. */
-static bool is_of_kubernetes(const char *variable, const char *equals)
-{
-    const char *service = strstr(variable, "_SERVICE_"), *port = strstr(variable, "_PORT");
-    if (service != NULL && service < equals)
-        return strncmp(service, "_SERVICE_HOST=", 14) == 0 ||
-               strncmp(service, "_SERVICE_PORT", 13) == 0;
-    if (port == NULL || port > equals) return false;
-    port += sizeof "_PORT" - 1;
-    return strncmp(port, "=tcp://", 7) == 0 || strncmp(port, "=udp://", 7) == 0 ||
-           (port[0] == '_' && isdigit((unsigned char)port[1]));
-}
-
-static void note_variable(struct config *c, struct slice variable)
-{
-    size_t n = strlen(c->variables);
-    snprintf(c->variables + n, sizeof c->variables - n, "%s%.*s", n > 0 ? ", " : "",
-             (int)variable.n, (const char *)variable.at);
-}
-
-/* What belongs to another of our programs is passed over: all may be started from one environment. */
-static bool load_variable(struct config *c, struct slice variable, struct slice value,
-                          struct err *err)
-{
-    struct config_origin origin = { .source = CONFIG_FROM_ENVIRONMENT };
-    struct config_slot slot;
-    char key[CONFIG_KEY_SIZE];
-    bool is_spelled_right = key_of_variable(variable, key, sizeof key);
-    bool is_ours = is_spelled_right && config_option_find(c->program, key) != NULL;
-    if (!is_ours) {
-        bool is_theirs = config_option_find(other_program(c->program), key) != NULL;
-        return (is_spelled_right && is_theirs) || refuse_variable(c, variable, key, err);
-    }
-    if (!slot_find(c, key, origin, &slot, err)) return false;
-    *slot.origin = origin;
-    note_variable(c, variable);
-    return take_text(c, &slot, value, err);
-}
-
-static bool load_environment(struct config *c, char *const *environment, struct err *err)
-{
-    for (; environment != NULL && *environment != NULL; environment++) {
-        const char *equals = strchr(*environment, '=');
-        if (equals == NULL || strncmp(*environment, "FLOTILLA_", 9) != 0) continue;
-        struct slice variable = slice_of(*environment, (size_t)(equals - *environment));
-        if (is_of_command(variable) || is_of_kubernetes(*environment, equals)) continue;
-        if (!load_variable(c, variable, slice_of_text(equals + 1), err)) return false;
-    }
-    return true;
-}
-
 /* ---- 4 --set -------------------------------------------------------------------------------- */
+
+const char *config_set_split(const char *set, char key[CONFIG_KEY_SIZE])
+{
+    const char *equals = strchr(set, '=');
+    if (equals == NULL) return NULL;
+    slice_to_text(config_text_unwrap(slice_of(set, (size_t)(equals - set))), key, CONFIG_KEY_SIZE);
+    return equals + 1;
+}
 
 static bool load_set(struct config *c, const char *set, struct err *err)
 {
     struct config_origin origin = { .source = CONFIG_FROM_SET };
     struct config_slot slot;
     char key[CONFIG_KEY_SIZE], escaped[TRACE_ESCAPED_SIZE];
-    const char *equals = strchr(set, '=');
-    if (equals == NULL) {
-        err_set(err, "--set: '%s' has no =; allowed: key=value",
+    const char *value = config_set_split(set, key);
+    if (value == NULL) {
+        err_set(err, "--set: '%s' has no equals sign; write KEY=VALUE",
                 trace_escape(slice_of_text(set), escaped));
         return false;
     }
-    slice_to_text(slice_of(set, (size_t)(equals - set)), key, sizeof key);
     if (config_option_is_section(c->program, key)) {
-        err_set(err, "--set: %s: is a section; name one of its keys", key);
+        err_set(err, "--set: %s: is a section; set one of its keys%s",
+                trace_escape(slice_of_text(key), escaped),
+                is_about_listeners(key) ? ", such as listeners.<name>.bind" : "");
         return false;
     }
-    if (!slot_find(c, key, origin, &slot, err)) return false;
-    *slot.origin = origin;
-    return take_text(c, &slot, slice_of_text(equals + 1), err);
+    return config_slot_find(c, key, origin, &slot, err) &&
+           config_slot_assign(c, &slot, slice_of_text(value), err);
 }
 
 /* ---- all of it ------------------------------------------------------------------------------ */
@@ -490,10 +489,10 @@ static bool load(struct config *c, const struct config_sources *from, struct err
 {
     load_defaults(c);
     if (from->file_name != NULL && !load_file(c, from->file_text, err)) return false;
-    if (!load_environment(c, from->environment, err)) return false;
+    if (!config_load_environment(c, from, err)) return false;
     for (size_t i = 0; i < from->sets_count; i++)
         if (!load_set(c, from->sets[i], err)) return false;
-    return config_complete(c, err);
+    return config_resolve_data_path(c, from, err) && config_complete(c, err);
 }
 
 enum status config_load(const struct config_sources *from, struct config **out, struct err *err)
@@ -519,8 +518,14 @@ enum status config_load(const struct config_sources *from, struct config **out, 
 void config_free(struct config *c)
 {
     if (c == NULL) return;
+    for (size_t i = 0; i < c->warnings_count; i++) free(c->warnings[i]);
     free(c->file_name);
     free(c);
+}
+
+const char *config_warning(const struct config *c, size_t i)
+{
+    return i < c->warnings_count ? c->warnings[i] : NULL;
 }
 
 const char *config_variables(const struct config *c)

@@ -4,7 +4,7 @@
  * life    config_load -> config_broker / config_controller, config_print -> config_free
  * effects none: the caller reads the file and hands over its text and the environment. main uses
  *         start.h, which adds the command line.
- * rule    values stand in the table in option.c; nothing else knows their names. */
+ * rule    values stand in the table in option.c, and Kafka's names for them in kafka_names.c. */
 #ifndef FLOTILLA_CONFIG_CONFIG_H
 #define FLOTILLA_CONFIG_CONFIG_H
 
@@ -136,6 +136,7 @@ struct config_sources {
     char *const *environment; /* "NAME=value", NULL at the end; NULL: none */
     const char *const *sets;  /* "key=value" */
     size_t sets_count;
+    bool (*is_directory)(const char *path); /* NULL: no directory exists */
 };
 
 struct config;
@@ -149,6 +150,8 @@ void config_free(struct config *c);
 const struct config_broker *config_broker(const struct config *c);
 const struct config_controller *config_controller(const struct config *c);
 
+/* Log lines about input that was ignored or may be a mistake; NULL after the last one. */
+const char *config_warning(const struct config *c, size_t i);
 /* The variables of the environment that count here, whatever the file says: "A, B"; "" = none. */
 const char *config_variables(const struct config *c);
 /* The values in force as YAML that loads again, each with its source as a comment. Free it. */

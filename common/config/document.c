@@ -5,6 +5,7 @@
 #include <yaml.h>
 
 #include "common/base/assert.h"
+#include "common/config/yaml_typo.h"
 
 enum { PATH_SIZE = 96, DEPTH_MAX = 8, KEYS_MAX = 128 };
 
@@ -32,10 +33,32 @@ static struct config_mark mark_of(yaml_mark_t mark)
     return (struct config_mark){ .line = (int)mark.line + 1, .column = (int)mark.column + 1 };
 }
 
+/* Reports the typing mistake near `mark` that explains a rejection, if there is one. */
+static bool report_typo(struct walk *w, enum yaml_typo_scope scope, struct config_mark mark)
+{
+    const char *cause = yaml_typo_find(w->text, scope, &mark);
+    if (cause != NULL) w->reader->on_fault(w->reader, "", mark, cause);
+    return cause != NULL;
+}
+
+/* The reader has rejected the current event. A typing mistake replaces its message. */
+static bool rejected(struct walk *w)
+{
+    report_typo(w, YAML_TYPO_IN_WORD, mark_of(w->event.start_mark));
+    return false;
+}
+
 static bool fault(struct walk *w, const char *what)
 {
     w->reader->on_fault(w->reader, w->path, mark_of(w->event.start_mark), what);
     return false;
+}
+
+/* The current event is not what its key needs. */
+static bool shape_fault(struct walk *w, const char *what)
+{
+    if (report_typo(w, YAML_TYPO_IN_STRUCTURE, mark_of(w->event.start_mark))) return false;
+    return fault(w, what);
 }
 
 /* ---- events --------------------------------------------------------------------------------- */
@@ -60,7 +83,10 @@ static bool fault_of_yaml(struct walk *w)
     struct config_mark mark = p->error == YAML_READER_ERROR
                                   ? mark_of_offset(w->text, p->problem_offset)
                                   : mark_of(p->problem_mark);
-    snprintf(what, sizeof what, "not valid YAML: %s", p->problem);
+    bool is_encoding = p->error == YAML_READER_ERROR;
+    if (!is_encoding && report_typo(w, YAML_TYPO_IN_STRUCTURE, mark)) return false;
+    snprintf(what, sizeof what, "not valid YAML: %s%s", p->problem,
+             is_encoding ? "; save the file as plain UTF-8 text" : "");
     w->reader->on_fault(w->reader, "", mark, what);
     return false;
 }
@@ -83,9 +109,9 @@ static bool next(struct walk *w)
     w->has_event = yaml_parser_parse(&w->parser, &w->event);
     if (!w->has_event) return fault_of_yaml(w);
     if (w->event.type == YAML_ALIAS_EVENT)
-        return fault(w, "aliases (*name) are not understood here");
+        return fault(w, "YAML aliases (*name) are not supported");
     if (has_tag_or_anchor(&w->event))
-        return fault(w, "tags (!name) and anchors (&name) are not understood here");
+        return fault(w, "YAML tags (!name) and anchors (&name) are not supported");
     return true;
 }
 
@@ -112,7 +138,7 @@ static bool remember(struct walk *w)
     for (size_t i = 0; i < w->seen_count; i++) {
         char what[64];
         if (strcmp(w->seen[i].path, w->path) != 0) continue;
-        snprintf(what, sizeof what, "given twice, first in line %d", w->seen[i].line);
+        snprintf(what, sizeof what, "is set twice, first on line %d", w->seen[i].line);
         return fault(w, what);
     }
     if (w->seen_count == KEYS_MAX) return fault(w, "too many keys");
@@ -127,28 +153,32 @@ static bool enter_key(struct walk *w)
 {
     size_t n = w->section_n[w->depth - 1];
     w->path[n] = '\0';
-    if (w->event.type != YAML_SCALAR_EVENT) return fault(w, "a key must be a word");
+    if (w->event.type != YAML_SCALAR_EVENT) return shape_fault(w, "a key must be non-empty text");
     struct config_scalar key = scalar_of(&w->event);
-    if (key.text.n == 0) return fault(w, "a key must be a word");
+    if (key.text.n == 0) return fault(w, "a key must be non-empty text");
     if (n > 0) w->path[n++] = '.';
     bool whole = slice_to_text(key.text, w->path + n, sizeof w->path - n);
-    return (whole && strlen(w->path + n) == key.text.n) || fault(w, "there is no such key");
+    return (whole && strlen(w->path + n) == key.text.n) || fault(w, "unknown key");
 }
 
 /* ---- what follows a key --------------------------------------------------------------------- */
 
 static bool walk_value(struct walk *w)
 {
-    if (w->event.type != YAML_SCALAR_EVENT) return fault(w, "one value belongs here");
+    if (w->event.type != YAML_SCALAR_EVENT) return shape_fault(w, "expected a single value");
     struct config_scalar s = scalar_of(&w->event);
-    if (is_nothing(&s)) return fault(w, "has no value (leave the line out for the default)");
-    return w->reader->on_scalar(w->reader, &s);
+    if (is_nothing(&s) && s.text.n > 0)
+        return fault(w, "has no value, because YAML reads ~ and null as nothing; put it in quotes");
+    if (is_nothing(&s)) return fault(w, "has no value; remove the line to use the default");
+    return w->reader->on_scalar(w->reader, &s) || rejected(w);
 }
 
 static bool walk_list(struct walk *w)
 {
+    if (w->event.type == YAML_SCALAR_EVENT)
+        return walk_value(w) && w->reader->on_list_end(w->reader);
     if (w->event.type != YAML_SEQUENCE_START_EVENT)
-        return fault(w, "a list belongs here, as in [a, b]");
+        return shape_fault(w, "expected a list, as in [a, b]");
     while (next(w)) {
         if (w->event.type == YAML_SEQUENCE_END_EVENT) return w->reader->on_list_end(w->reader);
         if (!walk_value(w)) return false;
@@ -159,7 +189,7 @@ static bool walk_list(struct walk *w)
 static bool enter_section(struct walk *w)
 {
     if (w->event.type != YAML_MAPPING_START_EVENT)
-        return fault(w, "a section with keys of its own belongs here");
+        return shape_fault(w, "expected a section of key: value lines");
     ASSERT(w->depth < DEPTH_MAX);
     w->section_n[w->depth++] = strlen(w->path);
     return true;
@@ -169,7 +199,8 @@ static bool walk_key(struct walk *w)
 {
     if (!enter_key(w) || !remember(w)) return false;
     enum config_shape shape = w->reader->on_key(w->reader, w->path, mark_of(w->event.start_mark));
-    if (shape == CONFIG_SHAPE_REFUSED || !next(w)) return false;
+    if (shape == CONFIG_SHAPE_REFUSED) return rejected(w);
+    if (!next(w)) return false;
     switch (shape) {
     case CONFIG_SHAPE_REFUSED: return false;
     case CONFIG_SHAPE_SECTION: return enter_section(w);
@@ -205,7 +236,9 @@ static bool walk_stream(struct walk *w)
         case YAML_STREAM_START_EVENT:
         case YAML_DOCUMENT_END_EVENT: break;
         case YAML_DOCUMENT_START_EVENT:
-            if (has_document) return fault(w, "a second document begins here, one is understood");
+            if (has_document)
+                return fault(w,
+                             "a second YAML document begins here; the file must contain only one");
             has_document = true;
             if (!next(w) || !walk_root(w)) return false;
             break;
@@ -216,8 +249,23 @@ static bool walk_stream(struct walk *w)
     return false;
 }
 
+/* With or without a byte order mark: without one, every other byte of ASCII text is zero. */
+static bool is_utf16(struct slice text)
+{
+    if (text.n < 4) return false;
+    return memcmp(text.at, "\xff\xfe", 2) == 0 || memcmp(text.at, "\xfe\xff", 2) == 0 ||
+           (text.at[0] == 0 && text.at[2] == 0) || (text.at[1] == 0 && text.at[3] == 0);
+}
+
 bool config_document_walk(struct slice text, struct config_reader *reader)
 {
+    if (is_utf16(text)) {
+        reader->on_fault(reader, "", (struct config_mark){ .line = 1, .column = 1 },
+                         "the file is encoded as UTF-16 or UTF-32; save it as UTF-8");
+        return false;
+    }
+    if (text.n >= 3 && memcmp(text.at, "\xef\xbb\xbf", 3) == 0) /* a byte order mark */
+        text = slice_of(text.at + 3, text.n - 3);
     struct walk w = { .text = text, .reader = reader };
     int made = yaml_parser_initialize(&w.parser);
     ASSERT(made);

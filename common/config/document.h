@@ -33,7 +33,8 @@ struct config_scalar {
 struct config_reader {
     /* A key, each once: what has to follow. */
     enum config_shape (*on_key)(struct config_reader *r, const char *path, struct config_mark mark);
-    /* The value of the last key of shape VALUE, or an item of the last of shape LIST. */
+    /* The value of the last key of shape VALUE, or an item of the last of shape LIST. A list that
+     * is written as one scalar arrives as one item. */
     bool (*on_scalar)(struct config_reader *r, const struct config_scalar *s);
     bool (*on_list_end)(struct config_reader *r);
     /* What the walk itself has to refuse. key: "" outside of any. */

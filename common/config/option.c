@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/config/kafka_names.h"
 
 /* ---- the table ------------------------------------------------------------------------------ */
 
@@ -263,6 +264,12 @@ const struct config_option *config_option_find(enum config_program program, cons
     return NULL;
 }
 
+const struct config_option *config_option_resolve(enum config_program program, const char *key)
+{
+    const struct config_alias *alias = config_alias_find(program, key);
+    return config_option_find(program, alias != NULL ? alias->option_key : key);
+}
+
 bool config_option_is_section(enum config_program program, const char *key)
 {
     size_t depth = dots(key);
@@ -366,10 +373,11 @@ bool config_option_suggest(enum config_program program, const char *key, char *o
     size_t best = n / 3 + 1; /* a third of it mistyped is still a guess, half is none */
     bool found = false;
     if (n == 0 || n + 1 == SUGGEST_KEY_MAX) return false;
-    for (size_t i = 0; i < config_options_count; i++) {
-        const struct config_option *o = &config_options[i];
-        if (!config_option_is_of(o, program)) continue;
-        fill_in_name(o->key, key, candidate, sizeof candidate);
+    for (size_t i = 0; i < config_options_count + config_aliases_count; i++) {
+        const char *name = i < config_options_count ? config_options[i].key
+                                                    : config_aliases[i - config_options_count].key;
+        if (config_option_resolve(program, name) == NULL) continue;
+        fill_in_name(name, key, candidate, sizeof candidate);
         size_t d = distance_to_option(mine, n, candidate);
         if (d >= best) continue;
         best = d;

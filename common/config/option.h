@@ -49,6 +49,8 @@ bool config_option_is_of_listener(const struct config_option *o);
 
 /* The row of a key of this program, NULL if there is none. */
 const struct config_option *config_option_find(enum config_program program, const char *key);
+/* The same, but `key` may also be one of Kafka's names for the option. */
+const struct config_option *config_option_resolve(enum config_program program, const char *key);
 /* Whether longer keys of this program begin with "<key>.". */
 bool config_option_is_section(enum config_program program, const char *key);
 /* The key that was probably meant; false when none comes near. */

@@ -45,8 +45,8 @@ static void print_listeners_help(struct config_text *out)
 {
     config_text_wrap(
         out, "# ", WIDTH,
-        "Where this broker listens, by names of your choice. A file that has listeners "
-        "replaces the default ones; environment and --set change or add single ones.");
+        "The listeners of this broker, under names of your choice. Listeners in a file replace "
+        "the default ones. The environment and --set change or add individual listeners.");
     for (size_t i = 0; i < config_options_count; i++) {
         const struct config_option *o = &config_options[i];
         if (!config_option_is_of_listener(o)) continue;
@@ -94,7 +94,7 @@ char *config_print(const struct config *c)
 {
     struct config copy = *c; /* slots are made for writing */
     struct config_text out = { 0 };
-    config_text_add(&out, "# %s " FLOTILLA_VERSION ": the configuration in force\n",
+    config_text_add(&out, "# %s " FLOTILLA_VERSION ": effective configuration\n",
                     config_program_name(c->program));
     print_options(&copy, STYLE_EFFECTIVE, &out);
     return config_text_take(&out);
@@ -108,13 +108,14 @@ char *config_reference(enum config_program program)
     enum status s = config_load(&nothing, &c, NULL);
     ASSERT(s == STATUS_OK);
     config_text_wrap(&out, "# ", WIDTH, "Every option, with its default.");
-    config_text_add(&out,
-                    "# Any of them can be left out. In the environment log.segment.bytes is\n"
-                    "# FLOTILLA_LOG__SEGMENT__BYTES, on the command line --set "
-                    "log.segment.bytes=64MiB;\n"
-                    "# --set wins over the environment, the environment over the file.\n#\n"
-                    "#   %s --config FILE\n",
-                    config_program_name(program));
+    config_text_add(
+        &out,
+        "# All of them are optional. In the environment, log.segment.bytes is written\n"
+        "# FLOTILLA_LOG__SEGMENT__BYTES, and on the command line --set log.segment.bytes=64MiB.\n"
+        "# --set overrides the environment, and the environment overrides the file.\n"
+        "#\n"
+        "#   %s --config FILE\n",
+        config_program_name(program));
     print_options(c, STYLE_REFERENCE, &out);
     config_free(c);
     return config_text_take(&out);

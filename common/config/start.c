@@ -1,6 +1,7 @@
 #include "common/config/start.h"
 
 #include <stdlib.h>
+#include <sys/stat.h>
 
 #include "common/config/text.h"
 
@@ -24,9 +25,15 @@ static enum config_start answer_check(const struct arguments *a, char **text)
 {
     struct config_text t = { 0 };
     config_text_add(&t, "%s: the configuration is valid\n",
-                    a->config_file != NULL ? a->config_file : "no file");
+                    a->config_file != NULL ? a->config_file : "no configuration file");
     *text = config_text_take(&t);
     return CONFIG_START_DONE;
+}
+
+static bool is_directory(const char *path)
+{
+    struct stat status;
+    return stat(path, &status) == 0 && S_ISDIR(status.st_mode);
 }
 
 static enum status load(enum config_program program, const struct arguments *a,
@@ -49,6 +56,7 @@ static enum status load(enum config_program program, const struct arguments *a,
         .environment = environment,
         .sets = a->sets,
         .sets_count = a->sets_count,
+        .is_directory = is_directory,
     };
     enum status s = config_load(&from, config, err);
     free(file);
@@ -70,7 +78,7 @@ enum config_start config_start(enum config_program program, int argc, char *cons
         return CONFIG_START_DONE;
     }
     if (a.action == ARGUMENTS_RECOVER && program != CONFIG_CONTROLLER) {
-        err_set(&err, "--recover: only a controller can; --help shows what there is");
+        err_set(&err, "--recover: only flotilla-controller has this option; see --help");
         return refuse(program, &err, text);
     }
     if (load(program, &a, environment, read_file, config, &err) != STATUS_OK)
@@ -81,7 +89,5 @@ enum config_start config_start(enum config_program program, int argc, char *cons
         *text = config_print(*config);
     else
         answer_check(&a, text);
-    config_free(*config);
-    *config = NULL;
     return CONFIG_START_DONE;
 }

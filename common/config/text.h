@@ -5,6 +5,8 @@
 
 #include <stddef.h>
 
+#include "common/base/slice.h"
+
 struct config_text {
     /* private */
     char *at;
@@ -19,5 +21,10 @@ void config_text_wrap(struct config_text *t, const char *prefix, size_t width, c
 void config_text_pad(struct config_text *t, size_t column);
 /* NUL-terminated, from malloc; the struct is empty again. */
 char *config_text_take(struct config_text *t);
+
+/* `text` without the white space and the pair of quotes that environment files leave around it. */
+struct slice config_text_unwrap(struct slice text);
+/* Takes the next item, unwrapped, off a comma-separated list. False if none is left. */
+bool config_list_next(struct slice *list, struct slice *item);
 
 #endif

@@ -2,21 +2,10 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/base/assert.h"
-
-struct unit {
-    const char *name;
-    int64_t size;
-};
-
-/* Largest first: a value is printed in the largest unit that divides it. */
-static const struct unit byte_units[] = {
-    { "TiB", INT64_C(1) << 40 }, { "GiB", 1 << 30 }, { "MiB", 1 << 20 },
-    { "KiB", 1 << 10 },          { "B", 1 },         { 0 }
-};
-static const struct unit time_units[] = { { "d", 86400000 }, { "h", 3600000 }, { "m", 60000 },
-                                          { "s", 1000 },     { "ms", 1 },      { 0 } };
+#include "common/config/quantity.h"
 
 static bool refuse(const char **why, const char *text)
 {
@@ -26,91 +15,59 @@ static bool refuse(const char **why, const char *text)
 
 /* ---- numbers -------------------------------------------------------------------------------- */
 
-/* Digits at the start of *text, which moves behind them. No sign, no leading zero (YAML 1.1 would
- * read 010 as 8), no overflow. */
-static bool take_digits(struct slice *text, int64_t *out)
+static enum quantity_kind kind_of(const struct config_option *o)
 {
-    size_t n = 0;
-    int64_t value = 0;
-    for (; n < text->n && text->at[n] >= '0' && text->at[n] <= '9'; n++)
-        if (__builtin_mul_overflow(value, 10, &value) ||
-            __builtin_add_overflow(value, text->at[n] - '0', &value))
-            return false;
-    if (n == 0 || (n > 1 && text->at[0] == '0')) return false;
-    *text = slice_of(text->at + n, text->n - n);
-    *out = value;
-    return true;
-}
-
-static const struct unit *unit_find(const struct unit *units, struct slice name)
-{
-    for (; units->name != NULL; units++)
-        if (slice_equal_text(name, units->name)) return units;
-    return NULL;
-}
-
-static bool is_in_range(const struct config_option *o, int64_t value)
-{
-    return (value >= o->min && value <= o->max) || (o->or_minus_one && value == -1);
+    if (o->type == CONFIG_INT) return QUANTITY_COUNT;
+    if (o->type == CONFIG_BYTES) return QUANTITY_BYTES;
+    return o->plain_ms ? QUANTITY_DURATION_MS : QUANTITY_DURATION;
 }
 
 static bool number_parse(const struct config_option *o, struct slice text, int64_t *out,
                          const char **why)
 {
-    bool negative = text.n > 0 && text.at[0] == '-';
-    struct slice rest = negative ? slice_of(text.at + 1, text.n - 1) : text;
-    int64_t value;
-    if (!take_digits(&rest, &value) || rest.n > 0) return refuse(why, "is not a whole number");
-    *out = negative ? -value : value;
-    return is_in_range(o, *out) || refuse(why, "is out of range");
-}
-
-static bool quantity_parse(const struct config_option *o, struct slice text, int64_t *out,
-                           const char **why)
-{
-    const struct unit *units = o->type == CONFIG_BYTES ? byte_units : time_units;
-    bool bare_is_fine = o->type == CONFIG_BYTES || o->plain_ms;
+    bool is_negative = text.n > 0 && text.at[0] == '-';
     if (o->or_minus_one && slice_equal_text(text, "-1")) {
         *out = -1;
         return true;
     }
-    if (!take_digits(&text, out)) return refuse(why, "does not begin with a whole number");
-    if (text.n == 0 && !bare_is_fine) return refuse(why, "has no unit");
-    const struct unit *unit = text.n == 0 ? NULL : unit_find(units, text);
-    if (text.n > 0 && unit == NULL) return refuse(why, "has an unknown unit");
-    if (unit != NULL && __builtin_mul_overflow(*out, unit->size, out))
-        return refuse(why, "is out of range");
-    return is_in_range(o, *out) || refuse(why, "is out of range");
+    if (is_negative) text = slice_of(text.at + 1, text.n - 1);
+    if (!quantity_parse(kind_of(o), text, out, why)) return false;
+    if (is_negative) *out = -*out;
+    return (*out >= o->min && *out <= o->max) || refuse(why, "is out of range");
 }
 
 static void quantity_text(const struct config_option *o, int64_t value, char *out, size_t size)
 {
-    const struct unit *unit = o->type == CONFIG_BYTES ? byte_units : time_units;
-    while (unit->size > 1 && (value % unit->size != 0 || value == 0)) unit++;
-    if (value == -1 || (o->type == CONFIG_BYTES && unit->size == 1))
-        snprintf(out, size, "%lld", (long long)value);
-    else
-        snprintf(out, size, "%lld%s", (long long)(value / unit->size), unit->name);
+    quantity_format(kind_of(o), value, out, size);
 }
 
 /* ---- words ---------------------------------------------------------------------------------- */
 
+/* The index of `text` among `words`, ignoring case, or -1. */
+static int word_index(const char *const *words, struct slice text)
+{
+    for (int i = 0; words[i] != NULL; i++)
+        if (strlen(words[i]) == text.n && strncasecmp(words[i], (const char *)text.at, text.n) == 0)
+            return i;
+    return -1;
+}
+
 static bool bool_parse(struct slice text, bool *out, const char **why)
 {
-    bool is_true = slice_equal_text(text, "true");
-    if (!is_true && !slice_equal_text(text, "false")) return refuse(why, "is neither");
+    static const char *const true_words[] = { "true", "yes", "y", "on", "1", NULL };
+    static const char *const false_words[] = { "false", "no", "n", "off", "0", NULL };
+    bool is_true = word_index(true_words, text) >= 0;
+    if (!is_true && word_index(false_words, text) < 0) return refuse(why, "is not a boolean");
     *out = is_true;
     return true;
 }
 
 static bool enum_parse(const struct config_option *o, struct slice text, int *out, const char **why)
 {
-    for (int i = 0; o->names[i] != NULL; i++)
-        if (slice_equal_text(text, o->names[i])) {
-            *out = i;
-            return true;
-        }
-    return refuse(why, "is none of them");
+    int index = word_index(o->names, text);
+    if (index < 0) return refuse(why, "is not a known value");
+    *out = index;
+    return true;
 }
 
 /* One character of UTF-8 (RFC 3629) from the start of *text. */
@@ -150,7 +107,7 @@ static bool text_parse(const struct config_option *o, struct slice text, char *o
     for (struct slice rest = text; rest.n > 0;) {
         uint32_t c = 0;
         if (!take_character(&rest, &c)) return refuse(why, "is not UTF-8");
-        if (!is_printable(c)) return refuse(why, "has control characters in it");
+        if (!is_printable(c)) return refuse(why, "contains control characters");
     }
     memset(out, 0, CONFIG_TEXT_SIZE); /* so that configurations compare byte by byte */
     slice_to_text(text, out, CONFIG_TEXT_SIZE);
@@ -172,15 +129,17 @@ static bool controllers_add(const struct config_option *o, struct slice text,
 {
     struct config_controller_address c = { 0 };
     if (!config_controller_address_parse(text, &c, why)) return false;
-    if (o->with_node_id && c.node_id < 0) return refuse(why, "has no node id in front");
-    if (config_address_is_wildcard(&c.address)) return refuse(why, "is no address to connect to");
+    if (o->with_node_id && c.node_id < 0) return refuse(why, "has no node id");
+    if (config_address_is_wildcard(&c.address))
+        return refuse(why, "is a wildcard address, to which others cannot connect");
     for (size_t i = 0; i < list->count; i++) {
         if (config_address_equal(&list->item[i].address, &c.address))
-            return refuse(why, "has the address of an earlier one");
+            return refuse(why, "repeats the address of an earlier entry");
         if (c.node_id >= 0 && list->item[i].node_id == c.node_id)
-            return refuse(why, "has the node id of an earlier one");
+            return refuse(why, "repeats the node id of an earlier entry");
     }
-    if (list->count == LIMIT_CONTROLLERS) return refuse(why, "is one too many");
+    if (list->count == LIMIT_CONTROLLERS)
+        return refuse(why, "exceeds the maximum number of entries");
     list->item[list->count++] = c;
     return true;
 }
@@ -189,7 +148,8 @@ static bool networks_add(struct slice text, struct config_networks *list, const 
 {
     struct config_network n = { 0 };
     if (!config_network_parse(text, &n, why)) return false;
-    if (list->count == CONFIG_NETWORKS_MAX) return refuse(why, "is one too many");
+    if (list->count == CONFIG_NETWORKS_MAX)
+        return refuse(why, "exceeds the maximum number of entries");
     list->item[list->count++] = n;
     return true;
 }
@@ -223,7 +183,7 @@ bool config_value_parse(const struct config_option *o, struct slice text, void *
         return true;
     case CONFIG_BYTES:
     case CONFIG_DURATION:
-        if (!quantity_parse(o, text, &number, why)) return false;
+        if (!number_parse(o, text, &number, why)) return false;
         *(int64_t *)field = number;
         return true;
     case CONFIG_ENUM: return enum_parse(o, text, field, why);
@@ -251,9 +211,10 @@ static void allowed_quantity(const struct config_option *o, char *out, size_t si
     quantity_text(o, o->min, min, sizeof min);
     quantity_text(o, o->max, max, sizeof max);
     if (o->type == CONFIG_BYTES && o->max == INT64_MAX)
-        snprintf(out, size, "%s%s or more, in B, KiB, MiB, GiB or TiB", also, min);
+        snprintf(out, size, "%s%s or more, with a unit such as KiB, MiB, GiB, MB or GB", also, min);
     else if (o->type == CONFIG_BYTES)
-        snprintf(out, size, "%s%s to %s, in B, KiB, MiB, GiB or TiB", also, min, max);
+        snprintf(out, size, "%s%s to %s, with a unit such as KiB, MiB, GiB, MB or GB", also, min,
+                 max);
     else
         snprintf(out, size, "%s%s to %s, in ms, s, m, h or d%s", also, min, max,
                  o->plain_ms ? " (a plain number is ms)" : "");
@@ -273,11 +234,13 @@ const char *config_value_allowed(const struct config_option *o, char *out, size_
     case CONFIG_TEXT:
         snprintf(out, size, "text of %lld to %lld bytes", (long long)o->min, (long long)o->max);
         break;
-    case CONFIG_ADDRESS: snprintf(out, size, "host:port, as in 10.0.0.1:9092 or [::1]:9092"); break;
+    case CONFIG_ADDRESS:
+        snprintf(out, size, "HOST:PORT, as in 10.0.0.1:9092 or \"[::1]:9092\"");
+        break;
     case CONFIG_CONTROLLERS:
-        snprintf(out, size, "1, 3 or 5 different ones, each %s",
-                 o->with_node_id ? "node id@host:port, as in 1@10.0.0.1:9190"
-                                 : "host:port or node id@host:port");
+        snprintf(out, size, "1, 3 or 5 different controllers, each %s",
+                 o->with_node_id ? "ID@HOST:PORT, as in 1@10.0.0.1:9190"
+                                 : "HOST:PORT or ID@HOST:PORT");
         break;
     case CONFIG_NETWORKS:
         snprintf(out, size,

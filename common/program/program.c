@@ -173,6 +173,10 @@ int program_main(const struct program *program, int argc, char *const *argv,
     case CONFIG_START_RUN:
     case CONFIG_START_RECOVER: break;
     case CONFIG_START_DONE:
+        for (size_t i = 0; config != NULL && config_warning(config, i) != NULL; i++)
+            fprintf(stderr, "%s: warning: %s\n", config_program_name(program->which),
+                    config_warning(config, i));
+        config_free(config);
         fputs(text, stdout);
         free(text);
         return 0;
@@ -191,6 +195,8 @@ int program_main(const struct program *program, int argc, char *const *argv,
                                              .descriptors_wanted = DESCRIPTORS_WANTED,
                                              .stands_still_ms_max = STANDS_STILL_MS_MAX });
     r.env = env_uv_env(r.uv);
+    for (size_t i = 0; config_warning(config, i) != NULL; i++)
+        TRACE_WARN(r.env->trace, "%s", config_warning(config, i));
     int result = start == CONFIG_START_RECOVER ? recover(&r, config) : run(&r, config);
     config_free(config);
     return env_uv_end(r.uv, result);

@@ -36,37 +36,36 @@ static void an_address_is_a_host_and_a_port_and_prints_as_it_was(void **state)
 static void what_is_no_address_says_why(void **state)
 {
     static const char *const cases[][2] = {
-        { "", "has no host" },
-        { ":1", "has no host" },
-        { "[]:1", "has no host" },
+        { "", "has no host (0.0.0.0 listens on all interfaces)" },
+        { ":1", "has no host (0.0.0.0 listens on all interfaces)" },
+        { "[]:1", "has no host (0.0.0.0 listens on all interfaces)" },
         { "host", "has no port" },
         { "[::1]", "has no port" },
         { "[::1]x1", "has no port" },
         { "[::1", "has a bracket that is not closed" },
-        { "[::g]:1", "has no valid IPv6 address in its brackets" },
-        { "[127.0.0.1]:1", "has no valid IPv6 address in its brackets" },
-        { "[fe80::1%eth0]:1", "has no valid IPv6 address in its brackets" },
+        { "[::g]:1", "has an invalid IPv6 address in its brackets" },
+        { "[127.0.0.1]:1", "has an invalid IPv6 address in its brackets" },
+        { "[fe80::1%eth0]:1", "has an invalid IPv6 address in its brackets" },
         { "::1:9092", "has too many colons (IPv6 goes in brackets)" },
-        { "host:0", "has no valid port" },
-        { "host:65536", "has no valid port" },
-        { "host:", "has no valid port" },
-        { "host:09", "has no valid port" },
-        { "host:-1", "has no valid port" },
-        { "host:+1", "has no valid port" },
-        { "host:99999999999999999999", "has no valid port" },
-        { "ho st:1", "has no valid host" },
-        { "-host:1", "has no valid host" },
-        { "host-:1", "has no valid host" },
-        { "a-.b:1", "has no valid host" },
-        { "host.:1", "has no valid host" },
-        { ".host:1", "has no valid host" },
-        { "a..b:1", "has no valid host" },
-        { "999.1.1.1:1", "has no valid host" },
-        { "127.1:1", "has no valid host" },
-        { "h\xc3\xa4st:1", "has no valid host" },
-        { "plaintext//host:1", "has no valid host" },
+        { "host:0", "has an invalid port" },
+        { "host:65536", "has an invalid port" },
+        { "host:", "has an invalid port" },
+        { "host:09", "has an invalid port" },
+        { "host:-1", "has an invalid port" },
+        { "host:+1", "has an invalid port" },
+        { "host:99999999999999999999", "has an invalid port" },
+        { "ho st:1", "has an invalid host name" },
+        { "-host:1", "has an invalid host name" },
+        { "host-:1", "has an invalid host name" },
+        { "a-.b:1", "has an invalid host name" },
+        { ".host:1", "has an invalid host name" },
+        { "a..b:1", "has an invalid host name" },
+        { "999.1.1.1:1", "has an invalid host name" },
+        { "127.1:1", "has an invalid host name" },
+        { "h\xc3\xa4st:1", "has an invalid host name" },
+        { "plaintext//host:1", "has an invalid host name" },
         { "0123456789012345678901234567890123456789012345678901234567890123a:1",
-          "has no valid host" },
+          "has an invalid host name" },
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct config_address a;
@@ -107,7 +106,7 @@ static void a_controller_may_have_its_node_id_in_front(void **state)
     static const char *const wrong[] = { "@c:9", "x@c:9", "-1@c:9", "2147483648@c:9", "01@c:9" };
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         assert_false(config_controller_address_parse(slice_of_text(wrong[i]), &c, &why));
-        assert_string_equal(why, "has no valid node id before the @");
+        assert_string_equal(why, "has an invalid node id before the @");
     }
     assert_false(config_controller_address_parse(slice_of_text("1@2@c:9"), &c, &why));
     assert_false(config_controller_address_parse(slice_of_text("1@"), &c, &why));

@@ -66,16 +66,20 @@ static void what_is_not_understood_is_refused(void **state)
     static const struct {
         const char *words[3], *expected;
     } cases[] = {
-        { { "--confg", "x" }, "--confg: unknown; --help shows what there is" },
-        { { "config.yaml" }, "config.yaml: nothing is expected here; --help shows what there is" },
-        { { "" }, ": nothing is expected here; --help shows what there is" },
-        { { "--config" }, "--config: needs a value; --help shows what there is" },
-        { { "--config=" }, "--config: needs the name of a file; --help shows what there is" },
-        { { "--config=a", "--config=b" }, "--config: given twice; --help shows what there is" },
-        { { "--set" }, "--set: needs a value; --help shows what there is" },
-        { { "--version=2" }, "--version: takes no value; --help shows what there is" },
-        { { "--" }, "--: unknown; --help shows what there is" },
-        { { "--conf\x1b" }, "--conf\\x1b: unknown; --help shows what there is" },
+        { { "--confg", "x" }, "--confg: unknown option; see --help" },
+        { { "config.yaml" },
+          "config.yaml: unexpected argument (a configuration file is given "
+          "with --config FILE); see --help" },
+        { { "" },
+          ": unexpected argument (a configuration file is given with --config FILE); "
+          "see --help" },
+        { { "--config" }, "--config: needs a value; see --help" },
+        { { "--config=" }, "--config: needs a file name; see --help" },
+        { { "--config=a", "--config=b" }, "--config: given twice; see --help" },
+        { { "--set" }, "--set: needs a value; see --help" },
+        { { "--version=2" }, "--version: takes no value; see --help" },
+        { { "--" }, "--: unknown option; see --help" },
+        { { "--conf\x1b" }, "--conf\\x1b: unknown option; see --help" },
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct arguments a;
@@ -95,7 +99,7 @@ static void the_sets_have_an_end(void **state)
     words[ARGUMENTS_SETS_MAX] = "--set=a=b";
     assert_int_equal(parse(words, &a, &err), STATUS_INVALID);
     assert_string_equal(err.text,
-                        "--set: given too often, write a file; --help shows what there is");
+                        "--set: given too many times; use a configuration file; see --help");
 }
 
 static void help_names_every_option_of_its_program_and_none_of_the_other(void **state)

@@ -7,8 +7,9 @@
 
 static void a_listener_beyond_loopback_needs_to_be_told_insecure(void **state)
 {
-    static const char why[] = "is beyond loopback and nothing is encrypted; allowed: a loopback "
-                              "address, or any with insecure: true";
+    static const char why[] = "is not a loopback address, and connections are neither encrypted "
+                              "nor authenticated. Use a loopback address, or accept the risk "
+                              "with insecure: true";
     static const char *const beyond[] = { "10.0.0.1:1", "host:1", "[fd00::1]:1" };
     static const char *const loopback[] = { "127.1.2.3:1", "localhost:1", "[::1]:1" };
     char set[64], insecure[] = "insecure=true", expected[256];
@@ -26,31 +27,35 @@ static void a_listener_beyond_loopback_needs_to_be_told_insecure(void **state)
     assert_refused(CONFIG_CONTROLLER, NULL, NO_ENVIRONMENT, sets, expected);
     config_free(loaded(CONFIG_CONTROLLER, NULL, NO_ENVIRONMENT, both));
     assert_controller_file_refused("\nlisten: 10.0.0.1:1\n",
-                                   "c.yaml:2:9: listen: '10.0.0.1:1' is beyond loopback and "
-                                   "nothing is encrypted; allowed: a loopback address, or any "
-                                   "with insecure: true");
+                                   "c.yaml:2:9: listen: '10.0.0.1:1' is not a loopback address, "
+                                   "and connections are neither encrypted nor authenticated. "
+                                   "Use a loopback address, or accept the risk with insecure: "
+                                   "true");
 }
 
 static void a_wildcard_needs_an_address_that_others_are_told(void **state)
 {
     assert_broker_file_refused("insecure: true\n" LISTENERS("0.0.0.0:1", "127.0.0.1:2"),
-                               "c.yaml:3:13: listeners.k.bind: '0.0.0.0:1' is every address of "
-                               "this machine; say with listeners.k.advertised which one others "
-                               "are told");
+                               "c.yaml:3:13: listeners.k.bind: '0.0.0.0:1' is a wildcard "
+                               "address; set listeners.k.advertised to the address that others "
+                               "should connect to");
     assert_broker_file_refused("listeners:\n"
                                "  k: {bind: 127.0.0.1:1, advertised: '[::]:1'}\n",
-                               "c.yaml:2:38: listeners.k.advertised: '[::]:1' is no address to "
-                               "connect to; allowed: a name or an address of this machine");
+                               "c.yaml:2:38: listeners.k.advertised: '[::]:1' is a wildcard "
+                               "address, to which others cannot connect; allowed: a name or an "
+                               "address of this machine");
     assert_controller_file_refused("insecure: true\nlisten: '[::]:1'\n",
-                                   "c.yaml:2:9: listen: '[::]:1' is every address of this machine; "
-                                   "say with controllers or advertised which one others are told");
+                                   "c.yaml:2:9: listen: '[::]:1' is a wildcard address; set "
+                                   "controllers or advertised to the address that others should "
+                                   "connect to");
     assert_controller_file_refused("advertised: 0.0.0.0:1\n",
-                                   "c.yaml:1:13: advertised: '0.0.0.0:1' is no address to connect "
-                                   "to; allowed: a name or an address of this machine");
+                                   "c.yaml:1:13: advertised: '0.0.0.0:1' is a wildcard address, "
+                                   "to which others cannot connect; allowed: a name or an "
+                                   "address of this machine");
     assert_broker_file_refused("controllers: [0.0.0.0:1]\n",
-                               "c.yaml:1:15: controllers: '0.0.0.0:1' is no address to connect to; "
-                               "allowed: 1, 3 or 5 different ones, each host:port or node "
-                               "id@host:port");
+                               "c.yaml:1:15: controllers: '0.0.0.0:1' is a wildcard address, to "
+                               "which others cannot connect; allowed: 1, 3 or 5 different "
+                               "controllers, each HOST:PORT or ID@HOST:PORT");
 }
 
 static void sessions_that_no_consumer_can_have_are_refused(void **state)
@@ -66,20 +71,20 @@ static void sessions_that_no_consumer_can_have_are_refused(void **state)
 static void two_sockets_on_one_port_are_refused(void **state)
 {
     assert_broker_file_refused(LISTENERS("127.0.0.1:1", "127.0.0.1:1"),
-                               "c.yaml:3:28: listeners.c.bind: '127.0.0.1:1' is taken by "
-                               "listeners.k.bind; allowed: a port of its own");
+                               "c.yaml:3:28: listeners.c.bind: '127.0.0.1:1' is already used by "
+                               "listeners.k.bind; choose another port");
     assert_broker_file_refused("insecure: true\nhttp: '[::]:1'\n"
                                "listeners:\n"
                                "  c: {kind: control, bind: 127.0.0.1:2}\n"
                                "  k: {bind: 127.0.0.1:1}\n",
-                               "c.yaml:2:7: http: '[::]:1' is taken by listeners.k.bind; allowed: "
-                               "a port of its own");
+                               "c.yaml:2:7: http: '[::]:1' is already used by listeners.k.bind; "
+                               "choose another port");
     assert_controller_file_refused("http: localhost:9190\n",
-                                   "c.yaml:1:7: http: 'localhost:9190' is taken by listen; "
-                                   "allowed: a port of its own");
+                                   "c.yaml:1:7: http: 'localhost:9190' is already used by "
+                                   "listen; choose another port");
     assert_controller_file_refused("listen: 127.0.0.1:9645\n",
-                                   "c.yaml:1:9: listen: '127.0.0.1:9645' is taken by http; "
-                                   "allowed: a port of its own");
+                                   "c.yaml:1:9: listen: '127.0.0.1:9645' is already used by "
+                                   "http; choose another port");
     config_free(
         loaded(CONFIG_BROKER, LISTENERS("127.0.0.1:1", "127.0.0.2:1"), NO_ENVIRONMENT, NO_SETS));
 }
@@ -90,17 +95,17 @@ static void a_broker_has_one_control_listener_and_at_least_one_for_kafka(void **
                                  NULL };
     static const char *const environment[] = { "FLOTILLA_LISTENERS__KAFKA__KIND=control", NULL };
     assert_broker_file_refused("listeners: {k: {bind: 127.0.0.1:1}}\n",
-                               "c.yaml:1:1: listeners: one has to be of kind control, for "
-                               "controllers and other brokers, and only one");
+                               "c.yaml:1:1: listeners: exactly one listener must have kind "
+                               "control, for controllers and other brokers");
     assert_broker_file_refused("node_id: 1\nlisteners: {}\n",
-                               "c.yaml:2:1: listeners: none is of kind kafka, so no client could "
-                               "connect");
+                               "c.yaml:2:1: listeners: no listener has kind kafka, so clients "
+                               "could not connect; add one");
     assert_refused(CONFIG_BROKER, NULL, NO_ENVIRONMENT, sets,
-                   "--set: listeners: one has to be of kind control, for controllers and other "
-                   "brokers, and only one");
+                   "--set: listeners: exactly one listener must have kind control, for "
+                   "controllers and other brokers");
     assert_refused(CONFIG_BROKER, NULL, environment, NO_SETS,
-                   "environment FLOTILLA_LISTENERS__KAFKA__KIND: listeners: none is of kind kafka, "
-                   "so no client could connect");
+                   "environment FLOTILLA_LISTENERS__KAFKA__KIND: listeners: no listener has "
+                   "kind kafka, so clients could not connect; add one");
 }
 
 static void clients_have_no_listener_called_control(void **state)
@@ -108,18 +113,18 @@ static void clients_have_no_listener_called_control(void **state)
     assert_broker_file_refused("listeners:\n"
                                "  peers: {kind: control, bind: 127.0.0.1:2}\n"
                                "  control: {bind: 127.0.0.1:1}\n",
-                               "c.yaml:3:3: listeners.control: is of kind kafka, and the cluster "
-                               "calls the other kind so; allowed: another name");
+                               "c.yaml:3:3: listeners.control: has kind kafka, but this name is "
+                               "reserved for kind control; rename it or set kind: control");
 }
 
 static void a_listener_without_an_address_is_refused_where_it_is_named(void **state)
 {
     const char *const sets[] = { "listeners.more.kind=kafka", NULL };
     assert_broker_file_refused("listeners:\n  k:\n    kind: kafka\n",
-                               "c.yaml:2:3: listeners.k: has no bind, the address where it "
-                               "listens");
+                               "c.yaml:2:3: listeners.k: has no bind address; add bind: "
+                               "HOST:PORT");
     assert_refused(CONFIG_BROKER, NULL, NO_ENVIRONMENT, sets,
-                   "--set: listeners.more: has no bind, the address where it listens");
+                   "--set: listeners.more: has no bind address; add bind: HOST:PORT");
 }
 
 static void a_controller_is_one_of_its_list_or_a_newcomer_that_says_so(void **state)
@@ -133,18 +138,19 @@ static void a_controller_is_one_of_its_list_or_a_newcomer_that_says_so(void **st
     assert_int_equal(config_controller(c)->advertised.port, 9190);
     config_free(c);
     assert_refused(CONFIG_CONTROLLER, list, NO_ENVIRONMENT, four,
-                   "--set: node_id: '4' is not among controllers; allowed: one of them, or with "
-                   "advertised set a newcomer");
+                   "--set: node_id: '4' is not in controllers. Use one of the ids in that list "
+                   "or, to join as a new controller, set advertised");
     assert_controller_file_refused("controllers: [2@c2:1]\n",
-                                   "c.yaml:1:1: node_id: '1' is not among controllers; allowed: "
-                                   "one of them, or with advertised set a newcomer");
+                                   "c.yaml:1:1: node_id: '1' is not in controllers. Use one of "
+                                   "the ids in that list or, to join as a new controller, set "
+                                   "advertised");
     c = loaded(CONFIG_CONTROLLER, list, NO_ENVIRONMENT, newcomer);
     assert_string_equal(config_controller(c)->advertised.host, "c4");
     assert_int_equal(config_controller(c)->controllers.count, 3);
     config_free(c);
     assert_refused(CONFIG_CONTROLLER, list, NO_ENVIRONMENT, other,
-                   "--set: advertised: 'c4:1' is not this node's address in controllers; leave it "
-                   "out");
+                   "--set: advertised: 'c4:1' differs from this node's address in controllers; "
+                   "remove advertised or correct the list");
 }
 
 static void a_controller_without_a_list_is_all_of_them(void **state)

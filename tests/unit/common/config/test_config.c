@@ -247,37 +247,39 @@ static void an_unknown_key_is_refused_where_it_stands_with_what_was_meant(void *
 {
     static const char *const cases[][2] = {
         { "rack: a\nnodeid: 2\n", "c.yaml:2:1: nodeid: unknown key; did you mean node_id?" },
-        { "node.id: 2\n", "c.yaml:1:1: node.id: unknown key; did you mean node_id?" },
         { "partitions: 2\n", "c.yaml:1:1: partitions: unknown key; did you mean num.partitions?" },
         { "\n\nlog:\n  retention:\n    mss: 1\n",
-          "c.yaml:5:5: log.retention.mss: unknown key; did you mean log.retention.ms?" },
+          "c.yaml:5:5: log.retention.mss: unknown key; did you mean log.retention.ms? It is in "
+          "milliseconds, unless it has a unit as in 7d." },
         { "log: {retentoin: {ms: 1}}\n",
-          "c.yaml:1:7: log.retentoin: unknown key; did you mean log.retention.ms?" },
+          "c.yaml:1:7: log.retentoin: unknown key; did you mean log.retention.ms? It is in "
+          "milliseconds, unless it has a unit as in 7d." },
         { "listeners:\n  a:\n    bin: 127.0.0.1:1\n",
           "c.yaml:3:5: listeners.a.bin: unknown key; did you mean listeners.a.bind?" },
-        { "zookeeper: localhost\n", "c.yaml:1:1: zookeeper: unknown key; --help lists them" },
-        { "\"\\x1b[2J\": 1\n", "c.yaml:1:1: \\x1b[2J: unknown key; --help lists them" },
+        { "zookeeper: localhost\n", "c.yaml:1:1: zookeeper: unknown key; --help lists all keys" },
+        { "\"\\x1b[2J\": 1\n", "c.yaml:1:1: \\x1b[2J: unknown key; --help lists all keys" },
         { "listen: 127.0.0.1:1\n",
-          "c.yaml:1:1: listen: is of flotilla-controller, flotilla-broker has no such key" },
+          "c.yaml:1:1: listen: is an option of flotilla-controller, not of flotilla-broker" },
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
         assert_broker_file_refused(cases[i][0], cases[i][1]);
     assert_controller_file_refused(
         "node_id: 1\nlisteners: {}\n",
-        "c.yaml:2:1: listeners: is of flotilla-broker, flotilla-controller has no such key");
+        "c.yaml:2:1: listeners: is an option of flotilla-broker, not of flotilla-controller; "
+        "use listen");
 }
 
 static void a_key_given_twice_is_refused_with_the_line_of_the_first(void **state)
 {
     static const char *const cases[][2] = {
         { "node_id: 1\nrack: a\nnode_id: 1\n",
-          "c.yaml:3:1: node_id: given twice, first in line 1" },
+          "c.yaml:3:1: node_id: is set twice, first on line 1" },
         { "log:\n  roll.ms: 1d\nlog.roll.ms: 1d\n",
-          "c.yaml:3:1: log.roll.ms: given twice, first in line 2" },
+          "c.yaml:3:1: log.roll.ms: is set twice, first on line 2" },
         { "log: {roll.ms: 1d}\nlog: {segment.bytes: 1MiB}\n",
-          "c.yaml:2:1: log: given twice, first in line 1" },
+          "c.yaml:2:1: log: is set twice, first on line 1" },
         { "listeners:\n  a: {bind: 127.0.0.1:1}\n  a: {kind: control}\n",
-          "c.yaml:3:3: listeners.a: given twice, first in line 2" },
+          "c.yaml:3:3: listeners.a: is set twice, first on line 2" },
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
         assert_broker_file_refused(cases[i][0], cases[i][1]);
@@ -288,23 +290,21 @@ static void a_value_of_the_wrong_type_is_refused_where_it_stands(void **state)
     static const char *const cases[][2] = {
         { "node_id: one\n",
           "c.yaml:1:10: node_id: 'one' is not a whole number; allowed: 0 to 2147483647" },
-        { "node_id: \"1\"\n",
-          "c.yaml:1:10: node_id: '1' is a text, because of its quotes; allowed: 0 to 2147483647" },
-        { "insecure: yes\n", "c.yaml:1:11: insecure: 'yes' is neither; allowed: true or false" },
-        { "insecure: 'true'\n",
-          "c.yaml:1:11: insecure: 'true' is a text, because of its quotes; allowed: true or false" },
-        { "node_id:\n  - 1\n", "c.yaml:2:3: node_id: one value belongs here" },
-        { "node_id: {a: 1}\n", "c.yaml:1:10: node_id: one value belongs here" },
+        { "insecure: maybe\n", "c.yaml:1:11: insecure: 'maybe' is not a boolean; allowed: true or "
+                               "false" },
+        { "node_id:\n  - 1\n", "c.yaml:2:3: node_id: expected a single value" },
+        { "node_id: {a: 1}\n", "c.yaml:1:10: node_id: expected a single value" },
         { "node_id:\nrack: a\n",
-          "c.yaml:1:9: node_id: has no value (leave the line out for the default)" },
-        { "rack: ~\n", "c.yaml:1:7: rack: has no value (leave the line out for the default)" },
-        { "allow: 10.0.0.0/8\n", "c.yaml:1:8: allow: a list belongs here, as in [a, b]" },
-        { "allow: [[::1]]\n", "c.yaml:1:9: allow: one value belongs here" },
+          "c.yaml:1:9: node_id: has no value; remove the line to use the default" },
+        { "rack: ~\n", "c.yaml:1:7: rack: has no value, because YAML reads ~ and null as "
+                       "nothing; put it in quotes" },
+        { "allow: [[::1]]\n", "c.yaml:1:9: allow: expected a single value" },
         { "allow: [ ~ ]\n",
-          "c.yaml:1:10: allow: has no value (leave the line out for the default)" },
-        { "listeners: [a]\n",
-          "c.yaml:1:12: listeners: a section with keys of its own belongs here" },
-        { "log: 1\n", "c.yaml:1:6: log: a section with keys of its own belongs here" },
+          "c.yaml:1:10: allow: has no value, because YAML reads ~ and null as nothing; put it "
+          "in quotes" },
+        { "listeners: [a]\n", "c.yaml:1:12: listeners: expected a section of key: value lines; "
+                              "a listener is written as listeners.<name>.bind: HOST:PORT" },
+        { "log: 1\n", "c.yaml:1:6: log: expected a section of key: value lines" },
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
         assert_broker_file_refused(cases[i][0], cases[i][1]);
@@ -321,57 +321,57 @@ static void an_impossible_value_is_refused_with_what_is_allowed(void **state)
         { "default.replication.factor: 0\n",
           "c.yaml:1:29: default.replication.factor: '0' is out of range; allowed: -1, or 1 to 5" },
         { "memory: 1KiB\n",
-          "c.yaml:1:9: memory: '1KiB' is out of range; allowed: 16MiB to 1TiB, in "
-          "B, KiB, MiB, GiB or TiB" },
-        { "memory: 64MB\n", "c.yaml:1:9: memory: '64MB' has an unknown unit; allowed: 16MiB to "
-                            "1TiB, in B, KiB, MiB, GiB or TiB" },
+          "c.yaml:1:9: memory: '1KiB' is out of range; allowed: 16MiB to 1TiB, with a unit such "
+          "as KiB, MiB, GiB, MB or GB" },
+        { "memory: 64XB\n", "c.yaml:1:9: memory: '64XB' has an unknown unit; allowed: 16MiB to "
+                            "1TiB, with a unit such as KiB, MiB, GiB, MB or GB" },
         { "election_timeout: 750\n",
           "c.yaml:1:19: election_timeout: '750' has no unit; allowed: 300ms to 1m, in ms, s, m, h "
           "or d" },
         { "sync: never\n",
-          "c.yaml:1:7: sync: 'never' is none of them; allowed: auto, file or filesystem" },
+          "c.yaml:1:7: sync: 'never' is not a known value; allowed: auto, file or filesystem" },
         { "data: ''\n", "c.yaml:1:7: data: '' is too short; allowed: text of 1 to 511 bytes" },
-        { "http: 127.0.0.1\n", "c.yaml:1:7: http: '127.0.0.1' has no port; allowed: host:port, as "
-                               "in 10.0.0.1:9092 or [::1]:9092" },
-        { "http: 127.0.0.1:0\n", "c.yaml:1:7: http: '127.0.0.1:0' has no valid port; allowed: "
-                                 "host:port, as in 10.0.0.1:9092 or [::1]:9092" },
+        { "http: 127.0.0.1\n", "c.yaml:1:7: http: '127.0.0.1' has no port; allowed: HOST:PORT, "
+                               "as in 10.0.0.1:9092 or \"[::1]:9092\"" },
+        { "http: 127.0.0.1:0\n", "c.yaml:1:7: http: '127.0.0.1:0' has an invalid port; allowed: "
+                                 "HOST:PORT, as in 10.0.0.1:9092 or \"[::1]:9092\"" },
         { "allow:\n  - ::1\n  - 10.0.0.1/8\n",
           "c.yaml:3:5: allow: '10.0.0.1/8' has bits set beyond its prefix; allowed: up to 64 "
           "addresses and networks, as in 10.1.2.3, 10.1.0.0/16, fd00::/8" },
         { "controllers: [a:1, b:1]\n",
           "c.yaml:1:1: controllers: has an even number of entries; allowed: 1, 3 or 5 different "
-          "ones, each host:port or node id@host:port" },
+          "controllers, each HOST:PORT or ID@HOST:PORT" },
         { "controllers: []\n",
-          "c.yaml:1:1: controllers: has no entries; allowed: 1, 3 or 5 different ones, each "
-          "host:port or node id@host:port" },
+          "c.yaml:1:1: controllers: has no entries; allowed: 1, 3 or 5 different controllers, "
+          "each HOST:PORT or ID@HOST:PORT" },
         { "controllers:\n  - 1@a:1\n  - 1@b:1\n  - 3@c:1\n",
-          "c.yaml:3:5: controllers: '1@b:1' has the node id of an earlier one; allowed: 1, 3 or 5 "
-          "different ones, each host:port or node id@host:port" },
+          "c.yaml:3:5: controllers: '1@b:1' repeats the node id of an earlier entry; allowed: "
+          "1, 3 or 5 different controllers, each HOST:PORT or ID@HOST:PORT" },
         { "controllers: [a:1, A:1, c:1]\n",
-          "c.yaml:1:20: controllers: 'A:1' has the address of an earlier one; allowed: 1, 3 or 5 "
-          "different ones, each host:port or node id@host:port" },
+          "c.yaml:1:20: controllers: 'A:1' repeats the address of an earlier entry; allowed: 1, "
+          "3 or 5 different controllers, each HOST:PORT or ID@HOST:PORT" },
         { "controllers: [a:1, b:1, c:1, d:1, e:1, f:1, g:1]\n",
-          "c.yaml:1:40: controllers: 'f:1' is one too many; allowed: 1, 3 or 5 different ones, "
-          "each host:port or node id@host:port" },
+          "c.yaml:1:40: controllers: 'f:1' exceeds the maximum number of entries; allowed: 1, 3 "
+          "or 5 different controllers, each HOST:PORT or ID@HOST:PORT" },
         { "listeners:\n  Ext: {bind: 127.0.0.1:1}\n",
-          "c.yaml:2:3: listeners: 'Ext' is no name of a listener; allowed: up to 32 of a to z, 0 "
-          "to 9 and -, beginning with a letter" },
+          "c.yaml:2:3: listeners: 'Ext' is not a valid listener name; allowed: up to 32 "
+          "characters from a-z, 0-9 and -, beginning with a letter" },
         { "listeners: {a: {}, b: {}, c: {}, d: {}, e: {}, f: {}, g: {}, h: {}, i: {}}\n",
-          "c.yaml:1:69: listeners: 'i' is one too many; allowed: up to 8" },
+          "c.yaml:1:69: listeners: 'i' exceeds the maximum number of entries; allowed: up to 8" },
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
         assert_broker_file_refused(cases[i][0], cases[i][1]);
     assert_controller_file_refused(
         "controllers: [a:1]\n",
-        "c.yaml:1:15: controllers: 'a:1' has no node id in front; allowed: 1, 3 or 5 different "
-        "ones, each node id@host:port, as in 1@10.0.0.1:9190");
+        "c.yaml:1:15: controllers: 'a:1' has no node id; allowed: 1, 3 or 5 different "
+        "controllers, each ID@HOST:PORT, as in 1@10.0.0.1:9190");
 }
 
 static void a_value_is_shown_escaped_and_cut(void **state)
 {
     assert_broker_file_refused(
         "rack: \"a\\nb\"\n",
-        "c.yaml:1:7: rack: 'a\\x0ab' has control characters in it; allowed: text of 0 to 255 "
+        "c.yaml:1:7: rack: 'a\\x0ab' contains control characters; allowed: text of 0 to 255 "
         "bytes");
     char text[1200] = "node_id: ";
     memset(text + strlen(text), 'x', 1000);
@@ -386,21 +386,10 @@ static void a_refusal_names_the_variable_or_the_set(void **state)
     static const char *const variables[][2] = {
         { "FLOTILLA_NUM__PARTITIONS=0", "environment FLOTILLA_NUM__PARTITIONS: num.partitions: '0' "
                                         "is out of range; allowed: 1 to 10000" },
-        { "FLOTILLA_NUM_PARTITIONS=1", "environment FLOTILLA_NUM_PARTITIONS: unknown variable; did "
-                                       "you mean FLOTILLA_NUM__PARTITIONS?" },
-        { "FLOTILLA_rack=1",
-          "environment FLOTILLA_rack: unknown variable; did you mean FLOTILLA_RACK?" },
-        { "FLOTILLA_WEATHER=1",
-          "environment FLOTILLA_WEATHER: unknown variable; --help lists them" },
-        { "FLOTILLA_=1", "environment FLOTILLA_: unknown variable; --help lists them" },
-        { "FLOTILLA_HTTP_PORT=1",
-          "environment FLOTILLA_HTTP_PORT: unknown variable; --help lists them" },
-        { "FLOTILLA_LISTENERS__KAFKA=127.0.0.1:1",
-          "environment FLOTILLA_LISTENERS__KAFKA: unknown variable; did you mean "
-          "FLOTILLA_LISTENERS__KAFKA__KIND?" },
         { "FLOTILLA_ALLOW=::1,,::2",
-          "environment FLOTILLA_ALLOW: allow: '' is no IP address (names are not allowed here); "
-          "allowed: up to 64 addresses and networks, as in 10.1.2.3, 10.1.0.0/16, fd00::/8" },
+          "environment FLOTILLA_ALLOW: allow: '' is not an IP address (host names are not "
+          "supported here); allowed: up to 64 addresses and networks, as in 10.1.2.3, "
+          "10.1.0.0/16, fd00::/8" },
     };
     for (size_t i = 0; i < sizeof variables / sizeof variables[0]; i++) {
         const char *const environment[] = { variables[i][0], NULL };
@@ -410,9 +399,10 @@ static void a_refusal_names_the_variable_or_the_set(void **state)
         { "num.partitions=x",
           "--set: num.partitions: 'x' is not a whole number; allowed: 1 to 10000" },
         { "num.partitons=1", "--set: num.partitons: unknown key; did you mean num.partitions?" },
-        { "listeners.kafka=1", "--set: listeners.kafka: is a section; name one of its keys" },
-        { "rack", "--set: 'rack' has no =; allowed: key=value" },
-        { "=1", "--set: : unknown key; --help lists them" },
+        { "listeners.kafka=1", "--set: listeners.kafka: is a section; set one of its keys, such "
+                               "as listeners.<name>.bind" },
+        { "rack", "--set: 'rack' has no equals sign; write KEY=VALUE" },
+        { "=1", "--set: : unknown key; --help lists all keys" },
     };
     for (size_t i = 0; i < sizeof sets / sizeof sets[0]; i++) {
         const char *const list[] = { sets[i][0], NULL };
@@ -425,7 +415,8 @@ static void a_file_too_large_to_be_one_is_refused_unread(void **state)
     char *text = malloc(CONFIG_FILE_BYTES_MAX + 2);
     memset(text, '#', CONFIG_FILE_BYTES_MAX + 1);
     text[CONFIG_FILE_BYTES_MAX + 1] = '\0';
-    assert_broker_file_refused(text, "c.yaml: is larger than 1 MiB, which no configuration is");
+    assert_broker_file_refused(text, "c.yaml: the file is larger than the limit of 1 MiB; check "
+                                     "that it is a configuration file");
     free(text);
 }
 

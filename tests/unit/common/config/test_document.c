@@ -12,12 +12,13 @@ static void what_is_no_yaml_is_refused_where_it_breaks(void **state)
         { "rack: a: b\n",
           "c.yaml:1:8: not valid YAML: mapping values are not allowed in this context" },
         { "allow: [127.0.0.1\n", "c.yaml:2:1: not valid YAML: did not find expected ',' or ']'" },
-        { "\track: a\n",
-          "c.yaml:1:1: not valid YAML: found character that cannot start any token" },
+        { "\track: a\n", "c.yaml:1:1: this line is indented with a tab; YAML allows only spaces" },
         { "rack: \"a\n", "c.yaml:2:1: not valid YAML: found unexpected end of stream" },
         { "# \xc3\xa4\nrack: \xc3\xa4\x01\n",
-          "c.yaml:2:8: not valid YAML: control characters are not allowed" },
-        { "rack: \xff\n", "c.yaml:1:7: not valid YAML: invalid leading UTF-8 octet" },
+          "c.yaml:2:8: not valid YAML: control characters are not allowed; save the file as "
+          "plain UTF-8 text" },
+        { "rack: \xff\n", "c.yaml:1:7: not valid YAML: invalid leading UTF-8 octet; save the "
+                          "file as plain UTF-8 text" },
         { "%YAML 9.1\n---\nrack: a\n",
           "c.yaml:1:1: not valid YAML: found incompatible YAML document" },
     };
@@ -29,22 +30,22 @@ static void what_yaml_has_beyond_plain_data_is_refused_by_name(void **state)
 {
     static const char *const cases[][2] = {
         { "rack: &a x\n",
-          "c.yaml:1:7: rack: tags (!name) and anchors (&name) are not understood here" },
+          "c.yaml:1:7: rack: YAML tags (!name) and anchors (&name) are not supported" },
         { "rack: !!str x\n",
-          "c.yaml:1:7: rack: tags (!name) and anchors (&name) are not understood here" },
+          "c.yaml:1:7: rack: YAML tags (!name) and anchors (&name) are not supported" },
         { "allow: &a [::1]\n",
-          "c.yaml:1:8: allow: tags (!name) and anchors (&name) are not understood here" },
-        { "rack: *a\n", "c.yaml:1:7: rack: aliases (*name) are not understood here" },
+          "c.yaml:1:8: allow: YAML tags (!name) and anchors (&name) are not supported" },
+        { "rack: *a\n", "c.yaml:1:7: rack: YAML aliases (*name) are not supported" },
         { "rack: a\n---\nrack: b\n",
-          "c.yaml:2:1: a second document begins here, one is understood" },
-        { "[a, b]\n", "c.yaml:1:1: a section with keys of its own belongs here" },
-        { "hello\n", "c.yaml:1:1: a section with keys of its own belongs here" },
-        { "? [a, b]\n: c\n", "c.yaml:1:3: a key must be a word" },
-        { "'': a\n", "c.yaml:1:1: a key must be a word" },
-        { "<<: {rack: a}\n", "c.yaml:1:1: <<: unknown key; --help lists them" },
-        { "\"rack\\0\": a\n", "c.yaml:1:1: rack: there is no such key" },
-        { "log: {\"\": 1}\n", "c.yaml:1:7: log: a key must be a word" },
-        { "log.: {roll.ms: 1}\n", "c.yaml:1:1: log.: unknown key; --help lists them" },
+          "c.yaml:2:1: a second YAML document begins here; the file must contain only one" },
+        { "[a, b]\n", "c.yaml:1:1: expected a section of key: value lines" },
+        { "hello\n", "c.yaml:1:1: expected a section of key: value lines" },
+        { "? [a, b]\n: c\n", "c.yaml:1:3: a key must be non-empty text" },
+        { "'': a\n", "c.yaml:1:1: a key must be non-empty text" },
+        { "<<: {rack: a}\n", "c.yaml:1:1: <<: unknown key; --help lists all keys" },
+        { "\"rack\\0\": a\n", "c.yaml:1:1: rack: unknown key" },
+        { "log: {\"\": 1}\n", "c.yaml:1:7: log: a key must be non-empty text" },
+        { "log.: {roll.ms: 1}\n", "c.yaml:1:1: log.: unknown key; --help lists all keys" },
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
         assert_broker_file_refused(cases[i][0], cases[i][1]);
@@ -59,7 +60,7 @@ static void a_key_longer_than_any_is_refused(void **state)
     snprintf(text + 500, sizeof text - 500, ": 1\n");
     assert_int_equal(load(CONFIG_BROKER, text, NO_ENVIRONMENT, NO_SETS, &c, &err), STATUS_INVALID);
     assert_non_null(strstr(err.text, "c.yaml:1:1: kkkk"));
-    assert_non_null(strstr(err.text, "...: there is no such key"));
+    assert_non_null(strstr(err.text, "...: unknown key"));
 }
 
 static void columns_count_characters_not_bytes(void **state)
@@ -76,7 +77,7 @@ static void nesting_without_end_is_refused_at_once(void **state)
     memcpy(text, "allow: ", 7);
     memset(text + 7, '[', n);
     text[n + 7] = '\0';
-    assert_broker_file_refused(text, "c.yaml:1:9: allow: one value belongs here");
+    assert_broker_file_refused(text, "c.yaml:1:9: allow: expected a single value");
     free(text);
 }
 

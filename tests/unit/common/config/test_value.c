@@ -54,12 +54,12 @@ static void what_is_no_number_is_not_taken_for_one(void **state)
 {
     static const char *const never[] = { "",    "-",   "+1",  "1x",  "x1",  " 1",  "1 ", "010",
                                          "0x1", "1_0", "1e3", "1.5", "--1", "1,0", "-0x" };
-    static const char *const no_bytes[] = { "1kb",        "1MB",
-                                            "1mib",       "1 MiB",
+    static const char *const no_bytes[] = { "1k",         "1M",
+                                            "1mibs",      "1.5B",
                                             "MiB",        "-1",
                                             "1B1",        "9223372036854775808",
                                             "8388608TiB", "99999999999999999999999999" };
-    static const char *const no_duration[] = { "1",  "0",   "1S", "1min",         "-1s",
+    static const char *const no_duration[] = { "1",  "1M",  "1y", "1.5ms",        "-1s",
                                                "-1", "1s1", "ms", "106751991168d" };
     int64_t value;
     for (size_t i = 0; i < sizeof never / sizeof never[0]; i++) {
@@ -154,11 +154,11 @@ static void a_text_is_utf8_that_can_be_shown(void **state)
         { "\xed\xa0\x80", "is not UTF-8" },     /* half of a surrogate pair */
         { "\xf4\x90\x80\x80", "is not UTF-8" }, /* beyond U+10FFFF */
         { "\xff", "is not UTF-8" },
-        { "a\tb", "has control characters in it" },
-        { "\x7f", "has control characters in it" },
-        { "\xc2\x85", "has control characters in it" },
-        { "\xe2\x80\xa8", "has control characters in it" },
-        { "\xef\xbb\xbf", "has control characters in it" },
+        { "a\tb", "contains control characters" },
+        { "\x7f", "contains control characters" },
+        { "\xc2\x85", "contains control characters" },
+        { "\xe2\x80\xa8", "contains control characters" },
+        { "\xef\xbb\xbf", "contains control characters" },
     };
     struct config_option o = { .type = CONFIG_TEXT, .max = 10 };
     char field[CONFIG_TEXT_SIZE];

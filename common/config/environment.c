@@ -1,0 +1,194 @@
+/* Options from the environment: FLOTILLA_LOG__SEGMENT__BYTES is log.segment.bytes.
+ *
+ * A process inherits variables that were not meant for it, so a variable that is not an option
+ * causes a warning and never an error. Warnings name a variable but not its value, which may be a
+ * secret. */
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/config/state.h"
+#include "common/config/value.h"
+
+enum { VARIABLE_SIZE = CONFIG_KEY_SIZE + 16 };
+
+/* "FLOTILLA_LOG__SEGMENT__BYTES" -> "log.segment.bytes"; false if it is not written as we would. */
+static bool key_of_variable(struct slice variable, char *key, size_t size)
+{
+    static const size_t skip = sizeof "FLOTILLA_" - 1;
+    char again[CONFIG_KEY_SIZE + 16];
+    size_t n = 0;
+    for (size_t i = skip; i < variable.n && n + 1 < size; i++) {
+        bool is_dot = i + 1 < variable.n && variable.at[i] == '_' && variable.at[i + 1] == '_';
+        key[n++] = is_dot ? '.' : (char)tolower(variable.at[i]);
+        i += is_dot;
+    }
+    key[n] = '\0';
+    config_option_variable(key, again, sizeof again);
+    return slice_equal_text(variable, again);
+}
+
+/* What is meant for the flotilla command; FLOTILLA_CONTROLLERS means the same to all. */
+static const char *const command_variables[] = { "FLOTILLA_BOOTSTRAP" };
+
+static bool is_of_command(struct slice variable)
+{
+    for (size_t i = 0; i < sizeof command_variables / sizeof command_variables[0]; i++)
+        if (slice_equal_text(variable, command_variables[i])) return true;
+    return false;
+}
+
+/* Kubernetes tells every container of a namespace where its Services are: of one that is called flotilla, or
+ * flotilla-broker, in variables that begin like ours: ..._SERVICE_HOST, ..._SERVICE_PORT_KAFKA,
+ * ..._PORT=tcp://10.0.0.1:9092, ..._PORT_9092_TCP_ADDR. */
+static bool is_of_kubernetes(const char *variable, const char *equals)
+{
+    const char *service = strstr(variable, "_SERVICE_"), *port = strstr(variable, "_PORT");
+    if (service != NULL && service < equals)
+        return strncmp(service, "_SERVICE_HOST=", 14) == 0 ||
+               strncmp(service, "_SERVICE_PORT", 13) == 0;
+    if (port == NULL || port > equals) return false;
+    port += sizeof "_PORT" - 1;
+    return strncmp(port, "=tcp://", 7) == 0 || strncmp(port, "=udp://", 7) == 0 ||
+           (port[0] == '_' && isdigit((unsigned char)port[1]));
+}
+
+static void note_variable(struct config *c, struct slice variable)
+{
+    size_t n = strlen(c->variables);
+    snprintf(c->variables + n, sizeof c->variables - n, "%s%.*s", n > 0 ? ", " : "",
+             (int)variable.n, (const char *)variable.at);
+}
+
+static void warn_ignored(struct config *c, const char *phrase, struct slice variable,
+                         const char *replacement_key)
+{
+    char escaped[TRACE_ESCAPED_SIZE], replacement[VARIABLE_SIZE];
+    trace_escape(variable, escaped);
+    if (replacement_key == NULL) {
+        config_warn(c, "%s name=%s", phrase, escaped);
+        return;
+    }
+    config_option_variable(replacement_key, replacement, sizeof replacement);
+    config_warn(c, "%s name=%s use_instead=%s", phrase, escaped, replacement);
+}
+
+/* Kafka's container images spell log.dirs as KAFKA_LOG_DIRS or KAFKA_CFG_LOG_DIRS. */
+static void warn_kafka_variable(struct config *c, struct slice variable)
+{
+    const char *prefix =
+        strncmp((const char *)variable.at, "KAFKA_CFG_", 10) == 0 ? "KAFKA_CFG_" : "KAFKA_";
+    char key[CONFIG_KEY_SIZE];
+    struct config_kafka_advice advice = { 0 };
+    slice_to_text(slice_of(variable.at + strlen(prefix), variable.n - strlen(prefix)), key,
+                  sizeof key);
+    for (char *at = key; *at != '\0'; at++)
+        *at = (char)(*at == '_' ? '.' : tolower((unsigned char)*at));
+    const struct config_alias *alias = config_alias_find(c->program, key);
+    if (alias != NULL && alias->unit == NULL)
+        advice.replacement = alias->option_key;
+    else if (config_option_resolve(c->program, key) != NULL)
+        advice.replacement = key;
+    else
+        config_kafka_advice(c->program, key, &advice);
+    warn_ignored(c, "ignoring Kafka environment variable", variable, advice.replacement);
+}
+
+static void warn_unknown_variable(struct config *c, struct slice variable, const char *key)
+{
+    char nearest[CONFIG_KEY_SIZE], dotted[CONFIG_KEY_SIZE];
+    struct config_kafka_advice advice = { 0 };
+    snprintf(dotted, sizeof dotted, "%s", key);
+    for (char *at = strchr(dotted, '_'); at != NULL; at = strchr(at, '_')) *at = '.';
+    if (!config_kafka_advice(c->program, dotted, &advice) &&
+        config_option_suggest(c->program, key, nearest, sizeof nearest))
+        advice.replacement = nearest;
+    warn_ignored(c, "ignoring unknown environment variable", variable, advice.replacement);
+}
+
+static bool is_overridden(const struct config *c, const struct config_sources *from,
+                          const char *key)
+{
+    const struct config_option *option = config_option_resolve(c->program, key);
+    for (size_t i = 0; i < from->sets_count; i++) {
+        char set_key[CONFIG_KEY_SIZE];
+        if (config_set_split(from->sets[i], set_key) == NULL) continue;
+        if (config_option_is_of_listener(option)
+                ? strcmp(set_key, key) == 0
+                : config_option_resolve(c->program, set_key) == option)
+            return true;
+    }
+    return false;
+}
+
+/* The flotilla command takes any number of controllers, with or without their node ids. */
+static bool is_command_list(struct slice value, struct config_controllers *out)
+{
+    struct slice item;
+    const char *why;
+    out->count = 0;
+    while (config_list_next(&value, &item))
+        if (out->count == LIMIT_CONTROLLERS ||
+            !config_controller_address_parse(item, &out->item[out->count++], &why))
+            return false;
+    return out->count > 0;
+}
+
+/* An invalid value stops the start, unless the variable has no effect or is the command's. */
+static bool load_option(struct config *c, const struct config_sources *from, struct slice variable,
+                        const char *key, struct slice value, struct err *err)
+{
+    struct config_slot slot;
+    struct config_controllers list;
+    struct err invalid;
+    if (!config_slot_find(c, key, (struct config_origin){ .source = CONFIG_FROM_ENVIRONMENT },
+                          &slot, err))
+        return false;
+    if (config_slot_assign(c, &slot, value, &invalid)) {
+        note_variable(c, variable);
+    } else if (is_overridden(c, from, key)) {
+        warn_ignored(c, "ignoring invalid environment variable that --set overrides", variable,
+                     NULL);
+    } else if (slice_equal_text(variable, "FLOTILLA_CONTROLLERS") &&
+               is_command_list(value, &list)) {
+        c->ignored_controllers = list;
+        config_warn(c,
+                    "ignoring environment variable that only the flotilla command can use "
+                    "name=FLOTILLA_CONTROLLERS reason=\"a %s\"",
+                    c->program == CONFIG_BROKER
+                        ? "broker needs 1, 3 or 5 different controllers"
+                        : "controller needs 1, 3 or 5 different entries, each ID@HOST:PORT");
+    } else {
+        err_set(err, "%s", invalid.text);
+        return false;
+    }
+    return true;
+}
+
+/* Options of the other program are skipped silently: both may be started from one environment. */
+static bool load_variable(struct config *c, const struct config_sources *from,
+                          struct slice variable, struct slice value, struct err *err)
+{
+    char key[CONFIG_KEY_SIZE];
+    bool is_spelled_right = key_of_variable(variable, key, sizeof key);
+    if (is_spelled_right && config_option_resolve(c->program, key) != NULL)
+        return load_option(c, from, variable, key, value, err);
+    if (!is_spelled_right || config_option_resolve(config_other_program(c->program), key) == NULL)
+        warn_unknown_variable(c, variable, key);
+    return true;
+}
+
+bool config_load_environment(struct config *c, const struct config_sources *from, struct err *err)
+{
+    for (char *const *entry = from->environment; entry != NULL && *entry != NULL; entry++) {
+        const char *equals = strchr(*entry, '=');
+        if (equals == NULL) continue;
+        struct slice variable = slice_of(*entry, (size_t)(equals - *entry));
+        if (is_of_command(variable) || is_of_kubernetes(*entry, equals)) continue;
+        if (strncmp(*entry, "KAFKA_", 6) == 0) warn_kafka_variable(c, variable);
+        if (strncmp(*entry, "FLOTILLA_", 9) == 0 &&
+            !load_variable(c, from, variable, slice_of_text(equals + 1), err))
+            return false;
+    }
+    return true;
+}

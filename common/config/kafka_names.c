@@ -1,0 +1,110 @@
+#include "common/config/kafka_names.h"
+
+#include <string.h>
+
+#include "common/config/option.h"
+
+const struct config_alias config_aliases[] = {
+    { "node.id", "node_id", NULL },
+    { "broker.id", "node_id", NULL },
+    { "broker.rack", "rack", NULL },
+    { "controller.quorum.voters", "controllers", NULL },
+    { "controller.quorum.election.timeout.ms", "election_timeout", "ms" },
+    { "log.retention.minutes", "log.retention.ms", "m" },
+    { "log.retention.hours", "log.retention.ms", "h" },
+    { "log.roll.hours", "log.roll.ms", "h" },
+};
+
+const size_t config_aliases_count = sizeof config_aliases / sizeof config_aliases[0];
+
+const struct config_alias *config_alias_find(enum config_program program, const char *key)
+{
+    for (size_t i = 0; i < config_aliases_count; i++) {
+        const struct config_alias *alias = &config_aliases[i];
+        if (strcmp(alias->key, key) == 0 && config_option_find(program, alias->option_key) != NULL)
+            return alias;
+    }
+    return NULL;
+}
+
+struct advice_row {
+    const char *key;                          /* a final dot makes it a prefix */
+    const char *replacement[CONFIG_PROGRAMS]; /* for a broker, for a controller */
+    const char *text;
+};
+
+static const char one_directory[] = "it takes one directory";
+static const char no_security[] = "Flotilla has no encryption, authentication or ACLs";
+static const char no_threads[] = "Flotilla sizes its threads and socket buffers itself";
+static const char always_majority[] =
+    "a write is always acknowledged once a majority of replicas has synced it";
+static const char per_topic[] = "set it on each topic with flotilla topic config";
+static const char listener_kinds[] = "give each listener a kind, kafka or control";
+
+/* The first row that matches applies. */
+static const struct advice_row advice_rows[] = {
+    { "log.dirs", { "data", "data" }, one_directory },
+    { "log.dir", { "data", "data" }, one_directory },
+    { "metadata.log.dir", { "data", "data" }, one_directory },
+    { "listeners", { "listeners.<name>.bind", "listen" }, NULL },
+    { "port", { "listeners.<name>.bind", "listen" }, NULL },
+    { "host.name", { "listeners.<name>.bind", "listen" }, NULL },
+    { "advertised.listeners", { "listeners.<name>.advertised", "advertised" }, NULL },
+    { "advertised.host.name", { "listeners.<name>.advertised", "advertised" }, NULL },
+    { "advertised.port", { "listeners.<name>.advertised", "advertised" }, NULL },
+    { "inter.broker.listener.name", { "listeners.<name>.kind", NULL }, listener_kinds },
+    { "controller.listener.names", { "listeners.<name>.kind", NULL }, listener_kinds },
+    { "controller.quorum.bootstrap.servers", { "controllers", "controllers" }, NULL },
+    { "zookeeper.connect", { "controllers", "controllers" }, "Flotilla does not use ZooKeeper" },
+    { "queued.max.request.bytes", { "memory", "memory" }, "it also covers responses" },
+    { "log.segment.delete.delay.ms", { "erase_grace", NULL }, "it applies to deleted topics" },
+    { "process.roles", { 0 }, "the program decides: flotilla-broker or flotilla-controller" },
+    { "cluster.id", { 0 }, "the controllers generate the cluster id" },
+    { "zookeeper.", { 0 }, "Flotilla does not use ZooKeeper" },
+    { "listener.", { 0 }, no_security },
+    { "security.", { 0 }, no_security },
+    { "ssl.", { 0 }, no_security },
+    { "sasl.", { 0 }, no_security },
+    { "authorizer.class.name", { 0 }, no_security },
+    { "super.users", { 0 }, no_security },
+    { "num.network.threads", { 0 }, no_threads },
+    { "num.io.threads", { 0 }, no_threads },
+    { "num.replica.fetchers", { 0 }, no_threads },
+    { "num.recovery.threads.per.data.dir", { 0 }, no_threads },
+    { "background.threads", { 0 }, no_threads },
+    { "log.cleaner.threads", { 0 }, no_threads },
+    { "socket.send.buffer.bytes", { 0 }, no_threads },
+    { "socket.receive.buffer.bytes", { 0 }, no_threads },
+    { "min.insync.replicas", { 0 }, always_majority },
+    { "unclean.leader.election.enable", { 0 }, always_majority },
+    { "log.flush.", { 0 }, always_majority },
+    { "replica.", { 0 }, "partitions are replicated with Raft" },
+    { "transaction.", { 0 }, "Flotilla does not support transactions" },
+    { "log.cleanup.policy", { 0 }, per_topic },
+    { "log.cleaner.delete.retention.ms", { 0 }, per_topic },
+    { "log.cleaner.min.cleanable.ratio", { 0 }, per_topic },
+    { "log.cleaner.min.compaction.lag.ms", { 0 }, per_topic },
+    { "log.cleaner.max.compaction.lag.ms", { 0 }, per_topic },
+    { "log.message.timestamp.", { 0 }, per_topic },
+    { "compression.type", { 0 }, per_topic },
+    { "log.cleaner.enable", { 0 }, "compaction is always enabled" },
+    { "delete.topic.enable", { 0 }, "topics can always be deleted" },
+};
+
+static bool row_matches(const struct advice_row *row, const char *key)
+{
+    size_t n = strlen(row->key);
+    return row->key[n - 1] == '.' ? strncmp(row->key, key, n) == 0 : strcmp(row->key, key) == 0;
+}
+
+bool config_kafka_advice(enum config_program program, const char *key,
+                         struct config_kafka_advice *out)
+{
+    for (size_t i = 0; i < sizeof advice_rows / sizeof advice_rows[0]; i++) {
+        const struct advice_row *row = &advice_rows[i];
+        if (!row_matches(row, key)) continue;
+        *out = (struct config_kafka_advice){ row->replacement[program], row->text };
+        return true;
+    }
+    return false;
+}
