@@ -1,5 +1,6 @@
 #include "controller/cli/args.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -8,6 +9,9 @@
 
 #include "common/base/assert.h"
 #include "common/base/slice.h"
+#include "common/config/quantity.h"
+
+enum { ARGUMENT_BYTES_MAX = INT16_MAX }; /* the longest string of the Kafka protocol */
 
 struct parsing {
     struct args *args;
@@ -49,17 +53,9 @@ static bool number_parse(const char *text, int64_t *out, const char **rest)
 
 static bool duration_parse(const char *text, int64_t *out_ms)
 {
-    static const struct {
-        const char *unit;
-        int64_t ms;
-    } units[] = { { "ms", 1 }, { "s", 1000 }, { "m", 60000 }, { "h", 3600000 } };
-    const char *unit;
-    int64_t n;
-    if (!number_parse(text, &n, &unit)) return false;
-    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++)
-        if (strcmp(unit, units[i].unit) == 0)
-            return !__builtin_mul_overflow(n, units[i].ms, out_ms);
-    return false;
+    const char *why;
+    while (text[0] == '0' && isdigit((unsigned char)text[1])) text++; /* 05m is not octal here */
+    return quantity_parse(QUANTITY_DURATION, slice_of_text(text), out_ms, &why);
 }
 
 static bool is_choice(const char *choices, const char *text)
@@ -79,6 +75,8 @@ static bool take_value(struct parsing *p, const struct option *o, const char *te
     const char *rest = "";
     if (!o->is_repeatable && args_has(a, o->name)) return refuse(p, "--%s is given twice", o->name);
     if (a->options_n == ARGS_OPTIONS_MAX) return refuse(p, "too many options");
+    if (strlen(text) > ARGUMENT_BYTES_MAX)
+        return refuse(p, "--%s: the value is longer than %d bytes", o->name, ARGUMENT_BYTES_MAX);
     switch (o->kind) {
     case OPTION_FLAG:
     case OPTION_TEXT: break;
@@ -158,6 +156,8 @@ static bool take_word(struct parsing *p, const char *word)
 {
     struct args *a = p->args;
     if (a->command != NULL) {
+        if (strlen(word) > ARGUMENT_BYTES_MAX)
+            return refuse(p, "an argument is longer than %d bytes", ARGUMENT_BYTES_MAX);
         if (a->positionals_n == ARGS_POSITIONALS_MAX) return refuse(p, "too many words");
         a->positionals[a->positionals_n++] = word;
         return true;

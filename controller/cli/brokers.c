@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
+#include "common/config/text.h"
 #include "common/rpc/call.h"
 #include "controller/cli/admin.h"
 #include "proto/gen/api.h"
@@ -83,21 +84,21 @@ void brokers_learn(struct brokers *b, int32_t node_id, struct slice host, int32_
 
 static bool begin_at_given(struct brokers *b, const char *text)
 {
-    for (const char *at = text; *at != '\0';) {
+    struct slice list = slice_of_text(text), item;
+    while (config_list_next(&list, &item)) {
         struct config_address parsed;
         struct env_address to;
-        size_t n = strcspn(at, ",");
-        const char *why = "are too many";
-        if (b->first_n == ADDRESSES_MAX || !config_address_parse(slice_of(at, n), &parsed, &why)) {
-            cli_fail(b->cli, CLI_USAGE, "brokers '%s': '%.*s' %s; host:port,host:port,... is meant",
-                     text, (int)n, at, why);
+        const char *why = "exceeds the maximum number of entries";
+        if (b->first_n == ADDRESSES_MAX || !config_address_parse(item, &parsed, &why)) {
+            cli_fail(b->cli, CLI_USAGE,
+                     "invalid brokers '%s': '%.*s' %s; expected HOST:PORT,HOST:PORT,...", text,
+                     (int)item.n, (const char *)item.at, why);
             return false;
         }
         to.port = parsed.port;
         memcpy(to.host, parsed.host, sizeof to.host);
         node_add(b, BROKERS_ANY, to);
         b->first_n++;
-        at += n + (at[n] == ',');
     }
     if (b->first_n == 0) cli_fail(b->cli, CLI_USAGE, "no brokers are given: --bootstrap host:port");
     return b->first_n > 0;

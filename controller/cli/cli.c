@@ -8,23 +8,52 @@
 #include "common/base/assert.h"
 #include "common/base/trace.h"
 #include "common/config/config.h"
+#include "common/config/text.h"
 #include "controller/cli/admin.h"
 #include "controller/cli/brokers.h"
+#include "controller/cli/escape.h"
 #include "controller/cli/help.h"
 
 enum { TIMEOUT_MS = 30000, PATIENCE_MS = 1000 };
 
 /* ---- words ---- */
 
+const char *cli_name(struct cli *cli, const char *name)
+{
+    if (escape_is_printable(slice_of_text(name))) return name;
+    char *quoted = escape_quote(slice_of_text(name));
+    const char *copy = arena_text(&cli->arena, slice_of_text(quoted));
+    free(quoted);
+    return copy != NULL ? copy : "(name not shown)";
+}
+
+__attribute__((format(printf, 3, 0))) static void say(struct cli *cli, const char *prefix,
+                                                      const char *format, va_list list)
+{
+    char *text = NULL;
+    int n = vasprintf(&text, format, list);
+    ASSERT(n >= 0);
+    char *escaped = escape_line(slice_of_text(text));
+    cli_progress(cli, NULL);
+    fprintf(cli->opts->err, "flotilla: %s%s\n", prefix, escaped);
+    free(escaped);
+    free(text);
+}
+
+void cli_warn(struct cli *cli, const char *format, ...)
+{
+    va_list list;
+    va_start(list, format);
+    say(cli, "warning: ", format, list);
+    va_end(list);
+}
+
 int cli_fail(struct cli *cli, enum cli_exit exit, const char *format, ...)
 {
     va_list list;
-    cli_progress(cli, NULL);
-    fputs("flotilla: ", cli->opts->err);
     va_start(list, format);
-    vfprintf(cli->opts->err, format, list);
+    say(cli, "", format, list);
     va_end(list);
-    fputc('\n', cli->opts->err);
     return exit;
 }
 
@@ -62,33 +91,37 @@ int cli_flush(struct cli *cli)
                     errno != 0 ? strerror(errno) : "a part is missing");
 }
 
-int cli_print(struct cli *cli, char *take_text)
+static int write_out(struct cli *cli, char *take_text)
 {
     fputs(take_text, cli->opts->out);
     free(take_text);
     return cli_flush(cli);
 }
 
+int cli_print(struct cli *cli, char *take_text)
+{
+    char *escaped = escape_lines(slice_of_text(take_text));
+    free(take_text);
+    return write_out(cli, escaped);
+}
+
 int cli_show(struct cli *cli, json_t *take_tree, const struct column *columns)
 {
     char *text = cli->is_json ? show_json(take_tree) : show_table(take_tree, columns);
     json_decref(take_tree);
-    return cli_print(cli, text);
+    return write_out(cli, text);
 }
 
 int cli_done(struct cli *cli, json_t *take_tree, const char *format, ...)
 {
     va_list list;
     char *text = NULL;
-    if (cli->is_json) {
-        text = show_json(take_tree);
-    } else {
-        va_start(list, format);
-        int n = vasprintf(&text, format, list);
-        va_end(list);
-        ASSERT(n >= 0);
-    }
+    if (cli->is_json) return cli_show(cli, take_tree, NULL);
     json_decref(take_tree);
+    va_start(list, format);
+    int n = vasprintf(&text, format, list);
+    va_end(list);
+    ASSERT(n >= 0);
     return cli_print(cli, text);
 }
 
@@ -97,8 +130,12 @@ void cli_progress(struct cli *cli, const char *line)
     FILE *err = cli->opts->err;
     size_t width = cli->opts->err_width;
     if (line == NULL && width > 0 && cli->is_progressing) fputs("\r\033[K", err);
-    if (line != NULL && width > 0) fprintf(err, "\r\033[K%.*s", (int)width - 1, line);
-    if (line != NULL && width == 0) fprintf(err, "%s\n", line);
+    if (line != NULL) {
+        char *escaped = escape_line(slice_of_text(line));
+        if (width > 0) fprintf(err, "\r\033[K%.*s", (int)width - 1, escaped);
+        if (width == 0) fprintf(err, "%s\n", escaped);
+        free(escaped);
+    }
     cli->is_progressing = line != NULL;
     fflush(err);
 }
@@ -116,19 +153,15 @@ const char *cli_variable(const struct cli *cli, const char *name)
 static bool addresses_parse(struct cli *cli, const char *text,
                             struct config_controller_address out[LIMIT_CONTROLLERS], size_t *n)
 {
-    *n = 0;
-    for (const char *at = text; *at != '\0';) {
-        size_t length = strcspn(at, ",");
-        const char *why = "are too many";
-        if (*n == LIMIT_CONTROLLERS ||
-            !config_controller_address_parse(slice_of(at, length), &out[*n], &why)) {
+    struct slice list = slice_of_text(text), item;
+    for (*n = 0; config_list_next(&list, &item); *n += 1) {
+        const char *why = "exceeds the maximum number of entries";
+        if (*n == LIMIT_CONTROLLERS || !config_controller_address_parse(item, &out[*n], &why)) {
             cli_fail(cli, CLI_USAGE,
-                     "controllers '%s': '%.*s' %s; host:port,host:port,... is meant", text,
-                     (int)length, at, why);
+                     "invalid controllers '%s': '%.*s' %s; expected HOST:PORT,HOST:PORT,...", text,
+                     (int)item.n, (const char *)item.at, why);
             return false;
         }
-        *n += 1;
-        at += length + (at[length] == ',');
     }
     if (*n == 0) cli_fail(cli, CLI_USAGE, "no controllers are given: --controllers host:port,...");
     return *n > 0;

@@ -61,7 +61,11 @@ struct brokers *cli_brokers(struct cli *cli, enum cli_exit *exit);
 /* NULL if the environment has no such variable. */
 const char *cli_variable(const struct cli *cli, const char *name);
 
-/* "flotilla: ..." on err; returns `exit`. */
+/* `name` for a sentence, quoted if it has unprintable characters; in the arena. */
+const char *cli_name(struct cli *cli, const char *name);
+/* One line "flotilla: warning: ..." on err, with unprintable characters escaped. */
+__attribute__((format(printf, 2, 3))) void cli_warn(struct cli *cli, const char *format, ...);
+/* One line "flotilla: ..." on err, escaped likewise; returns `exit`. */
 __attribute__((format(printf, 3, 4))) int cli_fail(struct cli *cli, enum cli_exit exit,
                                                    const char *format, ...);
 /* The same for a failure; `text`, what the other side said, instead of ours if it said something. */
@@ -75,7 +79,7 @@ int cli_show(struct cli *cli, json_t *take_tree, const struct column *columns);
 /* What was done: JSON prints the tree, else one sentence. */
 __attribute__((format(printf, 3, 4))) int cli_done(struct cli *cli, json_t *take_tree,
                                                    const char *format, ...);
-/* Text as it is, freed; returns as cli_show. */
+/* Lines for people, with unprintable characters escaped, freed; returns as cli_show. */
 int cli_print(struct cli *cli, char *take_text);
 /* What was written to out by hand leaves; returns as cli_show. */
 int cli_flush(struct cli *cli);

@@ -45,7 +45,8 @@ struct consuming {
     struct cli *cli;
     struct brokers *brokers;
     struct offsets at; /* the topic, and its leaders */
-    const char *topic, *separator;
+    const char *topic;
+    struct slice separator; /* null: keys are not printed */
     struct start_at from;
     bool is_following;
     int64_t left; /* records still to print */
@@ -69,9 +70,9 @@ static void print_record(struct consuming *c, int32_t partition, const struct re
         json_dumpf(tree, out, JSON_COMPACT);
         json_decref(tree);
     } else {
-        if (c->separator != NULL) {
+        if (!slice_is_null(c->separator)) {
             fwrite(r->key.at != NULL ? r->key.at : (const uint8_t *)"", 1, r->key.n, out);
-            fputs(c->separator, out);
+            fwrite(c->separator.at, 1, c->separator.n, out);
         }
         fwrite(r->value.at != NULL ? r->value.at : (const uint8_t *)"", 1, r->value.n, out);
     }
@@ -267,10 +268,8 @@ static int begin(struct consuming *c)
 {
     enum cli_exit exit;
     int32_t only = (int32_t)args_number(c->cli->args, "partition", -1);
-    const char *from = args_text(c->cli->args, "from", "beginning");
-    if (!start_at_parse(from, &c->from))
-        return cli_fail(c->cli, CLI_USAGE,
-                        "--from %s: beginning, end, an offset, -N or @MS is meant", from);
+    if (offsets_option(c->cli, "from", &c->from) != CLI_DONE) return CLI_USAGE;
+    c->separator = record_key_separator(c->cli);
     c->brokers = cli_brokers(c->cli, &exit);
     if (c->brokers == NULL) return exit;
     int failed = offsets_open(&c->at, c->cli, c->brokers, c->topic, only);
@@ -293,7 +292,6 @@ int consume_command_run(struct cli *cli, const struct args *args)
 {
     struct consuming c = { .cli = cli,
                            .topic = args_positional(args, 0),
-                           .separator = args_text(args, "key", NULL),
                            .is_following = args_has(args, "follow"),
                            .left = args_number(args, "count", INT64_MAX) };
     int result = begin(&c);

@@ -57,8 +57,9 @@ static json_t *configured_of(const struct controller_discover_response *d)
 
 static json_t *no_answer(const struct controllers_answer *a)
 {
-    return json_pack("{s:s, s:s}", "address", a->address, "message",
-                     a->err.text[0] != '\0' ? a->err.text : status_text(a->status));
+    const char *message = a->err.text[0] != '\0' ? a->err.text : status_text(a->status);
+    return json_pack("{s:o, s:o}", "address", show_text(slice_of_text(a->address)), "message",
+                     show_text(slice_of_text(message)));
 }
 
 static json_t *discovered(const struct controllers_answer *a)
@@ -183,10 +184,10 @@ static int run_add(struct cli *cli, const struct args *args)
     const char *text = args_positional(args, 0), *why = "";
     char what[32];
     admin_command_request_init(&q);
-    if (!config_controller_address_parse(slice_of_text(text), &address, &why) ||
-        address.node_id < 0)
+    bool is_address = config_controller_address_parse(slice_of_text(text), &address, &why);
+    if (!is_address || address.node_id < 0)
         return cli_fail(cli, CLI_USAGE, "'%s' %s; ID@HOST:PORT is meant, as in 4@10.0.0.4:9190",
-                        text, why);
+                        text, is_address ? "has no node id" : why);
     q.kind = ADMIN_COMMAND_KIND_CONTROLLER_ADD;
     q.node_id = a.controller = address.node_id;
     q.host = slice_of_text(address.address.host);

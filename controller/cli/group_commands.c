@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 #include "common/config/text.h"
+#include "controller/cli/escape.h"
 #include "controller/cli/group_view.h"
 #include "controller/cli/groups.h"
 #include "controller/cli/offsets.h"
@@ -42,8 +43,8 @@ static const struct column list_columns[] = {
 static int by_name(const void *a, const void *b)
 {
     json_t *const *x = a, *const *y = b;
-    return strcmp(json_string_value(json_object_get(*x, "group")),
-                  json_string_value(json_object_get(*y, "group")));
+    return slice_compare(show_string(json_object_get(*x, "group")),
+                         show_string(json_object_get(*y, "group")));
 }
 
 static json_t *sorted(json_t *take_rows)
@@ -244,19 +245,21 @@ static void add_table(struct config_text *text, json_t *take_rows, const struct 
     json_decref(take_rows);
 }
 
-static char *described_words(const char *name, const struct described *d)
+static char *described_words(struct cli *cli, const char *name, const struct described *d)
 {
     const struct group_facts *g = &d->group;
     struct config_text text = { 0 };
     config_text_add(&text,
                     "consumer group %s: %.*s, %u member%s, lag %" PRId64
                     "%s, coordinated by broker %d\n",
-                    name, (int)g->state.n, (const char *)g->state.at, g->members_n,
+                    cli_name(cli, name), (int)g->state.n, (const char *)g->state.at, g->members_n,
                     g->members_n == 1 ? "" : "s", lag_of(&d->lines),
                     knows_all(&d->lines) ? "" : " or more", d->coordinator);
-    if (g->last_rebalance.n > 0)
-        config_text_add(&text, "last rebalance: %.*s\n", (int)g->last_rebalance.n,
-                        (const char *)g->last_rebalance.at);
+    if (g->last_rebalance.n > 0) {
+        char *reason = escape_line(g->last_rebalance);
+        config_text_add(&text, "last rebalance: %s\n", reason);
+        free(reason);
+    }
     add_table(&text, group_member_rows(g, &d->lines), group_member_columns);
     add_table(&text, group_line_rows(&d->lines), group_line_columns);
     return config_text_take(&text);
@@ -265,11 +268,11 @@ static char *described_words(const char *name, const struct described *d)
 static json_t *described_tree(const char *name, const struct described *d)
 {
     const struct group_facts *g = &d->group;
-    return json_pack("{s:s, s:s, s:o, s:o, s:o, s:o, s:i, s:I, s:o, s:o}", "group", name, "type",
-                     g->type, "state", show_text(g->state), "protocol_type",
-                     show_text(g->protocol_type), "protocol", show_text(g->protocol),
-                     "last_rebalance", show_text(g->last_rebalance), "coordinator", d->coordinator,
-                     "lag", (json_int_t)lag_of(&d->lines), "members",
+    return json_pack("{s:o, s:s, s:o, s:o, s:o, s:o, s:i, s:I, s:o, s:o}", "group",
+                     show_text(slice_of_text(name)), "type", g->type, "state", show_text(g->state),
+                     "protocol_type", show_text(g->protocol_type), "protocol",
+                     show_text(g->protocol), "last_rebalance", show_text(g->last_rebalance),
+                     "coordinator", d->coordinator, "lag", (json_int_t)lag_of(&d->lines), "members",
                      group_member_rows(g, &d->lines), "partitions", group_line_rows(&d->lines));
 }
 
@@ -284,7 +287,7 @@ static int run_describe(struct cli *cli, const struct args *args)
     if (failed != CLI_DONE) return failed;
     find_ends(cli, b, &d.lines);
     return cli->is_json ? cli_show(cli, described_tree(name, &d), NULL)
-                        : cli_print(cli, described_words(name, &d));
+                        : cli_print(cli, described_words(cli, name, &d));
 }
 
 /* ---- reset ---- */
@@ -293,9 +296,7 @@ static const struct option reset_options[] = {
     { .name = "to",
       .kind = OPTION_TEXT,
       .value = "WHERE",
-      .help =
-          "beginning, end, an offset, -N for the last N of each partition, or @MS for the first "
-          "at or after that time in milliseconds since 1970. Default: beginning" },
+      .help = "the new position: " START_AT_HELP },
     { .name = "partition",
       .letter = 'p',
       .kind = OPTION_NUMBER,
@@ -367,14 +368,11 @@ static int find_offsets(struct offsets *o, const struct start_at *to, int32_t on
 static int run_reset(struct cli *cli, const struct args *args)
 {
     const char *group = args_positional(args, 0), *name = args_positional(args, 1);
-    const char *where = args_text(args, "to", "beginning");
     enum cli_exit exit;
     struct start_at to;
     struct offsets o;
     struct offset_commit_topic topic;
-    if (!start_at_parse(where, &to))
-        return cli_fail(cli, CLI_USAGE, "--to %s: beginning, end, an offset, -N or @MS is meant",
-                        where);
+    if (offsets_option(cli, "to", &to) != CLI_DONE) return CLI_USAGE;
     struct brokers *b = cli_brokers(cli, &exit);
     if (b == NULL) return exit;
     json_t *rows = json_array();
@@ -412,8 +410,8 @@ static int run_delete(struct cli *cli, const struct args *args)
     struct group_question ask = { name, &delete_groups, &q, deleted_code };
     int failed = groups_ask(cli, b, &ask, &r, NULL);
     if (failed != CLI_DONE) return failed;
-    return cli_done(cli, json_pack("{s:s}", "group", name),
-                    "consumer group %s deleted, with its offsets\n", name);
+    return cli_done(cli, json_pack("{s:o}", "group", show_text(id)),
+                    "consumer group %s deleted, with its offsets\n", cli_name(cli, name));
 }
 
 /* ---- the table ---- */

@@ -125,6 +125,16 @@ int offsets_find(struct offsets *o, int32_t partition, int64_t timestamp, int64_
     }
 }
 
+int offsets_option(struct cli *cli, const char *name, struct start_at *out)
+{
+    struct err err;
+    const char *text = args_text(cli->args, name, "beginning");
+    if (!start_at_parse(text, env_wall_ms(cli->opts->env), out, &err))
+        return cli_fail(cli, CLI_USAGE, "invalid --%s '%s': %s", name, text, err.text);
+    if (out->warning != NULL) cli_warn(cli, "--%s '%s' %s", name, text, out->warning);
+    return CLI_DONE;
+}
+
 int offsets_begin_at(struct offsets *o, int32_t partition, const struct start_at *from,
                      int64_t *begin, int64_t *end)
 {

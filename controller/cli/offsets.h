@@ -33,6 +33,8 @@ void offsets_see(struct offsets *o, struct cli *cli, struct brokers *b, const ch
                  uint64_t until_ms);
 void offsets_ask(struct offsets *o, int32_t partition, int64_t timestamp, int64_t *out);
 
+/* Reads the option `name`, which says where to begin. CLI_DONE, or CLI_USAGE after an error. */
+int offsets_option(struct cli *cli, const char *name, struct start_at *out);
 /* Where a reader begins that is told `from`, and where the partition ends now. Refused: outside. */
 int offsets_begin_at(struct offsets *o, int32_t partition, const struct start_at *from,
                      int64_t *begin, int64_t *end);

@@ -32,7 +32,7 @@ bool order_parse_brokers(struct cli *cli, const char *option, const char *text,
         at = behind_id(at, &out->at[out->n++]);
         if (at != NULL && *at == '\0') return true;
         if (at == NULL || *at != ',') break;
-        at++;
+        at += 1 + strspn(at + 1, " ");
     }
     cli_fail(cli, CLI_USAGE, "--%s '%s': the node ids of 1 to %d brokers are meant, as in 1,2,3",
              option, text, LIMIT_REPLICATION);
@@ -73,7 +73,7 @@ int order_send(struct cli *cli, const struct admin_command_request *q, const cha
     if (failed != CLI_DONE) return failed;
     struct slice said = r.message.n > 0 ? r.message : slice_of_text("the controllers took it");
     return cli_done(cli,
-                    json_pack("{s:s, s:o, s:I}", "what", what, "message", show_text(r.message),
-                              "version", (json_int_t)r.version),
+                    json_pack("{s:o, s:o, s:I}", "what", show_text(slice_of_text(what)), "message",
+                              show_text(r.message), "version", (json_int_t)r.version),
                     "%s: %.*s\n", what, (int)said.n, (const char *)said.at);
 }

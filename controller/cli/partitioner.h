@@ -11,7 +11,15 @@
 uint32_t murmur2(struct slice bytes);
 /* partitions > 0 */
 int32_t partition_of_key(struct slice key, uint32_t partitions);
-/* Splits at the first separator; without one in the line, or separator NULL, the key is null. */
-void line_split(struct slice line, const char *separator, struct slice *key, struct slice *value);
+/* Splits at the first separator; without one in the line, or with an empty separator, the key
+ * is null. */
+void line_split(struct slice line, struct slice separator, struct slice *key, struct slice *value);
+/* Replaces \t, \n, \r, \0, \\ and \xNN; any other backslash is kept. `out` needs as many bytes as
+ * `text` has. Returns the size of the result. */
+size_t separator_unescape(const char *text, uint8_t *out);
+/* The line without a UTF-8 byte order mark at its start and a carriage return at its end. */
+struct slice line_strip(struct slice line);
+/* Whether the line begins with the byte order mark of UTF-16 and a Latin character. */
+bool line_is_utf16(struct slice line);
 
 #endif

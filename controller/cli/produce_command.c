@@ -52,9 +52,12 @@ struct lane {
 struct producing {
     struct cli *cli;
     struct brokers *brokers;
-    const char *topic, *separator;
-    int32_t partition;  /* -1: by key, else in turn */
-    struct arena arena; /* of place */
+    const char *topic;
+    struct slice separator; /* null: lines have no key */
+    bool is_raw;
+    uint64_t lines_count, keyless_count; /* read so far; those that lack the separator */
+    int32_t partition;                   /* -1: by key, else in turn */
+    struct arena arena;                  /* of place */
     struct topic_place place;
     uint32_t lanes_n;
     struct lane *lanes;
@@ -242,17 +245,38 @@ static void sort_line(struct producing *p, struct slice line, int64_t now_ms)
 {
     struct record record = { .timestamp_ms = now_ms };
     line_split(line, p->separator, &record.key, &record.value);
+    if (!slice_is_null(p->separator) && slice_is_null(record.key) && p->keyless_count++ == 0)
+        cli_warn(p->cli,
+                 "line %" PRIu64
+                 " does not contain the key separator '%s' and is written without a key",
+                 p->lines_count, args_text(p->cli->args, "key", NULL));
     int32_t partition = p->partition >= 0            ? p->partition
                         : !slice_is_null(record.key) ? partition_of_key(record.key, p->lanes_n)
                                                      : (int32_t)(p->turn % p->lanes_n);
     lane_add(&p->lanes[partition], &record);
 }
 
+/* The first line tells whether the input is text that can be split at line feeds. */
+static int check_first_line(struct producing *p, struct slice line)
+{
+    if (line_is_utf16(line))
+        return cli_fail(p->cli, CLI_FAILED,
+                        "standard input is encoded as UTF-16; convert it with iconv -f UTF-16 -t "
+                        "UTF-8, or use --raw to write the bytes unchanged");
+    if (line.n > 1 && memchr(line.at, '\r', line.n - 1) != NULL)
+        cli_warn(p->cli, "line 1 contains carriage returns, but only a line feed ends a record");
+    return CLI_DONE;
+}
+
 static int step(struct producing *p, struct lines *input)
 {
     struct slice line;
     int64_t now_ms = env_wall_ms(p->cli->opts->env);
-    while (lines_next(input, &line)) sort_line(p, line, now_ms);
+    while (lines_next(input, &line)) {
+        if (p->lines_count++ == 0 && !p->is_raw && check_first_line(p, line) != CLI_DONE)
+            return CLI_FAILED;
+        sort_line(p, p->is_raw ? line : line_strip(line), now_ms);
+    }
     p->turn++;
     for (uint32_t i = 0; i < p->lanes_n; i++) {
         int failed = p->lanes[i].n > 0 ? flush(p, (int32_t)i) : CLI_DONE;
@@ -277,6 +301,9 @@ static int produce_all(struct producing *p)
             result = step(p, &input);
     }
     lines_close(&input);
+    if (p->keyless_count > 1)
+        cli_warn(p->cli, "%" PRIu64 " of %" PRIu64 " lines did not contain the key separator",
+                 p->keyless_count, p->lines_count);
     return result;
 }
 
@@ -331,7 +358,8 @@ int produce_command_run(struct cli *cli, const struct args *args)
 {
     struct producing p = { .cli = cli,
                            .topic = args_positional(args, 0),
-                           .separator = args_text(args, "key", NULL),
+                           .separator = record_key_separator(cli),
+                           .is_raw = args_has(args, "raw"),
                            .partition = (int32_t)args_number(args, "partition", -1),
                            .batch_bytes = BATCH_BYTES };
     arena_init(&p.arena, LIMIT_REQUEST_ARENA_BYTES);

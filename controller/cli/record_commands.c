@@ -1,6 +1,18 @@
 #include "controller/cli/record_commands.h"
 
+#include "common/base/assert.h"
 #include "controller/cli/brokers.h"
+#include "controller/cli/partitioner.h"
+#include "controller/cli/start_at.h"
+
+struct slice record_key_separator(struct cli *cli)
+{
+    const char *text = args_text(cli->args, "key", NULL);
+    if (text == NULL) return SLICE_NULL;
+    uint8_t *bytes = arena_alloc(&cli->arena, strlen(text) + 1);
+    ASSERT(bytes != NULL);
+    return slice_of(bytes, separator_unescape(text, bytes));
+}
 
 static const struct option produce_options[] = {
     { .name = "partition",
@@ -15,6 +27,10 @@ static const struct option produce_options[] = {
       .kind = OPTION_TEXT,
       .value = "SEPARATOR",
       .help = "what stands before SEPARATOR in a line is its key" },
+    { .name = "raw",
+      .kind = OPTION_FLAG,
+      .help =
+          "keep carriage returns and byte order marks, and accept input that looks like UTF-16" },
     BROKERS_OPTIONS,
     { 0 },
 };
@@ -31,9 +47,7 @@ static const struct option consume_options[] = {
       .letter = 'f',
       .kind = OPTION_TEXT,
       .value = "WHERE",
-      .help =
-          "beginning, end, an offset, -N for the last N of each partition, or @MS for the first "
-          "at or after that time in milliseconds since 1970. Default: beginning" },
+      .help = "where to start: " START_AT_HELP },
     { .name = "count",
       .letter = 'n',
       .kind = OPTION_NUMBER,

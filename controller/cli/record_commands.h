@@ -7,4 +7,7 @@
 int produce_command_run(struct cli *cli, const struct args *args);
 int consume_command_run(struct cli *cli, const struct args *args);
 
+/* The value of --key with its escapes replaced, in the arena. Null if the option is not given. */
+struct slice record_key_separator(struct cli *cli);
+
 #endif

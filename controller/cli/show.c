@@ -6,12 +6,23 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/base/trace.h"
 #include "common/config/text.h"
+#include "controller/cli/escape.h"
+
+enum { COLUMNS_MAX = 32 };
 
 /* ---- one cell ---- */
 
-static void add_value(struct config_text *t, const json_t *value)
+/* libsmartcols loops for ever on a cell whose width it cannot measure. */
+static void add_string(struct config_text *t, enum column_form form, struct slice text)
+{
+    bool is_odd_name = form != COLUMN_PROSE && !escape_is_printable(text);
+    char *escaped = is_odd_name ? escape_quote(text) : escape_line(text);
+    config_text_add(t, "%s", escaped);
+    free(escaped);
+}
+
+static void add_value(struct config_text *t, enum column_form form, const json_t *value)
 {
     size_t i;
     const json_t *item;
@@ -19,7 +30,7 @@ static void add_value(struct config_text *t, const json_t *value)
     case JSON_NULL: config_text_add(t, "-"); break;
     case JSON_TRUE: config_text_add(t, "yes"); break;
     case JSON_FALSE: config_text_add(t, "no"); break;
-    case JSON_STRING: config_text_add(t, "%s", json_string_value(value)); break;
+    case JSON_STRING: add_string(t, form, show_string(value)); break;
     case JSON_INTEGER:
         config_text_add(t, "%" JSON_INTEGER_FORMAT, json_integer_value(value));
         break;
@@ -29,7 +40,7 @@ static void add_value(struct config_text *t, const json_t *value)
         json_array_foreach(value, i, item)
         {
             if (i > 0) config_text_add(t, ",");
-            add_value(t, item);
+            add_value(t, form, item);
         }
         break;
     case JSON_OBJECT: config_text_add(t, "..."); break; /* has a table of its own */
@@ -46,7 +57,7 @@ static void fill_cell(struct libscols_line *line, size_t column, enum column_for
                       const json_t *value)
 {
     struct config_text t = { 0 };
-    if (form != COLUMN_PROSE || !is_nothing(value)) add_value(&t, value);
+    if (form != COLUMN_PROSE || !is_nothing(value)) add_value(&t, form, value);
     char *text = config_text_take(&t);
     int failed = scols_line_refer_data(line, column, text); /* its own from here on */
     ASSERT(failed == 0);
@@ -70,32 +81,36 @@ static void fill(struct libscols_table *table, const json_t *rows, const struct 
 {
     size_t i;
     const json_t *row;
-    for (const struct column *c = columns; c->heading != NULL; c++)
-        if (says_something(rows, c))
-            scols_table_new_column(table, c->heading, 0,
-                                   c->form == COLUMN_NUMBER ? SCOLS_FL_RIGHT : 0);
+    const struct column *shown[COLUMNS_MAX];
+    size_t shown_count = 0;
+    for (const struct column *c = columns; c->heading != NULL; c++) {
+        if (!says_something(rows, c)) continue;
+        ASSERT(shown_count < COLUMNS_MAX);
+        shown[shown_count++] = c;
+        scols_table_new_column(table, c->heading, 0, c->form == COLUMN_NUMBER ? SCOLS_FL_RIGHT : 0);
+    }
     json_array_foreach(rows, i, row)
     {
         struct libscols_line *line = scols_table_new_line(table, NULL);
-        size_t at = 0;
         ASSERT(line != NULL);
-        for (const struct column *c = columns; c->heading != NULL; c++)
-            if (says_something(rows, c))
-                fill_cell(line, at++, c->form, json_object_get(row, c->key));
+        for (size_t at = 0; at < shown_count; at++)
+            fill_cell(line, at, shown[at]->form, json_object_get(row, shown[at]->key));
     }
 }
 
 char *show_table(const json_t *rows, const struct column *columns)
 {
     char *text = NULL;
+    locale_t previous = escape_utf8_begin();
     struct libscols_table *table = scols_new_table();
     ASSERT(table != NULL);
-    scols_table_enable_noencoding(table, 1); /* what comes from outside is escaped already */
+    scols_table_enable_noencoding(table, 1); /* add_string has escaped the cells */
     scols_table_set_termforce(table, SCOLS_TERMFORCE_NEVER);
     fill(table, rows, columns);
     int failed = scols_print_table_to_string(table, &text);
     ASSERT(failed == 0);
     scols_unref_table(table);
+    escape_utf8_end(previous);
     struct config_text out = { 0 };
     if (text != NULL && text[0] != '\0')
         config_text_add(&out, "%s%s", text, text[strlen(text) - 1] == '\n' ? "" : "\n");
@@ -103,12 +118,26 @@ char *show_table(const json_t *rows, const struct column *columns)
     return config_text_take(&out);
 }
 
+/* jansson escapes the controls below 0x20, but terminals also obey DEL and U+0080 to U+009F. */
+static void add_json(struct config_text *out, const char *json)
+{
+    for (const char *at = json; *at != '\0'; at++) {
+        uint8_t next = (uint8_t)at[1];
+        bool is_c1 = (uint8_t)*at == 0xc2 && next < 0xa0;
+        if (!is_c1 && *at != 0x7f) continue;
+        config_text_add(out, "%.*s\\u%04X", (int)(at - json), json, is_c1 ? next : 0x7fu);
+        at += is_c1;
+        json = at + 1;
+    }
+    config_text_add(out, "%s\n", json);
+}
+
 char *show_json(const json_t *tree)
 {
     char *dumped = json_dumps(tree, JSON_INDENT(2) | JSON_ENCODE_ANY);
     struct config_text out = { 0 };
     ASSERT(dumped != NULL);
-    config_text_add(&out, "%s\n", dumped);
+    add_json(&out, dumped);
     free(dumped);
     return config_text_take(&out);
 }
@@ -117,10 +146,18 @@ char *show_json(const json_t *tree)
 
 json_t *show_text(struct slice text)
 {
-    char escaped[TRACE_ESCAPED_SIZE];
     if (slice_is_null(text)) return json_null();
-    json_t *value = json_stringn((const char *)text.at, text.n);
-    return value != NULL ? value : json_string(trace_escape(text, escaped));
+    json_t *value = escape_looks_quoted(text) ? NULL : json_stringn((const char *)text.at, text.n);
+    if (value != NULL) return value;
+    char *quoted = escape_quote(text);
+    value = json_string(quoted);
+    free(quoted);
+    return value;
+}
+
+struct slice show_string(const json_t *string)
+{
+    return slice_of(json_string_value(string), json_string_length(string));
 }
 
 json_t *show_uuid(struct uuid id)

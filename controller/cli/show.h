@@ -23,15 +23,19 @@ struct column {
 
 /* `rows` is an array of objects. Text from malloc. Lists are joined with commas, null and missing
  * keys are "-". A column of prose is empty where a row has nothing to say, and left out where none
- * has. Nothing is cut or wrapped: a long line is better than half a word. */
+ * has. Nothing is cut or wrapped: a long line is better than half a word. Unprintable
+ * characters are escaped. */
 char *show_table(const json_t *rows, const struct column *columns);
 /* Indented JSON with a newline, from malloc. */
 char *show_json(const json_t *tree);
 
-/* Values of a tree. Text that is no UTF-8 is escaped: nothing from outside makes JSON invalid. */
+/* Values of a tree. show_text keeps UTF-8 as it is. Other bytes, and text that looks like their
+ * replacement, become $'a\xff' (escape_quote), so different names always give different values. */
 json_t *show_text(struct slice text); /* a null slice becomes null */
 json_t *show_uuid(struct uuid id);    /* a zero one becomes null */
 json_t *show_id(int64_t id);          /* negative becomes null */
+/* The bytes of a JSON string, which may contain NUL. */
+struct slice show_string(const json_t *string);
 /* "1.5 GiB", for tables. Returns out. */
 const char *show_bytes(uint64_t bytes, char out[16]);
 

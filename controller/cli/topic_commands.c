@@ -249,8 +249,10 @@ static int run_delete(struct cli *cli, const struct args *args)
         if (was_taken) code = 0; /* it may have been deleted before, and its name was not free */
     }
     if (code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION && args_has(args, "if-exists"))
-        return cli_done(cli, json_pack("{s:s, s:b}", "topic", name, "existed", 0),
-                        "there is no topic %s\n", name);
+        return cli_done(cli,
+                        json_pack("{s:o, s:b}", "topic", show_text(slice_of_text(name)), "existed",
+                                  0),
+                        "there is no topic %s\n", cli_name(cli, name));
     if (code != 0)
         return cli_fail_with(cli, failure_of_kafka(code), name, r.topics.at[0].error_message);
     return deleted(cli, name, topic_id);

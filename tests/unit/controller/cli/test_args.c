@@ -69,14 +69,15 @@ static void times_have_units(void **state)
     static const struct {
         const char *text;
         int64_t ms;
-    } rows[] = { { "1ms", 1 }, { "30s", 30000 }, { "5m", 300000 }, { "1h", 3600000 } };
+    } rows[] = { { "1ms", 1 },      { "30s", 30000 },  { "5m", 300000 },
+                 { "1h", 3600000 }, { "05m", 300000 }, { "1.5 s", 1500 } };
     struct args a;
     struct err err;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         assert_int_equal(PARSE(&a, &err, "topic", "list", "--timeout", rows[i].text), STATUS_OK);
         assert_int_equal(args_number(&a, "timeout", 0), rows[i].ms);
     }
-    static const char *const wrong[] = { "30", "s", "0s", "-1s", "1.5s", "25h", "1d", "" };
+    static const char *const wrong[] = { "30", "s", "0s", "-1s", "1.5ms", "25h", "2d", "" };
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
         assert_int_equal(PARSE(&a, &err, "topic", "list", "--timeout", wrong[i]), STATUS_INVALID);
 }

@@ -25,7 +25,7 @@
 static int64_t begins_at(const char *text, int64_t first, int64_t end, int64_t at_time)
 {
     struct start_at s;
-    assert_true(start_at_parse(text, &s));
+    assert_true(start_at_parse(text, 0, &s, NULL));
     return start_at_offset(&s, first, end, at_time);
 }
 
@@ -47,10 +47,48 @@ static void consume_refuses_other_places(void **state)
                                          "--5", "-x",    "@-1", "+1", "99999999999999999999" };
     struct start_at s;
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
-        assert_false(start_at_parse(wrong[i], &s));
+        assert_false(start_at_parse(wrong[i], 0, &s, NULL));
+}
+
+static void times_are_read_as_milliseconds_since_1970(void **state)
+{
+    const int64_t new_year_ms = 1767225600000;
+    static const struct {
+        const char *text;
+        int64_t after_new_year_ms;
+    } rows[] = {
+        { "2026-01-01", 0 },
+        { "@2026-01-01T00:01Z", 60000 },
+        { "2026-01-01 00:00:01.25 UTC", 1250 },
+        { "2026-01-01T01:00:00+01:00", 0 },
+        { "2025-12-31T22:30:00.000999-0130", 0 },
+        { "-1h", -3600000 },
+        { "-1d12h", -129600000 },
+        { "-36500d", -1767225600000 },
+    };
+    static const char *const wrong[] = { "2026-02-30",       "2026-00-01",  "01/02/2026",
+                                         "2026-01-01T24:00", "2026-01-01T", "2026-01-01T00:00 CET",
+                                         "@1767225600",      "1h" };
+    struct start_at s;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        assert_true(start_at_parse(rows[i].text, new_year_ms, &s, NULL));
+        assert_int_equal(s.kind, START_AT_TIME);
+        assert_int_equal(s.number, new_year_ms + rows[i].after_new_year_ms);
+        assert_int_equal(s.warning != NULL, i == 0); /* it has no time zone */
+    }
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
+        assert_false(start_at_parse(wrong[i], new_year_ms, &s, NULL));
 }
 
 /* ---- keys ---- */
+
+static void a_separator_takes_escapes_and_keeps_other_backslashes(void **state)
+{
+    static const char expected[] = "\t\0\x1f\\t\\|\\x1\\";
+    uint8_t out[32];
+    assert_int_equal(separator_unescape("\\t\\0\\x1F\\\\t\\|\\x1\\", out), sizeof expected - 1);
+    assert_memory_equal(out, expected, sizeof expected - 1);
+}
 
 /* Values of Kafka's own tests (org.apache.kafka.common.utils.UtilsTest). */
 static void keys_are_hashed_as_kafkas_producers_do(void **state)
@@ -74,16 +112,16 @@ static void keys_are_hashed_as_kafkas_producers_do(void **state)
 static void a_line_is_split_at_its_first_separator(void **state)
 {
     struct slice key, value;
-    line_split(slice_of_text("k::v::w"), "::", &key, &value);
+    line_split(slice_of_text("k::v::w"), slice_of_text("::"), &key, &value);
     assert_true(slice_equal_text(key, "k"));
     assert_true(slice_equal_text(value, "v::w"));
-    line_split(slice_of_text(":v"), ":", &key, &value);
+    line_split(slice_of_text(":v"), slice_of_text(":"), &key, &value);
     assert_true(!slice_is_null(key) && key.n == 0);
     assert_true(slice_equal_text(value, "v"));
-    line_split(slice_of_text("no separator"), ":", &key, &value);
+    line_split(slice_of_text("no separator"), slice_of_text(":"), &key, &value);
     assert_true(slice_is_null(key));
     assert_true(slice_equal_text(value, "no separator"));
-    line_split(slice_of_text("a:b"), NULL, &key, &value);
+    line_split(slice_of_text("a:b"), SLICE_NULL, &key, &value);
     assert_true(slice_is_null(key));
     assert_true(slice_equal_text(value, "a:b"));
 }
@@ -235,6 +273,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(consume_begins_where_it_is_told),
         cmocka_unit_test(consume_refuses_other_places),
+        cmocka_unit_test(times_are_read_as_milliseconds_since_1970),
+        cmocka_unit_test(a_separator_takes_escapes_and_keeps_other_backslashes),
         cmocka_unit_test(keys_are_hashed_as_kafkas_producers_do),
         cmocka_unit_test(a_line_is_split_at_its_first_separator),
         cmocka_unit_test(lines_are_handed_out_as_they_come),

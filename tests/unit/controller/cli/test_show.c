@@ -45,10 +45,39 @@ static void what_is_no_text_cannot_break_json(void **state)
                           show_text(SLICE_NULL), "none", show_id(-1), "zero",
                           show_uuid((struct uuid){ { 0 } }));
     char *text = show_json(o);
-    assert_string_equal(text, "{\n  \"bad\": \"a\\\\xff\\\\x0a\",\n  \"null\": null,\n"
+    assert_string_equal(text, "{\n  \"bad\": \"$'a\\\\xff\\\\x0a'\",\n  \"null\": null,\n"
                               "  \"none\": null,\n  \"zero\": null\n}\n");
     free(text);
     json_decref(o);
+}
+
+static void a_table_aligns_wide_characters_and_quotes_unprintable_ones(void **state)
+{
+    json_t *rows = json_pack("[{s:s, s:i}, {s:s, s:i}, {s:s, s:i, s:s}]", "name", "grüße", "n", 1,
+                             "name", "日本", "n", 2, "name", "\n", "n", 3, "words", "a\033b");
+    char *text = show_table(rows, columns);
+    assert_string_equal(text, "NAME    N WORDS  LIST\n"
+                              "grüße   1        -\n"
+                              "日本    2        -\n"
+                              "$'\\x0a' 3 a\\x1bb -\n");
+    free(text);
+    json_decref(rows);
+}
+
+static void a_table_ends_whatever_character_is_in_it(void **state)
+{
+    json_t *rows = json_array();
+    size_t lines = 0;
+    for (unsigned c = 0x800; c <= 0xffff; c += 7) {
+        const uint8_t bytes[] = { 0xe0 | c >> 12, 0x80 | (c >> 6 & 63), 0x80 | (c & 63) };
+        json_t *name = show_text(slice_of(bytes, sizeof bytes));
+        json_array_append_new(rows, json_pack("{s:O, s:o}", "name", name, "words", name));
+    }
+    char *text = show_table(rows, columns);
+    for (const char *at = text; *at != '\0'; at++) lines += *at == '\n';
+    assert_int_equal(lines, 1 + json_array_size(rows));
+    free(text);
+    json_decref(rows);
 }
 
 static void bytes_are_told_in_units(void **state)
@@ -68,6 +97,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_table_shows_chosen_keys_and_leaves_out_silent_columns),
         cmocka_unit_test(a_table_without_rows_is_nothing),
+        cmocka_unit_test(a_table_aligns_wide_characters_and_quotes_unprintable_ones),
+        cmocka_unit_test(a_table_ends_whatever_character_is_in_it),
         cmocka_unit_test(what_is_no_text_cannot_break_json),
         cmocka_unit_test(bytes_are_told_in_units),
     };
