@@ -17,7 +17,8 @@ enum { IMAGE_DELAY_MS = 100, LEADERS_DELAY_MS = 5000 };
 
 static void on_folders_known(void *arg);
 static void on_registered(void *owner, uint32_t term);
-static void on_image(void *owner);
+static void on_image(void *owner, const struct cluster_image *applied);
+static void before_report(void *owner);
 static void on_erased(void *owner, uint64_t raft_group, uint64_t replica_id);
 static void on_leaders_news(void *owner);
 
@@ -51,6 +52,7 @@ static void open_parts(struct agent *a)
                                                      .config = a->opts.config,
                                                      .on_registered = on_registered,
                                                      .on_image = on_image,
+                                                     .before_report = before_report,
                                                      .on_erased = on_erased,
                                                      .owner = a });
     a->leaders = leaders_new(&(struct leaders_opts){ .env = a->env,
@@ -191,6 +193,23 @@ static void use_view(struct agent *a)
     link_to_brokers(a);
 }
 
+/* The same for an image that changed some topics and nothing else. */
+static void use_changed_topics(struct agent *a, const struct cluster_image *applied)
+{
+    struct catalog *catalog = a->opts.catalog;
+    fence_heard(a->fence, cluster_term(a->opts.cluster));
+    for (uint32_t i = 0; i < applied->deleted_topics.n; i++) {
+        struct uuid topic_id = applied->deleted_topics.at[i].topic_id;
+        if (cluster_topic_by_id(a->opts.cluster, topic_id) == NULL)
+            catalog_forget_topic(catalog, topic_id);
+    }
+    for (uint32_t i = 0; i < applied->topics.n; i++) {
+        struct uuid topic_id = applied->topics.at[i].topic_id;
+        name_topic(catalog, cluster_topic_by_id(a->opts.cluster, topic_id));
+        catalog_each_of_topic(catalog, topic_id, name_members, a);
+    }
+}
+
 void agent_start(struct agent *a)
 {
     if (cluster_version(a->opts.cluster) != 0)
@@ -220,11 +239,19 @@ static void on_registered(void *owner, uint32_t term)
     producer_ids_start(a->ids);
 }
 
-static void on_image(void *owner)
+static void on_image(void *owner, const struct cluster_image *applied)
 {
     struct agent *a = owner;
-    use_view(a);
+    if (applied->is_full || applied->are_brokers_full)
+        use_view(a);
+    else
+        use_changed_topics(a, applied);
     image_file_changed(a->image, IMAGE_DELAY_MS);
+}
+
+static void before_report(void *owner)
+{
+    changes_note_for_report(owner);
 }
 
 static void on_erased(void *owner, uint64_t raft_group, uint64_t replica_id)
@@ -241,13 +268,13 @@ static void on_leaders_news(void *owner)
 
 void agent_on_leadership(struct agent *a, struct partition *p)
 {
-    leaders_on_change(a->leaders, p);
-    session_hurry(a->session);
+    agent_on_state(a, p);
 }
 
 void agent_on_state(struct agent *a, struct partition *p)
 {
     leaders_on_change(a->leaders, p);
+    session_note(a->session, &partition_spec(p)->id);
     session_hurry(a->session);
 }
 
@@ -263,17 +290,34 @@ void agent_handle_leaders(struct agent *a, struct request *take_r)
 
 /* ---- facts ---- */
 
+/* A broker that was removed may register again, but only with a new data directory. */
+static bool is_removed(const struct agent *a)
+{
+    const struct cluster_broker *self = cluster_broker(a->opts.cluster, a->opts.config->node_id);
+    return self != NULL && self->state == CLUSTER_IMAGE_BROKER_STATE_REMOVED &&
+           uuid_equal(self->folder_id, a->opts.node->identity.folder_id);
+}
+
 bool agent_is_ready(const struct agent *a, char reason[256])
 {
     const char *refusal = session_refusal(a->session);
+    size_t loading = catalog_loading(a->opts.catalog);
     if (!catalog_is_open(a->opts.catalog))
-        snprintf(reason, 256, "the data folder is being looked through");
+        snprintf(reason, 256, "scanning the data directory");
     else if (cluster_version(a->opts.cluster) == 0)
         snprintf(reason, 256, "no metadata yet: %s", session_waits_for(a->session));
+    else if (is_removed(a))
+        snprintf(
+            reason, 256,
+            "broker %d was removed from the cluster; to add it again, restart it with an empty "
+            "data directory",
+            a->opts.config->node_id);
     else if (session_is_held(a->session))
         snprintf(reason, 256, "%s", session_waits_for(a->session));
     else if (refusal != NULL)
         snprintf(reason, 256, "%.255s", refusal);
+    else if (loading > 0)
+        snprintf(reason, 256, "loading replicas from disk: %zu remaining", loading);
     else
         return true;
     return false;

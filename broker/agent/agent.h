@@ -42,8 +42,10 @@ void agent_on_state(struct agent *a, struct partition *p);
 /* The node's. */
 void agent_on_peer_up(struct agent *a, struct process_id p);
 
-/* Whether clients can be served: an image is known (from disk or a controller), the folders were looked
- * at, and no controller refuses this broker; else why not. */
+/* Whether clients can be served: metadata is known (from disk or a controller), the replicas that
+ * were on disk at the start are loaded (catalog_loading), and this broker is neither removed, held
+ * nor rejected by a controller. It never depends on another broker, so that a stopped cluster can
+ * be started one broker at a time. Otherwise `reason` says why not. */
 bool agent_is_ready(const struct agent *a, char reason[256]);
 bool agent_is_registered(const struct agent *a);
 /* This replica was erased here, or is to be. */

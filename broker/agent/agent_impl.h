@@ -38,6 +38,8 @@ enum status agent_check_fence(const struct agent *a, const struct fence *place, 
 /* commands.c, changes.c */
 void commands_close(struct agent *a); /* those that wait are answered; agent_child_closed follows */
 void changes_close(struct agent *a);
+/* Makes the next heartbeat examine every replica that a command is changing. */
+void changes_note_for_report(struct agent *a);
 /* The env has ended: memory alone. */
 void commands_free(struct agent *a);
 void changes_free(struct agent *a);

@@ -88,8 +88,24 @@ static void answer(struct change *c, enum status result, const char *text)
     c->request = NULL;
 }
 
+/* A replica announces changes of its role, but not changes of its configuration. */
+static void note_for_report(const struct change *c)
+{
+    const struct partition *p = leading(c->agent, c->q.raft_group);
+    if (p != NULL) session_note(c->agent->session, &partition_spec(p)->id);
+}
+
+void changes_note_for_report(struct agent *a)
+{
+    LIST_FOR_EACH(node, &a->changes)
+    {
+        note_for_report(LIST_ENTRY(node, struct change, node));
+    }
+}
+
 static void change_free(struct change *c)
 {
+    if (c->agent != NULL) note_for_report(c);
     list_remove(&c->node);
     free(c);
 }

@@ -249,18 +249,6 @@ static bool has_members(const struct replica *r, const struct command *c)
     return true;
 }
 
-struct other_replica {
-    uint64_t raft_group, replica_id;
-    bool is_there;
-};
-
-static void look_for_other(void *arg, struct partition *p)
-{
-    struct other_replica *o = arg;
-    const struct rlog_id *id = &partition_spec(p)->id;
-    o->is_there |= id->raft_group == o->raft_group && id->replica_id != o->replica_id;
-}
-
 /* Another founding of a raft group that is here already; a replica that joins may stand beside the
  * one that it replaces. */
 static enum status check_running(const struct command *c, struct err *err)
@@ -268,14 +256,13 @@ static enum status check_running(const struct command *c, struct err *err)
     const struct start_partition_raft_group_request *q = &c->start;
     struct catalog *catalog = c->agent->opts.catalog;
     const struct partition *p = catalog_replica(catalog, q->raft_group, q->replica_id);
-    struct other_replica o = { .raft_group = q->raft_group, .replica_id = q->replica_id };
-    catalog_each(catalog, look_for_other, &o);
     bool is_other =
         p != NULL && (!uuid_equal(partition_spec(p)->id.topic_id, q->topic_id) ||
                       partition_spec(p)->id.partition != q->partition ||
                       (partition_replica(p) != NULL && !has_members(partition_replica(p), c)));
     bool may_stand_beside = q->is_join || q->refound_from_replica_id != 0;
-    if (!is_other && (p != NULL || may_stand_beside || !o.is_there)) return STATUS_OK;
+    if (!is_other && (p != NULL || may_stand_beside || !catalog_runs_group(catalog, q->raft_group)))
+        return STATUS_OK;
     err_set(err, "Raft group already running");
     return STATUS_EXISTS;
 }
@@ -405,7 +392,9 @@ static void start_go(struct command *c)
     c->starting.is_refounded = q->refound_from_replica_id != 0;
     c->starting.is_join = q->is_join || c->starting.is_refounded;
     c->starting.cb = on_started;
-    if (known == NULL || !known->is_deleting) /* a controller's word: it may be served */
+    bool is_deleted =
+        known != NULL ? known->is_deleting : cluster_is_deleted(a->opts.cluster, q->topic_id);
+    if (!is_deleted) /* a controller's word: it may be served */
         catalog_name_topic(a->opts.catalog, q->topic_id, c->topic, &spec->config);
     if (c->starting.is_refounded)
         refound_go(c);
@@ -523,7 +512,10 @@ static void on_stopped(struct catalog_stop *op, enum status result)
                    "Successfully stopped Raft group %" PRIu64 " for partition %s-%d", q->raft_group,
                    c->topic, q->partition);
     snprintf(text, sizeof text, "Raft group %" PRIu64 " stopped successfully", q->raft_group);
-    session_hurry(c->agent->session); /* its folder is gone from here: no partition told so */
+    /* No partition event says that a directory is gone. */
+    session_note(c->agent->session,
+                 &(struct rlog_id){ .raft_group = q->raft_group, .replica_id = q->replica_id });
+    session_hurry(c->agent->session);
     finish(c, STATUS_OK, text);
 }
 

@@ -52,6 +52,7 @@ struct leaders {
     struct led *led;
     struct list changes;
     uint64_t number;
+    uint64_t pruned; /* no step-down up to this number is left in `changes` */
     struct hearer *brokers;
     struct env_deferred turn;
     bool is_closing;
@@ -228,10 +229,11 @@ static void forget_stepped_down(struct leaders *l)
     uint64_t told_all = l->number;
     for (const struct hearer *b = l->brokers; b != NULL; b = b->hh.next)
         if (link_of(b) != NULL && b->told < told_all) told_all = b->told;
-    LIST_FOR_EACH_SAFE(at, &l->changes)
-    {
+    for (struct list *at = first_untold(l, l->pruned), *next; at != &l->changes; at = next) {
         struct led *x = LIST_ENTRY(at, struct led, node);
         if (x->number > told_all) return;
+        next = at->next;
+        l->pruned = x->number;
         if (x->leader >= 0) continue;
         list_remove(at);
         HASH_DEL(l->led, x);

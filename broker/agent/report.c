@@ -37,6 +37,8 @@ struct noted {
     struct progress progress, progress_filled;
     uint64_t told_ms;
     bool is_told, is_filled, is_seen;
+    struct list changed;  /* report.changed */
+    struct list examined; /* report.examined */
 };
 
 struct report {
@@ -44,6 +46,9 @@ struct report {
     const struct catalog *catalog;
     const struct cluster *cluster;
     struct noted *noted;
+    struct list changed;  /* named by report_note since the last report_fill */
+    struct list examined; /* by the last report_fill */
+    uint64_t examined_total;
     bool needs_full, was_full;
     uint32_t strangers_crc, strangers_crc_filled;
     bool has_strangers, has_strangers_filled;
@@ -65,6 +70,8 @@ struct report *report_new(struct env *env, const struct catalog *catalog,
     struct report *r = calloc(1, sizeof *r);
     ASSERT(r != NULL);
     *r = (struct report){ .env = env, .catalog = catalog, .cluster = cluster, .needs_full = true };
+    list_init(&r->changed);
+    list_init(&r->examined);
     return r;
 }
 
@@ -89,8 +96,26 @@ static struct noted *noted_of(struct report *r, uint64_t raft_group, uint64_t re
     n = calloc(1, sizeof *n);
     ASSERT(n != NULL);
     n->key = key;
+    list_init(&n->changed);
+    list_init(&n->examined);
     HASH_ADD(hh, r->noted, key, sizeof n->key, n);
     return n;
+}
+
+void report_note(struct report *r, uint64_t raft_group, uint64_t replica_id)
+{
+    struct noted *n = noted_of(r, raft_group, replica_id);
+    if (!list_is_linked(&n->changed)) list_push_back(&r->changed, &n->changed);
+}
+
+/* The replica counts as gone until put_hosted finds it. */
+static void examine(struct report *r, struct noted *n)
+{
+    if (list_is_linked(&n->examined)) return;
+    n->is_seen = n->is_filled = false;
+    list_remove(&n->changed);
+    list_push_back(&r->examined, &n->examined);
+    r->examined_total++;
 }
 
 /* ---- one replica ---- */
@@ -254,6 +279,7 @@ static void put_hosted(void *arg, const struct catalog_hosted *h)
     else
         put_stopped(f, h, &x);
     struct noted *n = noted_of(f->report, raft_group, x.replica_id);
+    examine(f->report, n);
     n->is_seen = true;
     n->standing_filled = standing_of(&x);
     n->progress_filled = progress_of(&x);
@@ -266,16 +292,62 @@ static void count_hosted(void *arg, const struct catalog_hosted *h)
     ((struct filling *)arg)->hosted++;
 }
 
+static void reserve_replicas(struct filling *f, size_t n)
+{
+    bool fits = broker_heartbeat_replica_array_init(&f->out->replicas, f->arena, (uint32_t)n);
+    ASSERT(fits);
+    f->out->replicas.n = 0;
+}
+
+static void put_all(struct filling *f)
+{
+    struct report *r = f->report;
+    for (struct noted *n = r->noted; n != NULL; n = n->hh.next) examine(r, n);
+    catalog_each_hosted(r->catalog, count_hosted, f);
+    reserve_replicas(f, f->hosted);
+    catalog_each_hosted(r->catalog, put_hosted, f);
+}
+
+static void put_noted(struct filling *f)
+{
+    struct report *r = f->report;
+    size_t count = 0;
+    for (struct list *node; (node = list_pop_front(&r->changed)) != NULL; count++)
+        examine(r, LIST_ENTRY(node, struct noted, changed));
+    reserve_replicas(f, count);
+    LIST_FOR_EACH(node, &r->examined)
+    {
+        const struct noted *n = LIST_ENTRY(node, struct noted, examined);
+        struct catalog_hosted h;
+        if (catalog_find_hosted(r->catalog, n->key.raft_group, n->key.replica_id, &h) &&
+            raft_group_of(r, &h.id) == n->key.raft_group)
+            put_hosted(f, &h);
+    }
+}
+
+static bool is_gone(const struct noted *n)
+{
+    return n->is_told && !n->is_seen;
+}
+
 static void put_gone(struct filling *f)
 {
     struct report *r = f->report;
-    bool fits = broker_heartbeat_gone_array_init(&f->out->gone, f->arena, HASH_COUNT(r->noted));
+    uint32_t count = 0;
+    LIST_FOR_EACH(node, &r->examined)
+    {
+        count += is_gone(LIST_ENTRY(node, struct noted, examined));
+    }
+    bool fits = broker_heartbeat_gone_array_init(&f->out->gone, f->arena, count);
     ASSERT(fits);
     f->out->gone.n = 0;
-    for (struct noted *n = r->noted; n != NULL; n = n->hh.next)
-        if (!n->is_seen)
+    LIST_FOR_EACH(node, &r->examined)
+    {
+        const struct noted *n = LIST_ENTRY(node, struct noted, examined);
+        if (is_gone(n))
             f->out->gone.at[f->out->gone.n++] =
                 (struct broker_heartbeat_gone){ n->key.raft_group, n->key.replica_id };
+    }
 }
 
 static void put_erased(struct filling *f)
@@ -315,7 +387,8 @@ static bool strangers_are_gone(const struct report *r)
     return r->has_strangers && catalog_strangers(r->catalog, &names) == 0;
 }
 
-void report_fill(struct report *r, struct arena *a, struct broker_heartbeat_request *out)
+void report_fill(struct report *r, enum report_scope scope, struct arena *a,
+                 struct broker_heartbeat_request *out)
 {
     struct filling f = { .report = r,
                          .arena = a,
@@ -323,12 +396,13 @@ void report_fill(struct report *r, struct arena *a, struct broker_heartbeat_requ
                          .is_full = r->needs_full || strangers_are_gone(r),
                          .now_ms = env_now_ms(r->env) };
     ASSERT(catalog_is_open(r->catalog));
-    for (struct noted *n = r->noted; n != NULL; n = n->hh.next) n->is_seen = n->is_filled = false;
-    catalog_each_hosted(r->catalog, count_hosted, &f);
-    bool fits = broker_heartbeat_replica_array_init(&out->replicas, a, (uint32_t)f.hosted);
-    ASSERT(fits);
-    out->replicas.n = 0;
-    catalog_each_hosted(r->catalog, put_hosted, &f);
+    ASSERT(f.is_full ||
+           list_is_empty(&r->examined)); /* report_told or report_forget came between */
+    while (!list_is_empty(&r->examined)) list_pop_front(&r->examined);
+    if (f.is_full || scope == REPORT_ALL_REPLICAS)
+        put_all(&f);
+    else
+        put_noted(&f);
     put_gone(&f);
     put_erased(&f);
     put_strangers(&f);
@@ -339,10 +413,11 @@ void report_fill(struct report *r, struct arena *a, struct broker_heartbeat_requ
 
 void report_told(struct report *r)
 {
-    struct noted *n, *next;
-    HASH_ITER(hh, r->noted, n, next)
-    {
-        if (!n->is_seen) {
+    for (struct list *node; (node = list_pop_front(&r->examined)) != NULL;) {
+        struct noted *n = LIST_ENTRY(node, struct noted, examined);
+        if (!n->is_seen && list_is_linked(&n->changed)) {
+            n->is_told = false; /* it was noted while the heartbeat was in flight */
+        } else if (!n->is_seen) {
             HASH_DEL(r->noted, n);
             free(n);
         } else if (n->is_filled) {
@@ -360,4 +435,9 @@ void report_told(struct report *r)
 void report_forget(struct report *r)
 {
     r->needs_full = true;
+}
+
+uint64_t report_examined(const struct report *r)
+{
+    return r->examined_total;
 }

@@ -17,12 +17,20 @@ struct report;
 struct report *report_new(struct env *env, const struct catalog *catalog,
                           const struct cluster *cluster);
 void report_free(struct report *r);
+/* This replica may have changed, appeared or disappeared. */
+void report_note(struct report *r, uint64_t raft_group, uint64_t replica_id);
+
+/* Which replicas are examined for changes. A full report always examines all of them. */
+enum report_scope { REPORT_NOTED_REPLICAS, REPORT_ALL_REPLICAS };
 /* Fills replicas, gone, erased, strangers, disk and is_full; everything in the arena. The catalog is
  * open. */
-void report_fill(struct report *r, struct arena *a, struct broker_heartbeat_request *out);
+void report_fill(struct report *r, enum report_scope scope, struct arena *a,
+                 struct broker_heartbeat_request *out);
 /* What was filled last has arrived; only then the next one builds upon it. */
 void report_told(struct report *r);
 /* The other side knows nothing: the next one is full. */
 void report_forget(struct report *r);
+/* How many times a replica was examined so far: a measure of work. */
+uint64_t report_examined(const struct report *r);
 
 #endif

@@ -71,6 +71,8 @@ struct session {
     struct arena arena; /* of the heartbeat in flight */
     struct broker_heartbeat_request said;
     uint64_t sequence;
+    uint64_t scanned_ms; /* when a heartbeat last examined all replicas */
+    uint64_t scan_in_ms; /* from the heartbeat in flight to the next one that does */
     bool is_calling, is_again_due, is_farewell;
     uint64_t version_heard; /* of the metadata, as the controllers' leader said last */
     /* metadata */
@@ -339,6 +341,11 @@ static void on_register_again(struct env_timer *t)
 
 /* ---- 3, 4: heartbeats ---- */
 
+void session_note(struct session *s, const struct rlog_id *id)
+{
+    report_note(s->report, id->raft_group, id->replica_id);
+}
+
 void session_hurry(struct session *s)
 {
     if (s->state != SESSION_REGISTERED) return;
@@ -361,6 +368,15 @@ static void on_heartbeat_due(struct env_timer *t)
         env_timer_start(s->env, &s->heartbeat_due, NOT_OPEN_MS, on_heartbeat_due);
 }
 
+static enum report_scope next_scope(struct session *s)
+{
+    uint64_t now_ms = env_now_ms(s->env);
+    bool is_due = s->is_farewell || now_ms - s->scanned_ms >= s->heartbeat_ms;
+    if (is_due) s->scanned_ms = now_ms;
+    s->scan_in_ms = s->scanned_ms + s->heartbeat_ms - now_ms;
+    return is_due ? REPORT_ALL_REPLICAS : REPORT_NOTED_REPLICAS;
+}
+
 static void heartbeat_start(struct session *s)
 {
     struct broker_heartbeat_request *q = &s->said;
@@ -373,7 +389,8 @@ static void heartbeat_start(struct session *s)
     q->sequence = ++s->sequence;
     q->image_version = cluster_version(s->opts.cluster);
     q->is_shutting_down = s->is_farewell;
-    report_fill(s->report, &s->arena, q);
+    s->opts.before_report(s->opts.owner);
+    report_fill(s->report, next_scope(s), &s->arena, q);
     s->is_calling = true;
     s->heartbeat = (struct ask){
         .api_key = API_BROKER_HEARTBEAT,
@@ -423,7 +440,7 @@ static void heartbeat_arrived(struct session *s, const struct broker_heartbeat_r
         s->opts.on_erased(s->opts.owner, erased->at[i].raft_group, erased->at[i].replica_id);
     catalog_erased_forget(s->opts.catalog, erased->n);
     bool is_soon = s->is_again_due || answer->wants_full;
-    env_timer_start(s->env, &s->heartbeat_due, is_soon ? HURRY_MS : s->heartbeat_ms,
+    env_timer_start(s->env, &s->heartbeat_due, is_soon ? HURRY_MS : s->scan_in_ms,
                     on_heartbeat_due);
     if (!s->is_looking && env_now_ms(s->env) - s->looked_ms >= LOOK_EVERY_MS) look_start(s);
 }
@@ -532,7 +549,7 @@ static void take_image(struct session *s, const struct cluster_image *image)
     if (result == STATUS_OK) {
         s->wants_whole = false;
         look_at_self(s);
-        s->opts.on_image(s->opts.owner);
+        s->opts.on_image(s->opts.owner, image);
         poll_later(s, 0);
     } else if (result ==
                STATUS_FENCED) { /* of a controller that is behind, or thinks that it leads */
@@ -678,6 +695,11 @@ bool session_is_current(const struct session *s)
 {
     return s->state == SESSION_REGISTERED && s->waiting == NULL &&
            cluster_version(s->opts.cluster) >= s->version_heard;
+}
+
+uint64_t session_replicas_examined(const struct session *s)
+{
+    return report_examined(s->report);
 }
 
 const char *session_waits_for(const struct session *s)

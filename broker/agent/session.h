@@ -29,7 +29,8 @@ struct session_opts {
     struct identity *identity; /* learns the cluster's id at the first registration */
     const struct config_broker *config;
     void (*on_registered)(void *owner, uint32_t term);
-    void (*on_image)(void *owner); /* the view moved */
+    void (*on_image)(void *owner, const struct cluster_image *applied);
+    void (*before_report)(void *owner); /* the last chance for session_note */
     /* The controllers know that its folder is gone. */
     void (*on_erased)(void *owner, uint64_t raft_group, uint64_t replica_id);
     void *owner;
@@ -40,7 +41,10 @@ void session_start(struct session *s);
 void session_close(struct session *s, void (*on_closed)(void *arg), void *arg);
 void session_free(struct session *s);
 
-/* Something that somebody may act upon changed: it is said within ten milliseconds. */
+/* This replica may have changed: the next heartbeat examines it. */
+void session_note(struct session *s, const struct rlog_id *id);
+/* Sends the next heartbeat within ten milliseconds. Such an extra heartbeat examines only the noted
+ * replicas; all replicas are examined once per heartbeat interval. */
 void session_hurry(struct session *s);
 /* The controllers know this process; a held one is known, but takes no part. */
 bool session_is_registered(const struct session *s);
@@ -49,6 +53,8 @@ bool session_is_held(const struct session *s);
 const char *session_refusal(const struct session *s);
 /* The controllers' leader answers, and nothing that it has is missing in the cluster's image. */
 bool session_is_current(const struct session *s);
+/* How many times a replica was examined for a heartbeat so far: a measure of work. */
+uint64_t session_replicas_examined(const struct session *s);
 /* What it waits for; "" = nothing. */
 const char *session_waits_for(const struct session *s);
 

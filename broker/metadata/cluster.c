@@ -238,9 +238,22 @@ const struct cluster_topic *cluster_topic_by_id(const struct cluster *c, struct 
     return t;
 }
 
+static int by_name_order(const struct cluster_topic *a, const struct cluster_topic *b)
+{
+    return strcmp(a->name, b->name);
+}
+
+static void sort_names(struct cluster *c)
+{
+    HASH_SRT(by_name, c->topics_by_name, by_name_order);
+    c->are_names_sorted = true;
+}
+
 void cluster_each_topic(const struct cluster *c,
                         void (*each)(void *arg, const struct cluster_topic *t), void *arg)
 {
+    if (!c->are_names_sorted)
+        sort_names((struct cluster *)c); /* only this function sees the order */
     for (const struct cluster_topic *t = c->topics_by_name; t != NULL; t = t->by_name.next)
         each(arg, t);
 }

@@ -356,6 +356,13 @@ static void topic_drop(struct cluster *c, struct cluster_topic *t)
     cluster_topic_free(t);
 }
 
+static void topic_drop_if_known(struct cluster *c, struct uuid topic_id)
+{
+    struct cluster_topic *t;
+    HASH_FIND(by_id, c->topics_by_id, &topic_id, sizeof topic_id, t);
+    if (t != NULL) topic_drop(c, t);
+}
+
 static void forget_deleted(struct cluster *c, struct uuid topic_id)
 {
     struct deleted_topic *d;
@@ -383,20 +390,17 @@ static void drop_old_topics(struct cluster *c, const struct draft *d)
     for (uint32_t i = 0; i < d->image->deleted_topics.n; i++) {
         const struct cluster_image_deleted_topic *gone = &d->image->deleted_topics.at[i];
         remember_deleted(c, gone->topic_id, gone->name);
+        topic_drop_if_known(c, gone->topic_id);
     }
-    struct cluster_topic *t, *next, *anew;
+    for (const struct cluster_topic *t = d->topics; t != NULL; t = t->by_id.next)
+        topic_drop_if_known(c, t->topic_id);
+    if (!d->image->is_full) return;
+    struct cluster_topic *t, *next;
     HASH_ITER(by_id, c->topics_by_id, t, next)
     {
-        if (stays(d, t)) continue;
-        HASH_FIND(by_id, d->topics, &t->topic_id, sizeof t->topic_id, anew);
-        if (anew == NULL) remember_deleted(c, t->topic_id, slice_of_text(t->name));
+        remember_deleted(c, t->topic_id, slice_of_text(t->name));
         topic_drop(c, t);
     }
-}
-
-static int by_name_order(struct cluster_topic *a, struct cluster_topic *b)
-{
-    return strcmp(a->name, b->name);
 }
 
 static void take_topics(struct cluster *c, struct draft *d)
@@ -419,8 +423,8 @@ static void take_topics(struct cluster *c, struct draft *d)
             HASH_ADD(by_group, c->partitions, raft_group, sizeof p->raft_group, p);
         }
         topic_configure(c, t);
+        c->are_names_sorted = false;
     }
-    HASH_SRT(by_name, c->topics_by_name, by_name_order);
 }
 
 static int by_id_order(struct cluster_broker *a, struct cluster_broker *b)

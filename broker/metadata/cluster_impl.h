@@ -37,7 +37,8 @@ struct cluster {
     uint32_t term;
     int32_t feature_level;
     struct cluster_topic *topics_by_id;
-    struct cluster_topic *topics_by_name; /* active ones, in order of name */
+    struct cluster_topic *topics_by_name; /* active ones */
+    bool are_names_sorted;                /* sorted when they are listed, not with each image */
     struct cluster_partition *partitions; /* by raft group, of all topics */
     struct cluster_broker *brokers;       /* in order of id */
     struct cluster_controller *controllers;

@@ -14,6 +14,9 @@
 
 enum { IMAGE_MAGIC = 0x464c494d /* "FLIM" */, IMAGE_FORMAT = 1, AGAIN_MS = 5000 };
 
+/* The file is rewritten as a whole, so a large one is rewritten less often. */
+enum { BYTES_PER_DELAY_MS = 200, DELAY_MAX_MS = 5000 };
+
 /* A million partitions are about 100 MiB; decoded they take up to eight times that. */
 #define IMAGE_FILE_BYTES MIB(256)
 #define IMAGE_ARENA_BYTES MIB(2048)
@@ -24,6 +27,7 @@ struct image_file {
     char path[STORAGE_PATH_SIZE];
     struct env_timer timer;
     uint64_t due_us;
+    uint64_t delay_min_ms; /* from the size of the last write */
     struct env_job job;
     bool is_dirty, is_writing, is_closing;
     struct buf *bytes; /* being written */
@@ -130,11 +134,14 @@ static void write_start(struct image_file *f)
     f->is_dirty = false;
     f->version_writing = cluster_version(f->cluster);
     f->bytes = image_encode(f->cluster);
+    f->delay_min_ms = f->bytes->size_bytes / BYTES_PER_DELAY_MS;
+    if (f->delay_min_ms > DELAY_MAX_MS) f->delay_min_ms = DELAY_MAX_MS;
     env_spawn(f->env, &f->job, ENV_JOB_OTHER, write_work, on_written);
 }
 
 static void write_within(struct image_file *f, uint64_t delay_ms)
 {
+    if (delay_ms < f->delay_min_ms) delay_ms = f->delay_min_ms;
     uint64_t due_us = env_now_us(f->env) + delay_ms * 1000;
     if (env_timer_is_running(&f->timer) && f->due_us <= due_us) return;
     f->due_us = due_us;
@@ -174,7 +181,7 @@ static void on_written(struct env_job *job)
     }
     if (f->is_closing)
         env_defer(f->env, &f->closed, on_close_done);
-    else if (f->is_dirty)
+    else if (f->is_dirty && !env_timer_is_running(&f->timer))
         write_within(f, f->result == STATUS_OK ? 0 : AGAIN_MS);
 }
 

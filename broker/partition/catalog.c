@@ -29,6 +29,7 @@ struct catalog *catalog_new(const struct catalog_opts *opts)
     list_init(&c->trash);
     list_init(&c->refounds);
     list_init(&c->starting);
+    list_init(&c->woken);
     return c;
 }
 
@@ -185,26 +186,56 @@ void place_drop_if_unused(struct catalog *c, struct place *p)
     free(p);
 }
 
-static void topic_each(struct topic_ref *t, void (*fn)(struct hosting *h))
+static struct hosted_group *hosted_group_find(const struct catalog *c, uint64_t raft_group)
+{
+    struct hosted_group *g;
+    HASH_FIND(hh, c->groups, &raft_group, sizeof raft_group, g);
+    return g;
+}
+
+void hosted_group_join(struct hosting *h)
+{
+    struct hosted_group *g = hosted_group_find(h->catalog, h->key.raft_group);
+    if (g == NULL) {
+        g = calloc(1, sizeof *g);
+        ASSERT(g != NULL);
+        g->raft_group = h->key.raft_group;
+        list_init(&g->hostings);
+        HASH_ADD(hh, h->catalog->groups, raft_group, sizeof g->raft_group, g);
+    }
+    h->group = g;
+    list_init(&h->in_group);
+    list_push_back(&g->hostings, &h->in_group);
+}
+
+void hosted_group_leave(struct hosting *h)
+{
+    list_remove(&h->in_group);
+    if (!list_is_empty(&h->group->hostings)) return;
+    HASH_DEL(h->catalog->groups, h->group);
+    free(h->group);
+}
+
+static void topic_each(struct topic_ref *t, void (*each)(void *arg, struct partition *p), void *arg)
 {
     LIST_FOR_EACH(place, &t->places)
     {
         LIST_FOR_EACH(it, &LIST_ENTRY(place, struct place, in_topic)->hostings)
         {
             struct hosting *h = LIST_ENTRY(it, struct hosting, in_place);
-            if (h->partition != NULL) fn(h);
+            if (h->partition != NULL) each(arg, h->partition);
         }
     }
 }
 
-static void tell_config(struct hosting *h)
+static void tell_config(void *config, struct partition *p)
 {
-    partition_configure(h->partition, &h->place->topic->config);
+    partition_configure(p, config);
 }
 
-static void tell_found(struct hosting *h)
+static void tell_found(void *arg, struct partition *p)
 {
-    partition_found(h->partition);
+    partition_found(p);
 }
 
 void catalog_name_topic(struct catalog *c, struct uuid topic_id, const char *name,
@@ -216,7 +247,7 @@ void catalog_name_topic(struct catalog *c, struct uuid topic_id, const char *nam
     snprintf(t->name, sizeof t->name, "%s", name);
     t->config = *config;
     t->is_named = true;
-    if (!is_same) topic_each(t, tell_config);
+    if (!is_same) topic_each(t, tell_config, &t->config);
 }
 
 void catalog_list_topic(struct catalog *c, struct uuid topic_id)
@@ -224,7 +255,7 @@ void catalog_list_topic(struct catalog *c, struct uuid topic_id)
     struct topic_ref *t = topic_find(c, topic_id);
     if (t == NULL || t->is_listed) return;
     t->is_listed = true;
-    topic_each(t, tell_found);
+    topic_each(t, tell_found, NULL);
 }
 
 void catalog_forget_topic(struct catalog *c, struct uuid topic_id)
@@ -250,14 +281,14 @@ void catalog_forget_topics(struct catalog *c, bool (*is_gone)(void *arg, struct 
 void catalog_on_leadership(void *owner, struct partition *p)
 {
     struct catalog *c = owner;
-    starting_look(c);
+    starting_wake(c, p);
     c->opts.on_leadership(c->opts.owner, p);
 }
 
 void catalog_on_state(void *owner, struct partition *p)
 {
     struct catalog *c = owner;
-    starting_look(c);
+    starting_wake(c, p);
     c->opts.on_state(c->opts.owner, p);
 }
 
@@ -297,13 +328,35 @@ struct partition *catalog_replica(const struct catalog *c, uint64_t raft_group, 
 
 struct partition *catalog_leader(const struct catalog *c, uint64_t raft_group)
 {
-    for (const struct hosting *h = c->hostings; h != NULL; h = h->hh.next) {
+    const struct hosted_group *g = hosted_group_find(c, raft_group);
+    if (g == NULL) return NULL;
+    LIST_FOR_EACH(node, &g->hostings)
+    {
+        const struct hosting *h = LIST_ENTRY(node, struct hosting, in_group);
         struct partition_facts f;
-        if (h->key.raft_group != raft_group || h->partition == NULL) continue;
+        if (h->partition == NULL) continue;
         partition_facts(h->partition, &f);
         if (f.role == REPLICA_LEADER) return h->partition;
     }
     return NULL;
+}
+
+bool catalog_runs_group(const struct catalog *c, uint64_t raft_group)
+{
+    const struct hosted_group *g = hosted_group_find(c, raft_group);
+    if (g == NULL) return false;
+    LIST_FOR_EACH(node, &g->hostings)
+    {
+        if (LIST_ENTRY(node, struct hosting, in_group)->partition != NULL) return true;
+    }
+    return false;
+}
+
+void catalog_each_of_topic(const struct catalog *c, struct uuid topic_id,
+                           void (*each)(void *arg, struct partition *p), void *arg)
+{
+    struct topic_ref *t = topic_find(c, topic_id);
+    if (t != NULL) topic_each(t, each, arg);
 }
 
 void catalog_each(const struct catalog *c, void (*each)(void *arg, struct partition *p), void *arg)
@@ -312,19 +365,30 @@ void catalog_each(const struct catalog *c, void (*each)(void *arg, struct partit
         if (h->partition != NULL) each(arg, h->partition);
 }
 
+static bool hosted_of(const struct hosting *h, struct catalog_hosted *out)
+{
+    *out = (struct catalog_hosted){
+        .id = h->id,
+        .partition = h->partition,
+        .problem = h->state == HOSTING_DAMAGED ? h->problem.text : NULL,
+        .is_closing_committed = h->is_closing_committed,
+    };
+    return h->state != HOSTING_CREATING || h->had_folder;
+}
+
+bool catalog_find_hosted(const struct catalog *c, uint64_t raft_group, uint64_t replica_id,
+                         struct catalog_hosted *out)
+{
+    const struct hosting *h = hosting_find(c, raft_group, replica_id);
+    return h != NULL && hosted_of(h, out);
+}
+
 void catalog_each_hosted(const struct catalog *c,
                          void (*each)(void *arg, const struct catalog_hosted *h), void *arg)
 {
-    for (const struct hosting *h = c->hostings; h != NULL; h = h->hh.next) {
-        struct catalog_hosted out = {
-            .id = h->id,
-            .partition = h->partition,
-            .problem = h->state == HOSTING_DAMAGED ? h->problem.text : NULL,
-            .is_closing_committed = h->is_closing_committed,
-        };
-        bool is_there = h->state != HOSTING_CREATING || h->had_folder;
-        if (is_there) each(arg, &out);
-    }
+    struct catalog_hosted hosted;
+    for (const struct hosting *h = c->hostings; h != NULL; h = h->hh.next)
+        if (hosted_of(h, &hosted)) each(arg, &hosted);
 }
 
 size_t catalog_count(const struct catalog *c)
@@ -340,7 +404,7 @@ size_t catalog_count(const struct catalog *c)
 void catalog_end(struct catalog *c)
 {
     c->shard.is_ended = c->is_ended = true;
-    env_timer_stop(c->env, &c->starting_poll);
+    starting_stop(c);
     watch_stop(c);
     for (struct hosting *h = c->hostings; h != NULL; h = h->hh.next)
         if (h->partition != NULL) partition_end(h->partition);
@@ -374,7 +438,7 @@ void catalog_free(struct catalog *c)
     for (size_t i = 0; i < c->strangers_n; i++) free(c->strangers[i]);
     free(c->strangers);
     free(c->erased);
-    env_timer_stop(c->env, &c->starting_poll);
+    starting_stop(c);
     env_defer_cancel(&c->quiet);
     watch_stop(c);
     free(c);

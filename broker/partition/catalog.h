@@ -42,6 +42,9 @@ void catalog_set_cluster(struct catalog *c, struct uuid cluster_id);
 void catalog_open_all(struct catalog *c, void (*done)(void *arg), void *arg);
 /* All folders were looked at: from now on what is not hosted is not there. */
 bool catalog_is_open(const struct catalog *c);
+/* How many of the replicas that were found on disk are still loading: their logs are not open yet,
+ * or they are sole voters that do not serve yet. It falls to 0 without any other process. */
+size_t catalog_loading(const struct catalog *c);
 /* Begins no more jobs (starts and stops answer CLOSED) and calls back when none runs. Replicas go
  * on. */
 void catalog_quiet(struct catalog *c, void (*on_quiet)(void *arg), void *arg);
@@ -128,6 +131,10 @@ struct partition *catalog_replica(const struct catalog *c, uint64_t raft_group,
 /* The replica of the raft group that leads it, as far as this broker knows; NULL: none does. */
 struct partition *catalog_leader(const struct catalog *c, uint64_t raft_group);
 void catalog_each(const struct catalog *c, void (*each)(void *arg, struct partition *p), void *arg);
+void catalog_each_of_topic(const struct catalog *c, struct uuid topic_id,
+                           void (*each)(void *arg, struct partition *p), void *arg);
+/* Whether a replica of the Raft group is starting, running or stopping here. */
+bool catalog_runs_group(const struct catalog *c, uint64_t raft_group);
 size_t catalog_count(const struct catalog *c);
 
 /* Every replica whose folder is here, running or not. */
@@ -139,6 +146,8 @@ struct catalog_hosted {
 };
 void catalog_each_hosted(const struct catalog *c,
                          void (*each)(void *arg, const struct catalog_hosted *h), void *arg);
+bool catalog_find_hosted(const struct catalog *c, uint64_t raft_group, uint64_t replica_id,
+                         struct catalog_hosted *out);
 /* Names of folders that are no replica of ours, or are tombstoned: kept, not started. */
 size_t catalog_strangers(const struct catalog *c, const char *const **names);
 /* Replicas whose folders are gone as told, oldest first, until catalog_erased_forget. */

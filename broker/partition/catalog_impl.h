@@ -1,5 +1,6 @@
 /* catalog_impl -- the inside of struct catalog, for the files of this noun alone: catalog.c (what
- * there is, look-ups), catalog_run.c (starting, stopping), catalog_open.c (what is on disk at start), catalog_trash.c (erasing), catalog_refound.c (a log goes on under a new id),
+ * there is, look-ups), catalog_run.c (starting, stopping), catalog_starting.c (until a replica is open),
+ * catalog_open.c (what is on disk at start), catalog_trash.c (erasing), catalog_refound.c (a log goes on under a new id),
  * catalog_watch.c (disk, retention, ages).
  *
  *            catalog_start             hosting_run             it opened, or failed to
@@ -57,6 +58,13 @@ struct place {
     UT_hash_handle hh;
 };
 
+/* The replicas here of one Raft group; more than one while one replaces another. */
+struct hosted_group {
+    uint64_t raft_group;
+    struct list hostings;
+    UT_hash_handle hh;
+};
+
 struct hosting {
     struct hosting_key key;
     UT_hash_handle hh;
@@ -64,6 +72,8 @@ struct hosting {
     struct rlog_id id;
     struct place *place;
     struct list in_place;
+    struct hosted_group *group;
+    struct list in_group;
     enum hosting_state state;
     char folder[256];
     struct partition *partition;    /* while STARTING, RUNNING, STOPPING */
@@ -74,6 +84,8 @@ struct hosting {
     struct catalog_stop *stop;
     struct replica_close closing;
     struct list starting; /* catalog.starting */
+    struct list woken;    /* catalog.woken */
+    bool is_loading;      /* counted in catalog.loading_n */
     /* the job */
     struct env_job job;
     bool is_first;   /* never heard of before this start: gone again if it fails */
@@ -86,6 +98,7 @@ struct hosting {
 /* A folder on its way out. */
 struct trash {
     struct list node;
+    UT_hash_handle hh; /* catalog.trash_by_name */
     struct catalog *catalog;
     char name[FOLDER_NAME_SIZE];
     struct rlog_id id;         /* raft_group 0: not known yet */
@@ -105,18 +118,23 @@ struct catalog {
     char data_folder[188], partitions_folder[200], trash_folder[200], refound_folder[200];
     struct uuid cluster_id;
     struct hosting *hostings;
+    struct hosted_group *groups;
     struct place *places;
     struct topic_ref *topics;
     char **strangers;
     size_t strangers_n;
-    struct list trash;    /* struct trash */
+    struct list trash; /* struct trash */
+    struct trash *trash_by_name;
     struct list refounds; /* struct catalog_refound: under way */
     struct catalog_erased *erased;
     size_t erased_n, erased_capacity;
     struct opening *opening;
     bool is_open, was_asked_to_open;
-    struct list starting; /* struct hosting */
-    struct env_timer starting_poll;
+    struct list starting; /* struct hosting: STARTING, or still loading */
+    struct list woken;    /* those of `starting` that had an event since they were checked */
+    struct env_timer starting_poll, woken_timer;
+    size_t loading_n;
+    uint64_t starting_checks; /* a measure of work */
     struct env_timer retention;
     struct env_timer disk_timer;
     struct env_job disk_job;
@@ -134,6 +152,8 @@ void catalog_on_leadership(void *owner, struct partition *p);
 void catalog_on_state(void *owner, struct partition *p);
 struct place *place_of(struct catalog *c, const struct rlog_id *id);
 void place_drop_if_unused(struct catalog *c, struct place *p);
+void hosted_group_join(struct hosting *h);
+void hosted_group_leave(struct hosting *h);
 /* Jobs are counted, so that there is an end. */
 void catalog_spawn(struct catalog *c, struct env_job *job, void (*work)(struct env_job *job),
                    void (*done)(struct env_job *job));
@@ -143,17 +163,25 @@ void folder_name(const struct rlog_id *id, char out[FOLDER_NAME_SIZE]);
 bool folder_name_parse(const char *name, struct rlog_id *out);
 
 /* catalog_run.c */
-/* Somebody heard from a replica: perhaps it is open now. */
-void starting_look(struct catalog *c);
 struct hosting *hosting_find(const struct catalog *c, uint64_t raft_group, uint64_t replica_id);
 struct hosting *hosting_new(struct catalog *c, const struct rlog_id *id);
 void hosting_free(struct hosting *h);
 /* Its folder is there and its own: the host opens it. */
 void hosting_run(struct hosting *h, const struct partition_spec *spec, const struct member *known,
                  size_t known_n);
+/* Its replica has opened, or failed to: the waiting starts get their response. */
+void hosting_opened(struct hosting *h);
 /* Kept, shown, never started: `what` is wrong. */
 void hosting_damage(struct hosting *h, const struct err *what);
 void stop_answer(struct catalog_stop *op, enum status result);
+
+/* catalog_starting.c */
+void starting_begin(struct hosting *h);
+/* Stops following the replica. Idempotent. */
+void starting_end(struct hosting *h);
+/* The partition had an event, so its replica may be open now. */
+void starting_wake(struct catalog *c, const struct partition *p);
+void starting_stop(struct catalog *c);
 
 /* catalog_open.c */
 void strangers_add(struct catalog *c, const char *name);

@@ -3,7 +3,7 @@
  * 2 create_work (job)  whose folder is it; or a new    another's: CONFLICT; no room: nothing is left
  *                      one, durable                    behind; damaged: FAULTY
  * 3 on_created         the host opens it               -
- * 4 on_starting_poll   it runs: whoever waited hears   faulty, full: they hear that; it stays and is
+ * 4 hosting_opened     it runs: whoever waited hears   faulty, full: they hear that; it stays and is
  *                                                      shown until somebody stops it
  * Stopping
  * 1 catalog_stop       waiting work of clients ends    being started: BUSY
@@ -16,12 +16,9 @@
 #include "broker/partition/catalog_impl.h"
 #include "common/base/assert.h"
 
-enum { STARTING_POLL_MS = 10 };
-
 static void on_start_answer(struct env_deferred *d);
 static void create_work(struct env_job *job);
 static void on_created(struct env_job *job);
-static void on_starting_poll(struct env_timer *t);
 static void on_stop_answer(struct env_deferred *d);
 static void on_replica_closed(struct replica_close *op);
 
@@ -49,7 +46,9 @@ struct hosting *hosting_new(struct catalog *c, const struct rlog_id *id)
     snprintf(h->folder, sizeof h->folder, "%s/%s", c->partitions_folder, name);
     list_init(&h->starts);
     list_init(&h->starting);
+    list_init(&h->woken);
     list_init(&h->in_place);
+    hosted_group_join(h);
     h->place = place_of(c, id);
     list_push_back(&h->place->hostings, &h->in_place);
     HASH_ADD(hh, c->hostings, key, sizeof h->key, h);
@@ -61,7 +60,8 @@ void hosting_free(struct hosting *h)
     struct catalog *c = h->catalog;
     ASSERT(h->partition == NULL);
     ASSERT(list_is_empty(&h->starts));
-    list_remove(&h->starting);
+    starting_end(h);
+    hosted_group_leave(h);
     list_remove(&h->in_place);
     place_drop_if_unused(c, h->place);
     HASH_DEL(c->hostings, h);
@@ -313,43 +313,18 @@ void hosting_run(struct hosting *h, const struct partition_spec *spec, const str
     enum status s = host_start_replica(c->opts.host, &rs, &replica);
     ASSERT(s == STATUS_OK); /* every replica of this host is a hosting here */
     partition_set_replica(h->partition, replica);
-    list_push_back(&c->starting, &h->starting);
-    if (!env_timer_is_running(&c->starting_poll))
-        env_timer_start(c->env, &c->starting_poll, 0, on_starting_poll);
+    starting_begin(h);
     c->opts.on_state(c->opts.owner, h->partition);
 }
 
-/* The host tells nobody that it has opened a replica: it is asked again whenever a replica says
- * something, and a hundred times a second. */
-void starting_look(struct catalog *c)
+void hosting_opened(struct hosting *h)
 {
-    if (!list_is_empty(&c->starting) && !c->is_ended)
-        env_timer_start(c->env, &c->starting_poll, 0, on_starting_poll);
-}
-
-static bool is_opening(const struct hosting *h)
-{
-    struct replica_facts f = { .state = REPLICA_CLOSING };
-    if (partition_replica(h->partition) != NULL) replica_facts(partition_replica(h->partition), &f);
-    return f.state == REPLICA_OPENING || f.state == REPLICA_INSTALLING;
-}
-
-static void on_starting_poll(struct env_timer *t)
-{
-    struct catalog *c = CONTAINER_OF(t, struct catalog, starting_poll);
-    LIST_FOR_EACH_SAFE(node, &c->starting)
-    {
-        struct hosting *h = LIST_ENTRY(node, struct hosting, starting);
-        struct err err = { { 0 } };
-        if (is_opening(h)) continue;
-        list_remove(&h->starting);
-        hosting_enter(h, HOSTING_RUNNING);
-        enum status s = running_status(h, &err);
-        starts_answer(h, s, &err);
-        c->opts.on_state(c->opts.owner, h->partition);
-    }
-    if (!list_is_empty(&c->starting))
-        env_timer_start(c->env, &c->starting_poll, STARTING_POLL_MS, on_starting_poll);
+    struct catalog *c = h->catalog;
+    struct err err = { { 0 } };
+    hosting_enter(h, HOSTING_RUNNING);
+    enum status s = running_status(h, &err);
+    starts_answer(h, s, &err);
+    c->opts.on_state(c->opts.owner, h->partition);
 }
 
 /* ---- stopping ---- */
@@ -403,7 +378,7 @@ void catalog_stop(struct catalog *c, struct catalog_stop *op)
     struct err err;
     err_set(&err, "it was stopped meanwhile");
     starts_answer(h, STATUS_CANCELED, &err);
-    list_remove(&h->starting);
+    starting_end(h);
     hosting_enter(h, HOSTING_STOPPING);
     h->stop = op;
     partition_end(h->partition);

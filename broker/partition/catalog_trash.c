@@ -32,12 +32,14 @@ static struct trash *trash_new(struct catalog *c, const char *name)
     snprintf(t->name, sizeof t->name, "%s", name);
     list_init(&t->node);
     list_push_back(&c->trash, &t->node);
+    HASH_ADD_STR(c->trash_by_name, name, t);
     return t;
 }
 
 static void trash_free(struct trash *t)
 {
     list_remove(&t->node);
+    HASH_DEL(t->catalog->trash_by_name, t);
     env_timer_stop(t->catalog->env, &t->grace);
     free(t);
 }
@@ -50,12 +52,9 @@ void trash_free_all(struct catalog *c)
 
 static struct trash *trash_find(struct catalog *c, const char *name)
 {
-    LIST_FOR_EACH(node, &c->trash)
-    {
-        struct trash *t = LIST_ENTRY(node, struct trash, node);
-        if (strcmp(t->name, name) == 0) return t;
-    }
-    return NULL;
+    struct trash *t;
+    HASH_FIND_STR(c->trash_by_name, name, t);
+    return t;
 }
 
 /* ---- into the trash ---- */

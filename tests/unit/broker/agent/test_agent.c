@@ -251,6 +251,41 @@ static void a_held_broker_says_so_until_its_folder_is_accepted(void **state)
     assert_true(agent_is_ready(b->b->agent, reason));
 }
 
+static void a_removed_broker_is_not_ready_even_after_a_restart_without_controllers(void **state)
+{
+    struct world *x = *state;
+    struct one_broker *b = &x->brokers[0];
+    char reason[256];
+    struct cluster_image image = images_full(&x->arena, 10);
+    image.brokers.at[0].state = CLUSTER_IMAGE_BROKER_STATE_REMOVED;
+    image_set(x, &image);
+    assert_false(agent_is_ready(b->b->agent, reason));
+    assert_non_null(strstr(reason, "broker 1 was removed"));
+    controller_down(x);
+    broker_restart(b, SIM_POWER_LOSS);
+    assert_false(agent_is_ready(b->b->agent, reason));
+    assert_non_null(strstr(reason, "broker 1 was removed"));
+}
+
+static void a_broker_is_not_ready_until_the_logs_on_its_disk_are_open(void **state)
+{
+    struct world *x = *state;
+    struct one_broker *b = &x->brokers[0];
+    char reason[256];
+    struct cluster_image image = image_with_topic(x, 10);
+    image_set(x, &image);
+    assert_true(start_replica(x, 1, 7).is_success);
+    controller_down(x);
+    broker_kill(b, SIM_KILL);
+    sim_disk_fail_next(b->disk, SIM_OP_LIST, "*-0-7", 1, SIM_FAULT_HANG, 4000);
+    broker_restart(b, SIM_KILL);
+    assert_false(agent_is_ready(b->b->agent, reason));
+    assert_string_equal(reason, "loading replicas from disk: 1 remaining");
+    sim_run_for(x->sim, 3000);
+    assert_true(agent_is_ready(b->b->agent, reason));
+    assert_true(is_served(b));
+}
+
 static void a_clean_stop_says_farewell(void **state)
 {
     struct world *x = *state;
@@ -847,6 +882,8 @@ int main(void)
         TEST(a_refused_registration_is_said_once_and_tried_again, setup_none),
         TEST(a_broker_that_the_controllers_refuse_is_not_ready, setup),
         TEST(a_held_broker_says_so_until_its_folder_is_accepted, setup_none),
+        TEST(a_removed_broker_is_not_ready_even_after_a_restart_without_controllers, setup),
+        TEST(a_broker_is_not_ready_until_the_logs_on_its_disk_are_open, setup),
         TEST(a_clean_stop_says_farewell, setup),
         TEST(a_stop_without_controllers_takes_no_time, setup),
         TEST(an_image_that_contradicts_itself_is_said_and_asked_for_anew, setup),
