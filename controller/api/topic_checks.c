@@ -1,7 +1,5 @@
 #include "controller/api/topic_checks.h"
 
-#include "controller/state/query_wanted.h"
-
 static bool is_alive(struct controller *k, int32_t node_id)
 {
     struct session_facts f;
@@ -15,9 +13,7 @@ bool placement_brokers_now(struct admin_call *c, struct placement_brokers *out)
 {
     struct controller *k = c->controller;
     *out = (struct placement_brokers){ 0 };
-    if (query_placement(metadata_group_store(k->metadata), c->arena, &out->at, &out->n) !=
-        STATUS_OK)
-        return false;
+    if (!reconciler_placement(k->reconciler, c->arena, &out->at, &out->n)) return false;
     out->is_alive = arena_array(c->arena, out->n, sizeof *out->is_alive);
     out->is_active = arena_array(c->arena, out->n, sizeof *out->is_active);
     if (out->is_alive == NULL || out->is_active == NULL) return false;

@@ -84,6 +84,22 @@ void ailments_look(struct ailments *a, const struct wanted *w, const struct seen
     }
 }
 
+void ailments_look_partial(struct ailments *a, const struct wanted *w, const struct seen *s,
+                           uint64_t now_ms)
+{
+    if (a->replace_after_ms == 0) return;
+    for (size_t i = 0; i < w->partitions_n; i++) {
+        const struct wanted_partition *p = &w->partitions[i];
+        for (size_t j = 0; j < p->n; j++) {
+            struct ailment_key key = { p->raft_group, p->replicas[j].replica_id };
+            enum health health = health_of(w, s, p, &p->replicas[j]);
+            struct ailment *healed = health == WELL ? find(a, key) : NULL;
+            if (healed != NULL) forget(a, healed);
+            note(a, key, health, now_ms);
+        }
+    }
+}
+
 uint64_t ailments_due_ms(const struct ailments *a, struct ailment_key key)
 {
     const struct ailment *x = a != NULL ? find(a, key) : NULL;

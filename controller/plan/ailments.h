@@ -41,6 +41,9 @@ void ailments_close(struct ailments *a);
  * nothing new is known of its replicas. */
 void ailments_look(struct ailments *a, const struct wanted *w, const struct seen *s,
                    uint64_t now_ms);
+/* The same for the partitions in `w` alone. Ailments of other partitions and of brokers are kept. */
+void ailments_look_partial(struct ailments *a, const struct wanted *w, const struct seen *s,
+                           uint64_t now_ms);
 /* When it may be replaced without a person; 0 = never, as far as is known. a may be NULL. */
 uint64_t ailments_due_ms(const struct ailments *a, struct ailment_key key);
 

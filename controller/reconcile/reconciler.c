@@ -1,21 +1,27 @@
-/* A comparison                                         and when something fails
- * 1 reconciler_poke    in 5 ms, whatever changes till then  -
- * 2 look               tables, reports, expired attempts    no room: said, later again
- * 3 reconcile_plan     actions                              too many: the rest next time
- * 4 errand_start       requests                             failed, late: backs off, compared again
- *   record_start       commands
- * 5 the next           an attempt is due or expires, or a second has passed */
+/* A comparison:
+ *
+ * 1. reconciler_poke schedules it a few milliseconds ahead, so that changes are gathered.
+ * 2. The cache and the broker sessions add the Raft groups that have changed to the worklist.
+ * 3. reconcile_plan compares a batch of those groups. Once a second, when a failed action is due
+ *    again and when a broker has changed, it compares all groups instead: that is a sweep.
+ * 4. errand_start sends requests and record_start proposes commands. When one ends, its group is
+ *    compared again; a failed one backs off first.
+ *
+ * Groups whose actions did not fit stay on the worklist. A large comparison delays the next one, so
+ * that the controller always has time for heartbeats and clients. */
 #include "controller/reconcile/reconciler.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "controller/plan/seen.h"
 #include "controller/reconcile/reconciler_private.h"
-#include "controller/state/query_wanted.h"
 
-enum { GATHER_MS = 5, IDLE_MS = 1000, ARENA_BYTES = 1 << 30 };
+enum {
+    GATHER_MS = 5,
+    SWEEP_MS = 1000,
+    BATCH_GROUPS = 512,
+    PARTITIONS_PER_REST_MS = 100, /* a pause of about ten times what they took to compare */
+};
 
 static void on_next(struct env_timer *t);
 
@@ -28,8 +34,8 @@ struct reconciler *reconciler_new(const struct reconciler_opts *opts)
     struct reconciler *r = calloc(1, sizeof *r);
     ASSERT(r != NULL);
     r->opts = *opts;
-    r->is_stale = true;
-    arena_init(&r->arena, ARENA_BYTES);
+    r->cache = wanted_cache_new(&r->worklist.pending);
+    r->sweeps = 1;
     attempts_init(&r->attempts);
     ailments_init(&r->ailments, opts->replace_after_ms);
     list_init(&r->errands);
@@ -60,21 +66,6 @@ static void forget_wishes(struct reconciler *r)
     }
 }
 
-static void forget_tables(struct reconciler *r)
-{
-    struct topic_place *p, *next;
-    HASH_ITER(hh, r->places, p, next)
-    {
-        HASH_DEL(r->places, p);
-        free(p);
-    }
-    arena_close(&r->arena);
-    arena_init(&r->arena, ARENA_BYTES);
-    r->wanted = (struct wanted){ 0 };
-    r->brokers = (struct broker_rows){ 0 };
-    r->is_stale = true;
-}
-
 /* Attempts may become as old as the requests: an answer of one that was given up ends no other. */
 static void forget_past(struct reconciler *r)
 {
@@ -83,6 +74,10 @@ static void forget_past(struct reconciler *r)
     r->attempts.deadline_ms = r->opts.request_timeout_ms;
     ailments_close(&r->ailments);
     ailments_init(&r->ailments, r->opts.replace_after_ms);
+    wanted_cache_clear(r->cache);
+    worklist_clear(&r->worklist);
+    r->all = (struct wanted){ 0 };
+    r->sweep_due_ms = r->sweep_allowed_ms = r->rest_until_ms = 0;
 }
 
 void reconciler_lead(struct reconciler *r)
@@ -107,8 +102,7 @@ void reconciler_free(struct reconciler *r)
 {
     if (r == NULL) return;
     reconciler_follow(r);
-    forget_tables(r);
-    arena_close(&r->arena);
+    wanted_cache_free(r->cache);
     attempts_close(&r->attempts);
     ailments_close(&r->ailments);
     free(r);
@@ -121,17 +115,28 @@ uint64_t reconciler_now_ms(const struct reconciler *r)
 
 /* ---- when ---- */
 
-static void compare_in(struct reconciler *r, uint64_t delay_ms)
+static void compare_at(struct reconciler *r, uint64_t at_ms)
 {
-    uint64_t at_ms = reconciler_now_ms(r) + delay_ms;
+    uint64_t now_ms = reconciler_now_ms(r);
+    if (at_ms < r->rest_until_ms) at_ms = r->rest_until_ms;
     if (!r->leads || (r->next_at_ms != 0 && r->next_at_ms <= at_ms)) return;
     r->next_at_ms = at_ms;
-    env_timer_start(r->opts.env, &r->next, delay_ms, on_next);
+    env_timer_start(r->opts.env, &r->next, at_ms > now_ms ? at_ms - now_ms : 0, on_next);
+}
+
+static void sweep_by(struct reconciler *r, uint64_t at_ms)
+{
+    if (at_ms < r->sweep_due_ms) r->sweep_due_ms = at_ms;
+}
+
+static uint64_t next_sweep_ms(const struct reconciler *r)
+{
+    return r->sweep_due_ms > r->sweep_allowed_ms ? r->sweep_due_ms : r->sweep_allowed_ms;
 }
 
 void reconciler_poke(struct reconciler *r)
 {
-    compare_in(r, GATHER_MS);
+    compare_at(r, reconciler_now_ms(r) + GATHER_MS);
 }
 
 void reconciler_on_peer_up(struct reconciler *r, struct process_id p)
@@ -141,64 +146,42 @@ void reconciler_on_peer_up(struct reconciler *r, struct process_id p)
 
 /* ---- what should be ---- */
 
-static void place_topics(struct reconciler *r)
+bool reconciler_fits(const struct reconciler *r, enum status status)
 {
-    const struct wanted *w = &r->wanted;
-    struct topic_place *place = NULL;
-    for (size_t i = 0; i < w->partitions_n; i++) {
-        if (place != NULL && uuid_equal(place->topic_id, w->partitions[i].topic_id)) {
-            place->n++;
-            continue;
-        }
-        place = calloc(1, sizeof *place);
-        ASSERT(place != NULL);
-        *place = (struct topic_place){ .topic_id = w->partitions[i].topic_id, .first = i, .n = 1 };
-        HASH_ADD(hh, r->places, topic_id, sizeof place->topic_id, place);
-    }
+    if (status != STATUS_OK)
+        TRACE_ERROR(r->opts.env->trace, "the metadata is too large to compare: %s",
+                    status_text(status));
+    return status == STATUS_OK;
 }
 
-static bool read_tables(struct reconciler *r)
+bool reconciler_refresh(struct reconciler *r)
 {
-    struct store *store = metadata_group_store(r->opts.metadata);
-    uint64_t version = store_facts(store)->version;
-    if (!r->is_stale && version == r->version) return true;
-    forget_tables(r);
-    enum status s = query_wanted(store, &r->arena, &r->wanted);
-    if (s == STATUS_OK) s = query_brokers(store, &r->arena, &r->brokers);
-    if (s != STATUS_OK) {
-        TRACE_ERROR(r->opts.env->trace, "the metadata is too large to compare: %s", status_text(s));
-        forget_tables(r);
-        return false;
-    }
-    place_topics(r);
-    r->version = version;
-    r->is_stale = false;
-    return true;
-}
-
-const struct wanted *reconciler_wanted(struct reconciler *r)
-{
-    read_tables(r);
-    return &r->wanted;
+    return reconciler_fits(r,
+                           wanted_cache_refresh(r->cache, metadata_group_store(r->opts.metadata)));
 }
 
 const struct broker_row *reconciler_broker(const struct reconciler *r, int32_t node_id)
 {
-    for (size_t i = 0; i < r->brokers.n; i++)
-        if (r->brokers.at[i].node_id == node_id) return &r->brokers.at[i];
-    return NULL;
+    return wanted_cache_broker_row(r->cache, node_id);
 }
 
-/* The planner's copy is ours: wishes are put into it before each comparison. */
-static void put_wishes(struct reconciler *r, uint64_t now_ms)
+bool reconciler_has_wish(const struct reconciler *r, uint64_t raft_group)
+{
+    struct election_wish *w;
+    HASH_FIND(hh, r->wishes, &raft_group, sizeof raft_group, w);
+    return w != NULL && reconciler_now_ms(r) < w->until_ms;
+}
+
+void reconciler_put_wishes(const struct reconciler *r, const struct wanted *w)
+{
+    struct wanted_partition *all = (struct wanted_partition *)w->partitions;
+    for (size_t i = 0; i < w->partitions_n; i++)
+        all[i].elect_preferred = reconciler_has_wish(r, all[i].raft_group);
+}
+
+static void expire_wishes(struct reconciler *r, uint64_t now_ms)
 {
     struct election_wish *w, *next;
-    if (r->wishes == NULL) return;
-    struct wanted_partition *all = (struct wanted_partition *)r->wanted.partitions;
-    for (size_t i = 0; i < r->wanted.partitions_n; i++) {
-        HASH_FIND(hh, r->wishes, &all[i].raft_group, sizeof all[i].raft_group, w);
-        all[i].elect_preferred = w != NULL && now_ms < w->until_ms;
-    }
     HASH_ITER(hh, r->wishes, w, next)
     {
         if (now_ms < w->until_ms) continue;
@@ -218,28 +201,20 @@ void reconciler_elect(struct reconciler *r, uint64_t raft_group, uint64_t for_ms
         HASH_ADD(hh, r->wishes, raft_group, sizeof w->raft_group, w);
     }
     w->until_ms = reconciler_now_ms(r) + for_ms;
+    group_set_add(&r->worklist.pending.groups, raft_group);
     reconciler_poke(r);
-}
-
-/* ---- what is ---- */
-
-static void look(const struct reconciler *r, struct seen *out)
-{
-    sessions_seen(r->opts.sessions, out);
-    out->ailments = &r->ailments;
 }
 
 /* ---- one comparison ---- */
 
+/* The actions are sorted by kind and Raft group. */
 static size_t partitions_of(const struct action *actions, size_t n, enum action_kind kind)
 {
     size_t partitions = 0;
-    for (size_t i = 0; i < n; i++) {
-        bool is_first = actions[i].kind == kind;
-        for (size_t j = 0; j < i && is_first; j++)
-            is_first = actions[j].kind != kind || actions[j].raft_group != actions[i].raft_group;
-        partitions += is_first;
-    }
+    for (size_t i = 0; i < n; i++)
+        partitions +=
+            actions[i].kind == kind && (i == 0 || actions[i - 1].kind != kind ||
+                                        actions[i - 1].raft_group != actions[i].raft_group);
     return partitions;
 }
 
@@ -287,21 +262,101 @@ static size_t room(const struct reconciler *r)
     return left < ACTIONS_MAX ? left : ACTIONS_MAX;
 }
 
-static void compare(struct reconciler *r)
+static void plan_and_act(struct reconciler *r, const struct wanted *w, const struct seen *seen)
+{
+    size_t max = room(r);
+    size_t n = reconcile_plan(w, seen, &r->attempts, reconciler_now_ms(r), r->actions, max);
+    act(r, n);
+    errands_count(r);
+    if (n == max)
+        worklist_add(&r->worklist, w);
+    else
+        worklist_park(&r->worklist, w);
+}
+
+static void sweep(struct reconciler *r, uint64_t now_ms)
 {
     struct seen seen;
-    uint64_t now_ms = reconciler_now_ms(r), next_ms = 0;
-    attempts_expire(&r->attempts, now_ms, &next_ms);
-    compare_in(r, next_ms > now_ms && next_ms - now_ms < IDLE_MS ? next_ms - now_ms : IDLE_MS);
-    if (!read_tables(r)) return;
-    put_wishes(r, now_ms);
+    uint64_t attempt_due_ms = 0;
+    const struct wanted *w = reconciler_wanted(r);
+    attempts_expire(&r->attempts, now_ms, &attempt_due_ms);
+    expire_wishes(r, now_ms);
+    r->sweeps++;
+    r->sweep_due_ms = now_ms + SWEEP_MS;
+    r->sweep_allowed_ms = now_ms + (w->partitions_n + w->tombstones_n) / PARTITIONS_PER_REST_MS;
+    if (attempt_due_ms > now_ms) sweep_by(r, attempt_due_ms);
+    worklist_clear(&r->worklist);
+    sessions_seen(r->opts.sessions, &seen);
+    seen.ailments = &r->ailments;
+    ailments_look(&r->ailments, w, &seen, now_ms);
+    plan_and_act(r, w, &seen);
+}
+
+static void compare_selection(struct reconciler *r, const struct wanted *w, struct seen *seen,
+                              uint64_t now_ms)
+{
+    size_t size = w->partitions_n + w->tombstones_n;
+    r->examined += size;
+    r->rest_until_ms = now_ms + size / PARTITIONS_PER_REST_MS;
+    for (size_t i = 0; i < w->partitions_n; i++)
+        wanted_cache_topic(r->cache, w->partitions[i].topic_id)->unready_sweep = 0;
+    worklist_remove(&r->worklist, w);
+    reconciler_put_wishes(r, w);
+    seen->ailments = &r->ailments;
+    ailments_look_partial(&r->ailments, w, seen, now_ms);
+    plan_and_act(r, w, seen);
+}
+
+static void compare_batch(struct reconciler *r, uint64_t now_ms)
+{
+    uint64_t groups[BATCH_GROUPS];
+    size_t n = 0;
+    struct arena arena;
+    struct wanted w;
+    struct seen seen;
+    while (n < BATCH_GROUPS && group_set_pop(&r->worklist.pending.groups, &groups[n])) n++;
+    arena_init(&arena, RECONCILER_ARENA_BYTES);
+    enum status s = wanted_cache_select(r->cache, metadata_group_store(r->opts.metadata), &arena,
+                                        groups, n, &w);
+    if (s == STATUS_OK && !sessions_seen_of(r->opts.sessions, &arena, &w, &seen))
+        s = STATUS_NO_MEMORY;
+    if (reconciler_fits(r, s)) compare_selection(r, &w, &seen, now_ms);
+    arena_close(&arena);
+}
+
+/* A held broker may be replaced only if every one of its partitions can spare it (P16), so the
+ * planner must then see all partitions. */
+static bool has_held_broker(const struct wanted *w)
+{
+    for (size_t i = 0; i < w->brokers_n; i++)
+        if (w->brokers[i].held) return true;
+    return false;
+}
+
+static bool can_compare_batch(struct reconciler *r, const struct wanted *brokers)
+{
+    return !has_held_broker(brokers) && room(r) > 0 &&
+           !group_set_is_empty(&r->worklist.pending.groups);
+}
+
+static void compare(struct reconciler *r)
+{
+    uint64_t now_ms = reconciler_now_ms(r);
+    if (!reconciler_refresh(r)) {
+        compare_at(r, now_ms + SWEEP_MS);
+        return;
+    }
+    const struct wanted brokers = wanted_cache_brokers(r->cache);
+    sessions_take_changes(r->opts.sessions, &r->worklist.pending);
     errands_count(r);
-    look(r, &seen);
-    ailments_look(&r->ailments, &r->wanted, &seen, now_ms);
-    size_t max = room(r);
-    size_t n = reconcile_plan(&r->wanted, &seen, &r->attempts, now_ms, r->actions, max);
-    act(r, n);
-    if (n == max && max > 0) reconciler_poke(r);
+    if (r->worklist.pending.affects_all || has_held_broker(&brokers)) sweep_by(r, now_ms);
+    if (now_ms >= next_sweep_ms(r))
+        sweep(r, now_ms);
+    else if (can_compare_batch(r, &brokers))
+        compare_batch(r, now_ms);
+    if (group_set_is_empty(&r->worklist.pending.groups)) worklist_unpark(&r->worklist, &brokers);
+    compare_at(r, next_sweep_ms(r));
+    if (!group_set_is_empty(&r->worklist.pending.groups) && room(r) > 0) reconciler_poke(r);
 }
 
 static void on_next(struct env_timer *t)
@@ -316,81 +371,8 @@ static void on_next(struct env_timer *t)
 void reconciler_ended(struct reconciler *r, struct attempt_key key, const char *error)
 {
     attempts_ended(&r->attempts, key, error, reconciler_now_ms(r));
+    const struct attempt *t = attempts_find(&r->attempts, key);
+    if (t != NULL && t->state == ATTEMPT_FAILED) sweep_by(r, t->next_ms);
+    group_set_add(&r->worklist.pending.groups, key.raft_group);
     reconciler_poke(r);
-}
-
-/* ---- asked by others ---- */
-
-void reconciler_explain(struct reconciler *r, const struct wanted_partition *p, struct verdict *out)
-{
-    struct seen seen;
-    look(r, &seen);
-    reconcile_explain(&r->wanted, p, &seen, &r->attempts, reconciler_now_ms(r), out);
-}
-
-static const struct topic_place *place_of(struct reconciler *r, struct uuid topic_id)
-{
-    struct topic_place *place;
-    if (!read_tables(r)) return NULL;
-    HASH_FIND(hh, r->places, &topic_id, sizeof topic_id, place);
-    return place;
-}
-
-/* The preferred replica is to lead, could, and does not yet. */
-static bool waits_for_preferred(const struct reconciler *r, const struct wanted_partition *p,
-                                const struct seen *seen)
-{
-    struct election_wish *w;
-    HASH_FIND(hh, r->wishes, &p->raft_group, sizeof p->raft_group, w);
-    if (w == NULL || reconciler_now_ms(r) >= w->until_ms) return false;
-    const struct wanted_replica *preferred = wanted_preferred(p);
-    const struct seen_group *g = reconcile_leader(p, seen);
-    if (preferred == NULL || g == NULL || g->leader.replica_id == preferred->replica_id)
-        return false;
-    const struct seen_broker *b = seen_broker_find(seen, preferred->broker);
-    const struct seen_replica *x = seen_replica_find(b, p->raft_group, preferred->replica_id);
-    return x != NULL && b->connected && seen_runs(x) && seen_why_unfit(seen, p, preferred) == NULL;
-}
-
-bool reconciler_is_ready(struct reconciler *r, struct uuid topic_id, int32_t from)
-{
-    struct seen seen;
-    const struct topic_place *place = place_of(r, topic_id);
-    if (place == NULL) return false;
-    look(r, &seen);
-    for (size_t i = 0; i < place->n; i++) {
-        const struct wanted_partition *p = &r->wanted.partitions[place->first + i];
-        if (p->partition < from) continue;
-        if (!reconcile_is_ready(p, &seen) || waits_for_preferred(r, p, &seen)) return false;
-    }
-    return true;
-}
-
-bool reconciler_refounding_failed(struct reconciler *r, const struct wanted_partition *p)
-{
-    for (size_t i = 0; i < p->n && !p->founded; i++) {
-        struct attempt_key key = { p->raft_group, p->replicas[i].replica_id, ACTION_REFOUND };
-        const struct attempt *t = attempts_find(&r->attempts, key);
-        if (t != NULL && t->state == ATTEMPT_FAILED) return true;
-    }
-    return false;
-}
-
-void reconciler_why_not(struct reconciler *r, struct uuid topic_id, char *out, size_t size)
-{
-    struct seen seen;
-    const struct topic_place *place = place_of(r, topic_id);
-    snprintf(out, size, "nothing is known of it yet");
-    if (place == NULL) return;
-    look(r, &seen);
-    for (size_t i = 0; i < place->n; i++) {
-        const struct wanted_partition *p = &r->wanted.partitions[place->first + i];
-        struct verdict v;
-        if (!p->deleting && reconcile_is_ready(p, &seen)) continue;
-        reconciler_explain(r, p, &v);
-        if (v.blocked[0] == '\0' && p->deleting) continue;
-        snprintf(out, size, "partition %d: %s", p->partition,
-                 v.blocked[0] != '\0' ? v.blocked : v.is);
-        return;
-    }
 }

@@ -36,10 +36,16 @@ void reconciler_on_peer_up(struct reconciler *r, struct process_id p);
 
 /* What should be, as of now. Borrowed until the next call of anything here. */
 const struct wanted *reconciler_wanted(struct reconciler *r);
+/* The brokers and their load, as query_placement returns them, without reading every replica.
+ * False if the arena is full. */
+bool reconciler_placement(struct reconciler *r, struct arena *a, struct placement_broker **out,
+                          size_t *n);
+/* `p` is a partition that reconciler_wanted returned. */
 void reconciler_explain(struct reconciler *r, const struct wanted_partition *p,
                         struct verdict *out);
 /* A majority of each partition's replicas runs and a leader serves, from partition `from` on; where a
- * preferred leader was asked for and can lead, it does. False, too, if there is no such topic. */
+ * preferred leader was asked for and can lead, it does. False, too, if the last comparison
+ * did not know partition `from`. */
 bool reconciler_is_ready(struct reconciler *r, struct uuid topic_id, int32_t from);
 /* The first partition of a topic that is not ready, or not closed: why. */
 void reconciler_why_not(struct reconciler *r, struct uuid topic_id, char *out, size_t size);

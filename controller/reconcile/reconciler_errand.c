@@ -259,6 +259,7 @@ static void leave(struct errand *e, const char *why)
 {
     count(e, false);
     tell_undone(e, why);
+    reconciler_poke(e->reconciler); /* the broker has room for another request */
     errand_free(e);
 }
 
@@ -339,8 +340,9 @@ void errands_forget(struct reconciler *r)
 
 void errands_count(struct reconciler *r)
 {
-    struct wanted_broker *all = (struct wanted_broker *)r->wanted.brokers;
-    for (size_t i = 0; i < r->wanted.brokers_n; i++) {
+    const struct wanted w = wanted_cache_brokers(r->cache);
+    struct wanted_broker *all = (struct wanted_broker *)w.brokers;
+    for (size_t i = 0; i < w.brokers_n; i++) {
         struct process_id broker = { all[i].place.node_id, PROCESS_BROKER };
         all[i].requests = 0;
         all[i].unreached = !mesh_is_up(r->opts.node->mesh, broker);
@@ -348,7 +350,7 @@ void errands_count(struct reconciler *r)
     LIST_FOR_EACH(it, &r->errands)
     {
         const struct errand *e = LIST_ENTRY(it, struct errand, node);
-        const struct wanted_broker *to = wanted_broker_find(&r->wanted, e->action.broker);
+        const struct wanted_broker *to = wanted_broker_find(&w, e->action.broker);
         if (to != NULL) all[to - all].requests++;
     }
 }

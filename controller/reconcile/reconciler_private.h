@@ -1,12 +1,15 @@
-/* reconciler_private -- shared by the reconciler's files: the comparison (reconciler.c), requests to
- * brokers (reconciler_errand.c), commands to the metadata group (reconciler_record.c). */
+/* Shared by the reconciler's files: the comparison (reconciler.c), requests to brokers
+ * (reconciler_errand.c), metadata commands (reconciler_record.c) and queries (reconciler_status.c). */
 #ifndef FLOTILLA_CONTROLLER_RECONCILE_RECONCILER_PRIVATE_H
 #define FLOTILLA_CONTROLLER_RECONCILE_RECONCILER_PRIVATE_H
 
 #include "common/base/arena.h"
 #include "common/base/hash_table.h"
 #include "controller/reconcile/reconciler.h"
-#include "controller/state/query.h"
+#include "controller/reconcile/wanted_cache.h"
+#include "controller/reconcile/worklist.h"
+
+#define RECONCILER_ARENA_BYTES MIB(1024)
 
 enum {
     ACTIONS_MAX = 512,  /* of one comparison; the rest comes with the next */
@@ -21,25 +24,19 @@ struct election_wish {
     UT_hash_handle hh;
 };
 
-/* Where a topic's partitions begin in `wanted`. */
-struct topic_place {
-    struct uuid topic_id;
-    size_t first, n;
-    UT_hash_handle hh;
-};
-
 struct reconciler {
     struct reconciler_opts opts;
     bool leads;
     struct attempts attempts;
     struct ailments ailments;
-    /* the tables, read again when their version moves */
-    struct arena arena;
-    uint64_t version;
-    bool is_stale;
-    struct wanted wanted;
-    struct broker_rows brokers;
-    struct topic_place *places;
+    struct wanted_cache *cache;
+    struct wanted all; /* what reconciler_wanted returned last */
+    struct worklist worklist;
+    uint64_t sweeps;           /* the number of the last one, from 1 */
+    uint64_t sweep_due_ms;     /* the next sweep is wanted at this time, */
+    uint64_t sweep_allowed_ms; /* but does not run before this one */
+    uint64_t rest_until_ms;    /* no comparison runs before it */
+    uint64_t examined;         /* partitions and tombstones, outside sweeps: a measure of work */
     struct election_wish *wishes;
     struct action actions[ACTIONS_MAX];
     struct list errands;
@@ -55,6 +52,14 @@ struct reconciler {
 /* An attempt came to its end; error NULL = well. */
 void reconciler_ended(struct reconciler *r, struct attempt_key key, const char *error);
 const struct broker_row *reconciler_broker(const struct reconciler *r, int32_t node_id);
+
+/* Brings the cache up to date. False if the metadata is too large, which is logged. */
+bool reconciler_refresh(struct reconciler *r);
+/* Whether `status` is OK. Otherwise it logs that the metadata is too large. */
+bool reconciler_fits(const struct reconciler *r, enum status status);
+bool reconciler_has_wish(const struct reconciler *r, uint64_t raft_group);
+/* Sets elect_preferred in a view of the cache. */
+void reconciler_put_wishes(const struct reconciler *r, const struct wanted *w);
 
 /* ---- reconciler_errand.c ---- */
 

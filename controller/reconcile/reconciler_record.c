@@ -12,6 +12,7 @@ struct record {
     struct reconciler *reconciler;
     struct command_op op;
     struct list node;
+    enum action_kind kind;
     size_t n;
     struct attempt_key keys[RECORD_MAX];
     struct err news; /* to be said if it is done; "": nothing */
@@ -147,6 +148,7 @@ size_t record_start(struct reconciler *r, const struct action *actions, size_t n
     ASSERT(x != NULL);
     x->reconciler = r;
     x->op.cb = on_recorded;
+    x->kind = actions[0].kind;
     x->n = same_kind(actions, n);
     list_init(&x->node);
     list_push_back(&r->records, &x->node);
@@ -167,6 +169,19 @@ static void record_free(struct record *x)
     free(x);
 }
 
+/* Whether the command changes nothing but the Raft groups that its actions name. */
+static bool is_confined(enum action_kind kind)
+{
+    return is_plural(kind) || kind == ACTION_REPLACE_REPLICA || kind == ACTION_RAISE;
+}
+
+static void announce(const struct record *x)
+{
+    uint64_t raft_groups[RECORD_MAX];
+    for (size_t i = 0; i < x->n; i++) raft_groups[i] = x->keys[i].raft_group;
+    wanted_cache_announce(x->reconciler->cache, x->op.applied.index, raft_groups, x->n);
+}
+
 static void on_recorded(struct command_op *op, enum status result)
 {
     struct record *x = CONTAINER_OF(op, struct record, op);
@@ -176,6 +191,7 @@ static void on_recorded(struct command_op *op, enum status result)
         error = status_text(result);
     else if (op->applied.status != STATUS_OK)
         error = op->applied.text;
+    if (result == STATUS_OK && is_confined(x->kind)) announce(x);
     if (error != NULL)
         TRACE_WARN(r->opts.env->trace, "a metadata command came to nothing: %s", error);
     else if (x->news.text[0] != '\0')

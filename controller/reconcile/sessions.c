@@ -57,6 +57,7 @@ struct sessions {
     struct known_leader *leaders;
     struct seen_broker *brokers; /* sessions_seen's answer */
     size_t brokers_capacity;
+    struct group_changes changes; /* since sessions_take_changes */
     struct env_timer watch;
 };
 
@@ -118,6 +119,7 @@ void sessions_clear(struct sessions *s)
         HASH_DEL(s->leaders, l);
         free(l);
     }
+    group_set_clear(&s->changes.groups);
 }
 
 void sessions_free(struct sessions *s)
@@ -142,6 +144,7 @@ static void set_alive(struct sessions *s, struct session *x, bool is_alive)
 {
     if (x->is_alive == is_alive) return;
     x->is_alive = is_alive;
+    s->changes.affects_all = true;
     s->opts.on_alive_changed(s->opts.owner);
     s->opts.on_changed(s->opts.owner);
 }
@@ -340,12 +343,15 @@ static bool take_replica(struct sessions *s, struct session *x,
     take_group(x, q, r);
     note_leader(s, x, r);
     x->is_dirty = true;
-    return is_new || !is_same_to_a_plan(&before, r);
+    bool is_news = is_new || !is_same_to_a_plan(&before, r);
+    if (is_news) group_set_add(&s->changes.groups, q->raft_group);
+    return is_news;
 }
 
 static void take_gone(struct sessions *s, struct session *x, struct report *r)
 {
     r->is_leader = false;
+    group_set_add(&s->changes.groups, r->key.raft_group);
     note_leader(s, x, r);
     report_free(x, r);
     x->is_dirty = true;
@@ -426,6 +432,7 @@ enum status sessions_heartbeat(struct sessions *s, const struct broker_heartbeat
         return STATUS_OK;
     }
     bool is_news = q->is_full || q->is_shutting_down;
+    s->changes.affects_all |= is_news;
     if (q->is_full)
         take_full(s, x, q);
     else
@@ -517,6 +524,15 @@ static void make_seen(struct session *x)
     x->is_dirty = false;
 }
 
+/* A broker without its replicas. */
+static struct seen_broker seen_broker_of(const struct session *x)
+{
+    return (struct seen_broker){ .node_id = x->node_id,
+                                 .connected = x->is_alive && !x->facts.is_shutting_down,
+                                 .is_disk_low = x->facts.is_disk_low,
+                                 .heard_ms = x->reported_ms };
+}
+
 void sessions_seen(struct sessions *s, struct seen *out)
 {
     size_t n = HASH_COUNT(s->by_node), at = 0;
@@ -526,17 +542,95 @@ void sessions_seen(struct sessions *s, struct seen *out)
         s->brokers_capacity = n;
     }
     for (struct session *x = s->by_node; x != NULL; x = x->hh.next) {
+        struct seen_broker *b = &s->brokers[at++];
         if (x->is_dirty || x->seen == NULL) make_seen(x);
-        bool is_here = x->is_alive && !x->facts.is_shutting_down;
-        s->brokers[at++] = (struct seen_broker){ .node_id = x->node_id,
-                                                 .connected = is_here,
-                                                 .is_disk_low = x->facts.is_disk_low,
-                                                 .heard_ms = x->reported_ms,
-                                                 .replicas = x->seen,
-                                                 .replicas_n = x->seen_n,
-                                                 .led = x->led,
-                                                 .led_n = x->led_n };
+        *b = seen_broker_of(x);
+        b->replicas = x->seen;
+        b->replicas_n = x->seen_n;
+        b->led = x->led;
+        b->led_n = x->led_n;
     }
     if (at > 1) qsort(s->brokers, at, sizeof *s->brokers, by_broker);
     *out = (struct seen){ .brokers = s->brokers, .brokers_n = at };
+}
+
+struct picked_report {
+    int32_t node_id;
+    const struct report *report;
+};
+
+struct picked_reports {
+    struct picked_report *at;
+    size_t n, leaders_n;
+};
+
+static int by_broker_and_replica(const void *a, const void *b)
+{
+    const struct picked_report *x = a, *y = b;
+    if (x->node_id != y->node_id) return x->node_id < y->node_id ? -1 : 1;
+    return by_replica(&x->report->seen, &y->report->seen);
+}
+
+static void pick(const struct sessions *s, int32_t node_id, struct report_key key,
+                 struct picked_reports *picked)
+{
+    const struct session *x = find(s, node_id);
+    const struct report *r = x == NULL ? NULL : report_find(x, key.raft_group, key.replica_id);
+    if (r == NULL) return;
+    picked->at[picked->n++] = (struct picked_report){ node_id, r };
+    picked->leaders_n += r->is_leader;
+}
+
+static bool pick_all(const struct sessions *s, struct arena *a, const struct wanted *w,
+                     struct picked_reports *out)
+{
+    size_t max = w->tombstones_n;
+    for (size_t i = 0; i < w->partitions_n; i++) max += w->partitions[i].n;
+    *out = (struct picked_reports){ .at = arena_array(a, max, sizeof *out->at) };
+    if (out->at == NULL) return false;
+    for (size_t i = 0; i < w->partitions_n; i++) {
+        const struct wanted_partition *p = &w->partitions[i];
+        for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++)
+            pick(s, r->broker, (struct report_key){ p->raft_group, r->replica_id }, out);
+    }
+    for (size_t i = 0; i < w->tombstones_n; i++) {
+        const struct wanted_tombstone *t = &w->tombstones[i];
+        pick(s, t->broker, (struct report_key){ t->raft_group, t->replica_id }, out);
+    }
+    qsort(out->at, out->n, sizeof *out->at, by_broker_and_replica);
+    return true;
+}
+
+bool sessions_seen_of(struct sessions *s, struct arena *a, const struct wanted *w, struct seen *out)
+{
+    struct picked_reports picked;
+    size_t n = 0, at = 0;
+    if (!pick_all(s, a, w, &picked)) return false;
+    struct seen_broker *brokers = arena_array(a, HASH_COUNT(s->by_node), sizeof *brokers);
+    struct seen_replica *replicas = arena_array(a, picked.n, sizeof *replicas);
+    struct seen_group *led = arena_array(a, picked.leaders_n, sizeof *led);
+    if (brokers == NULL || replicas == NULL || led == NULL) return false;
+    for (const struct session *x = s->by_node; x != NULL; x = x->hh.next)
+        brokers[n++] = seen_broker_of(x);
+    qsort(brokers, n, sizeof *brokers, by_broker);
+    for (struct seen_broker *b = brokers; b < brokers + n; b++) {
+        for (; at < picked.n && picked.at[at].node_id == b->node_id; at++) {
+            const struct report *r = picked.at[at].report;
+            replicas[b->replicas_n++] = r->seen;
+            if (r->is_leader) led[b->led_n++] = r->group;
+        }
+        b->replicas = replicas;
+        b->led = led;
+        replicas += b->replicas_n;
+        led += b->led_n;
+    }
+    *out = (struct seen){ .brokers = brokers, .brokers_n = n };
+    return true;
+}
+
+void sessions_take_changes(struct sessions *s, struct group_changes *to)
+{
+    group_set_move(&to->groups, &s->changes.groups, SIZE_MAX);
+    to->affects_all |= s->changes.affects_all;
+    s->changes.affects_all = false;
 }

@@ -7,9 +7,11 @@
 #ifndef FLOTILLA_CONTROLLER_RECONCILE_SESSIONS_H
 #define FLOTILLA_CONTROLLER_RECONCILE_SESSIONS_H
 
+#include "common/base/arena.h"
 #include "common/env/env.h"
 #include "common/identity/acquaintances.h"
 #include "controller/plan/reconcile.h"
+#include "controller/reconcile/group_set.h"
 #include "proto/gen/broker_heartbeat.h"
 
 struct sessions;
@@ -60,6 +62,11 @@ int32_t sessions_feature_level_max(const struct sessions *s, int32_t of_this);
 
 /* For the planner; sorted as it wants it. */
 void sessions_seen(struct sessions *s, struct seen *out);
+/* The same with only the replicas that `w` names, in the arena. False if the arena is full. */
+bool sessions_seen_of(struct sessions *s, struct arena *a, const struct wanted *w,
+                      struct seen *out);
+/* Adds to `to` what has changed for the planner since the last call. */
+void sessions_take_changes(struct sessions *s, struct group_changes *to);
 /* For people. */
 struct replica_report {
     enum seen_state state;

@@ -142,9 +142,19 @@ static void set_topic_config(struct applying *a, struct uuid topic_id, const str
     sql_run(&q);
 }
 
+/* Without a WHERE clause, SQLite counts page by page instead of row by row. */
+static int64_t count_table(struct applying *a, const char *literal)
+{
+    struct sql q = sql_begin(a->s, literal);
+    int64_t n = sql_row(&q) ? sql_int(&q) : 0;
+    sql_end(&q);
+    return n;
+}
+
 /* P13: topics come and go while a broker stays away, and it is given replicas if the others are too few. */
 static bool need_erasing_brokers(struct applying *a)
 {
+    if (count_table(a, "SELECT count(*) FROM tombstones") < LIMIT_PARTITIONS) return true;
     struct sql q =
         sql_begin(a->s, "SELECT broker FROM tombstones GROUP BY broker HAVING count(*) >= ?");
     sql_bind_int(&q, LIMIT_PARTITIONS);
@@ -160,7 +170,7 @@ static bool need_erasing_brokers(struct applying *a)
 static bool need_room_in_cluster(struct applying *a, uint32_t more)
 {
     if (!need_erasing_brokers(a)) return false;
-    int64_t before = count_rows(a->s, "SELECT count(*) FROM partitions WHERE raft_group > ?", 0);
+    int64_t before = count_table(a, "SELECT count(*) FROM partitions");
     if (before + more > LIMIT_PARTITIONS)
         reject(a, STATUS_BUSY, KAFKA_POLICY_VIOLATION,
                "A cluster has at most %d partitions: this one has %lld, and %u more do not fit.",

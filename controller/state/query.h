@@ -153,6 +153,9 @@ struct tombstone_rows {
 };
 /* Replicas whose folders shall be erased, until their brokers said that they are. */
 enum status query_tombstones(struct store *s, struct arena *a, struct tombstone_rows *out);
+/* Those of one Raft group, or all if `raft_group` is 0. */
+enum status query_tombstones_of(struct store *s, struct arena *a, uint64_t raft_group,
+                                struct tombstone_rows *out);
 
 struct deleted_topic_row {
     struct uuid topic_id;

@@ -151,12 +151,21 @@ enum status query_controllers(struct store *s, struct arena *a, struct controlle
 
 enum status query_tombstones(struct store *s, struct arena *a, struct tombstone_rows *out)
 {
+    return query_tombstones_of(s, a, 0, out);
+}
+
+enum status query_tombstones_of(struct store *s, struct arena *a, uint64_t raft_group,
+                                struct tombstone_rows *out)
+{
     enum status status = STATUS_OK;
     *out = (struct tombstone_rows){ 0 };
     struct sql q = sql_begin(s, "SELECT raft_group, replica_id, topic_id, topic, partition, broker,"
                                 " EXISTS (SELECT 1 FROM partitions p"
                                 "  WHERE p.raft_group = t.raft_group AND NOT p.founded)"
-                                " FROM tombstones t ORDER BY raft_group, replica_id");
+                                " FROM tombstones t WHERE raft_group BETWEEN ? AND ?"
+                                " ORDER BY raft_group, replica_id");
+    sql_bind_u64(&q, raft_group);
+    sql_bind_u64(&q, raft_group != 0 ? raft_group : INT64_MAX);
     while (status == STATUS_OK && sql_row(&q)) {
         out->at = rows_room(a, out->at, out->n, sizeof *out->at);
         if (out->at == NULL) {

@@ -48,10 +48,11 @@ static bool add_partition(struct collecting *c, const struct topic_row *topic,
     return true;
 }
 
-static enum status add_topic(struct collecting *c, const struct topic_row *topic)
+static enum status add_topic(struct collecting *c, const struct topic_row *topic, int32_t first,
+                             size_t max)
 {
     struct partition_rows rows;
-    enum status status = query_partitions(c->s, c->a, topic->topic_id, 0, SIZE_MAX, &rows);
+    enum status status = query_partitions(c->s, c->a, topic->topic_id, first, max, &rows);
     for (size_t i = 0; status == STATUS_OK && i < rows.n; i++)
         if (!add_partition(c, topic, &rows.at[i])) status = STATUS_NO_MEMORY;
     return status;
@@ -82,10 +83,11 @@ static enum status add_brokers(struct store *s, struct arena *a, struct wanted *
     return STATUS_OK;
 }
 
-static enum status add_tombstones(struct store *s, struct arena *a, struct wanted *out)
+enum status query_wanted_tombstones(struct store *s, struct arena *a, uint64_t raft_group,
+                                    struct wanted *out)
 {
     struct tombstone_rows rows;
-    enum status status = query_tombstones(s, a, &rows);
+    enum status status = query_tombstones_of(s, a, raft_group, &rows);
     if (status != STATUS_OK) return status;
     struct wanted_tombstone *to = arena_array(a, rows.n, sizeof *to);
     if (to == NULL) return STATUS_NO_MEMORY;
@@ -112,10 +114,20 @@ enum status query_wanted(struct store *s, struct arena *a, struct wanted *out)
     struct topic_rows topics;
     enum status status = query_topics(s, a, &topics);
     for (size_t i = 0; status == STATUS_OK && i < topics.n; i++)
-        status = add_topic(&c, &topics.at[i]);
+        status = add_topic(&c, &topics.at[i], 0, SIZE_MAX);
     *out = (struct wanted){ .partitions = c.partitions, .partitions_n = c.n };
     if (status == STATUS_OK) status = add_brokers(s, a, out);
-    if (status == STATUS_OK) status = add_tombstones(s, a, out);
+    if (status == STATUS_OK) status = query_wanted_tombstones(s, a, 0, out);
+    return status;
+}
+
+enum status query_wanted_topic(struct store *s, struct arena *a, const struct topic_row *topic,
+                               int32_t first, size_t max, struct wanted *out)
+{
+    struct collecting c = { .s = s, .a = a };
+    enum status status = add_topic(&c, topic, first, max);
+    out->partitions = c.partitions;
+    out->partitions_n = c.n;
     return status;
 }
 

@@ -95,15 +95,15 @@ static void nobody_founds_what_is_founded(struct storm *s, const struct command 
 
 /* I15, P11: a row leaves the table of replicas with its tombstone. The copy that the sender planned with is
  * read as it lies there: we are in the middle of its program. */
-static void nobody_erases_what_has_no_tombstone(struct storm *s, int from, uint64_t replica_id)
+static void nobody_erases_what_has_no_tombstone(struct storm *s, int from, uint64_t raft_group,
+                                                uint64_t replica_id)
 {
     if (from == 0) return; /* an echo */
-    const struct wanted *w = &flotilla_controller(s->f, from)->reconciler->wanted;
-    for (size_t i = 0; i < w->partitions_n; i++)
-        for (size_t j = 0; j < w->partitions[i].n; j++)
-            if (w->partitions[i].replicas[j].replica_id == replica_id)
-                storm_fail(s, "a replica is to be erased that has no tombstone: %" PRIu64,
-                           replica_id);
+    const struct wanted_partition *p =
+        wanted_cache_partition(flotilla_controller(s->f, from)->reconciler->cache, raft_group);
+    for (size_t i = 0; p != NULL && i < p->n; i++)
+        if (p->replicas[i].replica_id == replica_id)
+            storm_fail(s, "a replica is to be erased that has no tombstone: %" PRIu64, replica_id);
 }
 
 /* P11 */
@@ -175,7 +175,8 @@ static void on_request(struct storm *s, struct talk *t, int from, struct reader 
     struct command heard = { .has_waited = t->up_ms == sim_now_ms(s->sim) };
     ASSERT(request_header_decode(r, &heard.header) == STATUS_OK);
     if (!command_read(s, r, a, &heard)) return;
-    if (heard.erases != 0) nobody_erases_what_has_no_tombstone(s, from, heard.erases);
+    if (heard.erases != 0)
+        nobody_erases_what_has_no_tombstone(s, from, heard.raft_group, heard.erases);
     struct command *c = malloc(sizeof *c);
     ASSERT(c != NULL);
     *c = heard;

@@ -1,0 +1,143 @@
+/* What the request handlers ask the reconciler: the wanted state, and whether a topic is ready. */
+#include <stdio.h>
+
+#include "common/base/assert.h"
+#include "controller/plan/seen.h"
+#include "controller/reconcile/reconciler_private.h"
+
+enum { READY_CHECKED_AT_ONCE = 32 }; /* partitions */
+
+const struct wanted *reconciler_wanted(struct reconciler *r)
+{
+    r->all = (struct wanted){ 0 };
+    if (reconciler_refresh(r))
+        reconciler_fits(r, wanted_cache_all(r->cache, metadata_group_store(r->opts.metadata),
+                                            &r->all));
+    reconciler_put_wishes(r, &r->all);
+    return &r->all;
+}
+
+bool reconciler_placement(struct reconciler *r, struct arena *a, struct placement_broker **out,
+                          size_t *n)
+{
+    if (!reconciler_refresh(r)) return false;
+    const struct wanted w = wanted_cache_brokers(r->cache);
+    struct placement_broker *to = arena_array(a, w.brokers_n, sizeof *to);
+    if (to == NULL) return false;
+    for (size_t i = 0; i < w.brokers_n; i++) {
+        to[i] = w.brokers[i].place;
+        to[i].rack = arena_text(a, slice_of_text(to[i].rack));
+        if (to[i].rack == NULL) return false;
+    }
+    *out = to;
+    *n = w.brokers_n;
+    return true;
+}
+
+void reconciler_explain(struct reconciler *r, const struct wanted_partition *p, struct verdict *out)
+{
+    struct seen seen;
+    sessions_seen(r->opts.sessions, &seen);
+    seen.ailments = &r->ailments;
+    reconcile_explain(&r->all, p, &seen, &r->attempts, reconciler_now_ms(r), out);
+}
+
+bool reconciler_refounding_failed(struct reconciler *r, const struct wanted_partition *p)
+{
+    for (size_t i = 0; i < p->n && !p->founded; i++) {
+        struct attempt_key key = { p->raft_group, p->replicas[i].replica_id, ACTION_REFOUND };
+        const struct attempt *t = attempts_find(&r->attempts, key);
+        if (t != NULL && t->state == ATTEMPT_FAILED) return true;
+    }
+    return false;
+}
+
+/* ---- readiness ---- */
+
+/* Some partitions of a topic, and what the brokers report about them. */
+struct topic_view {
+    struct arena arena;
+    struct wanted wanted;
+    struct seen seen;
+};
+
+static void topic_view_open(struct reconciler *r, const struct cached_topic *t, size_t first,
+                            size_t n, struct topic_view *v)
+{
+    arena_init(&v->arena, RECONCILER_ARENA_BYTES);
+    v->wanted = wanted_cache_brokers(r->cache);
+    v->wanted.partitions = t->partitions + first;
+    v->wanted.partitions_n = n;
+    bool fits = sessions_seen_of(r->opts.sessions, &v->arena, &v->wanted, &v->seen);
+    ASSERT(fits); /* LIMIT_PARTITIONS_PER_TOPIC is far below the arena's limit */
+    v->seen.ailments = &r->ailments;
+    r->examined += n;
+}
+
+/* The preferred replica is to lead, could, and does not yet. */
+static bool waits_for_preferred(const struct reconciler *r, const struct wanted_partition *p,
+                                const struct seen *seen)
+{
+    if (!reconciler_has_wish(r, p->raft_group)) return false;
+    const struct wanted_replica *preferred = wanted_preferred(p);
+    const struct seen_group *g = reconcile_leader(p, seen);
+    if (preferred == NULL || g == NULL || g->leader.replica_id == preferred->replica_id)
+        return false;
+    const struct seen_broker *b = seen_broker_find(seen, preferred->broker);
+    const struct seen_replica *x = seen_replica_find(b, p->raft_group, preferred->replica_id);
+    return x != NULL && b->connected && seen_runs(x) && seen_why_unfit(seen, p, preferred) == NULL;
+}
+
+/* Whether partitions `first` up to `end` are ready. If not, the topic remembers which one is not. */
+static bool are_ready(struct reconciler *r, struct cached_topic *t, size_t first, size_t end)
+{
+    bool is_ready = true;
+    for (size_t at = first; at < end && is_ready; at += READY_CHECKED_AT_ONCE) {
+        struct topic_view v;
+        size_t n = end - at < READY_CHECKED_AT_ONCE ? end - at : READY_CHECKED_AT_ONCE;
+        topic_view_open(r, t, at, n, &v);
+        for (size_t i = at; i < at + n && is_ready; i++) {
+            const struct wanted_partition *p = &t->partitions[i];
+            is_ready = reconcile_is_ready(p, &v.seen) && !waits_for_preferred(r, p, &v.seen);
+            if (is_ready) continue;
+            t->unready_partition = i;
+            t->unready_sweep = r->sweeps;
+        }
+        arena_close(&v.arena);
+    }
+    return is_ready;
+}
+
+/* Every waiting request asks after every comparison. So the answer stays "no" until the topic has
+ * been compared again, and the check then resumes at the partition that was not ready. */
+bool reconciler_is_ready(struct reconciler *r, struct uuid topic_id, int32_t from)
+{
+    struct cached_topic *t = wanted_cache_topic(r->cache, topic_id);
+    size_t first = (size_t)from;
+    if (t == NULL || first >= t->partitions_n) return false;
+    if (t->unready_partition < first) return are_ready(r, t, first, t->partitions_n);
+    if (t->unready_sweep == r->sweeps) return false;
+    size_t resume = t->unready_partition;
+    return are_ready(r, t, resume, t->partitions_n) && are_ready(r, t, first, resume);
+}
+
+void reconciler_why_not(struct reconciler *r, struct uuid topic_id, char *out, size_t size)
+{
+    struct topic_view v;
+    const struct cached_topic *t =
+        reconciler_refresh(r) ? wanted_cache_topic(r->cache, topic_id) : NULL;
+    snprintf(out, size, "nothing is known of it yet");
+    if (t == NULL) return;
+    topic_view_open(r, t, 0, t->partitions_n, &v);
+    for (size_t i = 0; i < t->partitions_n; i++) {
+        const struct wanted_partition *p = &t->partitions[i];
+        struct verdict verdict;
+        if (!p->deleting && reconcile_is_ready(p, &v.seen)) continue;
+        reconcile_explain(&v.wanted, p, &v.seen, &r->attempts, reconciler_now_ms(r), &verdict);
+        if (verdict.blocked[0] == '\0' && p->deleting) continue;
+        snprintf(out, size, "partition %d: %s", p->partition,
+                 verdict.blocked[0] != '\0' ? verdict.blocked : verdict.is);
+        break;
+    }
+    arena_close(&v.arena);
+}

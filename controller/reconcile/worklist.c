@@ -1,0 +1,82 @@
+#include "controller/reconcile/worklist.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/base/hash_table.h"
+#include "controller/plan/seen.h"
+
+struct parked_groups {
+    int32_t broker;
+    struct group_set groups;
+    UT_hash_handle hh;
+};
+
+void worklist_clear(struct worklist *l)
+{
+    struct parked_groups *p, *next;
+    HASH_ITER(hh, l->parked, p, next)
+    {
+        HASH_DEL(l->parked, p);
+        group_set_clear(&p->groups);
+        free(p);
+    }
+    group_set_clear(&l->pending.groups);
+    l->pending.affects_all = false;
+}
+
+static void each_group(const struct wanted *w, struct group_set *set,
+                       void (*change)(struct group_set *s, uint64_t raft_group))
+{
+    for (size_t i = 0; i < w->partitions_n; i++) change(set, w->partitions[i].raft_group);
+    for (size_t i = 0; i < w->tombstones_n; i++) change(set, w->tombstones[i].raft_group);
+}
+
+void worklist_add(struct worklist *l, const struct wanted *w)
+{
+    each_group(w, &l->pending.groups, group_set_add);
+}
+
+void worklist_remove(struct worklist *l, const struct wanted *w)
+{
+    each_group(w, &l->pending.groups, group_set_remove);
+}
+
+static size_t request_room(const struct wanted_broker *b)
+{
+    size_t max = b->unreached ? PLAN_REQUESTS_UNREACHED_MAX : PLAN_REQUESTS_MAX;
+    return b->requests < max ? max - b->requests : 0;
+}
+
+static void park_if_busy(struct worklist *l, const struct wanted *w, int32_t broker,
+                         uint64_t raft_group)
+{
+    const struct wanted_broker *b = wanted_broker_find(w, broker);
+    struct parked_groups *p;
+    if (b == NULL || request_room(b) > 0) return;
+    HASH_FIND(hh, l->parked, &broker, sizeof broker, p);
+    if (p == NULL) {
+        p = calloc(1, sizeof *p);
+        ASSERT(p != NULL);
+        p->broker = broker;
+        HASH_ADD(hh, l->parked, broker, sizeof p->broker, p);
+    }
+    group_set_add(&p->groups, raft_group);
+}
+
+void worklist_park(struct worklist *l, const struct wanted *w)
+{
+    for (size_t i = 0; i < w->partitions_n; i++)
+        for (size_t j = 0; j < w->partitions[i].n; j++)
+            park_if_busy(l, w, w->partitions[i].replicas[j].broker, w->partitions[i].raft_group);
+    for (size_t i = 0; i < w->tombstones_n; i++)
+        park_if_busy(l, w, w->tombstones[i].broker, w->tombstones[i].raft_group);
+}
+
+void worklist_unpark(struct worklist *l, const struct wanted *w)
+{
+    for (struct parked_groups *p = l->parked; p != NULL; p = p->hh.next) {
+        const struct wanted_broker *b = wanted_broker_find(w, p->broker);
+        if (b != NULL) group_set_move(&l->pending.groups, &p->groups, request_room(b));
+    }
+}

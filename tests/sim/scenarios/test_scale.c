@@ -1,0 +1,175 @@
+/* The work of brokers and controllers grows with what changes, not with what exists. These tests
+ * count the replicas and partitions that are examined, which is independent of the machine. They
+ * also check when a restarted broker calls itself ready. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "broker/agent/agent_impl.h"
+#include "broker/broker.h"
+#include "broker/partition/catalog_impl.h"
+#include "controller/controller.h"
+#include "controller/reconcile/reconciler_private.h"
+#include "tests/sim/cluster/flotilla_story.h"
+
+enum { MANY = 600, FEW = 20, HEARTBEAT_MS = 1000 };
+
+struct scene {
+    struct flotilla *f;
+    struct kafka *k;
+};
+
+struct work {
+    uint64_t at_ms;
+    uint64_t read;     /* partitions, from the controller's database */
+    uint64_t compared; /* partitions, outside the periodic sweeps */
+    uint64_t sweeps;
+    uint64_t reported; /* replicas, examined by the broker for heartbeats */
+};
+
+static struct reconciler *reconciler_of(const struct scene *s)
+{
+    return flotilla_controller(s->f, 1)->reconciler;
+}
+
+static struct work work_now(const struct scene *s)
+{
+    const struct reconciler *r = reconciler_of(s);
+    return (struct work){
+        .at_ms = sim_now_ms(flotilla_sim(s->f)),
+        .read = wanted_cache_reads(r->cache),
+        .compared = r->examined,
+        .sweeps = r->sweeps,
+        .reported = session_replicas_examined(flotilla_broker(s->f, 1)->agent->session),
+    };
+}
+
+/* Since `before`, `changed` partitions were created or deleted, and at most `hosted` existed. */
+static void assert_work_is_linear(const struct scene *s, struct work before, uint64_t changed,
+                                  uint64_t hosted)
+{
+    struct work now = work_now(s);
+    uint64_t periods = (now.at_ms - before.at_ms) / HEARTBEAT_MS + 1;
+    assert_in_range(now.read - before.read, 0, 4 * changed);
+    assert_in_range(now.compared - before.compared, 0, 30 * changed);
+    assert_in_range(now.sweeps - before.sweeps, 0, periods);
+    assert_in_range(now.reported - before.reported, 0, periods * hosted + 6 * changed);
+}
+
+static struct scene scene_new(int brokers)
+{
+    struct flotilla *f = begin(1, 1, brokers);
+    flotilla_run(f, 2000);
+    return (struct scene){ f, kafka_new(f, "client", (int[]){ 1, 0 }) };
+}
+
+static const char *small_topic(int i, char out[32])
+{
+    snprintf(out, 32, "small-%d", i);
+    return out;
+}
+
+static size_t partitions_left;
+
+static bool is_erased(void *arg)
+{
+    const struct scene *s = arg;
+    return flotilla_hosted(s->f, 1) == partitions_left;
+}
+
+static void delete_and_wait(struct scene *s, const char *topic, size_t left)
+{
+    char why[256] = "";
+    assert_int_equal(kafka_delete_topic(s->k, topic, 20000, why), 0);
+    partitions_left = left;
+    WANT(s->f, flotilla_run_until(s->f, is_erased, s, 60000));
+}
+
+static void a_large_topic_is_created_and_deleted_with_linear_work(void **state)
+{
+    struct scene s = scene_new(1);
+    struct work before = work_now(&s);
+    create(s.k, "large", MANY, 1);
+    flotilla_run(s.f, 200);
+    assert_work_is_linear(&s, before, MANY, MANY);
+    before = work_now(&s);
+    delete_and_wait(&s, "large", 0);
+    assert_work_is_linear(&s, before, MANY, MANY);
+    end(s.f, s.k);
+}
+
+static void small_topics_cost_the_same_beside_a_large_one(void **state)
+{
+    char name[32];
+    struct scene s = scene_new(1);
+    create(s.k, "large", MANY, 1);
+    flotilla_run(s.f, 2000);
+    struct work before = work_now(&s);
+    for (int i = 0; i < FEW; i++) create(s.k, small_topic(i, name), 1, 1);
+    assert_work_is_linear(&s, before, FEW, MANY + FEW);
+    /* No step waited for a sweep or for a regular heartbeat. */
+    assert_in_range(work_now(&s).at_ms - before.at_ms, 0, FEW * HEARTBEAT_MS / 3);
+    before = work_now(&s);
+    for (int i = 0; i < FEW; i++) delete_and_wait(&s, small_topic(i, name), MANY + FEW - i - 1);
+    assert_work_is_linear(&s, before, FEW, MANY + FEW);
+    assert_in_range(work_now(&s).at_ms - before.at_ms, 0, FEW * HEARTBEAT_MS / 3);
+    end(s.f, s.k);
+}
+
+static bool broker_1_is_ready(void *arg)
+{
+    return flotilla_node_is_ready(arg, BROKER(1));
+}
+
+static void count_serving(void *arg, struct partition *p)
+{
+    struct partition_facts facts;
+    partition_facts(p, &facts);
+    *(size_t *)arg += facts.is_serving;
+}
+
+static void a_restarted_broker_is_ready_when_all_its_sole_voters_serve(void **state)
+{
+    size_t serving = 0;
+    struct scene s = scene_new(1);
+    create(s.k, "large", MANY, 1);
+    flotilla_run(s.f, 6000);
+    flotilla_kill(s.f, BROKER(1), SIM_KILL);
+    flotilla_kill(s.f, CONTROLLER(1), SIM_KILL);
+    flotilla_start(s.f, BROKER(1));
+    WANT(s.f, flotilla_run_until(s.f, broker_1_is_ready, s.f, 60000));
+    const struct catalog *catalog = flotilla_broker(s.f, 1)->catalog;
+    catalog_each(catalog, count_serving, &serving);
+    assert_int_equal(serving, MANY);
+    assert_in_range(catalog->starting_checks, MANY, 30 * MANY);
+    end(s.f, s.k);
+}
+
+static void a_broker_becomes_ready_while_all_other_processes_are_down(void **state)
+{
+    struct scene s = scene_new(3);
+    create(s.k, "replicated", FEW, 3);
+    flotilla_run(s.f, 2000);
+    flotilla_kill(s.f, CONTROLLER(1), SIM_KILL);
+    for (int n = 1; n <= 3; n++) flotilla_kill(s.f, BROKER(n), SIM_POWER_LOSS);
+    flotilla_start(s.f, BROKER(1));
+    WANT(s.f, flotilla_run_until(s.f, broker_1_is_ready, s.f, 10000));
+    assert_int_equal(catalog_count(flotilla_broker(s.f, 1)->catalog), FEW);
+    end(s.f, s.k);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_large_topic_is_created_and_deleted_with_linear_work),
+        cmocka_unit_test(small_topics_cost_the_same_beside_a_large_one),
+        cmocka_unit_test(a_restarted_broker_is_ready_when_all_its_sole_voters_serve),
+        cmocka_unit_test(a_broker_becomes_ready_while_all_other_processes_are_down),
+    };
+    cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,187 @@
+/* links: sim */
+#include "tests/unit/controller/state/fixture.h"
+
+#include "controller/reconcile/wanted_cache.h"
+#include "controller/state/query_wanted.h"
+
+struct scene {
+    struct fixture f;
+    struct group_changes changes;
+    struct wanted_cache *cache;
+};
+
+static void forget_changes(struct scene *s)
+{
+    group_set_clear(&s->changes.groups);
+    s->changes.affects_all = false;
+}
+
+/* Topic 1, "orders", has Raft group 1001. Topic 2, "events", has 1002 to 1004, with replicas 4 to 6. */
+static int setup(void **state)
+{
+    struct scene *s = calloc(1, sizeof *s);
+    fixture_orders(&s->f, 4);
+    assert_int_equal(create(&s->f, 2, "events", "1, 2, 3"), STATUS_OK);
+    s->cache = wanted_cache_new(&s->changes);
+    assert_int_equal(wanted_cache_refresh(s->cache, s->f.store), STATUS_OK);
+    assert_true(s->changes.affects_all);
+    forget_changes(s);
+    *state = s;
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    struct scene *s = *state;
+    wanted_cache_free(s->cache);
+    forget_changes(s);
+    fixture_close(&s->f);
+    free(s);
+    return 0;
+}
+
+static const char *describe(struct arena *a, const struct wanted *w)
+{
+    const char *text = "";
+    for (size_t i = 0; i < w->brokers_n; i++) {
+        const struct placement_broker *b = &w->brokers[i].place;
+        text = arena_printf(a, "%s broker %d %s %u %u;", text, b->node_id, b->rack, b->replicas,
+                            b->leaders);
+    }
+    for (size_t i = 0; i < w->partitions_n; i++) {
+        const struct wanted_partition *p = &w->partitions[i];
+        text =
+            arena_printf(a, "%s %s-%d %d%d", text, p->topic, p->partition, p->deleting, p->founded);
+        for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++)
+            text = arena_printf(a, "%s %d@%d:%d%d%d", text, (int)r->replica_id, r->broker,
+                                (int)r->fate, r->created, r->voter);
+    }
+    for (size_t i = 0; i < w->tombstones_n; i++)
+        text = arena_printf(a, "%s erase %d", text, (int)w->tombstones[i].replica_id);
+    return text;
+}
+
+/* Refreshes, and checks the result against the tables, the partitions read, and the changes. */
+static void expect(struct scene *s, uint64_t reads, const char *changed)
+{
+    struct wanted cached, stored;
+    uint64_t reads_before = wanted_cache_reads(s->cache);
+    assert_int_equal(wanted_cache_refresh(s->cache, s->f.store), STATUS_OK);
+    assert_int_equal(wanted_cache_reads(s->cache) - reads_before, reads);
+    assert_int_equal(wanted_cache_all(s->cache, s->f.store, &cached), STATUS_OK);
+    assert_int_equal(query_wanted(s->f.store, &s->f.arena, &stored), STATUS_OK);
+    assert_string_equal(describe(&s->f.arena, &cached), describe(&s->f.arena, &stored));
+    const char *text = s->changes.affects_all ? "all" : "";
+    for (uint64_t raft_group; group_set_pop(&s->changes.groups, &raft_group);)
+        text =
+            arena_printf(&s->f.arena, "%s%s%d", text, text[0] != '\0' ? " " : "", (int)raft_group);
+    assert_string_equal(text, changed);
+    forget_changes(s);
+}
+
+static void announce(struct scene *s, uint64_t raft_group)
+{
+    wanted_cache_announce(s->cache, s->f.index, &raft_group, 1);
+}
+
+static void a_refresh_reads_only_the_topics_that_changed(void **state)
+{
+    struct scene *s = *state;
+    expect(s, 0, "");
+    assert_int_equal(create(&s->f, 3, "audit", "4 1"), STATUS_OK);
+    expect(s, 1, "1005");
+    assert_int_equal(assign(&s->f, 1, 0, "4 2 3"), STATUS_OK);
+    expect(s, 1, "1001");
+    assert_int_equal(delete_topic(&s->f, 2), STATUS_OK);
+    expect(s, 3, "1002 1003 1004");
+    assert_int_equal(finish_delete(&s->f, 2), STATUS_OK);
+    expect(s, 0, "1002 1003 1004");
+}
+
+static void an_announced_command_reads_only_its_partitions(void **state)
+{
+    struct scene *s = *state;
+    assert_int_equal(record(&s->f, 1003, 5, "cf"), STATUS_OK);
+    announce(s, 1003);
+    expect(s, 1, "1003");
+}
+
+static void a_command_between_announced_ones_is_not_missed(void **state)
+{
+    struct scene *s = *state;
+    assert_int_equal(assign(&s->f, 2, 0, "4"), STATUS_OK);
+    assert_int_equal(record(&s->f, 1003, 5, "cf"), STATUS_OK);
+    announce(s, 1003);
+    expect(s, 3, "1002 1003 1004");
+}
+
+static void a_late_announcement_does_not_cover_for_a_newer_command(void **state)
+{
+    struct scene *s = *state;
+    assert_int_equal(record(&s->f, 1003, 5, "cf"), STATUS_OK);
+    expect(s, 3, "1002 1003 1004");
+    announce(s, 1003);
+    assert_int_equal(delete_topic(&s->f, 1), STATUS_OK);
+    expect(s, 1, "1001");
+}
+
+static void a_new_broker_affects_all_partitions(void **state)
+{
+    struct scene *s = *state;
+    assert_int_equal(join(&s->f, 5), STATUS_OK);
+    expect(s, 4, "all");
+    assert_non_null(wanted_cache_broker_row(s->cache, 5));
+}
+
+static void a_topic_that_came_and_went_between_refreshes_affects_all(void **state)
+{
+    struct scene *s = *state;
+    assert_int_equal(create(&s->f, 3, "brief", "1"), STATUS_OK);
+    assert_int_equal(delete_topic(&s->f, 3), STATUS_OK);
+    assert_int_equal(finish_delete(&s->f, 3), STATUS_OK);
+    expect(s, 0, "all");
+}
+
+static struct wanted select_two(struct scene *s, uint64_t first, uint64_t second)
+{
+    struct wanted w;
+    assert_int_equal(wanted_cache_refresh(s->cache, s->f.store), STATUS_OK);
+    assert_int_equal(wanted_cache_select(s->cache, s->f.store, &s->f.arena,
+                                         (uint64_t[]){ first, second }, 2, &w),
+                     STATUS_OK);
+    assert_int_equal(w.brokers_n, 4);
+    return w;
+}
+
+/* P11: with fewer, the planner would free the name before all partitions have closed. */
+static void a_selection_has_all_partitions_of_a_topic_being_deleted(void **state)
+{
+    struct scene *s = *state;
+    struct wanted w = select_two(s, 1004, 1002);
+    assert_int_equal(w.partitions_n, 2);
+    assert_int_equal(w.partitions[0].partition, 0);
+    assert_int_equal(w.partitions[1].partition, 2);
+    assert_int_equal(delete_topic(&s->f, 2), STATUS_OK);
+    assert_int_equal(select_two(s, 1004, 1002).partitions_n, 3);
+    assert_int_equal(finish_delete(&s->f, 2), STATUS_OK);
+    w = select_two(s, 1004, 0);
+    assert_int_equal(w.partitions_n, 0);
+    assert_int_equal(w.tombstones_n, 1);
+    assert_int_equal(w.tombstones[0].replica_id, 6);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_refresh_reads_only_the_topics_that_changed),
+        TEST(an_announced_command_reads_only_its_partitions),
+        TEST(a_command_between_announced_ones_is_not_missed),
+        TEST(a_late_announcement_does_not_cover_for_a_newer_command),
+        TEST(a_new_broker_affects_all_partitions),
+        TEST(a_topic_that_came_and_went_between_refreshes_affects_all),
+        TEST(a_selection_has_all_partitions_of_a_topic_being_deleted),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
