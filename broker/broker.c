@@ -345,6 +345,7 @@ enum status broker_open(struct env *env, const struct config_broker *config, str
     enum status s = open_node(b, err);
     if (s == STATUS_OK) s = open_allow(b, err);
     if (s != STATUS_OK) return s; /* the process ends */
+    host_set_lag_max(b->node.host, (uint64_t)config->replica_lag_max_ms);
     open_client(b);
     s = open_agent(b, err);
     if (s == STATUS_OK) s = open_listeners(b, err);
@@ -367,6 +368,7 @@ void broker_stop(struct broker *b, void (*on_stopped)(void *arg), void *arg)
 {
     b->on_stopped = on_stopped;
     b->on_stopped_arg = arg;
+    host_decline_leadership(b->node.host);
     compactor_stop(b->compactor);
     agent_close(b->agent, on_agent_closed, b);
 }

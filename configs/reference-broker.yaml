@@ -97,6 +97,11 @@ low_disk: 256MiB
 # Allowed: 16 to 1000000.
 max.connections: 10000
 
+# Time that a follower may be behind its leader before it leaves the in-sync replica set (ISR).
+# A follower that disconnects or stops responding leaves sooner.
+# Allowed: 1s to 1d, in ms, s, m, h or d (a plain number is ms).
+replica.lag.time.max.ms: 30s
+
 # Time for which the files of a deleted topic stay in the trash directory before they are
 # removed.
 # Allowed: 0ms to 365d, in ms, s, m, h or d.

@@ -81,6 +81,12 @@ command_timeout: 30s
 # Allowed: 1s to 10m, in ms, s, m, h or d (a plain number is ms).
 broker.session.timeout.ms: 9s
 
+# Move each partition's leadership back to its preferred replica once that replica has caught
+# up. If false, leadership stays where it is until a preferred leader election is requested, for
+# example with flotilla partition elect.
+# Allowed: true or false.
+auto.leader.rebalance.enable: true
+
 # Time to wait for an operator before replacing a replica whose log is lost or corrupt, or the
 # replicas of a broker that restarted with an empty data directory. They are rebuilt from the
 # other replicas, provided that each partition has a healthy majority without them. The time

@@ -232,6 +232,7 @@ static void open_parts(struct controller *c)
         .sessions = c->sessions,
         .request_timeout_ms = (uint64_t)c->config->command_timeout_ms,
         .replace_after_ms = (uint64_t)c->config->replace_after_ms,
+        .auto_leader_rebalance = c->config->auto_leader_rebalance,
         .on_compared = on_compared,
         .owner = c,
     });

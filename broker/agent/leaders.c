@@ -30,7 +30,8 @@ struct led {
     struct led_key key;
     uint64_t replica_id;
     uint32_t term;
-    int32_t leader; /* broker; -1: no longer */
+    int32_t leader;                         /* broker; -1: no longer */
+    struct cluster_out_of_sync out_of_sync; /* empty unless it is led here */
     uint64_t number;
     struct list node; /* leaders.changes, rising */
     UT_hash_handle hh;
@@ -123,19 +124,37 @@ static void changed(struct leaders *l, struct led *x)
     if (x->key.role == REPLICA_LEADER &&
         cluster_announce(l->opts.cluster, x->key.raft_group, x->term, x->leader))
         l->opts.on_news(l->opts.owner);
+    if (x->leader == l->opts.self)
+        cluster_announce_sync(l->opts.cluster, x->key.raft_group, x->term, &x->out_of_sync);
     if (!l->is_closing) env_defer(l->env, &l->turn, on_turn);
 }
 
+static struct cluster_out_of_sync out_of_sync_of(const struct replica_facts *leading)
+{
+    struct cluster_out_of_sync out = { .is_known = true };
+    static_assert(sizeof out.replica_ids / sizeof *out.replica_ids == MEMBERS_MAX - 1,
+                  "every member but the leader fits");
+    for (size_t i = 0; i < leading->members_n; i++)
+        if (!member_sync_is_in_isr(leading->sync[i]))
+            out.replica_ids[out.n++] = leading->members[i].replica_id;
+    return out;
+}
+
 /* `leader` is -1 if the replica has not that role. Another one of its raft group here may have it. */
-static void note(struct leaders *l, const struct rlog_id *id, enum replica_role role, uint32_t term,
-                 int32_t leader)
+static void note(struct leaders *l, const struct rlog_id *id, enum replica_role role,
+                 const struct replica_facts *rf, int32_t leader)
 {
     struct led_key key = { id->raft_group, role };
     struct led *x = led_find(l, key);
+    struct cluster_out_of_sync out = { .n = 0 };
+    if (leader == l->opts.self) out = out_of_sync_of(rf);
     bool had_it = x != NULL && x->leader >= 0 && x->replica_id == id->replica_id;
-    if (leader < 0 ? !had_it : had_it && x->term == term) return;
+    bool is_same = had_it && x->term == rf->term &&
+                   memcmp(x->out_of_sync.replica_ids, out.replica_ids, sizeof out.replica_ids) == 0;
+    if (leader < 0 ? !had_it : is_same) return;
     if (x == NULL) x = led_new(l, key);
-    if (leader >= 0) x->term = term;
+    if (leader >= 0) x->term = rf->term;
+    x->out_of_sync = out;
     x->replica_id = id->replica_id;
     x->leader = leader;
     changed(l, x);
@@ -149,8 +168,8 @@ void leaders_on_change(struct leaders *l, const struct partition *p)
     if (r != NULL) replica_facts(r, &rf);
     bool serves = rf.role == REPLICA_LEADER && rf.serving;
     bool follows = rf.leader != 0 && rf.leader_node != l->opts.self;
-    note(l, id, REPLICA_LEADER, rf.term, serves ? l->opts.self : -1);
-    note(l, id, REPLICA_FOLLOWER, rf.term, follows ? rf.leader_node : -1);
+    note(l, id, REPLICA_LEADER, &rf, serves ? l->opts.self : -1);
+    note(l, id, REPLICA_FOLLOWER, &rf, follows ? rf.leader_node : -1);
 }
 
 /* ---- 2: telling ---- */
@@ -207,12 +226,13 @@ static void tell(struct hearer *b, struct link *k)
     q.leaders.n = 0;
     b->telling = ANEW;
     for (; q.leaders.n < n; at = at->next) {
-        const struct led *x = LIST_ENTRY(at, struct led, node);
+        struct led *x = LIST_ENTRY(at, struct led, node);
         q.leaders.at[q.leaders.n++] = (struct announce_leaders_leader){
             .raft_group = x->key.raft_group,
             .term = x->term,
             .broker_id = x->leader,
             .replica_id = x->replica_id,
+            .out_of_sync = { .at = x->out_of_sync.replica_ids, .n = x->out_of_sync.n },
         };
         b->telling = x->number;
     }
@@ -299,12 +319,21 @@ static void answer(struct request *take_r)
     request_answer(take_r, &w);
 }
 
+static bool hear_leader(struct leaders *l, const struct announce_leaders_leader *x)
+{
+    struct cluster_out_of_sync out = { .is_known = true };
+    for (; out.n < x->out_of_sync.n && out.n < MEMBERS_MAX - 1; out.n++)
+        out.replica_ids[out.n] = x->out_of_sync.at[out.n];
+    bool is_news = cluster_announce(l->opts.cluster, x->raft_group, x->term, x->broker_id);
+    cluster_announce_sync(l->opts.cluster, x->raft_group, x->term, &out);
+    return is_news;
+}
+
 /* A broker speaks for itself alone: that it leads, or that it no longer does. The rest is hearsay. */
 static bool hear(struct leaders *l, int32_t from, const struct announce_leaders_leader *x)
 {
     if (x->raft_group == 0 || x->term == 0 || x->term > INT32_MAX) return false;
-    if (x->broker_id == from)
-        return cluster_announce(l->opts.cluster, x->raft_group, x->term, from);
+    if (x->broker_id == from) return hear_leader(l, x);
     cluster_witness(l->opts.cluster, x->raft_group, from, x->term, x->broker_id);
     const struct cluster_partition *p = cluster_raft_group(l->opts.cluster, x->raft_group, NULL);
     bool was_it = p != NULL && p->leader_broker == from && p->leader_term == x->term;

@@ -30,7 +30,8 @@ struct leaders *leaders_new(const struct leaders_opts *opts);
 void leaders_close(struct leaders *l, void (*on_closed)(void *arg), void *arg);
 void leaders_free(struct leaders *l);
 
-/* A replica here began to serve or to follow, stepped down, or is gone (its partition has no replica then). */
+/* A replica here began to serve or to follow, stepped down, changed its ISR, or is gone (its
+ * partition has no replica then). */
 void leaders_on_change(struct leaders *l, const struct partition *p);
 void leaders_on_peer_up(struct leaders *l, struct process_id p);
 /* 1009: what another broker says of its replicas. */

@@ -20,7 +20,7 @@ struct standing {
     uint64_t leader_replica, configuration_index;
     struct {
         uint64_t replica_id;
-        int32_t broker, role;
+        int32_t broker, role, sync;
     } members[MEMBERS_MAX];
 };
 
@@ -134,6 +134,14 @@ static enum broker_heartbeat_replica_state state_of(enum replica_state state)
     UNREACHABLE();
 }
 
+static enum broker_heartbeat_member_sync sync_of(const struct replica_facts *rf, size_t member)
+{
+    if (rf->role != REPLICA_LEADER) return BROKER_HEARTBEAT_MEMBER_SYNC_UNREPORTED;
+    if (rf->sync[member] == SYNC_CAUGHT_UP) return BROKER_HEARTBEAT_MEMBER_SYNC_CAUGHT_UP;
+    if (rf->sync[member] == SYNC_UNRESPONSIVE) return BROKER_HEARTBEAT_MEMBER_SYNC_UNRESPONSIVE;
+    return BROKER_HEARTBEAT_MEMBER_SYNC_BEHIND;
+}
+
 static void put_members(const struct filling *f, const struct replica_facts *rf,
                         struct broker_heartbeat_replica *out)
 {
@@ -146,6 +154,7 @@ static void put_members(const struct filling *f, const struct replica_facts *rf,
             .broker_id = rf->members[i].node_id,
             .role = rf->members[i].role == MEMBER_VOTER ? GROUP_ROLE_VOTER : GROUP_ROLE_STANDBY,
             .match_index = rf->role == REPLICA_LEADER ? rf->match_index[i] : 0,
+            .sync = sync_of(rf, i),
         };
 }
 
@@ -214,6 +223,7 @@ static struct standing standing_of(const struct broker_heartbeat_replica *x)
         s.members[i].replica_id = x->members.at[i].replica_id;
         s.members[i].broker = x->members.at[i].broker_id;
         s.members[i].role = (int32_t)x->members.at[i].role;
+        s.members[i].sync = (int32_t)x->members.at[i].sync;
     }
     return s;
 }

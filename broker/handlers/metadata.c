@@ -93,6 +93,12 @@ static void fill_topic(struct metadata *m, const struct cluster_topic *t,
     out->name = slice_of_text(t->name);
     out->topic_id = t->topic_id;
     out->is_internal = t->is_internal;
+    /* Clients retry this error for a topic, but some give up on a partition without a leader. */
+    if (cluster_topic_awaits_leaders(t)) {
+        out->error_code = KAFKA_LEADER_NOT_AVAILABLE;
+        request_count_error(m->request, out->error_code);
+        return;
+    }
     m->is_full =
         m->is_full || !metadata_partition_result_array_init(&out->partitions, &m->request->arena,
                                                             (uint32_t)t->partitions_n);

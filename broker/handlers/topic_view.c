@@ -89,19 +89,31 @@ bool broker_is_listed(const struct broker *b, const struct cluster_broker *cb)
 
 /* ---- replicas ---- */
 
-static bool keeps_up(const struct replica_facts *leading, uint64_t replica_id)
+static bool is_available_voter(const struct broker *b, const struct cluster_replica *r)
 {
-    for (size_t i = 0; leading != NULL && i < leading->members_n; i++) {
-        if (leading->members[i].replica_id == replica_id && replica_id != leading->id.replica_id)
-            return leading->match_index[i] + REPLICA_LAG_ENTRIES >= leading->commit_index;
-    }
-    return true;
+    return is_heard(b, r->broker) && !r->is_lost && r->is_voter;
 }
 
 bool replica_is_in_sync(const struct broker *b, const struct cluster_replica *r,
                         const struct replica_facts *leading)
 {
-    return is_heard(b, r->broker) && !r->is_lost && r->is_voter && keeps_up(leading, r->replica_id);
+    for (size_t i = 0; i < leading->members_n; i++)
+        if (leading->members[i].replica_id == r->replica_id)
+            return is_available_voter(b, r) && member_sync_is_in_isr(leading->sync[i]);
+    return false;
+}
+
+/* The ISR of a partition that another broker leads. A broker that has just started does not count
+ * its own replica until the leader has announced the ISR. */
+static bool is_announced_in_sync(const struct broker *b, const struct cluster_partition *p,
+                                 const struct cluster_replica *r, int32_t leader)
+{
+    if (!is_available_voter(b, r)) return false;
+    if (r->broker == leader) return true;
+    if (!p->out_of_sync.is_known) return r->broker != b->config->node_id || leader < 0;
+    for (uint32_t i = 0; i < p->out_of_sync.n; i++)
+        if (p->out_of_sync.replica_ids[i] == r->replica_id) return false;
+    return true;
 }
 
 bool partition_is_under_replicated(const struct broker *b, const struct cluster_partition *p,
@@ -162,7 +174,8 @@ bool partition_view(const struct broker *b, const struct cluster_topic *t,
         const struct cluster_replica *r = &p->replicas[i];
         if (r->is_leaving && (r->is_lost || !r->is_voter)) continue; /* else it may even lead */
         name_once(&out->replicas, r->broker);
-        if (replica_is_in_sync(b, r, leading))
+        if (leading != NULL ? replica_is_in_sync(b, r, leading)
+                            : is_announced_in_sync(b, p, r, out->leader_id))
             name_once(&out->isr, r->broker);
         else if (!is_heard(b, r->broker) || r->is_lost)
             name_once(&out->offline, r->broker);

@@ -12,7 +12,7 @@ struct partition_view {
     bool is_presumed;                /* the leader: it did not say so itself */
     bool is_missed;                  /* the leader, by its follower here: another may be elected */
     struct int32_array replicas;     /* that stay, by preference; then voters that leave */
-    struct int32_array isr; /* voters on brokers that are heard; at the leader here: that keep up */
+    struct int32_array isr;     /* voters on reachable brokers that the leader counts as in sync */
     struct int32_array offline; /* on brokers that are not heard */
 };
 
@@ -21,8 +21,7 @@ bool broker_is_listed(const struct broker *b, const struct cluster_broker *cb);
 /* False: over the arena's limit. */
 bool partition_view(const struct broker *b, const struct cluster_topic *t,
                     const struct cluster_partition *p, struct arena *a, struct partition_view *out);
-/* A voter whose broker is heard and that keeps up, as far as `leading` (facts of the leader here, or
- * NULL) tells. */
+/* A voter on a reachable broker that is in the ISR of `leading`, the leader on this broker. */
 bool replica_is_in_sync(const struct broker *b, const struct cluster_replica *r,
                         const struct replica_facts *leading);
 /* As its leader here sees it: one that stays is away, lost, no voter yet, or far behind. */

@@ -148,6 +148,16 @@ bool cluster_announce(struct cluster *c, uint64_t raft_group, uint32_t term, int
     return news;
 }
 
+void cluster_announce_sync(struct cluster *c, uint64_t raft_group, uint32_t term,
+                           const struct cluster_out_of_sync *out_of_sync)
+{
+    struct cluster_partition *p = cluster_group_find(c, raft_group);
+    struct early_leader *e;
+    HASH_FIND(hh, c->early, &raft_group, sizeof raft_group, e);
+    if (p != NULL && term >= p->leader_term) p->out_of_sync = *out_of_sync;
+    if (e != NULL && term >= e->term) e->out_of_sync = *out_of_sync;
+}
+
 static struct cluster_broker *broker_find(const struct cluster *c, int32_t node_id)
 {
     struct cluster_broker *b;
@@ -268,6 +278,13 @@ void cluster_each_known_topic(const struct cluster *c,
 size_t cluster_topics(const struct cluster *c)
 {
     return HASH_CNT(by_name, c->topics_by_name);
+}
+
+bool cluster_topic_awaits_leaders(const struct cluster_topic *t)
+{
+    for (size_t i = 0; i < t->initial_partitions_n && i < t->partitions_n; i++)
+        if (!t->partitions[i].is_founded && t->partitions[i].leader_term == 0) return true;
+    return false;
 }
 
 const struct cluster_partition *cluster_partition(const struct cluster_topic *t, int32_t partition)

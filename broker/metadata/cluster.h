@@ -61,6 +61,13 @@ struct cluster_hearsay {
     uint32_t witnesses_n;
 };
 
+/* The members that a partition's leader does not count as in sync. */
+struct cluster_out_of_sync {
+    bool is_known; /* a leader has announced it since this broker started */
+    uint32_t n;
+    uint64_t replica_ids[2 * LIMIT_REPLICATION];
+};
+
 struct cluster_partition {
     int32_t partition;
     uint64_t raft_group;
@@ -71,6 +78,7 @@ struct cluster_partition {
     struct cluster_replica *replicas; /* in order of preference */
     size_t replicas_n;
     struct cluster_hearsay hearsay;
+    struct cluster_out_of_sync out_of_sync;
     /* private */
     bool is_announced; /* the leader's own word, not the controllers' */
     struct cluster_topic *topic;
@@ -89,6 +97,7 @@ struct cluster_topic {
     struct cluster_partition *partitions; /* by partition number: partitions[i].partition == i */
     size_t partitions_n;
     /* private */
+    size_t initial_partitions_n; /* it was created with so many; 0 if first seen after that */
     UT_hash_handle by_name, by_id;
 };
 
@@ -101,6 +110,9 @@ enum status cluster_apply(struct cluster *c, const struct cluster_image *image, 
 /* A broker leads since `term`. True: news. -1: nobody (its leader stepped down), which ends that
  * term for good: no leader of the same term is believed after it. */
 bool cluster_announce(struct cluster *c, uint64_t raft_group, uint32_t term, int32_t broker);
+/* Stores what the leader of `term` announced, unless a later term is known. */
+void cluster_announce_sync(struct cluster *c, uint64_t raft_group, uint32_t term,
+                           const struct cluster_out_of_sync *out_of_sync);
 /* The broker `witness` follows `leader` in that term; -1: no longer. The highest term is kept. */
 void cluster_witness(struct cluster *c, uint64_t raft_group, int32_t witness, uint32_t term,
                      int32_t leader);
@@ -129,6 +141,9 @@ size_t cluster_topics(const struct cluster *c);
 /* Also those that are being deleted, in no order. */
 void cluster_each_known_topic(const struct cluster *c,
                               void (*each)(void *arg, const struct cluster_topic *t), void *arg);
+/* Some partition that the topic was created with has never had a leader. Partitions that were added
+ * later do not count, because the older ones must stay usable meanwhile. */
+bool cluster_topic_awaits_leaders(const struct cluster_topic *t);
 /* NULL: no such partition. */
 const struct cluster_partition *cluster_partition(const struct cluster_topic *t, int32_t partition);
 const struct cluster_partition *cluster_raft_group(const struct cluster *c, uint64_t raft_group,

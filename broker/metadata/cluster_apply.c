@@ -330,6 +330,7 @@ static void carry_leader(struct cluster *c, struct cluster_partition *p)
     const struct cluster_partition *known = cluster_group_find(c, p->raft_group);
     HASH_FIND(hh, c->early, &p->raft_group, sizeof p->raft_group, e);
     if (known != NULL) p->hearsay = known->hearsay;
+    if (known != NULL) p->out_of_sync = known->out_of_sync;
     if (known != NULL && (known->leader_term > p->leader_term ||
                           (known->leader_term == p->leader_term && known->is_announced))) {
         p->leader_term = known->leader_term;
@@ -339,12 +340,22 @@ static void carry_leader(struct cluster *c, struct cluster_partition *p)
     if (e != NULL && e->term >= p->leader_term) {
         p->leader_term = e->term;
         p->leader_broker = e->broker;
+        p->out_of_sync = e->out_of_sync;
         p->is_announced = true;
     }
     if (e != NULL) {
         HASH_DEL(c->early, e);
         free(e);
     }
+}
+
+static size_t initial_partitions(const struct cluster *c, const struct cluster_topic *t)
+{
+    const struct cluster_topic *known = cluster_topic_by_id(c, t->topic_id);
+    if (known != NULL) return known->initial_partitions_n;
+    for (size_t i = 0; i < t->partitions_n; i++)
+        if (t->partitions[i].is_founded) return 0;
+    return t->partitions_n;
 }
 
 static void topic_drop(struct cluster *c, struct cluster_topic *t)
@@ -406,8 +417,10 @@ static void drop_old_topics(struct cluster *c, const struct draft *d)
 static void take_topics(struct cluster *c, struct draft *d)
 {
     struct cluster_topic *t, *next;
-    for (t = d->topics; t != NULL; t = t->by_id.next)
+    for (t = d->topics; t != NULL; t = t->by_id.next) {
+        t->initial_partitions_n = initial_partitions(c, t);
         for (size_t i = 0; i < t->partitions_n; i++) carry_leader(c, &t->partitions[i]);
+    }
     drop_old_topics(c, d);
     HASH_CLEAR(by_group, d->groups);
     HASH_CLEAR(by_name, d->names);

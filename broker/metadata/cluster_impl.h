@@ -10,6 +10,7 @@ struct early_leader {
     uint64_t raft_group;
     uint32_t term;
     int32_t broker;
+    struct cluster_out_of_sync out_of_sync;
     UT_hash_handle hh;
 };
 

@@ -312,6 +312,7 @@ void hosting_run(struct hosting *h, const struct partition_spec *spec, const str
     struct replica *replica;
     enum status s = host_start_replica(c->opts.host, &rs, &replica);
     ASSERT(s == STATUS_OK); /* every replica of this host is a hosting here */
+    replica_set_topic(replica, spec->topic);
     partition_set_replica(h->partition, replica);
     starting_begin(h);
     c->opts.on_state(c->opts.owner, h->partition);

@@ -271,10 +271,17 @@ static void on_closed(void *machine)
     p->replica = NULL;
 }
 
+static void on_sync_changed(void *machine)
+{
+    struct partition *p = machine;
+    p->shard->on_leadership(p->shard->owner, p);
+}
+
 const struct state_machine partition_machine = {
     .apply = on_apply,
     .role_changed = on_role_changed,
     .serving = on_serving,
+    .sync_changed = on_sync_changed,
     .applied = on_applied,
     .checkpoint = partition_checkpoint,
     .export_state = partition_export_state,

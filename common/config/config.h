@@ -81,6 +81,7 @@ struct config_broker {
     enum trace_level log_level;
     enum config_sync sync;
     int64_t election_timeout_ms;
+    int64_t replica_lag_max_ms;
     int64_t memory_bytes;   /* the account of buffers */
     int64_t low_disk_bytes; /* Produce is refused below this much free space */
     int32_t max_connections;
@@ -122,6 +123,7 @@ struct config_controller {
     int32_t max_connections;
     int64_t command_timeout_ms;
     int64_t broker_session_timeout_ms;
+    bool auto_leader_rebalance;
     int64_t replace_after_ms; /* 0 = never */
     int64_t scrub_every_ms;   /* 0 = never */
     int32_t default_partitions;

@@ -126,6 +126,15 @@ const struct config_option config_options[] = {
     { "broker.session.timeout.ms", CONFIG_DURATION, SECONDS(1), MINUTES(10), .plain_ms = true,
       .preset = "9s", OF_CONTROLLER(broker_session_timeout_ms),
       .help = "Time without a heartbeat after which the controllers consider a broker offline." },
+    { "replica.lag.time.max.ms", CONFIG_DURATION, SECONDS(1), DAYS(1), .plain_ms = true,
+      .preset = "30s", OF_BROKER(replica_lag_max_ms),
+      .help = "Time that a follower may be behind its leader before it leaves the in-sync replica "
+              "set (ISR). A follower that disconnects or stops responding leaves sooner." },
+    { "auto.leader.rebalance.enable", CONFIG_BOOL, .preset = "true",
+      OF_CONTROLLER(auto_leader_rebalance),
+      .help = "Move each partition's leadership back to its preferred replica once that replica "
+              "has caught up. If false, leadership stays where it is until a preferred leader "
+              "election is requested, for example with flotilla partition elect." },
     { "replace_after", CONFIG_DURATION, 0, DAYS(365), .preset = "10m",
       OF_CONTROLLER(replace_after_ms),
       .help =

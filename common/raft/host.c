@@ -23,6 +23,7 @@ enum { HINT_ELECTION_MS = 50 };
 /* Turns until the frames that waited through a stall are read: a turn reads each socket once, and a
  * socket holds more than one read. */
 enum { STALL_TURNS = 3 };
+enum { LAG_MAX_DEFAULT_MS = 30000 };
 
 /* So much is read and applied again after a kill, before all that is hosted here serves: 5 s of the loop's
  * time, and 16 of a fast disk's. Of thousands of replicas each is far below what makes its own due. */
@@ -146,6 +147,7 @@ enum status host_new(const struct host_options *o, struct host **out, struct err
     deadlines_init(&h->deadlines);
     frame_init(&h->frame);
     h->unsaved_max = unsaved_max;
+    h->lag_max_ms = LAG_MAX_DEFAULT_MS;
     env_random(h->env, &h->rng, sizeof h->rng);
     h->shard = (struct rlog_shard){ .env = h->env,
                                     .hard_state = o->hard_state,
@@ -183,6 +185,11 @@ void host_free(struct host *h)
     tail_budget_free(h->shard.tail);
     if (h->shard.hard_state != NULL) hard_state_close(h->shard.hard_state);
     free(h);
+}
+
+void host_set_lag_max(struct host *h, uint64_t lag_max_ms)
+{
+    h->lag_max_ms = lag_max_ms;
 }
 
 const struct guard_hits *host_guard_hits(const struct host *h)
@@ -362,6 +369,13 @@ void host_lead(struct host *h, struct replica *r, bool leads)
 {
     list_remove(&r->leading);
     if (leads) list_push_back(&h->leaders, &r->leading);
+}
+
+void host_count_leaderships(struct host *h)
+{
+    for (struct peer *p = h->peers; p != NULL; p = p->hh.next) p->leaderships = 0;
+    for (const struct replica *r = h->replicas; r != NULL; r = r->hh.next)
+        if (r->leader_node >= 0) peers_get(h, r->leader_node)->leaderships++;
 }
 
 /* ---- the phases of a turn ---- */

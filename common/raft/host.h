@@ -68,11 +68,17 @@ struct host_close {
     struct env_timer timer;
     size_t transfers;
 };
+/* The process is shutting down: its replicas stop campaigning and decline leadership transfers.
+ * They still replicate and vote. host_close_start implies it. */
+void host_decline_leadership(struct host *h);
 /* Moves leaderships away (up to transfer_ms in all), closes every replica, calls back. Whoever knows a
  * replica may ask it for facts until host_free. */
 void host_close_start(struct host *h, uint64_t transfer_ms, struct host_close *op);
 /* When the env has ended, or after close: frees memory, no I/O. */
 void host_free(struct host *h);
+
+/* Sets replica.lag.time.max.ms. The default is Kafka's, 30 s. */
+void host_set_lag_max(struct host *h, uint64_t lag_max_ms);
 
 /* ---- replicas ---- */
 

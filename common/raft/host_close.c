@@ -14,10 +14,17 @@ static void on_begin(struct env_timer *t);
 static void on_stopped(struct replica_close *op);
 static void on_hard_state_ended(void *owner);
 
+void host_decline_leadership(struct host *h)
+{
+    h->is_stopping = true;
+}
+
 void host_close_start(struct host *h, uint64_t transfer_ms, struct host_close *op)
 {
     ASSERT(h->closing == NULL);
     h->closing = op;
+    host_decline_leadership(h);
+    host_count_leaderships(h);
     scrub_stop(h->scrub);
     op->host = h;
     op->transfers = 0;

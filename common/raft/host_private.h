@@ -54,6 +54,9 @@ struct host {
     struct scrub *scrub;
     struct scrub_facts scrubbed;
 
+    uint64_t lag_max_ms; /* a follower that is behind for longer leaves the ISR */
+
+    bool is_stopping; /* no replica here becomes leader any more */
     struct host_close *closing;
     struct replica_close each_close;
     bool is_closing;    /* replicas are being closed */
@@ -77,6 +80,8 @@ void host_watch_begin(struct host *h);
 void host_elect_soon(struct host *h, struct replica *r);
 /* It has waited for its leader long enough: its timeout is due. */
 void host_elect_now(struct host *h, struct replica *r);
+/* Recounts peer.leaderships, before many leaderships are handed over. */
+void host_count_leaderships(struct host *h);
 /* Ends the hint. */
 void host_unhint(struct host *h, struct replica *r);
 /* Its owner was called back; may end the host. */

@@ -72,6 +72,7 @@ static void on_watch(struct env_timer *t)
     /* P6: an old copy that ran where nobody heard it must not overtake what is remembered of the real one. */
     hard_state_probe(h->shard.hard_state,
                      h->options.is_known != NULL && h->options.is_known(h->options.owner));
+    if (h->is_disk_low || h->is_sync_late || age_ms > MOVE_AWAY_MS) host_count_leaderships(h);
     look_at_records(h);
     LIST_FOR_EACH(it, &h->leaders)
     {

@@ -22,6 +22,8 @@ struct peer {
     struct list ready;   /* lanes with something to send */
     struct list starved; /* lanes that wait for their turn at the disk */
     uint32_t readers;    /* lanes that have it */
+    /* Raft groups of this host that it led at the last count, plus those handed to it since. */
+    uint32_t leaderships;
     /* newest connection of theirs that was heard */
     uint64_t heard_boot;
     uint32_t heard_generation;

@@ -27,7 +27,7 @@ enum { PATIENCE_MS = 100 };
 /* Two syncs of the slowest disk that keeps its roles (host_watch.c): one may have begun before the vote came. */
 enum { VOTES_MS_MAX = 10000 };
 /* In a follower's answers (peer.schema). libraft makes nothing of that field: it has no threshold (guard.c). */
-enum { CAPACITY_LOW = 1 };
+enum { CAPACITY_LOW = 1, CAPACITY_DECLINES_LEADERSHIP = 2 };
 
 static void on_promise(struct hard_state_put *put);
 static void effects_finish(struct replica *r);
@@ -97,6 +97,12 @@ void replica_set_options(struct replica *r, struct rlog_options options)
     if (r->log != NULL) rlog_set_options(r->log, options);
 }
 
+void replica_set_topic(struct replica *r, const char *topic)
+{
+    snprintf(r->name, sizeof r->name, "%" PRIu64 "/%" PRIu64 " partition=%s-%" PRId32,
+             r->key.raft_group, r->key.replica_id, topic, r->spec.id.partition);
+}
+
 void replica_set_known(struct replica *r, const struct member *members, size_t n)
 {
     ASSERT(n <= MEMBERS_MAX);
@@ -110,8 +116,10 @@ static void facts_of_members(const struct replica *r, struct replica_facts *out)
     out->members_n = c->n;
     memcpy(out->members, c->members, sizeof out->members);
     if (!replica_is_leader(r)) return;
-    for (size_t i = 0; i < c->n; i++)
+    for (size_t i = 0; i < c->n; i++) {
         out->match_index[i] = guard_match(&r->guard, c->members[i].replica_id);
+        out->sync[i] = replica_member_sync(r, c->members[i].replica_id);
+    }
 }
 
 static const char *problem_of(const struct replica *r)
@@ -169,6 +177,7 @@ static void contact_heard(struct replica *r, const struct raft_message *m)
         .replica_id = m->server_id,
         .at_ms = host_said_ms(r->host),
         .is_disk_low = m->append_entries_result.capacity == CAPACITY_LOW,
+        .declines_leadership = m->append_entries_result.capacity == CAPACITY_DECLINES_LEADERSHIP,
     };
 }
 
@@ -192,6 +201,12 @@ bool replica_hears_of_room(const struct replica *r, uint64_t replica_id)
     if (replica_id == r->key.replica_id) return !r->host->is_disk_low;
     const struct contact *contact = contact_if_heard(r, replica_id);
     return contact != NULL && !contact->is_disk_low;
+}
+
+bool replica_member_declines(const struct replica *r, uint64_t replica_id)
+{
+    const struct contact *contact = contact_if_heard(r, replica_id);
+    return contact != NULL && contact->declines_leadership;
 }
 
 static bool holds_for_majority(const struct replica *r,
@@ -240,7 +255,9 @@ bool replica_keeps_up(const struct replica *r)
 {
     uint64_t silent_at = r->raft_is_up ? replica_silent_at(r) : 0;
     return silent_at > env_now_ms(r->host->env) && !host_is_stalled(r->host) &&
-           r->applied_index + REPLICA_LAG_ENTRIES >= r->leader_commit;
+           r->applied_index + REPLICA_LAG_ENTRIES >= r->leader_commit &&
+           (r->applied_index >= r->leader_commit ||
+            env_now_ms(r->host->env) - r->goal_ms <= r->host->lag_max_ms);
 }
 
 /* ---- stopping by itself ---- */
@@ -381,12 +398,19 @@ static void take_entries(struct replica *r)
 
 /* ---- effects 3 to 5 ---- */
 
+/* Older leaders compare the field with CAPACITY_LOW, so the two values cannot be combined. */
+static unsigned short capacity_of(const struct host *h)
+{
+    if (h->is_disk_low) return CAPACITY_LOW;
+    return h->is_stopping || h->is_disk_hung ? CAPACITY_DECLINES_LEADERSHIP : 0;
+}
+
 static void take_messages(struct replica *r)
 {
     for (unsigned i = 0; i < r->update.messages.n; i++) {
         struct raft_message *m = &r->update.messages.batch[i];
         if (m->type == RAFT_APPEND_ENTRIES_RESULT)
-            m->append_entries_result.capacity = r->host->is_disk_low ? CAPACITY_LOW : 0;
+            m->append_entries_result.capacity = capacity_of(r->host);
         lanes_post(r, m);
     }
 }
@@ -419,6 +443,7 @@ static void begin_to_lead(struct replica *r)
     r->leads_since_ms = env_now_ms(r->host->env);
     r->barrier_is_due = !has_barrier; /* libraft writes none where nothing is uncommitted */
     memset(r->contacts, 0, sizeof r->contacts);
+    sync_begin(r);
     host_unhint(r->host, r); /* before the first tick: its quorum check uses the same timeout */
     host_lead(r->host, r, true);
 }
@@ -609,29 +634,42 @@ static void received(struct replica *r, enum guard_verdict v, const struct raft_
     receiving_done(r);
 }
 
+static bool is_response_to_this_leader(const struct replica *r, const struct raft_message *m)
+{
+    return m->type == RAFT_APPEND_ENTRIES_RESULT && replica_is_leader(r) &&
+           m->append_entries_result.term == raft_current_term(&r->raft);
+}
+
+static void note_leader_commit(struct replica *r, uint64_t index)
+{
+    r->leader_commit = index;
+    if (r->applied_index < r->goal_index) return;
+    r->goal_index = index;
+    r->goal_ms = now_ms(r);
+}
+
 static bool step_message(struct replica *r)
 {
     struct mailbox_message *m = mailbox_first(&r->mailbox);
     struct raft_message part;
     if (m == NULL) return false;
-    if (!next_part(r, m, &part)) {
+    if (!next_part(r, m, &part) || (part.type == RAFT_TIMEOUT_NOW && r->host->is_stopping)) {
         mailbox_pop(&r->mailbox);
         return true;
     }
     if (confirm_former(r, &part)) return true;
-    if (part.type == RAFT_APPEND_ENTRIES_RESULT && replica_is_leader(r) &&
-        part.append_entries_result.term == raft_current_term(&r->raft))
-        contact_heard(r, &part);
+    if (is_response_to_this_leader(r, &part)) contact_heard(r, &part);
     if (part.type == RAFT_REQUEST_VOTE && !part.request_vote.pre_vote &&
         part.request_vote.term == raft_current_term(&r->raft))
         r->vote_is_split = true;
     if (part.type == RAFT_APPEND_ENTRIES) {
         m->done += part.append_entries.n_entries;
         if (part.append_entries.term >= raft_current_term(&r->raft))
-            r->leader_commit = part.append_entries.leader_commit; /* before the guard clamps it */
+            note_leader_commit(r, part.append_entries.leader_commit); /* before it is clamped */
     }
     r->receiving = m;
     received(r, guard_receive(&r->guard, now_ms(r), &part, &r->update), &part);
+    if (is_response_to_this_leader(r, &part)) sync_on_response(r, &part);
     return true;
 }
 
@@ -676,6 +714,8 @@ static bool step_timeout(struct replica *r)
     bool due = leads ? r->tick_is_due : r->timeout_is_due;
     r->tick_is_due = r->timeout_is_due = false;
     if (!due) return false;
+    if (!leads && r->host->is_stopping) return false; /* it would have to hand over again at once */
+    if (leads) sync_on_tick(r);
     uint64_t silent_at = replica_silent_at(r);
     if (silent_at != 0 && silent_at <= now_ms(r)) host_elect_now(r->host, r);
     if (replica_votes_until(r) != 0 && !r->vote_is_split) wait_longer_for_votes(r);
@@ -718,6 +758,13 @@ static void tell_serving(struct replica *r)
     r->spec.machine->serving(r->spec.machine_arg, r->term);
 }
 
+static void tell_sync(struct replica *r)
+{
+    if (!r->sync_is_untold || !r->serving) return;
+    r->sync_is_untold = false;
+    if (r->spec.machine->sync_changed != NULL) r->spec.machine->sync_changed(r->spec.machine_arg);
+}
+
 void replica_wake(struct replica *r)
 {
     if (!list_is_linked(&r->dirty)) list_push_back(&r->host->dirty, &r->dirty);
@@ -752,6 +799,7 @@ void replica_run(struct replica *r)
         apply_run(r);
     }
     if (r->reopen == REOPEN_NOT && r->raft_is_up) tell_serving(r);
+    if (r->reopen == REOPEN_NOT && r->raft_is_up) tell_sync(r);
     if (r->reopen == REOPEN_NOT) confirms_run(r);
     if (r->reopen == REOPEN_NOT && r->raft_is_up) checkpoint_poll(r);
     if (r->reopen == REOPEN_NOT && r->raft_is_up) compaction_run(r);

@@ -106,6 +106,16 @@ enum replica_state {
     REPLICA_CLOSING,
 };
 
+/* How far a member is behind, as its leader measures it by time (replica_sync.c). */
+enum member_sync {
+    SYNC_CAUGHT_UP,    /* in the ISR, and close enough to take over from another voter */
+    SYNC_LAGGING,      /* in the ISR, but several seconds behind */
+    SYNC_PRESUMED,     /* in the ISR while a new leader waits for its first acknowledgement */
+    SYNC_CATCHING_UP,  /* not in the ISR */
+    SYNC_UNRESPONSIVE, /* not in the ISR, and has not responded for many election timeouts */
+};
+bool member_sync_is_in_isr(enum member_sync sync);
+
 struct replica_facts {
     struct rlog_id id;
     enum replica_state state;
@@ -122,8 +132,9 @@ struct replica_facts {
     bool configuration_committed;
     struct member members[MEMBERS_MAX];
     size_t members_n;
-    uint64_t match_index[MEMBERS_MAX]; /* leader only, same order */
-    bool closing_in_log;               /* only barriers may follow */
+    uint64_t match_index[MEMBERS_MAX];  /* leader only, same order */
+    enum member_sync sync[MEMBERS_MAX]; /* leader only, same order */
+    bool closing_in_log;                /* only barriers may follow */
     /* FAULTY: file and position; FULL: why, if not for room; RUNNING: damage that does not mend
      * itself, where nobody needed those bytes yet; else NULL. */
     const char *problem;
@@ -134,11 +145,13 @@ void replica_facts(const struct replica *r, struct replica_facts *out);
 bool replica_may_answer(const struct replica *r);
 /* Of a leader: that member, not only its process, has spoken within the election timeout. */
 bool replica_has_heard(const struct replica *r, uint64_t replica_id);
+/* The number of voters in the ISR, including the leader. 0 unless this replica is the leader. */
+size_t replica_in_sync_count(const struct replica *r);
 /* Of a leader: it hears a majority of voters only with those whose disks are low (host_set_disk_low). P9: they
  * take what they are sent, and once they are full nobody leads. Never of one that writes little. */
 bool replica_needs_low_disks(const struct replica *r);
-/* A follower is worth reading: it heard its leader within the election timeout, and all but
- * REPLICA_LAG_ENTRIES of what that one had committed are applied here. */
+/* A follower may serve reads: it heard its leader within the election timeout, and what it has
+ * applied is at most REPLICA_LAG_ENTRIES and replica.lag.time.max.ms behind the leader's commits. */
 enum { REPLICA_LAG_ENTRIES = 4096 };
 bool replica_keeps_up(const struct replica *r);
 struct rlog *replica_log(struct replica *r); /* NULL unless RUNNING or HOLDING */
@@ -151,6 +164,8 @@ struct replica_tally {
 void replica_tally(const struct replica *r, struct replica_tally *out);
 /* Also of a log that is being opened. */
 void replica_set_options(struct replica *r, struct rlog_options options);
+/* Log lines about this replica name its topic and partition from now on. */
+void replica_set_topic(struct replica *r, const char *topic);
 /* Replaces replica_spec.known. */
 void replica_set_known(struct replica *r, const struct member *members, size_t n);
 
@@ -177,13 +192,15 @@ struct replica_transfer {
     uint64_t to; /* replica id; 0 = the best */
     uint64_t timeout_ms;
     /* OK: leads no more. TIMED_OUT (serves on), NOT_LEADER, BUSY (another runs), INVALID (`to` is no
-     * other voter), CLOSED. Never from inside replica_transfer_start. */
+     * other voter), UNREACHABLE (the target is offline or declines leadership), CLOSED. Never from
+     * inside replica_transfer_start. */
     void (*cb)(struct replica_transfer *t, enum status result);
     /* private */
     struct env_timer timer;
     struct replica *replica;
     struct list node;
     uint32_t tries;
+    uint64_t chosen; /* the target that was picked for `to` = 0 */
 };
 /* Holds proposals (BUSY), waits until the target has everything, then transfers; once more if it did
  * not take; gives up at the timeout and serves on. */

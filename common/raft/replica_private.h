@@ -24,6 +24,18 @@ struct contact {
     uint64_t replica_id;
     uint64_t at_ms;
     bool is_disk_low; /* as it said then */
+    bool declines_leadership;
+};
+
+/* A member's replication progress in time, kept by the leader for its term. */
+struct follower {
+    uint64_t replica_id;
+    enum member_sync sync;
+    uint32_t link_generation; /* of the connection on which it joined the ISR */
+    uint64_t heard_ms;        /* its last response, or when tracking began */
+    uint64_t caught_up_ms;    /* it has every entry that was committed at this time */
+    uint64_t goal_index;      /* the commit index at goal_ms; 0 before its first response */
+    uint64_t goal_ms;
 };
 
 struct replica_key {
@@ -66,7 +78,8 @@ struct replica {
     struct list dirty;        /* host->dirty */
     struct list leading;      /* host->leaders */
     struct deadline deadline; /* host->deadlines, milliseconds */
-    char name[64];            /* "1001/7", for traces */
+    /* Follows "replica=" in log lines: "1001/7", or "1001/7 partition=orders-0" once named. */
+    char name[LIMIT_TOPIC_NAME + 72];
     enum replica_state state;
     struct err problem;
     enum status problem_why; /* of what replica_fail said last */
@@ -113,6 +126,8 @@ struct replica {
     /* commit and apply */
     uint64_t commit_index;  /* own running maximum, clamped to what is held */
     uint64_t leader_commit; /* as its leader last said */
+    /* Follower: leader_commit at goal_ms. It moves on when it has been applied. */
+    uint64_t goal_index, goal_ms;
     uint64_t applied_index;
     uint64_t confirmed_index; /* newest configuration that libraft knows as committed */
     uint64_t closing_index;   /* of a closing entry in the log, 0 = none */
@@ -136,6 +151,8 @@ struct replica {
     uint64_t leads_since_ms;
     bool serving;
     struct contact contacts[MEMBERS_MAX];
+    struct follower followers[MEMBERS_MAX];
+    bool sync_is_untold;
     struct replica_tally tally;
     uint64_t hint_ends_ms; /* election timeout is short until then; 0 = it is not */
     uint32_t patience_ms;  /* beyond T, with a leader that is silent */
@@ -186,6 +203,8 @@ int32_t replica_node_of(const struct replica *r, uint64_t replica_id); /* -1 = u
 bool replica_is_leader(const struct replica *r);
 /* Of a leader: that member is heard, and its disk is not low. */
 bool replica_hears_of_room(const struct replica *r, uint64_t replica_id);
+/* Of a leader: that member said that it is shutting down, or that its disk hangs. */
+bool replica_member_declines(const struct replica *r, uint64_t replica_id);
 /* Who is not heard counts: another leader may hear it. */
 bool replica_majority_may_have_room(const struct replica *r);
 /* Entry of a batch that is stamped; piece borrowed. */
@@ -198,6 +217,16 @@ bool replica_leave(struct replica *r, uint64_t timeout_ms,
                    void (*cb)(struct replica_transfer *t, enum status result));
 /* The configuration in force at `index`; NULL if none is known. */
 const struct rlog_configuration *replica_configuration_at(const struct replica *r, uint64_t index);
+
+/* ---- replica_sync.c; leader only ---- */
+
+void sync_begin(struct replica *r);
+/* After libraft has processed an AppendEntries response of the current term. */
+void sync_on_response(struct replica *r, const struct raft_message *response);
+void sync_on_tick(struct replica *r);
+/* The member has every committed entry, or had within the last heartbeat interval. */
+bool sync_is_close(const struct replica *r, uint64_t replica_id);
+enum member_sync replica_member_sync(const struct replica *r, uint64_t replica_id);
 
 /* ---- life.c ---- */
 

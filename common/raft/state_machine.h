@@ -47,6 +47,8 @@ struct state_machine {
     /* Leader, and an entry of its own term is committed and applied: it may serve from now on, until
      * role_changed says otherwise. */
     void (*serving)(void *machine, uint32_t term);
+    /* Serving leader: replica_facts.sync changed for some member. May be NULL. */
+    void (*sync_changed)(void *machine);
     /* Committed entries up to `index` were applied: once per batch of apply calls. Wake readers. */
     void (*applied)(void *machine, uint64_t index);
     void (*checkpoint)(void *machine, struct state_checkpoint *op);

@@ -27,6 +27,7 @@ void replica_transfer_start(struct replica *r, struct replica_transfer *t)
     list_init(&t->node);
     t->replica = r;
     t->tries = 0;
+    t->chosen = 0;
     t->timer = (struct env_timer){ .cb = NULL };
     if (list_is_empty(&r->transfers)) r->transfer_is_sent = false;
     env_timer_start(r->host->env, &t->timer, patience_ms(r, t), on_timeout);
@@ -64,35 +65,73 @@ bool transfer_holds(const struct replica *r)
     return t->to == 0 || replica_has_heard(r, t->to);
 }
 
-/* The other voter that has most; one that is heard comes first, and of those one with room,
- * unless it is behind: it might be waited for in vain. */
-static uint64_t best_target(const struct replica *r)
-{
-    const struct configuration *c = replica_configuration(r);
-    uint64_t best = 0, best_match = 0;
-    int best_rank = -1;
-    for (size_t i = 0; i < c->n; i++) {
-        const struct member *m = &c->members[i];
-        if (m->role != MEMBER_VOTER || m->replica_id == r->key.replica_id) continue;
-        uint64_t match = guard_match(&r->guard, m->replica_id);
-        bool is_fit = match >= r->commit_index && replica_hears_of_room(r, m->replica_id);
-        int rank = replica_has_heard(r, m->replica_id) + is_fit;
-        if (rank < best_rank || (rank == best_rank && match <= best_match)) continue;
-        best = m->replica_id;
-        best_match = match;
-        best_rank = rank;
-    }
-    return best;
-}
-
 static bool is_other_voter(const struct replica *r, uint64_t replica_id)
 {
     const struct member *m = configuration_find(replica_configuration(r), replica_id);
     return m != NULL && m->role == MEMBER_VOTER && replica_id != r->key.replica_id;
 }
 
+static struct peer *peer_of(const struct replica *r, uint64_t replica_id)
+{
+    return peers_get(r->host, replica_node_of(r, replica_id));
+}
+
+/* How well a replica is suited to take over, from worst to best. */
+enum fitness { FIT_NOT, FIT_UNHEARD, FIT_BEHIND, FIT_LOW_DISK, FIT_FULLY };
+
+static enum fitness fitness_of(const struct replica *r, uint64_t replica_id)
+{
+    if (!is_other_voter(r, replica_id) || replica_member_declines(r, replica_id) ||
+        !peer_of(r, replica_id)->is_up)
+        return FIT_NOT;
+    if (!replica_has_heard(r, replica_id)) return FIT_UNHEARD;
+    if (!sync_is_close(r, replica_id)) return FIT_BEHIND;
+    return replica_hears_of_room(r, replica_id) ? FIT_FULLY : FIT_LOW_DISK;
+}
+
+/* Among caught-up voters, the one whose broker leads least is better, so that the leaderships of a
+ * stopping broker are spread. Among voters that are behind, the one with the longer log is. */
+static bool is_better_target(const struct replica *r, uint64_t a, uint64_t b)
+{
+    enum fitness of_a = fitness_of(r, a), of_b = fitness_of(r, b);
+    if (of_a != of_b || of_a == FIT_NOT) return of_a > of_b;
+    if (of_a <= FIT_BEHIND) return guard_match(&r->guard, a) > guard_match(&r->guard, b);
+    return peer_of(r, a)->leaderships < peer_of(r, b)->leaderships;
+}
+
+/* 0: no other voter can take over. */
+static uint64_t best_target(const struct replica *r)
+{
+    const struct configuration *c = replica_configuration(r);
+    uint64_t best = 0;
+    for (const struct member *m = c->members; m < c->members + c->n; m++)
+        if (is_better_target(r, m->replica_id, best)) best = m->replica_id;
+    return best;
+}
+
+/* The choice is kept until a fitter voter appears, so that each hand-over is counted once. */
+static uint64_t choose_target(struct replica *r, struct replica_transfer *t)
+{
+    uint64_t best = best_target(r);
+    if (best == 0) return 0;
+    if (fitness_of(r, best) > fitness_of(r, t->chosen)) {
+        t->chosen = best;
+        peer_of(r, best)->leaderships++;
+    }
+    return t->chosen;
+}
+
+/* Uncommitted entries would be reported to their producers with an unknown outcome. Only a leader
+ * whose own disk is stuck cannot wait for them. */
+static bool waits_for_commit(const struct replica *r)
+{
+    return r->commit_index < guard_last_index(&r->guard) && !r->host->is_sync_late &&
+           !r->host->is_disk_hung;
+}
+
 static bool send(struct replica *r, struct replica_transfer *t, uint64_t to)
 {
+    if (waits_for_commit(r)) return false;
     if (guard_match(&r->guard, to) != guard_last_index(&r->guard)) return false;
     if (guard_transfer(&r->guard, env_now_ms(r->host->env), to, &r->update) != GUARD_STEPPED)
         return false;
@@ -119,12 +158,16 @@ bool transfer_step(struct replica *r)
         end(t, t->tries > 0 ? STATUS_OK : STATUS_NOT_LEADER);
         return true;
     }
+    uint64_t to = t->to != 0 ? t->to : choose_target(r, t);
+    if (to == 0 || replica_member_declines(r, to)) {
+        end(t, guard_is_sole_voter(&r->guard) ? STATUS_INVALID : STATUS_UNREACHABLE);
+        return true;
+    }
     if (r->transfer_is_sent && raft_transferee(&r->raft) != 0) return false; /* it is on its way */
     if (r->transfer_is_sent && t->tries == TRIES) {
         end(t, STATUS_TIMED_OUT);
         return true;
     }
-    uint64_t to = t->to != 0 ? t->to : best_target(r);
     if (!is_other_voter(r, to)) {
         end(t, STATUS_INVALID);
         return true;
@@ -156,9 +199,8 @@ bool replica_leave(struct replica *r, uint64_t timeout_ms,
 void replica_step_aside(struct replica *r)
 {
     uint64_t to = replica_is_leader(r) ? best_target(r) : 0;
-    if (to != 0 && replica_has_heard(r, to))
-        leave_to(r, &(struct replica_transfer){
-                        .to = to, .timeout_ms = r->host->options.election_timeout_ms });
+    struct replica_transfer t = { .to = to, .timeout_ms = r->host->options.election_timeout_ms };
+    if (to != 0 && replica_has_heard(r, to) && leave_to(r, &t)) peer_of(r, to)->leaderships++;
 }
 
 void transfer_to_room(struct replica *r)

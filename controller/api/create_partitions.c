@@ -5,6 +5,7 @@
 #include "controller/api/handlers.h"
 #include "controller/api/topic_checks.h"
 #include "controller/api/waits.h"
+#include "controller/plan/seen.h"
 
 #include "common/base/assert.h"
 #include "common/base/repeats.h"
@@ -111,6 +112,8 @@ static struct admin_outcome place(struct growth *g, const struct topic_row *topi
     int16_t code =
         (int16_t)placement_check(g->asked->count, replication, placement_usable(b->at, b->n), &err);
     if (code != 0) return admin_fail(c, code, "%s", err.text);
+    wanted_resume_placement(reconciler_wanted(c->controller->reconciler), topic->topic_id, b->at,
+                            b->n);
     for (uint32_t i = 0; i < more; i++) {
         struct placement p = { .n = 0 };
         placement_choose(b->at, b->n, replication, &p);

@@ -222,6 +222,7 @@ static struct admin_outcome place(struct creation *x)
     int replication = placement_replication(x->wish, usable);
     if (!command_placement_array_init(&x->places, c->arena, (uint32_t)x->partitions))
         return admin_fail(c, KAFKA_INVALID_REQUEST, "Too many partitions for one request.");
+    placement_begin_topic(brokers->at, brokers->n);
     for (int32_t i = 0; i < x->partitions; i++) {
         struct placement p = { .n = 0 };
         placement_choose(brokers->at, brokers->n, replication, &p);

@@ -68,7 +68,7 @@ static const char *absence_of(struct status_answer *x, struct process_id p)
 }
 
 static const char *problem_of(struct status_answer *x, const struct controller_row *row,
-                              const struct member *m, bool is_present)
+                              const struct member *m, enum member_sync sync, bool is_present)
 {
     char address[LIMIT_ADDRESS];
     bool is_self = row->node_id == x->controller->config->node_id;
@@ -85,6 +85,8 @@ static const char *problem_of(struct status_answer *x, const struct controller_r
     struct metadata_group *g = x->controller->metadata;
     if (metadata_group_leads(g) && !replica_has_heard(metadata_group_replica(g), row->replica_id))
         return "it runs, but its replica does not answer: see its log lines";
+    if (metadata_group_leads(g) && !member_sync_is_in_isr(sync))
+        return "it is catching up with the metadata log";
     return NULL;
 }
 
@@ -110,7 +112,8 @@ static bool add_controllers(struct status_answer *x)
         to->role = m != NULL && m->role == MEMBER_VOTER ? GROUP_ROLE_VOTER : GROUP_ROLE_STANDBY;
         to->is_connected = quorum_is_present(&c->node, row);
         to->match_index = m != NULL ? facts.match_index[at] : 0;
-        to->problem = slice_of_text(problem_of(x, row, m, to->is_connected));
+        enum member_sync sync = m != NULL ? facts.sync[at] : SYNC_CATCHING_UP;
+        to->problem = slice_of_text(problem_of(x, row, m, sync, to->is_connected));
     }
     return true;
 }

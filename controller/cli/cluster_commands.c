@@ -66,10 +66,11 @@ static bool is_well(const struct cluster_status_response *s)
     struct status_counts c = status_count(s, NULL);
     for (uint32_t i = 0; i < s->controllers.n; i++)
         if (!s->controllers.at[i].is_connected || s->controllers.at[i].problem.n > 0) return false;
-    for (uint32_t i = 0; i < s->brokers.n; i++)
-        if (!slice_equal_text(s->brokers.at[i].state, "active") &&
-            !slice_equal_text(s->brokers.at[i].state, "removed"))
-            return false;
+    for (uint32_t i = 0; i < s->brokers.n; i++) {
+        const struct cluster_status_broker *b = &s->brokers.at[i];
+        if (slice_equal_text(b->state, "removed")) continue;
+        if (!slice_equal_text(b->state, "active") || b->is_shutting_down) return false;
+    }
     return s->brokers.n > 0 && c.settled == c.partitions;
 }
 

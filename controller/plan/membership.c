@@ -41,8 +41,9 @@ static bool stays(const struct scene *c, uint64_t replica_id)
 
 static bool has_caught_up(const struct scene *c, const struct seen_member *m)
 {
-    return m->replica_id == c->leader->replica_id ||
-           m->match_index + PLAN_LAG_ENTRIES >= c->leader->commit_index;
+    if (m->replica_id == c->leader->replica_id) return true;
+    return seen_entries_behind(c->leader, m) <= PLAN_LAG_ENTRIES &&
+           (m->sync == SEEN_SYNC_UNREPORTED || m->sync == SEEN_SYNC_CAUGHT_UP);
 }
 
 /* Alive, and with nearly all of the log: it counts when a majority is needed at once, also if somebody has
@@ -275,12 +276,14 @@ static bool remove_unwanted_voter(const struct scene *c, uint64_t preferred)
                        "the leader on node %d leaves", (int)m->node_id);
         say(c, MEMBERSHIP_WAITS, m->replica_id, m->node_id,
             "the leader on node %d leaves, and no other voter is fit to lead", (int)m->node_id);
+        c->out->is_stuck = true;
         return false;
     }
     if (voters_of(c, m->replica_id, 0).whole == 0) { /* P1: it may have the last copy of an entry */
         say(c, MEMBERSHIP_WAITS, m->replica_id, m->node_id,
             "replica %llu on node %d leaves once another voter is without damage",
             (unsigned long long)m->replica_id, (int)m->node_id);
+        c->out->is_stuck = true;
         return false;
     }
     if (majority_is_sound(c, m->replica_id, 0))
@@ -323,7 +326,7 @@ static bool wait_for_standby(const struct scene *c, const struct seen_member *la
         return say(c, MEMBERSHIP_WAITS, late->replica_id, late->node_id,
                    "stand-by %llu on node %d does not run", (unsigned long long)late->replica_id,
                    (int)late->node_id);
-    uint64_t behind = c->leader->commit_index - late->match_index;
+    uint64_t behind = seen_entries_behind(c->leader, late);
     return say(c, MEMBERSHIP_WAITS, late->replica_id, late->node_id,
                "stand-by %llu on node %d is %llu entries behind",
                (unsigned long long)late->replica_id, (int)late->node_id,

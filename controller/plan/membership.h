@@ -46,11 +46,21 @@ struct membership_row {
     bool is_disk_low;
 };
 
+/* The leader's measure by time. Brokers of older versions and the controllers' own Raft group do not
+ * report it. The values are those of BrokerHeartbeat. */
+enum seen_sync {
+    SEEN_SYNC_UNREPORTED,
+    SEEN_SYNC_CAUGHT_UP,
+    SEEN_SYNC_BEHIND,
+    SEEN_SYNC_UNRESPONSIVE,
+};
+
 struct seen_member {
     uint64_t replica_id;
     int32_t node_id;
     bool voter;
     uint64_t match_index; /* as the leader knows it */
+    enum seen_sync sync;
 };
 
 /* What the raft group's leader says about it. */
@@ -66,6 +76,11 @@ struct seen_leader {
     size_t members_n;
 };
 
+static inline uint64_t seen_entries_behind(const struct seen_leader *l, const struct seen_member *m)
+{
+    return l->commit_index > m->match_index ? l->commit_index - m->match_index : 0;
+}
+
 enum membership_kind {
     MEMBERSHIP_SETTLED,
     MEMBERSHIP_WAITS, /* why says for what */
@@ -79,6 +94,7 @@ struct membership_step {
     enum membership_kind kind;
     uint64_t replica_id;
     int32_t node_id;
+    bool is_stuck; /* WAITS: time alone will not end the wait */
     char why[160];
 };
 

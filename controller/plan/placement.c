@@ -115,10 +115,14 @@ static uint32_t rack_crowd(const struct placement_broker *candidate, const struc
 }
 
 static bool is_better(const struct placement_broker *a, uint32_t crowd_a,
-                      const struct placement_broker *b, uint32_t crowd_b)
+                      const struct placement_broker *b, uint32_t crowd_b, bool is_first)
 {
     if (crowd_a != crowd_b) return crowd_a < crowd_b;
     if (a->is_disk_low != b->is_disk_low) return b->is_disk_low;
+    /* One replica goes to a broker that leads the least of this topic, so that it can lead. */
+    if (is_first && a->topic_leaders != b->topic_leaders)
+        return a->topic_leaders < b->topic_leaders;
+    if (a->topic_replicas != b->topic_replicas) return a->topic_replicas < b->topic_replicas;
     if (a->replicas != b->replicas) return a->replicas < b->replicas;
     return a->node_id < b->node_id;
 }
@@ -133,7 +137,7 @@ static struct placement_broker *next_best(struct placement_broker *brokers, size
         struct placement_broker *b = &brokers[i];
         if (!b->usable || is_chosen(p, b->node_id)) continue;
         uint32_t crowd = rack_crowd(b, &racks);
-        if (best == NULL || is_better(b, crowd, best, crowd_best)) {
+        if (best == NULL || is_better(b, crowd, best, crowd_best, p->n == 0)) {
             best = b;
             crowd_best = crowd;
         }
@@ -153,17 +157,36 @@ void placement_extend(struct placement_broker *brokers, size_t n, int replicatio
     }
 }
 
+static bool leads_less(const struct placement_broker *a, const struct placement_broker *b)
+{
+    if (a->topic_leaders != b->topic_leaders) return a->topic_leaders < b->topic_leaders;
+    return a->leaders < b->leaders;
+}
+
 /* Of the chosen ones the one that leads least comes first; the others keep their order. */
 static void lead_by_least(struct placement_broker *brokers, size_t n, struct placement *p)
 {
     size_t least = 0;
     for (size_t i = 1; i < p->n; i++)
-        if (find(brokers, n, p->brokers[i])->leaders < find(brokers, n, p->brokers[least])->leaders)
+        if (leads_less(find(brokers, n, p->brokers[i]), find(brokers, n, p->brokers[least])))
             least = i;
     int32_t leader = p->brokers[least];
     memmove(&p->brokers[1], &p->brokers[0], least * sizeof p->brokers[0]);
     p->brokers[0] = leader;
     for (size_t i = 0; i < n; i++) brokers[i].leaders += brokers[i].node_id == leader;
+}
+
+void placement_begin_topic(struct placement_broker *brokers, size_t n)
+{
+    for (size_t i = 0; i < n; i++) brokers[i].topic_replicas = brokers[i].topic_leaders = 0;
+}
+
+void placement_count_in_topic(struct placement_broker *brokers, size_t n, const struct placement *p)
+{
+    for (size_t i = 0; i < n && p->n > 0; i++) {
+        brokers[i].topic_replicas += is_chosen(p, brokers[i].node_id);
+        brokers[i].topic_leaders += brokers[i].node_id == p->brokers[0];
+    }
 }
 
 void placement_choose(struct placement_broker *brokers, size_t n, int replication,
@@ -174,4 +197,5 @@ void placement_choose(struct placement_broker *brokers, size_t n, int replicatio
     placement_extend(brokers, n, replication, out);
     ASSERT(out->n == (size_t)replication);
     lead_by_least(brokers, n, out);
+    placement_count_in_topic(brokers, n, out);
 }

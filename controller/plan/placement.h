@@ -1,5 +1,6 @@
 /* placement -- on which brokers a partition's replicas go: different racks first, then room, then the fewest
- * replicas; the first one is the preferred leader, and leaders are spread, too.
+ * replicas of the same topic, then the fewest in all. The first one is the preferred leader; leaders are
+ * spread in the same way, so that a new or emptied broker does not take a whole topic's traffic.
  * Pure: values in, values out; ties go to the lower node id, so the same input gives the same
  * placement everywhere. */
 #ifndef FLOTILLA_CONTROLLER_PLAN_PLACEMENT_H
@@ -25,6 +26,7 @@ struct placement_broker {
     uint32_t replicas; /* that it hosts or will; counted on by every placement */
     uint32_t leaders;  /* partitions that prefer it; likewise */
     bool is_disk_low;
+    uint32_t topic_replicas, topic_leaders; /* the same two counts, of the topic being placed */
 };
 
 struct placement {
@@ -51,6 +53,11 @@ enum placement_error placement_check_assignment(const int32_t *assigned, size_t 
                                                 const struct placement_broker *brokers, size_t n,
                                                 struct err *why);
 
+/* The following calls of placement_choose are for another topic. */
+void placement_begin_topic(struct placement_broker *brokers, size_t n);
+/* Counts a partition that the topic already has. */
+void placement_count_in_topic(struct placement_broker *brokers, size_t n,
+                              const struct placement *p);
 /* One new partition with `replication` replicas; there are usable brokers enough (placement_check).
  * Counts on in `brokers`. */
 void placement_choose(struct placement_broker *brokers, size_t n, int replication,

@@ -67,13 +67,34 @@ static const struct wanted_replica *survivor_of(const struct planning *g,
     return best;
 }
 
+/* Its broker is connected and has the log, which is loading or waits for a cause to be fixed. */
+static bool is_intact(const struct planning *g, const struct wanted_partition *p,
+                      const struct wanted_replica *r)
+{
+    const struct seen_broker *b = seen_broker_find(g->s, r->broker);
+    const struct seen_replica *seen = seen_replica_find(b, p->raft_group, r->replica_id);
+    return r->fate != FATE_LOST && seen != NULL && b->connected && seen->state != SEEN_FAULTY;
+}
+
+/* Its log may well be usable: its broker is merely offline, or it is intact. */
+static bool may_return(const struct planning *g, const struct wanted_partition *p,
+                       const struct wanted_replica *r)
+{
+    const struct seen_broker *b = seen_broker_find(g->s, r->broker);
+    return may_have_log(g, p, r) && (b == NULL || !b->connected || is_intact(g, p, r));
+}
+
 /* Nothing acts alone: what a person can do, to the letter. */
 static void tell_lost_majority(struct planning *g, const struct wanted_partition *p, size_t running,
                                size_t voters)
 {
     const struct wanted_replica *survivor = survivor_of(g, p);
     bool has_log = survivor != NULL;
-    for (size_t i = 0; i < p->n; i++) has_log |= may_have_log(g, p, &p->replicas[i]);
+    bool has_hope = false;
+    for (size_t i = 0; i < p->n; i++) {
+        has_log |= may_have_log(g, p, &p->replicas[i]);
+        has_hope |= may_return(g, p, &p->replicas[i]);
+    }
     if (p->deleting)
         planning_blocked(g, "if the others are lost for good: flotilla topic delete %s --force",
                          p->topic);
@@ -82,6 +103,11 @@ static void tell_lost_majority(struct planning *g, const struct wanted_partition
                          "no replica has a log any more: the records are lost, and only a new "
                          "topic helps: flotilla topic delete %s",
                          p->topic);
+    else if (survivor == NULL && has_hope)
+        planning_blocked(g,
+                         "no quorum: %zu of %zu voters online. The partition recovers when its "
+                         "replicas are back online",
+                         running, voters);
     else if (survivor == NULL)
         planning_blocked(g,
                          "no majority: %zu of %zu voters run; nothing acts alone, if their logs "
@@ -105,22 +131,25 @@ static bool founder_is_lost(const struct wanted_partition *p)
 /* Somebody wants it elsewhere, or its broker has not got it any more. Not of a recovery: other logs may be whole. */
 static bool founding_voter_is_gone(const struct planning *g, const struct wanted_partition *p)
 {
-    for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++)
-        if (r->founder && r->refound_from == 0 && !runs(g, p, r) &&
-            (r->fate != FATE_STAYS || (r->created && !may_have_log(g, p, r))))
-            return true;
+    for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++) {
+        const struct seen_broker *b = seen_broker_find(g->s, r->broker);
+        if (!r->founder || r->refound_from != 0 || runs(g, p, r)) continue;
+        if (r->fate == FATE_LOST || (r->created && !may_have_log(g, p, r))) return true;
+        if (r->fate == FATE_LEAVES && (b == NULL || !b->connected)) return true;
+    }
     return false;
 }
 
 static void tell_leaderless(struct planning *g, const struct wanted_partition *p)
 {
-    size_t voters = 0, running = 0;
+    size_t voters = 0, running = 0, intact = 0;
     for (size_t i = 0; i < p->n; i++) {
         if (!p->replicas[i].voter) continue;
         voters++;
         running += runs(g, p, &p->replicas[i]);
+        intact += is_intact(g, p, &p->replicas[i]);
     }
-    if (running > voters / 2)
+    if (running > voters / 2 || intact > voters / 2)
         planning_blocked(g, "no leader yet: %zu of %zu voters run", running, voters);
     else if (!p->founded && !p->deleting && founder_is_lost(p))
         planning_blocked(g,
@@ -206,8 +235,10 @@ static enum membership_kind plan_members(struct planning *g, const struct wanted
     fill_rows(g, p, rows);
     struct membership_step step;
     membership_next(rows, p->n, leader, preferred_of(g, p), &step);
-    if (step.kind == MEMBERSHIP_WAITS)
+    if (step.kind == MEMBERSHIP_WAITS && step.is_stuck)
         planning_blocked(g, "%s", step.why);
+    else if (step.kind == MEMBERSHIP_WAITS)
+        planning_waits(g, "%s", step.why);
     else if (step.kind != MEMBERSHIP_SETTLED)
         change_members(g, p, leader, &step);
     return step.kind;
@@ -252,8 +283,8 @@ static void bury(struct planning *g, const struct wanted_partition *p,
         if (r->fate == FATE_STAYS || seen_member_find(leader, r->replica_id) != NULL) continue;
         if (keeps_its_row(g, p, r)) continue;
         if (members_are_changing(g, p, leader)) {
-            planning_blocked(g, "replica %llu leaves once the leader has reported its members",
-                             (unsigned long long)r->replica_id);
+            planning_waits(g, "replica %llu leaves once the leader has reported its members",
+                           (unsigned long long)r->replica_id);
             return;
         }
         struct action x = planning_action(p, ACTION_TOMBSTONE);
@@ -276,7 +307,10 @@ void plan_partition(struct planning *g, const struct wanted_partition *p)
     if (!p->founded) return;
     enum membership_kind members = plan_members(g, p, leader);
     bury(g, p, leader);
-    if (members == MEMBERSHIP_SETTLED) plan_raise(g, p);
+    plan_catch_up(g, p, leader);
+    if (members != MEMBERSHIP_SETTLED) return;
+    plan_raise(g, p);
+    plan_rebalance(g, p, leader);
 }
 
 /* ---- deletion ---- */

@@ -96,13 +96,13 @@ static void create(struct planning *g, const struct wanted_partition *p,
     else if (r->founder && !p->founded)
         start(g, p, r, false);
     else if (!p->founded)
-        planning_blocked(g, "the raft group is not founded yet");
+        planning_waits(g, "wait for the partition's first leader");
     else if (r->fate != FATE_STAYS || p->deleting)
         return; /* never was, and need not be any more */
     else if (!r->founder)
         start(g, p, r, true);
     else if (start_is_open(g, p, r))
-        planning_blocked(g, "broker %d has not answered its start yet", (int)r->broker);
+        planning_waits(g, "wait for broker %d to start its replica", (int)r->broker);
     else
         replace_unstarted(g, p, r);
 }
@@ -134,12 +134,12 @@ static void keep_running(struct planning *g, const struct wanted_partition *p,
         return;
     case SEEN_STOPPED: start(g, p, r, true); return;
     case SEEN_FULL:
-        planning_blocked(g, "replica %llu has no room on broker %d",
-                         (unsigned long long)r->replica_id, (int)r->broker);
-        if (r->fate == FATE_STAYS && p->n >= 3 && plan_can_spare(g, p, r->replica_id))
-            planning_blocked(
-                g, "no retention reaches it: make room, or flotilla partition replace %s-%d %d",
-                p->topic, (int)p->partition, (int)r->broker);
+        planning_blocked(g,
+                         "replica %llu on broker %d is offline: %s (its data is intact, and it "
+                         "restarts automatically once the cause is fixed)",
+                         (unsigned long long)r->replica_id, (int)r->broker,
+                         seen->problem != NULL && seen->problem[0] != '\0' ? seen->problem
+                                                                           : "the disk is full");
         return;
     case SEEN_FAULTY:
         planning_blocked(g, "replica %llu on broker %d is faulty: %s",

@@ -102,6 +102,16 @@ void planning_blocked(struct planning *g, const char *format, ...)
     g->verdict->kind = VERDICT_BLOCKED;
 }
 
+void planning_waits(struct planning *g, const char *format, ...)
+{
+    if (g->verdict == NULL || g->waits_for[0] != '\0') return;
+    va_list args;
+    va_start(args, format);
+    vsnprintf(g->waits_for, sizeof g->waits_for, format, args);
+    va_end(args);
+    if (g->verdict->kind == VERDICT_SETTLED) g->verdict->kind = VERDICT_WORKING;
+}
+
 static void note_next(struct planning *g, const struct action *action, uint64_t at_ms)
 {
     struct verdict *v = g->verdict;
@@ -154,8 +164,9 @@ static bool has_room(struct planning *g, const struct action *x)
     uint16_t *more = &g->requests[b - g->w->brokers];
     size_t max = b->unreached ? PLAN_REQUESTS_UNREACHED_MAX : PLAN_REQUESTS_MAX;
     if (b->requests + *more >= max) {
-        planning_blocked(g, "broker %d has %zu other requests to answer first", (int)x->broker,
-                         b->requests);
+        (b->unreached ? planning_blocked
+                      : planning_waits)(g, "broker %d has %zu other requests to answer first",
+                                        (int)x->broker, b->requests);
         return false;
     }
     ++*more;

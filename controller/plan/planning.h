@@ -17,6 +17,7 @@ struct planning {
     uint16_t requests[LIMIT_BROKERS]; /* among them, by place in w->brokers */
     /* sentences: NULL when planning */
     struct verdict *verdict;
+    char waits_for[192]; /* the first planning_waits */
     /* brokers with what this comparison places on them, so that not all go to the same one */
     struct placement_broker places[LIMIT_BROKERS];
     size_t places_n; /* 0 = not looked at yet */
@@ -29,6 +30,9 @@ void planning_take_at(struct planning *g, const struct action *action, uint64_t 
 /* Nothing can be done about this now. */
 __attribute__((format(printf, 2, 3))) void planning_blocked(struct planning *g, const char *format,
                                                             ...);
+/* Normal progress that needs no action: the partition is working, not blocked. */
+__attribute__((format(printf, 2, 3))) void planning_waits(struct planning *g, const char *format,
+                                                          ...);
 /* The last time this was done is not reported yet, but it was answered with success. */
 bool planning_was_done(const struct planning *g, enum action_kind kind, uint64_t raft_group,
                        uint64_t replica_id, const struct seen_broker *since);
@@ -57,6 +61,12 @@ void plan_replace_replica(struct planning *g, const struct wanted_partition *p,
                           const struct wanted_replica *r, const char *why);
 void plan_held_brokers(struct planning *g);
 void plan_tell_held(struct planning *g, int32_t broker);
+/* plan_sync.c: explains replicas that have not caught up, and returns leadership to the preferred
+ * replica. */
+void plan_catch_up(struct planning *g, const struct wanted_partition *p,
+                   const struct seen_leader *leader);
+void plan_rebalance(struct planning *g, const struct wanted_partition *p,
+                    const struct seen_leader *leader);
 /* plan_raise.c: the wish for -1 replicas can be fulfilled further. */
 void plan_raise(struct planning *g, const struct wanted_partition *p);
 

@@ -105,10 +105,9 @@ static void tell_is(const struct wanted_partition *p, const struct seen *s, stru
             state_of(s, p, r));
         const struct seen_member *m =
             leader != NULL ? seen_member_find(leader, r->replica_id) : NULL;
-        if (m != NULL && m->replica_id != leader->replica_id &&
-            m->match_index + PLAN_LAG_ENTRIES < leader->commit_index)
+        if (m != NULL && !seen_has_caught_up(leader, m) && seen_entries_behind(leader, m) > 0)
             add(v->is, sizeof v->is, " %llu behind",
-                (unsigned long long)(leader->commit_index - m->match_index));
+                (unsigned long long)seen_entries_behind(leader, m));
         if (r->fate != FATE_STAYS) add(v->is, sizeof v->is, " (leaving)");
     }
 }
@@ -125,6 +124,8 @@ void reconcile_explain(const struct wanted *w, const struct wanted_partition *p,
         plan_partition(&g, p);
     else if (plan_closing(&g, p))
         planning_blocked(&g, "closed; the name is free when every partition is");
+    if (out->kind == VERDICT_WORKING && out->next_action[0] == '\0')
+        snprintf(out->next_action, sizeof out->next_action, "%s", g.waits_for);
 }
 
 /* ---- strangers ---- */

@@ -27,6 +27,7 @@
 #include "controller/plan/attempts.h"
 #include "controller/plan/membership.h"
 #include "controller/plan/placement.h"
+#include "controller/plan/rebalance.h"
 
 /* ---- wanted: plain copies of the tables (filled by controller/state/query_wanted) ---- */
 
@@ -124,8 +125,10 @@ struct seen_broker {
     /* Its session is alive, and it has not said that it is stopping: else the rest is what it said
      * last, and nothing is given to it, least of all leadership. */
     bool connected;
+    bool is_stopping; /* its last heartbeat announced a clean shutdown */
     bool is_disk_low;
-    uint64_t heard_ms; /* last heartbeat that brought what follows up to date; 0 = never */
+    uint64_t connected_ms; /* when its session last became alive */
+    uint64_t heard_ms;     /* last heartbeat that brought what follows up to date; 0 = never */
     const struct seen_replica *replicas; /* sorted by (raft_group, replica_id) */
     size_t replicas_n;
     const struct seen_group *led; /* raft groups that it leads, sorted by raft_group */
@@ -135,7 +138,8 @@ struct seen_broker {
 struct seen {
     const struct seen_broker *brokers; /* by node id */
     size_t brokers_n;
-    const struct ailments *ailments; /* how long it has been so; NULL: nobody counts */
+    const struct ailments *ailments;   /* how long it has been so; NULL: nobody counts */
+    const struct rebalance *rebalance; /* NULL: auto.leader.rebalance.enable is off */
 };
 
 /* ---- what to do ---- */
@@ -202,17 +206,17 @@ size_t reconcile_plan(const struct wanted *w, const struct seen *s, const struct
 
 enum verdict_kind {
     VERDICT_SETTLED, /* what is, is what should be */
-    VERDICT_WORKING, /* actions run or are due */
-    VERDICT_BLOCKED, /* waits for a broker, for time, or for a person */
+    VERDICT_WORKING, /* actions run or are due, or replicas are catching up */
+    VERDICT_BLOCKED, /* waits for a broker, for a retry, or for an operator */
 };
 
 struct verdict {
     enum verdict_kind kind;
     char wanted[192]; /* "voters on brokers 1, 2, 3" */
     char is[256];     /* "leader broker 2 in term 7; voters on 1, 2; stand-by on 4 (120 behind)" */
-    char blocked[1024];   /* "broker 3 is not connected"; "" if SETTLED */
-    char next_action[96]; /* "start replica 7 on broker 2"; "" = none until something changes */
-    uint64_t next_try_ms; /* on the plan's clock; 0 = it is under way, or there is none */
+    char blocked[1024];    /* "broker 3 is not connected"; "" if SETTLED */
+    char next_action[192]; /* "start replica 7 on broker 2"; "" = none until something changes */
+    uint64_t next_try_ms;  /* on the plan's clock; 0 = it is under way, or there is none */
 };
 
 /* The same comparison, told instead of done. p is one of w->partitions. */

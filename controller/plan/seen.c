@@ -64,6 +64,21 @@ size_t wanted_same_topic(const struct wanted *w, size_t i)
     return n;
 }
 
+void wanted_resume_placement(const struct wanted *w, struct uuid topic_id,
+                             struct placement_broker *brokers, size_t n)
+{
+    placement_begin_topic(brokers, n);
+    for (size_t i = 0; i < w->partitions_n; i++) {
+        const struct wanted_partition *p = &w->partitions[i];
+        struct placement placed = { .n = 0 };
+        if (!uuid_equal(p->topic_id, topic_id)) continue;
+        for (size_t j = 0; j < p->n && placed.n < LIMIT_REPLICATION; j++)
+            if (p->replicas[j].fate == FATE_STAYS)
+                placed.brokers[placed.n++] = p->replicas[j].broker;
+        placement_count_in_topic(brokers, n, &placed);
+    }
+}
+
 static int by_name(const void *x, const void *y)
 {
     const struct wanted_topic *a = x, *b = y;
@@ -126,6 +141,32 @@ const struct seen_member *seen_member_find(const struct seen_leader *l, uint64_t
     for (size_t i = 0; i < l->members_n; i++)
         if (l->members[i].replica_id == replica_id) return &l->members[i];
     return NULL;
+}
+
+bool seen_has_caught_up(const struct seen_leader *l, const struct seen_member *m)
+{
+    if (m->replica_id == l->replica_id) return true;
+    if (m->sync != SEEN_SYNC_UNREPORTED) return m->sync == SEEN_SYNC_CAUGHT_UP;
+    return seen_entries_behind(l, m) <= PLAN_LAG_ENTRIES;
+}
+
+enum seen_progress seen_progress(const struct seen *s, const struct wanted_partition *p,
+                                 const struct wanted_replica *r, const struct seen_leader *leader)
+{
+    enum { RECONNECT_MS = 10000 }; /* for the leader to reach a broker that has just started */
+    const struct seen_broker *b = seen_broker_find(s, r->broker);
+    const struct seen_replica *x = seen_replica_find(b, p->raft_group, r->replica_id);
+    const struct seen_member *m = seen_member_find(leader, r->replica_id);
+    if (x == NULL || !b->connected || m == NULL) return PROGRESS_ABSENT;
+    if (x->state == SEEN_OPENING) return PROGRESS_OPENING;
+    if (!seen_runs(x)) return PROGRESS_ABSENT;
+    /* An earlier report describes the replica as it was before its broker restarted. */
+    uint64_t reported_ms = seen_broker_find(s, leader->node_id)->heard_ms;
+    if (reported_ms < b->connected_ms) return PROGRESS_UNCONFIRMED;
+    if (seen_has_caught_up(leader, m)) return PROGRESS_CAUGHT_UP;
+    return m->sync == SEEN_SYNC_UNRESPONSIVE && reported_ms - b->connected_ms >= RECONNECT_MS
+               ? PROGRESS_UNRESPONSIVE
+               : PROGRESS_BEHIND;
 }
 
 const char *seen_state_name(enum seen_state state)

@@ -14,6 +14,9 @@ const struct seen_group *seen_group_find(const struct seen_broker *b, uint64_t r
 const struct wanted_broker *wanted_broker_find(const struct wanted *w, int32_t node_id);
 /* How many partitions from the i-th on are of its topic. */
 size_t wanted_same_topic(const struct wanted *w, size_t i);
+/* Starts the placement of more partitions of this topic, counting those that it has. */
+void wanted_resume_placement(const struct wanted *w, struct uuid topic_id,
+                             struct placement_broker *brokers, size_t n);
 /* Topics that live, in order of name: a request may ask for very many. */
 struct wanted_topic {
     struct slice name;
@@ -37,6 +40,19 @@ const char *seen_why_unfit(const struct seen *s, const struct wanted_partition *
 const struct wanted_replica *wanted_replica_find(const struct wanted_partition *p,
                                                  uint64_t replica_id);
 const struct seen_member *seen_member_find(const struct seen_leader *l, uint64_t replica_id);
+/* By the leader's measure of time if it reports one, else by entries. */
+bool seen_has_caught_up(const struct seen_leader *l, const struct seen_member *m);
+
+enum seen_progress {
+    PROGRESS_ABSENT,      /* its broker is offline, it does not run, or it is not a member */
+    PROGRESS_OPENING,     /* it loads its log or installs a snapshot */
+    PROGRESS_UNCONFIRMED, /* the leader has not reported since its broker connected */
+    PROGRESS_BEHIND,
+    PROGRESS_UNRESPONSIVE, /* it runs, but the leader has long had no response from it */
+    PROGRESS_CAUGHT_UP,
+};
+enum seen_progress seen_progress(const struct seen *s, const struct wanted_partition *p,
+                                 const struct wanted_replica *r, const struct seen_leader *leader);
 const char *seen_state_name(enum seen_state state);
 /* It takes part, damaged or not. */
 static inline bool seen_runs(const struct seen_replica *r)

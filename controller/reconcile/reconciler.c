@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "controller/plan/seen.h"
 #include "controller/reconcile/reconciler_private.h"
 
 enum {
@@ -72,6 +73,7 @@ static void forget_past(struct reconciler *r)
     attempts_close(&r->attempts);
     attempts_init(&r->attempts);
     r->attempts.deadline_ms = r->opts.request_timeout_ms;
+    rebalance_clear(&r->rebalance);
     ailments_close(&r->ailments);
     ailments_init(&r->ailments, r->opts.replace_after_ms);
     wanted_cache_clear(r->cache);
@@ -190,6 +192,23 @@ static void expire_wishes(struct reconciler *r, uint64_t now_ms)
     }
 }
 
+/* A requested election happens once. It does not pin leadership afterwards. */
+static void end_fulfilled_wishes(struct reconciler *r, const struct wanted *all)
+{
+    for (size_t i = 0; i < all->partitions_n && r->wishes != NULL; i++) {
+        const struct wanted_partition *p = &all->partitions[i];
+        const struct wanted_replica *preferred = wanted_preferred(p);
+        struct election_wish *w;
+        int32_t broker;
+        uint32_t term;
+        HASH_FIND(hh, r->wishes, &p->raft_group, sizeof p->raft_group, w);
+        if (w != NULL && preferred != NULL &&
+            sessions_leader(r->opts.sessions, p->raft_group, &broker, &term) &&
+            broker == preferred->broker)
+            w->until_ms = 0;
+    }
+}
+
 void reconciler_elect(struct reconciler *r, uint64_t raft_group, uint64_t for_ms)
 {
     struct election_wish *w;
@@ -265,6 +284,7 @@ static size_t room(const struct reconciler *r)
 static void plan_and_act(struct reconciler *r, const struct wanted *w, const struct seen *seen)
 {
     size_t max = room(r);
+    end_fulfilled_wishes(r, w);
     size_t n = reconcile_plan(w, seen, &r->attempts, reconciler_now_ms(r), r->actions, max);
     act(r, n);
     errands_count(r);
@@ -289,6 +309,10 @@ static void sweep(struct reconciler *r, uint64_t now_ms)
     sessions_seen(r->opts.sessions, &seen);
     seen.ailments = &r->ailments;
     ailments_look(&r->ailments, w, &seen, now_ms);
+    if (r->opts.auto_leader_rebalance) {
+        seen.rebalance = &r->rebalance;
+        rebalance_update(&r->rebalance, w, &seen, &r->attempts, now_ms);
+    }
     plan_and_act(r, w, &seen);
 }
 

@@ -19,6 +19,7 @@ struct reconciler_opts {
     struct sessions *sessions;
     uint64_t request_timeout_ms;
     uint64_t replace_after_ms; /* 0 = never */
+    bool auto_leader_rebalance;
     /* A comparison was made: who waits for something may look. */
     void (*on_compared)(void *owner);
     void *owner;

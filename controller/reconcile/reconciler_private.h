@@ -29,6 +29,7 @@ struct reconciler {
     bool leads;
     struct attempts attempts;
     struct ailments ailments;
+    struct rebalance rebalance;
     struct wanted_cache *cache;
     struct wanted all; /* what reconciler_wanted returned last */
     struct worklist worklist;

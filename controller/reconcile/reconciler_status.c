@@ -39,6 +39,7 @@ void reconciler_explain(struct reconciler *r, const struct wanted_partition *p, 
     struct seen seen;
     sessions_seen(r->opts.sessions, &seen);
     seen.ailments = &r->ailments;
+    if (r->opts.auto_leader_rebalance) seen.rebalance = &r->rebalance;
     reconcile_explain(&r->all, p, &seen, &r->attempts, reconciler_now_ms(r), out);
 }
 

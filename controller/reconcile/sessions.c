@@ -32,6 +32,7 @@ struct session {
     struct greeting greeting;
     bool is_registered, has_reported, is_alive;
     uint64_t registered_ms, heard_ms, sequence;
+    uint64_t alive_ms;    /* when it last became alive */
     uint64_t reported_ms; /* when `reports` were brought up to date last */
     struct report *reports;
     struct session_facts facts;
@@ -144,6 +145,7 @@ static void set_alive(struct sessions *s, struct session *x, bool is_alive)
 {
     if (x->is_alive == is_alive) return;
     x->is_alive = is_alive;
+    if (is_alive) x->alive_ms = env_now_ms(s->opts.env);
     s->changes.affects_all = true;
     s->opts.on_alive_changed(s->opts.owner);
     s->opts.on_changed(s->opts.owner);
@@ -285,7 +287,8 @@ static void take_group(const struct session *x, const struct broker_heartbeat_re
             (struct seen_member){ .replica_id = q->members.at[i].replica_id,
                                   .node_id = q->members.at[i].broker_id,
                                   .voter = q->members.at[i].role == GROUP_ROLE_VOTER,
-                                  .match_index = q->members.at[i].match_index };
+                                  .match_index = q->members.at[i].match_index,
+                                  .sync = (enum seen_sync)q->members.at[i].sync };
 }
 
 /* Whether a plan may be another one: wherever records are written indexes rise, and of those it looks only
@@ -298,7 +301,7 @@ static bool is_same_leader(const struct seen_leader *a, const struct seen_leader
     for (size_t i = 0; i < a->members_n && is_same; i++) {
         const struct seen_member *m = &a->members[i], *n = &b->members[i];
         is_same = m->replica_id == n->replica_id && m->node_id == n->node_id &&
-                  m->voter == n->voter &&
+                  m->voter == n->voter && m->sync == n->sync &&
                   (m->match_index + PLAN_LAG_ENTRIES >= a->commit_index) ==
                       (n->match_index + PLAN_LAG_ENTRIES >= b->commit_index);
     }
@@ -529,6 +532,8 @@ static struct seen_broker seen_broker_of(const struct session *x)
 {
     return (struct seen_broker){ .node_id = x->node_id,
                                  .connected = x->is_alive && !x->facts.is_shutting_down,
+                                 .is_stopping = x->facts.is_shutting_down,
+                                 .connected_ms = x->alive_ms,
                                  .is_disk_low = x->facts.is_disk_low,
                                  .heard_ms = x->reported_ms };
 }

@@ -347,7 +347,7 @@ class Stage(TestCluster):
 class Trial:
     """Some rounds of one kind of fault, with a topic, a load and a judgement of their own."""
 
-    LEADS = re.compile(r"replica=(\d+)/\d+ leads")
+    LEADS = re.compile(r"replica=(\d+)/\d+ partition=\S+ leads")
 
     def __init__(self, stage, name, dice, does_follow=True, **load):
         self.stage, self.topic, self.dice = stage, name, dice

@@ -6,6 +6,7 @@
 #include "broker/broker.h"
 #include "common/base/assert.h"
 #include "controller/controller.h"
+#include "controller/plan/seen.h"
 #include "controller/reconcile/reconciler_private.h"
 #include "tests/sim/random/storm.h"
 
@@ -108,6 +109,13 @@ static void find_replica(void *arg, struct partition *partition)
     x->is_found = x->facts.id.replica_id == x->replica_id;
 }
 
+static bool isr_is_incomplete(const struct replica_facts *leading)
+{
+    for (size_t i = 0; i < leading->members_n; i++)
+        if (!member_sync_is_in_isr(leading->sync[i])) return true;
+    return false;
+}
+
 static bool all_vote(const struct wanted_partition *w, const struct replica_facts *f)
 {
     size_t voters = 0;
@@ -118,8 +126,20 @@ static bool all_vote(const struct wanted_partition *w, const struct replica_fact
     return voters == w->n && f->members_n == w->n;
 }
 
+/* Another replica than the preferred one may lead only while that one is unfit, or while the
+ * controller backs off after returns that failed. */
+static bool may_lead(struct reconciler *chief, const struct wanted_partition *w,
+                     const struct wanted_replica *r)
+{
+    struct seen seen;
+    sessions_seen(chief->opts.sessions, &seen);
+    return r == wanted_preferred(w) || seen_why_unfit(&seen, w, wanted_preferred(w)) != NULL ||
+           rebalance_schedule(&chief->rebalance, w, &seen, reconciler_now_ms(chief)).is_backing_off;
+}
+
 /* NULL: it is as it is wanted. */
-static const char *difference(struct storm *s, const struct wanted_partition *w)
+static const char *difference(struct storm *s, struct reconciler *chief,
+                              const struct wanted_partition *w)
 {
     size_t leaders = 0;
     if (w->deleting) return "it is not deleted";
@@ -130,6 +150,9 @@ static const char *difference(struct storm *s, const struct wanted_partition *w)
         if (r->fate != FATE_STAYS) return "a replica has not left";
         if (!x.is_found || x.facts.state != REPLICA_RUNNING) return "a replica does not run";
         if (!all_vote(w, &x.facts)) return "a replica knows other members";
+        if (x.facts.serving && !may_lead(chief, w, r))
+            return "leadership has not returned to the preferred replica";
+        if (x.facts.serving && isr_is_incomplete(&x.facts)) return "a replica is not in sync";
         leaders += x.facts.serving;
     }
     return leaders == 1 ? NULL : "it has not one leader";
@@ -145,7 +168,7 @@ static void what_is_called_settled_is_so(struct storm *s)
         const char *why = chief == NULL ? "no controller leads" : NULL;
         uint64_t raft_group = METADATA_RAFT_GROUP;
         for (size_t i = 0; why == NULL && i < w->partitions_n; i++) {
-            why = difference(s, &w->partitions[i]);
+            why = difference(s, chief, &w->partitions[i]);
             raft_group = w->partitions[i].raft_group;
         }
         if (why == NULL) return;

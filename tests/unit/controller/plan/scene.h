@@ -42,7 +42,8 @@ static inline void scene_init(struct scene *s, size_t brokers)
                                  .tombstones = s->tombstones,
                                  .brokers = s->wanted_brokers,
                                  .brokers_n = brokers };
-    s->seen = (struct seen){ s->seen_brokers, brokers, &s->ailments };
+    s->seen =
+        (struct seen){ .brokers = s->seen_brokers, .brokers_n = brokers, .ailments = &s->ailments };
     for (size_t i = 0; i < brokers; i++) {
         int32_t id = (int32_t)i + 1;
         s->wanted_brokers[i].place =

@@ -47,8 +47,10 @@ static struct seen_leader read_members(const char *text)
     for (char *end; *text != '\0'; text = end + strspn(end, "vs~ ")) {
         uint64_t id = strtoull(text, &end, 10);
         bool is_behind = strcspn(end, "~") < strcspn(end, " ");
-        l.members[l.members_n++] =
-            (struct seen_member){ id, (int32_t)(id % 10), *end == 'v', is_behind ? 100 : 1000 };
+        l.members[l.members_n++] = (struct seen_member){ .replica_id = id,
+                                                         .node_id = (int32_t)(id % 10),
+                                                         .voter = *end == 'v',
+                                                         .match_index = is_behind ? 100 : 1000 };
     }
     l.replica_id = l.members[0].replica_id;
     l.node_id = l.members[0].node_id;
@@ -302,7 +304,8 @@ static void walk_step(struct walk *w, const struct membership_step *s)
     while (at < l->members_n && l->members[at].replica_id != s->replica_id) at++;
     switch (s->kind) {
     case MEMBERSHIP_ADD_STANDBY:
-        l->members[l->members_n++] = (struct seen_member){ s->replica_id, s->node_id, false, 0 };
+        l->members[l->members_n++] =
+            (struct seen_member){ .replica_id = s->replica_id, .node_id = s->node_id };
         break;
     case MEMBERSHIP_PROMOTE: l->members[at].voter = true; break;
     case MEMBERSHIP_REMOVE: l->members[at] = l->members[--l->members_n]; break;
@@ -355,8 +358,9 @@ static void walk(uint64_t seed, int32_t replication)
     w.leader.configuration_committed = true;
     for (int32_t k = 0; k < replication; k++) {
         walk_add_row(&w, k);
-        w.leader.members[w.leader.members_n++] =
-            (struct seen_member){ (uint64_t)k + 1, k, true, 1000 };
+        w.leader.members[w.leader.members_n++] = (struct seen_member){
+            .replica_id = (uint64_t)k + 1, .node_id = k, .voter = true, .match_index = 1000
+        };
     }
     for (int k = 0; k < STEPS && (k < STEPS / 2 || step.kind != MEMBERSHIP_SETTLED); k++) {
         if (k < STEPS / 2 && one_in(&w, 3)) walk_accident(&w);

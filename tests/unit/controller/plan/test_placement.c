@@ -96,6 +96,40 @@ static void leaders_are_spread_although_every_broker_has_every_partition(void **
     assert_int_equal(led[3], 3);
 }
 
+static void assert_topic_is_spread(struct placement_broker *b, size_t n, int replication)
+{
+    uint32_t led[8] = { 0 };
+    struct placement p;
+    placement_begin_topic(b, n);
+    for (size_t i = 0; i < 4 * n; i++) {
+        placement_choose(b, n, replication, &p);
+        led[p.brokers[0]]++;
+    }
+    for (size_t i = 1; i <= n; i++) assert_int_equal(led[i], 4);
+}
+
+static void a_topics_leaders_are_spread_although_one_broker_is_empty(void **state)
+{
+    for (size_t n = 3; n <= 7; n++)
+        for (int replication = 1; replication <= 3; replication++) {
+            struct placement_broker b[7];
+            brokers_in("-------", b);
+            for (size_t i = 1; i < n; i++) b[i].replicas = 300, b[i].leaders = 100;
+            assert_topic_is_spread(b, n, replication);
+        }
+}
+
+static void an_added_partition_is_led_by_a_broker_that_leads_least_of_its_topic(void **state)
+{
+    struct placement_broker b[3];
+    size_t n = brokers_in("---", b);
+    struct placement p;
+    b[1].leaders = 100, b[2].leaders = 50;
+    placement_count_in_topic(b, n, &(struct placement){ .brokers = { 1, 2, 3 }, .n = 3 });
+    placement_choose(b, n, 3, &p);
+    assert_int_equal(p.brokers[0], 3);
+}
+
 /* Whoever places them hears nobody meanwhile, and leads no more after an election timeout. */
 static void the_largest_topic_is_placed_on_very_many_brokers_in_no_time(void **state)
 {
@@ -211,6 +245,8 @@ int main(void)
         cmocka_unit_test(leaders_and_replicas_are_spread_over_many_partitions),
         cmocka_unit_test(leaders_are_spread_although_every_broker_has_every_partition),
         cmocka_unit_test(the_largest_topic_is_placed_on_very_many_brokers_in_no_time),
+        cmocka_unit_test(a_topics_leaders_are_spread_although_one_broker_is_empty),
+        cmocka_unit_test(an_added_partition_is_led_by_a_broker_that_leads_least_of_its_topic),
         cmocka_unit_test(brokers_that_are_away_take_nothing),
         cmocka_unit_test(extending_keeps_what_stands_and_its_racks_in_mind),
         cmocka_unit_test(extending_stops_short_when_brokers_run_out),

@@ -188,7 +188,7 @@ static struct seen look(struct model *m, struct seen_broker out[TOY_BROKERS])
                                             .led = b->led,
                                             .led_n = b->led_n };
     }
-    return (struct seen){ out, TOY_BROKERS, &m->ailments };
+    return (struct seen){ .brokers = out, .brokers_n = TOY_BROKERS, .ailments = &m->ailments };
 }
 
 /* One comparison; how many actions it found. */

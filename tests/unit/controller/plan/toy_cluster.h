@@ -244,7 +244,8 @@ static inline void toy_report_group(struct toy *t, struct toy_broker *b, int32_t
         struct toy_replica *r = toy_find(t, g->members[i].replica_id, g->members[i].broker);
         s->leader.members[i] =
             (struct seen_member){ g->members[i].replica_id, g->members[i].broker,
-                                  g->members[i].voter, r != NULL ? r->match : 0 };
+                                  g->members[i].voter, r != NULL ? r->match : 0,
+                                  r != NULL ? SEEN_SYNC_CAUGHT_UP : SEEN_SYNC_BEHIND };
     }
 }
 
