@@ -274,6 +274,15 @@ static bool register_is_not_leading(struct ask *a, struct reader body, int32_t *
     return is_old || status_of_code(answer.error_code) == STATUS_NOT_LEADER;
 }
 
+/* Keeps older programs out of the data directory. A broker with a full disk must keep serving, so
+ * after a failure it tries again with the next metadata. */
+static void record_feature_level(struct session *s, int32_t level)
+{
+    struct err err = { { 0 } };
+    if (identity_raise_feature_level(s->opts.identity, level, &err) != STATUS_OK)
+        TRACE_WARN(s->env->trace, "feature level not recorded error=\"%s\"", err.text);
+}
+
 /* What every answer to a registration brings, once it is no refusal. */
 static void take_registration(struct session *s, const struct broker_register_response *answer)
 {
@@ -284,6 +293,7 @@ static void take_registration(struct session *s, const struct broker_register_re
         register_later(s, REFUSED_AGAIN_MS);
         return;
     }
+    record_feature_level(s, answer->feature_level);
     catalog_set_cluster(s->opts.catalog, answer->cluster_id);
     session_enter(s, SESSION_REGISTERED);
     waited(s);
@@ -548,6 +558,7 @@ static void take_image(struct session *s, const struct cluster_image *image)
     enum status result = cluster_apply(s->opts.cluster, image, &err);
     if (result == STATUS_OK) {
         s->wants_whole = false;
+        record_feature_level(s, image->feature_level);
         look_at_self(s);
         s->opts.on_image(s->opts.owner, image);
         poll_later(s, 0);

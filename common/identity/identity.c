@@ -260,6 +260,11 @@ enum status identity_raise_feature_level(struct identity *id, int32_t level, str
 {
     int32_t before = id->feature_level;
     if (level <= before) return STATUS_OK;
+    if (level > id->feature_level_max) {
+        err_set(err, "the cluster is at feature level %d, but this program supports only level %d",
+                (int)level, (int)id->feature_level_max);
+        return STATUS_UNSUPPORTED_VERSION;
+    }
     id->feature_level = level;
     enum status s = identity_write(id);
     if (s == STATUS_OK) return s;

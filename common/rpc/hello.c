@@ -82,17 +82,17 @@ static enum status versions_meet(int16_t min, int16_t max, struct err *err)
     return STATUS_UNSUPPORTED_VERSION;
 }
 
-/* A program that is too old for the cluster would misread what its peers send. */
+/* A broker that is too old for the cluster would misread the partitions' logs. A controller needs no
+ * such check: it exits at the metadata entry that raises the level. */
 static enum status check_feature_level(const struct identity *self, const struct greeting *theirs,
                                        struct err *err)
 {
-    enum process_role role = theirs->process.role;
-    if (theirs->feature_level_max >= self->feature_level) return STATUS_OK;
+    if (theirs->process.role != PROCESS_BROKER || theirs->feature_level_max >= self->feature_level)
+        return STATUS_OK;
     err_set(err,
-            "%s %d supports feature levels up to %d, but the cluster is at level %d. Upgrade its "
-            "program.",
-            role == PROCESS_CONTROLLER ? "controller" : "broker", theirs->process.node_id,
-            theirs->feature_level_max, self->feature_level);
+            "broker %d supports feature levels up to %d, but the cluster is at level %d. Upgrade "
+            "its program.",
+            theirs->process.node_id, theirs->feature_level_max, self->feature_level);
     return STATUS_UNSUPPORTED_VERSION;
 }
 

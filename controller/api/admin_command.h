@@ -17,7 +17,6 @@ struct admin_command {
     const char *message;        /* if the command is accepted */
     struct candidate candidate; /* controller add: the newcomer */
     struct env_timer deadline;
-    struct uuid folder_id;
 };
 
 /* Each takes the command over and answers it. */
@@ -41,6 +40,8 @@ void admin_controller_add(struct admin_command *take_c);
 void admin_controller_remove(struct admin_command *take_c);
 void admin_broker_replace(struct admin_command *take_c);
 void admin_broker_remove(struct admin_command *take_c);
+
+/* upgrade.c */
 void admin_feature_level(struct admin_command *take_c);
 
 #endif

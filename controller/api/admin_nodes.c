@@ -26,12 +26,13 @@ static void part(struct admin_command *c)
     controller_part(c->controller, &c->candidate);
 }
 
-static void add(struct admin_command *c)
+static void add(struct admin_command *c, const struct greeting *theirs)
 {
     struct metadata_command m = { .kind = METADATA_COMMAND_ADD_CONTROLLER };
     metadata_command_add_controller_init(&m.add_controller);
     m.add_controller.node_id = c->q.node_id;
-    m.add_controller.folder_id = c->folder_id;
+    m.add_controller.folder_id = theirs->folder_id;
+    m.add_controller.feature_level_max = theirs->feature_level_max;
     m.add_controller.host = c->q.host;
     m.add_controller.port = c->q.port;
     m.add_controller.replaces_node_id = c->q.replaces;
@@ -71,8 +72,7 @@ static void meet(struct admin_command *c, const struct greeting *theirs)
                              c->q.node_id);
         return;
     }
-    c->folder_id = theirs->folder_id;
-    add(c);
+    add(c, theirs);
 }
 
 static void on_greeted(struct candidate *x, const struct greeting *theirs)
@@ -171,25 +171,4 @@ void admin_broker_remove(struct admin_command *take_c)
     m.remove_broker.node_id = c->q.broker_id;
     admin_command_propose(c, &m,
                           arena_printf(c->arena, "removed; its data folder is not used again"));
-}
-
-/* ---- the feature level ---- */
-
-void admin_feature_level(struct admin_command *take_c)
-{
-    struct admin_command *c = take_c;
-    struct metadata_command m = { .kind = METADATA_COMMAND_SET_FEATURE_LEVEL };
-    int32_t max = sessions_feature_level_max(c->controller->sessions, FEATURE_LEVEL_NEWEST);
-    if (c->q.level > max) {
-        admin_command_refuse(c, STATUS_UNSUPPORTED_VERSION,
-                             "Level %d is above %d, the highest that this controller and every "
-                             "connected broker can run with.",
-                             c->q.level, max);
-        return;
-    }
-    metadata_command_set_feature_level_init(&m.set_feature_level);
-    m.set_feature_level.level = c->q.level;
-    admin_command_propose(c, &m,
-                          arena_printf(c->arena, "the feature level is %d; there is no way back",
-                                       c->q.level));
 }

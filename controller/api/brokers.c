@@ -116,6 +116,7 @@ static void propose(struct registration *x)
     b->rack = slice_is_null(x->q.rack) ? slice_of_text("") : x->q.rack;
     b->software_version = x->q.software_version;
     b->listeners = x->q.listeners;
+    b->feature_level_max = x->q.feature_level_max;
     b->registered_ms = env_wall_ms(x->controller->env);
     x->op.cb = on_registered;
     command_start(x->controller->metadata, &x->op, &m);
@@ -139,9 +140,12 @@ static enum status check(const struct registration *x, struct err *err)
     }
     if (q->feature_level_min > facts->feature_level ||
         q->feature_level_max < facts->feature_level) {
-        err_set(err, "broker %d runs with feature levels %d to %d, this cluster has %d",
-                g.process.node_id, q->feature_level_min, q->feature_level_max,
-                facts->feature_level);
+        err_set(err,
+                "broker %d supports feature levels %d to %d, but the cluster is at level %d. %s",
+                g.process.node_id, q->feature_level_min, q->feature_level_max, facts->feature_level,
+                q->feature_level_max < facts->feature_level
+                    ? "Upgrade its program."
+                    : "Run `flotilla cluster upgrade --finalize` before you start this program.");
         return STATUS_UNSUPPORTED_VERSION;
     }
     return STATUS_OK;

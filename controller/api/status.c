@@ -5,6 +5,7 @@
 
 #include "common/base/host_port.h"
 #include "controller/api/handlers.h"
+#include "controller/api/upgrade.h"
 #include "controller/plan/seen.h"
 #include "controller/state/query.h"
 #include "proto/gen/cluster_status.h"
@@ -317,6 +318,13 @@ static bool add_partitions(struct status_answer *x)
     return true;
 }
 
+static bool add_upgrade(struct status_answer *x)
+{
+    if (!x->q.wants_upgrade) return true;
+    x->a.upgrade = upgrade_describe(x->controller, x->arena);
+    return x->a.upgrade != NULL;
+}
+
 void serve_cluster_status(struct request *take_r)
 {
     struct status_answer x = { .request = take_r,
@@ -342,7 +350,8 @@ void serve_cluster_status(struct request *take_r)
         x.a.error_code = status_code(STATUS_NOT_LEADER);
         x.a.error_message = slice_of_text("this controller does not lead");
     }
-    if (!add_controllers(&x) || (leads && (!add_brokers(&x) || !add_partitions(&x)))) {
+    if (!add_controllers(&x) ||
+        (leads && (!add_brokers(&x) || !add_partitions(&x) || !add_upgrade(&x)))) {
         refuse_cluster_status(take_r, STATUS_NO_MEMORY,
                               "over the memory budget of one request: ask for fewer partitions");
         return;

@@ -669,6 +669,12 @@ static enum status may_take(const struct founder *f, const struct request *r,
         err_set(err, "another genesis is stored here");
         return STATUS_CONFLICT;
     }
+    int32_t level_max = f->opts.node->identity.feature_level_max;
+    if (q->feature_level < FEATURE_LEVEL_OLDEST || q->feature_level > level_max) {
+        err_set(err, "controller %d does not support feature level %d", f->opts.config->node_id,
+                q->feature_level);
+        return STATUS_UNSUPPORTED_VERSION;
+    }
     if (are_members_right(f, q)) return STATUS_OK;
     err_set(err, "controller %d is configured with other controllers, or was given another folder",
             f->opts.config->node_id);

@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
+#include "common/base/feature_level.h"
 #include "common/storage/durable.h"
 #include "proto/gen/genesis.h"
 
@@ -90,6 +91,7 @@ static enum status decode_body(struct slice body, struct arena *arena, struct fo
     out->cluster = q.cluster_id;
     out->created_ms = q.created_ms;
     out->feature_level = q.feature_level;
+    if (q.feature_level > FEATURE_LEVEL_NEWEST) return STATUS_UNSUPPORTED_VERSION;
     return take_members(&q.members, out);
 }
 

@@ -7,6 +7,7 @@
 #include "controller/cli/await.h"
 #include "controller/cli/cli.h"
 #include "controller/cli/status_view.h"
+#include "controller/cli/upgrade_command.h"
 
 enum { EXPLAINED_MAX = 10 }; /* a broker that is away may block thousands of partitions */
 
@@ -104,5 +105,12 @@ const struct command cluster_commands[] = {
                   "flotilla cluster status --check -o json | jq .partitions_blocked\n",
       .options = status_options,
       .run = run_status },
+    { .group = "cluster",
+      .name = "upgrade",
+      .summary = "Show the feature level, or raise it after a rolling upgrade",
+      .help = upgrade_command_help,
+      .examples = upgrade_command_examples,
+      .options = upgrade_command_options,
+      .run = upgrade_command_run },
     { 0 },
 };

@@ -468,13 +468,6 @@ bool sessions_is_alive(const struct sessions *s, int32_t node_id)
     return x != NULL && x->is_alive;
 }
 
-int32_t sessions_feature_level_max(const struct sessions *s, int32_t of_this)
-{
-    for (const struct session *x = s->by_node; x != NULL; x = x->hh.next)
-        if (x->facts.feature_level_max < of_this) of_this = x->facts.feature_level_max;
-    return of_this;
-}
-
 bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_group,
                      uint64_t replica_id, struct replica_report *out)
 {

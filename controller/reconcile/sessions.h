@@ -57,8 +57,6 @@ struct session_facts {
 };
 bool sessions_find(struct sessions *s, int32_t node_id, struct session_facts *out);
 bool sessions_is_alive(const struct sessions *s, int32_t node_id);
-/* The highest feature level that every registered broker can run with. */
-int32_t sessions_feature_level_max(const struct sessions *s, int32_t of_this);
 
 /* For the planner; sorted as it wants it. */
 void sessions_seen(struct sessions *s, struct seen *out);

@@ -152,6 +152,7 @@ void apply_register_broker(struct applying *a, const struct metadata_command_reg
         reject(a, STATUS_INVALID, KAFKA_INVALID_REQUEST, "A broker has a node id and a folder.");
         return;
     }
+    if (!need_feature_level(a, "Broker", x->node_id, x->feature_level_max)) return;
     struct broker b = { 0 };
     bool is_known = find_broker(a, x->node_id, &b);
     bool is_counted = is_known && b.state != BROKER_REMOVED;

@@ -2,6 +2,7 @@
 #include "common/base/assert.h"
 #include "common/base/limits.h"
 #include "controller/state/applying.h"
+#include "controller/state/migrations.h"
 
 /* ---- found ---- */
 
@@ -32,7 +33,8 @@ static void write_birth(struct applying *a, const struct metadata_command_found 
     sql_bind_int(&q, x->created_ms);
     sql_run(&q);
     a->s->facts.cluster_id = x->cluster_id;
-    a->s->facts.feature_level = x->feature_level;
+    if (x->feature_level > a->s->facts.feature_level)
+        migrations_raise_level(a->s, x->feature_level, x->created_ms);
 }
 
 /* Each its own, with room above for those who are added. */
@@ -120,7 +122,7 @@ void apply_add_controller(struct applying *a, const struct metadata_command_add_
     else if (controllers_that_stay(a, replaces ? x->replaces_node_id : -1) >= LIMIT_CONTROLLERS)
         reject(a, STATUS_BUSY, KAFKA_INVALID_REQUEST, "There are %d controllers already.",
                LIMIT_CONTROLLERS);
-    if (is_rejected(a)) return;
+    if (!need_feature_level(a, "Controller", x->node_id, x->feature_level_max)) return;
     if (replaces) give_up(a, x->replaces_node_id);
     struct controller_member m = { .node_id = x->node_id,
                                    .replica_id = store_draw(a->s, "controller", 1),
@@ -200,15 +202,38 @@ void apply_set_cluster_configs(struct applying *a,
     touch_nodes(a);
 }
 
-/* It gates what an older program could not read: there is no way back. */
+/* ---- the feature level ---- */
+
+bool need_feature_level(struct applying *a, const char *role, int32_t node_id, int32_t level_max)
+{
+    int32_t level = a->s->facts.feature_level;
+    /* Programs of level 1 apply these commands without this check, and all must agree. */
+    if (level >= FEATURE_LEVEL_2 && level_max < level)
+        reject(a, STATUS_UNSUPPORTED_VERSION, KAFKA_UNSUPPORTED_VERSION,
+               "%s %d supports feature levels up to %d, but the cluster is at level %d. Upgrade "
+               "its program.",
+               role, (int)node_id, (int)level_max, (int)level);
+    return !is_rejected(a);
+}
+
+static bool have_nodes_changed_since(struct applying *a, uint64_t version)
+{
+    return count_rows(a->s, "SELECT count(*) FROM meta WHERE nodes_version > ?", version) > 0;
+}
+
 void apply_set_feature_level(struct applying *a, const struct metadata_command_set_feature_level *x)
 {
     int32_t level = a->s->facts.feature_level;
-    if (x->level < level) {
+    bool rises = x->level > level;
+    if (x->level < level)
         reject(a, STATUS_INVALID, KAFKA_INVALID_REQUEST,
-               "The feature level is %d and is never lowered.", (int)level);
-        return;
-    }
-    a->s->facts.feature_level = x->level;
+               "The feature level is %d and cannot be lowered.", (int)level);
+    else if (rises && x->checked_version != 0 && have_nodes_changed_since(a, x->checked_version))
+        reject(a, STATUS_NOT_READY, KAFKA_INVALID_REQUEST,
+               "A controller or broker joined or restarted while the feature level was being "
+               "raised. The level is still %d. Try again.",
+               (int)level);
+    if (is_rejected(a)) return;
+    if (rises) migrations_raise_level(a->s, x->level, x->since_ms);
     touch_nodes(a);
 }

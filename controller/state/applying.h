@@ -40,6 +40,8 @@ bool need_active_topic(struct applying *a, struct uuid topic_id);
 uint64_t need_partition(struct applying *a, struct uuid topic_id, int32_t partition);
 /* Known brokers that may take replicas, no duplicates, 1 to 5 of them; rejects otherwise. */
 bool need_brokers(struct applying *a, const struct int32_array *brokers);
+/* Rejects a "Broker" or "Controller" whose program is too old for the cluster's feature level. */
+bool need_feature_level(struct applying *a, const char *role, int32_t node_id, int32_t level_max);
 int64_t count_rows(struct store *s, const char *literal, uint64_t id);
 
 struct new_replica {

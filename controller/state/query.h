@@ -136,6 +136,18 @@ struct controller_rows {
 };
 enum status query_controllers(struct store *s, struct arena *a, struct controller_rows *out);
 
+/* ---- feature levels ---- */
+
+struct feature_level_history {
+    struct {
+        int32_t level;
+        int64_t since_ms; /* 0 if unknown */
+    } at[FEATURE_LEVEL_NEWEST];
+    size_t n;
+};
+/* The levels that the cluster has had, oldest first. Empty below level 2, which adds the table. */
+void query_feature_level_history(struct store *s, struct feature_level_history *out);
+
 /* ---- deletions ---- */
 
 struct tombstone_row {

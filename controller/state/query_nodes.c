@@ -185,3 +185,17 @@ enum status query_tombstones_of(struct store *s, struct arena *a, uint64_t raft_
     sql_end(&q);
     return status;
 }
+
+/* ---- feature levels ---- */
+
+void query_feature_level_history(struct store *s, struct feature_level_history *out)
+{
+    out->n = 0;
+    if (s->facts.feature_level < FEATURE_LEVEL_2) return;
+    struct sql q = sql_begin(s, "SELECT level, since_ms FROM feature_level_history ORDER BY level");
+    for (; out->n < FEATURE_LEVEL_NEWEST && sql_row(&q); out->n++) {
+        out->at[out->n].level = (int32_t)sql_int(&q);
+        out->at[out->n].since_ms = sql_int(&q);
+    }
+    sql_end(&q);
+}

@@ -1,6 +1,7 @@
 #include "controller/state/refound.h"
 
 #include "common/base/assert.h"
+#include "controller/state/migrations.h"
 #include "controller/state/snapshot.h"
 #include "controller/state/sql.h"
 #include "controller/state/store_private.h"
@@ -71,7 +72,7 @@ enum status refound_tables(struct store *s, const struct refound *x)
         begin_versions(s, index);
         s->facts.cluster_id = x->cluster_id;
         if (s->facts.feature_level == FEATURE_LEVEL_UNKNOWN)
-            s->facts.feature_level = x->feature_level;
+            migrations_raise_level(s, x->feature_level, 0);
         status = store_commit(s, index, x->term);
     }
     return status == STATUS_OK ? snapshot_checkpoint(s, &index) : status;

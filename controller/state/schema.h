@@ -1,4 +1,4 @@
-/* schema -- the tables, as SQL; schema.sql in C, so that the build needs no step for it. */
+/* The tables of feature level 1, as SQL. They never change; migrations.h adds those of later levels. */
 #ifndef FLOTILLA_CONTROLLER_STATE_SCHEMA_H
 #define FLOTILLA_CONTROLLER_STATE_SCHEMA_H
 

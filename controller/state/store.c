@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "controller/state/schema.h"
+#include "controller/state/migrations.h"
 
 /* "Flot": tells our databases from others. */
 #define APPLICATION_ID 0x466c6f74
@@ -152,13 +152,32 @@ static void hash_table(struct hash *h, const struct schema_table *table, sqlite3
         for (int i = 0; i < sqlite3_column_count(rows); i++) hash_column(h, rows, i);
 }
 
+static int64_t stored_level(sqlite3 *db)
+{
+    return store_number(db, "SELECT feature_level FROM meta", FEATURE_LEVEL_UNKNOWN);
+}
+
+/* The i-th table of a database at this feature level, or NULL after the last one. */
+static const struct schema_table *table_at(int64_t level, size_t i)
+{
+    if (i < schema_tables_n) return &schema_tables[i];
+    i -= schema_tables_n;
+    for (size_t m = 0; m < migrations_n && migrations[m].level <= level; m++) {
+        if (i < migrations[m].tables_n) return &migrations[m].tables[i];
+        i -= migrations[m].tables_n;
+    }
+    return NULL;
+}
+
 uint64_t store_hash_of(sqlite3 *db)
 {
     struct hash h = { UINT64_C(0xcbf29ce484222325) };
-    for (size_t i = 0; i < schema_tables_n; i++) {
+    int64_t level = stored_level(db);
+    const struct schema_table *table;
+    for (size_t i = 0; (table = table_at(level, i)) != NULL; i++) {
         sqlite3_stmt *rows = NULL; /* stays so if it is not prepared */
-        sqlite3_prepare_v2(db, schema_tables[i].select, -1, &rows, NULL);
-        hash_table(&h, &schema_tables[i], rows);
+        sqlite3_prepare_v2(db, table->select, -1, &rows, NULL);
+        hash_table(&h, table, rows);
         sqlite3_finalize(rows);
     }
     return h.state;
@@ -167,9 +186,10 @@ uint64_t store_hash_of(sqlite3 *db)
 uint64_t store_hash(struct store *s)
 {
     struct hash h = { UINT64_C(0xcbf29ce484222325) };
-    for (size_t i = 0; i < schema_tables_n; i++) {
-        struct sql q = sql_begin(s, schema_tables[i].select);
-        hash_table(&h, &schema_tables[i], q.statement);
+    const struct schema_table *table;
+    for (size_t i = 0; (table = table_at(s->facts.feature_level, i)) != NULL; i++) {
+        struct sql q = sql_begin(s, table->select);
+        hash_table(&h, table, q.statement);
         sql_end(&q);
     }
     return h.state;
@@ -212,7 +232,7 @@ static enum status check_format(sqlite3 *db, struct err *err)
                 sqlite3_db_filename(db, "main"), (long long)format, STORE_FORMAT);
         return STATUS_UNSUPPORTED_VERSION;
     }
-    int64_t level = store_number(db, "SELECT feature_level FROM meta", 0);
+    int64_t level = stored_level(db);
     if (level > FEATURE_LEVEL_NEWEST) {
         err_set(err,
                 "%s: the cluster has feature level %lld, this program knows %d at most: it is "
@@ -248,11 +268,14 @@ static enum status check_tables(sqlite3 *db, struct err *err)
     sqlite3 *fresh;
     ASSERT(sqlite3_open(":memory:", &fresh) == SQLITE_OK);
     ASSERT(sqlite3_exec(fresh, schema_sql, NULL, NULL, NULL) == SQLITE_OK);
+    int64_t level = stored_level(db);
+    for (size_t i = 0; i < migrations_n && migrations[i].level <= level; i++)
+        ASSERT(sqlite3_exec(fresh, migrations[i].sql, NULL, NULL, NULL) == SQLITE_OK);
     bool are_ours = hash_of_tables(db) == hash_of_tables(fresh);
     ASSERT(sqlite3_close(fresh) == SQLITE_OK);
     if (are_ours) return STATUS_OK;
-    err_set(err, "%s: damaged: it has other tables or columns than format %d",
-            sqlite3_db_filename(db, "main"), STORE_FORMAT);
+    err_set(err, "%s: damaged: it has other tables or columns than feature level %lld",
+            sqlite3_db_filename(db, "main"), (long long)level);
     return STATUS_CORRUPT;
 }
 

@@ -9,7 +9,7 @@
 #include "controller/state/store.h"
 #include "controller/state/vfs.h"
 
-enum { STATEMENTS_MAX = 128, STORE_PATH_SIZE = 320 };
+enum { STATEMENTS_MAX = 192, STORE_PATH_SIZE = 320 };
 
 struct store {
     struct env *env;

@@ -25,6 +25,7 @@ static inline struct greeting_facts facts_of(int32_t node_id)
     me.boot = me.draw = 1;
     me.version_min = HELLO_VERSION_MIN;
     me.version_max = HELLO_VERSION_MAX;
+    me.feature_level_max = FEATURE_LEVEL_NEWEST;
     return me;
 }
 

@@ -181,6 +181,7 @@ static struct greeting_facts a_controller(int32_t node_id)
     me.boot = me.draw = 1;
     me.version_min = HELLO_VERSION_MIN;
     me.version_max = HELLO_VERSION_MAX;
+    me.feature_level_max = FEATURE_LEVEL_NEWEST;
     return me;
 }
 

@@ -604,16 +604,16 @@ static void a_new_run_leads_nothing_yet(void **state)
 
 /* ---- what it can run with ---- */
 
-static void the_feature_level_is_that_of_the_oldest(void **state)
+static void a_session_keeps_the_feature_level_of_its_registration(void **state)
 {
     struct fixture f;
+    struct session_facts facts;
     struct greeting g = broker(2, 1);
     begin(&f);
     register_broker(&f, 1, 1);
     sessions_register(f.sessions, &g, 3);
-    assert_int_equal(sessions_feature_level_max(f.sessions, 2), 1);
-    sessions_clear(f.sessions);
-    assert_int_equal(sessions_feature_level_max(f.sessions, 2), 2);
+    assert_true(sessions_find(f.sessions, 2, &facts));
+    assert_int_equal(facts.feature_level_max, 3);
     end(&f);
 }
 
@@ -644,7 +644,7 @@ int main(void)
         cmocka_unit_test(who_steps_down_leads_no_more),
         cmocka_unit_test(a_replica_beside_the_leader_on_its_broker_takes_nothing_from_it),
         cmocka_unit_test(a_new_run_leads_nothing_yet),
-        cmocka_unit_test(the_feature_level_is_that_of_the_oldest),
+        cmocka_unit_test(a_session_keeps_the_feature_level_of_its_registration),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -127,7 +127,8 @@ static inline struct metadata_command register_command(struct arena *a, int32_t 
                                                    .draw = draw,
                                                    .rack = slice_of_text("r1"),
                                                    .software_version = slice_of_text("0.1.0"),
-                                                   .registered_ms = 1700000000001 };
+                                                   .registered_ms = 1700000000001,
+                                                   .feature_level_max = FEATURE_LEVEL_NEWEST };
     listener_address_array_init(&c.register_broker.listeners, a, 2);
     c.register_broker.listeners.at[0] =
         (struct listener_address){ slice_of_text("control"), slice_of_text("broker"),

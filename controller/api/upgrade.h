@@ -1,0 +1,13 @@
+/* Cluster upgrades on the leading controller: which feature levels the processes support, and
+ * raising the cluster's level (admin_feature_level in admin_command.h). */
+#ifndef FLOTILLA_CONTROLLER_API_UPGRADE_H
+#define FLOTILLA_CONTROLLER_API_UPGRADE_H
+
+#include "controller/context/context.h"
+#include "proto/gen/cluster_status.h"
+
+/* Lists every controller and broker of the metadata, and the level history. The result is allocated
+ * in the arena; NULL means that the arena is full. */
+struct cluster_status_upgrade *upgrade_describe(struct controller *c, struct arena *arena);
+
+#endif

@@ -1,0 +1,399 @@
+/* Raising the feature level under faults. A node plays an older program by announcing level 1 as its
+ * highest; tests/upgrade runs the real release. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "broker/broker.h"
+#include "controller/controller.h"
+#include "controller/state/query.h"
+#include "proto/status_code.h"
+#include "tests/sim/cluster/flotilla_story.h"
+#include "tests/sim/cluster/flotilla_sysadmin.h"
+
+enum { CONTROLLERS = 3, SETTLE_MS = 30000 };
+
+/* Three controllers, broker 1 with a topic that is being written, and broker 2, not started yet. */
+struct scenario {
+    struct flotilla *f;
+    struct kafka *kafka;
+    struct kafka_writer *writer;
+    struct sysadmin *admin;
+    char text[512]; /* of the last command */
+};
+
+static struct identity *identity_of(struct scenario *s, int node)
+{
+    return node <= FLOTILLA_CONTROLLERS ? &flotilla_controller(s->f, node)->node.identity
+                                        : &flotilla_broker(s->f, node - BROKER(0))->node.identity;
+}
+
+static struct store *store_of(struct scenario *s, int controller)
+{
+    return metadata_group_store(flotilla_controller(s->f, controller)->metadata);
+}
+
+static void restart(struct scenario *s, int node, int32_t feature_level_max)
+{
+    if (flotilla_is_alive(s->f, node)) flotilla_kill(s->f, node, SIM_KILL);
+    flotilla_start(s->f, node);
+    identity_of(s, node)->feature_level_max = feature_level_max;
+}
+
+/* Long enough for the brokers to find the leader, and for the leader to stop waiting for them. */
+static void settle(struct scenario *s)
+{
+    flotilla_settle(s->f, SETTLE_MS);
+    flotilla_run(s->f, 4000);
+}
+
+/* Bootstraps a cluster in which `old_controller` runs an older program; 0 means that none does. */
+static void bootstrap(struct scenario *s, uint64_t seed, int old_controller)
+{
+    *s = (struct scenario){
+        .f = flotilla_new(seed, &(struct flotilla_opts){ .controllers = CONTROLLERS,
+                                                         .brokers = 2,
+                                                         .may_die = true }),
+    };
+    for (int n = 1; n <= CONTROLLERS; n++)
+        restart(s, CONTROLLER(n), n == old_controller ? FEATURE_LEVEL_1 : FEATURE_LEVEL_NEWEST);
+    flotilla_start(s->f, BROKER(1));
+    flotilla_settle(s->f, SETTLE_MS);
+    s->kafka = kafka_new(s->f, "client", (const int[]){ 1, 0 });
+    s->admin = sysadmin_new(s->f, "operator");
+    create(s->kafka, "orders", 1, 1);
+    s->writer = kafka_writer_new(s->kafka, "writer", "orders", 0, (struct sim_range){ 100, 300 });
+}
+
+/* A cluster at level 1 in which every process supports level 2. */
+static void begin_upgraded(struct scenario *s, uint64_t seed)
+{
+    bootstrap(s, seed, 3);
+    restart(s, CONTROLLER(3), FEATURE_LEVEL_NEWEST);
+    settle(s);
+    assert_int_equal(store_feature_level(store_of(s, 1)), FEATURE_LEVEL_1);
+}
+
+static void finish(struct scenario *s)
+{
+    WANT(s->f, kafka_writer_run(s->writer, 2, SETTLE_MS));
+    read_and_check(s->f, s->kafka, "orders", s->writer, NULL);
+    sysadmin_free(s->admin);
+    end(s->f, s->kafka);
+}
+
+static enum status finalize(struct scenario *s)
+{
+    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_FEATURE_LEVEL);
+    q.level = FEATURE_LEVEL_2;
+    int code = sysadmin_command(s->admin, &q, 2000, s->text);
+    return code < 0 ? STATUS_TIMED_OUT : status_of_code((int16_t)code);
+}
+
+static void assert_rejected(struct scenario *s, const char *reason)
+{
+    assert_int_equal(finalize(s), STATUS_UNSUPPORTED_VERSION);
+    if (strstr(s->text, reason) == NULL) fail_msg("'%s' lacks '%s'", s->text, reason);
+    assert_int_equal(store_feature_level(store_of(s, flotilla_leader(s->f))), FEATURE_LEVEL_1);
+}
+
+static bool is_at_level_2(void *arg)
+{
+    struct scenario *s = arg;
+    for (int n = 1; n <= CONTROLLERS; n++)
+        if (flotilla_is_alive(s->f, CONTROLLER(n)) &&
+            store_feature_level(store_of(s, n)) != FEATURE_LEVEL_2)
+            return false;
+    return cluster_feature_level(flotilla_broker(s->f, 1)->cluster) == FEATURE_LEVEL_2;
+}
+
+static void assert_migrated_once_everywhere(struct scenario *s)
+{
+    WANT(s->f, flotilla_run_until(s->f, is_at_level_2, s, SETTLE_MS));
+    flotilla_run(s->f, 500);
+    WANT(s->f, flotilla_metadata_is_even(s->f));
+    for (int n = 1; n <= CONTROLLERS; n++) {
+        struct feature_level_history history;
+        query_feature_level_history(store_of(s, n), &history);
+        assert_int_equal(history.n, 2);
+    }
+    assert_int_equal(identity_of(s, BROKER(1))->feature_level, FEATURE_LEVEL_2);
+}
+
+static int a_follower(struct scenario *s)
+{
+    return flotilla_leader(s->f) % CONTROLLERS + 1;
+}
+
+/* ---- bootstrap ---- */
+
+static void a_new_cluster_starts_at_the_highest_level_of_all_its_controllers(void **state)
+{
+    for (int old = 0; old <= CONTROLLERS; old++) {
+        struct scenario s;
+        bootstrap(&s, 1, old);
+        assert_int_equal(store_feature_level(store_of(&s, flotilla_leader(s.f))),
+                         old == 0 ? FEATURE_LEVEL_NEWEST : FEATURE_LEVEL_1);
+        finish(&s);
+    }
+}
+
+/* ---- the check ---- */
+
+static void finalizing_names_each_process_that_is_too_old_or_down(void **state)
+{
+    struct scenario s;
+    bootstrap(&s, 1, 2);
+    restart(&s, BROKER(2), FEATURE_LEVEL_1);
+    settle(&s);
+    assert_rejected(&s, "controller 2 supports only level 1, broker 2 supports only level 1");
+
+    restart(&s, CONTROLLER(2), FEATURE_LEVEL_NEWEST);
+    restart(&s, BROKER(2), FEATURE_LEVEL_NEWEST);
+    settle(&s);
+    flotilla_kill(s.f, BROKER(2), SIM_KILL);
+    settle(&s);
+    assert_rejected(&s, ": broker 2 is not connected.");
+
+    /* The next leader has never heard from broker 2. */
+    int leader = flotilla_leader(s.f);
+    char reason[80];
+    flotilla_kill(s.f, CONTROLLER(leader), SIM_KILL);
+    settle(&s);
+    snprintf(reason, sizeof reason, ": controller %d is not connected, broker 2 is not", leader);
+    assert_rejected(&s, reason);
+
+    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_BROKER_REMOVE);
+    q.broker_id = 2;
+    assert_int_equal(sysadmin_command(s.admin, &q, SETTLE_MS, s.text), 0);
+    flotilla_start(s.f, CONTROLLER(leader));
+    settle(&s);
+    assert_int_equal(finalize(&s), STATUS_OK);
+    assert_migrated_once_everywhere(&s);
+    finish(&s);
+}
+
+static uint64_t leaders_last_index(struct scenario *s)
+{
+    struct replica_facts facts;
+    struct controller *leader = flotilla_controller(s->f, flotilla_leader(s->f));
+    replica_facts(metadata_group_replica(leader->metadata), &facts);
+    return facts.last_index;
+}
+
+static void an_older_broker_that_registers_during_the_check_stops_the_upgrade(void **state)
+{
+    struct scenario s;
+    begin_upgraded(&s, 1);
+    uint64_t before = leaders_last_index(&s);
+    restart(&s, BROKER(2), FEATURE_LEVEL_1);
+    while (leaders_last_index(&s) == before) sim_step(flotilla_sim(s.f));
+    /* The registration is in the leader's log, and stays uncommitted during the check. */
+    for (int n = 1; n <= CONTROLLERS; n++)
+        if (n != flotilla_leader(s.f)) sim_process_stall(flotilla_process(s.f, CONTROLLER(n)), 300);
+    assert_int_equal(finalize(&s), STATUS_NOT_READY);
+    settle(&s);
+    assert_rejected(&s, "broker 2 supports only level 1");
+    finish(&s);
+}
+
+static void an_older_broker_is_rejected_after_finalizing(void **state)
+{
+    struct scenario s;
+    begin_upgraded(&s, 1);
+    assert_int_equal(finalize(&s), STATUS_OK);
+    restart(&s, BROKER(2), FEATURE_LEVEL_1);
+    flotilla_run(s.f, 3000);
+    assert_false(flotilla_node_is_ready(s.f, BROKER(2)));
+    assert_true(a_node_says(s.f, "broker 2 supports feature levels 1 to 1"));
+    restart(&s, BROKER(2), FEATURE_LEVEL_NEWEST);
+    flotilla_settle(s.f, SETTLE_MS);
+    finish(&s);
+}
+
+/* ---- faults ---- */
+
+enum victim { VICTIM_LEADER, VICTIM_FOLLOWER };
+
+/* Returns false if the finalization needs fewer than `nth` disk operations on the victim. */
+static bool crash_while_finalizing(enum victim which, enum sim_crash how, uint64_t nth)
+{
+    struct scenario s;
+    begin_upgraded(&s, nth);
+    int victim = CONTROLLER(which == VICTIM_LEADER ? flotilla_leader(s.f) : a_follower(&s));
+    sim_disk_crash_at(flotilla_disk(s.f, victim), nth, how);
+    enum status status = finalize(&s);
+    flotilla_run(s.f, 200);
+    sim_disk_crash_at(flotilla_disk(s.f, victim), 0, how);
+    bool has_crashed = !flotilla_is_alive(s.f, victim);
+    if (has_crashed) flotilla_start(s.f, victim); /* fails if the tables do not match the level */
+    if (status != STATUS_OK) {
+        settle(&s);
+        assert_int_equal(finalize(&s), STATUS_OK);
+    }
+    assert_migrated_once_everywhere(&s);
+    assert_int_equal(flotilla_deaths(s.f), has_crashed);
+    finish(&s);
+    return has_crashed;
+}
+
+static void a_leader_that_is_killed_at_any_point_of_the_migration_recovers(void **state)
+{
+    uint64_t nth = 1;
+    while (crash_while_finalizing(VICTIM_LEADER, SIM_KILL, nth)) nth++;
+    assert_true(nth > 5);
+}
+
+static void a_follower_that_loses_power_at_any_point_of_the_migration_recovers(void **state)
+{
+    uint64_t nth = 1;
+    while (crash_while_finalizing(VICTIM_FOLLOWER, SIM_POWER_LOSS, nth)) nth++;
+    assert_true(nth > 5);
+}
+
+static void a_migration_that_all_controllers_lose_in_a_power_failure_is_repeated(void **state)
+{
+    struct scenario s;
+    begin_upgraded(&s, 1);
+    assert_int_equal(finalize(&s), STATUS_OK);
+    for (int n = 1; n <= CONTROLLERS; n++) {
+        sim_disk_options(flotilla_disk(s.f, CONTROLLER(n)))->loss = SIM_LOSS_ALL;
+        flotilla_kill(s.f, CONTROLLER(n), SIM_POWER_LOSS);
+    }
+    for (int n = 1; n <= CONTROLLERS; n++) {
+        flotilla_start(s.f, CONTROLLER(n));
+        assert_true(store_feature_level(store_of(&s, n)) < FEATURE_LEVEL_2);
+    }
+    assert_migrated_once_everywhere(&s);
+    finish(&s);
+}
+
+/* Finalizes while a follower that has just passed the check misses the entry. It is down afterwards. */
+static int finalize_without_a_follower(struct scenario *s)
+{
+    int follower = a_follower(s);
+    sim_process_pause(flotilla_process(s->f, CONTROLLER(follower)));
+    assert_int_equal(finalize(s), STATUS_OK);
+    assert_int_equal(store_feature_level(store_of(s, follower)), FEATURE_LEVEL_1);
+    flotilla_kill(s->f, CONTROLLER(follower), SIM_KILL);
+    return follower;
+}
+
+static void a_lagging_controller_migrates_when_it_catches_up_from_the_log(void **state)
+{
+    struct scenario s;
+    begin_upgraded(&s, 1);
+    int follower = finalize_without_a_follower(&s);
+    create(s.kafka, "later", 1, 1);
+    flotilla_start(s.f, CONTROLLER(follower));
+    assert_migrated_once_everywhere(&s);
+    finish(&s);
+}
+
+struct filler {
+    struct metadata_group *metadata;
+    struct command_op op;
+    bool is_done;
+};
+
+static void on_filled(struct command_op *op, enum status result)
+{
+    assert_int_equal(result, STATUS_OK);
+    CONTAINER_OF(op, struct filler, op)->is_done = true;
+}
+
+/* The topic does not exist, so the command takes space only in the log. */
+static void propose_filler(void *arg)
+{
+    static const uint8_t padding[30000];
+    struct filler *x = arg;
+    struct config_entry entry = { .name = slice_of(padding, sizeof padding),
+                                  .value = slice_of(padding, sizeof padding) };
+    struct metadata_command c = { .kind = METADATA_COMMAND_SET_TOPIC_CONFIGS };
+    c.set_topic_configs.configs = (struct config_entry_array){ .at = &entry, .n = 1 };
+    x->op.cb = on_filled;
+    command_start(x->metadata, &x->op, &c);
+}
+
+static bool is_filled(void *arg)
+{
+    return ((struct filler *)arg)->is_done;
+}
+
+/* Writes more than two segments of 16 MiB, after which the first one is deleted. */
+static void truncate_metadata_log(struct scenario *s)
+{
+    int leader = flotilla_leader(s->f);
+    for (int i = 0; i < 600; i++) {
+        struct filler x = { .metadata = flotilla_controller(s->f, leader)->metadata };
+        sim_process_call(flotilla_process(s->f, CONTROLLER(leader)), propose_filler, &x);
+        WANT(s->f, sim_run_until(flotilla_sim(s->f), is_filled, &x, SETTLE_MS));
+    }
+}
+
+static void a_lagging_controller_at_level_1_installs_a_snapshot_of_level_2(void **state)
+{
+    struct scenario s;
+    begin_upgraded(&s, 1);
+    int follower = finalize_without_a_follower(&s);
+    truncate_metadata_log(&s);
+    flotilla_start(s.f, CONTROLLER(follower));
+    assert_int_equal(store_feature_level(store_of(&s, follower)), FEATURE_LEVEL_1);
+    assert_migrated_once_everywhere(&s);
+
+    struct rlog_facts facts;
+    struct metadata_group *metadata = flotilla_controller(s.f, follower)->metadata;
+    rlog_facts(replica_log(metadata_group_replica(metadata)), &facts);
+    assert_true(facts.base_index > 200); /* it never had the entry that raised the level */
+    restart(&s, CONTROLLER(follower), FEATURE_LEVEL_NEWEST);
+    assert_migrated_once_everywhere(&s);
+    finish(&s);
+}
+
+/* ---- forced recovery ---- */
+
+static int32_t level_after_recovery(struct scenario *s)
+{
+    char text[2048];
+    flotilla_run(s->f, 1000);
+    for (int n = 1; n <= CONTROLLERS; n++) flotilla_kill(s->f, CONTROLLER(n), SIM_POWER_LOSS);
+    if (!flotilla_recover(s->f, CONTROLLER(1), text)) fail_msg("not recovered: %s", text);
+    flotilla_start(s->f, CONTROLLER(1));
+    flotilla_settle(s->f, SETTLE_MS);
+    return store_feature_level(store_of(s, 1));
+}
+
+static void forced_recovery_keeps_the_level(void **state)
+{
+    struct scenario s;
+    begin_upgraded(&s, 1);
+    assert_int_equal(level_after_recovery(&s), FEATURE_LEVEL_1);
+    finish(&s);
+
+    begin_upgraded(&s, 2);
+    assert_int_equal(finalize(&s), STATUS_OK);
+    assert_int_equal(level_after_recovery(&s), FEATURE_LEVEL_2);
+    finish(&s);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_new_cluster_starts_at_the_highest_level_of_all_its_controllers),
+        cmocka_unit_test(finalizing_names_each_process_that_is_too_old_or_down),
+        cmocka_unit_test(an_older_broker_that_registers_during_the_check_stops_the_upgrade),
+        cmocka_unit_test(an_older_broker_is_rejected_after_finalizing),
+        cmocka_unit_test(a_leader_that_is_killed_at_any_point_of_the_migration_recovers),
+        cmocka_unit_test(a_follower_that_loses_power_at_any_point_of_the_migration_recovers),
+        cmocka_unit_test(a_migration_that_all_controllers_lose_in_a_power_failure_is_repeated),
+        cmocka_unit_test(a_lagging_controller_migrates_when_it_catches_up_from_the_log),
+        cmocka_unit_test(a_lagging_controller_at_level_1_installs_a_snapshot_of_level_2),
+        cmocka_unit_test(forced_recovery_keeps_the_level),
+    };
+    cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
