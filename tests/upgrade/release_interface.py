@@ -1,0 +1,249 @@
+"""The interface of the release, as far as scripts and monitoring can depend on it.
+
+release_interface.json has two parts, which record.py takes from the release's programs:
+
+    accepted   command lines and configurations that the programs accept
+    facts      for each probe of a running cluster, the exit codes, JSON keys, metrics, HTTP routes and
+               API versions that it showed
+
+A later build must accept the former and show at least the latter. Only recording reads help texts.
+"""
+
+import json
+import os
+import re
+import socket
+import subprocess
+import urllib.error
+import urllib.request
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import workload
+from cluster import HOST, TestCluster, eventually
+from wire import Connection
+
+RECORDED = Path(__file__).with_suffix(".json")
+SERVERS = ("flotilla-broker", "flotilla-controller")
+# JSON keys whose values are enumerations.
+ENUMERATED = {"role", "state", "verdict", "type", "protocol", "source"}
+# Metrics whose label values depend on timing or name internals. Only their label names are recorded.
+VARIABLE_METRICS = re.compile(r"request_errors_total|raft_guard_hits_total|\w+_bucket|\w+_sum")
+
+Facts = set[str]
+
+
+def run_program(binaries: Path, *words: str, **variables: str) -> subprocess.CompletedProcess[str]:
+    environment = {k: v for k, v in os.environ.items() if not k.startswith("FLOTILLA_")} | variables
+    command = [binaries / words[0], *words[1:]]
+    return subprocess.run(command, text=True, capture_output=True, env=environment, timeout=120, check=False)
+
+
+def environment_variable(key: str) -> str:
+    return "FLOTILLA_" + key.upper().replace(".", "__")
+
+
+# ---- probes of a running cluster ----
+
+
+def json_facts(value: Any, path: str = "") -> Iterator[str]:
+    if isinstance(value, dict):
+        for key, inner in value.items():
+            yield f"{path}.{key}"
+            if key in ENUMERATED and isinstance(inner, str):
+                yield f"{path}.{key} = {inner}"
+            yield from json_facts(inner, f"{path}.{key}")
+    elif isinstance(value, list):
+        for inner in value:
+            yield from json_facts(inner, f"{path}[]")
+    elif value is not None:
+        yield f"{path}: {type(value).__name__}"
+
+
+def command_facts(cluster: TestCluster, line: str) -> Facts:
+    words = line.split()
+    done = cluster.run(*words, "-o", "json", "--timeout", "90s", stdin="key:value\n")
+    documents = done.stdout.splitlines() if words[0] == "consume" else [done.stdout]
+    keys = {fact for text in documents if text for fact in json_facts(json.loads(text))}
+    return {f"exit {done.returncode}"} | keys
+
+
+def _http_get(cluster: TestCluster, node: str, route: str) -> tuple[int, str]:
+    try:
+        with urllib.request.urlopen(f"http://{cluster[node].address('http')}{route}", timeout=60) as response:
+            return response.status, response.read().decode()
+    except urllib.error.HTTPError as error:
+        return error.code, ""
+
+
+def route_facts(cluster: TestCluster, node: str) -> Facts:
+    return {f"{route} {_http_get(cluster, node, route)[0]}" for route in ("/healthz", "/readyz", "/metrics")}
+
+
+def metric_facts(cluster: TestCluster, role: str) -> Facts:
+    facts = set()
+    for node in (name for name in cluster.nodes if name.startswith(role)):
+        for line in _http_get(cluster, node, "/metrics")[1].splitlines():
+            if line.startswith("# TYPE "):
+                facts.add(line.removeprefix("# TYPE "))
+            elif sample := re.match(r"(\w+)\{(.*)\} ", line):
+                is_variable = VARIABLE_METRICS.fullmatch(sample[1])
+                for label, value in re.findall(r'(\w+)="((?:[^"\\]|\\.)*)"', sample[2]):
+                    facts.add(f"{sample[1]}{{{label}}}" if is_variable else f"{sample[1]}{{{label}={value}}}")
+    return facts
+
+
+def api_facts(cluster: TestCluster, node: str, listener: str) -> Facts:
+    with Connection(cluster[node].address(listener)) as connection:
+        apis = connection.ask("ApiVersions", 0)["api_keys"]
+    return {f"key {a['key']} v{v}" for a in apis for v in range(a["version_min"], a["version_max"] + 1)}
+
+
+def topic_config_facts(cluster: TestCluster) -> Facts:
+    resource = {"type": 2, "name": "orders", "keys": None}
+    response = workload.ask_ok(cluster, "DescribeConfigs", 4, resources=[resource])
+    return {config["name"] for config in response["results"][0]["configs"]}
+
+
+def environment_facts(cluster: TestCluster) -> Facts:
+    """The variables of the flotilla command, and its exit code when no controller responds."""
+    with socket.socket() as unused:
+        unused.bind((HOST, 0))
+        nowhere = f"{HOST}:{unused.getsockname()[1]}"
+
+        def exit_code(*words: str, **variables: str) -> int:
+            variables = {"FLOTILLA_CONTROLLERS": nowhere} | variables
+            return run_program(cluster.binaries, "flotilla", *words, **variables).returncode
+
+        controllers = cluster.controller_addresses
+        return {
+            f"FLOTILLA_CONTROLLERS exit {exit_code('topic', 'list', FLOTILLA_CONTROLLERS=controllers)}",
+            f"FLOTILLA_BOOTSTRAP exit {exit_code('consume', 'orders', FLOTILLA_BOOTSTRAP=cluster.bootstrap)}",
+            f"no controller exit {exit_code('topic', 'list', '--timeout', '100ms')}",
+        }
+
+
+# Each runs until it succeeds, in this order, before the groups exist.
+SETUP_COMMANDS = (
+    "topic create orders --partitions 2 --replication 3 --config retention.ms=86400000 --wait",
+    "topic create scratch --place 1 --wait",
+    "produce orders --key : --partition 0",
+    "topic grow scratch 2",
+    "topic config scratch --set retention.bytes=1000000",
+    "partition reassign scratch-0 --brokers 2 --wait",
+    "partition elect orders-0",
+    "partition replace orders-1 3 --wait",
+    "topic delete scratch --wait",
+)
+# These change nothing, so a test may repeat them until the cluster has settled.
+READING_COMMANDS = (
+    "cluster status --all --check --wait",
+    "broker list",
+    "controller list",
+    "controller discover",
+    "controller verify",
+    "topic list",
+    "topic describe orders",
+    "topic config orders",
+    "topic create orders --if-not-exists",
+    "topic delete missing --if-exists",
+    "group list",
+    "group describe billing",
+    "group describe shipping",
+    "group reset audit orders --to end --dry-run",
+    "consume orders",
+    # Failures, for their exit codes.
+    "topic create orders",
+    "topic create invalid --config no.such.setting=1",
+    "topic describe missing",
+    "topic list --no-such-option",
+    "group describe missing",
+    "group delete billing",
+    "broker remove 1",
+    "broker remove 99",
+    "broker replace 1",
+    "controller remove 99",
+)
+FINAL_COMMANDS = ("group reset audit orders --to beginning", "group delete audit")
+
+
+def probes(cluster: TestCluster) -> Iterator[tuple[str, Callable[[], Facts]]]:
+    """Runs the scenario. The caller calls each probe before it takes the next, and may call it again."""
+
+    def once(line: str) -> tuple[str, Callable[[], Facts]]:
+        facts = eventually(f"flotilla {line}", lambda: "exit 0" in (seen := command_facts(cluster, line)) and seen, 60)
+        return f"flotilla {line}", lambda: facts
+
+    yield from map(once, SETUP_COMMANDS)
+    workload.commit(cluster, workload.join_classic(cluster, "billing", "orders", [0, 1]), "orders", [1, 0])
+    workload.commit(cluster, workload.join_consumer_protocol(cluster, "shipping", "orders"), "orders", [0, 0])
+    workload.commit(cluster, {"group": "audit", "member_id": "", "epoch": -1}, "orders", [0, 0])
+    for line in READING_COMMANDS:
+        yield f"flotilla {line}", lambda line=line: command_facts(cluster, line)
+    yield from map(once, FINAL_COMMANDS)
+    yield "environment of flotilla", lambda: environment_facts(cluster)
+    yield "topic settings", lambda: topic_config_facts(cluster)
+    yield "APIs of a broker", lambda: api_facts(cluster, "broker1", "kafka")
+    yield "APIs of a controller", lambda: api_facts(cluster, "controller1", "control")
+    for role in ("broker", "controller"):
+        yield f"HTTP routes of a {role}", lambda role=role: route_facts(cluster, f"{role}1")
+        yield f"metrics of a {role}", lambda role=role: metric_facts(cluster, role)
+
+
+def new_cluster(directory: Path, binaries: Path | None = None) -> TestCluster:
+    return TestCluster(directory, 1, 3, workload.GROUP_SETTINGS, binaries)
+
+
+# ---- recording ----
+
+SAMPLE_VALUES = {"TIME": "1s", "FORM": "json"}
+HELP_OPTION = re.compile(r"^  (?:(-\w), |    )(--[a-z-]+)(?: ([A-Z=]+)\b)?", re.M)
+
+
+def _commands(binaries: Path) -> Iterator[str]:
+    overview = run_program(binaries, "flotilla", "--help").stdout
+    for group, lines in re.findall(r"^(\w+) -- .*\n((?:  .*\n)+)", overview, re.M):
+        for name in re.findall(r"^  (\w+)", lines, re.M):
+            yield name if group == "records" else f"{group} {name}"
+
+
+def _command_lines(binaries: Path) -> Iterator[str]:
+    """Each command with all of its long options, and with all short ones. The help option makes it only parse them."""
+    for command in _commands(binaries):
+        text = run_program(binaries, "flotilla", *command.split(), "--help").stdout
+        options = HELP_OPTION.findall(text.partition("\nexamples:")[0])
+        for spelling in (1, 0):
+            words = [f"{o[spelling]} {SAMPLE_VALUES.get(o[2], '1') if o[2] else ''}" for o in options if o[spelling]]
+            yield " ".join(f"flotilla {command} {' '.join(words)}".split())
+    yield from ("flotilla --version", "flotilla help", "flotilla topic list --output table --help")
+    for server in SERVERS:
+        yield from (f"{server} {option}" for option in ("--help", "--version", "--check-config", "--print-config"))
+    yield "flotilla-controller --recover --help"
+
+
+def _configuration(binaries: Path, server: str) -> dict[str, Any]:
+    lines = [re.sub(r" +#.*", "", line) for line in run_program(binaries, server, "--print-config").stdout.splitlines()]
+    settings, parents = {}, []
+    for line in lines[1:]:
+        indent, key, value = re.fullmatch(r"( *)([\w.]+): ?(.*)", line).groups()
+        parents[len(indent) // 2 :] = [key]
+        if value:
+            settings[".".join(parents)] = value.strip('[]"')
+    return {"file": lines[1:], "settings": settings}
+
+
+def record(directory: Path, binaries: Path, runs: int = 5) -> None:
+    """Keeps the facts that every run shows, because some depend on timing."""
+    facts: dict[str, Facts] = {}
+    for run in range(runs):
+        with new_cluster(directory / f"run{run}", binaries) as cluster:
+            for name, probe in probes(cluster):
+                seen = probe()
+                facts[name] = facts.get(name, seen) & seen
+    accepted = {
+        "command_lines": list(_command_lines(binaries)),
+        "configurations": {server: _configuration(binaries, server) for server in SERVERS},
+    }
+    recorded = {"accepted": accepted, "facts": {name: sorted(seen) for name, seen in facts.items()}}
+    RECORDED.write_text(json.dumps(recorded, indent=1) + "\n")

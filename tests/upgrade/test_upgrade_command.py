@@ -1,0 +1,28 @@
+"""The output of `flotilla cluster upgrade`."""
+
+import release_data
+from cluster import eventually
+
+
+def test_a_new_cluster_is_at_the_newest_level(start_cluster):
+    cluster = start_cluster()
+    status = cluster.ask("cluster", "upgrade")
+    assert (status["feature_level"], status["newest_feature_level"], status["can_finalize"]) == (2, 2, False)
+    assert [change["level"] for change in status["history"]] == [2]
+    assert cluster.ask("cluster", "upgrade", "--finalize")["history"] == status["history"]
+
+
+def test_finalize_names_a_broker_that_is_down(tmp_path):
+    with release_data.restore(tmp_path / "cluster") as cluster:
+        eventually("all are connected", lambda: cluster.ask("cluster", "upgrade")["can_finalize"], 90)
+        cluster["broker2"].kill()
+        down = {"role": "broker", "node_id": 2, "feature_level_max": None, "problem": "not connected"}
+        eventually("broker 2 is shown as down", lambda: down in cluster.ask("cluster", "upgrade")["processes"], 90)
+        assert ["broker", "2", "-", "not", "connected"] in map(
+            str.split, cluster.flotilla("cluster", "upgrade").split("\n")
+        )
+
+        done = cluster.run("cluster", "upgrade", "--finalize")
+        assert done.returncode == 1
+        assert "broker 2 is not connected" in done.stderr
+        assert cluster.ask("cluster", "upgrade")["feature_level"] == 1
