@@ -13,6 +13,7 @@
 #include "broker/broker_metrics.h"
 #include "broker/group/coordinator.h"
 #include "broker/group/lag.h"
+#include "broker/handlers/admission.h"
 #include "broker/handlers/api_table.h"
 #include "broker/handlers/fetch_session.h"
 #include "broker/handlers/handlers.h"
@@ -31,71 +32,6 @@ static void on_replicas_closed(void *owner);
 static void on_part_closed(void *arg);
 static void on_allow_closed(void *arg);
 static void on_controllers_closed(void *arg);
-
-/* ---- who may call ---- */
-
-static bool is_controllers_address(struct broker *b, const struct caller *c)
-{
-    return allow_has(b->controllers, &c->ip) || allow_has(b->allow, &c->ip);
-}
-
-static const char *refuse_outsider(void *owner, const struct greeting *controller)
-{
-    struct broker *b = owner;
-    return agent_is_outsider(b->agent, controller)
-               ? "its data folder is no member's any more: give it an empty one"
-               : NULL;
-}
-
-static const char *may_greet(void *owner, const struct greeting *theirs,
-                             const struct caller *caller)
-{
-    struct broker *b = owner;
-    bool is_known = agent_knows(b->agent, theirs->process);
-    if (theirs->process.role == PROCESS_CONTROLLER) {
-        if (!is_controllers_address(b, caller)) return "that is no controller's address";
-        return is_known ? refuse_outsider(b, theirs)
-                        : "no controller of this cluster has that node id";
-    }
-    if (theirs->process.role != PROCESS_BROKER) return "it is neither controller nor broker";
-    const struct cluster_broker *listed = cluster_broker(b->cluster, theirs->process.node_id);
-    if (listed != NULL && uuid_equal(listed->folder_id, theirs->folder_id))
-        acquaintances_make_way(b->node.known, theirs); /* a namesake may have come first */
-    return is_known ? NULL : "no broker of this cluster has that node id (yet)";
-}
-
-static enum status deny(const struct request *r, struct err *err)
-{
-    err_set(err, "unauthorized inter-broker request from %s",
-            r->caller != NULL ? r->caller->address : "a connection that has gone");
-    return STATUS_DENIED;
-}
-
-static bool said_hello_as(const struct request *r, enum process_role role)
-{
-    return r->caller != NULL && r->caller->said_hello && r->caller->greeting.process.role == role;
-}
-
-static enum status authorize(void *owner, const struct request *r, struct err *err)
-{
-    struct broker *b = owner;
-    switch (r->row->api_class) {
-    case API_DATA:
-    case API_METADATA_READ:
-    case API_METADATA_WRITE:
-        /* Clients' own listeners are open; principals come with SASL and TLS. */
-        return r->listener == LISTENER_KAFKA || said_hello_as(r, PROCESS_BROKER) ? STATUS_OK
-                                                                                 : deny(r, err);
-    case API_CONTROLLER:
-        return said_hello_as(r, PROCESS_CONTROLLER) && is_controllers_address(b, r->caller)
-                   ? STATUS_OK
-                   : deny(r, err);
-    case API_INTER_BROKER:
-        if (r->row->handle == node_handle_hello) return STATUS_OK; /* may_greet says */
-        return said_hello_as(r, PROCESS_BROKER) ? STATUS_OK : deny(r, err);
-    }
-    UNREACHABLE();
-}
 
 static bool on_unsupported(void *owner, struct request *take_r)
 {
@@ -152,9 +88,9 @@ static void on_controllers(void *owner, const struct cluster_controller *members
 
 static const struct node_program node_program = {
     .rows = broker_api_table,
-    .authorize = authorize,
+    .authorize = broker_authorize,
     .on_unsupported = on_unsupported,
-    .may_greet = may_greet,
+    .may_greet = broker_check_hello,
     .on_peer_up = on_peer_up,
     .on_replicas_closed = on_replicas_closed,
 };
@@ -236,7 +172,7 @@ static void open_client(struct broker *b)
                                 .controllers_n = n,
                                 .self = &b->node.identity,
                                 .known = b->node.known,
-                                .refuses = refuse_outsider,
+                                .refuses = broker_check_controller,
                                 .owner = b };
     b->client = client_new(&opts);
     opts.is_watched = true; /* news and new topics are waited for long */

@@ -145,7 +145,8 @@ static void answer(struct request *take_r, const struct identity *self, enum sta
     hello_response_init(&a);
     a.error_code = error_code;
     a.error_message = slice_of_text(text);
-    a.me = hello_facts(self);
+    /* With these facts, a rejected caller could pose as this process to its peers. */
+    if (result == STATUS_OK) a.me = hello_facts(self);
     struct writer w;
     request_count_error(take_r, error_code);
     request_begin_answer(take_r, &w);

@@ -12,6 +12,7 @@
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
 #include "common/base/host_port.h"
+#include "common/net/allow.h"
 #include "proto/gen/api.h"
 #include "proto/gen/peer_frame.h"
 
@@ -26,6 +27,7 @@ struct peer {
     struct mesh *mesh;
     struct link *link;
     struct env_address at, also; /* also: no host, nowhere else */
+    struct allow *addresses;     /* that at.host resolves to; may be NULL */
     uint64_t turned_ms;
     struct hello hello; /* of the link's HELLO state */
     struct hello ping;
@@ -91,6 +93,31 @@ static struct peer *find(const struct mesh *m, struct process_id process)
 
 /* ---- wanting ---- */
 
+static void on_part_closed(void *arg)
+{
+    struct mesh *m = arg;
+    ASSERT(m->closing > 0);
+    if (--m->closing == 0 && m->is_closing && m->on_closed != NULL) m->on_closed(m->on_closed_arg);
+}
+
+static void forget_addresses(struct peer *p)
+{
+    if (p->addresses == NULL) return;
+    p->mesh->closing++;
+    allow_close(p->addresses, on_part_closed, p->mesh);
+    p->addresses = NULL;
+}
+
+static void resolve_addresses(struct peer *p)
+{
+    const struct mesh_opts *opts = &p->mesh->opts;
+    const char *host = p->at.host;
+    forget_addresses(p);
+    /* A host with a slash would be read as a whole network. */
+    if (opts->self->process.role == PROCESS_BROKER && strchr(host, '/') == NULL)
+        (void)allow_new(opts->env, &host, 1, &p->addresses, NULL);
+}
+
 static struct peer *peer_new(struct mesh *m, struct process_id process,
                              const struct env_address *at)
 {
@@ -116,6 +143,7 @@ static struct peer *peer_new(struct mesh *m, struct process_id process,
         .backoff_max_ms = 1000,
     };
     p->link = link_new(&lo);
+    resolve_addresses(p);
     HASH_ADD(hh, m->peers, key, sizeof p->key, p);
     return p;
 }
@@ -136,6 +164,7 @@ void mesh_want(struct mesh *m, struct process_id process, const struct env_addre
     }
     bool is_elsewhere = !is_same_place(&p->at, at);
     p->at = *at;
+    if (is_elsewhere) resolve_addresses(p);
     if (is_elsewhere || !is_same_place(link_address(p->link), &p->also)) link_move(p->link, at);
 }
 
@@ -159,8 +188,7 @@ static void on_link_closed(void *arg)
     struct peer *p = arg;
     struct mesh *m = p->mesh;
     free(p);
-    ASSERT(m->closing > 0);
-    if (--m->closing == 0 && m->is_closing && m->on_closed != NULL) m->on_closed(m->on_closed_arg);
+    on_part_closed(m);
 }
 
 static void peer_close(struct mesh *m, struct peer *p)
@@ -169,6 +197,7 @@ static void peer_close(struct mesh *m, struct peer *p)
     p->is_unwanted = true;
     env_timer_stop(m->opts.env, &p->watch);
     env_timer_stop(m->opts.env, &p->room);
+    forget_addresses(p);
     m->closing++;
     link_close(p->link, on_link_closed, p);
 }
@@ -349,6 +378,12 @@ struct link *mesh_link(struct mesh *m, struct process_id process)
 {
     struct peer *p = find(m, process);
     return p == NULL ? NULL : p->link;
+}
+
+bool mesh_is_address_of(struct mesh *m, struct process_id process, const struct env_ip *ip)
+{
+    struct peer *p = find(m, process);
+    return p != NULL && p->addresses != NULL && allow_has(p->addresses, ip);
 }
 
 bool mesh_is_up(const struct mesh *m, struct process_id process)

@@ -1,0 +1,96 @@
+#include "broker/handlers/admission.h"
+
+#include <string.h>
+
+#include "broker/context/context.h"
+#include "common/base/assert.h"
+#include "common/net/allow.h"
+
+static bool is_controller_address(struct broker *b, const struct env_ip *ip)
+{
+    return allow_has(b->controllers, ip) || allow_has(b->allow, ip);
+}
+
+/* Connections within one machine come from these, whichever loopback address they go to. */
+static bool is_localhost(const struct env_ip *ip)
+{
+    static const struct env_ip v4 = { { [10] = 0xff, 0xff, 127, 0, 0, 1 } }, v6 = { { [15] = 1 } };
+    return memcmp(ip, &v4, sizeof *ip) == 0 || memcmp(ip, &v6, sizeof *ip) == 0;
+}
+
+/* The controllers accepted the broker's registration, so the address in it needs no `allow` entry
+ * here. It counts only for that broker. */
+static bool is_broker_address(struct broker *b, struct process_id peer, const struct env_ip *ip)
+{
+    return is_localhost(ip) || mesh_is_address_of(b->node.mesh, peer, ip) ||
+           is_controller_address(b, ip);
+}
+
+const char *broker_check_controller(void *owner, const struct greeting *controller)
+{
+    struct broker *b = owner;
+    return agent_is_outsider(b->agent, controller)
+               ? "its data folder is no member's any more: give it an empty one"
+               : NULL;
+}
+
+static const char *check_controller_hello(struct broker *b, const struct greeting *theirs,
+                                          const struct env_ip *ip)
+{
+    if (!is_controller_address(b, ip)) return "that is no controller's address";
+    if (!agent_knows(b->agent, theirs->process))
+        return "no controller of this cluster has that node id";
+    return broker_check_controller(b, theirs);
+}
+
+/* The address comes first: a caller from elsewhere must neither learn nor change anything. */
+static const char *check_broker_hello(struct broker *b, const struct greeting *theirs,
+                                      const struct env_ip *ip)
+{
+    if (!is_broker_address(b, theirs->process, ip))
+        return "the address is neither in `allow` nor registered for that broker (yet); if it is the broker's, add it to `allow` on all brokers";
+    const struct cluster_broker *listed = cluster_broker(b->cluster, theirs->process.node_id);
+    if (listed != NULL && uuid_equal(listed->folder_id, theirs->folder_id))
+        acquaintances_make_way(b->node.known, theirs); /* another process may hold its node id */
+    return agent_knows(b->agent, theirs->process)
+               ? NULL
+               : "no broker of this cluster has that node id (yet)";
+}
+
+const char *broker_check_hello(void *owner, const struct greeting *theirs,
+                               const struct caller *caller)
+{
+    if (theirs->process.role == PROCESS_CONTROLLER)
+        return check_controller_hello(owner, theirs, &caller->ip);
+    if (theirs->process.role == PROCESS_BROKER)
+        return check_broker_hello(owner, theirs, &caller->ip);
+    return "it is neither controller nor broker";
+}
+
+static bool said_hello_as(const struct request *r, enum process_role role)
+{
+    return r->caller != NULL && r->caller->said_hello && r->caller->greeting.process.role == role;
+}
+
+static bool is_authorized(struct broker *b, const struct request *r)
+{
+    switch (r->row->api_class) {
+    case API_DATA:
+    case API_METADATA_READ:
+    case API_METADATA_WRITE:
+        return r->listener == LISTENER_KAFKA || said_hello_as(r, PROCESS_BROKER);
+    case API_CONTROLLER:
+        return said_hello_as(r, PROCESS_CONTROLLER) && is_controller_address(b, &r->caller->ip);
+    case API_INTER_BROKER: /* broker_check_hello decides about a Hello */
+        return r->row->handle == node_handle_hello || said_hello_as(r, PROCESS_BROKER);
+    }
+    UNREACHABLE();
+}
+
+enum status broker_authorize(void *owner, const struct request *r, struct err *err)
+{
+    if (is_authorized(owner, r)) return STATUS_OK;
+    err_set(err, "unauthorized inter-broker request from %s",
+            r->caller != NULL ? r->caller->address : "a closed connection");
+    return STATUS_DENIED;
+}
