@@ -8,6 +8,9 @@
  * 3 on_answer       the answer's body goes back as it came  no controller in time: every item is
  *                                                           answered REQUEST_TIMED_OUT, in the API's
  *                                                           own form
+ * 4 await_metadata  a change is answered when this broker's  it does not arrive in time, or the
+ *                   metadata has it, so that the client's    broker stops: answered all the same
+ *                   next request sees it
  * gone              the ask goes on, nobody hears its answer */
 #include "broker/handlers/forward.h"
 
@@ -17,6 +20,7 @@
 #include "proto/status_code.h"
 
 enum { TIMEOUT_MS = 30000, SLACK_MS = 2000 };
+enum { METADATA_WAIT_MS = 5000, METADATA_PAUSE_MS_MAX = 50 };
 
 struct forward {
     struct request *request;
@@ -25,6 +29,10 @@ struct forward {
     struct piece body;
     struct uuid request_id;
     uint64_t until_ms;
+    struct slice response;     /* the controller's, in the request's arena */
+    uint64_t metadata_version; /* that includes the change */
+    uint64_t metadata_until_ms, metadata_pause_ms;
+    struct env_timer metadata_timer;
     char client_address[ENV_PEER_TEXT_SIZE];
     char listener[64];
     /* Encodes "this did not happen in time" for every item. */
@@ -112,6 +120,58 @@ static bool is_not_leading(struct ask *a, struct reader body, int32_t *leader_id
     return status_of_code(answer.error_code) == STATUS_NOT_LEADER;
 }
 
+static void respond(struct request *take_r, struct slice response)
+{
+    struct writer w;
+    request_begin_answer(take_r, &w);
+    write_raw(&w, response);
+    request_answer(take_r, &w);
+}
+
+static bool must_await_metadata(const struct forward *f)
+{
+    return f->request->row->api_class == API_METADATA_WRITE && f->request->caller != NULL &&
+           cluster_version(f->broker->cluster) < f->metadata_version &&
+           !client_is_closing(f->broker->poll_client) &&
+           env_now_ms(f->broker->env) < f->metadata_until_ms;
+}
+
+/* The metadata is usually already on its way, so the first checks come quickly. */
+static void await_metadata(struct env_timer *t)
+{
+    struct forward *f = CONTAINER_OF(t, struct forward, metadata_timer);
+    if (!must_await_metadata(f)) {
+        respond(f->request, f->response);
+        return;
+    }
+    if (f->metadata_pause_ms < METADATA_PAUSE_MS_MAX) f->metadata_pause_ms++;
+    env_timer_start(f->broker->env, t, f->metadata_pause_ms, await_metadata);
+}
+
+static void on_gone_awaiting_metadata(struct request *r)
+{
+    struct forward *f = r->user;
+    env_timer_stop(f->broker->env, &f->metadata_timer);
+    request_drop(r);
+}
+
+static void respond_when_visible(struct forward *f, const struct forward_response *answer)
+{
+    struct request *r = f->request;
+    struct slice response = records_piece(&answer->body).slice;
+    uint64_t until_ms = env_now_ms(f->broker->env) + METADATA_WAIT_MS;
+    f->metadata_version = answer->metadata_version;
+    f->metadata_until_ms = until_ms < f->until_ms ? until_ms : f->until_ms;
+    f->response = must_await_metadata(f) ? arena_slice(&r->arena, response) : SLICE_NULL;
+    if (slice_is_null(f->response)) {
+        respond(r, response);
+        return;
+    }
+    r->user = f;
+    r->on_gone = on_gone_awaiting_metadata;
+    await_metadata(&f->metadata_timer);
+}
+
 static void on_answer(struct ask *a, enum status result, struct reader *body)
 {
     struct forward *f = CONTAINER_OF(a, struct forward, ask);
@@ -136,10 +196,7 @@ static void on_answer(struct ask *a, enum status result, struct reader *body)
         forward_fail(f, why);
         return;
     }
-    struct writer w;
-    request_begin_answer(r, &w);
-    write_raw(&w, records_piece(&answer.body).slice);
-    request_answer(r, &w);
+    respond_when_visible(f, &answer);
 }
 
 struct slice forward_body(const struct request *r)

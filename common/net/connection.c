@@ -22,15 +22,18 @@ enum {
     /* Answered to one connection in one turn; then it is the others'. Its next requests wait for the next
      * turn: a hundred that are dear would hold up everybody. */
     TURN_ANSWER_BYTES = 1 << 20,
+    /* A connection that waits for an earlier request may keep this much input while memory is short. */
+    BLOCKED_BYTES_MAX = 4 << 10,
 };
 
 struct connection {
     struct connection_opts opts;
     struct framed *framed;
     struct list slots; /* in the order of their frames */
-    size_t slot_count;
+    size_t slot_count, unanswered_count;
     size_t held_bytes; /* of answers that wait for one before them */
     bool is_ending, is_draining, is_reading, is_taking;
+    bool was_blocked; /* when take_frames last ran */
     enum status why;
     struct env_deferred turn;
     struct env_timer next_turn;
@@ -129,11 +132,24 @@ size_t connection_out_bytes(const struct connection *c)
     return c->held_bytes + (c->is_ending ? 0 : framed_out_bytes(c->framed));
 }
 
+/* Whether the next request must wait for the earlier ones. Its first bytes decide, so that the rest
+ * stays in the socket. The end of the stream is not read either, so a client that closes its side
+ * loses none of the requests it has sent. */
+static bool is_blocked(struct connection *c)
+{
+    if (c->is_ending || c->unanswered_count == 0 || c->opts.events->may_overlap == NULL)
+        return false;
+    struct reader head = reader_of(inbox_first_bytes(framed_inbox(c->framed)));
+    (void)read_int32(&head);
+    int16_t api_key = read_int16(&head);
+    return reader_ok(&head) && !c->opts.events->may_overlap(c->opts.owner, c, api_key);
+}
+
 /* Whether one more request may be taken in. */
-static bool has_room(const struct connection *c)
+static bool has_room(struct connection *c)
 {
     return !c->is_ending && !c->is_draining && c->slot_count < c->opts.limits.requests_max &&
-           connection_out_bytes(c) < c->opts.limits.out_bytes_max;
+           connection_out_bytes(c) < c->opts.limits.out_bytes_max && !is_blocked(c);
 }
 
 static void hand_over(struct connection *c, struct piece frame)
@@ -144,6 +160,7 @@ static void hand_over(struct connection *c, struct piece frame)
     list_init(&slot->node);
     list_push_back(&c->slots, &slot->node);
     c->slot_count++;
+    c->unanswered_count++;
     c->opts.stats->frames_in++;
     c->opts.events->on_frame(c->opts.owner, c, slot, frame);
 }
@@ -162,7 +179,7 @@ static void refuse_length(struct connection *c)
 }
 
 /* With far too little memory what is whole waits, too: its answer may be large. */
-static bool may_take(const struct connection *c)
+static bool may_take(struct connection *c)
 {
     const struct account *a = c->opts.account;
     bool frees_much = inbox_is_paid_for(framed_inbox(c->framed)); /* once it is served */
@@ -193,6 +210,7 @@ static void take_frames(struct connection *c)
     size_t out_bytes_max = connection_out_bytes(c) + TURN_ANSWER_BYTES;
     ASSERT(!c->is_taking); /* on_frame does not come from inside on_frame */
     c->is_taking = true;
+    if (c->was_blocked && !is_blocked(c)) c->progress_us = now_us(c); /* the pause was ours */
     while (may_take(c)) {
         if (connection_out_bytes(c) > out_bytes_max) {
             env_timer_start(c->opts.env, &c->next_turn, 0, on_next_turn);
@@ -200,6 +218,8 @@ static void take_frames(struct connection *c)
         }
         if (!take_frame(c)) break;
     }
+    c->was_blocked = is_blocked(c);
+    if (c->was_blocked) framed_shrink_inbox(c->framed);
     c->is_taking = false;
 }
 
@@ -241,7 +261,7 @@ static void read_or_pause(struct connection *c)
         c->progress_us = now_us(c); /* the pause was ours */
         framed_read_start(c->framed);
     } else {
-        c->opts.stats->paused += !c->is_draining;
+        c->opts.stats->paused += !c->is_draining && !c->was_blocked;
         framed_read_stop(c->framed);
     }
 }
@@ -269,7 +289,7 @@ static void on_end(void *owner, enum status why)
 {
     struct connection *c = owner;
     struct slice rest = inbox_first_bytes(framed_inbox(c->framed));
-    if (rest.n > 0 && c->slot_count < c->opts.limits.requests_max)
+    if (rest.n > 0 && c->slot_count < c->opts.limits.requests_max && !c->was_blocked)
         bad_input(c, why, "ended in the middle of a frame", rest);
     end(c, why);
 }
@@ -287,6 +307,7 @@ static void slot_answer(struct reply_slot *slot, struct message *take_answer)
         slot_free(slot);
         return;
     }
+    c->unanswered_count--;
     c->held_bytes += slot->answer.size_bytes;
     if (!c->is_ending) /* else on_closed frees it */
         mark_dirty(c);
@@ -367,10 +388,12 @@ static uint64_t still_at_us(const struct connection *c, bool is_short)
 {
     const struct connection_limits *limits = &c->opts.limits;
     uint64_t progress_ms = is_short ? limits->progress_short_ms : limits->progress_ms;
-    bool has_begun = inbox_bytes(framed_inbox(c->framed)) > 0;
+    size_t input_bytes = inbox_bytes(framed_inbox(c->framed));
+    bool has_begun = input_bytes > 0;
+    bool may_wait = c->was_blocked && input_bytes <= BLOCKED_BYTES_MAX;
     uint64_t writing_us = framed_writing_since_us(c->framed), at = UINT64_MAX;
     if (writing_us > 0) at = least(at, writing_us + progress_ms * 1000);
-    if (has_begun && (c->is_reading || is_short))
+    if (has_begun && !may_wait && (c->is_reading || is_short))
         at = least(at, c->progress_us + progress_ms * 1000);
     if (!has_begun && c->slot_count == 0 && connection_out_bytes(c) == 0)
         at = least(at, c->active_us + limits->idle_ms * 1000);

@@ -5,7 +5,8 @@
  *         inside a function of this header.
  * owner   struct listener; a request keeps its slot, not the connection
  * thread  loop thread
- * order   answers leave in the order of the frames, whatever the order in which slots are answered,
+ * order   a frame is handed over when all earlier ones are answered, or when may_overlap allows it;
+ *         answers leave in the order of the frames, whatever the order in which slots are answered,
  *         but for slots that let others pass; one write per connection and loop turn
  * bounds  struct connection_limits: at a limit reading stops, and goes on when there is room again */
 #ifndef FLOTILLA_NET_CONNECTION_H
@@ -52,6 +53,9 @@ struct connection_events {
     /* Ended: CLOSED by the other side, CANCELED by connection_close, MALFORMED, TOO_BIG, TIMED_OUT
      * or whatever the stream said. Its slots were told (on_gone) before. Freed after it returns. */
     void (*on_closed)(void *owner, struct connection *c, enum status why);
+    /* Whether the next frame may be handed over while earlier ones are unanswered. If not, reading
+     * stops until they are answered. May be called repeatedly for one frame. NULL means always. */
+    bool (*may_overlap)(void *owner, struct connection *c, int16_t api_key);
 };
 
 /* 0 = the default of limits.h. */

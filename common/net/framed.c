@@ -76,6 +76,11 @@ const struct inbox *framed_inbox(const struct framed *f)
     return &f->in;
 }
 
+void framed_shrink_inbox(struct framed *f)
+{
+    inbox_shrink(&f->in);
+}
+
 /* ---- writing ---- */
 
 static void on_closed(struct env_deferred *d)

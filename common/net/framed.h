@@ -28,6 +28,7 @@ void framed_read_start(struct framed *f);
 void framed_read_stop(struct framed *f);
 enum inbox_found framed_take(struct framed *f, struct piece *take_out);
 const struct inbox *framed_inbox(const struct framed *f);
+void framed_shrink_inbox(struct framed *f);
 
 void framed_put(struct framed *f, struct message *take_frame);
 /* Writes what is put, unless a write runs (then its end does). Once a turn. */

@@ -121,6 +121,13 @@ static void leave_large_buf(struct inbox *in)
         move_to_new_buf(in, 2 * SLACK_BYTES);
 }
 
+void inbox_shrink(struct inbox *in)
+{
+    size_t needed_bytes = inbox_bytes(in) + SLACK_BYTES;
+    if (in->buf != NULL && in->buf->size_bytes > 2 * needed_bytes)
+        move_to_new_buf(in, needed_bytes);
+}
+
 enum inbox_found inbox_take(struct inbox *in, struct piece *take_out)
 {
     if (inbox_bytes(in) < FRAME_LENGTH_BYTES) {

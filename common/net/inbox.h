@@ -34,6 +34,8 @@ struct env_room inbox_room(struct inbox *in);
 void inbox_filled(struct inbox *in, size_t n);
 /* The next whole frame, without its length; the reference is the caller's. */
 enum inbox_found inbox_take(struct inbox *in, struct piece *take_out);
+/* Gives back the unused part of the buffer, if that is most of it. For an inbox that has to wait. */
+void inbox_shrink(struct inbox *in);
 
 /* Bytes of a frame that is not whole. */
 static inline size_t inbox_bytes(const struct inbox *in)

@@ -87,6 +87,13 @@ static void on_frame(void *owner, struct connection *c, struct reply_slot *take_
     l->opts.events->connection.on_frame(l->opts.owner, c, take_slot, take_frame);
 }
 
+static bool may_overlap(void *owner, struct connection *c, int16_t api_key)
+{
+    struct listener *l = ((struct member *)owner)->listener;
+    const struct connection_events *events = &l->opts.events->connection;
+    return events->may_overlap == NULL || events->may_overlap(l->opts.owner, c, api_key);
+}
+
 static void on_connection_closed(void *owner, struct connection *c, enum status why)
 {
     struct member *m = owner;
@@ -119,6 +126,7 @@ static void admit(struct listener *l, struct env_stream *stream, struct caller *
     static const struct connection_events events = {
         .on_frame = on_frame,
         .on_closed = on_connection_closed,
+        .may_overlap = may_overlap,
     };
     struct member *m = calloc(1, sizeof *m);
     ASSERT(m != NULL);

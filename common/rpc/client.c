@@ -439,6 +439,11 @@ static void on_link_closed(void *arg)
     maybe_closed(c);
 }
 
+bool client_is_closing(const struct client *c)
+{
+    return c->is_closing;
+}
+
 void client_close(struct client *c, void (*on_closed)(void *arg), void *arg)
 {
     c->is_closing = true;

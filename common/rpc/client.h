@@ -38,6 +38,7 @@ struct client *client_new(const struct client_opts *opts);
 void client_learn(struct client *c, const struct env_address *members, size_t n);
 /* Every ask is called back with CANCELED; then on_closed. Then client_free. */
 void client_close(struct client *c, void (*on_closed)(void *arg), void *arg);
+bool client_is_closing(const struct client *c); /* or closed */
 void client_free(struct client *c);
 
 /* One question. */

@@ -5,6 +5,8 @@
  *   3 answer     request_begin_answer writes the header, the handler encodes the body,
  *                request_answer sends it in its place of the connection's order and frees the request
  *
+ * A handler answers only when later requests can see the effects of its own, because the answer
+ * starts the client's next request (service.h).
  * A handler answers exactly once: request_answer, request_refuse, request_drop or request_hang_up.
  * The frame's bytes, and with them every decoded slice, live as long as the request.
  * owner   the handler, from its call to its answer */
@@ -31,6 +33,7 @@ struct caller {
     bool said_hello;          /* its greeting was judged and accepted */
     struct greeting greeting; /* then: who it is */
     void *user;               /* of the program, for the connection's life; NULL at first */
+    int16_t last_api_key;     /* of the latest request that was started */
 };
 
 struct request {

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "proto/gen/api.h"
 
 struct row_facts {
     const struct api *api;
@@ -48,10 +49,11 @@ static void on_frame(void *owner, struct connection *c, struct reply_slot *take_
                      struct piece take_frame);
 static void on_closed(void *owner, struct connection *c, enum status why);
 static void on_slot_gone(struct reply_slot *slot);
+static bool may_overlap(void *owner, struct connection *c, int16_t api_key);
 
 static const struct listener_events listener_events = {
     .on_open = on_open,
-    .connection = { .on_frame = on_frame, .on_closed = on_closed },
+    .connection = { .on_frame = on_frame, .on_closed = on_closed, .may_overlap = may_overlap },
 };
 
 /* ---- birth ---- */
@@ -268,6 +270,19 @@ static void dispatch(struct service *s, struct request *r)
     r->row->handle(r);
 }
 
+static bool is_ordered_by_log(int16_t api_key)
+{
+    return api_key == API_PRODUCE || api_key == API_OFFSET_COMMIT;
+}
+
+/* On a client's connection, all unanswered requests have the same key as the latest one. */
+static bool may_overlap(void *owner, struct connection *c, int16_t api_key)
+{
+    const struct caller *caller = connection_user(c);
+    if (caller->said_hello) return true;
+    return api_key == caller->last_api_key && is_ordered_by_log(api_key);
+}
+
 static void on_frame(void *owner, struct connection *c, struct reply_slot *take_slot,
                      struct piece take_frame)
 {
@@ -279,6 +294,7 @@ static void on_frame(void *owner, struct connection *c, struct reply_slot *take_
         request_hang_up(r, "no request header");
         return;
     }
+    r->caller->last_api_key = r->header.api_key;
     r->row = row_find(s, r->header.api_key);
     r->api = r->row != NULL ? facts_of(r)->api : NULL;
     if (decoded == STATUS_OK && r->row != NULL && (r->row->listeners & (unsigned)r->listener) != 0)

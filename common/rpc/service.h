@@ -3,6 +3,15 @@
  * Every API is one row: key, class, where it is served, handler. The class decides who may call (the program's
  * `authorize`) before anything of the body is decoded; ApiVersions, dispatch and metrics all come
  * from the table.
+ *
+ * Kafka's protocol guarantees that the requests of a connection take effect in order. So a request
+ * starts only when all earlier ones on its connection are answered, with two exceptions:
+ * - Consecutive Produce requests overlap, and so do consecutive OffsetCommit requests. Their handlers
+ *   must append in the order of arrival; the log then keeps that order.
+ * - A connection that completed the Hello handshake multiplexes independent requests: Raft frames,
+ *   long polls, and requests forwarded for many clients. They all overlap, because one of them can
+ *   be waiting for a Raft frame that arrives behind it.
+ *
  * life    service_new -> service_listen ... -> service_drain -> service_close -> on_closed
  * owner   the program; one per process
  * thread  loop thread */

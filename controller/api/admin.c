@@ -35,7 +35,11 @@ static void answer_forward(struct request *take_r, enum status result, const cha
     a.error_code = status_code(result);
     a.error_message = result == STATUS_OK ? SLICE_NULL : slice_of_text(text);
     a.leader_id = controller_leader(controller_of(take_r));
-    if (body != NULL) a.body = records_of(body);
+    if (body != NULL) {
+        a.body = records_of(body);
+        a.metadata_version =
+            store_facts(metadata_group_store(controller_of(take_r)->metadata))->version;
+    }
     request_count_error(take_r, a.error_code);
     request_begin_answer(take_r, &w);
     forward_response_encode(&w, 0, &a);

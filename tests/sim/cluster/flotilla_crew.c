@@ -25,14 +25,14 @@ const char *hand_does(const struct hand *m)
 }
 
 /* I13, P17 */
-static void a_position_does_not_go_back(struct hand *m, int partition, int64_t found)
+static void a_position_does_not_go_back(struct hand *m, int partition, int64_t found, int64_t known)
 {
     const struct place *p = &m->crew->places[partition];
-    if (found >= m->known[partition]) return;
+    if (found >= known) return;
     for (uint32_t i = 0; i < p->unknown_n; i++)
         if (p->unknown[i] == found) return;
     BROKEN(m, "partition %d is at %" PRId64 ", and was committed at %" PRId64, partition, found,
-           m->known[partition]);
+           known);
 }
 
 /* Else a deposed coordinator would hand out old ones. */
@@ -166,14 +166,13 @@ static void on_found(struct kafka_request *r, enum status result, struct reader 
 
 static void on_fetched(struct kafka_request *r, enum status result, struct reader *body);
 
-static void fetch(struct hand *m)
+static void fetch_begin(struct hand *m, struct kafka_request *r, struct writer *w)
 {
-    struct writer w;
     struct offset_fetch_request q;
     struct offset_fetch_group g;
     struct offset_fetch_topic t;
     int32_t partitions[CREW_PARTITIONS] = { 0, 1, 2 };
-    kafka_begin_as(m->k, &m->request, m->coordinator, API_OFFSET_FETCH, 8, &w);
+    kafka_begin_as(m->k, r, m->coordinator, API_OFFSET_FETCH, 8, w);
     offset_fetch_request_init(&q);
     offset_fetch_group_init(&g);
     offset_fetch_topic_init(&t);
@@ -182,7 +181,13 @@ static void fetch(struct hand *m)
     g.group_id = slice_of_text(m->crew->group);
     g.topics = (struct offset_fetch_topic_array){ .at = &t, .n = 1 };
     q.groups = (struct offset_fetch_group_array){ .at = &g, .n = 1 };
-    offset_fetch_request_encode(&w, 8, &q);
+    offset_fetch_request_encode(w, 8, &q);
+}
+
+static void fetch(struct hand *m)
+{
+    struct writer w;
+    fetch_begin(m, &m->request, &w);
     for (int p = 0; p < CREW_PARTITIONS; p++) m->known[p] = m->crew->places[p].acked;
     m->sent_ms = sim_now_ms(m->crew->sim);
     kafka_send(&m->request, &w, KAFKA_ANSWER_MS, on_fetched);
@@ -201,7 +206,7 @@ static void on_fetched(struct kafka_request *r, enum status result, struct reade
     for (uint32_t i = 0; error == KAFKA_NONE && i < g->topics.at[0].partitions.n; i++) {
         int32_t partition = g->topics.at[0].partitions.at[i].partition_index;
         int64_t found = g->topics.at[0].partitions.at[i].committed_offset;
-        a_position_does_not_go_back(m, partition, found);
+        a_position_does_not_go_back(m, partition, found, m->known[partition]);
         if (!m->has_positions) m->position[partition] = found < 0 ? 0 : found;
     }
     hand_decoded(m, body, &arena);
@@ -213,6 +218,34 @@ static void on_fetched(struct kafka_request *r, enum status result, struct reade
 /* ---- commits ------------------------------------------------------------------------------------- */
 
 static void on_committed(struct kafka_request *r, enum status result, struct reader *body);
+
+/* Invariant: a request observes the effects of all earlier ones on its connection. */
+static void on_probed(struct kafka_request *r, enum status result, struct reader *body)
+{
+    struct hand *m = CONTAINER_OF(r, struct hand, probe);
+    struct offset_fetch_response a;
+    struct arena arena;
+    if (result != STATUS_OK) return;
+    arena_init(&arena, MIB(1));
+    offset_fetch_response_decode(body, r->version, &arena, &a);
+    const struct offset_fetch_group_result *g = &a.groups.at[0];
+    for (uint32_t i = 0; g->error_code == KAFKA_NONE && i < g->topics.at[0].partitions.n; i++) {
+        int32_t partition = g->topics.at[0].partitions.at[i].partition_index;
+        int64_t found = g->topics.at[0].partitions.at[i].committed_offset;
+        a_position_does_not_go_back(m, partition, found, m->probe_known[partition]);
+    }
+    hand_decoded(m, body, &arena);
+}
+
+static void probe_behind_commit(struct hand *m)
+{
+    struct writer w;
+    m->is_probed = m->crew->commits % PROBE_EVERY == 0 && !m->probe.is_running;
+    if (!m->is_probed) return;
+    for (int p = 0; p < CREW_PARTITIONS; p++) m->probe_known[p] = -1;
+    fetch_begin(m, &m->probe, &w);
+    kafka_send(&m->probe, &w, KAFKA_ANSWER_MS, on_probed);
+}
 
 void hand_commit(struct hand *m, uint32_t partitions)
 {
@@ -244,6 +277,7 @@ void hand_commit(struct hand *m, uint32_t partitions)
     m->commits = true;
     m->offered = partitions;
     kafka_send(&m->request, &w, KAFKA_ANSWER_MS, on_committed);
+    probe_behind_commit(m);
 }
 
 /* It may be committed now, or in a while. */
@@ -262,6 +296,8 @@ static void commit_is_acked(struct hand *m)
     for (int p = 0; p < CREW_PARTITIONS; p++)
         if ((m->offered >> p & 1u) != 0 && m->position[p] > m->crew->places[p].acked)
             m->crew->places[p].acked = m->position[p];
+    for (int p = 0; m->is_probed && p < CREW_PARTITIONS; p++)
+        if ((m->offered >> p & 1u) != 0) m->probe_known[p] = m->position[p];
     m->committed_ms = sim_now_ms(m->crew->sim);
     m->crew->commits++;
 }
@@ -308,7 +344,7 @@ static void work(struct hand *m)
 static void on_step(struct env_timer *t)
 {
     struct hand *m = CONTAINER_OF(t, struct hand, timer);
-    if (m->request.is_running) { /* of the life before */
+    if (m->request.is_running || m->probe.is_running) { /* of the life or the step before */
         env_timer_start(m->k->env, t, STEP_MS, on_step);
         return;
     }

@@ -24,6 +24,7 @@ enum {
     UNKNOWN = 64,
     SEEN = 32, /* members that a leader assigns to: also those that died a moment ago */
     ID_SIZE = 64,
+    PROBE_EVERY = 8, /* commits */
 };
 
 enum step { FIND, JOIN, SYNC, FETCH, WORK, LEAVE };
@@ -51,6 +52,9 @@ struct hand {
     int number;
     const char *instance; /* NULL: dynamic */
     struct kafka_request request;
+    struct kafka_request probe;           /* an OffsetFetch pipelined behind a commit */
+    bool is_probed;                       /* the latest commit has it behind it */
+    int64_t probe_known[CREW_PARTITIONS]; /* what that commit acknowledged; -1: nothing */
     struct env_timer timer;
     bool is_on, was_fenced;
     enum step step;

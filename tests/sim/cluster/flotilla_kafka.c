@@ -15,6 +15,7 @@
 #include "proto/gen/create_topics.h"
 #include "proto/gen/delete_topics.h"
 #include "proto/gen/init_producer_id.h"
+#include "proto/gen/list_offsets.h"
 #include "proto/gen/metadata.h"
 #include "tests/sim/cluster/flotilla_kafka_private.h"
 
@@ -63,6 +64,7 @@ static void broker_add(struct kafka *k, int32_t id, const char *host, uint16_t p
                            .frame_bytes_max = MIB(100) };
     snprintf(o.to.host, sizeof o.to.host, "%s", host);
     b->link = link_new(&o);
+    b->fetch_link = link_new(&o);
 }
 
 void kafka_learn_broker(struct kafka *k, int32_t id, struct slice host, int32_t port)
@@ -110,8 +112,9 @@ void kafka_free(struct kafka *k)
     kafka_writers_end(k);
     kafka_readers_end(k);
     for (size_t i = 0; i < k->brokers_n; i++) {
-        k->closing++;
+        k->closing += 2;
         link_close(k->brokers[i].link, on_link_closed, k);
+        link_close(k->brokers[i].fetch_link, on_link_closed, k);
     }
     ASSERT(flotilla_run_until(k->f, is_closed, k, 5000));
     kafka_readers_free(k);
@@ -145,8 +148,9 @@ void kafka_begin_as(struct kafka *k, struct kafka_request *r, size_t at, int16_t
     r->kafka = k;
     r->at = at;
     r->version = version;
-    link_redial_now(k->brokers[at].link);
-    call_begin(&r->call, k->brokers[at].link, key, version, w);
+    struct link *link = key == API_FETCH ? k->brokers[at].fetch_link : k->brokers[at].link;
+    link_redial_now(link);
+    call_begin(&r->call, link, key, version, w);
 }
 
 void kafka_begin(struct kafka *k, struct kafka_request *r, size_t at, int16_t key, struct writer *w)
@@ -208,6 +212,41 @@ bool kafka_metadata_read(struct kafka *k, struct reader *body, int16_t version, 
     }
     arena_close(&arena);
     return out->error == 0 && out->leader >= 0;
+}
+
+/* ---- offsets ---- */
+
+void kafka_list_offsets_encode(struct writer *w, int16_t version, const char *topic,
+                               int32_t partition, int64_t timestamp)
+{
+    struct list_offsets_request q;
+    struct list_offsets_topic t;
+    struct list_offsets_partition p;
+    list_offsets_request_init(&q);
+    list_offsets_topic_init(&t);
+    list_offsets_partition_init(&p);
+    p.index = partition;
+    p.timestamp = timestamp;
+    t.name = slice_of_text(topic);
+    t.partitions = (struct list_offsets_partition_array){ .at = &p, .n = 1 };
+    q.replica_id = -1;
+    q.topics = (struct list_offsets_topic_array){ .at = &t, .n = 1 };
+    list_offsets_request_encode(w, version, &q);
+}
+
+int16_t kafka_list_offsets_read(struct kafka *k, struct reader *body, int16_t version,
+                                int64_t *offset)
+{
+    struct list_offsets_response a;
+    struct arena arena;
+    arena_init(&arena, KIB(64));
+    list_offsets_response_decode(body, version, &arena, &a);
+    if (reader_done(body) != STATUS_OK || a.topics.n != 1 || a.topics.at->partitions.n != 1)
+        kafka_fail(k, "ListOffsets: it does not decode");
+    int16_t error = a.topics.at->partitions.at->error_code;
+    *offset = a.topics.at->partitions.at->offset;
+    arena_close(&arena);
+    return error;
 }
 
 /* ---- where a partition is, shared by writers and readers ---- */

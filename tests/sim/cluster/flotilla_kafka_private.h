@@ -13,6 +13,8 @@ struct kafka_broker {
     int32_t id; /* -1: of the bootstrap list, not told yet */
     char host[256];
     struct link *link;
+    /* As a real consumer does, readers have their own connection: a long poll delays what follows it. */
+    struct link *fetch_link;
 };
 
 struct kafka {
@@ -66,6 +68,12 @@ void kafka_metadata_encode(struct writer *w, int16_t version, const char *topic)
 /* True: a leader is known. */
 bool kafka_metadata_read(struct kafka *k, struct reader *body, int16_t version, int32_t partition,
                          struct kafka_place *out);
+/* `timestamp` is -1 for the end of the log and -2 for its start. */
+void kafka_list_offsets_encode(struct writer *w, int16_t version, const char *topic,
+                               int32_t partition, int64_t timestamp);
+/* Returns the error code. */
+int16_t kafka_list_offsets_read(struct kafka *k, struct reader *body, int16_t version,
+                                int64_t *offset);
 void kafka_init_producer_encode(struct writer *w, int16_t version);
 int16_t kafka_init_producer_read(struct kafka *k, struct reader *body, int16_t version,
                                  int64_t *producer_id, int16_t *epoch);

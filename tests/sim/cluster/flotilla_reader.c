@@ -8,7 +8,6 @@
 #include "common/base/assert.h"
 #include "proto/gen/api.h"
 #include "proto/gen/fetch.h"
-#include "proto/gen/list_offsets.h"
 #include "proto/record.h"
 #include "tests/sim/cluster/flotilla_kafka_private.h"
 
@@ -202,21 +201,9 @@ static void fetch(struct kafka_reader *r)
 static void ask_log_start(struct kafka_reader *r)
 {
     struct writer out;
-    struct list_offsets_request q;
-    struct list_offsets_topic t;
-    struct list_offsets_partition p;
-    list_offsets_request_init(&q);
-    list_offsets_topic_init(&t);
-    list_offsets_partition_init(&p);
-    p.index = r->at.partition;
-    p.timestamp = -2;
-    t.name = slice_of_text(r->at.topic);
-    t.partitions = (struct list_offsets_partition_array){ .at = &p, .n = 1 };
-    q.replica_id = -1;
-    q.topics = (struct list_offsets_topic_array){ .at = &t, .n = 1 };
     kafka_begin(r->kafka, &r->request, kafka_at(r->kafka, r->at.place.leader), API_LIST_OFFSETS,
                 &out);
-    list_offsets_request_encode(&out, r->request.version, &q);
+    kafka_list_offsets_encode(&out, r->request.version, r->at.topic, r->at.partition, -2);
     kafka_send(&r->request, &out, KAFKA_ANSWER_MS, on_log_start);
 }
 
@@ -244,23 +231,17 @@ static void on_fetch_place(struct kafka_request *q, enum status result, struct r
 static void on_log_start(struct kafka_request *q, enum status result, struct reader *body)
 {
     struct kafka_reader *r = CONTAINER_OF(q, struct kafka_reader, request);
-    struct list_offsets_response a;
-    struct arena arena;
     if (r->kafka->is_ending) return;
     fetch_in(r, KAFKA_RETRY_MS);
     r->at.place.leader = -1;
     if (result != STATUS_OK) return;
-    arena_init(&arena, KIB(64));
-    list_offsets_response_decode(body, q->version, &arena, &a);
-    if (reader_done(body) != STATUS_OK || a.topics.n != 1 || a.topics.at->partitions.n != 1)
-        kafka_fail(r->kafka, "ListOffsets: it does not decode");
-    const struct list_offsets_partition_result *p = a.topics.at->partitions.at;
-    if (p->error_code == 0 && p->offset <= (int64_t)r->log->n)
+    int64_t start;
+    int16_t error = kafka_list_offsets_read(r->kafka, body, q->version, &start);
+    if (error == 0 && start <= (int64_t)r->log->n)
         kafka_fail(r->kafka, "%s-%d begins at %lld, and %zu is out of range", r->at.topic,
-                   r->at.partition, (long long)p->offset, r->log->n);
-    if (p->error_code == 0) log_skip_to(r->log, (uint64_t)p->offset);
-    r->lost_its_place = p->error_code != 0;
-    arena_close(&arena);
+                   r->at.partition, (long long)start, r->log->n);
+    if (error == 0) log_skip_to(r->log, (uint64_t)start);
+    r->lost_its_place = error != 0;
 }
 
 /* I6, P2 */

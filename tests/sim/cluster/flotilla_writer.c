@@ -5,6 +5,7 @@
  *                                                  all answers are in, then all that is not
  *                                                  acknowledged again, in order, to the leader that
  *                                                  the hint or Metadata names; the rest fails the test
+ * Now and then a ListOffsets is pipelined behind a batch, and must see it.
  * Sequences are given once: so whatever happens each value is in the log at most once, and in order. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +17,7 @@
 #include "proto/record.h"
 #include "tests/sim/cluster/flotilla_kafka_private.h"
 
-enum { IN_FLIGHT = 5, BATCH_RECORDS = 8, PRODUCE_MS = 3000 };
+enum { IN_FLIGHT = 5, BATCH_RECORDS = 8, PRODUCE_MS = 3000, PROBE_EVERY = 16 };
 
 /* ---- writers ---- */
 
@@ -28,6 +29,7 @@ struct kafka_batch {
     uint32_t n;
     int32_t sequence;
     bool is_acked;
+    bool is_probed; /* the writer's probe was sent right behind this attempt */
 };
 
 struct kafka_writer {
@@ -45,6 +47,9 @@ struct kafka_writer {
     struct list batches;
     size_t batches_n, in_flight;
     struct kafka_request ask;
+    struct kafka_request probe; /* the pipelined ListOffsets */
+    int64_t probe_offset_min;   /* end of the batch before it, once that is acknowledged */
+    uint64_t batches_made;
     struct env_timer timer;
     bool is_stopped, is_recovering, has_given_up;
     int64_t *offsets; /* by value; -1: not acknowledged */
@@ -229,8 +234,32 @@ static void batch_send(struct kafka_batch *b)
     kafka_begin(w->kafka, &b->request, kafka_at(w->kafka, w->at.place.leader), API_PRODUCE, &out);
     produce_request_encode(&out, b->request.version, &q);
     buf_unref(bytes);
+    b->is_probed = false;
     w->in_flight++;
     kafka_send(&b->request, &out, KAFKA_ANSWER_MS, on_produced);
+}
+
+/* Invariant: a request observes the effects of all earlier ones on its connection. */
+static void on_probed(struct kafka_request *r, enum status result, struct reader *body)
+{
+    struct kafka_writer *w = CONTAINER_OF(r, struct kafka_writer, probe);
+    int64_t end;
+    if (w->kafka->is_ending || w->has_given_up || result != STATUS_OK) return;
+    if (kafka_list_offsets_read(w->kafka, body, r->version, &end) == 0 && end < w->probe_offset_min)
+        kafka_fail(w->kafka, "%s: ListOffsets returns %lld behind a Produce that ends at %lld",
+                   w->name, (long long)end, (long long)w->probe_offset_min);
+}
+
+static void probe_behind(struct kafka_batch *b)
+{
+    struct kafka_writer *w = b->writer;
+    struct writer out;
+    LIST_FOR_EACH(node, &w->batches)
+    LIST_ENTRY(node, struct kafka_batch, node)->is_probed = node == &b->node;
+    w->probe_offset_min = 0;
+    kafka_begin(w->kafka, &w->probe, b->request.at, API_LIST_OFFSETS, &out);
+    kafka_list_offsets_encode(&out, w->probe.version, w->at.topic, w->at.partition, -1);
+    kafka_send(&w->probe, &out, KAFKA_ANSWER_MS, on_probed);
 }
 
 static void batch_new(struct kafka_writer *w)
@@ -250,6 +279,7 @@ static void batch_new(struct kafka_writer *w)
     list_push_back(&w->batches, &b->node);
     w->batches_n++;
     batch_send(b);
+    if (++w->batches_made % PROBE_EVERY == 0 && !w->probe.is_running) probe_behind(b);
 }
 
 static void batch_acked(struct kafka_batch *b, int64_t base_offset)
@@ -258,6 +288,7 @@ static void batch_acked(struct kafka_batch *b, int64_t base_offset)
     uint64_t now_ms = sim_now_ms(w->kafka->sim), gap_ms = now_ms - w->last_ack_ms;
     for (uint32_t i = 0; i < b->n; i++) w->offsets[b->first + i] = base_offset + i;
     if (base_offset + b->n > w->end) w->end = base_offset + b->n;
+    if (b->is_probed) w->probe_offset_min = base_offset + b->n;
     w->acked += b->n;
     w->last_ack_ms = now_ms;
     if (gap_ms > w->longest_gap_ms) w->longest_gap_ms = gap_ms;

@@ -5,7 +5,7 @@
 
 enum { KAFKA_PORT = 9092, CONTROL_PORT = 9093, KEPT_MAX = 16 };
 
-/* A program with three rows. What its handlers get is kept; a test answers when it likes. */
+/* A program with a few rows. What its handlers get is kept; a test answers when it likes. */
 struct program {
     struct env *env;
     struct account account, peers_account;
@@ -58,6 +58,7 @@ static void refuse_in_words(struct request *take_r, enum status why, const char 
 }
 
 static const struct api_row rows[] = {
+    { API_PRODUCE, API_DATA, LISTENER_CONTROL, NULL, keep, NULL },
     { API_METADATA, API_METADATA_READ, LISTENER_KAFKA, NULL, keep, NULL },
     { API_CONTROLLER_DISCOVER, API_METADATA_READ, LISTENER_CONTROL | LISTENER_KAFKA, NULL, keep,
       NULL },
@@ -203,7 +204,7 @@ static void a_request_finds_the_row_of_its_key(void **state)
 static void answers_leave_in_the_order_of_the_requests(void **state)
 {
     struct world *w = *state;
-    for (int i = 0; i < 3; i++) raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "");
+    for (int i = 0; i < 3; i++) raw_send(&w->raw, API_PRODUCE, 3, "");
     run(w);
     assert_int_equal(w->program.kept_n, 3);
     answer(w->program.kept[2], "third");
@@ -216,6 +217,73 @@ static void answers_leave_in_the_order_of_the_requests(void **state)
     assert_string_equal(next_answer(w), "1:first");
     assert_string_equal(next_answer(w), "2:second");
     assert_string_equal(next_answer(w), "3:third");
+}
+
+static void answer_kept(struct world *w, size_t i)
+{
+    answer(w->program.kept[i], "done");
+    w->program.kept[i] = NULL;
+    run(w);
+}
+
+static void request_starts_when_all_earlier_ones_are_answered(void **state)
+{
+    struct world *w = *state;
+    raw_send(&w->raw, API_PRODUCE, 3, "");
+    raw_send(&w->raw, API_PRODUCE, 3, "");
+    raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "");
+    raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "");
+    raw_send(&w->raw, API_PRODUCE, 3, "");
+    run(w);
+    assert_int_equal(w->program.handled, 2);
+    answer_kept(w, 1);
+    assert_int_equal(w->program.handled, 2);
+    answer_kept(w, 0);
+    assert_int_equal(w->program.handled, 3);
+    answer_kept(w, 2);
+    assert_int_equal(w->program.handled, 4);
+    answer_kept(w, 3);
+    assert_int_equal(w->program.handled, 5);
+}
+
+static void requests_overlap_after_a_hello(void **state)
+{
+    struct world *w = *state;
+    raw_send(&w->raw, API_HELLO, 0, "");
+    run(w);
+    w->program.kept[0]->caller->said_hello = true;
+    answer_kept(w, 0);
+    raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "");
+    raw_send(&w->raw, API_START_PARTITION_RAFT_GROUP, 0, "");
+    run(w);
+    assert_int_equal(w->program.handled, 3);
+}
+
+/* A producer with acks=0 may close its connection as soon as it has sent everything. */
+static void waiting_request_starts_although_the_client_has_closed(void **state)
+{
+    struct world *w = *state;
+    raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "");
+    raw_send(&w->raw, API_PRODUCE, 3, "");
+    run(w);
+    raw_close(&w->raw);
+    run(w);
+    answer_kept(w, 0);
+    assert_int_equal(w->program.handled, 2);
+}
+
+static void waiting_request_holds_little_memory_and_survives_a_shortage(void **state)
+{
+    struct world *w = *state;
+    raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "");
+    raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "");
+    run(w);
+    assert_in_range(w->program.peers_account.used_bytes, 1, KIB(2));
+    w->program.peers_account.limit_bytes = 0;
+    sim_run_for(w->sim, 2 * LIMIT_FRAME_PROGRESS_MS);
+    answer_kept(w, 0);
+    assert_int_equal(w->program.handled, 2);
+    assert_false(w->raw.has_ended);
 }
 
 static void a_listener_with_memory_of_its_own_is_read_when_there_is_no_other(void **state)
@@ -254,6 +322,7 @@ static void while_requests_that_wait_hold_much_other_clients_get_little(void **s
     for (int i = 0; i < 2; i++) {
         raw_send(&external, API_CONTROLLER_DISCOVER, 0, "wait");
         run(w);
+        p->kept[i]->caller->said_hello = true; /* so that its requests overlap */
         assert_non_null(arena_alloc(&p->kept[i]->arena, MIB(4)));
     }
     raw_send(&external, API_CONTROLLER_DISCOVER, 0, "me too");
@@ -275,8 +344,8 @@ static void while_requests_that_wait_hold_much_other_clients_get_little(void **s
 static void a_request_without_an_answer_does_not_hold_up_the_next(void **state)
 {
     struct world *w = *state;
-    raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "one way");
-    raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "");
+    raw_send(&w->raw, API_PRODUCE, 3, "one way");
+    raw_send(&w->raw, API_PRODUCE, 3, "");
     run(w);
     answer(w->program.kept[1], "second");
     request_drop(w->program.kept[0]);
@@ -339,6 +408,7 @@ static void a_key_is_served_only_where_its_row_says(void **state)
     raw_send(&external, API_CONTROLLER_DISCOVER, 0, "here too");
     run(w);
     assert_int_equal(w->program.handled, 1);
+    answer_kept(w, 0);
     raw_send(&external, API_START_PARTITION_RAFT_GROUP, 0, "from a client's port");
     run(w);
     assert_int_equal(w->program.handled, 1);
@@ -382,8 +452,8 @@ static void a_caller_that_leaves_is_told_to_who_still_works_for_it(void **state)
 {
     struct world *w = *state;
     int of_the_connection;
-    raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "");
-    raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "");
+    raw_send(&w->raw, API_PRODUCE, 3, "");
+    raw_send(&w->raw, API_PRODUCE, 3, "");
     run(w);
     w->program.kept[0]->caller->user = &of_the_connection;
     raw_close(&w->raw);
@@ -475,7 +545,7 @@ static void api_versions_are_told_from_the_table_by_listener(void **state)
     assert_int_equal(service_apis(w->program.service, LISTENER_KAFKA, out, 8), 2);
     assert_int_equal(out[0]->key, API_METADATA);
     assert_int_equal(out[1]->key, API_CONTROLLER_DISCOVER);
-    assert_int_equal(service_apis(w->program.service, LISTENER_CONTROL, out, 8), 3);
+    assert_int_equal(service_apis(w->program.service, LISTENER_CONTROL, out, 8), 4);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -485,6 +555,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_request_finds_the_row_of_its_key),
         TEST(answers_leave_in_the_order_of_the_requests),
+        TEST(request_starts_when_all_earlier_ones_are_answered),
+        TEST(requests_overlap_after_a_hello),
+        TEST(waiting_request_starts_although_the_client_has_closed),
+        TEST(waiting_request_holds_little_memory_and_survives_a_shortage),
         TEST(a_listener_with_memory_of_its_own_is_read_when_there_is_no_other),
         TEST(an_answer_larger_than_any_frame_ends_the_connection),
         TEST(while_requests_that_wait_hold_much_other_clients_get_little),
