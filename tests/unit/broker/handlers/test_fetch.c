@@ -339,6 +339,7 @@ static void who_leads_elsewhere_is_told_though_brokers_change_meanwhile(void **s
     flotilla_stop(s->f, BROKER(1));
     flotilla_start(s->f, BROKER(1));
     flotilla_settle(s->f, 20000);
+    flotilla_run(s->f, 1000); /* until its partitions serve */
     sim_options(s->k->sim)->job_us[ENV_JOB_READ] = (struct sim_range){ 1500000, 1500000 };
     want(s, alone[2], 0);
     want(s, alone[1], 0);
