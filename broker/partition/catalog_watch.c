@@ -9,6 +9,8 @@
 #include "common/base/assert.h"
 
 enum { DISK_LOOK_MS = 5000, DISK_LOOK_LOW_MS = 1000 };
+/* As in Kafka. A broker that restarts more often than the check interval must still delete. */
+enum { FIRST_RETENTION_CHECK_MS = 30000 };
 
 static void on_disk_timer(struct env_timer *t);
 static void disk_work(struct env_job *job);
@@ -103,7 +105,9 @@ void watch_start(struct catalog *c)
 {
     judge_disk(c);
     env_timer_start(c->env, &c->disk_timer, DISK_LOOK_MS, on_disk_timer);
-    env_timer_start(c->env, &c->retention, c->opts.retention_check_ms, on_retention);
+    uint64_t check_ms = c->opts.retention_check_ms;
+    if (check_ms > FIRST_RETENTION_CHECK_MS) check_ms = FIRST_RETENTION_CHECK_MS;
+    env_timer_start(c->env, &c->retention, check_ms, on_retention);
 }
 
 void watch_stop(struct catalog *c)

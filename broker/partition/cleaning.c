@@ -37,15 +37,18 @@ static size_t compactable(const struct cleaning_log *log, const struct topic_con
     return n;
 }
 
-/* The first record that was not compacted is younger than the newest before it, as far as clocks go. */
+/* Whether the oldest dirty record is past max.compaction.lag.ms. If its timestamp is unknown, the
+ * newest record before it stands in. A missing or future timestamp counts as late, because compacting
+ * early is harmless. */
 static bool is_late(const struct cleaning_log *log, const struct share *s,
                     const struct topic_config *config, int64_t now_ms)
 {
     if (s->first_dirty == NULL || config->max_compaction_lag_ms == INT64_MAX) return false;
-    int64_t oldest_ms = s->first_dirty->timestamp_max_ms;
-    if (s->first_dirty > log->segments && s->first_dirty[-1].timestamp_max_ms >= 0)
+    int64_t oldest_ms = s->first_dirty->timestamp_first_ms;
+    if (oldest_ms < 0 && s->first_dirty > log->segments)
         oldest_ms = s->first_dirty[-1].timestamp_max_ms;
-    return oldest_ms >= 0 && oldest_ms < now_ms - config->max_compaction_lag_ms;
+    return oldest_ms < 0 || oldest_ms > now_ms ||
+           oldest_ms < now_ms - config->max_compaction_lag_ms;
 }
 
 static bool is_due(const struct share *s, bool late, const struct topic_config *config)
@@ -53,8 +56,26 @@ static bool is_due(const struct share *s, bool late, const struct topic_config *
     return s->dirty_bytes > 0 && (late || ratio_of(s) > config->min_cleanable_dirty_ratio);
 }
 
-struct cleaning cleaning_plan(const struct cleaning_log *log, const struct topic_config *config,
-                              int64_t now_ms)
+/* The index after the last of the first n segments that has records. Segments that hold only padding
+ * must not ask for more of it. */
+static uint64_t records_end_index(const struct cleaning_log *log, size_t n)
+{
+    while (n > 0 && log->segments[n - 1].offset_end == log->segments[n - 1].offset_base) n--;
+    return n > 0 ? log->segments[n - 1].last_index + 1 : 0;
+}
+
+/* The index after the compacted segments if one has an expired tombstone, else 0. */
+static uint64_t expired_tombstones_below(const struct cleaning_log *log, int64_t now_ms)
+{
+    size_t n = 0;
+    bool has_expired = false;
+    for (; n < log->n && log->segments[n].is_compacted; n++)
+        has_expired |= log->segments[n].delete_horizon_ms < now_ms;
+    return has_expired && log->below_index != 0 ? log->segments[n - 1].last_index + 1 : 0;
+}
+
+static struct cleaning plan_compaction(const struct cleaning_log *log,
+                                       const struct topic_config *config, int64_t now_ms)
 {
     struct cleaning plan = { .below_index = 0 };
     size_t could = compactable(log, config, now_ms), may = 0;
@@ -63,9 +84,35 @@ struct cleaning cleaning_plan(const struct cleaning_log *log, const struct topic
     bool late = is_late(log, &later, config, now_ms);
     plan.dirty_ratio = ratio_of(&now);
     plan.is_late = late;
-    if (is_due(&now, late, config))
+    if (is_due(&now, late, config)) {
         plan.below_index = log->segments[may - 1].last_index + 1;
-    else
-        plan.wants_more = is_due(&later, late, config);
+        return plan;
+    }
+    if (is_due(&later, late, config)) plan.release_index = records_end_index(log, could);
+    plan.below_index = expired_tombstones_below(log, now_ms);
+    plan.is_late |= plan.below_index != 0;
+    return plan;
+}
+
+/* The finished segment with offsets on both sides of the purge offset, or NULL. */
+static const struct rlog_segment_facts *segment_to_purge(const struct cleaning_log *log)
+{
+    for (size_t i = 0; i + 1 < log->n && log->segments[i].offset_base < log->purge_offset; i++)
+        if (log->segments[i].offset_end > log->purge_offset) return &log->segments[i];
+    return NULL;
+}
+
+struct cleaning cleaning_plan(const struct cleaning_log *log, const struct topic_config *config,
+                              int64_t now_ms)
+{
+    const struct rlog_segment_facts *purged = segment_to_purge(log);
+    if (purged != NULL && purged->last_index < log->below_index)
+        return (struct cleaning){ .below_index = purged->last_index + 1,
+                                  .is_late = true,
+                                  .purge_offset = log->purge_offset };
+    struct cleaning plan = { .below_index = 0 };
+    if (config->is_compacted) plan = plan_compaction(log, config, now_ms);
+    if (purged != NULL && purged->last_index >= plan.release_index)
+        plan.release_index = purged->last_index + 1;
     return plan;
 }

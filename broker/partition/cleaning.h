@@ -12,13 +12,27 @@ struct cleaning_log {
     uint64_t clean_offset; /* below it each key stands once */
     uint64_t below_index;  /* raft lets segments wholly below it go; 0: nothing now */
     uint64_t high_watermark;
+    uint64_t purge_offset; /* records below it are to be erased now; 0: none are */
 };
 
 struct cleaning {
-    uint64_t below_index; /* segments wholly below it are to be compacted; 0: nothing is due */
-    double dirty_ratio;   /* of what could be compacted: how much of it is new */
-    bool is_late;         /* max.compaction.lag.ms is over */
-    bool wants_more;      /* there would be enough, if raft's checkpoint stood further on */
+    uint64_t below_index;  /* segments wholly below it are to be compacted; 0: nothing is due */
+    double dirty_ratio;    /* of what could be compacted: how much of it is new */
+    bool is_late;          /* a deadline has passed */
+    uint64_t purge_offset; /* not 0: the run is a purge, as in struct rlog_compaction */
+    /* Segments below this index are due but still needed by Raft; 0: none are. */
+    uint64_t release_index;
+};
+
+/* What a partition remembers between two checks. */
+struct cleaning_state {
+    uint64_t active_first_index; /* identifies the active segment; 0: not seen yet */
+    int64_t active_since_ms;     /* monotonic; negative if the segment is older than that clock */
+    uint64_t rests_until_ms;     /* after a run that failed or changed nothing */
+    /* The segment that holds both deleted and live records, and since when (0: none does). */
+    uint64_t partial_offset_base, partial_since_ms;
+    uint64_t purge_offset;  /* as in struct cleaning_log */
+    uint64_t purged_offset; /* of the last purge that succeeded */
 };
 
 struct cleaning cleaning_plan(const struct cleaning_log *log, const struct topic_config *config,

@@ -12,7 +12,8 @@
 #include "common/base/assert.h"
 
 enum {
-    KEYS_MAX = 3 << 19, /* three quarters of 2^21 places of 24 bytes: 48 MiB */
+    KEYS_MAX = 3 << 19,  /* three quarters of 2^21 places of 24 bytes: 48 MiB */
+    LOOK_SOON_MS = 1000, /* while a partition waits for Raft to release its segments */
     REST_CANCELED_MS = 5 * 1000,
     REST_FAILED_MS = 10 * 60 * 1000,
 };
@@ -74,6 +75,7 @@ struct choice {
     int64_t wall_ms;
     struct partition *partition; /* NULL: nobody's */
     struct cleaning plan;
+    bool is_any_waiting;
 };
 
 static bool is_needier(const struct cleaning *a, const struct cleaning *b)
@@ -84,10 +86,12 @@ static bool is_needier(const struct cleaning *a, const struct cleaning *b)
 static void look_at(void *arg, struct partition *p)
 {
     struct choice *best = arg;
-    if (!partition_spec(p)->config.is_compacted) return;
-    partition_roll_if_due(p, best->wall_ms);
+    if (partition_spec(p)->config.is_compacted) partition_roll_if_due(p, best->wall_ms);
     struct cleaning plan = partition_cleaning(p, best->wall_ms);
-    if (plan.wants_more) replica_checkpoint(partition_replica(p), 0);
+    if (plan.release_index != 0) {
+        replica_release_below(partition_replica(p), plan.release_index);
+        best->is_any_waiting = true;
+    }
     if (plan.below_index == 0) return;
     if (best->partition != NULL && !is_needier(&plan, &best->plan)) return;
     best->partition = p;
@@ -108,6 +112,7 @@ static void begin(struct compactor *c, const struct choice *chosen)
         .log = { .below_index = chosen->plan.below_index,
                  .now_ms = chosen->wall_ms,
                  .delete_retention_ms = spec->config.delete_retention_ms,
+                 .purge_offset = chosen->plan.purge_offset,
                  .keys_max = KEYS_MAX,
                  .leaves_bytes = catalog_disk_to_leave(c->catalog) },
         .cb = on_compacted,
@@ -123,7 +128,7 @@ static void on_look(struct env_timer *t)
     if (best.partition != NULL)
         begin(c, &best);
     else
-        look_again(c, c->look_ms);
+        look_again(c, best.is_any_waiting && c->look_ms > LOOK_SOON_MS ? LOOK_SOON_MS : c->look_ms);
 }
 
 /* ---- 3 ---- */
@@ -160,7 +165,9 @@ static void on_compacted(struct replica_compaction *run, enum status result)
     trace_run(c, result);
     count(&c->facts, &run->log, result);
     bool has_failed = result != STATUS_OK && result != STATUS_CANCELED;
-    if (p != NULL && (result != STATUS_OK || run->log.tally.segments == 0))
+    if (p != NULL && result == STATUS_OK && run->log.purge_offset != 0)
+        partition_purged(p, run->log.purge_offset);
+    else if (p != NULL && (result != STATUS_OK || run->log.tally.segments == 0))
         partition_rest_cleaning(p, has_failed ? REST_FAILED_MS : REST_CANCELED_MS);
     look_again(c, 0); /* another one may be due */
 }

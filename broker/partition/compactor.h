@@ -1,5 +1,6 @@
 /* compactor -- compacts the partitions of this broker whose cleanup.policy says so, one after the other:
- * who is late by max.compaction.lag.ms first, then who has most that is new.
+ * those past a deadline first, then those with the highest dirty ratio. It also runs the purges that
+ * erase records below the log start offset, for any cleanup.policy.
  * pace    looks every look_ms, and again at once after one that was done; the work itself rests half of
  *         the time, behind everybody else at the disk (common/storage)
  * life    compactor_new -> compactor_stop, before the replicas are closed -> compactor_free, after

@@ -64,12 +64,6 @@ void partition_end(struct partition *p)
     partition_wake(p);
 }
 
-struct rlog_options partition_log_options(const struct topic_config *config)
-{
-    return (struct rlog_options){ .segment_bytes = (uint64_t)config->segment_bytes,
-                                  .segment_ms = config->segment_ms };
-}
-
 void partition_configure(struct partition *p, const struct topic_config *config)
 {
     p->spec.config = *config;

@@ -355,7 +355,6 @@ static enum status trim_propose(struct partition *p, struct partition_trim *t)
     if (s == STATUS_DISK_FULL) s = STATUS_OK; /* it makes room */
     if (s != STATUS_OK || t->offset <= p->log_start_offset) return s;
     if (t->offset > p->high_watermark) return STATUS_OUT_OF_RANGE;
-    partition_before_trim(p, t->offset);
     int64_t now_ms = env_wall_ms(p->shard->env);
     struct buf *b = internal_batch_log_start(p->shard->account, (int64_t)t->offset, now_ms);
     t->proposal = (struct proposal){

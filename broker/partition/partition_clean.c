@@ -4,89 +4,91 @@
 #include <stdlib.h>
 
 #include "broker/partition/partition_impl.h"
-#include "proto/internal_batch.h"
 
 static struct rlog *log_of(const struct partition *p)
 {
     return p->replica != NULL && !p->is_ended ? replica_log(p->replica) : NULL;
 }
 
-/* ---- the room of what is deleted ---- */
-
-/* A checkpoint keeps the newest entries for followers that lack them, however large they are. Where much of
- * what is deleted would stay for that, barriers take its place: the next writer may be long in coming, and on a low
- * disk there is none. */
-enum { KEPT_ENTRIES = LIMIT_INFLIGHT_ENTRIES + 1 };
-#define KEPT_BYTES_MAX MIB(8)
-
-static void on_filler(struct proposal *proposal, enum status result)
+struct rlog_options partition_log_options(const struct topic_config *config)
 {
-    free(proposal);
+    return (struct rlog_options){ .segment_bytes = (uint64_t)config->segment_bytes,
+                                  .segment_ms = retention_roll_age_ms(config),
+                                  .compacted_period_ms = retention_period_ms(config) };
 }
 
-static bool would_stay(const struct rlog *log, uint64_t log_start_offset)
+/* ---- erasing records below the log start offset ---- */
+
+/* A smaller log that DeleteRecords has emptied waits for the next retention check, because some
+ * applications empty their topics every few seconds. */
+#define ERASE_AT_ONCE_BYTES MIB(8)
+
+static bool has_records(const struct rlog_segment_facts *s)
+{
+    return s->offset_end > s->offset_base;
+}
+
+static void roll_if_emptied(const struct partition *p, struct rlog *log)
+{
+    struct rlog_segment_facts active = rlog_active_segment(log);
+    if (has_records(&active) && active.offset_end <= p->log_start_offset) rlog_roll(log);
+}
+
+/* Asks Raft to drop the finished segments that hold only deleted records. */
+static void drop_deleted_segments(struct partition *p, const struct rlog *log)
 {
     size_t n;
-    uint64_t bytes = 0, end = rlog_last_index(log) + 1;
+    uint64_t end_index = 0;
     struct rlog_segment_facts *segments = rlog_all_segments(log, &n);
-    for (size_t i = 0; i + 1 < n && segments[i].offset_end <= log_start_offset; i++)
-        if (segments[i].last_index + KEPT_ENTRIES >= end) bytes += segments[i].size_bytes;
+    for (size_t i = 0; i + 1 < n && segments[i].offset_end <= p->log_start_offset; i++)
+        if (has_records(&segments[i])) end_index = segments[i].last_index + 1;
     free(segments);
-    return bytes > KEPT_BYTES_MAX;
+    if (end_index == 0) return;
+    replica_checkpoint(p->replica, p->log_start_offset);
+    replica_release_below(p->replica, end_index);
 }
 
-static void push_out(struct partition *p)
-{
-    enum status s = STATUS_OK;
-    for (int i = 0; i <= KEPT_ENTRIES && s == STATUS_OK; i++) {
-        struct proposal *filler = calloc(1, sizeof *filler);
-        ASSERT(filler != NULL);
-        struct buf *b = internal_batch_new(p->shard->account, INTERNAL_BARRIER, slice_of("", 0),
-                                           env_wall_ms(p->shard->env));
-        *filler = (struct proposal){ .type = ENTRY_BARRIER,
-                                     .piece = { .buf = b, .slice = buf_slice(b) },
-                                     .cb = on_filler };
-        s = replica_propose(p->replica, filler);
-        if (s != STATUS_OK) free(filler); /* what stays goes with a later start */
-        buf_unref(b);
-    }
-}
-
-void partition_before_trim(struct partition *p, uint64_t log_start_offset)
-{
-    if (would_stay(replica_log(p->replica), log_start_offset)) push_out(p);
-}
-
-/* Files end elsewhere on each replica. When all records are deleted each ends its last one, which never
- * goes; barriers must come behind that, so the leader sends them when all have had the time. */
 void partition_after_trim(struct partition *p)
 {
-    enum { ALL_KNOW_MS = 1000 };
     struct rlog *log = log_of(p);
+    struct rlog_facts facts;
     if (log == NULL) return;
-    size_t n;
-    uint64_t bytes = 0;
-    struct rlog_segment_facts *segments = rlog_all_segments(log, &n), last = segments[n - 1];
-    for (size_t i = 0; i < n; i++) bytes += segments[i].size_bytes;
-    free(segments);
-    if (last.offset_end > p->log_start_offset || bytes <= KEPT_BYTES_MAX) return;
-    if (last.offset_end > last.offset_base) rlog_roll(log);
-    p->push_out_ms = env_now_ms(p->shard->env) + ALL_KNOW_MS;
+    rlog_facts(log, &facts);
+    if (facts.size_bytes > ERASE_AT_ONCE_BYTES) roll_if_emptied(p, log);
+    drop_deleted_segments(p, log);
 }
 
-/* What the checkpoint behind a trim had to keep. */
-static void drop_what_stayed(struct partition *p, const struct rlog *log)
+/* The segment with offsets on both sides of the log start offset. */
+static bool find_partial_segment(const struct partition *p, const struct rlog *log,
+                                 struct rlog_segment_facts *out)
 {
-    if (p->push_out_ms != 0 && env_now_ms(p->shard->env) >= p->push_out_ms) {
-        p->push_out_ms = 0;
-        if (p->is_serving) push_out(p);
-    }
-    size_t n;
-    struct rlog_segment_facts *segments = rlog_all_segments(log, &n), first = segments[0];
+    size_t n, i = 0;
+    struct rlog_segment_facts *segments = rlog_all_segments(log, &n);
+    while (i + 1 < n && segments[i].offset_end <= p->log_start_offset) i++;
+    *out = segments[i];
     free(segments);
-    if (n > 1 && p->log_start_offset > 0 && first.offset_end <= p->log_start_offset &&
-        first.last_index + KEPT_ENTRIES < rlog_last_index(log))
-        replica_checkpoint(p->replica, p->log_start_offset);
+    return out->offset_base < p->log_start_offset && p->log_start_offset < out->offset_end;
+}
+
+/* DeleteRecords can name any offset, and followers roll their segments at other offsets than the
+ * leader. The compactor rewrites the segment that is left with deleted records. */
+static void schedule_purge(struct partition *p, struct rlog *log, int64_t wall_ms)
+{
+    struct cleaning_state *c = &p->cleaning;
+    struct rlog_segment_facts partial;
+    uint64_t now_ms = env_now_ms(p->shard->env);
+    if (p->log_start_offset <= c->purged_offset || !find_partial_segment(p, log, &partial)) {
+        c->partial_since_ms = c->purge_offset = 0;
+        return;
+    }
+    if (c->partial_since_ms == 0 || partial.offset_base != c->partial_offset_base) {
+        c->partial_offset_base = partial.offset_base;
+        c->partial_since_ms = now_ms;
+    }
+    if (!retention_purge_is_due(&partial, &p->spec.config, now_ms - c->partial_since_ms, wall_ms))
+        return;
+    c->purge_offset = p->log_start_offset;
+    if (partial.first_index == rlog_active_segment(log).first_index) rlog_roll(log);
 }
 
 /* ---- retention ---- */
@@ -100,7 +102,9 @@ void partition_retain(struct partition *p, int64_t wall_ms)
 {
     struct rlog *log = log_of(p);
     if (log == NULL) return;
-    drop_what_stayed(p, log);
+    roll_if_emptied(p, log);
+    drop_deleted_segments(p, log);
+    schedule_purge(p, log, wall_ms);
     if (!p->is_serving || p->is_retaining || !p->spec.config.is_deleted) return;
     size_t n;
     struct rlog_segment_facts *segments = rlog_all_segments(log, &n);
@@ -108,7 +112,8 @@ void partition_retain(struct partition *p, int64_t wall_ms)
                                          p->high_watermark, wall_ms);
     free(segments);
     if (start <= p->log_start_offset) return;
-    TRACE_INFO(p->shard->env->trace, "retention: %s-%d starts at offset %llu, was %llu",
+    TRACE_INFO(p->shard->env->trace,
+               "retention advanced the log start offset partition=%s-%d offset=%llu previous=%llu",
                p->spec.topic, p->spec.id.partition, (unsigned long long)start,
                (unsigned long long)p->log_start_offset);
     p->is_retaining = true;
@@ -116,58 +121,59 @@ void partition_retain(struct partition *p, int64_t wall_ms)
     partition_trim_start(p, &p->retention);
 }
 
-/* ---- the last file ---- */
+/* ---- the active segment ---- */
 
-/* How old it may become. */
-static int64_t age_max_ms(const struct topic_config *config)
+/* A segment that existed at the first check is as old as its first record; without a timestamp it
+ * counts as old, so that restarts cannot postpone its deadline. Later segments age by the monotonic
+ * clock. Wrong timestamps and clock jumps therefore cause at most one early roll per start. */
+static int64_t age_ms(struct partition *p, const struct rlog_segment_facts *active, int64_t wall_ms)
 {
-    bool is_sooner = config->is_compacted && config->max_compaction_lag_ms < config->segment_ms;
-    return is_sooner ? config->max_compaction_lag_ms : config->segment_ms;
-}
-
-/* One that a start found is as old as its first record says; one that began since, as our own clock says.
- * So whatever times clients write, and however the wall clock jumps, a start ends one file too early and
- * not one after the other. */
-static int64_t age_ms(struct partition *p, const struct rlog_segment_facts *last, int64_t wall_ms)
-{
+    struct cleaning_state *c = &p->cleaning;
     int64_t now_ms = (int64_t)env_now_ms(p->shard->env);
-    if (last->first_index != p->tail_first_index) {
-        bool is_found = p->tail_first_index == 0 && last->timestamp_first_ms >= 0 &&
-                        last->timestamp_first_ms < wall_ms;
-        p->tail_first_index = last->first_index;
-        p->tail_since_ms = now_ms - (is_found ? wall_ms - last->timestamp_first_ms : 0);
+    if (active->first_index != c->active_first_index) {
+        int64_t first_ms = active->timestamp_first_ms > 0 ? active->timestamp_first_ms : 0;
+        bool is_found = c->active_first_index == 0 && first_ms < wall_ms;
+        c->active_first_index = active->first_index;
+        c->active_since_ms = now_ms - (is_found ? wall_ms - first_ms : 0);
     }
-    return now_ms - p->tail_since_ms;
+    return now_ms - c->active_since_ms;
 }
 
 void partition_roll_if_due(struct partition *p, int64_t wall_ms)
 {
     struct rlog *log = log_of(p);
     if (log == NULL) return;
-    size_t n;
-    struct rlog_segment_facts *segments = rlog_all_segments(log, &n), last = segments[n - 1];
-    free(segments);
-    if (last.offset_end == last.offset_base) return;
+    struct rlog_segment_facts active = rlog_active_segment(log);
+    if (!has_records(&active)) return;
     const struct topic_config *config = &p->spec.config;
-    bool is_old = age_ms(p, &last, wall_ms) >= age_max_ms(config);
-    bool is_due = config->is_deleted && config->retention_ms >= 0 && last.timestamp_max_ms >= 0 &&
-                  wall_ms - last.timestamp_max_ms > config->retention_ms;
-    if (is_old || is_due) rlog_roll(log);
+    bool is_old = age_ms(p, &active, wall_ms) >= retention_roll_age_ms(config);
+    bool is_expired = config->is_deleted && config->retention_ms >= 0 &&
+                      active.timestamp_max_ms >= 0 &&
+                      wall_ms - active.timestamp_max_ms > config->retention_ms;
+    if (is_old || is_expired) rlog_roll(log);
 }
 
 /* ---- compaction ---- */
 
+/* How long a leader keeps entries for an offline follower: no longer than a deadline allows. */
+static uint64_t follower_wait_ms(const struct partition *p)
+{
+    return p->cleaning.purge_offset != 0 ? 0 : (uint64_t)p->spec.config.max_compaction_lag_ms;
+}
+
 struct cleaning partition_cleaning(const struct partition *p, int64_t wall_ms)
 {
     struct rlog *log = log_of(p);
-    if (log == NULL || !p->spec.config.is_compacted ||
-        env_now_ms(p->shard->env) < p->cleaning_rests_until_ms)
+    bool may_have_work = p->spec.config.is_compacted || p->cleaning.purge_offset != 0;
+    if (log == NULL || !may_have_work || env_now_ms(p->shard->env) < p->cleaning.rests_until_ms)
         return (struct cleaning){ .below_index = 0 };
     struct rlog_facts facts;
     rlog_facts(log, &facts);
     struct cleaning_log of = { .clean_offset = facts.clean_offset,
-                               .below_index = replica_compact_below(p->replica),
-                               .high_watermark = p->high_watermark };
+                               .below_index =
+                                   replica_compact_below(p->replica, follower_wait_ms(p)),
+                               .high_watermark = p->high_watermark,
+                               .purge_offset = p->cleaning.purge_offset };
     struct rlog_segment_facts *segments = rlog_all_segments(log, &of.n);
     of.segments = segments;
     struct cleaning plan = cleaning_plan(&of, &p->spec.config, wall_ms);
@@ -177,5 +183,13 @@ struct cleaning partition_cleaning(const struct partition *p, int64_t wall_ms)
 
 void partition_rest_cleaning(struct partition *p, uint64_t ms)
 {
-    p->cleaning_rests_until_ms = env_now_ms(p->shard->env) + ms;
+    p->cleaning.rests_until_ms = env_now_ms(p->shard->env) + ms;
+}
+
+void partition_purged(struct partition *p, uint64_t offset)
+{
+    struct cleaning_state *c = &p->cleaning;
+    c->purged_offset = offset;
+    c->partial_since_ms = 0;
+    if (c->purge_offset <= offset) c->purge_offset = 0;
 }

@@ -41,10 +41,7 @@ struct partition {
     struct env_timer ready_timer, busy_timer;
     struct partition_trim retention; /* its own */
     bool is_retaining;
-    uint64_t tail_first_index; /* the last file; 0: not looked at yet */
-    int64_t tail_since_ms;     /* since when it is; before the clock's zero if it is older */
-    uint64_t push_out_ms;      /* it was emptied, and from then on barriers are due; 0: none are */
-    uint64_t cleaning_rests_until_ms; /* after a compaction that failed */
+    struct cleaning_state cleaning;
     size_t holds; /* operations that will still look at it; freed with the last */
     bool is_freed;
     char stopped_why[256];
@@ -58,8 +55,7 @@ void partition_release(struct partition *p);
 /* partition_append.c */
 void appends_drain(struct partition *p);
 void appends_fail_waiting(struct partition *p, enum status why);
-/* partition_clean.c: a leader is about to propose a log start; any replica has applied one */
-void partition_before_trim(struct partition *p, uint64_t log_start_offset);
+/* partition_clean.c: any replica has applied a new log start offset */
 void partition_after_trim(struct partition *p);
 /* partition_state.c: the machine's functions about state files */
 void partition_checkpoint(void *machine, struct state_checkpoint *op);

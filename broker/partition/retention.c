@@ -1,9 +1,19 @@
 #include "broker/partition/retention.h"
 
+/* The log start offset of a busy partition is always inside some follower's segment. The rate bounds
+ * what purges add to its writes: about 256 kB a second, so that a full segment of 1 GiB waits 69 minutes. */
+enum { PURGE_SMALL_BYTES = 16 << 20, PURGE_BYTES_PER_MS = 256 };
+
 static bool is_too_old(const struct rlog_segment_facts *s, const struct topic_config *config,
                        int64_t now_ms)
 {
     return config->retention_ms >= 0 && s->timestamp_max_ms < now_ms - config->retention_ms;
+}
+
+/* Padding does not count, or dropping one segment would push the next one over retention.bytes. */
+static uint64_t retained_bytes(const struct rlog_segment_facts *s)
+{
+    return s->size_bytes > s->barrier_bytes ? s->size_bytes - s->barrier_bytes : 0;
 }
 
 uint64_t retention_log_start(const struct rlog_segment_facts *segments, size_t n,
@@ -11,10 +21,10 @@ uint64_t retention_log_start(const struct rlog_segment_facts *segments, size_t n
                              uint64_t high_watermark, int64_t now_ms)
 {
     uint64_t size_bytes = 0, start = log_start_offset;
-    for (size_t i = 0; i < n; i++) size_bytes += segments[i].size_bytes;
+    for (size_t i = 0; i < n; i++) size_bytes += retained_bytes(&segments[i]);
     for (size_t i = 0; i + 1 < n; i++) {
         const struct rlog_segment_facts *s = &segments[i];
-        size_bytes -= s->size_bytes; /* without it */
+        size_bytes -= retained_bytes(s); /* without it */
         bool has_limit = config->retention_bytes >= 0;
         bool too_big = has_limit && (int64_t)size_bytes >= config->retention_bytes;
         bool gone_already = s->offset_end <= log_start_offset;
@@ -24,4 +34,29 @@ uint64_t retention_log_start(const struct rlog_segment_facts *segments, size_t n
         if (s->offset_end > start) start = s->offset_end;
     }
     return start;
+}
+
+int64_t retention_period_ms(const struct topic_config *config)
+{
+    if (!config->is_deleted || config->retention_ms < 0) return 0;
+    return config->retention_ms >= 4 ? config->retention_ms / 4 : 1;
+}
+
+int64_t retention_roll_age_ms(const struct topic_config *config)
+{
+    int64_t age_ms = config->segment_ms, period_ms = retention_period_ms(config);
+    if (period_ms != 0 && period_ms < age_ms) age_ms = period_ms;
+    if (config->is_compacted && config->max_compaction_lag_ms < age_ms)
+        age_ms = config->max_compaction_lag_ms;
+    return age_ms;
+}
+
+bool retention_purge_is_due(const struct rlog_segment_facts *segment,
+                            const struct topic_config *config, uint64_t waited_ms, int64_t now_ms)
+{
+    if (segment->size_bytes <= PURGE_SMALL_BYTES) return true;
+    if (config->is_deleted && config->retention_ms >= 0 &&
+        segment->timestamp_max_ms < now_ms - (config->retention_ms - config->retention_ms / 10))
+        return false;
+    return waited_ms >= (segment->size_bytes - PURGE_SMALL_BYTES) / PURGE_BYTES_PER_MS;
 }

@@ -8,10 +8,22 @@
 /* Whole segments go, oldest first, never the last one and nothing at or above the high watermark: by
  * time, when a segment's newest record is older than retention_ms; by size, while what is left is
  * still above retention_bytes. Returns the offset at which the log should start: log_start_offset if
- * nothing is due. A segment whose records have no time (-1) goes with the next that has
+ * nothing is due. A segment without a timestamp (-1) goes with the next that has
  * one: else it would keep for ever what comes after it. */
 uint64_t retention_log_start(const struct rlog_segment_facts *segments, size_t n,
                              const struct topic_config *config, uint64_t log_start_offset,
                              uint64_t high_watermark, int64_t now_ms);
+
+/* The age at which the active segment is rolled. Only finished segments are deleted or compacted, so
+ * this is how far a deadline can be overrun. */
+int64_t retention_roll_age_ms(const struct topic_config *config);
+/* A quarter of retention.ms; 0 if records do not expire. */
+int64_t retention_period_ms(const struct topic_config *config);
+
+/* Whether to rewrite the segment that holds the log start offset, in order to erase the records below
+ * it. The segment has held such records for waited_ms. Small segments are rewritten at once. Large ones
+ * wait in proportion to their size, or are left to retention if they are about to expire. */
+bool retention_purge_is_due(const struct rlog_segment_facts *segment,
+                            const struct topic_config *config, uint64_t waited_ms, int64_t now_ms);
 
 #endif

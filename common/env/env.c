@@ -128,6 +128,11 @@ enum status env_file_open(struct env *env, const char *path, unsigned flags, str
     return env->ops->file_open(env, path, flags, out);
 }
 
+uint64_t env_descriptor_limit(struct env *env)
+{
+    return env->ops->descriptor_limit(env);
+}
+
 void env_file_close(struct env_file *file)
 {
     if (file != NULL) file->ops->close(file);

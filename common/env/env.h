@@ -142,6 +142,9 @@ const char *env_failure_reason(struct env *env, enum status status);
  * an obvious one. `path` is used if the failure names no file. */
 void env_failure_explain(struct env *env, enum status status, const char *path, struct err *err);
 
+/* How many files and streams this process may have open. It can change while the process runs. */
+uint64_t env_descriptor_limit(struct env *env);
+
 struct env_file;
 
 enum env_open {
@@ -326,6 +329,7 @@ struct env_ops {
     void (*resolve_start)(struct env *env, struct env_resolve *r);
     void (*resolve_cancel)(struct env *env, struct env_resolve *r);
     const struct env_failure *(*last_failure)(struct env *env); /* may be NULL */
+    uint64_t (*descriptor_limit)(struct env *env);
 };
 
 /* Backends' handles begin with these; the inline wrappers of env.c go through them. */

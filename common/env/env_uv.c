@@ -280,6 +280,11 @@ static const struct env_failure *last_failure(struct env *env)
     return env_uv_thread_failure();
 }
 
+static uint64_t descriptor_limit(struct env *env)
+{
+    return env_uv_descriptors_limit();
+}
+
 static const struct env_ops ops = {
     .now_us = now_us,
     .clock_us = clock_us,
@@ -304,6 +309,7 @@ static const struct env_ops ops = {
     .resolve_start = env_uv_resolve_start,
     .resolve_cancel = env_uv_resolve_cancel,
     .last_failure = last_failure,
+    .descriptor_limit = descriptor_limit,
 };
 
 /* Before uv's first job: its pool has one size for life. Malloc's arena per thread would cost more

@@ -8,7 +8,8 @@
  *                   which begins anew at every start, has come so far
  *
  * Kept behind X: the window's entries (a follower needs the overlap), what somebody copies, the log
- * start's segment, and a closing entry, so that every later leader meets it. */
+ * start's segment, and a closing entry, so that every later leader meets it. On a quiet log,
+ * padding.c moves records out of the overlap. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,7 +17,7 @@
 #include "common/base/assert.h"
 #include "common/raft/replica_private.h"
 
-enum { OVERLAP = LIMIT_INFLIGHT_ENTRIES + 1 };
+enum { OVERLAP = REPLICA_OVERLAP_ENTRIES };
 enum { RETRY_MS = 1000 };
 /* A leader whose followers sync faster is ahead of its disk for as long as anybody writes: after so long its
  * writers wait for one sync. Not for one that is late: then it hands over (host_watch.c). */
@@ -157,6 +158,8 @@ static bool is_due(const struct replica *r)
 void checkpoint_poll(struct replica *r)
 {
     struct checkpoint *c = &r->checkpoint;
+    lease_end_finished(r);
+    padding_poll(r);
     if (c->is_running || r->closing != NULL || (!c->is_wanted && !is_due(r))) {
         c->starves_from_ms = 0;
         return;

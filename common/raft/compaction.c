@@ -12,8 +12,9 @@
 #include "common/base/assert.h"
 #include "common/raft/replica_private.h"
 
-/* Who is away for longer copies the log anew: by then it is being replaced, or was. */
-enum { FOLLOWERS_WAITED_FOR_MS = 10 * 60 * 1000 };
+/* A follower that is away for longer needs a snapshot; by then it is usually being replaced. The
+ * minimum covers a new leader that has not heard from its followers yet. */
+enum { FOLLOWER_WAIT_MIN_MS = 5000, FOLLOWER_WAIT_MAX_MS = 10 * 60 * 1000 };
 
 static bool may_replace(struct rlog_compaction *op);
 static void on_replaced(struct rlog_compaction *op);
@@ -30,27 +31,29 @@ static uint64_t heard_ms(const struct replica *r, uint64_t replica_id)
 
 /* A follower that was away for a moment goes on where it was: a leader keeps the entries that it lacks.
  * One whose entries have left already has to copy, however well it answers; a new leader knows no match at first. */
-static uint64_t followers_need(const struct replica *r)
+static uint64_t followers_need(const struct replica *r, uint64_t wait_ms)
 {
+    if (wait_ms < FOLLOWER_WAIT_MIN_MS) wait_ms = FOLLOWER_WAIT_MIN_MS;
+    if (wait_ms > FOLLOWER_WAIT_MAX_MS) wait_ms = FOLLOWER_WAIT_MAX_MS;
     uint64_t need = UINT64_MAX, now_ms = env_now_ms(r->host->env);
     const struct configuration *c = replica_configuration(r);
     for (size_t i = 0; i < c->n && replica_is_leader(r); i++) {
         uint64_t id = c->members[i].replica_id, match = guard_match(&r->guard, id);
         uint64_t since_ms = match < r->raft.trail.offset ? r->leads_since_ms : heard_ms(r, id);
-        bool is_waited_for = now_ms - since_ms < FOLLOWERS_WAITED_FOR_MS;
+        bool is_waited_for = now_ms - since_ms < wait_ms;
         if (id != r->key.replica_id && is_waited_for && match < need) need = match;
     }
     return need;
 }
 
-uint64_t replica_compact_below(const struct replica *r)
+uint64_t replica_compact_below(const struct replica *r, uint64_t follower_wait_ms)
 {
     struct rlog_facts log;
     if (r->log == NULL || !r->raft_is_up || r->reopen != REOPEN_NOT || r->compaction != NULL ||
         lease_holds(r))
         return 0;
     rlog_facts(r->log, &log);
-    uint64_t base = checkpoint_base_max(r), need = followers_need(r);
+    uint64_t base = checkpoint_base_max(r), need = followers_need(r, follower_wait_ms);
     if (base >= need) base = need > 0 ? need - 1 : 0;
     if (base < r->raft.trail.offset) base = r->raft.trail.offset; /* told already */
     return (base > log.base_index ? base : log.base_index) + 1;

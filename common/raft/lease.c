@@ -9,7 +9,8 @@
  * 3 answer_facts        base, end, terms, configurations, size of the state file
  *   on_read             entries from the log's disk      below the base by now: asker begins anew
  *   on_chunk            a piece of the state file        not as it was written: refused, lease ends
- * 4 on_idle             60 s without a question, or the leadership lost: pin and file go
+ * 4 on_idle             60 s without a question, the asker caught up, or the leadership lost: pin
+ *                       and file go
  *   host_set_disk_low   low disk: pins count for nothing. Room is worth more than a copy's progress: it
  *                       goes on if what it still needs is there, else begins anew
  *
@@ -179,6 +180,18 @@ void lease_end_all(struct replica *r)
     {
         struct lease *l = LIST_ENTRY(it, struct lease, node);
         if (!l->is_ending) lease_end(l);
+    }
+}
+
+/* A follower that has the whole snapshot asks nothing more, and its lease would hold back retention
+ * and compaction until the idle timeout. */
+void lease_end_finished(struct replica *r)
+{
+    LIST_FOR_EACH_SAFE(it, &r->leases)
+    {
+        struct lease *l = LIST_ENTRY(it, struct lease, node);
+        if (l->is_ending || l->is_busy || !replica_is_leader(r)) continue;
+        if (guard_match(&r->guard, l->asker) >= l->export.index) lease_end(l);
     }
 }
 

@@ -411,6 +411,7 @@ static void take_messages(struct replica *r)
         struct raft_message *m = &r->update.messages.batch[i];
         if (m->type == RAFT_APPEND_ENTRIES_RESULT)
             m->append_entries_result.capacity = capacity_of(r->host);
+        if (m->type == RAFT_APPEND_ENTRIES_RESULT) padding_request(r, &m->append_entries_result);
         lanes_post(r, m);
     }
 }
@@ -658,6 +659,8 @@ static bool step_message(struct replica *r)
         return true;
     }
     if (confirm_former(r, &part)) return true;
+    if (part.type == RAFT_APPEND_ENTRIES_RESULT)
+        padding_take_request(r, &part.append_entries_result);
     if (is_response_to_this_leader(r, &part)) contact_heard(r, &part);
     if (part.type == RAFT_REQUEST_VOTE && !part.request_vote.pre_vote &&
         part.request_vote.term == raft_current_term(&r->raft))

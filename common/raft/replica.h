@@ -213,10 +213,16 @@ void replica_step_aside(struct replica *r);
  * Runs by itself at roll and clean stop; retention and DeleteRecords call it. */
 void replica_checkpoint(struct replica *r, uint64_t log_start_offset);
 
+/* The owner wants to drop or compact the segments below this index. The replica starts a checkpoint
+ * that allows it, after the leader has padded the log if it is too short (padding.c). Call it again
+ * for as long as the segments remain. */
+void replica_release_below(struct replica *r, uint64_t index);
+
 /* ---- compaction ---- */
 
-/* Segments wholly below this index may be compacted now; 0: none, not even what was before. */
-uint64_t replica_compact_below(const struct replica *r);
+/* Segments wholly below this index may be compacted now; 0: none, not even what was before. A leader
+ * keeps the entries that an offline follower lacks for follower_wait_ms, within 5 s to 10 min. */
+uint64_t replica_compact_below(const struct replica *r, uint64_t follower_wait_ms);
 
 struct replica_compaction {
     /* Given: below_index (at most replica_compact_below), times, keys_max. Filled: tally, err. */

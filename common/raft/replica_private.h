@@ -56,6 +56,15 @@ struct checkpoint {
     struct env_job forgetting;
 };
 
+/* So many entries below a checkpoint stay in the Raft log, for appends that are still in flight. */
+enum { REPLICA_OVERLAP_ENTRIES = LIMIT_INFLIGHT_ENTRIES + 1 };
+
+struct padding {
+    uint64_t release_index;   /* the owner wants the segments below it gone; 0 = none */
+    uint64_t requested_index; /* leader: a follower needs the log to reach it */
+    uint64_t next_round_ms;
+};
+
 /* Reads that wait for a round of questions: who came before it began is in `asking`. */
 struct confirms {
     struct list waiting, asking;
@@ -172,6 +181,7 @@ struct replica {
     bool is_leaving;
 
     struct checkpoint checkpoint;
+    struct padding padding;
     struct replica_compaction *compaction; /* NULL: none runs */
     struct install *install;               /* NULL unless far behind */
     struct list leases;
@@ -286,6 +296,13 @@ bool checkpoint_trim(struct replica *r);
 uint64_t checkpoint_base_max(const struct replica *r);
 void checkpoint_dispose(struct replica *r);
 
+/* ---- padding.c ---- */
+
+void padding_poll(struct replica *r);
+/* A follower adds its request to a result. The receiver takes it out before libraft sees it. */
+void padding_request(const struct replica *r, struct raft_append_entries_result *result);
+void padding_take_request(struct replica *r, struct raft_append_entries_result *result);
+
 /* ---- compaction.c ---- */
 
 /* Begins one that waits, once libraft was told. */
@@ -326,6 +343,7 @@ enum { LEASE_IDLE_MS = 60000 /* without a question it ends */ };
 /* Somebody does, and what was compacted must not be compacted again meanwhile. */
 bool lease_holds(const struct replica *r);
 void lease_end_all(struct replica *r);
+void lease_end_finished(struct replica *r);
 void lease_dispose(struct replica *r);
 
 #endif

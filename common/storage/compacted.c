@@ -19,6 +19,28 @@ struct compacted_facts compacted_facts_of(const struct segment *s)
                                      .timestamp_max_ms = s->timestamp_max_ms };
 }
 
+int64_t compacted_read_delete_horizon(const struct segment_view *view)
+{
+    char path[STORAGE_PATH_SIZE];
+    uint8_t bytes[INDEX_HEAD_BYTES];
+    struct env_file *index;
+    struct index_head head;
+    size_t got = 0;
+    segment_view_path(path, view, SEGMENT_INDEX);
+    if (env_file_open(view->env, path, ENV_OPEN_READ, &index) != STATUS_OK) return -1;
+    enum status s = env_file_read(index, bytes, sizeof bytes, 0, &got);
+    env_file_close(index);
+    if (s != STATUS_OK || got < sizeof bytes || index_head_decode(bytes, &head) != STATUS_OK)
+        return -1;
+    return head.timestamp_max_before;
+}
+
+bool compacted_same_period(const struct rlog_options *options, int64_t a_ms, int64_t b_ms)
+{
+    int64_t period_ms = options->compacted_period_ms;
+    return period_ms == 0 || a_ms < 0 || b_ms < 0 || a_ms / period_ms == b_ms / period_ms;
+}
+
 /* ---- names ---- */
 
 bool compacted_name_parse(const char *name, uint64_t *first_index, uint32_t *generation,
@@ -51,19 +73,25 @@ void compacted_remove(const struct segment_view *view)
 
 /* ---- writing ---- */
 
+static enum status write_head(struct compacted_writer *w, const char *path)
+{
+    uint8_t bytes[INDEX_HEAD_BYTES];
+    struct index_head head = w->view.head;
+    head.timestamp_max_before = w->segment->delete_horizon_ms;
+    index_head_encode(&head, bytes);
+    return durable_write(w->view.env, w->files.index, path, bytes, sizeof bytes, 0);
+}
+
 static enum status make_files(struct compacted_writer *w)
 {
     char path[STORAGE_PATH_SIZE];
-    uint8_t head[INDEX_HEAD_BYTES];
     struct env *env = w->view.env;
     unsigned anew = ENV_OPEN_WRITE | ENV_OPEN_CREATE;
     segment_view_path(path, &w->view, SEGMENT_LOG);
     enum status s = env_file_open(env, path, anew, &w->files.log);
     segment_view_path(path, &w->view, SEGMENT_INDEX);
     if (s == STATUS_OK) s = env_file_open(env, path, anew, &w->files.index);
-    index_head_encode(&w->view.head, head);
-    if (s == STATUS_OK) s = durable_write(env, w->files.index, path, head, sizeof head, 0);
-    return s;
+    return s == STATUS_OK ? write_head(w, path) : s;
 }
 
 enum status compacted_begin(struct compacted_writer *w, const struct segment_view *view)
@@ -96,6 +124,13 @@ static void count(struct segment *s, const struct entry *e)
     if (e->timestamp_max_ms > s->timestamp_max_ms) s->timestamp_max_ms = e->timestamp_max_ms;
 }
 
+static void note_delete_horizon(struct compacted_writer *w, const struct record_batch *batch)
+{
+    int64_t horizon_ms = batch->base_timestamp_ms;
+    if ((batch->attributes & BATCH_DELETE_HORIZON) == 0 || horizon_ms < w->horizon_min_ms) return;
+    if (horizon_ms < w->segment->delete_horizon_ms) w->segment->delete_horizon_ms = horizon_ms;
+}
+
 enum status compacted_add(struct compacted_writer *w, const struct record_batch *batch)
 {
     struct segment *s = w->segment;
@@ -107,6 +142,7 @@ enum status compacted_add(struct compacted_writer *w, const struct record_batch 
     record_run_add(&w->run, w->view.head.raft_group, e.index, &record);
     keep_bytes(w, batch->bytes);
     count(s, &e);
+    note_delete_horizon(w, batch);
     return w->bytes_n < WRITE_BYTES ? STATUS_OK : compacted_flush(w);
 }
 
@@ -132,6 +168,8 @@ enum status compacted_end(struct compacted_writer *w)
     enum status s = compacted_flush(w);
     if (s != STATUS_OK) return s;
     segment_view_path(path, &w->view, SEGMENT_INDEX);
+    if (w->segment->delete_horizon_ms != INT64_MAX) s = write_head(w, path);
+    if (s != STATUS_OK) return s;
     durable_sync(w->view.env, w->files.index, path);
     segment_files_close(&w->files);
     w->segment->is_made = true;

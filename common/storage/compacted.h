@@ -6,6 +6,8 @@
  *         the index stays dense; they are found by offset only
  * offsets stay. Those whose records have gone are holes; the last batch keeps its place, if need be
  *         empty, so a segment ends where what it was made of ended, and a reader gets there
+ * horizon the index header says when the first tombstone expires, so that a start need not read
+ *         the batches. Older versions write -1 there and never read it
  * thread  blocking, for jobs */
 #ifndef FLOTILLA_STORAGE_COMPACTED_H
 #define FLOTILLA_STORAGE_COMPACTED_H
@@ -18,6 +20,8 @@ struct record_batch;
 struct compacted_writer {
     struct segment_view view;
     struct segment *segment; /* its facts so far */
+    /* Earlier delete horizons are not recorded: their tombstones are gone, or have to stay. */
+    int64_t horizon_min_ms;
     /* private */
     struct segment_files files;
     struct record_run run;
@@ -36,6 +40,11 @@ enum status compacted_end(struct compacted_writer *w);
 void compacted_give_up(struct compacted_writer *w);
 /* Memory alone; the segment's facts too, if they are still there. */
 void compacted_writer_close(struct compacted_writer *w);
+
+/* -1 if the header does not say or cannot be read. */
+int64_t compacted_read_delete_horizon(const struct segment_view *view);
+/* Whether records with these timestamps may share a compacted segment. */
+bool compacted_same_period(const struct rlog_options *options, int64_t a_ms, int64_t b_ms);
 
 struct compacted_facts compacted_facts_of(const struct segment *s);
 /* False if it is no such name. */

@@ -23,9 +23,10 @@ struct index_head {
     uint64_t raft_group;
     uint64_t replica_id;
     uint64_t first_index;
-    uint64_t base_offset;         /* next offset before first_index */
-    uint32_t term_before;         /* term of first_index - 1 */
-    int64_t timestamp_max_before; /* of the segment before; -1 = none */
+    uint64_t base_offset; /* next offset before first_index */
+    uint32_t term_before; /* term of first_index - 1 */
+    /* Of the segment before; -1 = none. A compacted segment stores its delete horizon here. */
+    int64_t timestamp_max_before;
 };
 
 struct index_record {

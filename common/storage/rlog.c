@@ -193,6 +193,7 @@ size_t rlog_configurations(const struct rlog *l, const struct rlog_configuration
 
 static struct rlog_segment_facts facts_of(const struct segment *s)
 {
+    bool is_untimed = s->timestamp_max_ms < 0 && s->untimed_append_ms > 0;
     return (struct rlog_segment_facts){
         .first_index = segment_first(s),
         .last_index = segment_end(s) - 1,
@@ -200,8 +201,10 @@ static struct rlog_segment_facts facts_of(const struct segment *s)
         .offset_base = s->head.base_offset,
         .offset_end = s->offset_end,
         .size_bytes = s->size_bytes,
-        .timestamp_max_ms = s->timestamp_max_ms,
+        .barrier_bytes = s->barrier_bytes,
+        .timestamp_max_ms = is_untimed ? s->untimed_append_ms : s->timestamp_max_ms,
         .timestamp_first_ms = s->timestamp_first_ms,
+        .delete_horizon_ms = s->delete_horizon_ms,
     };
 }
 
@@ -211,6 +214,11 @@ size_t rlog_segments(const struct rlog *l, struct rlog_segment_facts *out, size_
     for (size_t i = 0; i < l->compacted_n && n < max; i++) out[n++] = facts_of(l->compacted[i]);
     for (size_t i = 0; i < l->segments_n && n < max; i++) out[n++] = facts_of(l->segments[i]);
     return n;
+}
+
+struct rlog_segment_facts rlog_active_segment(const struct rlog *l)
+{
+    return facts_of(rlog_segment_last(l));
 }
 
 struct rlog_segment_facts *rlog_all_segments(const struct rlog *l, size_t *n)
@@ -271,6 +279,7 @@ void rlog_append(struct rlog *l, const struct entry *e)
     tail_push(&l->tail, e, (uint32_t)s->size_bytes);
     if (e->piece.buf->account != l->shard->account) l->peers_account = e->piece.buf->account;
     segment_add(s, e);
+    if (e->count > 0 && e->timestamp_max_ms < 0) s->untimed_append_ms = env_wall_ms(l->env);
     l->size_bytes += e->length_bytes;
     annals_add_entry(&l->meta.annals, e->index, e->offset, e->term);
     if (e->type == ENTRY_CONFIGURATION)

@@ -112,8 +112,12 @@ struct rlog_shard { /* what the logs of one loop share */
 
 struct rlog_options {
     uint64_t segment_bytes; /* topic's segment.bytes; 0: as the shard says */
-    /* Topic's segment.ms; 0: none. For copies alone: a living log is rolled by its owner. */
+    /* The age at which a segment ends; 0: none. For copies alone: a living log is rolled by its
+     * owner. */
     int64_t segment_ms;
+    /* Retention deletes whole segments, so a compacted segment only combines records from one period
+     * of this length. 0: no limit. */
+    int64_t compacted_period_ms;
 };
 
 /* Blocking, for a job: writes partition.meta and the first segment into `folder` (made here), all
@@ -318,6 +322,9 @@ enum status rlog_last_configuration(struct env *env, const char *folder, struct 
 struct rlog_compaction {
     uint64_t below_index; /* segments wholly below it are taken; the last one never is */
     int64_t now_ms, delete_retention_ms;
+    /* Not 0: the run is a purge. It erases the records below this offset, which must not exceed the
+     * log start offset, and keeps all others whatever their keys. */
+    uint64_t purge_offset;
     size_t keys_max;       /* that a run looks for; what comes behind is the next one's */
     uint64_t leaves_bytes; /* free on the disk, for others who write there; else DISK_FULL */
     /* Asked before each file takes its place: false ends the run. Must not end it itself. */
@@ -371,10 +378,13 @@ struct rlog_segment_facts {
     bool is_compacted;
     uint64_t offset_base, offset_end;
     uint64_t size_bytes;
-    int64_t timestamp_max_ms;
+    uint64_t barrier_bytes;     /* the part of them that is Raft's padding */
+    int64_t timestamp_max_ms;   /* of records without a timestamp: when the last was appended */
     int64_t timestamp_first_ms; /* as in struct segment */
+    int64_t delete_horizon_ms;  /* likewise */
 };
 size_t rlog_segments(const struct rlog *l, struct rlog_segment_facts *out, size_t max);
+struct rlog_segment_facts rlog_active_segment(const struct rlog *l);
 /* All of them; the caller frees. */
 struct rlog_segment_facts *rlog_all_segments(const struct rlog *l, size_t *n);
 

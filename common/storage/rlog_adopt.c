@@ -140,6 +140,7 @@ void rlog_incoming_forget(struct rlog_incoming *in)
 
 static enum status begin_segment(struct rlog_incoming *in)
 {
+    if (in->segment != NULL) segment_ensure_timestamp(in->segment, env_wall_ms(in->env));
     struct index_head head = {
         .raft_group = in->id.raft_group,
         .replica_id = in->id.replica_id,
@@ -302,6 +303,14 @@ static enum status begin_compacted(struct rlog_incoming *in)
     return compacted_begin(&in->compacted, &v);
 }
 
+static bool compacted_ends_before(const struct rlog_incoming *in, const struct entry *e)
+{
+    const struct segment *s = in->compacted.segment;
+    if (s->size_bytes + e->length_bytes > INCOMING_SEGMENT_BYTES) return true;
+    return in->compacted_n < SMALL_SEGMENTS_MAX && e->timestamp_max_ms > s->timestamp_max_ms &&
+           !compacted_same_period(&in->facts.options, s->timestamp_max_ms, e->timestamp_max_ms);
+}
+
 static enum status take_compacted(struct rlog_incoming *in, const struct entry *e, struct err *err)
 {
     struct record_batch b;
@@ -319,9 +328,7 @@ static enum status take_compacted(struct rlog_incoming *in, const struct entry *
         return STATUS_CONFLICT;
     }
     enum status s = STATUS_OK;
-    if (in->compacted.segment != NULL &&
-        in->compacted.segment->size_bytes + b.bytes.n > INCOMING_SEGMENT_BYTES)
-        s = end_compacted(in);
+    if (in->compacted.segment != NULL && compacted_ends_before(in, &said)) s = end_compacted(in);
     if (s == STATUS_OK && in->compacted.segment == NULL) s = begin_compacted(in);
     if (s == STATUS_OK) s = compacted_add(&in->compacted, &b);
     in->compacted_number++;

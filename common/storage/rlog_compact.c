@@ -15,7 +15,10 @@
  * 5                   3 with the next ones         -
  * The oldest are first: when a tombstone goes, what it deleted went before. The clean offset moves with
  * the last file only. Between two steps, which take some milliseconds, it rests as long as the step
- * took, and its jobs come behind all others at the disk. */
+ * took, and its jobs come behind all others at the disk.
+ *
+ * A purge skips step 2, takes only the segments that hold offsets below the purge offset, and leaves
+ * the clean offset unchanged. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -54,7 +57,8 @@ struct compaction_run {
     uint64_t keys_end;
     bool keys_are_full;
     struct sieve sieve;
-    uint64_t place_end; /* the batch that ends there stays, if need be empty */
+    uint64_t place_end;         /* the batch that ends there stays, if need be empty */
+    int64_t group_timestamp_ms; /* the largest of its inputs */
     struct compacted_writer writer;
     uint64_t records_before, records_after, closed_batches; /* of the group */
     struct rlog_range looked_at;
@@ -173,17 +177,38 @@ static void step(struct compaction_run *run, void (*work)(struct env_job *job))
     env_spawn(run->log->env, &run->job, ENV_JOB_IDLE, work, on_worked);
 }
 
+static bool is_purge(const struct compaction_run *run)
+{
+    return run->op->purge_offset != 0;
+}
+
+static bool joins_group(const struct compaction_run *run, uint64_t bytes, const struct segment *s)
+{
+    return bytes + s->size_bytes <= rlog_segment_bytes(run->log) &&
+           compacted_same_period(&run->log->options, run->group_timestamp_ms, s->timestamp_max_ms);
+}
+
+/* A segment whose delete horizon has passed is rewritten even if it loses nothing: its header must
+ * name the next horizon, or it would be due for ever. */
+static bool may_stay(const struct compaction_run *run, const struct segment *s)
+{
+    return s->generation > 0 && (is_purge(run) || s->delete_horizon_ms >= run->op->now_ms);
+}
+
 /* The next ones that fit into one file. */
 static void begin_group(struct compaction_run *run)
 {
     uint64_t bytes = 0;
     size_t i = run->group;
-    while (i < run->inputs_n &&
-           (i == run->group || bytes + run->inputs[i]->size_bytes <= rlog_segment_bytes(run->log)))
-        bytes += run->inputs[i++]->size_bytes;
+    run->group_timestamp_ms = -1;
+    for (; i < run->inputs_n && (i == run->group || joins_group(run, bytes, run->inputs[i])); i++) {
+        bytes += run->inputs[i]->size_bytes;
+        if (run->inputs[i]->timestamp_max_ms > run->group_timestamp_ms)
+            run->group_timestamp_ms = run->inputs[i]->timestamp_max_ms;
+    }
     run->group_end = i;
     run->place_end = run->inputs[i - 1]->offset_end;
-    run->stays = i == run->group + 1 && run->inputs[run->group]->generation > 0;
+    run->stays = i == run->group + 1 && may_stay(run, run->inputs[run->group]);
     run->begins_anew = false;
     run->whole_to = 0;
     run->records_before = run->records_after = run->closed_batches = 0;
@@ -193,11 +218,12 @@ static void begin_group(struct compaction_run *run)
 /* All keys are known that this run will know: what stands behind them stays as it is. */
 static void begin_to_sift(struct compaction_run *run)
 {
-    while (run->inputs_n > run->group &&
-           run->inputs[run->inputs_n - 1]->head.base_offset >= run->keys_end)
+    uint64_t end = is_purge(run) ? run->op->purge_offset : run->keys_end;
+    while (run->inputs_n > run->group && run->inputs[run->inputs_n - 1]->head.base_offset >= end)
         leave_input(run, --run->inputs_n);
     run->sieve = (struct sieve){ .keys = run->keys,
-                                 .keys_end = run->keys_end,
+                                 .keys_end = is_purge(run) ? 0 : run->keys_end,
+                                 .purge_offset = run->op->purge_offset,
                                  .now_ms = run->op->now_ms,
                                  .delete_retention_ms = run->op->delete_retention_ms };
     run->stage = SIFT;
@@ -210,7 +236,7 @@ static void learn_next(struct compaction_run *run)
     if (run->view.env != NULL && run->next_index == run->end_index) i++;
     if (i < run->group) i = run->group;
     while (i < run->inputs_n && run->inputs[i]->offset_end <= run->clean_offset) i++;
-    if (i == run->inputs_n || run->keys_are_full) {
+    if (i == run->inputs_n || run->keys_are_full || is_purge(run)) {
         begin_to_sift(run);
         env_timer_start_us(run->log->env, &run->next, 0, on_next);
         return;
@@ -385,7 +411,9 @@ static enum status begin_file(struct compaction_run *run)
     v.generation++;
     v.head.term_before = 0;
     v.head.timestamp_max_before = -1;
-    return compacted_begin(&run->writer, &v);
+    enum status s = compacted_begin(&run->writer, &v);
+    run->writer.horizon_min_ms = is_purge(run) ? 0 : run->op->now_ms;
+    return s;
 }
 
 /* Raft's own entries may have been all there was. */
@@ -397,6 +425,7 @@ static enum status end_file(struct compaction_run *run)
         return STATUS_OK;
     }
     ASSERT(run->writer.segment->offset_end == run->place_end);
+    segment_ensure_timestamp(run->writer.segment, run->group_timestamp_ms);
     return compacted_end(&run->writer); /* its name becomes durable with partition.meta's */
 }
 
@@ -413,6 +442,13 @@ static enum status leave_room(struct compaction_run *run)
     return STATUS_DISK_FULL;
 }
 
+static bool group_is_done(const struct compaction_run *run)
+{
+    if (run->begins_anew) return false;
+    if (run->stays && is_purge(run) && run->next_offset >= run->op->purge_offset) return true;
+    return run->at + 1 == run->group_end && run->next_index == run->end_index;
+}
+
 static void sift_work(struct env_job *job)
 {
     struct compaction_run *run = CONTAINER_OF(job, struct compaction_run, job);
@@ -423,8 +459,7 @@ static void sift_work(struct env_job *job)
     if (run->result == STATUS_OK && is_first && !run->stays) run->result = begin_file(run);
     if (run->result == STATUS_OK) run->result = read_step(run, sift_one);
     if (run->result == STATUS_OK) run->result = compacted_flush(&run->writer);
-    if (run->result == STATUS_OK && !run->begins_anew && run->at + 1 == run->group_end &&
-        run->next_index == run->end_index) {
+    if (run->result == STATUS_OK && group_is_done(run)) {
         run->result = end_file(run);
         run->stage = REPLACE;
     }

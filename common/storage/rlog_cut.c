@@ -117,6 +117,7 @@ void rlog_cut(struct rlog *l, uint64_t index)
     struct segment *s = rlog_segment_last(l);
     s->n = index - segment_first(s);
     s->size_bytes = first.position;
+    if (s->barrier_bytes > s->size_bytes) s->barrier_bytes = s->size_bytes;
     s->offset_end = first.offset;
     rlog_count_size(l);
 

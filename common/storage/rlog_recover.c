@@ -221,6 +221,8 @@ static enum status look_at_compacted(struct look *k)
             result = measure(&v, SEGMENT_INDEX, INDEX_HEAD_BYTES + s->n * INDEX_RECORD_BYTES,
                              k->recovery->err);
         if (result != STATUS_OK) return result;
+        s->delete_horizon_ms = compacted_read_delete_horizon(&v);
+        segment_ensure_timestamp(s, env_wall_ms(l->env));
     }
     return STATUS_OK;
 }
@@ -296,17 +298,17 @@ static void look_init(struct look *k, size_t i)
     sr->arg = k;
 }
 
-/* The header of the next segment knows the largest timestamp of one that was not scanned; not if it is the
- * first of a copy, which was made without what stands before it. */
+/* The header of the next segment knows the largest timestamp of one that was not scanned or whose records
+ * have none; not if it is the first of a copy, which was made without what stands before it. */
 static enum status know_timestamp(struct segment_recovery *sr, const struct segment_recovery *next,
                                   struct err *err)
 {
-    if (sr->scan || sr->timestamp_max_ms >= 0 || sr->offset_end == sr->view.head.base_offset)
-        return STATUS_OK;
+    if (sr->timestamp_max_ms >= 0 || sr->offset_end == sr->view.head.base_offset) return STATUS_OK;
     if (next->head_timestamp_is_known && next->view.head.timestamp_max_before >= 0) {
         sr->timestamp_max_ms = next->view.head.timestamp_max_before;
         return STATUS_OK;
     }
+    if (sr->scan) return STATUS_OK;
     sr->scan = true; /* its last entry is below X: nothing is added twice */
     segment_recovery_close(sr);
     enum status s = segment_look(sr, err);
@@ -454,10 +456,12 @@ static void take_over(struct look *k)
         struct segment *s = segment_new(&sr->view.head);
         s->n = sr->n;
         s->size_bytes = sr->size_bytes;
+        s->barrier_bytes = sr->barrier_bytes;
         s->offset_end = sr->offset_end;
         s->timestamp_max_ms = sr->timestamp_max_ms;
         s->timestamp_first_ms = sr->timestamp_first_ms;
         s->is_made = true;
+        if (i + 1 < k->segments_n) segment_ensure_timestamp(s, env_wall_ms(l->env));
         rlog_segment_push(l, s);
     }
     struct segment_recovery *last = &k->segments[k->segments_n - 1];

@@ -69,13 +69,10 @@ uint64_t rlog_segment_bytes(const struct rlog *l)
     return bytes == 0 || bytes > SEGMENT_BYTES_MAX ? SEGMENT_BYTES_MAX : bytes;
 }
 
-/* Of records that say no time it is known from here on that they are older than this: else no age would ever
- * be enough for them to go. */
 static void segment_next(struct rlog *l)
 {
     struct segment *last = rlog_segment_last(l);
-    if (last->timestamp_max_ms < 0 && last->offset_end > last->head.base_offset)
-        last->timestamp_max_ms = env_wall_ms(l->env);
+    segment_ensure_timestamp(last, env_wall_ms(l->env));
     struct index_head next = {
         .raft_group = l->meta.id.raft_group,
         .replica_id = l->meta.id.replica_id,

@@ -22,7 +22,14 @@ struct segment *segment_new(const struct index_head *head)
     s->head = *head;
     s->offset_end = head->base_offset;
     s->timestamp_max_ms = s->timestamp_first_ms = -1;
+    s->delete_horizon_ms = INT64_MAX;
     return s;
+}
+
+void segment_ensure_timestamp(struct segment *s, int64_t now_ms)
+{
+    if (s->timestamp_max_ms >= 0 || s->offset_end == s->head.base_offset) return;
+    s->timestamp_max_ms = s->untimed_append_ms > 0 ? s->untimed_append_ms : now_ms;
 }
 
 void segment_free(struct segment *s)
@@ -38,6 +45,7 @@ void segment_add(struct segment *s, const struct entry *e)
     ASSERT(s->size_bytes + e->length_bytes <= SEGMENT_BYTES_LIMIT);
     s->n++;
     s->size_bytes += e->length_bytes;
+    if (e->type == ENTRY_BARRIER) s->barrier_bytes += e->length_bytes;
     s->offset_end = entry_offset_end(e);
     if (e->count > 0 && s->timestamp_first_ms < 0) s->timestamp_first_ms = e->timestamp_max_ms;
     if (e->count > 0 && e->timestamp_max_ms > s->timestamp_max_ms)

@@ -23,13 +23,17 @@ struct segment {
     uint64_t n;          /* entries */
     uint64_t offset_end;
     uint64_t size_bytes;
-    /* Of entries with offsets; if they say none, when the segment ended; -1 = none. After a cut an upper
-     * bound */
+    uint64_t barrier_bytes; /* of those; an estimate after a cut, or if a start did not scan it */
+    /* Of entries with offsets; -1 = none. If they have no timestamps, a finished segment has the time
+     * of its last append here. After a cut an upper bound */
     int64_t timestamp_max_ms;
     int64_t timestamp_first_ms; /* of the first; a start knows the last segment's alone */
-    bool is_made;               /* its files exist */
-    bool is_dropped;            /* no longer part of the log; its files go when nobody reads them */
-    uint32_t pins;              /* jobs that read it */
+    int64_t untimed_append_ms;  /* wall time of the last append without a timestamp; 0 = unknown */
+    /* Of a compacted segment: when its first tombstone expires. INT64_MAX = never, -1 = unknown. */
+    int64_t delete_horizon_ms;
+    bool is_made;    /* its files exist */
+    bool is_dropped; /* no longer part of the log; its files go when nobody reads them */
+    uint32_t pins;   /* jobs that read it */
 };
 
 static inline uint64_t segment_first(const struct segment *s)
@@ -40,6 +44,10 @@ static inline uint64_t segment_end(const struct segment *s) /* index behind its 
 {
     return s->head.first_index + s->n;
 }
+
+/* Call when a segment takes no more records. If they have no timestamps, it gets the time of its last
+ * append, or else now_ms, so that it can expire. */
+void segment_ensure_timestamp(struct segment *s, int64_t now_ms);
 
 /* Empty, not made. */
 struct segment *segment_new(const struct index_head *head);

@@ -58,6 +58,7 @@ static bool is_over(const struct sieve *s, const struct record_batch *batch)
 static bool stays(const struct sieve *s, const struct record_batch *batch, const struct record *r)
 {
     uint64_t last, offset = (uint64_t)r->offset;
+    if (offset < s->purge_offset) return false;
     if (offset >= s->keys_end || slice_is_null(r->key)) return true;
     if (key_map_find(s->keys, r->key, &last) && offset < last) return false;
     return !slice_is_null(r->value) || !is_over(s, batch);
@@ -184,6 +185,20 @@ static enum status sift(const struct sieve *s, const struct record_batch *batch,
     return write_rest(s, batch, plain, &l, out);
 }
 
+/* A purge only opens the batch that holds the purge offset. Returns false for that batch. */
+static bool purge_unopened(const struct sieve *s, const struct record_batch *batch, bool keep_place,
+                           struct sieved *out)
+{
+    bool is_kept = (uint64_t)batch->base_offset >= s->purge_offset;
+    if (!is_kept && (uint64_t)record_batch_offset_end(batch) > s->purge_offset) return false;
+    out->records_n = (uint64_t)batch->count;
+    out->kept_n = is_kept ? out->records_n : 0;
+    if (is_kept) return true;
+    out->kind = keep_place ? SIEVED_LESS : SIEVED_GONE;
+    if (keep_place) out->batch = empty_batch(batch);
+    return true;
+}
+
 enum status sieve_batch(struct sieve *s, const struct record_batch *batch, bool keep_place,
                         struct sieved *out)
 {
@@ -194,6 +209,7 @@ enum status sieve_batch(struct sieve *s, const struct record_batch *batch, bool 
         out->kind = keep_place ? SIEVED_WHOLE : SIEVED_GONE;
         return STATUS_OK;
     }
+    if (s->purge_offset != 0 && purge_unopened(s, batch, keep_place, out)) return STATUS_OK;
     enum status result = open_records(batch, &plain);
     if (result == STATUS_OK) {
         result = sift(s, batch, plain.bytes, keep_place, out);

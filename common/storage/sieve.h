@@ -1,6 +1,6 @@
 /* sieve -- one batch through a compaction: which of its records stay. Pure.
  * goes    a record whose key stands again further on, among the records that the map knows; and a
- *         tombstone (no value) whose time is over
+ *         tombstone (no value) whose time is over; and a record below purge_offset
  * stays   everything else, at its offset: also what has no key, and what cannot be opened; nobody can
  *         say that it was replaced. Control batches stay as they are
  * time    as in Kafka (KIP-534): the first compaction that keeps a tombstone writes into its batch
@@ -15,7 +15,8 @@
 
 struct sieve {
     const struct key_map *keys;
-    uint64_t keys_end; /* records from here on are not in the map: they stay */
+    uint64_t keys_end;     /* records from here on are not in the map: they stay */
+    uint64_t purge_offset; /* not 0: a purge, which has no map */
     int64_t now_ms;
     int64_t delete_retention_ms;
     bool has_deleted; /* a batch so far may have what a tombstone deletes */

@@ -99,6 +99,12 @@ static void env_sim_deferred_waiting(struct env *env)
         forget_deferred(env);
 }
 
+static uint64_t env_sim_descriptor_limit(struct env *env)
+{
+    size_t files_max = sim_env_of(env)->process->files_max;
+    return files_max != 0 ? files_max : UINT64_MAX;
+}
+
 static const struct env_ops env_sim_ops = {
     .now_us = env_sim_now_us,
     .clock_us = env_sim_clock_us,
@@ -122,6 +128,7 @@ static const struct env_ops env_sim_ops = {
     .dial_cancel = sim_dial_cancel,
     .resolve_start = sim_resolve_start,
     .resolve_cancel = sim_resolve_cancel,
+    .descriptor_limit = env_sim_descriptor_limit,
 };
 
 /* ---- turns ---- */

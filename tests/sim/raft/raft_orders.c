@@ -365,7 +365,7 @@ static void on_compacted(struct replica_compaction *op, enum status result)
 static void compact_here(void *arg)
 {
     struct compacting *g = arg;
-    g->op.log.below_index = replica_compact_below(g->replica);
+    g->op.log.below_index = replica_compact_below(g->replica, UINT64_MAX);
     g->result = STATUS_NOT_READY;
     if (g->op.log.below_index > 0) replica_compact_start(g->replica, &g->op);
 }

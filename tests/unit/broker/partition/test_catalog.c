@@ -490,7 +490,7 @@ static void a_configuration_reaches_the_partitions_of_its_topic(void **state)
     name(x);
     start_founder(x, 7);
     assert_int_equal(replica_spec_of(partition_replica(found(x)))->options.segment_ms,
-                     config.segment_ms);
+                     config.retention_ms / 4);
     config.retention_ms = 5;
     catalog_name_topic(x->c, topic, "t", &config);
     assert_int_equal(partition_spec(found(x))->config.retention_ms, 5);

@@ -29,8 +29,11 @@ static void given(struct given *g)
                                                       .offset_base = i * 100,
                                                       .offset_end = i * 100 + 100,
                                                       .size_bytes = 1000,
-                                                      .timestamp_max_ms = (int64_t)(i + 1) * 1000 };
+                                                      .timestamp_max_ms = (int64_t)(i + 1) * 1000,
+                                                      .timestamp_first_ms = -1,
+                                                      .delete_horizon_ms = INT64_MAX };
     }
+    g->config.is_compacted = true;
     g->log = (struct cleaning_log){ .segments = g->segments,
                                     .n = N,
                                     .clean_offset = 200,
@@ -50,7 +53,7 @@ static void a_log_is_due_when_enough_of_it_is_new(void **state)
     assert_int_equal(plan(&g).below_index, 501); /* 3 of 5; the last is written to */
     g.config.min_cleanable_dirty_ratio = 0.6;
     assert_int_equal(plan(&g).below_index, 0);
-    assert_false(plan(&g).wants_more);
+    assert_int_equal(plan(&g).release_index, 0);
     g.log.clean_offset = 500;
     g.config.min_cleanable_dirty_ratio = 0;
     assert_int_equal(plan(&g).below_index, 0); /* nothing is new */
@@ -62,7 +65,7 @@ static void what_raft_still_needs_waits_for_its_checkpoint(void **state)
     given(&g);
     g.log.below_index = 350;
     assert_int_equal(plan(&g).below_index, 0); /* 1 of 3 */
-    assert_true(plan(&g).wants_more);
+    assert_int_equal(plan(&g).release_index, 501);
     g.log.below_index = 401;
     g.config.min_cleanable_dirty_ratio = 0.4;
     assert_int_equal(plan(&g).below_index, 401);
@@ -105,6 +108,44 @@ static void what_a_run_did_not_get_to_is_new_still(void **state)
     assert_int_equal(plan(&g).below_index, 13);
 }
 
+static void a_future_timestamp_does_not_postpone_the_maximum_lag(void **state)
+{
+    struct given g;
+    given(&g);
+    g.config.min_cleanable_dirty_ratio = 1;
+    g.config.max_compaction_lag_ms = 1000;
+    g.segments[2].timestamp_first_ms = 9500;
+    assert_int_equal(plan(&g).below_index, 0);
+    g.segments[2].timestamp_first_ms = 99000;
+    assert_int_equal(plan(&g).below_index, 501);
+}
+
+static void an_expired_tombstone_makes_a_clean_log_due(void **state)
+{
+    struct given g;
+    given(&g);
+    g.config.min_cleanable_dirty_ratio = 1;
+    g.segments[0].delete_horizon_ms = 10000;
+    assert_int_equal(plan(&g).below_index, 0);
+    g.segments[0].delete_horizon_ms = 9999;
+    assert_int_equal(plan(&g).below_index, 13);
+}
+
+static void a_purge_takes_the_segment_with_the_offset_under_any_policy(void **state)
+{
+    struct given g;
+    given(&g);
+    g.config.is_compacted = false;
+    g.log.purge_offset = 300;
+    assert_int_equal(plan(&g).below_index, 0); /* whole segments are dropped instead */
+    g.log.purge_offset = 350;
+    assert_int_equal(plan(&g).below_index, 401);
+    assert_int_equal(plan(&g).purge_offset, 350);
+    g.log.below_index = 400;
+    assert_int_equal(plan(&g).below_index, 0);
+    assert_int_equal(plan(&g).release_index, 401);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -113,6 +154,9 @@ int main(void)
         cmocka_unit_test(what_is_young_or_not_committed_stays),
         cmocka_unit_test(what_is_late_is_due_however_little_it_is),
         cmocka_unit_test(what_a_run_did_not_get_to_is_new_still),
+        cmocka_unit_test(a_future_timestamp_does_not_postpone_the_maximum_lag),
+        cmocka_unit_test(an_expired_tombstone_makes_a_clean_log_due),
+        cmocka_unit_test(a_purge_takes_the_segment_with_the_offset_under_any_policy),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -74,6 +74,28 @@ static void records_without_a_time_go_with_those_behind_them(void **state)
     assert_int_equal(retention_log_start(s, N, &c, 0, 400, 1000000), 200);
 }
 
+static void a_large_segment_is_purged_later_and_not_just_before_it_expires(void **state)
+{
+    struct topic_config c = topic_config_default();
+    struct rlog_segment_facts s = { .size_bytes = MIB(16), .timestamp_max_ms = 1000 };
+    c.retention_ms = 1000;
+    assert_true(retention_purge_is_due(&s, &c, 0, 1999));
+    s.size_bytes = MIB(17);
+    assert_false(retention_purge_is_due(&s, &c, 4095, 1000));
+    assert_true(retention_purge_is_due(&s, &c, 4096, 1900));
+    assert_false(retention_purge_is_due(&s, &c, 4096, 1901));
+}
+
+static void padding_does_not_count_towards_retention_bytes(void **state)
+{
+    struct rlog_segment_facts s[N];
+    struct topic_config c = topic_config_default();
+    segments(s);
+    s[N - 1].barrier_bytes = 1000;
+    c.retention_bytes = 2000;
+    assert_int_equal(retention_log_start(s, N, &c, 0, 400, 0), 100);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -83,6 +105,8 @@ int main(void)
         cmocka_unit_test(nothing_above_the_high_watermark_goes),
         cmocka_unit_test(what_was_deleted_by_hand_counts_as_gone),
         cmocka_unit_test(records_without_a_time_go_with_those_behind_them),
+        cmocka_unit_test(a_large_segment_is_purged_later_and_not_just_before_it_expires),
+        cmocka_unit_test(padding_does_not_count_towards_retention_bytes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

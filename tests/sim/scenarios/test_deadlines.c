@@ -1,0 +1,420 @@
+/* Records leave the disk of every replica soon after their deadline, however quiet the topic is.
+ * Each test writes a marked value, waits in virtual time, and searches all files for it. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "broker/broker.h"
+#include "broker/partition/compactor.h"
+#include "proto/gen/api.h"
+#include "proto/gen/create_topics.h"
+#include "proto/record.h"
+#include "tests/sim/cluster/flotilla_kafka_private.h"
+#include "tests/sim/cluster/flotilla_story.h"
+
+enum { BROKERS = 3, SOON_MS = 12000, CONFIGS_MAX = 6 };
+
+#define TOPIC "people"
+#define SECRET "card-number"
+
+struct world {
+    struct flotilla *f;
+    struct kafka *k;
+};
+
+/* ---- the cluster ---- */
+
+struct creation {
+    struct kafka_request request;
+    bool is_done;
+};
+
+static void on_created(struct kafka_request *request, enum status result, struct reader *body)
+{
+    CONTAINER_OF(request, struct creation, request)->is_done = true;
+}
+
+static int leader(struct world *w)
+{
+    for (int i = 0; i < 2000 && flotilla_partition_leader(w->f, TOPIC, 0) == 0; i++)
+        flotilla_run(w->f, 10);
+    WANT(w->f, flotilla_partition_leader(w->f, TOPIC, 0) != 0);
+    return flotilla_partition_leader(w->f, TOPIC, 0);
+}
+
+/* `settings` alternates names and values, and ends with NULL. */
+static void create_topic(struct world *w, const char *const *settings)
+{
+    struct create_topics_config configs[CONFIGS_MAX];
+    struct create_topics_request request;
+    struct create_topics_topic topic;
+    struct creation creation = { .is_done = false };
+    struct writer out;
+    create_topics_request_init(&request);
+    create_topics_topic_init(&topic);
+    topic.name = slice_of_text(TOPIC);
+    topic.num_partitions = 1;
+    topic.replication_factor = BROKERS;
+    topic.configs.at = configs;
+    for (; *settings != NULL; settings += 2)
+        configs[topic.configs.n++] =
+            (struct create_topics_config){ slice_of_text(settings[0]), slice_of_text(settings[1]) };
+    request.topics = (struct create_topics_topic_array){ .at = &topic, .n = 1 };
+    request.timeout_ms = 20000;
+    kafka_begin(w->k, &creation.request, 0, API_CREATE_TOPICS, &out);
+    create_topics_request_encode(&out, creation.request.version, &request);
+    kafka_send(&creation.request, &out, 22000, on_created);
+    while (!creation.is_done) flotilla_run(w->f, 10);
+    leader(w);
+    flotilla_run(w->f, 1000);
+}
+
+static struct world world_new(const char *const *settings)
+{
+    struct flotilla_opts opts = { .controllers = 1,
+                                  .brokers = BROKERS,
+                                  .broker_sets = { "log.retention.check.interval.ms=500ms",
+                                                   "log.cleaner.backoff.ms=1s" } };
+    struct world w = { .f = flotilla_new(1, &opts) };
+    flotilla_start_all(w.f);
+    flotilla_settle(w.f, 20000);
+    w.k = kafka_new(w.f, "client", (int[]){ 1, 2, 3, 0 });
+    create_topic(&w, settings);
+    return w;
+}
+
+#define WORLD(...) world_new((const char *const[]){ __VA_ARGS__, NULL })
+
+static void restart_brokers(struct world *w)
+{
+    for (int i = 1; i <= BROKERS; i++) flotilla_kill(w->f, BROKER(i), SIM_POWER_LOSS);
+    for (int i = 1; i <= BROKERS; i++) flotilla_start(w->f, BROKER(i));
+    leader(w);
+}
+
+static void take_partition(void *arg, struct partition *p)
+{
+    *(struct partition **)arg = p;
+}
+
+static struct partition *partition_at(struct world *w, int broker)
+{
+    struct partition *p = NULL;
+    catalog_each(flotilla_broker(w->f, broker)->catalog, take_partition, (void *)&p);
+    assert_non_null(p);
+    return p;
+}
+
+/* ---- writing ---- */
+
+struct write {
+    struct partition_append append;
+    struct partition_trim trim;
+    enum status result;
+};
+
+static void on_appended(struct partition_append *append, enum status result)
+{
+    CONTAINER_OF(append, struct write, append)->result = result;
+}
+
+static void on_trimmed(struct partition_trim *trim, enum status result)
+{
+    CONTAINER_OF(trim, struct write, trim)->result = result;
+}
+
+static void await_write(struct world *w, const struct write *write)
+{
+    for (int i = 0; i < 1000 && write->result == STATUS_BUSY; i++) flotilla_run(w->f, 10);
+    assert_int_equal(write->result, STATUS_OK);
+}
+
+static struct record record_of(struct world *w, const char *key, const char *value)
+{
+    struct env *env = sim_process_env(flotilla_process(w->f, CONTROLLER(1)));
+    return (struct record){ .timestamp_ms = env_wall_ms(env),
+                            .key = slice_of_text(key),
+                            .value = value != NULL ? slice_of_text(value) : SLICE_NULL };
+}
+
+static void write_batch(struct world *w, const struct record *records, uint32_t n)
+{
+    struct partition *p = partition_at(w, leader(w));
+    struct buf *batch = record_batch_new(NULL, records, n, RECORD_BATCH_PLAIN);
+    struct write write = {
+        .append = { .batch = { batch, buf_slice(batch) }, .timeout_ms = 5000, .cb = on_appended },
+        .result = STATUS_BUSY,
+    };
+    partition_append_start(p, &write.append);
+    await_write(w, &write);
+}
+
+static void put(struct world *w, const char *key, const char *value)
+{
+    struct record record = record_of(w, key, value);
+    write_batch(w, &record, 1);
+}
+
+static void put_untimed(struct world *w, const char *key, const char *value)
+{
+    struct record record = record_of(w, key, value);
+    record.timestamp_ms = -1;
+    write_batch(w, &record, 1);
+}
+
+static void delete_records(struct world *w, uint64_t below_offset)
+{
+    struct write write = { .trim = { .offset = below_offset, .cb = on_trimmed },
+                           .result = STATUS_BUSY };
+    partition_trim_start(partition_at(w, leader(w)), &write.trim);
+    await_write(w, &write);
+}
+
+/* ---- searching the disks ---- */
+
+struct search {
+    const struct sim_disk *disk;
+    const char *text;
+    bool is_found;
+};
+
+static void search_file(void *arg, const char *path, size_t size_bytes)
+{
+    struct search *s = arg;
+    size_t n;
+    uint8_t *bytes = sim_disk_read(s->disk, path, &n);
+    s->is_found |= memmem(bytes, n, s->text, strlen(s->text)) != NULL;
+    free(bytes);
+}
+
+/* The number of running brokers that have the text in some file. */
+static int copies_of(struct world *w, const char *text)
+{
+    int n = 0;
+    for (int i = 1; i <= BROKERS; i++) {
+        struct search s = { .disk = flotilla_disk(w->f, BROKER(i)), .text = text };
+        if (flotilla_is_alive(w->f, BROKER(i))) sim_disk_walk(s.disk, search_file, &s);
+        n += s.is_found;
+    }
+    return n;
+}
+
+static bool vanishes_within(struct world *w, const char *text, int ms)
+{
+    for (; ms > 0 && copies_of(w, text) > 0; ms -= 250) flotilla_run(w->f, 250);
+    return copies_of(w, text) == 0;
+}
+
+static uint64_t last_index(struct world *w)
+{
+    return rlog_last_index(replica_log(partition_replica(partition_at(w, leader(w)))));
+}
+
+/* Also checks that the padding has stopped. */
+static void world_free(struct world *w)
+{
+    flotilla_run(w->f, 3000);
+    uint64_t before = last_index(w);
+    flotilla_run(w->f, 5000);
+    assert_int_equal(last_index(w), before);
+    end(w->f, w->k);
+}
+
+/* ---- retention ---- */
+
+static void expired_records_of_a_quiet_topic_leave_every_disk(void **state)
+{
+    struct world w = WORLD("retention.ms", "5000");
+    put(&w, "k", SECRET);
+    flotilla_run(w.f, 4500);
+    assert_int_equal(copies_of(&w, SECRET), BROKERS);
+    assert_true(vanishes_within(&w, SECRET, SOON_MS));
+    world_free(&w);
+}
+
+static void a_trickle_of_writes_does_not_keep_expired_records(void **state)
+{
+    struct world w = WORLD("retention.ms", "4000");
+    put(&w, "k", SECRET);
+    for (int i = 0; i < 12; i++) {
+        flotilla_run(w.f, 1000);
+        put(&w, "k", "recent");
+    }
+    assert_int_equal(copies_of(&w, SECRET), 0);
+    end(w.f, w.k);
+}
+
+static void records_without_a_timestamp_expire_despite_restarts(void **state)
+{
+    struct world w = WORLD("retention.ms", "20000");
+    put_untimed(&w, "k", SECRET);
+    for (int i = 0; i < 6; i++) {
+        flotilla_run(w.f, 4000);
+        if (i < 3) assert_int_equal(copies_of(&w, SECRET), BROKERS);
+        restart_brokers(&w);
+    }
+    assert_true(vanishes_within(&w, SECRET, 5000));
+    world_free(&w);
+}
+
+static void compaction_keeps_the_age_of_records_without_a_timestamp(void **state)
+{
+    struct world w = WORLD("cleanup.policy", "compact,delete", "retention.ms", "20000");
+    put_untimed(&w, "k", SECRET);
+    flotilla_run(w.f, 15000);
+    assert_int_equal(copies_of(&w, SECRET), BROKERS);
+    restart_brokers(&w);
+    assert_true(vanishes_within(&w, SECRET, SOON_MS));
+    world_free(&w);
+}
+
+static void compaction_does_not_merge_expiring_records_with_new_ones(void **state)
+{
+    struct world w = WORLD("cleanup.policy", "compact,delete", "retention.ms", "12000",
+                           "max.compaction.lag.ms", "1000");
+    put(&w, "once", SECRET);
+    for (int i = 0; i < 14; i++) {
+        flotilla_run(w.f, 2000);
+        put(&w, "often", "recent");
+    }
+    assert_int_equal(copies_of(&w, SECRET), 0);
+    end(w.f, w.k);
+}
+
+/* ---- DeleteRecords ---- */
+
+static void deleting_all_records_erases_them(void **state)
+{
+    struct world w = WORLD("retention.ms", "-1");
+    put(&w, "k", SECRET);
+    delete_records(&w, 1);
+    assert_true(vanishes_within(&w, SECRET, SOON_MS));
+    world_free(&w);
+}
+
+static void deleting_part_of_a_batch_erases_only_that_part(void **state)
+{
+    struct world w = WORLD("retention.ms", "-1");
+    put(&w, "k", SECRET);
+    write_batch(&w, (struct record[]){ record_of(&w, "k", SECRET), record_of(&w, "k", "third") },
+                2);
+    put(&w, "k", "fourth");
+    delete_records(&w, 2);
+    assert_true(vanishes_within(&w, SECRET, SOON_MS));
+    restart_brokers(&w);
+    flotilla_run(w.f, 5000);
+    assert_int_equal(copies_of(&w, "third"), BROKERS);
+    delete_records(&w, 3);
+    assert_true(vanishes_within(&w, "third", SOON_MS));
+    assert_int_equal(copies_of(&w, "fourth"), BROKERS);
+    world_free(&w);
+}
+
+/* It rolls its segment after the leader's padding, so it has to ask for more. */
+static void a_follower_that_was_down_erases_deleted_records(void **state)
+{
+    struct world w = WORLD("retention.ms", "-1");
+    int follower = BROKER(leader(&w) % BROKERS + 1);
+    put(&w, "k", SECRET);
+    put(&w, "k", "kept");
+    flotilla_run(w.f, 500);
+    flotilla_kill(w.f, follower, SIM_POWER_LOSS);
+    delete_records(&w, 1);
+    assert_true(vanishes_within(&w, SECRET, SOON_MS));
+    flotilla_start(w.f, follower);
+    assert_true(vanishes_within(&w, SECRET, SOON_MS));
+    assert_int_equal(copies_of(&w, "kept"), BROKERS);
+    world_free(&w);
+}
+
+/* ---- compaction ---- */
+
+static void a_deleted_value_is_erased_after_the_maximum_compaction_lag(void **state)
+{
+    struct world w = WORLD("cleanup.policy", "compact", "max.compaction.lag.ms", "1000");
+    put(&w, "user", SECRET);
+    put(&w, "other", "kept");
+    put(&w, "user", NULL);
+    assert_true(vanishes_within(&w, SECRET, SOON_MS));
+    assert_int_equal(copies_of(&w, "kept"), BROKERS);
+    world_free(&w);
+}
+
+static void the_maximum_compaction_lag_holds_without_timestamps(void **state)
+{
+    struct world w = WORLD("cleanup.policy", "compact", "max.compaction.lag.ms", "1000",
+                           "min.cleanable.dirty.ratio", "1");
+    put_untimed(&w, "user", SECRET);
+    put_untimed(&w, "user", NULL);
+    assert_true(vanishes_within(&w, SECRET, SOON_MS));
+    world_free(&w);
+}
+
+static void segment_ms_lets_a_quiet_topic_be_compacted(void **state)
+{
+    struct world w = WORLD("cleanup.policy", "compact", "segment.ms", "1000");
+    put(&w, "user", SECRET);
+    put(&w, "user", "replacement");
+    assert_true(vanishes_within(&w, SECRET, SOON_MS));
+    world_free(&w);
+}
+
+static void an_offline_follower_does_not_postpone_compaction(void **state)
+{
+    struct world w = WORLD("cleanup.policy", "compact", "max.compaction.lag.ms", "1000");
+    int follower = BROKER(leader(&w) % BROKERS + 1);
+    put(&w, "user", SECRET);
+    flotilla_run(w.f, 200);
+    flotilla_kill(w.f, follower, SIM_KILL);
+    put(&w, "user", NULL);
+    assert_true(vanishes_within(&w, SECRET, SOON_MS));
+    flotilla_start(w.f, follower);
+    assert_true(vanishes_within(&w, SECRET, SOON_MS));
+    /* The finished snapshot transfer must not hold the leader's log. */
+    put(&w, "user", SECRET);
+    put(&w, "user", NULL);
+    assert_true(vanishes_within(&w, SECRET, SOON_MS));
+    world_free(&w);
+}
+
+static void a_tombstone_is_erased_after_delete_retention_despite_a_restart(void **state)
+{
+    struct world w = WORLD("cleanup.policy", "compact", "max.compaction.lag.ms", "1000",
+                           "delete.retention.ms", "20000");
+    put(&w, SECRET, "value");
+    put(&w, SECRET, NULL);
+    flotilla_run(w.f, 10000);
+    restart_brokers(&w);
+    flotilla_run(w.f, 7000);
+    assert_int_equal(copies_of(&w, SECRET), BROKERS);
+    assert_true(vanishes_within(&w, SECRET, SOON_MS));
+    flotilla_run(w.f, 2000);
+    const struct compactor *compactor = flotilla_broker(w.f, 1)->compactor;
+    assert_int_equal(compactor_facts(compactor).runs, 1);
+    world_free(&w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(expired_records_of_a_quiet_topic_leave_every_disk),
+        cmocka_unit_test(a_trickle_of_writes_does_not_keep_expired_records),
+        cmocka_unit_test(records_without_a_timestamp_expire_despite_restarts),
+        cmocka_unit_test(compaction_keeps_the_age_of_records_without_a_timestamp),
+        cmocka_unit_test(compaction_does_not_merge_expiring_records_with_new_ones),
+        cmocka_unit_test(deleting_all_records_erases_them),
+        cmocka_unit_test(deleting_part_of_a_batch_erases_only_that_part),
+        cmocka_unit_test(a_follower_that_was_down_erases_deleted_records),
+        cmocka_unit_test(a_deleted_value_is_erased_after_the_maximum_compaction_lag),
+        cmocka_unit_test(the_maximum_compaction_lag_holds_without_timestamps),
+        cmocka_unit_test(segment_ms_lets_a_quiet_topic_be_compacted),
+        cmocka_unit_test(an_offline_follower_does_not_postpone_compaction),
+        cmocka_unit_test(a_tombstone_is_erased_after_delete_retention_despite_a_restart),
+    };
+    cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
