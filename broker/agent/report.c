@@ -171,7 +171,8 @@ static void put_running(const struct filling *f, const struct partition *p,
     out->state = state_of(rf.state);
     bool is_down = rf.state == REPLICA_FAULTY || rf.state == REPLICA_FULL;
     bool is_damaged = out->state == BROKER_HEARTBEAT_REPLICA_STATE_RUNNING && rf.problem != NULL;
-    if (is_down || is_damaged)
+    bool lacks_space = rf.state == REPLICA_FULL && rf.problem == NULL; /* the state says it all */
+    if ((is_down && !lacks_space) || is_damaged)
         out->problem =
             arena_slice(f->arena, slice_of_text(rf.problem != NULL ? rf.problem : pf.stopped_why));
     out->is_leader = rf.role == REPLICA_LEADER;

@@ -104,6 +104,8 @@ struct trash {
     struct rlog_id id;         /* raft_group 0: not known yet */
     struct catalog_stop *stop; /* who waits for the rename */
     bool is_in_trash;
+    struct err
+        problem; /* why it is not erased yet, as listed among the strangers; "" = no failure */
     struct env_job job;
     struct env_timer grace;
     enum status result;

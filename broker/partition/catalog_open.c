@@ -22,6 +22,7 @@ struct names {
 struct folder {
     const char *name; /* NULL: no replica's */
     struct rlog_id named, found;
+    char *access_error; /* DENIED: names the file and the cause */
     enum status result;
 };
 
@@ -111,6 +112,8 @@ static void names_close(struct names *names)
 void opening_free(struct opening *o)
 {
     if (o == NULL) return;
+    for (size_t i = 0; o->identified != NULL && i < o->folders.n; i++)
+        free(o->identified[i].access_error);
     names_close(&o->folders);
     names_close(&o->trash);
     names_close(&o->half_made);
@@ -181,8 +184,11 @@ static void on_listed(struct env_job *job)
     struct catalog *c = o->catalog;
     catalog_job_done(c);
     if (c->is_quiet) return;
-    if (o->result != STATUS_OK)
-        env_fatal(c->env, "%s: %s", c->partitions_folder, status_text(o->result));
+    if (o->result != STATUS_OK) {
+        struct err cause;
+        env_failure_explain(c->env, o->result, c->partitions_folder, &cause);
+        env_fatal(c->env, "%s", cause.text);
+    }
     for (size_t i = 0; i < o->trash.n; i++) trash_found(c, o->trash.at[i]);
     o->identified = calloc(o->folders.n + 1, sizeof *o->identified);
     ASSERT(o->identified != NULL);
@@ -225,6 +231,11 @@ static void identify_work(struct env_job *job)
     char path[STORAGE_PATH_SIZE];
     path_join(path, c->partitions_folder, i->of->name);
     i->of->result = rlog_identify(c->env, path, &i->of->found);
+    if (i->of->result != STATUS_DENIED) return;
+    struct err cause;
+    env_failure_explain(c->env, STATUS_DENIED, path, &cause);
+    i->of->access_error = strdup(cause.text);
+    ASSERT(i->of->access_error != NULL);
 }
 
 static void on_identified(struct env_job *job)
@@ -256,13 +267,27 @@ static void name_damaged(struct catalog *c, const struct folder *f)
     hosting_damage(hosting_new(c, &f->named), &what); /* raft group 0: nobody can tell */
 }
 
-static void judge(struct catalog *c, const struct folder *f)
+/* A directory that cannot be read is not corrupt. Its name and the hard state identify the replica,
+ * which stays offline, reports the cause, and verifies partition.meta as soon as it can. */
+static void identify_by_name(const struct catalog *c, struct folder *f)
 {
+    f->found = f->named;
+    f->found.cluster_id = c->cluster_id;
+    f->found.raft_group =
+        hard_state_group_of(host_shard(c->opts.host)->hard_state, f->named.replica_id);
+    if (f->found.raft_group != 0) f->result = STATUS_OK;
+}
+
+static void judge(struct catalog *c, struct folder *f)
+{
+    if (f->result == STATUS_DENIED) identify_by_name(c, f);
     bool is_named = uuid_equal(f->named.topic_id, f->found.topic_id) &&
                     f->named.partition == f->found.partition &&
                     f->named.replica_id == f->found.replica_id;
     if (f->result == STATUS_NOT_FOUND)
         quarantine(c, f->name, "it has no partition.meta: it was never finished, or is not ours");
+    else if (f->result == STATUS_DENIED)
+        quarantine(c, f->name, f->access_error);
     else if (f->result != STATUS_OK)
         name_damaged(c, f);
     else if (!is_named)

@@ -132,6 +132,10 @@ static enum status running_status(const struct hosting *h, struct err *err)
         err_set(err, "%s", f.problem != NULL ? f.problem : status_text(STATUS_FAULTY));
         return STATUS_FAULTY;
     }
+    if (f.state == REPLICA_FULL && f.problem != NULL) {
+        err_set(err, "%s", f.problem);
+        return STATUS_IO;
+    }
     if (f.state == REPLICA_FULL) {
         err_set(err, "%s: %s", h->folder, status_text(STATUS_DISK_FULL));
         return STATUS_DISK_FULL;
@@ -255,7 +259,7 @@ static void create_work(struct env_job *job)
     if (h->result == STATUS_NOT_FOUND) {
         h->result = create_folder(h, op);
     } else if (h->result != STATUS_OK) {
-        err_set(&h->err, "%s: %s", h->folder, status_text(h->result));
+        env_failure_explain(env, h->result, h->folder, &h->err);
     } else if (!is_same_place(&found, &h->id) || found.raft_group != h->id.raft_group ||
                found.replica_id != h->id.replica_id) {
         err_set(&h->err, "%s: the folder of another replica", h->folder);

@@ -9,14 +9,20 @@
  *                       a portion: others need these  more are there: at once again
  *                       threads, to write
  * 5 on_removed          its votes are forgotten, it is reported as erased
- * A restart finds the rest in <data>/trash and goes on at 3. */
+ * A restart finds the rest in <data>/trash and goes on at 3.
+ *
+ * Some directories cannot be renamed: one in a lower layer of overlayfs, a mount point, or any on a
+ * full copy-on-write file system. Such a directory is erased where it is. A restart would not resume
+ * that, so the controller hears BUSY and repeats its request until the directory is gone.
+ *
+ * A directory that cannot be erased is listed in the cluster status, with the cause. */
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "broker/partition/catalog_impl.h"
 #include "common/base/assert.h"
 
-enum { FILES_AT_ONCE = 8 };
+enum { FILES_AT_ONCE = 8, RETRY_MS = 10000 };
 
 static void rename_work(struct env_job *job);
 static void on_renamed(struct env_job *job);
@@ -129,6 +135,19 @@ static void grace_start(struct trash *t)
         env_timer_start(t->catalog->env, &t->grace, t->catalog->opts.erase_grace_ms, on_grace);
 }
 
+/* The directory is no longer in <data>/partitions. */
+static void forget_hosting(struct trash *t)
+{
+    struct hosting *h = hosting_find(t->catalog, t->id.raft_group, t->id.replica_id);
+    if (h != NULL) hosting_free(h);
+    strangers_remove(t->catalog, t->name);
+}
+
+static const char *parent_of(const struct trash *t)
+{
+    return t->is_in_trash ? t->catalog->trash_folder : t->catalog->partitions_folder;
+}
+
 static void on_renamed(struct env_job *job)
 {
     struct trash *t = CONTAINER_OF(job, struct trash, job);
@@ -136,29 +155,38 @@ static void on_renamed(struct env_job *job)
     struct catalog_stop *stop = t->stop;
     enum status s = t->result;
     catalog_job_done(c);
-    if (s == STATUS_OK || s == STATUS_NOT_FOUND) {
-        struct hosting *h = hosting_find(c, t->id.raft_group, t->id.replica_id);
-        if (h != NULL) hosting_free(h);
-        strangers_remove(c, t->name);
-    }
+    t->stop = NULL;
     if (s == STATUS_OK) {
-        t->stop = NULL;
+        forget_hosting(t);
         t->is_in_trash = true;
-        TRACE_INFO(c->env->trace, "%s/%s is in the trash", c->partitions_folder, t->name);
+        TRACE_INFO(c->env->trace, "replica directory moved to the trash directory=%s/%s",
+                   c->partitions_folder, t->name);
         grace_start(t);
-    } else {
-        if (s == STATUS_NOT_FOUND) erased(t);
+    } else if (s == STATUS_NOT_FOUND) {
+        forget_hosting(t);
+        erased(t);
         trash_free(t);
+        s = STATUS_OK;
+    } else if (s == STATUS_CONFLICT) {
+        trash_free(t);
+    } else {
+        TRACE_INFO(c->env->trace,
+                   "replica directory cannot move to the trash and will be erased in place "
+                   "directory=%s/%s error=\"%s\"",
+                   c->partitions_folder, t->name, env_failure_reason(c->env, s));
+        grace_start(t);
+        s = STATUS_BUSY;
     }
-    stop_answer(stop, s == STATUS_NOT_FOUND ? STATUS_OK : s);
+    stop_answer(stop, s);
 }
 
 void trash_found(struct catalog *c, const char *name)
 {
     struct rlog_id named;
+    char escaped[TRACE_ESCAPED_SIZE];
     if (!folder_name_parse(name, &named)) {
-        TRACE_WARN(c->env->trace, "%s holds something that was not put there by a broker",
-                   c->trash_folder);
+        TRACE_WARN(c->env->trace, "ignoring an unknown entry in the trash directory=%s name=%s",
+                   c->trash_folder, trace_escape(slice_of_text(name), escaped));
         return;
     }
     struct trash *t = trash_new(c, name);
@@ -181,11 +209,41 @@ static void remove_work(struct env_job *job)
     struct catalog *c = t->catalog;
     char folder[STORAGE_PATH_SIZE];
     struct rlog_id found;
-    path_join(folder, c->trash_folder, t->name);
+    path_join(folder, parent_of(t), t->name);
+    if (!t->is_in_trash && !is_folder_of(t, folder)) { /* It may have been unreadable before. */
+        t->result = STATUS_CONFLICT;
+        return;
+    }
     if (t->id.raft_group == 0 && rlog_identify(c->env, folder, &found) == STATUS_OK)
         t->id.raft_group = found.raft_group;
     t->result = rlog_remove_some(c->env, folder, FILES_AT_ONCE);
-    if (t->result == STATUS_OK) durable_sync_folder(c->env, c->trash_folder);
+    if (t->result == STATUS_NOT_FOUND && env_path_exists(c->env, folder) == STATUS_NOT_FOUND)
+        t->result = STATUS_OK; /* An operator has removed it. */
+    if (t->result == STATUS_OK) durable_sync_folder(c->env, parent_of(t));
+}
+
+/* Shows `problem` in the status in place of the previous one; "" shows none. */
+static void set_problem(struct trash *t, const char *problem)
+{
+    struct catalog *c = t->catalog;
+    if (strcmp(t->problem.text, problem) == 0) return;
+    strangers_remove(c, t->problem.text);
+    err_set(&t->problem, "%s", problem);
+    if (problem[0] == '\0') return;
+    strangers_add(c, t->problem.text);
+    TRACE_WARN(c->env->trace, "erasing a replica failed, will retry directory=%s/%s error=\"%s\"",
+               parent_of(t), t->name, problem);
+}
+
+static void retry_later(struct trash *t)
+{
+    char folder[STORAGE_PATH_SIZE];
+    struct err problem;
+    path_join(folder, parent_of(t), t->name);
+    env_failure_explain(t->catalog->env, t->result, folder, &problem);
+    err_wrap(&problem, "deleted replica not erased");
+    set_problem(t, problem.text);
+    if (!t->catalog->is_quiet) env_timer_start(t->catalog->env, &t->grace, RETRY_MS, on_grace);
 }
 
 static void on_removed(struct env_job *job)
@@ -198,12 +256,12 @@ static void on_removed(struct env_job *job)
         return;
     }
     if (t->result != STATUS_OK) {
-        TRACE_WARN(c->env->trace, "%s/%s cannot be removed: %s", c->trash_folder, t->name,
-                   status_text(t->result));
-        grace_start(t);
+        retry_later(t);
         return;
     }
-    TRACE_INFO(c->env->trace, "%s/%s is removed", c->trash_folder, t->name);
+    TRACE_INFO(c->env->trace, "replica directory erased directory=%s/%s", parent_of(t), t->name);
+    set_problem(t, "");
+    if (!t->is_in_trash) forget_hosting(t);
     erased(t);
     trash_free(t);
 }

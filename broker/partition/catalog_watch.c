@@ -33,14 +33,20 @@ static void judge_disk(struct catalog *c)
     bool was_low = c->shard.is_disk_low;
     c->shard.is_disk_low = c->disk.free_bytes < (was_low ? enough : low);
     host_set_disk_low(c->opts.host, c->shard.is_disk_low);
-    if (c->shard.is_disk_low && !was_low)
+    if (c->shard.is_disk_low && !was_low && c->disk.lacks_inodes)
         TRACE_ERROR(c->env->trace,
-                    "%s: %" PRIu64 " bytes are free, fewer than low_disk (%" PRIu64
-                    "): writes are refused until %" PRIu64
-                    " are, leaderships move to where a majority has room",
+                    "file system has no free inodes, rejecting writes until files are deleted "
+                    "directory=%s",
+                    c->data_folder);
+    else if (c->shard.is_disk_low && !was_low)
+        TRACE_ERROR(c->env->trace,
+                    "disk space is below low_disk, rejecting writes and moving leaderships away "
+                    "directory=%s free_bytes=%" PRIu64 " low_disk=%" PRIu64
+                    " resume_bytes=%" PRIu64,
                     c->data_folder, c->disk.free_bytes, low, enough);
     else if (was_low && !c->shard.is_disk_low)
-        TRACE_INFO(c->env->trace, "%s: %" PRIu64 " bytes are free: writes are taken again",
+        TRACE_INFO(c->env->trace,
+                   "disk space recovered, accepting writes again directory=%s free_bytes=%" PRIu64,
                    c->data_folder, c->disk.free_bytes);
 }
 
@@ -60,6 +66,7 @@ static void on_disk_seen(struct env_job *job)
     struct catalog *c = CONTAINER_OF(job, struct catalog, disk_job);
     catalog_job_done(c);
     judge_disk(c);
+    rlog_balance_files(host_shard(c->opts.host));
     uint64_t pause_ms = c->shard.is_disk_low ? DISK_LOOK_LOW_MS : DISK_LOOK_MS;
     if (!c->is_quiet) env_timer_start(c->env, &c->disk_timer, pause_ms, on_disk_timer);
 }
@@ -71,7 +78,7 @@ bool catalog_disk_is_low(const struct catalog *c)
 
 void catalog_disk(const struct catalog *c, uint64_t *free_bytes, uint64_t *total_bytes)
 {
-    *free_bytes = c->disk.free_bytes;
+    *free_bytes = c->disk.total_bytes > 0 ? c->disk.free_bytes : 0; /* 0 and 0 mean unknown */
     *total_bytes = c->disk.total_bytes;
 }
 

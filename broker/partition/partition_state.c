@@ -143,11 +143,12 @@ static void write_work(struct env_job *job)
                           j->frozen != NULL ? j->content_type->save(j->frozen) : buf_new(NULL, 0));
     j->result = env_file_open(j->env, j->path, ENV_OPEN_WRITE | ENV_OPEN_CREATE_OR_OPEN, &file);
     if (j->result != STATUS_OK) return;
-    durable_truncate(j->env, file, j->path, 0);
-    j->result = durable_write(j->env, file, j->path, j->bytes->bytes, j->bytes->size_bytes, 0);
+    j->result = durable_truncate(j->env, file, j->path, 0);
+    if (j->result == STATUS_OK)
+        j->result = durable_write(j->env, file, j->path, j->bytes->bytes, j->bytes->size_bytes, 0);
     if (j->result == STATUS_OK) durable_sync(j->env, file, j->path);
     env_file_close(file);
-    if (j->result != STATUS_OK) durable_unlink(j->env, j->path); /* nobody else knows of it */
+    if (j->result != STATUS_OK) (void)durable_clear(j->env, j->path); /* nobody else knows of it */
 }
 
 static void on_written(struct env_job *job)

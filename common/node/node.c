@@ -98,6 +98,7 @@ static enum status hard_state_begin(struct node *n, const char *folder, struct h
     char path[256];
     snprintf(path, sizeof path, "%s/hard-state", folder);
     enum status s = hard_state_open(n->env, path, !has_replicas(n, folder), out, err);
+    if (s == STATUS_OK) hard_state_on_disk_full(*out, reserve_give_up);
     if (s == STATUS_NOT_FOUND)
         err_set(err,
                 "%s is missing: with it the votes of the replicas here are lost, and they may not "

@@ -171,14 +171,14 @@ static void import_begin(struct replica *r)
         r->spec.machine->import_state(r->spec.machine_arg, &r->import);
 }
 
-/* Descriptors come back as room does. One whose disk refuses waits, too, and says so. */
-static void open_later(struct replica *r, enum status why, const char *text)
+/* The log is opened again every second. `problem` is the cause, or NULL if the disk is full. */
+static void open_later(struct replica *r, const char *problem)
 {
-    if (why != STATUS_DISK_FULL && strcmp(r->problem.text, text) != 0) {
-        err_set(&r->problem, "%s", text);
-        TRACE_WARN(r->host->env->trace, "replica=%s %s cannot be opened yet: %s", r->name,
-                   r->spec.folder, r->problem.text);
-    }
+    if (problem != NULL && strcmp(r->problem.text, problem) != 0)
+        TRACE_WARN(r->host->env->trace,
+                   "replica is offline until its files are accessible replica=%s error=\"%s\"",
+                   r->name, problem);
+    err_set(&r->problem, "%s", problem != NULL ? problem : "");
     replica_reopen(r, REOPEN_WITH_ROOM);
 }
 
@@ -193,10 +193,10 @@ static void on_log_opened(struct rlog_open *op, enum status result, struct rlog 
         return;
     }
     const char *text = op->err.text[0] != '\0' ? op->err.text : status_text(result);
-    if (result == STATUS_DISK_FULL || result == STATUS_DENIED)
-        open_later(r, result, status_text(result));
-    else if (result == STATUS_IO && r->refusals++ < REFUSALS_MAX)
-        open_later(r, result, text);
+    if (result == STATUS_DISK_FULL)
+        open_later(r, NULL);
+    else if (result == STATUS_DENIED || (result == STATUS_IO && r->refusals++ < REFUSALS_MAX))
+        open_later(r, text);
     else if (result == STATUS_OK)
         replica_fail(r, STATUS_FAULTY, "%s is the folder of another replica", r->spec.folder);
     else
@@ -249,14 +249,16 @@ static void on_imported(struct state_import *op, enum status result)
     struct replica *r = CONTAINER_OF(op, struct replica, import);
     struct rlog_facts log;
     struct hard_state_value v = { .term = 0 };
-    if (result == STATUS_DISK_FULL ||
-        result == STATUS_DENIED) { /* the machine has no room for it */
-        open_later(r, result, status_text(result));
+    struct err cause;
+    if (result != STATUS_OK) env_failure_explain(r->host->env, result, r->import_path, &cause);
+    if (result == STATUS_DISK_FULL || result == STATUS_DENIED) {
+        open_later(r, result == STATUS_DENIED ? cause.text : NULL);
         replica_child_end(r);
         return;
     }
     if (result != STATUS_OK) {
-        opening_fails(r, "the state file cannot be read");
+        err_wrap(&cause, "the state file cannot be read");
+        opening_fails(r, cause.text);
         return;
     }
     position(r);
@@ -423,9 +425,13 @@ static void on_disk_full(void *owner, uint64_t first)
 {
     struct replica *r = owner;
     if (r->reopen != REOPEN_NOT) return;
-    TRACE_WARN(r->host->env->trace, "replica=%s no room from entry %" PRIu64 " on", r->name, first);
+    const char *problem = rlog_problem(r->log);
+    if (problem == NULL)
+        TRACE_WARN(r->host->env->trace,
+                   "replica is offline until the disk has free space replica=%s index=%" PRIu64,
+                   r->name, first);
     r->stopped_why = STATUS_DISK_FULL;
-    replica_reopen(r, REOPEN_WITH_ROOM);
+    open_later(r, problem);
 }
 
 static void on_damage(void *owner, struct rlog_range where)
@@ -446,7 +452,7 @@ static void tell_stopped(struct replica *r)
     enum status why = r->stopped_why;
     r->stopped_why = STATUS_OK;
     if (why == STATUS_OK) return;
-    const char *text = why == STATUS_DISK_FULL ? status_text(why) : r->problem.text;
+    const char *text = r->problem.text[0] != '\0' ? r->problem.text : status_text(why);
     r->spec.machine->stopped(r->spec.machine_arg, why, text);
 }
 
@@ -503,7 +509,7 @@ static void wait_for_room(struct replica *r)
     if (env_timer_is_running(&r->room_timer)) return;
     bool is_polled = r->room_was_polled;
     r->room_was_polled = false;
-    if (is_polled && replica_has_room(r))
+    if (is_polled && (r->problem.text[0] != '\0' || replica_has_room(r)))
         replica_open_again(r);
     else
         env_timer_start(r->host->env, &r->room_timer, ROOM_POLL_MS, on_room_poll);

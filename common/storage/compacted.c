@@ -67,7 +67,7 @@ void compacted_remove(const struct segment_view *view)
     ASSERT(view->generation > 0);
     for (int part = SEGMENT_LOG; part <= SEGMENT_INDEX; part++) {
         segment_view_path(path, view, (enum segment_part)part);
-        durable_unlink(view->env, path);
+        (void)durable_clear(view->env, path); /* else the next start removes it */
     }
 }
 

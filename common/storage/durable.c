@@ -9,51 +9,63 @@
 
 enum { HEAD_BYTES = 16, HEAD_CRC_AT = 12 };
 
+_Noreturn void durable_fatal(struct env *env, enum status why, const char *operation,
+                             const char *path)
+{
+    env_fatal(env,
+              "%s: %s failed (%s), so the state of the disk is unknown. Check the disk and the "
+              "kernel log, then restart the process",
+              path, operation, env_failure_reason(env, why));
+}
+
 enum status durable_write(struct env *env, struct env_file *file, const char *path, const void *at,
                           size_t n, uint64_t position)
 {
     enum status s = env_file_write(file, at, n, position);
-    if (s != STATUS_OK && s != STATUS_DISK_FULL)
-        env_fatal(env, "%s: write at %llu failed (%s)", path, (unsigned long long)position,
-                  status_text(s));
-    return s;
+    if (s == STATUS_OK || s == STATUS_DISK_FULL) return s;
+    char operation[48];
+    snprintf(operation, sizeof operation, "write at %llu", (unsigned long long)position);
+    durable_fatal(env, s, operation, path);
 }
 
-void durable_truncate(struct env *env, struct env_file *file, const char *path, uint64_t size)
+enum status durable_truncate(struct env *env, struct env_file *file, const char *path,
+                             uint64_t size)
 {
     enum status s = env_file_truncate(file, size);
-    if (s != STATUS_OK)
-        env_fatal(env, "%s: truncate to %llu failed (%s)", path, (unsigned long long)size,
-                  status_text(s));
+    if (s != STATUS_OK && s != STATUS_DISK_FULL) durable_fatal(env, s, "truncate", path);
+    return s;
 }
 
 void durable_sync(struct env *env, struct env_file *file, const char *path)
 {
     enum status s = env_file_datasync(file);
-    if (s != STATUS_OK)
-        env_fatal(env, "%s: fdatasync failed (%s), what the disk holds is unknown", path,
-                  status_text(s));
+    if (s != STATUS_OK) durable_fatal(env, s, "fdatasync", path);
 }
 
 void durable_sync_folder(struct env *env, const char *path)
 {
     enum status s = env_path_sync_folder(env, path);
-    if (s != STATUS_OK)
-        env_fatal(env, "%s: sync of the folder failed (%s), what the disk holds is unknown", path,
-                  status_text(s));
+    if (s != STATUS_OK) durable_fatal(env, s, "sync of the directory", path);
 }
 
 void durable_unlink(struct env *env, const char *path)
 {
     enum status s = env_path_unlink(env, path);
-    if (s != STATUS_OK) env_fatal(env, "%s: unlink failed (%s)", path, status_text(s));
+    if (s != STATUS_OK) durable_fatal(env, s, "unlink", path);
+}
+
+enum status durable_clear(struct env *env, const char *path)
+{
+    enum status s = env_path_unlink(env, path);
+    if (s != STATUS_OK && s != STATUS_DISK_FULL && s != STATUS_DENIED)
+        durable_fatal(env, s, "unlink", path);
+    return s;
 }
 
 enum status durable_rename(struct env *env, const char *from, const char *to)
 {
     enum status s = env_path_rename(env, from, to);
-    if (s != STATUS_OK && s != STATUS_DISK_FULL)
-        env_fatal(env, "%s: rename to %s failed (%s)", from, to, status_text(s));
+    if (s != STATUS_OK && s != STATUS_DISK_FULL) durable_fatal(env, s, "rename", from);
     return s;
 }
 
@@ -85,31 +97,38 @@ void path_parent(char out[STORAGE_PATH_SIZE], const char *path)
         snprintf(out, STORAGE_PATH_SIZE, "%.*s", (int)(slash - path), path);
 }
 
-enum status durable_replace(struct env *env, const char *path, struct slice content)
+static enum status replace(struct env *env, const char *path, struct slice content, unsigned flags)
 {
     char temporary[STORAGE_PATH_SIZE], folder[STORAGE_PATH_SIZE];
     path_append(temporary, path, ".tmp");
     path_parent(folder, path);
 
     /* a leftover is removed first: its pages may be clean and old after a sync that failed */
-    durable_unlink(env, temporary);
     struct env_file *file;
-    enum status s = env_file_open(env, temporary, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file);
+    enum status s = durable_clear(env, temporary);
+    if (s == STATUS_OK)
+        s = env_file_open(env, temporary, ENV_OPEN_WRITE | ENV_OPEN_CREATE | flags, &file);
     if (s != STATUS_OK) return s;
     s = durable_write(env, file, temporary, content.at, content.n, 0);
     if (s == STATUS_OK) durable_sync(env, file, temporary);
     env_file_close(file);
+    if (s == STATUS_OK) s = durable_rename(env, temporary, path);
     if (s != STATUS_OK) {
-        durable_unlink(env, temporary);
-        return s;
-    }
-    s = durable_rename(env, temporary, path);
-    if (s != STATUS_OK) {
-        durable_unlink(env, temporary);
+        (void)durable_clear(env, temporary);
         return s;
     }
     durable_sync_folder(env, folder);
     return STATUS_OK;
+}
+
+enum status durable_replace(struct env *env, const char *path, struct slice content)
+{
+    return replace(env, path, content, 0);
+}
+
+enum status durable_replace_in_place(struct env *env, const char *path, struct slice content)
+{
+    return replace(env, path, content, ENV_OPEN_IN_PLACE);
 }
 
 enum status durable_read(struct env *env, const char *path, size_t bytes_max, struct buf **out)

@@ -9,20 +9,30 @@
 
 enum { STORAGE_PATH_SIZE = 512 };
 
+/* Ends the process because `operation` on `path` has failed. */
+_Noreturn void durable_fatal(struct env *env, enum status why, const char *operation,
+                             const char *path);
+
 /* OK, DISK_FULL (content from position on unknown). `path` is for the last words only. */
 enum status durable_write(struct env *env, struct env_file *file, const char *path, const void *at,
                           size_t n, uint64_t position);
-void durable_truncate(struct env *env, struct env_file *file, const char *path, uint64_t size);
+/* OK; DISK_FULL: a copy-on-write file system needs space to shorten a file, which is unchanged then. */
+enum status durable_truncate(struct env *env, struct env_file *file, const char *path,
+                             uint64_t size);
 void durable_sync(struct env *env, struct env_file *file, const char *path);
 void durable_sync_folder(struct env *env, const char *path);
 /* Fine if it is not there. Durable after durable_sync_folder. */
 void durable_unlink(struct env *env, const char *path);
+/* The same for a leftover that is in the way of a new file. OK, DISK_FULL, DENIED. */
+enum status durable_clear(struct env *env, const char *path);
 /* OK, DISK_FULL (a folder may have to grow): then it is as it was. */
 enum status durable_rename(struct env *env, const char *from, const char *to);
 
 /* The file under `path` is this, whole and durable, or what it was: temporary file, sync, rename,
  * folder sync. OK, DISK_FULL, DENIED. */
 enum status durable_replace(struct env *env, const char *path, struct slice content);
+/* The same for a file that will be overwritten in place afterwards (ENV_OPEN_IN_PLACE). */
+enum status durable_replace_in_place(struct env *env, const char *path, struct slice content);
 /* All of a file. OK, NOT_FOUND, TOO_BIG, IO, DENIED. */
 enum status durable_read(struct env *env, const char *path, size_t bytes_max, struct buf **out);
 

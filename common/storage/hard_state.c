@@ -4,7 +4,8 @@
  *                     for each its elder twin
  * 2b                  all of it into a new file no room: tried again in a second, puts of replicas
  *                                               that have their slot do not wait for it
- * 3 round_work        write, one fdatasync      the end: a promise may or may not be on disk
+ * 3 round_work        write, one fdatasync      the end: a promise may or may not be on disk. No room
+ *                                               (copy-on-write): the same twins again in a second
  * 4 round_done        twins trade places,       -
  *                     everybody hears
  * 5 refresh           within a second: the other twin gets the same
@@ -85,10 +86,13 @@ struct hard_state {
     void (*on_ended)(void *owner); /* NULL: it goes on */
     void *owner;
     bool has_ended;
+    bool (*make_room)(struct env *env, const char *folder); /* may be NULL */
+    bool is_disk_full; /* the last round could not overwrite its blocks */
 
     /* the round */
     bool runs;
     bool grows;
+    bool is_awaited; /* `told` is not empty */
     uint64_t began_us;
     struct list told; /* puts that this round makes durable */
     struct hard_write *writes;
@@ -351,7 +355,7 @@ static enum status write_anew(struct hard_state *hs, struct err *err)
 {
     size_t blocks = blocks_wanted(hs);
     struct buf *image = image_encode(hs, blocks);
-    enum status s = durable_replace(hs->env, hs->path, buf_slice(image));
+    enum status s = durable_replace_in_place(hs->env, hs->path, buf_slice(image));
     buf_unref(image);
     if (s == STATUS_OK) s = env_file_open(hs->env, hs->path, ENV_OPEN_WRITE, &hs->file);
     if (s != STATUS_OK) err_set(err, "cannot be written (%s)", status_text(s));
@@ -424,6 +428,23 @@ enum status hard_state_get(struct hard_state *hs, uint64_t raft_group, uint64_t 
     if (k == NULL) return hs->lost ? STATUS_FAULTY : STATUS_NOT_FOUND;
     *out = hs->slots[k->slot].value;
     return STATUS_OK;
+}
+
+void hard_state_on_disk_full(struct hard_state *hs,
+                             bool (*make_room)(struct env *env, const char *folder))
+{
+    hs->make_room = make_room;
+}
+
+uint64_t hard_state_group_of(const struct hard_state *hs, uint64_t replica_id)
+{
+    uint64_t raft_group = 0;
+    for (size_t i = 0; i < hs->keys_n; i++) {
+        if (hs->keys[i].replica_id != replica_id) continue;
+        if (raft_group != 0) return 0;
+        raft_group = hs->keys[i].raft_group;
+    }
+    return raft_group;
 }
 
 static void wake(struct hard_state *hs)
@@ -532,11 +553,12 @@ static void round_start(struct env_deferred *d)
         hs->on_ended(hs->owner);
         return;
     }
+    if (hs->is_disk_full && env_timer_is_running(&hs->retry)) return;
     *stored_age(hs) += hs->wants_age;
     hs->blocks[0].dirty |= hs->wants_age;
     hs->wants_age = hs->grows = false;
     hs->writes_n = 0;
-    if (needs_growth(hs))
+    if (needs_growth(hs) && !hs->is_disk_full)
         take_growth(hs);
     else
         take_blocks(hs);
@@ -545,6 +567,7 @@ static void round_start(struct env_deferred *d)
         return;
     }
     hs->runs = true;
+    hs->is_awaited = !list_is_empty(&hs->told);
     hs->began_us = env_clock_us(hs->env);
     env_spawn(hs->env, &hs->job, ENV_JOB_HARD_STATE, round_work, round_done);
 }
@@ -553,25 +576,21 @@ static void round_start(struct env_deferred *d)
 
 static void grow_work(struct hard_state *hs)
 {
-    hs->result = durable_replace(hs->env, hs->path, buf_slice(hs->image));
+    hs->result = durable_replace_in_place(hs->env, hs->path, buf_slice(hs->image));
     if (hs->result == STATUS_DISK_FULL || hs->result == STATUS_DENIED)
         return; /* no room, no descriptor: the old file stands */
     struct env_file *file = NULL;
     if (hs->result == STATUS_OK)
         hs->result = env_file_open(hs->env, hs->path, ENV_OPEN_WRITE, &file);
-    if (hs->result != STATUS_OK)
-        env_fatal(hs->env, "%s: cannot be written anew (%s)", hs->path, status_text(hs->result));
+    if (hs->result != STATUS_OK) durable_fatal(hs->env, hs->result, "rewrite", hs->path);
     env_file_close(hs->file);
     hs->file = file;
 }
 
-static void round_work(struct env_job *job)
+/* OK, DISK_FULL. Only elder twins are touched and a retry writes them whole, so it is safe to repeat
+ * this even after a sync that found no space. */
+static enum status write_blocks(struct hard_state *hs)
 {
-    struct hard_state *hs = CONTAINER_OF(job, struct hard_state, job);
-    if (hs->grows) {
-        grow_work(hs);
-        return;
-    }
     enum status s = STATUS_OK;
     for (size_t i = 0; i < hs->writes_n && s == STATUS_OK; i++) {
         const struct hard_write *write = &hs->writes[i];
@@ -579,14 +598,35 @@ static void round_work(struct env_job *job)
         s = env_file_write(hs->file, write->bytes, BLOCK_BYTES,
                            (2 * write->block + elder) * BLOCK_BYTES);
     }
-    if (s != STATUS_OK) env_fatal(hs->env, "%s: write failed (%s)", hs->path, status_text(s));
+    if (s == STATUS_DISK_FULL) return s;
+    if (s != STATUS_OK) durable_fatal(hs->env, s, "write", hs->path);
     s = env_file_datasync(hs->file);
-    if (s != STATUS_OK)
-        env_fatal(hs->env, "%s: fdatasync failed (%s), what the disk holds is unknown", hs->path,
-                  status_text(s));
+    if (s != STATUS_OK && s != STATUS_DISK_FULL) durable_fatal(hs->env, s, "fdatasync", hs->path);
+    return s;
+}
+
+static void round_work(struct env_job *job)
+{
+    struct hard_state *hs = CONTAINER_OF(job, struct hard_state, job);
+    char folder[STORAGE_PATH_SIZE];
+    if (hs->grows) {
+        grow_work(hs);
+        return;
+    }
+    hs->result = write_blocks(hs);
+    if (hs->result == STATUS_OK || !hs->is_awaited || hs->make_room == NULL) return;
+    path_parent(folder, hs->path);
+    if (hs->make_room(hs->env, folder)) hs->result = write_blocks(hs);
 }
 
 /* ---- 4 everybody hears ---- */
+
+static void retry_later(struct hard_state *hs)
+{
+    list_splice_back(&hs->told, &hs->waiting);
+    list_splice_back(&hs->waiting, &hs->told); /* the older ones first */
+    env_timer_start(hs->env, &hs->retry, RETRY_MS, on_retry);
+}
 
 static void growth_done(struct hard_state *hs)
 {
@@ -599,14 +639,32 @@ static void growth_done(struct hard_state *hs)
         slot_touch(hs, LIST_ENTRY(node, struct hard_state_put, node)->slot_number);
         return;
     }
-    TRACE_WARN(hs->env->trace, "file=%s cannot grow reason=%s", hs->path, status_name(hs->result));
-    list_splice_back(&hs->told, &hs->waiting);
-    list_splice_back(&hs->waiting, &hs->told); /* the older ones first */
-    env_timer_start(hs->env, &hs->retry, RETRY_MS, on_retry);
+    TRACE_WARN(hs->env->trace,
+               "Raft state file cannot grow, new replicas wait file=%s error=\"%s\"", hs->path,
+               env_failure_reason(hs->env, hs->result));
+    retry_later(hs);
+}
+
+static void blocks_failed(struct hard_state *hs)
+{
+    for (size_t i = 0; i < hs->writes_n; i++) {
+        struct hard_block *block = &hs->blocks[hs->writes[i].block];
+        block->dirty = true;
+        block->changed |= hs->writes[i].changed;
+    }
+    if (!hs->is_disk_full)
+        TRACE_WARN(hs->env->trace,
+                   "disk is full, Raft elections on this node wait for free space file=%s",
+                   hs->path);
+    hs->is_disk_full = true;
+    retry_later(hs);
 }
 
 static void blocks_done(struct hard_state *hs)
 {
+    if (hs->is_disk_full)
+        TRACE_INFO(hs->env->trace, "Raft state file is writable again file=%s", hs->path);
+    hs->is_disk_full = false;
     for (size_t i = 0; i < hs->writes_n; i++) {
         struct hard_block *block = &hs->blocks[hs->writes[i].block];
         block->counter++;
@@ -624,8 +682,10 @@ static void round_done(struct env_job *job)
     hs->runs = false;
     if (hs->grows)
         growth_done(hs);
-    else
+    else if (hs->result == STATUS_OK)
         blocks_done(hs);
+    else
+        blocks_failed(hs);
     /* P5: votes in one block do not put off the twin of another. */
     if (hs->on_ended == NULL && !env_timer_is_running(&hs->refresh))
         env_timer_start(hs->env, &hs->refresh, REFRESH_MS, on_refresh);

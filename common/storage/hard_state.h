@@ -5,7 +5,8 @@
  *         each touched block, with one fdatasync in a job class of its own: a thousand elections
  *         cost one sync. The twins alternate, so a crash tears only the older.
  *         A second later the elder twin gets the same values, so that rot in one is no loss.
- * disk    a failed write or sync ends the process (env_fatal); a block of which no twin is whole
+ * disk    a failed write or sync ends the process (env_fatal). A full copy-on-write file system is
+ *         the exception: the puts wait, and the round is repeated every second. A block of which no twin is whole
  *         makes its replicas' state unknown: from then on hard_state_get answers FAULTY, not
  *         NOT_FOUND, for every replica that is in no other block (also after later starts). So who
  *         creates a replica puts its first value before the log is opened.
@@ -47,6 +48,13 @@ void hard_state_end(struct hard_state *hs, void (*on_ended)(void *owner), void *
 /* It has ended, or the env has. */
 void hard_state_close(struct hard_state *hs);
 
+/* `make_room` is called in a job, with the file's directory, when a put finds the disk full. It returns
+ * whether it has freed any space. */
+void hard_state_on_disk_full(struct hard_state *hs,
+                             bool (*make_room)(struct env *env, const char *folder));
+
+/* The raft group of the only replica with this id; 0 if there is none, or more than one. */
+uint64_t hard_state_group_of(const struct hard_state *hs, uint64_t replica_id);
 /* What the file said at open, or what was put since. NOT_FOUND: no such replica. FAULTY: its block
  * is damaged. */
 enum status hard_state_get(struct hard_state *hs, uint64_t raft_group, uint64_t replica_id,

@@ -30,6 +30,7 @@ void rlog_begin(struct rlog *l)
 {
     tail_member_init(&l->tail_member, drop_one);
     rlog_write_init(l);
+    rlog_files_begin(l);
     rlog_count_size(l);
     rlog_tail_changed(l);
     rlog_check(l);
@@ -63,7 +64,7 @@ void rlog_free(struct rlog *l)
     segments_free(l->doomed, l->doomed_n);
     segments_free(l->dropped, l->dropped_n);
     replica_meta_close(&l->meta);
-    segment_files_close(&l->files);
+    rlog_files_close(l);
     free(l);
 }
 
@@ -77,13 +78,15 @@ void rlog_dispose(struct rlog *l)
 static void rlog_turn(struct env_deferred *d)
 {
     struct rlog *l = CONTAINER_OF(d, struct rlog, turn);
+    rlog_files_next(l);
     rlog_cut_next(l);
     rlog_write_next(l);
     rlog_checkpoint_next(l);
     rlog_seal_next(l);
     rlog_trim_next(l);
     check_state(l);
-    rlog_close_next(l); /* last: starts what ends in free */
+    rlog_close_next(l); /* starts what ends in free */
+    rlog_files_used(l);
 }
 
 void rlog_dirty(struct rlog *l)
@@ -292,12 +295,20 @@ void rlog_append(struct rlog *l, const struct entry *e)
     rlog_dirty(l);
 }
 
-void rlog_is_full(struct rlog *l, uint64_t first)
+const char *rlog_problem(const struct rlog *l)
 {
+    return l->problem.text[0] != '\0' ? l->problem.text : NULL;
+}
+
+void rlog_stop_writing(struct rlog *l, uint64_t first, enum status why)
+{
+    struct err cause;
     if (l->is_full) return;
     l->is_full = true;
-    TRACE_WARN(l->env->trace, "folder=%s log stops reason=no_space first=%llu", l->folder,
-               (unsigned long long)first);
+    env_failure_explain(l->env, why, l->folder, &cause);
+    if (why != STATUS_DISK_FULL) l->problem = cause;
+    TRACE_WARN(l->env->trace, "log stopped writing directory=%s index=%llu error=\"%s\"", l->folder,
+               (unsigned long long)first, cause.text);
     rlog_dirty(l);
     if (l->closing == NULL) l->events->on_disk_full(l->owner, first);
 }

@@ -70,8 +70,8 @@ struct rlog_range {
 struct rlog_events {
     /* Entries up to `index` are durable, and still those in the log. Rising between cuts. */
     void (*on_durable)(void *owner, uint64_t index);
-    /* No room: entries from `first` on were not written. The owner closes this log, waits for room,
-     * opens it again (the unsynced tail is cut by recovery). */
+    /* The disk is full, or a file cannot be opened (rlog_problem): entries from `first` on were not
+     * written. The owner closes this log, waits, and opens it again (recovery cuts the unsynced tail). */
     void (*on_disk_full)(void *owner, uint64_t first);
     /* A reader met damage among these; it is told FAULTY next. See rlog_mending. May be NULL. */
     void (*on_damage)(void *owner, struct rlog_range where);
@@ -100,6 +100,15 @@ enum log_found {
         LOG_FINDS_N
 };
 
+/* Which logs have their active segment open; see rlog_files.c. Zeroed at first. */
+struct file_slots {
+    struct list by_use;  /* logs that can be told to yield, least recently used first */
+    struct list waiting; /* logs that need a slot, in order of arrival */
+    size_t held_n, yielding_n, waiting_n;
+    size_t shortage_max; /* the number of slots until shortage_ends_ms */
+    uint64_t shortage_ends_ms;
+};
+
 struct rlog_shard { /* what the logs of one loop share */
     struct env *env;
     struct group_commit *group_commit;
@@ -108,7 +117,13 @@ struct rlog_shard { /* what the logs of one loop share */
     struct account *account;     /* of bytes read from disk for readers; NULL = not counted */
     uint64_t segment_bytes;      /* of logs whose options say nothing */
     uint64_t finds[LOG_FINDS_N]; /* how many starts found it */
+    struct file_slots file_slots;
 };
+
+/* How many logs may have their files open at once. It follows the descriptor limit. */
+size_t rlog_open_logs_max(struct rlog_shard *shard);
+/* Closes the files of idle logs if that limit has been lowered. */
+void rlog_balance_files(struct rlog_shard *shard);
 
 struct rlog_options {
     uint64_t segment_bytes; /* topic's segment.bytes; 0: as the shard says */
@@ -140,7 +155,7 @@ struct rlog_open {
     void *owner;
     /* OK: *log is the owner's. FAULTY: err names file and position. DISK_FULL: later again.
      * IO: the disk does not take what is to be put right; once more, all of that is written anew.
-     * NOT_FOUND: no folder. */
+     * NOT_FOUND: no folder. DENIED: no permission or descriptor; err says which, later again. */
     void (*cb)(struct rlog_open *op, enum status result, struct rlog *take_log);
     struct err err;
     struct rlog_range damage; /* FAULTY: where rlog_mending may help */
@@ -185,6 +200,8 @@ struct rlog_facts {
     struct rlog_checkpoint checkpoint;
 };
 void rlog_facts(const struct rlog *l, struct rlog_facts *out);
+/* After on_disk_full: the cause, naming the file, unless it is a full disk. Otherwise NULL. */
+const char *rlog_problem(const struct rlog *l);
 /* Two of them, for who asks after each message. */
 uint64_t rlog_last_index(const struct rlog *l);
 uint64_t rlog_durable_index(const struct rlog *l);
@@ -361,7 +378,7 @@ struct rlog_checkpoint_op {
     struct rlog_checkpoint to;
     uint64_t drop_below_index;                                     /* 0 = drop nothing */
     char state_name[64];                                           /* "" = none */
-    void (*cb)(struct rlog_checkpoint_op *op, enum status result); /* OK, DISK_FULL */
+    void (*cb)(struct rlog_checkpoint_op *op, enum status result); /* OK, DISK_FULL, DENIED */
     /* private */
     struct compaction_run *compaction; /* X stays, and its file takes its place */
     struct rlog *log;

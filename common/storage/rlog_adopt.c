@@ -65,20 +65,17 @@ static void each_name(void *arg, const char *name, bool is_folder)
 }
 
 /* Not from inside the listing, which must not be changed meanwhile. */
-static bool empty_folder(struct env *env, const char *folder)
+static enum status empty_folder(struct env *env, const char *folder)
 {
     struct names names = { 0 };
-    if (env_path_list(env, folder, each_name, &names) != STATUS_OK) {
-        free(names.at);
-        return false;
-    }
-    for (size_t i = 0; i < names.n; i++) {
+    enum status s = env_path_list(env, folder, each_name, &names);
+    for (size_t i = 0; i < names.n && s == STATUS_OK; i++) {
         char path[STORAGE_PATH_SIZE];
         path_join(path, folder, names.at[i]);
-        durable_unlink(env, path);
+        s = durable_clear(env, path);
     }
     free(names.at);
-    return true;
+    return s;
 }
 
 enum status rlog_incoming_open(struct env *env, const char *folder, const struct rlog_id *id,
@@ -102,8 +99,8 @@ enum status rlog_incoming_open(struct env *env, const char *folder, const struct
     path_copy(in->folder, folder);
     path_join(in->incoming, folder, INCOMING_NAME);
     enum status s = env_path_make_folder(env, in->incoming);
+    if (s == STATUS_OK) s = empty_folder(env, in->incoming);
     if (s == STATUS_OK) {
-        (void)empty_folder(env, in->incoming);
         durable_sync_folder(env, folder);
         *out = in;
         return STATUS_OK;
@@ -133,7 +130,7 @@ void rlog_incoming_forget(struct rlog_incoming *in)
     char incoming[STORAGE_PATH_SIZE];
     path_copy(incoming, in->incoming);
     rlog_incoming_close(in);
-    if (empty_folder(env, incoming)) (void)env_path_remove_folder(env, incoming);
+    if (empty_folder(env, incoming) == STATUS_OK) (void)env_path_remove_folder(env, incoming);
 }
 
 /* ---- 2 append ---- */
@@ -365,8 +362,8 @@ static enum status read_own_record(struct env *env, const char *folder, const st
     segment_path(path, folder, first_index, SEGMENT_INDEX);
     enum status s = env_file_open(env, path, ENV_OPEN_READ, &file);
     if (s != STATUS_OK) {
-        err_set(err, "%s: cannot be opened (%s)", path, status_text(s));
-        return STATUS_FAULTY;
+        env_failure_explain(env, s, path, err);
+        return s == STATUS_DENIED ? s : STATUS_FAULTY;
     }
     s = segment_read_records(&v, file, index, 1, out, err);
     env_file_close(file);
@@ -600,13 +597,14 @@ static enum status cut_segment(struct env *env, const char *folder, const struct
         return s == STATUS_DENIED ? s : STATUS_FAULTY;
     }
     segment_path(path, folder, first_index, SEGMENT_INDEX);
-    durable_truncate(env, files.index, path, index_position(first_index, a->keep_to + 1));
-    durable_sync(env, files.index, path);
+    s = durable_truncate(env, files.index, path, index_position(first_index, a->keep_to + 1));
+    if (s == STATUS_OK) durable_sync(env, files.index, path);
     segment_path(path, folder, first_index, SEGMENT_LOG);
-    durable_truncate(env, files.log, path, (uint64_t)last.position + last.length_bytes);
-    durable_sync(env, files.log, path);
+    if (s == STATUS_OK)
+        s = durable_truncate(env, files.log, path, (uint64_t)last.position + last.length_bytes);
+    if (s == STATUS_OK) durable_sync(env, files.log, path);
     segment_files_close(&files);
-    return STATUS_OK;
+    return s;
 }
 
 static enum status cut_own(struct env *env, const char *folder, const struct adoption *a,
@@ -620,7 +618,7 @@ static enum status cut_own(struct env *env, const char *folder, const struct ado
     if (s == STATUS_OK && own.n > 0 && a->keep_to != 0)
         s = cut_segment(env, folder, a, own.at[own.n - 1], err);
     free(own.at);
-    return s == STATUS_OK || s == STATUS_DENIED ? s : STATUS_FAULTY;
+    return s == STATUS_OK || s == STATUS_DENIED || s == STATUS_DISK_FULL ? s : STATUS_FAULTY;
 }
 
 /* ---- 5 renames, 6 meta ---- */
@@ -681,6 +679,7 @@ void rlog_adopt_forget(struct env *env, const char *folder)
         durable_unlink(env, path);
         durable_sync_folder(env, folder);
     }
-    if (env_path_exists(env, incoming) != STATUS_OK || !empty_folder(env, incoming)) return;
+    if (env_path_exists(env, incoming) != STATUS_OK || empty_folder(env, incoming) != STATUS_OK)
+        return;
     (void)env_path_remove_folder(env, incoming);
 }

@@ -185,7 +185,8 @@ static void prepare(struct checkpoint_run *run)
     }
     forget_below(&m->annals, m->base_index);
     /* segments before the one that is written are sealed since their roll */
-    run->seals = op->compaction == NULL && op->to.index >= segment_first(l->writing) &&
+    run->seals = run->result == STATUS_OK && op->compaction == NULL &&
+                 op->to.index >= segment_first(l->writing) &&
                  (l->sealed_index < op->to.index || l->index_suspect != 0);
     if (run->seals) run->seal = rlog_seal_plan(l, l->durable_index, true);
     l->seal_target = l->durable_index;
@@ -196,9 +197,11 @@ void rlog_checkpoint_next(struct rlog *l)
     if (l->index != INDEX_IDLE || list_is_empty(&l->checkpoints)) return;
     if (l->stale_state[0] != '\0') return; /* the one before is still to be removed */
     if (l->data == DATA_CUT || l->data == DATA_ROLL || l->data == DATA_CLOSE) return;
-    if (l->cut_index != 0 || rlog_roll_waits(l) || l->writing == NULL) return;
+    bool has_failed = l->slot.state == SLOT_FAILED; /* its callback must come all the same */
+    if (!has_failed && (l->cut_index != 0 || rlog_roll_waits(l) || !rlog_files_ready(l))) return;
     struct list *node = list_pop_front(&l->checkpoints);
     l->checkpoint = LIST_ENTRY(node, struct checkpoint_run, node);
+    if (has_failed) l->checkpoint->result = l->slot.result;
     prepare(l->checkpoint);
     l->index = INDEX_CHECKPOINT;
     env_spawn(l->env, &l->checkpoint->job, ENV_JOB_OTHER, checkpoint_work, checkpoint_done);
@@ -214,7 +217,7 @@ static void checkpoint_work(struct env_job *job)
     if (run->result == STATUS_OK && run->meta.state.name[0] != '\0' &&
         run->op->compaction == NULL) {
         run->result = state_file_measure(job->env, folder, &run->meta.state);
-        if (run->result != STATUS_OK) run->result = STATUS_INVALID;
+        if (run->result != STATUS_OK && run->result != STATUS_DENIED) run->result = STATUS_INVALID;
     }
     if (run->result == STATUS_OK && !replica_meta_is_sane(&run->meta)) {
         TRACE_WARN(

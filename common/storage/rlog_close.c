@@ -20,6 +20,8 @@ static bool is_quiet(const struct rlog *l)
 {
     if (l->data != DATA_IDLE || l->index != INDEX_IDLE || l->trim != NULL) return false;
     if (l->compaction != NULL) return false;
+    enum slot_state slot = l->slot.state;
+    if (slot == SLOT_WAITING || slot == SLOT_GRANTED || slot == SLOT_OPENING) return false;
     if (!list_is_empty(&l->reads) || !list_is_empty(&l->checkpoints)) return false;
     if (l->is_full) return true;
     return l->cut_index == 0 && l->durable_index == l->last_index && !rlog_roll_waits(l);
@@ -29,12 +31,14 @@ static bool is_quiet(const struct rlog *l)
 void rlog_close_next(struct rlog *l)
 {
     if (l->closing == NULL || !is_quiet(l)) return;
+    /* a cut that waits leaves index records of what it takes: complete them another time */
+    bool seals = l->cut_index == 0 && l->slot.state != SLOT_FAILED && rlog_seal_is_incomplete(l);
+    if (seals && !rlog_files_ready(l)) return;
     env_timer_stop(l->env, &l->index_timer);
     group_commit_remove(&l->member);
     l->data = DATA_CLOSE;
     l->index = INDEX_CLOSE;
-    /* a cut that waits leaves index records of what it takes: complete them another time */
-    if (l->cut_index == 0 && l->writing != NULL) l->seal = rlog_seal_last(l);
+    if (seals) l->seal = rlog_seal_last(l);
     env_spawn(l->env, &l->closing->job, ENV_JOB_OTHER, close_work, close_done);
 }
 

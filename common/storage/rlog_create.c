@@ -7,7 +7,7 @@
 struct leftovers {
     struct env *env;
     const char *folder;
-    bool any_bytes;
+    enum status result;
 };
 
 static void each_leftover(void *arg, const char *name, bool is_folder)
@@ -16,22 +16,26 @@ static void each_leftover(void *arg, const char *name, bool is_folder)
     uint64_t first_index;
     enum segment_part part;
     char path[STORAGE_PATH_SIZE];
-    struct env_file *file;
+    struct env_file *file = NULL;
     uint64_t size;
     if (is_folder || !segment_name_parse(name, &first_index, &part) || part != SEGMENT_LOG) return;
     path_join(path, left->folder, name);
-    if (env_file_open(left->env, path, ENV_OPEN_READ, &file) != STATUS_OK) {
-        left->any_bytes = true;
-        return;
-    }
-    left->any_bytes |= env_file_size(file, &size) != STATUS_OK || size > 0;
+    if (left->result == STATUS_OK)
+        left->result = env_file_open(left->env, path, ENV_OPEN_READ, &file);
+    if (left->result != STATUS_OK) return;
+    left->result = env_file_size(file, &size);
+    if (left->result == STATUS_OK && size > 0) left->result = STATUS_CONFLICT;
     env_file_close(file);
 }
 
-static bool holds_bytes(struct env *env, const char *folder)
+/* CONFLICT if a segment in the folder has data. */
+static enum status check_unused(struct env *env, const char *folder, struct err *err)
 {
     struct leftovers left = { .env = env, .folder = folder };
-    return env_path_list(env, folder, each_leftover, &left) != STATUS_OK || left.any_bytes;
+    enum status s = env_path_list(env, folder, each_leftover, &left);
+    if (s == STATUS_OK) s = left.result;
+    if (s == STATUS_CONFLICT) err_set(err, "%s: contains segments but no %s", folder, META_NAME);
+    return s;
 }
 
 static enum status fill(struct env *env, const char *folder, const struct rlog_birth *birth)
@@ -71,15 +75,14 @@ enum status rlog_create(struct env *env, const char *folder, const struct rlog_b
             s = STATUS_CONFLICT;
         }
         replica_meta_close(&meta);
-    } else if (s == STATUS_NOT_FOUND && holds_bytes(env, folder)) {
-        err_set(err, "%s: holds segments, but no %s", folder, META_NAME);
-        s = STATUS_CONFLICT;
     } else if (s == STATUS_NOT_FOUND) {
-        s = fill(env, folder, birth);
+        s = check_unused(env, folder, err);
+        if (s == STATUS_OK) s = fill(env, folder, birth);
         if (s != STATUS_OK) (void)env_path_remove_folder(env, folder);
     }
     if (s == STATUS_OK) durable_sync_folder(env, parent);
-    if (s == STATUS_DISK_FULL || s == STATUS_DENIED) err_set(err, "%s: %s", folder, status_text(s));
+    if (s == STATUS_DISK_FULL || s == STATUS_DENIED || s == STATUS_IO)
+        env_failure_explain(env, s, folder, err);
     return s;
 }
 

@@ -16,7 +16,8 @@
  * 6                  log to t, synced           -
  * 7 cut_done         new entries may be written -
  * Without the order of 5, 6, 7 a crash can leave the header of a new entry on the body of an old one,
- * under a checksum that holds. */
+ * under a checksum that holds. On a full copy-on-write file system 5 and 6 can fail, and a file may not
+ * open. The log then stops writing, and its owner opens it again as after a crash at that step. */
 #include <stdlib.h>
 
 #include "common/storage/rlog_inside.h"
@@ -31,6 +32,7 @@ struct cut_run {
     struct segment **doomed; /* oldest cut first; in each cut newest first */
     size_t doomed_n;
     struct segment_files files; /* of t's segment, open when it is done */
+    enum status result;
 };
 
 static void cut_start(struct rlog *l);
@@ -144,7 +146,7 @@ void rlog_cut(struct rlog *l, uint64_t index)
 void rlog_cut_next(struct rlog *l)
 {
     if (l->cut_index == 0 || l->data != DATA_IDLE || l->index != INDEX_IDLE) return;
-    if (rlog_reads_older_than_cut(l)) return;
+    if (rlog_reads_older_than_cut(l) || !rlog_files_ready(l)) return;
     cut_start(l);
 }
 
@@ -196,11 +198,14 @@ static void cut_on_promised(struct hard_state_put *put)
 /* ---- 4 to 6 the disk ---- */
 
 /* Never longer: what stands before the cut may have found no room, and an index is believed as far as it goes. */
-static void cut_file(struct env *env, struct env_file *file, const char *path, uint64_t size_bytes)
+static enum status cut_file(struct env *env, struct env_file *file, const char *path,
+                            uint64_t size_bytes)
 {
     uint64_t now_bytes;
-    if (env_file_size(file, &now_bytes) == STATUS_OK && now_bytes <= size_bytes) return;
-    durable_truncate(env, file, path, size_bytes);
+    bool is_short = env_file_size(file, &now_bytes) == STATUS_OK && now_bytes <= size_bytes;
+    enum status s = is_short ? STATUS_OK : durable_truncate(env, file, path, size_bytes);
+    if (s == STATUS_OK) durable_sync(env, file, path);
+    return s;
 }
 
 static void cut_work(struct env_job *job)
@@ -211,19 +216,16 @@ static void cut_work(struct env_job *job)
     for (size_t i = 0; i < run->doomed_n; i++)
         segment_remove(job->env, folder, segment_first(run->doomed[i]));
 
-    if (run->files.log == NULL) {
-        enum status s =
+    if (run->files.log == NULL)
+        run->result =
             segment_files_open(job->env, folder, run->segment_first, ENV_OPEN_WRITE, &run->files);
-        if (s != STATUS_OK)
-            env_fatal(job->env, "%s: segment %llu cannot be opened (%s)", folder,
-                      (unsigned long long)run->segment_first, status_text(s));
-    }
     segment_path(path, folder, run->segment_first, SEGMENT_INDEX);
-    cut_file(job->env, run->files.index, path, index_position(run->segment_first, run->index));
-    durable_sync(job->env, run->files.index, path);
+    if (run->result == STATUS_OK)
+        run->result = cut_file(job->env, run->files.index, path,
+                               index_position(run->segment_first, run->index));
     segment_path(path, folder, run->segment_first, SEGMENT_LOG);
-    cut_file(job->env, run->files.log, path, run->position);
-    durable_sync(job->env, run->files.log, path);
+    if (run->result == STATUS_OK)
+        run->result = cut_file(job->env, run->files.log, path, run->position);
 }
 
 /* ---- 7 the log goes on ---- */
@@ -242,6 +244,7 @@ static void cut_done(struct env_job *job)
     l->data = DATA_IDLE;
     l->index_suspect = l->index_suspect >= run->index ? 0 : l->index_suspect;
     l->cut = NULL;
+    if (run->result != STATUS_OK) rlog_files_fail(l, run->result);
     for (size_t i = 0; i < run->doomed_n; i++) segment_free(run->doomed[i]);
     free(run->doomed);
     free(run);

@@ -5,6 +5,7 @@
  *   rlog_seal       the index lane: records written and synced behind the data
  *   rlog_checkpoint the index lane: X moves; segments are dropped and unlinked
  *   rlog_compact    segments written anew; they take their place by a checkpoint
+ *   rlog_files      the files of the active segment, opened on demand
  *   rlog_read, rlog_find
  *   rlog_mend       damage in sealed bytes, undone in place with what another replica has
  *   rlog_mark       damage that stays, remembered for the next start
@@ -36,6 +37,26 @@ enum {
 
 enum data_lane { DATA_IDLE, DATA_COMMIT, DATA_CUT, DATA_ROLL, DATA_CLOSE };
 enum index_lane { INDEX_IDLE, INDEX_WRITE, INDEX_CHECKPOINT, INDEX_CLOSE };
+
+enum slot_state {
+    SLOT_NONE,     /* the files are closed */
+    SLOT_WAITING,  /* in the shard's queue */
+    SLOT_GRANTED,  /* the next turn opens the files */
+    SLOT_OPENING,  /* a job runs, or the retry timer does */
+    SLOT_OPEN,     /* the lanes may start operations */
+    SLOT_YIELDING, /* running operations finish, and then the files are closed */
+    SLOT_FAILED,   /* the files could not be opened, and the log has stopped */
+};
+
+struct file_slot {
+    enum slot_state state;
+    struct list node;     /* file_slots.waiting or .by_use */
+    uint64_t first_index; /* of the segment that the job works on */
+    struct env_job job;
+    enum status result;
+    struct env_timer retry;
+    unsigned retries;
+};
 
 struct cut_run;
 struct roll_run;
@@ -75,14 +96,16 @@ struct rlog {
     uint64_t indexed_index; /* record written */
     uint64_t sealed_index;  /* record synced */
 
-    bool is_full;
+    bool is_full;       /* it has stopped writing */
+    struct err problem; /* why, unless the disk is full */
     struct rlog_close *closing;
     struct env_deferred turn;
 
     /* data lane */
     enum data_lane data;
-    struct segment *writing; /* whose files are open; NULL while a cut is looking for it */
-    struct segment_files files;
+    struct segment *writing;    /* that `files` belong to; NULL while a cut is looking for it */
+    struct segment_files files; /* open only while the log has a slot */
+    struct file_slot slot;
     struct commit_member member;
     uint64_t round_last; /* what the running round makes durable; a cut lowers it */
     struct slice *pieces;
@@ -140,8 +163,21 @@ static inline struct segment *rlog_segment_last(const struct rlog *l)
 void rlog_segment_push(struct rlog *l, struct segment *take);
 void segments_push(struct segment ***at, size_t *n, size_t *capacity, struct segment *take);
 struct segment_view rlog_view(const struct rlog *l, const struct segment *s);
-/* Tells the owner that there is no room, once. */
-void rlog_is_full(struct rlog *l, uint64_t first);
+/* Tells the owner, once, that nothing more is written. Call it from the callback of the failed job. */
+void rlog_stop_writing(struct rlog *l, uint64_t first, enum status why);
+
+/* ---- rlog_files.c ---- */
+/* Takes over the files that recovery has left open. */
+void rlog_files_begin(struct rlog *l);
+void rlog_files_close(struct rlog *l);
+/* The first and the last step of a turn. */
+void rlog_files_next(struct rlog *l);
+void rlog_files_used(struct rlog *l);
+/* Whether an operation on l->files may start now. If not, another turn follows when it may, or when
+ * the slot's state has become SLOT_FAILED. */
+bool rlog_files_ready(struct rlog *l);
+/* Closes the files for good and stops the log. No job may be using them. */
+void rlog_files_fail(struct rlog *l, enum status why);
 
 /* ---- rlog_write.c ---- */
 void rlog_write_init(struct rlog *l);
@@ -164,6 +200,11 @@ void rlog_seal_next(struct rlog *l);
 void rlog_seal_close(struct rlog *l);
 /* After the durable end rose by entries of so many bytes. */
 void rlog_seal_queue(struct rlog *l, uint64_t bytes);
+/* Whether all records that were written are synced; and the note that a sync has made them so. */
+bool rlog_seal_is_synced(struct rlog *l);
+void rlog_seal_synced(struct rlog *l);
+/* Whether a log that closes has records to write or sync. */
+bool rlog_seal_is_incomplete(const struct rlog *l);
 /* Records (indexed, to] as bytes, from memory. */
 struct record_run rlog_seal_records(const struct rlog *l, uint64_t to);
 /* For jobs that make the index of the writing segment complete: what to do, copied on the loop. */
@@ -177,7 +218,7 @@ struct seal_plan {
     bool sync;
 };
 struct seal_plan rlog_seal_plan(const struct rlog *l, uint64_t to, bool sync);
-/* The last one of a log that closes; NULL if nothing is left to do. */
+/* The last one of a log that closes. */
 struct seal_run *rlog_seal_last(struct rlog *l);
 void rlog_seal_last_work(struct rlog *l);
 /* In a job. OK, DISK_FULL. */

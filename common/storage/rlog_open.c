@@ -118,6 +118,8 @@ static void on_opened(struct env_job *job)
     op->damage = ((struct open_run *)op->run)->recovery.damage;
     op->marked_index = ((struct open_run *)op->run)->recovery.marked_index;
     count_finds(op);
+    if (op->result == STATUS_DENIED)
+        env_failure_explain(job->env, op->result, op->folder, &op->err);
     free(op->run);
     op->run = NULL;
     op->log = NULL;

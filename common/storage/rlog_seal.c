@@ -144,15 +144,25 @@ static bool sync_is_due(const struct rlog *l, uint64_t now_us)
            due(l->unsealed_since_us, INDEX_SYNC_US, now_us);
 }
 
+void rlog_seal_synced(struct rlog *l)
+{
+    l->sealed_index = l->indexed_index;
+    l->sealed_bytes = l->durable_bytes;
+    l->unsealed_since_us = l->sealed_index < l->durable_index ? env_now_us(l->env) : 0;
+}
+
 /* Records that are all written and that somebody's syncfs has made durable need no sync of ours. */
 static bool rode_along(struct rlog *l)
 {
     if (l->indexed_index <= l->sealed_index || l->is_elsewhere) return false;
     if (!group_commit_covers(l->shard->group_commit, l->index_stamp)) return false;
-    l->sealed_index = l->indexed_index;
-    l->sealed_bytes = l->durable_bytes;
-    l->unsealed_since_us = l->sealed_index < l->durable_index ? env_now_us(l->env) : 0;
+    rlog_seal_synced(l);
     return true;
+}
+
+bool rlog_seal_is_synced(struct rlog *l)
+{
+    return l->indexed_index == l->sealed_index || rode_along(l);
 }
 
 static void on_index_timer(struct env_timer *t)
@@ -202,15 +212,19 @@ void rlog_seal_next(struct rlog *l)
     }
     bool sync = sync_is_due(l, now_us);
     if (sync && rode_along(l)) sync = sync_is_due(l, now_us);
-    if (sync || write_is_due(l, now_us))
-        seal_start(l, sync);
-    else
+    if (!sync && !write_is_due(l, now_us))
         arm(l, now_us);
+    else if (rlog_files_ready(l))
+        seal_start(l, sync);
+}
+
+bool rlog_seal_is_incomplete(const struct rlog *l)
+{
+    return l->sealed_index != l->durable_index || l->index_suspect != 0;
 }
 
 struct seal_run *rlog_seal_last(struct rlog *l)
 {
-    if (l->sealed_index == l->durable_index && l->index_suspect == 0) return NULL;
     struct seal_run *run = calloc(1, sizeof *run);
     ASSERT(run != NULL);
     run->log = l;

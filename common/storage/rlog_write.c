@@ -120,10 +120,10 @@ void rlog_write_next(struct rlog *l)
 {
     if (l->data != DATA_IDLE || l->is_full || l->cut_index != 0) return;
     if (rlog_roll_waits(l)) {
-        if (l->index == INDEX_IDLE) roll_start(l);
+        if (l->index == INDEX_IDLE && rlog_files_ready(l)) roll_start(l);
         return;
     }
-    if (can_write(l)) group_commit_add(l->shard->group_commit, &l->member);
+    if (can_write(l) && rlog_files_ready(l)) group_commit_add(l->shard->group_commit, &l->member);
 }
 
 /* ---- 3 a round begins ---- */
@@ -169,7 +169,7 @@ static void done(struct commit_member *m, enum status result)
     round_release(l);
     rlog_dirty(l);
     if (result == STATUS_DISK_FULL) {
-        rlog_is_full(l, l->durable_index + 1);
+        rlog_stop_writing(l, l->durable_index + 1, result);
         return;
     }
     ASSERT(result == STATUS_OK);
@@ -247,6 +247,6 @@ static void roll_done(struct env_job *job)
         l->files = run->full;
     }
     rlog_dirty(l);
-    if (run->result != STATUS_OK) rlog_is_full(l, run->next.first_index);
+    if (run->result != STATUS_OK) rlog_stop_writing(l, run->next.first_index, run->result);
     free(run);
 }

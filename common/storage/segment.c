@@ -112,14 +112,15 @@ enum status segment_make(struct env *env, const char *folder, const struct index
     char log[STORAGE_PATH_SIZE], index[STORAGE_PATH_SIZE];
     segment_path(log, folder, head->first_index, SEGMENT_LOG);
     segment_path(index, folder, head->first_index, SEGMENT_INDEX);
-    durable_unlink(env, index);
-    durable_unlink(env, log);
     *out = (struct segment_files){ 0 };
-    enum status s = make_files(env, log, index, head, out);
+    enum status s = durable_clear(env, index);
+    if (s == STATUS_OK) s = durable_clear(env, log);
+    if (s != STATUS_OK) return s;
+    s = make_files(env, log, index, head, out);
     if (s != STATUS_OK) {
         segment_files_close(out);
-        durable_unlink(env, index);
-        durable_unlink(env, log);
+        /* Recovery removes an empty last segment if this fails. */
+        if (durable_clear(env, index) == STATUS_OK) (void)durable_clear(env, log);
         return s;
     }
     /* the log is empty: all there is of it is its entry in the folder */
@@ -145,7 +146,7 @@ enum status segment_unopened(const struct segment_view *v, enum status why, stru
 {
     char path[STORAGE_PATH_SIZE];
     segment_view_path(path, v, SEGMENT_LOG);
-    err_set(err, "%s: cannot be opened (%s)", path, status_text(why));
+    env_failure_explain(v->env, why, path, err);
     return why == STATUS_DENIED ? STATUS_IO : STATUS_FAULTY;
 }
 

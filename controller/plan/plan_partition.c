@@ -202,7 +202,8 @@ static void fill_rows(const struct planning *g, const struct wanted_partition *p
         const struct wanted_replica *r = &p->replicas[i];
         const struct seen_broker *b = seen_broker_find(g->s, r->broker);
         const struct seen_replica *seen = seen_replica_find(b, p->raft_group, r->replica_id);
-        bool is_full = seen != NULL && seen->state == SEEN_FULL;
+        bool is_full =
+            seen != NULL && (seen->state == SEEN_FULL || seen->state == SEEN_INACCESSIBLE);
         rows[i] = (struct membership_row){ .replica_id = r->replica_id,
                                            .node_id = r->broker,
                                            .fate = r->fate,

@@ -133,6 +133,10 @@ static void keep_running(struct planning *g, const struct wanted_partition *p,
         if (r->fate == FATE_STAYS) plan_replace_replica(g, p, r, "its log is damaged");
         return;
     case SEEN_STOPPED: start(g, p, r, true); return;
+    case SEEN_INACCESSIBLE:
+        planning_blocked(g, "replica %llu on broker %d is offline: %s",
+                         (unsigned long long)r->replica_id, (int)r->broker, seen->problem);
+        return;
     case SEEN_FULL:
         planning_blocked(g,
                          "replica %llu on broker %d is offline: %s (its data is intact, and it "

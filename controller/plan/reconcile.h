@@ -100,6 +100,7 @@ enum seen_state {
     SEEN_DAMAGED, /* runs, and its log has damage that does not mend itself */
     SEEN_STOPPED,
     SEEN_FULL,
+    SEEN_INACCESSIBLE, /* its broker cannot open its files and keeps trying; no data is lost */
     SEEN_FAULTY
 };
 

@@ -177,6 +177,7 @@ const char *seen_state_name(enum seen_state state)
     case SEEN_DAMAGED: return "damaged";
     case SEEN_STOPPED: return "stopped";
     case SEEN_FULL: return "without room";
+    case SEEN_INACCESSIBLE: return "inaccessible";
     case SEEN_FAULTY: return "faulty";
     }
     UNREACHABLE();

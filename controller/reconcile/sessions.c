@@ -244,7 +244,8 @@ static enum seen_state state_of(const struct broker_heartbeat_replica *q)
     case BROKER_HEARTBEAT_REPLICA_STATE_RUNNING:
         return q->problem.n > 0 ? SEEN_DAMAGED : SEEN_RUNNING;
     case BROKER_HEARTBEAT_REPLICA_STATE_STOPPED: return SEEN_STOPPED;
-    case BROKER_HEARTBEAT_REPLICA_STATE_FULL: return SEEN_FULL;
+    case BROKER_HEARTBEAT_REPLICA_STATE_FULL:
+        return q->problem.n > 0 ? SEEN_INACCESSIBLE : SEEN_FULL;
     case BROKER_HEARTBEAT_REPLICA_STATE_FAULTY: return SEEN_FAULTY;
     }
     UNREACHABLE(); /* the decoder refuses others */

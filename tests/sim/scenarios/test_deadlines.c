@@ -77,6 +77,7 @@ static struct world world_new(const char *const *settings)
 {
     struct flotilla_opts opts = { .controllers = 1,
                                   .brokers = BROKERS,
+                                  .controller_sets = { "auto.leader.rebalance.enable=false" },
                                   .broker_sets = { "log.retention.check.interval.ms=500ms",
                                                    "log.cleaner.backoff.ms=1s" } };
     struct world w = { .f = flotilla_new(1, &opts) };

@@ -539,6 +539,38 @@ static void it_ends_when_nothing_is_being_written_any_more(void **state)
     fixture_free(f);
 }
 
+static void a_put_waits_while_a_copy_on_write_disk_is_full(void **state)
+{
+    struct fixture *f = fixture_new(1);
+    sim_disk_fail_always(f->s.disk, SIM_OP_WRITE, PATH, SIM_FAULT_FULL, 0);
+    put(f, 1, 5);
+    sim_run_for(f->s.sim, 3500);
+    assert_int_equal(f->told_n, 0);
+    assert_in_range(sim_disk_faults_met(f->s.disk), 1, 5);
+    sim_disk_heal(f->s.disk);
+    sim_run_for(f->s.sim, 1100);
+    assert_int_equal(f->told_n, 1);
+    assert_int_equal(reopen(f, SIM_POWER_LOSS), STATUS_OK);
+    assert_int_equal(term_of(f, 1), 5);
+    fixture_free(f);
+}
+
+static bool pretend_to_make_room(struct env *env, const char *folder)
+{
+    return true;
+}
+
+static void a_put_uses_the_reserve_when_an_overwrite_finds_no_space(void **state)
+{
+    struct fixture *f = fixture_new(1);
+    hard_state_on_disk_full(f->hs, pretend_to_make_room);
+    sim_disk_fail_next(f->s.disk, SIM_OP_WRITE, PATH, 1, SIM_FAULT_FULL, 0);
+    put(f, 1, 5);
+    sim_run_for(f->s.sim, 500);
+    assert_int_equal(f->told_n, 1);
+    fixture_free(f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -561,6 +593,8 @@ int main(void)
         cmocka_unit_test(a_file_that_is_not_there_or_cut_short_is_no_fresh_start),
         cmocka_unit_test(a_probe_syncs_even_when_nobody_votes),
         cmocka_unit_test(it_ends_when_nothing_is_being_written_any_more),
+        cmocka_unit_test(a_put_waits_while_a_copy_on_write_disk_is_full),
+        cmocka_unit_test(a_put_uses_the_reserve_when_an_overwrite_finds_no_space),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

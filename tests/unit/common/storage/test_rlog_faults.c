@@ -323,6 +323,25 @@ static void a_hanging_disk_shows_in_the_age_of_the_hard_states_sync(void **state
     world_free(w);
 }
 
+/* A copy-on-write file system needs free space to shorten a file. */
+static void a_truncation_without_space_stops_the_log_and_not_the_process(void **state)
+{
+    struct world *w = world_new(1);
+    for (int i = 0; i < 3; i++) append_records(w, 1, 100);
+    run_ms(w, 2000);
+    sim_disk_fail_always(w->s.disk, SIM_OP_TRUNCATE, "*.log", SIM_FAULT_FULL, 0);
+    new_term(w);
+    cut(w, model_last(w));
+    append_records(w, 1, 50);
+    run_ms(w, 2000);
+    assert_int_equal(w->full_first, model_last(w));
+    assert_true(world_close(w));
+    sim_disk_heal(w->s.disk);
+    assert_int_equal(world_reopen(w), STATUS_OK);
+    expect_found(w);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -337,6 +356,7 @@ int main(void)
         cmocka_unit_test(a_cut_of_what_found_no_room_seals_nothing),
         cmocka_unit_test(an_index_without_room_is_tried_again_in_a_second_not_at_once),
         cmocka_unit_test(votes_are_taken_on_a_full_disk),
+        cmocka_unit_test(a_truncation_without_space_stops_the_log_and_not_the_process),
         cmocka_unit_test(no_room_from_a_sync_is_a_disk_error),
         cmocka_unit_test(a_birth_without_room_leaves_nothing_behind),
         cmocka_unit_test(a_birth_may_crash_anywhere_and_is_repeated),
