@@ -1,6 +1,6 @@
-# A broker of docker-compose.yml. The environment says which one it is: FLOTILLA_NODE_ID,
-# FLOTILLA_CONTROLLERS, and what others call its listeners (FLOTILLA_LISTENERS__INTERNAL__ADVERTISED
-# and so on).
+# Shared by the brokers in docker-compose.yml. The environment supplies the rest: FLOTILLA_NODE_ID,
+# FLOTILLA_CONTROLLERS, and the advertised address of each listener, such as
+# FLOTILLA_LISTENERS__INTERNAL__ADVERTISED.
 data: /var/lib/flotilla
 
 listeners:
@@ -16,8 +16,9 @@ listeners:
 
 http: 127.0.0.1:9644
 
-# Nothing is encrypted: compose publishes the external listener on the host's loopback alone.
+# Connections are neither encrypted nor authenticated. docker-compose.yml therefore publishes the
+# external listener only on the host's loopback address.
 insecure: true
 
-# The networks that Docker takes for its own by default.
+# Nodes may connect from the private address ranges that Docker uses by default.
 allow: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16]

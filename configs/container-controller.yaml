@@ -1,11 +1,12 @@
-# A controller of docker-compose.yml. The environment says which one it is: FLOTILLA_NODE_ID, and
-# FLOTILLA_CONTROLLERS with all three.
+# Shared by the controllers in docker-compose.yml. The environment supplies the rest:
+# FLOTILLA_NODE_ID, and FLOTILLA_CONTROLLERS with all three controllers.
 data: /var/lib/flotilla
 listen: 0.0.0.0:9190
 http: 127.0.0.1:9645
 
-# Nothing is encrypted: the port is for the containers' own network, and compose publishes none.
+# Connections are neither encrypted nor authenticated. docker-compose.yml therefore does not publish
+# this port outside the containers' network.
 insecure: true
 
-# The networks that Docker takes for its own by default.
+# Nodes may connect from the private address ranges that Docker uses by default.
 allow: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16]

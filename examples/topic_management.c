@@ -101,7 +101,7 @@ static bool describe(struct example *e)
     enum status s = admin_cluster_status(e->controllers, &only, TIMEOUT_MS, &e->arena, &r, &e->err);
     if (!is_answered(e, "describe", s)) return false;
     for (uint32_t i = 0; i < r.partitions.n; i++) print_partition(&r.partitions.at[i]);
-    if (r.partitions.n == 0) fprintf(stderr, "describe: there is no topic %s\n", e->topic);
+    if (r.partitions.n == 0) fprintf(stderr, "describe: topic %s does not exist\n", e->topic);
     return r.partitions.n > 0;
 }
 
@@ -132,7 +132,7 @@ static bool run_step(struct example *e, const char *step)
     };
     for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
         if (strcmp(steps[i].name, step) == 0) return steps[i].run(e);
-    fprintf(stderr, "there is no step %s: create, list, describe, delete\n", step);
+    fprintf(stderr, "unknown step %s; expected create, list, describe or delete\n", step);
     return false;
 }
 
@@ -145,7 +145,7 @@ static size_t parse_addresses(const char *text, struct config_controller_address
         size_t length = strcspn(text, ",");
         const char *why;
         if (!config_controller_address_parse(slice_of(text, length), &out[n++], &why)) {
-            fprintf(stderr, "'%.*s' %s\n", (int)length, text, why);
+            fprintf(stderr, "invalid controller address: '%.*s' %s\n", (int)length, text, why);
             return 0;
         }
         text += length + (text[length] == ',');
@@ -170,8 +170,8 @@ int main(int argc, char **argv)
     int first = 1;
     bool is_told = argc > 2 && strcmp(argv[1], "--controllers") == 0;
     if (argc > 1 && argv[1][0] == '-' && !is_told) {
-        puts(
-            "topic_management [--controllers host:port,...] [TOPIC [create|list|describe|delete]...]");
+        puts("usage: topic_management [--controllers HOST:PORT,...] [TOPIC "
+             "[create|list|describe|delete]...]");
         return strcmp(argv[1], "--help") == 0 ? EXIT_SUCCESS : 2;
     }
     if (is_told) {

@@ -82,14 +82,17 @@ static bool take_value(struct parsing *p, const struct option *o, const char *te
     case OPTION_TEXT: break;
     case OPTION_NUMBER:
         if (!number_parse(text, &given.number, &rest) || *rest != '\0')
-            return refuse(p, "--%s: '%s' is no number", o->name, text);
+            return refuse(p, "--%s: '%s' is not a whole number", o->name, text);
         if (given.number < o->min || given.number > o->max)
-            return refuse(p, "--%s: %s is not within %" PRId64 " to %" PRId64, o->name, text,
+            return refuse(p, "--%s: %s is not in the range %" PRId64 " to %" PRId64, o->name, text,
                           o->min, o->max);
         break;
     case OPTION_DURATION:
         if (!duration_parse(text, &given.number) || given.number < o->min || given.number > o->max)
-            return refuse(p, "--%s: '%s' is no time such as 500ms, 30s, 5m or 1h", o->name, text);
+            return refuse(p,
+                          "--%s: '%s' is not a valid duration; write it as in 500ms, 30s, 5m "
+                          "or 1h, up to 24h",
+                          o->name, text);
         break;
     case OPTION_CHOICE:
         if (!is_choice(o->choices, text))
@@ -120,6 +123,14 @@ static const struct option *option_find(const struct args *a, const char *name, 
     return o != NULL || a->command == NULL ? o : option_in(a->command->options, name, n, letter);
 }
 
+static const struct option *synonym_find(const struct args *a, struct slice name)
+{
+    for (const struct option_synonym *s = option_synonyms; s->name != NULL; s++)
+        if (slice_equal_text(name, s->name))
+            return option_find(a, s->option, strlen(s->option), '\0');
+    return NULL;
+}
+
 static bool unknown_option(struct parsing *p, const char *word, size_t n, bool is_long)
 {
     char name[64];
@@ -136,6 +147,7 @@ static bool take_option(struct parsing *p, const char *word)
     size_t n = is_long ? strcspn(name, "=") : 1;
     const char *value = name[n] == '\0' ? NULL : name + n + (is_long ? 1 : 0);
     const struct option *o = option_find(p->args, name, n, is_long ? '\0' : name[0]);
+    if (o == NULL && is_long) o = synonym_find(p->args, slice_of(name, n));
     if (o == NULL) return unknown_option(p, word, (size_t)(name + n - word), is_long);
     if (o->kind == OPTION_FLAG)
         return value == NULL ? take_value(p, o, "") : refuse(p, "--%s takes no value", o->name);
@@ -147,9 +159,14 @@ static bool take_option(struct parsing *p, const char *word)
 
 static bool unknown_word(struct parsing *p, const char *word)
 {
-    const char *near = command_nearest(p->args->group, word);
-    if (near != NULL) return refuse(p, "there is no '%s'; did you mean '%s'?", word, near);
-    return refuse(p, "there is no '%s'", word);
+    const struct command_group *g = p->args->group;
+    const char *near = command_nearest(g, word);
+    if (g != NULL && command_find(command_group_find(NULL), word) != NULL)
+        return refuse(p, "unknown command '%s'; did you mean 'flotilla %s'?", word, word);
+    if (g == command_group_find("cluster") && strcmp(word, "health") == 0) near = "status --check";
+    if (g == NULL && strcmp(word, "version") == 0) near = "--version";
+    if (near != NULL) return refuse(p, "unknown command '%s'; did you mean '%s'?", word, near);
+    return refuse(p, "unknown command '%s'", word);
 }
 
 static bool take_word(struct parsing *p, const char *word)
@@ -158,7 +175,7 @@ static bool take_word(struct parsing *p, const char *word)
     if (a->command != NULL) {
         if (strlen(word) > ARGUMENT_BYTES_MAX)
             return refuse(p, "an argument is longer than %d bytes", ARGUMENT_BYTES_MAX);
-        if (a->positionals_n == ARGS_POSITIONALS_MAX) return refuse(p, "too many words");
+        if (a->positionals_n == ARGS_POSITIONALS_MAX) return refuse(p, "too many arguments");
         a->positionals[a->positionals_n++] = word;
         return true;
     }
@@ -192,11 +209,12 @@ static bool check(struct parsing *p)
     if (args_has(a, "help")) a->action = ARGS_HELP;
     if (a->action != ARGS_RUN) return true;
     if (a->command == NULL)
-        return a->group == NULL ? refuse(p, "what shall be done?")
-                                : refuse(p, "%s what?", a->group->name);
+        return a->group == NULL ? refuse(p, "missing command")
+                                : refuse(p, "missing subcommand after '%s'", a->group->name);
     count_positionals(a->command->positionals, &min, &max);
-    if (a->positionals_n < min) return refuse(p, "%s is missing", a->command->positionals);
-    if (a->positionals_n > max) return refuse(p, "'%s' is one word too many", a->positionals[max]);
+    if (a->positionals_n < min)
+        return refuse(p, "missing argument: expected %s", a->command->positionals);
+    if (a->positionals_n > max) return refuse(p, "unexpected argument '%s'", a->positionals[max]);
     return true;
 }
 

@@ -19,13 +19,13 @@ static bool is_meant(const struct await *a, const struct cluster_status_partitio
     return false;
 }
 
-/* "3 of 6 partitions settled; orders-2: broker 3 is not connected" */
+/* "3 of 6 partitions healthy; orders-2: broker 3 is not connected" */
 static void say_missing(const struct cluster_status_partition *p, size_t settled, size_t all,
                         char line[AWAIT_LINE_SIZE])
 {
     bool is_blocked = p->blocked_by.n > 0, has_next = !is_blocked && p->next_action.n > 0;
     struct slice why = is_blocked ? p->blocked_by : has_next ? p->next_action : p->actual;
-    snprintf(line, AWAIT_LINE_SIZE, "%zu of %zu partitions settled; %.*s-%d: %s%.*s", settled, all,
+    snprintf(line, AWAIT_LINE_SIZE, "%zu of %zu partitions healthy; %.*s-%d: %s%.*s", settled, all,
              (int)p->topic.n, (const char *)p->topic.at, p->partition, has_next ? "next: " : "",
              (int)why.n, (const char *)why.at);
 }
@@ -55,9 +55,9 @@ static bool partitions_are_settled(const struct await *a, const struct cluster_s
     }
     if (missing != NULL) say_missing(missing, settled, all, line);
     if (all == 0 && a->topic != NULL)
-        snprintf(line, AWAIT_LINE_SIZE, "%s is not there yet", a->topic);
+        snprintf(line, AWAIT_LINE_SIZE, "topic %s does not exist yet", a->topic);
     if (a->needs_broker && !has_broker(s)) {
-        snprintf(line, AWAIT_LINE_SIZE, "no broker is there yet");
+        snprintf(line, AWAIT_LINE_SIZE, "no broker is active yet");
         return false;
     }
     return missing == NULL && (all > 0 || a->topic == NULL);
@@ -98,7 +98,7 @@ static bool controller_votes(const struct await *a, const struct cluster_status_
                      c->problem.n > 0 ? ", " : "", (int)c->problem.n, (const char *)c->problem.at);
     }
     if (members == 0)
-        snprintf(line, AWAIT_LINE_SIZE, "controller %d is no member yet", a->controller);
+        snprintf(line, AWAIT_LINE_SIZE, "controller %d is not a member yet", a->controller);
     return members > 0 && well == members;
 }
 
@@ -149,7 +149,8 @@ int await_cluster(struct cli *cli, const struct await *a)
         now = loop_now_ms(&cli->loop);
     }
     if (!is_met)
-        return cli_fail(cli, CLI_TIMED_OUT, "not so within %g s, the cluster goes on: %s",
+        return cli_fail(cli, CLI_TIMED_OUT,
+                        "stopped waiting after %g s, but the cluster keeps working on it: %s",
                         (double)cli->timeout_ms / 1000, said);
     cli_progress(cli, NULL);
     return CLI_DONE;

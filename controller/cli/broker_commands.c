@@ -36,12 +36,12 @@ static int run_remove(struct cli *cli, const struct args *args)
 }
 
 static const struct option replace_options[] = {
-    AWAIT_OPTION("wait until all replicas of the broker are whole again"),
+    AWAIT_OPTION("wait until all of the broker's replicas are rebuilt"),
     { 0 },
 };
 
 static const struct option remove_options[] = {
-    AWAIT_OPTION("wait until every partition is settled without it"),
+    AWAIT_OPTION("wait until every partition is healthy without the broker"),
     { 0 },
 };
 
@@ -50,11 +50,16 @@ const struct command broker_commands[] = {
       .name = "list",
       .summary = "List the brokers",
       .help =
-          "STATE is active, disk full (it takes no writes until there is room), silent (not heard\n"
-          "of), held (its folder is new: see flotilla broker replace), shutting down or removed.\n"
-          "REPLICAS should be there, LEADERS are led by it now. UNKNOWN is what belongs to nothing\n"
-          "that the cluster knows: folders in its data folder, kept and not started, and replicas\n"
-          "that run.\n",
+          "STATE is one of:\n"
+          "  active                the broker is serving\n"
+          "  disk full             it accepts no writes until disk space is freed\n"
+          "  offline               it has stopped sending heartbeats (silent in JSON)\n"
+          "  awaiting replacement  its data directory is new; see flotilla broker replace (held in JSON)\n"
+          "  shutting down         it is handing over its leaderships before it exits\n"
+          "  removed               it was removed from the cluster\n"
+          "REPLICAS counts the replicas assigned to the broker, and LEADERS the partitions that it leads.\n"
+          "UNKNOWN counts what the controllers have no record of: replica directories, which are kept but\n"
+          "not started, and running replicas.\n",
       .examples =
           "flotilla broker list\n"
           "flotilla broker list -o json | jq -r '.[] | select(.state != \"active\").node_id'\n",
@@ -62,13 +67,14 @@ const struct command broker_commands[] = {
     { .group = "broker",
       .name = "replace",
       .positionals = "BROKER",
-      .summary = "Give up a broker's old data and make all its replicas anew",
+      .summary = "Declare a broker's old data lost and rebuild its replicas",
       .help =
-          "For a broker that came back with an empty data folder: it is held, because the folder\n"
-          "may only be a disk that was not mounted. This says that the old one is lost. Its\n"
-          "replicas get new ids and copy everything from the others. If nobody says so, the\n"
-          "controllers do after their replace_after (10 minutes), where a majority of every\n"
-          "partition is well without it.\n",
+          "Use this for a broker that restarted with an empty data directory. The controllers do not "
+          "rebuild\n"
+          "its replicas at once, because the cause may be a disk that is not mounted. After this command,\n"
+          "the replicas get new ids and copy all records from the other replicas. The controllers do the\n"
+          "same after replace_after (10 minutes by default), provided that every partition has a healthy\n"
+          "majority without the broker.\n",
       .examples = "flotilla broker replace 3\n"
                   "flotilla broker replace 3 --wait --timeout 2h\n",
       .options = replace_options,
@@ -76,10 +82,9 @@ const struct command broker_commands[] = {
     { .group = "broker",
       .name = "remove",
       .positionals = "BROKER",
-      .summary = "Take a broker that is gone for good out of the cluster",
-      .help =
-          "Refused while replicas are meant to be on it: move them first with flotilla partition\n"
-          "reassign.\n",
+      .summary = "Remove a permanently stopped broker from the cluster",
+      .help = "No replicas may be assigned to the broker. Move them first with flotilla partition "
+              "reassign.\n",
       .examples = "flotilla broker remove 4\n",
       .options = remove_options,
       .run = run_remove },

@@ -100,7 +100,7 @@ static bool begin_at_given(struct brokers *b, const char *text)
         node_add(b, BROKERS_ANY, to);
         b->first_n++;
     }
-    if (b->first_n == 0) cli_fail(b->cli, CLI_USAGE, "no brokers are given: --bootstrap host:port");
+    if (b->first_n == 0) cli_fail(b->cli, CLI_USAGE, "no brokers given; use --bootstrap HOST:PORT");
     return b->first_n > 0;
 }
 
@@ -123,8 +123,8 @@ static int begin_at_known(struct brokers *b)
     int failed = cli_status(b->cli, NULL, &s);
     if (failed == CLI_TIMED_OUT)
         return cli_fail(b->cli, failed,
-                        "brokers serve without controllers, too: name one with --bootstrap "
-                        "host:port");
+                        "this command also works without the controllers; name a broker with "
+                        "--bootstrap HOST:PORT");
     if (failed != CLI_DONE) return failed;
     for (uint32_t i = 0; i < s.brokers.n && b->first_n < ADDRESSES_MAX; i++) {
         const struct listener_address *l = listener_of(&s.brokers.at[i], name);
@@ -137,8 +137,8 @@ static int begin_at_known(struct brokers *b)
         b->first_n++;
     }
     if (b->first_n > 0) return CLI_DONE;
-    return cli_fail(b->cli, CLI_NOT_FOUND, "the controllers know no broker%s%s",
-                    name != NULL ? " with a listener " : "", name != NULL ? name : "");
+    return cli_fail(b->cli, CLI_NOT_FOUND, "no broker%s%s is registered with the controllers",
+                    name != NULL ? " with a listener named " : "", name != NULL ? name : "");
 }
 
 struct brokers *brokers_find(struct cli *cli, enum cli_exit *exit)
@@ -194,7 +194,7 @@ enum status brokers_ask(struct brokers *b, int32_t node_id, const struct exchang
     struct asking q = { .loop = &b->cli->loop, .arena = a };
     struct writer w;
     if (node == NULL) {
-        err_set(err, "broker %d is not in the brokers' metadata", node_id);
+        err_set(err, "broker %d is not in the cluster metadata", node_id);
         return STATUS_UNREACHABLE;
     }
     struct slice body = exchange_encode(x, request, a);
@@ -225,7 +225,7 @@ int brokers_all(struct brokers *b, uint64_t until_ms, struct arena *a, struct in
     q.allow_auto_topic_creation = false;
     while (brokers_ask(b, BROKERS_ANY, &metadata, &q, METADATA_MS, a, &r, &err) != STATUS_OK) {
         if (loop_now_ms(&b->cli->loop) > until_ms)
-            return cli_fail(b->cli, CLI_TIMED_OUT, "no broker answers: %s", err.text);
+            return cli_fail(b->cli, CLI_TIMED_OUT, "no broker responds: %s", err.text);
         loop_sleep(&b->cli->loop, PAUSE_MS);
     }
     learn_all(b, &r);
@@ -262,7 +262,7 @@ static bool has_leaders(struct brokers *b, const struct topic_place *place, int3
         int32_t leader = place->partitions[i].leader;
         if (partition >= 0 && i != (uint32_t)partition) continue;
         if (leader >= 0 && node_of(b, leader) != NULL) continue;
-        err_set(err, "partition %u has no leader now", i);
+        err_set(err, "partition %u has no leader", i);
         return false;
     }
     return place->partitions_n > 0;
@@ -306,9 +306,10 @@ int brokers_topic(struct brokers *b, const char *name, int32_t partition, uint64
         if (found == REFUSED) return cli_fail(b->cli, CLI_FAILED, "%s: %s", name, err.text);
         if (found == UNKNOWN_TOPIC && now_ms - begun_ms > NEWS_MS)
             return cli_fail(b->cli, CLI_NOT_FOUND,
-                            "there is no topic %s (flotilla topic create %s)", name, name);
+                            "topic %s does not exist; create it with flotilla topic create %s",
+                            name, name);
         if (now_ms > until_ms)
-            return cli_fail(b->cli, CLI_TIMED_OUT, "%s cannot be used now: %s", name, err.text);
+            return cli_fail(b->cli, CLI_TIMED_OUT, "topic %s is unavailable: %s", name, err.text);
         loop_sleep(loop, PAUSE_MS);
     }
 }

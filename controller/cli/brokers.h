@@ -15,19 +15,18 @@
 struct brokers;
 
 /* Options of commands that use brokers. */
-#define BROKERS_OPTIONS                                                                                       \
-    { .name = "bootstrap",                                                                                    \
-      .letter = 'b',                                                                                          \
-      .kind = OPTION_TEXT,                                                                                    \
-      .value = "ADDRESSES",                                                                                   \
-      .help = "brokers to begin with, as host:port,... Default: $FLOTILLA_BOOTSTRAP, else the "               \
-              "controllers are asked" },                                                                      \
-        { .name = "listener",                                                                                 \
-          .kind = OPTION_TEXT,                                                                                \
-          .value = "NAME",                                                                                    \
-          .help =                                                                                             \
-              "with the controllers' answer: the brokers' listener of this name. Default: the first one for " \
-              "clients" }
+#define BROKERS_OPTIONS                                                                            \
+    { .name = "bootstrap",                                                                         \
+      .letter = 'b',                                                                               \
+      .kind = OPTION_TEXT,                                                                         \
+      .value = "ADDRESSES",                                                                        \
+      .help = "broker addresses as HOST:PORT,... Default: $FLOTILLA_BOOTSTRAP, or else "           \
+              "the brokers that the controllers name" },                                           \
+        { .name = "listener",                                                                      \
+          .kind = OPTION_TEXT,                                                                     \
+          .value = "NAME",                                                                         \
+          .help = "the brokers' listener to use when the controllers name the brokers. "           \
+                  "Default: the first kafka listener" }
 
 /* NULL: no broker is known; it was said why. */
 struct brokers *brokers_find(struct cli *cli, enum cli_exit *exit);

@@ -70,15 +70,16 @@ int cli_fail_unanswered(struct cli *cli, enum status status, const struct err *e
     struct failure f = failure_of_status(status);
     if (status == STATUS_LEADERSHIP_LOST)
         return cli_fail(cli, f.exit,
-                        "the connection ended before the answer came (%s): whether it was done is "
-                        "unknown, look before doing it again",
+                        "the connection closed before the response arrived (%s). The request "
+                        "may have taken effect; check before you repeat it",
                         err->text);
     if (status == STATUS_TIMED_OUT)
-        return cli_fail(cli, f.exit, "no answer within %g s; last: %s%s",
+        return cli_fail(cli, f.exit, "no response within %g s; last error: %s%s",
                         (double)cli->timeout_ms / 1000, err->text,
                         strstr(err->text, discover) != NULL
                             ? ""
-                            : "; flotilla controller discover shows who answers and who leads");
+                            : "; run flotilla controller discover to see which controllers "
+                              "respond and which one leads");
     return cli_fail(cli, f.exit, "%s", err->text[0] != '\0' ? err->text : f.text);
 }
 
@@ -87,8 +88,8 @@ int cli_flush(struct cli *cli)
     errno = 0;
     if (fflush(cli->opts->out) == 0 && !ferror(cli->opts->out)) return CLI_DONE;
     if (errno == EPIPE) return CLI_FAILED; /* as `head`, when it has enough: no news to anybody */
-    return cli_fail(cli, CLI_FAILED, "standard output cannot be written: %s",
-                    errno != 0 ? strerror(errno) : "a part is missing");
+    return cli_fail(cli, CLI_FAILED, "cannot write to standard output: %s",
+                    errno != 0 ? strerror(errno) : "the output is incomplete");
 }
 
 static int write_out(struct cli *cli, char *take_text)
@@ -163,7 +164,7 @@ static bool addresses_parse(struct cli *cli, const char *text,
             return false;
         }
     }
-    if (*n == 0) cli_fail(cli, CLI_USAGE, "no controllers are given: --controllers host:port,...");
+    if (*n == 0) cli_fail(cli, CLI_USAGE, "no controllers given; use --controllers HOST:PORT,...");
     return *n > 0;
 }
 
@@ -193,7 +194,8 @@ int cli_status(struct cli *cli, const char *topic, struct cluster_status_respons
     if (status != STATUS_OK) return cli_fail_unanswered(cli, status, &err);
     if (out->error_code == 0) return CLI_DONE;
     return cli_fail_with(cli, failure_of_code(out->error_code),
-                         topic != NULL ? topic : "the cluster's status", out->error_message);
+                         topic != NULL ? topic : "cannot get the cluster status",
+                         out->error_message);
 }
 
 uint64_t cli_patience_ms(const struct cli *cli)

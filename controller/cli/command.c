@@ -3,15 +3,13 @@
 #include <string.h>
 
 const struct command_group command_groups[] = {
-    { "topic", "Create, look at, change and delete topics", topic_commands },
-    { "cluster", "How the whole cluster is", cluster_commands },
-    { "broker", "The brokers, and what to do when one lost its data", broker_commands },
-    { "controller", "The controllers: who they are, who leads, how one is replaced",
-      controller_commands },
-    { "partition", "Move, repair and hand over single partitions", partition_commands },
-    { "group", "Consumer groups: how far they have read, and from where they go on",
-      group_commands },
-    { NULL, "Write and read records, for a first look", record_commands },
+    { "topic", "Create, inspect, change and delete topics", topic_commands },
+    { "cluster", "Inspect and manage the whole cluster", cluster_commands },
+    { "broker", "List, replace and remove brokers", broker_commands },
+    { "controller", "Inspect the controller quorum and change its members", controller_commands },
+    { "partition", "Move and repair partitions, and change their leaders", partition_commands },
+    { "group", "Inspect consumer groups and their lag, and reset their offsets", group_commands },
+    { NULL, "Write and read records (these commands have no subcommand)", record_commands },
     { 0 },
 };
 
@@ -20,23 +18,34 @@ const struct option common_options[] = {
       .letter = 'c',
       .kind = OPTION_TEXT,
       .value = "ADDRESSES",
-      .help = "controllers, as host:port,...; one that answers is enough. Default: "
-              "$FLOTILLA_CONTROLLERS, else 127.0.0.1:9190" },
+      .help = "controller addresses as HOST:PORT,...; one that responds is enough. Default: "
+              "$FLOTILLA_CONTROLLERS, or else 127.0.0.1:9190" },
     { .name = "output",
       .letter = 'o',
       .kind = OPTION_CHOICE,
-      .value = "FORM",
+      .value = "FORMAT",
       .choices = "table|json",
-      .help = "table, for people, or json, for programs. Default: table" },
+      .help = "output format: table, or json for scripts. Default: table" },
     { .name = "timeout",
       .letter = 't',
       .kind = OPTION_DURATION,
-      .value = "TIME",
+      .value = "DURATION",
       .min = 1,
       .max = 86400000,
-      .help = "how long to try and to wait: 500ms, 30s, 5m. Default: 30s" },
-    { .name = "verbose", .letter = 'v', .kind = OPTION_FLAG, .help = "say what is tried" },
-    { .name = "help", .letter = 'h', .kind = OPTION_FLAG, .help = "show this" },
+      .help = "how long to retry and wait, as in 500ms, 30s or 5m. Default: 30s" },
+    { .name = "verbose",
+      .letter = 'v',
+      .kind = OPTION_FLAG,
+      .help = "log connections and retries to standard error" },
+    { .name = "help", .letter = 'h', .kind = OPTION_FLAG, .help = "show this help" },
+    { 0 },
+};
+
+const struct option_synonym option_synonyms[] = {
+    { "replication-factor", "replication" },
+    { "replicas", "replication" },
+    { "bootstrap-server", "bootstrap" },
+    { "format", "output" },
     { 0 },
 };
 

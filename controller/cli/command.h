@@ -61,6 +61,13 @@ extern const struct command record_commands[];
 /* Options of every command. */
 extern const struct option common_options[];
 
+/* Another tool's name for an option. It applies to commands that have no option of that name. */
+struct option_synonym {
+    const char *name; /* NULL ends the table */
+    const char *option;
+};
+extern const struct option_synonym option_synonyms[];
+
 /* NULL if there is none. */
 const struct command_group *command_group_find(const char *name);
 const struct command *command_find(const struct command_group *g, const char *name);

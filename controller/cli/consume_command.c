@@ -234,7 +234,8 @@ static int look_again(struct consuming *c)
     loop_sleep(&c->cli->loop, PAUSE_MS);
     int failed = offsets_look(&c->at);
     if (failed == CLI_DONE && !uuid_equal(before, c->at.place.id))
-        failed = cli_fail(c->cli, CLI_NOT_FOUND, "topic %s was deleted and made anew", c->topic);
+        failed =
+            cli_fail(c->cli, CLI_NOT_FOUND, "topic %s was deleted and created again", c->topic);
     return failed;
 }
 
@@ -256,8 +257,11 @@ static int consume_all(struct consuming *c)
         uint64_t now_ms = loop_now_ms(&c->cli->loop);
         if (result == CLI_DONE && !c->is_following && !is_over(c) &&
             now_ms - c->progress_ms > c->cli->timeout_ms)
-            result = cli_fail(c->cli, CLI_TIMED_OUT, "%s: nothing more came for %g s", c->topic,
-                              (double)c->cli->timeout_ms / 1000);
+            result =
+                cli_fail(c->cli, CLI_TIMED_OUT,
+                         "%s: no records arrived for %g s, although the end was not reached; see "
+                         "flotilla cluster status",
+                         c->topic, (double)c->cli->timeout_ms / 1000);
     }
     return result;
 }
@@ -275,7 +279,8 @@ static int begin(struct consuming *c)
     int failed = offsets_open(&c->at, c->cli, c->brokers, c->topic, only);
     if (failed != CLI_DONE) return failed;
     if (only >= (int32_t)c->at.place.partitions_n)
-        return cli_fail(c->cli, CLI_NOT_FOUND, "%s has %u partitions: 0 to %u", c->topic,
+        return cli_fail(c->cli, CLI_NOT_FOUND,
+                        "no such partition: topic %s has %u partitions, numbered 0 to %u", c->topic,
                         c->at.place.partitions_n, c->at.place.partitions_n - 1);
     uint32_t lanes_n = only >= 0 ? 1 : c->at.place.partitions_n;
     c->lanes = calloc(lanes_n, sizeof *c->lanes);

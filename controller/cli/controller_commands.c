@@ -27,10 +27,10 @@ static uint64_t each_ms(const struct cli *cli)
 
 static const struct column discover_columns[] = {
     { "ADDRESS", "address", COLUMN_TEXT },    { "CONTROLLER", "node_id", COLUMN_NUMBER },
-    { "CLUSTER", "cluster_id", COLUMN_TEXT }, { "FOUNDED", "is_founded", COLUMN_TEXT },
+    { "CLUSTER", "cluster_id", COLUMN_TEXT }, { "BOOTSTRAPPED", "is_founded", COLUMN_TEXT },
     { "LEADER", "leader_id", COLUMN_NUMBER }, { "TERM", "term", COLUMN_NUMBER },
     { "MEMBERS", "members", COLUMN_TEXT },    { "CONFIGURED", "configured", COLUMN_TEXT },
-    { "SAYS", "message", COLUMN_PROSE },      { 0 },
+    { "MESSAGE", "message", COLUMN_PROSE },   { 0 },
 };
 
 static json_t *members_of(const struct controller_discover_response *d)
@@ -126,12 +126,12 @@ static int run_discover(struct cli *cli, const struct args *args)
 static const struct column verify_columns[] = {
     { "ADDRESS", "address", COLUMN_TEXT },
     { "CONTROLLER", "node_id", COLUMN_NUMBER },
-    { "LEADS", "is_leader", COLUMN_TEXT },
+    { "IS LEADER", "is_leader", COLUMN_TEXT },
     { "TERM", "term", COLUMN_NUMBER },
-    { "KNOWS LEADER", "leader_id", COLUMN_NUMBER },
+    { "KNOWN LEADER", "leader_id", COLUMN_NUMBER },
     { "APPLIED", "applied_index", COLUMN_NUMBER },
     { "STATE", "state_hash", COLUMN_TEXT },
-    { "SAYS", "message", COLUMN_PROSE },
+    { "MESSAGE", "message", COLUMN_PROSE },
     { 0 },
 };
 
@@ -171,7 +171,10 @@ static int run_verify(struct cli *cli, const struct args *args)
     }
     int failed = cli_show(cli, rows, verify_columns);
     if (failed != CLI_DONE || leaders == 1) return failed;
-    return cli_fail(cli, CLI_FAILED, "%zu controllers lead, confirmed by a majority", leaders);
+    return cli_fail(cli, CLI_FAILED,
+                    "expected one leader confirmed by a majority, but found "
+                    "%zu; see flotilla controller discover",
+                    leaders);
 }
 
 /* ---- add, remove ---- */
@@ -186,7 +189,9 @@ static int run_add(struct cli *cli, const struct args *args)
     admin_command_request_init(&q);
     bool is_address = config_controller_address_parse(slice_of_text(text), &address, &why);
     if (!is_address || address.node_id < 0)
-        return cli_fail(cli, CLI_USAGE, "'%s' %s; ID@HOST:PORT is meant, as in 4@10.0.0.4:9190",
+        return cli_fail(cli, CLI_USAGE,
+                        "invalid controller: '%s' %s; expected ID@HOST:PORT, as "
+                        "in 4@10.0.0.4:9190",
                         text, is_address ? "has no node id" : why);
     q.kind = ADMIN_COMMAND_KIND_CONTROLLER_ADD;
     q.node_id = a.controller = address.node_id;
@@ -214,59 +219,73 @@ static const struct option add_options[] = {
       .value = "ID",
       .min = 0,
       .max = INT32_MAX,
-      .help = "the controller that is given up for it; may be the same node id with a new folder" },
-    AWAIT_OPTION("wait until it votes"),
+      .help = "node id of the controller to replace. It is the same id if that controller "
+              "restarted with an empty data directory" },
+    AWAIT_OPTION("wait until the new controller is a voter"),
     { 0 },
 };
 
 const struct command controller_commands[] = {
     { .group = "controller",
       .name = "list",
-      .summary = "List the controllers, as their leader sees them",
-      .help = "INDEX is how far each has the metadata; a controller far behind is catching up.\n",
+      .summary = "List the controllers, as their leader reports them",
+      .help =
+          "INDEX is each controller's position in the metadata log. A controller with a much lower index\n"
+          "than the leader is catching up.\n",
       .examples = "flotilla controller list\n"
                   "flotilla controller list -o json | jq -r '.[] | select(.is_leader).address'\n",
       .run = run_list },
     { .group = "controller",
       .name = "discover",
-      .summary = "Ask every controller who it thinks is there",
+      .summary = "Show each controller's own view of the quorum",
       .help =
-          "Works without a leader and before the cluster is founded: a controller that waits says\n"
-          "for whom. Members that nobody told this command about are asked as well. Where no LEADER\n"
-          "is shown a majority is away: topics are served, nothing can be changed. If their folders\n"
-          "are lost for good: flotilla-controller --config FILE --recover, at one that is left.\n",
+          "Works without a leader and before the cluster is bootstrapped, when each controller reports "
+          "which\n"
+          "others it is waiting for. Controllers that are named in the responses are queried as well.\n"
+          "If no LEADER is shown, a majority of controllers is unavailable: brokers keep serving topics, "
+          "but\n"
+          "metadata cannot change. If a majority of their data directories is permanently lost, run\n"
+          "flotilla-controller --config FILE --recover on one surviving controller.\n",
       .examples = "flotilla controller discover\n"
                   "flotilla controller discover --controllers 10.0.0.1:9190\n",
       .run = run_discover },
     { .group = "controller",
       .name = "verify",
-      .summary = "Ask every controller whether it leads now, confirmed by a majority",
+      .summary = "Check that a majority confirms exactly one controller leader",
       .help =
-          "Each that believes to lead asks a majority before it answers. Exit status 0 means that\n"
-          "exactly one does.\n",
+          "A controller that considers itself the leader confirms this with a majority before it "
+          "responds.\n"
+          "The exit status is 0 if exactly one leader is confirmed.\n",
       .examples = "flotilla controller verify\n"
                   "flotilla controller verify -o json | jq '.[] | select(.is_leader)'\n",
       .run = run_verify },
     { .group = "controller",
       .name = "add",
       .positionals = "ID@HOST:PORT",
-      .summary = "Take in a controller that waits, in place of one that is gone",
+      .summary = "Add a controller to the quorum, usually to replace a lost one",
       .help =
-          "Start the new controller first, with an empty folder and the usual list of controllers:\n"
-          "it finds the cluster and waits. It copies the metadata, then votes in place of the\n"
-          "old one, which is taken out. A controller whose folder was wiped replaces itself.\n"
-          "Then put a new id into `controllers` in all files: one that is down now needs it.\n",
-      .examples = "# controller 2 is gone for good, 4 stands in\n"
+          "1. Start the new controller with an empty data directory and the existing controllers list. If\n"
+          "   its node_id is not in that list, also set advertised to its own address. It finds the "
+          "cluster\n"
+          "   and waits.\n"
+          "2. Run this command. The new controller copies the metadata and becomes a voter, and the one\n"
+          "   named by --replaces is removed. If a controller lost its data directory, give its own id.\n"
+          "3. If the id is new, update controllers in the configuration of every node. A node that is "
+          "down\n"
+          "   during the change needs the new list to find the quorum.\n",
+      .examples = "# Controller 4 replaces controller 2, which is permanently lost.\n"
                   "flotilla controller add 4@10.0.0.4:9190 --replaces 2 --wait\n"
-                  "# controller 2 came back with an empty folder\n"
+                  "# Controller 2 restarted with an empty data directory.\n"
                   "flotilla controller add 2@10.0.0.2:9190 --replaces 2\n",
       .options = add_options,
       .run = run_add },
     { .group = "controller",
       .name = "remove",
       .positionals = "ID",
-      .summary = "Take a controller out of the cluster",
-      .help = "With 3 controllers one may be away, with 2 none: replace rather than remove.\n",
+      .summary = "Remove a controller from the quorum",
+      .help =
+          "A quorum of 3 controllers tolerates one failure, and a quorum of 2 tolerates none. Prefer\n"
+          "flotilla controller add --replaces, which keeps the size of the quorum.\n",
       .examples = "flotilla controller remove 2\n",
       .run = run_remove },
     { 0 },

@@ -134,7 +134,9 @@ static enum status decode(struct asking *q, void *response, struct err *err)
     }
     enum status s = exchange_decode(q->exchange, reader_of(q->answer), q->arena, response);
     if (s != STATUS_OK)
-        err_set(err, "the answer does not decode (%s): is this another version of flotilla?",
+        err_set(err,
+                "cannot decode the response (%s); check that the address is that of a "
+                "controller, and that the versions are compatible",
                 status_text(s));
     return s;
 }
@@ -260,14 +262,14 @@ static enum status find_cluster(struct controllers *s, struct client *c, uint64_
             client_use(s, &d);
         } else if (status == STATUS_OK && d.error_code != 0) {
             status = status_of_code(d.error_code);
-            err_set(err, "a controller refuses: %.*s", (int)d.error_message.n,
+            err_set(err, "a controller rejected the request: %.*s", (int)d.error_message.n,
                     (const char *)d.error_message.at);
             arena_close(&a);
             return status;
         } else if (status == STATUS_OK) {
             err_set(err,
-                    "controller %d waits for its cluster to be founded; flotilla controller "
-                    "discover shows who is missing",
+                    "controller %d is waiting for the cluster to be bootstrapped; run flotilla "
+                    "controller discover to see which controllers are missing",
                     d.node_id);
             loop_sleep(s->loop, FOUNDING_PAUSE_MS);
             status = STATUS_TIMED_OUT;

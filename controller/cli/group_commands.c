@@ -74,7 +74,7 @@ static int ask_for_list(struct cli *cli, struct brokers *b, int32_t broker, uint
         if (!failure_is_passing(r->error_code) || loop_now_ms(&cli->loop) > until_ms) break;
         loop_sleep(&cli->loop, PAUSE_MS);
     }
-    return cli_fail(cli, CLI_TIMED_OUT, "%s: the consumer groups that it has are not known",
+    return cli_fail(cli, CLI_TIMED_OUT, "%s; cannot list the consumer groups of this broker",
                     err.text);
 }
 
@@ -107,7 +107,7 @@ static int run_list(struct cli *cli, const struct args *args)
     if (b == NULL) return exit;
     uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
     if (!brokers_see(b, CONSUMER_OFFSETS_TOPIC, until_ms, &cli->arena, &place, &err))
-        return cli_fail(cli, CLI_TIMED_OUT, "not all consumer groups are known: %s: %s",
+        return cli_fail(cli, CLI_TIMED_OUT, "cannot list all consumer groups: %s: %s",
                         CONSUMER_OFFSETS_TOPIC, err.text);
     int failed = brokers_all(b, until_ms, &cli->arena, &brokers);
     json_t *rows = json_array();
@@ -147,7 +147,10 @@ struct described {
 
 static int too_large(struct cli *cli, const char *name)
 {
-    return cli_fail(cli, CLI_FAILED, "consumer group %s is larger than fits here", name);
+    return cli_fail(cli, CLI_FAILED,
+                    "consumer group %s is too large to describe within this "
+                    "command's memory limit",
+                    name);
 }
 
 static int describe_modern(struct cli *cli, struct brokers *b, const char *name,
@@ -303,8 +306,10 @@ static const struct option reset_options[] = {
       .value = "N",
       .min = 0,
       .max = LIMIT_PARTITIONS_PER_TOPIC,
-      .help = "this partition. Default: all" },
-    { .name = "dry-run", .kind = OPTION_FLAG, .help = "only show from where it would go on" },
+      .help = "reset only this partition. Default: all partitions" },
+    { .name = "dry-run",
+      .kind = OPTION_FLAG,
+      .help = "show the new offsets without committing them" },
     BROKERS_OPTIONS,
     { 0 },
 };
@@ -346,7 +351,9 @@ static int find_offsets(struct offsets *o, const struct start_at *to, int32_t on
     uint32_t n = o->place.partitions_n;
     int failed = CLI_DONE;
     if (only >= (int32_t)n)
-        return cli_fail(o->cli, CLI_NOT_FOUND, "%s has %u partitions: 0 to %u", o->topic, n, n - 1);
+        return cli_fail(o->cli, CLI_NOT_FOUND,
+                        "no such partition: topic %s has %u partitions, numbered 0 to %u", o->topic,
+                        n, n - 1);
     bool fits = offset_commit_partition_array_init(&topic->partitions, &o->cli->arena, n);
     ASSERT(fits);
     topic->partitions.n = 0;
@@ -411,7 +418,7 @@ static int run_delete(struct cli *cli, const struct args *args)
     int failed = groups_ask(cli, b, &ask, &r, NULL);
     if (failed != CLI_DONE) return failed;
     return cli_done(cli, json_pack("{s:o}", "group", show_text(id)),
-                    "consumer group %s deleted, with its offsets\n", cli_name(cli, name));
+                    "consumer group %s and its offsets deleted\n", cli_name(cli, name));
 }
 
 /* ---- the table ---- */
@@ -421,12 +428,13 @@ static const struct option brokers_options[] = { BROKERS_OPTIONS, { 0 } };
 const struct command group_commands[] = {
     { .group = "group",
       .name = "list",
-      .summary = "List the consumer groups",
+      .summary = "List consumer groups",
       .help =
-          "STATE is Stable (every member knows its partitions), PreparingRebalance or\n"
-          "CompletingRebalance (they are being shared out), or Empty (no members, but offsets).\n"
-          "Who shares the partitions out says TYPE: a member (classic), or the coordinator\n"
-          "(consumer), which is named by COORDINATOR.\n",
+          "STATE is Stable (every member has its assignment), PreparingRebalance, CompletingRebalance or\n"
+          "Reconciling (partitions are being assigned), or Empty (committed offsets but no members).\n"
+          "TYPE is the group protocol: with classic a member assigns the partitions, and with consumer\n"
+          "the coordinator does. COORDINATOR is the broker that coordinates the group.\n"
+          "A name with unprintable characters is shown as $'a\\x0ab', which bash accepts as an argument.\n",
       .examples = "flotilla group list\n"
                   "flotilla group list -o json | jq -r '.[] | select(.state == \"Empty\").group'\n",
       .options = brokers_options,
@@ -434,10 +442,10 @@ const struct command group_commands[] = {
     { .group = "group",
       .name = "describe",
       .positionals = "GROUP",
-      .summary = "Show a consumer group's members, and how far it has read",
+      .summary = "Show a consumer group's members, offsets and lag",
       .help =
-          "COMMITTED is the offset from which it goes on, END where the partition ends now, LAG\n"
-          "what lies between. MEMBER reads the partition now.\n",
+          "COMMITTED is the offset at which the group resumes, END is the partition's end offset, and LAG\n"
+          "is their difference. MEMBER is the consumer to which the partition is assigned.\n",
       .examples = "flotilla group describe billing\n"
                   "flotilla group describe billing -o json | jq .lag\n",
       .options = brokers_options,
@@ -445,23 +453,27 @@ const struct command group_commands[] = {
     { .group = "group",
       .name = "reset",
       .positionals = "GROUP TOPIC",
-      .summary = "Set from where a consumer group goes on reading a topic",
+      .summary = "Reset a consumer group's offsets for a topic",
       .help =
-          "Its members must be stopped: they would commit what they know. A consumer group that\n"
-          "does not exist is made, and finds these offsets when its members come.\n",
+          "Stop the group's consumers first: the reset is rejected while the group has members. A group\n"
+          "that does not exist is created, and its consumers start at these offsets. The old offsets are\n"
+          "overwritten, so check the result with --dry-run. Without --to, the group is reset to the\n"
+          "beginning.\n",
       .examples = "flotilla group reset billing orders --to beginning --dry-run\n"
                   "flotilla group reset billing orders --to end\n"
-                  "# read the last hundred of one partition again\n"
+                  "# Read the last 100 records of one partition again.\n"
                   "flotilla group reset billing orders --partition 3 --to -100\n"
-                  "flotilla group reset billing orders --to @1767225600000\n",
+                  "flotilla group reset billing orders --to -1h\n"
+                  "flotilla group reset billing orders --to 2026-01-01T00:00:00Z\n",
       .options = reset_options,
       .run = run_reset },
     { .group = "group",
       .name = "delete",
       .positionals = "GROUP",
       .summary = "Delete a consumer group and its offsets",
-      .help = "Refused while it has members. Without it, consumers of that name begin where their\n"
-              "auto.offset.reset says.\n",
+      .help =
+          "The group must have no members. Consumers that use its name afterwards start where their\n"
+          "auto.offset.reset says.\n",
       .examples = "flotilla group delete billing\n",
       .options = brokers_options,
       .run = run_delete },

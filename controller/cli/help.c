@@ -9,21 +9,23 @@
 enum { WIDTH = 96, COLUMN = 28 };
 
 static const char about[] =
-    "flotilla looks after a Flotilla cluster: topics, brokers, controllers, and single partitions.\n"
-    "It talks to the controllers; produce, consume and group talk to the brokers.\n";
+    "flotilla manages the topics, partitions, brokers, controllers and consumer groups of a "
+    "Flotilla\n"
+    "cluster. The produce, consume and group commands talk to brokers, and the others to "
+    "controllers.\n";
 
 static const char surroundings[] =
     "environment:\n"
-    "  FLOTILLA_CONTROLLERS      the controllers, as --controllers\n"
-    "  FLOTILLA_BOOTSTRAP        brokers for produce, consume and group, as --bootstrap\n"
+    "  FLOTILLA_CONTROLLERS      default for --controllers\n"
+    "  FLOTILLA_BOOTSTRAP        default for --bootstrap in produce, consume and group\n"
     "\n"
     "exit status:\n"
-    "  0  done\n"
-    "  1  refused or failed; standard error says why\n"
-    "  2  the command line is wrong\n"
-    "  3  not done in time, or nobody answered: it may still happen\n"
-    "  4  there is no such topic, partition, consumer group, broker or controller\n"
-    "  5  it exists already\n";
+    "  0  success\n"
+    "  1  the request was rejected or failed; standard error gives the reason\n"
+    "  2  the command line is invalid\n"
+    "  3  timeout or no response; the request may still take effect\n"
+    "  4  the topic, partition, consumer group, broker or controller does not exist\n"
+    "  5  the object to be created already exists\n";
 
 static const char first_steps[] =
     "examples:\n"
@@ -52,6 +54,17 @@ static void add_row(struct config_text *t, const char *left, const char *words)
     free(lines);
 }
 
+static char *option_help(const struct option *o)
+{
+    struct config_text help = { 0 };
+    size_t count = 0;
+    config_text_add(&help, "%s", o->help);
+    for (const struct option_synonym *s = option_synonyms; s->name != NULL; s++)
+        if (strcmp(s->option, o->name) == 0)
+            config_text_add(&help, "%s--%s", count++ == 0 ? ". Also accepted: " : ", ", s->name);
+    return config_text_take(&help);
+}
+
 static void add_options(struct config_text *t, const struct option *table)
 {
     for (const struct option *o = table; o != NULL && o->name != NULL; o++) {
@@ -61,7 +74,9 @@ static void add_options(struct config_text *t, const struct option *table)
                         o->letter != '\0' ? ", " : "    ", o->name, o->value != NULL ? " " : "",
                         o->value != NULL ? o->value : "");
         char *text = config_text_take(&left);
-        add_row(t, text, o->help);
+        char *help = option_help(o);
+        add_row(t, text, help);
+        free(help);
         free(text);
     }
 }
@@ -104,7 +119,7 @@ static void help_of_command(struct config_text *t, const struct command *c)
         add_options(t, c->options);
         config_text_add(t, "\n");
     }
-    config_text_add(t, "options of every command:\n");
+    config_text_add(t, "global options:\n");
     add_options(t, common_options);
     config_text_add(t, "\nexamples:\n");
     add_indented(t, c->examples);
@@ -114,19 +129,30 @@ static void help_of_group(struct config_text *t, const struct command_group *g)
 {
     config_text_add(t, "%s.\n\ncommands:\n", g->summary);
     for (const struct command *c = g->commands; c->name != NULL; c++) add_command_row(t, c);
-    config_text_add(t, "\nflotilla %s COMMAND --help says more about one.\n", g->name);
+    config_text_add(t,
+                    "\n"
+                    "Run flotilla %s SUBCOMMAND --help for details.\n",
+                    g->name);
 }
 
 static void help_of_all(struct config_text *t)
 {
-    config_text_add(t, "%s\nusage:\n  flotilla GROUP COMMAND ... [OPTIONS]\n", about);
+    config_text_add(t,
+                    "%s\n"
+                    "usage:\n"
+                    "  flotilla COMMAND [SUBCOMMAND] [ARGUMENTS] [OPTIONS]\n",
+                    about);
     for (const struct command_group *g = command_groups; g->commands != NULL; g++) {
         config_text_add(t, "\n%s -- %s\n", g->name != NULL ? g->name : "records", g->summary);
         for (const struct command *c = g->commands; c->name != NULL; c++) add_command_row(t, c);
     }
-    config_text_add(t, "\noptions of every command:\n");
+    config_text_add(t, "\nglobal options:\n");
     add_options(t, common_options);
-    config_text_add(t, "\n%s\n%s\nflotilla GROUP COMMAND --help says more about one command.\n",
+    config_text_add(t,
+                    "\n"
+                    "%s\n"
+                    "%s\n"
+                    "Run flotilla COMMAND [SUBCOMMAND] --help for details.\n",
                     first_steps, surroundings);
 }
 

@@ -19,7 +19,7 @@ bool order_parse_id(struct cli *cli, const char *what, const char *text, int32_t
 {
     const char *end = behind_id(text, out);
     if (end != NULL && *end == '\0') return true;
-    cli_fail(cli, CLI_USAGE, "'%s' is no node id of a %s", text, what);
+    cli_fail(cli, CLI_USAGE, "invalid node id '%s' for a %s; expected a number", text, what);
     return false;
 }
 
@@ -34,7 +34,9 @@ bool order_parse_brokers(struct cli *cli, const char *option, const char *text,
         if (at == NULL || *at != ',') break;
         at += 1 + strspn(at + 1, " ");
     }
-    cli_fail(cli, CLI_USAGE, "--%s '%s': the node ids of 1 to %d brokers are meant, as in 1,2,3",
+    cli_fail(cli, CLI_USAGE,
+             "invalid --%s '%s': expected the node ids of 1 to %d brokers, as "
+             "in 1,2,3",
              option, text, LIMIT_REPLICATION);
     return false;
 }
@@ -46,7 +48,7 @@ bool order_parse_partition(struct cli *cli, const char *text, struct slice *topi
     char *end = NULL;
     long n = dash != NULL && dash[1] >= '0' && dash[1] <= '9' ? strtol(dash + 1, &end, 10) : -1;
     if (n < 0 || n > INT32_MAX || *end != '\0' || dash == text) {
-        cli_fail(cli, CLI_USAGE, "'%s' is no partition; TOPIC-NUMBER is meant, as in orders-3",
+        cli_fail(cli, CLI_USAGE, "invalid partition '%s': expected TOPIC-NUMBER, as in orders-3",
                  text);
         return false;
     }
@@ -71,7 +73,8 @@ int order_send(struct cli *cli, const struct admin_command_request *q, const cha
     int failed =
         await != NULL && args_has(cli->args, "wait") ? await_cluster(cli, await) : CLI_DONE;
     if (failed != CLI_DONE) return failed;
-    struct slice said = r.message.n > 0 ? r.message : slice_of_text("the controllers took it");
+    struct slice said =
+        r.message.n > 0 ? r.message : slice_of_text("the controllers accepted the request");
     return cli_done(cli,
                     json_pack("{s:o, s:o, s:I}", "what", show_text(slice_of_text(what)), "message",
                               show_text(r.message), "version", (json_int_t)r.version),

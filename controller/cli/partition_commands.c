@@ -25,7 +25,9 @@ static int run_reassign(struct cli *cli, const struct args *args)
     struct await a;
     const char *brokers = args_text(args, "brokers", NULL);
     if (!begin(cli, ADMIN_COMMAND_KIND_PARTITION_REASSIGN, &q, &a)) return CLI_USAGE;
-    if (brokers == NULL) return cli_fail(cli, CLI_USAGE, "--brokers is missing, as in 1,2,3");
+    if (brokers == NULL)
+        return cli_fail(cli, CLI_USAGE,
+                        "missing --brokers; give the new brokers, as in --brokers 1,2,3");
     if (!order_parse_brokers(cli, "brokers", brokers, &q.brokers)) return CLI_USAGE;
     return order_send(cli, &q, args_positional(args, 0), &a);
 }
@@ -48,7 +50,7 @@ static int run_recover(struct cli *cli, const struct args *args)
     const char *from = args_text(args, "from", NULL);
     if (!begin(cli, ADMIN_COMMAND_KIND_PARTITION_RECOVER, &q, &a)) return CLI_USAGE;
     if (from == NULL)
-        return cli_fail(cli, CLI_USAGE, "--from is missing: the broker whose replica survived");
+        return cli_fail(cli, CLI_USAGE, "missing --from; give the broker whose replica survived");
     if (!order_parse_id(cli, "broker", from, &q.broker_id)) return CLI_USAGE;
     q.is_forced = args_has(args, "force");
     return order_send(cli, &q, args_positional(args, 0), &a);
@@ -67,21 +69,23 @@ static const struct option reassign_options[] = {
       .letter = 'b',
       .kind = OPTION_TEXT,
       .value = "LIST",
-      .help = "where its replicas shall be, as 1,2,3; the first leads if it can" },
-    AWAIT_OPTION("wait until they are there and the others are gone"),
+      .help = "brokers that should hold the replicas, as in 1,2,3; the first is the preferred "
+              "leader" },
+    AWAIT_OPTION("wait until the new replicas have caught up and the old ones are removed"),
     { 0 },
 };
 
 static const struct option settle_options[] = {
-    AWAIT_OPTION("wait until the partition is settled"),
+    AWAIT_OPTION("wait until the partition is healthy"),
     { 0 },
 };
 
 static const struct option replace_options[] = {
     { .name = "force",
       .kind = OPTION_FLAG,
-      .help = "give its log up though nobody leads: what only this one has is lost" },
-    AWAIT_OPTION("wait until the partition is settled"),
+      .help = "discard the replica's log although the partition has no leader. Records that "
+              "only this replica has are lost" },
+    AWAIT_OPTION("wait until the partition is healthy"),
     { 0 },
 };
 
@@ -89,11 +93,12 @@ static const struct option recover_options[] = {
     { .name = "from",
       .kind = OPTION_TEXT,
       .value = "BROKER",
-      .help = "the broker whose replica survived and becomes the partition" },
+      .help = "the broker whose surviving replica becomes the partition's log" },
     { .name = "force",
       .kind = OPTION_FLAG,
-      .help = "do it although records may be lost; without it the controllers say which" },
-    AWAIT_OPTION("wait until the partition is settled"),
+      .help = "recover although records may be lost. Without it, the command reports what may "
+              "be lost" },
+    AWAIT_OPTION("wait until the partition is healthy"),
     { 0 },
 };
 
@@ -103,8 +108,9 @@ const struct command partition_commands[] = {
       .positionals = "TOPIC-PARTITION",
       .summary = "Move a partition's replicas to other brokers",
       .help =
-          "New replicas copy everything before they vote, one change at a time, so the partition\n"
-          "can be written and read meanwhile and never has fewer copies than before.\n",
+          "Replicas are changed one at a time, and a new replica copies all records before it becomes a\n"
+          "voter. The partition stays available for writes and reads during the move. The length of\n"
+          "--brokers is the new number of replicas, so a shorter list reduces redundancy.\n",
       .examples = "flotilla partition reassign orders-0 --brokers 2,3,4\n"
                   "flotilla partition reassign orders-0 --brokers 2,3,4 --wait --timeout 1h\n",
       .options = reassign_options,
@@ -112,12 +118,15 @@ const struct command partition_commands[] = {
     { .group = "partition",
       .name = "replace",
       .positionals = "TOPIC-PARTITION BROKER",
-      .summary = "Make one replica anew, from the others",
+      .summary = "Rebuild one replica from the other replicas",
       .help =
-          "For a replica whose files are damaged: cluster status names it and its broker. It gets\n"
-          "a new id and copies everything; the damaged files go to the trash folder. If nobody\n"
-          "says so, the controllers do after their replace_after (10 minutes). Refused while nobody\n"
-          "leads: there is nothing to copy from.\n",
+          "Use this for a replica whose files are corrupt; flotilla cluster status names it and its "
+          "broker.\n"
+          "The replica gets a new id and copies all records, and its old files move to the trash "
+          "directory.\n"
+          "The controllers do the same after replace_after (10 minutes by default). The command is "
+          "rejected\n"
+          "while the partition has no leader to copy from.\n",
       .examples = "flotilla partition replace orders-0 3\n"
                   "flotilla partition replace orders-0 3 --wait\n",
       .options = replace_options,
@@ -125,29 +134,34 @@ const struct command partition_commands[] = {
     { .group = "partition",
       .name = "recover",
       .positionals = "TOPIC-PARTITION",
-      .summary = "Found a partition anew from one surviving replica",
+      .summary = "Recover a partition from one surviving replica (may lose records)",
       .help =
-          "For a partition whose majority is lost for good (with two replicas: one of them). The\n"
-          "survivor's records become the partition. What only the lost ones had is lost: with two\n"
-          "replicas nothing that was acknowledged, with more perhaps the latest records.\n"
-          "Never do this while a lost replica may still come back: wait for it instead.\n"
-          "If the survivor's files turn out to be damaged nothing is given up yet: name another broker.\n",
-      .examples = "# says what may be lost\n"
+          "Use this when a majority of a partition's replicas is permanently lost (with two replicas, one "
+          "of\n"
+          "them). The surviving replica's log becomes the partition, and records that only the lost "
+          "replicas\n"
+          "had are lost. With two replicas, no acknowledged record is lost. With more, the latest ones may "
+          "be.\n"
+          "Never use it while a lost replica may still return; wait for that replica instead.\n"
+          "If the surviving replica turns out to be corrupt, nothing is discarded: name another broker.\n",
+      .examples = "# Show what may be lost.\n"
                   "flotilla partition recover orders-0 --from 2\n"
-                  "# does it\n"
+                  "# Recover the partition.\n"
                   "flotilla partition recover orders-0 --from 2 --force\n",
       .options = recover_options,
       .run = run_recover },
     { .group = "partition",
       .name = "elect",
       .positionals = "TOPIC-PARTITION",
-      .summary = "Let the preferred broker lead, the first of REPLICAS",
+      .summary = "Make a partition's preferred replica its leader",
       .help =
-          "After a restart leadership stays where it went, until somebody says this. It moves when the\n"
-          "preferred broker has everything; nothing is lost and clients follow by themselves.\n",
+          "The preferred replica is the first one in REPLICAS. Leadership moves once that replica has "
+          "caught\n"
+          "up. No records are lost, and clients find the new leader automatically. The controllers\n"
+          "do this on their own unless auto.leader.rebalance.enable is false.\n",
       .examples =
           "flotilla partition elect orders-0\n"
-          "# all partitions, once all brokers are back\n"
+          "# Do the same for all partitions.\n"
           "flotilla topic describe -o json |\n"
           "    jq -r '.topics[] | .topic as $t | .partitions[] | \"\\($t)-\\(.partition)\"' |\n"
           "    xargs -I{} flotilla partition elect {}\n",

@@ -110,7 +110,8 @@ static int find_producer_id(struct producing *p)
         int16_t code = ask_producer_id(p, &err);
         if (code == 0) return CLI_DONE;
         if (loop_now_ms(&p->cli->loop) > until_ms)
-            return cli_fail(p->cli, CLI_TIMED_OUT, "no producer id within %g s; last: %s",
+            return cli_fail(p->cli, CLI_TIMED_OUT,
+                            "cannot get a producer id within %g s; last error: %s",
                             (double)p->cli->timeout_ms / 1000, err.text);
         loop_sleep(&p->cli->loop, PAUSE_MS);
     }
@@ -141,7 +142,7 @@ static enum status attempt(struct producing *p, int32_t partition, struct piece 
     enum status s = brokers_ask(p->brokers, p->place.partitions[partition].leader, &produce, &q,
                                 REQUEST_MS + SLACK_MS, &a, &r, &out->err);
     if (s == STATUS_OK && (r.topics.n != 1 || r.topics.at[0].partitions.n != 1)) {
-        err_set(&out->err, "an answer that fits no question");
+        err_set(&out->err, "the server's response does not match the request");
         s = STATUS_MALFORMED;
     }
     if (s == STATUS_OK) {
@@ -167,7 +168,7 @@ static void acknowledged(struct producing *p, struct lane *lane, uint32_t n, int
 
 static int give_up(struct producing *p, int32_t partition, enum cli_exit exit, const char *why)
 {
-    return cli_fail(p->cli, exit, "%s-%d: %s (%" PRIu64 " records are written)", p->topic,
+    return cli_fail(p->cli, exit, "%s-%d: %s; %" PRIu64 " records were written", p->topic,
                     partition, why, p->written);
 }
 
@@ -193,7 +194,7 @@ static int send_batch(struct producing *p, int32_t partition, struct piece batch
         int failed = find_topic(p, until_ms);
         if (failed != CLI_DONE) return failed;
         if (!uuid_equal(before, p->place.id))
-            return give_up(p, partition, CLI_NOT_FOUND, "the topic was deleted and made anew");
+            return give_up(p, partition, CLI_NOT_FOUND, "the topic was deleted and created again");
     }
 }
 
@@ -294,9 +295,10 @@ static int produce_all(struct producing *p)
         enum status s = lines_fill(&input);
         if (s == STATUS_NOT_FOUND) break;
         if (s == STATUS_TOO_BIG)
-            result = cli_fail(p->cli, CLI_FAILED, "a line is longer than any batch may be");
+            result = cli_fail(p->cli, CLI_FAILED,
+                              "an input line is longer than the largest possible record batch");
         else if (s != STATUS_OK)
-            result = cli_fail(p->cli, CLI_FAILED, "standard input cannot be read");
+            result = cli_fail(p->cli, CLI_FAILED, "cannot read standard input");
         else
             result = step(p, &input);
     }
@@ -345,7 +347,8 @@ static int begin(struct producing *p)
     if (failed != CLI_DONE) return failed;
     p->lanes_n = p->place.partitions_n;
     if (p->partition >= (int32_t)p->lanes_n)
-        return cli_fail(p->cli, CLI_NOT_FOUND, "%s has %u partitions: 0 to %u", p->topic,
+        return cli_fail(p->cli, CLI_NOT_FOUND,
+                        "no such partition: topic %s has %u partitions, numbered 0 to %u", p->topic,
                         p->lanes_n, p->lanes_n - 1);
     p->lanes = calloc(p->lanes_n, sizeof *p->lanes);
     ASSERT(p->lanes != NULL);

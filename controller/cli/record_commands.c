@@ -21,12 +21,15 @@ static const struct option produce_options[] = {
       .value = "N",
       .min = 0,
       .max = LIMIT_PARTITIONS_PER_TOPIC,
-      .help = "write all to this partition. Default: by key, and without keys in turn" },
+      .help = "write all records to this partition. Default: choose by key, and rotate through "
+              "the partitions for records without a key" },
     { .name = "key",
       .letter = 'k',
       .kind = OPTION_TEXT,
       .value = "SEPARATOR",
-      .help = "what stands before SEPARATOR in a line is its key" },
+      .help = "split each line into key and value at the first SEPARATOR, which may contain the "
+              "escapes \\t, \\r, \\0, \\\\ and \\xNN. A line without it gets no key and causes "
+              "a warning" },
     { .name = "raw",
       .kind = OPTION_FLAG,
       .help =
@@ -42,7 +45,7 @@ static const struct option consume_options[] = {
       .value = "N",
       .min = 0,
       .max = LIMIT_PARTITIONS_PER_TOPIC,
-      .help = "read this partition. Default: all" },
+      .help = "read only this partition. Default: all partitions" },
     { .name = "from",
       .letter = 'f',
       .kind = OPTION_TEXT,
@@ -54,16 +57,17 @@ static const struct option consume_options[] = {
       .value = "N",
       .min = 1,
       .max = INT64_MAX,
-      .help = "end after so many records" },
+      .help = "exit after N records" },
     { .name = "follow",
       .letter = 'F',
       .kind = OPTION_FLAG,
-      .help = "go on with what is written later" },
+      .help = "keep waiting for new records" },
     { .name = "key",
       .letter = 'k',
       .kind = OPTION_TEXT,
       .value = "SEPARATOR",
-      .help = "print keys, too, with SEPARATOR behind them" },
+      .help = "print the key and SEPARATOR before each value. Escapes such as \\t work as in "
+              "produce" },
     BROKERS_OPTIONS,
     { 0 },
 };
@@ -73,8 +77,9 @@ const struct command record_commands[] = {
       .positionals = "TOPIC",
       .summary = "Write lines of standard input to a topic",
       .help =
-          "Every line is one record. Success means that all of them are synced on a majority of\n"
-          "replicas, each once, also when a leader changed on the way.\n",
+          "Each line becomes one record, without its line ending (LF or CRLF) and without a leading byte\n"
+          "order mark. Exit status 0 means that every record is synced to disk on a majority of replicas,\n"
+          "exactly once, even if a leader changed meanwhile.\n",
       .examples = "echo hello | flotilla produce orders\n"
                   "flotilla produce orders --key : < users.txt   # lines such as u17:signed in\n"
                   "flotilla produce orders --partition 0 --bootstrap 127.0.0.1:29091 < lines.txt\n",
@@ -84,12 +89,14 @@ const struct command record_commands[] = {
       .positionals = "TOPIC",
       .summary = "Read a topic's records",
       .help =
-          "Prints the values, a line each, and ends at what was the end when it began; --follow\n"
-          "goes on. With -o json every line is an object with topic, partition, offset,\n"
-          "timestamp_ms, key, value and headers. Compressed batches are opened.\n",
+          "Prints one value per line, with its bytes unchanged, and exits at the end offsets that the\n"
+          "partitions had when it started, unless --follow is given. With -o json, each line is an object\n"
+          "with topic, partition, offset, timestamp_ms, key, value and headers; bytes that are not UTF-8\n"
+          "appear as key_base64 or value_base64. Compressed batches are decompressed.\n",
       .examples = "flotilla consume orders\n"
                   "flotilla consume orders --from -10 --partition 0\n"
                   "flotilla consume orders --follow --from end -o json | jq -r .value\n"
+                  "flotilla consume orders --from -15m\n"
                   "flotilla consume orders --from @1767225600000 --count 1 -o json\n",
       .options = consume_options,
       .run = consume_command_run },

@@ -21,28 +21,32 @@ static const struct option create_options[] = {
       .value = "N",
       .min = 1,
       .max = LIMIT_PARTITIONS_PER_TOPIC,
-      .help = "how many. Default: the cluster's num.partitions, 1 unless set" },
+      .help = "number of partitions. Default: the controllers' num.partitions, which is 1 "
+              "unless set" },
     { .name = "replication",
       .letter = 'r',
       .kind = OPTION_NUMBER,
       .value = "N",
       .min = -1,
       .max = LIMIT_REPLICATION,
-      .help = "replicas of each, 1 to 5; -1, the default: 3, or 1 with fewer than 3 brokers, "
-              "raised as brokers join. 2 and 4 stand still sooner than 1 and 3 do" },
+      .help = "replicas per partition, 1 to 5. -1 means 3, or 1 while there are fewer than 3 "
+              "brokers, raised as brokers join. Use an odd number: 2 replicas tolerate no "
+              "broker failure, and 4 tolerate only one, as 3 do. Default: the controllers' "
+              "default.replication.factor, which is -1 unless set" },
     { .name = "config",
       .kind = OPTION_TEXT,
       .value = "NAME=VALUE",
       .is_repeatable = 1,
-      .help = "a topic option, by Kafka's name; may be given again" },
+      .help = "a topic setting, by its Kafka name. Can be repeated" },
     { .name = "place",
       .kind = OPTION_TEXT,
       .value = "BROKERS",
       .is_repeatable = 1,
-      .help = "place by hand: the brokers of partition 0, as 1,2,3; given again for 1, 2, ... The "
-              "first leads if it can" },
-    { .name = "if-not-exists", .kind = OPTION_FLAG, .help = "be content if it exists already" },
-    AWAIT_OPTION("wait until every replica runs; without it, until every partition has a leader"),
+      .help = "brokers for the replicas of one partition, as in 1,2,3; the first is the "
+              "preferred leader. Repeat it for each partition, starting with partition 0" },
+    { .name = "if-not-exists", .kind = OPTION_FLAG, .help = "succeed if the topic already exists" },
+    AWAIT_OPTION("wait until every replica is running, and not only until every partition has a "
+                 "leader"),
     { 0 },
 };
 
@@ -53,7 +57,7 @@ static bool configs_parse(struct cli *cli, struct create_topics_topic *t)
     create_topics_config_array_init(&t->configs, &cli->arena, t->configs.n);
     for (uint32_t i = 0; (text = args_repeated(cli->args, "config", i)) != NULL; i++)
         if (!topic_config_split(text, &t->configs.at[i].name, &t->configs.at[i].value)) {
-            cli_fail(cli, CLI_USAGE, "--config '%s': NAME=VALUE is meant", text);
+            cli_fail(cli, CLI_USAGE, "invalid --config '%s': expected NAME=VALUE", text);
             return false;
         }
     return true;
@@ -72,8 +76,8 @@ static bool places_parse(struct cli *cli, struct create_topics_topic *t)
     }
     if (n > 0 && (args_has(cli->args, "partitions") || args_has(cli->args, "replication"))) {
         cli_fail(cli, CLI_USAGE,
-                 "--place says how many partitions and replicas there are: leave out "
-                 "--partitions and --replication");
+                 "--place sets the number of partitions and replicas; remove --partitions and "
+                 "--replication");
         return false;
     }
     return true;
@@ -119,11 +123,12 @@ static int run_create(struct cli *cli, const struct args *args)
     enum status s =
         admin_create_topics(controllers, &q, cli_patience_ms(cli), &cli->arena, &r, &err);
     if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
-    if (r.topics.n != 1) return cli_fail(cli, CLI_FAILED, "an answer that fits no question");
+    if (r.topics.n != 1)
+        return cli_fail(cli, CLI_FAILED, "the server's response does not match the request");
     int16_t code = r.topics.at[0].error_code;
     if (code == KAFKA_TOPIC_ALREADY_EXISTS && args_has(args, "if-not-exists"))
         return cli_done(cli, json_pack("{s:s, s:b}", "topic", name, "existed", 1),
-                        "topic %s exists already\n", name);
+                        "topic %s already exists\n", name);
     if (code != 0)
         return cli_fail_with(cli, failure_of_kafka(code), name, r.topics.at[0].error_message);
     return created(cli, &r.topics.at[0]);
@@ -173,7 +178,8 @@ static int run_describe(struct cli *cli, const struct args *args)
     int failed = cli_status(cli, name, &s);
     if (failed != CLI_DONE) return failed;
     if (name != NULL && s.partitions.n == 0)
-        return cli_fail(cli, CLI_NOT_FOUND, "there is no topic %s (flotilla topic list)", name);
+        return cli_fail(cli, CLI_NOT_FOUND, "topic %s does not exist; see flotilla topic list",
+                        name);
     if (!cli->is_json) return cli_print(cli, describe_text(cli, &s));
     return cli_show(cli, json_pack("{s:o}", "topics", status_topics(&s)), NULL);
 }
@@ -183,10 +189,11 @@ static int run_describe(struct cli *cli, const struct args *args)
 static const struct option delete_options[] = {
     { .name = "force",
       .kind = OPTION_FLAG,
-      .help = "free the name at once, before a majority of each partition has closed it. Brokers "
-              "that are cut off now may still take records for the old topic; those are lost" },
-    { .name = "if-exists", .kind = OPTION_FLAG, .help = "be content if there is no such topic" },
-    AWAIT_OPTION("wait until the name is free"),
+      .help = "free the name immediately, without waiting for a majority of each partition's "
+              "replicas to close. Brokers that are unreachable now may still accept records for "
+              "the old topic, and those records are lost" },
+    { .name = "if-exists", .kind = OPTION_FLAG, .help = "succeed if the topic does not exist" },
+    AWAIT_OPTION("wait until the name can be used again"),
     { 0 },
 };
 
@@ -239,7 +246,8 @@ static int run_delete(struct cli *cli, const struct args *args)
     enum status s =
         admin_delete_topics(controllers, &q, cli_patience_ms(cli), &cli->arena, &r, &err);
     if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
-    if (r.topics.n != 1) return cli_fail(cli, CLI_FAILED, "an answer that fits no question");
+    if (r.topics.n != 1)
+        return cli_fail(cli, CLI_FAILED, "the server's response does not match the request");
     int16_t code = r.topics.at[0].error_code;
     struct uuid topic_id = code == 0 ? r.topics.at[0].topic_id : (struct uuid){ { 0 } };
     if (args_has(args, "force") && (code == 0 || code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION)) {
@@ -252,7 +260,7 @@ static int run_delete(struct cli *cli, const struct args *args)
         return cli_done(cli,
                         json_pack("{s:o, s:b}", "topic", show_text(slice_of_text(name)), "existed",
                                   0),
-                        "there is no topic %s\n", cli_name(cli, name));
+                        "topic %s does not exist\n", cli_name(cli, name));
     if (code != 0)
         return cli_fail_with(cli, failure_of_kafka(code), name, r.topics.at[0].error_message);
     return deleted(cli, name, topic_id);
@@ -261,7 +269,7 @@ static int run_delete(struct cli *cli, const struct args *args)
 /* ---- grow ---- */
 
 static const struct option grow_options[] = {
-    AWAIT_OPTION("wait until every replica of the new partitions runs"),
+    AWAIT_OPTION("wait until every replica of the new partitions is running"),
     { 0 },
 };
 
@@ -281,14 +289,15 @@ static int run_grow(struct cli *cli, const struct args *args)
     t->assignments.is_null = true;
     long n = strtol(count, &end, 10);
     if (*end != '\0' || n < 1 || n > LIMIT_PARTITIONS_PER_TOPIC)
-        return cli_fail(cli, CLI_USAGE, "'%s' is no number of partitions, 1 to %d", count,
-                        LIMIT_PARTITIONS_PER_TOPIC);
+        return cli_fail(cli, CLI_USAGE, "invalid number of partitions '%s': expected 1 to %d",
+                        count, LIMIT_PARTITIONS_PER_TOPIC);
     t->count = (int32_t)n;
     q.timeout_ms = (int32_t)cli->timeout_ms;
     enum status s =
         admin_create_partitions(controllers, &q, cli_patience_ms(cli), &cli->arena, &r, &err);
     if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
-    if (r.results.n != 1) return cli_fail(cli, CLI_FAILED, "an answer that fits no question");
+    if (r.results.n != 1)
+        return cli_fail(cli, CLI_FAILED, "the server's response does not match the request");
     if (r.results.at[0].error_code != 0)
         return cli_fail_with(cli, failure_of_kafka(r.results.at[0].error_code), name,
                              r.results.at[0].error_message);
@@ -297,7 +306,7 @@ static int run_grow(struct cli *cli, const struct args *args)
     int failed = args_has(args, "wait") ? await_cluster(cli, &a) : CLI_DONE;
     if (failed != CLI_DONE) return failed;
     return cli_done(cli, json_pack("{s:s, s:i}", "topic", name, "partitions", t->count),
-                    "topic %s has %d partitions now\n", name, t->count);
+                    "topic %s now has %d partitions\n", name, t->count);
 }
 
 /* ---- the table ---- */
@@ -308,43 +317,43 @@ const struct command topic_commands[] = {
       .positionals = "TOPIC",
       .summary = "Create a topic",
       .help =
-          "Answers when every partition has a leader and a majority of its replicas runs: from\n"
-          "then on it can be written and read. Replicas go to different racks first, then to the\n"
+          "Returns when every partition has a leader and a majority of its replicas is running. The topic\n"
+          "can then be written and read. Replicas are spread over racks first, and then placed on the\n"
           "brokers that have the fewest.\n",
-      .examples =
-          "# one partition, as many replicas as make sense\n"
-          "flotilla topic create orders\n"
-          "\n"
-          "# twelve partitions, three replicas each, kept for a week or 10 GiB a partition\n"
-          "flotilla topic create orders --partitions 12 --replication 3 \\\n"
-          "    --config retention.ms=604800000 --config retention.bytes=10737418240\n"
-          "\n"
-          "# two partitions on chosen brokers\n"
-          "flotilla topic create orders --place 1,2,3 --place 2,3,1\n"
-          "\n"
-          "# in a script that may run twice\n"
-          "flotilla topic create orders --if-not-exists --wait --timeout 1m\n",
+      .examples = "# Use the default number of partitions and replicas.\n"
+                  "flotilla topic create orders\n"
+                  "\n"
+                  "# Keep records for a week, or up to 10 GiB per partition.\n"
+                  "flotilla topic create orders --partitions 12 --replication 3 \\\n    --config "
+                  "retention.ms=604800000 --config retention.bytes=10737418240\n"
+                  "\n"
+                  "# Place two partitions on chosen brokers.\n"
+                  "flotilla topic create orders --place 1,2,3 --place 2,3,1\n"
+                  "\n"
+                  "# Create the topic from a script that may run twice.\n"
+                  "flotilla topic create orders --if-not-exists --wait --timeout 1m\n",
       .options = create_options,
       .run = run_create },
     { .group = "topic",
       .name = "list",
       .summary = "List all topics",
       .help =
-          "One line a topic: its partitions, how many of them have no leader, how many the\n"
-          "cluster works on, and how many it cannot go on with. A topic that is being deleted is\n"
-          "listed until its last replica has ended.\n",
+          "Shows each topic with its number of partitions, and how many of them have no leader, are being\n"
+          "worked on, or are blocked. A topic that is being deleted is listed until its last replica has\n"
+          "stopped.\n",
       .examples = "flotilla topic list\n"
                   "flotilla topic list -o json | jq -r '.[].topic'\n",
       .run = run_list },
     { .group = "topic",
       .name = "describe",
       .positionals = "[TOPIC]",
-      .summary = "Show a topic's partitions: what is wanted, what is, what blocks it",
+      .summary = "Show a topic's partitions, their replicas and any problems",
       .help =
-          "STATE is settled, working or blocked. BLOCKED BY says what stands in the way, NEXT what\n"
-          "is tried next and when. GROUP and REPLICA are the ids that log lines and the folders\n"
-          "of the brokers show: a folder is called TOPIC ID-PARTITION-REPLICA.\n"
-          "Without TOPIC, all of them.\n",
+          "STATE is healthy, working (the controllers are changing the partition) or blocked. BLOCKED BY\n"
+          "names the obstacle, and NEXT says what the controllers will try next and when. RAFT GROUP and\n"
+          "REPLICA are the ids used in log lines. A replica's directory is named "
+          "TOPIC_ID-PARTITION-REPLICA.\n"
+          "Without TOPIC, all topics are shown.\n",
       .examples = "flotilla topic describe orders\n"
                   "flotilla topic describe orders -o json | jq '.topics[0].partitions[].leader'\n",
       .run = run_describe },
@@ -353,22 +362,24 @@ const struct command topic_commands[] = {
       .positionals = "TOPIC",
       .summary = "Delete a topic and its records",
       .help =
-          "The topic is gone for clients at once. Its name is free again when a majority of each\n"
-          "partition has closed its log, so that no forgotten broker can take records for it;\n"
-          "files are removed a little later.\n",
+          "Clients lose access to the topic immediately. Its name can be reused once a majority of each\n"
+          "partition's replicas has closed its log, so that no unreachable broker can still accept "
+          "records\n"
+          "for it. The files are removed after the brokers' erase_grace.\n",
       .examples = "flotilla topic delete orders\n"
                   "flotilla topic delete orders --wait\n"
-                  "# two of three brokers are gone for good, and the name is needed now\n"
+                  "# Two of three brokers are permanently lost, and the name is needed now.\n"
                   "flotilla topic delete orders --force\n",
       .options = delete_options,
       .run = run_delete },
     { .group = "topic",
       .name = "grow",
       .positionals = "TOPIC PARTITIONS",
-      .summary = "Give a topic more partitions",
+      .summary = "Add partitions to a topic",
       .help =
-          "PARTITIONS is how many there are afterwards. Records stay where they are, so the same\n"
-          "key may be found in another partition from then on. There is no way back.\n",
+          "PARTITIONS is the new total. Existing records do not move, so new records with the same key "
+          "may\n"
+          "go to a different partition. The number of partitions cannot be reduced again.\n",
       .examples = "flotilla topic grow orders 24\n"
                   "flotilla topic grow orders 24 --wait\n",
       .options = grow_options,
@@ -377,7 +388,8 @@ const struct command topic_commands[] = {
       .name = "config",
       .positionals = "TOPIC",
       .summary = "Show or change a topic's configuration",
-      .help = "Without --set and --unset it shows what is in force and where it comes from.\n",
+      .help = "Without --set and --unset, shows the effective value and the source of each "
+              "setting.\n",
       .examples =
           "flotilla topic config orders\n"
           "flotilla topic config orders --set retention.ms=86400000\n"

@@ -274,7 +274,7 @@ def birth(folder, preset, dice):
                 cluster.wait_line(node.name, rf"the cluster is not founded yet, waiting: (controller \d@\S+ .*; )?controller "
                                              rf"{missing.number}@{missing.address('control')} does not answer.*")
         refused = cluster.run("topic", "list", "--timeout", "1s", "--controllers", present[0].address("control"))
-        if refused.returncode == 0 or "waits for its cluster to be founded" not in refused.stderr:
+        if refused.returncode == 0 or "is waiting for the cluster to be bootstrapped" not in refused.stderr:
             raise Wrong(f"a cluster that is not founded: {refused}")
         missing.start()
         for node in cluster.nodes.values():

@@ -114,13 +114,13 @@ class LocalCluster(unittest.TestCase):
 
     def test_a_node_that_ends_by_itself_is_told_with_its_last_words(self):
         cluster = self.make(settings=["broker1:fail=yes"])
-        with self.assertRaisesRegex(ClusterError, "broker1 ended by itself(.|\n)*told so"):
+        with self.assertRaisesRegex(ClusterError, "broker1 exited unexpectedly(.|\n)*told so"):
             cluster.up()
         self.assertEqual([n.state() for n in cluster.nodes.values()], ["running", "exited"])
 
     def test_a_node_that_is_not_ready_is_told_with_its_reason(self):
         cluster = self.make(settings=["controllers:ready=no"])
-        with self.assertRaisesRegex(ClusterError, "controller1 is not ready after 1.0 s: not now"):
+        with self.assertRaisesRegex(ClusterError, r"controller1 is not ready after [\d.]+ s: not now"):
             cluster.up(seconds=1)
 
     def test_a_process_id_that_went_to_somebody_else_is_not_signalled(self):
@@ -195,8 +195,8 @@ class LocalCluster(unittest.TestCase):
     def test_words_that_make_no_sense_are_answered_with_a_sentence(self):
         self.assertIn("there is no cluster", self.command("status", status=1)[1])
         self.make()
-        self.assertIn("there is no node broker7", self.command("kill", "broker7", status=1)[1])
-        self.assertIn("does not run", self.command("pause", "broker1", status=1)[1])
+        self.assertIn("unknown node broker7", self.command("kill", "broker7", status=1)[1])
+        self.assertIn("is not running", self.command("pause", "broker1", status=1)[1])
         self.command("jump", status=2)
 
 

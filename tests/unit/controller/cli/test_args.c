@@ -82,6 +82,18 @@ static void times_have_units(void **state)
         assert_int_equal(PARSE(&a, &err, "topic", "list", "--timeout", wrong[i]), STATUS_INVALID);
 }
 
+static void option_names_of_other_tools_are_accepted(void **state)
+{
+    struct args a;
+    struct err err;
+    assert_int_equal(PARSE(&a, &err, "topic", "create", "t", "--replication-factor", "3",
+                           "--format=json"),
+                     STATUS_OK);
+    assert_int_equal(args_number(&a, "replication", 0), 3);
+    assert_string_equal(args_text(&a, "output", ""), "json");
+    assert_int_equal(PARSE(&a, &err, "topic", "list", "--replicas", "3"), STATUS_INVALID);
+}
+
 static void help_is_of_what_was_named(void **state)
 {
     struct args a;
@@ -106,14 +118,20 @@ static void what_is_not_understood_is_said_in_one_sentence(void **state)
         const char *words[6];
         const char *says;
     } rows[] = {
-        { { "topc" }, "there is no 'topc'; did you mean 'topic'? (see: flotilla --help)" },
+        { { "topc" }, "unknown command 'topc'; did you mean 'topic'? (see: flotilla --help)" },
         { { "topic", "creat" },
-          "there is no 'creat'; did you mean 'create'? (see: flotilla topic --help)" },
-        { { "xyzzy" }, "there is no 'xyzzy' (see: flotilla --help)" },
-        { { "topic" }, "topic what? (see: flotilla topic --help)" },
-        { { "topic", "create" }, "TOPIC is missing (see: flotilla topic create --help)" },
+          "unknown command 'creat'; did you mean 'create'? (see: flotilla topic --help)" },
+        { { "topic", "produce" },
+          "unknown command 'produce'; did you mean 'flotilla produce'? (see: flotilla topic --help)" },
+        { { "cluster", "health" },
+          "unknown command 'health'; did you mean 'status --check'? (see: flotilla cluster --help)" },
+        { { "xyzzy" }, "unknown command 'xyzzy' (see: flotilla --help)" },
+        { { "topic" }, "missing subcommand after 'topic' (see: flotilla topic --help)" },
+        { { "topic", "create" },
+          "missing argument: expected TOPIC (see: flotilla topic create "
+          "--help)" },
         { { "topic", "list", "orders" },
-          "'orders' is one word too many (see: flotilla topic list --help)" },
+          "unexpected argument 'orders' (see: flotilla topic list --help)" },
         { { "topic", "create", "t", "--partition", "3" },
           "unknown option --partition; did you mean --partitions? (see: flotilla topic create --help)" },
         { { "topic", "create", "t", "--xyzzy=3" },
@@ -123,16 +141,16 @@ static void what_is_not_understood_is_said_in_one_sentence(void **state)
         { { "topic", "create", "t", "--partitions" },
           "--partitions needs a value (see: flotilla topic create --help)" },
         { { "topic", "create", "t", "--partitions", "six" },
-          "--partitions: 'six' is no number (see: flotilla topic create --help)" },
+          "--partitions: 'six' is not a whole number (see: flotilla topic create --help)" },
         { { "topic", "create", "t", "--partitions", "0" },
-          "--partitions: 0 is not within 1 to 10000 (see: flotilla topic create --help)" },
+          "--partitions: 0 is not in the range 1 to 10000 (see: flotilla topic create --help)" },
         { { "topic", "create", "t", "--wait=yes" },
           "--wait takes no value (see: flotilla topic create --help)" },
         { { "produce", "t", "-p1", "-p2" },
           "--partition is given twice (see: flotilla produce --help)" },
         { { "topic", "list", "-o", "tab" },
           "--output: 'tab' is not one of table|json (see: flotilla topic list --help)" },
-        { { NULL }, "what shall be done? (see: flotilla --help)" },
+        { { NULL }, "missing command (see: flotilla --help)" },
     };
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct args a;
@@ -162,6 +180,7 @@ int main(void)
         cmocka_unit_test(options_may_stand_anywhere_and_in_every_form),
         cmocka_unit_test(a_value_may_begin_with_a_dash_and_two_dashes_end_the_options),
         cmocka_unit_test(times_have_units),
+        cmocka_unit_test(option_names_of_other_tools_are_accepted),
         cmocka_unit_test(help_is_of_what_was_named),
         cmocka_unit_test(what_is_not_understood_is_said_in_one_sentence),
         cmocka_unit_test(words_have_an_end),

@@ -277,8 +277,8 @@ static void nobody_there_is_said_with_the_last_try(void **state)
 {
     struct story *s = *state;
     assert_int_equal(flotilla(&s->fake, "topic list -c 127.0.0.1:1 -t 300ms"), CLI_TIMED_OUT);
-    assert_says(s->fake.err, "no answer within 0.3 s; last: 127.0.0.1:1: the peer refused");
-    assert_says(s->fake.err, "flotilla controller discover shows who answers");
+    assert_says(s->fake.err, "no response within 0.3 s; last error: 127.0.0.1:1: ");
+    assert_says(s->fake.err, "flotilla controller discover to see which controllers respond");
     assert_string_equal(s->fake.out, "");
 }
 
@@ -286,7 +286,7 @@ static void without_controllers_records_are_still_asked_for_at_a_broker(void **s
 {
     struct story *s = *state;
     assert_int_equal(flotilla(&s->fake, "consume orders -c 127.0.0.1:1 -t 300ms"), CLI_TIMED_OUT);
-    assert_says(s->fake.err, "name one with --bootstrap");
+    assert_says(s->fake.err, "name a broker with --bootstrap");
 }
 
 /* A broker's port, for example. */
@@ -312,7 +312,7 @@ static void a_cluster_that_is_not_founded_is_said_so(void **state)
     struct story *s = *state;
     s->is_unfounded = true;
     assert_int_equal(flotilla(&s->fake, "topic list -t 400ms"), CLI_TIMED_OUT);
-    assert_says(s->fake.err, "waits for its cluster to be founded");
+    assert_says(s->fake.err, "is waiting for the cluster to be bootstrapped");
 }
 
 static void a_controller_that_refuses_is_not_asked_again(void **state)
@@ -320,7 +320,7 @@ static void a_controller_that_refuses_is_not_asked_again(void **state)
     struct story *s = *state;
     s->is_refusing = true;
     assert_int_equal(flotilla(&s->fake, "topic list -t 20s"), CLI_FAILED);
-    assert_says(s->fake.err, "a controller refuses: not from there");
+    assert_says(s->fake.err, "a controller rejected the request: not from there");
 }
 
 static void a_newcomer_among_the_controllers_is_passed_over(void **state)
@@ -369,7 +369,7 @@ static void what_was_asked_for_is_what_is_sent(void **state)
     assert_int_equal(t->assignments.at[1].broker_ids.n, 3);
     assert_int_equal(t->assignments.at[1].broker_ids.at[0], 3);
     assert_int_equal(flotilla(&s->fake, "topic create orders --place 1,x"), CLI_USAGE);
-    assert_says(s->fake.err, "--place '1,x': the node ids of 1 to");
+    assert_says(s->fake.err, "--place '1,x': expected the node ids of 1 to");
     assert_int_equal(flotilla(&s->fake, "topic create orders --place 1 -p 1"), CLI_USAGE);
 }
 
@@ -395,7 +395,7 @@ static void refusals_carry_the_controllers_words_and_an_exit_status(void **state
         int exit;
         const char *says;
     } rows[] = {
-        { KAFKA_TOPIC_ALREADY_EXISTS, NULL, CLI_EXISTS, "orders: the topic exists already" },
+        { KAFKA_TOPIC_ALREADY_EXISTS, NULL, CLI_EXISTS, "orders: the topic already exists" },
         { KAFKA_INVALID_CONFIG, "retention.ms: -5 is out of range", CLI_FAILED,
           "orders: retention.ms: -5 is out of range" },
         { KAFKA_REQUEST_TIMED_OUT, "The topic exists, but does not run yet: partition 0: why",
@@ -422,7 +422,7 @@ static void an_answer_that_is_lost_is_not_asked_for_twice_and_said_to_be_unknown
     struct story *s = *state;
     s->is_answer_lost = true;
     assert_int_equal(flotilla(&s->fake, "topic delete orders -t 2s"), CLI_TIMED_OUT);
-    assert_says(s->fake.err, "whether it was done is unknown");
+    assert_says(s->fake.err, "The request may have taken effect");
     assert_int_equal(asked(&s->fake, -1, API_DELETE_TOPICS), 1);
 }
 
@@ -487,7 +487,7 @@ static void wait_ends_when_it_is_so_and_says_meanwhile_what_is_missing(void **st
     s->settled_after = 3;
     assert_int_equal(flotilla(&s->fake, "topic create orders --wait"), CLI_DONE);
     assert_int_equal(s->looks, 3);
-    assert_string_equal(s->fake.err, "1 of 3 partitions settled; orders-1: broker 3 is not "
+    assert_string_equal(s->fake.err, "1 of 3 partitions healthy; orders-1: broker 3 is not "
                                      "connected\n");
     assert_says(s->fake.out, "topic orders created");
 }
@@ -508,8 +508,8 @@ static void wait_gives_up_with_what_is_missing(void **state)
     struct story *s = *state;
     s->settled_after = 1000;
     assert_int_equal(flotilla(&s->fake, "cluster status --wait -t 700ms"), CLI_TIMED_OUT);
-    assert_says(s->fake.err, "not so within 0.7 s, the cluster goes on: 1 of 3 partitions settled; "
-                             "orders-1: broker 3 is not connected");
+    assert_says(s->fake.err, "stopped waiting after 0.7 s, but the cluster keeps working on it: "
+                             "1 of 3 partitions healthy; orders-1: broker 3 is not connected");
     assert_string_equal(s->fake.out, "");
 }
 
@@ -518,7 +518,7 @@ static void a_cluster_without_brokers_is_not_settled(void **state)
     struct story *s = *state;
     s->is_gone = s->is_without_brokers = true;
     assert_int_equal(flotilla(&s->fake, "cluster status --wait -t 700ms"), CLI_TIMED_OUT);
-    assert_says(s->fake.err, "no broker is there yet");
+    assert_says(s->fake.err, "no broker is active yet");
     assert_int_equal(flotilla(&s->fake, "cluster status --check"), CLI_FAILED);
     s->is_without_brokers = false;
     assert_int_equal(flotilla(&s->fake, "cluster status --wait"), CLI_DONE);
@@ -714,7 +714,7 @@ static void output_that_nobody_wants_is_no_news_and_a_full_disk_is(void **state)
     fclose(s->fake.to);
     s->fake.to = fopen("/dev/full", "w");
     assert_int_equal(flotilla(&s->fake, "--version"), CLI_FAILED);
-    assert_says(s->fake.err, "standard output cannot be written: No space left on device");
+    assert_says(s->fake.err, "cannot write to standard output: No space left on device");
     fclose(s->fake.to);
 }
 

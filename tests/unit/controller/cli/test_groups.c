@@ -286,8 +286,8 @@ static void a_list_without_those_that_nobody_coordinates_now_is_none(void **stat
     s->leaderless = 1000;
     assert_int_equal(run(s, "group list -t 300ms"), CLI_TIMED_OUT);
     assert_string_equal(s->fake.out, "");
-    assert_says(s->fake.err, "not all consumer groups are known: __consumer_offsets: partition 0 "
-                             "has no leader now");
+    assert_says(s->fake.err, "cannot list all consumer groups: __consumer_offsets: partition 0 "
+                             "has no leader");
     s->leaderless = 0;
     s->beginning = 1000;
     assert_int_equal(run(s, "group list -t 300ms"), CLI_TIMED_OUT);
@@ -372,7 +372,7 @@ static void a_reset_commits_what_it_shows(void **state)
     assert_int_equal(s->committed[1], 7);
     assert_int_equal(run(s, "group reset billing orders --partition 2"), CLI_NOT_FOUND);
     assert_int_equal(run(s, "group reset billing orders --to 70"), CLI_FAILED);
-    assert_says(s->fake.err, "orders-0 has offsets 0 to 50, not 70");
+    assert_says(s->fake.err, "offset 70 is out of range; the partition has offsets 0 to 50");
 }
 
 static void what_has_members_is_left_alone(void **state)
@@ -380,13 +380,14 @@ static void what_has_members_is_left_alone(void **state)
     struct story *s = *state;
     s->code = KAFKA_UNKNOWN_MEMBER_ID;
     assert_int_equal(run(s, "group reset billing orders"), CLI_FAILED);
-    assert_says(s->fake.err, "it has members, and only they may commit; stop them first");
+    assert_says(s->fake.err, "the group has members, and only they may commit offsets; stop "
+                             "them first");
     s->code = KAFKA_NON_EMPTY_GROUP;
     assert_int_equal(run(s, "group delete billing"), CLI_FAILED);
-    assert_says(s->fake.err, "it has members; stop them first");
+    assert_says(s->fake.err, "the group has members; stop them first");
     s->code = 0;
     assert_int_equal(run(s, "group delete billing"), CLI_DONE);
-    assert_string_equal(s->fake.out, "consumer group billing deleted, with its offsets\n");
+    assert_string_equal(s->fake.out, "consumer group billing and its offsets deleted\n");
 }
 
 #define STORY(name) cmocka_unit_test_setup_teardown(name, setup, teardown)

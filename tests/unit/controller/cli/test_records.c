@@ -262,7 +262,8 @@ static void what_the_broker_refuses_for_good_ends_it(void **state)
     struct story *s = *state;
     s->produce_code = KAFKA_MESSAGE_TOO_LARGE;
     assert_int_equal(run(s, "produce orders -p 0", "x\n"), CLI_FAILED);
-    assert_says(s->fake.err, "orders-0: larger than the topic's max.message.bytes (0 records");
+    assert_says(s->fake.err, "orders-0: the record is larger than the topic's max.message.bytes "
+                             "(MESSAGE_TOO_LARGE); 0 records");
     assert_int_equal(asked(&s->fake, -1, API_PRODUCE), 1);
     assert_string_equal(s->fake.out, "");
 }
@@ -283,7 +284,7 @@ static void what_passes_is_tried_until_the_time_is_over(void **state)
     struct story *s = *state;
     s->refuse_n = 1000;
     assert_int_equal(run(s, "produce orders -p 0 -t 500ms", "x\n"), CLI_TIMED_OUT);
-    assert_says(s->fake.err, "the partition's leader is another broker");
+    assert_says(s->fake.err, "the broker does not lead the partition");
     assert_true(asked(&s->fake, -1, API_PRODUCE) >= 2);
 }
 
@@ -307,14 +308,15 @@ static void a_topic_may_become_known_a_moment_later(void **state)
     assert_int_equal(run(s, "produce orders", "x\n"), CLI_DONE);
     s->unknown_topic = 1000;
     assert_int_equal(run(s, "produce orders", "x\n"), CLI_NOT_FOUND);
-    assert_says(s->fake.err, "there is no topic orders (flotilla topic create orders)");
+    assert_says(s->fake.err, "topic orders does not exist; create it with flotilla topic create "
+                             "orders");
 }
 
 static void a_partition_that_does_not_exist_is_said_so(void **state)
 {
     struct story *s = *state;
     assert_int_equal(run(s, "produce orders -p 2", "x\n"), CLI_NOT_FOUND);
-    assert_says(s->fake.err, "orders has 2 partitions: 0 to 1");
+    assert_says(s->fake.err, "orders has 2 partitions, numbered 0 to 1");
     assert_int_equal(run(s, "consume orders -p 2", ""), CLI_NOT_FOUND);
 }
 
@@ -347,7 +349,7 @@ static void reading_begins_and_ends_where_it_is_told(void **state)
         assert_string_equal(s->fake.out, rows[i][1]);
     }
     assert_int_equal(run(s, "consume orders -p 0 --from 6", ""), CLI_FAILED);
-    assert_says(s->fake.err, "orders-0 has offsets 0 to 5, not 6");
+    assert_says(s->fake.err, "offset 6 is out of range; the partition has offsets 0 to 5");
     assert_int_equal(run(s, "consume orders -p 0 --from x", ""), CLI_USAGE);
 }
 
@@ -359,7 +361,7 @@ static void a_partition_is_written_and_read_though_another_has_no_leader(void **
     assert_int_equal(run(s, "consume orders -p 0", ""), CLI_DONE);
     assert_string_equal(s->fake.out, "a\nb\nc\nd\ne\n");
     assert_int_equal(run(s, "consume orders --timeout 300ms", ""), CLI_TIMED_OUT);
-    assert_says(s->fake.err, "partition 1 has no leader now");
+    assert_says(s->fake.err, "partition 1 has no leader");
 }
 
 static void every_record_is_a_line_of_json(void **state)
