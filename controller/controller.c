@@ -117,13 +117,14 @@ static void on_found(struct command_op *op, enum status result)
     struct controller *c = CONTAINER_OF(op, struct controller, found);
     c->is_finding = false;
     if (result != STATUS_OK)
-        TRACE_WARN(c->env->trace, "the first command was not written: %s", status_text(result));
+        TRACE_WARN(c->env->trace, "bootstrap entry not committed error=\"%s\"",
+                   status_text(result));
 }
 
 static void on_leading(void *owner, uint32_t term)
 {
     struct controller *c = owner;
-    TRACE_INFO(c->env->trace, "controller %d leads the metadata group in term %u",
+    TRACE_INFO(c->env->trace, "became the metadata leader controller=%d term=%u",
                c->config->node_id, term);
     c->leading_since_ms = env_now_ms(c->env);
     sessions_clear(c->sessions);
@@ -136,7 +137,7 @@ static void on_leading(void *owner, uint32_t term)
 static void on_following(void *owner)
 {
     struct controller *c = owner;
-    TRACE_INFO(c->env->trace, "controller %d leads the metadata group no more", c->config->node_id);
+    TRACE_INFO(c->env->trace, "no longer the metadata leader controller=%d", c->config->node_id);
     reconciler_follow(c->reconciler);
     quorum_follow(c->quorum);
     sessions_clear(c->sessions);
@@ -160,7 +161,7 @@ static void on_changed(void *owner)
 static void on_stopped(void *owner, const char *why)
 {
     struct controller *c = owner;
-    TRACE_ERROR(c->env->trace, "the metadata group's replica here has stopped: %s", why);
+    TRACE_ERROR(c->env->trace, "metadata replica stopped error=\"%s\"", why);
 }
 
 static const struct metadata_group_events metadata_events = {
@@ -314,17 +315,17 @@ static void open_metrics(struct controller *c)
 {
     static const char *const page_labels[] = { "result" };
     struct metrics *m = c->node.metrics;
-    metrics_gauge(m, "metadata_leader", "1 on the controller that leads.", leads, c);
-    metrics_gauge(m, "metadata_applied_index", "Last applied entry of the metadata group.",
+    metrics_gauge(m, "metadata_leader", "1 if this controller is the leader, else 0.", leads, c);
+    metrics_gauge(m, "metadata_applied_index", "Index of the last applied metadata log entry.",
                   applied_index, c);
-    metrics_gauge(m, "brokers_alive", "Brokers with a living session; 0 unless it leads.",
+    metrics_gauge(m, "brokers_alive", "Brokers with an active session. Always 0 on a follower.",
                   brokers_alive, c);
     metrics_gauge(m, "partitions_without_leader",
-                  "Partitions that take no writes and answer no reads; 0 unless it leads.",
+                  "Partitions that are unavailable for writes and reads. Always 0 on a follower.",
                   without_leader, c);
     metrics_read(
         m, METRIC_COUNTER, "scrub_pages_total",
-        "Pages of the database that were read from disk to check them; damaged: and not mended.",
+        "Scrubbed metadata pages: intact (whole), repaired (mended) or still corrupt (damaged).",
         page_labels, 1, scrub_pages, c);
 }
 
@@ -371,16 +372,15 @@ bool controller_is_ready(const struct controller *c, char reason[256])
 {
     const char *problem = metadata_group_problem(c->metadata);
     if (problem != NULL)
-        snprintf(reason, 256, "the metadata is not served here: %.200s", problem);
+        snprintf(reason, 256, "this controller cannot serve metadata: %.200s", problem);
     else if (!founder_is_started(c->founder))
         snprintf(reason, 256, "%.255s", founder_waits_for(c->founder));
     else if (uuid_is_zero(store_facts(metadata_group_store(c->metadata))->cluster_id))
-        snprintf(reason, 256, "waiting for the first entry of the metadata group");
+        snprintf(reason, 256, "waiting for the first entry of the metadata log");
     else if (controller_leader(c) < 0)
-        snprintf(
-            reason, 256,
-            "no controller is heard to lead: a majority of them is away, or this one was removed "
-            "(see `flotilla controller discover`)");
+        snprintf(reason, 256,
+                 "no leader is known: most controllers are unreachable, or this one was removed "
+                 "(see `flotilla controller discover`)");
     else
         return true;
     return false;

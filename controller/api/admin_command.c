@@ -45,7 +45,8 @@ static void trace_done(const struct admin_command *c, const char *message)
     char topic[TRACE_ESCAPED_SIZE];
     trace_escape(slice_is_null(c->q.topic) ? slice_of_text("") : c->q.topic, topic);
     TRACE_INFO(c->controller->env->trace,
-               "admin command=%s from=%s topic=%s partition=%d broker=%d controller=%d: %s",
+               "admin command done command=%s from=%s topic=%s partition=%d broker=%d "
+               "controller=%d result=\"%s\"",
                admin_command_kind_text(c->q.kind),
                c->request->caller != NULL ? c->request->caller->address : "gone", topic,
                c->q.partition, c->q.broker_id, c->q.node_id, message);
@@ -67,7 +68,7 @@ void admin_command_propose(struct admin_command *take_c, const struct metadata_c
                            const char *message)
 {
     if (message == NULL) {
-        admin_command_refuse(take_c, STATUS_NO_MEMORY, "over the memory budget of one request");
+        admin_command_refuse(take_c, STATUS_NO_MEMORY, "the request exceeds its memory budget");
         return;
     }
     take_c->message = message;
@@ -94,11 +95,11 @@ void serve_admin_command(struct request *take_r)
     c->arena = &take_r->arena;
     admin_command_request_decode(&take_r->body, 0, &take_r->arena, &c->q);
     if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "an AdminCommand that does not decode");
+        request_hang_up(take_r, "malformed AdminCommand request");
         return;
     }
     if (!controller_leads(c->controller)) {
-        admin_command_refuse(c, STATUS_NOT_LEADER, "this controller does not lead");
+        admin_command_refuse(c, STATUS_NOT_LEADER, "this controller is not the leader");
         return;
     }
     switch (c->q.kind) {

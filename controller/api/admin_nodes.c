@@ -36,11 +36,12 @@ static void add(struct admin_command *c, const struct greeting *theirs)
     m.add_controller.host = c->q.host;
     m.add_controller.port = c->q.port;
     m.add_controller.replaces_node_id = c->q.replaces;
-    admin_command_propose(c, &m,
-                          arena_printf(c->arena,
-                                       "joins: stand-by first, a voter once it has caught up%s; "
-                                       "`flotilla controller list` shows how far it is",
-                                       c->q.replaces >= 0 ? ", in place of the old one" : ""));
+    admin_command_propose(
+        c, &m,
+        arena_printf(c->arena,
+                     "is joining as a standby. Once it has caught up, it becomes a voter%s. "
+                     "`flotilla controller list` shows its progress.",
+                     c->q.replaces >= 0 ? " in place of the old controller" : ""));
 }
 
 static bool is_member(struct admin_command *c, const struct greeting *theirs)
@@ -62,14 +63,15 @@ static void meet(struct admin_command *c, const struct greeting *theirs)
 {
     part(c);
     if (is_member(c, theirs)) {
-        admin_command_done(c, "is a member with this data folder already; nothing was changed");
+        admin_command_done(c, "is already a member with this data directory. Nothing was changed.");
         return;
     }
     if (!uuid_is_zero(theirs->cluster_id)) {
-        admin_command_refuse(c, STATUS_CONFLICT,
-                             "The data folder of controller %d belongs to a cluster already: start "
-                             "it with an empty one.",
-                             c->q.node_id);
+        admin_command_refuse(
+            c, STATUS_CONFLICT,
+            "The data directory of controller %d already belongs to a cluster. Restart "
+            "it with an empty data directory.",
+            c->q.node_id);
         return;
     }
     add(c, theirs);
@@ -84,7 +86,7 @@ static void on_end(struct candidate *x)
 {
     struct admin_command *c = CONTAINER_OF(x, struct admin_command, candidate);
     env_timer_stop(c->controller->env, &c->deadline);
-    admin_command_refuse(c, STATUS_NOT_LEADER, "this controller leads no more");
+    admin_command_refuse(c, STATUS_NOT_LEADER, "this controller is no longer the leader");
 }
 
 static void on_deadline(struct env_timer *t)
@@ -93,10 +95,12 @@ static void on_deadline(struct env_timer *t)
     char address[LIMIT_ADDRESS];
     const char *refusal = mesh_refusal(c->controller->node.mesh, c->candidate.process);
     part(c);
-    admin_command_refuse(c, STATUS_UNREACHABLE, "Nobody says hello as controller %d at %s: %s",
-                         c->q.node_id, host_port_of_slice(c->q.host, c->q.port, address),
-                         refusal != NULL ? refusal
-                                         : "is it started, with these controllers in its list?");
+    admin_command_refuse(
+        c, STATUS_UNREACHABLE, "Cannot connect to controller %d at %s: %s", c->q.node_id,
+        host_port_of_slice(c->q.host, c->q.port, address),
+        refusal != NULL ? refusal
+                        : "check that it is running and that its `controllers` setting lists this "
+                          "cluster's controllers");
 }
 
 /* A wiped controller that comes back under its node id is linked to already. */
@@ -118,7 +122,8 @@ void admin_controller_add(struct admin_command *take_c)
 {
     struct admin_command *c = take_c;
     if (c->q.node_id < 0 || slice_is_null(c->q.host) || c->q.host.n == 0 || c->q.port == 0) {
-        admin_command_refuse(c, STATUS_INVALID, "A controller has a node id, a host and a port.");
+        admin_command_refuse(c, STATUS_INVALID,
+                             "A new controller needs a node id, a host and a port.");
         return;
     }
     c->candidate = (struct candidate){ .process = { c->q.node_id, PROCESS_CONTROLLER },
@@ -145,8 +150,9 @@ void admin_controller_remove(struct admin_command *take_c)
     m.remove_controller.node_id = c->q.node_id;
     admin_command_propose(
         c, &m,
-        arena_printf(c->arena, "on its way out of the metadata group; stop it when `flotilla "
-                               "controller list` does not show it any more"));
+        arena_printf(c->arena,
+                     "is being removed from the controller quorum. Stop it when `flotilla "
+                     "controller list` no longer shows it."));
 }
 
 /* ---- brokers ---- */
@@ -159,8 +165,9 @@ void admin_broker_replace(struct admin_command *take_c)
     m.replace_broker.node_id = c->q.broker_id;
     admin_command_propose(
         c, &m,
-        arena_printf(c->arena, "its lost replicas are made anew under new ids, copied from the "
-                               "others"));
+        arena_printf(c->arena,
+                     "its lost replicas are being re-created under new ids and copied from the "
+                     "other brokers"));
 }
 
 void admin_broker_remove(struct admin_command *take_c)
@@ -169,6 +176,8 @@ void admin_broker_remove(struct admin_command *take_c)
     struct metadata_command m = { .kind = METADATA_COMMAND_REMOVE_BROKER };
     metadata_command_remove_broker_init(&m.remove_broker);
     m.remove_broker.node_id = c->q.broker_id;
-    admin_command_propose(c, &m,
-                          arena_printf(c->arena, "removed; its data folder is not used again"));
+    admin_command_propose(
+        c, &m,
+        arena_printf(c->arena,
+                     "removed. Its data directory cannot be used in this cluster again."));
 }

@@ -98,8 +98,9 @@ static void begin_session(struct registration *x, bool is_held)
     a.version = facts->version;
     if (is_held)
         TRACE_WARN(c->env->trace,
-                   "broker %d came with a new data folder and is held until the old one is back, "
-                   "`flotilla broker replace %d` gives it up, or replace_after has passed",
+                   "broker held: it registered with a new data directory broker=%d "
+                   "action=\"restore the old directory, run `flotilla broker replace %d`, or "
+                   "wait for replace_after\"",
                    x->q.me.node_id, x->q.me.node_id);
     answer_register(x->request, &a);
 }
@@ -131,7 +132,8 @@ static enum status check(const struct registration *x, struct err *err)
     if (caller == NULL || g.process.node_id != caller->greeting.process.node_id ||
         g.process.role != PROCESS_BROKER || !uuid_equal(g.folder_id, caller->greeting.folder_id) ||
         g.boot != caller->greeting.boot || g.draw != caller->greeting.draw) {
-        err_set(err, "the registration names another process than the hello on this connection");
+        err_set(err, "the registration names a different process than the handshake on this "
+                     "connection");
         return STATUS_DENIED;
     }
     if (!uuid_is_zero(g.cluster_id) && !uuid_equal(g.cluster_id, facts->cluster_id)) {
@@ -160,16 +162,17 @@ void serve_broker_register(struct request *take_r)
     x->controller = controller_of(take_r);
     broker_register_request_decode(&take_r->body, 0, &take_r->arena, &x->q);
     if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "a BrokerRegister request that does not decode");
+        request_hang_up(take_r, "malformed BrokerRegister request");
         return;
     }
     if (!controller_leads(x->controller)) {
-        refuse_broker_register(take_r, STATUS_NOT_LEADER, "this controller does not lead");
+        refuse_broker_register(take_r, STATUS_NOT_LEADER, "this controller is not the leader");
         return;
     }
     enum status s = check(x, &err);
     if (s != STATUS_OK) {
-        TRACE_WARN(x->controller->env->trace, "registration refused: %s", err.text);
+        TRACE_WARN(x->controller->env->trace, "broker registration rejected error=\"%s\"",
+                   err.text);
         refuse_broker_register(take_r, s, err.text);
         return;
     }
@@ -186,8 +189,8 @@ static void on_registered(struct command_op *op, enum status result)
     struct registration *x = CONTAINER_OF(op, struct registration, op);
     if (result == STATUS_OK) result = op->applied.status;
     if (result == STATUS_OK && controller_leads(x->controller)) {
-        TRACE_INFO(x->controller->env->trace, "broker %d registered, boot %llu", x->q.me.node_id,
-                   (unsigned long long)x->q.me.boot);
+        TRACE_INFO(x->controller->env->trace, "broker registered broker=%d boot=%llu",
+                   x->q.me.node_id, (unsigned long long)x->q.me.boot);
         begin_session(x, op->applied.held);
         return;
     }
@@ -229,19 +232,24 @@ void serve_broker_heartbeat(struct request *take_r)
     bool wants_full = false;
     broker_heartbeat_request_decode(&take_r->body, 0, &take_r->arena, &q);
     if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL) {
-        request_hang_up(take_r, "a BrokerHeartbeat request that does not decode");
+        request_hang_up(take_r, "malformed BrokerHeartbeat request");
         return;
     }
     if (!controller_leads(c)) {
-        answer_heartbeat(take_r, STATUS_NOT_LEADER, "this controller does not lead", false);
+        answer_heartbeat(take_r, STATUS_NOT_LEADER, "this controller is not the leader", false);
         return;
     }
     if (q.node_id != take_r->caller->greeting.process.node_id) {
-        answer_heartbeat(take_r, STATUS_DENIED, "a heartbeat of another broker", false);
+        answer_heartbeat(take_r, STATUS_DENIED,
+                         "the heartbeat names a different broker than the handshake on this "
+                         "connection",
+                         false);
         return;
     }
     enum status s = sessions_heartbeat(c->sessions, &q, &wants_full);
-    answer_heartbeat(take_r, s, s == STATUS_NOT_FOUND ? "no session: register" : status_text(s),
+    answer_heartbeat(take_r, s,
+                     s == STATUS_NOT_FOUND ? "the broker has no session and must register again"
+                                           : status_text(s),
                      wants_full);
 }
 
@@ -281,15 +289,18 @@ void serve_allocate_producer_ids(struct request *take_r)
     allocate_producer_ids_request_decode(&take_r->body, 0, &take_r->arena, &q);
     struct allocation *x = arena_alloc(&take_r->arena, sizeof *x);
     if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL) {
-        request_hang_up(take_r, "an AllocateProducerIds request that does not decode");
+        request_hang_up(take_r, "malformed AllocateProducerIds request");
         return;
     }
     if (!controller_leads(c)) {
-        refuse_allocate_producer_ids(take_r, STATUS_NOT_LEADER, "this controller does not lead");
+        refuse_allocate_producer_ids(take_r, STATUS_NOT_LEADER,
+                                     "this controller is not the leader");
         return;
     }
     if (q.broker_id != take_r->caller->greeting.process.node_id) {
-        refuse_allocate_producer_ids(take_r, STATUS_DENIED, "asked for another broker");
+        refuse_allocate_producer_ids(
+            take_r, STATUS_DENIED,
+            "the request names a different broker than the handshake on this connection");
         return;
     }
     metadata_command_allocate_producer_ids_init(&m.allocate_producer_ids);

@@ -46,7 +46,7 @@ void serve_controller_discover(struct request *take_r)
     controller_discover_response_init(&a);
     if (reader_done(&take_r->body) != STATUS_OK ||
         !founder_describe(c->founder, &take_r->arena, &a) || !add_members(c, &take_r->arena, &a)) {
-        request_hang_up(take_r, "a ControllerDiscover request that does not decode");
+        request_hang_up(take_r, "malformed ControllerDiscover request");
         return;
     }
     a.term = metadata_group_term(c->metadata);

@@ -42,7 +42,7 @@ void serve_controller_verify(struct request *take_r)
     controller_verify_request_decode(&take_r->body, 0, &take_r->arena, &q);
     struct verify *v = arena_alloc(&take_r->arena, sizeof *v);
     if (reader_done(&take_r->body) != STATUS_OK || v == NULL) {
-        request_hang_up(take_r, "a ControllerVerify request that does not decode");
+        request_hang_up(take_r, "malformed ControllerVerify request");
         return;
     }
     v->request = take_r;

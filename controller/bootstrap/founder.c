@@ -117,8 +117,9 @@ static enum status run(struct founder *f, struct err *err)
     enum status s = metadata_group_start(f->opts.metadata, &birth, err);
     if (s == STATUS_NOT_FOUND)
         err_set(err,
-                "%s: the metadata of cluster member %d is gone. It must not vote under its old id: "
-                "start with an empty data folder, then `flotilla controller add`",
+                "%s: the metadata log of controller %d is missing, so it must not vote "
+                "under its old replica id. Restart it with an empty data directory, then "
+                "run `flotilla controller add`.",
                 f->opts.config->data, f->opts.config->node_id);
     if (s != STATUS_OK) return s;
     f->is_started = true;
@@ -139,7 +140,8 @@ enum status founder_new(const struct founder_opts *opts, struct founder **out, s
     enum status s = founding_file_read(opts->env, opts->config->data, &f->state, err);
     if (s == STATUS_OK && f->state.phase == FOUNDING_REFOUNDING) {
         err_set(err,
-                "%s: a recovery was begun here and has not come to its end: run --recover again",
+                "%s: a recovery was started in this data directory and did not finish. Run "
+                "--recover again.",
                 opts->config->data);
         return STATUS_CONFLICT;
     }
@@ -311,17 +313,19 @@ static void describe_wait(const struct founder *f, const struct founding_decisio
     const struct founder_peer *p = &f->peers[d->waits[i].peer];
     switch (d->waits[i].why) {
     case FOUNDING_NO_ANSWER:
-        snprintf(out, size, "controller %s does not answer", p->configured);
+        snprintf(out, size, "controller %s does not respond", p->configured);
         break;
     case FOUNDING_OTHER_LIST:
-        snprintf(out, size, "controller %s is configured with other controllers: %s", p->configured,
-                 p->other_list);
+        snprintf(out, size, "controller %s is configured with a different list of controllers: %s",
+                 p->configured, p->other_list);
         break;
     case FOUNDING_NO_ACK:
-        snprintf(out, size, "controller %s has not stored the genesis yet", p->configured);
+        snprintf(out, size, "controller %s has not stored the bootstrap record yet", p->configured);
         break;
     case FOUNDING_NO_GENESIS:
-        snprintf(out, size, "controller %s, the lowest node id, has not sent the genesis yet",
+        snprintf(out, size,
+                 "controller %s, which has the lowest node id, has not sent the bootstrap "
+                 "record yet",
                  p->configured);
         break;
     }
@@ -331,13 +335,13 @@ static void say(struct founder *f, const char *text)
 {
     if (strcmp(text, f->waits_for) == 0) return;
     snprintf(f->waits_for, sizeof f->waits_for, "%s", text);
-    TRACE_INFO(f->opts.env->trace, "%s", text);
+    TRACE_INFO(f->opts.env->trace, "waiting to join the controller quorum reason=\"%s\"", text);
 }
 
 static void say_waits(struct founder *f, const struct founding_decision *d)
 {
     char text[512];
-    size_t n = (size_t)snprintf(text, sizeof text, "the cluster is not founded yet, waiting: ");
+    size_t n = (size_t)snprintf(text, sizeof text, "the cluster is not bootstrapped yet: ");
     for (size_t i = 0; i < d->waits_n && n + 1 < sizeof text; i++) {
         char one[420];
         describe_wait(f, d, i, one, sizeof one);
@@ -352,9 +356,9 @@ static void say_join(struct founder *f, struct uuid cluster)
     const struct config_controller *c = f->opts.config;
     uuid_to_text(cluster, id);
     snprintf(text, sizeof text,
-             "cluster %s exists and this data folder is no member of it: waiting for `flotilla "
-             "controller add %d@%s` (with `--replaces %d` if it takes the place of its own lost "
-             "folder)",
+             "cluster %s exists, and this data directory is not a member of it. Run "
+             "`flotilla controller add %d@%s`, with `--replaces %d` if this controller "
+             "lost its previous data directory.",
              id, c->node_id, config_address_text(&c->advertised, address), c->node_id);
     say(f, text);
 }
@@ -482,8 +486,8 @@ static void on_sent(struct call *c, enum status result, struct reader *body)
     }
     if (result == STATUS_OK && a.error_code != 0) {
         char escaped[TRACE_ESCAPED_SIZE];
-        TRACE_WARN(f->opts.env->trace, "controller %s refuses the genesis: %s", p->configured,
-                   trace_escape(a.error_message, escaped));
+        TRACE_WARN(f->opts.env->trace, "bootstrap record rejected controller=%s error=\"%s\"",
+                   p->configured, trace_escape(a.error_message, escaped));
     } else if (result == STATUS_OK && a.is_stored && uuid_equal(a.cluster_id, f->state.cluster)) {
         p->facts.has_acknowledged = true;
     }
@@ -503,8 +507,9 @@ static void declare(struct founder *f)
     next.phase = FOUNDING_FOUNDED;
     if (!store(f, &next)) return;
     uuid_to_text(f->state.cluster, id);
-    TRACE_INFO(f->opts.env->trace, "cluster %s is founded, controllers: %zu", id,
-               f->state.members_n);
+    TRACE_INFO(f->opts.env->trace,
+               "cluster bootstrapped cluster=%s controllers=%zu feature_level=%d", id,
+               f->state.members_n, f->state.feature_level);
     for (size_t i = 0; i < f->peers_n && f->state.made_genesis; i++)
         send_genesis(&f->peers[i], GENESIS_PHASE_FOUNDED, on_told);
     env_defer(f->opts.env, &f->decide, on_decide);
@@ -536,7 +541,7 @@ static void join(struct founder *f, struct uuid cluster)
     memcpy(f->state.members, in->members, sizeof in->members);
     char id[UUID_TEXT_SIZE];
     uuid_to_text(in->cluster, id);
-    TRACE_INFO(f->opts.env->trace, "joining cluster %s as replica %llu of the metadata group", id,
+    TRACE_INFO(f->opts.env->trace, "joining the controller quorum cluster=%s replica=%llu", id,
                (unsigned long long)in->replica_id);
     enter(f, true);
 }
@@ -655,18 +660,21 @@ static enum status may_take(const struct founder *f, const struct request *r,
 {
     int32_t from = r->caller->greeting.process.node_id;
     if (q->from_node_id != from || configured(f, from) == NULL || !is_lowest(f, from)) {
-        err_set(err, "controller %d is not the lowest node id of the list here", from);
+        err_set(err,
+                "controller %d cannot bootstrap the cluster: it does not have the lowest "
+                "node id in the receiver's list of controllers",
+                from);
         return STATUS_DENIED;
     }
     if (f->is_started || f->state.phase >= FOUNDING_FOUNDED ||
         !uuid_is_zero(f->opts.node->identity.cluster_id)) {
-        err_set(err, "controller %d belongs to a cluster already", f->opts.config->node_id);
+        err_set(err, "controller %d already belongs to a cluster", f->opts.config->node_id);
         return STATUS_EXISTS;
     }
     if (q->phase == GENESIS_PHASE_FOUNDED) {
         if (f->state.phase == FOUNDING_STORED && uuid_equal(f->state.cluster, q->cluster_id))
             return STATUS_OK;
-        err_set(err, "another genesis is stored here");
+        err_set(err, "the receiver has stored a different bootstrap record");
         return STATUS_CONFLICT;
     }
     int32_t level_max = f->opts.node->identity.feature_level_max;
@@ -676,7 +684,9 @@ static enum status may_take(const struct founder *f, const struct request *r,
         return STATUS_UNSUPPORTED_VERSION;
     }
     if (are_members_right(f, q)) return STATUS_OK;
-    err_set(err, "controller %d is configured with other controllers, or was given another folder",
+    err_set(err,
+            "controller %d is configured with a different list of controllers, or its "
+            "data directory has changed",
             f->opts.config->node_id);
     return STATUS_CONFLICT;
 }
@@ -705,7 +715,7 @@ void founder_handle_genesis(struct founder *f, struct request *take_r)
     struct err err = { { 0 } };
     genesis_request_decode(&take_r->body, 0, &take_r->arena, &q);
     if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL) {
-        request_hang_up(take_r, "a genesis that does not decode");
+        request_hang_up(take_r, "malformed Genesis request");
         return;
     }
     bool is_known =

@@ -130,7 +130,8 @@ enum status founding_file_read(struct env *env, const char *folder, struct found
     path_append(twin, path, ".twin");
     enum status s = read_file(env, path, out);
     if (durable_may_take_twin(s) && read_file(env, twin, &other) == STATUS_OK) {
-        TRACE_WARN(env->trace, "%s is damaged or missing: its twin is taken", path);
+        TRACE_WARN(env->trace, "file is corrupt or missing, using its redundant copy file=%s",
+                   path);
         *out = other;
         return STATUS_OK;
     }

@@ -83,7 +83,8 @@ static void say(struct quorum *q, const char *text)
 {
     if (strcmp(q->state, text) == 0) return;
     snprintf(q->state, sizeof q->state, "%s", text);
-    if (text[0] != '\0') TRACE_INFO(q->env->trace, "controllers: %s", text);
+    if (text[0] != '\0')
+        TRACE_INFO(q->env->trace, "controller quorum is changing status=\"%s\"", text);
 }
 
 /* ---- facts ---- */
@@ -193,8 +194,8 @@ static void move(struct quorum *q, const struct controller_rows *table)
     for (size_t i = 0; i < table->n && !q->is_recording; i++) {
         const struct controller_row *row = &table->at[i];
         if (!is_moved(q, row, &to)) continue;
-        TRACE_INFO(q->env->trace, "controller %d has moved from %s:%u to %s:%u", row->node_id,
-                   row->host, row->port, to.host, to.port);
+        TRACE_INFO(q->env->trace, "controller address changed controller=%d from=%s:%u to=%s:%u",
+                   row->node_id, row->host, row->port, to.host, to.port);
         metadata_command_move_controller_init(&c.move_controller);
         c.move_controller.replica_id = row->replica_id;
         c.move_controller.host = slice_of_text(to.host);
@@ -235,7 +236,7 @@ static void on_changed(struct replica_change *c, enum status result)
     if (result == STATUS_OK)
         quorum_poke(q);
     else
-        TRACE_WARN(q->env->trace, "controllers: the change came to nothing: %s",
+        TRACE_WARN(q->env->trace, "controller quorum change failed error=\"%s\"",
                    c->err.text[0] != '\0' ? c->err.text : status_text(result));
 }
 
@@ -332,8 +333,8 @@ static void say_alone(struct quorum *q)
         if (missed[0] == '\0') snprintf(missed, sizeof missed, "none");
         if (strcmp(missed, q->is_missed) != 0)
             TRACE_WARN(q->env->trace,
-                       "no controller leads, for 10 s or more; a majority of %zu must reach each "
-                       "other. Not reached from here: %s",
+                       "no controller leader for at least 10 s: a majority of the controllers "
+                       "must be connected controllers=%zu unreachable=\"%s\"",
                        table.n, missed);
         snprintf(q->is_missed, sizeof q->is_missed, "%s", missed);
     }

@@ -263,8 +263,8 @@ static enum status open(struct refounder *r, struct err *err)
     enum status s = founding_file_read(r->env, data, &r->state, err);
     if (s == STATUS_OK && r->state.phase < FOUNDING_STARTED) {
         err_set(err,
-                "%s is no data folder of a controller in a founded cluster: there is nothing to "
-                "recover from",
+                "Cannot recover from %s: it is not the data directory of a controller in a "
+                "bootstrapped cluster.",
                 data);
         s = STATUS_NOT_FOUND;
     }
@@ -419,29 +419,32 @@ static void refuse(struct refounder *r, const struct refounding_decision *d)
     case REFOUNDING_NOT_FOUNDED: UNREACHABLE();
     case REFOUNDING_NO_METADATA:
         say(r,
-            "Controller %d never got its metadata, or has lost its database and its log is not "
-            "whole from the founding. Nothing was changed: recover another one.\n",
+            "Cannot recover from controller %d: it never received the metadata, or it "
+            "has lost its database and its log is incomplete. Nothing was changed. "
+            "Recover from another controller.\n",
             node_id);
         break;
     case REFOUNDING_ALONE:
         say(r,
-            "Controller %d is the only one of its cluster: there is nothing to recover, and nothing "
-            "was changed. Start it without --recover.\n",
+            "Controller %d is the only controller of its cluster, so there is nothing "
+            "to recover. Nothing was changed. Start it without --recover.\n",
             node_id);
         break;
     case REFOUNDING_LED:
         say(r,
-            "Controller %d at %s hears controller %d lead: the cluster has its metadata, and nothing "
-            "was changed here.\nStart controller %d without --recover. If it is no member any more, "
-            "give it an empty data folder, then `flotilla controller add`.\n",
+            "Controller %d at %s reports that controller %d is the leader, so the "
+            "cluster needs no recovery. Nothing was changed.\n"
+            "Start controller %d without --recover. If it is no longer a member, start "
+            "it with an empty data directory and run `flotilla controller add`.\n",
             other, at, r->peers[d->peer].leader_id, node_id);
         break;
     case REFOUNDING_HAS_MAJORITY:
         say(r,
-            "Controller %d at %s answers and has its metadata: with controller %d that is a "
-            "majority. Nothing is lost, and nothing was changed.\nStart controller %d without "
-            "--recover. If one of them then says that its files are damaged, stop that one, and "
-            "recover the other.\n",
+            "Controller %d at %s responds and has its metadata. Together with "
+            "controller %d it forms a majority, so the cluster needs no recovery. "
+            "Nothing was changed.\n"
+            "Start controller %d without --recover. If one of the two then reports "
+            "corrupt files, stop that one and recover from the other.\n",
             other, at, node_id, node_id);
         break;
     }
@@ -518,8 +521,8 @@ static void begin(struct refounder *r)
 static void no_room(struct refounder *r)
 {
     say(r,
-        "%s: no room. The recovery has begun and must come to its end: make room, then run "
-        "--recover again.\n",
+        "%s: the disk is full. The recovery has started and must be completed. "
+        "Free disk space, then run --recover again.\n",
         r->opts.config->data);
     end(r, false);
 }
@@ -693,20 +696,23 @@ static void say_done(struct refounder *r)
     if (r->version != 0)
         snprintf(kept, sizeof kept, " up to version %llu", (unsigned long long)r->version);
     say(r,
-        "Controller %d is the only one of cluster %s from now on.\n\n"
-        "Kept: the metadata%s (topics: %zu). No partition was touched.\n",
+        "Controller %d is now the only controller of cluster %s.\n\n"
+        "Kept: the metadata%s (topics: %zu). No partition was changed.\n",
         r->opts.config->node_id, cluster, kept, topics(r));
     if (r->unread.text[0] != '\0')
         say(r,
-            "Not kept: the last entries of its log (now metadata.unread), which cannot be read: %s\n",
+            "Not kept: the last entries of its log, which could not be read. The log "
+            "was moved to metadata.unread. The error was: %s\n",
             r->unread.text);
-    say(r,
-        "Perhaps lost: what the other controllers decided later than that, while this one was away. "
-        "Records\nof a topic that was created then stay on the brokers' disks; one that was deleted "
-        "then is listed again.\n\n"
-        "Next: start this controller, without --recover. Then start the others with EMPTY data "
-        "folders, never\nwith their old ones, and call `flotilla controller add ID@HOST:PORT` for "
-        "each.\n");
+    say(r, "Possibly lost: later changes that the other controllers committed while "
+           "this one was offline. The\n"
+           "records of a topic created in that time stay on the brokers' disks. A "
+           "topic deleted in that time is\n"
+           "listed again.\n\n"
+           "Next: start this controller without --recover. Then start the other "
+           "controllers with EMPTY data\n"
+           "directories, never with their old ones, and run `flotilla controller add "
+           "ID@HOST:PORT` for each.\n");
 }
 
 static void on_promised(struct hard_state_put *put)

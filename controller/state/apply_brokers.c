@@ -89,13 +89,14 @@ static bool need_newest_start(struct applying *a, const struct metadata_command_
 {
     if (x->boot < boot)
         reject(a, STATUS_FENCED, KAFKA_CLUSTER_AUTHORIZATION_FAILED,
-               "Broker %d: its folder says boot %llu, boot %llu was here before: it is a copy from "
-               "the past.",
+               "Broker %d rejected: its data directory is an outdated copy (start counter "
+               "%llu, but %llu has already registered). Restart it with an empty data "
+               "directory.",
                (int)x->node_id, (unsigned long long)x->boot, (unsigned long long)boot);
     else if (x->boot == boot && x->draw != draw)
         reject(a, STATUS_CONFLICT, KAFKA_CLUSTER_AUTHORIZATION_FAILED,
-               "Broker %d: another process runs as boot %llu of the same folder: one of them is a "
-               "copy.",
+               "Broker %d rejected: another process has registered from a copy of the "
+               "same data directory (start counter %llu). Stop one of the two.",
                (int)x->node_id, (unsigned long long)boot);
     return !is_rejected(a);
 }
@@ -128,7 +129,9 @@ static void judge(struct applying *a, const struct metadata_command_register_bro
     bool is_same_folder = is_known && uuid_equal(b->folder_id, x->folder_id);
     if (is_same_folder && b->state == BROKER_REMOVED) {
         reject(a, STATUS_DENIED, KAFKA_CLUSTER_AUTHORIZATION_FAILED,
-               "Broker %d was removed; it may come back with a new data folder.", (int)x->node_id);
+               "Broker %d was removed from the cluster. To add it again, start it with an "
+               "empty data directory.",
+               (int)x->node_id);
     } else if (is_same_folder) {
         if (need_newest_start(a, x, b->boot, b->draw))
             take_folder(b, x->folder_id, x->boot, x->draw);
@@ -149,7 +152,8 @@ static void judge(struct applying *a, const struct metadata_command_register_bro
 void apply_register_broker(struct applying *a, const struct metadata_command_register_broker *x)
 {
     if (x->node_id < 0 || uuid_is_zero(x->folder_id)) {
-        reject(a, STATUS_INVALID, KAFKA_INVALID_REQUEST, "A broker has a node id and a folder.");
+        reject(a, STATUS_INVALID, KAFKA_INVALID_REQUEST,
+               "A broker registration needs a node id and a data directory id.");
         return;
     }
     if (!need_feature_level(a, "Broker", x->node_id, x->feature_level_max)) return;
@@ -158,7 +162,9 @@ void apply_register_broker(struct applying *a, const struct metadata_command_reg
     bool is_counted = is_known && b.state != BROKER_REMOVED;
     if (!is_counted && count_rows(a->s, "SELECT count(*) FROM brokers WHERE state != ?",
                                   BROKER_REMOVED) >= LIMIT_BROKERS) {
-        reject(a, STATUS_BUSY, KAFKA_INVALID_REQUEST, "There are %d brokers already.",
+        reject(a, STATUS_BUSY, KAFKA_INVALID_REQUEST,
+               "The cluster already has the maximum of %d brokers. Remove one with "
+               "`flotilla broker remove` first.",
                LIMIT_BROKERS);
         return;
     }
@@ -218,15 +224,18 @@ static bool need_held_broker(struct applying *a, const struct metadata_command_r
                              struct broker *b)
 {
     if (!find_broker(a, x->node_id, b))
-        reject(a, STATUS_NOT_FOUND, KAFKA_BROKER_ID_NOT_REGISTERED, "Broker %d is not known.",
-               (int)x->node_id);
+        reject(a, STATUS_NOT_FOUND, KAFKA_BROKER_ID_NOT_REGISTERED,
+               "Broker %d is not registered in this cluster.", (int)x->node_id);
     else if (b->state != BROKER_HELD)
         reject(a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST,
-               "Broker %d has not come with a new folder: there is nothing to replace.",
+               "Broker %d has not registered with a new data directory, so there is "
+               "nothing to replace. Start it with an empty data directory first.",
                (int)x->node_id);
     else if (!uuid_is_zero(x->folder_id) && !uuid_equal(x->folder_id, b->offered_folder_id))
         reject(a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST,
-               "Broker %d has come with yet another folder since.", (int)x->node_id);
+               "Broker %d has registered with a different data directory in the meantime. "
+               "Check the broker and try again.",
+               (int)x->node_id);
     return !is_rejected(a);
 }
 
@@ -249,16 +258,17 @@ void apply_remove_broker(struct applying *a, const struct metadata_command_remov
 {
     struct broker b;
     if (!find_broker(a, x->node_id, &b) || b.state == BROKER_REMOVED) {
-        reject(a, STATUS_NOT_FOUND, KAFKA_BROKER_ID_NOT_REGISTERED, "Broker %d is not known.",
-               (int)x->node_id);
+        reject(a, STATUS_NOT_FOUND, KAFKA_BROKER_ID_NOT_REGISTERED,
+               "Broker %d is not registered in this cluster.", (int)x->node_id);
         return;
     }
     int64_t replicas =
         count_rows(a->s, "SELECT count(*) FROM replicas WHERE broker = ?", (uint64_t)x->node_id);
     if (replicas > 0) {
         reject(a, STATUS_BUSY, KAFKA_INVALID_REQUEST,
-               "Broker %d still has %lld replicas: reassign them first.", (int)x->node_id,
-               (long long)replicas);
+               "Broker %d still has %lld replicas. Move them with `flotilla partition "
+               "reassign` first.",
+               (int)x->node_id, (long long)replicas);
         return;
     }
     struct sql q = sql_begin(a->s, "UPDATE brokers SET state = 2 WHERE node_id = ?");
@@ -280,10 +290,12 @@ void apply_allocate_producer_ids(struct applying *a,
                (int)x->broker_id);
     else if (x->boot != b.boot)
         reject(a, STATUS_FENCED, KAFKA_CLUSTER_AUTHORIZATION_FAILED,
-               "Broker %d runs as boot %llu now.", (int)x->broker_id, (unsigned long long)b.boot);
+               "Broker %d has restarted since it sent this request (its start counter is "
+               "now %llu).",
+               (int)x->broker_id, (unsigned long long)b.boot);
     else if (x->count < 1 || x->count > PRODUCER_IDS_MAX)
         reject(a, STATUS_INVALID, KAFKA_INVALID_REQUEST,
-               "A block has between 1 and %d producer ids.", PRODUCER_IDS_MAX);
+               "A producer id block must have between 1 and %d ids.", PRODUCER_IDS_MAX);
     if (is_rejected(a)) return;
     a->out->producer_id_first = (int64_t)store_draw(a->s, "producer_id", (uint64_t)x->count);
     a->out->producer_ids = x->count;

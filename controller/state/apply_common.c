@@ -48,7 +48,7 @@ bool need_active_topic(struct applying *a, struct uuid topic_id)
     struct sql q = sql_begin(a->s, "SELECT state FROM topics WHERE topic_id = ?");
     sql_bind_uuid(&q, topic_id);
     if (!sql_row(&q))
-        reject(a, STATUS_NOT_FOUND, KAFKA_UNKNOWN_TOPIC_ID, "There is no such topic.");
+        reject(a, STATUS_NOT_FOUND, KAFKA_UNKNOWN_TOPIC_ID, "The topic does not exist.");
     else if (sql_int(&q) == TOPIC_DELETING)
         reject(a, STATUS_DELETED, KAFKA_UNKNOWN_TOPIC_ID, "The topic is being deleted.");
     sql_end(&q);
@@ -77,8 +77,8 @@ static bool need_broker(struct applying *a, int32_t node_id)
     bool is_fit = sql_row(&q) && sql_int(&q) != BROKER_REMOVED;
     sql_end(&q);
     if (!is_fit)
-        reject(a, STATUS_INVALID, KAFKA_INVALID_REPLICA_ASSIGNMENT, "Broker %d is not known.",
-               (int)node_id);
+        reject(a, STATUS_INVALID, KAFKA_INVALID_REPLICA_ASSIGNMENT,
+               "Broker %d is not registered in this cluster.", (int)node_id);
     return is_fit;
 }
 
@@ -86,7 +86,8 @@ bool need_brokers(struct applying *a, const struct int32_array *brokers)
 {
     if (brokers->n < 1 || brokers->n > LIMIT_REPLICATION) {
         reject(a, STATUS_INVALID, KAFKA_INVALID_REPLICATION_FACTOR,
-               "A partition has between 1 and %d replicas, not %u.", LIMIT_REPLICATION, brokers->n);
+               "A partition must have between 1 and %d replicas, not %u.", LIMIT_REPLICATION,
+               brokers->n);
         return false;
     }
     for (uint32_t i = 0; i < brokers->n; i++) {
@@ -94,7 +95,7 @@ bool need_brokers(struct applying *a, const struct int32_array *brokers)
         for (uint32_t j = 0; j < i; j++)
             if (brokers->at[j] == brokers->at[i])
                 reject(a, STATUS_INVALID, KAFKA_INVALID_REPLICA_ASSIGNMENT,
-                       "Broker %d is named twice.", (int)brokers->at[i]);
+                       "Broker %d is listed twice in the replica assignment.", (int)brokers->at[i]);
     }
     return !is_rejected(a);
 }

@@ -51,13 +51,14 @@ static bool have_replica_ids(const struct controller_member_array *all)
 void apply_found(struct applying *a, const struct metadata_command_found *x)
 {
     if (!uuid_is_zero(a->s->facts.cluster_id)) {
-        reject(a, STATUS_EXISTS, KAFKA_INVALID_REQUEST, "The cluster is founded already.");
+        reject(a, STATUS_EXISTS, KAFKA_INVALID_REQUEST, "The cluster is already bootstrapped.");
         return;
     }
     if (uuid_is_zero(x->cluster_id) || x->controllers.n < 1 ||
         x->controllers.n > LIMIT_CONTROLLERS || !have_replica_ids(&x->controllers)) {
         reject(a, STATUS_INVALID, KAFKA_INVALID_REQUEST,
-               "A cluster has an id and 1 to %d controllers, each with a replica id of its own.",
+               "A bootstrap record needs a cluster id and 1 to %d controllers with "
+               "distinct replica ids.",
                LIMIT_CONTROLLERS);
         return;
     }
@@ -109,18 +110,22 @@ void apply_add_controller(struct applying *a, const struct metadata_command_add_
     bool replaces = x->replaces_node_id >= 0;
     if (x->node_id < 0 || slice_is_null(x->host) || x->host.n == 0 || x->port == 0)
         reject(a, STATUS_INVALID, KAFKA_INVALID_REQUEST,
-               "A controller has a node id, a host and a port.");
+               "A new controller needs a node id, a host and a port.");
     else if (has_folder(a, x->folder_id))
         reject(a, STATUS_EXISTS, KAFKA_INVALID_REQUEST,
-               "Controller %d was added with this data folder already.", (int)x->node_id);
+               "Controller %d was already added with this data directory.", (int)x->node_id);
     else if (replaces && !is_member(a, x->replaces_node_id))
-        reject(a, STATUS_NOT_FOUND, KAFKA_INVALID_REQUEST, "Controller %d is no member.",
-               (int)x->replaces_node_id);
+        reject(a, STATUS_NOT_FOUND, KAFKA_INVALID_REQUEST,
+               "Controller %d is not a member of the controller quorum.", (int)x->replaces_node_id);
     else if (is_member(a, x->node_id) && x->replaces_node_id != x->node_id)
-        reject(a, STATUS_EXISTS, KAFKA_INVALID_REQUEST, "Controller %d is a member already.",
+        reject(a, STATUS_EXISTS, KAFKA_INVALID_REQUEST,
+               "Controller %d is already a member of the controller quorum. If its data "
+               "directory was lost, use --replaces with the same node id.",
                (int)x->node_id);
     else if (controllers_that_stay(a, replaces ? x->replaces_node_id : -1) >= LIMIT_CONTROLLERS)
-        reject(a, STATUS_BUSY, KAFKA_INVALID_REQUEST, "There are %d controllers already.",
+        reject(a, STATUS_BUSY, KAFKA_INVALID_REQUEST,
+               "The cluster already has the maximum of %d controllers. Use --replaces, or "
+               "remove one first.",
                LIMIT_CONTROLLERS);
     if (!need_feature_level(a, "Controller", x->node_id, x->feature_level_max)) return;
     if (replaces) give_up(a, x->replaces_node_id);
@@ -137,10 +142,11 @@ void apply_add_controller(struct applying *a, const struct metadata_command_add_
 void apply_remove_controller(struct applying *a, const struct metadata_command_remove_controller *x)
 {
     if (!is_member(a, x->node_id))
-        reject(a, STATUS_NOT_FOUND, KAFKA_INVALID_REQUEST, "Controller %d is no member.",
-               (int)x->node_id);
+        reject(a, STATUS_NOT_FOUND, KAFKA_INVALID_REQUEST,
+               "Controller %d is not a member of the controller quorum.", (int)x->node_id);
     else if (controllers_that_stay(a, x->node_id) == 0)
-        reject(a, STATUS_INVALID, KAFKA_INVALID_REQUEST, "Controller %d is the last one.",
+        reject(a, STATUS_INVALID, KAFKA_INVALID_REQUEST,
+               "Controller %d cannot be removed because it is the last controller.",
                (int)x->node_id);
     if (is_rejected(a)) return;
     give_up(a, x->node_id);
@@ -170,7 +176,8 @@ void apply_record_controllers(struct applying *a,
 void apply_move_controller(struct applying *a, const struct metadata_command_move_controller *x)
 {
     if (slice_is_null(x->host) || x->host.n == 0 || x->port == 0) {
-        reject(a, STATUS_INVALID, KAFKA_INVALID_REQUEST, "An address has a host and a port.");
+        reject(a, STATUS_INVALID, KAFKA_INVALID_REQUEST,
+               "A controller address needs a host and a port.");
         return;
     }
     struct sql q =

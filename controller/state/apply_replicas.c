@@ -112,7 +112,8 @@ static bool need_room_for_rows(struct applying *a, uint64_t raft_group)
         count_rows(a->s, "SELECT count(*) FROM replicas WHERE raft_group = ?", raft_group);
     if (rows > PLAN_REPLICAS_MAX)
         reject(a, STATUS_BUSY, KAFKA_REASSIGNMENT_IN_PROGRESS,
-               "Too many replicas of the partition are still on their way out.");
+               "Too many replicas of the partition are still being removed. Wait for the "
+               "earlier reassignments to finish.");
     return !is_rejected(a);
 }
 
@@ -141,7 +142,8 @@ static bool need_mere_raise(struct applying *a, uint64_t raft_group,
     }
     sql_end(&q);
     if (!is_mere)
-        reject(a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST, "The partition was assigned meanwhile.");
+        reject(a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST,
+               "The partition was reassigned in the meantime.");
     return is_mere;
 }
 
@@ -154,7 +156,7 @@ void apply_assign_partition(struct applying *a, const struct metadata_command_as
     if (x->replication_wish < -1 || x->replication_wish == 0 ||
         x->replication_wish > LIMIT_REPLICATION) {
         reject(a, STATUS_INVALID, KAFKA_INVALID_REPLICATION_FACTOR,
-               "A replication factor of %d is not possible.", (int)x->replication_wish);
+               "The replication factor %d is invalid.", (int)x->replication_wish);
         return;
     }
     if (x->is_raise && !need_mere_raise(a, raft_group, &x->brokers)) return;
@@ -206,11 +208,12 @@ void apply_replace_replica(struct applying *a, const struct metadata_command_rep
     if (!need_row(a, x->raft_group, x->replica_id, &row)) return;
     if (row.broker != x->broker_id || row.fate != FATE_STAYS)
         reject(a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST,
-               "Replica %llu is not what broker %d should have.", (unsigned long long)x->replica_id,
-               (int)x->broker_id);
+               "Replica %llu is not a current replica of broker %d.",
+               (unsigned long long)x->replica_id, (int)x->broker_id);
     else if (!row.founded)
         reject(a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST,
-               "Raft group %llu is not founded yet: its first voters are all it has.",
+               "Raft group %llu has not elected its first leader yet, so its replicas "
+               "cannot be replaced.",
                (unsigned long long)x->raft_group);
     if (is_rejected(a)) return;
     a->out->replica_id = replace_replica(a, x->raft_group, x->replica_id);
@@ -339,7 +342,8 @@ void apply_recover_partition(struct applying *a, const struct metadata_command_r
     bool may_be = before != 0 ? before != x->survivor_replica_id : row.founded;
     if (row.fate == FATE_LOST || !may_be) {
         reject(a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST,
-               "Replica %llu is no survivor: its log is lost, or the raft group is not founded.",
+               "Cannot recover from replica %llu: its log is lost, or the partition has "
+               "never had a leader.",
                (unsigned long long)x->survivor_replica_id);
         return;
     }

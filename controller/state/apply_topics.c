@@ -22,8 +22,8 @@ static bool need_valid_name(struct applying *a, struct slice name)
     for (size_t i = 0; i < name.n; i++) is_valid = is_valid && is_name_character(name.at[i]);
     if (!is_valid)
         reject(a, STATUS_INVALID, KAFKA_INVALID_TOPIC,
-               "A topic's name has 1 to %d characters of [a-zA-Z0-9._-] and is neither '.' nor "
-               "'..'.",
+               "A topic name must have 1 to %d characters from [a-zA-Z0-9._-] and cannot "
+               "be '.' or '..'.",
                LIMIT_TOPIC_NAME);
     return is_valid;
 }
@@ -39,12 +39,13 @@ static bool need_free_name(struct applying *a, struct slice name)
         slice_to_text(other, other_name, sizeof other_name);
         if (!slice_equal(other, name))
             reject(a, STATUS_INVALID, KAFKA_INVALID_TOPIC,
-                   "The name collides with topic '%.100s': '.' and '_' are the same in metrics.",
+                   "The name collides with topic '%.100s', because metric names do not "
+                   "distinguish '.' from '_'.",
                    other_name);
         else if (sql_int(&q) == TOPIC_DELETING)
             reject(a, STATUS_EXISTS, KAFKA_TOPIC_ALREADY_EXISTS,
-                   "Topic '%.100s' is being deleted; its name is free once a majority of every "
-                   "partition has closed.",
+                   "Topic '%.100s' is being deleted. Its name can be reused once a majority "
+                   "of each partition's replicas has stopped serving it.",
                    other_name);
         else
             reject(a, STATUS_EXISTS, KAFKA_TOPIC_ALREADY_EXISTS, "Topic '%.100s' already exists.",
@@ -61,7 +62,7 @@ static bool need_new_id(struct applying *a, struct uuid topic_id)
                                    " SELECT 1 FROM deleted_topics WHERE topic_id = ?1");
     sql_bind_uuid(&q, topic_id);
     if (uuid_is_zero(topic_id) || sql_row(&q))
-        reject(a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST, "The topic's id was used before.");
+        reject(a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST, "The topic id has already been used.");
     sql_end(&q);
     return !is_rejected(a);
 }
@@ -79,8 +80,8 @@ static bool need_room_for(struct applying *a, int64_t partitions_before, uint32_
 {
     if (more < 1 || partitions_before + more > LIMIT_PARTITIONS_PER_TOPIC)
         reject(a, STATUS_INVALID, KAFKA_INVALID_PARTITIONS,
-               "A topic has between 1 and %d partitions, not %lld.", LIMIT_PARTITIONS_PER_TOPIC,
-               (long long)partitions_before + more);
+               "A topic must have between 1 and %d partitions, not %lld.",
+               LIMIT_PARTITIONS_PER_TOPIC, (long long)partitions_before + more);
     return !is_rejected(a);
 }
 
@@ -160,8 +161,8 @@ static bool need_erasing_brokers(struct applying *a)
     sql_bind_int(&q, LIMIT_PARTITIONS);
     if (sql_row(&q))
         reject(a, STATUS_BUSY, KAFKA_POLICY_VIOLATION,
-               "Broker %lld has %d deleted replicas or more still to erase: start it, or give it "
-               "up with `flotilla broker remove`.",
+               "Broker %lld still has at least %d deleted replicas to erase. Start it, or "
+               "remove it with `flotilla broker remove`.",
                (long long)sql_int(&q), LIMIT_PARTITIONS);
     sql_end(&q);
     return !is_rejected(a);
@@ -173,7 +174,8 @@ static bool need_room_in_cluster(struct applying *a, uint32_t more)
     int64_t before = count_table(a, "SELECT count(*) FROM partitions");
     if (before + more > LIMIT_PARTITIONS)
         reject(a, STATUS_BUSY, KAFKA_POLICY_VIOLATION,
-               "A cluster has at most %d partitions: this one has %lld, and %u more do not fit.",
+               "A cluster can have at most %d partitions. This one has %lld, so %u more "
+               "cannot be added.",
                LIMIT_PARTITIONS, (long long)before, more);
     return !is_rejected(a);
 }
@@ -199,8 +201,8 @@ void apply_create_partitions(struct applying *a, const struct metadata_command_c
     sql_end(&q);
     if (before != x->partitions_before) {
         reject(a, STATUS_CONFLICT, KAFKA_INVALID_PARTITIONS,
-               "The topic has %lld partitions by now, not %d.", (long long)before,
-               (int)x->partitions_before);
+               "The topic was changed in the meantime: it has %lld partitions, not %d.",
+               (long long)before, (int)x->partitions_before);
         return;
     }
     if (!need_room_for(a, before, x->partitions.n) || !need_room_in_cluster(a, x->partitions.n))
@@ -232,7 +234,7 @@ static bool need_deleting_topic(struct applying *a, struct uuid topic_id)
     struct sql q = sql_begin(a->s, "SELECT state FROM topics WHERE topic_id = ?");
     sql_bind_uuid(&q, topic_id);
     if (!sql_row(&q))
-        reject(a, STATUS_NOT_FOUND, KAFKA_UNKNOWN_TOPIC_ID, "There is no such topic.");
+        reject(a, STATUS_NOT_FOUND, KAFKA_UNKNOWN_TOPIC_ID, "The topic does not exist.");
     else if (sql_int(&q) != TOPIC_DELETING)
         reject(a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST, "The topic is not being deleted.");
     sql_end(&q);

@@ -93,7 +93,10 @@ enum status metadata_group_open(const struct metadata_group_opts *opts, struct m
     snprintf(g->folder, sizeof g->folder, "%s/metadata", opts->data_folder);
     snprintf(path, sizeof path, "%s/metadata.db", opts->data_folder);
     enum status s = store_open(g->env, path, &g->store, err);
-    if (s == STATUS_CORRUPT) err_wrap(err, STORE_DAMAGE_ADVICE);
+    if (s == STATUS_CORRUPT && err != NULL) {
+        struct err cause = *err;
+        err_set(err, "%s. To recover: " STORE_DAMAGE_ADVICE, cause.text);
+    }
     if (s != STATUS_OK) {
         free(g);
         return s;

@@ -94,7 +94,9 @@ static bool apply_entry(struct metadata_machine *m, const struct entry *e)
     if (status == STATUS_DISK_FULL) return false;
     if (status != STATUS_OK)
         env_fatal(m->env,
-                  "metadata entry %llu of term %u: %s; a newer program wrote it, or it is damaged",
+                  "cannot apply metadata entry %llu of term %u: %s. A newer program wrote "
+                  "it, or it is corrupt. If the cluster was upgraded, upgrade this "
+                  "controller.",
                   (unsigned long long)e->index, e->term, status_text(status));
     finish_waiters(m, e, &result);
     return true;
@@ -105,9 +107,12 @@ static void retry(struct env_timer *t);
 static void let_wait(struct metadata_machine *m, const struct entry *e)
 {
     if (m->entries_n == METADATA_WAITING_MAX)
-        env_fatal(m->env, "metadata database: no room, and %d entries wait", METADATA_WAITING_MAX);
+        env_fatal(m->env,
+                  "cannot write the metadata database: the disk is full and %d entries are "
+                  "waiting. Free disk space and restart the controller.",
+                  METADATA_WAITING_MAX);
     if (m->entries_n == 0)
-        TRACE_WARN(m->env->trace, "metadata index=%llu waits reason=disk_full",
+        TRACE_WARN(m->env->trace, "metadata apply paused index=%llu reason=disk_full",
                    (unsigned long long)e->index);
     struct waiting_entry *w = calloc(1, sizeof *w);
     ASSERT(w != NULL);
@@ -148,7 +153,7 @@ static void retry(struct env_timer *t)
         }
         free_waiting(m, w);
     }
-    TRACE_INFO(m->env->trace, "metadata index=%llu applied reason=room_again",
+    TRACE_INFO(m->env->trace, "metadata apply resumed index=%llu",
                (unsigned long long)store_facts(m->store)->applied_index);
     if (m->serving_untold != 0) tell_serving(m, m->serving_untold);
     m->events->applied(m->owner);
@@ -245,14 +250,16 @@ static enum status take_import(struct metadata_machine *m, const struct state_im
     uint64_t applied = store_facts(m->store)->applied_index;
     if (op->index <= applied) return STATUS_OK;
     if (op->path == NULL) {
-        TRACE_ERROR(m->env->trace, "metadata index=%llu lost: the database ends at %llu",
+        TRACE_ERROR(m->env->trace,
+                    "metadata lost: the database is older than the checkpoint "
+                    "checkpoint_index=%llu applied_index=%llu",
                     (unsigned long long)op->index, (unsigned long long)applied);
         return STATUS_FAULTY;
     }
     struct err err;
     enum status status = snapshot_import(m->store, op->path, op->index, &err);
     if (status != STATUS_OK) {
-        TRACE_ERROR(m->env->trace, "metadata import refused: %s", err.text);
+        TRACE_ERROR(m->env->trace, "metadata snapshot rejected error=\"%s\"", err.text);
         return status == STATUS_DISK_FULL ? status : STATUS_FAULTY;
     }
     drop_waiting(m);

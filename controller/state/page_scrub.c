@@ -102,15 +102,14 @@ static void mend(struct page_scrub *p, struct image *image, uint64_t position)
     if (is_there && vfs_rewrite_page(s->db, image->at + position, position)) {
         p->facts.mended++;
         TRACE_WARN(s->env->trace,
-                   "metadata database %s: the page at %" PRIu64
-                   " was damaged on disk, and is written anew from memory",
-                   s->path, position);
+                   "corrupt metadata page repaired from memory file=%s position=%" PRIu64, s->path,
+                   position);
         return;
     }
     p->facts.damaged++;
     TRACE_ERROR(s->env->trace,
-                "metadata database %s: the page at %" PRIu64 " is damaged and cannot be mended, "
-                "this controller will not start again: " STORE_DAMAGE_ADVICE,
+                "corrupt metadata page cannot be repaired, so this controller will fail to restart "
+                "file=%s position=%" PRIu64 " action=\"" STORE_DAMAGE_ADVICE "\"",
                 s->path, position);
 }
 

@@ -195,12 +195,14 @@ static enum status check_seal(sqlite3 *db, const char *path, uint64_t index, str
     int64_t sealed = store_number(db, "SELECT applied_index FROM seal", -1);
     int64_t applied = store_number(db, "SELECT applied_index FROM meta", -2);
     if (sealed != applied || (uint64_t)sealed != index) {
-        err_set(err, "%s: its seal says index %lld, its tables %lld, wanted is %llu", path,
-                (long long)sealed, (long long)applied, (unsigned long long)index);
+        err_set(err,
+                "snapshot %s is corrupt: its checksum is for index %lld and its tables are "
+                "at index %lld, but index %llu was expected",
+                path, (long long)sealed, (long long)applied, (unsigned long long)index);
         return STATUS_CORRUPT;
     }
     if ((uint64_t)store_number(db, "SELECT hash FROM seal", 0) != store_hash_of(db)) {
-        err_set(err, "%s: its content is not what was sealed", path);
+        err_set(err, "snapshot %s is corrupt: its content does not match its checksum", path);
         return STATUS_CORRUPT;
     }
     return STATUS_OK;
@@ -234,11 +236,13 @@ static enum status swap(struct store *s, const char *copy, struct err *err)
     drop_wal(s);
     enum status status = env_path_rename(s->env, copy, s->path);
     if (status != STATUS_OK)
-        env_fatal(s->env, "metadata database: renaming %s failed (%s)", copy, status_text(status));
+        env_fatal(s->env, "cannot install the metadata snapshot: renaming %s failed: %s", copy,
+                  status_text(status));
     must_sync_folder(s->env, s->path);
     status = store_reopen(s, err);
     if (status != STATUS_OK)
-        env_fatal(s->env, "metadata database: after an import: %s", err != NULL ? err->text : "");
+        env_fatal(s->env, "cannot reopen the metadata database after installing a snapshot: %s",
+                  err != NULL ? err->text : "");
     return status;
 }
 

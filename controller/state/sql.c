@@ -8,7 +8,8 @@ static sqlite3_stmt *prepare(struct store *s, const char *literal)
     sqlite3_stmt *statement = NULL;
     int rc = sqlite3_prepare_v3(s->db, literal, -1, SQLITE_PREPARE_PERSISTENT, &statement, NULL);
     if (rc != SQLITE_OK)
-        env_fatal(s->env, "metadata database: %s: %s", literal, sqlite3_errmsg(s->db));
+        env_fatal(s->env, "cannot prepare the metadata statement \"%s\": %s", literal,
+                  sqlite3_errmsg(s->db));
     return statement;
 }
 

@@ -212,7 +212,7 @@ enum status store_connect(struct vfs *v, const char *path, sqlite3 **out, struct
                           "PRAGMA foreign_keys = ON",
                           NULL, NULL, NULL);
     if (rc == SQLITE_OK) return STATUS_OK;
-    err_set(err, "%s: %s", path, *out != NULL ? sqlite3_errmsg(*out) : "no memory");
+    err_set(err, "%s: %s", path, *out != NULL ? sqlite3_errmsg(*out) : "out of memory");
     sqlite3_close(*out);
     *out = NULL;
     return (rc & 0xff) == SQLITE_FULL ? STATUS_DISK_FULL : STATUS_DENIED;
@@ -224,19 +224,19 @@ static enum status check_format(sqlite3 *db, struct err *err)
     int64_t id = store_number(db, "PRAGMA application_id", -1);
     int64_t format = store_number(db, "PRAGMA user_version", -1);
     if (id != APPLICATION_ID) {
-        err_set(err, "%s: this is no metadata database", sqlite3_db_filename(db, "main"));
+        err_set(err, "%s is not a Flotilla metadata database", sqlite3_db_filename(db, "main"));
         return STATUS_CORRUPT;
     }
     if (format < 1 || format > STORE_FORMAT) {
-        err_set(err, "%s: format %lld is not known here, only 1 to %d",
+        err_set(err, "%s has format %lld, but this program supports only formats 1 to %d",
                 sqlite3_db_filename(db, "main"), (long long)format, STORE_FORMAT);
         return STATUS_UNSUPPORTED_VERSION;
     }
     int64_t level = stored_level(db);
     if (level > FEATURE_LEVEL_NEWEST) {
         err_set(err,
-                "%s: the cluster has feature level %lld, this program knows %d at most: it is "
-                "too old",
+                "%s: the cluster is at feature level %lld, but this program supports "
+                "levels up to %d. Upgrade the program.",
                 sqlite3_db_filename(db, "main"), (long long)level, FEATURE_LEVEL_NEWEST);
         return STATUS_UNSUPPORTED_VERSION;
     }
@@ -274,7 +274,9 @@ static enum status check_tables(sqlite3 *db, struct err *err)
     bool are_ours = hash_of_tables(db) == hash_of_tables(fresh);
     ASSERT(sqlite3_close(fresh) == SQLITE_OK);
     if (are_ours) return STATUS_OK;
-    err_set(err, "%s: damaged: it has other tables or columns than feature level %lld",
+    err_set(err,
+            "%s is corrupt: its tables or columns do not match the schema of feature "
+            "level %lld",
             sqlite3_db_filename(db, "main"), (long long)level);
     return STATUS_CORRUPT;
 }
@@ -287,13 +289,13 @@ enum status store_verify(sqlite3 *db, struct err *err)
         sqlite3_step(check) == SQLITE_ROW) {
         const char *says = (const char *)sqlite3_column_text(check, 0);
         status = strcmp(says, "ok") == 0 ? STATUS_OK : STATUS_CORRUPT;
-        err_set(err, "%s: damaged: %s", sqlite3_db_filename(db, "main"), says);
+        err_set(err, "%s is corrupt: %s", sqlite3_db_filename(db, "main"), says);
     } else {
-        err_set(err, "%s: damaged: %s", sqlite3_db_filename(db, "main"), sqlite3_errmsg(db));
+        err_set(err, "%s is corrupt: %s", sqlite3_db_filename(db, "main"), sqlite3_errmsg(db));
     }
     sqlite3_finalize(check);
     if (status == STATUS_OK && sqlite3_db_readonly(db, "main") == 1) {
-        err_set(err, "%s: damaged: its header lets nobody write but a later SQLite",
+        err_set(err, "%s is corrupt: its header requires a newer SQLite version for writing",
                 sqlite3_db_filename(db, "main"));
         return STATUS_CORRUPT;
     }
@@ -368,7 +370,10 @@ static uint64_t applied_in_file(struct store *s)
 static enum status check_age(struct store *s, struct err *err)
 {
     if (applied_in_file(s) <= s->facts.applied_index) return STATUS_OK;
-    err_set(err, "%s-wal: damaged: it ends before what the database has of it", s->path);
+    err_set(err,
+            "%s-wal is corrupt: it ends before entries that the database file already "
+            "contains",
+            s->path);
     return STATUS_CORRUPT;
 }
 

@@ -23,8 +23,8 @@
 
 /* What a person does about a database that is damaged. */
 #define STORE_DAMAGE_ADVICE                                                                        \
-    "if other controllers run, give this one an empty folder; "                                    \
-    "else move metadata.db* away and start it once with --recover"
+    "if other controllers are running, restart this one with an empty data "                       \
+    "directory; otherwise move metadata.db* away and run it once with --recover"
 
 struct store;
 

@@ -59,7 +59,7 @@ static int sync_folder(struct vfs *v, const char *path)
 {
     char folder[PATH_SIZE];
     vfs_folder_of(path, folder, sizeof folder);
-    return result_of(v, env_path_sync_folder(v->env, folder), "syncing the folder", path);
+    return result_of(v, env_path_sync_folder(v->env, folder), "syncing the directory", path);
 }
 
 /* ---- pages ---- */
@@ -119,10 +119,10 @@ static void frame_check(struct vfs_file *f, size_t frame, const uint8_t *page)
     if (frame >= f->frames_n)
         frame_learn(f, frame, page);
     else if (f->frame_crcs[frame] != crc32c(0, page, VFS_PAGE_BYTES))
-        env_fatal(
-            f->vfs->env,
-            "metadata database %s: frame %zu is not what was written there; the next start takes it from the log",
-            f->path, frame);
+        env_fatal(f->vfs->env,
+                  "metadata database %s: WAL frame %zu failed its checksum. The next start "
+                  "restores it from the Raft log.",
+                  f->path, frame);
 }
 
 /* A checkpoint begins with a sync of the WAL. One that ended half way, at a frame that the next start cuts
@@ -143,9 +143,8 @@ static int check_read(struct vfs_file *f, const uint8_t *at, int n, sqlite3_int6
         frame_check(f, frame_at(position), at + n - VFS_PAGE_BYTES);
     if (!is_sealed_page(f, at, n, position) || is_blank(at) || seal_holds(at, (uint64_t)position))
         return SQLITE_OK;
-    TRACE_ERROR(f->vfs->env->trace,
-                "metadata database %s: the page at %lld is not what was written there", f->path,
-                position);
+    TRACE_ERROR(f->vfs->env->trace, "metadata page failed its checksum file=%s position=%lld",
+                f->path, position);
     return SQLITE_CORRUPT;
 }
 
@@ -219,7 +218,8 @@ static int file_sync(sqlite3_file *base, int flags)
     frames_check(f);
     int rc = result_of(f->vfs, env_file_datasync(f->file), "syncing", f->path);
     if (rc == SQLITE_FULL) /* bytes that were taken are gone: the disk lies */
-        env_fatal(f->vfs->env, "metadata database %s: no room at a sync", f->path);
+        env_fatal(f->vfs->env, "metadata database %s: sync failed because the disk is full",
+                  f->path);
     if (rc == SQLITE_OK && f->is_new) {
         rc = sync_folder(f->vfs, f->path);
         f->is_new = false;
@@ -375,7 +375,8 @@ static int vfs_access(sqlite3_vfs *base, const char *path, int flags, int *out)
     if (v->has_ended) return SQLITE_IOERR;
     enum status status = env_path_exists(v->env, path);
     *out = status == STATUS_OK;
-    return status == STATUS_NOT_FOUND ? SQLITE_OK : result_of(v, status, "looking for", path);
+    return status == STATUS_NOT_FOUND ? SQLITE_OK
+                                      : result_of(v, status, "checking for the file", path);
 }
 
 static int vfs_full_path(sqlite3_vfs *base, const char *path, int size, char *out)

@@ -271,8 +271,8 @@ def birth(folder, preset, dice):
             node.start()
         for node in present:
             if node.role == "controller":
-                cluster.wait_line(node.name, rf"the cluster is not founded yet, waiting: (controller \d@\S+ .*; )?controller "
-                                             rf"{missing.number}@{missing.address('control')} does not answer.*")
+                cluster.wait_line(node.name, rf".*the cluster is not bootstrapped yet: (controller \d@\S+ .*; )?controller "
+                                             rf"{missing.number}@{missing.address('control')} does not respond.*")
         refused = cluster.run("topic", "list", "--timeout", "1s", "--controllers", present[0].address("control"))
         if refused.returncode == 0 or "is waiting for the cluster to be bootstrapped" not in refused.stderr:
             raise Wrong(f"a cluster that is not founded: {refused}")

@@ -366,7 +366,7 @@ static void a_wiped_broker_is_held_until_a_person_gives_its_folder_up(void **sta
     int32_t wiped = atoi(members(&s, "orders"));
     struct admin_command_request q = about(ADMIN_COMMAND_KIND_BROKER_REPLACE, NULL, wiped);
     assert_int_equal(order(&s, &q, text), STATUS_CONFLICT);
-    assert_non_null(strstr(text, "has not come with a new folder"));
+    assert_non_null(strstr(text, "has not registered with a new data directory"));
     flotilla_kill(s.f, BROKER(wiped), SIM_KILL);
     flotilla_wipe(s.f, BROKER(wiped));
     flotilla_start(s.f, BROKER(wiped));

@@ -303,8 +303,8 @@ static void rot_at_a_majority_of_controllers_is_mended_before_they_restart(void 
     flotilla_run(f, 30000);
     for (int n = 1; n <= 3; n++) {
         assert_int_equal(said(f, n, "damage on disk is mended"), n <= 2);
-        assert_int_equal(said(f, n, "is written anew from memory"), n <= 2);
-        assert_int_equal(said(f, n, "cannot be mended"), 0);
+        assert_int_equal(said(f, n, "metadata page repaired from memory"), n <= 2);
+        assert_int_equal(said(f, n, "cannot be repaired"), 0);
     }
     flotilla_stop(f, CONTROLLER(1));
     flotilla_kill(f, CONTROLLER(2), SIM_POWER_LOSS);

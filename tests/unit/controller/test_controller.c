@@ -45,9 +45,9 @@ static void a_missing_one_is_named_once_and_waited_for(void **state)
     assert_true(seat_start(&c.seats[2]));
     sim_run_for(c.sim, 60000);
     assert_false(seat_is_ready(&c.seats[1], why));
-    assert_string_equal(why, "the cluster is not founded yet, waiting: controller "
-                             "3@controller3:9190 does not answer");
-    assert_true(sim_process_trace_count(c.seats[1].process, "does not answer") <= 2);
+    assert_string_equal(why, "the cluster is not bootstrapped yet: controller "
+                             "3@controller3:9190 does not respond");
+    assert_true(sim_process_trace_count(c.seats[1].process, "does not respond") <= 2);
     assert_int_equal(council_leader(&c), 0);
     assert_true(seat_start(&c.seats[3]));
     council_settle(&c);
@@ -65,9 +65,10 @@ static void two_lists_that_differ_found_nothing(void **state)
     sim_run_for(c.sim, 30000);
     for (int i = 1; i <= 3; i++) assert_true(uuid_is_zero(seat_cluster(&c.seats[i])));
     assert_false(seat_is_ready(&c.seats[1], why));
-    assert_non_null(strstr(why, "controller 2@controller2:9190 is configured with other "
-                                "controllers: 1@controller1:9190, 2@controller2:9190, "
-                                "3@controller4:9190"));
+    assert_non_null(strstr(why,
+                           "controller 2@controller2:9190 is configured with a different list of "
+                           "controllers: 1@controller1:9190, 2@controller2:9190, "
+                           "3@controller4:9190"));
     council_free(&c);
 }
 
@@ -181,7 +182,7 @@ static void one_without_a_majority_says_whom_it_cannot_reach(void **state)
     seat_kill(&c.seats[3], SIM_KILL);
     sim_run_for(c.sim, 60000);
     assert_int_equal(sim_process_trace_count(c.seats[2].process,
-                                             "Not reached from here: 1 at controller1:9190"),
+                                             "unreachable=\"1 at controller1:9190"),
                      1);
     council_start(&c);
     council_settle(&c);
@@ -204,7 +205,7 @@ static void one_whose_disk_was_full_is_ready_again_by_itself(void **state)
     assert_int_equal(council_command(&c, &q).error_code, 0);
     sim_run_for(c.sim, 300);
     assert_false(seat_is_ready(s, why));
-    assert_non_null(strstr(why, "the metadata is not served here: no space left"));
+    assert_non_null(strstr(why, "this controller cannot serve metadata: no space left"));
     sim_run_for(c.sim, 5000);
     assert_true(seat_is_ready(s, why));
     council_agrees(&c);
@@ -260,7 +261,7 @@ static void a_wiped_one_waits_and_joins_under_a_new_id(void **state)
     sim_run_for(c.sim, 20000);
     assert_false(seat_is_ready(wiped, why));
     assert_false(metadata_group_is_started(wiped->controller->metadata));
-    assert_non_null(strstr(why, "this data folder is no member of it"));
+    assert_non_null(strstr(why, "this data directory is not a member of it"));
     struct admin_command_response a = council_add(&c, wiped->n, wiped->n);
     assert_int_equal(a.error_code, 0);
     assert_true(sim_run_until(c.sim, council_has_three_voters, &c, 20000));
@@ -279,7 +280,7 @@ static void one_whose_metadata_alone_is_gone_does_not_begin(void **state)
     seat_kill(&c.seats[2], SIM_KILL);
     sim_disk_remove(c.seats[2].disk, "data/metadata");
     assert_false(seat_start(&c.seats[2]));
-    assert_non_null(strstr(c.seats[2].err.text, "must not vote under its old id"));
+    assert_non_null(strstr(c.seats[2].err.text, "must not vote under its old replica id"));
     council_free(&c);
 }
 
@@ -319,7 +320,7 @@ static void a_member_that_is_added_again_stays_what_it_is(void **state)
     struct admin_command_response a = council_add(&c, other->n, other->n);
     assert_int_equal(a.error_code, 0);
     slice_to_text(a.message, text, sizeof text);
-    assert_non_null(strstr(text, "nothing was changed"));
+    assert_non_null(strstr(text, "Nothing was changed"));
     sim_run_for(c.sim, 3000);
     assert_int_equal(council_voters(&c), 3);
     assert_int_equal(metadata_group_replica_id(other->controller->metadata), id);
@@ -343,7 +344,7 @@ static void a_folder_that_was_a_member_is_not_added_again(void **state)
     struct admin_command_response a = council_add(&c, other, -1);
     assert_int_not_equal(a.error_code, 0);
     slice_to_text(a.error_message, text, sizeof text);
-    assert_non_null(strstr(text, "belongs to a cluster already"));
+    assert_non_null(strstr(text, "already belongs to a cluster"));
     council_free(&c);
 }
 
@@ -397,7 +398,7 @@ static void nobody_can_be_added_who_does_not_answer(void **state)
     struct admin_command_response a = council_add(&c, 4, -1);
     char text[512];
     slice_to_text(a.error_message, text, sizeof text);
-    assert_non_null(strstr(text, "Nobody says hello as controller 4 at controller4:9190"));
+    assert_non_null(strstr(text, "Cannot connect to controller 4 at controller4:9190"));
     assert_int_equal(council_voters(&c), 3);
     council_free(&c);
 }
@@ -617,7 +618,7 @@ static void who_was_away_makes_a_majority_with_a_newcomer_that_its_file_names(vo
     assert_true(seat_start(&c.seats[away]));
     sim_run_for(c.sim, 3000);
     assert_int_equal(council_leader(&c), 4);
-    assert_int_equal(sim_process_trace_count(c.seats[4].process, "leads the metadata group in"), 1);
+    assert_int_equal(sim_process_trace_count(c.seats[4].process, "became the metadata leader"), 1);
     council_free(&c);
 }
 

@@ -35,7 +35,7 @@ static void the_one_that_is_left_leads_alone_and_grows(void **state)
     struct scene s;
     one_of_three_is_left(&s, 2);
     if (!seat_recover(&s.c.seats[2], s.text)) fail_msg("%s", s.text);
-    assert_non_null(strstr(s.text, "Controller 2 is the only one of cluster "));
+    assert_non_null(strstr(s.text, "Controller 2 is now the only controller of cluster "));
     start_alone(&s, 2);
     council_start(&s.c);
     for (int i = 1; i <= 3; i += 2) assert_int_equal(council_add(&s.c, i, -1).error_code, 0);
@@ -174,11 +174,11 @@ static void where_a_majority_can_be_reached_nothing_is_done(void **state)
     council_settle(&s.c);
     seat_kill(&s.c.seats[1], SIM_KILL);
     assert_false(seat_recover(&s.c.seats[1], s.text));
-    assert_non_null(strstr(s.text, "the cluster has its metadata"));
+    assert_non_null(strstr(s.text, "is the leader, so the cluster needs no recovery"));
     seat_kill(&s.c.seats[2], SIM_KILL);
     sim_run_for(s.c.sim, 3000);
     assert_false(seat_recover(&s.c.seats[1], s.text));
-    assert_non_null(strstr(s.text, "Controller 3 at controller3:9190 answers"));
+    assert_non_null(strstr(s.text, "Controller 3 at controller3:9190 responds"));
     council_start(&s.c);
     council_settle(&s.c);
     council_agrees(&s.c);
@@ -192,7 +192,7 @@ static void a_folder_of_no_cluster_is_refused_and_not_made(void **state)
     size_t n;
     one_of_three_is_left(&s, 1);
     assert_false(seat_recover(&s.c.seats[2], s.text));
-    assert_non_null(strstr(s.text, "nothing to recover from"));
+    assert_non_null(strstr(s.text, "it is not the data directory of a controller"));
     assert_null(sim_disk_read(s.c.seats[2].disk, "data/identity", &n));
     council_free(&s.c);
 }

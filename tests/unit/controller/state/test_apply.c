@@ -30,7 +30,7 @@ static void a_rejected_command_moves_the_applied_index_and_nothing_else(void **s
     /* the second partition is on a broker that nobody knows: the first is taken back */
     assert_int_equal(create(&f, 1, "orders", "1 2 3, 1 2 9"), STATUS_INVALID);
     assert_int_equal(f.result.kafka_error, 39);
-    ASSERT_SAYS(f.result.text, "Broker 9 is not known");
+    ASSERT_SAYS(f.result.text, "Broker 9 is not registered");
     assert_int_equal(f.result.raft_group_first, 0);
     assert_true(uuid_is_zero(f.result.topic_id));
     assert_int_equal(store_facts(f.store)->applied_index, f.index);
@@ -223,8 +223,8 @@ static void more_partitions_than_controllers_can_watch_are_refused(void **state)
     assert_int_equal(create_many(&f, 5, LIMIT_PARTITIONS_PER_TOPIC - 1, false), STATUS_OK);
     assert_int_equal(create_many(&f, 6, 2, false), STATUS_BUSY);
     assert_int_equal(f.result.kafka_error, 44);
-    assert_string_equal(f.result.text, "A cluster has at most 50000 partitions: this one has "
-                                       "49999, and 2 more do not fit.");
+    assert_string_equal(f.result.text, "A cluster can have at most 50000 partitions. This one has "
+                                       "49999, so 2 more cannot be added.");
     assert_int_equal(create_many(&f, 6, 1, false), STATUS_OK);
     struct metadata_command c = command_of(METADATA_COMMAND_CREATE_PARTITIONS);
     c.create_partitions.topic_id = uuid_of(6);
@@ -264,7 +264,7 @@ static void partitions_are_added_only_to_the_number_that_was_seen(void **state)
     assert_int_equal(f.result.raft_group_first, 1002);
     assert_string_equal(rows(&f, 1, 2), "6@3:FV 7@1:FV");
     assert_int_equal(apply(&f, &c), STATUS_CONFLICT); /* two asked at once: the second is told */
-    ASSERT_SAYS(f.result.text, "has 3 partitions by now, not 1");
+    ASSERT_SAYS(f.result.text, "it has 3 partitions, not 1");
     fixture_close(&f);
 }
 
@@ -429,7 +429,7 @@ static void a_founding_voter_is_not_replaced_before_the_founding(void **state)
     fixture_cluster(&f, 3);
     create(&f, 1, "a", "1 2 3");
     assert_int_equal(replace(&f, 1001, 2, 2), STATUS_CONFLICT);
-    ASSERT_SAYS(f.result.text, "not founded yet");
+    ASSERT_SAYS(f.result.text, "has not elected its first leader yet");
     fixture_close(&f);
 }
 
@@ -563,9 +563,9 @@ static void a_folder_of_the_past_and_a_copy_are_refused_by_name(void **state)
     fixture_cluster(&f, 0);
     assert_int_equal(register_broker(&f, 1, 101, 6, 60), STATUS_OK);
     assert_int_equal(register_broker(&f, 1, 101, 5, 50), STATUS_FENCED);
-    ASSERT_SAYS(f.result.text, "boot 5, boot 6 was here before");
+    ASSERT_SAYS(f.result.text, "start counter 5, but 6 has already registered");
     assert_int_equal(register_broker(&f, 1, 101, 6, 61), STATUS_CONFLICT);
-    ASSERT_SAYS(f.result.text, "one of them is a copy");
+    ASSERT_SAYS(f.result.text, "from a copy of the same data directory");
     assert_int_equal(register_broker(&f, 1, 101, 6, 60), STATUS_OK); /* the same again */
     assert_int_equal(register_broker(&f, 1, 101, 7, 70), STATUS_OK);
     assert_int_equal(broker(&f, 1).boot, 7);
@@ -701,7 +701,7 @@ static void a_removed_broker_makes_room_for_another(void **state)
     for (int32_t i = 2; i <= LIMIT_BROKERS; i++)
         assert_int_equal(register_broker(&f, i, 1, 1, 1), STATUS_OK);
     assert_int_equal(register_broker(&f, LIMIT_BROKERS + 1, 1, 1, 1), STATUS_BUSY);
-    ASSERT_SAYS(f.result.text, "There are 1024 brokers already");
+    ASSERT_SAYS(f.result.text, "the maximum of 1024 brokers");
     assert_int_equal(register_broker(&f, 2, 1, 2, 2), STATUS_OK); /* a restart is no newcomer */
     assert_int_equal(remove_broker(&f, 2), STATUS_OK);
     assert_int_equal(register_broker(&f, LIMIT_BROKERS + 1, 1, 1, 1), STATUS_OK);
@@ -801,7 +801,7 @@ static void a_controller_that_is_added_twice_is_one_member(void **state)
     fixture_cluster(&f, 0);
     assert_int_equal(add_folder(&f, 2, 2, 77), STATUS_OK);
     assert_int_equal(add_folder(&f, 2, 2, 77), STATUS_EXISTS);
-    ASSERT_SAYS(f.result.text, "with this data folder already");
+    ASSERT_SAYS(f.result.text, "already added with this data directory");
     assert_string_equal(controllers(&f), "1/1v 2/2vL 2/4s 3/3v");
     assert_int_equal(add_folder(&f, 2, 2, 78), STATUS_OK); /* wiped once more */
     assert_string_equal(controllers(&f), "1/1v 2/2vL 2/4sL 2/5s 3/3v");
@@ -824,7 +824,7 @@ static void controllers_are_one_to_five(void **state)
     }
     c.remove_controller.node_id = 6;
     assert_int_equal(apply(&f, &c), STATUS_INVALID);
-    ASSERT_SAYS(f.result.text, "the last one");
+    ASSERT_SAYS(f.result.text, "the last controller");
     fixture_close(&f);
 }
 

@@ -190,7 +190,7 @@ static void a_command_of_a_newer_program_stops_this_controller(void **state)
     struct bad_entry b = { &x, (const uint8_t *)"FLMC\0\1\x7f\x7f", 8 };
     assert_false(sim_process_call(x.f.sim.process, commit_bytes, &b));
     ASSERT_SAYS(sim_process_fatal(x.f.sim.process), "metadata entry 5 of term 1");
-    ASSERT_SAYS(sim_process_fatal(x.f.sim.process), "a newer program wrote it");
+    ASSERT_SAYS(sim_process_fatal(x.f.sim.process), "A newer program wrote it");
     store_end(x.f.store);
     metadata_machine_free(x.m);
     fixture_close(&x.f);

@@ -85,7 +85,7 @@ static void rot_in_every_page_is_mended_from_memory(void **state)
     for (size_t i = 0; i < pages; i++) /* in the first: how many bytes a seal has */
         sim_disk_flip(f.sim.disk, FIXTURE_PATH, i * VFS_PAGE_BYTES + 20, 2);
     assert_int_equal(scrub_once(&f).mended, pages);
-    assert_int_equal(sim_process_trace_count(f.sim.process, "written anew from memory"), pages);
+    assert_int_equal(sim_process_trace_count(f.sim.process, "repaired from memory"), pages);
     assert_starts_after_a_power_loss(&f, hash);
     fixture_close(&f);
 }
@@ -130,8 +130,8 @@ static void a_page_that_memory_has_not_either_is_said_with_what_to_do(void **sta
     struct page_scrub_facts facts = scrub_once(&f);
     assert_int_equal(facts.damaged, 1);
     assert_int_equal(facts.mended, 0);
-    ASSERT_SAYS(sim_process_trace_find(f.sim.process, "the page at 20480 is damaged"),
-                "give this one an empty folder");
+    ASSERT_SAYS(sim_process_trace_find(f.sim.process, "position=20480 action="),
+                "restart this one with an empty data directory");
     assert_int_equal(sim_disk_digest(f.sim.disk, false), digest);
     fixture_close(&f);
 }
@@ -189,8 +189,8 @@ static void a_page_that_is_neither_in_memory_nor_readable_is_said_and_ends_nothi
     sqlite3_db_release_memory(f.store->db);
     sim_disk_break(f.sim.disk, FIXTURE_PATH, 5 * VFS_PAGE_BYTES, 1);
     assert_int_equal(scrub_once(&f).damaged, 1);
-    ASSERT_SAYS(sim_process_trace_find(f.sim.process, "the page at 20480 is damaged"),
-                "give this one an empty folder");
+    ASSERT_SAYS(sim_process_trace_find(f.sim.process, "position=20480 action="),
+                "restart this one with an empty data directory");
     fixture_close(&f);
 }
 

@@ -276,7 +276,7 @@ static void a_file_of_another_index_or_without_a_seal_is_refused(void **state)
     struct store *other = exported(&f, &e);
     struct err err;
     assert_int_equal(snapshot_import(other, EXPORT_PATH, e.x.index + 1, &err), STATUS_CORRUPT);
-    ASSERT_SAYS(err.text, "its seal says index");
+    ASSERT_SAYS(err.text, "its checksum is for index");
     uint64_t index;
     snapshot_checkpoint(f.store, &index);
     assert_int_equal(snapshot_import(other, FIXTURE_PATH, index, &err), STATUS_CORRUPT);

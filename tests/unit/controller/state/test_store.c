@@ -120,7 +120,7 @@ static void a_value_in_which_a_bit_has_turned_is_never_believed(void **state)
     sim_disk_flip(f.sim.disk, FIXTURE_PATH, (uint64_t)(at - bytes), 1);
     free(bytes);
     assert_int_equal(store_open(f.sim.env, FIXTURE_PATH, &f.store, &err), STATUS_CORRUPT);
-    assert_non_null(sim_process_trace_find(f.sim.process, "is not what was written there"));
+    assert_non_null(sim_process_trace_find(f.sim.process, "failed its checksum"));
     fixture_close(&f);
 }
 
@@ -209,7 +209,7 @@ static void a_column_that_got_another_name_is_damage(void **state)
     free(bytes);
     struct err err;
     assert_int_equal(store_open(f.sim.env, FIXTURE_PATH, &f.store, &err), STATUS_CORRUPT);
-    ASSERT_SAYS(err.text, "damaged");
+    ASSERT_SAYS(err.text, "is corrupt");
     fixture_close(&f);
 }
 
@@ -224,10 +224,10 @@ static void another_format_or_another_program_s_file_is_refused(void **state)
     struct err err;
     assert_int_equal(store_open(f.sim.env, FIXTURE_PATH, &f.store, &err),
                      STATUS_UNSUPPORTED_VERSION);
-    ASSERT_SAYS(err.text, "format 99 is not known here");
+    ASSERT_SAYS(err.text, "has format 99, but this program supports only");
     overwrite_sealed(&f, 68, application, 4);
     assert_int_equal(store_open(f.sim.env, FIXTURE_PATH, &f.store, &err), STATUS_CORRUPT);
-    ASSERT_SAYS(err.text, "no metadata database");
+    ASSERT_SAYS(err.text, "not a Flotilla metadata database");
     sim_disk_put(f.sim.disk, FIXTURE_PATH, "this is a text, not a database at all", 37);
     assert_int_equal(store_open(f.sim.env, FIXTURE_PATH, &f.store, &err), STATUS_CORRUPT);
     fixture_close(&f);
@@ -243,7 +243,7 @@ static void a_cluster_that_is_beyond_this_program_is_left_alone(void **state)
     store_close(f.store);
     assert_int_equal(store_open(f.sim.env, FIXTURE_PATH, &f.store, &err),
                      STATUS_UNSUPPORTED_VERSION);
-    ASSERT_SAYS(err.text, "has feature level 99, this program knows 2 at most");
+    ASSERT_SAYS(err.text, "at feature level 99, but this program supports levels up to 2");
     fixture_close(&f);
 }
 
