@@ -211,7 +211,13 @@ static void an_older_broker_is_rejected_after_finalizing(void **state)
     assert_false(flotilla_node_is_ready(s.f, BROKER(2)));
     assert_true(a_node_says(s.f, "broker 2 supports feature levels 1 to 1"));
     restart(&s, BROKER(2), FEATURE_LEVEL_NEWEST);
-    flotilla_settle(s.f, SETTLE_MS);
+    settle(&s);
+
+    /* Now it knows broker 1 from its metadata cache, and connects without the controllers. */
+    restart(&s, BROKER(2), FEATURE_LEVEL_1);
+    flotilla_run(s.f, 3000);
+    assert_non_null(sim_process_trace_find(flotilla_process(s.f, BROKER(1)),
+                                           "broker 2 supports feature levels up to 1"));
     finish(&s);
 }
 
