@@ -4,7 +4,7 @@
  * 2 pass_start     every partition in the request's     nobody to wait for: answered at once
  *   pass_next      order: read, in memory at once,      something that was looked at moves while the
  *   on_read        from disk with a callback            disk is read: another pass
- *                                                       memory is short: the disk waits, 3
+ *                                                       fetch_budget refuses the disk: 3, and retry
  * 3 pass_end       enough bytes, news, or time up:      damage found: storage error, the replica's
  *                  answer; else watch and wait          owner is told by the log
  * 4 on_change      something moved: a pass, once a turn
@@ -12,6 +12,7 @@
  * gone             the client left: nothing is kept */
 #include "proto/gen/fetch.h"
 #include "broker/context/context.h"
+#include "broker/handlers/fetch_budget.h"
 #include "broker/handlers/fetch_session.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/nearest.h"
@@ -21,6 +22,8 @@
 enum { ANSWER_BYTES_MAX = 55 << 20 };
 /* After so many partitions whose first batch did not fit, the disk is left alone until the next Fetch. */
 enum { MISFITS_MAX = 4 };
+/* A Fetch that waits for memory tries again with exponential backoff. */
+enum { RETRY_MIN_MS = 5, RETRY_MAX_MS = 160 };
 
 struct fetch_part {
     struct fetch *fetch;
@@ -32,6 +35,7 @@ struct fetch_part {
     struct partition_read read;
     struct partition_watch watch;
     bool has_read;
+    size_t refused_bytes; /* of its next batch, if that was read and did not fit into memory */
     struct piece *pieces; /* room for what is found, in every pass the same */
     size_t pieces_max;
     struct piece one; /* whatever there is of memory: a batch comes */
@@ -53,18 +57,20 @@ struct fetch {
     bool is_passing;      /* pass_end will come */
     bool is_reading;      /* a callback of at's read is due */
     bool is_gone, is_over, is_waiting_for_leader, is_waiting_for_room;
-    bool has_news; /* something that the client has to act upon: it must not wait */
+    bool is_share_used; /* the memory budget, not the client's limits, left records out */
+    bool has_news;      /* something that the client has to act upon: it must not wait */
     uint64_t started_us;
     struct env_timer deadline;
     struct env_deferred again;
-    struct account_waiter room;
+    struct env_timer retry;
+    uint64_t retry_ms;
 };
 
 static void pass_start(struct fetch *f);
 static void pass_next(struct fetch *f);
 static void on_read(struct partition_read *read, enum status result);
 static void on_change(struct partition_watch *w);
-static void on_room(struct account_waiter *w);
+static void on_retry(struct env_timer *t);
 static void on_again(struct env_deferred *d);
 static void on_deadline(struct env_timer *t);
 static void on_gone(struct request *r);
@@ -82,7 +88,7 @@ static void fetch_close(struct fetch *f)
     struct env *env = f->broker->env;
     env_timer_stop(env, &f->deadline);
     env_defer_cancel(&f->again);
-    account_forget(&f->room);
+    env_timer_stop(env, &f->retry);
     for (uint32_t i = 0; i < f->parts_n; i++) {
         partition_unwatch(&f->parts[i].watch);
         part_let_go(&f->parts[i]);
@@ -188,12 +194,36 @@ static bool has_diverged(struct fetch_part *part, const struct target *t)
     return true;
 }
 
-static size_t room_for(const struct fetch *f, const struct fetch_part *part)
+/* `read_bytes` have just been read for this response and are not yet part of f->bytes. */
+static struct fetch_budget budget_of(const struct fetch *f, size_t read_bytes)
+{
+    const struct account *account = &f->broker->node.account;
+    const struct connection *connection = request_connection(f->request);
+    size_t own_bytes = f->bytes + read_bytes;
+    return (struct fetch_budget){
+        .limit_bytes = account->limit_bytes,
+        .used_bytes = account->used_bytes > own_bytes ? account->used_bytes - own_bytes : 0,
+        .unsent_bytes = connection != NULL ? connection_out_bytes(connection) : 0,
+        .drain_ms = connection != NULL ? connection_drain_ms(connection) : UINT64_MAX,
+    };
+}
+
+/* What the client's limits leave for this partition. */
+static size_t requested_room(const struct fetch *f, const struct fetch_part *part)
 {
     size_t limit = f->q.max_bytes < 0 ? 0 : (size_t)f->q.max_bytes;
     size_t left = f->bytes < limit ? limit - f->bytes : 0;
     size_t own = part->q->max_bytes < 0 ? 0 : (size_t)part->q->max_bytes;
     return own < left ? own : left;
+}
+
+/* The share is computed again for each partition, because other responses grow meanwhile. */
+static size_t room_for(const struct fetch *f, const struct fetch_part *part)
+{
+    struct fetch_budget budget = budget_of(f, 0);
+    size_t share = fetch_budget_share(&budget), requested = requested_room(f, part);
+    size_t left = f->bytes < share ? share - f->bytes : 0;
+    return requested < left ? requested : left;
 }
 
 static void make_room(struct fetch_part *part, size_t pieces)
@@ -223,7 +253,7 @@ static void part_take(struct fetch_part *part, enum status result)
         return;
     }
     const struct rlog_read *e = &part->read.entries;
-    size_t bytes = 0, n = 0, room = room_for(f, part);
+    size_t bytes = 0, n = 0, room = part->read.bytes_max;
     bool has_records = false;
     make_room(part, e->n);
     for (; n < part->pieces_max && n < e->n; n++) {
@@ -236,6 +266,7 @@ static void part_take(struct fetch_part *part, enum status result)
     if (!has_records && n < e->n) n = bytes = 0; /* places that compaction kept are no answer */
     part->result->records = (struct records){ .at = part->pieces, .n = (uint32_t)n };
     bool is_more = n > 0 && entry_offset_end(&e->entries[n - 1]) < part->read.high_watermark;
+    f->is_share_used |= (is_more || n < e->n) && room < requested_room(f, part);
     f->bytes += bytes;
     f->ready += is_more && bytes < room ? room : bytes;
     if (n > 0 || e->n == 0) return;
@@ -282,8 +313,7 @@ static bool is_sent_to_leader(struct fetch_part *part, const struct target *t)
     target_leader(t, part->q->current_leader_epoch, &leader, &epoch);
     if (!mesh_is_up(f->broker->node.mesh, (struct process_id){ leader, PROCESS_BROKER }))
         return false; /* nor would it leave a dead one; our own id is nobody's link */
-    /* it ends where the reader stands, or later: more is not known here */
-    tell_ends(part, t->facts.log_start_offset, (uint64_t)part->q->fetch_offset);
+    /* The high watermark stays -1, because this replica does not know it. */
     part->result->preferred_read_replica = leader;
     f->has_news = true;
     return true;
@@ -303,9 +333,11 @@ static bool part_read(struct fetch_part *part)
     result_reset(part);
     part_find(part, &t);
     if (t.is_about_to_serve && may_wait_for_leader(f)) {
-        /* Should the others have enough: it has all that was acknowledged, and does not know yet how far
-         * that goes. Less than its whole log could be taken for the end. */
-        tell_ends(part, t.facts.log_start_offset, t.facts.offset_end);
+        /* A new leader has no high watermark until it commits an entry of its own term. The Fetch
+         * waits for that; the error is sent only if other partitions end the wait first. */
+        bool had_news = f->has_news;
+        part_fail(part, KAFKA_NOT_LEADER_OR_FOLLOWER, &t);
+        f->has_news = had_news;
         f->is_waiting_for_leader = true;
         return true;
     }
@@ -322,9 +354,14 @@ static bool part_read(struct fetch_part *part)
     tell_ends(part, t.facts.log_start_offset, t.facts.high_watermark);
     size_t room = room_for(f, part);
     bool has_room = room > 0 || f->bytes == 0;
-    if (is_sent_on(part, &t) || has_diverged(part, &t) || (!has_room && is_in_range(part, &t)))
+    if (is_sent_on(part, &t) || has_diverged(part, &t)) return true;
+    if (!has_room && is_in_range(part, &t)) {
+        f->is_share_used |= requested_room(f, part) > 0;
         return true;
-    bool memory_only = f->misfits >= MISFITS_MAX || account_is_short(&f->broker->node.account);
+    }
+    struct fetch_budget budget = budget_of(f, 0);
+    bool memory_only =
+        f->misfits >= MISFITS_MAX || !fetch_budget_admits(&budget, f->bytes + part->refused_bytes);
     part->read = (struct partition_read){ .offset = (uint64_t)part->q->fetch_offset,
                                           .bytes_max = room,
                                           .memory_only = memory_only,
@@ -343,8 +380,9 @@ static void pass_start(struct fetch *f)
     f->at = 0;
     f->bytes = f->ready = 0;
     f->served = f->misfits = 0;
-    f->has_news = f->is_waiting_for_leader = f->is_waiting_for_room = false;
+    f->has_news = f->is_waiting_for_leader = f->is_waiting_for_room = f->is_share_used = false;
     f->has_moved = false;
+    env_timer_stop(f->broker->env, &f->retry);
     f->watched = 0;
     pass_next(f);
 }
@@ -360,7 +398,7 @@ static void watch_seen(struct fetch *f, uint32_t seen)
     }
 }
 
-/* Also from inside a pass, which may make the very room that it waits for: pass_end sees it. */
+/* During a pass this only marks the Fetch, and pass_end starts the next one. */
 static void look_again(struct fetch *f)
 {
     f->has_moved = true;
@@ -386,15 +424,17 @@ static void fetch_wait(struct fetch *f)
     watch_seen(f, f->parts_n);
     /* The next pass finds it again. Who waits may do so for minutes, for as much as there is memory. */
     for (uint32_t i = 0; i < f->parts_n; i++) part_let_go(&f->parts[i]);
-    f->room.on_room = on_room;
-    if (f->is_waiting_for_room) account_wait(&f->broker->node.account, &f->room);
+    if (!f->is_waiting_for_room) return;
+    env_timer_start(f->broker->env, &f->retry, f->retry_ms, on_retry);
+    if (f->retry_ms < RETRY_MAX_MS) f->retry_ms *= 2;
 }
 
 static void pass_end(struct fetch *f)
 {
     f->is_passing = false;
     /* Without memory for more it gets what there is: it would be read, and let go of, again and again. */
-    bool enough = f->bytes > 0 && (f->ready >= (size_t)f->q.min_bytes || f->is_waiting_for_room);
+    bool is_limited = f->is_waiting_for_room || f->is_share_used;
+    bool enough = f->bytes > 0 && (f->ready >= (size_t)f->q.min_bytes || is_limited);
     bool in_vain = (f->q.min_bytes <= 0 || f->served == 0) && !f->is_waiting_for_leader;
     if (enough || in_vain || f->has_news || f->is_over || f->q.max_wait_ms == 0)
         fetch_answer(f);
@@ -414,6 +454,24 @@ static void pass_next(struct fetch *f)
     pass_end(f);
 }
 
+/* The first batch of a response may exceed its share, and its size is known only after the read.
+ * If the budget does not admit it, it is dropped and not read again until it would fit. */
+static bool part_refuse_oversized(struct fetch_part *part)
+{
+    struct fetch *f = part->fetch;
+    const struct rlog_read *read = &part->read.entries;
+    size_t size_bytes = 0;
+    for (size_t i = 0; i < read->n; i++) size_bytes += read->entries[i].piece.slice.n;
+    struct fetch_budget budget = budget_of(f, size_bytes);
+    if (f->bytes > 0 || size_bytes <= part->read.bytes_max ||
+        fetch_budget_admits(&budget, size_bytes))
+        return false;
+    part->refused_bytes = size_bytes;
+    part_let_go(part);
+    f->is_waiting_for_room = true;
+    return true;
+}
+
 static void on_read(struct partition_read *read, enum status result)
 {
     struct fetch_part *part = CONTAINER_OF(read, struct fetch_part, read);
@@ -424,7 +482,7 @@ static void on_read(struct partition_read *read, enum status result)
         request_drop(f->request);
         return;
     }
-    part_take(part, result);
+    if (result != STATUS_OK || !part_refuse_oversized(part)) part_take(part, result);
     f->at++;
     pass_next(f);
 }
@@ -436,9 +494,9 @@ static void on_change(struct partition_watch *w)
     look_again(CONTAINER_OF(w, struct fetch_part, watch)->fetch);
 }
 
-static void on_room(struct account_waiter *w)
+static void on_retry(struct env_timer *t)
 {
-    look_again(CONTAINER_OF(w, struct fetch, room));
+    look_again(CONTAINER_OF(t, struct fetch, retry));
 }
 
 static void on_again(struct env_deferred *d)
@@ -526,6 +584,7 @@ void handle_fetch(struct request *take_r)
     f->request = take_r;
     f->broker = broker_of(take_r);
     f->started_us = env_now_us(f->broker->env);
+    f->retry_ms = RETRY_MIN_MS;
     fetch_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &f->q);
     if (!reader_ok(&take_r->body)) {
         request_hang_up(take_r, "a Fetch request that does not decode");

@@ -24,6 +24,8 @@ enum {
     TURN_ANSWER_BYTES = 1 << 20,
     /* A connection that waits for an earlier request may keep this much input while memory is short. */
     BLOCKED_BYTES_MAX = 4 << 10,
+    /* Any socket buffer takes less at once, so it says nothing about the client's speed. */
+    DRAIN_MEASURED_BYTES = 64 << 10,
 };
 
 struct connection {
@@ -43,6 +45,9 @@ struct connection {
     uint64_t active_us;    /* bytes last went in or out */
     uint64_t progress_us;  /* the frame that has begun last made progress */
     size_t progress_bytes; /* and got so much since */
+    uint64_t backlog_us;   /* when the unsent bytes last rose from zero */
+    size_t drained_bytes;  /* written since then */
+    uint64_t drain_ms;     /* see connection_drain_ms */
     void *user;
     char peer[ENV_PEER_TEXT_SIZE];
     struct env_ip ip;
@@ -143,6 +148,11 @@ static bool is_blocked(struct connection *c)
     (void)read_int32(&head);
     int16_t api_key = read_int16(&head);
     return reader_ok(&head) && !c->opts.events->may_overlap(c->opts.owner, c, api_key);
+}
+
+uint64_t connection_drain_ms(const struct connection *c)
+{
+    return c->drain_ms;
 }
 
 /* Whether one more request may be taken in. */
@@ -308,6 +318,10 @@ static void slot_answer(struct reply_slot *slot, struct message *take_answer)
         return;
     }
     c->unanswered_count--;
+    if (connection_out_bytes(c) == 0) {
+        c->backlog_us = now_us(c);
+        c->drained_bytes = 0;
+    }
     c->held_bytes += slot->answer.size_bytes;
     if (!c->is_ending) /* else on_closed frees it */
         mark_dirty(c);
@@ -370,6 +384,9 @@ static void on_written(void *owner, size_t n)
     struct connection *c = owner;
     c->opts.stats->bytes_out += n;
     c->opts.stats->writes++;
+    c->drained_bytes += n;
+    if (c->drained_bytes >= DRAIN_MEASURED_BYTES && connection_out_bytes(c) == 0)
+        c->drain_ms = (now_us(c) - c->backlog_us) / 1000;
     c->active_us = now_us(c);
     mark_dirty(c);
 }
@@ -471,6 +488,7 @@ struct connection *connection_open(const struct connection_opts *opts,
     struct inbox in;
     ASSERT(c != NULL);
     c->opts = *opts;
+    c->drain_ms = UINT64_MAX;
     set_defaults(&c->opts.limits);
     list_init(&c->slots);
     c->check_at_us = UINT64_MAX;

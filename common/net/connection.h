@@ -108,5 +108,8 @@ const struct env_ip *connection_ip(const struct connection *c);
 const char *connection_listener(const struct connection *c);
 size_t connection_requests(const struct connection *c);  /* unanswered slots */
 size_t connection_out_bytes(const struct connection *c); /* answered, not taken by the socket */
+/* How long the socket took to accept the last run of responses of 64 KiB or more. UINT64_MAX until
+ * there has been one. */
+uint64_t connection_drain_ms(const struct connection *c);
 
 #endif

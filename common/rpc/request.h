@@ -61,6 +61,9 @@ static inline int16_t request_version(const struct request *r)
     return r->header.api_version;
 }
 
+/* NULL once the connection is closing. */
+const struct connection *request_connection(const struct request *r);
+
 /* Begins an answer: w is initialised and holds the response header. */
 void request_begin_answer(struct request *r, struct writer *w);
 /* Sends what was encoded; frees the request. An encoding error closes the connection and says so. */

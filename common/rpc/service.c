@@ -369,6 +369,11 @@ void request_refuse(struct request *take_r, enum status why, const char *text)
         request_hang_up(r, text);
 }
 
+const struct connection *request_connection(const struct request *r)
+{
+    return reply_slot_connection(r->slot);
+}
+
 void request_let_pass(struct request *r)
 {
     reply_slot_let_pass(r->slot);

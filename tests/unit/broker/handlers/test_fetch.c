@@ -190,7 +190,7 @@ static void put_on_disk(struct scene *s)
     sim_options(s->k->sim)->job_us[ENV_JOB_READ] = (struct sim_range){ 200000, 200000 };
 }
 
-/* From this on nobody reads from disk. */
+/* Where the reserve begins. */
 static size_t short_at(const struct account *a)
 {
     return a->limit_bytes / 4 * 3;
@@ -203,53 +203,88 @@ static void use_memory(struct account *a, size_t bytes)
     account_subtract(a, a->used_bytes - bytes);
 }
 
-/* What it has found so far is what is missing: it gives that back when it looks anew. */
-static void who_waits_for_room_and_makes_it_ends_no_broker(void **state)
+static void response_is_sized_to_the_free_memory(void **state)
+{
+    struct scene *s = *state;
+    write_batches(s, s->full, 60, 10000);
+    put_on_disk(s);
+    use_memory(&flotilla_broker(s->f, 1)->node.account,
+               short_at(&flotilla_broker(s->f, 1)->node.account) - MIB(4));
+    want(s, s->full, 3);
+    s->q.min_bytes = 500000;
+    struct seen seen = fetch(s);
+    assert_in_range(seen.batches, 20, 26); /* a sixteenth of 4 MiB */
+    assert_false(seen.has_waited);
+}
+
+static void new_consumer_reads_from_disk_while_others_hold_the_unreserved_memory(void **state)
+{
+    struct scene *s = *state;
+    put_on_disk(s);
+    struct account *a = &flotilla_broker(s->f, 1)->node.account;
+    use_memory(a, short_at(a) + 100000);
+    want(s, s->full, 0);
+    struct seen seen = fetch(s);
+    assert_int_equal(seen.batches, 3);
+    assert_false(seen.has_waited);
+}
+
+static void fetch_without_memory_waits_and_continues_when_memory_is_freed(void **state)
 {
     struct scene *s = *state;
     struct question x;
     put_on_disk(s);
     struct account *a = &flotilla_broker(s->f, 1)->node.account;
+    size_t held_bytes = a->limit_bytes / 16 * 15 - a->used_bytes;
+    account_add(a, held_bytes);
     want(s, s->full, 0);
-    want(s, s->empty, 0);
-    s->q.min_bytes = 100000;
     fetch_send(s, &x);
-    flotilla_run(s->f, 100);
-    use_memory(a, short_at(a) + 100000);
-    flotilla_run(s->f, 200);
-    use_memory(a, short_at(a) + 1000);
+    flotilla_run(s->f, 400);
+    assert_false(x.is_done);
+    account_subtract(a, held_bytes);
     struct seen seen = fetch_see(s, &x);
     assert_int_equal(seen.batches, 3);
     assert_false(seen.has_waited);
-    assert_true(flotilla_is_alive(s->f, BROKER(1)));
 }
 
-/* fetch.min.bytes may be all that memory has, and fetch.max.wait.ms minutes. */
-static void who_waits_for_more_keeps_nobody_from_the_disk(void **state)
+static void batch_that_does_not_fit_is_read_once_until_memory_is_freed(void **state)
 {
     struct scene *s = *state;
     struct question x;
-    struct kafka *own = s->k, *other = kafka_new(s->f, "other", (int[]){ 1, 0 });
+    write_batches(s, s->full, 1, 10000);
+    put_on_disk(s);
+    struct account *a = &flotilla_broker(s->f, 1)->node.account;
+    size_t held_bytes = a->limit_bytes / 8 * 7 - 9000 - a->used_bytes;
+    account_add(a, held_bytes);
+    want(s, s->full, 3)->max_bytes = 100;
+    s->q.max_wait_ms = 10000;
+    fetch_send(s, &x);
+    flotilla_run(s->f, 300);
+    uint64_t reads = sim_disk_ops(flotilla_disk(s->f, BROKER(1)), SIM_OP_READ);
+    flotilla_run(s->f, 1000);
+    assert_false(x.is_done);
+    assert_int_equal(sim_disk_ops(flotilla_disk(s->f, BROKER(1)), SIM_OP_READ), reads);
+    account_subtract(a, held_bytes);
+    assert_int_equal(fetch_see(s, &x).batches, 1);
+}
+
+/* fetch.min.bytes may be large, and fetch.max.wait.ms minutes. */
+static void fetch_that_waits_for_more_records_holds_none(void **state)
+{
+    struct scene *s = *state;
+    struct question x;
     write_batches(s, s->full, 100, 1000);
     put_on_disk(s);
     want(s, s->full, 0);
     s->q.min_bytes = 200000;
     s->q.max_wait_ms = 10000;
-    struct account *a = &flotilla_broker(s->f, 1)->node.account;
-    use_memory(a, short_at(a) - 50000);
+    const struct account *a = &flotilla_broker(s->f, 1)->node.account;
+    size_t before_bytes = a->used_bytes;
     fetch_send(s, &x);
     flotilla_run(s->f, 500);
     assert_false(x.is_done);
-    s->k = other;
-    s->q.topics.n = 0;
-    want(s, s->empty, 0);
-    s->q.min_bytes = 1;
-    s->q.max_wait_ms = WAIT_MS;
-    assert_int_equal(fetch(s).batches, 1);
-    s->k = own;
-    assert_false(x.is_done);
-    fetch_see(s, &x);
-    kafka_free(other);
+    assert_true(a->used_bytes < before_bytes + 100000);
+    assert_int_equal(fetch_see(s, &x).batches, 103);
 }
 
 /* Some room is always left, and a read brings one batch at least. */
@@ -291,7 +326,7 @@ static int new_leader(struct scene *s)
 }
 
 /* Another partition has records, so nobody waits for this one. */
-static void who_does_not_serve_yet_says_where_its_log_ends(void **state)
+static void new_leader_without_a_commit_reports_no_high_watermark(void **state)
 {
     struct scene *s = *state;
     struct uuid alone[4] = { { { 0 } } };
@@ -305,9 +340,9 @@ static void who_does_not_serve_yet_says_where_its_log_ends(void **state)
     want(s, alone[n], 0);
     s->at = kafka_at(s->k, n);
     struct seen seen = fetch(s);
-    assert_int_equal(seen.errors[0], 0);
+    assert_int_equal(seen.errors[0], KAFKA_NOT_LEADER_OR_FOLLOWER);
     assert_int_equal(seen.batches, 1);
-    assert_int_equal(seen.high_watermark, 3);
+    assert_int_equal(seen.high_watermark, -1);
     sim_heal_all(s->k->sim);
 }
 
@@ -321,11 +356,12 @@ static void who_does_not_serve_in_time_is_no_leader(void **state)
     sim_cut(flotilla_process(s->f, BROKER(n)), flotilla_process(s->f, BROKER(6 - dies - n)),
             SIM_BOTH_WAYS);
     want(s, s->full, 3);
-    s->q.max_wait_ms = 0;
     s->at = kafka_at(s->k, n);
-    assert_int_equal(fetch(s).errors[0], 0);
-    flotilla_run(s->f, 500);
-    assert_int_equal(fetch(s).errors[0], KAFKA_NOT_LEADER_OR_FOLLOWER);
+    struct question x;
+    fetch_send(s, &x);
+    flotilla_run(s->f, 200);
+    assert_false(x.is_done); /* it waits for the leader's first commit */
+    assert_int_equal(fetch_see(s, &x).errors[0], KAFKA_NOT_LEADER_OR_FOLLOWER);
     sim_heal_all(s->k->sim);
 }
 
@@ -369,11 +405,14 @@ int main(void)
         TEST(many_small_batches_are_there_when_the_wait_is_over),
         TEST(what_is_written_while_another_partition_is_read_ends_the_wait),
         TEST(a_topic_may_go_while_another_is_read),
-        TEST(who_waits_for_room_and_makes_it_ends_no_broker),
-        TEST(who_waits_for_more_keeps_nobody_from_the_disk),
+        TEST(response_is_sized_to_the_free_memory),
+        TEST(new_consumer_reads_from_disk_while_others_hold_the_unreserved_memory),
+        TEST(fetch_without_memory_waits_and_continues_when_memory_is_freed),
+        TEST(batch_that_does_not_fit_is_read_once_until_memory_is_freed),
+        TEST(fetch_that_waits_for_more_records_holds_none),
         TEST(a_full_answer_does_not_read_all_other_partitions_in_vain),
-        cmocka_unit_test_setup_teardown(who_does_not_serve_yet_says_where_its_log_ends, setup_three,
-                                        teardown),
+        cmocka_unit_test_setup_teardown(new_leader_without_a_commit_reports_no_high_watermark,
+                                        setup_three, teardown),
         cmocka_unit_test_setup_teardown(who_does_not_serve_in_time_is_no_leader, setup_three,
                                         teardown),
         cmocka_unit_test_setup_teardown(who_leads_elsewhere_is_told_though_brokers_change_meanwhile,

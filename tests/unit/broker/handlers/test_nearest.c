@@ -238,6 +238,7 @@ static void kafkajs_is_sent_back_to_the_leader(void **state)
     struct seen seen = fetch_in_rack(s, leaves);
     assert_int_equal(seen.errors[0], 0);
     assert_int_equal(seen.nearest, leader);
+    assert_int_equal(seen.high_watermark, -1);
     from(s, leader);
     assert_int_equal(fetch_in_rack(s, leaves).batches, 1);
 }
