@@ -5,7 +5,7 @@
 # Sources are found by file list: a new .c file in a folder joins that folder's library, a new
 # tests/unit/**/test_*.c becomes a test. Nobody edits this file to add either.
 cmake_minimum_required(VERSION 3.25)
-project(flotilla VERSION 0.1.0 LANGUAGES C
+project(flotilla VERSION 0.1.0 LANGUAGES C CXX
         DESCRIPTION "A durable replicated log that speaks the Kafka protocol")
 
 include(CheckPIESupported)
@@ -95,7 +95,15 @@ pkg_check_modules(MICROHTTPD REQUIRED IMPORTED_TARGET libmicrohttpd)
 pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 pkg_check_modules(SMARTCOLS REQUIRED IMPORTED_TARGET smartcols)
 pkg_check_modules(CODECS REQUIRED IMPORTED_TARGET liblz4 libzstd snappy zlib)
-pkg_check_modules(PCRE REQUIRED IMPORTED_TARGET libpcre2-8)
+pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
+
+# RE2 has only a C++ interface. Its wrapper is built like the library itself, without our C warnings
+# and sanitizers, and programs are still linked by the C compiler.
+set(CMAKE_CXX_LINKER_PREFERENCE_PROPAGATES OFF)
+add_library(re2_shim STATIC broker/group/core/re2_shim.cc)
+set_target_properties(re2_shim PROPERTIES CXX_STANDARD 17
+                      COMPILE_OPTIONS "-O2;-Wall;-fstack-protector-strong")
+target_link_libraries(re2_shim PRIVATE PkgConfig::RE2)
 
 # ---------------------------------------------------------------------------------------------
 # flotilla_library(name DIR folder [ONLY regex] [NOT regex] [SOURCES ...] [LIBS ...])
@@ -182,7 +190,7 @@ flotilla_library(program  DIR common/program                           LIBS conf
 flotilla_library(broker_metadata       DIR broker/metadata       LIBS rpc storage config)
 flotilla_library(broker_partition      DIR broker/partition      LIBS raft config)
 flotilla_library(broker_agent          DIR broker/agent          LIBS broker_metadata broker_partition node)
-flotilla_library(broker_group_core     DIR broker/group/core     LIBS broker_partition PkgConfig::PCRE)
+flotilla_library(broker_group_core     DIR broker/group/core     LIBS broker_partition re2_shim)
 flotilla_library(broker_group_classic  DIR broker/group/classic  LIBS broker_group_core)
 flotilla_library(broker_group_consumer DIR broker/group/consumer LIBS broker_group_classic broker_metadata)
 flotilla_library(broker_group          DIR broker/group          LIBS broker_group_consumer)

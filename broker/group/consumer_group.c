@@ -524,12 +524,6 @@ uint32_t consumer_group_members(const struct consumer_group *cg)
     return classic.members;
 }
 
-bool consumer_group_may_read(const struct consumer_group *cg, struct slice topic)
-{
-    return cg->modern != NULL ? modern_group_reads(cg->modern, topic)
-                              : classic_group_may_read(cg->classic, topic);
-}
-
 const struct consumer_group *consumer_group_look(const struct desk *d, struct slice group_id)
 {
     return find(d, group_id);

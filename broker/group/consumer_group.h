@@ -51,7 +51,5 @@ struct slice consumer_group_id(const struct consumer_group *cg);
 const struct classic_group *consumer_group_classic(const struct consumer_group *cg);
 const struct modern_group *consumer_group_modern(const struct consumer_group *cg);
 uint32_t consumer_group_members(const struct consumer_group *cg);
-/* Whether a member reads this topic. What cannot be known is taken for true of consumers. */
-bool consumer_group_may_read(const struct consumer_group *cg, struct slice topic);
 
 #endif

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/group/consumer_group.h"
+#include "broker/group/core/group_id.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 
@@ -61,42 +62,9 @@ const struct modern_groups *coordinator_modern_groups(const struct coordinator *
 
 /* ---- where a consumer group falls ---- */
 
-/* One character of UTF-8, as Java reads it; what is none is one character for each byte. */
-static uint32_t next_character(struct slice text, size_t *at)
-{
-    static const uint32_t smallest[] = { 0, 0, 0x80, 0x800, 0x10000 };
-    uint8_t first = text.at[(*at)++];
-    size_t n = first < 0x80 ? 1 : first < 0xc2 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-    if (n == 1) return first;
-    if (n == 0 || first > 0xf4 || text.n - *at < n - 1) return 0xfffd;
-    uint32_t c = first & (0x7fu >> n);
-    for (size_t i = 0; i < n - 1; i++) {
-        if ((text.at[*at + i] & 0xc0) != 0x80) return 0xfffd;
-        c = c << 6 | (text.at[*at + i] & 0x3fu);
-    }
-    if (c < smallest[n] || c > 0x10ffff || (c >= 0xd800 && c < 0xe000)) return 0xfffd;
-    *at += n - 1;
-    return c;
-}
-
-/* Java's String.hashCode, over UTF-16. */
-static uint32_t java_hash(struct slice text)
-{
-    uint32_t hash = 0;
-    for (size_t at = 0; at < text.n;) {
-        uint32_t c = next_character(text, &at);
-        if (c >= 0x10000) {
-            hash = 31 * hash + (0xd800 + ((c - 0x10000) >> 10));
-            c = 0xdc00 + ((c - 0x10000) & 0x3ff);
-        }
-        hash = 31 * hash + c;
-    }
-    return hash;
-}
-
 int32_t coordinator_partition(struct slice group_id, int32_t partitions)
 {
-    uint32_t hash = java_hash(group_id);
+    uint32_t hash = group_id_java_hash(group_id);
     uint32_t positive = hash <= INT32_MAX ? hash : 0 - hash;
     if (positive > INT32_MAX) positive = 0; /* of the one number that has no positive twin */
     return (int32_t)(positive % (uint32_t)partitions);

@@ -8,6 +8,7 @@
 #include "broker/group/core/expiry.h"
 #include "broker/group/core/subscription.h"
 #include "broker/group/erasure.h"
+#include "broker/group/group_topics.h"
 #include "common/base/assert.h"
 #include "proto/gen/consumer_value.h"
 #include "proto/gen/coordinator_value.h"
@@ -45,6 +46,7 @@ struct swept {
     const struct consumer_group *live; /* NULL: it has no members */
     struct slice topic;                /* the one that was asked about last */
     bool is_topic_read;
+    struct group_topics subscribed;
 };
 
 static bool is_deleted(void *arg, struct uuid topic_id)
@@ -53,15 +55,16 @@ static bool is_deleted(void *arg, struct uuid topic_id)
 }
 
 /* What members read is known while they are consumers, and while they do not change. */
-static bool may_read(const struct consumer_group *live, struct slice topic)
+static bool may_read(struct swept *s, struct slice topic)
 {
+    const struct consumer_group *live = s->live;
     struct classic_facts facts;
     if (live == NULL) return true;
-    if (consumer_group_modern(live) != NULL) return consumer_group_may_read(live, topic);
+    if (consumer_group_modern(live) != NULL) return group_topics_may_include(&s->subscribed, topic);
     classic_group_facts(consumer_group_classic(live), &facts);
     return facts.state != CLASSIC_STABLE ||
            !slice_equal_text(facts.protocol_type, SUBSCRIPTION_PROTOCOL_TYPE) ||
-           classic_group_may_read(consumer_group_classic(live), topic);
+           group_topics_may_include(&s->subscribed, topic);
 }
 
 /* Asked for each partition: that is one answer for all of a topic. */
@@ -70,7 +73,7 @@ static bool is_read(void *arg, struct slice topic)
     struct swept *s = arg;
     if (s->topic.at == topic.at) return s->is_topic_read;
     s->topic = topic;
-    s->is_topic_read = may_read(s->live, topic);
+    s->is_topic_read = may_read(s, topic);
     return s->is_topic_read;
 }
 
@@ -133,7 +136,9 @@ static void sweep_group(struct sweep *s, const struct desk *d, const struct ledg
     if (swept.live != NULL && !e.has_members) return; /* it is changing right now: the next time */
     if (!e.has_members) e.empty_since_ms = empty_since_ms(g);
     uint32_t before = s->n;
+    swept.subscribed.group = swept.live;
     uint32_t expired = sweep_offsets(s, g, &e);
+    group_topics_close(&swept.subscribed);
     bool is_over =
         expired == g->offsets_n && !e.has_members && e.now_ms - e.empty_since_ms >= EMPTY_STAYS_MS;
     if (expired == 0 && !is_over) return;
@@ -142,10 +147,10 @@ static void sweep_group(struct sweep *s, const struct desk *d, const struct ledg
         return;
     }
     if (is_over) sweep_rest(s, g);
-    char name[64];
-    slice_to_text(g->id, name, sizeof name);
-    TRACE_INFO(c->opts.env->trace, "consumer group '%s': %u of %u offsets have expired%s", name,
-               expired, g->offsets_n, is_over ? ": it is forgotten" : "");
+    char name[TRACE_ESCAPED_SIZE];
+    TRACE_INFO(c->opts.env->trace,
+               "committed offsets expired consumer_group=%s expired=%u offsets=%u group_deleted=%s",
+               trace_escape(g->id, name), expired, g->offsets_n, is_over ? "true" : "false");
     c->offsets_expired += expired;
 }
 

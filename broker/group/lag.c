@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/group/core/group_id.h"
 #include "broker/group/ends.h"
 #include "common/base/assert.h"
 #include "common/base/metrics.h"
@@ -9,7 +10,6 @@
 enum {
     COUNT_MS = 10000, /* about, for all desks */
     STEP_MS_MIN = 100,
-    NAME_SIZE = LIMIT_TOPIC_NAME + 1,
     LINES_MAX = METRICS_EMITTED_MAX - 1, /* and one for what comes beyond */
 };
 
@@ -70,14 +70,9 @@ static void count_free(struct count *c)
     names_free(&c->topics);
 }
 
-/* Metrics are UTF-8, and one wrong byte spoils them all: what is not plain ASCII is shown as '?'. */
-static const char *name_of(struct name **names, struct slice text)
+static const char *name_of(struct name **names, const char *plain)
 {
-    char plain[NAME_SIZE];
     struct name *x;
-    slice_to_text(text, plain, sizeof plain);
-    for (char *at = plain; *at != '\0'; at++)
-        if (*at < ' ' || *at > '~') *at = '?';
     if (strcmp(plain, other) == 0) return other; /* a client's word, too: one line for both */
     HASH_FIND_STR(*names, plain, x);
     if (x != NULL) return x->text;
@@ -89,9 +84,11 @@ static const char *name_of(struct name **names, struct slice text)
     return x->text;
 }
 
-static void add(struct count *c, struct slice group, struct slice topic, int64_t records)
+static void add(struct count *c, struct slice group, const char *topic, int64_t records)
 {
-    struct line_key key = { name_of(&c->groups, group), name_of(&c->topics, topic) };
+    char label[GROUP_ID_LABEL_SIZE];
+    group_id_label(group, label);
+    struct line_key key = { name_of(&c->groups, label), name_of(&c->topics, topic) };
     struct line *x;
     HASH_FIND(hh, c->lines, &key, sizeof key, x);
     if (x == NULL && HASH_COUNT(c->lines) >= LINES_MAX) {
@@ -123,7 +120,7 @@ static void count_topic(struct lag *l, const struct ledger_group *g, const struc
         is_known |= end >= 0;
         if (end > o->offset) records += end - o->offset;
     }
-    if (is_known) add(&l->counting, g->id, t->name, records);
+    if (is_known) add(&l->counting, g->id, known->name, records);
 }
 
 static void count_desk(struct lag *l, const struct desk *d)

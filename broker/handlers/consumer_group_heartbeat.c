@@ -46,6 +46,27 @@ static void name_member(struct beat *b)
     b->q.member_id = arena_slice(&b->request->arena, slice_of_text(id));
 }
 
+/* A member may repeat a stored pattern that no longer compiles; see modern_pattern.c. */
+static bool repeats_stored_pattern(const struct beat *b)
+{
+    const struct consumer_group *group = consumer_group_look(b->desk, b->q.group_id);
+    const struct modern_group *modern = group != NULL ? consumer_group_modern(group) : NULL;
+    return modern != NULL &&
+           modern_group_has_pattern(modern, b->q.member_id, b->q.subscribed_topic_regex);
+}
+
+/* Validates the request and finds its coordinator partition. */
+static enum kafka_error check(struct beat *b, const char **text)
+{
+    struct request *r = b->request;
+    enum kafka_error error = modern_heartbeat_check(&b->q, request_version(r), &r->arena, text);
+    if (error != KAFKA_NONE && error != KAFKA_INVALID_REGULAR_EXPRESSION) return error;
+    enum kafka_error located = coordinator_desk(broker_of(r)->coordinator, b->q.group_id, &b->desk);
+    if (located == KAFKA_NONE && error != KAFKA_NONE && !repeats_stored_pattern(b)) return error;
+    *text = NULL;
+    return located;
+}
+
 void handle_consumer_group_heartbeat(struct request *take_r)
 {
     struct beat *b = arena_alloc(&take_r->arena, sizeof *b);
@@ -57,10 +78,7 @@ void handle_consumer_group_heartbeat(struct request *take_r)
         request_hang_up(take_r, "a ConsumerGroupHeartbeat request that does not decode");
         return;
     }
-    enum kafka_error error =
-        modern_heartbeat_check(&b->q, request_version(take_r), &take_r->arena, &text);
-    if (error == KAFKA_NONE)
-        error = coordinator_desk(broker_of(take_r)->coordinator, b->q.group_id, &b->desk);
+    enum kafka_error error = check(b, &text);
     if (error != KAFKA_NONE) {
         refuse(take_r, error, text);
         return;

@@ -7,9 +7,9 @@
 #include "proto/gen/offset_delete.h"
 #include "broker/context/context.h"
 #include "broker/group/core/subscription.h"
+#include "broker/group/group_topics.h"
 #include "broker/handlers/group_view.h"
 #include "broker/handlers/handlers.h"
-#include "common/base/repeats.h"
 
 struct offset_delete {
     struct request *request;
@@ -62,17 +62,15 @@ static bool lay_out_topic(struct offset_delete *d, const struct offset_delete_to
     return true;
 }
 
-/* Of each topic, whether a member reads it. All members are looked at for that: once for each name. */
+/* Of each topic, whether a member reads it. */
 static bool *find_read(struct offset_delete *d)
 {
-    struct arena *a = &d->request->arena;
-    struct repeats repeats;
-    bool *is_read = arena_array(a, d->q.topics.n, sizeof *is_read);
-    if (is_read == NULL || !repeats_find(&repeats, a, NAMES_OF(d->q.topics, name))) return NULL;
-    for (uint32_t i = 0; d->live != NULL && i < d->q.topics.n; i++)
-        is_read[i] = repeats.first[i] < i
-                         ? is_read[repeats.first[i]]
-                         : consumer_group_may_read(d->live, d->q.topics.at[i].name);
+    struct group_topics subscribed = { .group = d->live };
+    bool *is_read = arena_array(&d->request->arena, d->q.topics.n, sizeof *is_read);
+    if (is_read == NULL || d->live == NULL) return is_read;
+    for (uint32_t i = 0; i < d->q.topics.n; i++)
+        is_read[i] = group_topics_may_include(&subscribed, d->q.topics.at[i].name);
+    group_topics_close(&subscribed);
     return is_read;
 }
 

@@ -84,7 +84,9 @@ static void subscriptions(uint8_t cut, struct slice bytes)
 {
     size_t n = cut < bytes.n ? cut : bytes.n;
     struct slice one = slice_of(bytes.at, n), other = slice_of(bytes.at + n, bytes.n - n);
-    subscription_may_name(other, slice_of_text("orders"));
+    struct name_counts topics = { 0 };
+    subscription_add_topics(other, &topics);
+    name_counts_close(&topics);
     ASSERT(subscription_is_same(one, other) == subscription_is_same(other, one));
 }
 

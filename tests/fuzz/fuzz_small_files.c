@@ -238,7 +238,9 @@ static void classic_settle(struct run *run, struct classic_group *g, uint64_t no
 static void classic_live(struct run *run, const struct group_metadata_value *stored)
 {
     struct classic_group *g = classic_group_load(&run->classic, slice_of_text("g"), stored, 0);
-    classic_group_may_read(g, slice_of_text("orders"));
+    struct name_counts topics = { 0 };
+    classic_group_add_topics(g, &topics);
+    name_counts_close(&topics);
     classic_group_store_all(g);
     classic_settle(run, g, 0);
     for (uint64_t now_ms = 1; !classic_group_is_idle(g); now_ms *= 16) {
@@ -281,7 +283,10 @@ static void modern_live(struct run *run, struct modern_group *take_g)
 {
     struct modern_group *g = take_g;
     struct group_metadata_value classic;
-    modern_group_reads(g, slice_of_text("orders"));
+    struct name_counts topics = { 0 };
+    modern_group_add_topics(g, &topics);
+    name_counts_close(&topics);
+    modern_group_patterns_may_match(g, slice_of_text("orders"));
     modern_group_store_all(g);
     for (const struct modern_member *m = NULL; (m = modern_group_next_member(g, m)) != NULL;)
         modern_beat(run, g, m);

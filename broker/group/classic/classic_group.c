@@ -86,6 +86,7 @@ void classic_insert(struct classic_group *g, struct classic_member *m)
 {
     index_add(g, m);
     list_push_back(&g->members, &m->node);
+    classic_protocols_add(&g->protocols, m);
     if (g->leader == NULL) g->leader = m;
 }
 
@@ -103,6 +104,7 @@ void classic_remove(struct classic_group *g, struct classic_member *m)
     classic_disarm(g, &m->silence);
     index_remove(g, m);
     list_remove(&m->node);
+    classic_protocols_remove(&g->protocols, m);
     if (g->leader == m) g->leader = g->by_id == NULL ? NULL : member_at(g->members.next);
     classic_member_free(m);
 }
@@ -298,7 +300,7 @@ static void elect_leader(struct classic_group *g)
 static void generation_begin(struct classic_group *g, uint64_t now_ms)
 {
     char name[TRACE_ESCAPED_SIZE], protocol[TRACE_ESCAPED_SIZE], leader[TRACE_ESCAPED_SIZE];
-    struct slice elected = classic_protocol_elect(&g->members);
+    struct slice elected = classic_protocol_elect(&g->protocols, &g->members);
     buf_unref(g->protocol);
     g->protocol = buf_copy(g->all->account, elected);
     elect_leader(g);
@@ -462,14 +464,16 @@ bool classic_group_has(const struct classic_group *g, struct slice member_id)
     return classic_find(g->by_id, member_id) != NULL;
 }
 
-bool classic_group_may_read(const struct classic_group *g, struct slice topic)
+bool classic_group_add_topics(const struct classic_group *g, struct name_counts *topics)
 {
-    if (!slice_equal_text(classic_text(g->protocol_type), SUBSCRIPTION_PROTOCOL_TYPE)) return false;
+    if (!slice_equal_text(classic_text(g->protocol_type), SUBSCRIPTION_PROTOCOL_TYPE)) return true;
     LIST_FOR_EACH(node, &g->members)
-    if (subscription_may_name(classic_member_metadata(member_at(node), classic_text(g->protocol)),
-                              topic))
-        return true;
-    return false;
+    {
+        struct slice subscription =
+            classic_member_metadata(member_at(node), classic_text(g->protocol));
+        if (!subscription_add_topics(subscription, topics)) return false;
+    }
+    return true;
 }
 
 /* ---- its beginning and end --------------------------------------------------------------------- */

@@ -16,6 +16,7 @@
 #define FLOTILLA_BROKER_GROUP_CLASSIC_CLASSIC_GROUP_H
 
 #include "broker/group/classic/classic_member.h"
+#include "broker/group/core/name_counts.h"
 #include "common/base/trace.h"
 #include "proto/gen/coordinator_value.h"
 #include "proto/gen/heartbeat.h"
@@ -177,7 +178,8 @@ void classic_group_facts(const struct classic_group *g, struct classic_facts *ou
 const struct classic_member *classic_group_next_member(const struct classic_group *g,
                                                        const struct classic_member *after);
 bool classic_group_has(const struct classic_group *g, struct slice member_id);
-/* Whether a member reads this topic. What cannot be known is taken for true of type "consumer". */
-bool classic_group_may_read(const struct classic_group *g, struct slice topic);
+/* Adds the topics that consumers subscribe to; other protocol types have none. False if a
+ * subscription does not decode. */
+bool classic_group_add_topics(const struct classic_group *g, struct name_counts *topics);
 
 #endif

@@ -67,7 +67,7 @@ static bool is_agreeable(const struct classic_group *g, const struct join_group_
     if (q->protocol_type.n == 0) return false;
     if (g->by_id != NULL && !slice_equal(q->protocol_type, classic_text(g->protocol_type)))
         return false;
-    return classic_protocol_is_common(&g->members, &q->protocols, but);
+    return classic_protocol_is_common(&g->protocols, &q->protocols, but);
 }
 
 /* m: the member that asks, or that the one who asks takes the place of. */
@@ -89,7 +89,9 @@ static void member_join(struct classic_group *g, struct classic_member *m, struc
 {
     struct classic_join *before = classic_take_join(g, m);
     if (before != NULL) classic_refuse_join(g, before, KAFKA_REBALANCE_IN_PROGRESS);
+    classic_protocols_remove(&g->protocols, m);
     classic_member_want(m, &j->q->protocols);
+    classic_protocols_add(&g->protocols, m);
     m->session_timeout_ms = j->q->session_timeout_ms;
     m->rebalance_timeout_ms =
         j->q->rebalance_timeout_ms > 0 ? j->q->rebalance_timeout_ms : j->q->session_timeout_ms;
@@ -152,12 +154,23 @@ static bool is_as_before(const struct classic_group *g, const struct classic_mem
     return false;
 }
 
+/* Then its vote is the same, and the election need not be repeated. */
+static bool offers_same_protocols(const struct classic_member *m,
+                                  const struct join_group_protocol_array *wanted)
+{
+    if (m->protocols.n != wanted->n) return false;
+    for (uint32_t i = 0; i < wanted->n; i++)
+        if (!slice_equal(m->protocols.at[i].name, wanted->at[i].name)) return false;
+    return true;
+}
+
 /* It has a new id under its instance's name. Who had the name until now is fenced. */
 static void member_return(struct classic_group *g, struct classic_member *m,
                           const struct classic_identity *who, struct classic_join *j,
                           uint64_t now_ms)
 {
     bool is_same = is_as_before(g, m, &j->q->protocols);
+    bool keeps_vote = offers_same_protocols(m, &j->q->protocols);
     classic_refuse(g, m, KAFKA_FENCED_INSTANCE_ID);
     slice_to_text(m->is.id, j->id_before, sizeof j->id_before);
     classic_rename(g, m, who);
@@ -167,8 +180,13 @@ static void member_return(struct classic_group *g, struct classic_member *m,
     } else if (g->state == CLASSIC_COMPLETING) { /* the leader may be assigning to its old id */
         classic_rebalance(g, CLASSIC_STATIC_MEMBER_RETURNED, m->is.id, j->q->reason, now_ms);
     } else if (!is_same ||
-               !slice_equal(classic_protocol_elect(&g->members), buf_slice(g->protocol))) {
+               (!keeps_vote && !slice_equal(classic_protocol_elect(&g->protocols, &g->members),
+                                            buf_slice(g->protocol)))) {
         classic_rebalance(g, CLASSIC_MEMBER_CHANGED, m->is.id, j->q->reason, now_ms);
+    } else if (g->stores_running > 0) {
+        /* A store holds the whole group, so all members that return meanwhile share the next. */
+        g->has_unstored_returns = true;
+        j->wait.store = g->change + 1;
     } else {
         classic_want_store(g); /* then classic_group_stored answers it */
         j->wait.store = g->change;

@@ -4,6 +4,7 @@
 #define FLOTILLA_BROKER_GROUP_CLASSIC_CLASSIC_GROUP_IMPL_H
 
 #include "broker/group/classic/classic_group.h"
+#include "broker/group/classic/classic_protocol.h"
 #include "common/base/assert.h"
 #include "common/base/limits.h"
 
@@ -14,10 +15,11 @@ struct classic_group {
     enum classic_state state;
     int32_t generation;
     struct classic_member *by_id, *by_instance; /* hash tables of members */
-    struct classic_member *pending; /* of those that got an id and are to come with it */
-    struct list members;            /* in the order in which they came */
-    struct classic_member *leader;  /* NULL: no members */
-    uint32_t joined_n;              /* members whose JoinGroup waits */
+    struct classic_member *pending;     /* of those that got an id and are to come with it */
+    struct list members;                /* in the order in which they came */
+    struct classic_member *leader;      /* NULL: no members */
+    struct classic_protocols protocols; /* of `members` */
+    uint32_t joined_n;                  /* members whose JoinGroup waits */
     /* PREPARING after EMPTY: nobody loses anything by waiting for others, but not beyond this. Else 0. */
     uint64_t quiet_end_ms;
     struct classic_alarm join_end, sync_end;
@@ -27,6 +29,7 @@ struct classic_group {
     uint64_t change;            /* number of the last one that is to be stored */
     uint64_t assignment_change; /* COMPLETING: the one with the leader's assignment; 0: not yet */
     uint32_t stores_running;
+    bool has_unstored_returns;  /* static members returned while a store was running */
     struct classic_alarm again; /* EMPTY, which is not stored: the ledger still has members */
     struct join_group_member_array shown;           /* in the answer to a leader */
     struct group_metadata_value_member_array saved; /* in what is stored */

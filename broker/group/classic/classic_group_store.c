@@ -126,6 +126,8 @@ void classic_group_stored(struct classic_group *g, uint64_t number, enum kafka_e
              error !=
                  KAFKA_UNKNOWN_SERVER_ERROR) /* never: there is nothing that it would replace */
         classic_arm(g, &g->again, now_ms + AGAIN_MS, on_again);
+    if (g->has_unstored_returns && g->state == CLASSIC_STABLE) classic_want_store(g);
+    g->has_unstored_returns = false;
 }
 
 /* ---- a new coordinator goes on ----------------------------------------------------------------- */

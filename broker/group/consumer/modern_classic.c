@@ -123,22 +123,18 @@ static struct slice metadata_of(const struct consumer_member_value *said, struct
 static bool is_agreeable(const struct modern_group *g, const struct join_group_request *q)
 {
     const struct modern_member *itself = modern_find_instance(g, q->group_instance_id);
-    bool stands[LIMIT_GROUP_PROTOCOLS], any = false;
     if (itself == NULL) itself = modern_find(g, q->member_id);
-    for (uint32_t i = 0; i < q->protocols.n; i++) stands[i] = true;
-    LIST_FOR_EACH(node, &g->members)
-    {
-        const struct modern_member *m = LIST_ENTRY(node, const struct modern_member, node);
-        struct consumer_member_value said;
-        struct arena a;
-        if (m == itself || !m->is_classic) continue;
-        arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
-        modern_member_said(m, &a, &said);
-        for (uint32_t i = 0; i < q->protocols.n; i++)
-            stands[i] = stands[i] && !slice_is_null(metadata_of(&said, q->protocols.at[i].name));
-        arena_close(&a);
+    bool is_counted = itself != NULL && itself->is_classic, any = false;
+    struct consumer_member_value said;
+    struct arena a;
+    arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
+    if (is_counted) modern_member_said(itself, &a, &said);
+    for (uint32_t i = 0; i < q->protocols.n && !any; i++) {
+        struct slice name = q->protocols.at[i].name;
+        bool has_offered = is_counted && !slice_is_null(metadata_of(&said, name));
+        any = name_counts_get(&g->protocols, name) - has_offered == g->classic_n - is_counted;
     }
-    for (uint32_t i = 0; i < q->protocols.n; i++) any = any || stands[i];
+    arena_close(&a);
     return any;
 }
 
@@ -462,8 +458,7 @@ bool modern_group_is_all_classic(const struct modern_group *g)
     if (g->by_id == NULL || g->wants_store || g->is_storing || g->is_behind ||
         !list_is_empty(&g->waiting) || !list_is_empty(&g->answered))
         return false;
-    LIST_FOR_EACH(node, &g->members)
-    if (!LIST_ENTRY(node, struct modern_member, node)->is_classic) return false;
+    if (g->classic_n < HASH_COUNT(g->by_id)) return false;
     struct arena a;
     arena_init(&a, SIZE_MAX); /* bounded by the members that there may be */
     bool agree = !slice_is_null(agreed_protocol(all_said(g, &a), HASH_COUNT(g->by_id)));

@@ -41,29 +41,75 @@ struct modern_member *modern_find_instance(const struct modern_group *g, struct 
     return m;
 }
 
-void modern_index_instance(struct modern_group *g, struct modern_member *m)
+static bool is_repeated(const struct consumer_member_value_protocol_array *protocols, uint32_t i)
+{
+    for (uint32_t k = 0; k < i; k++)
+        if (slice_equal(protocols->at[k].name, protocols->at[i].name)) return true;
+    return false;
+}
+
+/* Calls `count` once for each protocol that a classic member offers. */
+static void count_protocols(struct modern_group *g, const struct modern_member *m,
+                            void (*count)(struct name_counts *counts, struct slice name))
+{
+    struct consumer_member_value said;
+    struct arena a;
+    if (!m->is_classic) return;
+    arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
+    modern_member_said(m, &a, &said);
+    const struct consumer_member_value_protocol_array *protocols =
+        &said.classic_member_metadata->supported_protocols;
+    for (uint32_t i = 0; i < protocols->n; i++)
+        if (!is_repeated(protocols, i)) count(&g->protocols, protocols->at[i].name);
+    arena_close(&a);
+}
+
+/* The group keeps counts of its members' metadata, so that no request has to visit all members. */
+static void index_metadata(struct modern_group *g, struct modern_member *m)
 {
     if (m->instance_id.n > 0)
         HASH_ADD_KEYPTR(hh_instance, g->by_instance, m->instance_id.at, m->instance_id.n, m);
+    if (m->assignor.n > 0) name_counts_add(&g->assignor_votes, m->assignor);
+    count_protocols(g, m, name_counts_add);
+    g->classic_n += m->is_classic;
+    /* The old reference is dropped last, so that an unchanged pattern keeps its matches. */
+    struct modern_pattern *before = m->pattern;
+    m->pattern = m->regex.n > 0 ? modern_pattern_ref(g, m->regex) : NULL;
+    modern_pattern_unref(g, before);
 }
 
-void modern_unindex_instance(struct modern_group *g, struct modern_member *m)
+static void unindex_metadata(struct modern_group *g, struct modern_member *m)
 {
     if (m->instance_id.n > 0) HASH_DELETE(hh_instance, g->by_instance, m);
+    if (m->assignor.n > 0) name_counts_remove(&g->assignor_votes, m->assignor);
+    count_protocols(g, m, name_counts_remove);
+    g->classic_n -= m->is_classic;
+}
+
+bool modern_update(struct modern_group *g, struct modern_member *m,
+                   const struct consumer_member_value *said)
+{
+    unindex_metadata(g, m);
+    bool is_changed = modern_member_say(m, said);
+    index_metadata(g, m);
+    return is_changed;
 }
 
 void modern_insert(struct modern_group *g, struct modern_member *m)
 {
     HASH_ADD_KEYPTR(hh, g->by_id, m->id.at, m->id.n, m);
-    modern_index_instance(g, m);
+    index_metadata(g, m);
     list_push_back(&g->members, &m->node);
 }
 
 /* Its records go with the next store. */
 static void bury(struct modern_group *g, struct slice id)
 {
-    g->gone = realloc(g->gone, (g->gone_n + 1) * sizeof *g->gone);
-    ASSERT(g->gone != NULL);
+    if (g->gone_n == g->gone_capacity) {
+        g->gone_capacity = g->gone_capacity == 0 ? 4 : 2 * g->gone_capacity;
+        g->gone = realloc(g->gone, g->gone_capacity * sizeof *g->gone);
+        ASSERT(g->gone != NULL);
+    }
     g->gone[g->gone_n++] = buf_copy(g->all->account, id);
     modern_want_store(g);
 }
@@ -75,6 +121,7 @@ void modern_rename(struct modern_group *g, struct modern_member *m, struct slice
     modern_member_rename(m, id);
     HASH_ADD_KEYPTR(hh, g->by_id, m->id.at, m->id.n, m);
     m->is_said_changed = m->is_assigned_changed = m->is_target_changed = true;
+    modern_changed(g, m);
 }
 
 static void take_out(struct modern_group *g, struct modern_member *m)
@@ -82,7 +129,10 @@ static void take_out(struct modern_group *g, struct modern_member *m)
     modern_release(g, m);
     deadlines_disarm(&g->alarms, &m->silence.deadline);
     deadlines_disarm(&g->alarms, &m->revocation.deadline);
-    modern_unindex_instance(g, m);
+    unindex_metadata(g, m);
+    modern_pattern_unref(g, m->pattern);
+    list_remove(&m->changed_node);
+    list_remove(&m->sent_node);
     HASH_DELETE(hh, g->by_id, m);
     list_remove(&m->node);
     modern_member_free(m);
@@ -244,6 +294,8 @@ struct modern_group *modern_group_new(struct modern_groups *all, struct slice na
     g->assignor = &assignors[0];
     g->store_next = 1;
     list_init(&g->members);
+    list_init(&g->changed);
+    list_init(&g->sent);
     list_init(&g->waiting);
     list_init(&g->answered);
     deadlines_init(&g->alarms);
@@ -258,7 +310,7 @@ void modern_group_free(struct modern_group *g)
     for (uint32_t i = 0; i < g->gone_n; i++) buf_unref(g->gone[i]);
     free(g->gone);
     deadlines_close(&g->alarms);
-    modern_patterns_free(g);
+    modern_scan_free(g);
     buf_unref(g->name);
     if (g->all->account != NULL) account_subtract(g->all->account, sizeof *g);
     free(g);

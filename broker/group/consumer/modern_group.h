@@ -21,6 +21,7 @@
 #include "broker/group/classic/classic_group.h"
 #include "broker/group/consumer/modern_member.h"
 #include "broker/group/core/ledger.h"
+#include "broker/group/core/name_counts.h"
 #include "broker/group/core/stored.h"
 #include "broker/metadata/cluster.h"
 #include "proto/gen/consumer_group_heartbeat.h"
@@ -153,7 +154,12 @@ void modern_group_facts(const struct modern_group *g, struct modern_facts *out);
 /* In the order in which they came: NULL begins and ends. */
 const struct modern_member *modern_group_next_member(const struct modern_group *g,
                                                      const struct modern_member *after);
-/* Whether a member reads this topic. */
-bool modern_group_reads(const struct modern_group *g, struct slice topic);
+/* Adds the topics that members subscribe to by name. */
+void modern_group_add_topics(const struct modern_group *g, struct name_counts *topics);
+/* Whether a member's pattern matched this topic when it was last resolved, or is still unresolved. */
+bool modern_group_patterns_may_match(const struct modern_group *g, struct slice topic);
+/* Whether this member is subscribed with exactly this pattern already. */
+bool modern_group_has_pattern(const struct modern_group *g, struct slice member_id,
+                              struct slice text);
 
 #endif

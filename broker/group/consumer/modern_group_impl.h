@@ -1,6 +1,6 @@
 /* modern_group_impl -- the inside of struct modern_group, for the files of this noun alone:
  * modern_group.c (members and their time), modern_heartbeat.c (what a member asks), modern_target.c (who
- * shall have what), modern_store.c. */
+ * shall have what), modern_pattern.c, modern_store.c. */
 #ifndef FLOTILLA_BROKER_GROUP_CONSUMER_MODERN_GROUP_IMPL_H
 #define FLOTILLA_BROKER_GROUP_CONSUMER_MODERN_GROUP_IMPL_H
 
@@ -26,8 +26,13 @@ struct modern_group {
     uint64_t rests_until_ms; /* before it looks again */
     const struct assignor *assignor; /* of the last target */
     struct modern_pattern *patterns; /* that members say, with what they match */
+    struct modern_scan *scan;        /* NULL unless patterns are being matched in steps */
+    struct modern_alarm scan_step;
     struct modern_member *by_id, *by_instance;
-    struct list members; /* in the order in which they came */
+    struct name_counts assignor_votes;
+    struct name_counts protocols; /* offered by the classic members */
+    uint32_t classic_n;           /* members that use the classic protocol */
+    struct list members;          /* in the order in which they came */
     struct modern_holding *holdings;
     struct deadlines alarms;
     struct list waiting, answered; /* struct classic_wait: for a store; ready */
@@ -37,9 +42,10 @@ struct modern_group {
     struct modern_alarm again;
     bool is_epoch_changed, is_target_changed;
     bool is_epoch_sent, is_target_sent; /* with the last store */
+    struct list changed, sent;          /* members that go into the next store; were in the last */
     uint64_t store_next;
     struct buf **gone; /* ids of members that are no more, since the last store that went well */
-    uint32_t gone_n;
+    uint32_t gone_n, gone_capacity;
     uint32_t gone_stored; /* of them in the store that runs */
     char why[512];
 };
@@ -48,8 +54,9 @@ struct modern_group {
 struct modern_member *modern_find(const struct modern_group *g, struct slice id);
 struct modern_member *modern_find_instance(const struct modern_group *g, struct slice instance);
 void modern_insert(struct modern_group *g, struct modern_member *m);
-void modern_index_instance(struct modern_group *g, struct modern_member *m);
-void modern_unindex_instance(struct modern_group *g, struct modern_member *m);
+/* modern_member_say for a member that is in the group, whose indexes and counts it updates. */
+bool modern_update(struct modern_group *g, struct modern_member *m,
+                   const struct consumer_member_value *said);
 /* A static member is back in another process. */
 void modern_rename(struct modern_group *g, struct modern_member *m, struct slice id);
 void modern_remove(struct modern_group *g, struct modern_member *m);
@@ -84,18 +91,34 @@ size_t modern_names_bytes(const struct string_array *names);
 struct string_array modern_in_order(struct string_array names);
 
 /* modern_target.c: looks at the topics if the metadata is newer; makes the target of this epoch, if there is none.
- * Where very many members read very many topics, that takes long: there it waits, and a later heartbeat finds it. */
+ * A large group pauses between two targets; the first heartbeat after the pause computes the next one. */
 void modern_renew_target(struct modern_group *g, uint64_t now_ms);
-/* What it has of topics that it does not read, in order. */
-void modern_unread(struct modern_group *g, struct modern_member *m, struct partition_set *to);
+/* Adds, in order, the partitions of `from` whose topics the member does not subscribe to. */
+void modern_unread(struct modern_group *g, struct modern_member *m,
+                   const struct partition_set *from, struct partition_set *to);
 /* Most members want another assignor than made the last target. */
 bool modern_elects_other(const struct modern_group *g);
-void modern_patterns_free(struct modern_group *g);
+
+/* modern_pattern.c */
+struct modern_pattern *modern_pattern_ref(struct modern_group *g, struct slice text);
+void modern_pattern_unref(struct modern_group *g, struct modern_pattern *p);
+/* Matches new patterns, and all patterns after a metadata change. True: they are resolved as of
+ * metadata version *version. False: work remains, and an alarm will call modern_renew_target. */
+bool modern_patterns_resolve(struct modern_group *g, uint64_t now_ms, uint64_t *version);
+/* The topics that it matched when it was last resolved. */
+uint32_t modern_pattern_topics(const struct modern_pattern *p, const struct uuid **out);
+/* Also true while it has never been resolved. */
+bool modern_pattern_may_match(const struct modern_pattern *p, struct uuid topic_id);
+/* Checks the stored patterns once the members are loaded. */
+void modern_patterns_load(struct modern_group *g);
+void modern_scan_free(struct modern_group *g);
 
 void modern_arm(struct modern_group *g, struct modern_alarm *a, uint64_t at_ms,
                 void (*ring)(struct modern_group *g, struct modern_alarm *a, uint64_t now_ms));
 
 /* modern_store.c */
 void modern_want_store(struct modern_group *g);
+/* Queues the member for the next store. Call it whenever one of its is_*_changed flags is set. */
+void modern_changed(struct modern_group *g, struct modern_member *m);
 
 #endif

@@ -289,12 +289,11 @@ bool modern_listen(struct modern_group *g, struct modern_member *m, bool is_new,
     bool wants_other =
         !is_same_list(&before->subscribed_topic_names, &now->subscribed_topic_names) ||
         !is_same_text(before->subscribed_topic_regex, now->subscribed_topic_regex);
-    if (!is_new) modern_unindex_instance(g, m); /* the index points into what it said */
-    if (modern_member_say(m, now)) {
+    if (is_new ? modern_member_say(m, now) : modern_update(g, m, now)) {
         m->is_said_changed = true;
+        modern_changed(g, m);
         modern_want_store(g);
     }
-    if (!is_new) modern_index_instance(g, m);
     return wants_other;
 }
 
@@ -359,6 +358,7 @@ static void enter(struct modern_group *g, struct modern_member *m, enum modern_m
     m->epoch = epoch;
     m->state = state;
     m->is_assigned_changed = true;
+    modern_changed(g, m);
     modern_want_store(g);
 }
 
@@ -366,7 +366,7 @@ static void enter(struct modern_group *g, struct modern_member *m, enum modern_m
 static bool revoke_unread(struct modern_group *g, struct modern_member *m, uint64_t now_ms)
 {
     struct partition_set unread = { 0 }, keeps = { 0 };
-    modern_unread(g, m, &unread);
+    modern_unread(g, m, &m->assigned, &unread);
     if (unread.n == 0) return false;
     for (uint32_t i = 0; i < m->assigned.n; i++)
         if (!partition_set_has(&unread, m->assigned.at[i]))
@@ -387,9 +387,10 @@ static bool reconcile(struct modern_group *g, struct modern_member *m, bool want
 {
     if (m->state == MODERN_UNREVOKED && uses_any(owned, &m->revoking))
         return wants_other && revoke_unread(g, m, now_ms);
-    if (m->state == MODERN_STABLE && m->epoch == g->target_epoch) return false;
+    bool is_current = m->epoch == g->target_epoch && !wants_other;
+    if (m->state == MODERN_STABLE && is_current) return false;
     struct step s = next_step(g, m);
-    if (m->state == MODERN_UNRELEASED && m->epoch == g->target_epoch && s.gets.n == 0 && s.waits) {
+    if (m->state == MODERN_UNRELEASED && is_current && s.gets.n == 0 && s.waits) {
         partition_set_clear(&s.keeps); /* nothing is new, but that it knows its epoch */
         partition_set_clear(&s.revokes);
         if (m->previous_epoch != m->epoch) enter(g, m, m->state, m->epoch);
@@ -420,6 +421,24 @@ static bool reconcile(struct modern_group *g, struct modern_member *m, bool want
     return is_other;
 }
 
+/* While the next target is pending, a member must not get topics that it has unsubscribed from. */
+static void trim_target(struct modern_group *g, struct modern_member *m, uint64_t now_ms)
+{
+    struct partition_set unread = { 0 }, keeps = { 0 };
+    uint64_t version;
+    if (m->target.n == 0) return;
+    (void)modern_patterns_resolve(g, now_ms, &version);
+    modern_unread(g, m, &m->target, &unread);
+    if (unread.n == 0) return;
+    for (uint32_t i = 0; i < m->target.n; i++)
+        if (!partition_set_has(&unread, m->target.at[i]))
+            partition_set_add(&keeps, m->target.at[i]);
+    partition_set_clear(&unread);
+    partition_set_move(&m->target, &keeps);
+    m->is_target_changed = true;
+    modern_changed(g, m);
+}
+
 bool modern_advance(struct modern_group *g, struct modern_member *m, bool is_new, bool wants_other,
                     const modern_owned *owned, uint64_t now_ms)
 {
@@ -427,8 +446,8 @@ bool modern_advance(struct modern_group *g, struct modern_member *m, bool is_new
     /* Who is new and reads nothing changes nothing for the others. */
     if (wants_other || (m->is_said_changed && modern_elects_other(g)))
         modern_raise(g, is_new ? MODERN_MEMBER_JOINED : MODERN_MEMBER_CHANGED, m->id);
-    if (wants_other && !is_new) g->rests_until_ms = 0; /* nobody gets what it has just given up */
     modern_renew_target(g, now_ms);
+    if (wants_other && g->target_epoch != g->epoch) trim_target(g, m, now_ms);
     modern_expect(g, m, now_ms);
     return reconcile(g, m, wants_other, owned, now_ms);
 }

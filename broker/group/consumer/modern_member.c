@@ -13,8 +13,10 @@ struct modern_member *modern_member_new(struct account *account, struct slice id
     ASSERT(m != NULL);
     m->account = account;
     if (account != NULL) account_add(account, sizeof *m);
-    m->instance_id = m->assignor = SLICE_NULL;
+    m->instance_id = m->assignor = m->regex = SLICE_NULL;
     list_init(&m->node);
+    list_init(&m->changed_node);
+    list_init(&m->sent_node);
     modern_member_rename(m, id);
     return m;
 }
@@ -72,6 +74,7 @@ bool modern_member_say(struct modern_member *m, const struct consumer_member_val
     modern_member_said(m, &a, &own); /* strings point into the bytes */
     m->instance_id = own.instance_id;
     m->assignor = own.server_assignor;
+    m->regex = own.subscribed_topic_regex;
     m->rebalance_timeout_ms = own.rebalance_timeout_ms;
     m->is_classic = own.classic_member_metadata != NULL;
     m->session_timeout_ms = m->is_classic ? own.classic_member_metadata->session_timeout_ms : 0;

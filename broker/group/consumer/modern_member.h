@@ -42,6 +42,7 @@ struct modern_member {
     struct slice id;
     struct slice instance_id; /* of a static member; null: a dynamic one */
     struct slice assignor;    /* that it would like; null: any */
+    struct slice regex;       /* its subscription pattern; null: none */
     int32_t rebalance_timeout_ms;
     bool is_classic;            /* speaks the classic protocol: JoinGroup, SyncGroup, Heartbeat */
     int32_t session_timeout_ms; /* that such a one asked for; 0: the consumer groups' own */
@@ -54,6 +55,8 @@ struct modern_member {
     /* private to modern_group */
     bool is_said_changed, is_assigned_changed, is_target_changed; /* since it was stored */
     bool is_said_sent, is_assigned_sent, is_target_sent;          /* with the last store */
+    struct list changed_node, sent_node; /* linked while one of those is set */
+    struct modern_pattern *pattern;      /* the group's entry for `regex` */
     struct modern_alarm silence, revocation;
     struct list node;
     UT_hash_handle hh, hh_instance;

@@ -17,6 +17,11 @@ void modern_want_store(struct modern_group *g)
     g->is_behind = false;
 }
 
+void modern_changed(struct modern_group *g, struct modern_member *m)
+{
+    if (!list_is_linked(&m->changed_node)) list_push_back(&g->changed, &m->changed_node);
+}
+
 bool modern_group_wants_store(const struct modern_group *g)
 {
     return g->wants_store && !g->is_storing;
@@ -147,10 +152,12 @@ uint64_t modern_group_store(struct modern_group *g, int64_t wall_ms, struct aren
                             struct stored **records, uint32_t *n)
 {
     struct packing p = { .g = g, .a = a, .wall_ms = wall_ms };
+    size_t members = g->gone_n;
     ASSERT(modern_group_wants_store(g));
     g->wants_store = false;
     g->is_storing = true;
-    p.records = room(a, 2 + 3 * ((size_t)g->gone_n + HASH_COUNT(g->by_id)), sizeof *p.records);
+    LIST_FOR_EACH(node, &g->changed) members++;
+    p.records = room(a, 2 + 3 * members, sizeof *p.records);
     for (uint32_t i = 0; i < g->gone_n; i++) {
         struct slice id = buf_slice(g->gone[i]);
         put(&p, key_of(&p, COORDINATOR_KEY_CURRENT_ASSIGNMENT, id), NULL);
@@ -159,9 +166,9 @@ uint64_t modern_group_store(struct modern_group *g, int64_t wall_ms, struct aren
     }
     g->gone_stored = g->gone_n;
     put_epochs(&p);
-    LIST_FOR_EACH(node, &g->members)
-    {
-        struct modern_member *m = LIST_ENTRY(node, struct modern_member, node);
+    for (struct list *node; (node = list_pop_front(&g->changed)) != NULL;) {
+        struct modern_member *m = LIST_ENTRY(node, struct modern_member, changed_node);
+        list_push_back(&g->sent, &m->sent_node);
         if (m->is_said_changed) put_said(&p, m);
         if (m->is_target_changed) put_target(&p, m);
         if (m->is_assigned_changed) put_assigned(&p, m);
@@ -181,6 +188,7 @@ void modern_group_store_all(struct modern_group *g)
     {
         struct modern_member *m = LIST_ENTRY(node, struct modern_member, node);
         m->is_said_changed = m->is_target_changed = m->is_assigned_changed = true;
+        modern_changed(g, m);
     }
     g->is_epoch_changed = g->is_target_changed = true;
     modern_want_store(g);
@@ -201,9 +209,10 @@ static void change_again(struct modern_group *g)
 {
     g->is_epoch_changed |= g->is_epoch_sent;
     g->is_target_changed |= g->is_target_sent;
-    LIST_FOR_EACH(node, &g->members)
+    LIST_FOR_EACH(node, &g->sent)
     {
-        struct modern_member *m = LIST_ENTRY(node, struct modern_member, node);
+        struct modern_member *m = LIST_ENTRY(node, struct modern_member, sent_node);
+        modern_changed(g, m);
         m->is_said_changed |= m->is_said_sent;
         m->is_target_changed |= m->is_target_sent;
         m->is_assigned_changed |= m->is_assigned_sent;
@@ -259,6 +268,7 @@ void modern_group_stored(struct modern_group *g, uint64_t number, enum kafka_err
         g->is_behind = !g->wants_store;
         modern_arm(g, &g->again, now_ms + AGAIN_MS, on_again);
     }
+    while (!list_is_empty(&g->sent)) list_pop_front(&g->sent);
     while (!list_is_empty(&g->waiting) && wait_at(g->waiting.next)->store <= number) {
         struct classic_wait *w = wait_at(list_pop_front(&g->waiting));
         if (error != KAFKA_NONE) fail(w, error);
@@ -308,9 +318,7 @@ static struct modern_member *member_of(struct modern_group *g, struct slice id)
 static void load_said(struct modern_group *g, struct slice id,
                       const struct consumer_member_value *v)
 {
-    struct modern_member *m = member_of(g, id);
-    modern_member_say(m, v);
-    modern_index_instance(g, m);
+    modern_update(g, member_of(g, id), v);
 }
 
 static void load_target(struct modern_group *g, struct slice id,
@@ -430,6 +438,7 @@ struct modern_group *modern_group_load(struct modern_groups *all, const struct l
     g->is_epoch_changed = false;
     for (const struct ledger_record *r = NULL; (r = ledger_next_record(stored, r)) != NULL;)
         is_whole &= load_record(g, r);
+    modern_patterns_load(g);
     /* An epoch that cannot be read was no less than those that can. */
     if (!is_whole && g->epoch < g->target_epoch) g->epoch = g->target_epoch;
     LIST_FOR_EACH_SAFE(node, &g->members)

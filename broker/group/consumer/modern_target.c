@@ -4,7 +4,6 @@
 
 #include "broker/group/consumer/modern_group_impl.h"
 #include "broker/group/core/assignor.h"
-#include "broker/group/core/topic_pattern.h"
 #include "common/base/crc32c.h"
 
 enum {
@@ -12,6 +11,9 @@ enum {
     /* and of the rest of its time a broker spends a fiftieth with one consumer group. */
     LOOKED_AT_A_MS = 100,
     REST_MS_MAX = 5000, /* a heartbeat comes that often */
+    /* Up to this size, every change gets its target at once. */
+    SMALL_GROUP_MEMBERS = 32,
+    TARGET_INTERVAL_MS = 1000, /* Kafka's group.consumer.assignment.interval.ms */
 };
 
 /* A topic that somebody reads. */
@@ -38,22 +40,6 @@ struct reading {
     bool is_old; /* some have such partitions */
 };
 
-/* The topics that a pattern matches: looked for once in each metadata, however many members say it. */
-struct modern_pattern {
-    uint64_t version; /* of the metadata */
-    struct uuid *topics;
-    uint32_t n, capacity;
-    bool is_said; /* by a member, still */
-    UT_hash_handle hh;
-    size_t text_bytes;
-    uint8_t text[];
-};
-
-struct looking {
-    struct modern_pattern *into;
-    struct topic_pattern *pattern;
-};
-
 /* ---- what they read ---------------------------------------------------------------------------- */
 
 static void reads(struct reading *x, struct reader_of_topics *r, const struct cluster_topic *t)
@@ -73,80 +59,6 @@ static void reads(struct reading *x, struct reader_of_topics *r, const struct cl
         ASSERT(r->topics != NULL);
     }
     r->topics[r->topics_n++] = known;
-}
-
-static void look_at_one(void *arg, const struct cluster_topic *t)
-{
-    const struct looking *l = arg;
-    struct modern_pattern *p = l->into;
-    if (t->is_internal || !topic_pattern_matches(l->pattern, slice_of_text(t->name))) return;
-    if (p->n == p->capacity) {
-        p->capacity = p->capacity == 0 ? 8 : 2 * p->capacity;
-        p->topics = realloc(p->topics, p->capacity * sizeof *p->topics);
-        ASSERT(p->topics != NULL);
-    }
-    p->topics[p->n++] = t->topic_id;
-}
-
-static size_t pattern_bytes(const struct modern_pattern *p)
-{
-    return sizeof *p + p->text_bytes + p->capacity * sizeof *p->topics;
-}
-
-static struct modern_pattern *pattern_of(struct modern_group *g, struct slice text)
-{
-    struct modern_pattern *p;
-    HASH_FIND(hh, g->patterns, text.at, text.n, p);
-    if (p != NULL) return p;
-    p = calloc(1, sizeof *p + text.n);
-    ASSERT(p != NULL);
-    p->version = UINT64_MAX;
-    p->text_bytes = text.n;
-    memcpy(p->text, text.at, text.n);
-    if (g->all->account != NULL) account_add(g->all->account, pattern_bytes(p));
-    HASH_ADD_KEYPTR(hh, g->patterns, p->text, p->text_bytes, p);
-    return p;
-}
-
-static const struct modern_pattern *matches_of(struct modern_group *g, struct slice text)
-{
-    struct modern_pattern *p = pattern_of(g, text);
-    uint64_t version = cluster_version(g->all->cluster);
-    p->is_said = true;
-    if (p->version == version) return p;
-    size_t before = pattern_bytes(p);
-    struct looking l = { p, topic_pattern_new(text, NULL) };
-    p->version = version;
-    p->n = 0;
-    if (l.pattern != NULL) cluster_each_topic(g->all->cluster, look_at_one, &l);
-    if (g->all->account != NULL) account_add(g->all->account, pattern_bytes(p) - before);
-    topic_pattern_free(l.pattern);
-    return p;
-}
-
-static void pattern_free(struct modern_group *g, struct modern_pattern *p)
-{
-    HASH_DEL(g->patterns, p);
-    if (g->all->account != NULL) account_subtract(g->all->account, pattern_bytes(p));
-    free(p->topics);
-    free(p);
-}
-
-/* Those that nobody says any more. */
-static void forget_patterns(struct modern_group *g)
-{
-    struct modern_pattern *p, *next;
-    HASH_ITER(hh, g->patterns, p, next)
-    {
-        bool stays = p->is_said;
-        p->is_said = false;
-        if (!stays) pattern_free(g, p);
-    }
-}
-
-void modern_patterns_free(struct modern_group *g)
-{
-    while (g->patterns != NULL) pattern_free(g, g->patterns);
 }
 
 static int by_id(const void *a, const void *b)
@@ -178,13 +90,14 @@ static void look_at_member(struct reading *x, struct reader_of_topics *r)
         const struct cluster_topic *t = cluster_topic_by_name(c, said.subscribed_topic_names.at[i]);
         if (t != NULL) reads(x, r, t);
     }
-    if (said.subscribed_topic_regex.n > 0) {
-        const struct modern_pattern *p = matches_of(x->g, said.subscribed_topic_regex);
-        for (uint32_t i = 0; i < p->n; i++) {
-            const struct cluster_topic *t = cluster_topic_by_id(c, p->topics[i]);
+    if (r->member->pattern != NULL) {
+        const struct uuid *matched;
+        uint32_t n = modern_pattern_topics(r->member->pattern, &matched);
+        for (uint32_t i = 0; i < n; i++) {
+            const struct cluster_topic *t = cluster_topic_by_id(c, matched[i]);
             if (t != NULL) reads(x, r, t);
         }
-        x->g->looked_at += p->n;
+        x->g->looked_at += n;
     }
     x->g->looked_at += said.subscribed_topic_names.n;
     arena_close(&a);
@@ -219,7 +132,6 @@ static void reading_open(struct reading *x, struct modern_group *g)
     qsort(x->readers, x->readers_n, sizeof *x->readers, by_name);
     g->looked_at = 0;
     for (uint32_t i = 0; i < x->readers_n; i++) look_at_member(x, &x->readers[i]);
-    forget_patterns(g);
     HASH_SORT(x->topics, topics_by_id);
     for (struct read_topic *t = x->topics; t != NULL; t = t->hh.next) t->place = place++;
 }
@@ -240,16 +152,19 @@ static void reading_close(struct reading *x)
     }
 }
 
-void modern_unread(struct modern_group *g, struct modern_member *m, struct partition_set *to)
+void modern_unread(struct modern_group *g, struct modern_member *m,
+                   const struct partition_set *from, struct partition_set *to)
 {
     struct reading x = { .g = g, .readers = calloc(1, sizeof *x.readers), .readers_n = 1 };
     ASSERT(x.readers != NULL);
     x.readers[0].member = m;
     look_at_member(&x, &x.readers[0]);
-    for (uint32_t i = 0; i < m->assigned.n; i++) {
+    for (uint32_t i = 0; i < from->n; i++) {
+        struct uuid topic_id = from->at[i].topic_id;
         struct read_topic *t;
-        HASH_FIND(hh, x.topics, &m->assigned.at[i].topic_id, sizeof t->id, t);
-        if (t == NULL) partition_set_add(to, m->assigned.at[i]);
+        HASH_FIND(hh, x.topics, &topic_id, sizeof topic_id, t);
+        if (t == NULL && (m->pattern == NULL || !modern_pattern_may_match(m->pattern, topic_id)))
+            partition_set_add(to, from->at[i]);
     }
     reading_close(&x);
 }
@@ -297,12 +212,9 @@ static bool knows_less(const struct reading *x)
 static void look_at_topics(struct modern_group *g)
 {
     struct reading x;
-    uint64_t version = cluster_version(g->all->cluster);
-    if (g->epoch != g->target_epoch || version == g->topics_version) return;
     reading_open(&x, g);
     bool is_other = hash_of(&x) != g->topics_hash && !knows_less(&x);
     reading_close(&x);
-    g->topics_version = version;
     if (is_other) modern_raise(g, MODERN_TOPICS_CHANGED, SLICE_NULL);
 }
 
@@ -314,10 +226,7 @@ static const struct assignor *elect(const struct modern_group *g)
     const struct assignor *best = &assignors[0];
     uint32_t most = 0;
     for (size_t i = 0; i < assignors_n; i++) {
-        uint32_t votes = 0;
-        LIST_FOR_EACH(node, &g->members)
-        votes += slice_equal_text(LIST_ENTRY(node, struct modern_member, node)->assignor,
-                                  assignors[i].name);
+        uint32_t votes = name_counts_get(&g->assignor_votes, slice_of_text(assignors[i].name));
         if (votes > most) {
             most = votes;
             best = &assignors[i];
@@ -381,7 +290,10 @@ static void take_target(struct reading *x, const struct assignment *a)
         const struct partition_set *stay = &x->readers[i].unheard_of;
         for (uint32_t j = 0; j < stay->n; j++) partition_set_add(&targets[i], stay->at[j]);
         partition_set_sort(&targets[i]);
-        if (!partition_set_equal(&targets[i], &m->target)) m->is_target_changed = true;
+        if (!partition_set_equal(&targets[i], &m->target)) {
+            m->is_target_changed = true;
+            modern_changed(x->g, m);
+        }
         partition_set_move(&m->target, &targets[i]);
     }
     free(targets);
@@ -401,7 +313,6 @@ static void assign(struct modern_group *g)
     g->assignor->assign(&a);
     take_target(&x, &a);
     g->topics_hash = x.is_old ? ~hash_of(&x) : hash_of(&x); /* another one, whatever comes */
-    g->topics_version = cluster_version(g->all->cluster);
     g->target_epoch = g->epoch;
     g->is_target_changed = true;
     modern_want_store(g);
@@ -411,44 +322,52 @@ static void assign(struct modern_group *g)
     reading_close(&x);
 }
 
-/* A thousand members that come at once would else hold up the broker for seconds. */
+/* Computing a target visits every member. A large group therefore pauses after each one, and all
+ * changes during the pause share the next. Otherwise n joins would cost n * n. */
 static uint64_t rest_ms(const struct modern_group *g)
 {
-    size_t rest = g->looked_at / LOOKED_AT_A_MS;
-    if (g->looked_at < AT_ONCE) return 0;
-    return rest < REST_MS_MAX ? rest : REST_MS_MAX;
+    size_t pause_ms = g->looked_at < AT_ONCE ? 0 : g->looked_at / LOOKED_AT_A_MS;
+    if (HASH_COUNT(g->by_id) > SMALL_GROUP_MEMBERS && pause_ms < TARGET_INTERVAL_MS)
+        return TARGET_INTERVAL_MS;
+    return pause_ms < REST_MS_MAX ? pause_ms : REST_MS_MAX;
+}
+
+/* A member takes its epoch from the target, and epoch 0 would mean that it has not joined. So a new
+ * group whose patterns are still being matched starts with an empty target. */
+static void begin_with_empty_target(struct modern_group *g)
+{
+    g->target_epoch = 1;
+    g->is_target_changed = true;
+    modern_want_store(g);
 }
 
 void modern_renew_target(struct modern_group *g, uint64_t now_ms)
 {
-    if (now_ms < g->rests_until_ms) return;
-    g->looked_at = 0;
-    look_at_topics(g);
+    uint64_t version = cluster_version(g->all->cluster);
+    bool is_current = g->target_epoch == g->epoch && g->topics_version == version;
+    if (is_current || now_ms < g->rests_until_ms) return;
+    if (!modern_patterns_resolve(g, now_ms, &version)) {
+        if (g->target_epoch == 0) begin_with_empty_target(g);
+        return;
+    }
+    if (g->target_epoch == g->epoch) look_at_topics(g);
     if (g->target_epoch != g->epoch) assign(g);
+    g->topics_version = version;
     g->rests_until_ms = now_ms + rest_ms(g);
 }
 
 /* ---- facts ------------------------------------------------------------------------------------- */
 
-bool modern_group_reads(const struct modern_group *g, struct slice topic)
+void modern_group_add_topics(const struct modern_group *g, struct name_counts *topics)
 {
-    bool does = false;
-    struct slice tried = SLICE_NULL; /* most say the same pattern */
-    for (struct list *node = g->members.next; !does && node != &g->members; node = node->next) {
+    LIST_FOR_EACH(node, &g->members)
+    {
         struct consumer_member_value said;
         struct arena a;
         arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
         modern_member_said(LIST_ENTRY(node, struct modern_member, node), &a, &said);
         for (uint32_t i = 0; i < said.subscribed_topic_names.n; i++)
-            does = does || slice_equal(said.subscribed_topic_names.at[i], topic);
-        if (!does && said.subscribed_topic_regex.n > 0 &&
-            !slice_equal(said.subscribed_topic_regex, tried)) {
-            struct topic_pattern *p = topic_pattern_new(said.subscribed_topic_regex, NULL);
-            tried = said.subscribed_topic_regex;
-            does = p != NULL && topic_pattern_matches(p, topic);
-            topic_pattern_free(p);
-        }
+            name_counts_add(topics, said.subscribed_topic_names.at[i]);
         arena_close(&a);
     }
-    return does;
 }

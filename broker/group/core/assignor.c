@@ -4,6 +4,8 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/deadlines.h"
+#include "common/base/hash_table.h"
 
 /* Who reads each topic: subscribers of topic t are at[first[t] .. first[t + 1]), in order of members. */
 struct subscribers {
@@ -68,37 +70,107 @@ struct held {
     struct held *next;
 };
 
+/* Members with the same subscription. Usually all members are one cohort. */
+struct cohort {
+    struct deadlines by_load; /* a heap of its members, the least loaded first */
+    UT_hash_handle hh;        /* keyed by the topic list */
+};
+
+struct balance_member {
+    struct held *chain; /* last topics first */
+    uint32_t load;      /* the length of the chain */
+    struct cohort *cohort;
+    struct deadline in_cohort, in_donors;
+};
+
 struct balance {
     struct assignment *a;
-    struct subscribers s;
     struct held *partitions; /* all of them */
-    struct held **of;        /* [member] its chain, last topics first */
-    uint32_t *load;          /* [member] how long that is */
+    struct balance_member *members;
+    struct cohort *cohorts;
+    uint32_t cohorts_n;
+    struct subscribers s; /* the cohorts that subscribe to each topic */
+    struct deadlines
+        donors; /* a heap of members that may give a partition away, the most loaded first */
 };
+
+/* Both heaps break ties by member index, which is the low half of the key. */
+static uint64_t heap_key(uint32_t rank, uint32_t member)
+{
+    return (uint64_t)rank << 32 | member;
+}
+
+static void rank_donor(struct balance *b, uint32_t member)
+{
+    struct balance_member *m = &b->members[member];
+    deadlines_arm(&b->donors, &m->in_donors, heap_key(UINT32_MAX - m->load, member));
+}
+
+static void set_load(struct balance *b, uint32_t member, uint32_t load)
+{
+    struct balance_member *m = &b->members[member];
+    m->load = load;
+    deadlines_arm(&m->cohort->by_load, &m->in_cohort, heap_key(load, member));
+    if (deadline_is_armed(&m->in_donors)) rank_donor(b, member);
+}
+
+static void form_cohorts(struct balance *b)
+{
+    struct assignor_member *subscriptions = room(b->a->members_n, sizeof *subscriptions);
+    struct cohort *table = NULL;
+    for (uint32_t m = 0; m < b->a->members_n; m++) {
+        const struct assignor_member *subscription = &b->a->members[m];
+        size_t key_bytes = subscription->topics_n * sizeof *subscription->topics;
+        struct cohort *cohort;
+        if (key_bytes == 0) continue;
+        HASH_FIND(hh, table, subscription->topics, key_bytes, cohort);
+        if (cohort == NULL) {
+            subscriptions[b->cohorts_n] = *subscription;
+            cohort = &b->cohorts[b->cohorts_n++];
+            deadlines_init(&cohort->by_load);
+            HASH_ADD_KEYPTR(hh, table, subscription->topics, key_bytes, cohort);
+        }
+        b->members[m].cohort = cohort;
+        set_load(b, m, 0);
+    }
+    HASH_CLEAR(hh, table);
+    b->s = subscribers_of(&(struct assignment){
+        .topics_n = b->a->topics_n, .members = subscriptions, .members_n = b->cohorts_n });
+    free(subscriptions);
+}
 
 static void give(struct balance *b, struct held *h, uint32_t member)
 {
+    struct balance_member *m = &b->members[member];
     b->a->topics[h->topic].owners[h->partition] = (int32_t)member;
-    h->next = b->of[member];
-    b->of[member] = h;
-    b->load[member]++;
+    h->next = m->chain;
+    m->chain = h;
+    set_load(b, member, m->load + 1);
 }
 
 /* Of those who read the topic, the first with the least; the topic has readers. */
 static uint32_t idlest(const struct balance *b, uint32_t topic)
 {
-    uint32_t best = b->s.at[b->s.first[topic]];
-    for (uint32_t i = b->s.first[topic] + 1; i < b->s.first[topic + 1]; i++)
-        if (b->load[b->s.at[i]] < b->load[best]) best = b->s.at[i];
-    return best;
+    uint64_t best = UINT64_MAX;
+    for (uint32_t i = b->s.first[topic]; i < b->s.first[topic + 1]; i++) {
+        uint64_t key = deadlines_first(&b->cohorts[b->s.at[i]].by_load)->at;
+        if (key < best) best = key;
+    }
+    return (uint32_t)best;
+}
+
+static int compare_indexes(const void *x, const void *y)
+{
+    uint32_t a = *(const uint32_t *)x, b = *(const uint32_t *)y;
+    return (a > b) - (a < b);
 }
 
 static bool reads(const struct balance *b, int32_t member, uint32_t topic)
 {
-    const struct assignor_member *m = &b->a->members[member];
-    for (uint32_t i = 0; i < m->topics_n; i++)
-        if (m->topics[i] == topic) return true;
-    return false;
+    if (b->members[member].cohort == NULL) return false;
+    uint32_t cohort = (uint32_t)(b->members[member].cohort - b->cohorts), first = b->s.first[topic];
+    return bsearch(&cohort, &b->s.at[first], b->s.first[topic + 1] - first, sizeof cohort,
+                   compare_indexes) != NULL;
 }
 
 /* Whoever had something and reads it still keeps it for now; what is left goes to the idlest. */
@@ -128,12 +200,12 @@ static void deal(struct balance *b)
 static bool relieve(struct balance *b, uint32_t member)
 {
     uint32_t topic = UINT32_MAX, to = 0;
-    for (struct held **at = &b->of[member]; *at != NULL; at = &(*at)->next) {
+    for (struct held **at = &b->members[member].chain; *at != NULL; at = &(*at)->next) {
         struct held *h = *at;
         if (h->topic != topic) to = idlest(b, topic = h->topic);
-        if (b->load[to] + 1 >= b->load[member]) continue;
+        if (b->members[to].load + 1 >= b->members[member].load) continue;
         *at = h->next;
-        b->load[member]--;
+        set_load(b, member, b->members[member].load - 1);
         give(b, h, to);
         return true;
     }
@@ -144,23 +216,16 @@ static bool relieve(struct balance *b, uint32_t member)
  * relieved may now take from others. */
 static void level(struct balance *b)
 {
-    bool *is_done = room(b->a->members_n, sizeof *is_done);
     for (bool has_moved = true; has_moved;) {
         has_moved = false;
-        for (uint32_t m = 0; m < b->a->members_n; m++) is_done[m] = false;
-        for (;;) {
-            int32_t busiest = -1;
-            for (uint32_t m = 0; m < b->a->members_n; m++)
-                if (!is_done[m] && (busiest < 0 || b->load[m] > b->load[busiest]))
-                    busiest = (int32_t)m;
-            if (busiest < 0) break;
-            if (relieve(b, (uint32_t)busiest))
+        for (uint32_t m = 0; m < b->a->members_n; m++) rank_donor(b, m);
+        for (struct deadline *busiest; (busiest = deadlines_first(&b->donors)) != NULL;) {
+            if (relieve(b, (uint32_t)busiest->at))
                 has_moved = true;
             else
-                is_done[busiest] = true;
+                deadlines_disarm(&b->donors, busiest);
         }
     }
-    free(is_done);
 }
 
 static void assign_uniform(struct assignment *a)
@@ -168,16 +233,19 @@ static void assign_uniform(struct assignment *a)
     size_t partitions = 0;
     for (uint32_t t = 0; t < a->topics_n; t++) partitions += a->topics[t].partitions;
     struct balance b = { .a = a,
-                         .s = subscribers_of(a),
                          .partitions = room(partitions, sizeof *b.partitions),
-                         .of = room(a->members_n, sizeof *b.of),
-                         .load = room(a->members_n, sizeof *b.load) };
+                         .members = room(a->members_n, sizeof *b.members),
+                         .cohorts = room(a->members_n, sizeof *b.cohorts) };
+    deadlines_init(&b.donors);
+    form_cohorts(&b);
     deal(&b);
     level(&b);
+    for (uint32_t i = 0; i < b.cohorts_n; i++) deadlines_close(&b.cohorts[i].by_load);
+    deadlines_close(&b.donors);
     subscribers_free(&b.s);
     free(b.partitions);
-    free(b.of);
-    free(b.load);
+    free(b.members);
+    free(b.cohorts);
 }
 
 /* ---- by name ---- */

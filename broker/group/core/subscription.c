@@ -12,15 +12,15 @@ static bool read_topics(struct slice subscription, struct arena *a, struct strin
     return reader_ok(&rd);
 }
 
-bool subscription_may_name(struct slice subscription, struct slice topic)
+bool subscription_add_topics(struct slice subscription, struct name_counts *names)
 {
     struct string_array topics;
     struct arena a;
     arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
-    bool may = !read_topics(subscription, &a, &topics);
-    for (uint32_t i = 0; i < topics.n && !may; i++) may = slice_equal(topics.at[i], topic);
+    bool is_readable = read_topics(subscription, &a, &topics);
+    for (uint32_t i = 0; is_readable && i < topics.n; i++) name_counts_add(names, topics.at[i]);
     arena_close(&a);
-    return may;
+    return is_readable;
 }
 
 static int compare_texts(const void *left, const void *right)

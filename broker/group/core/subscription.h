@@ -6,12 +6,13 @@
 #ifndef FLOTILLA_BROKER_GROUP_CORE_SUBSCRIPTION_H
 #define FLOTILLA_BROKER_GROUP_CORE_SUBSCRIPTION_H
 
+#include "broker/group/core/name_counts.h"
 #include "proto/wire.h"
 
 #define SUBSCRIPTION_PROTOCOL_TYPE "consumer"
 
-/* Does it name the topic? What cannot be read may. */
-bool subscription_may_name(struct slice subscription, struct slice topic);
+/* Adds the topics that it names. False if it does not decode. */
+bool subscription_add_topics(struct slice subscription, struct name_counts *names);
 /* The same topics, in whatever order. False, too, if either cannot be read. */
 bool subscription_is_same(struct slice subscription, struct slice other);
 

@@ -1,67 +1,91 @@
-#define PCRE2_CODE_UNIT_WIDTH 8
 #include "broker/group/core/topic_pattern.h"
 
-#include <pcre2.h>
 #include <stdlib.h>
 
+#include "broker/group/core/re2_shim.h"
 #include "common/base/assert.h"
+#include "common/base/trace.h"
 
 enum {
-    STEPS_MAX = 10000, /* a name has at most 249 characters */
-    HEAP_KIB_MAX = 256,
-    LENGTH_MAX = 10000,
-    /* A pattern that takes all its steps so often is given up: there may be very many topics. */
-    EXHAUSTED_MAX = 100,
+    PATTERN_BYTES_MAX = 10000,
+    /* A larger program is rejected. A full state cache only makes RE2 slower. */
+    MEMORY_BYTES_MAX = 2 << 20,
 };
 
 struct topic_pattern {
-    pcre2_code *code;
-    pcre2_match_context *bounds;
-    pcre2_match_data *found;
-    int exhausted;
+    struct re2_shim *re;
 };
+
+static bool has_at(struct slice text, size_t position, const char *part)
+{
+    size_t n = strlen(part);
+    return text.n - position >= n && memcmp(text.at + position, part, n) == 0;
+}
+
+/* The end of the escape, quotation, character class or single byte that starts at `start`. */
+static size_t token_end(struct slice text, size_t start)
+{
+    size_t end = start + 1;
+    if (has_at(text, start, "\\Q")) {
+        while (end < text.n && !has_at(text, end, "\\E")) end++;
+    } else if (text.at[start] == '\\') {
+        end++;
+    } else if (text.at[start] == '[') {
+        end += has_at(text, end, "^");
+        end += has_at(text, end, "]"); /* a literal when it comes first */
+        while (end < text.n && text.at[end] != ']') end += text.at[end] == '\\' ? 2 : 1;
+    }
+    return end < text.n ? end : text.n;
+}
+
+/* Kafka accepts (?<name>...), but RE2 before 2023 knows only (?P<name>...). Returns the size of
+ * `out`, which has room for twice the text. */
+static size_t respell_named_groups(struct slice text, char *out)
+{
+    size_t n = 0;
+    for (size_t i = 0, end; i < text.n; i = end) {
+        bool is_named =
+            has_at(text, i, "(?<") && !has_at(text, i, "(?<=") && !has_at(text, i, "(?<!");
+        end = is_named ? i + 2 : token_end(text, i);
+        memcpy(out + n, text.at + i, end - i);
+        n += end - i;
+        if (is_named) out[n++] = 'P';
+    }
+    return n;
+}
 
 struct topic_pattern *topic_pattern_new(struct slice text, struct err *err)
 {
-    const uint32_t options = PCRE2_ANCHORED | PCRE2_ENDANCHORED | PCRE2_NEVER_BACKSLASH_C;
-    int error = 0;
-    PCRE2_SIZE at = 0;
-    if (text.n > LENGTH_MAX) {
-        err_set(err, "it is longer than %d characters", LENGTH_MAX);
-        return NULL;
-    }
-    pcre2_code *code = pcre2_compile(text.at, text.n, options, &error, &at, NULL);
-    if (code == NULL) {
-        PCRE2_UCHAR why[120];
-        pcre2_get_error_message(error, why, sizeof why);
-        err_set(err, "%s, at character %zu", (char *)why, at + 1);
+    if (text.n > PATTERN_BYTES_MAX) {
+        err_set(err, "it is longer than %d bytes", PATTERN_BYTES_MAX);
         return NULL;
     }
     struct topic_pattern *p = calloc(1, sizeof *p);
-    ASSERT(p != NULL);
-    p->code = code;
-    p->bounds = pcre2_match_context_create(NULL);
-    p->found = pcre2_match_data_create(1, NULL);
-    ASSERT(p->bounds != NULL && p->found != NULL);
-    pcre2_set_match_limit(p->bounds, STEPS_MAX);
-    pcre2_set_depth_limit(p->bounds, STEPS_MAX);
-    pcre2_set_heap_limit(p->bounds, HEAP_KIB_MAX);
-    return p;
+    char *respelled = malloc(2 * text.n + 1);
+    ASSERT(p != NULL && respelled != NULL);
+    p->re = re2_shim_new(respelled, respell_named_groups(text, respelled), MEMORY_BYTES_MAX);
+    free(respelled);
+    const char *error = re2_shim_error(p->re);
+    if (error == NULL) return p;
+    char escaped[TRACE_ESCAPED_SIZE];
+    err_set(err, "%s", trace_escape(slice_of_text(error), escaped));
+    topic_pattern_free(p);
+    return NULL;
 }
 
 void topic_pattern_free(struct topic_pattern *p)
 {
     if (p == NULL) return;
-    pcre2_match_data_free(p->found);
-    pcre2_match_context_free(p->bounds);
-    pcre2_code_free(p->code);
+    re2_shim_free(p->re);
     free(p);
 }
 
-bool topic_pattern_matches(struct topic_pattern *p, struct slice topic)
+bool topic_pattern_matches(const struct topic_pattern *p, struct slice topic)
 {
-    if (p->exhausted >= EXHAUSTED_MAX) return false;
-    int result = pcre2_match(p->code, topic.at, topic.n, 0, 0, p->found, p->bounds);
-    p->exhausted += result < 0 && result != PCRE2_ERROR_NOMATCH;
-    return result >= 0;
+    return re2_shim_full_match(p->re, (const char *)topic.at, topic.n);
+}
+
+size_t topic_pattern_steps_per_byte(const struct topic_pattern *p)
+{
+    return re2_shim_program_size(p->re);
 }

@@ -1,5 +1,5 @@
-/* topic_pattern -- topics by regular expression (KIP-848): the whole name must match. Perl's syntax, by
- * PCRE2; a match has a bound on its steps, so that no pattern holds up the loop. */
+/* A subscription pattern (KIP-848): a regular expression in RE2's syntax, as in Kafka, that must
+ * match the whole topic name. Matching takes time linear in the name and always gives an answer. */
 #ifndef FLOTILLA_BROKER_GROUP_CORE_TOPIC_PATTERN_H
 #define FLOTILLA_BROKER_GROUP_CORE_TOPIC_PATTERN_H
 
@@ -10,10 +10,11 @@
 
 struct topic_pattern;
 
-/* NULL: it is none; err says why and where. */
+/* NULL if the pattern is invalid or too large. `err` then says why, and is safe to log. */
 struct topic_pattern *topic_pattern_new(struct slice text, struct err *err);
 void topic_pattern_free(struct topic_pattern *p);
-/* False, too, if that cannot be found out in reasonable time; and once it could not be for a hundred. */
-bool topic_pattern_matches(struct topic_pattern *p, struct slice topic);
+bool topic_pattern_matches(const struct topic_pattern *p, struct slice topic);
+/* An upper bound on the steps that matching takes for each byte of a name. */
+size_t topic_pattern_steps_per_byte(const struct topic_pattern *p);
 
 #endif

@@ -284,6 +284,14 @@ static void that_nobody_is_left_is_stored_until_it_is(void **state)
     assert_true(classic_group_is_idle(f->g));
 }
 
+static bool may_read(const struct classic_group *g, struct slice topic)
+{
+    struct name_counts topics = { 0 };
+    bool may = !classic_group_add_topics(g, &topics) || name_counts_get(&topics, topic) > 0;
+    name_counts_close(&topics);
+    return may;
+}
+
 static void what_members_read_is_known_from_what_they_said(void **state)
 {
     struct crowd *f = *state;
@@ -291,12 +299,12 @@ static void what_members_read_is_known_from_what_they_said(void **state)
     a->protocols[0].metadata = slice_of("\0\1\0\0\0\1\0\1t\0\0\0\0", 13);
     START(f, a);
     fail_over(f);
-    assert_true(classic_group_may_read(f->g, slice_of_text("t")));
-    assert_false(classic_group_may_read(f->g, slice_of_text("u")));
+    assert_true(may_read(f->g, slice_of_text("t")));
+    assert_false(may_read(f->g, slice_of_text("u")));
     b->protocols[0].metadata = slice_of("?", 1); /* nobody knows */
     join(f, b);
     join(f, a);
-    assert_true(classic_group_may_read(f->g, slice_of_text("u")));
+    assert_true(may_read(f->g, slice_of_text("u")));
 }
 
 static void what_members_of_another_type_read_is_not_our_concern(void **state)
@@ -305,7 +313,7 @@ static void what_members_of_another_type_read_is_not_our_concern(void **state)
     struct consumer *a = consumer(f, "a");
     a->type = "connect";
     START(f, a);
-    assert_false(classic_group_may_read(f->g, slice_of_text("t")));
+    assert_false(may_read(f->g, slice_of_text("t")));
 }
 
 int main(void)

@@ -298,7 +298,7 @@ static void a_hard_pattern_is_looked_at_once_however_many_say_it(void **state)
         c->topics[0] = NULL;
         assert_int_equal(join(f, c), KAFKA_NONE);
     }
-    assert_int_equal(f->consumers->epoch, MEMBERS + 1);
+    assert_int_equal(facts(f).epoch, MEMBERS + 1);
 }
 
 /* ---- static members ---- */
@@ -391,8 +391,8 @@ static void a_pattern_reads_topics_that_come_later(void **state)
     crowd_topic(f, "my-bills-7", 3, 3); /* the whole name has to match */
     beat(f, a);
     assert_int_equal(a->uses_n, 7);
-    assert_true(modern_group_reads(f->g, slice_of_text("bills-8")));
-    assert_false(modern_group_reads(f->g, slice_of_text("bills")));
+    assert_true(modern_group_patterns_may_match(f->g, slice_of_text("bills-7")));
+    assert_false(modern_group_patterns_may_match(f->g, slice_of_text("my-bills-7")));
 }
 
 static void who_reads_something_else_gets_something_else(void **state)

@@ -24,20 +24,29 @@ static void topics_are_the_same_in_any_order_and_version(void **state)
     assert_false(subscription_is_same(T, slice_of("\0\0\0\0\0\1\0\0", 8)));
 }
 
+static bool may_name(struct slice subscription, struct slice topic)
+{
+    struct name_counts topics = { 0 };
+    bool may =
+        !subscription_add_topics(subscription, &topics) || name_counts_get(&topics, topic) > 0;
+    name_counts_close(&topics);
+    return may;
+}
+
 static void what_cannot_be_read_is_like_nothing_and_may_be_anything(void **state)
 {
     assert_false(subscription_is_same(TORN, TORN));
     assert_false(subscription_is_same(T, SLICE_NULL));
-    assert_true(subscription_may_name(TORN, slice_of_text("v")));
-    assert_true(subscription_may_name(SLICE_NULL, slice_of_text("v")));
+    assert_true(may_name(TORN, slice_of_text("v")));
+    assert_true(may_name(SLICE_NULL, slice_of_text("v")));
 }
 
 static void a_topic_is_found_by_its_whole_name(void **state)
 {
-    assert_true(subscription_may_name(TU, slice_of_text("u")));
-    assert_false(subscription_may_name(TU, slice_of_text("uu")));
-    assert_false(subscription_may_name(TU, slice_of_text("")));
-    assert_false(subscription_may_name(NO_TOPICS, slice_of_text("t")));
+    assert_true(may_name(TU, slice_of_text("u")));
+    assert_false(may_name(TU, slice_of_text("uu")));
+    assert_false(may_name(TU, slice_of_text("")));
+    assert_false(may_name(NO_TOPICS, slice_of_text("t")));
 }
 
 int main(void)

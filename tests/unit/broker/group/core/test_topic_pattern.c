@@ -25,28 +25,63 @@ static void the_whole_name_has_to_match(void **state)
     assert_true(matches("orders-\\d+", "orders-1"));
 }
 
-static void what_is_no_pattern_says_where_it_went_wrong(void **state)
+static bool is_rejected(const char *pattern, const char *reason)
 {
     struct err err;
-    assert_null(topic_pattern_new(slice_of_text("orders["), &err));
-    assert_non_null(strstr(err.text, "missing terminating ]"));
-    assert_non_null(strstr(err.text, "at character 8"));
+    return topic_pattern_new(slice_of_text(pattern), &err) == NULL &&
+           strstr(err.text, reason) != NULL;
 }
 
-/* 2^60 ways to fail; the clock would show it. */
-static void no_pattern_takes_for_ever(void **state)
+static void re2_syntax_is_accepted(void **state)
 {
-    assert_false(
-        matches("(a+)+b", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaac"));
+    assert_true(matches("[\\w-.]+events", "eu-orders.events"));
+    assert_true(matches("[\\d-x]+", "1-x"));
+    assert_true(matches("(?i)ORDERS\\z", "orders"));
+    assert_true(matches("\\pL+[[:digit:]]\\Q.\\E", "orders1."));
+    assert_true(matches("a\\C", "ab"));
+    assert_true(matches("orders\xc3\xbc?", "orders"));
 }
 
-static void a_pattern_that_is_always_too_hard_is_given_up(void **state)
+static void named_groups_are_accepted_in_both_spellings(void **state)
 {
-    struct topic_pattern *p = topic_pattern_new(slice_of_text("(a+)+b"), NULL);
-    assert_true(topic_pattern_matches(p, slice_of_text("ab")));
-    for (int i = 0; i < 1000; i++)
+    assert_true(matches("(?P<region>eu|us)-(?<kind>\\w+)", "eu-orders"));
+    assert_false(matches("[(?<]", "P"));
+    assert_false(matches("[](?<]", "P"));
+    assert_false(matches("\\(?<|\\Q(?<\\E", "P<"));
+    assert_true(matches("\\Q(?<\\E", "(?<"));
+}
+
+static void perl_only_syntax_is_rejected_with_the_reason(void **state)
+{
+    assert_true(is_rejected("orders[", "missing ]"));
+    assert_true(is_rejected("(?!_).*", "(?!"));
+    assert_true(is_rejected("(?<!_)a", "(?<"));
+    assert_true(is_rejected("(a)\\1", "invalid escape"));
+    assert_true(is_rejected("a++", "repetition"));
+    assert_true(is_rejected("a\\", "trailing"));
+}
+
+static void pattern_over_a_limit_is_rejected_with_the_reason(void **state)
+{
+    static char long_pattern[10002];
+    memset(long_pattern, 'a', sizeof long_pattern - 1);
+    assert_true(is_rejected(long_pattern, "longer than 10000 bytes"));
+    assert_true(is_rejected("\\pL{1000}", "too large"));
+}
+
+static void error_text_escapes_the_pattern(void **state)
+{
+    assert_true(is_rejected("[\n\x1b", "\\x0a\\x1b"));
+}
+
+static void exponential_backtracking_pattern_always_gets_the_right_answer(void **state)
+{
+    struct topic_pattern *p = topic_pattern_new(slice_of_text("(a+)+b|a*c"), NULL);
+    for (int i = 0; i < 200; i++) {
         assert_false(topic_pattern_matches(p, slice_of_text("aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaabc")));
-    assert_false(topic_pattern_matches(p, slice_of_text("ab")));
+        assert_true(topic_pattern_matches(p, slice_of_text("aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaac")));
+    }
+    assert_true(topic_pattern_matches(p, slice_of_text("ab")));
     topic_pattern_free(p);
 }
 
@@ -54,9 +89,12 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_whole_name_has_to_match),
-        cmocka_unit_test(what_is_no_pattern_says_where_it_went_wrong),
-        cmocka_unit_test(no_pattern_takes_for_ever),
-        cmocka_unit_test(a_pattern_that_is_always_too_hard_is_given_up),
+        cmocka_unit_test(re2_syntax_is_accepted),
+        cmocka_unit_test(named_groups_are_accepted_in_both_spellings),
+        cmocka_unit_test(perl_only_syntax_is_rejected_with_the_reason),
+        cmocka_unit_test(pattern_over_a_limit_is_rejected_with_the_reason),
+        cmocka_unit_test(error_text_escapes_the_pattern),
+        cmocka_unit_test(exponential_backtracking_pattern_always_gets_the_right_answer),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
