@@ -484,6 +484,31 @@ enum kafka_error consumer_group_commit(struct desk *d, struct slice group_id,
     return result;
 }
 
+/* If it failed, the group is merely gone a few minutes early. */
+static void on_kept_empty(struct coordinator_write *w, enum kafka_error result)
+{
+    free(w);
+}
+
+void consumer_group_keep_empty(struct desk *d, struct slice group_id)
+{
+    const struct ledger_group *g = ledger_group(d->ledger, group_id);
+    if (find(d, group_id) != NULL || g == NULL || ledger_next_record(g, NULL) != NULL) return;
+    struct group_metadata_value value;
+    group_metadata_value_init(&value);
+    value.protocol_type = slice_of("", 0);
+    value.protocol = value.leader = SLICE_NULL;
+    value.current_state_timestamp_ms = env_wall_ms(d->coordinator->opts.env);
+    struct stored record = {
+        .key = { .kind = COORDINATOR_KEY_GROUP_METADATA, .group_metadata = { group_id } },
+        .value = &value,
+    };
+    struct coordinator_write *w = calloc(1, sizeof *w);
+    ASSERT(w != NULL);
+    w->cb = on_kept_empty;
+    coordinator_write_start(d, w, &record, 1);
+}
+
 void consumer_group_forget(struct desk *d, struct slice group_id, struct classic_wait *w)
 {
     struct consumer_group *cg = find(d, group_id);

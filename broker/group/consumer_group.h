@@ -34,6 +34,9 @@ enum kafka_error consumer_group_heartbeat(struct desk *d, const struct heartbeat
 enum kafka_error consumer_group_commit(struct desk *d, struct slice group_id,
                                        struct slice member_id, struct slice instance_id,
                                        int32_t generation);
+/* The group is about to lose its last offset. If nothing else is stored of it, this stores it as
+ * Empty, so that it can be described and deleted until it expires, as in Kafka. */
+void consumer_group_keep_empty(struct desk *d, struct slice group_id);
 /* The asker has gone: no answer. */
 void consumer_group_forget(struct desk *d, struct slice group_id, struct classic_wait *w);
 

@@ -144,6 +144,18 @@ enum kafka_error coordinator_desk(struct coordinator *c, struct slice group_id, 
     return KAFKA_NONE;
 }
 
+bool coordinator_is_loading(const struct coordinator *c)
+{
+    const struct cluster_topic *t =
+        cluster_topic_by_name(c->opts.cluster, slice_of_text(CONSUMER_OFFSETS_TOPIC));
+    for (size_t i = 0; t != NULL && i < t->partitions_n; i++) {
+        const struct partition *p =
+            catalog_find(c->opts.catalog, t->topic_id, (int32_t)i, t->partitions[i].raft_group);
+        if (p != NULL && partition_is_about_to_serve(p)) return true;
+    }
+    return false;
+}
+
 struct desk *coordinator_next_desk(const struct coordinator *c, const struct desk *after)
 {
     return after == NULL ? c->desks : after->hh.next;

@@ -69,6 +69,8 @@ struct desk {
  * here. COORDINATOR_LOAD_IN_PROGRESS: here, in a moment. COORDINATOR_NOT_AVAILABLE: there is no
  * __consumer_offsets yet. */
 enum kafka_error coordinator_desk(struct coordinator *c, struct slice group_id, struct desk **out);
+/* Whether this broker has won a coordinator partition that it does not serve yet. */
+bool coordinator_is_loading(const struct coordinator *c);
 /* NULL begins and ends. */
 struct desk *coordinator_next_desk(const struct coordinator *c, const struct desk *after);
 

@@ -22,6 +22,8 @@
 enum { ANSWER_BYTES_MAX = 55 << 20 };
 /* After so many partitions whose first batch did not fit, the disk is left alone until the next Fetch. */
 enum { MISFITS_MAX = 4 };
+/* The replica id that kafka-replica-verification sends. */
+enum { DEBUGGING_CONSUMER_ID = -2 };
 /* A Fetch that waits for memory tries again with exponential backoff. */
 enum { RETRY_MIN_MS = 5, RETRY_MAX_MS = 160 };
 
@@ -274,14 +276,16 @@ static void part_take(struct fetch_part *part, enum status result)
     part_let_go(part);
 }
 
-/* A follower serves who said where it stands. Anybody else comes here by mistake, or because the leader is
- * being sought, and would stay: the end of its log is not the partition's. */
+/* A follower serves only consumers that sent a rack id (KIP-392), and tools that compare replicas.
+ * Any other client has come by mistake, and would take this log's end for the partition's. */
 static void part_find(struct fetch_part *part, struct target *t)
 {
     struct fetch *f = part->fetch;
-    (f->q.rack_id.n > 0 ? target_find_to_read : target_find)(f->broker, part->topic_name,
-                                                             part->topic_id, part->q->index,
-                                                             part->q->current_leader_epoch, t);
+    bool wants_any_replica = f->q.rack_id.n > 0 || f->q.replica_id == DEBUGGING_CONSUMER_ID ||
+                             f->q.replica_state.replica_id == DEBUGGING_CONSUMER_ID;
+    (wants_any_replica ? target_find_to_read : target_find)(f->broker, part->topic_name,
+                                                            part->topic_id, part->q->index,
+                                                            part->q->current_leader_epoch, t);
     part->partition = t->hosted;
 }
 

@@ -92,6 +92,8 @@ static void fill(const struct coordinator *c, const struct list_groups_request *
 
 static enum kafka_error error_of_all(const struct assent *a)
 {
+    /* The groups of that partition would be missing from a list that looks complete. */
+    if (coordinator_is_loading(a->coordinator)) return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     for (uint32_t i = 0; i < a->n; i++)
         if (assent_error(a, i) != KAFKA_NONE) return KAFKA_COORDINATOR_NOT_AVAILABLE;
     return KAFKA_NONE;

@@ -129,6 +129,7 @@ void handle_offset_delete(struct request *take_r)
         answer(d, KAFKA_NONE);
         return;
     }
+    if (d->n >= d->group->offsets_n) consumer_group_keep_empty(desk, d->q.group_id);
     d->write.cb = on_written;
     coordinator_write_start(desk, &d->write, d->records, d->n);
 }

@@ -102,10 +102,12 @@ static void refuse_join(struct modern_group *g, struct classic_join *j, enum kaf
 static struct slice make_id(struct classic_join *j)
 {
     char random[UUID_TEXT_SIZE];
+    size_t n = j->client_id.n < 200 ? j->client_id.n : 200;
+    while (n > 0 && n < j->client_id.n && (j->client_id.at[n] & 0xc0) == 0x80)
+        n--; /* whole characters */
     uuid_to_text(j->random, random);
-    snprintf(j->id_before, sizeof j->id_before, "%.*s-%s",
-             (int)(j->client_id.n < 200 ? j->client_id.n : 200), (const char *)j->client_id.at,
-             random);
+    snprintf(j->id_before, sizeof j->id_before, "%.*s-%s", (int)n,
+             n > 0 ? (const char *)j->client_id.at : "", random);
     return slice_of_text(j->id_before);
 }
 

@@ -82,8 +82,8 @@ enum kafka_error modern_heartbeat_check(const struct consumer_group_heartbeat_re
     *text = check_sense(q, version);
     if (*text == NULL && says_too_much(q))
         *text =
-            "The topics and names of one member take more than 256 KiB: a SubscribedTopicRegex is "
-            "shorter.";
+            "The member's subscribed topic names and ids exceed 1 MiB. Subscribe to fewer topics, or "
+            "use a pattern.";
     if (*text != NULL) return KAFKA_INVALID_REQUEST;
     if (!slice_is_null(q->server_assignor) && assignor_find(q->server_assignor) == NULL) {
         *text = arena_printf(a, "ServerAssignor %s is not supported. Supported assignors: %s, %s.",

@@ -29,7 +29,7 @@ enum {
     MODERN_LEFT_FOR_A_WHILE = -2, /* epoch of a static member that means to come back */
     /* What a member may say of itself: ids, a pattern, topics. More would not fit into a record of the
      * ledger next to what others say: INVALID_REQUEST. */
-    MODERN_SAID_BYTES_MAX = 256 * 1024,
+    MODERN_SAID_BYTES_MAX = 1024 * 1024,
 };
 
 /* Something that happens to a member at a time. */

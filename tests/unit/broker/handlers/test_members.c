@@ -372,6 +372,24 @@ static void offsets_of_what_a_member_reads_are_not_deleted(void **state)
     member_free(m);
 }
 
+static void group_without_members_stays_empty_after_its_last_offset_is_deleted(void **state)
+{
+    struct scene *s = *state;
+    struct question x;
+    struct consumer *tool = member_new(s, "tool");
+    tool->generation = -1;
+    assert_int_equal(kafka_create_topic(tool->k, "t", 1, 1, 20000, NULL), 0);
+    flotilla_run(s->f, 500);
+    commit(s, tool, "t");
+    assert_int_equal(delete_offset(s, tool->k, "t"), KAFKA_NONE);
+    flotilla_run(s->f, 60000);
+    assert_true(slice_equal_text(describe(s, tool->k, &x).group_state, "Empty"));
+    question_end(&x);
+    assert_int_equal(delete_group(s, tool->k), KAFKA_NONE);
+    assert_int_equal(delete_group(s, tool->k), KAFKA_GROUP_ID_NOT_FOUND);
+    member_free(tool);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -389,6 +407,7 @@ int main(void)
         TEST(a_coordinator_that_hears_nobody_shows_no_consumer_group),
         TEST(a_consumer_group_is_deleted_when_its_last_member_has_left),
         TEST(offsets_of_what_a_member_reads_are_not_deleted),
+        TEST(group_without_members_stays_empty_after_its_last_offset_is_deleted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

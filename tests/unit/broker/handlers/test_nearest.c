@@ -217,6 +217,19 @@ static void a_follower_sends_away_who_did_not_ask_for_the_nearest(void **state)
     assert_int_equal(fetch(s).errors[0], KAFKA_NOT_LEADER_OR_FOLLOWER);
 }
 
+static void follower_serves_the_replica_verification_tool(void **state)
+{
+    struct scene *s = *state;
+    want(s, s->full, 0);
+    from(s, follower_of(s));
+    s->q.replica_state.replica_id = -2;
+    assert_int_equal(fetch(s).batches, 3);
+    s->q.replica_state.replica_id = -1;
+    s->q.replica_id = -2;
+    s->version = 13;
+    assert_int_equal(fetch(s).batches, 3);
+}
+
 /* It reads from where it was sent until it is sent elsewhere: errors do not move it. */
 static void kafkajs_is_sent_back_to_the_leader(void **state)
 {
@@ -256,6 +269,7 @@ int main(void)
         TEST(a_follower_that_is_a_moment_behind_tells_nobody_that_the_log_was_cut),
         TEST(a_follower_that_does_not_hear_its_leader_sends_readers_away),
         TEST(a_follower_sends_away_who_did_not_ask_for_the_nearest),
+        TEST(follower_serves_the_replica_verification_tool),
         TEST(kafkajs_is_sent_back_to_the_leader),
     };
 #undef TEST

@@ -905,6 +905,21 @@ static void a_thousand_consumer_groups_have_their_own_lag_and_the_rest_is_other(
     assert_int_equal(lag_lines(s, at, "", &all), LAG_NAMES_MAX + 1);
 }
 
+static void groups_with_non_ascii_ids_have_their_own_lag_series(void **state)
+{
+    static const char *const ids[] = { "grüße", "größe", "gr\xff", "gr\xfe" };
+    static const char *const labels[] = { "grüße", "größe", "gr\\\\xff", "gr\\\\xfe" };
+    struct scene *s = *state;
+    int at[4];
+    int64_t lag;
+    for (int i = 0; i < 4; i++) {
+        at[i] = find(s, ids[i], 4, 0);
+        assert_int_equal(commit(s, at[i], 8, a_commit(s, ids[i], 0, 0)), 0);
+    }
+    flotilla_run(s->f, 30000);
+    for (int i = 0; i < 4; i++) assert_int_equal(lag_lines(s, at[i], labels[i], &lag), 1);
+}
+
 static void an_offset_below_zero_has_no_lag(void **state)
 {
     struct scene *s = *state;
@@ -988,6 +1003,7 @@ int main(void)
         TEST(a_topic_made_again_has_no_offsets),
         TEST(a_topic_that_is_newer_than_the_coordinators_image_has_its_offsets),
         TEST(lag_is_counted_wherever_the_partitions_lie),
+        TEST(groups_with_non_ascii_ids_have_their_own_lag_series),
         TEST(an_offset_below_zero_has_no_lag),
         TEST(a_thousand_consumer_groups_have_their_own_lag_and_the_rest_is_other),
         TEST(who_is_named_as_coordinator_serves_already),

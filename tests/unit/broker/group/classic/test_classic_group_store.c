@@ -249,6 +249,27 @@ static void a_static_member_is_back_when_that_is_stored(void **state)
     assert_int_equal(third->generation, 1);
 }
 
+static void static_members_that_return_during_a_store_share_the_next(void **state)
+{
+    struct crowd *f = *state;
+    struct consumer *a = static_consumer(f, "a"), *b = static_consumer(f, "b");
+    struct consumer *c = static_consumer(f, "c");
+    START(f, a, b, c);
+    a = static_consumer(f, "a");
+    b = static_consumer(f, "b");
+    c = static_consumer(f, "c");
+    f->holds_stores = true;
+    assert_int_equal(join(f, a), WAITS);
+    assert_int_equal(join(f, b), WAITS);
+    assert_int_equal(join(f, c), WAITS);
+    stored(f, KAFKA_NONE);
+    assert_int_equal(a->joined, KAFKA_NONE);
+    assert_int_equal(b->joined, WAITS);
+    stored(f, KAFKA_NONE);
+    assert_int_equal(b->joined, KAFKA_NONE);
+    assert_int_equal(c->joined, KAFKA_NONE);
+}
+
 static void a_static_member_that_is_back_in_a_rebalance_has_come_to_it(void **state)
 {
     struct crowd *f = *state;
@@ -334,6 +355,7 @@ int main(void)
         TEST(an_assignment_that_is_old_when_it_is_stored_is_nobodys),
         TEST(a_leader_that_repeats_itself_while_it_is_stored_waits_for_the_same),
         TEST(a_static_member_is_back_when_that_is_stored),
+        TEST(static_members_that_return_during_a_store_share_the_next),
         TEST(a_static_member_that_is_back_in_a_rebalance_has_come_to_it),
         TEST(that_nobody_is_left_is_stored_until_it_is),
         TEST(what_members_read_is_known_from_what_they_said),

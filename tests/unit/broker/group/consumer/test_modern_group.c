@@ -173,7 +173,7 @@ static void a_commit_counts_in_each_epoch_since_its_partition_came(void **state)
 
 static void a_member_that_says_too_much_is_refused(void **state)
 {
-    enum { TOPICS = 20000 };
+    enum { TOPICS = 70000 };
     static struct slice names[TOPICS];
     struct consumer_group_heartbeat_request q;
     const char *why = NULL;
@@ -183,11 +183,11 @@ static void a_member_that_says_too_much_is_refused(void **state)
     consumer_group_heartbeat_request_init(&q);
     q.group_id = q.member_id = slice_of_text("g");
     q.member_epoch = 7;
-    q.subscribed_topic_names = (struct string_array){ names, 10000, false };
+    q.subscribed_topic_names = (struct string_array){ names, 50000, false };
     assert_int_equal(modern_heartbeat_check(&q, 1, &a, &why), KAFKA_NONE);
     q.subscribed_topic_names.n = TOPICS;
     assert_int_equal(modern_heartbeat_check(&q, 1, &a, &why), KAFKA_INVALID_REQUEST);
-    assert_non_null(strstr(why, "256 KiB"));
+    assert_non_null(strstr(why, "1 MiB"));
     arena_close(&a);
 }
 

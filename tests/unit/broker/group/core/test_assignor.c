@@ -4,6 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -181,6 +182,25 @@ static void whatever_they_read_it_is_even_complete_and_stays(void **state)
     }
 }
 
+/* An assignor that scans all members for each partition would need 10^11 steps, and time out. */
+static void uniform_spreads_a_huge_topic_from_one_owner_over_a_huge_group(void **state)
+{
+    enum { SIZE = 100000 };
+    static const uint32_t only_topic = 0;
+    struct assignor_topic topic = { 4 * SIZE, calloc((size_t)4 * SIZE, sizeof *topic.owners) };
+    struct assignor_member *members = calloc(SIZE, sizeof *members);
+    uint32_t *loads = calloc(SIZE, sizeof *loads);
+    for (uint32_t m = 0; m < SIZE; m++) members[m] = (struct assignor_member){ &only_topic, 1 };
+    assignor_find(slice_of_text("uniform"))
+        ->assign(&(struct assignment){
+            .topics = &topic, .topics_n = 1, .members = members, .members_n = SIZE });
+    for (uint32_t p = 0; p < topic.partitions; p++) loads[topic.owners[p]]++;
+    for (uint32_t m = 0; m < SIZE; m++) assert_int_equal(loads[m], 4);
+    free(loads);
+    free(members);
+    free(topic.owners);
+}
+
 static void an_assignor_is_found_by_its_name(void **state)
 {
     assert_string_equal(assignors[0].name, "uniform");
@@ -196,6 +216,7 @@ int main(void)
         cmocka_unit_test(who_comes_takes_its_share_and_nothing_else_moves),
         cmocka_unit_test(what_a_member_leaves_behind_is_all_that_moves),
         cmocka_unit_test(whatever_they_read_it_is_even_complete_and_stays),
+        cmocka_unit_test(uniform_spreads_a_huge_topic_from_one_owner_over_a_huge_group),
         cmocka_unit_test(an_assignor_is_found_by_its_name),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
