@@ -90,7 +90,8 @@ static struct desk *desk_open(struct coordinator *c, struct partition *p)
     list_init(&d->sent);
     HASH_ADD(hh, c->desks, number, sizeof d->number, d);
     TRACE_DEBUG(c->opts.env->trace,
-                "coordinator: partition %d is here now, with %zu consumer groups and %zu offsets",
+                "became group coordinator topic=" CONSUMER_OFFSETS_TOPIC
+                " partition=%d groups=%zu offsets=%zu",
                 d->number, ledger_groups(d->ledger), ledger_offsets(d->ledger));
     consumer_groups_open(d);
     return d;
@@ -102,7 +103,9 @@ static void desk_close(struct desk *d)
     consumer_groups_close(d);
     writes_end(d);
     HASH_DEL(c->desks, d);
-    TRACE_DEBUG(c->opts.env->trace, "coordinator: partition %d is no longer here", d->number);
+    TRACE_DEBUG(c->opts.env->trace,
+                "resigned as group coordinator topic=" CONSUMER_OFFSETS_TOPIC " partition=%d",
+                d->number);
     free(d);
 }
 

@@ -109,7 +109,7 @@ static void describe(struct describe *d, uint32_t i)
         error = KAFKA_GROUP_ID_NOT_FOUND;
         out->error_message = slice_of_text(
             cg == NULL ? "There is no such consumer group."
-                       : "The consumer group speaks the classic protocol: DescribeGroups.");
+                       : "The group uses the classic protocol. Describe it with DescribeGroups.");
     }
     out->error_code = (int16_t)error;
     if (g != NULL) put_group(d, g, out);
@@ -127,7 +127,8 @@ static void on_assent(struct assent *assent)
         request_count_error(r, d->a.groups.at[i].error_code);
     }
     if (!d->fits) {
-        request_hang_up(r, "a ConsumerGroupDescribe answer over its memory budget");
+        request_hang_up(r,
+                        "ConsumerGroupDescribe response exceeds the memory limit of one request");
         return;
     }
     request_begin_answer(r, &w);
@@ -145,13 +146,14 @@ void handle_consumer_group_describe(struct request *take_r)
     consumer_group_describe_request_decode(&take_r->body, request_version(take_r), a, &d->q);
     consumer_group_describe_response_init(&d->a);
     if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "a ConsumerGroupDescribe request that does not decode");
+        request_hang_up(take_r, "malformed ConsumerGroupDescribe request");
         return;
     }
     d->fits = consumer_group_describe_group_array_init(&d->a.groups, a, d->q.group_ids.n) &&
               assent_begin(&d->assent, take_r, d->q.group_ids.n);
     if (!d->fits) {
-        request_hang_up(take_r, "a ConsumerGroupDescribe request over its memory budget");
+        request_hang_up(take_r,
+                        "ConsumerGroupDescribe request exceeds the memory limit of one request");
         return;
     }
     for (uint32_t i = 0; i < d->q.group_ids.n; i++)

@@ -75,7 +75,7 @@ void handle_consumer_group_heartbeat(struct request *take_r)
     consumer_group_heartbeat_request_decode(&take_r->body, request_version(take_r), &take_r->arena,
                                             &b->q);
     if (!reader_ok(&take_r->body) || take_r->caller == NULL) {
-        request_hang_up(take_r, "a ConsumerGroupHeartbeat request that does not decode");
+        request_hang_up(take_r, "malformed ConsumerGroupHeartbeat request");
         return;
     }
     enum kafka_error error = check(b, &text);
@@ -94,7 +94,8 @@ void handle_consumer_group_heartbeat(struct request *take_r)
     error = consumer_group_beat(b->desk, &b->h);
     if (error == KAFKA_NONE) return;
     take_r->on_gone = NULL;
-    refuse(take_r, error, "There is no consumer group of that name with members of this protocol.");
+    refuse(take_r, error,
+           "The group does not exist, or its members cannot use the consumer protocol (KIP-848).");
 }
 
 static void on_answered(struct classic_wait *w)

@@ -74,13 +74,13 @@ void handle_delete_groups(struct request *take_r)
     delete_groups_request_decode(&take_r->body, request_version(take_r), a, &d->q);
     delete_groups_response_init(&d->a);
     if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "a DeleteGroups request that does not decode");
+        request_hang_up(take_r, "malformed DeleteGroups request");
         return;
     }
     d->deletions = arena_array(a, d->q.groups_names.n, sizeof *d->deletions);
     if (d->deletions == NULL ||
         !delete_groups_result_array_init(&d->a.results, a, d->q.groups_names.n)) {
-        request_hang_up(take_r, "a DeleteGroups request over its memory budget");
+        request_hang_up(take_r, "DeleteGroups request exceeds the memory limit of one request");
         return;
     }
     d->waiting = 1; /* ours */

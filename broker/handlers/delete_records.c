@@ -112,12 +112,12 @@ void handle_delete_records(struct request *take_r)
     delete_records_response_init(&d->a);
     delete_records_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &d->q);
     if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "a DeleteRecords request that does not decode");
+        request_hang_up(take_r, "malformed DeleteRecords request");
         return;
     }
     d->waiting = 1; /* ours */
     if (!start_all(d)) {
-        request_hang_up(take_r, "a DeleteRecords request over its memory budget");
+        request_hang_up(take_r, "DeleteRecords request exceeds the memory limit of one request");
         return;
     }
     trims_done(d);

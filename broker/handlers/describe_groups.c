@@ -54,7 +54,8 @@ static bool describe(struct describe_groups *d, uint32_t i)
     out->group_state = slice_of_text("Dead");
     if (request_version(r) < 6) return true; /* KIP-1043 */
     out->error_code = KAFKA_GROUP_ID_NOT_FOUND;
-    out->error_message = slice_of_text("There is no such consumer group of the classic protocol.");
+    out->error_message =
+        slice_of_text("There is no such consumer group, or it does not use the classic protocol.");
     return true;
 }
 
@@ -65,7 +66,7 @@ static void on_assent(struct assent *assent)
     struct writer w;
     for (uint32_t i = 0; i < d->q.groups.n; i++) {
         if (!describe(d, i)) {
-            request_hang_up(r, "a DescribeGroups answer over its memory budget");
+            request_hang_up(r, "DescribeGroups response exceeds the memory limit of one request");
             return;
         }
         if (d->q.include_authorized_operations && d->a.groups.at[i].error_code == 0)
@@ -86,12 +87,12 @@ void handle_describe_groups(struct request *take_r)
     describe_groups_request_decode(&take_r->body, request_version(take_r), a, &d->q);
     describe_groups_response_init(&d->a);
     if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "a DescribeGroups request that does not decode");
+        request_hang_up(take_r, "malformed DescribeGroups request");
         return;
     }
     if (!describe_groups_group_array_init(&d->a.groups, a, d->q.groups.n) ||
         !assent_begin(&d->assent, take_r, d->q.groups.n)) {
-        request_hang_up(take_r, "a DescribeGroups request over its memory budget");
+        request_hang_up(take_r, "DescribeGroups request exceeds the memory limit of one request");
         return;
     }
     for (uint32_t i = 0; i < d->q.groups.n; i++) assent_ask_group(&d->assent, i, d->q.groups.at[i]);

@@ -90,7 +90,7 @@ void handle_describe_log_dirs(struct request *take_r)
     uint64_t free_bytes, total_bytes;
     describe_log_dirs_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &d.q);
     if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "a DescribeLogDirs request that does not decode");
+        request_hang_up(take_r, "malformed DescribeLogDirs request");
         return;
     }
     describe_log_dirs_response_init(&a);
@@ -99,7 +99,7 @@ void handle_describe_log_dirs(struct request *take_r)
         put_topics(&d);
     }
     if (!d.fits) {
-        request_hang_up(take_r, "a DescribeLogDirs request over its memory budget");
+        request_hang_up(take_r, "DescribeLogDirs request exceeds the memory limit of one request");
         return;
     }
     catalog_disk(d.broker->catalog, &free_bytes, &total_bytes);

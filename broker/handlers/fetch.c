@@ -591,12 +591,12 @@ void handle_fetch(struct request *take_r)
     f->retry_ms = RETRY_MIN_MS;
     fetch_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &f->q);
     if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "a Fetch request that does not decode");
+        request_hang_up(take_r, "malformed Fetch request");
         return;
     }
     enum kafka_error error = take_request(f);
     if (!lay_out(f)) {
-        request_hang_up(take_r, "a Fetch request over its memory budget");
+        request_hang_up(take_r, "Fetch request exceeds the memory limit of one request");
         return;
     }
     if (f->q.max_wait_ms < 0) f->q.max_wait_ms = 0;

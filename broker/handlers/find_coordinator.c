@@ -109,7 +109,9 @@ static void look(struct find *f)
         struct find_coordinator_coordinator *out = &f->a.coordinators.at[i];
         if (find_one(f, &a, out)) continue;
         is_found = false;
-        say(out, KAFKA_COORDINATOR_NOT_AVAILABLE, "Its partition has no leader yet.");
+        say(out, KAFKA_COORDINATOR_NOT_AVAILABLE,
+            "The group's partition of " CONSUMER_OFFSETS_TOPIC
+            " has no leader yet. Retry the request.");
     }
     arena_close(&a);
     if (is_found || env_now_ms(f->broker->env) >= f->until_ms ||
@@ -141,11 +143,11 @@ void handle_find_coordinator(struct request *take_r)
     f->broker = broker_of(take_r);
     find_coordinator_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &f->q);
     if (!reader_ok(&take_r->body) || take_r->caller == NULL) {
-        request_hang_up(take_r, "a FindCoordinator request that does not decode");
+        request_hang_up(take_r, "malformed FindCoordinator request");
         return;
     }
     if (!lay_out(f)) {
-        request_hang_up(take_r, "a FindCoordinator request over its memory budget");
+        request_hang_up(take_r, "FindCoordinator request exceeds the memory limit of one request");
         return;
     }
     f->listener = take_r->caller->listener;
@@ -158,7 +160,6 @@ void handle_find_coordinator(struct request *take_r)
     }
     for (uint32_t i = 0; i < f->a.coordinators.n; i++)
         say(&f->a.coordinators.at[i], KAFKA_INVALID_REQUEST,
-            "Only consumer groups are coordinated here: transactions and share groups are not "
-            "served.");
+            "Flotilla coordinates only consumer groups. Transactions and share groups are not supported.");
     answer(f);
 }

@@ -12,7 +12,7 @@ void handle_heartbeat(struct request *take_r)
     struct writer w;
     heartbeat_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &q);
     if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "a Heartbeat request that does not decode");
+        request_hang_up(take_r, "malformed Heartbeat request");
         return;
     }
     enum kafka_error error = coordinator_desk(broker_of(take_r)->coordinator, q.group_id, &desk);

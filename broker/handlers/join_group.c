@@ -48,7 +48,7 @@ void handle_join_group(struct request *take_r)
     j->request = take_r;
     join_group_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &j->q);
     if (!reader_ok(&take_r->body) || take_r->caller == NULL) {
-        request_hang_up(take_r, "a JoinGroup request that does not decode");
+        request_hang_up(take_r, "malformed JoinGroup request");
         return;
     }
     enum kafka_error error =

@@ -53,7 +53,7 @@ void handle_leave_group(struct request *take_r)
     l->request = take_r;
     leave_group_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &l->q);
     if (!reader_ok(&take_r->body) || !lay_out(l)) {
-        request_hang_up(take_r, "a LeaveGroup request that does not decode");
+        request_hang_up(take_r, "malformed LeaveGroup request");
         return;
     }
     l->leave.error = coordinator_desk(broker_of(take_r)->coordinator, l->q.group_id, &l->desk);

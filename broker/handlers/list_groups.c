@@ -110,7 +110,7 @@ static void on_assent(struct assent *assent)
     a.error_code = (int16_t)error_of_all(assent);
     if (a.error_code == KAFKA_NONE) {
         if (!list_groups_group_array_init(&a.groups, &r->arena, count(c))) {
-            request_hang_up(r, "a ListGroups answer over its memory budget");
+            request_hang_up(r, "ListGroups response exceeds the memory limit of one request");
             return;
         }
         fill(c, &l->q, &a.groups);
@@ -130,12 +130,12 @@ void handle_list_groups(struct request *take_r)
     l->assent.cb = on_assent;
     list_groups_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &l->q);
     if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "a ListGroups request that does not decode");
+        request_hang_up(take_r, "malformed ListGroups request");
         return;
     }
     for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;) desks++;
     if (!assent_begin(&l->assent, take_r, desks)) {
-        request_hang_up(take_r, "a ListGroups request over its memory budget");
+        request_hang_up(take_r, "ListGroups request exceeds the memory limit of one request");
         return;
     }
     for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;)

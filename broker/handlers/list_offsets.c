@@ -216,11 +216,11 @@ void handle_list_offsets(struct request *take_r)
     l->broker = broker_of(take_r);
     list_offsets_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &l->q);
     if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "a ListOffsets request that does not decode");
+        request_hang_up(take_r, "malformed ListOffsets request");
         return;
     }
     if (!lay_out(l)) {
-        request_hang_up(take_r, "a ListOffsets request over its memory budget");
+        request_hang_up(take_r, "ListOffsets request exceeds the memory limit of one request");
         return;
     }
     list_init(&l->searches);

@@ -174,11 +174,11 @@ void handle_offset_commit(struct request *take_r)
     c->now_ms = env_wall_ms(c->broker->env);
     offset_commit_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &c->q);
     if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "an OffsetCommit request that does not decode");
+        request_hang_up(take_r, "malformed OffsetCommit request");
         return;
     }
     if (!lay_out(c)) {
-        request_hang_up(take_r, "an OffsetCommit request over its memory budget");
+        request_hang_up(take_r, "OffsetCommit request exceeds the memory limit of one request");
         return;
     }
     enum kafka_error error = coordinator_desk(c->broker->coordinator, c->q.group_id, &desk);

@@ -111,7 +111,7 @@ void handle_offset_delete(struct request *take_r)
     offset_delete_response_init(&d->a);
     offset_delete_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &d->q);
     if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "an OffsetDelete request that does not decode");
+        request_hang_up(take_r, "malformed OffsetDelete request");
         return;
     }
     enum kafka_error error = coordinator_desk(d->broker->coordinator, d->q.group_id, &desk);
@@ -122,7 +122,7 @@ void handle_offset_delete(struct request *take_r)
         return;
     }
     if (!lay_out(d)) {
-        request_hang_up(take_r, "an OffsetDelete request over its memory budget");
+        request_hang_up(take_r, "OffsetDelete request exceeds the memory limit of one request");
         return;
     }
     if (d->n == 0) {

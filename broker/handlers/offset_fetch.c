@@ -161,7 +161,7 @@ static void on_assent(struct assent *a)
     if (fits)
         answer(f);
     else
-        request_hang_up(f->request, "an OffsetFetch answer over its memory budget");
+        request_hang_up(f->request, "OffsetFetch response exceeds the memory limit of one request");
 }
 
 /* ---- the request ---- */
@@ -189,11 +189,11 @@ void handle_offset_fetch(struct request *take_r)
     f->broker = broker_of(take_r);
     offset_fetch_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &f->q);
     if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "an OffsetFetch request that does not decode");
+        request_hang_up(take_r, "malformed OffsetFetch request");
         return;
     }
     if (!lay_out(f)) {
-        request_hang_up(take_r, "an OffsetFetch request over its memory budget");
+        request_hang_up(take_r, "OffsetFetch request exceeds the memory limit of one request");
         return;
     }
     for (uint32_t i = 0; i < f->q.groups.n; i++)

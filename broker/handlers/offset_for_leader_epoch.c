@@ -31,7 +31,7 @@ void handle_offset_for_leader_epoch(struct request *take_r)
     offset_for_leader_epoch_response_init(&a);
     if (!reader_ok(&take_r->body) ||
         !offset_for_leader_epoch_topic_result_array_init(&a.topics, arena, q.topics.n)) {
-        request_hang_up(take_r, "an OffsetForLeaderEpoch request that does not decode");
+        request_hang_up(take_r, "malformed OffsetForLeaderEpoch request");
         return;
     }
     for (uint32_t i = 0; i < q.topics.n; i++) {
@@ -40,7 +40,8 @@ void handle_offset_for_leader_epoch(struct request *take_r)
         result->name = topic->name;
         if (!offset_for_leader_epoch_partition_result_array_init(&result->partitions, arena,
                                                                  topic->partitions.n)) {
-            request_hang_up(take_r, "an OffsetForLeaderEpoch request over its memory budget");
+            request_hang_up(take_r,
+                            "OffsetForLeaderEpoch request exceeds the memory limit of one request");
             return;
         }
         for (uint32_t j = 0; j < topic->partitions.n; j++) {

@@ -29,7 +29,7 @@ void handle_sync_group(struct request *take_r)
     s->request = take_r;
     sync_group_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &s->q);
     if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "a SyncGroup request that does not decode");
+        request_hang_up(take_r, "malformed SyncGroup request");
         return;
     }
     enum kafka_error error =

@@ -316,9 +316,11 @@ static void generation_begin(struct classic_group *g, uint64_t now_ms)
         classic_expect(g, m, now_ms);
     }
     classic_arm(g, &g->sync_end, now_ms + rebalance_timeout_ms(g), on_sync_end);
-    TRACE_INFO(g->all->trace, "consumer_group=%s generation=%d members=%u protocol=%s leader=%s",
-               trace_escape(buf_slice(g->name), name), g->generation, classic_members_n(g),
-               trace_escape(elected, protocol), trace_escape(g->leader->is.id, leader));
+    TRACE_INFO(
+        g->all->trace,
+        "group generation started consumer_group=%s generation=%d members=%u protocol=%s leader=%s",
+        trace_escape(buf_slice(g->name), name), g->generation, classic_members_n(g),
+        trace_escape(elected, protocol), trace_escape(g->leader->is.id, leader));
 }
 
 static void join_complete(struct classic_group *g, uint64_t now_ms)
@@ -386,7 +388,7 @@ static void explain(struct classic_group *g, enum classic_reason reason, struct 
     snprintf(g->why, sizeof g->why, "%s%s%s%s%s%s", classic_reason_word(reason),
              who.n > 0 ? " member=" : "", trace_escape(who, member), said.n > 0 ? " said=\"" : "",
              trace_escape(said, text), said.n > 0 ? "\"" : "");
-    TRACE_INFO(g->all->trace, "consumer_group=%s generation=%d rebalances reason=%s",
+    TRACE_INFO(g->all->trace, "group rebalance started consumer_group=%s generation=%d reason=%s",
                trace_escape(buf_slice(g->name), name), g->generation, g->why);
 }
 

@@ -152,7 +152,7 @@ void modern_raise(struct modern_group *g, enum modern_reason reason, struct slic
     g->all->rebalances[reason]++;
     snprintf(g->why, sizeof g->why, "%s%s%s", modern_reason_word(reason),
              who.n > 0 ? " member=" : "", trace_escape(who, member));
-    TRACE_INFO(g->all->trace, "consumer_group=%s epoch=%d rebalances reason=%s",
+    TRACE_INFO(g->all->trace, "group rebalance started consumer_group=%s epoch=%d reason=%s",
                trace_escape(buf_slice(g->name), name), g->epoch, g->why);
     modern_want_store(g);
 }

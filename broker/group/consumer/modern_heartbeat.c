@@ -70,7 +70,7 @@ static enum kafka_error check_pattern(struct slice regex, struct arena *a, const
     struct topic_pattern *p = topic_pattern_new(regex, &why);
     topic_pattern_free(p);
     if (p != NULL) return KAFKA_NONE;
-    *text = arena_printf(a, "SubscribedTopicRegex `%s` is not a valid regular expression: %s.",
+    *text = arena_printf(a, "SubscribedTopicRegex `%s` is not a valid RE2 regular expression: %s.",
                          trace_escape(regex, shown), why.text);
     return KAFKA_INVALID_REGULAR_EXPRESSION;
 }
@@ -190,13 +190,25 @@ static void refuse_stranger(struct modern_group *g, struct modern_heartbeat *h)
                         trace_escape(h->q->member_id, id), trace_escape(buf_slice(g->name), name)));
 }
 
+static void refuse_for_memory(struct modern_group *g, struct modern_heartbeat *h)
+{
+    refuse(g, h, KAFKA_GROUP_MAX_SIZE_REACHED,
+           "The coordinator has reached its memory limit for group members. Remove unused "
+           "consumers, or subscribe to fewer topics.");
+}
+
 static struct modern_member *make(struct modern_group *g, struct modern_heartbeat *h)
 {
-    bool is_full = HASH_COUNT(g->by_id) >= g->all->members_max ||
-                   (g->all->account != NULL && account_is_full(g->all->account));
-    if (is_full) {
+    if (HASH_COUNT(g->by_id) >= g->all->members_max) {
         refuse(g, h, KAFKA_GROUP_MAX_SIZE_REACHED,
-               "The consumer group has as many members as it can.");
+               arena_printf(h->arena,
+                            "The group has reached its limit of %u members. Remove members, or "
+                            "raise the brokers' group.max.size.",
+                            g->all->members_max));
+        return NULL;
+    }
+    if (g->all->account != NULL && account_is_full(g->all->account)) {
+        refuse_for_memory(g, h);
         return NULL;
     }
     return modern_member_new(g->all->account, h->q->member_id);
@@ -510,8 +522,7 @@ void modern_group_heartbeat(struct modern_group *g, struct modern_heartbeat *h, 
     }
     if (!is_new && !is_epoch_right(g, h, m)) return;
     if (!is_new && says_more(g, h->q, m)) {
-        refuse(g, h, KAFKA_GROUP_MAX_SIZE_REACHED,
-               "The consumer groups of this broker take all the memory that they may.");
+        refuse_for_memory(g, h);
         return;
     }
     if (g->is_behind) modern_want_store(g); /* nothing is told that may not be stored */
@@ -520,8 +531,9 @@ void modern_group_heartbeat(struct modern_group *g, struct modern_heartbeat *h, 
     h->a.member_epoch = m->epoch;
     h->a.heartbeat_interval_ms = g->all->heartbeat_interval_ms;
     if ((is_other || is_whole(h->q)) && !show_assignment(h, &m->assigned)) {
-        refuse(g, h, KAFKA_COORDINATOR_NOT_AVAILABLE, /* it asks again, for all of it */
-               "There is too little memory for the answer.");
+        refuse(
+            g, h, KAFKA_COORDINATOR_NOT_AVAILABLE, /* it asks again, for all of it */
+            "The coordinator has too little memory to send the assignment. Retry the heartbeat.");
         return;
     }
     modern_answer(g, &h->wait);

@@ -93,7 +93,9 @@ enum status stored_value_decode(enum coordinator_key_kind kind, struct slice byt
 void stored_say_unread(struct trace *t, const struct coordinator_key *key, enum status why)
 {
     char name[TRACE_ESCAPED_SIZE];
-    TRACE_WARN(t,
-               "consumer_group=%s goes on without a stored record that cannot be read kind=%d: %s",
-               trace_escape(stored_group_id(key), name), (int)key->kind, status_text(why));
+    TRACE_WARN(
+        t,
+        "ignoring unreadable group record: affected members will rejoin, and committed offsets "
+        "are kept consumer_group=%s kind=%d error=\"%s\"",
+        trace_escape(stored_group_id(key), name), (int)key->kind, status_text(why));
 }

@@ -620,7 +620,7 @@ static void a_consumer_group_that_cannot_be_read_is_said_and_keeps_its_offsets(v
     assert_true(
         sim_process_call(p, open_with_a_later_version, flotilla_broker(s->f, at)->coordinator));
     assert_int_equal(fetch_t(s, at, "g", 0).offset, 7);
-    assert_int_equal(sim_process_trace_count(p, "cannot be read kind=2"), 1);
+    assert_int_equal(sim_process_trace_count(p, "unreadable group record"), 1);
 }
 
 /* Whoever has committed before goes on, whoever filled it. */

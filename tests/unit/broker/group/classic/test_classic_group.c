@@ -376,10 +376,11 @@ static void it_says_why_it_rebalances(void **state)
     char expected[TRACE_LINE_SIZE];
     START(f, a, b);
     assert_int_equal(leave(f, b), KAFKA_NONE);
-    snprintf(expected, sizeof expected,
-             "consumer_group=orders generation=1 rebalances reason=member_left member=b\\x0a%.200s "
-             "said=\"closed\"",
-             b->id + 2);
+    snprintf(
+        expected, sizeof expected,
+        "group rebalance started consumer_group=orders generation=1 reason=member_left member=b\\x0a%.200s "
+        "said=\"closed\"",
+        b->id + 2);
     assert_string_equal(f->traced, expected);
     assert_non_null(strstr(expected, facts(f).why));
     assert_int_equal(f->all.rebalances[CLASSIC_MEMBER_JOINED], 1);
@@ -392,8 +393,10 @@ static void a_generation_is_one_line(void **state)
     struct consumer *a = consumer(f, "a");
     char expected[TRACE_LINE_SIZE];
     START(f, a);
-    snprintf(expected, sizeof expected,
-             "consumer_group=orders generation=1 members=1 protocol=range leader=%s", a->id);
+    snprintf(
+        expected, sizeof expected,
+        "group generation started consumer_group=orders generation=1 members=1 protocol=range leader=%s",
+        a->id);
     assert_string_equal(f->traced, expected);
 }
 

@@ -259,7 +259,8 @@ static void a_member_whose_record_cannot_be_read_comes_again_and_that_is_said(vo
         f->traced[0] = '\0';
         take_over(f);
         assert_int_equal(beat(f, a), KAFKA_UNKNOWN_MEMBER_ID);
-        assert_non_null(strstr(f->traced, "cannot be read kind=8"));
+        assert_non_null(strstr(f->traced, "unreadable group record"));
+        assert_non_null(strstr(f->traced, "kind=8"));
     }
 }
 
