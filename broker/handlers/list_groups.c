@@ -9,7 +9,7 @@
 #include "broker/handlers/group_view.h"
 #include "broker/handlers/handlers.h"
 
-enum { WORDS_MAX = 16 };
+enum { WORDS_MAX = 16, LOADING_WAIT_MAX_MS = 2000 };
 
 struct known_word {
     const char *word;
@@ -26,6 +26,8 @@ struct list_groups {
     struct request *request;
     struct list_groups_request q;
     struct assent assent;
+    struct coordinator_wait wait;
+    uint64_t wait_until_ms;
 };
 
 /* As Kafka takes them: "empty" is Empty. */
@@ -92,8 +94,6 @@ static void fill(const struct coordinator *c, const struct list_groups_request *
 
 static enum kafka_error error_of_all(const struct assent *a)
 {
-    /* The groups of that partition would be missing from a list that looks complete. */
-    if (coordinator_is_loading(a->coordinator)) return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
     for (uint32_t i = 0; i < a->n; i++)
         if (assent_error(a, i) != KAFKA_NONE) return KAFKA_COORDINATOR_NOT_AVAILABLE;
     return KAFKA_NONE;
@@ -121,11 +121,29 @@ static void on_assent(struct assent *assent)
     request_answer(r, &w);
 }
 
+/* A partition that is still loading is waited for, or its groups would be missing from the list. */
+static void confirm_when_loaded(struct coordinator_wait *w)
+{
+    struct list_groups *l = CONTAINER_OF(w, struct list_groups, wait);
+    struct broker *b = broker_of(l->request);
+    struct coordinator *c = b->coordinator;
+    uint32_t desks = 0, i = 0;
+    if (coordinator_is_loading(c) && env_now_ms(b->env) < l->wait_until_ms &&
+        coordinator_wait(c, w))
+        return;
+    for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;) desks++;
+    if (!assent_begin(&l->assent, l->request, desks)) {
+        request_hang_up(l->request, "ListGroups request exceeds the memory limit of one request");
+        return;
+    }
+    for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;)
+        assent_ask_desk(&l->assent, i++, d);
+    assent_end(&l->assent);
+}
+
 void handle_list_groups(struct request *take_r)
 {
-    const struct coordinator *c = broker_of(take_r)->coordinator;
     struct list_groups *l = arena_alloc(&take_r->arena, sizeof *l);
-    uint32_t desks = 0, i = 0;
     l->request = take_r;
     l->assent.cb = on_assent;
     list_groups_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &l->q);
@@ -133,12 +151,7 @@ void handle_list_groups(struct request *take_r)
         request_hang_up(take_r, "malformed ListGroups request");
         return;
     }
-    for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;) desks++;
-    if (!assent_begin(&l->assent, take_r, desks)) {
-        request_hang_up(take_r, "ListGroups request exceeds the memory limit of one request");
-        return;
-    }
-    for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;)
-        assent_ask_desk(&l->assent, i++, d);
-    assent_end(&l->assent);
+    l->wait.cb = confirm_when_loaded;
+    l->wait_until_ms = env_now_ms(broker_of(take_r)->env) + LOADING_WAIT_MAX_MS;
+    confirm_when_loaded(&l->wait);
 }

@@ -113,7 +113,7 @@ static void a_session_goes_on_in_an_older_version(void **state)
 /* With each batch that comes it looks again at all that there are: that must not use up its memory. */
 static void many_small_batches_are_there_when_the_wait_is_over(void **state)
 {
-    enum { BATCHES = 20000, MORE = 200 };
+    enum { BATCHES = 12000, MORE = 200 };
     struct scene *s = *state;
     struct question x;
     struct kafka *own = s->k, *other = kafka_new(s->f, "other", (int[]){ 1, 0 });

@@ -3,6 +3,8 @@
  * time. What a consumer group decides is tested in unit/broker/group. */
 #include "tests/unit/broker/handlers/members_fixture.h"
 
+#include "broker/broker.h"
+#include "broker/group/coordinator.h"
 #include "proto/gen/offset_commit.h"
 #include "proto/gen/offset_delete.h"
 
@@ -390,6 +392,31 @@ static void group_without_members_stays_empty_after_its_last_offset_is_deleted(v
     member_free(tool);
 }
 
+static bool is_loading_group(struct scene *s, int broker)
+{
+    struct desk *desk;
+    return coordinator_desk(flotilla_broker(s->f, broker)->coordinator, slice_of_text("g"),
+                            &desk) == KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+}
+
+static void list_groups_waits_for_a_partition_that_is_loading(void **state)
+{
+    struct scene *s = *state;
+    struct consumer *m = member_new(s, "consumer");
+    int dead = s->coordinator;
+    assert_int_equal(join(s, m, 9), KAFKA_NONE);
+    assert_int_equal(sync(s, m, 5), KAFKA_NONE);
+    sim_options(m->k->sim)->job_us[ENV_JOB_SYNC] = (struct sim_range){ 50000, 50000 };
+    flotilla_kill(s->f, BROKER(dead), SIM_KILL);
+    for (int ms = 0; s->coordinator == dead || !is_loading_group(s, s->coordinator); ms++) {
+        assert_true(ms < 10000);
+        s->coordinator = s->coordinator % BROKERS + 1;
+        flotilla_run(s->f, 1);
+    }
+    assert_int_equal(list(s, m->k, "Stable"), 1);
+    member_free(m);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -407,6 +434,7 @@ int main(void)
         TEST(a_coordinator_that_hears_nobody_shows_no_consumer_group),
         TEST(a_consumer_group_is_deleted_when_its_last_member_has_left),
         TEST(offsets_of_what_a_member_reads_are_not_deleted),
+        TEST(list_groups_waits_for_a_partition_that_is_loading),
         TEST(group_without_members_stays_empty_after_its_last_offset_is_deleted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -712,6 +712,19 @@ static void what_is_on_its_way_into_a_ledger_counts(void **state)
     assert_in_range(ledger_bytes(desk->ledger), MIB(44), MIB(48));
 }
 
+static void expiry_log_line_escapes_the_group_id(void **state)
+{
+    static const char id[] = "g\n\x1b[2J";
+    struct scene *s = *state;
+    int at = find(s, id, 4, 0);
+    assert_int_equal(commit(s, at, 8, a_commit(s, id, 0, 5)), 0);
+    sim_wall_jump(flotilla_sim(s->f), 8 * (int64_t)86400000);
+    flotilla_run(s->f, 45000);
+    assert_int_equal(sim_process_trace_count(flotilla_process(s->f, BROKER(at)),
+                                             "consumer_group=g\\x0a\\x1b[2J expired=1"),
+                     1);
+}
+
 static void offsets_expire_and_take_the_consumer_group_along(void **state)
 {
     enum { DAY_MS = 86400000 };
@@ -996,6 +1009,7 @@ int main(void)
         TEST(a_full_ledger_takes_only_what_makes_it_no_larger),
         TEST(a_full_ledger_takes_the_note_that_a_consumer_group_is_empty),
         TEST(what_is_on_its_way_into_a_ledger_counts),
+        TEST(expiry_log_line_escapes_the_group_id),
         TEST(offsets_expire_and_take_the_consumer_group_along),
         TEST(what_is_committed_while_offsets_expire_stays),
         TEST(so_does_what_was_committed_after_its_client_gave_up),
