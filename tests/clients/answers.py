@@ -66,8 +66,6 @@ DECIDED = [
     ("fetch_as_replica/replica*", 31),
     # the largest time is that of a record which is still there
     ("delete_records/latest time/*", -1),
-    # consumer groups of which nothing is left
-    ("group_offset_delete/then/groups/0/group_state", "Dead"),
     # static members that are back and want something else
     ("member_static_comes_back_otherwise/for another topic", 27),
     ("member_static_comes_back_otherwise/alone, with another protocol/*", ANYTHING),
