@@ -3,9 +3,12 @@
  * one protocol to the other while they work. What is decided is tested in unit/broker/group. */
 #include "tests/unit/broker/handlers/members_fixture.h"
 
+#include "broker/broker.h"
+#include "broker/group/coordinator.h"
 #include "proto/gen/consumer_assignment.h"
 #include "proto/gen/consumer_group_describe.h"
 #include "proto/gen/consumer_group_heartbeat.h"
+#include "proto/gen/consumer_value.h"
 #include "proto/gen/incremental_alter_configs.h"
 #include "proto/gen/offset_commit.h"
 #include "proto/gen/offset_fetch.h"
@@ -19,7 +22,7 @@ enum { NAMES = 10000 };
 
 struct modern {
     struct kafka *k;
-    const char *id, *instance;
+    const char *id, *instance, *pattern;
     int32_t epoch;
     int uses; /* partitions; it lets go of what it is told to at once */
     int32_t partitions[8];
@@ -53,6 +56,7 @@ static void beat_send(struct scene *s, struct modern *m, int32_t epoch)
     q.member_id = slice_of_text(m->id);
     q.instance_id = slice_of_text(m->instance);
     q.member_epoch = epoch;
+    q.subscribed_topic_regex = slice_of_text(m->pattern);
     q.topic_partitions.is_null = false;
     if (epoch == 0) {
         q.rebalance_timeout_ms = 60000;
@@ -559,6 +563,56 @@ static void an_answer_that_would_be_too_large_ends_the_connection_alone(void **s
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+static const char perl_pattern[] = "(?!_)t";
+
+static void on_pattern_stored(struct coordinator_write *w, enum kafka_error result)
+{
+    assert_int_equal(result, KAFKA_NONE);
+    free(w);
+}
+
+/* Stores member "a" as version 0.1.0, which accepted the pattern, would have. */
+static void store_perl_pattern(void *arg)
+{
+    struct scene *s = arg;
+    struct slice group = slice_of_text("g");
+    struct coordinator_write *w = calloc(1, sizeof *w);
+    struct consumer_member_value value;
+    struct desk *desk = NULL;
+    consumer_member_value_init(&value);
+    value.subscribed_topic_regex = slice_of_text(perl_pattern);
+    struct stored record = {
+        .key = { .kind = COORDINATOR_KEY_CONSUMER_MEMBER,
+                 .consumer_member = { group, slice_of_text("a") } },
+        .value = &value,
+    };
+    coordinator_desk(flotilla_broker(s->f, s->coordinator)->coordinator, group, &desk);
+    w->cb = on_pattern_stored;
+    coordinator_write_start(desk, w, &record, 1);
+}
+
+static void stored_perl_pattern_is_accepted_only_from_its_member(void **state)
+{
+    struct scene *s = *state;
+    struct modern a, b;
+    modern_begin(s, &a, "a");
+    modern_begin(s, &b, "b");
+    assert_int_equal(kafka_create_topic(a.k, "t", 4, 3, 20000, NULL), 0);
+    flotilla_run(s->f, 500);
+    assert_int_equal(beat(s, &a, 0), KAFKA_NONE);
+    assert_true(
+        sim_process_call(flotilla_process(s->f, BROKER(s->coordinator)), store_perl_pattern, s));
+    flotilla_run(s->f, 500);
+    flotilla_kill(s->f, BROKER(s->coordinator), SIM_KILL);
+    find_coordinator(s);
+    a.pattern = b.pattern = perl_pattern;
+    assert_int_equal(beat(s, &a, a.epoch), KAFKA_NONE);
+    assert_int_equal(a.uses, 4);
+    assert_int_equal(beat(s, &b, 0), KAFKA_INVALID_REGULAR_EXPRESSION);
+    kafka_free(a.k);
+    kafka_free(b.k);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -573,6 +627,7 @@ int main(void)
         TEST(who_was_there_for_a_moment_does_not_come_back),
         TEST(offsets_are_kept_for_their_time_after_the_last_member_has_left),
         TEST(members_that_are_too_much_together_leave_the_others_in_peace),
+        TEST(stored_perl_pattern_is_accepted_only_from_its_member),
         TEST(an_answer_that_would_be_too_large_ends_the_connection_alone),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
