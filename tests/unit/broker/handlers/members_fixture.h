@@ -73,6 +73,8 @@ static inline int setup(void **state)
     s->f = flotilla_new(1, &(struct flotilla_opts){
                                .controllers = 1,
                                .brokers = BROKERS,
+                               /* These tests do not follow a coordinator that moves by itself. */
+                               .controller_sets = { "auto.leader.rebalance.enable=false" },
                                .broker_sets = { "offsets.topic.num.partitions=2" } });
     flotilla_start_all(s->f);
     flotilla_settle(s->f, 20000);
