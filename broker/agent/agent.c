@@ -30,12 +30,16 @@ static enum status load_image(struct agent *a, struct err *err)
     enum status s = image_file_load(a->image, err);
     if (s == STATUS_NOT_FOUND) return STATUS_OK;
     if (s == STATUS_CORRUPT) { /* a cache: the controllers have it */
-        TRACE_ERROR(a->env->trace, "%s: waiting for a controller's image", err->text);
+        TRACE_ERROR(a->env->trace,
+                    "cached metadata is corrupt and will be fetched from a controller error=\"%s\"",
+                    err->text);
         return STATUS_OK;
     }
     if (s == STATUS_OK && !uuid_equal(cluster_id(a->opts.cluster), self->cluster_id)) {
-        err_set(err, "%s/image and %s/identity are of different clusters", a->opts.config->data,
-                a->opts.config->data);
+        err_set(
+            err,
+            "%s/image and %s/identity belong to different clusters. Delete the image file: the broker fetches it again from the controllers.",
+            a->opts.config->data, a->opts.config->data);
         return STATUS_CONFLICT;
     }
     return s;
@@ -213,7 +217,7 @@ static void use_changed_topics(struct agent *a, const struct cluster_image *appl
 void agent_start(struct agent *a)
 {
     if (cluster_version(a->opts.cluster) != 0)
-        TRACE_INFO(a->env->trace, "metadata version %llu is known from the last run",
+        TRACE_INFO(a->env->trace, "loaded cached metadata version=%llu",
                    (unsigned long long)cluster_version(a->opts.cluster));
     use_view(a);
     catalog_open_all(a->opts.catalog, on_folders_known, a);
@@ -404,7 +408,7 @@ const char *agent_name_caller(const struct agent *a, const struct caller *caller
     char host[256] = "";
     uint16_t port = 0;
     if (caller == NULL) {
-        snprintf(out, LIMIT_ADDRESS, "a connection that has gone");
+        snprintf(out, LIMIT_ADDRESS, "a closed connection");
         return out;
     }
     if (caller->said_hello) find_address(a, caller->greeting.process, host, &port);

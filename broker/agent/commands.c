@@ -124,7 +124,8 @@ static void answer(struct command *c, enum status result, const char *text)
 
 static void on_deadline(struct env_timer *t)
 {
-    answer(CONTAINER_OF(t, struct command, deadline), STATUS_TIMED_OUT, "still under way");
+    answer(CONTAINER_OF(t, struct command, deadline), STATUS_TIMED_OUT,
+           "the request is still in progress");
 }
 
 static void finish(struct command *c, enum status result, const char *text)
@@ -189,7 +190,7 @@ static enum status check_subject(const struct agent *a, const struct subject *s,
     }
     if (!topic_name_is_valid(s->topic) || uuid_is_zero(s->topic_id) || s->partition < 0 ||
         s->replica_id == 0) {
-        err_set(err, "no topic, partition or replica that could be");
+        err_set(err, "invalid topic name, topic ID, partition or replica ID");
         return STATUS_INVALID;
     }
     return agent_check_fence(a, s->fence, err);
@@ -203,7 +204,8 @@ static enum status take_members(struct command *c, struct err *err)
     int32_t self = c->agent->opts.config->node_id;
     bool has_self = false, all_vote = true;
     if (q->members.n == 0 || q->members.n > MEMBERS_MAX) {
-        err_set(err, "%u members, 1 to %d can be", q->members.n, MEMBERS_MAX);
+        err_set(err, "the request lists %u members, but a Raft group has 1 to %d", q->members.n,
+                MEMBERS_MAX);
         return STATUS_INVALID;
     }
     for (uint32_t i = 0; i < q->members.n; i++) {
@@ -219,9 +221,10 @@ static enum status take_members(struct command *c, struct err *err)
     c->starting.members_n = q->members.n;
     if (!has_self || (!q->is_join && !all_vote)) {
         err_set(err,
-                !has_self ? "replica %" PRIu64 " on broker %d is not among the members"
-                          : "a founding member of replica %" PRIu64
-                            " on broker %d's raft group does not vote",
+                !has_self
+                    ? "replica %" PRIu64 " on broker %d is not among the members"
+                    : "replica %" PRIu64
+                      " on broker %d cannot be bootstrapped: every initial member must be a voter",
                 q->replica_id, self);
         return STATUS_INVALID;
     }
@@ -290,21 +293,21 @@ static enum status check_start(struct command *c, struct err *err)
     if (s == STATUS_OK) s = take_members(c, err);
     if (s != STATUS_OK) return s;
     if (!uuid_equal(q->folder_id, a->opts.node->identity.folder_id)) { /* P6 */
-        err_set(err, "replica %" PRIu64 " was placed in another data folder of this broker",
+        err_set(err, "replica %" PRIu64 " was assigned to an earlier data directory of this broker",
                 q->replica_id);
         return STATUS_CONFLICT;
     }
     if (fence_is_tombstoned(a->fence, q->raft_group, q->replica_id)) {
-        err_set(err, "replica %" PRIu64 " of raft group %" PRIu64 " was deleted here",
+        err_set(err, "replica %" PRIu64 " of Raft group %" PRIu64 " was deleted from this broker",
                 q->replica_id, q->raft_group);
         return STATUS_DELETED;
     }
     if (cluster_is_deleted(a->opts.cluster, q->topic_id)) {
-        err_set(err, "topic %s is deleted", c->topic);
+        err_set(err, "topic %s was deleted", c->topic);
         return STATUS_DELETED;
     }
     if (q->refound_from_replica_id == q->replica_id) {
-        err_set(err, "replica %" PRIu64 " cannot go on from its own log", q->replica_id);
+        err_set(err, "replica %" PRIu64 " cannot be recovered from its own log", q->replica_id);
         return STATUS_INVALID;
     }
     return check_running(c, err);
@@ -343,7 +346,8 @@ static void on_refounded(struct catalog_refound *op, enum status result)
     const struct start_partition_raft_group_request *q = &c->start;
     if (result == STATUS_OK && c->agent->is_closing) result = STATUS_CLOSED;
     if (result == STATUS_OK && is_superseded(c)) {
-        finish(c, STATUS_DELETED, "another log was chosen while this one was copied");
+        finish(c, STATUS_DELETED,
+               "recovery was restarted from another replica while this log was being copied");
         return;
     }
     if (result != STATUS_OK) {
@@ -369,10 +373,11 @@ static void on_survivor_buried(struct fence_pass *p, enum status result)
         finish(c, result, status_text(result));
         return;
     }
-    TRACE_WARN(c->agent->env->trace,
-               "Raft group %" PRIu64 " for partition %s-%d goes on from the log of replica %" PRIu64
-               " as replica %" PRIu64 ", by command",
-               q->raft_group, c->topic, q->partition, q->refound_from_replica_id, q->replica_id);
+    TRACE_WARN(
+        c->agent->env->trace,
+        "partition recovered from one replica by operator command partition=%s-%d raft_group=%" PRIu64
+        " from_replica=%" PRIu64 " new_replica=%" PRIu64,
+        c->topic, q->partition, q->raft_group, q->refound_from_replica_id, q->replica_id);
     catalog_start(c->agent->opts.catalog, &c->starting);
 }
 
@@ -434,7 +439,7 @@ void agent_handle_start(struct agent *a, struct request *take_r)
     struct start_partition_raft_group_request *q = &c->start;
     start_partition_raft_group_request_decode(&take_r->body, 0, &take_r->arena, q);
     if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "a StartPartitionRaftGroup request that does not decode");
+        request_hang_up(take_r, "malformed StartPartitionRaftGroup request");
         command_free(c);
         return;
     }
@@ -469,7 +474,8 @@ static enum status check_stop(const struct command *c, struct err *err)
         catalog_replica(c->agent->opts.catalog, q->raft_group, q->replica_id);
     if (p != NULL && (!uuid_equal(partition_spec(p)->id.topic_id, q->topic_id) ||
                       partition_spec(p)->id.partition != q->partition)) {
-        err_set(err, "raft group %" PRIu64 " is of another topic or partition", q->raft_group);
+        err_set(err, "Raft group %" PRIu64 " belongs to a different topic or partition",
+                q->raft_group);
         return STATUS_CONFLICT;
     }
     return STATUS_OK;
@@ -505,8 +511,8 @@ static void on_stopped(struct catalog_stop *op, enum status result)
     }
     if (q->is_erase)
         TRACE_INFO(c->agent->env->trace,
-                   "Erasing replica %" PRIu64 " of Raft group %" PRIu64 " for partition %s-%d",
-                   q->replica_id, q->raft_group, c->topic, q->partition);
+                   "erasing replica partition=%s-%d raft_group=%" PRIu64 " replica=%" PRIu64,
+                   c->topic, q->partition, q->raft_group, q->replica_id);
     else
         TRACE_INFO(c->agent->env->trace,
                    "Successfully stopped Raft group %" PRIu64 " for partition %s-%d", q->raft_group,
@@ -525,7 +531,7 @@ void agent_handle_stop(struct agent *a, struct request *take_r)
     struct stop_partition_raft_group_request *q = &c->stop;
     stop_partition_raft_group_request_decode(&take_r->body, 0, &take_r->arena, q);
     if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "a StopPartitionRaftGroup request that does not decode");
+        request_hang_up(take_r, "malformed StopPartitionRaftGroup request");
         command_free(c);
         return;
     }

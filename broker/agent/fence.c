@@ -185,7 +185,8 @@ static enum status fence_load(struct fence_post *f)
     if (s == STATUS_NOT_FOUND) return STATUS_OK;
     if (s != STATUS_OK) return s;
     if (!is_whole)
-        TRACE_WARN(f->env->trace, "%s is damaged or missing: its twin is taken", f->path);
+        TRACE_WARN(f->env->trace,
+                   "fence file is corrupt or missing, using its redundant copy file=%s", f->path);
     if (!is_whole || !twin_is(f, buf_slice(file)))
         (void)post_write(f, buf_slice(file)); /* no room: with the next pass */
     buf_unref(file);
@@ -203,10 +204,10 @@ enum status fence_open(struct env *env, const char *data_folder, struct fence_po
     path_append(f->twin, f->path, ".twin");
     enum status s = fence_load(f);
     if (s != STATUS_OK) {
-        err_set(err,
-                "%s: %s; without it old commands could be obeyed again: restore the file, or begin "
-                "with an empty data folder and `flotilla broker replace`",
-                f->path, status_text(s));
+        err_set(
+            err,
+            "cannot read %s or its redundant copy: %s. Without it, the broker could run outdated controller commands. Restore the file, or start with an empty data directory and run `flotilla broker replace`.",
+            f->path, env_failure_reason(env, s));
         fence_free(f);
         return s;
     }
@@ -223,8 +224,8 @@ enum status fence_check(const struct fence_post *f, struct uuid cluster_id,
         char ours[UUID_TEXT_SIZE], theirs[UUID_TEXT_SIZE];
         uuid_to_text(cluster_id, ours);
         uuid_to_text(place->cluster_id, theirs);
-        err_set(err, "a command of cluster %s, this broker belongs to %s", theirs,
-                uuid_is_zero(cluster_id) ? "none yet" : ours);
+        err_set(err, "the command is from cluster %s, but this broker belongs to %s", theirs,
+                uuid_is_zero(cluster_id) ? "no cluster yet" : ours);
         return STATUS_CONFLICT;
     }
     bool is_older =
@@ -330,7 +331,10 @@ static void on_written(struct env_job *job)
         f->writes_done = f->writes;
     } else {
         f->is_dirty = true; /* the next pass tries again */
-        TRACE_WARN(f->env->trace, "%s: not written: %s", f->path, status_text(f->result));
+        TRACE_WARN(
+            f->env->trace,
+            "cannot write the fence file, rejecting controller commands file=%s error=\"%s\"",
+            f->path, env_failure_reason(f->env, f->result));
         answer(f, f->writes, f->result);
     }
     env_defer(f->env, &f->turn, on_turn);

@@ -134,11 +134,13 @@ enum status producer_ids_open(struct env *env, const char *data_folder, int32_t 
     enum status s = ids_load(ids);
     if (s ==
         STATUS_CORRUPT) { /* what is left of its blocks is nobody's; the next one is only ours */
-        TRACE_ERROR(env->trace, "%s: %s: a new block of ids is fetched", ids->path, status_text(s));
+        TRACE_ERROR(env->trace,
+                    "producer id file is corrupt, requesting a new block of ids file=%s",
+                    ids->path);
         ids->now = (struct marked){ .mark = 0 };
         ids->next = 0;
     } else if (s != STATUS_OK) {
-        err_set(err, "%s: %s", ids->path, status_text(s));
+        env_failure_explain(env, s, ids->path, err);
         producer_ids_free(ids);
         return s;
     }
@@ -315,7 +317,9 @@ static void on_written(struct env_job *job)
         if (took_fetched) ids->fetched = (struct id_block){ 0, 0 };
         ids->now = ids->later;
     } else {
-        TRACE_WARN(ids->env->trace, "%s: not written: %s", ids->path, status_text(ids->result));
+        TRACE_WARN(ids->env->trace,
+                   "cannot write the producer id file, will retry file=%s error=\"%s\"", ids->path,
+                   env_failure_reason(ids->env, ids->result));
         if (ids->on_closed == NULL) env_timer_start(ids->env, &ids->again, AGAIN_MS, on_again);
     }
     env_defer(ids->env, &ids->turn, on_turn);

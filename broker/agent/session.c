@@ -133,7 +133,7 @@ static void wait_for(struct session *s, const char *what, const char *why)
     bool is_news = s->waiting != what;
     snprintf(s->waits_for, sizeof s->waits_for, "%s: %s", what, why);
     s->waiting = what;
-    if (is_news) TRACE_WARN(s->env->trace, "%s", s->waits_for);
+    if (is_news) TRACE_WARN(s->env->trace, "%s reason=\"%s\"", what, why);
 }
 
 static void waited(struct session *s)
@@ -175,11 +175,12 @@ void session_free(struct session *s)
 
 static void say_held(struct session *s)
 {
-    snprintf(s->waits_for, sizeof s->waits_for,
-             "held: this data folder is new, but the cluster knows broker %d by another one; mount "
-             "that one, or give it up with `flotilla broker replace %d`",
-             s->opts.identity->process.node_id, s->opts.identity->process.node_id);
-    if (!s->said_held) TRACE_WARN(s->env->trace, "%s", s->waits_for);
+    snprintf(
+        s->waits_for, sizeof s->waits_for,
+        "awaiting replacement: the data directory is not the one that broker %d registered with. Mount the old one, or discard its replicas with `flotilla broker replace %d`.",
+        s->opts.identity->process.node_id, s->opts.identity->process.node_id);
+    if (!s->said_held)
+        TRACE_WARN(s->env->trace, "broker cannot join the cluster reason=\"%s\"", s->waits_for);
     s->said_held = true;
 }
 
@@ -305,8 +306,8 @@ static void take_registration(struct session *s, const struct broker_register_re
     char cluster[UUID_TEXT_SIZE];
     uuid_to_text(answer->cluster_id, cluster);
     TRACE_INFO(s->env->trace,
-               "registered with the controllers: cluster %s, term %u, metadata version %llu",
-               cluster, answer->term, (unsigned long long)answer->version);
+               "registered with the controllers cluster=%s term=%u metadata_version=%llu", cluster,
+               answer->term, (unsigned long long)answer->version);
     if (s->is_held) say_held(s);
     report_forget(s->report);
     env_timer_start(s->env, &s->heartbeat_due, 0, on_heartbeat_due);
@@ -473,8 +474,10 @@ static void on_heartbeat(struct ask *a, enum status result, struct reader *body)
         if (s->is_held) say_held(s);
         heartbeat_arrived(s, &answer);
     } else if (result == STATUS_OK) { /* the session ended over there */
-        TRACE_INFO(s->env->trace, "the controllers ask for a new registration: %s",
-                   status_text(status_of_code(answer.error_code)));
+        TRACE_INFO(
+            s->env->trace,
+            "the leading controller has no session for this broker, registering again status=%s",
+            status_name(status_of_code(answer.error_code)));
         register_later(s, REGISTER_AGAIN_MS);
     } else {
         wait_for(s, no_controller, a->err.text);
@@ -546,7 +549,8 @@ static void look_at_self(struct session *s)
     if (!s->is_held || self == NULL || !self->is_active ||
         !uuid_equal(self->folder_id, s->opts.identity->folder_id))
         return;
-    TRACE_INFO(s->env->trace, "no longer held: this data folder is broker %d's from now on",
+    TRACE_INFO(s->env->trace,
+               "broker was replaced and joins the cluster with its new data directory broker=%d",
                self->node_id);
     s->is_held = s->said_held = false;
     waited(s);
@@ -566,7 +570,10 @@ static void take_image(struct session *s, const struct cluster_image *image)
                STATUS_FENCED) { /* of a controller that is behind, or thinks that it leads */
         poll_later(s, POLL_AGAIN_MS);
     } else {
-        TRACE_ERROR(s->env->trace, "metadata refused: %s", err.text);
+        TRACE_ERROR(
+            s->env->trace,
+            "rejected invalid metadata from the controller, requesting a full copy error=\"%s\"",
+            err.text);
         poll_later(s, s->wants_whole ? 10 * POLL_AGAIN_MS : POLL_AGAIN_MS);
         s->wants_whole = true;
     }

@@ -82,8 +82,8 @@ size_t catalog_strangers(const struct catalog *c, const char *const **names)
 static void quarantine(struct catalog *c, const char *name, const char *why)
 {
     char escaped[TRACE_ESCAPED_SIZE];
-    TRACE_WARN(c->env->trace, "%s/%s is kept and not started: %s", c->partitions_folder,
-               trace_escape(slice_of_text(name), escaped), why);
+    TRACE_WARN(c->env->trace, "ignoring an orphaned directory path=%s/%s reason=\"%s\"",
+               c->partitions_folder, trace_escape(slice_of_text(name), escaped), why);
     strangers_add(c, name);
 }
 
@@ -171,7 +171,7 @@ static void opening_end(struct opening *o)
     void *arg = o->done_arg;
     c->opening = NULL;
     c->is_open = true;
-    TRACE_INFO(c->env->trace, "partitions: %u replicas on disk, %zu other folders",
+    TRACE_INFO(c->env->trace, "scanned the data directory replicas=%u orphaned_directories=%zu",
                HASH_COUNT(c->hostings), c->strangers_n);
     opening_free(o);
     watch_start(c);
@@ -212,7 +212,7 @@ static void identify_next(struct opening *o)
         struct folder *f = &o->identified[o->next];
         const char *name = o->folders.at[o->next++];
         if (!folder_name_parse(name, &f->named)) {
-            quarantine(c, name, "not the name of a replica's folder");
+            quarantine(c, name, "its name is not that of a replica directory");
             continue;
         }
         f->name = name;
@@ -285,7 +285,9 @@ static void judge(struct catalog *c, struct folder *f)
                     f->named.partition == f->found.partition &&
                     f->named.replica_id == f->found.replica_id;
     if (f->result == STATUS_NOT_FOUND)
-        quarantine(c, f->name, "it has no partition.meta: it was never finished, or is not ours");
+        quarantine(
+            c, f->name,
+            "it has no partition.meta: its creation was interrupted, or Flotilla did not create it");
     else if (f->result == STATUS_DENIED)
         quarantine(c, f->name, f->access_error);
     else if (f->result != STATUS_OK)
@@ -295,7 +297,7 @@ static void judge(struct catalog *c, struct folder *f)
     else if (!uuid_is_zero(c->cluster_id) && !uuid_equal(c->cluster_id, f->found.cluster_id))
         quarantine(c, f->name, "it belongs to another cluster");
     else if (c->opts.is_tombstoned(c->opts.owner, f->found.raft_group, f->found.replica_id))
-        quarantine(c, f->name, "its replica was deleted and waits to be erased");
+        quarantine(c, f->name, "its replica was deleted and has not been erased yet");
     else
         run_found(c, f);
 }

@@ -88,8 +88,9 @@ void hosting_damage(struct hosting *h, const struct err *what)
 {
     h->problem = *what;
     hosting_enter(h, HOSTING_DAMAGED);
-    TRACE_ERROR(h->catalog->env->trace, "replica %" PRIu64 " is not started: %s", h->id.replica_id,
-                what->text);
+    TRACE_ERROR(h->catalog->env->trace,
+                "cannot start replica partition=%s-%d replica=%" PRIu64 " error=\"%s\"",
+                h->place->topic->name, h->id.partition, h->id.replica_id, what->text);
 }
 
 /* ---- starting ---- */
@@ -149,16 +150,16 @@ static enum status may_start(const struct catalog *c, const struct catalog_start
     const struct rlog_id *id = &op->spec.id;
     if (c->is_quiet) return STATUS_CLOSED;
     if (!c->is_open) {
-        err_set(err, "the data folder is still being looked through");
+        err_set(err, "the broker is still scanning its data directory");
         return STATUS_NOT_READY;
     }
     if (c->opts.is_tombstoned(c->opts.owner, id->raft_group, id->replica_id)) {
-        err_set(err, "replica %" PRIu64 " of raft group %" PRIu64 " was deleted here",
+        err_set(err, "replica %" PRIu64 " of Raft group %" PRIu64 " was deleted from this broker",
                 id->replica_id, id->raft_group);
         return STATUS_DELETED;
     }
     if (refound_holds(c, id->raft_group, id->replica_id)) {
-        err_set(err, "its log is being copied under a new replica id");
+        err_set(err, "the replica's log is being copied for a partition recovery");
         return STATUS_BUSY;
     }
     if (h == NULL) return STATUS_OK;
@@ -167,11 +168,12 @@ static enum status may_start(const struct catalog *c, const struct catalog_start
         return STATUS_FAULTY;
     }
     if (!is_same_place(&h->id, id)) {
-        err_set(err, "replica %" PRIu64 " belongs to %s", id->replica_id, h->folder);
+        err_set(err, "replica %" PRIu64 " belongs to a different partition, in %s", id->replica_id,
+                h->folder);
         return STATUS_CONFLICT;
     }
     if (h->state == HOSTING_STOPPING) {
-        err_set(err, "it is being stopped");
+        err_set(err, "the replica is being stopped");
         return STATUS_BUSY;
     }
     return STATUS_OK;
@@ -229,7 +231,7 @@ static enum status put_in_place(struct hosting *h)
         durable_sync_folder(c->env, c->partitions_folder);
         durable_sync_folder(c->env, c->refound_folder);
     } else {
-        err_set(&h->err, "%s: %s", from, status_text(s));
+        env_failure_explain(c->env, s, from, &h->err);
     }
     return s;
 }
@@ -239,7 +241,10 @@ static enum status create_folder(struct hosting *h, const struct catalog_start *
 {
     if (op->is_refounded) return put_in_place(h);
     if (h->had_folder) {
-        err_set(&h->err, "%s: gone, though it was here", h->folder);
+        err_set(
+            &h->err,
+            "%s is missing. The replica may have voted, so it cannot start empty and must be replaced.",
+            h->folder);
         return STATUS_FAULTY;
     }
     h->is_new = true;
@@ -262,7 +267,7 @@ static void create_work(struct env_job *job)
         env_failure_explain(env, h->result, h->folder, &h->err);
     } else if (!is_same_place(&found, &h->id) || found.raft_group != h->id.raft_group ||
                found.replica_id != h->id.replica_id) {
-        err_set(&h->err, "%s: the folder of another replica", h->folder);
+        err_set(&h->err, "%s belongs to another replica", h->folder);
         h->result = STATUS_CONFLICT;
     } else if (!op->is_join) { /* the same birth, or it is refused */
         h->result =
@@ -381,7 +386,7 @@ void catalog_stop(struct catalog *c, struct catalog_stop *op)
         return;
     }
     struct err err;
-    err_set(&err, "it was stopped meanwhile");
+    err_set(&err, "the replica was stopped before it had started");
     starts_answer(h, STATUS_CANCELED, &err);
     starting_end(h);
     hosting_enter(h, HOSTING_STOPPING);

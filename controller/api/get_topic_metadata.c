@@ -124,8 +124,8 @@ static void watch_answer(struct watch *w)
     if (s == STATUS_OK && !a.image.are_brokers_full && !knows_alive)
         s = image_add_nodes(metadata_group_store(c->metadata), &r->arena, &live, &a.image);
     if (s != STATUS_OK) {
-        TRACE_ERROR(c->env->trace, "no image of the cluster can be made: %s", status_text(s));
-        answer_no(r, s, "the metadata is over the memory budget of one request");
+        TRACE_ERROR(c->env->trace, "cannot build a metadata response status=%s", status_name(s));
+        answer_no(r, s, "the metadata exceeds the memory limit of one request");
         return;
     }
     rest(c, &a.image);
@@ -138,7 +138,7 @@ static void watch_end(struct watch *w, enum status why)
 {
     env_timer_stop(w->controller->env, &w->deadline);
     list_remove(&w->node);
-    answer_no(w->request, why, "this controller does not lead");
+    answer_no(w->request, why, "this controller is not the leader");
 }
 
 /* ---- waiting ---- */
@@ -211,7 +211,7 @@ void serve_get_topic_metadata(struct request *take_r)
     request_let_pass(take_r); /* signs of life */
     get_topic_metadata_request_decode(&take_r->body, 0, &take_r->arena, &w->q);
     if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "a GetTopicMetadata request that does not decode");
+        request_hang_up(take_r, "malformed GetTopicMetadata request");
         return;
     }
     w->request = take_r;

@@ -49,7 +49,8 @@ struct reconciler *reconciler_new(const struct reconciler_opts *opts)
                                  type_status, 2);
     struct metric_family *begun = metrics_counters(
         opts->node->metrics, "reconciler_actions_total",
-        "What this controller did so that what is becomes what should be, by kind.", action, 1);
+        "Actions that this controller started to bring replicas in line with the metadata, by kind.",
+        action, 1);
     for (int i = 0; i < ACTION_KINDS; i++) {
         const char *name = action_name(i);
         r->begun[i] = metric_counter(begun, &name);
@@ -151,8 +152,9 @@ void reconciler_on_peer_up(struct reconciler *r, struct process_id p)
 bool reconciler_fits(const struct reconciler *r, enum status status)
 {
     if (status != STATUS_OK)
-        TRACE_ERROR(r->opts.env->trace, "the metadata is too large to compare: %s",
-                    status_text(status));
+        TRACE_ERROR(r->opts.env->trace,
+                    "cannot reconcile partitions: the metadata exceeds the memory limit status=%s",
+                    status_name(status));
     return status == STATUS_OK;
 }
 

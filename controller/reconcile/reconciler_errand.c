@@ -76,8 +76,11 @@ static void tell_sending(const struct errand *e)
         TRACE_INFO(t, "Sending StopRaftGroup command to %s for group %" PRIu64, name,
                    a->raft_group);
     else
-        TRACE_DEBUG(t, "to=%s action=%s raft_group=%" PRIu64 " replica=%" PRIu64, name,
-                    action_name(a->kind), a->raft_group, a->replica_id);
+        TRACE_DEBUG(t,
+                    "sending request to broker action=%s partition=%s-%d raft_group=%" PRIu64
+                    " replica=%" PRIu64 " address=%s",
+                    action_name(a->kind), e->topic, a->partition, a->raft_group, a->replica_id,
+                    name);
 }
 
 static void tell_connected(const struct errand *e)
@@ -103,9 +106,9 @@ static void tell_done(const struct errand *e)
                    a->raft_group, e->topic, a->partition);
     else
         TRACE_INFO(t,
-                   "done: %s replica=%" PRIu64 " of Raft group %" PRIu64
-                   " for partition %s-%d at %s",
-                   action_name(a->kind), a->replica_id, a->raft_group, e->topic, a->partition,
+                   "broker completed request action=%s partition=%s-%d raft_group=%" PRIu64
+                   " replica=%" PRIu64 " address=%s",
+                   action_name(a->kind), e->topic, a->partition, a->raft_group, a->replica_id,
                    peer_name(e, name));
 }
 
@@ -235,8 +238,9 @@ static void tell_undone(const struct errand *e, const char *why)
 {
     char name[LIMIT_ADDRESS];
     TRACE_WARN(e->reconciler->opts.env->trace,
-               "%s of Raft group %" PRIu64 " for partition %s-%d at %s: %s",
-               action_name(e->action.kind), e->action.raft_group, e->topic, e->action.partition,
+               "broker did not complete request action=%s partition=%s-%d raft_group=%" PRIu64
+               " address=%s error=\"%s\"",
+               action_name(e->action.kind), e->topic, e->action.partition, e->action.raft_group,
                peer_name(e, name), why);
 }
 
@@ -310,7 +314,8 @@ static void on_waited(struct env_timer *t)
 {
     struct errand *e = CONTAINER_OF(t, struct errand, deadline);
     char name[LIMIT_ADDRESS], why[128];
-    snprintf(why, sizeof why, "nobody answers at %.60s, its control address", peer_name(e, name));
+    snprintf(why, sizeof why, "cannot reach the broker at %.60s, its advertised control address",
+             peer_name(e, name));
     end(e, why);
 }
 

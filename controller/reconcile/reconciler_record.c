@@ -96,13 +96,15 @@ static void fill_replace_broker(const struct reconciler *r, const struct action 
 static void word_replacement(const struct action *a, struct err *news)
 {
     if (a->kind == ACTION_REPLACE_REPLICA)
-        err_set(news, "replica %llu of %s-%d on broker %d is replaced under a new id: %s",
-                (unsigned long long)a->replica_id, a->topic, a->partition, a->broker, a->why);
+        err_set(
+            news,
+            "replacing replica automatically partition=%s-%d broker=%d replica=%llu reason=\"%s\"",
+            a->topic, a->partition, a->broker, (unsigned long long)a->replica_id, a->why);
     else if (a->kind == ACTION_REPLACE_BROKER)
-        err_set(news,
-                "all replicas of broker %d are replaced under new ids: its data folder is new, "
-                "and the old one has not come back",
-                a->broker);
+        err_set(
+            news,
+            "replacing all replicas of a broker whose old data directory has not returned broker=%d",
+            a->broker);
 }
 
 static void propose(struct record *x, const struct action *actions, size_t n)
@@ -193,7 +195,9 @@ static void on_recorded(struct command_op *op, enum status result)
         error = op->applied.text;
     if (result == STATUS_OK && is_confined(x->kind)) announce(x);
     if (error != NULL)
-        TRACE_WARN(r->opts.env->trace, "a metadata command came to nothing: %s", error);
+        TRACE_WARN(r->opts.env->trace,
+                   "metadata command failed, will retry if still needed action=%s error=\"%s\"",
+                   action_name(x->kind), error);
     else if (x->news.text[0] != '\0')
         TRACE_INFO(r->opts.env->trace, "%s", x->news.text);
     for (size_t i = 0; i < x->n; i++) reconciler_ended(r, x->keys[i], error);

@@ -127,7 +127,7 @@ void reconciler_why_not(struct reconciler *r, struct uuid topic_id, char *out, s
     struct topic_view v;
     const struct cached_topic *t =
         reconciler_refresh(r) ? wanted_cache_topic(r->cache, topic_id) : NULL;
-    snprintf(out, size, "nothing is known of it yet");
+    snprintf(out, size, "the brokers have not reported on the topic yet");
     if (t == NULL) return;
     topic_view_open(r, t, 0, t->partitions_n, &v);
     for (size_t i = 0; i < t->partitions_n; i++) {

@@ -158,8 +158,9 @@ static void on_watch(struct env_timer *t)
     env_timer_start(s->opts.env, t, s->opts.timeout_ms / 8, on_watch);
     for (struct session *x = s->by_node; x != NULL; x = x->hh.next) {
         if (!x->is_alive || now_ms - x->heard_ms < s->opts.timeout_ms) continue;
-        TRACE_WARN(s->opts.env->trace, "broker %d is silent for %llu ms: taken for gone",
-                   x->node_id, (unsigned long long)(now_ms - x->heard_ms));
+        TRACE_WARN(s->opts.env->trace,
+                   "broker session expired broker=%d last_heartbeat_ms_ago=%llu", x->node_id,
+                   (unsigned long long)(now_ms - x->heard_ms));
         set_alive(s, x, false);
     }
 }

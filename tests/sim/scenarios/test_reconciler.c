@@ -403,7 +403,7 @@ static void a_wiped_broker_is_replaced_after_a_while_if_nobody_comes(void **stat
     assert_int_equal(flotilla_hosted(s.f, wiped), 1);
     assert_int_equal(sim_process_trace_count(flotilla_process(s.f,
                                                               CONTROLLER(flotilla_leader(s.f))),
-                                             "are replaced under new ids"),
+                                             "replacing all replicas of a broker"),
                      1);
     check(&s, "orders", w, NULL);
     end(&s);
@@ -618,7 +618,7 @@ static void a_recovery_that_takes_long_ends_when_another_log_is_chosen(void **st
         sim_cut(flotilla_process(s.f, BROKER(1)), flotilla_process(s.f, CONTROLLER(i)),
                 SIM_BOTH_WAYS);
     flotilla_run(s.f, 60000);
-    const char *line = "goes on from the log of replica";
+    const char *line = "partition recovered from one replica";
     assert_int_equal(sim_process_trace_count(flotilla_process(s.f, BROKER(2)), line), 1);
     assert_int_equal(sim_process_trace_count(flotilla_process(s.f, BROKER(1)), line), 0);
     sim_heal_all(flotilla_sim(s.f));

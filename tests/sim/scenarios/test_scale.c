@@ -120,6 +120,28 @@ static void small_topics_cost_the_same_beside_a_large_one(void **state)
     end(s.f, s.k);
 }
 
+/* P16: a comparison of the changed partitions alone would find none that needs the broker. */
+static void a_held_broker_with_the_only_replica_is_kept_while_other_topics_change(void **state)
+{
+    char name[32];
+    struct flotilla_opts opts = { .controllers = 1,
+                                  .brokers = 2,
+                                  .controller_sets = { "replace_after=5s" } };
+    struct flotilla *f = flotilla_new(1, &opts);
+    flotilla_start_all(f);
+    flotilla_settle(f, 20000);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
+    create(k, "unreplicated", 2, 1);
+    assert_int_equal(flotilla_hosted(f, 2), 1);
+    flotilla_kill(f, BROKER(2), SIM_KILL);
+    flotilla_wipe(f, BROKER(2));
+    flotilla_start(f, BROKER(2));
+    flotilla_run(f, 30000);
+    for (int i = 0; i < FEW; i++) create(k, small_topic(i, name), 1, 1);
+    assert_true(a_node_says(f, "awaiting replacement"));
+    end(f, k);
+}
+
 static bool broker_1_is_ready(void *arg)
 {
     return flotilla_node_is_ready(arg, BROKER(1));
@@ -167,6 +189,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_large_topic_is_created_and_deleted_with_linear_work),
         cmocka_unit_test(small_topics_cost_the_same_beside_a_large_one),
+        cmocka_unit_test(a_held_broker_with_the_only_replica_is_kept_while_other_topics_change),
         cmocka_unit_test(a_restarted_broker_is_ready_when_all_its_sole_voters_serve),
         cmocka_unit_test(a_broker_becomes_ready_while_all_other_processes_are_down),
     };

@@ -184,7 +184,7 @@ static void a_refused_registration_is_said_once_and_tried_again(void **state)
     x->refuse_registration = STATUS_CONFLICT;
     broker_start(b);
     sim_run_for(x->sim, 10000);
-    assert_int_equal(lines(b, "registration refused: because the test says so"), 1);
+    assert_int_equal(lines(b, "registration refused reason=\"because the test says so"), 1);
     assert_true(b->registrations >= 3);
     assert_int_equal(b->heartbeats, 0);
     x->refuse_registration = STATUS_OK;
@@ -235,19 +235,19 @@ static void a_held_broker_says_so_until_its_folder_is_accepted(void **state)
     image.brokers.at[0].state = CLUSTER_IMAGE_BROKER_STATE_HELD;
     image_set(x, &image);
     assert_false(agent_is_ready(b->b->agent, reason));
-    assert_non_null(strstr(reason, "held"));
+    assert_non_null(strstr(reason, "awaiting replacement"));
 
     controller_down(x);
     broker_restart(b, SIM_POWER_LOSS);
     assert_false(agent_is_ready(b->b->agent, reason)); /* not for a moment */
-    assert_non_null(strstr(reason, "held"));
+    assert_non_null(strstr(reason, "awaiting replacement"));
     controller_up(x);
     sim_run_for(x->sim, 5000);
     assert_false(agent_is_ready(b->b->agent, reason));
 
     image = images_full(&x->arena, 11);
     image_set(x, &image);
-    assert_int_equal(lines(b, "no longer held"), 1);
+    assert_int_equal(lines(b, "broker was replaced"), 1);
     assert_true(agent_is_ready(b->b->agent, reason));
 }
 
@@ -313,7 +313,7 @@ static void an_image_that_contradicts_itself_is_said_and_asked_for_anew(void **s
     bad.topics.at[0].partitions.at[0].raft_group = 0;
     image_set(x, &bad);
     assert_int_equal(cluster_version(b->b->cluster), 0);
-    assert_true(lines(b, "metadata refused") > 0);
+    assert_true(lines(b, "rejected invalid metadata") > 0);
     x->image = good;
     sim_run_for(x->sim, 10000);
     assert_int_equal(cluster_version(b->b->cluster), 11);
