@@ -552,6 +552,7 @@ void agent_handle_stop(struct agent *a, struct request *take_r)
         .applied_index = q->fence.applied_index,
         .is_tombstone = q->is_erase,
         .frees_room = q->is_erase,
+        .can_wait = true,
         .tombstone = { .raft_group = q->raft_group,
                        .replica_id = q->replica_id,
                        .topic_id = q->topic_id,

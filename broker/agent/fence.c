@@ -19,6 +19,7 @@
 #include "common/storage/durable.h"
 
 enum { FENCE_MAGIC = 0x464c4643 /* "FLFC" */, FENCE_FORMAT = 1 };
+enum { BYTES_PER_REST_MS = 2048, REST_MAX_MS = 250 };
 #define FENCE_FILE_BYTES MIB(64)
 
 struct tombstone_key {
@@ -48,6 +49,7 @@ struct fence_post {
     bool frees_room; /* what waits for this write */
     enum status result;
     struct env_deferred turn;
+    struct env_timer rest; /* runs for a while after a large write */
     void (*on_closed)(void *arg);
     void *on_closed_arg;
 };
@@ -293,10 +295,36 @@ static void answer(struct fence_post *f, uint64_t up_to_write, enum status resul
     }
 }
 
+/* An erased mark does not wait: if a crash lost it, its tombstone would be kept for ever. */
+static bool is_resting(const struct fence_post *f)
+{
+    if (f->has_erased || !env_timer_is_running(&f->rest)) return false;
+    LIST_FOR_EACH(it, &f->passes)
+    {
+        const struct fence_pass *p = LIST_ENTRY(it, struct fence_pass, node);
+        if (!p->can_wait && !p->frees_room) return false;
+    }
+    return true;
+}
+
+static void on_rested(struct env_timer *t)
+{
+    struct fence_post *f = CONTAINER_OF(t, struct fence_post, rest);
+    env_defer(f->env, &f->turn, on_turn);
+}
+
+static void rest_after_write(struct fence_post *f, size_t written_bytes)
+{
+    uint64_t rest_ms = written_bytes / BYTES_PER_REST_MS;
+    if (rest_ms > 0 && f->on_closed == NULL)
+        env_timer_start(f->env, &f->rest, rest_ms < REST_MAX_MS ? rest_ms : REST_MAX_MS, on_rested);
+}
+
 static void on_turn(struct env_deferred *d)
 {
     struct fence_post *f = CONTAINER_OF(d, struct fence_post, turn);
-    if (!f->is_writing && f->is_dirty && (f->has_erased || !list_is_empty(&f->passes))) {
+    if (!f->is_writing && f->is_dirty && (f->has_erased || !list_is_empty(&f->passes)) &&
+        !is_resting(f)) {
         f->is_writing = true;
         f->is_dirty = f->has_erased = false;
         f->writes++;
@@ -325,6 +353,7 @@ static void on_written(struct env_job *job)
 {
     struct fence_post *f = CONTAINER_OF(job, struct fence_post, job);
     f->is_writing = false;
+    rest_after_write(f, f->bytes->size_bytes);
     buf_unref(f->bytes);
     f->bytes = NULL;
     if (f->result == STATUS_OK) {
@@ -346,6 +375,7 @@ void fence_close(struct fence_post *f, void (*on_closed)(void *arg), void *arg)
 {
     f->on_closed = on_closed;
     f->on_closed_arg = arg;
+    env_timer_stop(f->env, &f->rest);
     env_defer(f->env, &f->turn, on_turn);
 }
 
@@ -353,6 +383,7 @@ void fence_free(struct fence_post *f)
 {
     if (f == NULL) return;
     env_defer_cancel(&f->turn);
+    env_timer_stop(f->env, &f->rest);
     struct tombstone *t, *next;
     HASH_ITER(hh, f->tombstones, t, next)
     {

@@ -6,6 +6,7 @@
  * life    fence_open (blocking, at start) -> fence_pass_start ... -> fence_close -> fence_free
  * order   newest seen >= durable, always; a pass is called back when its place and its tombstone are
  *         durable; passes that wait together cost one sync
+ * pace    the file is rewritten as a whole, so after writing a large one, deletions gather for a moment
  * bound   tombstones of folders that are gone are kept up to FENCE_ERASED_KEPT, oldest first out:
  *         any Start of theirs is older than the command that erased them, so the place refuses it
  * owner   struct agent; loop thread; writes in jobs, one at a time */
@@ -46,6 +47,7 @@ struct fence_pass {
     uint64_t applied_index;
     bool is_tombstone;
     bool frees_room; /* a step of a deletion: on a full disk it is worth the reserve (P9) */
+    bool can_wait;   /* no client waits for it; implied by frees_room */
     struct fence_tombstone tombstone;
     /* Exactly once, never from inside fence_pass_start. OK: durable, obey. DISK_FULL: do not. */
     void (*cb)(struct fence_pass *p, enum status result);

@@ -8,6 +8,9 @@
  * step of it is news for every broker, and so is each of hundreds of brokers that comes or goes; the leader
  * must hear and plan meanwhile.
  *
+ * A changed topic is sent as a whole. A large topic that a broker has just received is therefore
+ * sent again only after a pause in proportion to its size, unless there is other news to send.
+ *
  * Who is alive is known by sessions alone and has no version in the tables: what was told last on a
  * connection is remembered with it, and brokers are told again when it has changed. */
 #include <stdlib.h>
@@ -15,6 +18,7 @@
 #include "common/base/assert.h"
 #include "controller/api/handlers.h"
 #include "controller/state/image.h"
+#include "controller/state/query.h"
 #include "proto/gen/get_topic_metadata.h"
 #include "proto/status_code.h"
 
@@ -23,12 +27,25 @@ enum {
     REST_US_PER_PARTITION = 10,
     REST_US_PER_BROKER = 10,
     REST_US_MIN = 1000,
-    AGAIN_US = 100000
+    AGAIN_US = 100000,
+    LARGE_TOPIC_PARTITIONS = 64,
+    LARGE_TOPICS_MAX = 16,
+    RESEND_US_PER_PARTITION = 200,
+    RESEND_US_MAX = 2000000,
 };
 
 /* caller->user */
 struct watcher {
     uint64_t alive_told; /* controller's alive_version in the last answer */
+    /* The large topics of the last answer, and when they may be sent again. */
+    struct large_topic {
+        struct uuid topic_id;
+        uint32_t partitions;
+    } large[LARGE_TOPICS_MAX];
+    size_t large_n;
+    uint64_t large_partitions;
+    uint64_t resend_us;
+    uint64_t recheck_us; /* finding out what has changed also takes time */
 };
 
 struct watch {
@@ -55,6 +72,59 @@ void watches_forget_caller(struct caller *caller)
 {
     free(caller->user);
     caller->user = NULL;
+}
+
+static void remember_large_topics(struct watcher *w, const struct cluster_image *told,
+                                  uint64_t now_us)
+{
+    w->large_n = w->large_partitions = w->recheck_us = 0;
+    for (uint32_t i = 0; i < told->topics.n && w->large_n < LARGE_TOPICS_MAX; i++) {
+        const struct cluster_image_topic *t = &told->topics.at[i];
+        if (told->is_full || t->partitions.n < LARGE_TOPIC_PARTITIONS) continue;
+        w->large[w->large_n++] = (struct large_topic){ t->topic_id, t->partitions.n };
+        w->large_partitions += t->partitions.n;
+    }
+    uint64_t pause_us = w->large_partitions * RESEND_US_PER_PARTITION;
+    w->resend_us = now_us + (pause_us < RESEND_US_MAX ? pause_us : RESEND_US_MAX);
+}
+
+/* A topic that has grown or is being deleted does not count: clients must see that at once. */
+static bool was_just_sent(const struct watcher *w, const struct topic_row *t)
+{
+    for (size_t i = 0; i < w->large_n; i++)
+        if (uuid_equal(w->large[i].topic_id, t->topic_id))
+            return t->state == TOPIC_ACTIVE && w->large[i].partitions == (uint32_t)t->partitions;
+    return false;
+}
+
+static bool only_just_sent_topics_changed(const struct watch *w, const struct watcher *told)
+{
+    struct arena arena;
+    struct changes changes;
+    arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
+    bool is_so = query_changes(metadata_group_store(w->controller->metadata), &arena,
+                               (uint64_t)w->q.since_version, &changes) == STATUS_OK &&
+                 !changes.nodes_changed && changes.deleted.n == 0;
+    for (size_t i = 0; is_so && i < changes.topics.n; i++)
+        is_so = was_just_sent(told, &changes.topics.at[i]);
+    arena_close(&arena);
+    return is_so;
+}
+
+/* How long the news can wait before it is looked at again; 0 if it is to be sent now. */
+static uint64_t postponed_us(const struct watch *w, uint64_t now_us)
+{
+    if (w->request->caller == NULL || w->q.since_version < 0 ||
+        w->alive_told != w->controller->alive_version)
+        return 0;
+    struct watcher *told = watcher_of(w->request->caller);
+    if (now_us >= told->resend_us) return 0;
+    if (now_us >= told->recheck_us) {
+        if (!only_just_sent_topics_changed(w, told)) return 0;
+        uint64_t pause_us = told->large_partitions * REST_US_PER_PARTITION;
+        told->recheck_us = now_us + (pause_us < AGAIN_US ? pause_us : AGAIN_US);
+    }
+    return told->recheck_us - now_us;
 }
 
 /* ---- the answer ---- */
@@ -130,7 +200,10 @@ static void watch_answer(struct watch *w)
     }
     rest(c, &a.image);
     a.leader_id = controller_leader(c);
-    if (r->caller != NULL) watcher_of(r->caller)->alive_told = c->alive_version;
+    if (r->caller != NULL) {
+        watcher_of(r->caller)->alive_told = c->alive_version;
+        remember_large_topics(watcher_of(r->caller), &a.image, env_now_us(c->env));
+    }
     answer(r, &a);
 }
 
@@ -171,15 +244,18 @@ static bool look(struct watch *w)
         return true;
     }
     if (!has_news(w)) return false;
+    uint64_t wait_us;
     if (!metadata_group_may_answer(c->metadata))
-        look_again_in(c, AGAIN_US);
+        wait_us = AGAIN_US;
     else if (now_us < c->watches_rest_until_us)
-        look_again_in(c, c->watches_rest_until_us - now_us);
-    else {
+        wait_us = c->watches_rest_until_us - now_us;
+    else
+        wait_us = postponed_us(w, now_us);
+    if (wait_us > 0)
+        look_again_in(c, wait_us);
+    else
         watch_answer(w);
-        return true;
-    }
-    return false;
+    return wait_us == 0;
 }
 
 void watches_look(struct controller *c)

@@ -21,7 +21,9 @@ enum {
     GATHER_MS = 5,
     SWEEP_MS = 1000,
     BATCH_GROUPS = 512,
-    PARTITIONS_PER_REST_MS = 100, /* a pause of about ten times what they took to compare */
+    /* Comparing a partition takes one to three microseconds. */
+    PARTITIONS_PER_REST_MS = 100,     /* after a batch, before the next comparison */
+    PARTITIONS_PER_SWEEP_GAP_MS = 20, /* between two sweeps */
 };
 
 static void on_next(struct env_timer *t);
@@ -305,7 +307,8 @@ static void sweep(struct reconciler *r, uint64_t now_ms)
     expire_wishes(r, now_ms);
     r->sweeps++;
     r->sweep_due_ms = now_ms + SWEEP_MS;
-    r->sweep_allowed_ms = now_ms + (w->partitions_n + w->tombstones_n) / PARTITIONS_PER_REST_MS;
+    r->sweep_allowed_ms =
+        now_ms + (w->partitions_n + w->tombstones_n) / PARTITIONS_PER_SWEEP_GAP_MS;
     if (attempt_due_ms > now_ms) sweep_by(r, attempt_due_ms);
     worklist_clear(&r->worklist);
     sessions_seen(r->opts.sessions, &seen);

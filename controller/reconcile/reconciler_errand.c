@@ -12,13 +12,19 @@
 
 #include "common/base/assert.h"
 #include "common/rpc/call.h"
-#include "controller/plan/seen.h"
 #include "controller/reconcile/reconciler_private.h"
 #include "proto/gen/api.h"
 #include "proto/gen/change_replica.h"
 #include "proto/gen/start_partition_raft_group.h"
 #include "proto/gen/stop_partition_raft_group.h"
 #include "proto/status_code.h"
+
+/* Exists while the broker has a request in flight. */
+struct broker_errands {
+    int32_t broker;
+    size_t n;
+    UT_hash_handle hh;
+};
 
 struct errand {
     struct reconciler *reconciler;
@@ -216,9 +222,37 @@ static void encode_change(const struct errand *e, struct writer *w)
 
 /* ---- life ---- */
 
+static struct broker_errands *errands_of(const struct reconciler *r, int32_t broker)
+{
+    struct broker_errands *b;
+    HASH_FIND(hh, r->errands_by_broker, &broker, sizeof broker, b);
+    return b;
+}
+
+static void errand_link(struct errand *e)
+{
+    struct reconciler *r = e->reconciler;
+    struct broker_errands *b = errands_of(r, e->action.broker);
+    if (b == NULL) {
+        b = calloc(1, sizeof *b);
+        ASSERT(b != NULL);
+        b->broker = e->action.broker;
+        HASH_ADD(hh, r->errands_by_broker, broker, sizeof b->broker, b);
+    }
+    b->n++;
+    list_init(&e->node);
+    list_push_back(&r->errands, &e->node);
+    r->errands_n++;
+}
+
 static void errand_free(struct errand *e)
 {
     struct reconciler *r = e->reconciler;
+    struct broker_errands *b = errands_of(r, e->action.broker);
+    if (--b->n == 0) {
+        HASH_DEL(r->errands_by_broker, b);
+        free(b);
+    }
     env_timer_stop(r->opts.env, &e->deadline);
     list_remove(&e->node);
     r->errands_n--;
@@ -298,9 +332,7 @@ void errand_start(struct reconciler *r, const struct action *action)
     e->action.topic = e->topic;
     const struct broker_row *broker = reconciler_broker(r, action->broker);
     if (broker != NULL) e->folder_id = broker->folder_id;
-    list_init(&e->node);
-    list_push_back(&r->errands, &e->node);
-    r->errands_n++;
+    errand_link(e);
     e->until_ms = reconciler_now_ms(r) + r->opts.request_timeout_ms;
     attempts_started(&r->attempts, action->key, action->basis, reconciler_now_ms(r));
     tell_sending(e);
@@ -349,14 +381,9 @@ void errands_count(struct reconciler *r)
     struct wanted_broker *all = (struct wanted_broker *)w.brokers;
     for (size_t i = 0; i < w.brokers_n; i++) {
         struct process_id broker = { all[i].place.node_id, PROCESS_BROKER };
-        all[i].requests = 0;
+        const struct broker_errands *in_flight = errands_of(r, broker.node_id);
+        all[i].requests = in_flight != NULL ? in_flight->n : 0;
         all[i].unreached = !mesh_is_up(r->opts.node->mesh, broker);
-    }
-    LIST_FOR_EACH(it, &r->errands)
-    {
-        const struct errand *e = LIST_ENTRY(it, struct errand, node);
-        const struct wanted_broker *to = wanted_broker_find(&w, e->action.broker);
-        if (to != NULL) all[to - all].requests++;
     }
 }
 

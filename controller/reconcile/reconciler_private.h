@@ -42,6 +42,7 @@ struct reconciler {
     struct action actions[ACTIONS_MAX];
     struct list errands;
     size_t errands_n;
+    struct broker_errands *errands_by_broker;
     struct list records;
     size_t records_n;
     struct env_timer next;

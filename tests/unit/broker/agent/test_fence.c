@@ -186,6 +186,27 @@ static void passes_of_one_turn_share_a_write(void **state)
     assert_int_equal(sim_disk_ops(x->s.disk, SIM_OP_SYNC) - syncs, 2); /* its twin's, too */
 }
 
+static void deletions_share_the_writes_of_a_large_file_but_a_start_does_not_wait(void **state)
+{
+    enum { TOMBSTONES = 4000, LATER = 20, APART_MS = 20 };
+    struct fixture *x = *state;
+    struct pass *p = calloc(TOMBSTONES + LATER, sizeof *p), start = { 0 };
+    for (uint64_t i = 0; i < TOMBSTONES; i++) erase_start(x, &p[i], 50, i + 1);
+    sim_single_settle(&x->s);
+    uint64_t syncs = sim_disk_ops(x->s.disk, SIM_OP_SYNC);
+    for (uint64_t i = TOMBSTONES; i < TOMBSTONES + LATER; i++) {
+        p[i].op.can_wait = true;
+        erase_start(x, &p[i], i, i + 1);
+        sim_run_for(x->s.sim, APART_MS);
+    }
+    assert_in_range(sim_disk_ops(x->s.disk, SIM_OP_SYNC) - syncs, 2, 2 * LATER / 3);
+    pass_start(x, &start, 3, TOMBSTONES + LATER);
+    sim_run_for(x->s.sim, 2 * APART_MS);
+    assert_int_equal(start.called, 1);
+    for (size_t i = 0; i < TOMBSTONES + LATER; i++) assert_int_equal(p[i].called, 1);
+    free(p);
+}
+
 static void a_place_that_is_durable_already_passes_without_a_write(void **state)
 {
     struct fixture *x = *state;
@@ -332,6 +353,7 @@ int main(void)
         TEST(a_tombstone_at_a_place_that_is_durable_already_is_written_too),
         TEST(a_crash_at_any_moment_forgets_nothing_that_was_obeyed),
         TEST(passes_of_one_turn_share_a_write),
+        TEST(deletions_share_the_writes_of_a_large_file_but_a_start_does_not_wait),
         TEST(a_place_that_is_durable_already_passes_without_a_write),
         TEST(without_room_nothing_is_obeyed_until_there_is_some),
         TEST(a_failed_sync_ends_the_process),

@@ -160,6 +160,53 @@ static void after_a_large_answer_the_next_waits_a_little(void **state)
     end(&s);
 }
 
+struct proposing {
+    struct scene *s;
+    struct command_op op;
+    struct metadata_command command;
+};
+
+static void propose(void *arg)
+{
+    struct proposing *x = arg;
+    x->op.cb = on_created;
+    command_start(x->s->c.seats[1].controller->metadata, &x->op, &x->command);
+}
+
+/* Applies the command while a broker polls, and returns how long the broker waited. */
+static uint64_t told_after_ms(struct scene *s, struct metadata_command command, int64_t *known)
+{
+    struct proposing x = { .s = s, .command = command };
+    uint64_t before_ms = now_ms(s);
+    ask(s, *known, 20000);
+    sim_process_call(s->c.seats[1].process, propose, &x);
+    struct get_topic_metadata_response a = told(s);
+    assert_true((int64_t)a.image.version > *known);
+    *known = (int64_t)a.image.version;
+    return now_ms(s) - before_ms;
+}
+
+static void a_large_topic_is_not_resent_at_once_but_other_news_is_sent(void **state)
+{
+    enum { PARTITIONS = 2500, RESEND_MS = 500 };
+    struct scene s;
+    begin(&s);
+    int64_t known = know_all(&s);
+    ask(&s, known, 20000);
+    create_topic(&s, PARTITIONS);
+    known = (int64_t)told(&s).image.version;
+    struct metadata_command touch = command_of(METADATA_COMMAND_SET_TOPIC_CONFIGS);
+    touch.set_topic_configs.topic_id = uuid_of(1);
+    assert_in_range(told_after_ms(&s, touch, &known), RESEND_MS / 2, RESEND_MS + 200);
+    struct metadata_command other = create_command(&s.c.arena, 2, "other", "1");
+    assert_in_range(told_after_ms(&s, other, &known), 0, 200);
+    assert_in_range(told_after_ms(&s, touch, &known), 0, 200);
+    struct metadata_command deletion = command_of(METADATA_COMMAND_DELETE_TOPIC);
+    deletion.delete_topic.topic_id = uuid_of(1);
+    assert_in_range(told_after_ms(&s, deletion, &known), 0, 200);
+    end(&s);
+}
+
 /* Of hundreds of brokers each wants to know of each that comes or goes. */
 static void of_many_brokers_one_is_told_after_the_other(void **state)
 {
@@ -189,6 +236,7 @@ int main(void)
         cmocka_unit_test(a_broker_that_falls_silent_is_news),
         cmocka_unit_test(who_leads_no_more_sends_away_who_waits),
         cmocka_unit_test(after_a_large_answer_the_next_waits_a_little),
+        cmocka_unit_test(a_large_topic_is_not_resent_at_once_but_other_news_is_sent),
         cmocka_unit_test(of_many_brokers_one_is_told_after_the_other),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
