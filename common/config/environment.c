@@ -126,10 +126,9 @@ static bool is_command_list(struct slice value, struct config_controllers *out)
 {
     struct slice item;
     const char *why;
-    out->count = 0;
-    while (config_list_next(&value, &item))
+    for (out->count = 0; config_list_next(&value, &item); out->count++)
         if (out->count == LIMIT_CONTROLLERS ||
-            !config_controller_address_parse(item, &out->item[out->count++], &why))
+            !config_controller_address_parse(item, &out->item[out->count], &why))
             return false;
     return out->count > 0;
 }

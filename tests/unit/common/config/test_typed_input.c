@@ -11,8 +11,8 @@
 static void assert_same_broker(struct config *take_typed, const char *plain_file)
 {
     struct config *plain = loaded(CONFIG_BROKER, plain_file, NO_ENVIRONMENT, NO_SETS);
-    if (memcmp(config_broker(take_typed), config_broker(plain), sizeof(struct config_broker)) != 0)
-        fail_msg("differs from %s", plain_file);
+    assert_memory_equal(config_broker(take_typed), config_broker(plain),
+                        sizeof(struct config_broker));
     config_free(plain);
     config_free(take_typed);
 }
