@@ -160,22 +160,29 @@ static void consumer_group_metrics_open(struct broker *b)
 {
     struct metrics *m = b->node.metrics;
     metrics_read(m, METRIC_GAUGE, "consumer_group_lag",
-                 "Records that consumer groups coordinated here have still to read.",
+                 "Records that a consumer group has not yet consumed from a topic. "
+                 "Reported by the group's coordinator.",
                  (const char *[]){ "consumer_group", "topic" }, 2, lag, b);
-    metrics_gauge(m, "consumer_groups", "Consumer groups coordinated here, with members or not.",
+    metrics_gauge(m, "consumer_groups",
+                  "Consumer groups that this broker coordinates, including empty ones.",
                   consumer_groups, b);
-    metrics_gauge(m, "consumer_group_offsets", "Committed offsets of theirs.", committed_offsets,
-                  b);
+    metrics_gauge(m, "consumer_group_offsets",
+                  "Committed offsets held for the consumer groups that this broker "
+                  "coordinates.",
+                  committed_offsets, b);
     metrics_read(m, METRIC_COUNTER, "consumer_group_offsets_expired_total",
-                 "Committed offsets that had outlived their use.", NULL, 0, offsets_expired, b);
+                 "Committed offsets deleted because their retention expired.", NULL, 0,
+                 offsets_expired, b);
     metrics_read(m, METRIC_COUNTER, "consumer_group_records_total",
-                 "Records written to __consumer_offsets here.", NULL, 0, coordinator_records, b);
+                 "Records that this broker wrote to __consumer_offsets.", NULL, 0,
+                 coordinator_records, b);
     metrics_read(m, METRIC_COUNTER, "consumer_group_batches_total",
-                 "Batches of them: how many records share one.", NULL, 0, coordinator_batches, b);
-    metrics_read(
-        m, METRIC_COUNTER, "consumer_group_rebalances_total",
-        "Of consumer groups coordinated here, by their protocol and what made them assign anew.",
-        (const char *[]){ "protocol", "reason" }, 2, rebalances, b);
+                 "Record batches that this broker wrote to __consumer_offsets.", NULL, 0,
+                 coordinator_batches, b);
+    metrics_read(m, METRIC_COUNTER, "consumer_group_rebalances_total",
+                 "Rebalances of the consumer groups that this broker coordinates, by "
+                 "protocol and reason.",
+                 (const char *[]){ "protocol", "reason" }, 2, rebalances, b);
 }
 
 static struct compactor_facts compacted(void *arg)
@@ -211,39 +218,53 @@ static void compaction_records_gone(void *arg, struct metrics_reading *into)
 static void compaction_metrics_open(struct broker *b)
 {
     struct metrics *m = b->node.metrics;
-    metrics_read(m, METRIC_COUNTER, "compactions_total", "Logs that were compacted.", NULL, 0,
+    metrics_read(m, METRIC_COUNTER, "compactions_total", "Log compaction runs.", NULL, 0,
                  compactions, b);
     metrics_read(m, METRIC_COUNTER, "compactions_failed_total",
-                 "Compactions that ended early: no room, damage.", NULL, 0, compactions_failed, b);
+                 "Log compaction runs that failed, for example on a full disk or a "
+                 "corrupt segment.",
+                 NULL, 0, compactions_failed, b);
     metrics_read(m, METRIC_COUNTER, "compaction_bytes_before_total",
-                 "Bytes of segments that compactions have written anew.", NULL, 0,
+                 "Size of the segments that compaction rewrote, before compaction.", NULL, 0,
                  compaction_bytes_before, b);
-    metrics_read(m, METRIC_COUNTER, "compaction_bytes_after_total", "What is left of them.", NULL,
-                 0, compaction_bytes_after, b);
+    metrics_read(m, METRIC_COUNTER, "compaction_bytes_after_total",
+                 "Size of the segments that compaction rewrote, after compaction.", NULL, 0,
+                 compaction_bytes_after, b);
     metrics_read(m, METRIC_COUNTER, "compaction_records_gone_total",
-                 "Records that later ones had replaced, and tombstones whose time was over.", NULL,
+                 "Records removed by compaction: superseded values and expired tombstones.", NULL,
                  0, compaction_records_gone, b);
 }
 
 void broker_metrics_open(struct broker *b)
 {
     struct metrics *m = b->node.metrics;
-    metrics_gauge(m, "partitions_hosted", "Replicas of partitions on this broker.", hosted, b);
-    metrics_gauge(m, "partitions_leading", "Partitions whose leader is here.", leading, b);
-    metrics_gauge(m, "partitions_serving", "Partitions that answer clients here.", serving, b);
-    metrics_gauge(m, "partitions_stopped", "Replicas that stopped by themselves: damage, no room.",
+    metrics_gauge(m, "partitions_hosted", "Partition replicas hosted by this broker.", hosted, b);
+    metrics_gauge(m, "partitions_leading", "Partitions that this broker leads.", leading, b);
+    metrics_gauge(m, "partitions_serving",
+                  "Partitions that this broker leads and for which it is ready to serve "
+                  "clients.",
+                  serving, b);
+    metrics_gauge(m, "partitions_stopped",
+                  "Replicas on this broker that stopped because of a fault, such as "
+                  "corruption or a full disk.",
                   stopped, b);
     metrics_gauge(m, "partitions_under_replicated",
-                  "Led here, and a replica is away, behind, or no voter yet.", under_replicated, b);
-    metrics_gauge(m, "metadata_version", "Of the cluster's metadata that is served from.",
+                  "Partitions led by this broker that have an assigned replica outside the "
+                  "in-sync replica set.",
+                  under_replicated, b);
+    metrics_gauge(m, "metadata_version", "Version of the cluster metadata that this broker serves.",
                   metadata_version, b);
-    metrics_gauge(m, "controllers_registered", "1 while the controllers know this broker.",
+    metrics_gauge(m, "controllers_registered",
+                  "1 while this broker is registered with the controllers, otherwise 0.",
                   registered, b);
-    metrics_gauge(m, "disk_is_low", "1 while Produce is refused for want of room.", disk_low, b);
-    metrics_gauge(m, "fetch_sessions", "Readers that name only what is new in their requests.",
-                  fetch_sessions, b);
+    metrics_gauge(m, "disk_is_low",
+                  "1 while free disk space is below low_disk and this broker rejects "
+                  "Produce requests, otherwise 0.",
+                  disk_low, b);
+    metrics_gauge(m, "fetch_sessions", "Open incremental fetch sessions (KIP-227).", fetch_sessions,
+                  b);
     metrics_read(m, METRIC_COUNTER, "fetch_sessions_driven_out_total",
-                 "Sessions of silent readers that had to make room for others.", NULL, 0,
+                 "Idle fetch sessions evicted to free memory for new ones.", NULL, 0,
                  fetch_sessions_driven_out, b);
     consumer_group_metrics_open(b);
     compaction_metrics_open(b);

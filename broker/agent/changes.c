@@ -66,6 +66,7 @@ static void answer(struct change *c, enum status result, const char *text)
     struct change_replica_response r;
     struct replica_facts f;
     struct writer w;
+    char topic[TRACE_ESCAPED_SIZE];
     struct partition *p = leading(a, c->q.raft_group);
     change_replica_response_init(&r);
     r.error_code = status_code(result);
@@ -77,10 +78,10 @@ static void answer(struct change *c, enum status result, const char *text)
         r.configuration_index = f.configuration_index;
     }
     TRACE_INFO(a->env->trace,
-               "change=%s raft_group=%" PRIu64 " partition=%d replica=%" PRIu64 " result=%s%s%s",
-               kind_text(c), c->q.raft_group, c->q.partition, c->q.member.replica_id,
-               status_name(result), result == STATUS_OK ? "" : ": ",
-               result == STATUS_OK ? "" : text);
+               "Raft group change finished change=%s raft_group=%" PRIu64 " "
+               "partition=%s-%d replica=%" PRIu64 " result=%s error=\"%s\"",
+               kind_text(c), c->q.raft_group, trace_escape(c->q.topic_name, topic), c->q.partition,
+               c->q.member.replica_id, status_name(result), result == STATUS_OK ? "" : text);
     request_count_error(c->request, r.error_code);
     request_begin_answer(c->request, &w);
     change_replica_response_encode(&w, 0, &r);
@@ -133,7 +134,7 @@ static enum status check(const struct change *c, struct err *err)
         return STATUS_INVALID;
     }
     if (needs_member && (q->member.replica_id == 0 || q->member.broker_id < 0)) {
-        err_set(err, "%s names no replica", kind_text(c));
+        err_set(err, "the %s request does not name a replica", kind_text(c));
         return STATUS_INVALID;
     }
     return agent_check_fence(c->agent, &q->fence, err);
@@ -150,7 +151,7 @@ void agent_handle_change(struct agent *a, struct request *take_r)
     list_push_back(&a->changes, &c->node);
     change_replica_request_decode(&take_r->body, 0, &take_r->arena, &c->q);
     if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "a ChangeReplica request that does not decode");
+        request_hang_up(take_r, "malformed ChangeReplica request");
         change_free(c);
         return;
     }
@@ -175,15 +176,17 @@ static enum status check_place(const struct change *c, const struct partition *p
     const struct change_replica_request *q = &c->q;
     const struct rlog_id *id = &partition_spec(p)->id;
     if (!uuid_equal(id->topic_id, q->topic_id) || id->partition != q->partition) {
-        err_set(err, "raft group %" PRIu64 " is of another topic or partition", q->raft_group);
+        err_set(err, "Raft group %" PRIu64 " belongs to another topic or partition", q->raft_group);
         return STATUS_CONFLICT;
     }
     if (q->term != 0 && q->term != f->term) {
-        err_set(err, "leads in term %u, the command is for term %u", f->term, q->term);
+        err_set(err, "the leader is in term %u, but the request is for term %u", f->term, q->term);
         return STATUS_CONFLICT;
     }
     if (q->configuration_index != 0 && q->configuration_index != f->configuration_index) {
-        err_set(err, "the members changed at entry %" PRIu64 ", the command knows entry %" PRIu64,
+        err_set(err,
+                "the membership changed at entry %" PRIu64 ", but the request is based on "
+                "entry %" PRIu64,
                 f->configuration_index, q->configuration_index);
         return STATUS_CONFLICT;
     }
@@ -265,7 +268,8 @@ static void close_topic(struct change *c, struct partition *p)
     if (s == STATUS_DELETED && f.is_closing_committed)
         finish(c, STATUS_OK, "");
     else if (s == STATUS_DELETED)
-        finish(c, STATUS_BUSY, "the closing batch is in the log, and not committed yet");
+        finish(c, STATUS_BUSY,
+               "the partition's deletion marker is in the log but is not committed yet");
     else
         finish(c, s, status_text(s));
 }
@@ -334,7 +338,7 @@ static void on_closing(struct partition_closing *op, enum status result)
 static void on_deadline(struct env_timer *t)
 {
     struct change *c = CONTAINER_OF(t, struct change, deadline);
-    if (c->request != NULL) answer(c, STATUS_TIMED_OUT, "still under way");
+    if (c->request != NULL) answer(c, STATUS_TIMED_OUT, "the change is still in progress");
 }
 
 /* A transfer may take longer than we have: who waits is answered, what runs goes on alone and ends

@@ -347,7 +347,7 @@ void leaders_handle(struct leaders *l, struct request *take_r)
     announce_leaders_request_decode(&take_r->body, 0, &take_r->arena, &q);
     if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL ||
         take_r->caller->greeting.process.role != PROCESS_BROKER) {
-        request_hang_up(take_r, "an announcement of leaders that does not decode");
+        request_hang_up(take_r, "malformed AnnounceLeaders request, or its sender is not a broker");
         return;
     }
     int32_t from = take_r->caller->greeting.process.node_id;

@@ -40,7 +40,7 @@ void handle_describe_cluster(struct request *take_r)
     struct describe_cluster_response a;
     describe_cluster_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &q);
     if (!reader_ok(&take_r->body) || take_r->caller == NULL) {
-        request_hang_up(take_r, "a DescribeCluster request that does not decode");
+        request_hang_up(take_r, "malformed DescribeCluster request");
         return;
     }
     char cluster[UUID_TEXT_SIZE];
@@ -49,7 +49,9 @@ void handle_describe_cluster(struct request *take_r)
     if (q.endpoint_type != ENDPOINT_BROKERS) {
         a.error_code = q.endpoint_type == ENDPOINT_CONTROLLERS ? KAFKA_MISMATCHED_ENDPOINT_TYPE
                                                                : KAFKA_UNSUPPORTED_ENDPOINT_TYPE;
-        a.error_message = slice_of_text("brokers describe brokers: ask for endpoint type 1");
+        a.error_message =
+            slice_of_text("A broker serves only endpoint type 1 (brokers). Send requests for other "
+                          "endpoint types to a controller.");
     } else {
         a.cluster_id = slice_of_text(cluster);
         a.controller_id = b->config->node_id;
@@ -60,7 +62,8 @@ void handle_describe_cluster(struct request *take_r)
                               .include_fenced = q.include_fenced_brokers };
         cluster_each_broker(b->cluster, each_broker, &d);
         if (!describe_cluster_broker_array_init(&a.brokers, &take_r->arena, d.n)) {
-            request_hang_up(take_r, "a DescribeCluster answer over its memory budget");
+            request_hang_up(take_r,
+                            "DescribeCluster response exceeds the memory limit of a request");
             return;
         }
         d.a = &a;

@@ -128,7 +128,7 @@ void handle_describe_topic_partitions(struct request *take_r)
     describe_topic_partitions_request_decode(&take_r->body, request_version(take_r), &take_r->arena,
                                              &q);
     if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "a DescribeTopicPartitions request that does not decode");
+        request_hang_up(take_r, "malformed DescribeTopicPartitions request");
         return;
     }
     describe_topic_partitions_response_init(&p.a);
@@ -137,7 +137,8 @@ void handle_describe_topic_partitions(struct request *take_r)
              : q.response_partition_limit < LIMIT_MAX ? (uint32_t)q.response_partition_limit
                                                       : LIMIT_MAX;
     if (!gather_names(&p, &q) || !fill_page(&p)) {
-        request_hang_up(take_r, "a DescribeTopicPartitions answer over its memory budget");
+        request_hang_up(take_r,
+                        "DescribeTopicPartitions response exceeds the memory limit of a request");
         return;
     }
     struct writer w;

@@ -180,7 +180,7 @@ void handle_metadata(struct request *take_r)
     struct metadata m = { .request = take_r, .broker = broker_of(take_r) };
     metadata_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &m.q);
     if (!reader_ok(&take_r->body) || take_r->caller == NULL) {
-        request_hang_up(take_r, "a Metadata request that does not decode");
+        request_hang_up(take_r, "malformed Metadata request");
         return;
     }
     char cluster[UUID_TEXT_SIZE];
@@ -193,7 +193,7 @@ void handle_metadata(struct request *take_r)
         m.a.cluster_authorized_operations = RIGHTS_OF_CLUSTER;
     bool wants_all = m.q.topics.is_null || (request_version(take_r) == 0 && m.q.topics.n == 0);
     if (!fill_brokers(&m) || !(wants_all ? fill_all_topics(&m) : fill_asked_topics(&m))) {
-        request_hang_up(take_r, "a Metadata answer over its memory budget");
+        request_hang_up(take_r, "Metadata response exceeds the memory limit of a request");
         return;
     }
     for (uint32_t i = 0; m.q.include_topic_authorized_operations && i < m.a.topics.n; i++)

@@ -75,7 +75,7 @@ void auto_create_topic(struct auto_create *a, struct slice name, const struct re
     list_init(&c->node);
     list_push_back(&a->creations, &c->node);
     a->n++;
-    TRACE_INFO(a->env->trace, "topic '%s' is created because %s asked for it", c->name,
+    TRACE_INFO(a->env->trace, "creating a topic automatically topic=%s client=%s", c->name,
                c->client_address);
     c->ask = (struct ask){
         .api_key = API_FORWARD,
@@ -162,9 +162,10 @@ static void trace_refusal(const struct creation *c, int16_t code, const char *te
 {
     struct trace *t = c->all->env->trace;
     if (code == KAFKA_TOPIC_ALREADY_EXISTS)
-        TRACE_INFO(t, "topic '%s' is not made anew: %s", c->name, text);
+        TRACE_INFO(t, "automatic topic creation skipped topic=%s reason=\"%s\"", c->name, text);
     else
-        TRACE_WARN(t, "topic '%s' was not created: error %d %s", c->name, code, text);
+        TRACE_WARN(t, "automatic topic creation failed topic=%s error_code=%d error=\"%s\"",
+                   c->name, code, text);
 }
 
 /* The outcome reaches clients through the metadata; here it is only traced. */
@@ -194,7 +195,8 @@ static void on_answer(struct ask *a, enum status result, struct reader *body)
     if (result == STATUS_OK)
         trace_outcome(c, body);
     else
-        TRACE_WARN(c->all->env->trace, "topic '%s' was not created: %s", c->name, a->err.text);
+        TRACE_WARN(c->all->env->trace, "automatic topic creation failed topic=%s error=\"%s\"",
+                   c->name, a->err.text);
     list_remove(&c->node);
     c->all->n--;
     free(c);

@@ -83,27 +83,30 @@ static enum status check_place(const struct cluster *c, const struct cluster_ima
                                struct err *err)
 {
     if (uuid_is_zero(image->cluster_id)) {
-        err_set(err, "an image that names no cluster");
+        err_set(err, "the metadata image has no cluster id");
         return STATUS_INVALID;
     }
     if (!uuid_is_zero(c->id) && !uuid_equal(c->id, image->cluster_id)) {
         char ours[UUID_TEXT_SIZE], theirs[UUID_TEXT_SIZE];
         uuid_to_text(c->id, ours);
         uuid_to_text(image->cluster_id, theirs);
-        err_set(err, "an image of cluster %s, this is %s", theirs, ours);
+        err_set(err,
+                "the metadata image belongs to cluster %s, but this broker belongs to "
+                "cluster %s",
+                theirs, ours);
         return STATUS_CONFLICT;
     }
     if (image->version == 0) {
-        err_set(err, "an image without a version");
+        err_set(err, "the metadata image has no version");
         return STATUS_INVALID;
     }
     if (image->version < c->version) {
-        err_set(err, "image %llu is older than %llu", (unsigned long long)image->version,
-                (unsigned long long)c->version);
+        err_set(err, "metadata image %llu is older than the current version %llu",
+                (unsigned long long)image->version, (unsigned long long)c->version);
         return STATUS_FENCED;
     }
     if (!image->is_full && c->version == 0) {
-        err_set(err, "changes up to %llu, but nothing is known that they would change",
+        err_set(err, "received incremental metadata up to version %llu before any full image",
                 (unsigned long long)image->version);
         return STATUS_INVALID;
     }
@@ -129,7 +132,7 @@ static bool draft_replicas(struct draft *d, const struct cluster_image_partition
         bool again = false;
         for (uint32_t j = 0; j < i; j++) again |= p->replicas[j].replica_id == r->replica_id;
         if (r->replica_id == 0 || r->broker_id < 0 || again) {
-            err_set(d->err, "replica %llu on broker %d", (unsigned long long)r->replica_id,
+            err_set(d->err, "invalid replica %llu on broker %d", (unsigned long long)r->replica_id,
                     r->broker_id);
             return false;
         }
@@ -141,13 +144,14 @@ static bool draft_partition(struct draft *d, const struct cluster_image_partitio
                             struct cluster_topic *t)
 {
     if (from->partition < 0 || (size_t)from->partition >= t->partitions_n) {
-        err_set(d->err, "partition %d of %zu", from->partition, t->partitions_n);
+        err_set(d->err, "invalid or repeated partition %d of %zu", from->partition,
+                t->partitions_n);
         return false;
     }
     struct cluster_partition *p = &t->partitions[from->partition], *same;
     HASH_FIND(by_group, d->groups, &from->raft_group, sizeof from->raft_group, same);
     if (from->raft_group == 0 || same != NULL || p->raft_group != 0) {
-        err_set(d->err, "partition %d: raft group %llu", from->partition,
+        err_set(d->err, "partition %d has an invalid or repeated Raft group %llu", from->partition,
                 (unsigned long long)from->raft_group);
         return false;
     }
@@ -179,14 +183,14 @@ static bool draft_topic(struct draft *d, const struct cluster_image_topic *from)
 {
     struct cluster_topic *t, *same, *same_name;
     if (uuid_is_zero(from->topic_id) || !topic_name_is_valid(from->name)) {
-        err_set(d->err, "a topic without an id, or with a name that is none");
+        err_set(d->err, "a topic has no id or an invalid name");
         return false;
     }
     HASH_FIND(by_id, d->topics, &from->topic_id, sizeof from->topic_id, same);
     HASH_FIND(by_name, d->names, from->name.at, from->name.n, same_name);
     bool is_deleting = from->state == CLUSTER_IMAGE_TOPIC_STATE_DELETING;
     if (same != NULL || (same_name != NULL && !is_deleting)) {
-        err_set(d->err, "topic %s comes twice", (same != NULL ? same : same_name)->name);
+        err_set(d->err, "topic %s is listed twice", (same != NULL ? same : same_name)->name);
         return false;
     }
     t = array_of(1, sizeof *t);
@@ -207,7 +211,7 @@ static bool draft_broker(struct draft *d, const struct cluster_image_broker *fro
     struct cluster_broker *b;
     HASH_FIND(hh, d->brokers, &from->node_id, sizeof from->node_id, b);
     if (from->node_id < 0 || b != NULL) {
-        err_set(d->err, "broker %d comes twice, or is none", from->node_id);
+        err_set(d->err, "broker %d is listed twice or has an invalid id", from->node_id);
         return false;
     }
     b = array_of(1, sizeof *b);
@@ -294,8 +298,8 @@ static bool groups_fit(const struct cluster *c, struct draft *d, const struct cl
         if (known == NULL) continue;
         bool is_same = uuid_equal(known->topic->topic_id, t->topic_id);
         if (is_same ? known->partition == p->partition : !stays(d, known->topic)) continue;
-        err_set(d->err, "topic %s: raft group %llu is partition %d of topic %s", t->name,
-                (unsigned long long)p->raft_group, known->partition, known->topic->name);
+        err_set(d->err, "topic %s: Raft group %llu already belongs to partition %d of topic %s",
+                t->name, (unsigned long long)p->raft_group, known->partition, known->topic->name);
         return false;
     }
     return true;
@@ -307,8 +311,8 @@ static bool check_against(const struct cluster *c, struct draft *d)
         const struct cluster_topic *before = cluster_topic_by_id(c, t->topic_id);
         /* recovered controllers may have missed that it grew */
         if (!d->image->is_full && before != NULL && before->partitions_n > t->partitions_n) {
-            err_set(d->err, "topic %s had %zu partitions, now %zu", t->name, before->partitions_n,
-                    t->partitions_n);
+            err_set(d->err, "topic %s shrank from %zu partitions to %zu", t->name,
+                    before->partitions_n, t->partitions_n);
             return false;
         }
         const struct cluster_topic *namesake = cluster_topic_by_name(c, slice_of_text(t->name));
@@ -471,7 +475,7 @@ enum status cluster_apply(struct cluster *c, const struct cluster_image *image, 
     if (s != STATUS_OK) return s;
     if (!draft_all(&d) || !check_against(c, &d)) {
         draft_close(&d);
-        err_wrap(d.err, "image %llu", (unsigned long long)image->version);
+        err_wrap(d.err, "metadata image %llu", (unsigned long long)image->version);
         return STATUS_INVALID;
     }
     c->id = image->cluster_id;

@@ -177,7 +177,8 @@ static void on_written(struct env_job *job)
         f->version_written = f->version_writing;
     } else {
         f->is_dirty = true;
-        TRACE_WARN(f->env->trace, "%s: not written: %s", f->path, status_text(f->result));
+        TRACE_WARN(f->env->trace, "cannot write the metadata cache file=%s error=\"%s\"", f->path,
+                   status_text(f->result));
     }
     if (f->is_closing)
         env_defer(f->env, &f->closed, on_close_done);

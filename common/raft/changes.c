@@ -34,7 +34,9 @@ static enum status promotion_check(const struct replica *r, struct replica_chang
     uint64_t match = guard_match(&r->guard, c->member.replica_id);
     if (match + PROMOTE_LAG_ENTRIES >= r->commit_index && match >= r->confirmed_index)
         return STATUS_OK; /* and it knows that it is a member: else it could not vote yet */
-    err_set(&c->err, "stand-by %" PRIu64 " has entries up to %" PRIu64 " of %" PRIu64,
+    err_set(&c->err,
+            "standby replica %" PRIu64 " has not caught up: it has entries up to "
+            "%" PRIu64 " of %" PRIu64,
             c->member.replica_id, match, r->commit_index);
     return STATUS_BUSY;
 }
@@ -50,7 +52,7 @@ static enum status change_check(const struct replica *r, struct replica_change *
     enum status s = configuration_step(replica_configuration(r), c->kind, &c->member, to, &c->err);
     if (s != STATUS_OK) return s;
     if (c->member.replica_id == r->key.replica_id) {
-        err_set(&c->err, "replica %" PRIu64 " leads: transfer its leadership first",
+        err_set(&c->err, "replica %" PRIu64 " is the leader: transfer its leadership first",
                 c->member.replica_id);
         return STATUS_INVALID; /* its successor would have to wait out an election */
     }

@@ -201,11 +201,11 @@ bool configuration_equal(const struct configuration *a, const struct configurati
 static enum status step_add(struct configuration *c, const struct member *m, struct err *err)
 {
     if (configuration_find(c, m->replica_id) != NULL) {
-        err_set(err, "replica %" PRIu64 " is a member already", m->replica_id);
+        err_set(err, "replica %" PRIu64 " is already a member", m->replica_id);
         return STATUS_INVALID;
     }
     if (c->n == MEMBERS_MAX) {
-        err_set(err, "%d members are the most that a raft group may have", MEMBERS_MAX);
+        err_set(err, "a Raft group cannot have more than %d members", MEMBERS_MAX);
         return STATUS_INVALID;
     }
     c->members[c->n] = *m;
@@ -217,7 +217,7 @@ static enum status step_role(struct configuration *c, size_t at, enum member_rol
                              struct err *err)
 {
     if (c->members[at].role == role) {
-        err_set(err, "replica %" PRIu64 " is a %s already", c->members[at].replica_id,
+        err_set(err, "replica %" PRIu64 " is already a %s", c->members[at].replica_id,
                 role == MEMBER_VOTER ? "voter" : "stand-by");
         return STATUS_INVALID;
     }
@@ -236,7 +236,7 @@ enum status configuration_step(const struct configuration *from, enum replica_ch
 {
     *to = *from;
     if (m->replica_id == 0 || m->node_id < 0) {
-        err_set(err, "a member needs a replica id and a node");
+        err_set(err, "a member needs a replica id and a node id");
         return STATUS_INVALID;
     }
     if (kind == CHANGE_ADD_STANDBY) return step_add(to, m, err);
@@ -254,13 +254,13 @@ enum status configuration_step(const struct configuration *from, enum replica_ch
     case CHANGE_REMOVE: step_remove(to, at); break;
     }
     if (s == STATUS_OK && configuration_voters(to) == 0) {
-        err_set(err, "no voter would be left");
+        err_set(err, "the change would leave the Raft group with no voter");
         return STATUS_INVALID;
     }
     /* It may have that on its disk when the leader falls and has not: as a stand-by it does not campaign, and
      * votes for no shorter log. Neither leads ever again. Who is removed never hears of it. */
     if (s == STATUS_OK && kind == CHANGE_DEMOTE && configuration_voters(to) == 1) {
-        err_set(err, "one of two voters is removed, not demoted");
+        err_set(err, "one of only two voters cannot be demoted: remove it instead");
         return STATUS_INVALID;
     }
     return s;

@@ -62,8 +62,8 @@ void guard_hit(struct guard *g, enum guard_rule rule)
     if (rule == GUARD_COMMIT_BEYOND || rule == GUARD_START_OVERLAP || rule == GUARD_VOTE_STRAY ||
         rule == GUARD_SNAPSHOT_HELD)
         return; /* everyday */
-    TRACE_DEBUG(g->trace, "replica=%s guard=%s number=%s %s", g->name, guard_rule_name(rule),
-                guard_rule_number(rule), guard_rule_text(rule));
+    TRACE_DEBUG(g->trace, "Raft safety check applied replica=%s guard=%s number=%s action=\"%s\"",
+                g->name, guard_rule_name(rule), guard_rule_number(rule), guard_rule_text(rule));
 }
 
 /* ---- life ---- */
@@ -577,8 +577,8 @@ static bool reject_below_match(struct guard *g, struct raft_message *m)
         a->rejected > guard_match(g, m->server_id))
         return false;
     TRACE_WARN(g->trace,
-               "replica=%s peer=%llu rejects index=%llu which it acknowledged (match=%" PRIu64
-               "): it lost data, or this is old",
+               "follower rejected an entry that it had acknowledged: it lost data or the "
+               "response is outdated replica=%s peer=%llu index=%llu match=%" PRIu64,
                g->name, m->server_id, a->rejected, guard_match(g, m->server_id));
     a->rejected = 0;
     a->last_log_index = 0;

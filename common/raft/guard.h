@@ -22,56 +22,55 @@
 /* name, number, what the row does */
 #define GUARD_RULES(X)                                                                             \
     /* -- every message -- */                                                                      \
-    X(SENDER_NONE, "L9", "drop: no sender, no address, or ourselves")                              \
-    X(SENDER_FOREIGN, "L9", "drop: the replica that sends is another process's")                   \
-    X(TERM_BOUND, "L9", "drop: term 0, or so far ahead that it would brick the raft group")        \
-    X(TYPE_UNKNOWN, "L6", "drop: libraft would ignore it without a word")                          \
+    X(SENDER_NONE, "L9", "drop: the sender is missing, has no address, or is this replica")        \
+    X(SENDER_FOREIGN, "L9", "drop: the sending replica belongs to another node")                   \
+    X(TERM_BOUND, "L9", "drop: the term is 0 or implausibly far ahead")                            \
+    X(TYPE_UNKNOWN, "L6", "drop: unknown message type")                                            \
     /* -- votes -- */                                                                              \
-    X(CANDIDATE_FOREIGN, "L9", "drop: the vote is asked for somebody else")                        \
-    X(CANDIDATE_LOG, "L10", "drop: last log term above the term, or 0 with an index")              \
-    X(VOTE_STRAY, "L15",                                                                           \
-      "drop: a vote that nobody here waits for (libraft reads a foreign union)")                   \
-    X(PRE_VOTE_AHEAD, "L6", "drop: a pre-vote granted beyond the next term bumps ours")            \
-    X(VOTE_STANDBY, "L32", "mend: who is promoted votes before it has heard of its promotion")     \
-    X(LEADER_SILENT, "L33", "mend: a stand-by forgets a leader that it does not hear any more")    \
-    X(VOTES_UNHEARD, "L34", "mend: a candidate without votes asks first again, or its term rises") \
-    X(PRE_VOTE_BEHIND, "L35", "mend: who asks for a pre-vote below our term hears of our term")    \
-    X(SOLE_VOTER, "L14", "a lone voter leads only in a new term, made durable first")              \
+    X(CANDIDATE_FOREIGN, "L9", "drop: the candidate is not the sender")                            \
+    X(CANDIDATE_LOG, "L10", "drop: the candidate's last log term is impossible")                   \
+    X(VOTE_STRAY, "L15", "drop: a vote for an election that is not running here")                  \
+    X(PRE_VOTE_AHEAD, "L6", "drop: a pre-vote granted beyond the next term")                       \
+    X(VOTE_STANDBY, "L32", "correct: a standby votes, as it may have been promoted")               \
+    X(LEADER_SILENT, "L33", "correct: a standby forgets its silent leader")                        \
+    X(VOTES_UNHEARD, "L34", "correct: a failed candidate repeats the pre-vote")                    \
+    X(PRE_VOTE_BEHIND, "L35", "correct: tell an outdated candidate the current term")              \
+    X(SOLE_VOTER, "L14", "a sole voter leads only in a new, durable term")                         \
     /* -- appends and snapshots from a leader -- */                                                \
-    X(TWO_LEADERS, "L7", "stop: another leader in our own term")                                   \
-    X(PREV_TERM, "L10", "drop: previous index 0 without term 0, or the reverse")                   \
-    X(PREV_BELOW_TRAIL, "L10", "drop: entries from 1 on where our log starts later")               \
-    X(ENTRY_TERM, "L10", "drop: entry terms 0, falling, below the previous or above the leader's") \
-    X(ENTRY_TYPE, "L10", "drop: an entry type that libraft does not know")                         \
-    X(CONFIGURATION_BYTES, "L10", "drop: a configuration that does not decode")                    \
-    X(CHANGE_NOT_FIRST, "L3", "drop: a change must be the first entry of its append (split)")      \
-    X(CHANGE_UNCONFIRMED, "L3", "confirm the former change first: a second one proves it")         \
-    X(COMMITTED_CONFLICT, "L11", "stop: a leader contradicts what is committed here")              \
-    X(PREV_COMMITTED, "L8", "mend: an append from below our log's start begins behind our commit") \
-    X(COMMIT_BEYOND, "L11", "mend: leader's commit clamped to what this append proves")            \
-    X(SNAPSHOT_FIELDS, "L22", "drop: snapshot index, term or configuration index is nonsense")     \
-    X(SNAPSHOT_STRAY, "L22", "drop: not from our leader of this term")                             \
-    X(SNAPSHOT_HELD, "L22", "hold: libraft would drop its log at once and refuse all votes")       \
-    X(STALE_RESULT, "L30", "mend: the answer to a stale leader carries uninitialised numbers")     \
+    X(TWO_LEADERS, "L7", "stop: another leader exists in this leader's term")                      \
+    X(PREV_TERM, "L10", "drop: previous index and previous term are inconsistent")                 \
+    X(PREV_BELOW_TRAIL, "L10", "drop: entries start at index 1, below the start of any log")       \
+    X(ENTRY_TERM, "L10", "drop: entry terms are 0, decreasing or out of range")                    \
+    X(ENTRY_TYPE, "L10", "drop: unknown entry type")                                               \
+    X(CONFIGURATION_BYTES, "L10", "drop: malformed configuration")                                 \
+    X(CHANGE_NOT_FIRST, "L3", "drop: a membership change is not first in its append")              \
+    X(CHANGE_UNCONFIRMED, "L3", "confirm the previous membership change before the next")          \
+    X(COMMITTED_CONFLICT, "L11", "stop: the leader contradicts a committed entry")                 \
+    X(PREV_COMMITTED, "L8", "correct: skip committed entries below the log start")                 \
+    X(COMMIT_BEYOND, "L11", "correct: limit the commit index to this append's entries")            \
+    X(SNAPSHOT_FIELDS, "L22", "drop: invalid snapshot index, term or configuration index")         \
+    X(SNAPSHOT_STRAY, "L22", "drop: the snapshot is not from the current leader")                  \
+    X(SNAPSHOT_HELD, "L22", "hold: keep the log until the snapshot is transferred")                \
+    X(STALE_RESULT, "L30", "correct: initialise the response to an outdated leader")               \
     /* -- results at a leader -- */                                                                \
-    X(REJECT_BELOW_MATCH, "L8", "mend: a peer that lost acknowledged data would wedge us")         \
-    X(RESULT_INDEX, "L8", "drop: acknowledges more than was ever appended here")                   \
-    X(SNAPSHOT_MOVED, "L22", "mend: a reject of a newer anchor must end the older snapshot")       \
+    X(REJECT_BELOW_MATCH, "L8", "correct: a follower rejects entries it acknowledged")             \
+    X(RESULT_INDEX, "L8", "drop: acknowledges entries beyond the end of the log")                  \
+    X(SNAPSHOT_MOVED, "L22", "correct: restart a snapshot that has been superseded")               \
     /* -- our own calls -- */                                                                      \
-    X(TIME_FELL, "L23", "mend: time never falls within an instance")                               \
-    X(START_DISK, "L27", "stop: what the disk says cannot be started from")                        \
-    X(START_OVERLAP, "L8", "use base: a checkpoint needs the window's entries below it")           \
-    X(PERSISTED_STALE, "L2", "drop: not above what is stored, or of entries that are gone")        \
-    X(PERSISTED_BEYOND, "L2", "mend: clipped to the log's end")                                    \
-    X(PERSISTED_ROLE, "L2", "drop: a candidate has nothing in flight")                             \
-    X(SUBMIT_ROLE, "L18", "refuse: not leading, or a transfer runs")                               \
-    X(SUBMIT_TERM, "L5", "refuse: no entry without the leader's own term")                         \
-    X(CHANGE_OWN_COMMIT, "L1", "refuse: no change before an own-term commit")                      \
-    X(CHANGE_RUNNING, "L3", "refuse: one change at a time")                                        \
-    X(CHANGE_STEP, "L4", "refuse: progress is kept by position, so one member changes")            \
-    X(CONFIRM_ORDER, "L3", "drop: this configuration is not the one that waits")                   \
-    X(TRIM_BOUNDS, "L8", "drop: trimming beyond commit, storage, window or backwards")             \
-    X(TRANSFER_TARGET, "L18", "refuse: unknown, ourselves, no voter, or behind")
+    X(TIME_FELL, "L23", "correct: time went backwards")                                            \
+    X(START_DISK, "L27", "stop: the state on disk is inconsistent")                                \
+    X(START_OVERLAP, "L8", "start at the base: too few entries below the checkpoint")              \
+    X(PERSISTED_STALE, "L2", "drop: the entries are already stored or were truncated")             \
+    X(PERSISTED_BEYOND, "L2", "correct: limit the stored index to the end of the log")             \
+    X(PERSISTED_ROLE, "L2", "drop: a candidate has no writes in progress")                         \
+    X(SUBMIT_ROLE, "L18", "reject: not the leader, or transferring leadership")                    \
+    X(SUBMIT_TERM, "L5", "reject: the leader's term is out of range")                              \
+    X(CHANGE_OWN_COMMIT, "L1", "reject: no entry of the current term is committed yet")            \
+    X(CHANGE_RUNNING, "L3", "reject: another membership change is in progress")                    \
+    X(CHANGE_STEP, "L4", "reject: a change must affect exactly one member")                        \
+    X(CONFIRM_ORDER, "L3", "drop: this is not the pending configuration")                          \
+    X(TRIM_BOUNDS, "L8", "drop: the trim point is out of range")                                   \
+    X(TRANSFER_TARGET, "L18", "reject: the target is not another up-to-date voter")
 
 enum guard_rule {
 #define GUARD_ENUM(name, number, text) GUARD_##name,

@@ -106,34 +106,38 @@ static void host_metrics(struct host *h, struct metrics *m)
     static const char *const role_labels[] = { "role" };
     if (m == NULL) return;
     metrics_read(m, METRIC_COUNTER, "raft_guard_hits_total",
-                 "Times a rule between the world and libraft acted.", hit_labels, 2, emit_hits, h);
-    metrics_gauge(m, "raft_replicas", "Replicas of raft groups on this process.", replicas_count,
-                  h);
-    metrics_read(m, METRIC_GAUGE, "raft_replicas_by_role", "Replicas by their present role.",
-                 role_labels, 1, emit_roles, h);
+                 "Raft messages and events that a safety check in front of libraft "
+                 "dropped, corrected or rejected, by rule.",
+                 hit_labels, 2, emit_hits, h);
+    metrics_gauge(m, "raft_replicas", "Raft replicas hosted by this process.", replicas_count, h);
+    metrics_read(m, METRIC_GAUGE, "raft_replicas_by_role",
+                 "Raft replicas hosted by this process, by current role.", role_labels, 1,
+                 emit_roles, h);
     metrics_gauge(m, "raft_replicas_damaged",
-                  "Replicas whose files have damage that does not mend itself, running or not.",
+                  "Replicas, running or stopped, with corruption that automatic repair "
+                  "could not fix.",
                   damaged_count, h);
-    metrics_read(m, METRIC_COUNTER, "raft_elections_total", "Elections that replicas here began.",
-                 NULL, 0, emit_elections, h);
+    metrics_read(m, METRIC_COUNTER, "raft_elections_total",
+                 "Elections started by replicas of this process.", NULL, 0, emit_elections, h);
     metrics_read(m, METRIC_COUNTER, "log_recoveries_total",
-                 "Starts of a log, by what they found and put right, or could not.", find_labels, 1,
-                 emit_finds, h);
+                 "Log recoveries at replica start, by the condition that was found.", find_labels,
+                 1, emit_finds, h);
     metrics_read(m, METRIC_COUNTER, "raft_entries_mended_total",
-                 "Entries damaged on disk that were written anew with what another replica has.",
-                 NULL, 0, emit_mended, h);
+                 "Corrupt log entries that were repaired with a copy from another replica.", NULL,
+                 0, emit_mended, h);
     metrics_read(m, METRIC_COUNTER, "scrub_bytes_total",
-                 "Bytes of logs that were read from disk to check them, and were whole.", NULL, 0,
+                 "Log bytes that the background scrub read and found intact.", NULL, 0,
                  emit_scrub_bytes, h);
     metrics_read(m, METRIC_COUNTER, "scrub_damages_total",
-                 "Places of logs that such a read found damaged.", NULL, 0, emit_scrub_damages, h);
+                 "Corrupt log ranges found by the background scrub.", NULL, 0, emit_scrub_damages,
+                 h);
 }
 
 enum status host_new(const struct host_options *o, struct host **out, struct err *err)
 {
     if (!guard_library_is_known()) {
-        err_set(err,
-                "the libraft that runs is not 0.22.1: its memory and replication rules differ");
+        err_set(err, "unsupported libraft version: Flotilla depends on the memory ownership "
+                     "and replication behaviour of 0.22.1. Install libraft 0.22.1.");
         return STATUS_UNSUPPORTED_VERSION;
     }
     struct host *h = calloc(1, sizeof *h);
@@ -268,7 +272,9 @@ static void note_alive(struct host *h)
 {
     uint64_t now = now_ms(h);
     if (now - h->alive_ms > h->options.election_timeout_ms / 2) {
-        TRACE_WARN(h->env->trace, "loop stood still for %" PRIu64 " ms, waiting frames come first",
+        TRACE_WARN(h->env->trace,
+                   "event loop stalled, reading pending messages before checking timeouts "
+                   "stalled_ms=%" PRIu64,
                    now - h->alive_ms);
         h->stall_turns = STALL_TURNS;
         h->asleep_ms = h->alive_ms;
@@ -445,7 +451,8 @@ static void drop_damaged(struct host *h, struct replica *r, const struct peer_me
     uint64_t behind = m->rpc.append_entries.prev_log_index;
     if (r->damage_met_behind != behind)
         TRACE_WARN(h->env->trace,
-                   "replica=%s from=%" PRIu64 " append dropped reason=damaged behind=%" PRIu64,
+                   "dropped an append with corrupt entries replica=%s from=%" PRIu64 " "
+                   "prev_index=%" PRIu64,
                    r->name, m->from_replica_id, behind);
     r->damage_met_behind = behind;
     r->damage_met_term = m->rpc.append_entries.term;
@@ -567,7 +574,8 @@ void host_elect_now(struct host *h, struct replica *r)
 static void hint(struct host *h, struct replica *r)
 {
     if (!r->raft_is_up || replica_is_leader(r) || r->hint_ends_ms != 0) return;
-    TRACE_INFO(h->env->trace, "replica=%s leader=%" PRIu64 " is dead, electing at once", r->name,
+    TRACE_INFO(h->env->trace,
+               "leader process exited, starting an election replica=%s leader=%" PRIu64, r->name,
                r->leader);
     host_elect_soon(h, r);
 }

@@ -37,8 +37,8 @@ static void look_at_records(struct host *h)
     uint64_t age_ms = group_commit_age_us(h->shard.group_commit) / 1000;
     if (age_ms > MOVE_AWAY_MS && !h->is_sync_late)
         TRACE_WARN(h->env->trace,
-                   "disk of %s: a sync of records has been running for %" PRIu64
-                   " ms, replicas here fall behind",
+                   "log sync is slow, replicas on this node are falling behind directory=%s "
+                   "running_ms=%" PRIu64,
                    h->options.data_folder, age_ms);
     h->is_sync_late = age_ms > MOVE_AWAY_MS;
     if (!h->is_sync_late) return;
@@ -58,8 +58,8 @@ static void look_at_reads(struct replica *r)
     if (age_ms <= READ_MS || now_ms - r->late_read_ms < READ_MS) return;
     r->late_read_ms = now_ms;
     TRACE_WARN(r->host->env->trace,
-               "replica=%s a read of %s has been running for %" PRIu64
-               " ms, leadership moves if another voter is heard",
+               "log read is slow, transferring leadership if another voter is available "
+               "replica=%s directory=%s running_ms=%" PRIu64,
                r->name, r->spec.folder, age_ms);
     replica_step_aside(r);
 }
@@ -80,7 +80,9 @@ static void on_watch(struct env_timer *t)
         transfer_to_room(LIST_ENTRY(it, struct replica, leading));
     }
     if (age_ms > END_MS)
-        env_fatal(h->env, "disk of %s: a sync has been running for %" PRIu64 " ms",
+        env_fatal(h->env,
+                  "disk is unresponsive: a sync of the Raft terms and votes has not "
+                  "completed directory=%s running_ms=%" PRIu64,
                   h->options.data_folder, age_ms);
     if (age_ms <= MOVE_AWAY_MS) {
         h->is_disk_hung = false;
@@ -88,7 +90,8 @@ static void on_watch(struct env_timer *t)
     }
     if (!h->is_disk_hung)
         TRACE_WARN(h->env->trace,
-                   "disk of %s: a sync has been running for %" PRIu64 " ms, leaderships move away",
+                   "disk sync is slow, transferring all leaderships directory=%s "
+                   "running_ms=%" PRIu64,
                    h->options.data_folder, age_ms);
     h->is_disk_hung = true;
     move_all_away(h);

@@ -269,8 +269,8 @@ void replica_fail(struct replica *r, enum status why, const char *format, ...)
     va_start(args, format);
     vsnprintf(r->problem.text, sizeof r->problem.text, format, args);
     va_end(args);
-    TRACE_ERROR(r->host->env->trace, "replica=%s stopped: %s (%s)", r->name, r->problem.text,
-                status_text(why));
+    TRACE_ERROR(r->host->env->trace, "replica stopped replica=%s detail=\"%s\" error=\"%s\"",
+                r->name, r->problem.text, status_text(why));
     r->stopped_why = r->problem_why = why;
     replica_reopen(r, REOPEN_NEVER);
 }
@@ -343,8 +343,8 @@ static bool append_one(struct replica *r, const struct entry *e)
     rlog_facts(r->log, &log);
     if (e->index != log.last_index + 1 || e->offset != log.offset_end) {
         replica_fail(r, STATUS_CONFLICT,
-                     "two histories: entry %" PRIu64 " has offset %" PRIu64
-                     " where this log goes on at entry %" PRIu64 ", offset %" PRIu64,
+                     "log diverges from the leader's: entry %" PRIu64 " has offset %" PRIu64 ", "
+                     "but this log continues at entry %" PRIu64 ", offset %" PRIu64,
                      e->index, e->offset, log.last_index + 1, log.offset_end);
         return false;
     }
@@ -366,8 +366,8 @@ static bool cut(struct replica *r, uint64_t index)
 {
     if (index <= r->commit_index) {
         replica_fail(r, STATUS_CONFLICT,
-                     "two histories: entry %" PRIu64 " is committed here and "
-                     "another one in its place at the leader",
+                     "log diverges from the leader's: entry %" PRIu64 " is committed here, but "
+                     "the leader has a different entry at that index",
                      index);
         return false;
     }
@@ -487,8 +487,8 @@ static void take_role(struct replica *r)
     }
     r->tally.leader_changes += leader != r->leader;
     r->patience_ms = (uint32_t)rng_below(&r->host->rng, PATIENCE_MS);
-    TRACE_DEBUG(r->host->env->trace, "replica=%s term=%u role=%s leader=%llu", r->name, term,
-                raft_state_name(r->raft.state), leader);
+    TRACE_DEBUG(r->host->env->trace, "Raft role changed replica=%s term=%u role=%s leader=%llu",
+                r->name, term, raft_state_name(r->raft.state), leader);
     r->role = role;
     r->term = term;
     r->leader = leader;
@@ -622,12 +622,16 @@ static void received(struct replica *r, enum guard_verdict v, const struct raft_
     case GUARD_HELD: install_hold(r, part); break;
     case GUARD_DROPPED: break;
     case GUARD_STOP:
-        replica_fail(r, STATUS_CONFLICT, "%s, from replica %llu in term %" PRIu64,
+        replica_fail(r, STATUS_CONFLICT,
+                     "Raft safety check failed (%s) on a message from replica %llu in term "
+                     "%" PRIu64,
                      guard_rule_text(r->guard.last), part->server_id,
                      (uint64_t)raft_current_term(&r->raft));
         break;
     case GUARD_FAILED:
-        TRACE_ERROR(r->host->env->trace, "replica=%s libraft refused a message from %llu: %s",
+        TRACE_ERROR(r->host->env->trace,
+                    "libraft rejected a message, reopening the replica replica=%s from=%llu "
+                    "error=\"%s\"",
                     r->name, part->server_id, raft_strerror(r->guard.rv));
         replica_reopen(r, REOPEN_NOW);
         break;
@@ -756,8 +760,8 @@ static void tell_serving(struct replica *r)
         r->applied_index < r->own_first || rlog_term(r->log, r->own_first) != r->term)
         return;
     r->serving = true;
-    TRACE_INFO(r->host->env->trace, "replica=%s leads term=%u from index=%" PRIu64, r->name,
-               r->term, r->own_first);
+    TRACE_INFO(r->host->env->trace, "became leader replica=%s term=%u first_index=%" PRIu64,
+               r->name, r->term, r->own_first);
     r->spec.machine->serving(r->spec.machine_arg, r->term);
 }
 

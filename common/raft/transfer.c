@@ -47,8 +47,8 @@ static void on_timeout(struct env_timer *timer)
 {
     struct replica_transfer *t = CONTAINER_OF(timer, struct replica_transfer, timer);
     bool was_there = transfer_holds(t->replica);
-    TRACE_INFO(t->replica->host->env->trace, "replica=%s transfer given up, serving on",
-               t->replica->name);
+    TRACE_INFO(t->replica->host->env->trace,
+               "leadership transfer timed out, still the leader replica=%s", t->replica->name);
     end(t, was_there ? STATUS_TIMED_OUT : STATUS_UNREACHABLE);
 }
 

@@ -25,7 +25,7 @@ static bool find_topic(struct admin_command *c, struct topic_row *out)
                         ? query_topic_by_id(store, c->arena, c->q.topic_id, out)
                         : query_topic_by_name(store, c->arena, c->q.topic, out);
     if (s == STATUS_OK) return true;
-    admin_command_refuse(c, s, "There is no topic '%s'.", trace_escape(c->q.topic, escaped));
+    admin_command_refuse(c, s, "Topic '%s' does not exist.", trace_escape(c->q.topic, escaped));
     return false;
 }
 
@@ -69,7 +69,7 @@ void admin_partition_reassign(struct admin_command *take_c)
     if (!find(c, &t)) return;
     if (query_placement(metadata_group_store(c->controller->metadata), c->arena, &known.at,
                         &known.n) != STATUS_OK) {
-        admin_command_refuse(c, STATUS_NO_MEMORY, "over the memory budget of one request");
+        admin_command_refuse(c, STATUS_NO_MEMORY, "The request exceeds the memory limit.");
         return;
     }
     if (reassignment_command(&known, &t.topic, c->q.partition, &c->q.brokers, &m, &why) !=
@@ -80,8 +80,8 @@ void admin_partition_reassign(struct admin_command *take_c)
     admin_command_propose(
         c, &m,
         arena_printf(c->arena,
-                     "new replicas are made and caught up before old ones go; `flotilla topic "
-                     "describe %s` shows how far it is",
+                     "reassignment started. New replicas catch up before old ones are "
+                     "removed. Follow it with `flotilla topic describe %s`",
                      t.topic.name));
 }
 
@@ -110,8 +110,8 @@ void admin_partition_replace(struct admin_command *take_c)
     if (!c->q.is_forced && !has_leader(c, t.partition)) {
         admin_command_refuse(
             c, STATUS_DENIED,
-            "%s-%d has no leader that the new replica could copy from: what only "
-            "the one on broker %d has would be lost. If that is what you want, say "
+            "%s-%d has no leader that the new replica could copy from. Records that "
+            "only the replica on broker %d has would be lost. To accept that, add "
             "--force.",
             t.topic.name, c->q.partition, c->q.broker_id);
         return;
@@ -123,8 +123,8 @@ void admin_partition_replace(struct admin_command *take_c)
     admin_command_propose(
         c, &m,
         arena_printf(c->arena,
-                     "replica %llu on broker %d is given up; another is copied from the others "
-                     "under a new id",
+                     "replica %llu on broker %d is being replaced. A replica with a new id "
+                     "copies the log from the leader",
                      (unsigned long long)r->replica_id, c->q.broker_id));
 }
 
@@ -147,16 +147,20 @@ static const char *risk_of(struct admin_command *c, const struct wanted_partitio
     /* from another log than at first: how many voted then is not known here; who never voted may have
      * copied half of it */
     if (!p->founded || r == NULL || !r->voter)
-        return arena_printf(c->arena, "What broker %d does not have is lost, acknowledged or not",
+        return arena_printf(c->arena,
+                            "Records that broker %d does not have are lost, even if they were "
+                            "acknowledged",
                             c->q.broker_id);
     if (voters / 2 + 1 == voters)
-        return arena_printf(c->arena,
-                            "With %zu replicas every acknowledged record is on both or on the only "
-                            "one: nothing acknowledged is lost",
-                            voters);
+        return arena_printf(
+            c->arena,
+            "With a replication factor of %zu, every replica has every acknowledged "
+            "record, so nothing acknowledged is lost",
+            voters);
     return arena_printf(c->arena,
-                        "An acknowledged record is on %zu of %zu replicas, not on every one: what "
-                        "broker %d does not have is lost, acknowledged or not",
+                        "An acknowledged record is only guaranteed to be on %zu of %zu replicas. "
+                        "Records that broker %d does not have are lost, even if they were "
+                        "acknowledged",
                         voters / 2 + 1, voters, c->q.broker_id);
 }
 
@@ -210,15 +214,16 @@ static bool is_ripe(struct admin_command *c, const struct target *t)
 {
     if (has_leader(c, t->partition))
         admin_command_refuse(c, STATUS_CONFLICT,
-                             "%s-%d has a leader with a majority: there is nothing to recover; to "
-                             "make one replica anew: flotilla partition replace",
+                             "%s-%d has a leader and a quorum, so there is nothing to recover. To "
+                             "rebuild one replica, use `flotilla partition replace`.",
                              t->topic.name, c->q.partition);
     else if (!t->partition->founded && !founder_is_gone(c, t) &&
              !reconciler_refounding_failed(c->controller->reconciler, t->partition))
-        admin_command_refuse(c, STATUS_CONFLICT,
-                             "%s-%d is being founded: `flotilla topic describe %s` shows what it "
-                             "waits for.",
-                             t->topic.name, c->q.partition, t->topic.name);
+        admin_command_refuse(
+            c, STATUS_CONFLICT,
+            "%s-%d is still being created or recovered. `flotilla topic describe %s` "
+            "shows what it is waiting for.",
+            t->topic.name, c->q.partition, t->topic.name);
     else
         return true;
     return false;
@@ -237,15 +242,16 @@ static bool is_survivor(struct admin_command *c, const struct target *t, uint64_
         admin_command_refuse(c, STATUS_UNREACHABLE,
                              "Broker %d is not connected, or does not have the replica.", broker);
     else if (report.state == SEEN_FAULTY)
-        admin_command_refuse(c, STATUS_FAULTY,
-                             "The replica on broker %d is damaged, nothing can be founded from it: "
-                             "%s",
-                             broker, report.problem);
+        admin_command_refuse(
+            c, STATUS_FAULTY,
+            "Cannot recover from the replica on broker %d because it is corrupt: %s", broker,
+            report.problem);
     else if (report.state == SEEN_RUNNING && report.last_index == 0)
-        admin_command_refuse(c, STATUS_NOT_FOUND,
-                             "The replica on broker %d is new and has no log yet: nothing can be "
-                             "founded from it.",
-                             broker);
+        admin_command_refuse(
+            c, STATUS_NOT_FOUND,
+            "Cannot recover from the replica on broker %d because it is new and has "
+            "no log yet.",
+            broker);
     else
         return true;
     return false;
@@ -262,8 +268,8 @@ void admin_partition_recover(struct admin_command *take_c)
     const char *risk = risk_of(c, t.partition, survivor);
     if (!c->q.is_forced) {
         admin_command_refuse(c, STATUS_DENIED,
-                             "%s. The other replicas of %s-%d are given up for good: they must "
-                             "never run again. If that is what you want, say --force.",
+                             "%s. The other replicas of %s-%d are discarded permanently and must "
+                             "never run again. To accept that, add --force.",
                              risk, t.topic.name, c->q.partition);
         return;
     }
@@ -273,7 +279,7 @@ void admin_partition_recover(struct admin_command *take_c)
     m.recover_partition.survivor_replica_id = survivor;
     admin_command_propose(c, &m,
                           arena_printf(c->arena,
-                                       "founded anew from broker %d under new replica ids. %s",
+                                       "recovering from broker %d with new replica ids. %s",
                                        c->q.broker_id, risk));
 }
 
@@ -288,7 +294,7 @@ void admin_partition_elect(struct admin_command *take_c)
     reconciler_elect(c->controller->reconciler, t.partition->raft_group, ELECT_MS);
     admin_command_done(
         c, arena_printf(c->arena,
-                        "leadership goes to broker %d, the preferred one, as soon as it "
+                        "leadership moves to the preferred replica, on broker %d, as soon as it "
                         "is a voter that has caught up",
                         preferred));
 }
@@ -308,20 +314,22 @@ void admin_topic_free_name(struct admin_command *take_c)
     if (!c->q.is_forced) {
         char why[320];
         reconciler_why_not(c->controller->reconciler, topic.topic_id, why, sizeof why);
-        admin_command_refuse(c, STATUS_DENIED,
-                             "The name is free once a majority of every partition has closed (%s). "
-                             "Freed before, replicas that are away now could come back as a "
-                             "majority of the old topic and acknowledge writes that nobody will "
-                             "ever read. If that is what you want, say --force.",
-                             why);
+        admin_command_refuse(
+            c, STATUS_DENIED,
+            "The name becomes free once a majority of every partition's replicas has "
+            "closed its log (%s). If it is freed earlier, offline replicas could "
+            "come back as a majority of the old topic and acknowledge writes that no "
+            "consumer will ever read. To accept that, add --force.",
+            why);
         return;
     }
     metadata_command_finish_delete_init(&m.finish_delete);
     m.finish_delete.topic_id = topic.topic_id;
     m.finish_delete.is_forced = true;
-    admin_command_propose(c, &m,
-                          arena_printf(c->arena,
-                                       "the name '%s' is free; what is left of the old "
-                                       "topic is erased as its brokers come",
-                                       topic.name));
+    admin_command_propose(
+        c, &m,
+        arena_printf(c->arena,
+                     "the name '%s' is free. The remaining replicas of the old topic are "
+                     "deleted when their brokers reconnect",
+                     topic.name));
 }

@@ -75,13 +75,17 @@ static struct admin_outcome find_target(struct admin_call *c, const struct wante
     struct reassignment running;
     *out = asked->replicas;
     if (!asked->replicas.is_null && asked->replicas.n == 0)
-        return admin_fail(c, KAFKA_INVALID_REPLICA_ASSIGNMENT, "A partition has replicas.");
+        return admin_fail(c, KAFKA_INVALID_REPLICA_ASSIGNMENT,
+                          "The replica list must not be empty.");
     if (!asked->replicas.is_null) return admin_fine();
     if (!reassignment_find(p, &running))
         return admin_fail(c, KAFKA_NO_REASSIGNMENT_IN_PROGRESS,
                           "No reassignment of the partition is in progress.");
     *out = (struct int32_array){ .at = arena_array(c->arena, running.before_n, sizeof *out->at) };
-    if (out->at == NULL) return admin_fail(c, KAFKA_INVALID_REQUEST, "Too much for one request.");
+    if (out->at == NULL)
+        return admin_fail(
+            c, KAFKA_INVALID_REQUEST,
+            "The request exceeds the memory limit. Reassign fewer partitions at a time.");
     for (; out->n < running.before_n && out->n < LIMIT_REPLICATION; out->n++)
         out->at[out->n] = running.before[out->n];
     return admin_fine();
@@ -116,10 +120,10 @@ static struct admin_outcome check(struct reassign *x, const struct found *f,
     struct admin_outcome o = find_target(c, p, asked, &brokers);
     if (o.code != 0) return o;
     if (!x->q.may_change_replication && brokers.n != replicas_of(p))
-        return admin_fail(
-            c, KAFKA_INVALID_REPLICATION_FACTOR,
-            "%u brokers for %zu replicas: the request forbids to change their number.", brokers.n,
-            replicas_of(p));
+        return admin_fail(c, KAFKA_INVALID_REPLICATION_FACTOR,
+                          "The assignment names %u brokers for %zu replicas, but the request does "
+                          "not allow changing the replication factor.",
+                          brokers.n, replicas_of(p));
     enum placement_error error =
         reassignment_command(&x->brokers, &f->topic, asked->index, &brokers, out, &why);
     return error == PLACEMENT_OK ? admin_fine() : admin_fail(c, (int16_t)error, "%s", why.text);
@@ -134,7 +138,8 @@ static void begin(struct reassign *x, const struct found *f,
     result->index = asked->index;
     if (m == NULL) {
         result->error_code = KAFKA_INVALID_REQUEST;
-        result->error_message = slice_of_text("Too much for one request.");
+        result->error_message = slice_of_text(
+            "The request exceeds the memory limit. Reassign fewer partitions at a time.");
         done(x);
         return;
     }

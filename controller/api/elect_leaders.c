@@ -72,10 +72,12 @@ static void fail_all(struct elect *x, struct admin_outcome why)
 static struct admin_outcome judge_unclean(struct admin_call *c, const struct seen_group *leader)
 {
     if (leader != NULL && leader->leader.serving)
-        return admin_fail(c, KAFKA_ELECTION_NOT_NEEDED, "The partition has a leader.");
+        return admin_fail(c, KAFKA_ELECTION_NOT_NEEDED, "The partition already has a leader.");
     return admin_fail(c, KAFKA_ELIGIBLE_LEADERS_NOT_AVAILABLE,
-                      "No replica that surely has every acknowledged record can lead. `flotilla "
-                      "partition recover` goes on from one that may lack some, and says which.");
+                      "Unclean leader election is not supported, and no replica that is "
+                      "certain to have every acknowledged record can be elected. If a majority "
+                      "of the replicas is permanently lost, use `flotilla partition recover`, "
+                      "which explains what may be lost.");
 }
 
 static struct admin_outcome judge_preferred(struct elect *x, const struct wanted_partition *p,
@@ -85,18 +87,19 @@ static struct admin_outcome judge_preferred(struct elect *x, const struct wanted
     const struct wanted_replica *r = wanted_preferred(p);
     if (leader == NULL || !leader->leader.serving)
         return admin_fail(c, KAFKA_PREFERRED_LEADER_NOT_AVAILABLE,
-                          "The partition has no leader that could hand over.");
+                          "The partition has no leader that could transfer leadership.");
     if (leader->leader.replica_id == r->replica_id)
-        return admin_fail(c, KAFKA_ELECTION_NOT_NEEDED, "Broker %d, the preferred one, leads.",
-                          r->broker);
+        return admin_fail(c, KAFKA_ELECTION_NOT_NEEDED,
+                          "The preferred replica, on broker %d, is already the leader.", r->broker);
     const struct seen_member *m = seen_member_find(&leader->leader, r->replica_id);
     if (m == NULL || !m->voter || !sessions_is_alive(c->controller->sessions, r->broker))
         return admin_fail(c, KAFKA_PREFERRED_LEADER_NOT_AVAILABLE,
-                          "Broker %d, the preferred one, is away or not a voter yet.", r->broker);
+                          "The preferred replica, on broker %d, is offline or is not a voter yet.",
+                          r->broker);
     const char *why = seen_why_unfit(&x->seen, p, r);
     if (why != NULL)
         return admin_fail(c, KAFKA_PREFERRED_LEADER_NOT_AVAILABLE,
-                          "Broker %d, the preferred one, %s.", r->broker, why);
+                          "The preferred replica, on broker %d, %s.", r->broker, why);
     return admin_fine();
 }
 
@@ -143,7 +146,7 @@ static bool begin_named(struct elect *x, const struct wanted *w)
             }
             to->partitions.at[j].index = number;
             to->partitions.at[j].error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-            to->partitions.at[j].error_message = slice_of_text("There is no such partition.");
+            to->partitions.at[j].error_message = slice_of_text("The partition does not exist.");
         }
     }
     return true;
@@ -216,7 +219,9 @@ static void on_elected(struct wait *w, enum status result)
         if (is_led_by_preferred(w->controller, e)) continue;
         struct admin_outcome o =
             admin_fail(x->call, KAFKA_REQUEST_TIMED_OUT,
-                       "Broker %d does not lead yet; it is still tried.", e->preferred);
+                       "Broker %d did not become the leader within the timeout. The election "
+                       "may still complete.",
+                       e->preferred);
         e->result->error_code = o.code;
         e->result->error_message = o.text;
     }

@@ -63,8 +63,10 @@ static const char *absence_of(struct status_answer *x, struct process_id p)
     const char *refusal = mesh_refusal(mesh, p);
     const struct link *k = mesh_link(x->controller->node.mesh, p);
     if (refusal != NULL) return arena_printf(x->arena, "%s", refusal);
-    if (mesh_is_up(mesh, p)) return "it runs with another data folder than this member's";
-    return k == NULL || link_last_failure(k) == STATUS_OK ? "not reached"
+    if (mesh_is_up(mesh, p))
+        return "it runs with a different data directory than the one registered for "
+               "this member";
+    return k == NULL || link_last_failure(k) == STATUS_OK ? "unreachable"
                                                           : status_text(link_last_failure(k));
 }
 
@@ -74,18 +76,18 @@ static const char *problem_of(struct status_answer *x, const struct controller_r
     char address[LIMIT_ADDRESS];
     bool is_self = row->node_id == x->controller->config->node_id;
     if (is_self) return metadata_group_problem(x->controller->metadata);
-    if (row->leaving) return "on its way out";
+    if (row->leaving) return "it is being removed";
     if (!is_present && is_wiped(&x->controller->node, row))
         return arena_printf(x->arena,
-                            "its data folder is new; mount the old one, or else flotilla "
-                            "controller add %d@%s --replaces %d",
+                            "its data directory is new. Mount the old one. If that is lost, run: "
+                            "flotilla controller add %d@%s --replaces %d",
                             row->node_id, host_port_text(row->host, row->port, address),
                             row->node_id);
     if (!is_present) return absence_of(x, (struct process_id){ row->node_id, PROCESS_CONTROLLER });
-    if (m == NULL) return "no member of the raft group yet";
+    if (m == NULL) return "it is not a member of the controller quorum yet";
     struct metadata_group *g = x->controller->metadata;
     if (metadata_group_leads(g) && !replica_has_heard(metadata_group_replica(g), row->replica_id))
-        return "it runs, but its replica does not answer: see its log lines";
+        return "it is running but does not respond to Raft messages. Check its log";
     if (metadata_group_leads(g) && !member_sync_is_in_isr(sync))
         return "it is catching up with the metadata log";
     return NULL;
@@ -332,7 +334,7 @@ void serve_cluster_status(struct request *take_r)
                                .arena = &take_r->arena };
     cluster_status_request_decode(&take_r->body, 0, &take_r->arena, &x.q);
     if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "a ClusterStatus request that does not decode");
+        request_hang_up(take_r, "malformed ClusterStatus request");
         return;
     }
     struct store *store = metadata_group_store(x.controller->metadata);
@@ -348,12 +350,13 @@ void serve_cluster_status(struct request *take_r)
     x.a.state_hash = store_hash(store);
     if (!leads) {
         x.a.error_code = status_code(STATUS_NOT_LEADER);
-        x.a.error_message = slice_of_text("this controller does not lead");
+        x.a.error_message = slice_of_text("this controller is not the leader");
     }
     if (!add_controllers(&x) ||
         (leads && (!add_brokers(&x) || !add_partitions(&x) || !add_upgrade(&x)))) {
         refuse_cluster_status(take_r, STATUS_NO_MEMORY,
-                              "over the memory budget of one request: ask for fewer partitions");
+                              "the response exceeds the memory limit of a request: request fewer "
+                              "partitions");
         return;
     }
     answer(take_r, &x.a);

@@ -12,12 +12,13 @@
 enum { EXPLAINED_MAX = 10 }; /* a broker that is away may block thousands of partitions */
 
 static const struct option status_options[] = {
-    { .name = "all", .letter = 'a', .kind = OPTION_FLAG, .help = "list settled partitions, too" },
+    { .name = "all", .letter = 'a', .kind = OPTION_FLAG, .help = "also list settled partitions" },
     { .name = "check",
       .kind = OPTION_FLAG,
-      .help = "exit status 1 unless there are brokers, all of them active, every partition is "
-              "settled, and every controller is connected and without a problem" },
-    AWAIT_OPTION("wait until a broker is there and every partition is settled"),
+      .help = "exit with status 1 unless at least one broker exists, all brokers are "
+              "active, all partitions are settled, and all controllers are connected "
+              "and healthy" },
+    AWAIT_OPTION("wait until a broker is active and all partitions are settled"),
     { 0 },
 };
 
@@ -38,9 +39,9 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
     char id[UUID_TEXT_SIZE], leader[32];
     uuid_to_text(s->cluster_id, id);
     if (s->leader_id >= 0)
-        snprintf(leader, sizeof leader, "controller %d leads", s->leader_id);
+        snprintf(leader, sizeof leader, "leader is controller %d", s->leader_id);
     else
-        snprintf(leader, sizeof leader, "no controller leads");
+        snprintf(leader, sizeof leader, "no controller is leader");
     config_text_add(&text, "cluster %s: %s (term %" PRIu32 "), metadata version %" PRIu64 "\n", id,
                     leader, s->term, s->version);
     add_table(&text, status_controller_rows(s), status_controller_columns);
@@ -49,10 +50,9 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
                     c.partitions == 1 ? "" : "s", c.settled, c.working, c.blocked);
     /* What is not settled may well serve. */
     if (c.leaderless > 0)
-        config_text_add(&text, "; %zu without a leader: no writes, no reads\n", c.leaderless);
+        config_text_add(&text, "; %zu without a leader and unavailable\n", c.leaderless);
     else
-        config_text_add(&text, "%s\n",
-                        c.partitions > c.settled ? "; all can be written and read" : "");
+        config_text_add(&text, "%s\n", c.partitions > c.settled ? "; all have a leader" : "");
     add_table(&text,
               status_partition_rows(s, NULL,
                                     args_has(cli->args, "all") ? STATUS_ALL_PARTITIONS
@@ -93,16 +93,19 @@ static int run_status(struct cli *cli, const struct args *args)
 const struct command cluster_commands[] = {
     { .group = "cluster",
       .name = "status",
-      .summary = "Show controllers, brokers, and every partition that is not as it should be",
-      .help =
-          "A partition is settled when what runs is what should run; working when the controllers\n"
-          "are bringing it there; blocked when they cannot go on: BLOCKED BY says why, NEXT what\n"
-          "is tried next and when. What STATE says of a broker: flotilla broker list --help.\n",
-      .examples = "flotilla cluster status\n"
-                  "# wait until a rolling restart has settled, then go on with the next broker\n"
-                  "flotilla cluster status --wait --timeout 5m\n"
-                  "# for monitoring\n"
-                  "flotilla cluster status --check -o json | jq .partitions_blocked\n",
+      .summary = "Show the controllers, the brokers, and all partitions that are not settled",
+      .help = "A partition is settled when it has a leader and all of its assigned "
+              "replicas are running\nand have caught up. It is working while replicas "
+              "start, move or catch up, or while\nleadership returns to the preferred "
+              "replica. It is blocked when it cannot make progress:\n\"blocked by\" "
+              "gives the reason, and \"next\" gives the next action and its "
+              "time.\nDuring a rolling restart, stop the next broker only after --wait "
+              "or --check succeeds.\nFor the broker states, see flotilla broker list "
+              "--help.\n",
+      .examples = "flotilla cluster status\n# after restarting a broker, wait until it is "
+                  "safe to stop the next one\nflotilla cluster status --wait --timeout "
+                  "5m\n# for monitoring\nflotilla cluster status --check -o json | jq "
+                  ".partitions_blocked\n",
       .options = status_options,
       .run = run_status },
     { .group = "cluster",

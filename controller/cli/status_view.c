@@ -306,15 +306,14 @@ static void explain_slice(struct config_text *out, const char *what, size_t widt
 static void explain_next(struct config_text *out, size_t width,
                          const struct cluster_status_partition *p)
 {
-    char text[512], action[256], when[32] = "under way";
+    char text[512], action[256], when[32] = "in progress";
     slice_to_text(p->next_action, action, sizeof action);
     if (p->next_try_ms == 0)
         snprintf(when, sizeof when, "now");
     else if (p->next_try_ms > 0)
         snprintf(when, sizeof when, "in %.1f s", (double)p->next_try_ms / 1000);
     snprintf(text, sizeof text, "%s, %s", action, when);
-    explain(out, "next", width,
-            action[0] != '\0' ? text : "looked at again when something changes");
+    explain(out, "next", width, action[0] != '\0' ? text : "none until the cause is fixed");
 }
 
 static void explain_partition(struct config_text *out, size_t width,
@@ -322,7 +321,7 @@ static void explain_partition(struct config_text *out, size_t width,
 {
     bool is_blocked = p->verdict == CLUSTER_STATUS_VERDICT_BLOCKED;
     config_text_add(out, "\n%.*s-%d is %s\n", (int)p->topic.n, (const char *)p->topic.at,
-                    p->partition, is_blocked ? "blocked" : "being worked on");
+                    p->partition, is_blocked ? "blocked" : "in progress");
     explain_slice(out, "wanted", width, p->wanted);
     explain_slice(out, "actual", width, p->actual);
     explain_slice(out, "blocked by", width, p->blocked_by);
@@ -341,8 +340,8 @@ void status_explain(const struct cluster_status_response *s, const struct uuid *
     }
     if (n > partitions_max)
         config_text_add(out,
-                        "\n... and %zu more; flotilla topic describe TOPIC explains all of a "
-                        "topic's\n",
+                        "\n... and %zu more. To see all partitions of a topic, run: flotilla "
+                        "topic describe TOPIC\n",
                         n - partitions_max);
 }
 

@@ -102,7 +102,7 @@ void attempts_ended(struct attempts *a, struct attempt_key key, const char *erro
 static void end_unanswered(struct attempt *t, uint64_t deadline_ms, uint64_t now_ms)
 {
     char error[64];
-    snprintf(error, sizeof error, "no answer within %g s", (double)deadline_ms / 1000);
+    snprintf(error, sizeof error, "no response within %g s", (double)deadline_ms / 1000);
     end(t, error, now_ms);
 }
 

@@ -137,11 +137,11 @@ static bool leader_must_be_ready(const struct scene *c)
 {
     if (!c->leader->serving)
         return say(c, MEMBERSHIP_WAITS, 0, c->leader->node_id,
-                   "the leader on node %d has no committed entry of term %u yet",
+                   "wait for the leader on node %d to commit an entry in term %u",
                    (int)c->leader->node_id, c->leader->term);
     if (!c->leader->configuration_committed)
         return say(c, MEMBERSHIP_WAITS, 0, c->leader->node_id,
-                   "a change of members is not committed yet");
+                   "wait for a membership change to commit");
     return false;
 }
 
@@ -152,8 +152,8 @@ static bool remove_unwanted_standby(const struct scene *c)
         const struct seen_member *m = &c->leader->members[i];
         if (!m->voter && !stays(c, m->replica_id))
             return say(c, MEMBERSHIP_REMOVE, m->replica_id, m->node_id,
-                       "stand-by %llu on node %d is not wanted", (unsigned long long)m->replica_id,
-                       (int)m->node_id);
+                       "standby replica %llu on node %d is no longer assigned",
+                       (unsigned long long)m->replica_id, (int)m->node_id);
     }
     return false;
 }
@@ -166,7 +166,7 @@ static bool add_missing(const struct scene *c)
         if (row->fate == FATE_STAYS && row->created && row->runs &&
             member_of(c, row->replica_id) == NULL)
             return say(c, MEMBERSHIP_ADD_STANDBY, row->replica_id, row->node_id,
-                       "replica %llu on node %d runs and is no member",
+                       "replica %llu on node %d is running but is not a member yet",
                        (unsigned long long)row->replica_id, (int)row->node_id);
     }
     return false;
@@ -273,25 +273,28 @@ static bool remove_unwanted_voter(const struct scene *c, uint64_t preferred)
         const struct seen_member *to = heir(c, preferred);
         if (to != NULL)
             return say(c, MEMBERSHIP_TRANSFER, to->replica_id, to->node_id,
-                       "the leader on node %d leaves", (int)m->node_id);
+                       "the leader on node %d is being removed", (int)m->node_id);
         say(c, MEMBERSHIP_WAITS, m->replica_id, m->node_id,
-            "the leader on node %d leaves, and no other voter is fit to lead", (int)m->node_id);
+            "the leader on node %d cannot be removed because no other voter is "
+            "healthy and caught up",
+            (int)m->node_id);
         c->out->is_stuck = true;
         return false;
     }
     if (voters_of(c, m->replica_id, 0).whole == 0) { /* P1: it may have the last copy of an entry */
         say(c, MEMBERSHIP_WAITS, m->replica_id, m->node_id,
-            "replica %llu on node %d leaves once another voter is without damage",
+            "replica %llu on node %d cannot be removed until another voter is free "
+            "of corruption",
             (unsigned long long)m->replica_id, (int)m->node_id);
         c->out->is_stuck = true;
         return false;
     }
     if (majority_is_sound(c, m->replica_id, 0))
         return say(c, MEMBERSHIP_REMOVE, m->replica_id, m->node_id,
-                   "replica %llu on node %d leaves", (unsigned long long)m->replica_id,
+                   "replica %llu on node %d is being removed", (unsigned long long)m->replica_id,
                    (int)m->node_id);
     say(c, MEMBERSHIP_WAITS, m->replica_id, m->node_id,
-        "replica %llu on node %d leaves once a majority of the others has caught up",
+        "remove replica %llu on node %d once a majority of the others has caught up",
         (unsigned long long)m->replica_id, (int)m->node_id);
     return false;
 }
@@ -324,11 +327,11 @@ static bool wait_for_standby(const struct scene *c, const struct seen_member *la
     const struct membership_row *row = row_of(c, late->replica_id);
     if (!row->runs)
         return say(c, MEMBERSHIP_WAITS, late->replica_id, late->node_id,
-                   "stand-by %llu on node %d does not run", (unsigned long long)late->replica_id,
-                   (int)late->node_id);
+                   "wait for standby replica %llu on node %d to start",
+                   (unsigned long long)late->replica_id, (int)late->node_id);
     uint64_t behind = seen_entries_behind(c->leader, late);
     return say(c, MEMBERSHIP_WAITS, late->replica_id, late->node_id,
-               "stand-by %llu on node %d is %llu entries behind",
+               "wait for standby replica %llu on node %d to catch up (%llu entries behind)",
                (unsigned long long)late->replica_id, (int)late->node_id,
                (unsigned long long)behind);
 }
@@ -347,11 +350,11 @@ static bool promote(const struct scene *c)
     if (s.ready_n < needed) return s.late != NULL && wait_for_standby(c, s.late);
     if (!majority_is_sound(c, 0, s.ready->replica_id))
         return say(c, MEMBERSHIP_WAITS, s.ready->replica_id, s.ready->node_id,
-                   "stand-by %llu on node %d becomes a voter once a majority has caught up",
+                   "promote standby replica %llu on node %d once a majority has caught up",
                    (unsigned long long)s.ready->replica_id, (int)s.ready->node_id);
     return say(c, MEMBERSHIP_PROMOTE, s.ready->replica_id, s.ready->node_id,
-               "stand-by %llu on node %d has caught up", (unsigned long long)s.ready->replica_id,
-               (int)s.ready->node_id);
+               "standby replica %llu on node %d has caught up",
+               (unsigned long long)s.ready->replica_id, (int)s.ready->node_id);
 }
 
 static bool wait_for_missing(const struct scene *c)
@@ -360,7 +363,7 @@ static bool wait_for_missing(const struct scene *c)
         const struct membership_row *row = &c->rows[i];
         if (row->fate == FATE_STAYS && member_of(c, row->replica_id) == NULL)
             return say(c, MEMBERSHIP_WAITS, row->replica_id, row->node_id,
-                       "replica %llu on node %d does not run yet",
+                       "wait for replica %llu on node %d to start",
                        (unsigned long long)row->replica_id, (int)row->node_id);
     }
     return false;

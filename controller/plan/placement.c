@@ -30,13 +30,13 @@ enum placement_error placement_check(int partitions, int wish, size_t brokers_us
     }
     if (wish != REPLICATION_WISH && (wish < 1 || wish > LIMIT_REPLICATION)) {
         err_set(why,
-                "Replication factor must be between 1 and %d, or -1 for as many as make sense, "
-                "not %d.",
+                "Replication factor must be between 1 and %d, or -1 to choose it from "
+                "the number of brokers, not %d.",
                 LIMIT_REPLICATION, wish);
         return PLACEMENT_INVALID_REPLICATION;
     }
     if (brokers_usable == 0) {
-        err_set(why, "No broker is available to take a replica.");
+        err_set(why, "No broker is available to host a replica.");
         return PLACEMENT_INVALID_REPLICATION;
     }
     if (wish > 0 && (size_t)wish > brokers_usable) {
@@ -60,8 +60,8 @@ enum placement_error placement_check_assignment(const int32_t *assigned, size_t 
                                                 struct err *why)
 {
     if (assigned_n < 1 || assigned_n > LIMIT_REPLICATION) {
-        err_set(why, "An assignment names between 1 and %d brokers, not %zu.", LIMIT_REPLICATION,
-                assigned_n);
+        err_set(why, "A replica assignment must name between 1 and %d brokers, not %zu.",
+                LIMIT_REPLICATION, assigned_n);
         return PLACEMENT_INVALID_ASSIGNMENT;
     }
     for (size_t i = 0; i < assigned_n; i++) {
@@ -73,7 +73,8 @@ enum placement_error placement_check_assignment(const int32_t *assigned, size_t 
         }
         for (size_t j = 0; j < i; j++)
             if (assigned[j] == assigned[i]) {
-                err_set(why, "Broker %d is named twice.", (int)assigned[i]);
+                err_set(why, "Broker %d is named twice in the replica assignment.",
+                        (int)assigned[i]);
                 return PLACEMENT_INVALID_ASSIGNMENT;
             }
     }

@@ -96,12 +96,14 @@ static void tell_lost_majority(struct planning *g, const struct wanted_partition
         has_hope |= may_return(g, p, &p->replicas[i]);
     }
     if (p->deleting)
-        planning_blocked(g, "if the others are lost for good: flotilla topic delete %s --force",
+        planning_blocked(g,
+                         "deletion needs a majority of the replicas. If the offline ones are "
+                         "permanently lost, run: flotilla topic delete %s --force",
                          p->topic);
     else if (!has_log)
         planning_blocked(g,
-                         "no replica has a log any more: the records are lost, and only a new "
-                         "topic helps: flotilla topic delete %s",
+                         "no replica has a log any more, so the partition's records are lost. To "
+                         "create the topic again, first run: flotilla topic delete %s",
                          p->topic);
     else if (survivor == NULL && has_hope)
         planning_blocked(g,
@@ -110,13 +112,16 @@ static void tell_lost_majority(struct planning *g, const struct wanted_partition
                          running, voters);
     else if (survivor == NULL)
         planning_blocked(g,
-                         "no majority: %zu of %zu voters run; nothing acts alone, if their logs "
-                         "are lost for good, so are the records: flotilla topic delete %s",
+                         "no quorum: %zu of %zu voters online, and no replica has a usable log. "
+                         "If the logs cannot be restored, the records are lost. In that case, "
+                         "run: flotilla topic delete %s",
                          running, voters, p->topic);
     else
         planning_blocked(g,
-                         "no majority: %zu of %zu voters run; nothing acts alone, if the others "
-                         "are lost for good: flotilla partition recover %s-%d --from %d",
+                         "no quorum: %zu of %zu voters online. Bring the other replicas back "
+                         "online. Forced recovery is not automatic and may lose records. Only if "
+                         "the others are permanently lost, run: flotilla partition recover %s-%d "
+                         "--from %d",
                          running, voters, p->topic, (int)p->partition, (int)survivor->broker);
 }
 
@@ -150,20 +155,21 @@ static void tell_leaderless(struct planning *g, const struct wanted_partition *p
         intact += is_intact(g, p, &p->replicas[i]);
     }
     if (running > voters / 2 || intact > voters / 2)
-        planning_blocked(g, "no leader yet: %zu of %zu voters run", running, voters);
+        planning_blocked(g, "no leader yet: %zu of %zu voters online", running, voters);
     else if (!p->founded && !p->deleting && founder_is_lost(p))
         planning_blocked(g,
-                         "the log that it was to be founded anew from is lost; another may be "
-                         "whole: flotilla partition recover %s-%d",
+                         "the log chosen for forced recovery is lost. To recover from another "
+                         "replica, run: flotilla partition recover %s-%d",
                          p->topic, (int)p->partition);
     else if (!p->founded && !p->deleting && founding_voter_is_gone(g, p))
-        planning_blocked(
-            g,
-            "not founded: %zu of %zu voters run; no others can found it, and if "
-            "those are lost for good only a new topic helps: flotilla topic delete %s --force",
-            running, voters, p->topic);
+        planning_blocked(g,
+                         "the partition never had a leader: %zu of %zu initial voters online, and "
+                         "other replicas cannot take their place. If they are permanently lost, "
+                         "create the topic again after running: flotilla topic delete %s --force",
+                         running, voters, p->topic);
     else if (!p->founded && !p->deleting)
-        planning_blocked(g, "not founded: %zu of %zu voters run", running, voters);
+        planning_blocked(g, "waiting for the first leader: %zu of %zu initial voters online",
+                         running, voters);
     else
         tell_lost_majority(g, p, running, voters);
 }
@@ -284,7 +290,7 @@ static void bury(struct planning *g, const struct wanted_partition *p,
         if (r->fate == FATE_STAYS || seen_member_find(leader, r->replica_id) != NULL) continue;
         if (keeps_its_row(g, p, r)) continue;
         if (members_are_changing(g, p, leader)) {
-            planning_waits(g, "replica %llu leaves once the leader has reported its members",
+            planning_waits(g, "remove replica %llu once the leader has reported its membership",
                            (unsigned long long)r->replica_id);
             return;
         }
@@ -347,7 +353,8 @@ static bool majority_has_closed(struct planning *g, const struct wanted_partitio
         closed += votes && is_closed(g, p, &p->replicas[i]);
     }
     if (closed > voters / 2) return true;
-    planning_blocked(g, "%zu of %zu voters have closed, a majority must have", closed, voters);
+    planning_blocked(g, "deletion needs a majority: %zu of %zu voters have closed their log",
+                     closed, voters);
     return false;
 }
 

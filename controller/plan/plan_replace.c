@@ -10,22 +10,23 @@
 
 #include "controller/plan/seen.h"
 
-enum { WHEN_SIZE = 112 };
+enum { WHEN_SIZE = 160 };
 
-/* "it is replaced in 7 min, or by ", before the command that a person can give; "" = only by that. */
+/* The words before the command that replaces it at once: when that happens automatically, if ever. */
 static const char *tell_when(const struct planning *g, uint64_t due_ms, const char *once,
                              char out[WHEN_SIZE])
 {
     uint64_t left_s = due_ms > g->now_ms ? (due_ms - g->now_ms + 999) / 1000 : 0;
     if (due_ms == 0)
-        out[0] = '\0';
+        snprintf(out, WHEN_SIZE, "to replace it, run: ");
     else if (once != NULL)
-        snprintf(out, WHEN_SIZE, "it is replaced once %s, or by ", once);
+        snprintf(out, WHEN_SIZE, "it is replaced automatically once %s, or now with: ", once);
     else if (left_s >= 120)
-        snprintf(out, WHEN_SIZE, "it is replaced in %llu min, or by ",
+        snprintf(out, WHEN_SIZE, "it is replaced automatically in %llu min, or now with: ",
                  (unsigned long long)(left_s + 59) / 60);
     else
-        snprintf(out, WHEN_SIZE, "it is replaced in %llu s, or by ", (unsigned long long)left_s);
+        snprintf(out, WHEN_SIZE, "it is replaced automatically in %llu s, or now with: ",
+                 (unsigned long long)left_s);
     return out;
 }
 
@@ -37,7 +38,8 @@ void plan_replace_replica(struct planning *g, const struct wanted_partition *p,
     char when[WHEN_SIZE];
     if (p->deleting || !plan_has_leader(g, p)) return; /* there is nobody to copy from */
     if (p->n == 1) {
-        planning_blocked(g, "it is the only one: what is damaged there is lost, and nothing else");
+        planning_blocked(g, "it is the only replica, so the corrupt records are lost. The other "
+                            "records are unaffected");
         return;
     }
     uint64_t due_ms =
@@ -48,7 +50,9 @@ void plan_replace_replica(struct planning *g, const struct wanted_partition *p,
     x.broker = r->broker;
     x.why = why;
     planning_blocked(g, "%sflotilla partition replace %s-%d %d",
-                     tell_when(g, due_ms, is_spare ? NULL : "a majority is well without it", when),
+                     tell_when(g, due_ms,
+                               is_spare ? NULL : "a majority of the other replicas is healthy",
+                               when),
                      p->topic, (int)p->partition, (int)r->broker);
     if (due_ms != 0 && is_spare) planning_take_at(g, &x, due_ms);
 }
@@ -93,11 +97,11 @@ void plan_tell_held(struct planning *g, int32_t broker)
     char when[WHEN_SIZE];
     uint64_t due_ms = broker_due_ms(g, broker);
     bool is_late = due_ms != 0 && g->now_ms >= due_ms;
-    const char *once = "each of its partitions has a majority without it, not all damaged";
-    planning_blocked(
-        g,
-        "broker %d is held: its folder is new; mount the old one, or else %sflotilla broker replace %d",
-        (int)broker, tell_when(g, due_ms, is_late ? once : NULL, when), (int)broker);
+    const char *once = "each of its partitions has a healthy majority without it";
+    planning_blocked(g,
+                     "broker %d is held because it started with a new data directory. Mount "
+                     "the old directory. Otherwise, %sflotilla broker replace %d",
+                     (int)broker, tell_when(g, due_ms, is_late ? once : NULL, when), (int)broker);
     struct action x = { .kind = ACTION_REPLACE_BROKER, .broker = broker };
     if (due_ms != 0 && !is_late) planning_take_at(g, &x, due_ms);
 }

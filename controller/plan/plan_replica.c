@@ -51,8 +51,10 @@ static void refound(struct planning *g, const struct wanted_partition *p,
     const struct attempt *t =
         attempts_find(g->a, (struct attempt_key){ p->raft_group, r->replica_id, ACTION_REFOUND });
     if (t != NULL && t->state == ATTEMPT_FAILED)
-        planning_blocked(g, "another log may be whole: flotilla partition recover %s-%d", p->topic,
-                         (int)p->partition);
+        planning_blocked(g,
+                         "forced recovery from this replica failed. To try another replica, run: "
+                         "flotilla partition recover %s-%d",
+                         p->topic, (int)p->partition);
 }
 
 static void record(struct planning *g, const struct wanted_partition *p,
@@ -74,7 +76,7 @@ static void replace_unstarted(struct planning *g, const struct wanted_partition 
     struct action x = planning_action(p, ACTION_REPLACE_REPLICA);
     x.replica_id = r->replica_id;
     x.broker = r->broker;
-    x.why = "it missed the founding";
+    x.why = "it was offline when the partition was created";
     planning_take(g, &x);
 }
 
@@ -112,13 +114,13 @@ static void tell_lost(struct planning *g, const struct wanted_partition *p,
 {
     if (r->fate != FATE_STAYS) return;
     if (!p->founded) {
-        planning_blocked(g, "broker %d does not have founding voter %llu any more", (int)r->broker,
+        planning_blocked(g, "broker %d no longer has initial voter %llu", (int)r->broker,
                          (unsigned long long)r->replica_id);
         return;
     }
-    planning_blocked(g, "broker %d does not have replica %llu any more", (int)r->broker,
+    planning_blocked(g, "broker %d no longer has replica %llu", (int)r->broker,
                      (unsigned long long)r->replica_id);
-    plan_replace_replica(g, p, r, "its folder is gone");
+    plan_replace_replica(g, p, r, "its directory is missing");
 }
 
 static void keep_running(struct planning *g, const struct wanted_partition *p,
@@ -128,9 +130,11 @@ static void keep_running(struct planning *g, const struct wanted_partition *p,
     case SEEN_OPENING:
     case SEEN_RUNNING: return;
     case SEEN_DAMAGED:
-        planning_blocked(g, "replica %llu on broker %d runs on, but has damage that stays: %s",
+        planning_blocked(g,
+                         "replica %llu on broker %d is running, but has corruption that could not "
+                         "be repaired: %s",
                          (unsigned long long)r->replica_id, (int)r->broker, seen->problem);
-        if (r->fate == FATE_STAYS) plan_replace_replica(g, p, r, "its log is damaged");
+        if (r->fate == FATE_STAYS) plan_replace_replica(g, p, r, "its log is corrupt");
         return;
     case SEEN_STOPPED: start(g, p, r, true); return;
     case SEEN_INACCESSIBLE:

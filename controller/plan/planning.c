@@ -39,19 +39,20 @@ static const struct {
     [ACTION_START] = { .before = "start" },
     [ACTION_STOP] = { .before = "stop" },
     [ACTION_ERASE] = { .before = "erase" },
-    [ACTION_REFOUND] = { .before = "found the partition anew with" },
-    [ACTION_ADD_STANDBY] = { .before = "take in" },
-    [ACTION_PROMOTE] = { .before = "give a vote to" },
-    [ACTION_REMOVE] = { .before = "take out" },
-    [ACTION_TRANSFER] = { .before = "hand the leadership to", .alone = "hand the leadership over" },
+    [ACTION_REFOUND] = { .before = "recover the partition from" },
+    [ACTION_ADD_STANDBY] = { .before = "add standby" },
+    [ACTION_PROMOTE] = { .before = "promote" },
+    [ACTION_REMOVE] = { .before = "remove" },
+    [ACTION_TRANSFER] = { .before = "transfer leadership to", .alone = "transfer leadership" },
     [ACTION_CLOSE] = { .alone = "close the log" },
-    [ACTION_RECORD] = { .before = "note the state of", .alone = "note that it is founded" },
+    [ACTION_RECORD] = { .before = "record the state of",
+                        .alone = "record that the partition has had a leader" },
     [ACTION_REPLACE_REPLICA] = { .before = "replace" },
-    [ACTION_REPLACE_BROKER] = { .alone = "replace all that the broker had" },
-    [ACTION_TOMBSTONE] = { .before = "give up" },
-    [ACTION_ERASED] = { .before = "forget" },
+    [ACTION_REPLACE_BROKER] = { .alone = "replace all of the broker's replicas" },
+    [ACTION_TOMBSTONE] = { .before = "mark for deletion" },
+    [ACTION_ERASED] = { .before = "record the deletion of" },
     [ACTION_FINISH_DELETE] = { .alone = "free the topic's name" },
-    [ACTION_RAISE] = { .alone = "place more replicas" },
+    [ACTION_RAISE] = { .alone = "add replicas" },
 };
 
 static bool is_change_of_members(enum action_kind kind)
@@ -165,7 +166,7 @@ static bool has_room(struct planning *g, const struct action *x)
     size_t max = b->unreached ? PLAN_REQUESTS_UNREACHED_MAX : PLAN_REQUESTS_MAX;
     if (b->requests + *more >= max) {
         (b->unreached ? planning_blocked
-                      : planning_waits)(g, "broker %d has %zu other requests to answer first",
+                      : planning_waits)(g, "wait for broker %d to respond to %zu earlier requests",
                                         (int)x->broker, b->requests);
         return false;
     }
@@ -228,7 +229,7 @@ bool planning_broker_takes(struct planning *g, int32_t broker)
     const struct wanted_broker *w = wanted_broker_find(g->w, broker);
     const struct seen_broker *b = seen_broker_find(g->s, broker);
     if (w == NULL) {
-        planning_blocked(g, "broker %d is not known", (int)broker);
+        planning_blocked(g, "broker %d is not registered", (int)broker);
         return false;
     }
     if (w->held) {
@@ -240,7 +241,7 @@ bool planning_broker_takes(struct planning *g, int32_t broker)
         return false;
     }
     if (!b->connected) {
-        planning_blocked(g, "broker %d is not connected, last heard of %llu s ago", (int)broker,
+        planning_blocked(g, "broker %d is not connected (last heartbeat %llu s ago)", (int)broker,
                          (unsigned long long)((g->now_ms - b->heard_ms) / 1000));
         return false;
     }

@@ -60,7 +60,7 @@ __attribute__((format(printf, 3, 4))) static void add(char *text, size_t size, c
 static void tell_wanted(const struct wanted_partition *p, struct verdict *v)
 {
     if (p->deleting) {
-        snprintf(v->wanted, sizeof v->wanted, "closed by a majority, then erased");
+        snprintf(v->wanted, sizeof v->wanted, "deleted");
         return;
     }
     snprintf(v->wanted, sizeof v->wanted, "voters on brokers");
@@ -86,7 +86,7 @@ static const char *state_of(const struct seen *s, const struct wanted_partition 
 static const char *role_of(const struct wanted_replica *r, const struct seen_leader *leader)
 {
     const struct seen_member *m = leader != NULL ? seen_member_find(leader, r->replica_id) : NULL;
-    if (leader != NULL && m == NULL) return "no member";
+    if (leader != NULL && m == NULL) return "non-member";
     return (m != NULL ? m->voter : r->voter) ? "voter" : "stand-by";
 }
 
@@ -106,7 +106,7 @@ static void tell_is(const struct wanted_partition *p, const struct seen *s, stru
         const struct seen_member *m =
             leader != NULL ? seen_member_find(leader, r->replica_id) : NULL;
         if (m != NULL && !seen_has_caught_up(leader, m) && seen_entries_behind(leader, m) > 0)
-            add(v->is, sizeof v->is, " %llu behind",
+            add(v->is, sizeof v->is, " (%llu entries behind)",
                 (unsigned long long)seen_entries_behind(leader, m));
         if (r->fate != FATE_STAYS) add(v->is, sizeof v->is, " (leaving)");
     }
@@ -123,7 +123,9 @@ void reconcile_explain(const struct wanted *w, const struct wanted_partition *p,
     if (!p->deleting)
         plan_partition(&g, p);
     else if (plan_closing(&g, p))
-        planning_blocked(&g, "closed; the name is free when every partition is");
+        planning_blocked(&g,
+                         "this partition is closed. The topic's name becomes free when all of its "
+                         "partitions are closed");
     if (out->kind == VERDICT_WORKING && out->next_action[0] == '\0')
         snprintf(out->next_action, sizeof out->next_action, "%s", g.waits_for);
 }

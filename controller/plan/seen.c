@@ -124,8 +124,8 @@ const char *seen_why_unfit(const struct seen *s, const struct wanted_partition *
 {
     const struct seen_broker *b = seen_broker_find(s, r->broker);
     const struct seen_replica *x = seen_replica_find(b, p->raft_group, r->replica_id);
-    if (b != NULL && b->is_disk_low) return "has no room";
-    return x != NULL && x->state == SEEN_DAMAGED ? "has a damaged copy" : NULL;
+    if (b != NULL && b->is_disk_low) return "is low on disk space";
+    return x != NULL && x->state == SEEN_DAMAGED ? "has a corrupt log" : NULL;
 }
 
 const struct wanted_replica *wanted_replica_find(const struct wanted_partition *p,

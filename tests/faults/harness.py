@@ -255,7 +255,7 @@ class Stage(TestCluster):
 
     def stalls(self):
         """How often the machine let somebody wait so long that others may elect without a better reason."""
-        return sum(text.startswith("loop stood still") or "no sign of life" in text
+        return sum(text.startswith("event loop stalled") or "no sign of life" in text
                    for node in self.nodes.values() for _, _, text in self.log_lines(node.name))
 
     def insist(self, *words, done_before=()):
@@ -347,7 +347,7 @@ class Stage(TestCluster):
 class Trial:
     """Some rounds of one kind of fault, with a topic, a load and a judgement of their own."""
 
-    LEADS = re.compile(r"replica=(\d+)/\d+ partition=\S+ leads")
+    LEADS = re.compile(r"became leader replica=(\d+)/")
 
     def __init__(self, stage, name, dice, does_follow=True, **load):
         self.stage, self.topic, self.dice = stage, name, dice

@@ -35,7 +35,8 @@ def follower(trial):
     trial.load.wait_more(300)
     after = trial.partition(number)
     is_same = (after["leader"], after["leader_term"]) == (before["leader"], before["leader_term"])
-    if not is_same and trial.stage.stalls() == stalls:
+    may_rebalance = before["leader"] != before["replicas"][0]["broker"]
+    if not is_same and not may_rebalance and trial.stage.stalls() == stalls:
         raise Wrong(f"a follower died and {trial.topic}-{number} changed its leader from broker {before['leader']} in term "
                     f"{before['leader_term']} to {after['leader']} in {after['leader_term']}")
     trial.a_while()

@@ -106,7 +106,7 @@ def hang(trial):
     trial.leader_of(number, but=old.name)
     trial.load.wait_more(300)
     if trial.dice.random() < 0.2:
-        ends(trial, old, "a sync has been running for 3", 60)
+        ends(trial, old, "disk is unresponsive", 60)
 
 
 def ends(trial, node, why, seconds):

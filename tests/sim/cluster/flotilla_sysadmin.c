@@ -193,8 +193,7 @@ static bool is_to_be_replaced(const struct cluster_status_partition *p,
                               const struct cluster_status_replica *r)
 {
     char gone[64];
-    snprintf(gone, sizeof gone, "does not have replica %llu any more",
-             (unsigned long long)r->replica_id);
+    snprintf(gone, sizeof gone, "no longer has replica %llu;", (unsigned long long)r->replica_id);
     bool is_gone = p->blocked_by.n > 0 &&
                    memmem(p->blocked_by.at, p->blocked_by.n, gone, strlen(gone)) != NULL;
     return r->is_wanted && (is_gone || slice_equal_text(r->state, "faulty") ||

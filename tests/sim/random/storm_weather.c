@@ -100,7 +100,7 @@ void storm_disk_fails(struct storm *s, int node)
 static bool was_watch(const struct storm *s, int node)
 {
     const char *why = sim_process_fatal(flotilla_process(s->f, node));
-    return s->weather->has_hung[node] && why != NULL && strstr(why, "a sync has been running");
+    return s->weather->has_hung[node] && why != NULL && strstr(why, "disk is unresponsive");
 }
 
 /* It says so itself; without a word it was ended from outside. */

@@ -115,9 +115,9 @@ static void who_runs_on_with_damage_that_stays_is_replaced(void **state)
     flotilla_run(f, 4 * MINUTE);
     assert_true(sim_process_trace_count(flotilla_process(f, BROKER(2)),
                                         "damage that cannot be mended") > 0);
-    assert_int_equal(sim_process_trace_count(controller, "its log is damaged"), 0);
+    assert_int_equal(sim_process_trace_count(controller, "its log is corrupt"), 0);
     flotilla_run(f, 8 * MINUTE);
-    assert_true(sim_process_trace_count(controller, "its log is damaged") > 0);
+    assert_true(sim_process_trace_count(controller, "its log is corrupt") > 0);
 
     /* Under another id, with the bytes as they were. */
     size_t n;

@@ -35,7 +35,10 @@ struct scene {
 static int setup(void **state)
 {
     struct scene *s = *state = calloc(1, sizeof *s);
-    s->f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 1, .brokers = BROKERS });
+    s->f = flotilla_new(1, &(struct flotilla_opts){
+                               .controllers = 1,
+                               .brokers = BROKERS,
+                               .controller_sets = { "auto.leader.rebalance.enable=false" } });
     flotilla_start_all(s->f);
     flotilla_settle(s->f, 20000);
     s->k = kafka_new(s->f, "client", (int[]){ 1, 2, 3, 0 });
@@ -344,7 +347,7 @@ static void a_preferred_replica_without_room_is_not_elected_until_it_has_some(vo
     assert_int_equal(assign(s, 0, order, BROKERS, true), 0);
     struct elect_leaders_partition_result r = elect(s, &x, 0, 0);
     assert_int_equal(r.error_code, KAFKA_PREFERRED_LEADER_NOT_AVAILABLE);
-    assert_non_null(memmem(r.error_message.at, r.error_message.n, "has no room", 11));
+    assert_non_null(memmem(r.error_message.at, r.error_message.n, "low on disk", 11));
     question_end(&x);
     assert_int_equal(flotilla_partition_leader(s->f, "t", 0), leader);
 
@@ -731,7 +734,8 @@ static void who_makes_a_topic_that_another_has_just_made_does_not_complain(void 
     flotilla_run(s->f, 5000);
     assert_true(flotilla_partition_leader(s->f, "new", 0) > 0);
     for (int n = 1; n <= BROKERS; n++)
-        assert_int_equal(sim_process_trace_count(flotilla_process(s->f, BROKER(n)), "not created"),
+        assert_int_equal(sim_process_trace_count(flotilla_process(s->f, BROKER(n)),
+                                                 "topic creation failed"),
                          0);
 }
 

@@ -446,9 +446,7 @@ static void a_disk_that_syncs_votes_and_no_records_is_named(void **state)
     sim_disk_fail_next(cluster_disk(c, node), SIM_OP_SYNC, "*.log", 1, SIM_FAULT_HANG, 20000);
     assert_true(cluster_write(c, leader, 10, 10));
     cluster_run(c, 15000);
-    assert_int_equal(sim_process_trace_count(cluster_process(c, node),
-                                             "a sync of records has been running"),
-                     1);
+    assert_int_equal(sim_process_trace_count(cluster_process(c, node), "log sync is slow"), 1);
     then_all_is_even(c);
     raft_cluster_free(c);
 }
@@ -465,7 +463,7 @@ static void a_leader_whose_read_hangs_lets_another_feed_who_is_behind(void **sta
     cluster_heal_all(c);
     assert_in_range(until_next_leader(c, leader, 20000), 10000, 12000);
     then_all_is_even(c);
-    assert_int_equal(sim_process_trace_count(cluster_process(c, node), "a read of"), 1);
+    assert_int_equal(sim_process_trace_count(cluster_process(c, node), "log read is slow"), 1);
     cluster_run(c, 60000);
     raft_cluster_free(c);
 }

@@ -563,15 +563,15 @@ static void the_status_shows_nodes_and_what_is_not_settled(void **state)
     struct story *s = *state;
     s->settled_after = 100;
     assert_int_equal(flotilla(&s->fake, "cluster status"), CLI_DONE);
-    assert_says(s->fake.out, "controller 2 leads (term 5)");
+    assert_says(s->fake.out, "leader is controller 2 (term 5)");
     assert_says(s->fake.out, "[fd00::1]:9092");
     assert_says(s->fake.out, "3.0 MiB");
     assert_says(s->fake.out,
-                "3 partitions: 1 settled, 0 working, 2 blocked; 2 without a leader: no "
-                "writes, no reads\n");
+                "3 partitions: 1 settled, 0 working, 2 blocked; 2 without a leader and "
+                "unavailable\n");
     s->is_led = true;
     assert_int_equal(flotilla(&s->fake, "cluster status"), CLI_DONE);
-    assert_says(s->fake.out, "2 blocked; all can be written and read\n");
+    assert_says(s->fake.out, "2 blocked; all have a leader\n");
     assert_int_equal(flotilla(&s->fake, "cluster status --check"), CLI_FAILED);
     s->looks = 100;
     assert_int_equal(flotilla(&s->fake, "cluster status --check"), CLI_DONE);

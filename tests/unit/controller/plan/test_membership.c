@@ -101,21 +101,22 @@ static void what_is_as_it_should_be_is_left_alone(void **state)
 static void a_new_replica_is_added_caught_up_and_promoted(void **state)
 {
     EXPECT({ "1 2 3 4", "1v 2v 3v", "add 4" },
-           { "1 2 3 4", "1v 2v 3v 4s~", "waits: stand-by 4 on node 4 is 900 entries behind" },
+           { "1 2 3 4", "1v 2v 3v 4s~",
+             "waits: wait for standby replica 4 on node 4 to catch up (900 entries" },
            { "1 2 3 4", "1v 2v 3v 4s", "promote 4" }, { "1 2 3 4", "1v 2v 3v 4v", "settled" });
 }
 
 static void a_replica_that_does_not_run_is_not_added_and_is_named(void **state)
 {
-    EXPECT({ "1 2 3?", "1v 2v", "waits: replica 3 on node 3 does not run yet" },
-           { "1 2 3?", "1v 2v 3s", "waits: stand-by 3 on node 3 does not run" });
+    EXPECT({ "1 2 3?", "1v 2v", "waits: wait for replica 3 on node 3 to start" },
+           { "1 2 3?", "1v 2v 3s", "waits: wait for standby replica 3 on node 3 to start" });
 }
 
 static void one_grows_to_three_only_when_both_have_caught_up(void **state)
 {
     EXPECT({ "1 2 3", "1v", "add 2" }, { "1 2 3", "1v 2s", "add 3" },
-           { "1 2 3", "1v 2s 3s~", "waits: stand-by 3 on node 3 is 900" },
-           { "1 2 3?", "1v 2s", "waits: replica 3 on node 3 does not run" },
+           { "1 2 3", "1v 2s 3s~", "waits: wait for standby replica 3 on node 3 to catch up (900" },
+           { "1 2 3?", "1v 2s", "waits: wait for replica 3 on node 3 to start" },
            { "1 2 3", "1v 2s 3s", "promote 2" }, { "1 2 3", "1v 2v 3s", "promote 3" },
            { "1 2 3", "1v 2v 3v", "settled" });
 }
@@ -127,7 +128,8 @@ static void one_grows_to_two_on_request(void **state)
 
 static void a_dead_voter_is_removed_when_its_successor_has_caught_up(void **state)
 {
-    EXPECT({ "1 2 3x 4", "1v 2v 3v", "add 4" }, { "1 2 3x 4", "1v 2v 3v 4s~", "waits: stand-by 4" },
+    EXPECT({ "1 2 3x 4", "1v 2v 3v", "add 4" },
+           { "1 2 3x 4", "1v 2v 3v 4s~", "waits: wait for standby replica 4" },
            { "1 2 3x 4", "1v 2v 3v 4s", "remove 3" }, { "1 2 3x 4", "1v 2v 4s", "promote 4" },
            { "1 2 3! 4", "1v 2v 3v 4s", "remove 3" }, { "1 2 3- 4", "1v 2v 3v 4s", "promote 4" },
            { "1- 2 3x 11 4?", "1v 2v 3v 11s", "promote 11" }, /* without 3, node 1 had a majority */
@@ -165,7 +167,7 @@ static void a_leader_that_leaves_gives_its_leadership_away_first(void **state)
 
 static void a_leader_that_leaves_waits_for_an_heir(void **state)
 {
-    EXPECT({ "2? 1-", "1v 2v", "waits: the leader on node 1 leaves, and no other voter" });
+    EXPECT({ "2? 1-", "1v 2v", "waits: the leader on node 1 cannot be removed" });
 }
 
 static void all_three_move_in_turns_and_never_below_three(void **state)
@@ -200,7 +202,7 @@ static void who_cannot_leave_yet_holds_nobody_up(void **state)
 {
     EXPECT({ "1- 2- 3? 4? 5o 11 15", "5v 1v 2v 3v 4v", "add 11" },
            { "1- 2- 3? 4? 5o 11 15", "5v 1v 2v 3v 4v 11s 15s", "promote 11" },
-           { "1- 2? 3? 4 5", "4v 1v 2v 3v 5v", "waits: replica 1 on node 1 leaves once" });
+           { "1- 2? 3? 4 5", "4v 1v 2v 3v 5v", "waits: remove replica 1 on node 1 once" });
 }
 
 enum { NODES = 7, WALKS = 5000, STEPS = 120, NOBODY = -1 };
@@ -405,15 +407,15 @@ static void shrinking_removes_one_at_a_time(void **state)
 
 static void a_voter_is_not_removed_when_the_rest_would_have_no_sound_majority(void **state)
 {
-    EXPECT({ "1 2? 3? 4-", "1v 2v 3v 4v", "waits: replica 4 on node 4 leaves once a majority" },
-           { "1 2 3 4-", "1v 2v~ 3v~ 4v", "waits: replica 4 on node 4 leaves once a majority" },
+    EXPECT({ "1 2? 3? 4-", "1v 2v 3v 4v", "waits: remove replica 4 on node 4 once a majority" },
+           { "1 2 3 4-", "1v 2v~ 3v~ 4v", "waits: remove replica 4 on node 4 once a majority" },
            { "1 2 3? 4-", "1v 2v 3v 4v", "remove 4" });
 }
 
 static void a_standby_is_not_promoted_into_a_majority_that_is_down(void **state)
 {
     EXPECT({ "1 2? 3? 4 5", "1v 2v 3v 4s 5v", "promote 4" }, /* five voters, three of them sound */
-           { "1 2? 3? 4", "1v 2v 3v 4s", "waits: stand-by 4 on node 4 becomes a voter once" });
+           { "1 2? 3? 4", "1v 2v 3v 4s", "waits: promote standby replica 4 on node 4 once" });
 }
 
 static void members_that_no_row_knows_are_removed(void **state)
@@ -439,12 +441,12 @@ static void nothing_is_changed_while_a_change_is_uncommitted_or_the_leader_is_ne
     leader.configuration_committed = false;
     membership_next(rows, n, &leader, 0, &step);
     assert_int_equal(step.kind, MEMBERSHIP_WAITS);
-    assert_non_null(strstr(step.why, "not committed yet"));
+    assert_non_null(strstr(step.why, "membership change to commit"));
     leader.configuration_committed = true;
     leader.serving = false;
     membership_next(rows, n, &leader, 0, &step);
     assert_int_equal(step.kind, MEMBERSHIP_WAITS);
-    assert_non_null(strstr(step.why, "no committed entry of term 5"));
+    assert_non_null(strstr(step.why, "commit an entry in term 5"));
 }
 
 int main(void)

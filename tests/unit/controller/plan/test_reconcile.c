@@ -195,8 +195,9 @@ static void a_lost_folder_is_never_started_again_and_waits_for_a_person(void **s
     struct verdict v;
     scene_explain(&s, 0, &v);
     assert_int_equal(v.kind, VERDICT_BLOCKED);
-    assert_says(v.blocked, "broker 3 does not have replica 3 any more; "
-                           "flotilla partition replace orders-0 3");
+    assert_says(
+        v.blocked,
+        "broker 3 no longer has replica 3; to replace it, run: flotilla partition replace orders-0 3");
     assert_says(v.is, "broker 3 voter missing");
     scene_close(&s);
 }
@@ -209,9 +210,9 @@ static void a_founding_voter_lost_before_the_founding_is_not_made_anew(void **st
     EXPECT(&s, "");
     struct verdict v;
     scene_explain(&s, 0, &v);
-    assert_says(v.blocked, "broker 1 does not have founding voter 1 any more");
-    assert_says(v.blocked, "not founded: 0 of 1 voters run");
-    assert_says(v.blocked, "only a new topic helps: flotilla topic delete orders --force");
+    assert_says(v.blocked, "broker 1 no longer has initial voter 1");
+    assert_says(v.blocked, "0 of 1 initial voters online");
+    assert_says(v.blocked, "flotilla topic delete orders --force");
     scene_close(&s);
 }
 
@@ -225,7 +226,9 @@ static void a_faulty_replica_is_named_and_left_alone(void **state)
     EXPECT(&s, "");
     struct verdict v;
     scene_explain(&s, 0, &v);
-    assert_says(v.blocked, "is faulty: 00000000000000000003.log at 61; flotilla partition replace");
+    assert_says(
+        v.blocked,
+        "is faulty: 00000000000000000003.log at 61; to replace it, run: flotilla partition replace");
     scene_close(&s);
 }
 
@@ -239,10 +242,10 @@ static void a_broker_that_is_away_or_held_is_named_and_not_asked(void **state)
     EXPECT(&s, "start 1@1 join=false [1 2 3]");
     struct verdict v;
     scene_explain(&s, 0, &v);
-    assert_says(v.blocked, "broker 2 is not connected, last heard of 12 s ago");
-    assert_says(v.blocked,
-                "broker 3 is held: its folder is new; mount the old one, or else flotilla "
-                "broker replace 3");
+    assert_says(v.blocked, "broker 2 is not connected (last heartbeat 12 s ago)");
+    assert_says(
+        v.blocked,
+        "Mount the old directory. Otherwise, to replace it, run: flotilla broker replace 3");
     scene_close(&s);
 }
 
@@ -256,7 +259,7 @@ static void without_a_majority_nothing_acts_alone(void **state)
     struct verdict v;
     scene_explain(&s, 0, &v);
     assert_int_equal(v.kind, VERDICT_BLOCKED);
-    assert_says(v.blocked, "no majority: 1 of 2 voters run; nothing acts alone");
+    assert_says(v.blocked, "no quorum: 1 of 2 voters online");
     assert_says(v.blocked, "flotilla partition recover orders-0 --from 1");
     assert_false(reconcile_is_ready(&s.partitions[0], &s.seen));
     scene_close(&s);
@@ -284,7 +287,7 @@ static void where_no_log_is_left_only_a_new_topic_is_proposed(void **state)
     scene_init(&s, 2);
     scene_founded(&s, "1@1:FC");
     scene_explain(&s, 0, &v);
-    assert_says(v.blocked, "only a new topic helps: flotilla topic delete orders");
+    assert_says(v.blocked, "first run: flotilla topic delete orders");
     assert_null(strstr(v.blocked, "partition recover"));
     scene_away(&s, 1); /* it may come back with it */
     scene_explain(&s, 0, &v);
@@ -295,7 +298,7 @@ static void where_no_log_is_left_only_a_new_topic_is_proposed(void **state)
     scene_has(&s, 1, "2:R");
     s.replicas[0][0].last_index = 0;
     scene_explain(&s, 0, &v);
-    assert_says(v.blocked, "only a new topic helps: flotilla topic delete orders");
+    assert_says(v.blocked, "first run: flotilla topic delete orders");
     assert_null(strstr(v.blocked, "partition recover"));
     s.replicas[0][0].last_index = 7; /* it was copying when the other one was lost */
     scene_explain(&s, 0, &v);
@@ -314,7 +317,7 @@ static void the_only_log_is_not_proposed_to_be_given_up(void **state)
     scene_look(&s, 700000);
     scene_explain(&s, 0, &v);
     assert_says(v.blocked, "replica 1 on broker 1 is faulty");
-    assert_says(v.blocked, "if their logs are lost for good, so are the records");
+    assert_says(v.blocked, "If the logs cannot be restored, the records are lost");
     assert_null(strstr(v.blocked, "partition replace"));
     assert_null(strstr(v.blocked, "partition recover"));
     scene_close(&s);
@@ -573,7 +576,7 @@ static void the_name_is_not_free_while_a_majority_is_away(void **state)
     EXPECT(&s, "");
     struct verdict v;
     scene_explain(&s, 0, &v);
-    assert_says(v.blocked, "0 of 3 voters have closed, a majority must have");
+    assert_says(v.blocked, "0 of 3 voters have closed their log");
     assert_says(v.blocked, "broker 2 is not connected");
     scene_close(&s);
 }
@@ -767,7 +770,7 @@ static void a_recovery_whose_log_is_lost_proposes_another_one(void **state)
     p->replicas[3].refound_from = 1;
     EXPECT(&s, "");
     scene_explain(&s, 0, &v);
-    assert_says(v.blocked, "another may be whole: flotilla partition recover orders-0");
+    assert_says(v.blocked, "another replica, run: flotilla partition recover orders-0");
     scene_close(&s);
 }
 
@@ -792,7 +795,7 @@ static void who_waits_for_a_recovery_is_not_told_to_delete_the_topic(void **stat
     struct wanted_partition *p = scene_partition(&s, "11@2:C 10@1:FL");
     p->replicas[1].refound_from = 1;
     scene_explain(&s, 0, &v);
-    assert_says(v.blocked, "not founded: 0 of 1 voters run");
+    assert_says(v.blocked, "0 of 1 initial voters online");
     assert_null(strstr(v.blocked, "topic delete"));
     scene_close(&s);
 }
@@ -819,8 +822,10 @@ static void a_damaged_replica_is_replaced_after_a_while_and_the_status_says_when
     s.now_ms -= 239999;
     scene_explain(&s, 0, &v);
     assert_int_equal(v.kind, VERDICT_BLOCKED);
-    assert_says(v.blocked, "replica 3 on broker 3 is faulty: 00000000000000000003.log at 61; it is "
-                           "replaced in 4 min, or by flotilla partition replace orders-0 3");
+    assert_says(
+        v.blocked,
+        "replica 3 on broker 3 is faulty: 00000000000000000003.log at 61; it is "
+        "replaced automatically in 4 min, or now with: flotilla partition replace orders-0 3");
     assert_string_equal(v.next_action, "replace replica 3 on broker 3");
     assert_int_equal(v.next_try_ms, s.now_ms + 240000);
     s.now_ms += 240000;
@@ -840,8 +845,9 @@ static void one_that_runs_on_with_damage_is_replaced_if_the_others_are_a_majorit
     EXPECT(&s, "start 3@3 join=true [1 2 3]"); /* 1 is needed until then, though it leads */
     s.replicas[2][0].state = SEEN_RUNNING;
     scene_explain(&s, 0, &v);
-    assert_says(v.blocked, "replica 1 on broker 1 runs on, but has damage that stays: "
-                           "00000000000000000003.log at 61; it is replaced in");
+    assert_says(
+        v.blocked,
+        "replica 1 on broker 1 is running, but has corruption that could not be repaired: 00000000000000000003.log at 61; it is replaced automatically in");
     EXPECT(&s, "replace 1@1");
     scene_close(&s);
 }
@@ -871,7 +877,8 @@ static void the_last_whole_copy_does_not_leave(void **state)
     scene_leads(&s, 4, "2v 1v");
     EXPECT(&s, "");
     scene_explain(&s, 0, &v);
-    assert_says(v.blocked, "replica 1 on node 1 leaves once another voter is without damage");
+    assert_says(v.blocked,
+                "replica 1 on node 1 cannot be removed until another voter is free of corruption");
     scene_close(&s);
 }
 
@@ -906,7 +913,7 @@ static void the_only_replica_is_not_replaced_whatever_its_damage(void **state)
     scene_look(&s, 600000);
     EXPECT(&s, "");
     scene_explain(&s, 0, &v);
-    assert_says(v.blocked, "it is the only one: what is damaged there is lost");
+    assert_says(v.blocked, "it is the only replica, so the corrupt records are lost");
     assert_null(strstr(v.blocked, "partition replace"));
     scene_close(&s);
 }
@@ -975,8 +982,9 @@ static void nobody_is_replaced_where_the_others_are_not_well(void **state)
     scene_look(&s, 700000);
     EXPECT(&s, "");
     scene_explain(&s, 0, &v);
-    assert_says(v.blocked, "it is replaced once a majority is well without it, or by flotilla "
-                           "partition replace orders-0 3");
+    assert_says(v.blocked,
+                "once a majority of the other replicas is healthy, or now with: flotilla "
+                "partition replace orders-0 3");
     s.led[0][0].leader.members[1].match_index = 1000;
     EXPECT(&s, "replace 3@3");
     s.seen_brokers[0].led_n = 0; /* no leader: nothing acts alone */
@@ -994,14 +1002,15 @@ static void a_held_broker_is_replaced_once_every_partition_can_do_without_it(voi
     s.wanted_brokers[2].held = true;
     scene_look(&s, 60000);
     scene_explain(&s, 0, &v);
-    assert_says(v.blocked, "broker 3 is held: its folder is new; mount the old one, or else it is "
-                           "replaced in 9 min, or by flotilla broker replace 3");
-    assert_string_equal(v.next_action, "replace all that the broker had");
+    assert_says(
+        v.blocked,
+        "Mount the old directory. Otherwise, it is replaced automatically in 9 min, or now with: flotilla broker replace 3");
+    assert_string_equal(v.next_action, "replace all of the broker's replicas");
     assert_int_equal(v.next_try_ms, s.now_ms + 540000);
     scene_look(&s, 600000);
     EXPECT(&s, "");
     scene_explain(&s, 0, &v);
-    assert_says(v.blocked, "it is replaced once each of its partitions has a majority without it");
+    assert_says(v.blocked, "once each of its partitions has a healthy majority without it");
     s.partitions[1].replicas[1].fate = FATE_LOST; /* a person has decided about that one */
     EXPECT(&s, "replace_broker 3");
     scene_away(&s, 3);
@@ -1037,7 +1046,7 @@ static void a_broker_that_does_not_answer_leaves_room_for_requests_to_others(voi
     s.wanted_brokers[0].unreached = true;
     EXPECT(&s, "start 3@2 join=false [3]");
     scene_explain(&s, 0, &v);
-    assert_says(v.blocked, "broker 1 has 16 other requests to answer first");
+    assert_says(v.blocked, "wait for broker 1 to respond to 16 earlier requests");
     scene_close(&s);
 }
 
