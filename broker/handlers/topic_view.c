@@ -94,13 +94,28 @@ static bool is_available_voter(const struct broker *b, const struct cluster_repl
     return is_heard(b, r->broker) && !r->is_lost && r->is_voter;
 }
 
-bool replica_is_in_sync(const struct broker *b, const struct cluster_replica *r,
-                        const struct replica_facts *leading)
+/* members_n if the replica is not a member. */
+static size_t member_index(const struct replica_facts *leading, uint64_t replica_id)
 {
-    for (size_t i = 0; i < leading->members_n; i++)
-        if (leading->members[i].replica_id == r->replica_id)
-            return is_available_voter(b, r) && member_sync_is_in_isr(leading->sync[i]);
-    return false;
+    size_t i = 0;
+    while (i < leading->members_n && leading->members[i].replica_id != replica_id) i++;
+    return i;
+}
+
+static bool replica_is_in_sync(const struct broker *b, const struct cluster_replica *r,
+                               const struct replica_facts *leading)
+{
+    size_t i = member_index(leading, r->replica_id);
+    return i < leading->members_n && is_available_voter(b, r) &&
+           member_sync_is_in_isr(leading->sync[i]);
+}
+
+bool replica_serves_reads(const struct broker *b, const struct cluster_replica *r,
+                          const struct replica_facts *leading)
+{
+    return replica_is_in_sync(b, r, leading) &&
+           leading->match_index[member_index(leading, r->replica_id)] + REPLICA_LAG_ENTRIES >=
+               leading->commit_index;
 }
 
 /* The ISR of a partition that another broker leads. A broker that has just started does not count

@@ -21,9 +21,10 @@ bool broker_is_listed(const struct broker *b, const struct cluster_broker *cb);
 /* False: over the arena's limit. */
 bool partition_view(const struct broker *b, const struct cluster_topic *t,
                     const struct cluster_partition *p, struct arena *a, struct partition_view *out);
-/* A voter on a reachable broker that is in the ISR of `leading`, the leader on this broker. */
-bool replica_is_in_sync(const struct broker *b, const struct cluster_replica *r,
-                        const struct replica_facts *leading);
+/* The follower is in the ISR of `leading`, the leader on this broker, and is close enough that it
+ * will not send a consumer back (replica_keeps_up). */
+bool replica_serves_reads(const struct broker *b, const struct cluster_replica *r,
+                          const struct replica_facts *leading);
 /* As its leader here sees it: one that stays is away, lost, no voter yet, or far behind. */
 bool partition_is_under_replicated(const struct broker *b, const struct cluster_partition *p,
                                    const struct replica_facts *leading);

@@ -70,6 +70,8 @@ static struct follower *follower_of(struct replica *r, uint64_t replica_id)
 static void set_sync(struct replica *r, struct follower *f, enum member_sync sync)
 {
     if (f->sync == sync) return;
+    /* To rejoin, it must reach a goal that is set after it left, however short its absence was. */
+    if (member_sync_is_in_isr(f->sync) && !member_sync_is_in_isr(sync)) f->goal_index = 0;
     f->sync = sync;
     r->sync_is_untold = true;
 }
