@@ -150,13 +150,13 @@ void catalog_refound(struct catalog *c, struct catalog_refound *op)
         return;
     }
     if (survivor != NULL && survivor->state == HOSTING_CREATING) {
-        err_set(&op->err, "the survivor is being started");
+        err_set(&op->err, "the surviving replica is still starting; try again");
         answer(op, STATUS_BUSY);
         return;
     }
     if (refound_holds(c, op->id.raft_group, op->id.replica_id) ||
         refound_holds(c, op->id.raft_group, op->from_replica_id)) {
-        err_set(&op->err, "it is being made");
+        err_set(&op->err, "a recovery of this partition is already running");
         answer(op, STATUS_BUSY);
         return;
     }
@@ -253,7 +253,8 @@ static void on_log_opened(struct rlog_open *open, enum status result, struct rlo
     }
     take_facts(op);
     if (op->adoption.base_index == 0) {
-        err_set(&op->err, "replica %" PRIu64 " never heard of its raft group: it has no log",
+        err_set(&op->err,
+                "replica %" PRIu64 " has no log to recover from: it never joined its Raft group",
                 op->from_replica_id);
         give_up(op, STATUS_NOT_FOUND);
         return;
@@ -270,8 +271,8 @@ static enum status check_room(struct catalog_refound *op)
         disk.free_bytes >= needed_bytes)
         return STATUS_OK;
     err_set(&op->err,
-            "a copy of the survivor's log needs %" PRIu64 " bytes, and %" PRIu64
-            " are free: make room on its disk",
+            "copying the surviving replica's log needs %" PRIu64 " bytes, but only %" PRIu64
+            " are free; free space on its disk",
             needed_bytes, disk.free_bytes);
     return STATUS_DISK_FULL;
 }
@@ -357,7 +358,7 @@ static enum status copy_state(struct catalog_refound *op)
     path_join(path, op->from_folder, op->adoption.state_name);
     enum status s = env_file_open(op->catalog->env, path, ENV_OPEN_READ, &file);
     if (s != STATUS_OK) {
-        err_set(&op->err, "%s: %s", path, status_text(s));
+        env_failure_explain(op->catalog->env, s, path, &op->err);
         return s == STATUS_NOT_FOUND ? STATUS_FAULTY : s;
     }
     uint8_t *chunk = malloc(STATE_CHUNK_BYTES);

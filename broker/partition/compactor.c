@@ -137,14 +137,16 @@ static void trace_run(const struct compactor *c, enum status result)
 {
     const struct rlog_compaction *run = &c->run.log;
     if (result != STATUS_OK && result != STATUS_CANCELED)
-        TRACE_WARN(c->env->trace, "partition=%s is not compacted: %s", c->name,
-                   run->err.text[0] != '\0' ? run->err.text : status_text(result));
+        TRACE_WARN(c->env->trace, "compaction failed partition=%s error=\"%s\"", c->name,
+                   run->err.text[0] != '\0' ? run->err.text : env_failure_reason(c->env, result));
     if (run->tally.segments == 0) return;
     TRACE_INFO(c->env->trace,
-               "partition=%s compacted segments=%" PRIu64 " bytes=%" PRIu64 " left=%" PRIu64
-               " records=%" PRIu64 " left=%" PRIu64 " unreadable_batches=%" PRIu64 " ms=%" PRIu64,
-               c->name, run->tally.segments, run->tally.bytes_before, run->tally.bytes_after,
-               run->tally.records_before, run->tally.records_after, run->tally.closed_batches,
+               "%s finished partition=%s segments=%" PRIu64 " bytes_before=%" PRIu64
+               " bytes_after=%" PRIu64 " records_before=%" PRIu64 " records_after=%" PRIu64
+               " unreadable_batches=%" PRIu64 " duration_ms=%" PRIu64,
+               run->purge_offset != 0 ? "purge" : "compaction", c->name, run->tally.segments,
+               run->tally.bytes_before, run->tally.bytes_after, run->tally.records_before,
+               run->tally.records_after, run->tally.closed_batches,
                env_now_ms(c->env) - c->begun_ms);
 }
 

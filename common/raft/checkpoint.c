@@ -18,7 +18,7 @@
 #include "common/raft/replica_private.h"
 
 enum { OVERLAP = REPLICA_OVERLAP_ENTRIES };
-enum { RETRY_MS = 1000 };
+enum { RETRY_MS = 1000, QUIET_MS = 60000 };
 /* A leader whose followers sync faster is ahead of its disk for as long as anybody writes: after so long its
  * writers wait for one sync. Not for one that is late: then it hands over (host_watch.c). */
 enum { STARVES_MS = 7000 };
@@ -129,6 +129,20 @@ static void later_again(struct replica *r)
         env_spawn(r->host->env, &c->forgetting, ENV_JOB_OTHER, forget_work, on_forgotten);
 }
 
+/* Nothing is deleted without a checkpoint, and a full disk is reported elsewhere. Call it before
+ * later_again: a failure that repeats is logged once. */
+static void log_if_denied(const struct replica *r, enum status result)
+{
+    struct env *env = r->host->env;
+    uint64_t last_ms = r->checkpoint.rests_until_ms;
+    struct err cause;
+    if (result != STATUS_DENIED || (last_ms != 0 && env_now_ms(env) < last_ms + QUIET_MS)) return;
+    env_failure_explain(env, result, r->spec.folder, &cause);
+    TRACE_WARN(env->trace,
+               "checkpoint failed, old segments stay until it succeeds replica=%s error=\"%s\"",
+               r->name, cause.text);
+}
+
 void checkpoint_forget_applied(struct replica *r)
 {
     r->host->unsaved.bytes -= r->unsaved.bytes;
@@ -202,6 +216,7 @@ static void on_state(struct state_checkpoint *op, enum status result)
     struct checkpoint *c = CONTAINER_OF(op, struct checkpoint, state);
     struct replica *r = CONTAINER_OF(c, struct replica, checkpoint);
     if (result != STATUS_OK || r->log == NULL || r->stopped_why != STATUS_OK) {
+        log_if_denied(r, result);
         later_again(r);
         return;
     }
@@ -288,6 +303,7 @@ static void on_log(struct rlog_checkpoint_op *op, enum status result)
     struct checkpoint *c = CONTAINER_OF(op, struct checkpoint, log);
     struct replica *r = CONTAINER_OF(c, struct replica, checkpoint);
     if (result != STATUS_OK) {
+        log_if_denied(r, result);
         later_again(r);
         return;
     }

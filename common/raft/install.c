@@ -171,7 +171,8 @@ static void on_forgotten(struct env_job *job)
 static void give_up(struct install *in, const char *why)
 {
     struct replica *r = in->replica;
-    TRACE_WARN(r->host->env->trace, "replica=%s copy from replica %" PRIu64 " given up: %s",
+    TRACE_WARN(r->host->env->trace,
+               "snapshot transfer abandoned replica=%s source_replica=%" PRIu64 " reason=\"%s\"",
                r->name, in->leader, why);
     in->pause_ends_ms = env_now_ms(r->host->env) + PAUSE_MS;
     if (in->incoming == NULL) {
@@ -194,14 +195,15 @@ static void on_lease_over(struct env_timer *t)
 {
     struct install *in = CONTAINER_OF(t, struct install, lease_timer);
     interruption_ends(in);
-    give_up(in, "nobody has called for it since it was interrupted");
+    give_up(in, "no leader resumed it after the interruption");
 }
 
 /* What is here stays: a copy that takes longer than a link lasts would else never end. */
 static void interrupt(struct install *in, enum status why)
 {
     struct replica *r = in->replica;
-    TRACE_WARN(r->host->env->trace, "replica=%s copy from replica %" PRIu64 " interrupted: %s",
+    TRACE_WARN(r->host->env->trace,
+               "snapshot transfer interrupted replica=%s source_replica=%" PRIu64 " reason=\"%s\"",
                r->name, in->leader, status_text(why));
     in->is_interrupted = true;
     r->host->copies_interrupted++;
@@ -216,7 +218,7 @@ static void go_on(struct install *in, uint64_t leader)
     if (leader == in->leader)
         ask_next(in);
     else
-        give_up(in, "another leads");
+        give_up(in, "the leader changed");
 }
 
 void install_stop(struct replica *r)
@@ -328,8 +330,9 @@ const char *install_problem(const struct replica *r)
     if (in == NULL || in->fulls < FULLS_TOLD || r->log == NULL) return NULL;
     rlog_facts(r->log, &log);
     bool is_in_the_way = log.offset_end > log.offset_base && log.last_index < in->useless_below;
-    return is_in_the_way ? "its log is too old to go on from, and a copy finds no room beside it"
-                         : NULL;
+    return is_in_the_way
+               ? "its log is too old to catch up from, and the disk has no space for a snapshot beside it"
+               : NULL;
 }
 
 static bool may_find_room(struct install *in)
@@ -356,7 +359,7 @@ static bool has_its_turn(struct install *in)
     uint32_t max = is_voter ? COPIES_MAX : COPIES_MAX - COPIES_OF_VOTERS;
     bool waits = h->copies - h->copies_interrupted >= max || h->copies >= max + COPIES_MAX;
     if (waits && !in->is_waiting)
-        TRACE_INFO(h->env->trace, "replica=%s has to copy, and waits for one of %u others that do",
+        TRACE_INFO(h->env->trace, "snapshot transfer queued replica=%s active_transfers=%u",
                    r->name, h->copies);
     in->is_waiting = waits;
     return !waits;
@@ -380,8 +383,8 @@ void install_hold(struct replica *r, const struct raft_message *m)
         !has_its_turn(in) || !may_find_room(in))
         return; /* it comes again with every tick */
     TRACE_INFO(r->host->env->trace,
-               "replica=%s far behind, copies from replica %llu up to %llu or later", r->name,
-               m->server_id, m->install_snapshot.last_index);
+               "snapshot transfer started replica=%s source_replica=%llu snapshot_index=%llu",
+               r->name, m->server_id, m->install_snapshot.last_index);
     in->leader = m->server_id;
     in->damage_ends_ms = 0;
     r->host->copies++;
@@ -485,21 +488,23 @@ static uint64_t committed_here(const struct replica *r)
 static const char *take_facts(struct install *in, const struct read_entries_facts *f)
 {
     struct replica *r = in->replica;
-    if (!facts_are_sane(f)) return "facts that cannot be";
+    if (!facts_are_sane(f)) return "the snapshot metadata is invalid";
     if (f->checkpoint.term > raft_current_term(&r->raft))
-        return "a term that was not heard of here"; /* no start takes entries above its own term */
+        return "the snapshot's term is newer than this replica's"; /* no start takes entries above its own term */
     copy_runs(in, &f->runs);
-    if (!copy_configurations(in, &f->configurations)) return "configurations that cannot be";
+    if (!copy_configurations(in, &f->configurations))
+        return "the snapshot's Raft configurations are invalid";
     if (leader_term(in, f, f->checkpoint.index) != f->checkpoint.term)
-        return "terms that cannot be";
+        return "the snapshot's term history is invalid";
     uint64_t keep = common_prefix(in, f);
-    if (keep == f->checkpoint.index) return "nothing is missing";
+    if (keep == f->checkpoint.index) return "the local log already contains the snapshot";
     uint64_t committed = committed_here(r);
     if (keep < committed && committed >= f->base_index && committed <= f->checkpoint.index) {
         replica_fail(r, STATUS_CONFLICT,
-                     "two histories: entry %" PRIu64 " is committed here, the leader has another",
+                     "divergent logs: entry %" PRIu64
+                     " is committed here, but the leader has a different entry",
                      committed);
-        return "two histories";
+        return "divergent logs";
     }
     keep_own_runs(in, keep);
     in->adoption.options = r->spec.options;
@@ -550,7 +555,8 @@ static void on_facts(struct host_ask *a, enum status result,
     }
     if (!answer_fails(in, result, answer)) {
         in->lease = answer->lease;
-        const char *why = answer->facts == NULL ? "no facts" : take_facts(in, answer->facts);
+        const char *why = answer->facts == NULL ? "the leader sent no snapshot metadata"
+                                                : take_facts(in, answer->facts);
         if (why != NULL)
             give_up(in, why);
         else
@@ -574,7 +580,7 @@ static void ask_next(struct install *in)
 {
     read_entries_request_init(&in->request);
     if (have_it_all(in)) { /* another leader fed us meanwhile */
-        give_up(in, "nothing is missing any more");
+        give_up(in, "the replica caught up during the transfer");
         return;
     }
     in->is_compacted = in->compacted_offset < in->adoption.base_offset && in->adoption.keep_to == 0;
@@ -641,7 +647,7 @@ static void on_entries(struct host_ask *a, enum status result,
         if (take_entries(in, &answer->entries))
             job_start(in, entries_work, on_entries_written);
         else
-            give_up(in, "entries that were not asked for, or damaged");
+            give_up(in, "the leader sent unexpected or corrupt entries");
     }
     replica_child_end(r);
 }
@@ -672,7 +678,7 @@ static bool written(struct install *in)
     if (in->job_status != STATUS_OK)
         give_up(in, in->err.text[0] != '\0' ? in->err.text : status_text(in->job_status));
     else if (in->replica->reopen != REOPEN_NOT)
-        give_up(in, "closing");
+        give_up(in, "the replica is closing");
     return in->stage != INSTALL_IDLE && in->stage != INSTALL_GIVEN_UP;
 }
 
@@ -715,7 +721,7 @@ static void on_state(struct host_ask *a, enum status result,
         if (answer->state != NULL && take_chunk(in, answer->state))
             job_start(in, state_work, on_state_written);
         else
-            give_up(in, "a piece of state that was not asked for, or damaged");
+            give_up(in, "the leader sent an unexpected or corrupt chunk of the state file");
     }
     replica_child_end(r);
 }
@@ -761,8 +767,8 @@ static void on_adopted(struct env_job *job)
     struct replica *r = in->replica;
     in->job_runs = false;
     if (in->job_status == STATUS_OK) {
-        TRACE_INFO(r->host->env->trace, "replica=%s adopts the copy up to index=%" PRIu64, r->name,
-                   in->adoption.checkpoint.index);
+        TRACE_INFO(r->host->env->trace, "snapshot transfer finished replica=%s index=%" PRIu64,
+                   r->name, in->adoption.checkpoint.index);
         /* P2: a full disk may have cost the end of the log, and a leader that does not serve yet may have
          * applied less than we. Else the machine begins from the state that came with the copy. */
         if (in->adoption.checkpoint.index > r->applied_index) r->machine_has_state = false;

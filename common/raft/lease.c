@@ -328,8 +328,9 @@ static void lease_begin(struct replica *r, struct question *q)
 static void export_fails(struct lease *l, enum status why)
 {
     struct replica *r = l->replica;
-    TRACE_WARN(r->host->env->trace, "replica=%s no state for replica %" PRIu64 ": %s", r->name,
-               l->asker, status_text(why));
+    TRACE_WARN(r->host->env->trace,
+               "snapshot creation failed replica=%s target_replica=%" PRIu64 " error=\"%s\"",
+               r->name, l->asker, env_failure_reason(r->host->env, why));
     l->is_ending = true;
     refuse(question_of(l), why);
     lease_rest(l);
@@ -669,8 +670,10 @@ static void on_chunk(struct env_job *job)
         chunk.bytes = records_of(&piece);
         response.state = &chunk;
     } else {
-        TRACE_WARN(r->host->env->trace, "replica=%s %s: %s; the next try gets a new one", r->name,
-                   l->path, status_text(l->chunk_status));
+        TRACE_WARN(
+            r->host->env->trace,
+            "snapshot file is unreadable and will be created again replica=%s file=%s error=\"%s\"",
+            r->name, l->path, env_failure_reason(r->host->env, l->chunk_status));
         l->is_ending = true;
     }
     answer(question_of(l), &response);

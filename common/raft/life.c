@@ -198,7 +198,7 @@ static void on_log_opened(struct rlog_open *op, enum status result, struct rlog 
     else if (result == STATUS_DENIED || (result == STATUS_IO && r->refusals++ < REFUSALS_MAX))
         open_later(r, text);
     else if (result == STATUS_OK)
-        replica_fail(r, STATUS_FAULTY, "%s is the folder of another replica", r->spec.folder);
+        replica_fail(r, STATUS_FAULTY, "directory %s belongs to another replica", r->spec.folder);
     else
         replica_fail(r, result == STATUS_IO ? STATUS_FAULTY : result, "%s", text);
     if (result == STATUS_FAULTY) mend_note(r, op->damage);
@@ -266,7 +266,8 @@ static void on_imported(struct state_import *op, enum status result)
     enum status s =
         hard_state_get(r->host->shard.hard_state, r->key.raft_group, r->key.replica_id, &v);
     if (s != STATUS_OK && !(s == STATUS_NOT_FOUND && is_newborn(&log))) {
-        opening_fails(r, "its vote is lost: it must come back under a new replica id");
+        opening_fails(
+            r, "its Raft term and vote are lost, so it must be replaced under a new replica id");
         return;
     }
     r->start_term = v.term > log.base_term ? v.term : log.base_term;
@@ -404,7 +405,7 @@ static void on_term(struct hard_state_put *put)
             if (is_first_of_newborn(r)) host_elect_soon(r->host, r);
             replica_effects(r);
         } else {
-            replica_fail(r, STATUS_FAULTY, "what the disk says cannot be started from: %s",
+            replica_fail(r, STATUS_FAULTY, "the Raft state on disk is inconsistent: %s",
                          guard_rule_name(r->guard.last));
         }
     }

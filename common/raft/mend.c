@@ -202,10 +202,10 @@ static void on_marked(struct env_job *job)
     /* A mark that cannot be removed costs one look at the next start, and no more. */
     bool is_unmarked = m->marking_result != STATUS_OK && m->marked_index != 0;
     if (is_unmarked && !m->is_unmarked)
-        TRACE_WARN(m->replica->host->env->trace,
-                   "replica=%s cannot note in its folder where it is damaged (%s): after a restart "
-                   "it may count as whole until the scrub comes by",
-                   m->replica->name, status_text(m->marking_result));
+        TRACE_WARN(
+            m->replica->host->env->trace,
+            "cannot record the position of corruption; after a restart only a read or the scrub will find it again replica=%s error=\"%s\"",
+            m->replica->name, env_failure_reason(job->env, m->marking_result));
     m->is_unmarked = is_unmarked;
     if (m->marking_result != STATUS_OK)
         m->marked_index = UINT64_MAX; /* again after the next look */
@@ -231,7 +231,7 @@ void mend_recall(struct replica *r, uint64_t index)
     if (index == 0) return;
     struct mend *m = mend_of(r);
     if (m->is_marking || m->marked_index != 0) return; /* it was only opened again */
-    err_set(&d.problem, "entry %" PRIu64 " was damaged before this start", index);
+    err_set(&d.problem, "entry %" PRIu64 " was found corrupt before this start", index);
     waiting_add(m, &d);
     m->marked_index = index;
 }
@@ -312,8 +312,8 @@ static bool tell_mended(struct mend *m)
     if (entries_n + records_n == 0) return false;
     r->host->entries_mended += entries_n;
     TRACE_WARN(r->host->env->trace,
-               "replica=%s damage on disk is mended entries=%" PRIu64 " index_records=%" PRIu64
-               " to=%" PRIu64,
+               "corruption repaired replica=%s entries=%" PRIu64 " index_records=%" PRIu64
+               " last_index=%" PRIu64,
                r->name, entries_n, records_n, m->log.where.from - 1);
     return true;
 }
@@ -361,8 +361,8 @@ static void cannot(struct mend *m)
     struct replica *r = m->replica;
     if (m->log.err.text[0] == '\0') err_set(&m->log.err, "entry %" PRIu64, m->log.where.from);
     if (stay(m, &m->log.err))
-        TRACE_ERROR(r->host->env->trace, "replica=%s damage that cannot be mended: %s", r->name,
-                    m->log.err.text);
+        TRACE_ERROR(r->host->env->trace, "corruption cannot be repaired replica=%s detail=\"%s\"",
+                    r->name, m->log.err.text);
 }
 
 /* The disk does not take what is written there. */
@@ -425,7 +425,7 @@ static const struct member *next_member(struct mend *m)
 
 static void nobody_has_it(struct mend *m)
 {
-    static const char nobody[] = "no other replica could give";
+    static const char nobody[] = "no other replica could supply";
     struct replica *r = m->replica;
     uint64_t index = m->log.wanted.index;
     size_t n = strlen(r->problem.text);
@@ -433,12 +433,14 @@ static void nobody_has_it(struct mend *m)
     if (r->state == REPLICA_FAULTY && strstr(r->problem.text, nobody) == NULL)
         snprintf(r->problem.text + n, sizeof r->problem.text - n, "; %s entry %" PRIu64, nobody,
                  index);
-    err_set(&why, "entry %" PRIu64 " is damaged, and %s it; readers can go on from offset %" PRIu64,
+    err_set(&why,
+            "entry %" PRIu64 " is corrupt, and %s it; consumers can continue from offset %" PRIu64,
             index, nobody, m->log.wanted.offset_end);
     if (stay(m, &why))
-        TRACE_ERROR(r->host->env->trace,
-                    "replica=%s entry %" PRIu64 " is damaged, and %s it: they are asked again",
-                    r->name, index, nobody);
+        TRACE_ERROR(
+            r->host->env->trace,
+            "no other replica could supply a corrupt entry, will retry replica=%s index=%" PRIu64,
+            r->name, index);
 }
 
 static void ask_next(struct mend *m)

@@ -217,7 +217,7 @@ static uint64_t take_damaged(struct scrub *s)
     if (strcmp(s->told.text, s->read.err.text) != 0) {
         s->told = s->read.err;
         s->host->scrubbed.damages++;
-        TRACE_ERROR(s->env->trace, "damage found before it was needed: %s", s->told.text);
+        TRACE_ERROR(s->env->trace, "background scrub found corruption detail=\"%s\"", s->told.text);
     }
     uint64_t looked_at = s->read.to_index - s->read.from_index + 1;
     if (looked_at == 1) {

@@ -21,6 +21,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/storage/durable.h"
 
 enum {
     SYNC_JOBS = 16,
@@ -85,8 +86,7 @@ static enum status anchor_open(struct group_commit *gc, const char *folder)
         if (gc->mode == SYNC_FILESYSTEM)
             TRACE_WARN(
                 gc->env->trace,
-                "folder=%s sync=filesystem is not possible here, files are synced one by one "
-                "reason=syncfs_may_hide_errors",
+                "sync=filesystem is unsafe on this file system or kernel, syncing each file instead directory=%s reason=syncfs_may_hide_errors",
                 folder);
         return STATUS_OK;
     }
@@ -183,20 +183,24 @@ static void round_start(struct env_deferred *d)
 
 /* ---- 3 write; sync if it is one call ---- */
 
+static _Noreturn void member_fatal(struct group_commit *gc, enum status why, const char *operation)
+{
+    struct env_failure failure = env_last_failure(gc->env, why);
+    durable_fatal(gc->env, why, operation, failure.path[0] != '\0' ? failure.path : "log segment");
+}
+
 static void member_write(struct group_commit *gc, struct commit_member *m)
 {
     m->result = env_file_writev(m->file, m->pieces, m->count, m->position);
     if (m->result != STATUS_OK && m->result != STATUS_DISK_FULL)
-        env_fatal(gc->env, "write failed (%s), what the file holds is unknown",
-                  status_text(m->result));
+        member_fatal(gc, m->result, "write");
 }
 
 static void member_sync(struct group_commit *gc, struct commit_member *m)
 {
     if (m->result != STATUS_OK) return;
     enum status s = env_file_datasync(m->file);
-    if (s != STATUS_OK)
-        env_fatal(gc->env, "fdatasync failed (%s), what the disk holds is unknown", status_text(s));
+    if (s != STATUS_OK) member_fatal(gc, s, "fdatasync");
 }
 
 static void round_syncfs(struct group_commit *gc)
@@ -287,7 +291,7 @@ static void round_judge(struct group_commit *gc, uint64_t took_us)
         gc->file_mode_until_us = env_now_us(gc->env) + SLOW_REST_US;
         TRACE_INFO(
             gc->env->trace,
-            "sync by file for a minute reason=slow_syncfs took_us=%llu usual_us=%llu files=%zu",
+            "syncfs was slow, syncing each file for a minute reason=slow_syncfs took_us=%llu usual_us=%llu files=%zu",
             (unsigned long long)took_us, (unsigned long long)*usual_us, gc->n);
     }
     uint64_t learnt_us = took_us < slow_us || *usual_us == 0 ? took_us : slow_us;

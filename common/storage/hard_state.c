@@ -270,7 +270,8 @@ static enum status blocks_claimed(struct slice file, size_t *out, struct err *er
         struct disk_hard_block head;
         enum status s = twin_decode(twin_slice(file, i / 2, i % 2), i / 2, &head);
         if (s == STATUS_UNSUPPORTED_VERSION) {
-            err_set(err, "format %u is not known to this version", head.format);
+            err_set(err, "format %u is not supported; run the newer version that wrote this file",
+                    head.format);
             return s;
         }
         if (s == STATUS_OK && head.blocks > *out && head.blocks < UINT16_MAX) *out = head.blocks;
@@ -290,8 +291,8 @@ static enum status judge(struct hard_state *hs, struct slice file, struct err *e
             whole[t] = twin_decode(twin_slice(file, b, t), b, &head[t]) == STATUS_OK;
         if (!whole[0] && !whole[1]) {
             TRACE_ERROR(hs->env->trace,
-                        "file=%s position=%zu hard states lost reason=no_twin_is_whole", hs->path,
-                        b * 2 * BLOCK_BYTES);
+                        "Raft terms and votes lost: both copies are corrupt file=%s position=%zu",
+                        hs->path, b * 2 * BLOCK_BYTES);
             hs->lost = true;
             continue;
         }
@@ -358,7 +359,7 @@ static enum status write_anew(struct hard_state *hs, struct err *err)
     enum status s = durable_replace_in_place(hs->env, hs->path, buf_slice(image));
     buf_unref(image);
     if (s == STATUS_OK) s = env_file_open(hs->env, hs->path, ENV_OPEN_WRITE, &hs->file);
-    if (s != STATUS_OK) err_set(err, "cannot be written (%s)", status_text(s));
+    if (s != STATUS_OK) err_set(err, "cannot be written (%s)", env_failure_reason(hs->env, s));
     if (s == STATUS_OK) blocks_reset(hs, blocks);
     return s;
 }
@@ -382,7 +383,7 @@ enum status hard_state_open(struct env *env, const char *path, bool may_create,
     else if (s == STATUS_NOT_FOUND && may_create)
         s = STATUS_OK;
     else
-        err_set(err, "%s", status_text(s));
+        err_set(err, "%s", env_failure_reason(hs->env, s));
     buf_unref(file);
     if (*stored_age(hs) == 0)
         *stored_age(hs) = hs->counter_next; /* which earlier versions told as their age */

@@ -282,14 +282,15 @@ static enum status unseal(uint32_t magic, struct slice file, struct slice *body,
         s = durable_unseal(magic, (uint32_t)*format, file, body);
     --*format;
     if (s == STATUS_OK) return s;
-    err_set(err, s == STATUS_UNSUPPORTED_VERSION ? "of a format that this version does not know"
-                                                 : "damaged: its checksum does not hold");
+    err_set(err, s == STATUS_UNSUPPORTED_VERSION
+                     ? "unsupported format; run the newer version that wrote this file"
+                     : "corrupt: checksum mismatch");
     return STATUS_FAULTY;
 }
 
 static enum status sane(bool holds, struct err *err)
 {
-    if (!holds) err_set(err, "damaged: its fields contradict each other");
+    if (!holds) err_set(err, "corrupt: inconsistent fields");
     return holds ? STATUS_OK : STATUS_FAULTY;
 }
 
@@ -372,7 +373,7 @@ static enum status read_file(struct env *env, const char *path, struct buf **out
 {
     enum status s = durable_read(env, path, META_BYTES_MAX, out);
     if (s == STATUS_OK || s == STATUS_NOT_FOUND || s == STATUS_DENIED) return s;
-    err_set(err, "%s: cannot be read (%s)", path, status_text(s));
+    err_set(err, "%s: cannot be read (%s)", path, env_failure_reason(env, s));
     return STATUS_FAULTY;
 }
 

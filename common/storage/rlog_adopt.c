@@ -83,7 +83,7 @@ enum status rlog_incoming_open(struct env *env, const char *folder, const struct
                                struct err *err)
 {
     if (facts->state_name[0] != '\0' && !state_name_is_fine(facts->state_name)) {
-        err_set(err, "%s: no name for a state file", facts->state_name);
+        err_set(err, "invalid state file name in the snapshot: %s", facts->state_name);
         return STATUS_INVALID;
     }
     struct rlog_incoming *in = calloc(1, sizeof *in);
@@ -105,7 +105,7 @@ enum status rlog_incoming_open(struct env *env, const char *folder, const struct
         *out = in;
         return STATUS_OK;
     }
-    err_set(err, "%s: %s", in->incoming, status_text(s));
+    err_set(err, "%s: %s", in->incoming, env_failure_reason(env, s));
     free(in);
     return s;
 }
@@ -186,17 +186,17 @@ static enum status check_incoming(const struct rlog_incoming *in, const struct e
     struct record_batch b;
     struct entry said;
     if (e->index != in->next_index || e->offset != in->next_offset || e->term < in->term) {
-        err_set(err, "entry %" PRIu64 " does not continue what came before", e->index);
+        err_set(err, "snapshot entry %" PRIu64 " does not follow the previous entry", e->index);
         return STATUS_CONFLICT;
     }
     if (record_batch_view(e->piece.slice, &b) != STATUS_OK || b.bytes.n != e->piece.slice.n ||
         !record_batch_crc_holds(&b) || entry_of_batch(&b, e->index, &said) != STATUS_OK) {
-        err_set(err, "entry %" PRIu64 " is not whole", e->index);
+        err_set(err, "snapshot entry %" PRIu64 " is corrupt", e->index);
         return STATUS_CORRUPT;
     }
     if (said.offset != e->offset || said.term != e->term || said.count != e->count ||
         said.type != e->type || said.batch_crc != e->batch_crc) {
-        err_set(err, "entry %" PRIu64 " is not what was announced", e->index);
+        err_set(err, "snapshot entry %" PRIu64 " does not match its header", e->index);
         return STATUS_CONFLICT;
     }
     return STATUS_OK;
@@ -253,7 +253,7 @@ enum status rlog_incoming_append(struct rlog_incoming *in, const struct entry *e
     for (size_t i = 0; i < n && s == STATUS_OK; i++) s = append_one(in, &entries[i], err);
     if (s == STATUS_OK && in->run.n > 0) s = write_records(in);
     if (s == STATUS_DISK_FULL || s == STATUS_DENIED)
-        err_set(err, "%s: %s", in->incoming, status_text(s));
+        err_set(err, "%s: %s", in->incoming, env_failure_reason(in->env, s));
     in->is_broken |= s != STATUS_OK;
     return s;
 }
@@ -267,7 +267,7 @@ enum status rlog_incoming_state(struct rlog_incoming *in, struct slice chunk, ui
     if (s == STATUS_OK && in->state == NULL)
         s = env_file_open(in->env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE_OR_OPEN, &in->state);
     if (s == STATUS_OK) s = durable_write(in->env, in->state, path, chunk.at, chunk.n, position);
-    if (s != STATUS_OK) err_set(err, "%s: %s", path, status_text(s));
+    if (s != STATUS_OK) err_set(err, "%s: %s", path, env_failure_reason(in->env, s));
     in->is_broken |= s != STATUS_OK;
     return s;
 }
@@ -315,12 +315,14 @@ static enum status take_compacted(struct rlog_incoming *in, const struct entry *
     if (record_batch_view(e->piece.slice, &b) != STATUS_OK || b.bytes.n != e->piece.slice.n ||
         !record_batch_crc_holds(&b) || entry_of_batch(&b, 1, &said) != STATUS_OK ||
         said.type != ENTRY_BATCH) {
-        err_set(err, "the batch behind offset %" PRIu64 " is not whole", in->compacted_offset);
+        err_set(err, "the snapshot's batch after offset %" PRIu64 " is corrupt",
+                in->compacted_offset);
         return STATUS_CORRUPT;
     }
     if (said.offset < in->compacted_offset || entry_offset_end(&said) > in->facts.base_offset ||
         in->compacted_number > in->facts.base_index) {
-        err_set(err, "the batch at offset %" PRIu64 " does not continue what came before",
+        err_set(err,
+                "the snapshot's batch at offset %" PRIu64 " does not follow the previous batch",
                 said.offset);
         return STATUS_CONFLICT;
     }
@@ -340,7 +342,7 @@ enum status rlog_incoming_compacted(struct rlog_incoming *in, const struct entry
     for (size_t i = 0; i < n && s == STATUS_OK; i++) s = take_compacted(in, &entries[i], err);
     if (s == STATUS_OK && in->compacted.segment != NULL) s = compacted_flush(&in->compacted);
     if (s == STATUS_DISK_FULL || s == STATUS_DENIED)
-        err_set(err, "%s: %s", in->incoming, status_text(s));
+        err_set(err, "%s: %s", in->incoming, env_failure_reason(in->env, s));
     in->is_broken |= s != STATUS_OK;
     return s;
 }
@@ -413,7 +415,8 @@ static enum status check_common_prefix(struct rlog_incoming *in, const struct re
         (record.term != f->base_term || record.offset + record.count != f->base_offset))
         s = STATUS_CONFLICT;
     if (s == STATUS_CONFLICT)
-        err_set(err, "%s: the copy does not continue entry %" PRIu64, in->folder, f->keep_to);
+        err_set(err, "%s: the snapshot does not follow local entry %" PRIu64, in->folder,
+                f->keep_to);
     return s;
 }
 
@@ -513,7 +516,7 @@ static enum status check_facts(const struct rlog_incoming *in, const struct rlog
     if (!in->is_broken && same && has_x && has_compacted && runs_rise(facts) &&
         (facts->state_name[0] == '\0') == (in->state == NULL))
         return STATUS_OK;
-    err_set(err, "%s: the copy is not complete, or not what it was begun as", in->folder);
+    err_set(err, "%s: the snapshot is incomplete or changed during the transfer", in->folder);
     return STATUS_CONFLICT;
 }
 
@@ -546,8 +549,7 @@ enum status rlog_incoming_adopt(struct rlog_incoming *in, const struct rlog_adop
     if (s == STATUS_OK) {
         become(in, &own, facts, &a.meta);
         if (!replica_meta_is_sane(&a.meta)) {
-            err_set(err, "%s: the copy's terms do not reach from its base to its checkpoint",
-                    in->folder);
+            err_set(err, "%s: the snapshot's term history does not cover its entries", in->folder);
             s = STATUS_CONFLICT;
         }
     }
@@ -564,7 +566,8 @@ enum status rlog_incoming_adopt(struct rlog_incoming *in, const struct rlog_adop
         buf_unref(encoded);
     }
     if (s == STATUS_DISK_FULL || s == STATUS_IO || s == STATUS_DENIED)
-        err_set(err, "%s: the copy: %s", in->folder, status_text(s));
+        err_set(err, "%s: cannot install the snapshot: %s", in->folder,
+                env_failure_reason(in->env, s));
     adoption_close(&a);
     replica_meta_close(&own);
     return s;
@@ -593,7 +596,7 @@ static enum status cut_segment(struct env *env, const char *folder, const struct
     s = segment_files_open(env, folder, first_index, ENV_OPEN_WRITE, &files);
     if (s != STATUS_OK) {
         err_set(err, "%s: segment %" PRIu64 " cannot be opened (%s)", folder, first_index,
-                status_text(s));
+                env_failure_reason(env, s));
         return s == STATUS_DENIED ? s : STATUS_FAULTY;
     }
     segment_path(path, folder, first_index, SEGMENT_INDEX);
@@ -612,7 +615,8 @@ static enum status cut_own(struct env *env, const char *folder, const struct ado
 {
     struct own_segments own = { 0 };
     enum status s = env_path_list(env, folder, each_own, &own);
-    if (s != STATUS_OK) err_set(err, "%s: cannot be listed (%s)", folder, status_text(s));
+    if (s != STATUS_OK)
+        err_set(err, "%s: cannot be listed (%s)", folder, env_failure_reason(env, s));
     while (s == STATUS_OK && own.n > 0 && own.at[own.n - 1] > a->keep_to)
         segment_remove(env, folder, own.at[--own.n]);
     if (s == STATUS_OK && own.n > 0 && a->keep_to != 0)

@@ -222,8 +222,7 @@ static void checkpoint_work(struct env_job *job)
     if (run->result == STATUS_OK && !replica_meta_is_sane(&run->meta)) {
         TRACE_WARN(
             job->env->trace,
-            "%s: its checkpoint cannot move: partition.meta would not be read again, with %zu "
-            "terms (at most %d)",
+            "checkpoint skipped: partition.meta would be invalid directory=%s terms=%zu terms_max=%d",
             folder, run->meta.annals.runs_n, LIMIT_ARRAY_ELEMENTS);
         run->result = STATUS_INVALID;
     }

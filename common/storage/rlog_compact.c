@@ -280,6 +280,8 @@ static void on_worked(struct env_job *job)
 {
     struct compaction_run *run = CONTAINER_OF(job, struct compaction_run, job);
     if (run->result == STATUS_FAULTY) rlog_tell_damage(run->log, run->looked_at);
+    if (run->result != STATUS_OK && run->op->err.text[0] == '\0')
+        env_failure_explain(job->env, run->result, run->log->folder, &run->op->err);
     if (run->result != STATUS_OK)
         finish(run, run->result);
     else
@@ -383,7 +385,7 @@ static enum status sift_one(struct compaction_run *run, const struct record_batc
     bool keep_place = (uint64_t)record_batch_offset_end(batch) == run->place_end;
     enum status s = sieve_batch(&run->sieve, batch, keep_place, &out);
     if (s != STATUS_OK) {
-        err_set(&run->op->err, "%s: the batch at offset %lld: %s", run->view.folder,
+        err_set(&run->op->err, "%s: cannot compact the batch at offset %lld: %s", run->view.folder,
                 (long long)batch->base_offset, status_text(s));
         return s;
     }
@@ -437,8 +439,9 @@ static enum status leave_room(struct compaction_run *run)
     if (run->stays || env_path_disk(v->env, v->folder, &disk) != STATUS_OK ||
         disk.free_bytes >= run->op->leaves_bytes)
         return STATUS_OK;
-    err_set(&run->op->err, "%s: it would leave fewer than %" PRIu64 " bytes free on the disk",
-            v->folder, run->op->leaves_bytes);
+    err_set(&run->op->err,
+            "%s: compaction would leave fewer than %" PRIu64 " bytes free on the disk", v->folder,
+            run->op->leaves_bytes);
     return STATUS_DISK_FULL;
 }
 

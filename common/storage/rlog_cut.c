@@ -66,10 +66,11 @@ static struct index_record record_at(const struct rlog *l, uint64_t index)
     struct segment_view v = rlog_view(l, rlog_segment_at(l, index));
     segment_path(path, v.folder, v.head.first_index, SEGMENT_INDEX);
     enum status s = env_file_open(l->env, path, ENV_OPEN_READ, &file);
-    if (s != STATUS_OK) env_fatal(l->env, "%s: cannot be read (%s)", path, status_text(s));
+    if (s != STATUS_OK)
+        env_fatal(l->env, "%s: cannot be read (%s)", path, env_failure_reason(l->env, s));
     s = segment_read_records(&v, file, index, 1, &record, &err);
     env_file_close(file);
-    if (s != STATUS_OK) env_fatal(l->env, "cut: %s", err.text);
+    if (s != STATUS_OK) env_fatal(l->env, "cannot truncate the log: %s", err.text);
     return record;
 }
 

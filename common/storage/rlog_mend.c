@@ -85,7 +85,7 @@ static enum status place_open(struct place *p, struct env *env, const char *fold
     if (s == STATUS_OK) s = segment_view_open(&p->view, flags, &p->files);
     if (s != STATUS_OK)
         err_set(err, "%s: the segment of entry %" PRIu64 " cannot be opened (%s)", folder, index,
-                status_text(s));
+                env_failure_reason(env, s));
     return s;
 }
 
@@ -106,8 +106,7 @@ static enum status write_in_place(struct env_file *file, struct slice bytes, uin
 {
     enum status s = env_file_write(file, bytes.at, bytes.n, position);
     if (s == STATUS_OK) s = env_file_datasync(file);
-    if (s != STATUS_OK)
-        err_wrap(err, "written anew, and the disk did not take it (%s)", status_text(s));
+    if (s != STATUS_OK) err_wrap(err, "writing the repaired data failed (%s)", status_text(s));
     return s;
 }
 
@@ -299,7 +298,7 @@ static enum finding judge(const struct place *p, uint64_t index, const struct in
     }
     free(bytes);
     if (!contradicts) return found;
-    err_wrap(err, "entry %" PRIu64 " and its index record contradict", index);
+    err_wrap(err, "entry %" PRIu64 " conflicts with its index record", index);
     return BEYOND_HELP;
 }
 

@@ -71,7 +71,7 @@ static void adopt_done(struct env_job *job)
     struct hard_state *hs = op->shard->hard_state;
     struct recovery *r = &run->recovery;
     if (run->adopted_index != 0)
-        TRACE_INFO(op->shard->env->trace, "folder=%s adopted a copied log checkpoint=%llu",
+        TRACE_INFO(op->shard->env->trace, "snapshot installed directory=%s checkpoint=%llu",
                    op->folder, (unsigned long long)run->adopted_index);
     r->hard_state_status =
         hard_state_get(hs, run->id.raft_group, run->id.replica_id, &r->hard_state);
@@ -128,6 +128,7 @@ static void on_opened(struct env_job *job)
     else
         rlog_free(l);
     if (op->result == STATUS_FAULTY)
-        TRACE_ERROR(op->shard->env->trace, "replica is faulty: %s", op->err.text);
+        TRACE_ERROR(op->shard->env->trace, "log recovery failed, replica is faulty error=\"%s\"",
+                    op->err.text);
     op->cb(op, op->result, op->result == STATUS_OK ? l : NULL);
 }

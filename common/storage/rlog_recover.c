@@ -55,7 +55,7 @@ static enum status state_is_sound(struct rlog *l, struct err *err)
     if (s == STATUS_OK && is.size_bytes == must->size_bytes && is.crc == must->crc)
         return STATUS_OK;
     err_set(err, "%s/%s: the state file is %s", l->folder, must->name,
-            s == STATUS_NOT_FOUND ? "missing" : "damaged");
+            s == STATUS_NOT_FOUND ? "missing" : "corrupt");
     return STATUS_FAULTY;
 }
 
@@ -67,7 +67,8 @@ static enum status read_meta(struct look *k)
     if (s == STATUS_NOT_FOUND) {
         for (size_t i = 0; i < k->listing.n; i++) {
             if (k->listing.at[i].log_bytes == 0) continue;
-            err_set(err, "%s/%s: missing, but there are segments", l->folder, META_NAME);
+            err_set(err, "%s/%s: the file is missing, although the directory has segments",
+                    l->folder, META_NAME);
             return STATUS_FAULTY;
         }
     }
@@ -126,7 +127,8 @@ static enum status list_segments(struct look *k)
     enum status s = env_path_list(l->env, l->folder, each_name, &k->listing);
     k->recovery->marked_index = k->listing.marked_index;
     if (s != STATUS_OK && s != STATUS_NOT_FOUND && s != STATUS_DENIED) {
-        err_set(k->recovery->err, "%s: cannot be listed (%s)", l->folder, status_text(s));
+        err_set(k->recovery->err, "%s: cannot be listed (%s)", l->folder,
+                env_failure_reason(k->log->env, s));
         return STATUS_FAULTY;
     }
     for (size_t i = 0; i < k->listing.n && s == STATUS_OK; i++) {
@@ -183,9 +185,10 @@ static enum status measure(const struct segment_view *v, enum segment_part part,
     /* a last block that was written anew ends in zeros */
     if (s == STATUS_DENIED || (s == STATUS_OK && size >= wanted)) return s;
     if (s == STATUS_OK)
-        err_set(err, "%s: has %" PRIu64 " bytes, and had %" PRIu64, path, size, wanted);
+        err_set(err, "%s: the file is truncated: it has %" PRIu64 " bytes instead of %" PRIu64,
+                path, size, wanted);
     else
-        err_set(err, "%s: cannot be read (%s)", path, status_text(s));
+        err_set(err, "%s: cannot be read (%s)", path, env_failure_reason(v->env, s));
     return STATUS_FAULTY;
 }
 
@@ -243,7 +246,7 @@ static enum status take_configuration(struct look *k, struct segment_recovery *s
     if (s == STATUS_OK)
         annals_add_configuration(&k->log->meta.annals, index, b.payload);
     else
-        err_set(err, "the configuration at index %" PRIu64 " does not decode", index);
+        err_set(err, "the Raft configuration at index %" PRIu64 " is corrupt", index);
     buf_unref(bytes);
     return s == STATUS_OK ? STATUS_OK : STATUS_FAULTY;
 }
@@ -255,13 +258,13 @@ static enum status on_entry(struct segment_recovery *sr, uint64_t index,
     struct rlog *l = k->log;
     const struct rlog_checkpoint *x = &l->meta.checkpoint;
     if (index == x->index && record->term != x->term) {
-        err_set(err, "term of the checkpoint's entry %" PRIu64 " is %u, should be %u", index,
-                record->term, x->term);
+        err_set(err, "checkpoint entry %" PRIu64 " has term %u instead of %u", index, record->term,
+                x->term);
         return STATUS_FAULTY;
     }
     if (index <= x->index) return STATUS_OK;
     if (record->term < x->term) {
-        err_set(err, "term of entry %" PRIu64 " is below the checkpoint's", index);
+        err_set(err, "entry %" PRIu64 " has a lower term than the checkpoint", index);
         return STATUS_FAULTY;
     }
     struct entry e = index_record_entry(record, index);
@@ -348,30 +351,35 @@ static enum status judge(struct look *k)
     const struct recovery *r = k->recovery;
     if (k->log->compacted_n > 0 && k->log->compacted[k->log->compacted_n - 1]->offset_end !=
                                        k->segments[0].view.head.base_offset) {
-        err_set(r->err, "%s: the raft log does not continue what was compacted", k->log->folder);
+        err_set(r->err, "%s: the Raft log does not start where the compacted segments end",
+                k->log->folder);
         return STATUS_FAULTY;
     }
     const struct segment_recovery *last = &k->segments[k->segments_n - 1];
     uint64_t last_index = last->view.head.first_index + last->n - 1;
     const struct rlog *l = k->log;
     if (last_index < l->meta.checkpoint.index) {
-        err_set(r->err, "%s: ends at index %" PRIu64 ", but its checkpoint is at %" PRIu64,
+        err_set(r->err, "%s: the log ends at index %" PRIu64 ", but its checkpoint is at %" PRIu64,
                 l->folder, last_index, l->meta.checkpoint.index);
         return STATUS_FAULTY;
     }
     k->recovery->found[LOG_FOUND_LOST_VOTE] = r->hard_state_status == STATUS_FAULTY;
     if (r->hard_state_status == STATUS_FAULTY) {
-        err_set(r->err, "%s: its hard state was lost, so it may not vote", l->folder);
+        err_set(r->err, "%s: the replica's Raft term and vote were lost, so it must be replaced",
+                l->folder);
         return STATUS_FAULTY;
     }
     if (r->hard_state_status != STATUS_OK && last_index > l->meta.base_index) {
-        err_set(r->err, "%s: holds entries, but has no hard state", l->folder);
+        err_set(
+            r->err,
+            "%s: the log has entries, but hard-state has no Raft term and vote for this replica",
+            l->folder);
         return STATUS_FAULTY;
     }
     if (r->hard_state_status == STATUS_OK && last_index < r->hard_state.durable_end) {
         k->recovery->found[LOG_FOUND_LOST_END] = true;
-        err_set(r->err, "%s: ends at index %" PRIu64 ", but %" PRIu64 " was durable", l->folder,
-                last_index, r->hard_state.durable_end);
+        err_set(r->err, "%s: the log ends at index %" PRIu64 ", but %" PRIu64 " was durable",
+                l->folder, last_index, r->hard_state.durable_end);
         return STATUS_FAULTY;
     }
     return STATUS_OK;

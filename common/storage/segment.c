@@ -216,14 +216,22 @@ static enum status fault(const struct segment_view *v, enum segment_part part, u
     return STATUS_FAULTY;
 }
 
+static enum status read_fault(const struct segment_view *v, enum segment_part part,
+                              uint64_t position, enum status why, struct err *err)
+{
+    char what[128];
+    snprintf(what, sizeof what, "cannot be read (%s)", env_failure_reason(v->env, why));
+    return fault(v, part, position, what, err);
+}
+
 static enum status read_exactly(const struct segment_view *v, struct env_file *file,
                                 enum segment_part part, void *at, size_t n, uint64_t position,
                                 struct err *err)
 {
     size_t got;
     enum status s = env_file_read(file, at, n, position, &got);
-    if (s != STATUS_OK) return fault(v, part, position, "cannot be read", err);
-    if (got < n) return fault(v, part, position + got, "the file ends early", err);
+    if (s != STATUS_OK) return read_fault(v, part, position, s, err);
+    if (got < n) return fault(v, part, position + got, "the file is truncated", err);
     return STATUS_OK;
 }
 
@@ -239,7 +247,7 @@ enum status segment_read_records(const struct segment_view *v, struct env_file *
         if (!index_record_decode(v->head.raft_group, from + i, bytes + i * INDEX_RECORD_BYTES,
                                  &out[i]))
             s = fault(v, SEGMENT_INDEX, position + i * INDEX_RECORD_BYTES,
-                      "the record's checksum does not hold", err);
+                      "checksum mismatch in the index record", err);
     }
     free(bytes);
     return s;
@@ -264,12 +272,12 @@ static enum status check_places(const struct segment_view *v, struct env_file *l
     for (size_t i = 0; i < n; i++) {
         if (records[i].position != end || records[i].length_bytes == 0)
             return fault(v, SEGMENT_INDEX, index_position(v->head.first_index, from + i),
-                         "its position is not the end of the one before", err);
+                         "the index record does not follow the previous one", err);
         end += records[i].length_bytes;
     }
-    if (env_file_size(log, &size) != STATUS_OK)
-        return fault(v, SEGMENT_LOG, records[0].position, "cannot be read", err);
-    return end <= size ? STATUS_OK : fault(v, SEGMENT_LOG, size, "the file ends early", err);
+    enum status s = env_file_size(log, &size);
+    if (s != STATUS_OK) return read_fault(v, SEGMENT_LOG, records[0].position, s, err);
+    return end <= size ? STATUS_OK : fault(v, SEGMENT_LOG, size, "the file is truncated", err);
 }
 
 enum status segment_read_batches(const struct segment_view *v, struct env_file *log, uint64_t from,
@@ -287,8 +295,7 @@ enum status segment_read_batches(const struct segment_view *v, struct env_file *
         struct record_batch b;
         if (record_batch_view(slice_of(bytes->bytes + at, end - begin - at), &b) != STATUS_OK ||
             !segment_batch_is(&b, from + i, &records[i]))
-            s = fault(v, SEGMENT_LOG, begin + at, "the batch is not what its index record says",
-                      err);
+            s = fault(v, SEGMENT_LOG, begin + at, "the batch does not match its index record", err);
         at += records[i].length_bytes;
     }
     if (s != STATUS_OK) {

@@ -1,6 +1,7 @@
 #include "common/storage/segment_recover.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -34,6 +35,15 @@ static enum status fault(const struct segment_recovery *sr, enum segment_part pa
     segment_path(path, sr->view.folder, sr->view.head.first_index, part);
     err_set(err, "%s at %" PRIu64 ": %s", path, position, what);
     return STATUS_FAULTY;
+}
+
+/* The same after an operation that failed with STATUS_IO, with the system's error. */
+static enum status io_fault(const struct segment_recovery *sr, enum segment_part part,
+                            uint64_t position, const char *what, struct err *err)
+{
+    char text[160];
+    snprintf(text, sizeof text, "%s (%s)", what, env_failure_reason(sr->view.env, STATUS_IO));
+    return fault(sr, part, position, text, err);
 }
 
 static enum status index_fault(const struct segment_recovery *sr, uint64_t index, const char *what,
@@ -72,7 +82,7 @@ static enum status open_one(const struct segment_recovery *sr, enum segment_part
     enum status s = env_file_open(sr->view.env, path, ENV_OPEN_WRITE, file);
     if (s == STATUS_NOT_FOUND || s == STATUS_DENIED) return s;
     if (s == STATUS_OK) s = env_file_size(*file, size);
-    return s == STATUS_OK ? s : fault(sr, part, 0, "cannot be opened", err);
+    return s == STATUS_OK ? s : io_fault(sr, part, 0, "cannot be opened", err);
 }
 
 static enum status read_head(struct segment_recovery *sr, struct err *err)
@@ -84,7 +94,8 @@ static enum status read_head(struct segment_recovery *sr, struct err *err)
         sr->index_is_broken = sr->head_is_broken = true;
     enum status s = got == sizeof bytes ? index_head_decode(bytes, &found) : STATUS_CORRUPT;
     if (s == STATUS_UNSUPPORTED_VERSION)
-        return fault(sr, SEGMENT_INDEX, 0, "of a format that this version does not know", err);
+        return fault(sr, SEGMENT_INDEX, 0,
+                     "unsupported format; run the newer version that wrote this file", err);
     sr->head_is_bad = s != STATUS_OK;
     if (sr->head_is_bad) return STATUS_OK;
     if (!sr->base_offset_is_known) must->base_offset = found.base_offset;
@@ -93,9 +104,9 @@ static enum status read_head(struct segment_recovery *sr, struct err *err)
     sr->head_timestamp_is_known = true;
     if (found.raft_group != must->raft_group || found.replica_id != must->replica_id ||
         found.first_index != must->first_index)
-        return fault(sr, SEGMENT_INDEX, 0, "its header belongs to another segment", err);
+        return fault(sr, SEGMENT_INDEX, 0, "the index header belongs to another segment", err);
     if (found.base_offset != must->base_offset || found.term_before != must->term_before)
-        return fault(sr, SEGMENT_INDEX, 0, "does not continue the segment before", err);
+        return fault(sr, SEGMENT_INDEX, 0, "the segment does not follow the previous segment", err);
     return STATUS_OK;
 }
 
@@ -236,7 +247,7 @@ static enum status fill_hole(struct segment_recovery *sr, struct window *w, stru
     struct index_record record;
     if (batch_at(sr, w, c, &record) != STATUS_OK)
         return fault(sr, SEGMENT_LOG, c->position,
-                     "neither the index record nor the batch of a sealed entry is whole", err);
+                     "both the index record and the batch of a durable entry are corrupt", err);
     run_add(sr, c->index, &record);
     return accept(sr, c, &record, err);
 }
@@ -259,8 +270,10 @@ static enum status look_sealed(struct segment_recovery *sr, struct window *w, st
                                      bytes + i * INDEX_RECORD_BYTES, &record))
                 s = fill_hole(sr, w, c, err);
             else if (!record_fits(sr, c, &record))
-                s = index_fault(sr, c->index, "the record does not fit the one before or the log",
-                                err);
+                s = index_fault(
+                    sr, c->index,
+                    "the index record is inconsistent with the previous record or the log file",
+                    err);
             else
                 s = accept(sr, c, &record, err);
         }
@@ -278,15 +291,15 @@ static enum status look_tail(struct segment_recovery *sr, struct window *w, stru
         enum status found = batch_at(sr, w, c, &record);
         if (found == STATUS_UNSUPPORTED_VERSION)
             return fault(sr, SEGMENT_LOG, c->position,
-                         "an entry of a type that this version does not know", err);
-        if (w->is_broken) return fault(sr, SEGMENT_LOG, c->position, "cannot be read", err);
+                         "unsupported entry type; run the newer version that wrote this file", err);
+        if (w->is_broken) return io_fault(sr, SEGMENT_LOG, c->position, "cannot be read", err);
         if (found != STATUS_OK) break;
         run_add(sr, c->index, &record);
         s = accept(sr, c, &record, err);
     }
     if (s == STATUS_OK && sr->head_is_bad && c->position < sr->log_bytes)
         return fault(sr, SEGMENT_LOG, c->position,
-                     "the index is missing or damaged, and this batch is not whole", err);
+                     "the index is missing or corrupt, and this batch is corrupt", err);
     return s;
 }
 
@@ -309,7 +322,7 @@ static enum status look_at_last_page(struct segment_recovery *sr, struct err *er
         env_file_read(sr->files.log, page, sr->size_bytes - from, from, &got) == STATUS_OK)
         return STATUS_OK;
     sr->damaged_index = sr->view.head.first_index + sr->n - 1;
-    return fault(sr, SEGMENT_LOG, from, "cannot be read", err);
+    return io_fault(sr, SEGMENT_LOG, from, "cannot be read", err);
 }
 
 static enum status look_whole(struct segment_recovery *sr, struct window *w, struct err *err)
@@ -328,7 +341,7 @@ static enum status look_whole(struct segment_recovery *sr, struct window *w, str
     sr->sealed_bytes = c.position;
     if (s == STATUS_OK && sr->end == 0) s = look_tail(sr, w, &c, err);
     if (s == STATUS_OK && sr->end != 0 && !log_ends_at(sr, c.position))
-        return fault(sr, SEGMENT_LOG, c.position, "bytes behind the last entry", err);
+        return fault(sr, SEGMENT_LOG, c.position, "unexpected bytes after the last entry", err);
     sr->n = c.index - head->first_index;
     sr->size_bytes = c.position;
     sr->offset_end = c.offset;
@@ -367,9 +380,7 @@ static enum status guess_base_offset(struct segment_recovery *sr, struct window 
     if (record_batch_size(bytes, &size) != STATUS_OK ||
         record_batch_view(window_at(sr, w, 0, size), &b) != STATUS_OK || b.base_offset < 0)
         return fault(sr, SEGMENT_INDEX, 0,
-                     "the header is missing or damaged, and so is the first "
-                     "batch",
-                     err);
+                     "the index header and the first batch are both missing or corrupt", err);
     sr->view.head.base_offset = (uint64_t)b.base_offset;
     sr->base_offset_is_known = true;
     return STATUS_OK;
@@ -383,7 +394,8 @@ enum status segment_look(struct segment_recovery *sr, struct err *err)
     if (s == STATUS_NOT_FOUND) return fault(sr, SEGMENT_LOG, 0, "the file is missing", err);
     if (s != STATUS_OK) return s;
     if (sr->log_bytes > SEGMENT_BYTES_LIMIT)
-        return fault(sr, SEGMENT_LOG, SEGMENT_BYTES_LIMIT, "longer than any segment", err);
+        return fault(sr, SEGMENT_LOG, SEGMENT_BYTES_LIMIT,
+                     "the file exceeds the maximum segment size", err);
     struct window w = { 0 };
     s = read_head(sr, err);
     if (s == STATUS_OK && !sr->base_offset_is_known) s = guess_base_offset(sr, &w, err);
@@ -532,7 +544,7 @@ static enum status written(const struct segment_recovery *sr, enum segment_part 
                            struct err *err)
 {
     if (s == STATUS_OK || s == STATUS_DISK_FULL || s == STATUS_DENIED) return s;
-    fault(sr, part, 0, "cannot be written", err);
+    io_fault(sr, part, 0, "cannot be written", err);
     return STATUS_IO;
 }
 

@@ -129,7 +129,7 @@ def twins(trial):
 def upkeep(trial):
     """a broker loses its folder while other logs roll, are compacted, trimmed and read from disk"""
     stage, loads = trial.stage, []
-    topics = {"compacted": ("cleanup.policy=compact", "compacted segments="), "trimmed": ("retention.ms=1000", "retention: trimmed")}
+    topics = {"compacted": ("cleanup.policy=compact", "compaction finished"), "trimmed": ("retention.ms=1000", "offset partition=trimmed")}
 
     def said(words):
         return sum(words in text for node in stage.brokers() for _, _, text in stage.log_lines(node.name))

@@ -180,6 +180,9 @@ static void begin(struct storm *s, const struct scenario *sc)
     o.sim = &so;
     *s = (struct storm){ .scenario = sc, .f = flotilla_new(sc->world, &o) };
     s->sim = flotilla_sim(s->f);
+    /* In every third world only four logs of a broker can have their files open at once. */
+    for (int i = 1; i <= o.brokers && sc->world % 3 == 0; i++)
+        sim_process_limit_files(flotilla_process(s->f, BROKER(i)), 144);
     for (int i = 0; i < PARTS; i++)
         if (parts[i]->prepare != NULL) parts[i]->prepare(s);
     sim_on_sent(s->sim, on_sent, s);

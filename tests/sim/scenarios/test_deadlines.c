@@ -288,11 +288,14 @@ static void compaction_does_not_merge_expiring_records_with_new_ones(void **stat
 
 /* ---- DeleteRecords ---- */
 
+/* The leader's retention check runs first. The followers then roll their segments after its padding,
+ * and have to ask for more. */
 static void deleting_all_records_erases_them(void **state)
 {
     struct world w = WORLD("retention.ms", "-1");
     put(&w, "k", SECRET);
     delete_records(&w, 1);
+    partition_retain(partition_at(&w, leader(&w)), 0);
     assert_true(vanishes_within(&w, SECRET, SOON_MS));
     world_free(&w);
 }
@@ -315,7 +318,6 @@ static void deleting_part_of_a_batch_erases_only_that_part(void **state)
     world_free(&w);
 }
 
-/* It rolls its segment after the leader's padding, so it has to ask for more. */
 static void a_follower_that_was_down_erases_deleted_records(void **state)
 {
     struct world w = WORLD("retention.ms", "-1");

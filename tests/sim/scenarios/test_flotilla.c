@@ -174,8 +174,7 @@ static void rotten_everywhere(void *arg, uint64_t seed)
     flotilla_run(f, 1000); /* it can be read before it is said */
     size_t mended = 0;
     for (int i = 1; i <= 3; i++)
-        mended +=
-            sim_process_trace_count(flotilla_process(f, BROKER(i)), "damage on disk is mended");
+        mended += sim_process_trace_count(flotilla_process(f, BROKER(i)), "corruption repaired");
     WANT(f, mended >= 1);
     end(f, k);
 }

@@ -66,11 +66,10 @@ static void rot_is_found_and_mended_though_nobody_reads(void **state)
     assert_int_equal(facts_of(f, 2).damages, 1);
     assert_int_equal(facts_of(f, 1).damages + facts_of(f, 3).damages, 0);
     assert_int_equal(sim_process_trace_count(flotilla_process(f, BROKER(2)),
-                                             "damage found before it was needed"),
+                                             "background scrub found corruption"),
                      1);
     flotilla_run(f, 1000);
-    assert_int_equal(sim_process_trace_count(flotilla_process(f, BROKER(2)),
-                                             "damage on disk is mended"),
+    assert_int_equal(sim_process_trace_count(flotilla_process(f, BROKER(2)), "corruption repaired"),
                      1);
     flotilla_free(f);
 }
@@ -114,7 +113,7 @@ static void who_runs_on_with_damage_that_stays_is_replaced(void **state)
     sim_disk_walk(disk, rot_beyond_help, disk);
     flotilla_run(f, 4 * MINUTE);
     assert_true(sim_process_trace_count(flotilla_process(f, BROKER(2)),
-                                        "damage that cannot be mended") > 0);
+                                        "corruption cannot be repaired") > 0);
     assert_int_equal(sim_process_trace_count(controller, "its log is corrupt"), 0);
     flotilla_run(f, 8 * MINUTE);
     assert_true(sim_process_trace_count(controller, "its log is corrupt") > 0);
@@ -199,7 +198,9 @@ static void damage_that_cannot_be_marked_is_said_once_and_marked_later(void **st
     flip_beyond_mending(disk, &log);
     flotilla_run(f, 4 * MINUTE);
     assert_true(sim_disk_faults_met(disk) > 1);
-    assert_int_equal(sim_process_trace_count(flotilla_process(f, BROKER(2)), "cannot note in"), 1);
+    assert_int_equal(sim_process_trace_count(flotilla_process(f, BROKER(2)),
+                                             "cannot record the position"),
+                     1);
     sim_disk_heal(disk);
     flotilla_run(f, 2 * MINUTE);
     assert_int_equal(marks_on(disk), 1);
@@ -210,7 +211,9 @@ static void damage_that_cannot_be_marked_is_said_once_and_marked_later(void **st
     flip_beyond_mending(disk, &log);
     flotilla_run(f, 4 * MINUTE);
     assert_true(sim_disk_faults_met(disk) > met);
-    assert_int_equal(sim_process_trace_count(flotilla_process(f, BROKER(2)), "cannot note in"), 1);
+    assert_int_equal(sim_process_trace_count(flotilla_process(f, BROKER(2)),
+                                             "cannot record the position"),
+                     1);
     flotilla_free(f);
 }
 
@@ -302,7 +305,7 @@ static void rot_at_a_majority_of_controllers_is_mended_before_they_restart(void 
     }
     flotilla_run(f, 30000);
     for (int n = 1; n <= 3; n++) {
-        assert_int_equal(said(f, n, "damage on disk is mended"), n <= 2);
+        assert_int_equal(said(f, n, "corruption repaired"), n <= 2);
         assert_int_equal(said(f, n, "metadata page repaired from memory"), n <= 2);
         assert_int_equal(said(f, n, "cannot be repaired"), 0);
     }

@@ -243,7 +243,7 @@ static void a_refounding_that_cannot_fit_says_so_and_fills_no_disk(void **state)
     refound_begin(x, &r, 7, 20);
     sim_run_for(x->s.sim, 5000);
     assert_int_equal(r.result, STATUS_DISK_FULL);
-    assert_non_null(strstr(r.op.err.text, "make room"));
+    assert_non_null(strstr(r.op.err.text, "free space"));
     uint64_t needed_bytes = strtoull(strstr(r.op.err.text, "needs ") + 6, NULL, 10);
     assert_true(needed_bytes > 2 * LIMIT_BATCH_BYTES + 5 * BATCH_HEADER_BYTES); /* the log counts */
 }

@@ -45,7 +45,8 @@ static struct cluster *given_one_far_behind(uint64_t seed, uint64_t *leader, uin
 
 static size_t copies_begun(struct cluster *c, uint64_t id)
 {
-    return sim_process_trace_count(cluster_process(c, cluster_node_of(c, id)), "far behind");
+    return sim_process_trace_count(cluster_process(c, cluster_node_of(c, id)),
+                                   "snapshot transfer started");
 }
 
 static void a_replica_behind_the_start_of_the_log_copies_and_goes_on(void **state)
@@ -169,7 +170,7 @@ static void stand_bys_that_copy_leave_a_place_for_a_voter(void **state)
     }
     cluster_run(c, 5000);
     assert_int_equal(cluster_host(c, node)->copies, 6);
-    assert_in_range(sim_process_trace_count(cluster_process(c, node), "waits for one of 6"), 2,
+    assert_in_range(sim_process_trace_count(cluster_process(c, node), "active_transfers=6"), 2,
                     STAND_BYS); /* not with each tick */
     cluster_start_replica(c, node, behind);
     cluster_run(c, 1000);
@@ -358,7 +359,8 @@ static void a_copy_that_meets_lasting_damage_rests_and_lets_retention_take_it(vo
     cluster_start_newcomer(c, 4, 4);
     assert_int_equal(cluster_change(c, 1, CHANGE_ADD_STANDBY, 4, 4, 5000), STATUS_OK);
     cluster_run(c, 60000);
-    assert_in_range(sim_process_trace_count(cluster_process(c, 4), "given up"), 3, 12);
+    assert_in_range(sim_process_trace_count(cluster_process(c, 4), "snapshot transfer abandoned"),
+                    3, 12);
     assert_true(cluster_write(c, 1, 1000, 300));
     drop_all_segments(c, 0);
     assert_true(cluster_run_until_even(c, 300000));
@@ -623,9 +625,13 @@ static void an_interrupted_copy_leaves_its_turn_to_others_and_ends_with_its_leas
     struct cluster *c = given_a_copy_that_is_interrupted(&leader, &behind);
     int node = cluster_node_of(c, behind);
     assert_int_equal(cluster_host(c, node)->copies_interrupted, 1);
-    assert_int_equal(sim_process_trace_count(cluster_process(c, node), "given up"), 0);
+    assert_int_equal(sim_process_trace_count(cluster_process(c, node),
+                                             "snapshot transfer abandoned"),
+                     0);
     cluster_run(c, 60000);
-    assert_int_equal(sim_process_trace_count(cluster_process(c, node), "given up"), 1);
+    assert_int_equal(sim_process_trace_count(cluster_process(c, node),
+                                             "snapshot transfer abandoned"),
+                     1);
     cluster_heal_all(c);
     then_all_is_even(c);
     assert_int_equal(cluster_host(c, node)->copies + cluster_host(c, node)->copies_interrupted, 0);

@@ -84,7 +84,7 @@ static void who_applies_a_damaged_entry_gets_it_from_another_replica(void **stat
     assert_int_equal(cluster_facts(c, 2).state, REPLICA_RUNNING);
     assert_null(cluster_facts(c, 2).problem);
     assert_true(is_whole(c, 2, 20) && is_whole(c, 2, 21) && is_whole(c, 2, 40));
-    assert_int_equal(times_said(c, 2, "is mended entries=3 "), 1);
+    assert_int_equal(times_said(c, 2, " entries=3 "), 1);
     raft_cluster_free(c);
 }
 
@@ -120,8 +120,8 @@ static void what_no_replica_has_whole_stays_damaged_until_one_has_it(void **stat
         struct replica_facts f = cluster_facts(c, id);
         if (f.state != REPLICA_FAULTY) continue;
         assert_non_null(strstr(f.problem, ".log at "));
-        assert_non_null(strstr(f.problem, "no other replica could give entry 25"));
-        assert_int_equal(times_said(c, id, "no other replica could give it"), 1);
+        assert_non_null(strstr(f.problem, "no other replica could supply entry 25"));
+        assert_int_equal(times_said(c, id, "no other replica could supply a corrupt entry"), 1);
         assert_false(is_whole(c, id, 25));
         faulty = id;
         faulty_n++;
@@ -141,6 +141,10 @@ static void a_configuration_that_a_start_cannot_read_is_mended_before_it(void **
     uint64_t leader = then_somebody_leads(c);
     cluster_start_newcomer(c, 4, 4);
     assert_int_equal(cluster_change(c, leader, CHANGE_ADD_STANDBY, 4, 4, 10000), STATUS_OK);
+    then_all_is_even(c);
+    cluster_run(c,
+                500); /* A checkpoint follows the snapshot transfer; the entry must lie above it. */
+    assert_int_equal(cluster_change(c, leader, CHANGE_PROMOTE, 4, 4, 10000), STATUS_OK);
     uint64_t index = cluster_facts(c, leader).configuration_index;
     then_all_is_even(c);
     cluster_run(c, 1500);
@@ -225,7 +229,7 @@ static void a_leader_mends_what_a_reader_met_and_leads_on(void **state)
     assert_int_equal(when_somebody_reads(c, leader, 10), STATUS_OK);
     assert_int_equal(cluster_leader(c), leader);
     assert_int_equal(cluster_facts(c, leader).term, term);
-    assert_int_equal(times_said(c, leader, "is mended entries=1 "), 1);
+    assert_int_equal(times_said(c, leader, " entries=1 "), 1);
     then_it_goes_on(c);
     raft_cluster_free(c);
 }
@@ -244,7 +248,7 @@ static void a_leader_mends_what_a_slow_follower_needs_and_leads_on(void **state)
     then_it_goes_on(c);
     assert_int_equal(cluster_leader(c), leader);
     assert_int_equal(cluster_facts(c, leader).term, term);
-    assert_int_equal(times_said(c, leader, "is mended entries=1 "), 1);
+    assert_int_equal(times_said(c, leader, " entries=1 "), 1);
     assert_true(is_whole(c, leader, first + 10));
     raft_cluster_free(c);
 }
@@ -307,7 +311,7 @@ static void damage_that_stays_is_not_forgotten_over_some_that_is_mended(void **s
     }
     assert_true(is_whole(c, id, 30));
     assert_non_null(cluster_facts(c, id).problem);
-    assert_int_equal(times_said(c, id, "entry 10 is damaged"), 1);
+    assert_int_equal(times_said(c, id, "index=10"), 1);
     raft_cluster_free(c);
 }
 
@@ -329,7 +333,7 @@ static void what_the_disk_refuses_to_read_is_written_anew_while_the_log_is_open(
     cluster_run(c, 1000);
     assert_int_equal(when_somebody_reads(c, leader, 20), STATUS_OK);
     assert_int_equal(cluster_facts(c, leader).term, term);
-    assert_int_equal(times_said(c, leader, "damage on disk is mended"), 1);
+    assert_int_equal(times_said(c, leader, "corruption repaired"), 1);
     then_it_goes_on(c);
     raft_cluster_free(c);
 }
@@ -383,7 +387,7 @@ static void who_runs_on_with_damage_that_stays_says_so_until_it_is_gone(void **s
     cluster_run(c, 1000);
     assert_int_equal(cluster_facts(c, leader).state, REPLICA_RUNNING);
     assert_non_null(strstr(cluster_facts(c, leader).problem, "00000000000000000003.log at "));
-    assert_int_equal(times_said(c, leader, "damage that cannot be mended"), 1);
+    assert_int_equal(times_said(c, leader, "corruption cannot be repaired"), 1);
     sim_disk_flip(disk, path, index_position(FIRST_INDEX, 8) + 3, 1); /* it was the memory's */
     cluster_run(c, 100000);
     assert_null(cluster_facts(c, leader).problem);
@@ -410,8 +414,8 @@ static void a_disk_that_takes_no_batch_back_ends_no_process(void **state)
     assert_int_equal(when_somebody_reads(c, leader, 5), STATUS_FAULTY);
     cluster_run(c, 100000);
     assert_true(cluster_is_alive(c, cluster_node_of(c, leader)));
-    assert_non_null(strstr(cluster_facts(c, leader).problem, "the disk did not take it"));
-    assert_int_equal(times_said(c, leader, "damage that cannot be mended"), 1);
+    assert_non_null(strstr(cluster_facts(c, leader).problem, "writing the repaired data failed"));
+    assert_int_equal(times_said(c, leader, "corruption cannot be repaired"), 1);
     then_it_goes_on(c);
     raft_cluster_free(c);
 }

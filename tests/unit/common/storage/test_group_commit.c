@@ -215,7 +215,7 @@ static void syncfs_is_not_used_where_it_may_hide_errors(void **state)
         assert_int_equal(sim_disk_ops(f->s.disk, SIM_OP_SYNCFS), 0);
         assert_int_equal(sim_disk_ops(f->s.disk, SIM_OP_SYNC), 30);
         assert_false(stats_of(f).using_syncfs);
-        assert_int_equal(sim_process_trace_count(f->s.process, "sync=filesystem is not possible"),
+        assert_int_equal(sim_process_trace_count(f->s.process, "sync=filesystem is unsafe"),
                          mode == SYNC_FILESYSTEM);
         fixture_free(f);
     }

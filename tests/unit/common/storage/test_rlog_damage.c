@@ -211,7 +211,7 @@ static void a_last_entry_damaged_in_record_and_batch_is_not_cut_away(void **stat
     sim_disk_flip(w->s.disk, log, n - 1, 1);
     sim_disk_flip(w->s.disk, index, m - 1, 1);
     assert_int_equal(world_start(w), STATUS_FAULTY);
-    assert_non_null(strstr(w->why, "neither the index record nor the batch"));
+    assert_non_null(strstr(w->why, "both the index record and the batch"));
     world_free(w);
     world_free(from);
 }
@@ -322,7 +322,7 @@ static void an_end_that_was_lost_whole_is_missed_by_the_hard_state(void **state)
     w = copy_of(from);
     sim_disk_remove(w->s.disk, "data/hard-states");
     assert_int_equal(world_start(w), STATUS_FAULTY);
-    assert_non_null(strstr(w->why, "no hard state"));
+    assert_non_null(strstr(w->why, "no Raft term and vote"));
     world_free(w);
     w = copy_of(from);
     sim_disk_remove(w->s.disk, FOLDER "/partition.meta");
@@ -420,7 +420,7 @@ static void an_entry_of_an_unknown_type_stops_the_replica_and_is_not_cut_away(vo
     record_batch_stamp(batch, buf_slice(batch), (int64_t)entry_offset_end(last), 1);
     lengthen(w, FIRST ".log", batch->bytes, batch->size_bytes);
     assert_int_equal(world_start(w), STATUS_FAULTY);
-    assert_non_null(strstr(w->why, "does not know"));
+    assert_non_null(strstr(w->why, "unsupported"));
     buf_unref(batch);
     world_free(w);
     world_free(from);

@@ -208,7 +208,7 @@ static void an_old_record_does_not_bring_back_what_was_cut(void **state)
     free(old);
     struct mending m = mending_of(w, other, (struct rlog_range){ BASE + 1, BASE + 3 });
     assert_int_equal(mend(&m), STATUS_FAULTY);
-    assert_non_null(strstr(m.log.err.text, "contradict"));
+    assert_non_null(strstr(m.log.err.text, "conflicts with"));
     world_free(other);
     world_free(w);
 }
@@ -240,7 +240,7 @@ static void a_record_that_claims_more_than_the_file_has_takes_no_memory(void **s
     struct mending m = mending_of(w, NULL, (struct rlog_range){ BASE + 2, BASE + 3 });
     sim_process_call(w->s.process, find_call, &m);
     assert_int_equal(m.result, STATUS_FAULTY);
-    assert_non_null(strstr(m.log.err.text, "ends early"));
+    assert_non_null(strstr(m.log.err.text, "is truncated"));
     world_free(w);
 }
 
@@ -396,7 +396,7 @@ static void a_disk_that_does_not_take_it_back_ends_nothing_but_the_mending(void 
     lender = copy_of(from);
     struct mending m = mending_of(w, lender, w->damage);
     assert_int_equal(mend(&m), STATUS_IO);
-    assert_non_null(strstr(m.log.err.text, "did not take it"));
+    assert_non_null(strstr(m.log.err.text, "writing the repaired data failed"));
     assert_true(alive(w));
     sim_disk_heal(w->s.disk);
     world_free(w);
@@ -423,7 +423,7 @@ static void nor_does_one_that_does_not_take_a_batch(void **state)
         sim_process_call(w->s.process, mend_call, &m);
         assert_true(alive(w));
         assert_int_equal(m.result, STATUS_IO);
-        assert_non_null(strstr(m.log.err.text, "did not take it"));
+        assert_non_null(strstr(m.log.err.text, "writing the repaired data failed"));
         buf_unref(m.lent);
         sim_disk_heal(w->s.disk);
         world_free(w);
@@ -443,7 +443,7 @@ static void nor_does_one_that_does_not_take_an_index_record(void **state)
     sim_process_call(w->s.process, find_call, &m);
     assert_true(alive(w));
     assert_int_equal(m.result, STATUS_IO);
-    assert_non_null(strstr(m.log.err.text, "did not take it"));
+    assert_non_null(strstr(m.log.err.text, "writing the repaired data failed"));
     sim_disk_heal(w->s.disk);
     world_free(w);
     world_free(from);
