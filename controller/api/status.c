@@ -2,6 +2,7 @@
  * and who is there. A controller that does not lead says so, and what it knows: the controllers, and
  * the hash of its state, for comparing. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "common/base/host_port.h"
 #include "controller/api/handlers.h"
@@ -290,12 +291,18 @@ static bool add_partition(struct status_answer *x, const struct seen *seen,
     return true;
 }
 
+static int compare_names(const void *a, const void *b)
+{
+    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+/* The requested names must be sorted. */
 static bool is_asked(const struct status_answer *x, const char *topic)
 {
     if (x->q.topics.is_null) return true;
-    for (uint32_t i = 0; i < x->q.topics.n; i++)
-        if (slice_equal_text(x->q.topics.at[i], topic)) return true;
-    return false;
+    struct slice name = slice_of_text(topic);
+    return x->q.topics.n > 0 &&
+           bsearch(&name, x->q.topics.at, x->q.topics.n, sizeof name, compare_names) != NULL;
 }
 
 /* Pages count all partitions, asked for or not, so that they fit together. */
@@ -310,6 +317,8 @@ static bool add_partitions(struct status_answer *x)
     x->a.partitions.at = arena_array(x->arena, max < w->partitions_n ? max : w->partitions_n,
                                      sizeof *x->a.partitions.at);
     if (x->a.partitions.at == NULL) return false;
+    if (x->q.topics.n > 1)
+        qsort(x->q.topics.at, x->q.topics.n, sizeof *x->q.topics.at, compare_names);
     sessions_seen(x->controller->sessions, &seen);
     for (; i < w->partitions_n && x->a.partitions.n < max; i++) {
         if (!is_asked(x, w->partitions[i].topic)) continue;
