@@ -37,6 +37,17 @@ static const char *remedy_of(int error)
     }
 }
 
+/* The system reports a lack of inodes as ENOSPC too, while `df` shows free space. The file itself
+ * does not exist then, so its directory is examined. */
+static bool lacks_inodes(struct env *env, struct env_failure failure)
+{
+    struct env_disk disk;
+    char *slash = strrchr(failure.path, '/');
+    if (failure.error != ENOSPC || slash == NULL) return false;
+    slash[1] = '\0';
+    return env_path_disk(env, failure.path, &disk) == STATUS_OK && disk.lacks_inodes;
+}
+
 void env_failure_explain(struct env *env, enum status status, const char *path, struct err *err)
 {
     struct env_failure failure = env_last_failure(env, status);
@@ -44,5 +55,6 @@ void env_failure_explain(struct env *env, enum status status, const char *path, 
         err_set(err, "%s: %s", path, reason_of(&failure));
     else
         err_set(err, "cannot %s %s: %s%s", failure.operation, failure.path, reason_of(&failure),
-                remedy_of(failure.error));
+                lacks_inodes(env, failure) ? "; the file system has no free inodes (df -i)"
+                                           : remedy_of(failure.error));
 }

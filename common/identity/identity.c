@@ -10,6 +10,7 @@ enum {
     IDENTITY_MAGIC = 0x464c4944 /* "FLID" */,
     BODY_BYTES = 4 + 2 + 1 + 4 + 16 + 16 + 8,
     FILE_BYTES = BODY_BYTES + 4,
+    NAME_SIZE = 256,
 };
 
 static const char FILE_NAME[] = "identity", TWIN_NAME[] = "identity.twin";
@@ -67,8 +68,9 @@ static enum status write_file(const struct identity *id, const char *name, struc
     if (s == STATUS_OK) s = env_file_write(file, bytes.at, bytes.n, 0);
     enum status synced = s == STATUS_OK ? env_file_datasync(file) : STATUS_OK;
     if (synced != STATUS_OK)
-        env_fatal(id->env, "%s: sync failed (%s), what is on the disk is unknown", beside,
-                  status_text(synced));
+        env_fatal(id->env,
+                  "sync failed, so the contents of the disk are unknown file=%s error=\"%s\"",
+                  beside, env_failure_reason(id->env, synced));
     env_file_close(file);
     if (s == STATUS_OK) s = env_path_rename(id->env, beside, path);
     if (s == STATUS_OK) s = env_path_sync_folder(id->env, id->folder);
@@ -83,6 +85,13 @@ static enum status identity_write(const struct identity *id)
     if (s == STATUS_OK) s = write_file(id, TWIN_NAME, buf_slice(bytes));
     buf_unref(bytes);
     return s;
+}
+
+static void explain_write_failure(const struct identity *id, enum status s, struct err *err)
+{
+    char path[256];
+    path_in(id, FILE_NAME, path);
+    env_failure_explain(id->env, s, path, err);
 }
 
 static enum status read_file(const struct identity *id, const char *name, struct identity *out)
@@ -113,21 +122,26 @@ static enum status identity_read(struct identity *id, struct err *err)
     struct process_id self = id->process;
     path_in(id, FILE_NAME, path);
     enum status s = read_file(id, FILE_NAME, &found);
+    struct err why;
+    env_failure_explain(id->env, s, path, &why);
     if (may_take_twin(s) && read_file(id, TWIN_NAME, &found) == STATUS_OK) {
-        TRACE_WARN(id->env->trace, "%s is damaged or missing: its twin is taken", path);
+        TRACE_WARN(id->env->trace,
+                   "identity file is corrupt or missing, using its redundant copy file=%s", path);
         s = STATUS_OK;
     }
     if (s == STATUS_NOT_FOUND) return s;
     if (s != STATUS_OK) {
-        err_set(err, "%s: %s", path, status_text(s));
+        err_set(err, "%s", why.text);
         return s;
     }
     *id = found;
     if (id->process.role != self.role || id->process.node_id != self.node_id) {
-        err_set(err, "%s belongs to %s %d, this is %s %d: is the data folder the right one?", path,
-                id->process.role == PROCESS_CONTROLLER ? "controller" : "broker",
-                id->process.node_id, self.role == PROCESS_CONTROLLER ? "controller" : "broker",
-                self.node_id);
+        err_set(
+            err,
+            "%s belongs to %s %d, but this process is %s %d; check the options `data` and `node_id`",
+            path, id->process.role == PROCESS_CONTROLLER ? "controller" : "broker",
+            id->process.node_id, self.role == PROCESS_CONTROLLER ? "controller" : "broker",
+            self.node_id);
         return STATUS_CONFLICT;
     }
     return STATUS_OK;
@@ -164,13 +178,21 @@ static enum status make_folders(struct identity *id)
     return s;
 }
 
-static const char *why_no_folder(enum status s)
+static void explain_lock_failure(struct identity *id, enum status s, struct err *err)
 {
-    if (s == STATUS_DENIED) return "this process may not write there";
-    if (s == STATUS_NOT_FOUND) return "no folder can be made there";
-    if (s == STATUS_EXISTS)
-        return "that is a file, and `data` names a folder: name another one, or move the file away";
-    return status_text(s);
+    if (s == STATUS_BUSY)
+        err_set(err, "%s: another process uses this data directory", id->folder);
+    else if (s == STATUS_NOT_FOUND)
+        err_set(
+            err,
+            "%s: cannot create the data directory, because a part of its path is not a directory",
+            id->folder);
+    else if (s == STATUS_EXISTS)
+        err_set(err,
+                "%s is a file, but `data` must name a directory; change `data` or move the file",
+                id->folder);
+    else
+        env_failure_explain(id->env, s, id->folder, err);
 }
 
 static enum status lock_folder(struct identity *id, struct err *err)
@@ -181,32 +203,47 @@ static enum status lock_folder(struct identity *id, struct err *err)
     if (s == STATUS_OK)
         s = env_file_open(id->env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE_OR_OPEN, &id->lock);
     if (s == STATUS_OK) s = env_file_lock(id->lock);
-    if (s == STATUS_BUSY)
-        err_set(err, "%s: another process uses this data folder", id->folder);
-    else if (s != STATUS_OK)
-        err_set(err, "%s: %s", id->folder, why_no_folder(s));
+    if (s != STATUS_OK) explain_lock_failure(id, s, err);
     return s;
 }
 
-/* A folder without identity must not hold anything else of ours: its identity was lost, and with it
- * the boot number that tells an old copy. */
+/* What an interrupted first start, a file system, a file server or a desktop leaves in an otherwise
+ * empty directory. None of our own files is hidden. */
+static bool is_harmless(const char *name)
+{
+    static const char *const names[] = {
+        "lock",      "identity.new", "lost+found",
+        "@eaDir",    "#recycle",     "#snapshot",
+        "~snapshot", "$RECYCLE.BIN", "System Volume Information",
+        "Thumbs.db", "desktop.ini",
+    };
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        if (strcmp(name, names[i]) == 0) return true;
+    }
+    return name[0] == '.';
+}
+
+/* A directory without an identity must not hold anything else of ours: its identity was lost, and with
+ * it the start counter that reveals an outdated copy. `arg` receives the first unexpected name. */
 static void note_entry(void *arg, const char *name, bool is_folder)
 {
-    static const char *const harmless[] = { "lock", "identity.new", "lost+found" };
-    for (size_t i = 0; i < sizeof harmless / sizeof *harmless; i++) {
-        if (strcmp(name, harmless[i]) == 0) return;
-    }
-    bool *others = arg;
-    *others = true;
+    char *unexpected = arg;
+    if (unexpected[0] == '\0' && !is_harmless(name)) snprintf(unexpected, NAME_SIZE, "%s", name);
 }
 
 static enum status identity_begin(struct identity *id, struct err *err)
 {
-    bool others = false;
-    enum status s = env_path_list(id->env, id->folder, note_entry, &others);
-    if (s == STATUS_OK && others) {
-        err_set(err, "%s has files but no identity: it is no data folder, or lost its identity",
-                id->folder);
+    char unexpected[NAME_SIZE] = "";
+    enum status s = env_path_list(id->env, id->folder, note_entry, unexpected);
+    if (s != STATUS_OK) {
+        env_failure_explain(id->env, s, id->folder, err);
+        return s;
+    }
+    if (unexpected[0] != '\0') {
+        err_set(
+            err,
+            "%s contains `%s` but no identity file: either it is not a data directory, or its identity was lost. A new node needs an empty directory; check the option `data`",
+            id->folder, unexpected);
         return STATUS_CORRUPT;
     }
     uint8_t random[16];
@@ -226,7 +263,7 @@ enum status identity_open(struct env *env, const char *folder, struct process_id
     if (strlen(folder) > IDENTITY_FOLDER_MAX) {
         err_set(
             err,
-            "data folder %.40s...: a path of more than %d bytes leaves no room for what lies in it",
+            "the path of the data directory %.40s... is longer than %d bytes; use a shorter one",
             folder, IDENTITY_FOLDER_MAX);
         return STATUS_INVALID;
     }
@@ -241,7 +278,7 @@ enum status identity_open(struct env *env, const char *folder, struct process_id
     env_random(env, &out->draw, sizeof out->draw);
     s = identity_write(out);
     if (s != STATUS_OK) {
-        err_set(err, "%s/identity: %s", folder, status_text(s));
+        explain_write_failure(out, s, err);
         goto fail;
     }
     return STATUS_OK;
@@ -288,6 +325,6 @@ enum status identity_set_cluster(struct identity *id, struct uuid cluster_id, st
     enum status s = identity_write(id);
     if (s == STATUS_OK) return s;
     id->cluster_id = (struct uuid){ { 0 } }; /* who tries again must not find it done */
-    err_set(err, "%s/identity: %s", id->folder, status_text(s));
+    explain_write_failure(id, s, err);
     return s;
 }

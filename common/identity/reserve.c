@@ -1,8 +1,10 @@
 #include "common/identity/reserve.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "common/base/limits.h"
+#include "common/base/rng.h"
 
 /* Identity, hard states and image of a large broker, or some hundred commands of a controller. */
 #define RESERVE_BYTES MIB(2)
@@ -29,8 +31,8 @@ static bool has_free(struct env *env, const char *folder, uint64_t bytes)
 static void must_sync(struct env *env, enum status synced, const char *path)
 {
     if (synced != STATUS_OK)
-        env_fatal(env, "%s: sync failed (%s), what is on the disk is unknown", path,
-                  status_text(synced));
+        env_fatal(env, "sync failed, so the contents of the disk are unknown file=%s error=\"%s\"",
+                  path, env_failure_reason(env, synced));
 }
 
 bool reserve_give_up(struct env *env, const char *folder)
@@ -39,7 +41,8 @@ bool reserve_give_up(struct env *env, const char *folder)
     path_in(folder, path);
     if (has_free(env, folder, RESERVE_BYTES) || env_path_exists(env, path) != STATUS_OK)
         return false;
-    TRACE_WARN(env->trace, "%s: the disk is full: the room of the file `reserve` is taken", folder);
+    TRACE_WARN(env->trace, "disk is full, deleting the file `reserve` to make space directory=%s",
+               folder);
     /* ext4 has the blocks back when its journal is written */
     if (env_path_unlink(env, path) != STATUS_OK) return false;
     must_sync(env, env_path_sync_folder(env, folder), folder);
@@ -59,13 +62,34 @@ static void on_look(struct env_timer *t)
     env_spawn(r->env, &r->job, ENV_JOB_OTHER, make_work, on_made);
 }
 
-static enum status fill(struct env_file *file)
+/* On a file system that compresses, such as btrfs or ZFS, zeros would reserve almost nothing. */
+static bool may_compress(struct env *env, const char *folder)
 {
-    static const uint8_t nothing[PIECE_BYTES];
-    uint64_t size = 0;
-    enum status s = env_file_size(file, &size);
-    for (uint64_t at = size; s == STATUS_OK && at < RESERVE_BYTES; at += PIECE_BYTES)
-        s = env_file_write(file, nothing, PIECE_BYTES, at);
+    struct env_disk disk;
+    return env_path_disk(env, folder, &disk) != STATUS_OK || disk.kind == ENV_FS_OTHER;
+}
+
+static bool begins_with_zeros(struct env_file *file)
+{
+    uint64_t word = 0;
+    size_t got;
+    return env_file_read(file, &word, sizeof word, 0, &got) != STATUS_OK || word == 0;
+}
+
+/* Completes the file. One that holds zeros is overwritten if it must be incompressible. */
+static enum status fill(struct env_file *file, bool is_incompressible)
+{
+    uint64_t *piece = calloc(1, PIECE_BYTES), at = 0;
+    ASSERT(piece != NULL);
+    enum status s = env_file_size(file, &at);
+    if (is_incompressible && begins_with_zeros(file)) at = 0;
+    struct rng rng = { .state = at };
+    for (; s == STATUS_OK && at < RESERVE_BYTES; at += PIECE_BYTES) {
+        for (size_t i = 0; is_incompressible && i < PIECE_BYTES / sizeof *piece; i++)
+            piece[i] = rng_next(&rng);
+        s = env_file_write(file, piece, PIECE_BYTES, at);
+    }
+    free(piece);
     return s;
 }
 
@@ -79,7 +103,7 @@ static void make_work(struct env_job *job)
     if (!has_free(r->env, r->folder, ENOUGH_BYTES)) return;
     enum status s = env_file_open(r->env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE_OR_OPEN, &file);
     if (s != STATUS_OK) return;
-    s = fill(file);
+    s = fill(file, may_compress(r->env, r->folder));
     if (s == STATUS_OK) must_sync(r->env, env_file_datasync(file), path);
     env_file_close(file);
     r->is_made = s == STATUS_OK;

@@ -171,7 +171,7 @@ static void a_lower_boot_is_refused(void **state)
     assert_int_equal(w->party[1]->identity.boot, 2);
     call_out(&c, w, 1, 2);
     assert_int_equal(c.result, STATUS_DENIED);
-    assert_non_null(strstr(c.hello.err.text, "says boot 2, boot 3 was seen"));
+    assert_non_null(strstr(c.hello.err.text, "start counter 2, but 3 was already seen"));
     assert_int_equal(w->party[2]->greeted.boot, 3);
     hang_up(&c, w);
 }
@@ -203,7 +203,7 @@ static void a_younger_folder_is_refused_and_does_not_grow_out_of_it(void **state
     assert_int_equal(w->party[2]->greeted.age, 30);
     assert_int_equal(comes_again(w, 31, &err), STATUS_OK);
     assert_int_equal(comes_again(w, 30, &err), STATUS_DENIED);
-    assert_non_null(strstr(err.text, "that is an old copy, give it an empty one"));
+    assert_non_null(strstr(err.text, "outdated copy. Restart it with an empty data directory"));
     assert_int_equal(comes_again(w, 100, &err), STATUS_DENIED);
 }
 
@@ -240,7 +240,8 @@ static void a_second_folder_is_refused_while_the_first_is_alive(void **state)
     party_add(w, 3, 1); /* node 1 again, with an empty folder */
     call_out(&second, w, 3, 2);
     assert_int_equal(second.result, STATUS_DENIED);
-    assert_non_null(strstr(second.hello.err.text, "broker 1 is alive with another data folder"));
+    assert_non_null(
+        strstr(second.hello.err.text, "broker 1 is already running with another data directory"));
     hang_up(&second, w);
     hang_up(&first, w);
     call_out(&second, w, 3, 2);
@@ -282,7 +283,7 @@ static void the_caller_judges_the_answer_as_strictly(void **state)
     party_start(w, 2); /* boot 2, boot 3 was seen; and it has forgotten 1 */
     call_out(&c, w, 1, 2);
     assert_int_equal(c.result, STATUS_FENCED);
-    assert_non_null(strstr(c.hello.err.text, "its data folder is an old copy"));
+    assert_non_null(strstr(c.hello.err.text, "its data directory is an outdated copy"));
     hang_up(&c, w);
 }
 
@@ -326,8 +327,9 @@ static void a_file_in_the_place_of_the_data_folder_is_named_as_such(void **state
     struct err err;
     assert_int_equal(identity_open(w->party[1]->env, "data/identity", party_id(w, 1), &id, &err),
                      STATUS_EXISTS);
-    assert_string_equal(err.text, "data/identity: that is a file, and `data` names a folder: name "
-                                  "another one, or move the file away");
+    assert_string_equal(
+        err.text,
+        "data/identity is a file, but `data` must name a directory; change `data` or move the file");
 }
 
 /* ---- by hand ---- */
@@ -382,7 +384,7 @@ static void versions_that_do_not_meet_are_refused_by_both_numbers(void **state)
     say(&r, &q);
     world_run(w, 20);
     assert_int_equal(answered(&r), status_code(STATUS_UNSUPPORTED_VERSION));
-    assert_int_equal(sim_process_trace_count(w->process[2], "speaks versions 5..6"), 1);
+    assert_int_equal(sim_process_trace_count(w->process[2], "supports protocol versions 5..6"), 1);
     raw_close(&r);
 }
 
