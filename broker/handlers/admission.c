@@ -30,7 +30,7 @@ const char *broker_check_controller(void *owner, const struct greeting *controll
 {
     struct broker *b = owner;
     return agent_is_outsider(b->agent, controller)
-               ? "its data folder is no member's any more: give it an empty one"
+               ? "its data directory no longer belongs to a member of the controller quorum. Restart it with an empty one"
                : NULL;
 }
 

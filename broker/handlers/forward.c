@@ -47,7 +47,8 @@ static void forward_fail(struct forward *f, const char *why)
 {
     struct request *r = f->request;
     struct writer w;
-    TRACE_WARN(f->broker->env->trace, "%s was not answered by a controller: %s", r->api->name, why);
+    TRACE_WARN(f->broker->env->trace, "forwarded request failed api=%s reason=\"%s\"", r->api->name,
+               why);
     request_count_error(r, KAFKA_REQUEST_TIMED_OUT);
     request_begin_answer(r, &w);
     if (!f->fail(r, &w, why)) writer_fail(&w, STATUS_NO_MEMORY);
@@ -59,8 +60,8 @@ void forward_start(struct request *take_r, struct slice body, int32_t timeout_ms
 {
     struct forward *f = arena_alloc(&take_r->arena, sizeof *f);
     if (f == NULL || body.n > LIMIT_PEER_FRAME_BYTES) { /* a controller would end the link */
-        request_hang_up(take_r,
-                        "an admin request larger than a controller takes, or its memory budget");
+        request_hang_up(
+            take_r, "the admin request exceeds the controller's size limit or its memory budget");
         return;
     }
     f->request = take_r;
@@ -180,7 +181,7 @@ static void on_answer(struct ask *a, enum status result, struct reader *body)
     char why[256];
     if (result ==
         STATUS_CANCELED) { /* clients take an error for final, and a lost connection not */
-        request_hang_up(r, "an admin request that this broker does not outlive");
+        request_hang_up(r, "the broker is stopping and cannot finish the admin request");
         return;
     }
     if (result != STATUS_OK) {
@@ -188,7 +189,7 @@ static void on_answer(struct ask *a, enum status result, struct reader *body)
         return;
     }
     if (!decode(body, &r->arena, &answer)) {
-        forward_fail(f, "its answer does not decode");
+        forward_fail(f, "the controller's response is malformed");
         return;
     }
     if (answer.error_code != 0) {
@@ -208,6 +209,6 @@ struct slice forward_body(const struct request *r)
 bool forward_decoded(struct request *take_r)
 {
     if (reader_ok(&take_r->body)) return true;
-    request_hang_up(take_r, "an admin request that does not decode");
+    request_hang_up(take_r, "malformed admin request");
     return false;
 }

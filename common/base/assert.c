@@ -5,7 +5,7 @@
 
 _Noreturn void assert_failed(const char *file, int line, const char *fact)
 {
-    fprintf(stderr, "%s:%d: ASSERT failed: %s (this is a bug in flotilla; nothing was answered)\n",
+    fprintf(stderr, "%s:%d: ASSERT failed: %s (this is a bug in flotilla; please report it)\n",
             file, line, fact);
     abort();
 }

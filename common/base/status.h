@@ -6,34 +6,34 @@
 
 #define STATUS_LIST(X)                                                                             \
     X(OK, "ok")                                                                                    \
-    X(MALFORMED, "the bytes do not decode")                                                        \
-    X(UNSUPPORTED_VERSION, "this version is not spoken here")                                      \
-    X(TOO_BIG, "larger than the limit")                                                            \
-    X(CORRUPT, "checksum or structure does not hold")                                              \
-    X(INVALID, "the value is not allowed")                                                         \
-    X(NOT_FOUND, "there is no such thing")                                                         \
-    X(EXISTS, "it exists already")                                                                 \
-    X(DENIED, "the caller may not do this")                                                        \
+    X(MALFORMED, "the data cannot be decoded")                                                     \
+    X(UNSUPPORTED_VERSION, "the version is not supported")                                         \
+    X(TOO_BIG, "the size exceeds the limit")                                                       \
+    X(CORRUPT, "the data is corrupt")                                                              \
+    X(INVALID, "the value is invalid")                                                             \
+    X(NOT_FOUND, "not found")                                                                      \
+    X(EXISTS, "it already exists")                                                                 \
+    X(DENIED, "access is denied")                                                                  \
     X(NOT_LEADER, "not the leader")                                                                \
-    X(NOT_READY, "leader, but its first entry is not committed yet")                               \
-    X(LEADERSHIP_LOST, "leadership was lost after the append, the outcome is unknown")             \
-    X(TIMED_OUT, "the deadline passed")                                                            \
-    X(BUSY, "a limit is reached, or another such operation runs")                                  \
-    X(CLOSED, "closed")                                                                            \
-    X(CANCELED, "given up by the caller")                                                          \
+    X(NOT_READY, "the new leader has not committed its first entry yet")                           \
+    X(LEADERSHIP_LOST, "leadership was lost after the append, so the outcome is unknown")          \
+    X(TIMED_OUT, "the operation timed out")                                                        \
+    X(BUSY, "a limit is reached, or a similar operation is in progress")                           \
+    X(CLOSED, "the connection or resource was closed")                                             \
+    X(CANCELED, "the operation was canceled")                                                      \
     X(UNREACHABLE, "the peer cannot be reached")                                                   \
     X(REFUSED, "the peer refused the connection")                                                  \
     X(DISK_FULL, "no space left on the device")                                                    \
-    X(IO, "the device reported an error")                                                          \
-    X(FAULTY, "the replica's files are damaged")                                                   \
-    X(OUT_OF_RANGE, "outside what the log holds")                                                  \
-    X(FENCED, "older than what was obeyed before")                                                 \
-    X(CONFLICT, "contradicts what is known")                                                       \
-    X(DELETED, "deleted, only its erasing is left")                                                \
-    X(NO_MEMORY, "over the memory budget")                                                         \
-    X(OUT_OF_ORDER, "the producer's sequence has a gap")                                           \
-    X(PRODUCER_FENCED, "a newer epoch of this producer is known")                                  \
-    X(BAD_TIMESTAMP, "the record's time is too far from now")
+    X(IO, "an I/O error occurred")                                                                 \
+    X(FAULTY, "the replica's files are corrupt")                                                   \
+    X(OUT_OF_RANGE, "the position is outside the log")                                             \
+    X(FENCED, "fenced by a newer term or process")                                                 \
+    X(CONFLICT, "it conflicts with the current state")                                             \
+    X(DELETED, "it was deleted and is waiting to be erased")                                       \
+    X(NO_MEMORY, "the memory budget is exceeded")                                                  \
+    X(OUT_OF_ORDER, "the producer's sequence numbers have a gap")                                  \
+    X(PRODUCER_FENCED, "the producer is fenced by a newer epoch")                                  \
+    X(BAD_TIMESTAMP, "the record's timestamp is too far from the broker's clock")
 
 enum status {
 #define STATUS_ENUM(name, text) STATUS_##name,

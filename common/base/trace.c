@@ -34,7 +34,7 @@ bool trace_ration_take(struct trace_ration *r, uint64_t now_us, char left_out[TR
     r->lines++;
     left_out[0] = '\0';
     if (r->left_out > 0)
-        snprintf(left_out, TRACE_LEFT_OUT_SIZE, " (%llu such lines were left out)",
+        snprintf(left_out, TRACE_LEFT_OUT_SIZE, " suppressed_lines=%llu",
                  (unsigned long long)r->left_out);
     r->left_out = 0;
     return true;

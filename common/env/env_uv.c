@@ -42,9 +42,8 @@ static void write_line(struct env_uv *u, const char *line, size_t n)
     char with_gap[TRACE_LINE_SIZE + 128];
     if (!is_line_taken(u)) return;
     if (u->lines_left_out > 0) {
-        n = (size_t)snprintf(with_gap, sizeof with_gap,
-                             "%.*s (after %llu lines that nobody took)\n", (int)n - 1, line,
-                             (unsigned long long)u->lines_left_out);
+        n = (size_t)snprintf(with_gap, sizeof with_gap, "%.*s dropped_lines=%llu\n", (int)n - 1,
+                             line, (unsigned long long)u->lines_left_out);
         line = with_gap;
     }
     u->lines_left_out = 0;
@@ -222,10 +221,10 @@ static void raise_descriptor_limit(struct env_uv *u, uint64_t wanted)
     limit.rlim_cur = limit.rlim_max;
     setrlimit(RLIMIT_NOFILE, &limit);
     if (limit.rlim_cur < wanted)
-        TRACE_WARN(&u->trace,
-                   "descriptor limit is %llu, wanted %llu: raise it (ulimit -n, LimitNOFILE=), "
-                   "each partition and each connection needs some",
-                   (unsigned long long)limit.rlim_cur, (unsigned long long)wanted);
+        TRACE_WARN(
+            &u->trace,
+            "file descriptor limit is low; raise it (ulimit -n, LimitNOFILE=), because partitions and connections need descriptors limit=%llu recommended=%llu",
+            (unsigned long long)limit.rlim_cur, (unsigned long long)wanted);
 }
 
 uint64_t env_uv_descriptors_limit(void)
@@ -383,7 +382,8 @@ void env_uv_stop(struct env_uv *u)
 static void check_closed(uv_handle_t *handle, void *arg)
 {
     if (uv_is_closing(handle)) return;
-    TRACE_ERROR(arg, "env_uv_free: a %s was left open", uv_handle_type_name(handle->type));
+    TRACE_ERROR(arg, "libuv handle still open at shutdown type=%s",
+                uv_handle_type_name(handle->type));
     UNREACHABLE();
 }
 

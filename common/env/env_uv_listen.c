@@ -39,8 +39,8 @@ static void pause_accepts(struct uv_listener *l, int error)
     uint64_t now_us = env_now_us(&l->u->env);
     if (l->said_us == 0 || now_us - l->said_us >= SAY_AGAIN_US) {
         l->said_us = now_us;
-        TRACE_WARN(l->u->env.trace, "cannot accept on port %u: %s; callers wait", l->port,
-                   strerror(error));
+        TRACE_WARN(l->u->env.trace, "cannot accept connections, will retry port=%u error=\"%s\"",
+                   l->port, strerror(error));
     }
     uv_poll_stop(&l->poll);
     env_timer_start(&l->u->env, &l->pause, PAUSE_MS, on_pause_over);

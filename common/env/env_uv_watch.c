@@ -19,10 +19,9 @@ static void look(struct env_uv *u, unsigned looks)
 {
     unsigned long long ms = looks * look_ms(u);
     if (looks == LOOKS_SAID)
-        TRACE_WARN(&u->trace, "the loop has stood still for %llu ms: a disk that hangs, perhaps",
-                   ms);
+        TRACE_WARN(&u->trace, "event loop is stalled; check for a hung disk stalled_ms=%llu", ms);
     if (looks == LOOKS_MAX)
-        env_fatal(&u->env, "the loop has stood still for %llu ms: a disk that hangs, perhaps", ms);
+        env_fatal(&u->env, "event loop is stalled; check for a hung disk stalled_ms=%llu", ms);
 }
 
 static void watch(void *arg)

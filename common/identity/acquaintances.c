@@ -105,24 +105,25 @@ static enum status judge_start(struct folder_memory *m, const struct greeting *g
 {
     const struct greeting *known = &m->greeting;
     if (g->boot < known->boot) {
-        err_set(err,
-                "%s %d says boot %llu, boot %llu was seen: its data folder is an old copy, give it "
-                "an empty one",
-                role_text(g), g->process.node_id, (unsigned long long)g->boot,
-                (unsigned long long)known->boot);
+        err_set(
+            err,
+            "%s %d rejected: its data directory is an outdated copy (start counter %llu, but %llu was already seen). Restart it with an empty data directory",
+            role_text(g), g->process.node_id, (unsigned long long)g->boot,
+            (unsigned long long)known->boot);
         return STATUS_FENCED;
     }
     if (is_old_copy(m, g)) {
         err_set(
             err,
-            "%s %d was seen with later promises than its data folder knows: that is an old copy, "
-            "give it an empty one",
+            "%s %d rejected: its data directory is an outdated copy. Restart it with an empty data directory",
             role_text(g), g->process.node_id);
         return STATUS_FENCED;
     }
     if (g->boot == known->boot && g->draw != known->draw) {
-        err_set(err, "%s %d runs twice from copies of one data folder (boot %llu)", role_text(g),
-                g->process.node_id, (unsigned long long)g->boot);
+        err_set(
+            err,
+            "%s %d runs twice from copies of one data directory (start counter %llu). Stop the process that uses the copy",
+            role_text(g), g->process.node_id, (unsigned long long)g->boot);
         return STATUS_CONFLICT;
     }
     return STATUS_OK;
@@ -133,8 +134,10 @@ static enum status judge_folder(const struct acquaintances *a, struct acquaintan
 {
     if (is_of(&q->now, g)) return judge_start(&q->now, g, err);
     if (is_alive(a, q)) {
-        err_set(err, "%s %d is alive with another data folder: two processes have one node id",
-                role_text(g), g->process.node_id);
+        err_set(
+            err,
+            "%s %d is already running with another data directory: two processes have one node id",
+            role_text(g), g->process.node_id);
         return STATUS_CONFLICT;
     }
     return q->before.greeting.boot != 0 && is_of(&q->before, g) ? judge_start(&q->before, g, err)

@@ -120,7 +120,8 @@ static enum entry parse_entry(const char *entry, struct network *out, struct err
     }
     out->bits += 128 - bits_max;
     if (!host_bits_are_zero(out)) {
-        err_set(err, "'%s' is no network: it has bits set behind its /%s", entry, slash + 1);
+        err_set(err, "'%s' is not a network: it has host bits set after its /%s prefix", entry,
+                slash + 1);
         return ENTRY_BAD;
     }
     return ENTRY_NETWORK;
@@ -250,7 +251,7 @@ enum status allow_add(struct allow *a, const char *entry, struct err *err)
     struct network network;
     memset(&network, 0, sizeof network);
     if (a->network_count + a->name_count >= ENTRIES_MAX) {
-        err_set(err, "more than %d entries", ENTRIES_MAX);
+        err_set(err, "the allow list has more than %d entries", ENTRIES_MAX);
         return STATUS_BUSY;
     }
     switch (parse_entry(entry, &network, err)) {

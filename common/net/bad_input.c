@@ -15,7 +15,7 @@ const char *bad_input_looks_like(struct slice first_bytes)
         { "CONN", "this looks like HTTP" },
         { "TRAC", "this looks like HTTP" },
         { "PRI ", "this looks like HTTP/2" },
-        { "HTTP", "this looks like an HTTP answer" },
+        { "HTTP", "this looks like an HTTP response" },
         { "SSH-", "this looks like SSH" },
         { "\x16\x03", "this looks like a TLS hello" },
         { "\x15\x03", "this looks like a TLS alert" },
@@ -34,7 +34,9 @@ void bad_input_trace(struct trace_ration *ration, struct env *env, const char *l
     char escaped[TRACE_ESCAPED_SIZE], left_out[TRACE_LEFT_OUT_SIZE];
     const char *like = bad_input_looks_like(first_bytes);
     if (!trace_ration_take(ration, env_now_us(env), left_out)) return;
-    TRACE_WARN(env->trace, "listener=%s peer=%s bad input: %s%s%s%s, first bytes: %s%s", listener,
-               peer, what, like == NULL ? "" : " (", like == NULL ? "" : like,
-               like == NULL ? "" : ")", trace_escape(first_bytes, escaped), left_out);
+    TRACE_WARN(
+        env->trace,
+        "connection closed after bad input listener=%s peer=%s reason=\"%s%s%s%s\" first_bytes=%s%s",
+        listener, peer, what, like == NULL ? "" : " (", like == NULL ? "" : like,
+        like == NULL ? "" : ")", trace_escape(first_bytes, escaped), left_out);
 }

@@ -182,7 +182,7 @@ static void refuse_length(struct connection *c)
     int32_t announced = inbox_announced(in);
     bool is_too_big = announced > 0 && (size_t)announced > c->opts.limits.frame_bytes_max;
     char what[96];
-    snprintf(what, sizeof what, "a frame of %d bytes is announced, %zu to %zu are taken",
+    snprintf(what, sizeof what, "frame length %d is outside the range of %zu to %zu bytes",
              (int)announced, (size_t)FRAME_BYTES_MIN, c->opts.limits.frame_bytes_max);
     bool is_foreign = bad_input_looks_like(bytes) != NULL;
     bad_input(c, is_too_big && !is_foreign ? STATUS_TOO_BIG : STATUS_MALFORMED, what, bytes);
@@ -300,7 +300,7 @@ static void on_end(void *owner, enum status why)
     struct connection *c = owner;
     struct slice rest = inbox_first_bytes(framed_inbox(c->framed));
     if (rest.n > 0 && c->slot_count < c->opts.limits.requests_max && !c->was_blocked)
-        bad_input(c, why, "ended in the middle of a frame", rest);
+        bad_input(c, why, "the peer disconnected in the middle of a frame", rest);
     end(c, why);
 }
 
@@ -422,11 +422,12 @@ static void end_still(struct connection *c)
     struct slice rest = inbox_first_bytes(framed_inbox(c->framed));
     if (framed_writing_since_us(c->framed) > 0 || rest.n > 0) c->opts.stats->timed_out++;
     if (framed_writing_since_us(c->framed) > 0)
-        TRACE_INFO(c->opts.env->trace,
-                   "listener=%s peer=%s closed: takes no answers, %zu bytes wait", c->opts.listener,
-                   c->peer, connection_out_bytes(c));
+        TRACE_INFO(
+            c->opts.env->trace,
+            "connection closed: the peer does not read its responses listener=%s peer=%s unsent_bytes=%zu",
+            c->opts.listener, c->peer, connection_out_bytes(c));
     else if (rest.n > 0)
-        bad_input(c, STATUS_TIMED_OUT, "a frame has begun and does not go on", rest);
+        bad_input(c, STATUS_TIMED_OUT, "timed out waiting for the rest of a frame", rest);
     end(c, STATUS_TIMED_OUT);
 }
 

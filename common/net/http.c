@@ -152,7 +152,7 @@ static enum MHD_Result answer_page(struct http *h, struct MHD_Connection *connec
     pthread_mutex_lock(&h->mutex);
     enum MHD_Result result = wait_fresh(h) ? page->answer(h, connection)
                                            : answer_text(connection, MHD_HTTP_SERVICE_UNAVAILABLE,
-                                                         "the event loop does not answer\n");
+                                                         "the event loop is not responding\n");
     pthread_mutex_unlock(&h->mutex);
     return result;
 }
@@ -176,16 +176,18 @@ static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, 
     struct http *h = arg;
     const struct page *page = page_of(path);
     if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
-        return answer_text(connection, MHD_HTTP_METHOD_NOT_ALLOWED, "GET and HEAD only\n");
+        return answer_text(connection, MHD_HTTP_METHOD_NOT_ALLOWED,
+                           "only GET and HEAD are supported\n");
     if (has_body(connection))
-        return answer_text(connection, MHD_HTTP_CONTENT_TOO_LARGE, "no body is taken\n");
+        return answer_text(connection, MHD_HTTP_CONTENT_TOO_LARGE,
+                           "a request body is not allowed\n");
     if (*state == NULL) {
         *state = (void *)&head_seen;
         return MHD_YES;
     }
     if (page == NULL)
         return answer_text(connection, MHD_HTTP_NOT_FOUND,
-                           "there are /healthz, /readyz and /metrics\n");
+                           "not found; use /healthz, /readyz or /metrics\n");
     return answer_page(h, connection, page);
 }
 
@@ -211,7 +213,7 @@ __attribute__((format(printf, 2, 0))) static void on_mhd_log(void *arg, const ch
     struct http *h = arg;
     char line[TRACE_LINE_SIZE];
     vsnprintf(line, sizeof line, format, args);
-    TRACE_DEBUG(h->opts.env->trace, "http: %s", line);
+    TRACE_DEBUG(h->opts.env->trace, "HTTP server message detail=\"%s\"", line);
 }
 
 static struct MHD_Daemon *start_daemon(struct http *h, const struct sockaddr_storage *at)
@@ -262,8 +264,10 @@ enum status http_open(const struct http_opts *opts, struct http **out, struct er
     h->daemon = start_daemon(h, &at);
     if (h->daemon == NULL) {
         char text[LIMIT_ADDRESS];
-        err_set(err, "http: cannot listen on %s (in use, or not an address of this machine)",
-                host_port_text(opts->at.host, opts->at.port, text));
+        err_set(
+            err,
+            "http: cannot listen on %s (the address is in use or is not an address of this machine); check the option `http`",
+            host_port_text(opts->at.host, opts->at.port, text));
         dispose(h);
         return STATUS_EXISTS;
     }

@@ -548,8 +548,10 @@ static enum status dispatch(struct link *k, struct piece frame)
 static void trace_malformed(struct link *k, struct slice bytes)
 {
     char escaped[TRACE_ESCAPED_SIZE];
-    TRACE_WARN(k->opts.env->trace, "link to %s at %s cut: what it sends is no frame of ours: %s",
-               k->name, k->peer, trace_escape(bytes, escaped));
+    TRACE_WARN(
+        k->opts.env->trace,
+        "connection closed: the peer sent an invalid frame peer=%s address=%s first_bytes=%s",
+        k->name, k->peer, trace_escape(bytes, escaped));
 }
 
 /* Frames of one generation: a callback may end it, and then the rest is nobody's. */

@@ -115,7 +115,8 @@ static void turn_away(struct listener *l, struct env_stream *stream, const char 
     uint64_t second = env_now_us(l->opts.env) / 1000000;
     l->turned_away++;
     if (l->turned_away == 1 || second != l->said_s)
-        TRACE_WARN(l->opts.env->trace, "listener=%s peer=%s turned away: %zu connections %s",
+        TRACE_WARN(l->opts.env->trace,
+                   "connection rejected: too many are open listener=%s peer=%s limit=%zu scope=%s",
                    l->name, peer, max, bound);
     l->said_s = second;
     env_stream_close(stream);
@@ -158,9 +159,9 @@ static void on_accept(void *owner, struct env_stream *take_stream)
     struct caller *caller = caller_of(l, &ip);
     size_t per_ip_max = l->opts.connections_per_ip_max;
     if (l->member_count >= l->opts.connections_max)
-        turn_away(l, take_stream, peer, "are open", l->opts.connections_max);
+        turn_away(l, take_stream, peer, "listener", l->opts.connections_max);
     else if (per_ip_max > 0 && caller->connections >= per_ip_max)
-        turn_away(l, take_stream, peer, "of this address are open", per_ip_max);
+        turn_away(l, take_stream, peer, "address", per_ip_max);
     else
         admit(l, take_stream, caller);
     caller_release(l, caller);
@@ -180,7 +181,8 @@ static const char *why_not(enum status s, const struct env_address *at)
     case STATUS_EXISTS: return "the address is in use";
     case STATUS_INVALID: return "this machine has no such address";
     case STATUS_DENIED:
-        return at->port < 1024 ? "ports below 1024 need a privilege" : "not allowed";
+        return at->port < 1024 ? "ports below 1024 require root or CAP_NET_BIND_SERVICE"
+                               : "permission is denied, or no file descriptor is free";
     default: return status_text(s);
     }
 }

@@ -100,10 +100,10 @@ static enum status hard_state_begin(struct node *n, const char *folder, struct h
     enum status s = hard_state_open(n->env, path, !has_replicas(n, folder), out, err);
     if (s == STATUS_OK) hard_state_on_disk_full(*out, reserve_give_up);
     if (s == STATUS_NOT_FOUND)
-        err_set(err,
-                "%s is missing: with it the votes of the replicas here are lost, and they may not "
-                "vote again under their ids. Give this node an empty data folder and replace it",
-                path);
+        err_set(
+            err,
+            "%s is missing, so the Raft terms and votes of this node's replicas are lost and they must not vote again. Restart this node with an empty data directory and replace it",
+            path);
     return s;
 }
 
@@ -145,8 +145,7 @@ static void warn_of_writeback(struct node *n, const char *folder)
     if (env_path_disk(n->env, folder, &disk) != STATUS_OK || !disk.is_writeback) return;
     TRACE_WARN(
         n->env->trace,
-        "%s is on an ext4 with data=writeback, or without a journal: after a power loss a file may "
-        "hold what was never written to it. Mount it data=ordered",
+        "unsafe file system: ext4 with data=writeback or without a journal can expose stale data after a power loss; mount it with data=ordered directory=%s",
         folder);
 }
 
@@ -164,9 +163,10 @@ enum status node_open(struct node *n, const struct node_opts *opts, struct err *
     n->identity.port = opts->port;
     n->metrics = metrics_new();
     account_init(&n->account, opts->memory_bytes);
-    metrics_gauge(n->metrics, "memory_account_bytes",
-                  "Bytes that are read, queued, unsynced, kept or on their way out.", account_used,
-                  &n->account);
+    metrics_gauge(
+        n->metrics, "memory_account_bytes",
+        "Bytes of the memory budget in use by requests, responses, and unsynced or cached records.",
+        account_used, &n->account);
     n->known = acquaintances_new(n->env);
     warn_of_writeback(n, opts->data_folder);
     s = host_begin(n, opts, err);
@@ -259,7 +259,7 @@ void node_handle_peer_frame(struct request *take_r)
     struct peer_frame_request q;
     peer_frame_request_decode(&take_r->body, 0, &take_r->arena, &q);
     if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL) {
-        request_hang_up(take_r, "a peer frame that does not decode");
+        request_hang_up(take_r, "malformed PeerFrame request");
         return;
     }
     enum status s =
@@ -267,7 +267,7 @@ void node_handle_peer_frame(struct request *take_r)
     if (s == STATUS_OK)
         request_drop(take_r);
     else
-        request_hang_up(take_r, "a peer frame that does not hold");
+        request_hang_up(take_r, "corrupt or invalid Raft frame");
 }
 
 /* ---- the end ---- */

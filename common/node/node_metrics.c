@@ -118,29 +118,32 @@ void node_metrics_open(struct node *n)
     struct metrics *m = n->metrics;
     metrics_read(m, METRIC_COUNTER, "log_syncs_total", "Calls of fdatasync and syncfs for logs.",
                  NULL, 0, emit_syncs, n);
-    metrics_read(m, METRIC_COUNTER, "log_sync_rounds_total", "Rounds of the group commit.", NULL, 0,
-                 emit_rounds, n);
-    metrics_read(m, METRIC_COUNTER, "log_sync_logs_total",
-                 "Logs written in all rounds: by rounds, how many share a sync.", NULL, 0,
-                 emit_members, n);
+    metrics_read(m, METRIC_COUNTER, "log_sync_rounds_total", "Group commit rounds completed.", NULL,
+                 0, emit_rounds, n);
+    metrics_read(
+        m, METRIC_COUNTER, "log_sync_logs_total",
+        "Logs written, summed over all group commit rounds. Divide by the rounds to get the logs per round.",
+        NULL, 0, emit_members, n);
     metrics_read(m, METRIC_COUNTER, "log_written_entries_total",
-                 "Entries written: by syncs, how many share one.", NULL, 0, emit_entries, n);
-    metrics_read(m, METRIC_COUNTER, "log_written_bytes_total", "Bytes of entries written.", NULL, 0,
-                 emit_written, n);
-    metrics_gauge(m, "log_sync_last_seconds", "How long the last round took.", last_round_seconds,
-                  n);
-    metrics_gauge(m, "log_sync_uses_syncfs", "1 while many logs are synced by one syncfs.",
+                 "Raft entries written. Divide by the syncs to get the entries per sync.", NULL, 0,
+                 emit_entries, n);
+    metrics_read(m, METRIC_COUNTER, "log_written_bytes_total", "Bytes of Raft entries written.",
+                 NULL, 0, emit_written, n);
+    metrics_gauge(m, "log_sync_last_seconds", "Duration of the latest group commit round.",
+                  last_round_seconds, n);
+    metrics_gauge(m, "log_sync_uses_syncfs",
+                  "1 if the group commit syncs many logs with one syncfs call, otherwise 0.",
                   uses_syncfs, n);
-    metrics_read(m, METRIC_COUNTER, "listener_received_bytes_total", "Bytes read, by listener.",
+    metrics_read(m, METRIC_COUNTER, "listener_received_bytes_total", "Bytes received, by listener.",
                  listener, 1, emit_bytes_in, n);
-    metrics_read(m, METRIC_COUNTER, "listener_sent_bytes_total", "Bytes written, by listener.",
+    metrics_read(m, METRIC_COUNTER, "listener_sent_bytes_total", "Bytes sent, by listener.",
                  listener, 1, emit_bytes_out, n);
-    metrics_read(m, METRIC_GAUGE, "listener_connections", "Connections open, by listener.",
+    metrics_read(m, METRIC_GAUGE, "listener_connections", "Open connections, by listener.",
                  listener, 1, emit_connections, n);
     metrics_read(m, METRIC_COUNTER, "listener_turned_away_total",
-                 "Connections closed at once: there were too many.", listener, 1, emit_turned_away,
-                 n);
+                 "Connections rejected because the connection limit was reached, by listener.",
+                 listener, 1, emit_turned_away, n);
     metrics_read(m, METRIC_COUNTER, "listener_bad_input_total",
-                 "Connections ended because what they sent makes no sense.", listener, 1,
+                 "Connections closed because of invalid input, by listener.", listener, 1,
                  emit_bad_input, n);
 }

@@ -55,12 +55,13 @@ static void on_signal(void *arg, int signal, unsigned count)
 {
     struct running *r = arg;
     if (count > 1 || r->is_recovering) {
-        TRACE_WARN(r->env->trace, "%s: ending at once", strsignal(signal));
+        TRACE_WARN(r->env->trace, "exiting immediately signal=\"%s\"", strsignal(signal));
         _exit(EXIT_AT_ONCE);
     }
     if (r->self == NULL || r->is_stopping) return;
     r->is_stopping = true;
-    TRACE_INFO(r->env->trace, "%s: stopping; a second signal ends at once", strsignal(signal));
+    TRACE_INFO(r->env->trace, "stopping; a second signal exits immediately signal=\"%s\"",
+               strsignal(signal));
     r->program->stop(r->self, on_stopped, r);
 }
 
@@ -102,9 +103,10 @@ static enum status http_begin(struct running *r, const struct config *config, st
                                           ? &config_broker(config)->http
                                           : &config_controller(config)->http;
     struct metrics *m = r->program->metrics(r->self);
-    metrics_gauge(m, "process_resident_memory_bytes", "Resident memory.", memory_bytes, NULL);
-    metrics_gauge(m, "process_open_fds", "Descriptors in use.", descriptors_open, NULL);
-    metrics_gauge(m, "process_max_fds", "Descriptors allowed.", descriptors_limit, NULL);
+    metrics_gauge(m, "process_resident_memory_bytes", "Resident memory of the process in bytes.",
+                  memory_bytes, NULL);
+    metrics_gauge(m, "process_open_fds", "Open file descriptors.", descriptors_open, NULL);
+    metrics_gauge(m, "process_max_fds", "Limit on open file descriptors.", descriptors_limit, NULL);
     if (!config_address_is_set(at)) return STATUS_OK;
     struct http_opts opts = { .env = r->env, .is_ready = is_ready, .metrics = m, .owner = r };
     snprintf(opts.at.host, sizeof opts.at.host, "%s", at->host);
@@ -116,16 +118,17 @@ static int run(struct running *r, const struct config *config)
 {
     struct err err = { { 0 } };
     if (config_variables(config)[0] != '\0') /* a shell may have them from long ago */
-        TRACE_INFO(r->env->trace, "from the environment, whatever the configuration file says: %s",
+        TRACE_INFO(r->env->trace,
+                   "environment variables override the configuration file variables=\"%s\"",
                    config_variables(config));
     enum status s = r->program->open(r->env, config, &r->self, &err);
     if (s == STATUS_OK) s = http_begin(r, config, &err);
     if (s != STATUS_OK) {
         TRACE_ERROR(
-            r->env->trace, "%s cannot begin: %s%s", config_program_name(r->program->which),
+            r->env->trace, "%s cannot start: %s%s", config_program_name(r->program->which),
             err.text[0] != '\0' ? err.text : status_text(s),
             s == STATUS_DISK_FULL
-                ? "; make a few MiB of room on that disk, not by removing anything from the data folder, and start it again"
+                ? "; free a few MiB and a few inodes on that disk without deleting anything from the data directory, then start again"
                 : "");
         _exit(1); /* nothing was answered or promised yet */
     }

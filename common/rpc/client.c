@@ -162,8 +162,9 @@ static void trace_refusal(struct controller_link *cl, const char *why)
 {
     if (strcmp(cl->refusal.text, why) == 0) return;
     err_set(&cl->refusal, "%s", why);
-    TRACE_WARN(cl->client->opts.env->trace, "controller at %s: hello failed: %s",
-               link_name(cl->link), why);
+    TRACE_WARN(cl->client->opts.env->trace,
+               "handshake with controller failed address=%s reason=\"%s\"", link_name(cl->link),
+               why);
 }
 
 static void on_greeted(struct hello *h, enum status result, const struct greeting *theirs,
@@ -173,7 +174,7 @@ static void on_greeted(struct hello *h, enum status result, const struct greetin
     struct client *c = cl->client;
     if (c->is_closing || link_state(cl->link) != LINK_HELLO) return;
     if (result == STATUS_OK && theirs->process.role != PROCESS_CONTROLLER) {
-        err_set(&h->err, "a broker answers there, not a controller");
+        err_set(&h->err, "that address belongs to a broker, not a controller");
         result = STATUS_CONFLICT;
     }
     const char *why = result == STATUS_OK ? refuses(c, theirs) : NULL;
@@ -230,7 +231,8 @@ static void on_watch(struct env_timer *t)
 static void leave(struct controller_link *cl, const char *why)
 {
     if (cl->client->is_closing || !link_is_up(cl->link)) return;
-    TRACE_WARN(cl->client->opts.env->trace, "controller at %s is left: no sign of life: %s",
+    TRACE_WARN(cl->client->opts.env->trace,
+               "connection closed: the controller is not responding address=%s reason=\"%s\"",
                link_name(cl->link), why);
     link_cut(cl->link);
 }
@@ -361,7 +363,7 @@ static void answered(struct ask *a, struct reader *body)
     struct client *c = a->client;
     int32_t leader_id = -1;
     if (!a->is_for_any && a->is_not_leading(a, *body, &leader_id)) {
-        err_set(&a->err, "%s does not lead", link_name(c->links[a->at].link));
+        err_set(&a->err, "%s is not the controller leader", link_name(c->links[a->at].link));
         if (follow_leader(a, leader_id))
             env_timer_start(c->opts.env, &a->pause, 1, on_pause);
         else
@@ -391,8 +393,9 @@ static void cut_if_dead(struct ask *a)
 /* For whoever wrote down the address. */
 static const char *reason(const struct ask *a, enum status result)
 {
-    if (result == STATUS_NOT_FOUND) return "no host of that name is known";
-    if (result == STATUS_CLOSED && a->is_for_any) return "it hung up: is that a controller?";
+    if (result == STATUS_NOT_FOUND) return "unknown host name";
+    if (result == STATUS_CLOSED && a->is_for_any)
+        return "the peer closed the connection; check that this is a controller's address";
     return status_text(result);
 }
 
@@ -421,7 +424,8 @@ static void on_deadline(struct env_timer *t)
 {
     struct ask *a = CONTAINER_OF(t, struct ask, deadline);
     if (a->err.text[0] == '\0')
-        err_set(&a->err, "%s: no answer in time", link_name(a->client->links[a->at].link));
+        err_set(&a->err, "%s: no response before the timeout",
+                link_name(a->client->links[a->at].link));
     finish(a, STATUS_TIMED_OUT);
 }
 

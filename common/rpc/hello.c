@@ -77,8 +77,10 @@ void hello_ping(struct hello *h, struct link *k, uint64_t timeout_ms)
 static enum status versions_meet(int16_t min, int16_t max, struct err *err)
 {
     if (min <= HELLO_VERSION_MAX && max >= HELLO_VERSION_MIN) return STATUS_OK;
-    err_set(err, "speaks versions %d..%d, this process %d..%d: upgrade one step at a time", min,
-            max, HELLO_VERSION_MIN, HELLO_VERSION_MAX);
+    err_set(
+        err,
+        "the peer supports protocol versions %d..%d, but this process supports %d..%d; upgrade one release at a time",
+        min, max, HELLO_VERSION_MIN, HELLO_VERSION_MAX);
     return STATUS_UNSUPPORTED_VERSION;
 }
 
@@ -181,12 +183,12 @@ bool hello_answer(struct request *take_r, const struct identity *self, struct ac
     struct err err = { { 0 } };
     hello_request_decode(&take_r->body, 0, &take_r->arena, &q);
     if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL) {
-        request_hang_up(take_r, "a hello that does not decode");
+        request_hang_up(take_r, "malformed Hello request");
         return false;
     }
     *theirs = greeting_of(&q.me);
     if (is_somebody_else(take_r->caller, theirs)) {
-        request_hang_up(take_r, "a hello of another process on the same connection");
+        request_hang_up(take_r, "Hello from a second process on the same connection");
         return false;
     }
     const char *refusal = may(arg, theirs, take_r->caller);

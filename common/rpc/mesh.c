@@ -253,7 +253,8 @@ static void trace_refusal(struct peer *p, const char *why)
 {
     if (strcmp(p->refusal.text, why) == 0) return;
     err_set(&p->refusal, "%s", why);
-    TRACE_WARN(p->mesh->opts.env->trace, "link to %s: hello failed: %s", link_name(p->link), why);
+    TRACE_WARN(p->mesh->opts.env->trace, "handshake with peer failed peer=%s reason=\"%s\"",
+               link_name(p->link), why);
 }
 
 static void on_greeted(struct hello *h, enum status result, const struct greeting *theirs,
@@ -263,7 +264,7 @@ static void on_greeted(struct hello *h, enum status result, const struct greetin
     struct mesh *m = p->mesh;
     if (p->is_unwanted) return;
     if (result == STATUS_OK && !is_expected(p, theirs)) {
-        err_set(&h->err, "%s %d answers there",
+        err_set(&h->err, "that address belongs to %s %d",
                 theirs->process.role == PROCESS_CONTROLLER ? "controller" : "broker",
                 theirs->process.node_id);
         result = STATUS_CONFLICT;
@@ -330,7 +331,8 @@ static void on_pinged(struct hello *h, enum status result, const struct greeting
     if (result == STATUS_BUSY &&
         env_now_us(p->mesh->opts.env) - link_heard_us(p->link) < PING_TIMEOUT_MS * 1000)
         return; /* no room for one more question: the answers to the others are signs of life */
-    TRACE_WARN(p->mesh->opts.env->trace, "link to %s is cut: no sign of life: %s",
+    TRACE_WARN(p->mesh->opts.env->trace,
+               "connection closed: the peer is not responding peer=%s reason=\"%s\"",
                link_name(p->link), h->err.text);
     link_cut(p->link);
 }
@@ -350,8 +352,8 @@ static void on_down(void *owner, struct link *k, enum status why)
     p->down_ms = env_now_ms(p->mesh->opts.env);
     acquaintances_disconnected(p->mesh->opts.known, &p->theirs);
     if (why != STATUS_CANCELED)
-        TRACE_INFO(p->mesh->opts.env->trace, "link to %s ended: %s", link_name(k),
-                   status_text(why));
+        TRACE_INFO(p->mesh->opts.env->trace, "connection to peer lost peer=%s reason=\"%s\"",
+                   link_name(k), status_text(why));
     down(p, false);
 }
 
@@ -359,7 +361,8 @@ static void on_failed(void *owner, struct link *k, enum status why)
 {
     struct peer *p = owner;
     if (p->was_up)
-        TRACE_DEBUG(p->mesh->opts.env->trace, "link to %s: %s", link_name(k), status_text(why));
+        TRACE_DEBUG(p->mesh->opts.env->trace, "cannot connect to peer peer=%s reason=\"%s\"",
+                    link_name(k), status_text(why));
     try_elsewhere(p);
 }
 
@@ -367,7 +370,8 @@ static void on_proven_dead(void *owner, struct link *k)
 {
     struct peer *p = owner;
     TRACE_INFO(p->mesh->opts.env->trace,
-               "%s is proven dead: its link ended and the redial was refused", link_name(k));
+               "peer is down: it closed the connection and refuses a new one peer=%s",
+               link_name(k));
     p->is_dead = true;
     down(p, true);
 }

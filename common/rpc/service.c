@@ -64,23 +64,25 @@ static void facts_open(struct service *s)
     static const char *const type[] = { "type" }, *const type_status[] = { "type", "status" };
     struct metrics *m = s->opts.metrics;
     struct metric_family *requests =
-        metrics_counters(m, "requests_total", "Requests that came, by API.", api, 1);
+        metrics_counters(m, "requests_total", "Requests received, by API.", api, 1);
     struct metric_family *refused =
-        metrics_counters(m, "requests_refused_total", "Requests whose caller may not ask, by API.",
-                         api, 1);
+        metrics_counters(m, "requests_refused_total",
+                         "Requests rejected because the caller is not authorized, by API.", api, 1);
     struct metric_family *duration =
-        metrics_histograms(m, "request_duration_seconds", "From the frame to its answer, by API.",
-                           api, 1, &histogram_latency_us);
+        metrics_histograms(m, "request_duration_seconds",
+                           "Time from the start of a request to its response, by API.", api, 1,
+                           &histogram_latency_us);
     struct metric_family *inter =
         metrics_histograms(m, "inter_broker_request_duration_seconds",
-                           "Requests between processes of the cluster, by type.", type, 1,
-                           &histogram_latency_us);
+                           "Time to handle requests from other brokers and controllers, by type.",
+                           type, 1, &histogram_latency_us);
     struct metric_family *inter_total =
         metrics_counters(m, "inter_broker_requests_total",
-                         "Requests between processes of the cluster, by type and outcome.",
+                         "Requests handled for other brokers and controllers, by type and outcome.",
                          type_status, 2);
-    s->errors = metrics_counters(m, "request_errors_total", "Errors answered, by API and code.",
-                                 api_code, 2);
+    s->errors =
+        metrics_counters(m, "request_errors_total",
+                         "Errors returned in responses, by API and error code.", api_code, 2);
     s->facts = calloc(s->opts.rows_n, sizeof *s->facts);
     ASSERT(s->facts != NULL);
     for (size_t i = 0; i < s->opts.rows_n; i++) {
@@ -252,7 +254,7 @@ static void not_served(struct service *s, struct request *r)
 {
     if (s->opts.on_unsupported != NULL && s->opts.on_unsupported(s->opts.owner, r)) return;
     char why[96];
-    snprintf(why, sizeof why, "api key %d version %d is not served on this listener",
+    snprintf(why, sizeof why, "API key %d version %d is not supported on this listener",
              r->header.api_key, r->header.api_version);
     request_hang_up(r, why);
 }
@@ -291,7 +293,7 @@ static void on_frame(void *owner, struct connection *c, struct reply_slot *take_
     struct request *r = request_new(s, sl->kind, connection_user(c), take_slot, take_frame);
     enum status decoded = request_header_decode(&r->body, &r->header);
     if (decoded != STATUS_OK && decoded != STATUS_UNSUPPORTED_VERSION) {
-        request_hang_up(r, "no request header");
+        request_hang_up(r, "malformed request header");
         return;
     }
     r->caller->last_api_key = r->header.api_key;
@@ -331,7 +333,8 @@ void request_answer(struct request *take_r, struct writer *take_w)
     enum status s = writer_finish(take_w, &m);
     if (s != STATUS_OK) {
         r->is_answering = false;
-        request_hang_up(r, "the answer does not fit its version or the size limit");
+        request_hang_up(r,
+                        "the response is too large or cannot be encoded in the requested version");
         return;
     }
     request_measure(r);
@@ -355,7 +358,7 @@ void request_trace_refused(const struct request *r, const char *text)
     char left_out[TRACE_LEFT_OUT_SIZE];
     if (!trace_ration_take(&s->refusals, env_now_us(s->opts.env), left_out)) return;
     TRACE_WARN(s->opts.env->trace, "%s from %s refused: %s%s", r->api->name,
-               r->caller != NULL ? r->caller->address : "one that has gone", text, left_out);
+               r->caller != NULL ? r->caller->address : "a closed connection", text, left_out);
 }
 
 void request_refuse(struct request *take_r, enum status why, const char *text)

@@ -53,8 +53,7 @@ static struct membership_facts look_up(struct controller *c, const struct greeti
 static const char *judge_controller(const struct greeting *g, const struct membership_facts *f)
 {
     if (f->has_folder || !f->is_current || uuid_is_zero(g->cluster_id)) return NULL;
-    return "its data folder is no member's any more: give it an empty one, then `flotilla controller "
-           "add`";
+    return "its data directory no longer belongs to a member of the controller quorum. Restart it with an empty one, then run `flotilla controller add`";
 }
 
 /* What every controller remembers of brokers: an old copy of a folder, a second process on a copy,
@@ -73,11 +72,12 @@ static const char *judge_broker(struct controller *c, const struct greeting *g)
     uint64_t boot = is_offered ? row.boot : row.folder_boot;
     uint64_t draw = is_offered ? row.draw : row.folder_draw;
     if (is_same && g->boot < boot)
-        why = "its data folder is an old copy: a later boot of it was here; give it an empty one";
+        why =
+            "its data directory is an outdated copy, because a later start was already registered. Restart it with an empty data directory";
     else if (is_same && g->boot == boot && g->draw != draw)
-        why = "another process runs from a copy of its data folder";
+        why = "another process runs from a copy of its data directory";
     else if (is_same && row.state == BROKER_REMOVED)
-        why = "the broker was removed; it may come back with an empty data folder";
+        why = "the broker was removed; to add it again, start it with an empty data directory";
     if (why == NULL && is_same && !is_offered)
         acquaintances_make_way(c->node.known, g); /* a namesake may have come first */
     arena_close(&arena);

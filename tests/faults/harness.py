@@ -255,7 +255,7 @@ class Stage(TestCluster):
 
     def stalls(self):
         """How often the machine let somebody wait so long that others may elect without a better reason."""
-        return sum(text.startswith("event loop stalled") or "no sign of life" in text
+        return sum(text.startswith("event loop stalled") or "is not responding" in text
                    for node in self.nodes.values() for _, _, text in self.log_lines(node.name))
 
     def insist(self, *words, done_before=()):

@@ -110,9 +110,9 @@ def twins(trial):
     """two processes on one folder, two live brokers with one id: the second is refused"""
     node = trial.dice.choice(trial.stage.brokers())
     pid = node.pid()
-    for data, why, ends in ((node.data, "another process uses this data folder", True),
+    for data, why, ends in ((node.data, "another process uses this data directory", True),
                             (trial.folder / f"twin{time.monotonic_ns()}",
-                             f"broker {node.number} is alive with another data folder: two processes have one node id", False)):
+                             f"broker {node.number} is already running with another data directory: two processes have one node id", False)):
         twin, log = _twin(trial, node, data)
         try:
             eventually(f"the second {node.name} on {data} is refused", lambda: why in log.read_text(encoding="utf-8"), 30)

@@ -161,7 +161,7 @@ def fill(path, left):
 
 # ---- folders of the past --------------------------------------------------------------------------------
 
-OLD_COPY = r"is an old copy|from a copy of its data folder|from copies of one data folder"
+OLD_COPY = r"is an outdated copy|from a copy of its data directory|from copies of one data directory"
 
 
 def _roll_back(trial, node):

@@ -63,7 +63,7 @@ class Round:
     def bear_refused_start(self, node):
         """P9: on a disk without a byte a start needs the reserve, or says what to do. Any other end is wrong."""
         had_reserve = (node.data / "reserve").exists() or "`reserve`" in node.log_tail(3)
-        if had_reserve or not re.search("cannot begin: .*no space left.*; make a few MiB of room", node.log_tail(1)):
+        if had_reserve or not re.search("cannot start: .*[Nn]o space left.*; free a few MiB", node.log_tail(1)):
             raise Wrong(f"{node.name} ended by itself:{node.log_tail()}")
         node.wait_gone(1)
         self.trial.strikes["start_without_room"] += 1

@@ -385,8 +385,8 @@ static void restore_after(int runs, const char *said_by_others)
 
 static void an_old_copy_of_a_folder_does_not_vote(void **state)
 {
-    restore_after(2, "runs twice from copies of one data folder");
-    restore_after(3, "its data folder is an old copy");
+    restore_after(2, "runs twice from copies of one data directory");
+    restore_after(3, "its data directory is an outdated copy");
 }
 
 static void nobody_can_be_added_who_does_not_answer(void **state)
@@ -420,8 +420,8 @@ static void whoever_answers_instead_of_a_newcomer_is_named(void **state)
     assert_int_not_equal(a.error_code, 0);
     slice_to_text(a.error_message, text, sizeof text);
     assert_non_null(strstr(text, council_leader(&c) == 2
-                                     ? "controller3:9190: controller 3 answers there"
-                                     : "controller2:9190: controller 2 answers there"));
+                                     ? "controller3:9190: that address belongs to controller 3"
+                                     : "controller2:9190: that address belongs to controller 2"));
     council_free(&c);
 }
 

@@ -101,7 +101,7 @@ static void lines_that_strangers_cause_are_rationed_and_the_rest_is_counted(void
     assert_string_equal(left_out, "");
     assert_false(trace_ration_take(&r, 5999999, left_out));
     assert_true(trace_ration_take(&r, 6000000, left_out));
-    assert_string_equal(left_out, " (81 such lines were left out)");
+    assert_string_equal(left_out, " suppressed_lines=81");
     assert_false(trace_ration_take(&r, 6000000, left_out));
     assert_true(trace_ration_take(&r, 3600000000, left_out));
     assert_true(trace_ration_take(&r, 3600000000, left_out));

@@ -331,7 +331,7 @@ static void who_stops_reading_lines_does_not_hold_up_the_loop(void **state)
     close(ends[1]);
     assert_true(WIFEXITED(status));
     assert_int_equal(WEXITSTATUS(status), 70);
-    assert_non_null(strstr(fixture_lines(f), "somebody reads again (after "));
+    assert_non_null(strstr(fixture_lines(f), "somebody reads again dropped_lines="));
 }
 
 /* What is opened next would get the number of stderr, and our lines. */
@@ -394,8 +394,11 @@ static void a_loop_that_stands_still_for_good_says_so_and_ends(void **state)
     assert_true(WIFEXITED(status));
     assert_int_equal(WEXITSTATUS(status), 70);
     const char *lines = fixture_lines(f);
-    assert_non_null(strstr(lines, "[WARN] the loop has stood still for 100 ms"));
-    assert_non_null(strstr(lines, "[ERROR] fatal: the loop has stood still for 600 ms"));
+    assert_non_null(
+        strstr(lines, "[WARN] event loop is stalled; check for a hung disk stalled_ms=100"));
+    assert_non_null(
+        strstr(lines,
+               "[ERROR] fatal: event loop is stalled; check for a hung disk stalled_ms=600"));
 }
 
 static void a_stop_before_the_run_is_kept(void **state)
@@ -428,7 +431,7 @@ static void a_descriptor_limit_that_stays_too_low_is_said(void **state)
     }
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_int_equal(status, 0);
-    assert_non_null(strstr(fixture_lines(f), "[WARN] descriptor limit is "));
+    assert_non_null(strstr(fixture_lines(f), "[WARN] file descriptor limit is low"));
 }
 
 static uint64_t cpu_us(void)

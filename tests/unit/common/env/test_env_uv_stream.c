@@ -1,7 +1,9 @@
 #include <arpa/inet.h>
+#include <netinet/tcp.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 
+#include "common/env/env_uv_loop.h"
 #include "tests/unit/common/env/env_uv_fixture.h"
 
 /* One side of a conversation: reads into `in` until `want`, then stops the loop. */
@@ -428,7 +430,7 @@ static void at_the_descriptor_limit_callers_wait_and_one_line_says_so(void **sta
     fixture_run_ms(f, 250);
     setrlimit(RLIMIT_NOFILE, &before);
     assert_null(p.b.stream);
-    const char *line = strstr(fixture_lines(f), "[WARN] cannot accept on port ");
+    const char *line = strstr(fixture_lines(f), "[WARN] cannot accept connections");
     assert_non_null(line);
     assert_null(strstr(line + 8, "cannot accept"));
     fixture_run_ms(f, 150);
@@ -512,6 +514,29 @@ static void a_name_is_resolved_to_its_addresses_each_once(void **state)
     }
 }
 
+static int tcp_option(struct env_stream *stream, int option)
+{
+    int fd, value;
+    socklen_t size = sizeof value;
+    assert_int_equal(uv_fileno((uv_handle_t *)&((struct env_uv_stream *)stream)->tcp, &fd), 0);
+    assert_int_equal(getsockopt(fd, IPPROTO_TCP, option, &value, &size), 0);
+    return value;
+}
+
+/* The kernel resets an idle connection when the user timeout has passed and a probe is unanswered. */
+static void several_keepalive_probes_fit_into_the_user_timeout(void **state)
+{
+    struct pair p;
+    pair_open(*state, &p, "127.0.0.1", "127.0.0.1", 1);
+    struct env_stream *streams[] = { p.a.stream, p.b.stream };
+    for (size_t i = 0; i < 2; i++) {
+        int fourth_probe_s =
+            tcp_option(streams[i], TCP_KEEPIDLE) + 3 * tcp_option(streams[i], TCP_KEEPINTVL);
+        assert_true(fourth_probe_s * 1000 < tcp_option(streams[i], TCP_USER_TIMEOUT));
+    }
+    pair_close(&p);
+}
+
 int main(void)
 {
 #define TEST(t) cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
@@ -531,6 +556,7 @@ int main(void)
         TEST(at_the_descriptor_limit_callers_wait_and_one_line_says_so),
         TEST(callers_do_not_get_the_descriptors_that_files_need),
         TEST(a_name_is_resolved_to_its_addresses_each_once),
+        TEST(several_keepalive_probes_fit_into_the_user_timeout),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -63,7 +63,7 @@ static void a_lower_boot_is_an_old_copy_of_the_folder(void **state)
     struct err err;
     judge(*state, hello(6, 60), &news, &err);
     assert_int_equal(judge(*state, hello(5, 50), &news, &err), STATUS_FENCED);
-    assert_non_null(strstr(err.text, "broker 7 says boot 5, boot 6 was seen"));
+    assert_non_null(strstr(err.text, "outdated copy (start counter 5, but 6 was already seen)"));
     assert_int_equal(acquaintances_find(*state, hello(0, 0).process)->boot, 6);
 }
 
@@ -73,7 +73,7 @@ static void one_boot_with_two_draws_is_one_folder_copied(void **state)
     struct err err;
     judge(*state, hello(5, 50), &news, &err);
     assert_int_equal(judge(*state, hello(5, 51), &news, &err), STATUS_CONFLICT);
-    assert_non_null(strstr(err.text, "runs twice from copies of one data folder"));
+    assert_non_null(strstr(err.text, "runs twice from copies of one data directory"));
 }
 
 static void a_second_folder_is_refused_while_the_first_is_alive(void **state)
@@ -85,7 +85,7 @@ static void a_second_folder_is_refused_while_the_first_is_alive(void **state)
     judge(*state, first, &news, &err);
     acquaintances_connected(*state, &first);
     assert_int_equal(judge(*state, second, &news, &err), STATUS_CONFLICT);
-    assert_non_null(strstr(err.text, "alive with another data folder"));
+    assert_non_null(strstr(err.text, "already running with another data directory"));
     acquaintances_disconnected(*state, &first);
     assert_int_equal(judge(*state, second, &news, &err), STATUS_OK);
     assert_int_equal(news, GREETING_OTHER_FOLDER);

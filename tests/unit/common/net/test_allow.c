@@ -113,7 +113,7 @@ static void slips_are_refused_with_what_is_allowed(void **state)
     } slips[] = {
         { "10.0.0.0/33", "/33 is not between /0 and /32" },
         { "::/129", "/129 is not between /0 and /128" },
-        { "10.1.2.3/8", "it has bits set behind its /8" },
+        { "10.1.2.3/8", "it has host bits set after its /8" },
         { "10.0.0.0/", "/ is not between" },
         { "10.0.0.0/+8", "/+8 is not between" },
         { "10.0.0.256", "is neither an address" },

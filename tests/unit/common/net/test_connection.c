@@ -454,7 +454,8 @@ static void a_frame_larger_than_the_limit_ends_the_connection(void **state)
     plain_send(fd, "\0\0\3\351", 4);
     RUN_UNTIL(s.f, s.closed == 1);
     assert_int_equal(s.why, STATUS_TOO_BIG);
-    assert_non_null(strstr(fixture_lines(s.f), "a frame of 1001 bytes is announced, 8 to 1000"));
+    assert_non_null(
+        strstr(fixture_lines(s.f), "frame length 1001 is outside the range of 8 to 1000"));
     server_close(&s);
     close(fd);
 }
@@ -489,7 +490,7 @@ static void a_frame_that_does_not_go_on_ends_the_connection(void **state)
     }
     assert_int_equal(s.why, STATUS_TIMED_OUT);
     assert_true(env_clock_us(s.f->env) - begin_us >= 55000);
-    assert_non_null(strstr(fixture_lines(s.f), "first bytes: \\x00\\x00\\x00@half"));
+    assert_non_null(strstr(fixture_lines(s.f), "first_bytes=\\x00\\x00\\x00@half"));
     assert_int_equal(listener_stats(s.listener)->timed_out, 1);
     server_close(&s);
     close(fd);
@@ -549,7 +550,7 @@ static void who_takes_no_bytes_at_all_is_cut(void **state)
     s.slots[0] = NULL;
     RUN_UNTIL(s.f, s.closed == 1);
     assert_int_equal(s.why, STATUS_TIMED_OUT);
-    assert_non_null(strstr(fixture_lines(s.f), "takes no answers"));
+    assert_non_null(strstr(fixture_lines(s.f), "does not read its responses"));
     server_close(&s);
     close(fd);
     free(big);
@@ -629,13 +630,13 @@ static void foreign_bytes_get_one_line_and_a_clean_close(void **state)
         size_t n;
         const char *line;
     } strangers[] = {
-        { "GET / HTTP/1.1\r\nHost: x\r\n\r\n", 27, "(this looks like HTTP), first bytes: GET / H" },
-        { "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", 24, "(this looks like HTTP/2), first bytes: PRI *" },
+        { "GET / HTTP/1.1\r\nHost: x\r\n\r\n", 27, "(this looks like HTTP)\" first_bytes=GET / H" },
+        { "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", 24, "(this looks like HTTP/2)\" first_bytes=PRI *" },
         { "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", 11,
-          "(this looks like a TLS hello), first bytes: \\x16\\x03\\x01" },
-        { "SSH-2.0-OpenSSH_9.2\r\n", 21, "(this looks like SSH), first bytes: SSH-2.0" },
-        { "\xff\xff\xff\xff", 4, "a frame of -1 bytes is announced" },
-        { "\0\0\0\0", 4, "a frame of 0 bytes is announced" },
+          "(this looks like a TLS hello)\" first_bytes=\\x16\\x03\\x01" },
+        { "SSH-2.0-OpenSSH_9.2\r\n", 21, "(this looks like SSH)\" first_bytes=SSH-2.0" },
+        { "\xff\xff\xff\xff", 4, "frame length -1 is outside" },
+        { "\0\0\0\0", 4, "frame length 0 is outside" },
     };
     struct server s;
     server_open(&s, *state, (struct connection_limits){ 0 });
@@ -645,7 +646,9 @@ static void foreign_bytes_get_one_line_and_a_clean_close(void **state)
         RUN_UNTIL(s.f, s.closed == closed + 1);
         assert_int_equal(s.why, STATUS_MALFORMED);
         const char *line = fixture_lines(s.f);
-        assert_non_null(strstr(line, "[WARN] listener=kafka peer=127.0.0.1:"));
+        assert_non_null(
+            strstr(line,
+                   "[WARN] connection closed after bad input listener=kafka peer=127.0.0.1:"));
         assert_non_null(strstr(line, strangers[i].line));
         assert_ptr_equal(strchr(line, '\n'), line + strlen(line) - 1);
         fixture_run_ms(s.f, 2);
@@ -667,13 +670,14 @@ static void a_frame_that_its_owner_cannot_read_and_one_cut_short_get_one_line_ea
     RUN_UNTIL(s.f, listener_stats(s.listener)->bytes_in == 8);
     close(fd);
     RUN_UNTIL(s.f, s.closed == 1);
-    assert_non_null(strstr(fixture_lines(s.f), "ended in the middle of a frame, first bytes: "));
+    assert_non_null(
+        strstr(fixture_lines(s.f), "disconnected in the middle of a frame\" first_bytes="));
     s.calls_bad_input = true;
     fd = server_connect(&s);
     plain_send_text(fd, "nonsense");
     RUN_UNTIL(s.f, s.closed == 2);
     assert_int_equal(s.why, STATUS_MALFORMED);
-    assert_non_null(strstr(fixture_lines(s.f), "no such request, first bytes: nonsense\n"));
+    assert_non_null(strstr(fixture_lines(s.f), "no such request\" first_bytes=nonsense\n"));
     server_close(&s);
     close(fd);
 }

@@ -101,13 +101,13 @@ static void head_has_no_body_and_other_methods_and_pages_are_refused(void **stat
     server_open(&s, *state, 0);
     expect(&s, REQUEST("HEAD /healthz"), "HTTP/1.1 200", "Content-Length: 3\r\n");
     assert_string_equal(strstr(answer, "\r\n\r\n"), "\r\n\r\n");
-    expect(&s, REQUEST("GET /"), "HTTP/1.1 404", "there are /healthz, /readyz and /metrics");
-    expect(&s, REQUEST("GET /metrics/../x"), "HTTP/1.1 404", "there are");
+    expect(&s, REQUEST("GET /"), "HTTP/1.1 404", "use /healthz, /readyz or /metrics");
+    expect(&s, REQUEST("GET /metrics/../x"), "HTTP/1.1 404", "not found");
     expect(&s, REQUEST("DELETE /metrics"), "HTTP/1.1 405", "Allow: GET, HEAD\r\n");
     expect(&s, "POST /metrics HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000000\r\n\r\n",
-           "HTTP/1.1 405", "GET and HEAD only");
+           "HTTP/1.1 405", "only GET and HEAD");
     expect(&s, "GET /metrics HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000000\r\n\r\n",
-           "HTTP/1.1 413", "no body is taken");
+           "HTTP/1.1 413", "body is not allowed");
     server_close(&s);
 }
 
@@ -162,7 +162,7 @@ static void a_loop_that_hangs_is_not_healthy(void **state)
     assert_true(n > 0);
     answer[n] = '\0';
     assert_memory_equal(answer, "HTTP/1.1 503", 12);
-    assert_non_null(strstr(answer, "the event loop does not answer"));
+    assert_non_null(strstr(answer, "the event loop is not responding"));
     close(fd);
     server_close(&s);
 }

@@ -606,7 +606,8 @@ static void bytes_that_are_no_frame_cut_the_link_with_one_line(void **state)
     plain_send(w.peer, "HTTP/1.1 400 Bad Request\r\n", 26);
     RUN_UNTIL(w.f, w.told[0] != '\0');
     assert_int_equal(w.why, STATUS_MALFORMED);
-    assert_non_null(strstr(fixture_lines(w.f), "[WARN] link to broker2 at 127.0.0.1:"));
+    assert_non_null(
+        strstr(fixture_lines(w.f), "sent an invalid frame peer=broker2 address=127.0.0.1:"));
     world_close(&w);
 }
 

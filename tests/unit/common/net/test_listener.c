@@ -122,7 +122,7 @@ static void beyond_the_bounds_the_newest_is_turned_away(void **state)
     int a = connect_from(&s, "127.0.0.1"), b = connect_from(&s, "127.0.0.1");
     int same = connect_from(&s, "127.0.0.1");
     assert_true(plain_is_closed(same));
-    assert_non_null(strstr(fixture_lines(s.f), "turned away: 2 connections of this address"));
+    assert_non_null(strstr(fixture_lines(s.f), "limit=2 scope=address"));
     int c = connect_from(&s, "127.0.0.2");
     assert_false(plain_is_closed(c));
     int more = connect_from(&s, "127.0.0.3");

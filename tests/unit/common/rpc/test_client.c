@@ -333,7 +333,7 @@ static void the_deadline_ends_it_and_says_what_was_tried(void **state)
     assert_int_equal(q.calls, 1);
     assert_int_equal(q.result, STATUS_TIMED_OUT);
     assert_in_range(q.at_ms - began, 2000, 2010);
-    assert_non_null(strstr(q.ask.err.text, "does not lead"));
+    assert_non_null(strstr(q.ask.err.text, "is not the controller leader"));
 }
 
 static void with_all_away_the_deadline_names_one_of_them(void **state)
@@ -357,7 +357,7 @@ static void a_misspelt_name_is_said_to_be_one(void **state)
     question_ask(&q, s, true, false, 2000);
     world_run(s->w, 3000);
     assert_int_equal(q.result, STATUS_TIMED_OUT);
-    assert_non_null(strstr(q.ask.err.text, "no host of that name is known"));
+    assert_non_null(strstr(q.ask.err.text, "unknown host name"));
 }
 
 static void what_may_have_been_executed_is_not_repeated(void **state)
@@ -576,7 +576,8 @@ static void a_broker_where_a_controller_should_be_is_not_asked(void **state)
     assert_int_equal(q.result, STATUS_OK);
     assert_int_equal(q.answered_by, 2);
     assert_int_equal(s->executed[1], 0);
-    assert_true(sim_process_trace_count(w->outside, "a broker answers there, not a controller"));
+    assert_true(
+        sim_process_trace_count(w->outside, "that address belongs to a broker, not a controller"));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)

@@ -87,7 +87,7 @@ static void a_killed_process_is_proven_dead(void **state)
     party_kill(w, 2);
     world_run(w, 20); /* no back-off before the proof */
     assert_string_equal(told(w, 1), "down 2 dead 2");
-    assert_int_equal(sim_process_trace_count(w->process[1], "p2:9093 is proven dead"), 1);
+    assert_int_equal(sim_process_trace_count(w->process[1], "refuses a new one peer=p2:9093"), 1);
 }
 
 static void one_that_is_back_before_the_redial_is_known_by_its_boot(void **state)
@@ -176,7 +176,7 @@ static void a_link_that_swallows_everything_is_cut_after_a_ping(void **state)
     assert_string_equal(told(w, 1), "");
     world_run(w, 3200);
     assert_string_equal(told(w, 1), "down 2 up 2");
-    assert_int_equal(sim_process_trace_count(w->process[1], "no sign of life"), 1);
+    assert_int_equal(sim_process_trace_count(w->process[1], "the peer is not responding"), 1);
 }
 
 static void a_silent_link_that_lives_is_left_alone(void **state)
@@ -314,7 +314,7 @@ static void another_node_at_the_address_is_not_taken_for_it(void **state)
     world_run(w, 1000);
     assert_string_equal(told(w, 1), "");
     assert_true(sim_process_trace_count(w->process[1],
-                                        "link to p3:9093: hello failed: broker 3 answers there"));
+                                        "peer=p3:9093 reason=\"that address belongs to broker 3"));
 }
 
 static void another_address_moves_the_link(void **state)

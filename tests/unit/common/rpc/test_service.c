@@ -435,7 +435,8 @@ static void what_is_not_spoken_ends_the_connection_if_nobody_answers(void **stat
     raw_send_bytes(&w->raw, "\0\0\0\12\0\143\0\0\0\0\0\7\377\377", 14); /* key 99 */
     run(w);
     assert_true(w->raw.has_ended);
-    assert_int_equal(sim_process_trace_count(w->server, "api key 99 version 0 is not served"), 1);
+    assert_int_equal(sim_process_trace_count(w->server, "API key 99 version 0 is not supported"),
+                     1);
 }
 
 static void bytes_without_a_header_end_the_connection_with_one_line(void **state)

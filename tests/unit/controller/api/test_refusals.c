@@ -313,7 +313,7 @@ static void every_controller_refuses_an_old_copy_of_a_brokers_folder(void **stat
     register_broker(&s, 4, 6);
     for (int i = 1; i <= 3; i++)
         assert_hello_refused(&s, say_hello(&s, s.council.outside, i, a_broker(4, 5)), STATUS_DENIED,
-                             "its data folder is an old copy");
+                             "its data directory is an outdated copy");
     end(&s);
 }
 
@@ -369,7 +369,7 @@ static void an_old_copy_is_refused_while_a_new_folder_is_held(void **state)
     sim_run_for(s.council.sim, 1000);
     for (int i = 1; i <= 3; i++)
         assert_hello_refused(&s, say_hello(&s, s.council.outside, i, a_broker(4, 5)), STATUS_DENIED,
-                             "its data folder is an old copy");
+                             "its data directory is an outdated copy");
     end(&s);
 }
 

@@ -124,7 +124,7 @@ static void every_bit_that_rots_is_found(void **state)
     for (size_t bit = 0; bit < 8 * file_size(&s); bit++) {
         sim_disk_flip(s.disk, "data/founding", bit / 8, bit % 8);
         assert_int_equal(founding_file_read(s.env, "data", &read, &err), STATUS_CORRUPT);
-        assert_string_equal(err.text, "data/founding: checksum or structure does not hold");
+        assert_string_equal(err.text, "data/founding: the data is corrupt");
         sim_disk_flip(s.disk, "data/founding", bit / 8, bit % 8);
     }
     assert_int_equal(founding_file_read(s.env, "data", &read, &err), STATUS_OK);

@@ -295,7 +295,7 @@ static void who_hangs_up_may_be_no_controller(void **state)
     struct story *s = *state;
     s->is_no_controller = true;
     assert_int_equal(flotilla(&s->fake, "topic list -t 300ms"), CLI_TIMED_OUT);
-    assert_says(s->fake.err, "it hung up: is that a controller?");
+    assert_says(s->fake.err, "check that this is a controller's address");
 }
 
 /* The last that was heard of it, days ago, is that it was stopping. */

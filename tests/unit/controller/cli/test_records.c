@@ -387,7 +387,7 @@ static void damaged_records_are_not_shown(void **state)
     fill(s);
     s->damage = true;
     assert_int_equal(run(s, "consume orders -p 0", ""), CLI_FAILED);
-    assert_says(s->fake.err, "orders-0, at offset 0: checksum or structure does not hold");
+    assert_says(s->fake.err, "orders-0, at offset 0: the data is corrupt");
     assert_string_equal(s->fake.out, "");
 }
 

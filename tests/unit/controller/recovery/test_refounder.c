@@ -207,7 +207,7 @@ static void a_folder_in_use_is_refused(void **state)
     struct seat beside = { .council = &s.c, .config = running->config, .disk = running->disk };
     beside.process = sim_process_new_beside(running->process, "beside", running->disk);
     assert_false(seat_recover(&beside, s.text));
-    assert_non_null(strstr(s.text, "another process uses this data folder"));
+    assert_non_null(strstr(s.text, "another process uses this data directory"));
     council_free(&s.c);
 }
 
