@@ -17,6 +17,7 @@ static void create_file(struct env *env, const char *path, uint64_t size_bytes)
 {
     struct env_file *file;
     assert_int_equal(env_path_make_folder(env, "data"), STATUS_OK);
+    assert_int_equal(env_path_sync_folder(env, "."), STATUS_OK);
     assert_int_equal(env_file_open(env, path, ENV_OPEN_WRITE | ENV_OPEN_CREATE, &file), STATUS_OK);
     assert_int_equal(env_file_truncate(file, size_bytes), STATUS_OK);
     env_file_close(file);
@@ -60,7 +61,7 @@ static void zero_filled_reserve_is_rewritten_where_the_file_system_may_compress(
     create_file(world.env, "data/reserve", MIB(2));
     reserve_open(&reserve, world.env, "data");
     sim_run_for(world.sim, 15000);
-    const uint8_t *bytes = sim_disk_peek(world.disk, "data/reserve", &size_bytes);
+    const uint8_t *bytes = sim_disk_peek_durable(world.disk, "data/reserve", &size_bytes);
     assert_int_equal(size_bytes, MIB(2));
     for (size_t i = 0; i < size_bytes; i++) counts[bytes[i]]++;
     for (size_t i = 0; i < 256; i++) assert_in_range(counts[i], size_bytes / 512, size_bytes / 128);
