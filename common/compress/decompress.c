@@ -12,7 +12,7 @@
 #include "common/base/assert.h"
 #include "common/compress/xerial.h"
 
-enum { OUTPUT_BYTES_MIN = 4096, ZSTD_WINDOW_LOG_MAX = 23 };
+enum { OUTPUT_BYTES_MIN = 4096 };
 
 static_assert(DECOMPRESS_BYTES_MAX < UINT32_MAX, "zlib counts in 32 bits");
 
@@ -155,9 +155,8 @@ static enum status unlz4(struct slice in, struct output *o)
 
 static enum status zstd_status(size_t code)
 {
-    ZSTD_ErrorCode error = ZSTD_getErrorCode(code);
-    if (error == ZSTD_error_frameParameter_windowTooLarge) return STATUS_TOO_BIG;
-    return error == ZSTD_error_memory_allocation ? STATUS_NO_MEMORY : STATUS_CORRUPT;
+    return ZSTD_getErrorCode(code) == ZSTD_error_memory_allocation ? STATUS_NO_MEMORY
+                                                                   : STATUS_CORRUPT;
 }
 
 /* P13: libzstd reads the formats of before its 0.8, too, and for those it takes whatever window they ask for.
@@ -167,30 +166,43 @@ static bool is_legacy_frame(const uint8_t *at, size_t n)
     return n >= 4 && at[0] != 0x28 && at[1] == 0xb5 && at[2] == 0x2f && at[3] == 0xfd;
 }
 
+/* The streaming decoder allocates the window that a frame declares, up to 2 GiB. The one-shot
+ * decoder uses its output as the window, so a frame is decoded again with more room until it fits. */
+static enum status zstd_frame(ZSTD_DCtx *d, struct slice frame, struct output *o)
+{
+    enum { RATIO_GUESS = 8, GROWTH = 4 };
+    enum status s = output_room(o);
+    if (s == STATUS_OK && o->capacity < frame.n * RATIO_GUESS && o->capacity <= o->limit_bytes)
+        s = output_grow(o, frame.n * RATIO_GUESS);
+    while (s == STATUS_OK) {
+        size_t n = ZSTD_decompressDCtx(d, o->at + o->n, o->capacity - o->n, frame.at, frame.n);
+        if (!ZSTD_isError(n)) {
+            o->n += n;
+            break;
+        }
+        if (ZSTD_getErrorCode(n) != ZSTD_error_dstSize_tooSmall) return zstd_status(n);
+        s = o->capacity > o->limit_bytes ? STATUS_TOO_BIG : output_grow(o, o->capacity * GROWTH);
+    }
+    return s;
+}
+
 static enum status zstd_run(ZSTD_DCtx *d, struct slice in, struct output *o)
 {
-    ZSTD_inBuffer from = { .src = in.at, .size = in.n };
-    for (size_t code = 0;;) { /* 0: a frame begins */
-        if (code == 0 && in.n > 0 && is_legacy_frame(in.at + from.pos, in.n - from.pos))
-            return STATUS_CORRUPT;
-        enum status s = output_room(o);
+    while (in.n > 0) {
+        if (is_legacy_frame(in.at, in.n)) return STATUS_CORRUPT;
+        size_t n = ZSTD_findFrameCompressedSize(in.at, in.n);
+        if (ZSTD_isError(n)) return STATUS_CORRUPT;
+        enum status s = zstd_frame(d, slice_of(in.at, n), o);
         if (s != STATUS_OK) return s;
-        ZSTD_outBuffer to = { .dst = o->at, .size = o->capacity, .pos = o->n };
-        code = ZSTD_decompressStream(d, &to, &from);
-        if (ZSTD_isError(code)) return zstd_status(code);
-        o->n = to.pos;
-        if (from.pos < from.size) continue;
-        if (code == 0) return STATUS_OK;
-        if (to.pos < to.size) return STATUS_CORRUPT; /* cut short */
+        in = slice_of(in.at + n, in.n - n);
     }
+    return STATUS_OK;
 }
 
 static enum status unzstd(struct slice in, struct output *o)
 {
     ZSTD_DCtx *d = ZSTD_createDCtx();
     if (d == NULL) return STATUS_NO_MEMORY;
-    size_t code = ZSTD_DCtx_setParameter(d, ZSTD_d_windowLogMax, ZSTD_WINDOW_LOG_MAX);
-    ASSERT(!ZSTD_isError(code));
     enum status s = zstd_run(d, in, o);
     ZSTD_freeDCtx(d);
     return s;

@@ -1,7 +1,7 @@
 /* decompress -- a batch's records as their producer had them, for the few who must look inside:
- * ListOffsets by timestamp, `flotilla consume`. Produce and Fetch pass compressed bytes through.
+ * ListOffsets by timestamp, compaction, `flotilla consume`, and Produce for some topic settings.
  * bound   output, min(limit_bytes, 64 MiB): counted as it comes, no header's word for its length is
- *         taken. Working memory, about 9 MiB: a zstd window of 8 MiB is the largest
+ *         taken. Working memory, about 9 MiB (two lz4 blocks), whatever window a zstd frame declares
  * thread  any; no state is left behind */
 #ifndef FLOTILLA_COMPRESS_DECOMPRESS_H
 #define FLOTILLA_COMPRESS_DECOMPRESS_H
@@ -22,7 +22,7 @@ enum decompress_codec {
     DECOMPRESS_ZSTD = 4
 };
 
-/* No output is larger, whatever the caller's limit: four batches of the largest size. */
+/* No output is larger, whatever the caller's limit. The records of the largest batch fit. */
 #define DECOMPRESS_BYTES_MAX MIB(64)
 
 struct decompressed {
@@ -31,7 +31,7 @@ struct decompressed {
     uint8_t *owned;
 };
 
-/* OK; TOO_BIG (more output than the limit, or a window beyond 8 MiB); CORRUPT (damaged, cut short,
+/* OK; TOO_BIG (more output than the limit); CORRUPT (damaged, cut short,
  * or followed by something else); INVALID (no such codec); NO_MEMORY. Unless OK, *out is empty.
  * gzip, lz4 and zstd may be several frames one after the other; snappy is raw (librdkafka) or in
  * xerial's frames (Java), told apart by its first bytes. */

@@ -303,10 +303,10 @@ static void a_claimed_length_costs_nothing(void **state)
     for (size_t i = 0; i < 3; i++)
         assert_refused(DECOMPRESS_SNAPPY, slice_of(snappy[i], snappy_n[i]), SIZE_MAX,
                        STATUS_CORRUPT);
-    assert_gives(DECOMPRESS_ZSTD, slice_of(zstd, sizeof zstd), 10, slice_of("", 0));
+    assert_refused(DECOMPRESS_ZSTD, slice_of(zstd, sizeof zstd), SIZE_MAX, STATUS_CORRUPT);
 }
 
-static void a_zstd_window_beyond_8_mib_is_refused(void **state)
+static void a_zstd_frame_is_opened_whatever_window_it_declares(void **state)
 {
     /* exponent 13 is 8 MiB, 13 and an eighth is more, 21 is what --ultra --long=31 writes */
     uint8_t frame[] = {
@@ -314,9 +314,9 @@ static void a_zstd_window_beyond_8_mib_is_refused(void **state)
     };
     assert_gives(DECOMPRESS_ZSTD, slice_of(frame, sizeof frame), 100, slice_of_text("hello"));
     frame[5] = 13 << 3 | 1;
-    assert_refused(DECOMPRESS_ZSTD, slice_of(frame, sizeof frame), 100, STATUS_TOO_BIG);
+    assert_gives(DECOMPRESS_ZSTD, slice_of(frame, sizeof frame), 100, slice_of_text("hello"));
     frame[5] = 0xa8;
-    assert_refused(DECOMPRESS_ZSTD, slice_of(frame, sizeof frame), 100, STATUS_TOO_BIG);
+    assert_gives(DECOMPRESS_ZSTD, slice_of(frame, sizeof frame), 100, slice_of_text("hello"));
 }
 
 static void a_xerial_block_longer_than_the_rest_is_refused(void **state)
@@ -402,7 +402,7 @@ int main(void)
         cmocka_unit_test(output_up_to_the_limit_is_given_and_one_byte_more_is_not),
         cmocka_unit_test(bombs_are_refused_at_the_limit),
         cmocka_unit_test(a_claimed_length_costs_nothing),
-        cmocka_unit_test(a_zstd_window_beyond_8_mib_is_refused),
+        cmocka_unit_test(a_zstd_frame_is_opened_whatever_window_it_declares),
         cmocka_unit_test(a_xerial_block_longer_than_the_rest_is_refused),
         cmocka_unit_test(what_is_cut_short_is_corrupt_at_every_length),
         cmocka_unit_test(what_follows_the_end_is_corrupt),
