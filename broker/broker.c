@@ -187,6 +187,11 @@ static struct fetch_sessions *open_fetch_sessions(struct env *env)
     return fetch_sessions_new(seed, LIMIT_FETCH_SESSIONS_BYTES);
 }
 
+static int32_t feature_level(void *owner)
+{
+    return cluster_feature_level(((struct broker *)owner)->cluster);
+}
+
 static bool is_tombstoned(void *owner, uint64_t raft_group, uint64_t replica_id)
 {
     return agent_has_tombstone(((struct broker *)owner)->agent, raft_group, replica_id);
@@ -209,6 +214,7 @@ static enum status open_agent(struct broker *b, struct err *err)
         .on_state = on_state,
         .content_of = content_of,
         .is_tombstoned = is_tombstoned,
+        .feature_level = feature_level,
         .owner = b,
     });
     b->compactor = compactor_new(b->env, b->catalog, (uint64_t)c->compaction_look_ms);

@@ -35,9 +35,17 @@ struct buf *internal_batch_new(struct account *account, enum internal_type type,
 
 struct buf *internal_batch_log_start(struct account *account, int64_t offset, int64_t timestamp_ms)
 {
+    return internal_batch_producer_expiry(account, (struct internal_log_start){ .offset = offset },
+                                          timestamp_ms);
+}
+
+struct buf *internal_batch_producer_expiry(struct account *account, struct internal_log_start start,
+                                           int64_t timestamp_ms)
+{
     struct writer w;
     writer_init(&w, account);
-    write_int64(&w, offset);
+    write_int64(&w, start.offset);
+    if (start.producers_offset != 0) write_int64(&w, start.producers_offset);
     struct buf *payload = writer_finish_buf(&w);
     struct buf *batch =
         internal_batch_new(account, INTERNAL_LOG_START, buf_slice(payload), timestamp_ms);
@@ -76,11 +84,13 @@ enum status internal_batch_parse(struct slice bytes, struct internal_batch *out)
     return STATUS_OK;
 }
 
-enum status internal_batch_parse_log_start(const struct internal_batch *b, int64_t *offset)
+enum status internal_batch_parse_log_start(const struct internal_batch *b,
+                                           struct internal_log_start *out)
 {
     ASSERT(b->type == INTERNAL_LOG_START);
     struct reader r = reader_of(b->payload);
-    *offset = read_int64(&r);
+    out->offset = read_int64(&r);
+    out->producers_offset = reader_left(&r) > 0 ? read_int64(&r) : 0;
     return reader_done(&r);
 }
 

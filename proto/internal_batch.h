@@ -12,7 +12,7 @@ enum internal_type {
     INTERNAL_CONFIGURATION = 2, /* members of the raft group, in raft's encoding */
     INTERNAL_BARRIER = 3,       /* empty: a leader's first entry */
     INTERNAL_COMMAND = 4,       /* struct metadata_entry */
-    INTERNAL_LOG_START = 5,     /* the log start moved */
+    INTERNAL_LOG_START = 5,     /* the log start moved, or idempotent producers expired */
     INTERNAL_CLOSING = 6,       /* the topic is deleted; only barriers follow */
 };
 
@@ -30,13 +30,21 @@ struct buf *internal_batch_new(struct account *account, enum internal_type type,
                                struct slice payload, int64_t timestamp_ms);
 /* The payloads that have a form. */
 struct buf *internal_batch_log_start(struct account *account, int64_t offset, int64_t timestamp_ms);
+/* The long form of a log start, which needs feature level 2. */
+struct internal_log_start {
+    int64_t offset;
+    int64_t producers_offset; /* producers whose last batch is below it are forgotten; 0: none */
+};
+struct buf *internal_batch_producer_expiry(struct account *account, struct internal_log_start start,
+                                           int64_t timestamp_ms);
 struct buf *internal_batch_closing(struct account *account, struct uuid topic_id,
                                    int64_t timestamp_ms);
 
 /* CORRUPT: the CRC does not hold. UNSUPPORTED_VERSION: no internal batch, or a type that is not known
  * here: stop and say so. MALFORMED: it claims offsets, or bytes are missing. */
 enum status internal_batch_parse(struct slice bytes, struct internal_batch *out);
-enum status internal_batch_parse_log_start(const struct internal_batch *b, int64_t *offset);
+enum status internal_batch_parse_log_start(const struct internal_batch *b,
+                                           struct internal_log_start *out);
 enum status internal_batch_parse_closing(const struct internal_batch *b, struct uuid *topic_id);
 
 const char *internal_type_text(enum internal_type type);

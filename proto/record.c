@@ -75,6 +75,7 @@ bool record_next(struct record_iterator *it, struct record *out)
     struct reader one = reader_of(read_raw(&it->r, n < 0 ? 0 : (size_t)n));
     if (reader_ok(&it->r)) read_record(it, &one, out);
     it->status = reader_ok(&it->r) ? reader_done(&one) : it->r.status;
+    it->record_bytes = n < 0 ? 0 : (uint32_t)n;
     it->seen++;
     return it->status == STATUS_OK;
 }
@@ -193,10 +194,23 @@ bool record_write(struct writer *w, const struct record *record, const struct re
     return true;
 }
 
+size_t record_batch_keep_limit(const struct record_batch *batch)
+{
+    return batch->bytes.n > LIMIT_BATCH_BYTES_LEVEL_1 ? LIMIT_BATCH_BYTES
+                                                      : LIMIT_BATCH_BYTES_LEVEL_1;
+}
+
 struct buf *record_batch_keep(const struct record_batch *batch,
                               const struct record_batch_rest *rest)
 {
-    if (rest->encoded.n > LIMIT_BATCH_BYTES - BATCH_HEADER_BYTES) return NULL;
+    if (rest->encoded.n > record_batch_keep_limit(batch) - BATCH_HEADER_BYTES) return NULL;
+    return record_batch_with_records(batch, rest);
+}
+
+struct buf *record_batch_with_records(const struct record_batch *batch,
+                                      const struct record_batch_rest *rest)
+{
+    ASSERT(rest->encoded.n <= LIMIT_BATCH_BYTES - BATCH_HEADER_BYTES);
     struct record_batch b = *batch;
     b.attributes = rest->attributes;
     b.base_timestamp_ms = rest->base_timestamp_ms;

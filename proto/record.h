@@ -22,7 +22,8 @@ struct record_header {
 };
 
 struct record_iterator {
-    enum status status; /* OK; MALFORMED once something did not fit */
+    enum status status;    /* OK; MALFORMED once something did not fit */
+    uint32_t record_bytes; /* of the last record, without its length field */
     /* private */
     const struct record_batch *batch;
     struct reader r;
@@ -77,8 +78,13 @@ struct record_batch_rest {
     uint16_t attributes;
     int64_t base_timestamp_ms, max_timestamp_ms;
 };
-/* Everything else is as it was in `batch`: offsets, term, producer. NULL: too big for a batch. */
+/* Everything else is as it was in `batch`: offsets, term, producer. The result has no account. */
+struct buf *record_batch_with_records(const struct record_batch *batch,
+                                      const struct record_batch_rest *rest);
+/* The same for compaction. NULL: larger than record_batch_keep_limit. */
 struct buf *record_batch_keep(const struct record_batch *batch,
                               const struct record_batch_rest *rest);
+/* Compaction may exceed the batch size of feature level 1 only if the original batch does. */
+size_t record_batch_keep_limit(const struct record_batch *batch);
 
 #endif

@@ -104,16 +104,20 @@ enum batch_fault record_batch_check(struct slice bytes, struct record_batch *out
 const char *batch_fault_text(enum batch_fault fault)
 {
     switch (fault) {
-    case BATCH_FINE: return "fine";
-    case BATCH_SHORT: return "the batch's length does not fit its bytes";
-    case BATCH_TOO_BIG: return "the batch is larger than any batch may be";
-    case BATCH_NOT_ONE: return "there must be exactly one record batch";
-    case BATCH_OLD_MAGIC: return "only record batches of format 2 are taken";
-    case BATCH_BAD_CRC: return "the batch's CRC does not match its bytes";
-    case BATCH_BAD_CODEC: return "unknown compression codec";
-    case BATCH_BAD_COUNT: return "the batch's record count does not match its offsets or its size";
-    case BATCH_BAD_PRODUCER: return "producer id, epoch and sequence do not go together";
-    case BATCH_IS_CONTROL: return "clients may not write control batches";
+    case BATCH_FINE: return "The batch is valid.";
+    case BATCH_SHORT: return "The length field of the batch does not match its size.";
+    case BATCH_TOO_BIG: return "The batch is larger than 64 MiB, the highest max.message.bytes.";
+    case BATCH_NOT_ONE:
+        return "A Produce request must have exactly one record batch per partition.";
+    case BATCH_OLD_MAGIC:
+        return "Only record batches of format 2 (Kafka 0.11 and later) are supported.";
+    case BATCH_BAD_CRC: return "The CRC of the batch does not match its contents.";
+    case BATCH_BAD_CODEC: return "The batch names an unknown compression codec.";
+    case BATCH_BAD_COUNT:
+        return "The record count of the batch does not match its offsets or its size.";
+    case BATCH_BAD_PRODUCER:
+        return "The producer id, epoch and sequence of the batch are inconsistent.";
+    case BATCH_IS_CONTROL: return "Clients may not write control batches or set a delete horizon.";
     }
     return "unknown";
 }
@@ -147,6 +151,14 @@ void record_batch_stamp_max_time(struct buf *buf, struct slice batch, int64_t ma
     ASSERT(at[MAGIC_AT] == BATCH_MAGIC_KAFKA);
     bytes_put_u64(at + MAX_TIMESTAMP_AT, (uint64_t)max_timestamp_ms);
     record_batch_seal(buf, batch);
+}
+
+void record_batch_stamp_create_time(struct buf *buf, struct slice batch, int64_t max_timestamp_ms)
+{
+    uint8_t *at = writable(buf, batch);
+    uint16_t attributes = bytes_get_u16(at + ATTRIBUTES_AT);
+    bytes_put_u16(at + ATTRIBUTES_AT, attributes & (uint16_t)~BATCH_LOG_APPEND_TIME);
+    record_batch_stamp_max_time(buf, batch, max_timestamp_ms);
 }
 
 void record_batch_stamp_append_time(struct buf *buf, struct slice batch, int64_t now_ms)

@@ -100,6 +100,8 @@ const char *batch_fault_text(enum batch_fault fault);
 void record_batch_stamp(struct buf *buf, struct slice batch, int64_t base_offset, uint32_t term);
 /* Its largest time, and the CRC anew. */
 void record_batch_stamp_max_time(struct buf *buf, struct slice batch, int64_t max_timestamp_ms);
+/* The same, and clears the attribute that makes it a batch of the log's time. */
+void record_batch_stamp_create_time(struct buf *buf, struct slice batch, int64_t max_timestamp_ms);
 /* Makes it a batch of the log's time: attribute, max_timestamp, and the CRC anew. */
 void record_batch_stamp_append_time(struct buf *buf, struct slice batch, int64_t now_ms);
 /* Writes the CRC that belongs to the bytes as they are: the last step of building a batch. */

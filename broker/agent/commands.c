@@ -278,8 +278,7 @@ static struct topic_config config_of(const struct command *c)
     if (known != NULL) return known->config;
     struct topic_config config = *cluster_topic_defaults(cluster);
     for (uint32_t i = 0; i < c->start.configs.n; i++)
-        (void)topic_config_set(&config, c->start.configs.at[i].name, c->start.configs.at[i].value,
-                               0, NULL);
+        topic_config_apply(&config, c->start.configs.at[i].name, c->start.configs.at[i].value);
     return config;
 }
 

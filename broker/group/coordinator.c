@@ -115,6 +115,11 @@ static bool has_lost(const struct partition *p, const struct partition_facts *f)
     return f->role != REPLICA_LEADER || f->stopped_why != NULL || partition_replica(p) == NULL;
 }
 
+int32_t coordinator_heartbeat_interval_ms(const struct coordinator *c)
+{
+    return c->modern.heartbeat_interval_ms;
+}
+
 void coordinator_on_change(struct coordinator *c, struct partition *p)
 {
     if (partition_content(p) == NULL || c->is_ended) return;

@@ -38,6 +38,8 @@ struct coordinator_opts {
 struct coordinator *coordinator_new(const struct coordinator_opts *opts);
 /* Leadership or state of some partition changed. */
 void coordinator_on_change(struct coordinator *c, struct partition *p);
+/* How often members of the consumer protocol (KIP-848) are told to send heartbeats. */
+int32_t coordinator_heartbeat_interval_ms(const struct coordinator *c);
 void coordinator_end(struct coordinator *c);
 void coordinator_free(struct coordinator *c);
 /* How often its consumer groups rebalanced, and why. */

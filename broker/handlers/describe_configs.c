@@ -1,17 +1,23 @@
-/* DescribeConfigs: of topics, what is in force and where it comes from; of this broker, what topics get
- * from it that set nothing themselves, and the options that Kafka's tools know; of all brokers together
- * (the broker without a name), what was set for them. Answered from what this broker knows. */
+/* DescribeConfigs, from what this broker knows:
+ *
+ * - a topic: each setting in force, and where it comes from;
+ * - this broker: the defaults of topics, and the options that Kafka's tools look for;
+ * - the broker with an empty name: the topic defaults that were set for the whole cluster;
+ * - a group: the timeouts of the consumer protocol (KIP-848), which all groups share. */
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "broker/context/context.h"
+#include "broker/group/coordinator.h"
 #include "broker/handlers/handlers.h"
 #include "proto/gen/describe_configs.h"
 #include "proto/kafka_error_map.h"
 
-enum resource_type { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
+enum resource_type { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32 };
 enum config_source { SOURCE_TOPIC = 1, SOURCE_CLUSTER = 3, SOURCE_STATIC = 4, SOURCE_DEFAULT = 5 };
-enum { ORIGINS_MAX = 4 };
+enum { ORIGINS_MAX = 4, BROKER_OPTIONS_MAX = 32, GROUP_OPTIONS_MAX = 2 };
+enum { HOUR_MS = 3600 * 1000, KAFKA_GROUP_SESSION_MS = 45000 };
 
 struct origin {
     const char *name, *value;
@@ -32,6 +38,7 @@ struct describe {
     struct describe_configs_request q;
     const struct describe_configs_resource *resource;
     struct describe_configs_result *result;
+    uint32_t configs_max; /* allocated in the result */
 };
 
 static bool is_asked(const struct describe *d, const char *name)
@@ -50,9 +57,25 @@ static void fail(struct describe *d, enum kafka_error error, const char *text)
     request_count_error(d->request, d->result->error_code);
 }
 
+static bool reserve(struct describe *d, size_t configs_max)
+{
+    d->configs_max = (uint32_t)configs_max;
+    if (!describe_configs_config_array_init(&d->result->configs, &d->request->arena,
+                                            d->configs_max)) {
+        fail(
+            d, KAFKA_UNKNOWN_SERVER_ERROR,
+            "The response needs more memory than the broker allows for one request. Describe fewer "
+            "resources at a time.");
+        return false;
+    }
+    d->result->configs.n = 0;
+    return true;
+}
+
 static void show(struct describe *d, const struct shown *s)
 {
     if (!is_asked(d, s->name)) return;
+    ASSERT(d->result->configs.n < d->configs_max);
     struct describe_configs_config *c = &d->result->configs.at[d->result->configs.n++];
     describe_configs_config_init(c);
     c->name = slice_of_text(s->name);
@@ -64,19 +87,15 @@ static void show(struct describe *d, const struct shown *s)
     if (!d->q.include_synonyms ||
         !describe_configs_synonym_array_init(&c->synonyms, &d->request->arena, s->origins_n))
         return;
+    c->synonyms.n = 0;
     for (uint32_t i = 0; i < s->origins_n; i++) {
-        c->synonyms.at[i].name = slice_of_text(s->origins[i].name);
-        c->synonyms.at[i].value = slice_of_text(s->origins[i].value);
-        c->synonyms.at[i].source = (int8_t)s->origins[i].source;
+        if (s->origins[i].name == NULL)
+            continue; /* the default of a setting that only topics have */
+        struct describe_configs_synonym *synonym = &c->synonyms.at[c->synonyms.n++];
+        synonym->name = slice_of_text(s->origins[i].name);
+        synonym->value = slice_of_text(s->origins[i].value);
+        synonym->source = (int8_t)s->origins[i].source;
     }
-}
-
-static bool is_set(const struct cluster_topic *t, const char *name)
-{
-    for (size_t i = 0; i < t->configs_n; i++) {
-        if (strcmp(t->configs[i].name, name) == 0) return true;
-    }
-    return false;
 }
 
 static void add_origin(struct shown *s, const char *name, const char *value,
@@ -86,44 +105,37 @@ static void add_origin(struct shown *s, const char *name, const char *value,
     s->origins[s->origins_n++] = (struct origin){ name, value, source };
 }
 
-/* From what the topic sets (t NULL: from what all topics get) down to Kafka's default; a level that says
- * what the next one says is not told. */
+/* ---- topics ---- */
+
+/* From the topic (t may be NULL) down to Kafka's default. Stored values are reported as they were
+ * set. The texts of the cluster image stay valid because the response is encoded in this call. */
 static void find_origins(struct describe *d, const struct cluster_topic *t,
                          const struct topic_option *o, struct shown *s)
 {
-    enum { LEVELS = ORIGINS_MAX };
-    const struct topic_config plain = topic_config_default();
-    const struct topic_config *in[LEVELS] = { t != NULL ? &t->config : &plain,
-                                              cluster_topic_defaults(d->broker->cluster),
-                                              &d->broker->topic_defaults, &plain };
-    static const enum config_source source[LEVELS] = { SOURCE_TOPIC, SOURCE_CLUSTER, SOURCE_STATIC,
-                                                       SOURCE_DEFAULT };
-    char text[LEVELS][64];
-    bool is_told[LEVELS] = { [0] = t != NULL && is_set(t, o->name), [LEVELS - 1] = true };
-    for (size_t i = 0; i < LEVELS; i++) topic_config_text(in[i], o->name, text[i]);
-    for (size_t i = 1; i < LEVELS - 1; i++) is_told[i] = strcmp(text[i], text[i + 1]) != 0;
-    for (size_t i = 0; i < LEVELS; i++) {
-        const char *name = i == 0 ? o->name : o->broker_option;
-        if (is_told[i])
-            add_origin(s, name, arena_text(&d->request->arena, slice_of_text(text[i])), source[i]);
+    for (size_t i = 0; t != NULL && i < t->configs_n; i++) {
+        if (strcmp(t->configs[i].name, o->name) != 0) continue;
+        add_origin(s, o->name, t->configs[i].value, SOURCE_TOPIC);
+        break;
     }
+    const char *of_cluster = cluster_topic_default_text(d->broker->cluster, o);
+    if (of_cluster != NULL) add_origin(s, o->broker_option, of_cluster, SOURCE_CLUSTER);
+    struct topic_value of_file;
+    topic_config_text(&d->broker->topic_defaults, o, &of_file);
+    if (strcmp(of_file.text, o->preset) != 0)
+        add_origin(s, o->broker_option, arena_text(&d->request->arena, slice_of_text(of_file.text)),
+                   SOURCE_STATIC);
+    add_origin(s, o->broker_option, o->preset, SOURCE_DEFAULT);
 }
 
 static void describe_topic(struct describe *d)
 {
-    struct arena *a = &d->request->arena;
     const struct cluster_topic *t = cluster_topic_by_name(d->broker->cluster, d->resource->name);
     if (t == NULL) {
         bool valid = topic_name_is_valid(d->resource->name);
         fail(d, valid ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_INVALID_TOPIC, NULL);
         return;
     }
-    if (!describe_configs_config_array_init(&d->result->configs, a,
-                                            (uint32_t)topic_options_count())) {
-        fail(d, KAFKA_UNKNOWN_SERVER_ERROR, "over the memory budget");
-        return;
-    }
-    d->result->configs.n = 0;
+    if (!reserve(d, topic_options_count())) return;
     for (size_t i = 0; i < topic_options_count(); i++) {
         const struct topic_option *o = topic_option(i);
         struct shown shown = { .name = o->name, .help = o->help, .type = o->type };
@@ -132,18 +144,20 @@ static void describe_topic(struct describe *d)
     }
 }
 
-/* A broker's options stand in its file. */
-static void show_static(struct describe *d, const char *name, const char *value,
-                        enum topic_option_type type)
+/* ---- brokers ---- */
+
+/* A broker's options come from its file and cannot be altered. */
+static void show_static(struct describe *d, const char *name, enum topic_option_type type,
+                        const char *value)
 {
     struct shown shown = { .name = name, .type = type, .is_read_only = true };
     add_origin(&shown, name, value, SOURCE_STATIC);
     show(d, &shown);
 }
 
-static void show_number(struct describe *d, const char *name, int64_t value)
+static const char *number_text(struct describe *d, int64_t value)
 {
-    show_static(d, name, arena_printf(&d->request->arena, "%" PRId64, value), TOPIC_OPTION_LONG);
+    return arena_printf(&d->request->arena, "%" PRId64, value);
 }
 
 /* What topics get that set nothing themselves, by the broker's names. For all brokers together: only
@@ -152,6 +166,7 @@ static void show_defaults(struct describe *d, bool is_set_only)
 {
     for (size_t i = 0; i < topic_options_count(); i++) {
         const struct topic_option *o = topic_option(i);
+        if (o->broker_option == NULL) continue;
         struct shown shown = { .name = o->broker_option, .help = o->help, .type = o->type };
         find_origins(d, NULL, o, &shown);
         if (is_set_only && shown.origins[0].source != SOURCE_CLUSTER) continue;
@@ -160,34 +175,118 @@ static void show_defaults(struct describe *d, bool is_set_only)
     }
 }
 
+enum listener_form { LISTENERS_BOUND, LISTENERS_ADVERTISED, LISTENERS_PROTOCOLS };
+
+/* In Kafka's syntax. Like Kafka's controller listener, the control listener is not advertised. */
+static const char *listeners_text(struct describe *d, enum listener_form form)
+{
+    const struct config_listeners *all = &d->broker->config->listeners;
+    char text[CONFIG_LISTENERS_MAX * (CONFIG_NAME_SIZE + LIMIT_ADDRESS + 4)] = "";
+    for (size_t i = 0, n = 0; i < all->count; i++) {
+        const struct config_listener *l = &all->item[i];
+        char address[LIMIT_ADDRESS];
+        if (form == LISTENERS_ADVERTISED && l->kind != CONFIG_LISTENER_KAFKA) continue;
+        if (n > 0) text[n++] = ',';
+        for (const char *c = l->name; *c != '\0'; c++) text[n++] = (char)toupper((unsigned char)*c);
+        config_address_text(form == LISTENERS_BOUND ? &l->bind : &l->advertised, address);
+        n += (size_t)(form == LISTENERS_PROTOCOLS
+                          ? snprintf(text + n, sizeof text - n, ":PLAINTEXT")
+                          : snprintf(text + n, sizeof text - n, "://%s", address));
+    }
+    return arena_text(&d->request->arena, slice_of_text(text));
+}
+
+static int64_t hours_of(int64_t ms)
+{
+    return ms < 0 ? -1 : (ms + HOUR_MS - 1) / HOUR_MS;
+}
+
+static void show_numbers(struct describe *d)
+{
+    const struct config_broker *c = d->broker->config;
+    const struct {
+        const char *name;
+        enum topic_option_type type;
+        int64_t value;
+    } rows[] = {
+        { "broker.id", TOPIC_OPTION_INT, c->node_id },
+        { "connections.max.idle.ms", TOPIC_OPTION_LONG, LIMIT_CONN_IDLE_MS },
+        { "default.replication.factor", TOPIC_OPTION_INT, c->default_replication },
+        { "group.consumer.heartbeat.interval.ms", TOPIC_OPTION_INT,
+          coordinator_heartbeat_interval_ms(d->broker->coordinator) },
+        { "group.consumer.session.timeout.ms", TOPIC_OPTION_INT, c->group_consumer_session_ms },
+        { "group.max.session.timeout.ms", TOPIC_OPTION_INT, c->group_session_max_ms },
+        { "group.max.size", TOPIC_OPTION_INT, c->group_members_max },
+        { "group.min.session.timeout.ms", TOPIC_OPTION_INT, c->group_session_min_ms },
+        { "log.cleaner.backoff.ms", TOPIC_OPTION_LONG, c->compaction_look_ms },
+        { "log.retention.check.interval.ms", TOPIC_OPTION_LONG, c->retention_check_ms },
+        { "log.retention.hours", TOPIC_OPTION_INT, hours_of(c->retention_ms) },
+        { "log.roll.hours", TOPIC_OPTION_INT, hours_of(c->segment_ms) },
+        { "max.connections", TOPIC_OPTION_INT, c->max_connections },
+        { "node.id", TOPIC_OPTION_INT, c->node_id },
+        { "num.partitions", TOPIC_OPTION_INT, c->default_partitions },
+        { "offsets.retention.minutes", TOPIC_OPTION_INT, c->offsets_retention_minutes },
+        { "offsets.topic.num.partitions", TOPIC_OPTION_INT, c->offsets_partitions },
+        { "offsets.topic.replication.factor", TOPIC_OPTION_SHORT, c->offsets_replication },
+        { "producer.id.expiration.ms", TOPIC_OPTION_INT, PRODUCER_EXPIRATION_MS },
+        { "socket.request.max.bytes", TOPIC_OPTION_INT, LIMIT_FRAME_BYTES },
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        show_static(d, rows[i].name, rows[i].type, number_text(d, rows[i].value));
+}
+
 static void describe_broker(struct describe *d)
 {
-    const uint32_t rows = 8 + (uint32_t)topic_options_count();
     const struct config_broker *c = d->broker->config;
-    struct arena *a = &d->request->arena;
     char own_id[16];
     snprintf(own_id, sizeof own_id, "%d", c->node_id);
     bool is_all = d->resource->name.n == 0;
     if (!is_all && !slice_equal_text(d->resource->name, own_id)) {
-        fail(d, KAFKA_INVALID_REQUEST, "a broker describes itself: ask that one");
+        fail(d, KAFKA_INVALID_REQUEST,
+             "A broker describes only itself. Send the request to the broker with that id.");
         return;
     }
-    if (!describe_configs_config_array_init(&d->result->configs, a, rows)) {
-        fail(d, KAFKA_UNKNOWN_SERVER_ERROR, "over the memory budget");
-        return;
-    }
-    d->result->configs.n = 0;
+    if (!reserve(d, topic_options_count() + BROKER_OPTIONS_MAX)) return;
     show_defaults(d, is_all);
     if (is_all) return;
-    show_static(d, "auto.create.topics.enable", c->auto_create_topics ? "true" : "false",
-                TOPIC_OPTION_BOOLEAN);
-    show_number(d, "broker.id", c->node_id);
-    show_static(d, "broker.rack", c->rack[0] != '\0' ? c->rack : NULL, TOPIC_OPTION_STRING);
-    show_number(d, "default.replication.factor", c->default_replication);
-    show_number(d, "log.retention.check.interval.ms", c->retention_check_ms);
-    show_number(d, "node.id", c->node_id);
-    show_number(d, "num.partitions", c->default_partitions);
-    ASSERT(d->result->configs.n <= rows);
+    show_static(d, "advertised.listeners", TOPIC_OPTION_LIST,
+                listeners_text(d, LISTENERS_ADVERTISED));
+    show_static(d, "auto.create.topics.enable", TOPIC_OPTION_BOOLEAN,
+                c->auto_create_topics ? "true" : "false");
+    show_static(d, "broker.rack", TOPIC_OPTION_STRING, c->rack[0] != '\0' ? c->rack : NULL);
+    show_static(d, "delete.topic.enable", TOPIC_OPTION_BOOLEAN, "true");
+    show_static(d, "listener.security.protocol.map", TOPIC_OPTION_STRING,
+                listeners_text(d, LISTENERS_PROTOCOLS));
+    show_static(d, "listeners", TOPIC_OPTION_LIST, listeners_text(d, LISTENERS_BOUND));
+    show_static(d, "log.dir", TOPIC_OPTION_LIST, c->data);
+    show_static(d, "log.dirs", TOPIC_OPTION_LIST, c->data);
+    show_static(d, "process.roles", TOPIC_OPTION_LIST, "broker");
+    show_numbers(d);
+}
+
+/* ---- groups ---- */
+
+static void show_of_group(struct describe *d, const char *broker_option, int64_t value_ms)
+{
+    bool is_default = d->broker->config->group_consumer_session_ms == KAFKA_GROUP_SESSION_MS;
+    struct shown shown = { .name = broker_option + strlen("group."), .type = TOPIC_OPTION_INT };
+    add_origin(&shown, broker_option, number_text(d, value_ms),
+               is_default ? SOURCE_DEFAULT : SOURCE_STATIC);
+    show(d, &shown);
+}
+
+/* As in Kafka, the group need not exist. */
+static void describe_group(struct describe *d)
+{
+    if (d->resource->name.n == 0) {
+        fail(d, KAFKA_INVALID_REQUEST, "The group name is empty.");
+        return;
+    }
+    if (!reserve(d, GROUP_OPTIONS_MAX)) return;
+    show_of_group(d, "group.consumer.heartbeat.interval.ms",
+                  coordinator_heartbeat_interval_ms(d->broker->coordinator));
+    show_of_group(d, "group.consumer.session.timeout.ms",
+                  d->broker->config->group_consumer_session_ms);
 }
 
 void handle_describe_configs(struct request *take_r)
@@ -198,7 +297,7 @@ void handle_describe_configs(struct request *take_r)
     describe_configs_response_init(&a);
     if (!reader_ok(&take_r->body) ||
         !describe_configs_result_array_init(&a.results, &take_r->arena, d.q.resources.n)) {
-        request_hang_up(take_r, "a DescribeConfigs request that does not decode");
+        request_hang_up(take_r, "malformed DescribeConfigs request");
         return;
     }
     for (uint32_t i = 0; i < d.q.resources.n; i++) {
@@ -210,8 +309,11 @@ void handle_describe_configs(struct request *take_r)
             describe_topic(&d);
         else if (d.resource->type == RESOURCE_BROKER)
             describe_broker(&d);
+        else if (d.resource->type == RESOURCE_GROUP)
+            describe_group(&d);
         else
-            fail(&d, KAFKA_INVALID_REQUEST, "only topics (2) and brokers (4) have configurations");
+            fail(&d, KAFKA_INVALID_REQUEST,
+                 "Unsupported resource type. Topics, brokers and groups can be described.");
     }
     struct writer w;
     request_begin_answer(take_r, &w);

@@ -59,7 +59,7 @@ void forward_start(struct request *take_r, struct slice body, int32_t timeout_ms
                    bool (*fail)(struct request *r, struct writer *w, const char *why))
 {
     struct forward *f = arena_alloc(&take_r->arena, sizeof *f);
-    if (f == NULL || body.n > LIMIT_PEER_FRAME_BYTES) { /* a controller would end the link */
+    if (f == NULL || body.n > LIMIT_FORWARDED_BYTES) { /* a controller would end the link */
         request_hang_up(
             take_r, "the admin request exceeds the controller's size limit or its memory budget");
         return;

@@ -38,12 +38,12 @@ void handle_init_producer_id(struct request *take_r)
     struct broker *b = broker_of(take_r);
     init_producer_id_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &q);
     if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "an InitProducerId request that does not decode");
+        request_hang_up(take_r, "malformed InitProducerId request");
         return;
     }
     if (!slice_is_null(q.transactional_id)) {
         char escaped[TRACE_ESCAPED_SIZE], why[TRACE_ESCAPED_SIZE + 64];
-        snprintf(why, sizeof why, "transactions are not served (transactional id '%s')",
+        snprintf(why, sizeof why, "transactions are not supported (transactional id '%s')",
                  trace_escape(q.transactional_id, escaped));
         request_trace_refused(take_r, why);
         answer(take_r, KAFKA_INVALID_REQUEST, -1);

@@ -65,14 +65,15 @@ void handle_list_config_resources(struct request *take_r)
     list_config_resources_request_decode(&take_r->body, request_version(take_r), &take_r->arena,
                                          &l.q);
     if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "a ListConfigResources request that does not decode");
+        request_hang_up(take_r, "malformed ListConfigResources request");
         return;
     }
     list_config_resources_response_init(&l.a);
     cluster_each_broker(c, count_broker, &n);
     n += (uint32_t)cluster_topics(c);
     if (!list_config_resources_resource_array_init(&l.a.resources, &take_r->arena, n)) {
-        request_hang_up(take_r, "a ListConfigResources request over its memory budget");
+        request_hang_up(take_r,
+                        "ListConfigResources response exceeds the memory limit of one request");
         return;
     }
     l.a.resources.n = 0;

@@ -4,18 +4,19 @@
  * 3 partition_append  in the order of the request
  * 4 on_appended       error, offset, hint            outcome unknown: 7 or 20, the client repeats
  * 5 produce_answer    when the last one is done      acks=0: nothing, or the connection ends
- * gone                the client left: nobody waits, what was appended stays */
+ * gone                the client left: what was appended stays, and acks=0 batches still go in */
 #include "proto/gen/produce.h"
 #include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
-#include "proto/record.h"
+#include "common/base/feature_level.h"
 
 enum {
     /* A record is answered when it is on a majority's disks, never at once: a client that gives less
      * time than that takes would never hear that its records are there. */
     PATIENCE_MIN_MS = 1000,
     PATIENCE_WITHOUT_ANSWER_MS = 30000, /* acks=0: nobody waits; a failure ends the connection */
+    RECORD_ERRORS_MAX = 10000,          /* in one response; further records are not named */
 };
 
 struct produce_part {
@@ -34,8 +35,12 @@ struct produce {
     struct produce_response a;
     struct produce_part *parts;
     uint32_t parts_n, waiting;
+    uint32_t record_errors_n;
     bool is_starting;
 };
+
+static const char no_transactions[] =
+    "Transactions are not supported. Remove transactional.id from the producer's settings.";
 
 static void on_appended(struct partition_append *append, enum status result);
 static void on_gone(struct request *r);
@@ -91,10 +96,14 @@ static void produce_answer(struct produce *p)
         if (result->current_leader.leader_id >= 0)
             hint_endpoint(p, result->current_leader.leader_id);
     }
+    if (r->caller == NULL) {
+        request_drop(r);
+        return;
+    }
     if (p->q.acks == 0) {
         /* nobody reads an answer: the end of the connection is the only way to say "no" */
         if (any_failed(p))
-            request_hang_up(r, "a produce without answer failed");
+            request_hang_up(r, "a Produce request with acks=0 failed");
         else
             request_drop(r);
         return;
@@ -115,25 +124,17 @@ static enum kafka_error check_batch(const struct produce *p, struct slice bytes,
     if (fault != BATCH_FINE) return kafka_error_of_fault(fault);
     if (record_batch_codec(&batch) == CODEC_ZSTD && request_version(p->request) < 7)
         return KAFKA_UNSUPPORTED_COMPRESSION;
+    if (bytes.n > LIMIT_BATCH_BYTES_LEVEL_1 &&
+        cluster_feature_level(p->broker->cluster) < FEATURE_LEVEL_2) {
+        *why = "A batch larger than 16 MiB needs feature level 2. Upgrade every controller and "
+               "broker, then run `flotilla cluster upgrade --finalize`.";
+        return KAFKA_MESSAGE_TOO_LARGE;
+    }
     if ((batch.attributes & BATCH_TRANSACTIONAL) != 0) {
-        *why = "transactions are not served";
+        *why = no_transactions;
         return KAFKA_INVALID_REQUEST;
     }
     return KAFKA_NONE;
-}
-
-/* Nothing could ever replace it. What is compressed stays closed here: such a record stays for ever. */
-static bool lacks_key(struct slice bytes)
-{
-    struct record_batch batch;
-    struct record_iterator it;
-    struct record r;
-    if (record_batch_view(bytes, &batch) != STATUS_OK || record_batch_codec(&batch) != CODEC_NONE)
-        return false;
-    record_iterator_init(&it, &batch, batch.records);
-    while (record_next(&it, &r))
-        if (slice_is_null(r.key)) return true;
-    return false;
 }
 
 static uint64_t patience_ms(const struct produce *p)
@@ -153,14 +154,9 @@ static void part_start(struct produce_part *part, struct piece records)
     if (error != KAFKA_NONE && t.hosted != NULL) partition_found(t.hosted);
     if (t.topic != NULL && t.topic->is_internal) {
         error = KAFKA_INVALID_TOPIC;
-        why = "only brokers write to an internal topic";
+        why = "Clients cannot produce to an internal topic.";
     }
     if (error == KAFKA_NONE) error = check_batch(p, records.slice, &why);
-    if (error == KAFKA_NONE && partition_spec(t.hosted)->config.is_compacted &&
-        lacks_key(records.slice)) {
-        error = KAFKA_INVALID_RECORD;
-        why = "a compacted topic takes no record without a key";
-    }
     if (error != KAFKA_NONE) {
         part_fail(part, error, why);
         return;
@@ -168,12 +164,51 @@ static void part_start(struct produce_part *part, struct piece records)
     part->append = (struct partition_append){
         .batch = piece_keep(&p->broker->node.account, records),
         .timeout_ms = patience_ms(p),
+        .needs_validation = true,
+        .is_acks_all = p->q.acks == -1,
         .cb = on_appended,
     };
     part->result->log_start_offset = (int64_t)t.facts.log_start_offset;
     part->is_waiting = true;
     p->waiting++;
     partition_append_start(t.hosted, &part->append);
+}
+
+static enum kafka_error error_of(const struct partition_append *append, enum status result)
+{
+    if (result == STATUS_INVALID) return KAFKA_INVALID_RECORD;
+    if (result == STATUS_UNREACHABLE)
+        return append->was_appended ? KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND
+                                    : KAFKA_NOT_ENOUGH_REPLICAS;
+    return kafka_error_of(result, append->was_appended);
+}
+
+static const char *reason_of(const struct partition_append *append, enum status result)
+{
+    if (append->reason != NULL) return append->reason;
+    if (result == STATUS_UNREACHABLE)
+        return "The partition has fewer in-sync replicas than min.insync.replicas.";
+    if (result == STATUS_TOO_BIG)
+        return "The batch is larger than the topic's max.message.bytes. Send smaller batches, or "
+               "raise max.message.bytes.";
+    return status_text(result);
+}
+
+/* KIP-467: the producer can tell the bad records from those that only shared their batch. */
+static void name_bad_records(struct produce_part *part)
+{
+    struct produce *p = part->produce;
+    const struct partition_append *append = &part->append;
+    uint32_t room = RECORD_ERRORS_MAX - p->record_errors_n;
+    uint32_t n = append->faults_n < room ? append->faults_n : room;
+    struct produce_record_error_array errors;
+    if (n == 0 || !produce_record_error_array_init(&errors, &p->request->arena, n)) return;
+    for (uint32_t i = 0; i < n; i++) {
+        errors.at[i].batch_index = append->faults[i].index;
+        errors.at[i].message = slice_of_text(append->faults[i].reason);
+    }
+    part->result->record_errors = errors;
+    p->record_errors_n += n;
 }
 
 static void on_appended(struct partition_append *append, enum status result)
@@ -185,7 +220,8 @@ static void on_appended(struct partition_append *append, enum status result)
         part->result->base_offset = (int64_t)append->base_offset;
         part->result->log_append_time_ms = append->log_append_time_ms;
     } else {
-        part_fail(part, kafka_error_of(result, append->was_appended), status_text(result));
+        part_fail(part, error_of(append, result), reason_of(append, result));
+        name_bad_records(part);
     }
     ASSERT(p->waiting > 0);
     if (--p->waiting == 0 && !p->is_starting) produce_answer(p);
@@ -229,7 +265,7 @@ static enum kafka_error check_request(const struct produce *p, const char **why)
     *why = NULL;
     if (p->q.acks < -1 || p->q.acks > 1) return KAFKA_INVALID_REQUIRED_ACKS;
     if (p->q.transactional_id.n > 0) { /* some clients write "" for none */
-        *why = "transactions are not served";
+        *why = no_transactions;
         return KAFKA_INVALID_REQUEST;
     }
     return KAFKA_NONE;
@@ -258,11 +294,11 @@ void handle_produce(struct request *take_r)
     p->broker = broker_of(take_r);
     produce_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &p->q);
     if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "a Produce request that does not decode");
+        request_hang_up(take_r, "malformed Produce request");
         return;
     }
     if (!lay_out(p)) {
-        request_hang_up(take_r, "a Produce request over its memory budget");
+        request_hang_up(take_r, "Produce request exceeds the memory limit of one request");
         return;
     }
     take_r->user = p;
@@ -273,11 +309,18 @@ void handle_produce(struct request *take_r)
     if (p->waiting == 0) produce_answer(p);
 }
 
+/* A producer with acks=0 may close its connection right after the request, and expects the batches
+ * to be written even if they still wait for validation. */
 static void on_gone(struct request *r)
 {
     struct produce *p = r->user;
     for (uint32_t i = 0; i < p->parts_n; i++) {
-        if (p->parts[i].is_waiting) partition_append_forget(&p->parts[i].append);
+        struct produce_part *part = &p->parts[i];
+        if (!part->is_waiting || partition_append_is_validating(&part->append)) continue;
+        if (p->q.acks == 0 && !part->append.was_appended) continue;
+        partition_append_forget(&part->append);
+        part->is_waiting = false;
+        p->waiting--;
     }
-    request_drop(r);
+    if (p->waiting == 0) request_drop(r);
 }

@@ -125,6 +125,8 @@ bool cluster_is_followed(struct cluster *c, int32_t leader,
 
 /* What a topic gets that sets nothing itself. */
 const struct topic_config *cluster_topic_defaults(const struct cluster *c);
+/* The default that was set for the whole cluster, or NULL. Valid until the next cluster_apply. */
+const char *cluster_topic_default_text(const struct cluster *c, const struct topic_option *o);
 uint64_t cluster_version(const struct cluster *c); /* 0 = none */
 uint32_t cluster_term(const struct cluster *c);    /* of the controller whose word that was */
 struct uuid cluster_id(const struct cluster *c);

@@ -54,7 +54,7 @@ static struct config_texts texts_of(const struct config_entry_array *entries)
 
 static void set_if_known(struct topic_config *config, const char *name, const char *value)
 {
-    (void)topic_config_set(config, slice_of_text(name), slice_of_text(value), 0, NULL);
+    topic_config_apply(config, slice_of_text(name), slice_of_text(value));
 }
 
 static void topic_configure(const struct cluster *c, struct cluster_topic *t)
@@ -65,16 +65,25 @@ static void topic_configure(const struct cluster *c, struct cluster_topic *t)
 }
 
 /* For the whole cluster a default is set by the topic's name of it or by the broker's. */
+const char *cluster_topic_default_text(const struct cluster *c, const struct topic_option *o)
+{
+    const char *value = NULL;
+    for (size_t i = 0; i < c->configs.n; i++) {
+        const char *name = c->configs.at[i].name;
+        if (strcmp(name, o->name) == 0 ||
+            (o->broker_option != NULL && strcmp(name, o->broker_option) == 0))
+            value = c->configs.at[i].value;
+    }
+    return value;
+}
+
 static void cluster_configure(struct cluster *c)
 {
     c->defaults = c->defaults_local;
-    for (size_t i = 0; i < c->configs.n; i++)
-        for (size_t j = 0; j < topic_options_count(); j++) {
-            const struct topic_option *o = topic_option(j);
-            const char *name = c->configs.at[i].name;
-            if (strcmp(name, o->name) == 0 || strcmp(name, o->broker_option) == 0)
-                set_if_known(&c->defaults, o->name, c->configs.at[i].value);
-        }
+    for (size_t i = 0; i < topic_options_count(); i++) {
+        const char *value = cluster_topic_default_text(c, topic_option(i));
+        if (value != NULL) set_if_known(&c->defaults, topic_option(i)->name, value);
+    }
 }
 
 /* ---- 1 ---- */

@@ -31,6 +31,7 @@ struct catalog_opts {
     const struct content_type *(*content_of)(struct uuid topic_id); /* as in partition_shard */
     /* It has a tombstone: never started here again. */
     bool (*is_tombstoned)(void *owner, uint64_t raft_group, uint64_t replica_id);
+    int32_t (*feature_level)(void *owner); /* as in partition_shard */
     void *owner;
 };
 

@@ -266,7 +266,7 @@ static void on_log_opened(struct rlog_open *open, enum status result, struct rlo
 static enum status check_room(struct catalog_refound *op)
 {
     struct env_disk disk;
-    uint64_t needed_bytes = op->size_bytes + 2 * LIMIT_BATCH_BYTES;
+    uint64_t needed_bytes = op->size_bytes + LIMIT_DISK_HEADROOM_BYTES;
     if (env_path_disk(op->catalog->env, op->folder, &disk) != STATUS_OK ||
         disk.free_bytes >= needed_bytes)
         return STATUS_OK;

@@ -86,7 +86,7 @@ void catalog_disk(const struct catalog *c, uint64_t *free_bytes, uint64_t *total
  * log needs to go on (common/raft/life.c). */
 uint64_t catalog_disk_to_leave(const struct catalog *c)
 {
-    uint64_t low = c->opts.low_disk_bytes, least = 2 * LIMIT_BATCH_BYTES;
+    uint64_t low = c->opts.low_disk_bytes, least = LIMIT_DISK_HEADROOM_BYTES;
     if (!c->shard.is_disk_low) return low + least;
     return low < least ? low : least;
 }

@@ -13,10 +13,12 @@ struct partition *partition_new(struct partition_shard *shard, const struct part
     p->shard = shard;
     p->spec = *spec;
     p->producers = producers_new(PRODUCER_EXPIRATION_MS);
+    producers_join(p->producers, &shard->producers, p);
     if (shard->content_of != NULL) p->content_type = shard->content_of(spec->id.topic_id);
     if (p->content_type != NULL) p->content = p->content_type->begin();
     list_init(&p->waiting);
     list_init(&p->inflight);
+    list_init(&p->replicating);
     list_init(&p->watches);
     return p;
 }
@@ -25,7 +27,7 @@ static void partition_end_of_life(struct partition *p)
 {
     env_timer_stop(p->shard->env, &p->ready_timer);
     env_timer_stop(p->shard->env, &p->busy_timer);
-    producers_free(p->producers);
+    env_timer_stop(p->shard->env, &p->insync_timer);
     if (p->content_type != NULL) p->content_type->end(p->content);
     free(p);
 }
@@ -36,6 +38,11 @@ void partition_free(struct partition *p)
     ASSERT(list_is_empty(&p->waiting));
     ASSERT(list_is_empty(&p->inflight));
     ASSERT(list_is_empty(&p->watches));
+    ASSERT(list_is_empty(&p->replicating));
+    /* The shard may be freed after its last partition. The next new producer starts a round again. */
+    env_defer_cancel(&p->shard->producers_round);
+    producers_free(p->producers);
+    p->producers = NULL;
     p->is_freed = true;
     p->replica = NULL; /* of a process that has ended; else it is forgotten already */
     if (p->holds == 0) partition_end_of_life(p);
@@ -142,9 +149,10 @@ static void apply_to_content(struct partition *p, const struct entry *e,
 {
     enum status s = p->content_type->apply(p->content, b);
     if (s != STATUS_OK)
-        env_fatal(p->shard->env, "%s-%d: the records of entry %llu are not understood: %s",
-                  p->spec.topic, p->spec.id.partition, (unsigned long long)e->index,
-                  status_text(s));
+        env_fatal(
+            p->shard->env,
+            "cannot apply records of an internal topic topic=%s partition=%d index=%llu error=\"%s\"",
+            p->spec.topic, p->spec.id.partition, (unsigned long long)e->index, status_text(s));
 }
 
 static void apply_batch(struct partition *p, const struct entry *e)
@@ -172,14 +180,16 @@ static void apply_batch(struct partition *p, const struct entry *e)
 static void apply_log_start(struct partition *p, const struct entry *e)
 {
     struct internal_batch b;
-    int64_t offset = 0;
+    struct internal_log_start start = { 0 };
     enum status s = internal_batch_parse(e->piece.slice, &b);
-    if (s == STATUS_OK) s = internal_batch_parse_log_start(&b, &offset);
+    if (s == STATUS_OK) s = internal_batch_parse_log_start(&b, &start);
     if (s != STATUS_OK)
-        env_fatal(p->shard->env, "%s-%d: entry %llu: a log start that does not decode: %s",
+        env_fatal(p->shard->env,
+                  "cannot decode a log start entry topic=%s partition=%d index=%llu error=\"%s\"",
                   p->spec.topic, p->spec.id.partition, (unsigned long long)e->index,
                   status_text(s));
-    if ((uint64_t)offset > p->log_start_offset) p->log_start_offset = (uint64_t)offset;
+    if ((uint64_t)start.offset > p->log_start_offset) p->log_start_offset = (uint64_t)start.offset;
+    producers_forget_below(p->producers, (uint64_t)start.producers_offset);
 }
 
 static void on_apply(void *machine, const struct entry *e)
@@ -196,7 +206,8 @@ static void on_apply(void *machine, const struct entry *e)
     case ENTRY_BARRIER: return;
     case ENTRY_COMMAND: break;
     }
-    env_fatal(p->shard->env, "%s-%d: entry %llu of type %d does not belong in a partition",
+    env_fatal(p->shard->env,
+              "unexpected entry type in a partition's log topic=%s partition=%d index=%llu type=%d",
               p->spec.topic, p->spec.id.partition, (unsigned long long)e->index, (int)e->type);
 }
 
@@ -208,6 +219,7 @@ static void on_applied(void *machine, uint64_t index)
         partition_after_trim(p);
         replica_checkpoint(p->replica, p->log_start_offset);
     }
+    producers_enforce_budget(p->shard);
     appends_drain(p);
     partition_wake(p);
 }
@@ -247,8 +259,8 @@ static void on_stopped(void *machine, enum status why, const char *text)
 {
     struct partition *p = machine;
     snprintf(p->stopped_why, sizeof p->stopped_why, "%s", text != NULL ? text : status_text(why));
-    TRACE_ERROR(p->shard->env->trace, "partition %s-%d stopped: %s", p->spec.topic,
-                p->spec.id.partition, p->stopped_why);
+    TRACE_ERROR(p->shard->env->trace, "partition stopped topic=%s partition=%d error=\"%s\"",
+                p->spec.topic, p->spec.id.partition, p->stopped_why);
     p->role = REPLICA_FOLLOWER;
     p->is_serving = false;
     producers_drop_pending(p->producers);

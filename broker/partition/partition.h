@@ -11,6 +11,7 @@
 #ifndef FLOTILLA_BROKER_PARTITION_PARTITION_H
 #define FLOTILLA_BROKER_PARTITION_PARTITION_H
 
+#include "broker/partition/batch_validator.h"
 #include "broker/partition/cleaning.h"
 #include "broker/partition/content.h"
 #include "broker/partition/producers.h"
@@ -19,6 +20,7 @@
 #include "proto/record_batch.h"
 
 struct partition;
+struct append_validation;
 
 /* What partitions of one broker share. */
 struct partition_shard {
@@ -31,11 +33,22 @@ struct partition_shard {
     /* What the broker itself makes of this topic's records; NULL: nothing. May be NULL. */
     const struct content_type *(*content_of)(struct uuid topic_id);
     void *owner;
+    /* The cluster's feature level. May be NULL, which means level 1. */
+    int32_t (*feature_level)(void *arg);
+    void *feature_level_arg;
     bool is_disk_low; /* kept by the broker: Produce is refused before the disk is full */
     bool is_ended;    /* clean stop: nothing is appended any more */
     /* private to partition_find: how many run, and who waits for them; zero = nobody yet */
     uint32_t finds_running;
     struct list finds_waiting;
+    /* private to partition_validate.c */
+    uint32_t validations_running;
+    struct list validations_waiting;
+    size_t recompressed_bytes; /* of appends that have no result yet */
+    /* private to partition_producers.c */
+    struct producer_pool producers;
+    uint64_t producers_added_at_round;
+    struct env_deferred producers_round;
 };
 
 struct partition_spec {
@@ -101,15 +114,24 @@ struct partition_append {
      * in place and must be nobody else's to read. */
     struct piece batch;
     uint64_t timeout_ms;
+    bool needs_validation; /* it comes from a client: see batch_validator.h */
+    bool is_acks_all;      /* min.insync.replicas applies */
     /* Exactly once, never from inside partition_append_start.
      * OK: base_offset. Nothing was appended: NOT_LEADER, OUT_OF_ORDER, PRODUCER_FENCED, TOO_BIG,
-     * BAD_TIMESTAMP, DISK_FULL, BUSY, DELETED, CLOSED. Outcome unknown: TIMED_OUT (was_appended),
-     * LEADERSHIP_LOST. */
+     * DISK_FULL, BUSY, DELETED, CLOSED, and the results of batch_validate. Outcome unknown: TIMED_OUT
+     * (was_appended), LEADERSHIP_LOST. UNREACHABLE: the ISR is smaller than min.insync.replicas,
+     * before or after the append (was_appended). */
     void (*cb)(struct partition_append *a, enum status result);
     uint64_t base_offset;
     int64_t log_append_time_ms; /* -1 unless message.timestamp.type is LogAppendTime */
     bool was_appended;
+    /* Why validation rejected the batch, as in struct batch_verdict. Valid only during cb. */
+    const char *reason;
+    struct record_fault *faults;
+    uint32_t faults_n;
     /* private */
+    struct append_validation *validation; /* while it is queued or running */
+    size_t recompressed_bytes;
     struct partition *partition;
     struct record_batch view;
     struct list node; /* waiting, or at its entry in flight */
@@ -119,6 +141,8 @@ struct partition_append {
     enum status result;
 };
 void partition_append_start(struct partition *p, struct partition_append *a);
+/* A job is reading the batch, so the append cannot be forgotten now. */
+bool partition_append_is_validating(const struct partition_append *a);
 /* The asker has gone: no callback. What was appended stays. */
 void partition_append_forget(struct partition_append *a);
 

@@ -4,12 +4,15 @@
  *                                                 most PARTITION_READY_WAIT_MS. Too much uncommitted,
  *                                                 or a transfer runs: stays, looked at again when
  *                                                 something commits and every BUSY_RETRY_MS
- * 3 append_one              size, times, producer refused with its reason, nothing was appended
+ * 3 append_one              size, ISR, records    refused with its reason, nothing was appended. It
+ *                           (partition_validate), stays at the head while a job validates it
+ *                           producer
  *                           a repeat of what is    joins its waiters, or is answered with the old
  *                           known                  offset
  *                           out of order           said only by who leads for certain (on_proven)
  * 4 replica_propose         stamped, appended     DISK_FULL, NOT_LEADER: nothing was appended
  * 5 on_committed            all waiters: offset   LEADERSHIP_LOST: unknown outcome
+ *                           (partition_insync)
  * 6 on_deadline             waits no more         in line: nothing was appended; in flight: unknown */
 #include "broker/partition/partition_impl.h"
 
@@ -17,7 +20,6 @@
 
 #include "common/base/assert.h"
 #include "proto/internal_batch.h"
-#include "proto/record.h"
 
 /* A transfer that comes to nothing commits nothing: whoever it held up looks again by itself. */
 enum { BUSY_RETRY_MS = 20 };
@@ -40,35 +42,50 @@ static void leave(struct partition_append *a)
     env_timer_stop(a->partition->shard->env, &a->timer);
     list_remove(&a->node);
     partition_confirm_forget(&a->proof);
+    append_validation_close(a);
     buf_unref(a->batch.buf);
     a->batch.buf = NULL;
+}
+
+static void call_back(struct partition_append *a, enum status result)
+{
+    struct record_fault *faults = a->faults; /* the callback may free the append */
+    a->cb(a, result);
+    free(faults);
 }
 
 /* From a callback of ours or raft's. */
 static void answer_now(struct partition_append *a, enum status result)
 {
     leave(a);
-    a->cb(a, result);
+    call_back(a, result);
 }
 
 /* From inside partition_append_start, or while lists are walked. */
-static void answer_later(struct partition_append *a, enum status result)
+void append_answer_later(struct partition_append *a, enum status result)
 {
-    leave(a);
     a->result = result;
+    if (partition_append_is_validating(a)) { /* the end of the job comes here again */
+        env_timer_stop(a->partition->shard->env, &a->timer);
+        list_remove(&a->node);
+        return;
+    }
+    leave(a);
     env_defer(a->partition->shard->env, &a->answer, on_answer);
 }
 
 static void on_answer(struct env_deferred *d)
 {
     struct partition_append *a = CONTAINER_OF(d, struct partition_append, answer);
-    a->cb(a, a->result);
+    call_back(a, a->result);
 }
 
 void partition_append_forget(struct partition_append *a)
 {
     leave(a);
     env_defer_cancel(&a->answer);
+    free(a->faults);
+    a->faults = NULL;
 }
 
 void appends_fail_waiting(struct partition *p, enum status why)
@@ -76,7 +93,8 @@ void appends_fail_waiting(struct partition *p, enum status why)
     env_timer_stop(p->shard->env, &p->ready_timer);
     env_timer_stop(p->shard->env, &p->busy_timer);
     while (!list_is_empty(&p->waiting))
-        answer_later(LIST_ENTRY(p->waiting.next, struct partition_append, node), why);
+        append_answer_later(LIST_ENTRY(p->waiting.next, struct partition_append, node), why);
+    insync_fail_all(p, why);
 }
 
 static void on_ready_timeout(struct env_timer *t)
@@ -85,52 +103,6 @@ static void on_ready_timeout(struct env_timer *t)
 }
 
 /* ---- one append ---- */
-
-/* Retention and every search by time live by a batch's largest time, and some clients leave it out
- * (Sarama before 1.45.1). Kafka looks at every record of every batch; here a compressed one stays
- * closed, and its first record stands for all. */
-static int64_t largest_time_ms(const struct record_batch *b)
-{
-    int64_t largest_ms = b->base_timestamp_ms;
-    struct record_iterator it;
-    struct record r;
-    if (record_batch_codec(b) != CODEC_NONE) return largest_ms;
-    record_iterator_init(&it, b, b->records);
-    while (record_next(&it, &r))
-        if (r.timestamp_ms > largest_ms) largest_ms = r.timestamp_ms;
-    return largest_ms;
-}
-
-static void look_at(struct partition_append *a)
-{
-    enum status s = record_batch_view(a->batch.slice, &a->view);
-    ASSERT(s == STATUS_OK); /* the caller checked it */
-    if (a->view.max_timestamp_ms >= a->view.base_timestamp_ms) return;
-    record_batch_stamp_max_time(a->batch.buf, a->batch.slice, largest_time_ms(&a->view));
-    s = record_batch_view(a->batch.slice, &a->view);
-    ASSERT(s == STATUS_OK);
-}
-
-/* Both may be anything that a client can write. */
-static bool is_later(int64_t time_ms, int64_t than_ms, int64_t by_ms)
-{
-    int64_t difference_ms;
-    if (__builtin_sub_overflow(time_ms, than_ms, &difference_ms)) return time_ms > than_ms;
-    return difference_ms > by_ms;
-}
-
-static enum status check_times(const struct partition *p, const struct record_batch *b)
-{
-    const struct topic_config *c = &p->spec.config;
-    if (c->is_log_append_time) return STATUS_OK;
-    if ((b->attributes & BATCH_LOG_APPEND_TIME) != 0) return STATUS_BAD_TIMESTAMP; /* not theirs */
-    if (b->max_timestamp_ms < 0) return STATUS_OK;
-    int64_t now_ms = env_wall_ms(p->shard->env);
-    bool is_ahead = is_later(b->max_timestamp_ms, now_ms, c->timestamp_after_max_ms);
-    bool is_refused =
-        is_ahead || is_later(now_ms, b->base_timestamp_ms, c->timestamp_before_max_ms);
-    return is_refused ? STATUS_BAD_TIMESTAMP : STATUS_OK;
-}
 
 static enum status check_place(const struct partition *p)
 {
@@ -209,7 +181,9 @@ static bool joined_known(struct partition *p, struct partition_append *a, enum s
     case PRODUCERS_REPEAT:
         a->base_offset = offset;
         a->was_appended = true;
-        answer_later(a, STATUS_OK);
+        if (p->spec.config.is_log_append_time)
+            a->log_append_time_ms = producers_repeat_timestamp_ms(p->producers, &pb);
+        if (!insync_hold(a)) append_answer_later(a, STATUS_OK);
         return true;
     case PRODUCERS_IN_FLIGHT: {
         struct inflight *f = inflight_at(p, index);
@@ -271,7 +245,8 @@ static enum status append_one(struct partition *p, struct partition_append *a)
     enum status s = check_place(p);
     if (s != STATUS_OK) return s;
     if (a->view.bytes.n > (uint64_t)p->spec.config.max_message_bytes) return STATUS_TOO_BIG;
-    s = check_times(p, &a->view);
+    if (a->is_acks_all && insync_is_too_small(p)) return STATUS_UNREACHABLE;
+    s = append_validate(a);
     if (s != STATUS_OK) return s;
     if (joined_known(p, a, &s)) return STATUS_OK;
     return s != STATUS_OK ? s : propose(p, a);
@@ -288,8 +263,9 @@ void appends_drain(struct partition *p)
         if (s == STATUS_BUSY && !env_timer_is_running(&p->busy_timer))
             env_timer_start(p->shard->env, &p->busy_timer, BUSY_RETRY_MS, on_busy_retry);
         if (s == STATUS_NOT_READY || s == STATUS_BUSY) return;
-        if (s == STATUS_DISK_FULL) p->serves_since_ms = env_now_ms(p->shard->env);
-        if (s != STATUS_OK) answer_later(a, s);
+        if (s == STATUS_DISK_FULL || s == STATUS_UNREACHABLE)
+            p->serves_since_ms = env_now_ms(p->shard->env);
+        if (s != STATUS_OK) append_answer_later(a, s);
     }
 }
 
@@ -306,8 +282,14 @@ void partition_append_start(struct partition *p, struct partition_append *a)
     a->timer = (struct env_timer){ 0 };
     a->answer = (struct env_deferred){ 0 };
     a->proof = (struct partition_confirm){ 0 };
+    a->reason = NULL;
+    a->faults = NULL;
+    a->faults_n = 0;
+    a->validation = NULL;
+    a->recompressed_bytes = 0;
     list_init(&a->node);
-    look_at(a);
+    enum status s = record_batch_view(a->batch.slice, &a->view);
+    ASSERT(s == STATUS_OK); /* the caller checked it */
     list_push_back(&p->waiting, &a->node);
     env_timer_start(p->shard->env, &a->timer, a->timeout_ms, on_deadline);
     appends_drain(p);
@@ -321,6 +303,7 @@ static void on_committed(struct proposal *proposal, enum status result)
         struct partition_append *a = LIST_ENTRY(f->appends.next, struct partition_append, node);
         a->base_offset = f->proposal.offset;
         a->log_append_time_ms = f->log_append_time_ms;
+        if (result == STATUS_OK && insync_hold(a)) continue;
         answer_now(a, result); /* P1 */
     }
     free(f);
@@ -330,7 +313,10 @@ static void on_deadline(struct env_timer *t)
 {
     struct partition_append *a = CONTAINER_OF(t, struct partition_append, timer);
     if (!a->was_appended) a->partition->serves_since_ms = env_now_ms(a->partition->shard->env);
-    answer_now(a, STATUS_TIMED_OUT);
+    if (partition_append_is_validating(a))
+        append_answer_later(a, STATUS_TIMED_OUT);
+    else
+        answer_now(a, STATUS_TIMED_OUT);
 }
 
 /* ---- moving the log start ---- */

@@ -1,5 +1,6 @@
 /* partition_impl -- the inside of struct partition, for the files of this noun alone: partition.c
- * (machine, facts, reads), partition_append.c (appends, trims), partition_state.c (state files). */
+ * (machine, facts, reads), partition_append.c (appends, trims), partition_validate.c,
+ * partition_insync.c, partition_producers.c, partition_state.c (state files). */
 #ifndef FLOTILLA_BROKER_PARTITION_PARTITION_IMPL_H
 #define FLOTILLA_BROKER_PARTITION_PARTITION_IMPL_H
 
@@ -35,8 +36,13 @@ struct partition {
     bool is_ended;
     enum replica_role role;
     uint32_t term;
-    struct list waiting;  /* appends until it serves, or has room; in order */
-    struct list inflight; /* struct inflight */
+    struct list waiting;     /* appends until it serves, or has room; in order */
+    struct list inflight;    /* struct inflight */
+    struct list replicating; /* committed appends that wait for min.insync.replicas */
+    struct env_timer insync_timer;
+    uint64_t insync_poll_ms;
+    struct proposal producer_expiry;
+    bool is_expiring_producers;
     struct list watches;
     struct env_timer ready_timer, busy_timer;
     struct partition_trim retention; /* its own */
@@ -55,6 +61,17 @@ void partition_release(struct partition *p);
 /* partition_append.c */
 void appends_drain(struct partition *p);
 void appends_fail_waiting(struct partition *p, enum status why);
+void append_answer_later(struct partition_append *a, enum status result);
+/* partition_validate.c. BUSY: a job will call appends_drain. */
+enum status append_validate(struct partition_append *a);
+void append_validation_close(struct partition_append *a);
+/* partition_insync.c */
+bool insync_is_too_small(const struct partition *p);
+/* For a committed append. True: it is answered later, when enough replicas have the batch. */
+bool insync_hold(struct partition_append *a);
+void insync_fail_all(struct partition *p, enum status why);
+/* partition_producers.c: call it after a table has grown */
+void producers_enforce_budget(struct partition_shard *shard);
 /* partition_clean.c: any replica has applied a new log start offset */
 void partition_after_trim(struct partition *p);
 /* partition_state.c: the machine's functions about state files */

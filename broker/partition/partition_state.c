@@ -226,6 +226,7 @@ static enum status state_take(struct partition *p, struct state_job *j)
 {
     enum status s = producers_load(p->producers, j->producers);
     if (s != STATUS_OK) return s;
+    producers_enforce_budget(p->shard);
     if (j->content != NULL) content_replace(p, j->content);
     j->content = NULL;
     p->high_watermark = j->high_watermark;
@@ -238,6 +239,7 @@ static void state_begin_empty(struct partition *p)
 {
     producers_free(p->producers);
     p->producers = producers_new(PRODUCER_EXPIRATION_MS);
+    producers_join(p->producers, &p->shard->producers, p);
     if (p->content_type != NULL) content_replace(p, p->content_type->begin());
     p->high_watermark = p->log_start_offset = p->log_start_checkpointed = 0;
     p->is_closing_committed = false;

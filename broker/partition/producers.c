@@ -13,7 +13,10 @@ enum { SNAPSHOT_MAGIC = 0x464c5053 /* "FLPS" */, SNAPSHOT_VERSION = 1 };
 struct sequence_range {
     int32_t first, last; /* first may be greater: sequences wrap from 2^31 - 1 to 0 */
     uint64_t offset;
-    uint64_t index; /* pending only */
+    union {
+        uint64_t index;       /* while pending */
+        int64_t timestamp_ms; /* once committed */
+    };
 };
 
 struct pending {
@@ -30,15 +33,25 @@ struct producer {
     size_t kept_n;                            /* 0 = only pending batches are known */
     struct list pending;                      /* struct pending, oldest first */
     struct list used;                         /* in producers.by_use while kept_n > 0 */
+    struct list pooled;                       /* in the pool's by_use, likewise */
+    struct producers *table;
     UT_hash_handle hh;
 };
+
+static_assert(sizeof(struct producer) + 32 <= PRODUCER_BYTES, "the budget counts whole entries");
 
 struct producers {
     struct producer *by_id;
     struct list by_use; /* committed ones, longest unused first */
     size_t committed_n;
     int64_t expiration_ms;
-    int64_t newest_ms; /* the log's time: largest batch time applied */
+    int64_t newest_ms;          /* the log's time: largest batch time applied */
+    struct producer_pool *pool; /* may be NULL */
+    void *owner;
+    /* Used only inside producer_pool_select. */
+    size_t selected_n;
+    uint64_t selected_below;
+    struct producers *next_selected;
 };
 
 struct producers *producers_new(int64_t expiration_ms)
@@ -50,6 +63,24 @@ struct producers *producers_new(int64_t expiration_ms)
     return p;
 }
 
+void producers_join(struct producers *p, struct producer_pool *pool, void *owner)
+{
+    ASSERT(p->by_id == NULL);
+    if (pool->by_use.next == NULL) list_init(&pool->by_use);
+    p->pool = pool;
+    p->owner = owner;
+}
+
+static void unlink_used(struct producers *p, struct producer *r)
+{
+    if (!list_is_linked(&r->used)) return;
+    list_remove(&r->used);
+    p->committed_n--;
+    if (p->pool == NULL) return;
+    list_remove(&r->pooled);
+    p->pool->count--;
+}
+
 static void pending_free_all(struct producer *r)
 {
     for (struct list *node; (node = list_pop_front(&r->pending)) != NULL;)
@@ -59,8 +90,7 @@ static void pending_free_all(struct producer *r)
 static void producer_free(struct producers *p, struct producer *r)
 {
     pending_free_all(r);
-    if (list_is_linked(&r->used)) p->committed_n--;
-    list_remove(&r->used);
+    unlink_used(p, r);
     HASH_DEL(p->by_id, r);
     free(r);
 }
@@ -102,6 +132,8 @@ static struct producer *producer_get(struct producers *p, int64_t id, int16_t ep
     r->epoch = epoch;
     list_init(&r->pending);
     list_init(&r->used);
+    list_init(&r->pooled);
+    r->table = p;
     HASH_ADD(hh, p->by_id, id, sizeof r->id, r);
     return r;
 }
@@ -174,6 +206,15 @@ enum producers_verdict producers_check(struct producers *p, const struct produce
                                                               : PRODUCERS_OUT_OF_ORDER;
 }
 
+int64_t producers_repeat_timestamp_ms(struct producers *p, const struct producer_batch *b)
+{
+    const struct producer *r = producer_find(p, b->producer_id);
+    struct sequence_range range = range_of(b);
+    for (size_t i = 0; r != NULL && i < r->kept_n; i++)
+        if (same_sequences(&r->kept[i], &range)) return r->kept[i].timestamp_ms;
+    return -1;
+}
+
 void producers_pend(struct producers *p, const struct producer_batch *b)
 {
     struct producer *r = producer_get(p, b->producer_id, b->epoch);
@@ -201,16 +242,19 @@ static void kept_add(struct producer *r, const struct producer_batch *b)
     r->epoch = b->epoch;
     if (r->kept_n == BATCHES_KEPT) memmove(r->kept, r->kept + 1, --r->kept_n * sizeof *r->kept);
     r->kept[r->kept_n] = range_of(b);
-    r->kept[r->kept_n++].index = 0;
+    r->kept[r->kept_n++].timestamp_ms = b->timestamp_max_ms;
 }
 
 static void mark_used(struct producers *p, struct producer *r)
 {
-    if (list_is_linked(&r->used))
-        list_remove(&r->used);
-    else
-        p->committed_n++;
+    bool is_new = !list_is_linked(&r->used);
+    unlink_used(p, r);
     list_push_back(&p->by_use, &r->used);
+    p->committed_n++;
+    if (p->pool == NULL) return;
+    list_push_back(&p->pool->by_use, &r->pooled);
+    p->pool->count++;
+    p->pool->added += is_new;
 }
 
 static void committed_forget(struct producers *p, struct producer *r)
@@ -220,8 +264,7 @@ static void committed_forget(struct producers *p, struct producer *r)
         return;
     }
     r->kept_n = 0;
-    list_remove(&r->used);
-    p->committed_n--;
+    unlink_used(p, r);
 }
 
 /* By the log's time and by number, both the same on every replica. */
@@ -255,6 +298,43 @@ void producers_drop_pending(struct producers *p)
     {
         pending_free_all(r);
         if (r->kept_n == 0) producer_free(p, r);
+    }
+}
+
+/* ---- the bound on all tables of a broker ---- */
+
+static uint64_t last_offset(const struct producer *r)
+{
+    return r->kept[r->kept_n - 1].offset;
+}
+
+void producers_forget_below(struct producers *p, uint64_t offset)
+{
+    while (!list_is_empty(&p->by_use)) {
+        struct producer *r = LIST_ENTRY(p->by_use.next, struct producer, used);
+        if (last_offset(r) >= offset) break;
+        committed_forget(p, r);
+    }
+}
+
+void producer_pool_select(struct producer_pool *pool, size_t n,
+                          void (*expire)(void *owner, uint64_t below_offset))
+{
+    struct producers *selected = NULL;
+    for (struct list *node = pool->by_use.next; node != &pool->by_use && n > 0; node = node->next) {
+        const struct producer *r = LIST_ENTRY(node, struct producer, pooled);
+        struct producers *p = r->table;
+        if (p->committed_n - p->selected_n <= PRODUCERS_NEVER_SELECTED) continue;
+        if (p->selected_n++ == 0) {
+            p->next_selected = selected;
+            selected = p;
+        }
+        p->selected_below = last_offset(r) + 1;
+        n--;
+    }
+    for (struct producers *p = selected; p != NULL; p = p->next_selected) {
+        p->selected_n = 0;
+        expire(p->owner, p->selected_below);
     }
 }
 
@@ -315,6 +395,7 @@ static void read_producer(struct producers *p, struct reader *rd)
         range->first = read_int32(rd);
         range->last = read_int32(rd);
         range->offset = read_uint64(rd);
+        range->timestamp_ms = -1;
     }
     mark_used(p, r);
 }

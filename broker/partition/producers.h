@@ -10,6 +10,9 @@
  * the log's time, the largest batch time so far: not by a clock, as replicas must agree, and not by the
  * producer's own times, as who copies old records writes now. One batch can move the log's time by
  * years, so the last PRODUCERS_KEPT that wrote are never too old.
+ *
+ * The tables of one broker share a struct producer_pool, which orders their entries by last use so
+ * that partition_producers.c can bound them together.
  * owner  struct partition; loop thread; pure: no effects */
 #ifndef FLOTILLA_BROKER_PARTITION_PRODUCERS_H
 #define FLOTILLA_BROKER_PARTITION_PRODUCERS_H
@@ -19,6 +22,7 @@
 #include <stdint.h>
 
 #include "common/base/buf.h"
+#include "common/base/list.h"
 #include "common/base/status.h"
 
 enum {
@@ -26,9 +30,19 @@ enum {
     PRODUCERS_KEPT = 256,
     PRODUCERS_MAX = 100000,
     PRODUCER_EXPIRATION_MS = 24 * 3600 * 1000, /* Kafka's producer.id.expiration.ms */
+    PRODUCERS_NEVER_SELECTED = 64, /* the most recent of each table, by producer_pool_select */
+    PRODUCER_BYTES = 304,          /* of one entry, with its share of the allocator and the table */
 };
 
 struct producers;
+
+/* All zeros is an empty pool. */
+struct producer_pool {
+    size_t count;   /* committed entries of all tables */
+    uint64_t added; /* how many were ever added */
+    /* private */
+    struct list by_use;
+};
 
 /* What a record batch says of its producer; producer_id -1 = not idempotent. */
 struct producer_batch {
@@ -52,17 +66,29 @@ enum producers_verdict {
 
 struct producers *producers_new(int64_t expiration_ms);
 void producers_free(struct producers *p);
+/* The table must be empty, and the pool must outlive it. */
+void producers_join(struct producers *p, struct producer_pool *pool, void *owner);
 size_t producers_count(const struct producers *p);
 
 /* offset and index of the earlier batch are filled for REPEAT and IN_FLIGHT, offset for OUT_OF_ORDER: its last. */
 enum producers_verdict producers_check(struct producers *p, const struct producer_batch *b,
                                        uint64_t *offset, uint64_t *index);
+/* After REPEAT: the largest timestamp of the earlier batch. It is -1 if that batch is older than the
+ * last producers_load, because a snapshot has no timestamps. */
+int64_t producers_repeat_timestamp_ms(struct producers *p, const struct producer_batch *b);
 /* The leader appended it (after APPEND or MIDDLE). */
 void producers_pend(struct producers *p, const struct producer_batch *b);
 /* It is committed and applied; also those that were never pending here. */
 void producers_commit(struct producers *p, const struct producer_batch *b);
 /* Leadership ended: what is not committed is unknown. */
 void producers_drop_pending(struct producers *p);
+
+/* Forgets the producers whose last committed batch starts below this offset. */
+void producers_forget_below(struct producers *p, uint64_t offset);
+/* Selects up to n of the longest unused entries, and forgets none. Calls `expire` once for each
+ * table that has some, with its owner and the offset for producers_forget_below. */
+void producer_pool_select(struct producer_pool *pool, size_t n,
+                          void (*expire)(void *owner, uint64_t below_offset));
 
 /* The committed part. Load replaces everything; MALFORMED, CORRUPT leave it empty. */
 struct buf *producers_save(const struct producers *p);

@@ -12,9 +12,16 @@
  * socket.request.max.bytes. Larger: the connection is closed. */
 #define LIMIT_FRAME_BYTES MIB(100)
 /* One frame between our processes: a few appends of full batches. Larger: the link is closed. */
-#define LIMIT_PEER_FRAME_BYTES MIB(32)
+#define LIMIT_PEER_FRAME_BYTES MIB(80)
+/* An admin request that a broker forwards. It fits the frames of a controller of feature level 1.
+ * Larger: the client's connection is closed. */
+#define LIMIT_FORWARDED_BYTES MIB(32)
 /* One record batch, the ceiling of max.message.bytes. Larger: MESSAGE_TOO_LARGE. */
-#define LIMIT_BATCH_BYTES MIB(16)
+#define LIMIT_BATCH_BYTES MIB(64)
+/* The same below feature level 2, because programs of level 1 take a larger batch for corruption. */
+#define LIMIT_BATCH_BYTES_LEVEL_1 MIB(16)
+/* Free space that a log needs to resume after a full disk, and that copies leave to the logs. */
+#define LIMIT_DISK_HEADROOM_BYTES MIB(32)
 /* Default of max.message.bytes, as in Kafka: 1 MiB and the batch header's 12 bytes of log overhead. */
 #define LIMIT_BATCH_BYTES_DEFAULT (MIB(1) + 12)
 /* A metadata command or any internal batch. */

@@ -5,265 +5,205 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/base/assert.h"
+#include "common/base/feature_level.h"
 #include "common/base/limits.h"
+
+/* ---- the table ---- */
 
 struct row {
     struct topic_option option;
-    size_t at; /* of the int64_t in struct topic_config, for numbers */
-    int64_t min, max;
-    const char *only;    /* fixed texts: the one value that is honoured ... */
-    const char *refusal; /* ... and why not another */
+    const char *const *choices; /* of a STRING, or of the items of a LIST; NULL at the end */
+    /* An honoured INT or LONG is the int64_t at this position in struct topic_config. */
+    size_t position;
+    /* Other honoured settings convert their value themselves. */
+    void (*set)(struct topic_config *c, const char *value);
+    void (*get)(const struct topic_config *c, struct topic_value *out);
 };
 
-#define NUMBER(field, lo, hi) .at = offsetof(struct topic_config, field), .min = (lo), .max = (hi)
+static const char *const policies[] = { "compact", "delete", NULL };
+static const char *const timestamp_types[] = { "CreateTime", "LogAppendTime", NULL };
+/* In the order of enum topic_compression. */
+static const char *const compressions[] = { "producer", "uncompressed", "gzip", "snappy",
+                                            "lz4",      "zstd",         NULL };
 
+static int choice_index(const char *const *choices, struct slice value)
+{
+    for (int i = 0; choices[i] != NULL; i++)
+        if (slice_equal_text(value, choices[i])) return i;
+    return -1;
+}
+
+static void set_policy(struct topic_config *c, const char *value)
+{
+    c->is_compacted = strstr(value, "compact") != NULL;
+    c->is_deleted = strstr(value, "delete") != NULL;
+}
+
+static void get_policy(const struct topic_config *c, struct topic_value *out)
+{
+    snprintf(out->text, sizeof out->text, "%s%s%s", c->is_compacted ? "compact" : "",
+             c->is_compacted && c->is_deleted ? "," : "", c->is_deleted ? "delete" : "");
+}
+
+static void set_compression(struct topic_config *c, const char *value)
+{
+    c->compression = (enum topic_compression)choice_index(compressions, slice_of_text(value));
+}
+
+static void get_compression(const struct topic_config *c, struct topic_value *out)
+{
+    snprintf(out->text, sizeof out->text, "%s", compressions[c->compression]);
+}
+
+static void set_timestamp_type(struct topic_config *c, const char *value)
+{
+    c->is_log_append_time = strcmp(value, "LogAppendTime") == 0;
+}
+
+static void get_timestamp_type(const struct topic_config *c, struct topic_value *out)
+{
+    snprintf(out->text, sizeof out->text, "%s", timestamp_types[c->is_log_append_time]);
+}
+
+static void set_ratio(struct topic_config *c, const char *value)
+{
+    c->min_cleanable_dirty_ratio = strtod(value, NULL);
+}
+
+static void get_ratio(const struct topic_config *c, struct topic_value *out)
+{
+    snprintf(out->text, sizeof out->text, "%g", c->min_cleanable_dirty_ratio);
+}
+
+#define FIELD(name) .position = offsetof(struct topic_config, name)
+#define FOREVER "9223372036854775807"
+#define NO_TIERS "Flotilla has no tiered storage."
+#define ALWAYS_SYNCED "Every record is synced to disk on a majority before it is acknowledged."
+#define NO_THROTTLE "Replication is not throttled."
+
+enum { DECOMPRESSED_BYTES_UNLIMITED = INT32_MAX - 8 };
+
+/* clang-format off */
 static const struct row rows[] = {
-    { .option = { "cleanup.policy", TOPIC_OPTION_LIST,
-                  "What becomes of old segments: delete them, compact them to the last record of "
-                  "each key, both, or nothing.",
-                  "log.cleanup.policy" } },
-    { .option = { "compression.type", TOPIC_OPTION_STRING,
-                  "Batches are stored as their producer compressed them.", "compression.type" },
-      .only = "producer",
-      .refusal = "batches are never compressed anew" },
-    { .option = { "delete.retention.ms", TOPIC_OPTION_LONG,
-                  "How long a compacted topic's readers may still see that a key was deleted.",
-                  "log.cleaner.delete.retention.ms" },
-      NUMBER(delete_retention_ms, 0, INT64_MAX) },
-    { .option = { "max.compaction.lag.ms", TOPIC_OPTION_LONG,
-                  "Age at which records are compacted, however few they are.",
-                  "log.cleaner.max.compaction.lag.ms" },
-      NUMBER(max_compaction_lag_ms, 1, INT64_MAX) },
-    { .option = { "max.message.bytes", TOPIC_OPTION_INT, "Largest record batch.",
-                  "message.max.bytes" },
-      NUMBER(max_message_bytes, 0, LIMIT_BATCH_BYTES) },
-    { .option = { "message.timestamp.after.max.ms", TOPIC_OPTION_LONG,
-                  "How far in the future a record's time may lie.",
-                  "log.message.timestamp.after.max.ms" },
-      NUMBER(timestamp_after_max_ms, 0, INT64_MAX) },
-    { .option = { "message.timestamp.before.max.ms", TOPIC_OPTION_LONG,
-                  "How far in the past a record's time may lie.",
-                  "log.message.timestamp.before.max.ms" },
-      NUMBER(timestamp_before_max_ms, 0, INT64_MAX) },
-    { .option = { "message.timestamp.type", TOPIC_OPTION_STRING,
-                  "Whose clock stamps records: CreateTime, LogAppendTime.",
-                  "log.message.timestamp.type" } },
-    { .option = { "min.cleanable.dirty.ratio", TOPIC_OPTION_DOUBLE,
-                  "Share of a log, 0 to 1, that must be new since its last compaction.",
-                  "log.cleaner.min.cleanable.ratio" } },
-    { .option = { "min.compaction.lag.ms", TOPIC_OPTION_LONG,
-                  "How long every record stays, whatever replaces it.",
-                  "log.cleaner.min.compaction.lag.ms" },
-      NUMBER(min_compaction_lag_ms, 0, INT64_MAX) },
-    { .option = { "min.insync.replicas", TOPIC_OPTION_INT,
-                  "Every acknowledged record is on a majority, which satisfies this.",
-                  "min.insync.replicas" },
-      NUMBER(min_insync_replicas, 1, LIMIT_REPLICATION) },
-    { .option = { "retention.bytes", TOPIC_OPTION_LONG,
-                  "Size of a partition above which its oldest segments go; -1: no bound.",
-                  "log.retention.bytes" },
-      NUMBER(retention_bytes, -1, INT64_MAX) },
-    { .option = { "retention.ms", TOPIC_OPTION_LONG,
-                  "Age of its newest record at which a segment goes; -1: for ever.",
-                  "log.retention.ms" },
-      NUMBER(retention_ms, -1, INT64_MAX) },
-    { .option = { "segment.bytes", TOPIC_OPTION_INT, "Size at which a new segment begins.",
-                  "log.segment.bytes" },
-      NUMBER(segment_bytes, 1024 * 1024, INT32_MAX) },
-    { .option = { "segment.ms", TOPIC_OPTION_LONG, "Age at which a new segment begins.",
-                  "log.roll.ms" },
-      NUMBER(segment_ms, 1, INT64_MAX) },
-    { .option = { "unclean.leader.election.enable", TOPIC_OPTION_BOOLEAN,
-                  "A replica that lacks acknowledged records never leads.",
-                  "unclean.leader.election.enable" },
-      .only = "false",
-      .refusal = "a leader that lacks acknowledged records would lose them; `flotilla partition "
-                 "recover` is the explicit way out" },
+    { { "cleanup.policy", TOPIC_OPTION_LIST, "delete", "log.cleanup.policy", TOPIC_OPTION_HONOURED,
+        .help = "How old records are removed: delete applies the retention limits, and compact keeps "
+                "the last record of each key. Name both, or neither to keep everything." },
+      .choices = policies, .set = set_policy, .get = get_policy },
+    { { "compression.gzip.level", TOPIC_OPTION_INT, "-1", "compression.gzip.level", TOPIC_OPTION_HONOURED,
+        "Level at which the leader compresses batches when compression.type is gzip. -1 is zlib's "
+        "default, and 0 is not allowed.", -1, 9 },
+      FIELD(gzip_level) },
+    { { "compression.lz4.level", TOPIC_OPTION_INT, "9", "compression.lz4.level", TOPIC_OPTION_HONOURED,
+        "Level at which the leader compresses batches when compression.type is lz4. As in Kafka, 9 "
+        "selects the fast compressor and all other levels select LZ4 HC.", 1, 17 },
+      FIELD(lz4_level) },
+    { { "compression.type", TOPIC_OPTION_STRING, "producer", "compression.type", TOPIC_OPTION_HONOURED,
+        .help = "Codec of stored batches: uncompressed, gzip, snappy, lz4 or zstd. The leader "
+                "recompresses batches that arrive in another codec. producer stores them as they arrive." },
+      .choices = compressions, .set = set_compression, .get = get_compression },
+    { { "compression.zstd.level", TOPIC_OPTION_INT, "3", "compression.zstd.level", TOPIC_OPTION_HONOURED,
+        "Level at which the leader compresses batches when compression.type is zstd.", -131072, 22 },
+      FIELD(zstd_level) },
+    { { "delete.retention.ms", TOPIC_OPTION_LONG, "86400000", "log.cleaner.delete.retention.ms", TOPIC_OPTION_HONOURED,
+        "How long a compacted topic keeps a tombstone after compaction first processes it.", 0, INT64_MAX },
+      FIELD(delete_retention_ms) },
+    { .option = { "errors.deadletterqueue.group.enable", TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_NO_EFFECT,
+        .help = "Flotilla has no share groups, so none writes dead letters to the topic." } },
+    { .option = { "file.delete.delay.ms", TOPIC_OPTION_LONG, "60000", "log.segment.delete.delay.ms", TOPIC_OPTION_NO_EFFECT,
+        "An expired segment is deleted as soon as no read uses it.", 0, INT64_MAX } },
+    { .option = { "flush.messages", TOPIC_OPTION_LONG, FOREVER, "log.flush.interval.messages", TOPIC_OPTION_NO_EFFECT,
+        ALWAYS_SYNCED, 1, INT64_MAX } },
+    { .option = { "flush.ms", TOPIC_OPTION_LONG, FOREVER, "log.flush.interval.ms", TOPIC_OPTION_NO_EFFECT,
+        ALWAYS_SYNCED, 0, INT64_MAX } },
+    { .option = { "follower.replication.throttled.replicas", TOPIC_OPTION_LIST, "", NULL, TOPIC_OPTION_NO_EFFECT,
+        .help = NO_THROTTLE } },
+    { .option = { "index.interval.bytes", TOPIC_OPTION_INT, "4096", "log.index.interval.bytes", TOPIC_OPTION_NO_EFFECT,
+        "Every batch has an index entry.", 0, INT32_MAX } },
+    { .option = { "leader.replication.throttled.replicas", TOPIC_OPTION_LIST, "", NULL, TOPIC_OPTION_NO_EFFECT,
+        .help = NO_THROTTLE } },
+    { .option = { "local.retention.bytes", TOPIC_OPTION_LONG, "-2", "log.local.retention.bytes", TOPIC_OPTION_NO_EFFECT,
+        NO_TIERS, -2, INT64_MAX } },
+    { .option = { "local.retention.ms", TOPIC_OPTION_LONG, "-2", "log.local.retention.ms", TOPIC_OPTION_NO_EFFECT,
+        NO_TIERS, -2, INT64_MAX } },
+    { { "max.compaction.lag.ms", TOPIC_OPTION_LONG, FOREVER, "log.cleaner.max.compaction.lag.ms", TOPIC_OPTION_HONOURED,
+        "Age at which records are compacted even if min.cleanable.dirty.ratio is not reached.", 1, INT64_MAX },
+      FIELD(max_compaction_lag_ms) },
+    { { "max.decompressed.message.bytes", TOPIC_OPTION_INT, "2147483639", "max.decompressed.message.bytes", TOPIC_OPTION_HONOURED,
+        "Largest decompressed size of one record in a compressed batch. Produce rejects a larger one "
+        "with INVALID_RECORD.", 1, DECOMPRESSED_BYTES_UNLIMITED },
+      FIELD(max_decompressed_bytes) },
+    { { "max.message.bytes", TOPIC_OPTION_INT, "1048588", "message.max.bytes", TOPIC_OPTION_HONOURED,
+        "Largest record batch, both as it arrives and after recompression. Produce rejects a larger "
+        "one with MESSAGE_TOO_LARGE.", 0, LIMIT_BATCH_BYTES },
+      FIELD(max_message_bytes) },
+    { { "message.timestamp.after.max.ms", TOPIC_OPTION_LONG, "3600000", "log.message.timestamp.after.max.ms", TOPIC_OPTION_HONOURED,
+        "How far a record's timestamp may be ahead of the leader's clock.", 0, INT64_MAX },
+      FIELD(timestamp_after_max_ms) },
+    { { "message.timestamp.before.max.ms", TOPIC_OPTION_LONG, FOREVER, "log.message.timestamp.before.max.ms", TOPIC_OPTION_HONOURED,
+        "How far a record's timestamp may be behind the leader's clock.", 0, INT64_MAX },
+      FIELD(timestamp_before_max_ms) },
+    { { "message.timestamp.type", TOPIC_OPTION_STRING, "CreateTime", "log.message.timestamp.type", TOPIC_OPTION_HONOURED,
+        .help = "CreateTime keeps the producer's timestamps. LogAppendTime replaces them with the "
+                "leader's clock." },
+      .choices = timestamp_types, .set = set_timestamp_type, .get = get_timestamp_type },
+    { { "min.cleanable.dirty.ratio", TOPIC_OPTION_DOUBLE, "0.5", "log.cleaner.min.cleanable.ratio", TOPIC_OPTION_HONOURED,
+        .help = "Share of the log, from 0 to 1, that must be uncompacted before compaction starts." },
+      .set = set_ratio, .get = get_ratio },
+    { { "min.compaction.lag.ms", TOPIC_OPTION_LONG, "0", "log.cleaner.min.compaction.lag.ms", TOPIC_OPTION_HONOURED,
+        "Age below which a record is never compacted. It must not exceed max.compaction.lag.ms.", 0, INT64_MAX },
+      FIELD(min_compaction_lag_ms) },
+    { { "min.insync.replicas", TOPIC_OPTION_INT, "1", "min.insync.replicas", TOPIC_OPTION_HONOURED,
+        "Replicas that must have a batch before an acks=all Produce succeeds. A majority is always "
+        "required, and a value above the replication factor means all replicas.", 1, INT32_MAX },
+      FIELD(min_insync_replicas) },
+    { .option = { "preallocate", TOPIC_OPTION_BOOLEAN, "false", "log.preallocate", TOPIC_OPTION_NO_EFFECT,
+        .help = "A segment file is never allocated at its full size in advance." } },
+    { .option = { "remote.copy.lag.bytes", TOPIC_OPTION_LONG, "-1", "log.remote.copy.lag.bytes", TOPIC_OPTION_NO_EFFECT,
+        NO_TIERS, -1, INT64_MAX } },
+    { .option = { "remote.copy.lag.ms", TOPIC_OPTION_LONG, "0", "log.remote.copy.lag.ms", TOPIC_OPTION_NO_EFFECT,
+        NO_TIERS, -1, INT64_MAX } },
+    { .option = { "remote.log.copy.disable", TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_NO_EFFECT,
+        .help = NO_TIERS } },
+    { .option = { "remote.log.delete.on.disable", TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_NO_EFFECT,
+        .help = NO_TIERS } },
+    { .option = { "remote.storage.enable", TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_FALSE_ONLY,
+        .help = NO_TIERS } },
+    { { "retention.bytes", TOPIC_OPTION_LONG, "-1", "log.retention.bytes", TOPIC_OPTION_HONOURED,
+        "Size of a partition above which its oldest segments are deleted. A negative value means no "
+        "limit.", INT64_MIN, INT64_MAX },
+      FIELD(retention_bytes) },
+    { { "retention.ms", TOPIC_OPTION_LONG, "604800000", "log.retention.ms", TOPIC_OPTION_HONOURED,
+        "A segment is deleted when its newest record reaches this age. -1 means no limit.", -1, INT64_MAX },
+      FIELD(retention_ms) },
+    { { "segment.bytes", TOPIC_OPTION_INT, "1073741824", "log.segment.bytes", TOPIC_OPTION_HONOURED,
+        "Size at which a partition starts a new segment.", MIB(1), INT32_MAX },
+      FIELD(segment_bytes) },
+    { .option = { "segment.index.bytes", TOPIC_OPTION_INT, "10485760", "log.index.size.max.bytes", TOPIC_OPTION_NO_EFFECT,
+        "An index grows with its segment and has no size limit of its own.", 4, INT32_MAX } },
+    { .option = { "segment.jitter.ms", TOPIC_OPTION_LONG, "0", "log.roll.jitter.ms", TOPIC_OPTION_NO_EFFECT,
+        "New segments start after segment.ms, without a random offset.", 0, INT64_MAX } },
+    { { "segment.ms", TOPIC_OPTION_LONG, "604800000", "log.roll.ms", TOPIC_OPTION_HONOURED,
+        "Age at which a partition starts a new segment.", 1, INT64_MAX },
+      FIELD(segment_ms) },
+    { .option = { "unclean.leader.election.enable", TOPIC_OPTION_BOOLEAN, "false", "unclean.leader.election.enable", TOPIC_OPTION_FALSE_ONLY,
+        .help = "Raft never elects a replica that lacks acknowledged records. If a majority of replicas "
+                "is permanently lost, run `flotilla partition recover`." } },
 };
+/* clang-format on */
 
 enum { ROWS = sizeof rows / sizeof *rows };
 
-struct topic_config topic_config_default(void)
+static const struct row *row_of(const struct topic_option *option)
 {
-    return (struct topic_config){
-        .retention_ms = INT64_C(7) * 24 * 3600 * 1000,
-        .retention_bytes = -1,
-        .segment_bytes = INT64_C(1) << 30,
-        .segment_ms = INT64_C(7) * 24 * 3600 * 1000,
-        .max_message_bytes = LIMIT_BATCH_BYTES_DEFAULT,
-        .timestamp_before_max_ms = INT64_MAX,
-        .timestamp_after_max_ms = 3600 * 1000,
-        .min_insync_replicas = 1,
-        .max_compaction_lag_ms = INT64_MAX,
-        .delete_retention_ms = INT64_C(24) * 3600 * 1000,
-        .min_cleanable_dirty_ratio = 0.5,
-        .is_deleted = true,
-    };
+    return (const struct row *)option; /* its first member */
 }
 
-static const struct row *row_find(struct slice name)
+static bool is_named(const struct topic_option *option, const char *name)
 {
-    for (size_t i = 0; i < ROWS; i++) {
-        if (slice_equal_text(name, rows[i].option.name)) return &rows[i];
-    }
-    return NULL;
-}
-
-static enum status set_number(struct topic_config *c, const struct row *row, const char *text,
-                              struct err *err)
-{
-    char *end;
-    errno = 0;
-    long long n = strtoll(text, &end, 10);
-    if (errno != 0 || end == text || *end != '\0' || n < row->min || n > row->max) {
-        err_set(err, "%s: '%s' is not a whole number from %" PRId64 " to %" PRId64,
-                row->option.name, text, row->min, row->max);
-        return STATUS_INVALID;
-    }
-    int64_t value = n;
-    memcpy((char *)c + row->at, &value, sizeof value);
-    return STATUS_OK;
-}
-
-static enum status set_timestamp_type(struct topic_config *c, const char *text, struct err *err)
-{
-    bool append = strcmp(text, "LogAppendTime") == 0;
-    if (!append && strcmp(text, "CreateTime") != 0) {
-        err_set(err, "message.timestamp.type: '%s' is neither CreateTime nor LogAppendTime", text);
-        return STATUS_INVALID;
-    }
-    c->is_log_append_time = append;
-    return STATUS_OK;
-}
-
-static bool is_word(const char *at, size_t n, const char *word)
-{
-    return n == strlen(word) && strncmp(at, word, n) == 0;
-}
-
-/* Words between commas, each as often as one likes, as Kafka takes them. */
-static enum status set_policy(struct topic_config *c, const char *text, struct err *err)
-{
-    bool is_deleted = false, is_compacted = false;
-    for (const char *at = text; *at != '\0';) {
-        at += strspn(at, " ");
-        size_t n = strcspn(at, " ,");
-        bool deletes = is_word(at, n, "delete"), compacts = is_word(at, n, "compact");
-        if (!deletes && !compacts) {
-            err_set(err, "cleanup.policy: '%s' is neither delete, compact nor both", text);
-            return STATUS_INVALID;
-        }
-        is_deleted |= deletes;
-        is_compacted |= compacts;
-        at += n + strspn(at + n, " ");
-        if (*at == ',') at++;
-    }
-    c->is_deleted = is_deleted;
-    c->is_compacted = is_compacted;
-    return STATUS_OK;
-}
-
-static enum status set_ratio(struct topic_config *c, const char *text, struct err *err)
-{
-    char *end;
-    double ratio = strtod(text, &end);
-    if (end == text || *end != '\0' || !(ratio >= 0 && ratio <= 1)) {
-        err_set(err, "min.cleanable.dirty.ratio: '%s' is no number from 0 to 1", text);
-        return STATUS_INVALID;
-    }
-    c->min_cleanable_dirty_ratio = ratio;
-    return STATUS_OK;
-}
-
-static enum status set_insync(struct topic_config *c, const struct row *row, const char *text,
-                              int32_t replication, struct err *err)
-{
-    struct topic_config changed = *c;
-    enum status s = set_number(&changed, row, text, err);
-    if (s != STATUS_OK) return s;
-    int32_t majority = replication / 2 + 1;
-    if (replication > 0 && changed.min_insync_replicas > majority) {
-        err_set(err,
-                "min.insync.replicas: %s is above the majority (%d of %d replicas), on which every "
-                "record is before it is acknowledged",
-                text, majority, replication);
-        return STATUS_INVALID;
-    }
-    *c = changed;
-    return STATUS_OK;
-}
-
-enum status topic_config_set(struct topic_config *c, struct slice name, struct slice value,
-                             int32_t replication, struct err *err)
-{
-    char text[64], name_text[128];
-    const struct row *row = row_find(name);
-    slice_to_text(name, name_text, sizeof name_text);
-    if (row == NULL) {
-        err_set(err, "%s: there is no such topic configuration here", name_text);
-        return STATUS_NOT_FOUND;
-    }
-    if (slice_is_null(value) || !slice_to_text(value, text, sizeof text)) {
-        err_set(err, "%s: a value is missing or too long", name_text);
-        return STATUS_INVALID;
-    }
-    if (row->only != NULL) {
-        if (strcmp(text, row->only) == 0) return STATUS_OK;
-        err_set(err, "%s: only '%s' is served: %s", name_text, row->only, row->refusal);
-        return STATUS_INVALID;
-    }
-    if (row->option.type == TOPIC_OPTION_LIST) return set_policy(c, text, err);
-    if (row->option.type == TOPIC_OPTION_DOUBLE) return set_ratio(c, text, err);
-    if (strcmp(row->option.name, "message.timestamp.type") == 0)
-        return set_timestamp_type(c, text, err);
-    if (strcmp(row->option.name, "min.insync.replicas") == 0)
-        return set_insync(c, row, text, replication, err);
-    return set_number(c, row, text, err);
-}
-
-/* The first word of a list, and what is behind it. False: there is none. */
-static bool next_word(struct slice *list, struct slice *word)
-{
-    while (list->n > 0 && (*list->at == ',' || *list->at == ' '))
-        *list = slice_of(list->at + 1, list->n - 1);
-    if (list->n == 0) return false; /* it may be null */
-    size_t n = 0;
-    while (n < list->n && list->at[n] != ',' && list->at[n] != ' ') n++;
-    *word = slice_of(list->at, n);
-    *list = slice_of(list->at + n, list->n - n);
-    return true;
-}
-
-static bool has_word(struct slice list, struct slice word)
-{
-    struct slice w;
-    while (next_word(&list, &w))
-        if (slice_equal(w, word)) return true;
-    return false;
-}
-
-static void add_words(char out[64], struct slice list, struct slice but_not)
-{
-    struct slice word;
-    while (next_word(&list, &word)) {
-        size_t n = strlen(out);
-        if (has_word(but_not, word)) continue;
-        snprintf(out + n, 64 - n, "%s%.*s", n > 0 ? "," : "", (int)word.n, (const char *)word.at);
-    }
-}
-
-bool topic_config_change_list(const struct topic_config *c, const struct topic_option *option,
-                              enum topic_list_change change, struct slice words, char out[64])
-{
-    char now[64];
-    if (option->type != TOPIC_OPTION_LIST) return false;
-    topic_config_text(c, option->name, now);
-    out[0] = '\0';
-    add_words(out, slice_of_text(now), change == TOPIC_LIST_TAKE ? words : SLICE_NULL);
-    if (change == TOPIC_LIST_ADD) add_words(out, words, slice_of_text(now));
-    return true;
+    return strcmp(option->name, name) == 0;
 }
 
 size_t topic_options_count(void)
@@ -277,23 +217,303 @@ const struct topic_option *topic_option(size_t i)
     return &rows[i].option;
 }
 
-void topic_config_text(const struct topic_config *c, const char *name, char out[64])
+const struct topic_option *topic_option_find(struct slice name)
 {
-    const struct row *row = row_find(slice_of_text(name));
-    ASSERT(row != NULL);
-    if (row->only != NULL) {
-        snprintf(out, 64, "%s", row->only);
-    } else if (row->option.type == TOPIC_OPTION_LIST) {
-        snprintf(out, 64, "%s%s%s", c->is_compacted ? "compact" : "",
-                 c->is_compacted && c->is_deleted ? "," : "", c->is_deleted ? "delete" : "");
-    } else if (row->option.type == TOPIC_OPTION_DOUBLE) {
-        snprintf(out, 64, "%g", c->min_cleanable_dirty_ratio);
-    } else if (row->max == 0) {
-        snprintf(out, 64, "%s", c->is_log_append_time ? "LogAppendTime" : "CreateTime");
+    for (size_t i = 0; i < ROWS; i++)
+        if (slice_equal_text(name, rows[i].option.name)) return &rows[i].option;
+    return NULL;
+}
+
+const struct topic_option *topic_option_of_broker(struct slice broker_option)
+{
+    for (size_t i = 0; i < ROWS; i++) {
+        const struct topic_option *o = &rows[i].option;
+        if (o->broker_option != NULL && slice_equal_text(broker_option, o->broker_option)) return o;
+    }
+    return NULL;
+}
+
+/* ---- values ---- */
+
+/* As Java's String.trim, which also removes control characters. */
+static struct slice trimmed(struct slice s)
+{
+    while (s.n > 0 && s.at[0] <= ' ') s = slice_of(s.at + 1, s.n - 1);
+    while (s.n > 0 && s.at[s.n - 1] <= ' ') s.n--;
+    return s;
+}
+
+static bool is_digits(struct slice s)
+{
+    for (size_t i = 0; i < s.n; i++)
+        if (s.at[i] < '0' || s.at[i] > '9') return false;
+    return s.n > 0;
+}
+
+/* The parse_ functions rewrite the trimmed text in `v`, or say in `expected` what it should be. */
+
+static bool parse_integer(const struct topic_option *o, struct topic_value *v, struct err *expected)
+{
+    char *end;
+    errno = 0;
+    long long n = strtoll(v->text, &end, 10);
+    bool skips_zero = is_named(o, "compression.gzip.level");
+    if (errno != 0 || end == v->text || *end != '\0' || n < o->min || n > o->max ||
+        (skips_zero && n == 0)) {
+        err_set(expected, "a whole number from %" PRId64 " to %" PRId64 "%s", o->min, o->max,
+                skips_zero ? " other than 0" : "");
+        return false;
+    }
+    snprintf(v->text, sizeof v->text, "%lld", n);
+    return true;
+}
+
+static bool parse_boolean(struct topic_value *v, struct err *expected)
+{
+    bool is_true = strcasecmp(v->text, "true") == 0;
+    if (!is_true && strcasecmp(v->text, "false") != 0) {
+        err_set(expected, "true or false");
+        return false;
+    }
+    snprintf(v->text, sizeof v->text, "%s", is_true ? "true" : "false");
+    return true;
+}
+
+static bool parse_ratio(struct topic_value *v, struct err *expected)
+{
+    char *end;
+    double ratio = strtod(v->text, &end);
+    bool has_java_suffix = *end != '\0' && strchr("dDfF", *end) != NULL && end[1] == '\0';
+    if (end == v->text || (*end != '\0' && !has_java_suffix) || !(ratio >= 0 && ratio <= 1)) {
+        err_set(expected, "a number from 0 to 1");
+        return false;
+    }
+    *end = '\0';
+    return true;
+}
+
+static bool parse_choice(const char *const *choices, const struct topic_value *v,
+                         struct err *expected)
+{
+    if (choice_index(choices, slice_of_text(v->text)) >= 0) return true;
+    char all[128] = "";
+    for (size_t i = 0, n = 0; choices[i] != NULL; i++)
+        n += (size_t)snprintf(all + n, sizeof all - n, "%s%s", i > 0 ? ", " : "", choices[i]);
+    err_set(expected, "one of %s", all);
+    return false;
+}
+
+/* Takes the next item, which may be empty, off a comma-separated list. */
+static bool list_next(struct slice *list, struct slice *item)
+{
+    if (slice_is_null(*list)) return false;
+    const uint8_t *comma = memchr(list->at, ',', list->n);
+    size_t n = comma != NULL ? (size_t)(comma - list->at) : list->n;
+    *item = trimmed(slice_of(list->at, n));
+    *list = comma != NULL ? slice_of(comma + 1, list->n - n - 1) : SLICE_NULL;
+    return true;
+}
+
+static bool list_has(struct slice list, struct slice wanted)
+{
+    for (struct slice item; list_next(&list, &item);)
+        if (slice_equal(item, wanted)) return true;
+    return false;
+}
+
+/* Adds the items of `list` that are neither in `out` nor in `except`. False: they do not fit. */
+static bool list_add(struct topic_value *out, struct slice list, struct slice except)
+{
+    for (struct slice item; list_next(&list, &item);) {
+        if (item.n == 0 || list_has(slice_of_text(out->text), item) || list_has(except, item))
+            continue;
+        size_t n = strlen(out->text);
+        if (n + (n > 0) + item.n > TOPIC_VALUE_BYTES_MAX) return false;
+        if (n > 0) out->text[n++] = ',';
+        slice_to_text(item, out->text + n, sizeof out->text - n);
+    }
+    return true;
+}
+
+static bool is_partition_and_broker(struct slice item)
+{
+    const uint8_t *colon = memchr(item.at, ':', item.n);
+    if (colon == NULL) return false;
+    size_t n = (size_t)(colon - item.at);
+    return is_digits(slice_of(item.at, n)) && is_digits(slice_of(colon + 1, item.n - n - 1));
+}
+
+/* A list without choices is one of throttled replicas. */
+static bool parse_list(const char *const *choices, struct topic_value *v, struct err *expected)
+{
+    if (v->text[0] == '\0' || (choices == NULL && strcmp(v->text, "*") == 0)) return true;
+    struct slice rest = slice_of_text(v->text);
+    for (struct slice item; list_next(&rest, &item);) {
+        if (choices != NULL ? choice_index(choices, item) >= 0
+                            : item.n == 0 || is_partition_and_broker(item))
+            continue;
+        err_set(expected, choices != NULL ? "delete, compact, both with a comma, or an empty list"
+                                          : "*, or a comma-separated list of PARTITION:BROKER");
+        return false;
+    }
+    struct topic_value tidy = { "" };
+    list_add(&tidy, slice_of_text(v->text), SLICE_NULL);
+    *v = tidy;
+    return true;
+}
+
+static bool parse_text(const struct topic_option *o, struct topic_value *v, struct err *expected)
+{
+    switch (o->type) {
+    case TOPIC_OPTION_BOOLEAN: return parse_boolean(v, expected);
+    case TOPIC_OPTION_STRING: return parse_choice(row_of(o)->choices, v, expected);
+    case TOPIC_OPTION_SHORT:
+    case TOPIC_OPTION_INT:
+    case TOPIC_OPTION_LONG: return parse_integer(o, v, expected);
+    case TOPIC_OPTION_DOUBLE: return parse_ratio(v, expected);
+    case TOPIC_OPTION_LIST: return parse_list(row_of(o)->choices, v, expected);
+    }
+    UNREACHABLE();
+}
+
+static enum status too_long(const struct topic_option *option, struct err *err)
+{
+    err_set(err, "The value of %s is longer than the limit of %d bytes.", option->name,
+            TOPIC_VALUE_BYTES_MAX);
+    return STATUS_INVALID;
+}
+
+/* How much of a rejected value a message quotes. It ends between two UTF-8 characters. */
+static int quoted_bytes(struct slice value)
+{
+    size_t n = value.n < 80 ? value.n : 80;
+    while (n > 0 && n < value.n && (value.at[n] & 0xc0) == 0x80) n--;
+    return (int)n;
+}
+
+enum status topic_value_parse(const struct topic_option *option, struct slice input,
+                              struct topic_value *out, struct err *err)
+{
+    struct err expected = { "text without NUL bytes" };
+    if (slice_is_null(input)) {
+        err_set(err, "The value of %s is null.", option->name);
+        return STATUS_INVALID;
+    }
+    input = trimmed(input);
+    if (!slice_to_text(input, out->text, sizeof out->text)) return too_long(option, err);
+    if (strlen(out->text) != input.n || !parse_text(option, out, &expected)) {
+        err_set(err, "Invalid value '%.*s' for %s: expected %s.", quoted_bytes(input),
+                (const char *)input.at, option->name, expected.text);
+        return STATUS_INVALID;
+    }
+    if (option->support == TOPIC_OPTION_FALSE_ONLY && strcmp(out->text, "true") == 0) {
+        err_set(err, "%s=true is not supported. %s", option->name, option->help);
+        return STATUS_INVALID;
+    }
+    return STATUS_OK;
+}
+
+enum status topic_value_change_list(const struct topic_option *option, const char *current,
+                                    enum topic_list_change change, struct slice items,
+                                    struct topic_value *out, struct err *err)
+{
+    if (option->type != TOPIC_OPTION_LIST) {
+        err_set(err, "%s is not a list, so APPEND and SUBTRACT do not apply. Use SET.",
+                option->name);
+        return STATUS_INVALID;
+    }
+    struct topic_value changed = { "" };
+    bool appends = change == TOPIC_LIST_APPEND;
+    if (items.n > TOPIC_VALUE_BYTES_MAX ||
+        !list_add(&changed, slice_of_text(current), appends ? SLICE_NULL : items) ||
+        (appends && !list_add(&changed, items, SLICE_NULL)))
+        return too_long(option, err);
+    return topic_value_parse(option, slice_of_text(changed.text), out, err);
+}
+
+int32_t topic_value_feature_level(const struct topic_option *option, const char *value,
+                                  int32_t replication)
+{
+    /* A broker of level 1 ignores a value that it does not know. That is harmless only if the
+     * value has no effect. */
+    struct topic_config c = topic_config_default();
+    topic_config_apply(&c, slice_of_text(option->name), slice_of_text(value));
+    int64_t insync_max = replication > 0 ? replication / 2 + 1 : LIMIT_REPLICATION;
+    bool is_new = c.compression != TOPIC_COMPRESSION_PRODUCER ||
+                  c.max_message_bytes > (int64_t)LIMIT_BATCH_BYTES_LEVEL_1 ||
+                  c.max_decompressed_bytes != DECOMPRESSED_BYTES_UNLIMITED ||
+                  c.min_insync_replicas > insync_max ||
+                  (is_named(option, "retention.bytes") && strtoll(value, NULL, 10) < -1);
+    return is_new ? FEATURE_LEVEL_2 : FEATURE_LEVEL_1;
+}
+
+/* ---- what is in force ---- */
+
+struct topic_config topic_config_default(void)
+{
+    return (struct topic_config){
+        .retention_ms = INT64_C(7) * 24 * 3600 * 1000,
+        .retention_bytes = -1,
+        .segment_bytes = INT64_C(1) << 30,
+        .segment_ms = INT64_C(7) * 24 * 3600 * 1000,
+        .max_message_bytes = LIMIT_BATCH_BYTES_DEFAULT,
+        .max_decompressed_bytes = DECOMPRESSED_BYTES_UNLIMITED,
+        .timestamp_before_max_ms = INT64_MAX,
+        .timestamp_after_max_ms = INT64_C(3600) * 1000,
+        .min_insync_replicas = 1,
+        .max_compaction_lag_ms = INT64_MAX,
+        .delete_retention_ms = INT64_C(24) * 3600 * 1000,
+        .gzip_level = -1,
+        .lz4_level = 9,
+        .zstd_level = 3,
+        .min_cleanable_dirty_ratio = 0.5,
+        .is_deleted = true,
+    };
+}
+
+void topic_config_apply(struct topic_config *c, struct slice name, struct slice value)
+{
+    const struct topic_option *option = topic_option_find(name);
+    if (option == NULL || option->support != TOPIC_OPTION_HONOURED || slice_is_null(value)) return;
+    const struct row *row = row_of(option);
+    struct topic_value parsed;
+    if (option->type == TOPIC_OPTION_LIST) {
+        /* Controllers of level 1 also stored policies such as "compact delete" and "delete,". */
+        slice_to_text(value, parsed.text, sizeof parsed.text);
+    } else if (topic_value_parse(option, value, &parsed, NULL) != STATUS_OK) {
+        return;
+    }
+    if (row->set != NULL) {
+        row->set(c, parsed.text);
+        return;
+    }
+    int64_t number = strtoll(parsed.text, NULL, 10);
+    memcpy((char *)c + row->position, &number, sizeof number);
+    if (c->retention_bytes < 0) c->retention_bytes = -1;
+}
+
+enum status topic_config_check(const struct topic_config *c, struct err *err)
+{
+    if (c->min_compaction_lag_ms <= c->max_compaction_lag_ms) return STATUS_OK;
+    err_set(err,
+            "min.compaction.lag.ms (%" PRId64 ") must not exceed max.compaction.lag.ms (%" PRId64
+            ").",
+            c->min_compaction_lag_ms, c->max_compaction_lag_ms);
+    return STATUS_INVALID;
+}
+
+void topic_config_text(const struct topic_config *c, const struct topic_option *option,
+                       struct topic_value *out)
+{
+    const struct row *row = row_of(option);
+    if (option->support != TOPIC_OPTION_HONOURED) {
+        snprintf(out->text, sizeof out->text, "%s", option->preset);
+    } else if (row->get != NULL) {
+        row->get(c, out);
     } else {
-        int64_t value;
-        memcpy(&value, (const char *)c + row->at, sizeof value);
-        snprintf(out, 64, "%" PRId64, value);
+        int64_t number;
+        memcpy(&number, (const char *)c + row->position, sizeof number);
+        snprintf(out->text, sizeof out->text, "%" PRId64, number);
     }
 }
 

@@ -1,9 +1,9 @@
-/* topic -- the configuration of one topic, by Kafka's names: what each means, which values it takes,
- * what is in force. Controllers check with it before anything is proposed, brokers act by it,
- * DescribeConfigs shows it. One table in topic.c.
+/* Topic settings, under Kafka's names: which exist, which values they take, and what is in force.
  *
- * What cannot be honoured is refused with the reason; what a table row accepts does something.
- * effects none */
+ * Controllers check a value with topic_value_parse before they store it. Brokers turn the stored
+ * values into a struct topic_config with topic_config_apply. One table in topic.c describes every
+ * setting, and a test keeps docs/reference/topic-settings.md in step with it. Nothing here has
+ * effects, and any thread may call it. */
 #ifndef FLOTILLA_CONFIG_TOPIC_H
 #define FLOTILLA_CONFIG_TOPIC_H
 
@@ -15,57 +15,107 @@
 #include "common/base/slice.h"
 #include "common/base/status.h"
 
-struct topic_config {
-    int64_t retention_ms;    /* -1 = for ever */
-    int64_t retention_bytes; /* of one partition; -1 = no bound */
-    int64_t segment_bytes;
-    int64_t segment_ms;               /* age at which a log begins its next file */
-    int64_t max_message_bytes;        /* of one record batch */
-    int64_t timestamp_before_max_ms;  /* a record older than that is refused; INT64_MAX = never */
-    int64_t timestamp_after_max_ms;   /* one further in the future is refused */
-    int64_t min_insync_replicas;      /* at most the majority, which always has every record */
-    int64_t min_compaction_lag_ms;    /* younger records stay, whatever replaced them */
-    int64_t max_compaction_lag_ms;    /* older ones are compacted soon, however few they are */
-    int64_t delete_retention_ms;      /* how long readers may still see a tombstone */
-    double min_cleanable_dirty_ratio; /* of a log that was not compacted yet: from there on it is */
-    bool is_log_append_time;          /* message.timestamp.type */
-    bool is_deleted, is_compacted;    /* cleanup.policy */
+enum topic_compression {
+    TOPIC_COMPRESSION_PRODUCER, /* batches are stored as they arrive */
+    TOPIC_COMPRESSION_NONE,
+    TOPIC_COMPRESSION_GZIP,
+    TOPIC_COMPRESSION_SNAPPY,
+    TOPIC_COMPRESSION_LZ4,
+    TOPIC_COMPRESSION_ZSTD,
 };
 
-enum topic_option_type { /* as DescribeConfigs numbers them */
-                         TOPIC_OPTION_BOOLEAN = 1,
-                         TOPIC_OPTION_STRING = 2,
-                         TOPIC_OPTION_INT = 3,
-                         TOPIC_OPTION_LONG = 5,
-                         TOPIC_OPTION_DOUBLE = 6,
-                         TOPIC_OPTION_LIST = 7,
+/* The settings that have an effect. */
+struct topic_config {
+    int64_t retention_ms;    /* -1: no limit */
+    int64_t retention_bytes; /* of one partition; -1: no limit */
+    int64_t segment_bytes;
+    int64_t segment_ms;
+    int64_t max_message_bytes;      /* of one record batch */
+    int64_t max_decompressed_bytes; /* of one record in a compressed batch */
+    int64_t timestamp_before_max_ms;
+    int64_t timestamp_after_max_ms;
+    int64_t min_insync_replicas;
+    int64_t min_compaction_lag_ms;
+    int64_t max_compaction_lag_ms;
+    int64_t delete_retention_ms;
+    int64_t gzip_level, lz4_level, zstd_level;
+    double min_cleanable_dirty_ratio;
+    enum topic_compression compression;
+    bool is_log_append_time;       /* message.timestamp.type */
+    bool is_deleted, is_compacted; /* cleanup.policy */
+};
+
+/* The numbers are those of DescribeConfigs. */
+enum topic_option_type {
+    TOPIC_OPTION_BOOLEAN = 1,
+    TOPIC_OPTION_STRING = 2,
+    TOPIC_OPTION_INT = 3,
+    TOPIC_OPTION_SHORT = 4,
+    TOPIC_OPTION_LONG = 5,
+    TOPIC_OPTION_DOUBLE = 6,
+    TOPIC_OPTION_LIST = 7,
+};
+
+enum topic_option_support {
+    TOPIC_OPTION_HONOURED,
+    TOPIC_OPTION_NO_EFFECT,  /* stored and reported, and nothing else */
+    TOPIC_OPTION_FALSE_ONLY, /* true is refused, and `help` says why */
 };
 
 struct topic_option {
     const char *name;
     enum topic_option_type type;
+    const char *preset;        /* Kafka's default */
+    const char *broker_option; /* Kafka's name for the default of all topics; NULL if it has none */
+    enum topic_option_support support;
     const char *help;
-    const char *broker_option; /* Kafka's option for the default of all topics; not all are ours */
+    int64_t min, max; /* of INT and LONG */
 };
+
+size_t topic_options_count(void);
+/* In ascending order of name. */
+const struct topic_option *topic_option(size_t i);
+/* NULL if there is no such setting. */
+const struct topic_option *topic_option_find(struct slice name);
+const struct topic_option *topic_option_of_broker(struct slice broker_option);
+
+/* ---- values ---- */
+
+/* Every value is part of the metadata that all brokers hold. Only lists can reach this size. */
+enum { TOPIC_VALUE_BYTES_MAX = 1024 };
+
+struct topic_value {
+    char text[TOPIC_VALUE_BYTES_MAX + 1];
+};
+
+/* Accepts what Kafka accepts, and gives the value as it is stored and reported: without surrounding
+ * spaces, booleans in lower case, integers in plain decimal, and lists in their order without
+ * repeats. A ratio keeps its spelling. Returns INVALID with the reason in `err`. */
+enum status topic_value_parse(const struct topic_option *option, struct slice input,
+                              struct topic_value *out, struct err *err);
+
+enum topic_list_change { TOPIC_LIST_APPEND, TOPIC_LIST_SUBTRACT };
+/* The value of a LIST setting after the comma-separated `items` are added or removed. */
+enum status topic_value_change_list(const struct topic_option *option, const char *current,
+                                    enum topic_list_change change, struct slice items,
+                                    struct topic_value *out, struct err *err);
+
+/* The lowest feature level at which every broker applies this parsed value. `replication` is the
+ * topic's replication factor, or 0 for a default of all topics. */
+int32_t topic_value_feature_level(const struct topic_option *option, const char *value,
+                                  int32_t replication);
+
+/* ---- what is in force ---- */
 
 /* Kafka's defaults. A broker puts its own configuration over them. */
 struct topic_config topic_config_default(void);
-
-/* OK: the value is in *c. INVALID: err says why, *c is unchanged. NOT_FOUND: no such option, or one
- * that means nothing here; err says which. replication bounds min.insync.replicas; 0 = not known. */
-enum status topic_config_set(struct topic_config *c, struct slice name, struct slice value,
-                             int32_t replication, struct err *err);
-
-/* Words, between commas, that are added to or taken from a list; what it becomes is text, for
- * topic_config_set. False: it is no list. */
-enum topic_list_change { TOPIC_LIST_ADD, TOPIC_LIST_TAKE };
-bool topic_config_change_list(const struct topic_config *c, const struct topic_option *option,
-                              enum topic_list_change change, struct slice words, char out[64]);
-
-size_t topic_options_count(void);
-const struct topic_option *topic_option(size_t i); /* by name, ascending */
-/* The value in force as text. `name` is one of theirs. */
-void topic_config_text(const struct topic_config *c, const char *name, char out[64]);
+/* Applies a stored value. A name or value that this build does not know changes nothing. */
+void topic_config_apply(struct topic_config *c, struct slice name, struct slice value);
+/* Checks the settings against each other. Returns INVALID with the reason in `err`. */
+enum status topic_config_check(const struct topic_config *c, struct err *err);
+/* The value in `c` as text. It is the default for a setting that has no effect. */
+void topic_config_text(const struct topic_config *c, const struct topic_option *option,
+                       struct topic_value *out);
 
 /* Kafka's rules for topic names: [a-zA-Z0-9._-]{1,249}, not "." nor "..". */
 bool topic_name_is_valid(struct slice name);

@@ -248,7 +248,10 @@ static bool account_has_room(const struct connection *c)
 {
     const struct account *a = c->opts.account;
     if (a == NULL || !account_is_full(a) || inbox_is_paid_for(framed_inbox(c->framed))) return true;
-    return inbox_bytes(framed_inbox(c->framed)) > 0 && !account_is_flooded(a);
+    const struct inbox *in = framed_inbox(c->framed);
+    if (inbox_bytes(in) == 0) return false;
+    /* A frame that is larger than the whole budget must not wait for its own buffer. */
+    return !account_is_flooded(a) || a->used_bytes - in->buf->size_bytes < a->limit_bytes / 2;
 }
 
 static void on_account_room(struct account_waiter *w)

@@ -23,7 +23,7 @@
 enum { ROOM_POLL_MS = 1000 };
 /* A disk that refused a write once may take it now; one that goes on refusing costs this replica. */
 enum { REFUSALS_MAX = 3 };
-static const uint64_t room_bytes = 2 * LIMIT_BATCH_BYTES;
+static const uint64_t room_bytes = LIMIT_DISK_HEADROOM_BYTES;
 
 static void on_durable(void *owner, uint64_t index);
 static void on_disk_full(void *owner, uint64_t first);

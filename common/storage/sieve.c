@@ -159,9 +159,10 @@ static enum status write_rest(const struct sieve *s, const struct record_batch *
 static enum status check_whole(const struct record_batch *batch, struct slice plain)
 {
     struct recompressed c;
-    if (plain.n <= LIMIT_BATCH_BYTES / 2) return STATUS_OK;
+    size_t limit_bytes = record_batch_keep_limit(batch);
+    if (plain.n <= limit_bytes / 2) return STATUS_OK;
     enum status s = recompress(record_batch_codec(batch), plain, batch->records, &c);
-    if (s == STATUS_OK && c.bytes.n > LIMIT_BATCH_BYTES - BATCH_HEADER_BYTES) s = STATUS_TOO_BIG;
+    if (s == STATUS_OK && c.bytes.n > limit_bytes - BATCH_HEADER_BYTES) s = STATUS_TOO_BIG;
     recompressed_close(&c);
     return s;
 }

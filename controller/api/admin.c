@@ -13,7 +13,7 @@ struct admin_call *admin_call_of(struct request *take_r)
 {
     struct admin_call *c = arena_alloc(&take_r->arena, sizeof *c);
     if (c == NULL) {
-        request_hang_up(take_r, "a request over its memory budget");
+        request_hang_up(take_r, "request exceeds the memory limit of one request");
         return NULL;
     }
     c->request = take_r;
@@ -48,7 +48,7 @@ static void answer_forward(struct request *take_r, enum status result, const cha
 
 static void answer_elsewhere(struct request *take_r)
 {
-    answer_forward(take_r, STATUS_NOT_LEADER, "this controller does not lead", NULL);
+    answer_forward(take_r, STATUS_NOT_LEADER, "this controller is not the leader", NULL);
 }
 
 void refuse_forward(struct request *take_r, enum status why, const char *text)
@@ -92,7 +92,7 @@ void serve_forward(struct request *take_r)
     request_let_pass(take_r);
     forward_request_decode(&take_r->body, 0, &take_r->arena, &q);
     if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "a forwarded request that does not decode");
+        request_hang_up(take_r, "malformed Forward request");
         return;
     }
     if (!controller_leads(controller_of(take_r))) {
@@ -101,8 +101,8 @@ void serve_forward(struct request *take_r)
     }
     const struct forwarded *to = forwarded_find(&q);
     if (to == NULL) {
-        answer_forward(take_r, STATUS_UNSUPPORTED_VERSION, "this request is not answered here",
-                       NULL);
+        answer_forward(take_r, STATUS_UNSUPPORTED_VERSION,
+                       "the controller does not support this forwarded API or version", NULL);
         return;
     }
     struct admin_call *c = admin_call_of(take_r);
@@ -121,9 +121,9 @@ bool admin_decoded(struct admin_call *c)
 {
     if (reader_ok(&c->body)) return true;
     if (c->is_forwarded)
-        answer_forward(c->request, STATUS_MALFORMED, "the forwarded request does not decode", NULL);
+        answer_forward(c->request, STATUS_MALFORMED, "the forwarded request is malformed", NULL);
     else
-        request_hang_up(c->request, "an admin request that does not decode");
+        request_hang_up(c->request, "malformed admin request");
     return false;
 }
 
@@ -136,10 +136,10 @@ void admin_send_on(struct admin_call *take_c)
 void admin_over_budget(struct admin_call *take_c)
 {
     if (take_c->is_forwarded)
-        answer_forward(take_c->request, STATUS_NO_MEMORY, "over the memory budget of one request",
-                       NULL);
+        answer_forward(take_c->request, STATUS_NO_MEMORY,
+                       "the request exceeds the memory limit of one request", NULL);
     else
-        request_hang_up(take_c->request, "an admin request over its memory budget");
+        request_hang_up(take_c->request, "admin request exceeds the memory limit of one request");
 }
 
 void admin_begin_answer(struct admin_call *c, struct writer *w)
@@ -166,7 +166,8 @@ void admin_answer(struct admin_call *take_c, struct writer *take_w)
     struct buf *bytes = writer_finish_buf(take_w);
     if (bytes == NULL) {
         writer_close(take_w);
-        answer_forward(r, STATUS_TOO_BIG, "the answer does not fit its version", NULL);
+        answer_forward(r, STATUS_TOO_BIG, "the response cannot be encoded in the requested version",
+                       NULL);
         return;
     }
     struct piece body = { bytes, buf_slice(bytes) };
@@ -186,15 +187,22 @@ struct admin_outcome admin_fail(struct admin_call *c, int16_t code, const char *
     return (struct admin_outcome){ code, slice_of_text(arena_text(c->arena, slice_of_text(text))) };
 }
 
+struct admin_outcome admin_out_of_memory(void)
+{
+    static const char text[] = "The request needs more memory than the controller allows for one "
+                               "request. Split it into smaller requests.";
+    return (struct admin_outcome){ KAFKA_UNKNOWN_SERVER_ERROR, slice_of_text(text) };
+}
+
 struct admin_outcome admin_not_leading(struct admin_call *c)
 {
     int32_t leader = controller_leader(c->controller);
     c->is_elsewhere = true;
     if (leader < 0)
         return admin_fail(c, KAFKA_NOT_CONTROLLER,
-                          "This controller does not lead, and none is known to.");
-    return admin_fail(c, KAFKA_NOT_CONTROLLER, "This controller does not lead; controller %d does.",
-                      leader);
+                          "This controller is not the leader, and it knows no leader. Try again.");
+    return admin_fail(c, KAFKA_NOT_CONTROLLER,
+                      "This controller is not the leader. The leader is controller %d.", leader);
 }
 
 struct admin_outcome admin_refusal(enum status why, const char *text)
@@ -212,11 +220,16 @@ struct admin_outcome admin_outcome_of(struct admin_call *c, enum status result,
     if (result == STATUS_OK) return admin_fail(c, applied->kafka_error, "%s", applied->text);
     if (result == STATUS_NOT_LEADER) return admin_not_leading(c);
     if (result == STATUS_TOO_BIG)
-        return admin_fail(c, KAFKA_INVALID_REQUEST, "Too much for one request.");
+        return admin_fail(
+            c, KAFKA_INVALID_REQUEST,
+            "The change is too large for one metadata command. Split it into smaller requests.");
     if (result == STATUS_DISK_FULL)
-        return admin_fail(c, KAFKA_STORAGE_ERROR, "The controllers have no room on disk.");
+        return admin_fail(c, KAFKA_STORAGE_ERROR,
+                          "The controllers' disk is full. Free some space and try again.");
     if (result == STATUS_LEADERSHIP_LOST)
-        return admin_fail(c, KAFKA_REQUEST_TIMED_OUT,
-                          "This controller stopped leading meanwhile: the outcome is unknown.");
-    return admin_fail(c, KAFKA_REQUEST_TIMED_OUT, "Nothing was done: %s.", status_text(result));
+        return admin_fail(
+            c, KAFKA_REQUEST_TIMED_OUT,
+            "The controller lost leadership, so the change may or may not have been applied. Check the result before you try again.");
+    return admin_fail(c, KAFKA_REQUEST_TIMED_OUT, "The change was not applied: %s.",
+                      status_text(result));
 }

@@ -45,6 +45,8 @@ static inline struct admin_outcome admin_fine(void)
 {
     return (struct admin_outcome){ 0, SLICE_NULL };
 }
+/* One item needs more than the request's arena has left. */
+struct admin_outcome admin_out_of_memory(void);
 /* "this controller does not lead; controller 2 does" */
 struct admin_outcome admin_not_leading(struct admin_call *c);
 /* As the service refuses: unauthorized. */

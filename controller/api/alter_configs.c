@@ -11,12 +11,13 @@
 #include "controller/api/admin.h"
 #include "controller/api/handlers.h"
 #include "controller/api/topic_checks.h"
+#include "controller/api/topic_settings.h"
 #include "proto/gen/incremental_alter_configs.h"
 
 #include "common/base/assert.h"
 #include "common/base/repeats.h"
 
-enum resource_type { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
+enum resource_type { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32 };
 enum operation { OPERATION_SET, OPERATION_DELETE, OPERATION_APPEND, OPERATION_SUBTRACT };
 
 struct alter;
@@ -114,7 +115,8 @@ static void fail_all(struct alter *x, struct admin_outcome why)
 struct configured {
     bool is_topic;
     struct topic_row topic;
-    struct config_rows rows; /* set now */
+    struct config_rows rows;        /* set now */
+    struct topic_settings settings; /* with the changes checked so far */
 };
 
 /* What the topic has, or will have when there are brokers enough; 0: not known. */
@@ -124,28 +126,14 @@ static int32_t replication_of(const struct configured *to)
     return to->topic.replication_wish > 0 ? to->topic.replication_wish : REPLICATION_WISH_FULL;
 }
 
-static const char *name_of(const struct configured *to, const struct topic_option *o)
+static enum setting_source scope_of(const struct configured *to)
 {
-    return to->is_topic ? o->name : o->broker_option;
+    return to->is_topic ? SETTING_SOURCE_TOPIC : SETTING_SOURCE_CLUSTER;
 }
 
 static const struct topic_option *option_find(const struct configured *to, struct slice name)
 {
-    for (size_t i = 0; i < topic_options_count(); i++)
-        if (slice_equal_text(name, name_of(to, topic_option(i)))) return topic_option(i);
-    return NULL;
-}
-
-static struct topic_config in_force(const struct configured *to)
-{
-    struct topic_config config = topic_config_default();
-    for (size_t i = 0; i < to->rows.n; i++) {
-        const struct topic_option *o = option_find(to, slice_of_text(to->rows.at[i].name));
-        if (o != NULL)
-            topic_config_set(&config, slice_of_text(o->name), slice_of_text(to->rows.at[i].value),
-                             0, NULL);
-    }
-    return config;
+    return to->is_topic ? topic_option_find(name) : topic_option_of_broker(name);
 }
 
 /* What is no topic is all brokers together, or refused before anybody looks for its twin. */
@@ -166,56 +154,49 @@ static bool is_named(const struct incremental_alter_configs_resource *asked, str
     return false;
 }
 
-/* A list with more words, or fewer, is set as a whole. */
-static struct admin_outcome change_list(struct admin_call *c, const struct topic_option *option,
+/* A list that is appended to or subtracted from is stored as a whole. */
+static struct admin_outcome change_list(struct configured *to, const struct topic_option *option,
                                         const struct incremental_alter_configs_config *s,
-                                        const struct topic_config *config, struct slice *out)
+                                        struct slice *out)
 {
-    char text[64];
+    struct topic_value list;
+    struct err err = { { 0 } };
+    enum setting_source source;
     enum topic_list_change change =
-        s->operation == OPERATION_APPEND ? TOPIC_LIST_ADD : TOPIC_LIST_TAKE;
-    if (slice_is_null(s->value))
-        return admin_fail(c, KAFKA_INVALID_REQUEST, "To append or to subtract needs a value.");
-    if (option == NULL || !topic_config_change_list(config, option, change, s->value, text))
-        return admin_fail(c, KAFKA_INVALID_CONFIG,
-                          "Only lists are appended to or subtracted from.");
-    *out = slice_of_text(arena_printf(c->arena, "%s", text));
-    return admin_fine();
+        s->operation == OPERATION_APPEND ? TOPIC_LIST_APPEND : TOPIC_LIST_SUBTRACT;
+    const char *current = topic_settings_value(&to->settings, option, &source);
+    if (topic_value_change_list(option, current, change, s->value, &list, &err) != STATUS_OK)
+        return admin_fail(to->settings.call, KAFKA_INVALID_CONFIG, "%s", err.text);
+    return topic_settings_set(&to->settings, scope_of(to), option, slice_of_text(list.text),
+                              replication_of(to), out);
 }
 
 /* Leaves out->name null if there is nothing to do. */
-static struct admin_outcome check_one(struct alteration *t, const struct configured *to, uint32_t i,
-                                      bool is_repeated, struct topic_config *config,
+static struct admin_outcome check_one(struct configured *to,
+                                      const struct incremental_alter_configs_config *s,
                                       struct config_entry *out)
 {
-    struct admin_call *c = t->all->call;
-    const struct incremental_alter_configs_config *s = &t->asked->configs.at[i];
+    struct admin_call *c = to->settings.call;
     const struct topic_option *option = option_find(to, s->name);
-    if (is_repeated)
-        return admin_fail(c, KAFKA_INVALID_REQUEST, "The request names a setting twice.");
+    *out = (struct config_entry){ .name = SLICE_NULL, .value = SLICE_NULL };
+    if (s->operation < OPERATION_SET || s->operation > OPERATION_SUBTRACT)
+        return admin_fail(c, KAFKA_INVALID_REQUEST, "Unknown config operation %d.", s->operation);
+    if (s->operation != OPERATION_DELETE && slice_is_null(s->value))
+        return admin_fail(c, KAFKA_INVALID_REQUEST,
+                          "A config value is null. Use DELETE to restore the default.");
     if (option == NULL && s->operation == OPERATION_DELETE) return admin_fine();
-    if (option == NULL && !to->is_topic)
-        return admin_fail(
-            c, KAFKA_INVALID_CONFIG,
-            "That is not set for all brokers together: it stands in each one's file.");
-    struct slice option_name = option != NULL ? slice_of_text(option->name) : s->name;
-    struct admin_outcome o;
+    if (option == NULL && to->is_topic) return topic_settings_unknown(c, s->name);
+    if (option == NULL)
+        return admin_fail(c, KAFKA_INVALID_CONFIG,
+                          "Only defaults of topic settings, such as log.retention.ms, can be set "
+                          "for the whole cluster. Set other options in each broker's file.");
     out->name = s->name;
-    switch (s->operation) {
-    case OPERATION_SET:
-        if (slice_is_null(s->value))
-            return admin_fail(c, KAFKA_INVALID_REQUEST, "To set needs a value.");
-        out->value = s->value;
-        return topic_check_setting(c, config, option_name, s->value, replication_of(to));
-    case OPERATION_DELETE: out->value = SLICE_NULL; return admin_fine();
-    case OPERATION_APPEND:
-    case OPERATION_SUBTRACT:
-        o = change_list(c, option, s, config, &out->value);
-        return o.code != 0
-                   ? o
-                   : topic_check_setting(c, config, option_name, out->value, replication_of(to));
-    default: return admin_fail(c, KAFKA_INVALID_REQUEST, "Operation %d is unknown.", s->operation);
-    }
+    if (s->operation == OPERATION_SET)
+        return topic_settings_set(&to->settings, scope_of(to), option, s->value, replication_of(to),
+                                  &out->value);
+    if (s->operation != OPERATION_DELETE) return change_list(to, option, s, &out->value);
+    topic_settings_unset(&to->settings, scope_of(to), option);
+    return admin_fine();
 }
 
 static bool only_deletes(const struct incremental_alter_configs_resource *asked)
@@ -231,18 +212,29 @@ static struct admin_outcome find(struct alteration *t, struct configured *out)
     struct store *store = metadata_group_store(c->controller->metadata);
     enum status s;
     out->is_topic = t->asked->type == RESOURCE_TOPIC;
-    if (!out->is_topic && t->asked->type != RESOURCE_BROKER)
-        return admin_fail(c, KAFKA_INVALID_REQUEST, "Only topics and brokers are configured here.");
-    if (!out->is_topic && t->asked->name.n > 0)
+    if (t->asked->type == RESOURCE_GROUP)
         return admin_fail(c, KAFKA_INVALID_REQUEST,
-                          "What one broker has for itself stands in its file. All of them together "
-                          "are the broker without a name (--entity-default).");
+                          "Settings of a single group cannot be changed. Set "
+                          "group.consumer.session.timeout.ms in each broker's file.");
+    if (!out->is_topic && t->asked->type != RESOURCE_BROKER)
+        return admin_fail(c, KAFKA_INVALID_REQUEST,
+                          "Resource type %d cannot be configured. Only topics and the cluster's "
+                          "defaults can.",
+                          t->asked->type);
+    if (!out->is_topic && t->asked->name.n > 0)
+        return admin_fail(
+            c, KAFKA_INVALID_REQUEST,
+            "Settings of a single broker, including replication throttles, cannot be "
+            "changed at run time. Edit its file and restart it, or set a topic default "
+            "for all brokers (--entity-default).");
     if (t->all->resources.has_twin[t->asked - t->all->q.resources.at])
         return admin_fail(c, KAFKA_INVALID_REQUEST, "The request names this resource twice.");
     if (out->is_topic && t->asked->name.n == 0)
-        return admin_fail(c, KAFKA_INVALID_REQUEST, "What all topics get is set for all brokers.");
+        return admin_fail(c, KAFKA_INVALID_REQUEST,
+                          "The topic name is empty. To set a default for all topics, alter the "
+                          "broker resource with an empty name (--entity-default).");
     if (out->is_topic && !topic_name_is_valid(t->asked->name))
-        return admin_fail(c, KAFKA_INVALID_TOPIC, "No topic can have this name.");
+        return admin_fail(c, KAFKA_INVALID_TOPIC, "The topic name is not valid.");
     if (out->is_topic) {
         struct admin_outcome o = topic_find(c, t->asked->name, (struct uuid){ { 0 } }, &out->topic);
         if (o.code != 0) return o;
@@ -250,19 +242,20 @@ static struct admin_outcome find(struct alteration *t, struct configured *out)
     } else {
         s = query_cluster_configs(store, c->arena, &out->rows);
     }
-    return s == STATUS_OK ? admin_fine()
-                          : admin_fail(c, KAFKA_UNKNOWN_SERVER_ERROR,
-                                       "Over the memory budget of one request.");
+    if (s != STATUS_OK) return admin_out_of_memory();
+    return topic_settings_load(&out->settings, c, out->is_topic ? &out->rows : NULL);
 }
 
 /* AlterConfigs: what is set and not named goes. */
-static void delete_others(const struct alteration *t, const struct configured *to,
+static void delete_others(const struct alteration *t, struct configured *to,
                           struct config_entry_array *out)
 {
     for (size_t i = 0; t->all->is_whole && i < to->rows.n; i++) {
         struct slice name = slice_of_text(to->rows.at[i].name);
-        if (!is_named(t->asked, name))
-            out->at[out->n++] = (struct config_entry){ .name = name, .value = SLICE_NULL };
+        const struct topic_option *option = option_find(to, name);
+        if (is_named(t->asked, name)) continue;
+        out->at[out->n++] = (struct config_entry){ .name = name, .value = SLICE_NULL };
+        if (option != NULL) topic_settings_unset(&to->settings, scope_of(to), option);
     }
 }
 
@@ -275,20 +268,22 @@ static struct admin_outcome check(struct alteration *t, struct configured *to,
         return admin_fine(); /* nothing is set for one broker alone */
     struct admin_outcome o = find(t, to);
     if (o.code != 0) return o;
-    struct topic_config config = in_force(to);
+    /* Settings that an earlier version let contradict each other do not block other changes. */
+    bool was_consistent = topic_settings_check(&to->settings).code == 0;
     struct repeats names;
     if (!config_entry_array_init(out, c->arena, t->asked->configs.n + (uint32_t)to->rows.n) ||
         !repeats_find(&names, c->arena, NAMES_OF(t->asked->configs, name)))
-        return admin_fail(c, KAFKA_INVALID_REQUEST, "Too many settings for one request.");
+        return admin_out_of_memory();
     out->n = 0;
-    for (uint32_t i = 0; o.code == 0 && i < t->asked->configs.n; i++) {
-        struct config_entry *entry = &out->at[out->n];
-        entry->name = SLICE_NULL;
-        o = check_one(t, to, i, names.first[i] < i, &config, entry);
-        if (!slice_is_null(entry->name)) out->n++;
+    for (uint32_t i = 0; i < t->asked->configs.n; i++) {
+        if (names.first[i] < i)
+            return admin_fail(c, KAFKA_INVALID_REQUEST, "The request names a setting twice.");
+        o = check_one(to, &t->asked->configs.at[i], &out->at[out->n]);
+        if (o.code != 0) return o;
+        if (!slice_is_null(out->at[out->n].name)) out->n++;
     }
     delete_others(t, to, out);
-    return o;
+    return was_consistent ? topic_settings_check(&to->settings) : admin_fine();
 }
 
 /* ---- acting ---- */

@@ -15,7 +15,7 @@ static void answer(struct request *take_r, int16_t error, const struct api *cons
     api_versions_response_init(&a);
     a.error_code = error;
     if (!api_versions_api_key_array_init(&a.api_keys, &take_r->arena, (uint32_t)n)) {
-        request_hang_up(take_r, "no memory for an answer");
+        request_hang_up(take_r, "ApiVersions response exceeds the memory limit of one request");
         return;
     }
     for (size_t i = 0; i < n; i++) {
@@ -35,7 +35,7 @@ void serve_api_versions(struct request *take_r)
     const struct api *apis[APIS_MAX];
     api_versions_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &q);
     if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "an ApiVersions request that does not decode");
+        request_hang_up(take_r, "malformed ApiVersions request");
         return;
     }
     size_t n = service_apis(take_r->service, take_r->listener, apis, APIS_MAX);

@@ -93,7 +93,8 @@ static struct admin_outcome replication_of(struct admin_call *c, const struct to
     if (query_partitions(metadata_group_store(c->controller->metadata), c->arena, topic->topic_id,
                          0, 1, &rows) != STATUS_OK ||
         rows.n == 0)
-        return admin_fail(c, KAFKA_UNKNOWN_SERVER_ERROR, "The topic cannot be read.");
+        return admin_fail(c, KAFKA_UNKNOWN_SERVER_ERROR,
+                          "The controller cannot read the topic's partitions from its metadata.");
     *out = 0;
     for (size_t i = 0; i < rows.at[0].replicas_n; i++)
         *out += rows.at[0].replicas[i].fate == FATE_STAYS;
@@ -135,8 +136,8 @@ static struct admin_outcome place_by_hand(struct growth *g, uint32_t more,
     placement_brokers_any(b);
     if (g->asked->assignments.n != more)
         return admin_fail(c, KAFKA_INVALID_REPLICA_ASSIGNMENT,
-                          "There are %u new partitions, but assignments of %u.", more,
-                          g->asked->assignments.n);
+                          "The request adds %u partitions, but it has %u replica assignments.",
+                          more, g->asked->assignments.n);
     for (uint32_t i = 0; i < more; i++) {
         const struct int32_array *brokers = &g->asked->assignments.at[i].broker_ids;
         int16_t code =
@@ -159,11 +160,11 @@ static struct admin_outcome check(struct growth *g, struct topic_row *topic,
         return admin_fail(c, KAFKA_INVALID_REQUEST, "The request names this topic twice.");
     if (topic->is_internal) /* which one has a consumer group's offsets follows from their number */
         return admin_fail(c, KAFKA_INVALID_TOPIC,
-                          "Consumer groups would lose their offsets: the number of partitions of "
-                          "this topic is for good.");
+                          "Partitions cannot be added to this internal topic, because "
+                          "consumer groups would lose their offsets.");
     if (g->asked->count <= topic->partitions)
         return admin_fail(c, KAFKA_INVALID_PARTITIONS,
-                          "The topic has %d partitions: a number above that is needed, not %d.",
+                          "The topic already has %d partitions, so %d would not be an increase.",
                           topic->partitions, g->asked->count);
     if (g->asked->count > LIMIT_PARTITIONS_PER_TOPIC)
         return admin_fail(c, KAFKA_INVALID_PARTITIONS, "A topic has at most %d partitions.",
@@ -221,7 +222,7 @@ static void on_running(struct wait *w, enum status result)
     finish(g, result == STATUS_OK
                   ? admin_fine()
                   : admin_fail(g->all->call, KAFKA_REQUEST_TIMED_OUT,
-                               "The new partitions exist, but do not all run yet."));
+                               "The partitions were created, but not all of them are online yet."));
 }
 
 void admin_serve_create_partitions(struct admin_call *take_c)

@@ -15,13 +15,12 @@
 #include "controller/api/admin.h"
 #include "controller/api/handlers.h"
 #include "controller/api/topic_checks.h"
+#include "controller/api/topic_settings.h"
 #include "controller/api/waits.h"
 
 #include "common/base/assert.h"
 #include "common/base/repeats.h"
 #include "common/config/internal_topic.h"
-
-enum config_source { SOURCE_TOPIC = 1, SOURCE_DEFAULT = 5 };
 
 struct create;
 
@@ -36,7 +35,8 @@ struct creation {
     int32_t partitions;
     int32_t wish;
     int32_t replication;
-    struct topic_config config;
+    struct topic_settings settings;
+    struct config_entry_array configs; /* the requested settings, as they are stored */
     struct command_placement_array places;
 };
 
@@ -122,10 +122,11 @@ static void describe(struct creation *x)
                                                 (uint32_t)topic_options_count()))
         return;
     for (size_t i = 0; i < topic_options_count(); i++) {
-        const char *name = topic_option(i)->name;
-        r->configs.at[i].name = slice_of_text(name);
-        r->configs.at[i].value = slice_of_text(topic_setting_text(c, &x->config, name));
-        r->configs.at[i].source = is_set(x->asked, name) ? SOURCE_TOPIC : SOURCE_DEFAULT;
+        const struct topic_option *option = topic_option(i);
+        enum setting_source source;
+        r->configs.at[i].name = slice_of_text(option->name);
+        r->configs.at[i].value = slice_of_text(topic_settings_value(&x->settings, option, &source));
+        r->configs.at[i].source = (int8_t)source;
     }
 }
 
@@ -140,7 +141,7 @@ static void finish(struct creation *x, struct admin_outcome outcome)
     struct create *all = x->all;
     x->result->error_code = outcome.code;
     x->result->error_message = outcome.text;
-    if (x->exists) x->result->topic_id = x->topic_id;
+    if (x->exists || outcome.code == 0) x->result->topic_id = x->topic_id;
     if (outcome.code == 0) {
         describe(x);
     } else {
@@ -173,8 +174,9 @@ static struct admin_outcome place_by_hand(struct creation *x)
     struct err err = { { 0 } };
     placement_brokers_any(brokers);
     if (asked->num_partitions != -1 || asked->replication_factor != -1)
-        return admin_fail(c, KAFKA_INVALID_REQUEST,
-                          "Both a number of partitions or replicas and an assignment were given.");
+        return admin_fail(
+            c, KAFKA_INVALID_REQUEST,
+            "Give either a replica assignment, or a partition count and replication factor, but not both.");
     x->partitions = (int32_t)asked->assignments.n;
     const struct create_topics_assignment **of = by_partition(c->arena, &asked->assignments);
     if (of == NULL || !command_placement_array_init(&x->places, c->arena, asked->assignments.n))
@@ -182,8 +184,10 @@ static struct admin_outcome place_by_hand(struct creation *x)
     for (int32_t i = 0; i < x->partitions; i++) {
         const struct create_topics_assignment *a = of[i];
         if (a == NULL)
-            return admin_fail(c, KAFKA_INVALID_REPLICA_ASSIGNMENT,
-                              "Partitions are numbered from 0 on; %d is missing.", i);
+            return admin_fail(
+                c, KAFKA_INVALID_REPLICA_ASSIGNMENT,
+                "The assignment must number partitions consecutively from 0, but partition %d is missing.",
+                i);
         int16_t code = (int16_t)placement_check_assignment(a->broker_ids.at, a->broker_ids.n,
                                                            brokers->at, brokers->n, &err);
         if (code != 0) return admin_fail(c, code, "Partition %d: %s", i, err.text);
@@ -234,14 +238,21 @@ static struct admin_outcome place(struct creation *x)
 
 static struct admin_outcome check_settings(struct creation *x)
 {
-    x->config = topic_config_default();
+    struct admin_call *c = x->all->call;
+    struct admin_outcome o = topic_settings_load(&x->settings, c, NULL);
+    if (o.code != 0) return o;
+    if (!config_entry_array_init(&x->configs, c->arena, x->asked->configs.n))
+        return admin_out_of_memory();
     for (uint32_t i = 0; i < x->asked->configs.n; i++) {
         const struct create_topics_config *s = &x->asked->configs.at[i];
-        struct admin_outcome o =
-            topic_check_setting(x->all->call, &x->config, s->name, s->value, x->replication);
+        const struct topic_option *option = topic_option_find(s->name);
+        if (option == NULL) return topic_settings_unknown(c, s->name);
+        x->configs.at[i].name = s->name;
+        o = topic_settings_set(&x->settings, SETTING_SOURCE_TOPIC, option, s->value, x->replication,
+                               &x->configs.at[i].value);
         if (o.code != 0) return o;
     }
-    return admin_fine();
+    return topic_settings_check(&x->settings);
 }
 
 static struct admin_outcome check(struct creation *x, bool *is_deleting)
@@ -280,10 +291,7 @@ static bool take_settings(struct creation *x, struct config_entry_array *to)
     for (size_t i = 0; internal_topic_setting(internal, i, &name, &value); i++)
         n += !is_set(x->asked, name);
     if (!config_entry_array_init(to, x->all->call->arena, n)) return false;
-    for (n = 0; n < x->asked->configs.n; n++) {
-        to->at[n].name = x->asked->configs.at[n].name;
-        to->at[n].value = x->asked->configs.at[n].value;
-    }
+    for (n = 0; n < x->configs.n; n++) to->at[n] = x->configs.at[n];
     for (size_t i = 0; internal_topic_setting(internal, i, &name, &value); i++) {
         if (is_set(x->asked, name)) continue;
         to->at[n].name = slice_of_text(name);
@@ -392,8 +400,7 @@ static void tell_deleting(struct creation *x)
                             &row) == STATUS_OK)
         reconciler_why_not(c->controller->reconciler, row.topic_id, why, sizeof why);
     finish(x, admin_fail(c, KAFKA_TOPIC_ALREADY_EXISTS,
-                         "A topic of this name is being deleted, and its name is not free yet: %s",
-                         why));
+                         "A topic with this name is still being deleted: %s", why));
 }
 
 static void on_name_free(struct wait *w, enum status result)
@@ -436,13 +443,14 @@ static void on_running(struct wait *w, enum status result)
     }
     if (result != STATUS_TIMED_OUT) {
         leave(x,
-              admin_fail(c, KAFKA_REQUEST_TIMED_OUT,
-                         "The topic exists, but does not run yet: another controller leads now"));
+              admin_fail(
+                  c, KAFKA_REQUEST_TIMED_OUT,
+                  "The topic was created, but is not online yet: the controller leader changed"));
         return;
     }
     reconciler_why_not(c->controller->reconciler, x->topic_id, why, sizeof why);
-    finish(x, admin_fail(c, KAFKA_REQUEST_TIMED_OUT, "The topic exists, but does not run yet: %s",
-                         why));
+    finish(x, admin_fail(c, KAFKA_REQUEST_TIMED_OUT,
+                         "The topic was created, but is not online yet: %s", why));
 }
 
 /* One id for each topic of a request; the same whoever is asked. */

@@ -115,7 +115,8 @@ static void begin(struct deletion *d)
     struct delete_topics_topic_result *r = d->result;
     struct topic_row row;
     if (slice_is_null(r->name) == uuid_is_zero(r->topic_id)) {
-        finish(d, admin_fail(c, KAFKA_INVALID_REQUEST, "A topic is named by its name or its id."));
+        finish(d, admin_fail(c, KAFKA_INVALID_REQUEST,
+                             "Give either the name or the id of a topic, but not both."));
         return;
     }
     if (has_twin(d->all, r)) {

@@ -1,12 +1,12 @@
-/* DescribeConfigs, of topics: what was set, and what holds where nothing was. A broker's own defaults
- * stand in its file: ask the broker. */
+/* DescribeConfigs for topics, from what the controllers store. Only a broker can report the defaults
+ * in its own configuration file. */
 #include "proto/gen/describe_configs.h"
 #include "controller/api/admin.h"
 #include "controller/api/handlers.h"
 #include "controller/api/topic_checks.h"
+#include "controller/api/topic_settings.h"
 
 enum resource_type { RESOURCE_TOPIC = 2 };
-enum config_source { SOURCE_TOPIC = 1, SOURCE_DEFAULT = 5 };
 
 struct describe {
     struct admin_call *call;
@@ -51,22 +51,14 @@ static bool is_asked(const struct describe_configs_resource *asked, const char *
     return false;
 }
 
-static const char *set_value(const struct config_rows *rows, const char *name)
-{
-    for (size_t i = 0; i < rows->n; i++)
-        if (strcmp(rows->at[i].name, name) == 0) return rows->at[i].value;
-    return NULL;
-}
-
 static void show(struct describe *x, struct describe_configs_result *r,
-                 const struct topic_option *option, const char *value)
+                 const struct topic_option *option, const struct topic_settings *settings)
 {
-    struct topic_config defaults = topic_config_default();
     struct describe_configs_config *c = &r->configs.at[r->configs.n++];
+    enum setting_source source;
     c->name = slice_of_text(option->name);
-    c->value =
-        slice_of_text(value != NULL ? value : topic_setting_text(x->call, &defaults, option->name));
-    c->source = value != NULL ? SOURCE_TOPIC : SOURCE_DEFAULT;
+    c->value = slice_of_text(topic_settings_value(settings, option, &source));
+    c->source = (int8_t)source;
     c->type = (int8_t)option->type;
     if (x->q.include_documentation) c->documentation = slice_of_text(option->help);
     if (x->q.include_synonyms &&
@@ -83,6 +75,7 @@ static void describe_topic(struct describe *x, const struct describe_configs_res
     struct admin_call *c = x->call;
     struct topic_row topic;
     struct config_rows rows;
+    struct topic_settings settings;
     struct admin_outcome o = topic_find(c, asked->name, (struct uuid){ { 0 } }, &topic);
     if (o.code != 0) {
         fail(r, o);
@@ -90,15 +83,15 @@ static void describe_topic(struct describe *x, const struct describe_configs_res
     }
     if (query_topic_configs(metadata_group_store(c->controller->metadata), c->arena, topic.topic_id,
                             &rows) != STATUS_OK ||
+        topic_settings_load(&settings, c, &rows).code != 0 ||
         !describe_configs_config_array_init(&r->configs, c->arena,
                                             (uint32_t)topic_options_count())) {
-        fail(r, admin_fail(c, KAFKA_UNKNOWN_SERVER_ERROR, "Over the memory budget."));
+        fail(r, admin_out_of_memory());
         return;
     }
     r->configs.n = 0;
     for (size_t i = 0; i < topic_options_count(); i++)
-        if (is_asked(asked, topic_option(i)->name))
-            show(x, r, topic_option(i), set_value(&rows, topic_option(i)->name));
+        if (is_asked(asked, topic_option(i)->name)) show(x, r, topic_option(i), &settings);
 }
 
 void admin_serve_describe_configs(struct admin_call *take_c)
@@ -117,8 +110,11 @@ void admin_serve_describe_configs(struct admin_call *take_c)
         if (!leads)
             fail(r, admin_not_leading(take_c));
         else if (x.q.resources.at[i].type != RESOURCE_TOPIC)
-            fail(r, admin_fail(take_c, KAFKA_INVALID_REQUEST,
-                               "Controllers describe topics; a broker describes itself."));
+            fail(
+                r,
+                admin_fail(
+                    take_c, KAFKA_INVALID_REQUEST,
+                    "A controller describes only topics. Send DescribeConfigs for a broker or a group to a broker."));
         else
             describe_topic(&x, &x.q.resources.at[i], r);
     }

@@ -54,8 +54,7 @@ static struct admin_outcome check_collision(struct admin_call *c, struct slice n
     enum status s = query_topic_that_collides(metadata_group_store(c->controller->metadata),
                                               c->arena, name, &row);
     if (s == STATUS_NOT_FOUND) return admin_fine();
-    if (s != STATUS_OK)
-        return admin_fail(c, KAFKA_UNKNOWN_SERVER_ERROR, "Over the memory budget of one request.");
+    if (s != STATUS_OK) return admin_out_of_memory();
     return admin_fail(
         c, KAFKA_INVALID_TOPIC,
         "The name collides with topic '%s' in metric names, where '.' and '_' are the "
@@ -74,19 +73,10 @@ struct admin_outcome topic_check_name(struct admin_call *c, struct slice name, b
     enum status s =
         query_topic_by_name(metadata_group_store(c->controller->metadata), c->arena, name, &row);
     if (s == STATUS_NOT_FOUND) return check_collision(c, name);
-    if (s != STATUS_OK)
-        return admin_fail(c, KAFKA_UNKNOWN_SERVER_ERROR, "Over the memory budget of one request.");
+    if (s != STATUS_OK) return admin_out_of_memory();
     *is_deleting = row.state == TOPIC_DELETING;
     if (*is_deleting) return admin_fine();
     return admin_fail(c, KAFKA_TOPIC_ALREADY_EXISTS, "Topic '%s' already exists.", row.name);
-}
-
-struct admin_outcome topic_check_setting(struct admin_call *c, struct topic_config *config,
-                                         struct slice name, struct slice value, int32_t replication)
-{
-    struct err err = { { 0 } };
-    if (topic_config_set(config, name, value, replication, &err) == STATUS_OK) return admin_fine();
-    return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
 }
 
 struct admin_outcome topic_check_room(struct admin_call *c, uint32_t more, size_t *asked)
@@ -94,7 +84,7 @@ struct admin_outcome topic_check_room(struct admin_call *c, uint32_t more, size_
     size_t before = reconciler_wanted(c->controller->reconciler)->partitions_n + *asked;
     if (before + more > LIMIT_PARTITIONS)
         return admin_fail(c, KAFKA_POLICY_VIOLATION,
-                          "A cluster has at most %d partitions: %u more than %zu do not fit.",
+                          "A cluster has at most %d partitions. Cannot add %u to the existing %zu.",
                           LIMIT_PARTITIONS, more, before);
     *asked += more;
     return admin_fine();
@@ -107,17 +97,8 @@ struct admin_outcome topic_find(struct admin_call *c, struct slice name, struct 
     bool by_id = !uuid_is_zero(id);
     enum status s = by_id ? query_topic_by_id(store, c->arena, id, out)
                           : query_topic_by_name(store, c->arena, name, out);
-    if (s == STATUS_NO_MEMORY)
-        return admin_fail(c, KAFKA_UNKNOWN_SERVER_ERROR, "Over the memory budget of one request.");
+    if (s == STATUS_NO_MEMORY) return admin_out_of_memory();
     if (s == STATUS_OK && out->state == TOPIC_ACTIVE) return admin_fine();
     if (by_id) return admin_fail(c, KAFKA_UNKNOWN_TOPIC_ID, "No topic has this id.");
-    return admin_fail(c, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "There is no such topic.");
-}
-
-const char *topic_setting_text(struct admin_call *c, const struct topic_config *config,
-                               const char *name)
-{
-    char text[64];
-    topic_config_text(config, name, text);
-    return arena_text(c->arena, slice_of_text(text));
+    return admin_fail(c, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "The topic does not exist.");
 }

@@ -23,18 +23,11 @@ void placement_brokers_any(struct placement_brokers *b);
 
 /* Kafka's rules for a new name; *is_deleting: a topic of that name is on its way out. */
 struct admin_outcome topic_check_name(struct admin_call *c, struct slice name, bool *is_deleting);
-/* One setting over what is in force. */
-struct admin_outcome topic_check_setting(struct admin_call *c, struct topic_config *config,
-                                         struct slice name, struct slice value,
-                                         int32_t replication);
 /* Do they fit into the cluster, with `asked` before them in this request, which grows by them? Only what is
  * not created is asked: the rest is refused when it is applied. */
 struct admin_outcome topic_check_room(struct admin_call *c, uint32_t more, size_t *asked);
 /* An active topic by name (then `id` is zero) or by id. */
 struct admin_outcome topic_find(struct admin_call *c, struct slice name, struct uuid id,
                                 struct topic_row *out);
-/* The text of a setting in force, in the arena; NULL: over its limit. */
-const char *topic_setting_text(struct admin_call *c, const struct topic_config *config,
-                               const char *name);
 
 #endif

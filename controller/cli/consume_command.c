@@ -192,7 +192,7 @@ static int fetch_from(struct consuming *c, int32_t leader, bool *again)
     struct arena a;
     struct err err;
     int result = CLI_DONE;
-    arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
+    arena_init(&a, LIMIT_FRAME_BYTES + LIMIT_REQUEST_ARENA_BYTES); /* it holds the response, too */
     fetch_request_fill(c, leader, &a, &q);
     if (brokers_ask(c->brokers, leader, &fetch, &q, REQUEST_MS, &a, &r, &err) == STATUS_OK)
         result = take_answer(c, &r, again);

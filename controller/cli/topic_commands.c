@@ -55,11 +55,14 @@ static bool configs_parse(struct cli *cli, struct create_topics_topic *t)
     const char *text;
     for (uint32_t n = 0; args_repeated(cli->args, "config", n) != NULL; n++) t->configs.n = n + 1;
     create_topics_config_array_init(&t->configs, &cli->arena, t->configs.n);
-    for (uint32_t i = 0; (text = args_repeated(cli->args, "config", i)) != NULL; i++)
-        if (!topic_config_split(text, &t->configs.at[i].name, &t->configs.at[i].value)) {
+    for (uint32_t i = 0; (text = args_repeated(cli->args, "config", i)) != NULL; i++) {
+        struct create_topics_config *c = &t->configs.at[i];
+        if (!topic_config_split(text, &c->name, &c->value)) {
             cli_fail(cli, CLI_USAGE, "invalid --config '%s': expected NAME=VALUE", text);
             return false;
         }
+        c->value = topic_config_without_unit(&cli->arena, c->name, c->value);
+    }
     return true;
 }
 

@@ -1,10 +1,24 @@
 #include "controller/cli/topic_config.h"
 
+#include <inttypes.h>
 #include <string.h>
 
+#include "common/config/topic.h"
+#include "common/config/value.h"
 #include "controller/cli/admin.h"
+#include "controller/cli/brokers.h"
+#include "proto/gen/api.h"
 
-enum resource { RESOURCE_TOPIC = 2 };
+enum resource { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
+enum source {
+    SOURCE_TOPIC = 1,
+    SOURCE_BROKER_CHANGED = 2,
+    SOURCE_CLUSTER = 3,
+    SOURCE_BROKER = 4,
+    SOURCE_DEFAULT = 5
+};
+/* The settings are shown even if brokers are down, so the wait for each is short. */
+enum { BROKER_TIMEOUT_MS = 3000 };
 enum operation { OPERATION_SET = 0, OPERATION_DELETE = 1 };
 
 const struct option topic_config_options[] = {
@@ -12,12 +26,14 @@ const struct option topic_config_options[] = {
       .kind = OPTION_TEXT,
       .value = "NAME=VALUE",
       .is_repeatable = 1,
-      .help = "set an option, by Kafka's name; may be given again" },
+      .help =
+          "change a setting, by its Kafka name. Durations and sizes may have a unit, such as 7d or 64MiB. May be repeated" },
     { .name = "unset",
       .kind = OPTION_TEXT,
       .value = "NAME",
       .is_repeatable = 1,
-      .help = "back to the broker's default; may be given again" },
+      .help = "restore the default of a setting. May be repeated" },
+    BROKERS_OPTIONS,
     { 0 },
 };
 
@@ -30,6 +46,126 @@ bool topic_config_split(const char *text, struct slice *name, struct slice *valu
     return true;
 }
 
+static bool ends_with(struct slice text, const char *end)
+{
+    size_t n = strlen(end);
+    return text.n >= n && memcmp(text.at + text.n - n, end, n) == 0;
+}
+
+struct slice topic_config_without_unit(struct arena *a, struct slice name, struct slice value)
+{
+    bool is_duration = ends_with(name, ".ms");
+    if (!is_duration && !ends_with(name, ".bytes")) return value;
+    struct config_option quantity = {
+        .type = is_duration ? CONFIG_DURATION : CONFIG_BYTES,
+        .max = INT64_MAX,
+        .plain_ms = true,
+        .size_bytes = sizeof(int64_t),
+    };
+    int64_t number;
+    const char *why;
+    if (!config_value_parse(&quantity, value, &number, &why)) return value;
+    return slice_of_text(arena_printf(a, "%" PRId64, number));
+}
+
+/* ---- the defaults in the brokers' files, which the controllers do not know ---- */
+
+static const struct exchange describe_at_broker = {
+    .api_key = API_DESCRIBE_CONFIGS,
+    .version = 4,
+    .request = "describe_configs_request",
+    .response = "describe_configs_response",
+};
+
+/* NULL: the broker did not respond. */
+static const struct describe_configs_result *ask_broker(struct cli *cli, struct brokers *brokers,
+                                                        int32_t node_id)
+{
+    struct describe_configs_request q;
+    struct describe_configs_response r;
+    struct err err = { "it rejected DescribeConfigs" };
+    describe_configs_request_init(&q);
+    describe_configs_resource_array_init(&q.resources, &cli->arena, 1);
+    q.resources.at[0].type = RESOURCE_BROKER;
+    q.resources.at[0].name = slice_of_text(arena_printf(&cli->arena, "%d", node_id));
+    q.resources.at[0].keys.is_null = true;
+    q.include_synonyms = true;
+    if (brokers_ask(brokers, node_id, &describe_at_broker, &q, BROKER_TIMEOUT_MS, &cli->arena, &r,
+                    &err) == STATUS_OK &&
+        r.results.n == 1 && r.results.at[0].error_code == 0)
+        return &r.results.at[0];
+    cli_fail(cli, CLI_DONE, "warning: cannot read the defaults of broker %d: %s", node_id,
+             err.text);
+    return NULL;
+}
+
+/* What the broker's file says about a topic setting; null if nothing. */
+static struct slice value_in_file(const struct describe_configs_result *broker, struct slice name)
+{
+    const struct topic_option *option = topic_option_find(name);
+    if (option == NULL || option->broker_option == NULL) return SLICE_NULL;
+    for (uint32_t i = 0; i < broker->configs.n; i++) {
+        const struct describe_configs_config *c = &broker->configs.at[i];
+        if (!slice_equal_text(c->name, option->broker_option)) continue;
+        for (uint32_t j = 0; j < c->synonyms.n; j++)
+            if (c->synonyms.at[j].source == SOURCE_BROKER) return c->synonyms.at[j].value;
+    }
+    return SLICE_NULL;
+}
+
+static void use_file(struct describe_configs_result *topic,
+                     const struct describe_configs_result *broker)
+{
+    for (uint32_t i = 0; i < topic->configs.n; i++) {
+        struct describe_configs_config *c = &topic->configs.at[i];
+        struct slice value = value_in_file(broker, c->name);
+        if (c->source != SOURCE_DEFAULT || slice_is_null(value)) continue;
+        c->value = value;
+        c->source = SOURCE_BROKER;
+    }
+}
+
+static void warn_of_differences(struct cli *cli, const struct describe_configs_result *topic,
+                                const struct describe_configs_result *shown,
+                                const struct describe_configs_result *other)
+{
+    for (uint32_t i = 0; i < topic->configs.n; i++) {
+        const struct describe_configs_config *c = &topic->configs.at[i];
+        const struct topic_option *option = topic_option_find(c->name);
+        if (option == NULL || (c->source != SOURCE_DEFAULT && c->source != SOURCE_BROKER)) continue;
+        struct slice value = value_in_file(other, c->name);
+        if (slice_is_null(value)) value = slice_of_text(option->preset);
+        if (slice_equal(value, c->value)) continue;
+        cli_fail(
+            cli, CLI_DONE,
+            "warning: the brokers' files differ: %s is %.*s on broker %.*s, but %.*s on broker "
+            "%.*s. Set it for the topic to get one value.",
+            option->name, (int)c->value.n, (const char *)c->value.at, (int)shown->name.n,
+            (const char *)shown->name.at, (int)value.n, (const char *)value.at, (int)other->name.n,
+            (const char *)other->name.at);
+    }
+}
+
+/* False: no broker responded, and `topic` is unchanged. */
+static bool apply_broker_files(struct cli *cli, struct describe_configs_result *topic)
+{
+    enum cli_exit exit;
+    struct int32_array ids;
+    struct brokers *brokers = cli_brokers(cli, &exit);
+    uint64_t until_ms = loop_now_ms(&cli->loop) + BROKER_TIMEOUT_MS;
+    if (brokers == NULL || brokers_all(brokers, until_ms, &cli->arena, &ids) != CLI_DONE)
+        return false;
+    const struct describe_configs_result *first = NULL;
+    for (uint32_t i = 0; i < ids.n; i++) {
+        const struct describe_configs_result *broker = ask_broker(cli, brokers, ids.at[i]);
+        if (broker != NULL && first != NULL) warn_of_differences(cli, topic, first, broker);
+        if (broker == NULL || first != NULL) continue;
+        first = broker;
+        use_file(topic, first);
+    }
+    return first != NULL;
+}
+
 /* ---- show ---- */
 
 static const struct column columns[] = {
@@ -39,18 +175,16 @@ static const struct column columns[] = {
     { 0 },
 };
 
-/* The controllers know no broker's file. */
-static const char *source_text(int8_t source, bool is_json)
+static const char *source_text(int8_t source)
 {
-    if (source == 5 && !is_json) return "default, unless the brokers' files say otherwise";
     switch (source) {
-    case 1: return "topic";
-    case 2: return "broker, changed";
-    case 3: return "cluster";
-    case 4: return "broker";
-    case 5: return "default";
+    case SOURCE_TOPIC: return "topic";
+    case SOURCE_BROKER_CHANGED: return "broker, changed";
+    case SOURCE_CLUSTER: return "cluster";
+    case SOURCE_BROKER: return "broker";
+    case SOURCE_DEFAULT: return "default";
+    default: return "unknown";
     }
-    return "unknown";
 }
 
 static int show_configs(struct cli *cli, const struct describe_configs_result *r)
@@ -58,9 +192,9 @@ static int show_configs(struct cli *cli, const struct describe_configs_result *r
     json_t *rows = json_array();
     for (uint32_t i = 0; i < r->configs.n; i++) {
         const struct describe_configs_config *c = &r->configs.at[i];
-        json_array_append_new(rows, json_pack("{s:o, s:o, s:s}", "name", show_text(c->name),
-                                              "value", show_text(c->value), "source",
-                                              source_text(c->source, cli->is_json)));
+        json_array_append_new(rows,
+                              json_pack("{s:o, s:o, s:s}", "name", show_text(c->name), "value",
+                                        show_text(c->value), "source", source_text(c->source)));
     }
     return cli_show(cli, rows, columns);
 }
@@ -78,10 +212,15 @@ static int describe(struct cli *cli, const char *name)
     enum status s =
         admin_describe_configs(cli_controllers(cli), &q, cli->timeout_ms, &cli->arena, &r, &err);
     if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
-    if (r.results.n != 1) return cli_fail(cli, CLI_FAILED, "an answer that fits no question");
+    if (r.results.n != 1)
+        return cli_fail(cli, CLI_FAILED, "the controller's response does not match the request");
     if (r.results.at[0].error_code != 0)
         return cli_fail_with(cli, failure_of_kafka(r.results.at[0].error_code), name,
                              r.results.at[0].error_message);
+    if (!apply_broker_files(cli, &r.results.at[0]))
+        cli_fail(cli, CLI_DONE,
+                 "warning: no broker was reached, so the brokers' files may override the values "
+                 "shown as default");
     return show_configs(cli, &r.results.at[0]);
 }
 
@@ -98,9 +237,10 @@ static bool changes_parse(struct cli *cli, struct incremental_alter_configs_reso
         const char *text = args_repeated(cli->args, "set", i);
         c->operation = OPERATION_SET;
         if (!topic_config_split(text, &c->name, &c->value)) {
-            cli_fail(cli, CLI_USAGE, "--set '%s': NAME=VALUE is meant", text);
+            cli_fail(cli, CLI_USAGE, "invalid --set '%s': expected NAME=VALUE", text);
             return false;
         }
+        c->value = topic_config_without_unit(&cli->arena, c->name, c->value);
     }
     for (uint32_t i = 0; i < unsets; i++) {
         to->configs.at[sets + i].operation = OPERATION_DELETE;
@@ -122,7 +262,8 @@ static int alter(struct cli *cli, const char *name)
     enum status s =
         admin_alter_configs(cli_controllers(cli), &q, cli->timeout_ms, &cli->arena, &r, &err);
     if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
-    if (r.responses.n != 1) return cli_fail(cli, CLI_FAILED, "an answer that fits no question");
+    if (r.responses.n != 1)
+        return cli_fail(cli, CLI_FAILED, "the controller's response does not match the request");
     if (r.responses.at[0].error_code != 0)
         return cli_fail_with(cli, failure_of_kafka(r.responses.at[0].error_code), name,
                              r.responses.at[0].error_message);

@@ -64,11 +64,14 @@ static void topic_setting(uint8_t which, struct slice value)
     const struct topic_option *o = topic_option(which % topic_options_count());
     struct topic_config config = topic_config_default();
     struct err err;
-    char list[64];
-    topic_config_set(&config, slice_of_text(o->name), value, 3, &err);
-    topic_config_set(&config, value, value, 3, &err);
-    topic_config_change_list(&config, o, TOPIC_LIST_ADD, value, list);
-    topic_config_change_list(&config, o, TOPIC_LIST_TAKE, value, list);
+    struct topic_value parsed, again;
+    topic_config_apply(&config, slice_of_text(o->name), value);
+    topic_config_apply(&config, value, value);
+    topic_value_change_list(o, o->preset, TOPIC_LIST_APPEND, value, &parsed, &err);
+    topic_value_change_list(o, o->preset, TOPIC_LIST_SUBTRACT, value, &parsed, &err);
+    if (topic_value_parse(o, value, &parsed, &err) != STATUS_OK) return;
+    ASSERT(topic_value_parse(o, slice_of_text(parsed.text), &again, &err) == STATUS_OK);
+    ASSERT(strcmp(parsed.text, again.text) == 0);
 }
 
 static void pattern(uint8_t unused, struct slice text)

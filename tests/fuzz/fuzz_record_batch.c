@@ -43,11 +43,11 @@ static void check_stamps(struct buf *buf, const struct record_batch *b)
 static void check_internal(struct slice bytes)
 {
     struct internal_batch i;
-    int64_t offset;
+    struct internal_log_start start;
     struct uuid id;
     if (internal_batch_parse(bytes, &i) != STATUS_OK) return;
     ASSERT(internal_type_text(i.type) != NULL);
-    if (i.type == INTERNAL_LOG_START) internal_batch_parse_log_start(&i, &offset);
+    if (i.type == INTERNAL_LOG_START) internal_batch_parse_log_start(&i, &start);
     if (i.type == INTERNAL_CLOSING) internal_batch_parse_closing(&i, &id);
 }
 

@@ -205,11 +205,20 @@ static void payloads_with_a_form_come_back(void **state)
     struct internal_batch i;
     struct buf *b = internal_batch_log_start(NULL, 4242, 1);
     assert_int_equal(internal_batch_parse(buf_slice(b), &i), STATUS_OK);
-    int64_t offset;
-    assert_int_equal(internal_batch_parse_log_start(&i, &offset), STATUS_OK);
-    assert_int_equal(offset, 4242);
+    struct internal_log_start start;
+    assert_int_equal(internal_batch_parse_log_start(&i, &start), STATUS_OK);
+    assert_int_equal(start.offset, 4242);
+    assert_int_equal(i.payload.n, 8); /* as feature level 1 reads it */
     i.payload.n--;
-    assert_int_equal(internal_batch_parse_log_start(&i, &offset), STATUS_MALFORMED);
+    assert_int_equal(internal_batch_parse_log_start(&i, &start), STATUS_MALFORMED);
+    buf_unref(b);
+
+    b = internal_batch_producer_expiry(
+        NULL, (struct internal_log_start){ .offset = 7, .producers_offset = 9 }, 1);
+    assert_int_equal(internal_batch_parse(buf_slice(b), &i), STATUS_OK);
+    assert_int_equal(internal_batch_parse_log_start(&i, &start), STATUS_OK);
+    assert_int_equal(start.offset, 7);
+    assert_int_equal(start.producers_offset, 9);
     buf_unref(b);
 
     struct uuid id = { { 1, 2, 3 } }, back;

@@ -245,7 +245,8 @@ static void a_refounding_that_cannot_fit_says_so_and_fills_no_disk(void **state)
     assert_int_equal(r.result, STATUS_DISK_FULL);
     assert_non_null(strstr(r.op.err.text, "free space"));
     uint64_t needed_bytes = strtoull(strstr(r.op.err.text, "needs ") + 6, NULL, 10);
-    assert_true(needed_bytes > 2 * LIMIT_BATCH_BYTES + 5 * BATCH_HEADER_BYTES); /* the log counts */
+    /* The log counts. */
+    assert_true(needed_bytes > LIMIT_DISK_HEADROOM_BYTES + 5 * BATCH_HEADER_BYTES);
 }
 
 static void what_has_no_log_is_no_survivor(void **state)

@@ -147,6 +147,7 @@ static void times_too_far_from_now_are_refused(void **state)
     struct topic_config c = t->config;
     struct trio_append *a = t->append;
     int64_t now_ms = env_wall_ms(sim_process_env(t->process[1]));
+    t->is_client = true;
     c.timestamp_after_max_ms = 1000;
     c.timestamp_before_max_ms = 5000;
     partition_configure(t->node[1]->partition, &c);
@@ -163,14 +164,22 @@ static void times_too_far_from_now_are_refused(void **state)
 }
 
 /* Readers would take the batch's largest time for that of every record. */
-static void a_batch_that_claims_the_logs_time_is_refused_where_clients_tell_the_time(void **state)
+static void a_clients_log_append_time_flag_is_cleared_in_a_create_time_topic(void **state)
 {
     struct trio *t = *state;
     struct record_batch_options o = RECORD_BATCH_PLAIN;
+    struct trio_read r;
+    struct record_batch b;
+    t->is_client = true;
     o.attributes = BATCH_LOG_APPEND_TIME;
     trio_append_piece(t, 1, &t->append[0], trio_batch(t, 1, 2, 10, 12345, o), 1000);
     trio_run(t, 100);
-    assert_int_equal(t->append[0].result, STATUS_BAD_TIMESTAMP);
+    assert_int_equal(trio_read(t, 1, &r, 0, 1000), STATUS_OK);
+    assert_int_equal(r.read.entries.n, 1);
+    assert_int_equal(record_batch_check(r.read.entries.entries[0].piece.slice, &b), BATCH_FINE);
+    assert_int_equal(b.attributes, 0);
+    assert_int_equal(b.max_timestamp_ms, 12345);
+    partition_read_close(&r.read);
 }
 
 static void log_append_time_is_stamped_and_told(void **state)
@@ -996,7 +1005,7 @@ int main(void)
         ONE(a_watch_is_called_when_more_can_be_read),
         ONE(a_batch_above_the_topics_limit_is_refused_and_nothing_is_appended),
         ONE(times_too_far_from_now_are_refused),
-        ONE(a_batch_that_claims_the_logs_time_is_refused_where_clients_tell_the_time),
+        ONE(a_clients_log_append_time_flag_is_cleared_in_a_create_time_topic),
         ONE(log_append_time_is_stamped_and_told),
         ONE(a_disk_that_is_low_takes_no_records_and_still_trims),
         THREE(one_that_follows_takes_nothing_and_reads_while_it_hears_its_leader),

@@ -101,7 +101,6 @@ static void a_header_that_promises_too_much_does_not_hide_the_next_batch(void **
     assert_int_equal(find(*state, LATEST), 1);
 }
 
-/* Sarama before 1.45.1 says -1. */
 /* Some client compressed it wrongly, or better than anybody here opens: its records are not seen, and may be
  * meant. */
 static void a_batch_that_cannot_be_opened_is_found_as_a_whole(void **state)
@@ -121,11 +120,13 @@ static void a_batch_that_cannot_be_opened_is_found_as_a_whole(void **state)
     assert_int_equal(find(t, 31), 5);
 }
 
+/* Sarama before 1.45.1 says -1. */
 static void a_largest_time_that_is_left_out_is_put_in(void **state)
 {
     struct trio *t = *state;
     struct trio_read r;
     struct record_batch b;
+    t->is_client = true;
     write_at(t, (int64_t[]){ 10, 30, 20 }, 3, -1);
     assert_int_equal(find(t, 25), 1);
     assert_int_equal(trio_read(t, 1, &r, 0, 1000), STATUS_OK);

@@ -234,6 +234,33 @@ static void a_snapshot_carries_the_committed_part_and_no_other(void **state)
     producers_free(other);
 }
 
+static void forget_selected(void *owner, uint64_t below_offset)
+{
+    producers_forget_below(((struct fixture *)owner)->p, below_offset);
+}
+
+static void a_pool_selects_the_longest_unused_of_all_tables_and_spares_the_newest(void **state)
+{
+    struct producer_pool pool = { 0 };
+    struct fixture quiet = { .p = producers_new(DAY_MS) }, busy = { .p = producers_new(DAY_MS) };
+    uint64_t offset;
+    producers_join(quiet.p, &pool, &quiet);
+    producers_join(busy.p, &pool, &busy);
+    for (int64_t id = 0; id < 200; id++) commit(&busy, batch(id, 0, 0, 1));
+    for (int64_t id = 0; id < 200; id++) commit(&quiet, batch(id, 0, 0, 1));
+    for (int64_t id = 0; id < 200; id++) commit(&busy, batch(id, 0, 1, 1));
+    producer_pool_select(&pool, 100, forget_selected);
+    assert_int_equal(producers_count(quiet.p), 100);
+    assert_int_equal(producers_count(busy.p), 200);
+    assert_int_equal(check(&quiet, batch(99, 0, 0, 1), &offset), PRODUCERS_APPEND);
+    assert_int_equal(check(&quiet, batch(100, 0, 0, 1), &offset), PRODUCERS_REPEAT);
+    producer_pool_select(&pool, 1000, forget_selected);
+    assert_int_equal(pool.count, 2 * PRODUCERS_NEVER_SELECTED);
+    producers_free(quiet.p);
+    producers_free(busy.p);
+    assert_int_equal(pool.count, 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -251,6 +278,7 @@ int main(void)
         TEST(who_writes_old_records_is_remembered_like_the_others),
         TEST(the_first_batch_of_today_does_not_end_who_wrote_before_it),
         TEST(the_number_of_producers_is_bounded),
+        TEST(a_pool_selects_the_longest_unused_of_all_tables_and_spares_the_newest),
         TEST(a_snapshot_carries_the_committed_part_and_no_other),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -52,6 +52,7 @@ struct trio {
     struct sim_disk *disk[TRIO_MAX + 1];
     struct trio_node *node[TRIO_MAX + 1];
     struct topic_config config;
+    bool is_client; /* appends are validated and have acks=all, as those of Produce */
     const struct content_type *(*content_of)(struct uuid topic_id); /* as in partition_shard */
     struct member members[TRIO_MAX];
     struct trio_append append[TRIO_APPENDS]; /* the last one is trio_write's */
@@ -316,6 +317,7 @@ static inline void trio_append_piece(struct trio *t, int i, struct trio_append *
     *a = (struct trio_append){ .trio = t };
     a->append.batch = take_batch;
     a->append.timeout_ms = timeout_ms;
+    a->append.needs_validation = a->append.is_acks_all = t->is_client;
     a->append.cb = trio_on_appended;
     partition_append_start(t->node[i]->partition, &a->append);
     assert_int_equal(a->calls, 0);

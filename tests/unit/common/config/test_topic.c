@@ -2,88 +2,141 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
 
+#include "common/base/feature_level.h"
 #include "common/config/topic.h"
 
-static enum status set(struct topic_config *c, const char *name, const char *value, struct err *err)
+static const struct topic_option *option_of(const char *name)
 {
-    return topic_config_set(c, slice_of_text(name), slice_of_text(value), 3, err);
+    const struct topic_option *option = topic_option_find(slice_of_text(name));
+    assert_non_null(option);
+    return option;
 }
 
-static void every_option_takes_the_text_that_it_shows(void **state)
+/* The stored value, or the error. It is valid until the next call. */
+static const char *parse(const char *name, const char *input)
+{
+    static struct topic_value value;
+    static struct err err;
+    bool is_valid =
+        topic_value_parse(option_of(name), slice_of_text(input), &value, &err) == STATUS_OK;
+    return is_valid ? value.text : err.text;
+}
+
+static struct topic_config config_with(const char *name, const char *value)
 {
     struct topic_config c = topic_config_default();
+    topic_config_apply(&c, slice_of_text(name), slice_of_text(value));
+    return c;
+}
+
+static void every_default_is_valid_and_equals_the_default_config(void **state)
+{
+    struct topic_config c = topic_config_default();
+    assert_int_equal(topic_options_count(), 37);
     for (size_t i = 0; i < topic_options_count(); i++) {
-        char text[64];
-        struct err err = { { 0 } };
-        topic_config_text(&c, topic_option(i)->name, text);
-        assert_int_equal(set(&c, topic_option(i)->name, text, &err), STATUS_OK);
-        assert_true(i == 0 || strcmp(topic_option(i - 1)->name, topic_option(i)->name) < 0);
+        const struct topic_option *o = topic_option(i);
+        struct topic_value text;
+        topic_config_text(&c, o, &text);
+        assert_string_equal(text.text, o->preset);
+        assert_string_equal(parse(o->name, o->preset), o->preset);
+        assert_int_equal(topic_value_feature_level(o, o->preset, 1), FEATURE_LEVEL_1);
+        assert_true(i == 0 || strcmp(topic_option(i - 1)->name, o->name) < 0);
     }
-    struct topic_config same = topic_config_default();
-    assert_memory_equal(&c, &same, sizeof c);
 }
 
-static void numbers_outside_their_range_are_refused_with_the_range(void **state)
+static void values_are_stored_in_their_order_and_spelling(void **state)
 {
-    struct topic_config c = topic_config_default();
-    struct err err;
-    assert_int_equal(set(&c, "segment.bytes", "1000", &err), STATUS_INVALID);
-    assert_string_equal(err.text, "segment.bytes: '1000' is not a whole number from 1048576 to "
-                                  "2147483647");
-    assert_int_equal(set(&c, "retention.ms", "-2", &err), STATUS_INVALID);
-    assert_int_equal(set(&c, "retention.ms", "1d", &err), STATUS_INVALID);
-    assert_int_equal(set(&c, "retention.ms", "99999999999999999999", &err), STATUS_INVALID);
-    assert_int_equal(set(&c, "retention.ms", "-1", &err), STATUS_OK);
-    assert_int_equal(c.retention_ms, -1);
+    assert_string_equal(parse("cleanup.policy", " delete , compact,delete"), "delete,compact");
+    assert_string_equal(parse("min.cleanable.dirty.ratio", "1.0"), "1.0");
+    assert_string_equal(parse("min.cleanable.dirty.ratio", "0.10d "), "0.10");
+    assert_string_equal(parse("retention.ms", "+060000\n"), "60000");
+    assert_string_equal(parse("unclean.leader.election.enable", "False"), "false");
 }
 
-static void what_cannot_be_honoured_is_refused_with_the_reason(void **state)
+static void an_invalid_value_is_rejected_with_what_is_expected(void **state)
 {
-    struct topic_config c = topic_config_default();
-    struct err err;
-    assert_int_equal(set(&c, "unclean.leader.election.enable", "true", &err), STATUS_INVALID);
-    assert_non_null(strstr(err.text, "would lose them"));
-    assert_int_equal(set(&c, "min.insync.replicas", "3", &err), STATUS_INVALID);
-    assert_non_null(strstr(err.text, "above the majority (2 of 3 replicas)"));
-    assert_int_equal(set(&c, "min.insync.replicas", "2", &err), STATUS_OK);
-    assert_int_equal(set(&c, "no.such.thing", "1", &err), STATUS_NOT_FOUND);
+    static char too_long[TOPIC_VALUE_BYTES_MAX + 2];
+    memset(too_long, '1', sizeof too_long - 1);
+    assert_string_equal(
+        parse("segment.bytes", "1000"),
+        "Invalid value '1000' for segment.bytes: expected a whole number from 1048576 to 2147483647.");
+    assert_non_null(
+        strstr(parse("compression.type", "none"), "one of producer, uncompressed, gzip"));
+    assert_non_null(strstr(parse("remote.storage.enable", "TRUE"), "no tiered storage"));
+    assert_non_null(strstr(parse("retention.ms", too_long), "limit of 1024 bytes"));
+    struct topic_value value;
+    assert_int_equal(topic_value_parse(option_of("segment.ms"), slice_of("1\0 2", 4), &value, NULL),
+                     STATUS_INVALID);
 }
 
-static void a_policy_is_a_list(void **state)
+static void policies_that_only_feature_level_1_accepted_still_apply(void **state)
+{
+    struct topic_config c = config_with("cleanup.policy", "compact delete");
+    assert_true(c.is_compacted && c.is_deleted);
+    c = config_with("cleanup.policy", "compact,");
+    assert_true(c.is_compacted && !c.is_deleted);
+}
+
+static void any_negative_retention_bytes_means_no_limit(void **state)
+{
+    assert_int_equal(config_with("retention.bytes", "-5").retention_bytes, -1);
+}
+
+static void a_value_that_level_1_would_ignore_needs_level_2(void **state)
 {
     static const struct {
-        const char *text;
-        bool is_deleted, is_compacted;
-        const char *shown;
-    } fine[] = {
-        { "delete", true, false, "delete" },
-        { "compact", false, true, "compact" },
-        { "delete, compact", true, true, "compact,delete" },
-        { "delete,delete", true, false, "delete" },
-        { "", false, false, "" },
+        const char *name, *old_value, *new_value;
+    } cases[] = {
+        { "compression.type", "producer", "uncompressed" },
+        { "max.decompressed.message.bytes", "2147483639", "1000" },
+        { "max.message.bytes", "16777216", "16777217" },
+        { "min.insync.replicas", "2", "3" },
+        { "retention.bytes", "-1", "-2" },
     };
-    struct topic_config c = topic_config_default();
-    struct err err;
-    char text[64];
-    for (size_t i = 0; i < sizeof fine / sizeof *fine; i++) {
-        assert_int_equal(set(&c, "cleanup.policy", fine[i].text, &err), STATUS_OK);
-        assert_int_equal(c.is_deleted, fine[i].is_deleted);
-        assert_int_equal(c.is_compacted, fine[i].is_compacted);
-        topic_config_text(&c, "cleanup.policy", text);
-        assert_string_equal(text, fine[i].shown);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const struct topic_option *o = option_of(cases[i].name);
+        assert_int_equal(topic_value_feature_level(o, cases[i].old_value, 3), FEATURE_LEVEL_1);
+        assert_int_equal(topic_value_feature_level(o, cases[i].new_value, 3), FEATURE_LEVEL_2);
     }
-    static const char *const wrong[] = { "x", "deleted", "compact;delete", ",", "compact,,delete" };
-    for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
-        assert_int_equal(set(&c, "cleanup.policy", wrong[i], &err), STATUS_INVALID);
-    assert_int_equal(set(&c, "min.cleanable.dirty.ratio", "0.01", &err), STATUS_OK);
-    topic_config_text(&c, "min.cleanable.dirty.ratio", text);
-    assert_string_equal(text, "0.01");
-    assert_int_equal(set(&c, "min.cleanable.dirty.ratio", "1.1", &err), STATUS_INVALID);
-    assert_int_equal(set(&c, "min.cleanable.dirty.ratio", "nan", &err), STATUS_INVALID);
+}
+
+static void the_reference_page_has_the_row_of_every_setting_in_its_section(void **state)
+{
+    static const char *const headings[] = {
+        [TOPIC_OPTION_HONOURED] = "\n## Settings that are honoured\n",
+        [TOPIC_OPTION_NO_EFFECT] = "\n## Settings without effect\n",
+        [TOPIC_OPTION_FALSE_ONLY] = "\n## Settings that are refused when true\n",
+    };
+    static char page[65536];
+    FILE *file = fopen("docs/reference/topic-settings.md", "r");
+    assert_non_null(file);
+    assert_in_range(fread(page, 1, sizeof page - 1, file), 1, sizeof page - 2);
+    assert_int_equal(fclose(file), 0);
+    size_t missing = 0, rows = 0;
+    for (size_t i = 0; i < topic_options_count(); i++) {
+        const struct topic_option *o = topic_option(i);
+        char row[1024], range[64] = "";
+        if (o->min != o->max)
+            snprintf(range, sizeof range, " Range: %lld to %lld.", (long long)o->min,
+                     (long long)o->max);
+        snprintf(row, sizeof row, "| `%s` | %s | %s | %s%s |\n", o->name,
+                 o->preset[0] != '\0' ? o->preset : "empty",
+                 o->broker_option != NULL ? o->broker_option : "none", o->help, range);
+        const char *section = strstr(page, headings[o->support]);
+        assert_non_null(section);
+        const char *found = strstr(section, row), *end = strstr(section + 1, "\n## ");
+        if (found != NULL && (end == NULL || found < end)) continue;
+        print_message("missing under %s%s", headings[o->support] + 1, row);
+        missing++;
+    }
+    assert_int_equal(missing, 0);
+    for (const char *at = page; (at = strstr(at, "\n| `")) != NULL; at++) rows++;
+    assert_int_equal(rows, topic_options_count());
 }
 
 static void topic_names_follow_kafkas_rules(void **state)
@@ -105,10 +158,13 @@ static void topic_names_follow_kafkas_rules(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_option_takes_the_text_that_it_shows),
-        cmocka_unit_test(numbers_outside_their_range_are_refused_with_the_range),
-        cmocka_unit_test(what_cannot_be_honoured_is_refused_with_the_reason),
-        cmocka_unit_test(a_policy_is_a_list),
+        cmocka_unit_test(every_default_is_valid_and_equals_the_default_config),
+        cmocka_unit_test(values_are_stored_in_their_order_and_spelling),
+        cmocka_unit_test(an_invalid_value_is_rejected_with_what_is_expected),
+        cmocka_unit_test(policies_that_only_feature_level_1_accepted_still_apply),
+        cmocka_unit_test(any_negative_retention_bytes_means_no_limit),
+        cmocka_unit_test(a_value_that_level_1_would_ignore_needs_level_2),
+        cmocka_unit_test(the_reference_page_has_the_row_of_every_setting_in_its_section),
         cmocka_unit_test(topic_names_follow_kafkas_rules),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

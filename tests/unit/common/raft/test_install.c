@@ -374,7 +374,7 @@ static void a_copy_leaves_room_for_others_who_write(void **state)
     struct cluster *c = given_one_far_behind(44, &leader, &behind);
     struct sim_disk *disk = cluster_disk(c, cluster_node_of(c, behind));
     uint64_t free_bytes = sim_disk_options(disk)->size_bytes - sim_disk_used(disk);
-    sim_disk_set_others(disk, free_bytes - 2 * LIMIT_BATCH_BYTES + KIB(20));
+    sim_disk_set_others(disk, free_bytes - LIMIT_DISK_HEADROOM_BYTES + KIB(20));
     cluster_restart(c, cluster_node_of(c, behind));
     cluster_run(c, 10000);
     assert_int_equal(cluster_facts(c, behind).state, REPLICA_RUNNING);

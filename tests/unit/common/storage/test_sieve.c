@@ -281,7 +281,7 @@ static struct buf *batch_of_large(struct slice value, uint32_t n, uint16_t codec
     size_t room = plain->size_bytes + MIB(1);
     uint8_t *at = malloc(room);
     size_t packed = pack(at, room, buf_slice(plain));
-    assert_true(packed < LIMIT_BATCH_BYTES - MIB(1));
+    assert_true(packed < LIMIT_BATCH_BYTES_LEVEL_1 - MIB(1));
     struct buf *b = record_batch_around(NULL, slice_of(at, packed), n + 1, 0, 0,
                                         (struct record_batch_options){ 77, 3, 500, codec });
     free(at);

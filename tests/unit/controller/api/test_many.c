@@ -162,7 +162,7 @@ static void what_waits_for_others_is_answered_when_the_leadership_is_lost(void *
     for (int i = 1; i <= 3; i++)
         if (i != old) sim_cut(s.c.seats[old].process, s.c.seats[i].process, SIM_BOTH_WAYS);
     assert_int_equal(reassign_all(&s, "t", PARTITIONS), 0);
-    assert_non_null(strstr(s.text, "This controller does not lead"));
+    assert_non_null(strstr(s.text, "This controller is not the leader"));
     end(&s);
 }
 

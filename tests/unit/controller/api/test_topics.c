@@ -87,7 +87,7 @@ static void a_topic_that_does_not_run_in_time_exists_and_says_so(void **state)
     begin(&s);
     struct order o = an_order(&s, "t");
     assert_int_equal(order(&s, &o), KAFKA_REQUEST_TIMED_OUT);
-    assert_non_null(strstr(s.text, "The topic exists, but does not run yet: partition 0:"));
+    assert_non_null(strstr(s.text, "The topic was created, but is not online yet: partition 0:"));
     assert_true(topic_exists(&s, "t"));
     assert_int_equal(order(&s, &o), KAFKA_TOPIC_ALREADY_EXISTS);
     assert_string_equal(s.text, "Topic 't' already exists.");
@@ -184,12 +184,12 @@ static void settings_that_cannot_be_honoured_are_refused_with_the_reason(void **
     o.topic->replication_factor = 3;
     set(&s, &o, "unclean.leader.election.enable", "true");
     assert_int_equal(order(&s, &o), KAFKA_INVALID_CONFIG);
-    assert_non_null(strstr(s.text, "would lose them"));
-    set(&s, &o, "min.insync.replicas", "3");
+    assert_non_null(strstr(s.text, "flotilla partition recover"));
+    set(&s, &o, "remote.storage.enable", "true");
     assert_int_equal(order(&s, &o), KAFKA_INVALID_CONFIG);
     set(&s, &o, "no.such.thing", "1");
     assert_int_equal(order(&s, &o), KAFKA_INVALID_CONFIG);
-    set(&s, &o, "min.insync.replicas", "2");
+    set(&s, &o, "min.insync.replicas", "3");
     assert_int_equal(order(&s, &o), KAFKA_REQUEST_TIMED_OUT); /* it exists */
     end(&s);
 }
@@ -271,7 +271,8 @@ static void who_does_not_lead_says_so_and_who_does(void **state)
     struct order o = an_order(&s, "t");
     assert_int_equal(send_order(&s, other, &o).topics.at[0].error_code, KAFKA_NOT_CONTROLLER);
     char wanted[96];
-    snprintf(wanted, sizeof wanted, "This controller does not lead; controller %d does.", leader);
+    snprintf(wanted, sizeof wanted,
+             "This controller is not the leader. The leader is controller %d.", leader);
     assert_string_equal(s.text, wanted);
     end(&s);
 }
@@ -326,7 +327,7 @@ static void a_deleted_name_is_not_free_before_a_majority_has_closed(void **state
     order(&s, &o);
     assert_int_equal(delete (&s, "t", none).topics.at[0].error_code, 0);
     assert_int_equal(order(&s, &o), KAFKA_TOPIC_ALREADY_EXISTS);
-    assert_non_null(strstr(s.text, "is being deleted, and its name is not free yet: partition 0: "
+    assert_non_null(strstr(s.text, "is still being deleted: partition 0: "
                                    "0 of 1 voters have closed"));
     end(&s);
 }
@@ -422,7 +423,7 @@ static void a_topic_only_grows(void **state)
     order(&s, &o);
     assert_int_equal(grow(&s, "t", 2), KAFKA_INVALID_PARTITIONS);
     assert_string_equal(s.text,
-                        "The topic has 2 partitions: a number above that is needed, not 2.");
+                        "The topic already has 2 partitions, so 2 would not be an increase.");
     assert_int_equal(grow(&s, "t", 1), KAFKA_INVALID_PARTITIONS);
     assert_int_equal(grow(&s, "nope", 5), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     assert_int_equal(grow(&s, "t", 5), KAFKA_REQUEST_TIMED_OUT);
@@ -528,7 +529,7 @@ static void what_cannot_be_configured_is_refused(void **state)
     assert_int_equal(alter(&s, TOPIC, "nope", SET, "retention.ms", "1"),
                      KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     assert_int_equal(alter(&s, BROKER, "1", SET, "retention.ms", "1"), KAFKA_INVALID_REQUEST);
-    assert_int_equal(alter(&s, TOPIC, "t", SET, "min.insync.replicas", "2"), KAFKA_INVALID_CONFIG);
+    assert_int_equal(alter(&s, TOPIC, "t", SET, "min.insync.replicas", "0"), KAFKA_INVALID_CONFIG);
     end(&s);
 }
 
@@ -671,7 +672,7 @@ static void who_asks_again_with_the_same_id_goes_on_with_what_was_made(void **st
     assert_int_equal(order(&s, &o), KAFKA_REQUEST_TIMED_OUT);
     o.topic->replication_factor = 5; /* cannot be, but is not placed again */
     assert_int_equal(order(&s, &o), KAFKA_REQUEST_TIMED_OUT);
-    assert_non_null(strstr(s.text, "The topic exists, but does not run yet"));
+    assert_non_null(strstr(s.text, "The topic was created, but is not online yet"));
     assert_int_equal(order(&s, &other), KAFKA_TOPIC_ALREADY_EXISTS);
     end(&s);
 }

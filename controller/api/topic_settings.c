@@ -1,0 +1,111 @@
+#include "controller/api/topic_settings.h"
+
+#include "common/base/feature_level.h"
+
+static size_t index_of(const struct topic_option *option)
+{
+    size_t i = 0;
+    while (topic_option(i) != option) i++;
+    return i;
+}
+
+static const char **slot_of(const struct topic_settings *s, enum setting_source scope,
+                            const struct topic_option *option)
+{
+    return &(scope == SETTING_SOURCE_TOPIC ? s->topic : s->cluster)[index_of(option)];
+}
+
+struct admin_outcome topic_settings_load(struct topic_settings *s, struct admin_call *c,
+                                         const struct config_rows *topic_rows)
+{
+    struct config_rows cluster_rows;
+    *s = (struct topic_settings){
+        .call = c,
+        .topic = arena_array(c->arena, topic_options_count(), sizeof *s->topic),
+        .cluster = arena_array(c->arena, topic_options_count(), sizeof *s->cluster),
+    };
+    if (s->topic == NULL || s->cluster == NULL ||
+        query_cluster_configs(metadata_group_store(c->controller->metadata), c->arena,
+                              &cluster_rows) != STATUS_OK)
+        return admin_out_of_memory();
+    for (size_t i = 0; i < cluster_rows.n; i++) {
+        const struct config_row *row = &cluster_rows.at[i];
+        const struct topic_option *option = topic_option_of_broker(slice_of_text(row->name));
+        if (option != NULL) *slot_of(s, SETTING_SOURCE_CLUSTER, option) = row->value;
+    }
+    for (size_t i = 0; topic_rows != NULL && i < topic_rows->n; i++) {
+        const struct config_row *row = &topic_rows->at[i];
+        const struct topic_option *option = topic_option_find(slice_of_text(row->name));
+        if (option != NULL) *slot_of(s, SETTING_SOURCE_TOPIC, option) = row->value;
+    }
+    return admin_fine();
+}
+
+const char *topic_settings_value(const struct topic_settings *s, const struct topic_option *option,
+                                 enum setting_source *source)
+{
+    size_t i = index_of(option);
+    if (s->topic[i] != NULL) {
+        *source = SETTING_SOURCE_TOPIC;
+        return s->topic[i];
+    }
+    *source = s->cluster[i] != NULL ? SETTING_SOURCE_CLUSTER : SETTING_SOURCE_DEFAULT;
+    return s->cluster[i] != NULL ? s->cluster[i] : option->preset;
+}
+
+struct topic_config topic_settings_config(const struct topic_settings *s)
+{
+    struct topic_config config = topic_config_default();
+    for (size_t i = 0; i < topic_options_count(); i++) {
+        const char *value = s->topic[i] != NULL ? s->topic[i] : s->cluster[i];
+        if (value != NULL)
+            topic_config_apply(&config, slice_of_text(topic_option(i)->name), slice_of_text(value));
+    }
+    return config;
+}
+
+struct admin_outcome topic_settings_set(struct topic_settings *s, enum setting_source scope,
+                                        const struct topic_option *option, struct slice value,
+                                        int32_t replication, struct slice *stored)
+{
+    struct admin_call *c = s->call;
+    struct topic_value parsed;
+    struct err err = { { 0 } }, feature = { { 0 } };
+    if (topic_value_parse(option, value, &parsed, &err) != STATUS_OK)
+        return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
+    err_set(&feature, "%s=%.64s", option->name, parsed.text);
+    if (feature_level_require(store_feature_level(metadata_group_store(c->controller->metadata)),
+                              topic_value_feature_level(option, parsed.text, replication),
+                              feature.text, &err) != STATUS_OK)
+        return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
+    const char *text = arena_text(c->arena, slice_of_text(parsed.text));
+    if (text == NULL) return admin_out_of_memory();
+    *slot_of(s, scope, option) = text;
+    *stored = slice_of_text(text);
+    return admin_fine();
+}
+
+void topic_settings_unset(struct topic_settings *s, enum setting_source scope,
+                          const struct topic_option *option)
+{
+    *slot_of(s, scope, option) = NULL;
+}
+
+struct admin_outcome topic_settings_check(const struct topic_settings *s)
+{
+    struct topic_config config = topic_settings_config(s);
+    struct err err = { { 0 } };
+    if (topic_config_check(&config, &err) == STATUS_OK) return admin_fine();
+    return admin_fail(s->call, KAFKA_INVALID_CONFIG, "%s", err.text);
+}
+
+struct admin_outcome topic_settings_unknown(struct admin_call *c, struct slice name)
+{
+    /* Setting names have the same alphabet as topic names, so such a name is safe to quote. */
+    if (!topic_name_is_valid(name))
+        return admin_fail(c, KAFKA_INVALID_CONFIG,
+                          "Unknown topic config name: it is empty, too long, or has characters "
+                          "other than letters, digits, '.', '_' and '-'.");
+    return admin_fail(c, KAFKA_INVALID_CONFIG, "Unknown topic config name: %.*s", (int)name.n,
+                      (const char *)name.at);
+}
