@@ -7,7 +7,7 @@
     answers.py HOST:PORT --record TEXT    the cases alone whose name has TEXT in it; the others stay
     answers.py HOST:PORT --show TEXT  prints what the cases answer whose name has TEXT in it
 
-The cases stand in questions.py, group_questions.py and member_questions.py. Both clusters have one broker.
+The cases are in questions.py and the *_questions.py files beside it. Both clusters have one broker.
 """
 import fnmatch
 import json
@@ -19,21 +19,24 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tests/lib")]
 import group_questions  # noqa: E402, F401: more cases
 import member_questions  # noqa: E402, F401
+import pipeline_questions  # noqa: E402, F401
+import record_questions  # noqa: E402, F401
+import setting_questions  # noqa: E402, F401
 from questions import T0, ask_all  # noqa: E402
 
 GOLDEN = ROOT / "tests/golden/kafka/answers.txt"
 ANYTHING = object()  # of a decided difference: that it differs is all
 
 # Where Flotilla answers otherwise on purpose: path (* is anything) and its answer. The reasons stand in
-# broker/handlers/README.md, in the same order; those of members in broker/group/README.md.
+# docs/reference/kafka-compatibility.md.
 DECIDED = [
     # batches stay closed
     ("produce_bad_batches/not gzip", 0),
     ("produce_bad_batches/codec ?", 76),
-    ("produce_times/later one is old", ANYTHING),
-    ("produce_times/*/record_errors", []),
     ("produce_wrong_largest_time/0/records/0/max_timestamp", T0 + 100),
     # batches that no client sends
+    ("record_keys_in_a_compacted_topic/not gzip/0", 87),
+    ("record_malformed/*, same offset/0", 87),
     ("produce_bad_batches/base offset", 0),
     ("produce_bad_batches/null", 87),
     ("produce_bad_batches/long", 87),
@@ -42,14 +45,9 @@ DECIDED = [
     ("produce_bad_batches/short", 2),
     ("produce_bad_batches/cut", 2),
     ("produce_bad_batches/length above", 2),
-    # the log's time is the log's to tell
-    ("produce_bad_batches/append time", 32),
-    ("produce_flags_are_kept/*", ANYTHING),
     # transactions
     ("produce_bad_batches/transactional", 87),
     ("produce_with_a_transactional_id/x", 42),
-    # a repeat does not tell the log's time again
-    ("produce_append_time/0/1/log_append_time_ms", False),
     # one thing named twice
     ("produce_same_partition_twice/*", ANYTHING),
     ("list_offsets_refused/twice/*", ANYTHING),
@@ -71,12 +69,21 @@ DECIDED = [
     ("member_static_comes_back_otherwise/alone, with another protocol/*", ANYTHING),
     # names that collide
     ("create_topics_several/colliding/1/*", ANYTHING),
-    # configurations
-    *((f"create_topics_configs/{setting}", 40) for setting in (
-        "compression.type=gzip", "unclean.leader.election.enable=*", "min.insync.replicas=2",
-        "max.message.bytes=2147483647", "retention.bytes=-2", "flush.*", "index.interval.bytes=*", "segment.index.bytes=*",
-        "segment.jitter.ms=*", "preallocate=*", "file.delete.delay.ms=*", "remote.storage.enable=*",
-        "leader.replication.throttled.replicas=*")),
+    # settings that cannot be honoured
+    ("create_topics_configs/unclean.leader.election.enable=true", 40),
+    ("create_topics_configs/max.message.bytes=2147483647", 40),
+    ("setting_values/unclean.leader.election.enable='true'", 40),
+    ("setting_values/unclean.leader.election.enable=' TRUE '", 40),
+    ("setting_values/max.message.bytes='2147483647'", 40),
+    # CreateTopics reports a value as DescribeConfigs will, and a ratio keeps its spelling
+    *((f"setting_spellings/{what}, created/*", ANYTHING) for what in ("spaces", "numbers", "lists")),
+    ("setting_spellings/ratio .5f, created/*", ".5"),
+    *(("setting_spellings/*, described/min.cleanable.dirty.ratio/*value", ratio) for ratio in ("1", "0", "0.10", "0.0001", "0.00012345", ".5")),
+    # every default is listed as a synonym, and a new cluster has no min.insync.replicas of its own
+    *((f"setting_defaults/{name}/synonyms", ANYTHING) for name in (
+        "flush.ms", "min.insync.replicas", "retention.ms", "segment.jitter.ms", "segment.ms")),
+    ("setting_spellings/*, described/*.ms/synonyms", ANYTHING),
+    ("setting_defaults/min.insync.replicas/source", 5),
 ]
 
 

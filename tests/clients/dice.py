@@ -6,6 +6,7 @@
 import random
 import uuid
 from questions import NOBODY, T0, ZERO
+from setting_questions import VALUES
 from side import Own
 from wire import APIS, generate, holds, record_batch
 
@@ -88,7 +89,7 @@ POOLS = {
     "endpoint_type": ([1], [2, 3]), "response_partition_limit": ([2000, 1, 2], [0, -1]), "cursor": ([None], []),
     "resources.type": ([2], [3, 0]), "configs.name": (SETTINGS, ["no.such", ""]), "operation": ([0, 1], [2, 3]),
     "configs.value": (["1100000", "1200000"], ["delete", "x", None, "-2"]), "election_type": ([0], []), "replicas": ([1], []), "broker_ids": ([1], []),
-    "may_change_replication": ([False, True], []), "keys": (["retention.ms", "cleanup.policy", "max.message.bytes"], ["no.such"]),
+    "may_change_replication": ([False, True], []), "keys": (list(VALUES), ["no.such"]),
 }
 
 

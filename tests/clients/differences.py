@@ -12,7 +12,7 @@ IGNORED = {
     "leader_epoch": "a term of raft, which begins at 1 or later", "committed_leader_epoch": "as leader_epoch",
     "current_leader": "tells an epoch", "diverging_epoch": "tells an epoch",
     "size_bytes": "there are entries of raft in our logs, too",
-    "api_keys": "what is served: README.md has the list",
+    "api_keys": "what is served: docs/reference/kafka-compatibility.md has the list",
     "may_change_replication": "repeats the question",
     "last_rebalance": "a field of our own",
 }
@@ -45,7 +45,7 @@ def asked(name, is_so):
 
 TWO = "two things are wrong, and the other one is told"
 GONE = "a consumer group without members is gone with its last offset, in Kafka some minutes later"
-CONFIGS = "other configurations exist: broker/handlers/README.md; `answers.py` compares the common ones"
+CONFIGS = "the source of some defaults differs: `answers.py` compares every setting"
 # APIs, path, what must hold of both values and the request, reason. The first that fits is taken.
 DECIDED = [
     ("AlterConfigs|CreateTopics|IncrementalAlterConfigs", ".*/error_code", lambda kafka, ours, _: kafka and ours, TWO),
@@ -53,8 +53,8 @@ DECIDED = [
     ("ListOffsets", ".*/error_code", pairs((35, 75), (35, 3)), TWO),
     ("Produce", ".*/error_code", pairs((3, 21), (87, 21), (100, 21)), TWO),
     ("ApiVersions", "/.*features.*", always, "no features are told yet"),
-    ("CreateTopics", ".*/topic_id", lambda _, __, fields: fields.get("validate_only"), "a topic that was only looked at has no id"),
-    ("CreateTopics|DescribeConfigs", ".*/(configs|synonyms).*", always, CONFIGS),
+    ("CreateTopics|DescribeConfigs", ".*/synonyms.*", always, CONFIGS),
+    ("CreateTopics|DescribeConfigs", ".*/source", pairs((3, 5)), CONFIGS),
     ("DescribeConfigs", ".*/error_code", pairs((42, 3), (42, 0), (42, 17)), "a kind of resource that no client asks for fails Kafka's whole answer"),
     ("DescribeTopicPartitions", ".*", asked("name", lambda name: name == ""), "an empty name fails Kafka's whole answer"),
     ("Fetch", "/error_code", lambda kafka, _, fields: kafka == -1 and has(fields, "topic_id", lambda topic: topic == ZERO),

@@ -1,5 +1,5 @@
 /* links: rdkafka */
-/* rdkafka -- librdkafka in C as a client of the matrix; README.md says what the lines mean.
+/* rdkafka -- librdkafka in C as a client of the matrix; docs/development/testing.md says what the lines mean.
  *
  * One process is either a member of a consumer group, or who writes and administers. While it is a
  * member it reads until the next command comes; what it has read is committed at each pause. */

@@ -1,6 +1,6 @@
 """script -- what every client does, and what is done to it meanwhile.
 
-A client is a small program of its own (programs.py has the table, README.md what it is told and answers).
+A client is a small program of its own (programs.py has the table, docs/development/testing.md what it is told and answers).
 Four of its processes take part: one writes and administers, others are members of one consumer group.
 """
 import os

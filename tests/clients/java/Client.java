@@ -21,7 +21,7 @@ import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** Kafka's own client, from 2.8 on, as a client of the matrix; ../README.md says what the lines mean. */
+/** Kafka's own client, from 2.8 on, as a client of the matrix; docs/development/testing.md says what the lines mean. */
 public final class Client {
     private static final int KEYS = 24;
     private static final Duration PATIENCE = Duration.ofSeconds(30), PAUSE = Duration.ofMillis(100);

@@ -1,5 +1,5 @@
 // lines -- what the Node clients of the matrix share: commands come as lines, a method obeys each.
-// ../README.md says what the lines mean.
+// docs/development/testing.md says what the lines mean.
 import { createInterface } from 'node:readline'
 
 const KEYS = 24

@@ -29,7 +29,7 @@ class Client(lines.Client):
     def consume(self, group, topic):
         self.member = KafkaConsumer(topic, bootstrap_servers=self.bootstrap, group_id=group, enable_auto_commit=False,
                                     auto_offset_reset="earliest", session_timeout_ms=6000, heartbeat_interval_ms=500)
-        self.member.partitions_for_topic(topic)  # else it joins without knowing them, and once more when it does: ../README.md
+        self.member.partitions_for_topic(topic)  # else it joins without knowing them, and once more when it does: docs/reference/clients.md
 
     def read(self):
         places = {}

@@ -4,7 +4,7 @@
         def create(self, topic, partitions, replicas): ...      # returns words for "ok", if any
         def read(self): ...                                     # called again and again while `member` is set
 
-../README.md says what the lines mean. Numbers arrive as numbers.
+docs/development/testing.md says what the lines mean. Numbers arrive as numbers.
 """
 import faulthandler
 import os

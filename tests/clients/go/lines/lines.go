@@ -1,5 +1,5 @@
 // Package lines is what the Go clients of the matrix share: commands come as lines, a method obeys each.
-// ../README.md says what the lines mean.
+// docs/development/testing.md says what the lines mean.
 package lines
 
 import (
