@@ -27,12 +27,12 @@ const struct option topic_config_options[] = {
       .value = "NAME=VALUE",
       .is_repeatable = 1,
       .help =
-          "change a setting, by its Kafka name. Durations and sizes may have a unit, such as 7d or 64MiB. May be repeated" },
+          "change a setting, by its Kafka name. Durations and sizes may have a unit, such as 7d or 64MiB. Can be repeated" },
     { .name = "unset",
       .kind = OPTION_TEXT,
       .value = "NAME",
       .is_repeatable = 1,
-      .help = "restore the default of a setting. May be repeated" },
+      .help = "restore the default of a setting. Can be repeated" },
     BROKERS_OPTIONS,
     { 0 },
 };
