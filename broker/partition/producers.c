@@ -208,10 +208,10 @@ enum producers_verdict producers_check(struct producers *p, const struct produce
 
 int64_t producers_repeat_timestamp_ms(struct producers *p, const struct producer_batch *b)
 {
-    const struct producer *r = producer_find(p, b->producer_id);
+    const struct producer *known = producer_find(p, b->producer_id);
     struct sequence_range range = range_of(b);
-    for (size_t i = 0; r != NULL && i < r->kept_n; i++)
-        if (same_sequences(&r->kept[i], &range)) return r->kept[i].timestamp_ms;
+    for (size_t i = 0; known != NULL && i < known->kept_n; i++)
+        if (same_sequences(&known->kept[i], &range)) return known->kept[i].timestamp_ms;
     return -1;
 }
 
