@@ -118,10 +118,13 @@ def by_question(seen):
     return {str(i): answer for i, answer in enumerate(seen)} if isinstance(seen, list) else {"": seen}
 
 
-def run(address):
-    """(how many questions, what is wrong)"""
-    kafka, problems, used = recorded(), [], set()
-    ours = {name: by_question(seen) for name, seen in ask_all(address).items()}
+def answers_of(address, only=""):
+    return {name: by_question(seen) for name, seen in ask_all(address, only).items()}
+
+
+def compare(kafka, ours):
+    """(differences that were not decided, indexes of the rows of DECIDED that were needed)"""
+    problems, used = [], set()
     for name in sorted(kafka.keys() | ours.keys()):
         for path, theirs, own in differences(kafka.get(name), ours.get(name), name):
             decided = next((i for i, (pattern, answer) in enumerate(DECIDED)
@@ -129,6 +132,13 @@ def run(address):
             used.add(decided)
             if decided is None:
                 problems.append(f"{path}: Kafka answers {json.dumps(theirs)}, this broker {json.dumps(own)}")
+    return problems, used
+
+
+def run(address):
+    """(how many questions, what is wrong)"""
+    ours = answers_of(address)
+    problems, used = compare(recorded(), ours)
     problems += [f"{pattern}: decided to differ, and does not" for i, (pattern, _) in enumerate(DECIDED) if i not in used]
     return sum(map(len, ours.values())), problems
 

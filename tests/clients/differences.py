@@ -20,6 +20,7 @@ LEFT_OUT = {
     "DescribeQuorum": "tells of the controllers, which are each cluster's own",
     "UnregisterBroker": "there is one broker",
 }
+SET_IN_KAFKA = "file.delete.delay.ms"  # differ lowers its default in Kafka, so that a long run does not fill the disk
 OLDEST = {"JoinGroup": 1}  # a newcomer of version 0 waits for the others as long as a session lasts
 
 

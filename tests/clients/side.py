@@ -8,7 +8,7 @@ told without it, without what nobody compares (differences.IGNORED), and without
 import time
 import uuid
 from cluster import eventually
-from differences import IGNORED
+from differences import IGNORED, SET_IN_KAFKA
 from questions import NOBODY, ZERO, Kafka, filled
 from wire import APIS, Closed, Connection, NoAnswer, WireError, batches, response_body
 
@@ -134,6 +134,8 @@ class Side:
     def is_mine(self, row):
         """Not another worker's; and what is asked about no partition at all, Kafka leaves out of some answers."""
         name = row.get("name") or row.get("group_id") or ""
+        if name == SET_IN_KAFKA:
+            return False
         return not (name.startswith(ALL) and not name.startswith(self.k.tag) or row.get("partitions") == [] and "error_code" not in row)
 
 
