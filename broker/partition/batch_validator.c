@@ -34,6 +34,7 @@ static int level_of(unsigned codec, const struct topic_config *config)
 static bool is_later(int64_t time_ms, int64_t than_ms, int64_t by_ms)
 {
     int64_t difference_ms;
+    if (by_ms == INT64_MAX) return false; /* no limit */
     if (__builtin_sub_overflow(time_ms, than_ms, &difference_ms)) return time_ms > than_ms;
     return difference_ms > by_ms;
 }

@@ -138,9 +138,10 @@ static void a_largest_time_that_is_left_out_is_put_in(void **state)
 
 static void times_that_no_clock_tells_are_compared_without_overflow(void **state)
 {
-    assert_int_equal(write_at(*state, (int64_t[]){ INT64_MIN }, 1, INT64_MAX),
+    ((struct trio *)*state)->is_client = true;
+    assert_int_equal(write_at(*state, (int64_t[]){ INT64_MAX }, 1, INT64_MAX),
                      STATUS_BAD_TIMESTAMP);
-    assert_int_equal(write_at(*state, (int64_t[]){ INT64_MIN }, 1, INT64_MIN), STATUS_OK);
+    assert_int_equal(write_at(*state, (int64_t[]){ INT64_MIN }, 1, INT64_MAX), STATUS_OK);
     assert_int_equal(write_at(*state, (int64_t[]){ 10 }, 1, 10), STATUS_OK);
     assert_int_equal(find(*state, 5), 1);
 }
