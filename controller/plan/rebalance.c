@@ -1,9 +1,9 @@
 #include "controller/plan/rebalance.h"
 
 #include <stdlib.h>
-#include <uthash.h>
 
 #include "common/base/assert.h"
+#include "common/base/hash_table.h"
 #include "controller/plan/seen.h"
 
 /* A partition that its preferred replica does not lead, or has led only since a recent return. */
