@@ -1,0 +1,46 @@
+"""Extracts the fenced code blocks of the manual, so that tests run exactly what a reader copies."""
+
+import contextlib
+import os
+import re
+import signal
+import subprocess
+import textwrap
+from collections.abc import Sequence
+from pathlib import Path
+
+from cluster import ROOT, ClusterError, eventually
+
+QUICKSTART_BOOTSTRAP = "127.0.0.1:19501"
+
+
+def code_blocks(page: str, language: str) -> list[str]:
+    """Returns the blocks of one language in their order. The page is relative to the repository."""
+    text = (ROOT / page).read_text(encoding="utf-8")
+    return [textwrap.dedent(block) for block in re.findall(rf"^ *```{language}\n(.*?)^ *```$", text, re.M | re.S)]
+
+
+def write_snippet(language: str, path: Path, bootstrap: str) -> None:
+    """Saves a client program of the getting-started page, pointed at another cluster."""
+    (source,) = code_blocks("docs/getting-started.md", language)
+    assert QUICKSTART_BOOTSTRAP in source
+    path.write_text(source.replace(QUICKSTART_BOOTSTRAP, bootstrap), encoding="utf-8")
+
+
+def run_snippet(command: Sequence[str | Path], directory: Path, expected_line: str) -> None:
+    """Runs a client program, which never exits by itself, until it has printed the line."""
+    output = directory / "snippet.out"
+    with output.open("w") as file:
+        process = subprocess.Popen(command, cwd=directory, stdout=file, stderr=file, start_new_session=True)
+
+    def has_printed() -> bool:
+        return expected_line in output.read_text().splitlines()
+
+    try:
+        with contextlib.suppress(ClusterError):
+            eventually(expected_line, lambda: has_printed() or process.poll() is not None, seconds=300)
+        assert has_printed(), f"the program did not print {expected_line!r}:\n{output.read_text()}"
+    finally:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
