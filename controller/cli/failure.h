@@ -7,7 +7,7 @@
 
 #include "common/base/status.h"
 
-/* Documented in --help and README: scripts rely on them. */
+/* Documented in --help and docs/reference/cli.md: scripts rely on them. */
 enum cli_exit {
     CLI_DONE = 0,
     CLI_FAILED = 1,

@@ -27,7 +27,7 @@ def leader(trial):
 
 
 def follower(trial):
-    """kill -9 of a broker that only follows in a partition, whose leader must stay"""
+    """kill -9 of a follower, which must not change the leader"""
     number, stalls = trial.any_partition(), trial.stage.stalls()
     before = trial.partition(number)
     others = [r["broker"] for r in before["replicas"] if r["broker"] != before["leader"]]
@@ -49,7 +49,7 @@ def brokers(trial):
 
 
 def pause(trial):
-    """a leader hangs (SIGSTOP) for some seconds and comes back believing that it leads"""
+    """a leader is paused (SIGSTOP) for some seconds and resumes as a stale leader"""
     number = trial.any_partition()
     old = trial.leader_of(number)
     trial.strike(old)
@@ -61,7 +61,7 @@ def pause(trial):
 
 
 def restart(trial):
-    """SIGTERM and start, one broker after the other, as in an upgrade"""
+    """rolling restart of the brokers with SIGTERM"""
     for node in trial.stage.brokers():
         node.stop()
         if node.child.returncode != 0:
@@ -73,7 +73,7 @@ def restart(trial):
 
 
 def impatient(trial):
-    """leaders die, hang and leave, and a producer gives each record one try: what was refused is in no log"""
+    """leaders are killed, paused and stopped, and the producer does not retry: what was refused is in no log"""
     load = trial.add_load(trial.stage.bootstrap, rate=trial.load.rate // 2, plain=True, impatient=True)
     load.wait_more(200)
     trial.deal((leader, pause, restart))(trial)
@@ -82,7 +82,7 @@ def impatient(trial):
 
 
 def wipe_broker(trial):
-    """a broker loses its data folder: it is held, and replaced on command"""
+    """a broker loses its data directory: it is held, and replaced on command"""
     node = trial.dice.choice(trial.stage.brokers())
     node.kill()
     trial.stage.wipe(node)
@@ -107,7 +107,7 @@ def _twin(trial, node, data):
 
 
 def twins(trial):
-    """two processes on one folder, two live brokers with one id: the second is refused"""
+    """two processes on one data directory, two live brokers with one id: the second is refused"""
     node = trial.dice.choice(trial.stage.brokers())
     pid = node.pid()
     for data, why, ends in ((node.data, "another process uses this data directory", True),
@@ -127,7 +127,7 @@ def twins(trial):
 
 
 def upkeep(trial):
-    """a broker loses its folder while other logs roll, are compacted, trimmed and read from disk"""
+    """a broker loses its data directory during rolling, compaction, retention and disk reads"""
     stage, loads = trial.stage, []
     topics = {"compacted": ("cleanup.policy=compact", "compaction finished"), "trimmed": ("retention.ms=1000", "offset partition=trimmed")}
 
@@ -197,7 +197,7 @@ def controller(trial):
 
 
 def wipe_controller(trial):
-    """a controller loses its folder: it comes back as a newcomer that replaces its old self"""
+    """a controller loses its data directory: it comes back as a newcomer that replaces its old self"""
     node = trial.dice.choice(trial.stage.controllers())
     node.kill()
     trial.stage.wipe(node)

@@ -26,7 +26,7 @@ def _all_are_written(trial, though):
 
 
 def cut(trial):
-    """the machine of a leader is cut off: from the others, or from their clients, too"""
+    """a leader's machine is partitioned from the network: from the others, or from their clients, too"""
     number, net = trial.any_partition(), trial.stage.network
     old = trial.leader_of(number)
     trial.strike(old)
@@ -35,7 +35,7 @@ def cut(trial):
 
 
 def cut_one_way(trial):
-    """the machine of a leader is deaf, or mute: it hears the others and is not heard, or is heard and hears nobody"""
+    """a leader's machine cannot receive, or cannot send: it hears the others and is not heard, or is heard and hears nobody"""
     number, net = trial.any_partition(), trial.stage.network
     old = trial.leader_of(number)
     trial.strike(old)
@@ -45,7 +45,7 @@ def cut_one_way(trial):
 
 
 def cut_alone(trial):
-    """the machine of a leader is deaf, and a client is connected to nobody else: it is sent to the others"""
+    """a leader's machine cannot receive, and a client has no other connection: it is sent to the others"""
     net, old = trial.stage.network, trial.leader_of(0)
     lonely = trial.add_load(old.address("kafka"), rate=500, producers=1, partitions=1)
     lonely.wait_more(200)
@@ -58,7 +58,7 @@ def cut_alone(trial):
 
 
 def cut_minority(trial):
-    """two machines of five are cut off from the other three, and clients reach all: where two of three replicas are
+    """two machines of five are partitioned from the other three, and clients reach all: where two of three replicas are
     among the two, the partition is led there"""
     net = trial.stage.network
     few = trial.dice.sample(net.machines, 2)
@@ -68,7 +68,7 @@ def cut_minority(trial):
 
 
 def cut_bridge(trial):
-    """two machines see each other no more, and both see the third"""
+    """two machines cannot reach each other, and both reach the third"""
     number, net = trial.any_partition(), trial.stage.network
     old = trial.leader_of(number)
     other = trial.dice.choice([n for n in net.machines if n != old.number])
@@ -131,7 +131,7 @@ def sync_error(trial):
 
 
 def full(trial):
-    """disks fill up while they are written to, of one broker or of all, also to the last byte, and get room again"""
+    """the disks of one or all brokers fill up, sometimes completely, and are freed again"""
     nodes = trial.dice.choice((trial.stage.brokers(), [trial.leader_of(trial.any_partition())]))
     ballast = [node.data / "ballast" for node in nodes]
     left = trial.dice.choice((0, 0, 8 << 20))
@@ -189,7 +189,7 @@ def _roll_back(trial, node):
 
 
 def rollback_broker(trial):
-    """an old copy of a broker's folder is put back: it is refused, and comes back with an empty one"""
+    """an outdated copy of a broker's data directory is restored: it is refused, and comes back with an empty one"""
     node = trial.dice.choice(trial.stage.brokers())
     _roll_back(trial, node)
     trial.stage.wait_held(node)
@@ -197,7 +197,7 @@ def rollback_broker(trial):
 
 
 def rollback_controller(trial):
-    """an old copy of a controller's folder is put back: it is refused, and comes back with an empty one"""
+    """an outdated copy of a controller's data directory is restored: it is refused, and comes back with an empty one"""
     node = trial.dice.choice(trial.stage.controllers())
     _roll_back(trial, node)
     trial.stage.replace(node)

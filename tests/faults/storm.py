@@ -230,7 +230,7 @@ GRAVE = (wipe, rot, full_disk, power_one, power_all)  # never without a cut or a
 
 
 def storm(trial):
-    """all of it at once: nodes die, hang and stop, machines are cut off, disks are slow, hang, fail and fill up, power
+    """all faults at once: nodes die, hang and stop, machines are cut off, disks are slow, hang, fail and fill up, power
     fails, clocks jump, and amid that one folder is wiped, rolled back or rots"""
     now = Round(trial, trial.deal(tuple(HARMS)))
     prepare(now)

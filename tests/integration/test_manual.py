@@ -67,8 +67,9 @@ def assert_healthy_with_all_records(cluster):
 
 
 def wait_for_broker_state(cluster, node_id, state):
-    eventually(f"broker {node_id} is {state}", lambda: re.search(
-        rf"^ *{node_id} .*\b{state}\b", cluster.flotilla("broker", "list"), re.M), seconds=120)
+    eventually(f"broker {node_id} is {state}", lambda: any(
+        (broker["node_id"], broker["state"]) == (node_id, state) for broker in cluster.ask("broker", "list")
+    ), seconds=120)
 
 
 def lose_disks(*nodes):
@@ -124,8 +125,9 @@ def test_lagging_group_is_found_and_reset(start_cluster):
 
 @pytest.mark.full
 def test_deployment_files_are_valid_and_brokers_can_be_added_and_removed(start_cluster, tmp_path):
-    cluster = start_cluster(3, 4)
+    cluster = start_cluster(3, 4, settings=["brokers:offsets.topic.num.partitions=2"])
     create_orders(cluster)
+    cluster.flotilla("group", "reset", "billing", "orders")
     cluster.flotilla("topic", "create", "events", "--place", "3,1,2", "--place", "1,2,3", "--wait")
     with Page("deployment", cluster) as page:
         # The installation needs root and changes the machine, so only its syntax is checked.
@@ -138,8 +140,13 @@ def test_deployment_files_are_valid_and_brokers_can_be_added_and_removed(start_c
         page.run("partition reassign orders-0")
         assert brokers_of_orders(cluster) == {1, 2, 4}
         page.run("--argjson old 3")
+        # The page leaves the partitions that broker 4 already had to the operator.
+        for partition in cluster.topic("__consumer_offsets")["partitions"]:
+            if {3, 4} <= {replica["broker"] for replica in partition["replicas"]}:
+                name = f"__consumer_offsets-{partition['partition']}"
+                cluster.flotilla("partition", "reassign", name, "--brokers", "1,2,4", "--wait")
         cluster["broker3"].stop()
-        wait_for_broker_state(cluster, 3, "offline")
+        wait_for_broker_state(cluster, 3, "silent")
         page.run("broker remove 3")
     assert_healthy_with_all_records(cluster)
 
@@ -184,7 +191,7 @@ def test_broker_with_a_new_disk_is_rebuilt(start_cluster):
     create_orders(cluster)
     lose_disks(cluster["broker3"])
     cluster["broker3"].start()
-    wait_for_broker_state(cluster, 3, "awaiting replacement")
+    wait_for_broker_state(cluster, 3, "held")
     with Page("replace-broker", cluster) as page:
         page.run("broker list")
         page.run("broker replace")
@@ -195,24 +202,26 @@ def test_broker_with_a_new_disk_is_rebuilt(start_cluster):
 
 @pytest.mark.full
 def test_partition_is_recovered_from_its_only_survivor(start_cluster):
-    cluster = start_cluster(1, 3)
-    cluster.flotilla("topic", "create", "orders", "--place", "2,1,3", "--wait")
+    cluster = start_cluster(1, 3, settings=SETTINGS)
+    cluster.flotilla("topic", "create", "orders", "--config", "min.insync.replicas=3", "--wait")
+    cluster.flotilla("group", "reset", "billing", "orders")
     wait_healthy(cluster)
-    cluster.flotilla("produce", "orders", stdin=RECORDS)
-    (replica,) = cluster.replica_folders("broker2")
-    eventually("broker 2 has the last record", lambda: any(
-        b"order 99" in log.read_bytes() for log in (cluster["broker2"].data / "partitions" / replica).glob("*.log")))
+    cluster.flotilla("produce", "orders", stdin=RECORDS)  # every replica has them, so none may be lost
     lose_disks(cluster["broker1"], cluster["broker3"])
     for node_id in (1, 3):
         cluster[f"broker{node_id}"].start()
     for node_id in (1, 3):
-        wait_for_broker_state(cluster, node_id, "awaiting replacement")
-    eventually("the status suggests a recovery", lambda: "recover orders-0 --from 2" in " ".join(
-        cluster.flotilla("cluster", "status").split()), seconds=120)
+        wait_for_broker_state(cluster, node_id, "held")
+    eventually("the status suggests a recovery", lambda: all(
+        f"recover {name}-0 --from 2" in cluster.topic(name)["partitions"][0]["blocked_by"]
+        for name in ("orders", "__consumer_offsets")
+    ), seconds=120)
     with Page("recover-partition", cluster) as page:
         page.run("cluster status")
         assert "--force" in page.run("partition recover", status=1)
         page.run("--force")
+        eventually("orders-0 has a leader", lambda: cluster.topic("orders")["partitions"][0]["leader"] == 2, seconds=120)
+        assert "__consumer_offsets-0" in page.run("xargs")
         page.run("broker replace")
     assert brokers_of_orders(cluster) == {1, 2, 3}
     assert_healthy_with_all_records(cluster)

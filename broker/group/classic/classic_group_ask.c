@@ -1,5 +1,5 @@
 /* What members ask of their consumer group, one request after the other. Where the rules are not
- * Kafka's, README.md says so. */
+ * Kafka's, docs/reference/kafka-compatibility.md says so. */
 #include <stdio.h>
 
 #include "broker/group/classic/classic_group_impl.h"

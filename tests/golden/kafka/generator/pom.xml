@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Bytes as Kafka's own classes write them: see ../README.md. -->
+<!-- Bytes as Kafka's own classes write them: see docs/development/testing.md. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>flotilla</groupId>

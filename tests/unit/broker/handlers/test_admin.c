@@ -172,7 +172,7 @@ static void a_move_that_waits_for_a_broker_can_be_stopped(void **state)
     assert_int_equal(flotilla_partition_leader(s->f, "t", 0), from);
 }
 
-/* A limit, stated in README.md: Kafka would go back to `from` alone. */
+/* A limit, stated in docs/limits.md: Kafka would go back to `from` alone. */
 static void a_move_that_is_stopped_half_way_stays_with_those_that_vote(void **state)
 {
     struct scene *s = *state;
