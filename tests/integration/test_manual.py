@@ -53,12 +53,13 @@ class Page:
 
 
 def create_orders(cluster):
-    cluster.flotilla("topic", "create", "orders", "--place", ",".join(str(n.number) for n in cluster.brokers()[:3]), "--wait")
+    first_brokers = ",".join(str(node.number) for node in cluster.brokers()[:3])
+    cluster.flotilla("topic", "create", "orders", "--place", first_brokers, "--wait")
     cluster.flotilla("produce", "orders", stdin=RECORDS)
 
 
 def wait_healthy(cluster):
-    eventually("the cluster is healthy", lambda: cluster.run("cluster", "status", "--check").returncode == 0, seconds=120)
+    eventually("a healthy cluster", lambda: cluster.run("cluster", "status", "--check").returncode == 0, seconds=120)
 
 
 def assert_healthy_with_all_records(cluster):
@@ -105,7 +106,8 @@ def test_monitoring_page_names_existing_metrics_and_log_lines(start_cluster):
     reference = (ROOT / "docs/reference/metrics.md").read_text()
     for metric in re.findall(r"\b[a-z]+(?:_[a-z]+)+\b", alerts):
         assert f"`{metric}`" in reference
-    sources = "".join(path.read_text() for top in ("broker", "common", "controller") for path in (ROOT / top).rglob("*.c"))
+    files = [path for top in ("broker", "common", "controller") for path in (ROOT / top).rglob("*.c")]
+    sources = "".join(path.read_text() for path in files)
     for cell in re.findall(r"^\| (`.*?) \|", logs, re.M):
         for phrase in re.findall(r"`(.*?)`", cell):
             assert f'"{phrase}' in sources, f"no log line begins with {phrase!r}"
@@ -220,7 +222,7 @@ def test_partition_is_recovered_from_its_only_survivor(start_cluster):
         page.run("cluster status")
         assert "--force" in page.run("partition recover", status=1)
         page.run("--force")
-        eventually("orders-0 has a leader", lambda: cluster.topic("orders")["partitions"][0]["leader"] == 2, seconds=120)
+        eventually("a new leader", lambda: cluster.topic("orders")["partitions"][0]["leader"] == 2, seconds=120)
         assert "__consumer_offsets-0" in page.run("xargs")
         page.run("broker replace")
     assert brokers_of_orders(cluster) == {1, 2, 3}
