@@ -178,7 +178,7 @@ static void on_written(struct env_job *job)
     } else {
         f->is_dirty = true;
         TRACE_WARN(f->env->trace, "cannot write the metadata cache file=%s error=\"%s\"", f->path,
-                   status_text(f->result));
+                   env_failure_reason(f->env, f->result));
     }
     if (f->is_closing)
         env_defer(f->env, &f->closed, on_close_done);

@@ -30,6 +30,8 @@ struct env_ops;
 struct env {
     const struct env_ops *ops;
     struct trace *trace;
+    size_t
+        streams_n; /* open streams that count towards env_descriptor_limit; kept by the backend */
     /* private: kept by env.c for every backend */
     struct deadlines timers;
     struct list deferred;

@@ -189,6 +189,7 @@ static void on_uv_closed(uv_handle_t *handle)
 
 void env_uv_stream_dispose(struct env_uv_stream *s)
 {
+    s->u->env.streams_n--;
     uv_close((uv_handle_t *)&s->tcp, on_uv_closed);
 }
 
@@ -237,6 +238,7 @@ struct env_uv_stream *env_uv_stream_new(struct env_uv *u)
     ASSERT(s != NULL);
     s->stream.ops = &stream_ops;
     s->u = u;
+    u->env.streams_n++;
     uv_tcp_init(&u->loop, &s->tcp);
     s->tcp.data = s;
     return s;

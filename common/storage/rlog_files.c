@@ -23,8 +23,10 @@
 
 enum {
     SLOTS_MIN = 4,
-    /* Of the half of all descriptors that is meant for files, these are left to running jobs. */
+    /* Of the descriptors for files, these are left to running jobs. */
     JOB_DESCRIPTORS = 64,
+    /* Listeners, the event loop, and the descriptors that are kept for syncing directories. */
+    OTHER_DESCRIPTORS = 48,
     RETRY_MS = 100,
     RETRIES_MAX = 30,
     SHORTAGE_MS = 30000,
@@ -42,11 +44,18 @@ static struct file_slots *slots_of(struct rlog_shard *shard)
     return slots;
 }
 
-/* The other half of the descriptors is always left to connections. */
+/* Half of the descriptors are always left to connections. If those take more, files get the rest. */
+static uint64_t descriptors_for_files(struct env *env)
+{
+    uint64_t limit = env_descriptor_limit(env), taken = env->streams_n + OTHER_DESCRIPTORS;
+    if (taken < limit / 2) return limit / 2;
+    return taken < limit ? limit - taken : 0;
+}
+
 size_t rlog_open_logs_max(struct rlog_shard *shard)
 {
     const struct file_slots *slots = &shard->file_slots;
-    uint64_t for_files = env_descriptor_limit(shard->env) / 2;
+    uint64_t for_files = descriptors_for_files(shard->env);
     uint64_t n = for_files > JOB_DESCRIPTORS ? (for_files - JOB_DESCRIPTORS) / 2 : 0;
     if (env_now_ms(shard->env) < slots->shortage_ends_ms && n > slots->shortage_max)
         n = slots->shortage_max;
@@ -191,7 +200,7 @@ static void on_retry(struct env_timer *t)
     rlog_dirty(l);
 }
 
-/* Connections may have taken more than their half. Idle logs give their descriptors back. */
+/* Something else holds descriptors, or the whole system lacks them. Idle logs give theirs back. */
 static void retry_with_fewer_slots(struct rlog *l)
 {
     struct file_slots *slots = slots_of(l->shard);

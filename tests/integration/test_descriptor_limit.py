@@ -4,7 +4,8 @@ import contextlib
 import resource
 
 import pytest
-from wire import Connection
+from cluster import eventually
+from wire import Connection, record_batch
 
 
 @pytest.mark.parametrize(("limit", "partitions"), [(256, 150), pytest.param(1024, 600, marks=pytest.mark.full)])
@@ -23,3 +24,25 @@ def test_more_partitions_than_descriptors_leave_room_for_connections(start_clust
     for partition in (0, partitions - 1):
         cluster.flotilla("produce", "many", "--partition", partition, stdin=f"to {partition}\n")
         assert cluster.flotilla("consume", "many", "--partition", partition) == f"to {partition}\n"
+
+
+def test_partitions_start_and_accept_writes_while_connections_use_most_descriptors(start_cluster):
+    limit, connections_n, partitions = 512, 380, 100
+    cluster = start_cluster()
+    broker = cluster["broker1"]
+    resource.prlimit(broker.pid(), resource.RLIMIT_NOFILE, (limit, limit))
+    with contextlib.ExitStack() as stack:
+        connections = [stack.enter_context(Connection(broker.address("kafka"), 60)) for _ in range(connections_n)]
+        for connection in connections:
+            connection.ask("ApiVersions", 0)
+        cluster.flotilla("topic", "create", "many", "--partitions", partitions, "--timeout", "60s")
+
+        def produce_to_all():
+            batches = [{"index": p, "records": record_batch()} for p in range(partitions)]
+            topics = [{"name": "many", "partitions": batches}]
+            response = connections[0].ask("Produce", 7, transactional_id=None, acks=-1, timeout_ms=30000, topics=topics)
+            return all(p["error_code"] == 0 for p in response["topics"][0]["partitions"])
+
+        eventually("every partition accepts a record", produce_to_all, seconds=60)
+        with Connection(broker.address("kafka")) as another:
+            assert another.ask("ApiVersions", 0)["error_code"] == 0
