@@ -20,7 +20,8 @@ struct standing {
     uint64_t leader_replica, configuration_index;
     struct {
         uint64_t replica_id;
-        int32_t broker, role, sync;
+        int32_t broker, role;
+        int64_t sync; /* wide enough to leave no padding */
     } members[MEMBERS_MAX];
 };
 
@@ -224,7 +225,7 @@ static struct standing standing_of(const struct broker_heartbeat_replica *x)
         s.members[i].replica_id = x->members.at[i].replica_id;
         s.members[i].broker = x->members.at[i].broker_id;
         s.members[i].role = (int32_t)x->members.at[i].role;
-        s.members[i].sync = (int32_t)x->members.at[i].sync;
+        s.members[i].sync = (int64_t)x->members.at[i].sync;
     }
     return s;
 }
