@@ -176,7 +176,9 @@ static void word(uint8_t end, struct slice bytes)
     if (topic_config_split(text, &name, &value)) ASSERT(name.n + 1 + value.n == strlen(text));
     if (order_parse_id(&cli, "broker", text, &n)) ASSERT(n >= 0);
     if (order_parse_partition(&cli, text, &topic, &n)) ASSERT(n >= 0 && topic.n > 0);
-    if (start_at_parse(text, &start)) ASSERT(start_at_offset(&start, 0, end, 0) >= 0);
+    struct err err;
+    if (start_at_parse(text, INT64_C(1700000000000), &start, &err))
+        ASSERT(start_at_offset(&start, 0, end, 0) >= 0);
     arena_close(&cli.arena);
     fclose(opts.err);
     free(text);

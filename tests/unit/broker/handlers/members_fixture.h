@@ -72,7 +72,6 @@ static inline int setup(void **state)
     struct scene *s = *state = calloc(1, sizeof *s);
     s->f = flotilla_new(1, &(struct flotilla_opts){
                                .controllers = 1,
-                               .controller_sets = { "auto.leader.rebalance.enable=false" },
                                .brokers = BROKERS,
                                /* These tests do not follow a coordinator that moves by itself. */
                                .controller_sets = { "auto.leader.rebalance.enable=false" },

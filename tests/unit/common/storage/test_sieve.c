@@ -100,7 +100,10 @@ static struct buf *sift(struct buf *take_b, int64_t now_ms, enum sieved_kind exp
 {
     struct record_batch batch = view_of(take_b);
     struct key_map *keys = keys_of(take_b);
-    struct sieve s = { keys, (uint64_t)record_batch_offset_end(&batch), now_ms, HOUR_MS, false };
+    struct sieve s = { .keys = keys,
+                       .keys_end = (uint64_t)record_batch_offset_end(&batch),
+                       .now_ms = now_ms,
+                       .delete_retention_ms = HOUR_MS };
     struct sieved out;
     assert_int_equal(sieve_batch(&s, &batch, false, &out), STATUS_OK);
     assert_int_equal(out.kind, expected);
@@ -175,7 +178,7 @@ static void an_empty_batch_keeps_the_place_if_it_must(void **state)
     struct buf *b = batch_of(&old, 5, CODEC_GZIP), *later = batch_of(&new, 7, CODEC_NONE);
     struct key_map *keys = keys_of(later);
     struct record_batch batch = view_of(b);
-    struct sieve s = { keys, 9, 0, HOUR_MS, false };
+    struct sieve s = { .keys = keys, .keys_end = 9, .now_ms = 0, .delete_retention_ms = HOUR_MS };
     struct sieved out;
     assert_int_equal(sieve_batch(&s, &batch, false, &out), STATUS_OK);
     assert_int_equal(out.kind, SIEVED_GONE);
@@ -207,7 +210,9 @@ static void what_cannot_be_opened_stays_and_replaces_nothing(void **state)
     record_batch_seal(b, buf_slice(b));
     struct record_batch batch = view_of(b), before = view_of(old);
     struct key_map *keys = key_map_new((struct siphash_secret){ 3, 4 }, 10);
-    struct sieve s = { keys, 1000, 0, HOUR_MS, false };
+    struct sieve s = {
+        .keys = keys, .keys_end = 1000, .now_ms = 0, .delete_retention_ms = HOUR_MS
+    };
     struct sieved out;
     uint64_t end;
     assert_int_equal(sieve_learn(keys, &batch, 0, &end), STATUS_OK);
@@ -370,7 +375,7 @@ static void a_full_map_says_how_far_it_goes(void **state)
     uint64_t end;
     assert_int_equal(sieve_learn(keys, &batch, 0, &end), STATUS_OK);
     assert_int_equal(end, 53); /* the third key has no place */
-    struct sieve s = { keys, end, 0, HOUR_MS, false };
+    struct sieve s = { .keys = keys, .keys_end = end, .now_ms = 0, .delete_retention_ms = HOUR_MS };
     assert_int_equal(sieve_batch(&s, &batch, false, &out), STATUS_OK);
     expect(out.batch, "51b220 52a330 53c45 ");
     key_map_free(keys);
@@ -384,9 +389,10 @@ static void the_time_of_a_tombstone_behind_the_map_does_not_begin(void **state)
     struct record_batch batch = view_of(b);
     struct key_map *keys = key_map_new((struct siphash_secret){ 3, 4 }, 2);
     struct sieved out;
-    assert_int_equal(sieve_batch(&(struct sieve){ keys, 50, 0, HOUR_MS, false }, &batch, false,
-                                 &out),
-                     STATUS_OK);
+    assert_int_equal(
+        sieve_batch(&(struct sieve){ .keys = keys, .keys_end = 50, .delete_retention_ms = HOUR_MS },
+                    &batch, false, &out),
+        STATUS_OK);
     assert_int_equal(out.kind, SIEVED_WHOLE);
     key_map_free(keys);
     buf_unref(b);
@@ -433,7 +439,9 @@ static void whatever_a_batch_holds_the_last_value_of_each_key_stays(void **state
                                   l.at[i].value != 0 ? l.at[i].value : '-',
                                   (int)l.at[i].timestamp_ms);
         }
-        struct sieve s = { keys, end, 5000, HOUR_MS, false };
+        struct sieve s = {
+            .keys = keys, .keys_end = end, .now_ms = 5000, .delete_retention_ms = HOUR_MS
+        };
         struct sieved out;
         assert_int_equal(sieve_batch(&s, &batch, false, &out), STATUS_OK);
         assert_int_not_equal(out.kind, SIEVED_GONE);
