@@ -53,7 +53,7 @@
 #define LIMIT_UNCOMMITTED_ENTRIES 4096
 /* Bytes of raft frames queued for one peer; beyond it appends stay descriptors. */
 #define LIMIT_PEER_OUT_BYTES MIB(16)
-/* Payload of one append message to a follower. */
+/* Entries read from disk at once for a follower, and one part of a snapshot transfer. */
 #define LIMIT_APPEND_BYTES MIB(4)
 /* What readers' sessions may remember in all: 200 bytes a partition. Beyond it who was silent longest
  * begins anew, and newcomers name all that they read in each request. */

@@ -26,6 +26,10 @@ enum {
     BLOCKED_BYTES_MAX = 4 << 10,
     /* Any socket buffer takes less at once, so it says nothing about the client's speed. */
     DRAIN_MEASURED_BYTES = 64 << 10,
+    /* See struct read_budget. Smaller frames are neither counted nor delayed. */
+    BUDGET_FRAME_BYTES = 64 << 10,
+    BUDGET_TURN_BYTES = 4 << 20,
+    BUDGET_RESUMED_PER_TURN = 8,
 };
 
 struct connection {
@@ -40,6 +44,7 @@ struct connection {
     struct env_deferred turn;
     struct env_timer next_turn;
     struct account_waiter room;
+    struct list budget_node; /* in read_budget.waiting */
     struct env_timer check;
     uint64_t check_at_us;  /* of the timer; UINT64_MAX = it does not run */
     uint64_t active_us;    /* bytes last went in or out */
@@ -101,6 +106,7 @@ static void end(struct connection *c, enum status why)
     c->is_ending = true;
     c->why = why;
     account_forget(&c->room);
+    list_remove(&c->budget_node);
     env_timer_stop(c->opts.env, &c->check);
     env_timer_stop(c->opts.env, &c->next_turn);
     framed_close(c->framed, on_closed, c);
@@ -259,10 +265,24 @@ static void on_account_room(struct account_waiter *w)
     mark_dirty(CONTAINER_OF(w, struct connection, room));
 }
 
+static bool uses_budget(const struct connection *c)
+{
+    return c->opts.read_budget != NULL &&
+           inbox_announced(framed_inbox(c->framed)) > BUDGET_FRAME_BYTES;
+}
+
+static bool waits_for_budget(struct connection *c)
+{
+    struct read_budget *b = c->opts.read_budget;
+    if (!list_is_linked(&c->budget_node) && uses_budget(c) && b->used_bytes >= BUDGET_TURN_BYTES)
+        list_push_back(&b->waiting, &c->budget_node);
+    return list_is_linked(&c->budget_node);
+}
+
 static void read_or_pause(struct connection *c)
 {
     if (c->is_ending) return;
-    bool may = has_room(c);
+    bool may = has_room(c) && !waits_for_budget(c);
     if (may && !account_has_room(c)) {
         c->room.on_room = on_account_room;
         account_wait(c->opts.account, &c->room);
@@ -279,9 +299,30 @@ static void read_or_pause(struct connection *c)
     }
 }
 
+static void on_budget_turn(struct env_timer *t)
+{
+    struct read_budget *b = CONTAINER_OF(t, struct read_budget, next_turn);
+    b->used_bytes = 0;
+    for (int i = 0; i < BUDGET_RESUMED_PER_TURN && !list_is_empty(&b->waiting); i++) {
+        struct connection *c =
+            LIST_ENTRY(list_pop_front(&b->waiting), struct connection, budget_node);
+        read_or_pause(c);
+        watch(c);
+    }
+    if (!list_is_empty(&b->waiting)) env_timer_start(b->env, t, 0, on_budget_turn);
+}
+
+static void charge_budget(struct read_budget *b, size_t n)
+{
+    b->used_bytes += n;
+    if (!env_timer_is_running(&b->next_turn))
+        env_timer_start(b->env, &b->next_turn, 0, on_budget_turn);
+}
+
 static void on_read(void *owner, size_t n)
 {
     struct connection *c = owner;
+    if (uses_budget(c)) charge_budget(c->opts.read_budget, n);
     c->opts.stats->bytes_in += n;
     c->active_us = now_us(c);
     if (inbox_bytes(framed_inbox(c->framed)) == n) { /* the first of a frame */
@@ -410,7 +451,8 @@ static uint64_t still_at_us(const struct connection *c, bool is_short)
     uint64_t progress_ms = is_short ? limits->progress_short_ms : limits->progress_ms;
     size_t input_bytes = inbox_bytes(framed_inbox(c->framed));
     bool has_begun = input_bytes > 0;
-    bool may_wait = c->was_blocked && input_bytes <= BLOCKED_BYTES_MAX;
+    bool may_wait =
+        (c->was_blocked && input_bytes <= BLOCKED_BYTES_MAX) || list_is_linked(&c->budget_node);
     uint64_t writing_us = framed_writing_since_us(c->framed), at = UINT64_MAX;
     if (writing_us > 0) at = least(at, writing_us + progress_ms * 1000);
     if (has_begun && !may_wait && (c->is_reading || is_short))
@@ -495,6 +537,7 @@ struct connection *connection_open(const struct connection_opts *opts,
     c->drain_ms = UINT64_MAX;
     set_defaults(&c->opts.limits);
     list_init(&c->slots);
+    list_init(&c->budget_node);
     c->check_at_us = UINT64_MAX;
     c->active_us = now_us(c);
     env_stream_peer(take_stream, c->peer, &c->ip);

@@ -79,6 +79,16 @@ struct connection_stats {
     uint64_t paused;    /* reading stopped at a limit */
 };
 
+/* Bounds how much of large frames the connections of one listener read in one loop turn. Raft
+ * traffic advances by one write per turn, so a turn that read from hundreds of producers would cost
+ * this broker its leaderships. Connections over the budget take turns, first come first served. */
+struct read_budget {
+    struct env *env;
+    size_t used_bytes;
+    struct list waiting;
+    struct env_timer next_turn;
+};
+
 struct connection_opts {
     struct env *env;
     struct account *account; /* counts what is read; full = reading stops between frames */
@@ -88,6 +98,7 @@ struct connection_opts {
     const char *listener;           /* name for traces; outlives the connection */
     struct connection_stats *stats; /* outlives it, too */
     struct trace_ration *bad_input;
+    struct read_budget *read_budget; /* NULL: unlimited */
 };
 
 /* Reading begins at once (on_frame comes in a later turn). */

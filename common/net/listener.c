@@ -33,6 +33,7 @@ struct listener {
     struct caller *callers;
     struct connection_stats stats;
     struct trace_ration bad_input;
+    struct read_budget read_budget;
     uint64_t turned_away, said_s;
     bool is_closing;
     void (*on_closed)(void *arg);
@@ -48,6 +49,7 @@ static void on_closed(struct env_deferred *d)
     void (*cb)(void *arg) = l->on_closed;
     void *arg = l->on_closed_arg;
     ASSERT(l->callers == NULL);
+    env_timer_stop(l->opts.env, &l->read_budget.next_turn);
     free(l);
     if (cb != NULL) cb(arg);
 }
@@ -145,6 +147,7 @@ static void admit(struct listener *l, struct env_stream *stream, struct caller *
         .listener = l->name,
         .stats = &l->stats,
         .bad_input = &l->bad_input,
+        .read_budget = l->opts.limits.never_waits ? NULL : &l->read_budget,
     };
     m->connection = connection_open(&opts, stream);
     if (l->opts.events->on_open != NULL) l->opts.events->on_open(l->opts.owner, m->connection);
@@ -196,6 +199,8 @@ enum status listener_open(const struct listener_opts *opts, struct listener **ou
     snprintf(l->name, sizeof l->name, "%s", opts->name);
     l->opts.name = l->name;
     list_init(&l->members);
+    l->read_budget.env = opts->env;
+    list_init(&l->read_budget.waiting);
     *out = NULL;
     struct env_listen_op op = { .on_accept = on_accept, .owner = l };
     enum status s = env_listen(opts->env, &opts->at, op, &l->env_listener);

@@ -370,17 +370,18 @@ static bool read_entry(const struct lane *l, uint64_t index, struct entry *out)
     return true;
 }
 
-/* The entries of the next wire message: from memory or the last read, up to LIMIT_APPEND_BYTES. */
+/* The entries of the next wire message, from memory or the last read. They fill at most one frame:
+ * the follower hears nothing until a frame is complete, and a link sends only part of one per turn. */
 static enum status gather(struct lane *l, const struct raft_append_entries *a, struct frame *f,
                           uint32_t *n)
 {
     size_t bytes = 0;
     enum status s = STATUS_OK;
-    for (*n = 0; *n < a->n_entries && bytes < LIMIT_APPEND_BYTES; (*n)++) {
+    for (*n = 0; *n < a->n_entries && bytes < FRAME_FULL_BYTES; (*n)++) {
         struct entry e;
         uint64_t index = a->prev_log_index + 1 + *n;
         s = read_entry(l, index, &e) ? STATUS_OK : rlog_entry(l->replica->log, index, &e);
-        if (s != STATUS_OK || (*n > 0 && bytes + e.length_bytes > LIMIT_APPEND_BYTES)) break;
+        if (s != STATUS_OK || (*n > 0 && bytes + e.length_bytes > FRAME_FULL_BYTES)) break;
         frame_gather(f, &e);
         bytes += e.length_bytes;
     }
