@@ -390,30 +390,17 @@ static enum status gather(struct lane *l, const struct raft_append_entries *a, s
 
 enum take { TAKE_SENT, TAKE_PARTLY, TAKE_WAITS };
 
-static void add_beat(struct lane *l, const struct outgoing *o, struct frame *f)
-{
-    struct raft_message part = o->rpc;
-    part.append_entries.n_entries = 0;
-    frame_add(f, &l->replica->key, l->to, &part, SLICE_NULL);
-    l->sent_ms = l->beat_ms = env_now_ms(l->replica->host->env);
-}
-
 /* What waits for the disk comes later, and the follower is to know meanwhile that it has a leader; the leader
  * needs its answers, too. So the append begins with a part of no entries. */
 static enum take take_beat(struct lane *l, const struct outgoing *o, struct frame *f)
 {
-    if (env_now_ms(l->replica->host->env) >= l->sent_ms + BEAT_MS) add_beat(l, o, f);
+    uint64_t now_ms = env_now_ms(l->replica->host->env);
+    struct raft_message part = o->rpc;
+    part.append_entries.n_entries = 0;
+    if (now_ms < l->sent_ms + BEAT_MS) return TAKE_WAITS;
+    frame_add(f, &l->replica->key, l->to, &part, SLICE_NULL);
+    l->sent_ms = now_ms;
     return TAKE_WAITS;
-}
-
-/* A follower responds to entries only after it has synced them, and libraft sends no heartbeat while
- * entries flow. Without one, a sync longer than the election timeout would make the leader step down
- * for lack of a quorum. */
-static bool needs_beat(const struct lane *l, const struct raft_append_entries *a)
-{
-    const struct host *h = l->replica->host;
-    return a->n_entries > 0 && l->unheard_index != 0 && a->prev_log_index == l->unheard_index &&
-           env_now_ms(h->env) >= l->beat_ms + h->options.tick_ms;
 }
 
 /* What goes on where the last one ended is new. */
@@ -439,7 +426,6 @@ static enum take take_append(struct lane *l, struct outgoing *o, struct frame *f
     if (!append_is_current(l, a)) return TAKE_SENT;
     if (l->is_reading) return take_beat(l, o, f);
     if (is_repeated(l, a)) a->n_entries = 0;
-    if (needs_beat(l, a)) add_beat(l, o, f);
     uint32_t n = 0;
     enum status s = a->n_entries == 0 ? STATUS_OK : gather(l, a, f, &n);
     if (s == STATUS_BUSY) {
@@ -453,7 +439,6 @@ static enum take take_append(struct lane *l, struct outgoing *o, struct frame *f
     part.append_entries.n_entries = n;
     frame_add(f, &l->replica->key, l->to, &part, SLICE_NULL);
     l->sent_ms = env_now_ms(l->replica->host->env);
-    if (n == 0) l->beat_ms = l->sent_ms;
     if (n > 0) note_sent(l, a->prev_log_index, n);
     a->prev_log_index += n;
     a->n_entries -= n;

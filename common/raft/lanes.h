@@ -51,7 +51,6 @@ struct lane {
     struct list starved; /* peer->starved: waits for a turn */
     bool is_reading;
     uint64_t sent_ms; /* its last append */
-    uint64_t beat_ms; /* its last append without entries */
     /* The last entry that was sent, if nothing new was heard since; else 0. When it and those before may be sent
      * once more, and how long after that. */
     uint64_t unheard_index, repeat_at_ms, repeat_ms;

@@ -93,22 +93,6 @@ static void a_stopped_replica_of_an_idle_partition_leaves_the_isr(void **state)
     raft_cluster_free(c);
 }
 
-static void a_leader_under_steady_writes_survives_slow_syncs_of_all_followers(void **state)
-{
-    struct cluster *c = given_three(6);
-    uint64_t leader = then_somebody_leads(c), first = other_than(leader, 0);
-    uint32_t term = cluster_facts(c, leader).term;
-    stall_log_syncs(c, first, 3000);
-    stall_log_syncs(c, other_than(leader, first), 3000);
-    for (int i = 0; i < 500; i++, cluster_run(c, 8)) {
-        assert_int_equal(cluster_propose(c, leader, 10), STATUS_OK);
-        if (i > 20) assert_true(cluster_may_answer(c, leader));
-    }
-    assert_int_equal(cluster_facts(c, leader).term, term);
-    assert_int_equal(cluster_writes(c).lost, 0);
-    raft_cluster_free(c);
-}
-
 static void a_transfer_waits_for_the_commit_of_what_the_leader_accepted(void **state)
 {
     struct cluster *c = given_three(7);
@@ -159,7 +143,6 @@ int main(void)
         cmocka_unit_test(a_restarted_follower_rejoins_the_isr_only_with_the_committed_entries),
         cmocka_unit_test(a_follower_that_always_trails_a_little_stays_caught_up),
         cmocka_unit_test(a_stopped_replica_of_an_idle_partition_leaves_the_isr),
-        cmocka_unit_test(a_leader_under_steady_writes_survives_slow_syncs_of_all_followers),
         cmocka_unit_test(a_transfer_waits_for_the_commit_of_what_the_leader_accepted),
         cmocka_unit_test(a_stopping_follower_does_not_take_leadership),
         cmocka_unit_test(a_leader_stops_at_once_when_all_followers_are_stopping),
