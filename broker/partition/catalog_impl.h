@@ -138,6 +138,7 @@ struct catalog {
     size_t loading_n;
     uint64_t starting_checks; /* a measure of work */
     struct env_timer retention;
+    size_t retention_round; /* counts its expiries */
     struct env_timer disk_timer;
     struct env_job disk_job;
     struct env_disk disk, disk_seen;

@@ -11,6 +11,7 @@
 enum { DISK_LOOK_MS = 5000, DISK_LOOK_LOW_MS = 1000 };
 /* As in Kafka. A broker that restarts more often than the check interval must still delete. */
 enum { FIRST_RETENTION_CHECK_MS = 30000 };
+enum { RETENTION_ROUND_REPLICAS = 256 };
 
 static void on_disk_timer(struct env_timer *t);
 static void disk_work(struct env_job *job);
@@ -93,17 +94,22 @@ uint64_t catalog_disk_to_leave(const struct catalog *c)
 
 /* ---- ages ---- */
 
+/* Deleting a segment takes about ten syncs, and many partitions often expire together. Each replica is
+ * checked once per interval, but only about RETENTION_ROUND_REPLICAS of them at the same time. */
 static void on_retention(struct env_timer *t)
 {
     struct catalog *c = CONTAINER_OF(t, struct catalog, retention);
     int64_t wall_ms = env_wall_ms(c->env);
+    size_t rounds = HASH_COUNT(c->hostings) / RETENTION_ROUND_REPLICAS + 1;
+    size_t round = c->retention_round++ % rounds, i = 0;
     for (struct hosting *h = c->hostings; h != NULL; h = h->hh.next) {
-        if (h->state != HOSTING_RUNNING) continue;
+        if (i++ % rounds != round || h->state != HOSTING_RUNNING) continue;
         if (!h->place->topic->is_named) continue;     /* P1: our defaults are not its settings */
         partition_roll_if_due(h->partition, wall_ms); /* first: the last file does not go */
         partition_retain(h->partition, wall_ms);
     }
-    env_timer_start(c->env, &c->retention, c->opts.retention_check_ms, on_retention);
+    env_timer_start_us(c->env, &c->retention, c->opts.retention_check_ms * 1000 / rounds,
+                       on_retention);
 }
 
 /* ---- begin, end ---- */

@@ -234,5 +234,6 @@ void rlog_files_next(struct rlog *l)
     if (l->slot.state != SLOT_GRANTED) return;
     l->slot.state = SLOT_OPENING;
     l->slot.first_index = segment_first(l->writing);
-    env_spawn(l->env, &l->slot.job, ENV_JOB_OTHER, open_work, on_opened);
+    /* A write may be waiting for this, so it must not queue behind checkpoints and recovery. */
+    env_spawn(l->env, &l->slot.job, ENV_JOB_READ, open_work, on_opened);
 }

@@ -46,3 +46,29 @@ def test_partitions_start_and_accept_writes_while_connections_use_most_descripto
         eventually("every partition accepts a record", produce_to_all, seconds=60)
         with Connection(broker.address("kafka")) as another:
             assert another.ask("ApiVersions", 0)["error_code"] == 0
+
+
+@pytest.mark.full
+def test_retention_reaches_every_partition_of_a_large_topic(start_cluster):
+    partitions = 260  # More than one round of the retention check.
+    cluster = start_cluster(settings=["broker:log.retention.check.interval.ms=2s"])
+    broker = cluster["broker1"]
+    resource.prlimit(broker.pid(), resource.RLIMIT_NOFILE, (256, 256))
+    cluster.flotilla("topic", "create", "many", "--partitions", partitions, "--timeout", "110s")
+    unwritten = set(range(partitions))
+
+    def produce_expired_records():
+        batches = [{"index": p, "records": record_batch([b"expired"], times=[1])} for p in unwritten]
+        topics = [{"name": "many", "partitions": batches}]
+        with Connection(broker.address("kafka"), 120) as connection:
+            response = connection.ask("Produce", 7, transactional_id=None, acks=-1, timeout_ms=60000, topics=topics)
+        unwritten.difference_update(p["index"] for p in response["topics"][0]["partitions"] if p["error_code"] == 0)
+        return not unwritten
+
+    def are_erased():
+        with contextlib.suppress(FileNotFoundError):
+            return not any(b"expired" in path.read_bytes() for path in broker.data.rglob("*.log"))
+        return False
+
+    eventually("every partition has a record", produce_expired_records, seconds=120)
+    eventually("the records are erased", are_erased, seconds=180, pause=0.5)
