@@ -267,7 +267,7 @@ static enum status open_listeners(struct broker *b, struct err *err)
         s = service_listen(b->node.service, &opts, NULL, err);
         char at[LIMIT_ADDRESS], advertised[LIMIT_ADDRESS];
         if (s == STATUS_OK)
-            TRACE_INFO(b->env->trace, "listening: %s on %s, advertised as %s", l->name,
+            TRACE_INFO(b->env->trace, "listening listener=%s address=%s advertised=%s", l->name,
                        config_address_text(&l->bind, at),
                        config_address_text(&l->advertised, advertised));
     }
@@ -292,7 +292,7 @@ enum status broker_open(struct env *env, const struct config_broker *config, str
     s = open_agent(b, err);
     if (s == STATUS_OK) s = open_listeners(b, err);
     if (s != STATUS_OK) return s;
-    TRACE_INFO(env->trace, "broker %d starts, boot %llu", config->node_id,
+    TRACE_INFO(env->trace, "starting broker=%d start_counter=%llu", config->node_id,
                (unsigned long long)b->node.identity.boot);
     broker_metrics_open(b);
     agent_start(b->agent);

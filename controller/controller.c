@@ -257,7 +257,7 @@ static enum status open_listener(struct controller *c, struct err *err)
     enum status s = service_listen(c->node.service, &opts, &c->listener, err);
     char at[LIMIT_ADDRESS], advertised[LIMIT_ADDRESS];
     if (s == STATUS_OK)
-        TRACE_INFO(c->env->trace, "listening: control on %s, advertised as %s",
+        TRACE_INFO(c->env->trace, "listening listener=control address=%s advertised=%s",
                    config_address_text(&o->listen, at),
                    config_address_text(&o->advertised, advertised));
     return s;
@@ -362,7 +362,7 @@ enum status controller_open(struct env *env, const struct config_controller *con
                     &c->founder, err);
     if (s == STATUS_OK) s = open_listener(c, err);
     if (s != STATUS_OK) return s;
-    TRACE_INFO(env->trace, "controller %d starts, boot %llu", config->node_id,
+    TRACE_INFO(env->trace, "starting controller=%d start_counter=%llu", config->node_id,
                (unsigned long long)c->node.identity.boot);
     founder_begin(c->founder);
     return STATUS_OK;

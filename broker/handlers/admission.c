@@ -37,7 +37,8 @@ const char *broker_check_controller(void *owner, const struct greeting *controll
 static const char *check_controller_hello(struct broker *b, const struct greeting *theirs,
                                           const struct env_ip *ip)
 {
-    if (!is_controller_address(b, ip)) return "that is no controller's address";
+    if (!is_controller_address(b, ip))
+        return "the address is neither a controller's nor in `allow`";
     if (!agent_knows(b->agent, theirs->process))
         return "no controller of this cluster has that node id";
     return broker_check_controller(b, theirs);
@@ -64,7 +65,7 @@ const char *broker_check_hello(void *owner, const struct greeting *theirs,
         return check_controller_hello(owner, theirs, &caller->ip);
     if (theirs->process.role == PROCESS_BROKER)
         return check_broker_hello(owner, theirs, &caller->ip);
-    return "it is neither controller nor broker";
+    return "only controllers and brokers may send Hello";
 }
 
 static bool said_hello_as(const struct request *r, enum process_role role)

@@ -31,12 +31,13 @@ const char *authority_may_greet(enum process_role role, bool is_known_controller
                                 const struct authority_caller *c)
 {
     if (role == PROCESS_CONTROLLER) {
-        if (!is_where_controllers_are(c)) return "that is no controller's address";
+        if (!is_where_controllers_are(c))
+            return "the address is neither a controller's nor in `allow`";
         return is_known_controller
                    ? NULL
-                   : "no controller of this list has that node id: if it has joined, add it to `controllers` there";
+                   : "unknown controller id; if it has joined, add it to `controllers` on the rejecting node";
     }
     if (role == PROCESS_BROKER)
         return is_near(c) ? NULL : "the address is neither loopback nor in `allow`";
-    return "it is neither controller nor broker";
+    return "only controllers and brokers may send Hello";
 }

@@ -98,7 +98,7 @@ static void begin_session(struct registration *x, bool is_held)
     a.version = facts->version;
     if (is_held)
         TRACE_WARN(c->env->trace,
-                   "broker held: it registered with a new data directory broker=%d "
+                   "broker awaiting replacement: it registered with a new data directory broker=%d "
                    "action=\"restore the old directory, run `flotilla broker replace %d`, or "
                    "wait for replace_after\"",
                    x->q.me.node_id, x->q.me.node_id);

@@ -74,8 +74,8 @@ static bool topic_is_gone(const struct await *a, const struct cluster_status_res
         left++;
     }
     if (last != NULL)
-        snprintf(line, AWAIT_LINE_SIZE, "%zu partitions left; %s-%d: %.*s", left, a->topic,
-                 last->partition,
+        snprintf(line, AWAIT_LINE_SIZE, "%zu partition%s left; %s-%d: %.*s", left,
+                 left == 1 ? "" : "s", a->topic, last->partition,
                  (int)(last->blocked_by.n > 0 ? last->blocked_by.n : last->actual.n),
                  (const char *)(last->blocked_by.n > 0 ? last->blocked_by.at : last->actual.at));
     return left == 0;

@@ -12,13 +12,13 @@
 enum { EXPLAINED_MAX = 10 }; /* a broker that is away may block thousands of partitions */
 
 static const struct option status_options[] = {
-    { .name = "all", .letter = 'a', .kind = OPTION_FLAG, .help = "also list settled partitions" },
+    { .name = "all", .letter = 'a', .kind = OPTION_FLAG, .help = "also list healthy partitions" },
     { .name = "check",
       .kind = OPTION_FLAG,
       .help = "exit with status 1 unless at least one broker exists, all brokers are "
-              "active, all partitions are settled, and all controllers are connected "
+              "active, all partitions are healthy, and all controllers are connected "
               "and healthy" },
-    AWAIT_OPTION("wait until a broker is active and all partitions are settled"),
+    AWAIT_OPTION("wait until a broker is active and all partitions are healthy"),
     { 0 },
 };
 
@@ -46,7 +46,7 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
                     leader, s->term, s->version);
     add_table(&text, status_controller_rows(s), status_controller_columns);
     add_table(&text, status_broker_rows(s), status_broker_columns);
-    config_text_add(&text, "\n%zu partition%s: %zu settled, %zu working, %zu blocked", c.partitions,
+    config_text_add(&text, "\n%zu partition%s: %zu healthy, %zu working, %zu blocked", c.partitions,
                     c.partitions == 1 ? "" : "s", c.settled, c.working, c.blocked);
     /* What is not settled may well serve. */
     if (c.leaderless > 0)
@@ -93,15 +93,16 @@ static int run_status(struct cli *cli, const struct args *args)
 const struct command cluster_commands[] = {
     { .group = "cluster",
       .name = "status",
-      .summary = "Show the controllers, the brokers, and all partitions that are not settled",
-      .help = "A partition is settled when it has a leader and all of its assigned "
-              "replicas are running\nand have caught up. It is working while replicas "
-              "start, move or catch up, or while\nleadership returns to the preferred "
-              "replica. It is blocked when it cannot make progress:\n\"blocked by\" "
-              "gives the reason, and \"next\" gives the next action and its "
-              "time.\nDuring a rolling restart, stop the next broker only after --wait "
-              "or --check succeeds.\nFor the broker states, see flotilla broker list "
-              "--help.\n",
+      .summary = "Show the controllers, the brokers, and all partitions that are not healthy",
+      .help =
+          "A partition is healthy (settled in JSON) when it has a leader and all of its assigned\n"
+          "replicas have caught up. It is working while replicas "
+          "start, move or catch up, or while\nleadership returns to the preferred "
+          "replica. It is blocked when it cannot make progress:\n\"blocked by\" "
+          "gives the reason, and \"next\" gives the next action and its "
+          "time.\nDuring a rolling restart, stop the next broker only after --wait "
+          "or --check succeeds.\nFor the broker states, see flotilla broker list "
+          "--help.\n",
       .examples = "flotilla cluster status\n# after restarting a broker, wait until it is "
                   "safe to stop the next one\nflotilla cluster status --wait --timeout "
                   "5m\n# for monitoring\nflotilla cluster status --check -o json | jq "

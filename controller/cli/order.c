@@ -70,13 +70,14 @@ int order_send(struct cli *cli, const struct admin_command_request *q, const cha
     if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
     if (r.error_code != 0)
         return cli_fail_with(cli, failure_of_code(r.error_code), what, r.error_message);
-    int failed =
-        await != NULL && args_has(cli->args, "wait") ? await_cluster(cli, await) : CLI_DONE;
+    bool waits = await != NULL && args_has(cli->args, "wait");
+    int failed = waits ? await_cluster(cli, await) : CLI_DONE;
     if (failed != CLI_DONE) return failed;
     struct slice said =
         r.message.n > 0 ? r.message : slice_of_text("the controllers accepted the request");
     return cli_done(cli,
                     json_pack("{s:o, s:o, s:I}", "what", show_text(slice_of_text(what)), "message",
                               show_text(r.message), "version", (json_int_t)r.version),
-                    "%s: %.*s\n", what, (int)said.n, (const char *)said.at);
+                    "%s: %.*s\n%s", what, (int)said.n, (const char *)said.at,
+                    waits ? "Finished.\n" : "");
 }

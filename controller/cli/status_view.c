@@ -157,7 +157,10 @@ static json_t *state_text(const struct cluster_status_broker *b)
 {
     bool is_ending =
         b->is_shutting_down && b->is_connected; /* its last words: it may be long gone */
-    return is_ending ? json_string("shutting down") : show_text(b->state);
+    if (is_ending) return json_string("shutting down");
+    if (slice_equal_text(b->state, "silent")) return json_string("offline");
+    if (slice_equal_text(b->state, "held")) return json_string("awaiting replacement");
+    return show_text(b->state);
 }
 
 json_t *status_broker_rows(const struct cluster_status_response *s)
@@ -181,10 +184,14 @@ json_t *status_broker_rows(const struct cluster_status_response *s)
 /* ---- partitions ---- */
 
 const struct column status_partition_columns[] = {
-    { "TOPIC", "topic", COLUMN_TEXT },        { "PARTITION", "partition", COLUMN_NUMBER },
-    { "GROUP", "raft_group", COLUMN_NUMBER }, { "LEADER", "leader", COLUMN_NUMBER },
-    { "TERM", "leader_term", COLUMN_NUMBER }, { "REPLICAS", "on", COLUMN_TEXT },
-    { "STATE", "verdict", COLUMN_TEXT },      { 0 },
+    { "TOPIC", "topic", COLUMN_TEXT },
+    { "PARTITION", "partition", COLUMN_NUMBER },
+    { "RAFT GROUP", "raft_group", COLUMN_NUMBER },
+    { "LEADER", "leader", COLUMN_NUMBER },
+    { "TERM", "leader_term", COLUMN_NUMBER },
+    { "REPLICAS", "on", COLUMN_TEXT },
+    { "STATE", "verdict", COLUMN_TEXT },
+    { 0 },
 };
 
 const struct column status_replica_columns[] = {
@@ -257,6 +264,7 @@ json_t *status_partition_rows(const struct cluster_status_response *s, const str
         json_t *row = partition_tree(p);
         put(row, "topic", show_text(p->topic));
         put(row, "on", brokers_of(p));
+        if (is_settled) put(row, "verdict", json_string("healthy"));
         append(rows, row);
     }
     return rows;

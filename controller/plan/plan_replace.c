@@ -14,7 +14,7 @@ enum { WHEN_SIZE = 160 };
 
 /* The words before the command that replaces it at once: when that happens automatically, if ever. */
 static const char *tell_when(const struct planning *g, uint64_t due_ms, const char *once,
-                             char out[WHEN_SIZE])
+                             const char *provided, char out[WHEN_SIZE])
 {
     uint64_t left_s = due_ms > g->now_ms ? (due_ms - g->now_ms + 999) / 1000 : 0;
     if (due_ms == 0)
@@ -22,11 +22,11 @@ static const char *tell_when(const struct planning *g, uint64_t due_ms, const ch
     else if (once != NULL)
         snprintf(out, WHEN_SIZE, "it is replaced automatically once %s, or now with: ", once);
     else if (left_s >= 120)
-        snprintf(out, WHEN_SIZE, "it is replaced automatically in %llu min, or now with: ",
-                 (unsigned long long)(left_s + 59) / 60);
+        snprintf(out, WHEN_SIZE, "it is replaced automatically in %llu min%s, or now with: ",
+                 (unsigned long long)(left_s + 59) / 60, provided);
     else
-        snprintf(out, WHEN_SIZE, "it is replaced automatically in %llu s, or now with: ",
-                 (unsigned long long)left_s);
+        snprintf(out, WHEN_SIZE, "it is replaced automatically in %llu s%s, or now with: ",
+                 (unsigned long long)left_s, provided);
     return out;
 }
 
@@ -51,7 +51,7 @@ void plan_replace_replica(struct planning *g, const struct wanted_partition *p,
     x.why = why;
     planning_blocked(g, "%sflotilla partition replace %s-%d %d",
                      tell_when(g, due_ms,
-                               is_spare ? NULL : "a majority of the other replicas is healthy",
+                               is_spare ? NULL : "a majority of the other replicas is healthy", "",
                                when),
                      p->topic, (int)p->partition, (int)r->broker);
     if (due_ms != 0 && is_spare) planning_take_at(g, &x, due_ms);
@@ -98,10 +98,13 @@ void plan_tell_held(struct planning *g, int32_t broker)
     uint64_t due_ms = broker_due_ms(g, broker);
     bool is_late = due_ms != 0 && g->now_ms >= due_ms;
     const char *once = "each of its partitions has a healthy majority without it";
-    planning_blocked(g,
-                     "broker %d is held because it started with a new data directory. Mount "
-                     "the old directory. Otherwise, %sflotilla broker replace %d",
-                     (int)broker, tell_when(g, due_ms, is_late ? once : NULL, when), (int)broker);
+    planning_blocked(
+        g,
+        "broker %d is awaiting replacement: it started with a new data directory. Mount "
+        "the old directory. Otherwise, %sflotilla broker replace %d",
+        (int)broker,
+        tell_when(g, due_ms, is_late ? once : NULL, " if its partitions have a quorum", when),
+        (int)broker);
     struct action x = { .kind = ACTION_REPLACE_BROKER, .broker = broker };
     if (due_ms != 0 && !is_late) planning_take_at(g, &x, due_ms);
 }

@@ -69,9 +69,9 @@ static void a_hello_of_an_unknown_controller_is_refused(void **state)
     assert_null(authority_may_greet(PROCESS_CONTROLLER, true, &at_a_controller));
     assert_string_equal(
         authority_may_greet(PROCESS_CONTROLLER, false, &at_a_controller),
-        "no controller of this list has that node id: if it has joined, add it to `controllers` there");
+        "unknown controller id; if it has joined, add it to `controllers` on the rejecting node");
     assert_string_equal(authority_may_greet(PROCESS_CONTROLLER, true, &beside),
-                        "that is no controller's address");
+                        "the address is neither a controller's nor in `allow`");
 }
 
 static void a_hello_of_a_broker_needs_only_its_address(void **state)

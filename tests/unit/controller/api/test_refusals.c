@@ -224,7 +224,7 @@ static void a_controller_from_another_address_is_refused(void **state)
     struct scene s;
     begin(&s);
     assert_hello_refused(&s, say_hello(&s, s.stranger, 1, a_controller(2)), STATUS_DENIED,
-                         "that is no controller's address");
+                         "the address is neither a controller's nor in `allow`");
     end(&s);
 }
 
@@ -233,7 +233,7 @@ static void a_controller_with_an_unknown_node_id_is_refused(void **state)
     struct scene s;
     begin(&s);
     assert_hello_refused(&s, say_hello(&s, s.council.outside, 1, a_controller(9)), STATUS_DENIED,
-                         "no controller of this list has that node id");
+                         "unknown controller id");
     end(&s);
 }
 

@@ -304,7 +304,7 @@ static void a_broker_that_was_stopped_is_silent_in_the_end(void **state)
     struct story *s = *state;
     s->is_broker_gone = true;
     assert_int_equal(flotilla(&s->fake, "broker list"), CLI_DONE);
-    assert_says(s->fake.out, "silent");
+    assert_says(s->fake.out, "offline");
 }
 
 static void a_cluster_that_is_not_founded_is_said_so(void **state)
@@ -567,7 +567,7 @@ static void the_status_shows_nodes_and_what_is_not_settled(void **state)
     assert_says(s->fake.out, "[fd00::1]:9092");
     assert_says(s->fake.out, "3.0 MiB");
     assert_says(s->fake.out,
-                "3 partitions: 1 settled, 0 working, 2 blocked; 2 without a leader and "
+                "3 partitions: 1 healthy, 0 working, 2 blocked; 2 without a leader and "
                 "unavailable\n");
     s->is_led = true;
     assert_int_equal(flotilla(&s->fake, "cluster status"), CLI_DONE);

@@ -1004,7 +1004,7 @@ static void a_held_broker_is_replaced_once_every_partition_can_do_without_it(voi
     scene_explain(&s, 0, &v);
     assert_says(
         v.blocked,
-        "Mount the old directory. Otherwise, it is replaced automatically in 9 min, or now with: flotilla broker replace 3");
+        "Mount the old directory. Otherwise, it is replaced automatically in 9 min if its partitions have a quorum, or now with: flotilla broker replace 3");
     assert_string_equal(v.next_action, "replace all of the broker's replicas");
     assert_int_equal(v.next_try_ms, s.now_ms + 540000);
     scene_look(&s, 600000);
