@@ -134,6 +134,22 @@ static void acks_all_is_rejected_while_the_isr_is_too_small(void **state)
     trio_free(t);
 }
 
+static int32_t level_1(void *arg)
+{
+    return FEATURE_LEVEL_1;
+}
+
+static void value_stored_by_the_release_fails_no_write_during_a_rolling_upgrade(void **state)
+{
+    struct trio *t = start(3, "min.insync.replicas", "3");
+    int leader = trio_leader(t);
+    t->node[leader]->shard.feature_level = level_1;
+    trio_kill(t, follower_of(leader), SIM_KILL);
+    trio_run(t, 60000);
+    assert_int_equal(trio_write(t, leader, 1, 10, NULL), STATUS_OK);
+    trio_free(t);
+}
+
 static void min_insync_replicas_is_capped_at_the_replication_factor(void **state)
 {
     struct trio *t = start(3, "min.insync.replicas", "100");
@@ -211,6 +227,7 @@ int main(void)
         cmocka_unit_test(a_repeat_is_told_the_log_append_time_of_the_original),
         cmocka_unit_test(acks_all_waits_for_as_many_replicas_as_the_topic_demands),
         cmocka_unit_test(acks_all_is_rejected_while_the_isr_is_too_small),
+        cmocka_unit_test(value_stored_by_the_release_fails_no_write_during_a_rolling_upgrade),
         cmocka_unit_test(min_insync_replicas_is_capped_at_the_replication_factor),
         cmocka_unit_test(all_replicas_forget_the_same_producers_when_memory_is_short),
         cmocka_unit_test(below_feature_level_2_producers_are_bounded_without_a_log_entry),
