@@ -451,11 +451,16 @@ static uint64_t still_at_us(const struct connection *c, bool is_short)
     uint64_t progress_ms = is_short ? limits->progress_short_ms : limits->progress_ms;
     size_t input_bytes = inbox_bytes(framed_inbox(c->framed));
     bool has_begun = input_bytes > 0;
-    bool may_wait =
-        (c->was_blocked && input_bytes <= BLOCKED_BYTES_MAX) || list_is_linked(&c->budget_node);
     uint64_t writing_us = framed_writing_since_us(c->framed), at = UINT64_MAX;
     if (writing_us > 0) at = least(at, writing_us + progress_ms * 1000);
-    if (has_begun && !may_wait && (c->is_reading || is_short))
+    if (c->was_blocked) {
+        /* The wait is ours, so the short timeout does not apply. The socket is not read, so the
+         * client may have left unnoticed. */
+        bool holds_memory = is_short && input_bytes > BLOCKED_BYTES_MAX;
+        uint64_t wait_ms = holds_memory ? limits->progress_ms : limits->idle_ms;
+        return least(at, c->progress_us + wait_ms * 1000);
+    }
+    if (has_begun && !list_is_linked(&c->budget_node) && (c->is_reading || is_short))
         at = least(at, c->progress_us + progress_ms * 1000);
     if (!has_begun && c->slot_count == 0 && connection_out_bytes(c) == 0)
         at = least(at, c->active_us + limits->idle_ms * 1000);
@@ -471,6 +476,11 @@ static void end_still(struct connection *c)
             c->opts.env->trace,
             "connection closed: the peer does not read its responses listener=%s peer=%s unsent_bytes=%zu",
             c->opts.listener, c->peer, connection_out_bytes(c));
+    else if (c->was_blocked)
+        TRACE_INFO(
+            c->opts.env->trace,
+            "connection closed: a request waited too long for earlier ones listener=%s peer=%s",
+            c->opts.listener, c->peer);
     else if (rest.n > 0)
         bad_input(c, STATUS_TIMED_OUT, "timed out waiting for the rest of a frame", rest);
     end(c, STATUS_TIMED_OUT);

@@ -286,6 +286,32 @@ static void waiting_request_holds_little_memory_and_survives_a_shortage(void **s
     assert_false(w->raw.has_ended);
 }
 
+static void connection_behind_an_endless_request_is_closed_at_the_idle_limit(void **state)
+{
+    struct world *w = *state;
+    raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "");
+    raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "");
+    sim_run_for(w->sim, LIMIT_CONN_IDLE_MS - 1000);
+    assert_int_equal(w->program.gone, 0);
+    sim_run_for(w->sim, 2 * LIMIT_FRAME_PROGRESS_MS);
+    assert_int_equal(w->program.gone, 1);
+}
+
+static void large_waiting_request_gets_the_long_timeout_while_memory_is_short(void **state)
+{
+    struct world *w = *state;
+    char body[KIB(8)] = { 0 };
+    memset(body, 'x', sizeof body - 1);
+    raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, "");
+    raw_send(&w->raw, API_CONTROLLER_DISCOVER, 0, body);
+    run(w);
+    w->program.peers_account.limit_bytes = 0;
+    sim_run_for(w->sim, 4 * LIMIT_FRAME_PROGRESS_SHORT_MS);
+    assert_false(w->raw.has_ended);
+    sim_run_for(w->sim, LIMIT_FRAME_PROGRESS_MS);
+    assert_true(w->raw.has_ended);
+}
+
 static void a_listener_with_memory_of_its_own_is_read_when_there_is_no_other(void **state)
 {
     struct world *w = *state;
@@ -560,6 +586,8 @@ int main(void)
         TEST(requests_overlap_after_a_hello),
         TEST(waiting_request_starts_although_the_client_has_closed),
         TEST(waiting_request_holds_little_memory_and_survives_a_shortage),
+        TEST(connection_behind_an_endless_request_is_closed_at_the_idle_limit),
+        TEST(large_waiting_request_gets_the_long_timeout_while_memory_is_short),
         TEST(a_listener_with_memory_of_its_own_is_read_when_there_is_no_other),
         TEST(an_answer_larger_than_any_frame_ends_the_connection),
         TEST(while_requests_that_wait_hold_much_other_clients_get_little),
