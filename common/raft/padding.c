@@ -89,6 +89,8 @@ void padding_poll(struct replica *r)
     else if (r->closing_index == 0)
         pad_to(r, needed > p->requested_index ? needed : p->requested_index);
     if (needed == 0 || r->applied_index < needed) return;
+    struct rlog_facts log;
+    rlog_facts(r->log, &log);
     p->release_index = 0;
-    r->checkpoint.is_wanted = true;
+    if (log.checkpoint.index < needed) r->checkpoint.is_wanted = true;
 }

@@ -142,7 +142,10 @@ static size_t take(struct commit_member *m, struct env_file **file, uint64_t *po
                    const struct slice **pieces)
 {
     struct rlog *l = CONTAINER_OF(m, struct rlog, member);
-    if (!can_write(l)) return 0;
+    if (!can_write(l)) {
+        rlog_dirty(l); /* A log that yields its files waits for this round, and gets no done(). */
+        return 0;
+    }
     uint64_t first = l->durable_index + 1, end = segment_end(l->writing);
     pieces_room(l, end - first);
     for (uint64_t index = first; index < end; index++) {
