@@ -125,7 +125,7 @@ default.replication.factor: -1
 
 # Largest record batch that the broker accepts. The topic setting max.message.bytes overrides
 # it.
-# Allowed: 1KiB to 16MiB, with a unit such as KiB, MiB, GiB, MB or GB.
+# Allowed: 1KiB to 64MiB, with a unit such as KiB, MiB, GiB, MB or GB.
 message.max.bytes: 1048588
 
 # Size at which a partition starts a new segment file. The topic setting segment.bytes overrides

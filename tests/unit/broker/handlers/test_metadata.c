@@ -192,10 +192,22 @@ static void a_partition_whose_follower_is_away_is_under_replicated_at_once(void 
     struct world *x = world_new(2);
     struct cluster_image image = image_with_topic(x, 10);
     image.topics.at[0].partitions.at[0].replicas.n = 2; /* of 1 and 2 */
+    image.topics.at[0].partitions.at[0].replicas.at[1].replica_id = 8;
     image_set(x, &image);
     sim_run_for(x->sim, 2000);
-    assert_true(start_replica(x, 1, 7).is_success);
+    for (int32_t broker = 1; broker <= 2; broker++) {
+        struct start_partition_raft_group_request q = start_request(x, broker, 6 + broker);
+        struct node_member first = q.members.at[0];
+        node_member_array_init(&q.members, &x->arena, 2);
+        for (int32_t i = 0; i < 2; i++) {
+            q.members.at[i] = first;
+            q.members.at[i].broker_id = 1 + i;
+            q.members.at[i].replica_id = 7 + i;
+        }
+        assert_true(send_start(x, broker, &q).is_success);
+    }
     sim_run_for(x->sim, 3000);
+    assert_true(measures(&x->brokers[0], "\npartitions_serving 1\n"));
     assert_true(measures(&x->brokers[0], "\npartitions_under_replicated 0\n"));
     broker_kill(&x->brokers[1], SIM_KILL);
     sim_run_for(x->sim, 10);

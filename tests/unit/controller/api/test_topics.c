@@ -328,7 +328,7 @@ static void a_deleted_name_is_not_free_before_a_majority_has_closed(void **state
     assert_int_equal(delete (&s, "t", none).topics.at[0].error_code, 0);
     assert_int_equal(order(&s, &o), KAFKA_TOPIC_ALREADY_EXISTS);
     assert_non_null(strstr(s.text, "is still being deleted: partition 0: "
-                                   "0 of 1 voters have closed"));
+                                   "deletion needs a majority: 0 of 1 voters have closed"));
     end(&s);
 }
 
