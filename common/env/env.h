@@ -252,6 +252,8 @@ struct env_write {
 struct env_listen_op {
     void (*on_accept)(void *owner, struct env_stream *take_stream);
     void *owner;
+    /* For the cluster's own processes: it still accepts when clients have used up their descriptors. */
+    bool is_internal;
 };
 
 /* Binds and listens; port 0 takes a free one (env_listener_port). EXISTS if the address is taken,

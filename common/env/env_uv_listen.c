@@ -63,6 +63,7 @@ static bool leaves_enough_for_files(const struct uv_listener *l)
 {
     uint64_t limit = env_uv_descriptors_limit();
     uint64_t for_files = limit / 4 < FOR_FILES ? limit / 4 : FOR_FILES;
+    if (l->op.is_internal) for_files /= 2;
     int lowest = fcntl(l->fd, F_DUPFD_CLOEXEC, 0);
     if (lowest < 0) return false;
     close(lowest);

@@ -202,7 +202,9 @@ enum status listener_open(const struct listener_opts *opts, struct listener **ou
     l->read_budget.env = opts->env;
     list_init(&l->read_budget.waiting);
     *out = NULL;
-    struct env_listen_op op = { .on_accept = on_accept, .owner = l };
+    struct env_listen_op op = { .on_accept = on_accept,
+                                .owner = l,
+                                .is_internal = opts->is_internal };
     enum status s = env_listen(opts->env, &opts->at, op, &l->env_listener);
     if (s != STATUS_OK) {
         char at[LIMIT_ADDRESS];

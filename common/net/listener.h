@@ -27,6 +27,7 @@ struct listener_opts {
     const struct listener_events *events; /* outlive the listener */
     void *owner;
     struct connection_limits limits;
+    bool is_internal;              /* see env_listen_op */
     size_t connections_max;        /* 0 = 10000 */
     size_t connections_per_ip_max; /* 0 = no bound of its own */
 };

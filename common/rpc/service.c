@@ -127,6 +127,7 @@ enum status service_listen(struct service *s, const struct service_listener_opts
         .events = &listener_events,
         .owner = sl,
         .limits = opts->limits,
+        .is_internal = opts->kind == LISTENER_CONTROL,
         .connections_max = opts->connections_max,
         .connections_per_ip_max = opts->connections_per_ip_max,
     };

@@ -48,6 +48,19 @@ def test_partitions_start_and_accept_writes_while_connections_use_most_descripto
             assert another.ask("ApiVersions", 0)["error_code"] == 0
 
 
+def test_control_listener_accepts_while_clients_use_all_of_their_descriptors(start_cluster):
+    limit = 256
+    cluster = start_cluster()
+    broker = cluster["broker1"]
+    resource.prlimit(broker.pid(), resource.RLIMIT_NOFILE, (limit, limit))
+    with contextlib.ExitStack() as stack:
+        for _ in range(limit):
+            stack.enter_context(Connection(broker.address("kafka")))
+        cluster.wait_line("broker1", "cannot accept connections.*")
+        with Connection(broker.address("control"), 60) as peer:
+            assert peer.ask("Hello", 0, me={"role": "client"})["error_code"] != 0
+
+
 @pytest.mark.full
 def test_retention_reaches_every_partition_of_a_large_topic(start_cluster):
     partitions = 260  # More than one round of the retention check.

@@ -100,7 +100,7 @@ static struct peer *server_new(struct sim_process *process, uint16_t port)
 {
     struct peer *p = peer_new(process);
     struct env_address at = { .host = "0.0.0.0", .port = port };
-    struct env_listen_op op = { peer_on_accept, p };
+    struct env_listen_op op = { .on_accept = peer_on_accept, .owner = p };
     assert_int_equal(env_listen(p->env, &at, op, &p->listener), STATUS_OK);
     return p;
 }
@@ -604,7 +604,7 @@ static void a_listener_that_closes_takes_nobody_any_more(void **state)
     struct pair w = pair_new(8, NULL);
     struct env_listener *second;
     struct env_address at = { .host = "server", .port = 9092 };
-    struct env_listen_op op = { peer_on_accept, w.server };
+    struct env_listen_op op = { .on_accept = peer_on_accept, .owner = w.server };
     assert_int_equal(env_listen(w.server->env, &at, op, &second), STATUS_EXISTS);
     strcpy(at.host, "client");
     assert_int_equal(env_listen(w.server->env, &at, op, &second), STATUS_INVALID);

@@ -182,7 +182,7 @@ static void who_listens_at_localhost_is_found_at_127_0_0_1(void **state)
     struct fixture *f = *state;
     struct env_listener *l;
     struct env_address at = { .host = "localhost" };
-    assert_int_equal(env_listen(f->env, &at, (struct env_listen_op){ on_accept, NULL }, &l),
+    assert_int_equal(env_listen(f->env, &at, (struct env_listen_op){ .on_accept = on_accept }, &l),
                      STATUS_OK);
     struct caller c = { .f = f };
     c.dial = (struct env_dial){
