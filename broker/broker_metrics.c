@@ -179,10 +179,12 @@ static void consumer_group_metrics_open(struct broker *b)
     metrics_read(m, METRIC_COUNTER, "consumer_group_batches_total",
                  "Record batches that this broker wrote to __consumer_offsets.", NULL, 0,
                  coordinator_batches, b);
-    metrics_read(m, METRIC_COUNTER, "consumer_group_rebalances_total",
-                 "Rebalances of the consumer groups that this broker coordinates, by "
-                 "protocol and reason.",
-                 (const char *[]){ "protocol", "reason" }, 2, rebalances, b);
+    metrics_read(
+        m, METRIC_COUNTER, "consumer_group_rebalances_total",
+        "Rebalances of the consumer groups that this broker coordinates, by protocol and reason. "
+        "The reason member_silent is a session timeout, and leader_came_again is a rejoin "
+        "by the group leader.",
+        (const char *[]){ "protocol", "reason" }, 2, rebalances, b);
 }
 
 static struct compactor_facts compacted(void *arg)
@@ -258,8 +260,7 @@ void broker_metrics_open(struct broker *b)
                   "1 while this broker is registered with the controllers, otherwise 0.",
                   registered, b);
     metrics_gauge(m, "disk_is_low",
-                  "1 while free disk space is below low_disk and this broker rejects "
-                  "Produce requests, otherwise 0.",
+                  "1 while free disk space on this broker is below low_disk, otherwise 0.",
                   disk_low, b);
     metrics_gauge(m, "fetch_sessions", "Open incremental fetch sessions (KIP-227).", fetch_sessions,
                   b);

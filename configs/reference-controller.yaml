@@ -5,8 +5,8 @@
 #
 #   flotilla-controller --config FILE
 
-# Id of this node. It must be unique among the brokers, or among the controllers. Never reuse
-# the id of a node whose data directory still exists.
+# Id of this node. It must be unique among the brokers, or among the controllers. Reuse an id
+# only to replace a node whose data directory is lost.
 # Allowed: 0 to 2147483647.
 node_id: 1
 
@@ -101,8 +101,8 @@ replace_after: 10m
 num.partitions: 1
 
 # Default number of replicas of a new topic. -1 means 3, or 1 while there are fewer than 3
-# brokers, raised as brokers join. Use an odd number: 2 replicas tolerate no broker failure, and
-# 4 tolerate only one, as 3 do.
+# brokers; such a topic gains replicas as brokers join. Use an odd number: 2 replicas tolerate
+# no broker failure, and 4 tolerate only one, as 3 do.
 # Allowed: -1, or 1 to 5.
 default.replication.factor: -1
 

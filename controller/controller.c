@@ -378,9 +378,10 @@ bool controller_is_ready(const struct controller *c, char reason[256])
     else if (uuid_is_zero(store_facts(metadata_group_store(c->metadata))->cluster_id))
         snprintf(reason, 256, "waiting for the first entry of the metadata log");
     else if (controller_leader(c) < 0)
-        snprintf(reason, 256,
-                 "no leader is known: most controllers are unreachable, or this one was removed "
-                 "(see `flotilla controller discover`)");
+        snprintf(
+            reason, 256,
+            "no leader is known: a majority of the controllers is unreachable, or this one was removed "
+            "(see `flotilla controller discover`)");
     else
         return true;
     return false;

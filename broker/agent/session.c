@@ -476,7 +476,7 @@ static void on_heartbeat(struct ask *a, enum status result, struct reader *body)
     } else if (result == STATUS_OK) { /* the session ended over there */
         TRACE_INFO(
             s->env->trace,
-            "the leading controller has no session for this broker, registering again status=%s",
+            "registering again: the controller leader has no session for this broker status=%s",
             status_name(status_of_code(answer.error_code)));
         register_later(s, REGISTER_AGAIN_MS);
     } else {

@@ -55,7 +55,7 @@ static const char *check_broker_hello(struct broker *b, const struct greeting *t
         acquaintances_make_way(b->node.known, theirs); /* another process may hold its node id */
     return agent_knows(b->agent, theirs->process)
                ? NULL
-               : "no broker of this cluster has that node id (yet)";
+               : "the broker is not registered yet, or is awaiting replacement";
 }
 
 const char *broker_check_hello(void *owner, const struct greeting *theirs,

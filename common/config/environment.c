@@ -152,7 +152,7 @@ static bool load_option(struct config *c, const struct config_sources *from, str
                is_command_list(value, &list)) {
         c->ignored_controllers = list;
         config_warn(c,
-                    "ignoring environment variable that only the flotilla command can use "
+                    "ignoring environment variable in the format of the flotilla command "
                     "name=FLOTILLA_CONTROLLERS reason=\"a %s\"",
                     c->program == CONFIG_BROKER
                         ? "broker needs 1, 3 or 5 different controllers"

@@ -40,7 +40,7 @@ static_assert(offsetof(struct config_broker, node_id) == 0 && CONFIG_BROKER == 0
 const struct config_option config_options[] = {
     { "node_id", CONFIG_INT, 0, INT32_MAX, .preset = "1", OF_BOTH(node_id),
       .help = "Id of this node. It must be unique among the brokers, or among the controllers. "
-              "Never reuse the id of a node whose data directory still exists." },
+              "Reuse an id only to replace a node whose data directory is lost." },
     { "data", CONFIG_TEXT, 1, CONFIG_TEXT_SIZE - 1,
       .preset_help = "./flotilla-data/broker-<node_id>", OF_BROKER(data),
       .help = "Data directory. It is created if it is missing, and only one process can use it "
@@ -158,7 +158,8 @@ const struct config_option config_options[] = {
     { "default.replication.factor", CONFIG_INT, 1, LIMIT_REPLICATION, .or_minus_one = true,
       .preset = "-1", OF_BOTH(default_replication),
       .help = "Default number of replicas of a new topic. -1 means 3, or 1 while there are "
-              "fewer than 3 brokers, raised as brokers join. Use an odd number: 2 replicas "
+              "fewer than 3 brokers; such a topic gains replicas as brokers join. "
+              "Use an odd number: 2 replicas "
               "tolerate no broker failure, and 4 tolerate only one, as 3 do." },
     { "message.max.bytes", CONFIG_BYTES, KIB(1), LIMIT_BATCH_BYTES, .preset = "1048588",
       OF_BROKER(message_max_bytes),

@@ -107,7 +107,8 @@ static void host_metrics(struct host *h, struct metrics *m)
     if (m == NULL) return;
     metrics_read(m, METRIC_COUNTER, "raft_guard_hits_total",
                  "Raft messages and events that a safety check in front of libraft "
-                 "dropped, corrected or rejected, by rule.",
+                 "dropped, corrected or rejected, by rule. Some are normal after elections "
+                 "and restarts.",
                  hit_labels, 2, emit_hits, h);
     metrics_gauge(m, "raft_replicas", "Raft replicas hosted by this process.", replicas_count, h);
     metrics_read(m, METRIC_GAUGE, "raft_replicas_by_role",
@@ -119,9 +120,14 @@ static void host_metrics(struct host *h, struct metrics *m)
                   damaged_count, h);
     metrics_read(m, METRIC_COUNTER, "raft_elections_total",
                  "Elections started by replicas of this process.", NULL, 0, emit_elections, h);
-    metrics_read(m, METRIC_COUNTER, "log_recoveries_total",
-                 "Log recoveries at replica start, by the condition that was found.", find_labels,
-                 1, emit_finds, h);
+    metrics_read(
+        m, METRIC_COUNTER, "log_recoveries_total",
+        "Log recoveries at replica start, by finding: an intact log (nothing_to_mend), "
+        "unindexed entries (unsealed_tail), a partial write (torn_tail), a rebuilt index "
+        "(no_index, no_record), removed leftovers (segment_begun, segment_left, file_left), "
+        "a completed snapshot install (copy_adopted), corruption (damage), lost entries "
+        "(lost_end) or a lost vote (lost_vote).",
+        find_labels, 1, emit_finds, h);
     metrics_read(m, METRIC_COUNTER, "raft_entries_mended_total",
                  "Corrupt log entries that were repaired with a copy from another replica.", NULL,
                  0, emit_mended, h);

@@ -39,7 +39,7 @@ static void add(struct admin_command *c, const struct greeting *theirs)
     admin_command_propose(
         c, &m,
         arena_printf(c->arena,
-                     "is joining as a standby. Once it has caught up, it becomes a voter%s. "
+                     "added as a standby. Once it has caught up, it becomes a voter%s. "
                      "`flotilla controller list` shows its progress.",
                      c->q.replaces >= 0 ? " in place of the old controller" : ""));
 }
@@ -63,7 +63,8 @@ static void meet(struct admin_command *c, const struct greeting *theirs)
 {
     part(c);
     if (is_member(c, theirs)) {
-        admin_command_done(c, "is already a member with this data directory. Nothing was changed.");
+        admin_command_done(c,
+                           "it is already a member with this data directory. Nothing was changed.");
         return;
     }
     if (!uuid_is_zero(theirs->cluster_id)) {

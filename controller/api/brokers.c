@@ -189,7 +189,7 @@ static void on_registered(struct command_op *op, enum status result)
     struct registration *x = CONTAINER_OF(op, struct registration, op);
     if (result == STATUS_OK) result = op->applied.status;
     if (result == STATUS_OK && controller_leads(x->controller)) {
-        TRACE_INFO(x->controller->env->trace, "broker registered broker=%d boot=%llu",
+        TRACE_INFO(x->controller->env->trace, "broker registered broker=%d start_counter=%llu",
                    x->q.me.node_id, (unsigned long long)x->q.me.boot);
         begin_session(x, op->applied.held);
         return;

@@ -88,7 +88,7 @@ static const char *problem_of(struct status_answer *x, const struct controller_r
     if (m == NULL) return "it is not a member of the controller quorum yet";
     struct metadata_group *g = x->controller->metadata;
     if (metadata_group_leads(g) && !replica_has_heard(metadata_group_replica(g), row->replica_id))
-        return "it is running but does not respond to Raft messages. Check its log";
+        return "it has not responded to Raft messages yet. If this lasts, check its log";
     if (metadata_group_leads(g) && !member_sync_is_in_isr(sync))
         return "it is catching up with the metadata log";
     return NULL;

@@ -67,9 +67,10 @@ struct admin_outcome topic_check_name(struct admin_call *c, struct slice name, b
     struct topic_row row;
     *is_deleting = false;
     if (!topic_name_is_valid(name))
-        return admin_fail(c, KAFKA_INVALID_TOPIC,
-                          "A topic name has 1 to 249 of the characters a-z, A-Z, 0-9, '.', '_' and "
-                          "'-', and is neither '.' nor '..'.");
+        return admin_fail(
+            c, KAFKA_INVALID_TOPIC,
+            "Invalid topic name: use 1 to 249 characters from a-z, A-Z, 0-9, '.', '_' and "
+            "'-'. The names '.' and '..' are not allowed.");
     enum status s =
         query_topic_by_name(metadata_group_store(c->controller->metadata), c->arena, name, &row);
     if (s == STATUS_NOT_FOUND) return check_collision(c, name);

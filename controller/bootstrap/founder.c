@@ -357,8 +357,8 @@ static void say_join(struct founder *f, struct uuid cluster)
     uuid_to_text(cluster, id);
     snprintf(text, sizeof text,
              "cluster %s exists, and this data directory is not a member of it. Run "
-             "`flotilla controller add %d@%s`, with `--replaces %d` if this controller "
-             "lost its previous data directory.",
+             "`flotilla controller add %d@%s`. Add `--replaces %d` if "
+             "`flotilla controller list` still shows this node id.",
              id, c->node_id, config_address_text(&c->advertised, address), c->node_id);
     say(f, text);
 }

@@ -102,13 +102,34 @@ static bool controller_votes(const struct await *a, const struct cluster_status_
     return members > 0 && well == members;
 }
 
+bool await_nodes_are_healthy(const struct cluster_status_response *s, char line[AWAIT_LINE_SIZE])
+{
+    for (uint32_t i = 0; i < s->controllers.n; i++) {
+        const struct cluster_status_controller *c = &s->controllers.at[i];
+        struct slice problem = c->is_connected ? c->problem : slice_of_text("it is not connected");
+        if (problem.n == 0) continue;
+        snprintf(line, AWAIT_LINE_SIZE, "controller %d: %.*s", c->node_id, (int)problem.n,
+                 (const char *)problem.at);
+        return false;
+    }
+    for (uint32_t i = 0; i < s->brokers.n; i++) {
+        const struct cluster_status_broker *b = &s->brokers.at[i];
+        if (slice_equal_text(b->state, "removed")) continue;
+        if (slice_equal_text(b->state, "active") && !b->is_shutting_down) continue;
+        snprintf(line, AWAIT_LINE_SIZE, "broker %d is not active", b->node_id);
+        return false;
+    }
+    return true;
+}
+
 bool await_is_met(const struct await *a, const struct cluster_status_response *s,
                   char line[AWAIT_LINE_SIZE])
 {
     line[0] = '\0';
     if (a->controller >= 0) return controller_votes(a, s, line);
     if (a->until_gone) return topic_is_gone(a, s, line);
-    return partitions_are_settled(a, s, line);
+    return partitions_are_settled(a, s, line) &&
+           (!a->prefers_all_nodes || await_nodes_are_healthy(s, line));
 }
 
 /* ---- asking until it is so ---- */
@@ -148,9 +169,14 @@ int await_cluster(struct cli *cli, const struct await *a)
         loop_sleep(&cli->loop, PAUSE_MS);
         now = loop_now_ms(&cli->loop);
     }
+    if (!is_met && a->prefers_all_nodes) {
+        struct await required = *a;
+        struct err err = { { 0 } };
+        required.prefers_all_nodes = false;
+        (void)look(cli, &required, cli->timeout_ms, &is_met, line, &err);
+    }
     if (!is_met)
-        return cli_fail(cli, CLI_TIMED_OUT,
-                        "stopped waiting after %g s, but the cluster keeps working on it: %s",
+        return cli_fail(cli, CLI_TIMED_OUT, "stopped waiting after %g s, which cancels nothing: %s",
                         (double)cli->timeout_ms / 1000, said);
     cli_progress(cli, NULL);
     return CLI_DONE;

@@ -52,14 +52,14 @@ const struct command broker_commands[] = {
       .help =
           "STATE is one of:\n"
           "  active                the broker is serving\n"
-          "  disk full             it accepts no writes until disk space is freed\n"
+          "  disk full             free space is below low_disk, so it does not count towards write quorums\n"
           "  offline               it has stopped sending heartbeats (silent in JSON)\n"
           "  awaiting replacement  its data directory is new; see flotilla broker replace (held in JSON)\n"
           "  shutting down         it is handing over its leaderships before it exits\n"
           "  removed               it was removed from the cluster\n"
           "REPLICAS counts the replicas assigned to the broker, and LEADERS the partitions that it leads.\n"
-          "UNKNOWN counts what the controllers have no record of: replica directories, which are kept but\n"
-          "not started, and running replicas.\n",
+          "UNKNOWN counts the broker's replicas that are missing from the cluster metadata, whether they\n"
+          "are running or only on disk.\n",
       .examples =
           "flotilla broker list\n"
           "flotilla broker list -o json | jq -r '.[] | select(.state != \"active\").node_id'\n",

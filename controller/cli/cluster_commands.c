@@ -62,24 +62,13 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
     return config_text_take(&text);
 }
 
-static bool is_well(const struct cluster_status_response *s)
-{
-    struct status_counts c = status_count(s, NULL);
-    for (uint32_t i = 0; i < s->controllers.n; i++)
-        if (!s->controllers.at[i].is_connected || s->controllers.at[i].problem.n > 0) return false;
-    for (uint32_t i = 0; i < s->brokers.n; i++) {
-        const struct cluster_status_broker *b = &s->brokers.at[i];
-        if (slice_equal_text(b->state, "removed")) continue;
-        if (!slice_equal_text(b->state, "active") || b->is_shutting_down) return false;
-    }
-    return s->brokers.n > 0 && c.settled == c.partitions;
-}
-
 static int run_status(struct cli *cli, const struct args *args)
 {
     struct cluster_status_response s;
     struct await a = AWAIT_ALL;
+    char problem[AWAIT_LINE_SIZE];
     a.needs_broker = true;
+    a.prefers_all_nodes = args_has(args, "check");
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
     int failed = args_has(args, "wait") ? await_cluster(cli, &a) : CLI_DONE;
     if (failed == CLI_DONE) failed = cli_status(cli, NULL, &s);
@@ -87,7 +76,8 @@ static int run_status(struct cli *cli, const struct args *args)
     failed =
         cli->is_json ? cli_show(cli, status_tree(&s), NULL) : cli_print(cli, status_words(cli, &s));
     if (failed != CLI_DONE) return failed;
-    return args_has(args, "check") && !is_well(&s) ? CLI_FAILED : CLI_DONE;
+    if (!args_has(args, "check") || await_is_met(&a, &s, problem)) return CLI_DONE;
+    return cli_fail(cli, CLI_FAILED, "check failed: %s", problem);
 }
 
 const struct command cluster_commands[] = {
@@ -100,13 +90,13 @@ const struct command cluster_commands[] = {
           "start, move or catch up, or while\nleadership returns to the preferred "
           "replica. It is blocked when it cannot make progress:\n\"blocked by\" "
           "gives the reason, and \"next\" gives the next action and its "
-          "time.\nDuring a rolling restart, stop the next broker only after --wait "
-          "or --check succeeds.\nFor the broker states, see flotilla broker list "
+          "time.\nDuring a rolling restart, stop the next node only after --wait --check succeeds.\n"
+          "--wait alone does not wait for controllers.\nFor the broker states, see flotilla broker list "
           "--help.\n",
-      .examples = "flotilla cluster status\n# after restarting a broker, wait until it is "
-                  "safe to stop the next one\nflotilla cluster status --wait --timeout "
-                  "5m\n# for monitoring\nflotilla cluster status --check -o json | jq "
-                  ".partitions_blocked\n",
+      .examples =
+          "flotilla cluster status\n# after restarting a broker, wait until it is "
+          "safe to stop the next one\nflotilla cluster status --wait --check --timeout 5m\n# for monitoring\nflotilla cluster status --check -o json | jq "
+          ".partitions_blocked\n",
       .options = status_options,
       .run = run_status },
     { .group = "cluster",

@@ -113,11 +113,17 @@ static int run_discover(struct cli *cli, const struct args *args)
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
     json_t *rows = json_array();
     size_t n = discover_all(cli, answers), answered = 0;
+    bool has_leader = false;
     for (size_t i = 0; i < n; i++) {
+        json_t *row = discovered(&answers[i]);
         answered += answers[i].status == STATUS_OK;
-        json_array_append_new(rows, discovered(&answers[i]));
+        has_leader |= json_is_integer(json_object_get(row, "leader_id"));
+        json_array_append_new(rows, row);
     }
     int failed = cli_show(cli, rows, discover_columns);
+    if (!has_leader)
+        cli_warn(cli, "no leader: %zu of %zu controllers responded, and a majority is needed",
+                 answered, n);
     return failed == CLI_DONE && answered == 0 ? CLI_TIMED_OUT : failed;
 }
 
@@ -255,7 +261,8 @@ const struct command controller_commands[] = {
       .help =
           "A controller that considers itself the leader confirms this with a majority before it "
           "responds.\n"
-          "The exit status is 0 if exactly one leader is confirmed.\n",
+          "The exit status is 0 if exactly one leader is confirmed. APPLIED is the last applied metadata\n"
+          "index. STATE is a hash of the metadata, and is comparable only at equal APPLIED.\n",
       .examples = "flotilla controller verify\n"
                   "flotilla controller verify -o json | jq '.[] | select(.is_leader)'\n",
       .run = run_verify },

@@ -62,7 +62,7 @@ static const struct row kafka_rows[] = {
       { CLI_FAILED, "invalid consumer group name (INVALID_GROUP_ID)" } },
     { KAFKA_UNKNOWN_MEMBER_ID,
       false,
-      { CLI_FAILED, "the group has members, and only they may commit offsets; stop them first "
+      { CLI_FAILED, "cannot change offsets while the group has members; stop its consumers first "
                     "(UNKNOWN_MEMBER_ID)" } },
     { KAFKA_INVALID_COMMIT_OFFSET_SIZE,
       false,

@@ -390,6 +390,8 @@ static int run_reset(struct cli *cli, const struct args *args)
     if (failed == CLI_DONE) failed = find_offsets(&o, &to, only, &topic, rows);
     offsets_close(&o);
     if (failed == CLI_DONE && !args_has(args, "dry-run")) failed = commit(cli, b, group, &topic);
+    if (failed == CLI_DONE && args_has(args, "dry-run"))
+        cli_warn(cli, "dry run: no offsets were changed");
     if (failed == CLI_DONE) return cli_show(cli, rows, reset_columns);
     json_decref(rows);
     return failed;

@@ -148,7 +148,7 @@ int offsets_begin_at(struct offsets *o, int32_t partition, const struct start_at
     *begin = start_at_offset(from, first, *end, at_time);
     if (*begin >= first && *begin <= *end) return CLI_DONE;
     return cli_fail(o->cli, CLI_FAILED,
-                    "%s-%d: offset %" PRId64 " is out of range; the partition has offsets %" PRId64
-                    " to %" PRId64,
+                    "%s-%d: offset %" PRId64 " is out of range; the start offset is %" PRId64
+                    " and the end offset is %" PRId64,
                     o->topic, partition, *begin, first, *end);
 }

@@ -21,8 +21,8 @@ static const struct option produce_options[] = {
       .value = "N",
       .min = 0,
       .max = LIMIT_PARTITIONS_PER_TOPIC,
-      .help = "write all records to this partition. Default: choose by key, and rotate through "
-              "the partitions for records without a key" },
+      .help = "write all records to this partition. Default: choose by key, and send each batch of "
+              "records without a key to the next partition" },
     { .name = "key",
       .letter = 'k',
       .kind = OPTION_TEXT,

@@ -84,7 +84,7 @@ const struct column status_broker_columns[] = {
     { "REPLICAS", "replicas", COLUMN_NUMBER },
     { "LEADERS", "leaders", COLUMN_NUMBER },
     { "FREE", "free", COLUMN_NUMBER },
-    { "HEARD", "heard", COLUMN_NUMBER },
+    { "LAST HEARTBEAT", "heard", COLUMN_NUMBER },
     { "VERSION", "software_version", COLUMN_TEXT },
     { "UNKNOWN", "unknown", COLUMN_PROSE },
     { 0 },

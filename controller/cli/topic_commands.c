@@ -30,7 +30,8 @@ static const struct option create_options[] = {
       .min = -1,
       .max = LIMIT_REPLICATION,
       .help = "replicas per partition, 1 to 5. -1 means 3, or 1 while there are fewer than 3 "
-              "brokers, raised as brokers join. Use an odd number: 2 replicas tolerate no "
+              "brokers; such a topic gains replicas as brokers join. "
+              "Use an odd number: 2 replicas tolerate no "
               "broker failure, and 4 tolerate only one, as 3 do. Default: the controllers' "
               "default.replication.factor, which is -1 unless set" },
     { .name = "config",

@@ -269,7 +269,7 @@ static int alter(struct cli *cli, const char *name)
                              r.responses.at[0].error_message);
     uint32_t n = q.resources.at[0].configs.n;
     return cli_done(cli, json_pack("{s:s, s:i}", "topic", name, "changed", (int)n),
-                    "topic %s: %u option%s changed\n", name, n, n == 1 ? "" : "s");
+                    "topic %s: %u setting%s changed\n", name, n, n == 1 ? "" : "s");
 }
 
 int topic_config_run(struct cli *cli, const struct args *args)

@@ -78,7 +78,7 @@ static const char *state_of(const struct seen *s, const struct wanted_partition 
     const struct seen_broker *b = seen_broker_find(s, r->broker);
     const struct seen_replica *seen = seen_replica_find(b, p->raft_group, r->replica_id);
     if (r->fate == FATE_LOST) return "lost";
-    if (b == NULL || !b->connected) return "away";
+    if (b == NULL || !b->connected) return "offline";
     if (seen == NULL) return r->created ? "missing" : "not started";
     return seen->closing_committed ? "closed" : seen_state_name(seen->state);
 }
@@ -87,7 +87,7 @@ static const char *role_of(const struct wanted_replica *r, const struct seen_lea
 {
     const struct seen_member *m = leader != NULL ? seen_member_find(leader, r->replica_id) : NULL;
     if (leader != NULL && m == NULL) return "non-member";
-    return (m != NULL ? m->voter : r->voter) ? "voter" : "stand-by";
+    return (m != NULL ? m->voter : r->voter) ? "voter" : "standby";
 }
 
 static void tell_is(const struct wanted_partition *p, const struct seen *s, struct verdict *v)

@@ -116,7 +116,9 @@ void apply_add_controller(struct applying *a, const struct metadata_command_add_
                "Controller %d was already added with this data directory.", (int)x->node_id);
     else if (replaces && !is_member(a, x->replaces_node_id))
         reject(a, STATUS_NOT_FOUND, KAFKA_INVALID_REQUEST,
-               "Controller %d is not a member of the controller quorum.", (int)x->replaces_node_id);
+               "Controller %d is not a member of the controller quorum, so it cannot be replaced. "
+               "Run the command without --replaces.",
+               (int)x->replaces_node_id);
     else if (is_member(a, x->node_id) && x->replaces_node_id != x->node_id)
         reject(a, STATUS_EXISTS, KAFKA_INVALID_REQUEST,
                "Controller %d is already a member of the controller quorum. If its data "

@@ -815,7 +815,7 @@ static void a_name_is_not_given_away_while_an_old_majority_could_acknowledge(voi
     }
     flotilla_run(s.f, 10000);
     assert_int_equal(kafka_create_topic(s.k, "orders", 1, 1, 3000, why), 36);
-    assert_non_null(strstr(why, "is being deleted"));
+    assert_non_null(strstr(why, "is still being deleted"));
     sim_heal_all(flotilla_sim(s.f));
     flotilla_run(s.f, 10000);
     uint64_t before = kafka_writer_acked(old);

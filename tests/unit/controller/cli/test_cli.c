@@ -508,7 +508,7 @@ static void wait_gives_up_with_what_is_missing(void **state)
     struct story *s = *state;
     s->settled_after = 1000;
     assert_int_equal(flotilla(&s->fake, "cluster status --wait -t 700ms"), CLI_TIMED_OUT);
-    assert_says(s->fake.err, "stopped waiting after 0.7 s, but the cluster keeps working on it: "
+    assert_says(s->fake.err, "stopped waiting after 0.7 s, which cancels nothing: "
                              "1 of 3 partitions healthy; orders-1: broker 3 is not connected");
     assert_string_equal(s->fake.out, "");
 }

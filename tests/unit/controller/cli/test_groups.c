@@ -372,7 +372,8 @@ static void a_reset_commits_what_it_shows(void **state)
     assert_int_equal(s->committed[1], 7);
     assert_int_equal(run(s, "group reset billing orders --partition 2"), CLI_NOT_FOUND);
     assert_int_equal(run(s, "group reset billing orders --to 70"), CLI_FAILED);
-    assert_says(s->fake.err, "offset 70 is out of range; the partition has offsets 0 to 50");
+    assert_says(s->fake.err,
+                "offset 70 is out of range; the start offset is 0 and the end offset is 50");
 }
 
 static void what_has_members_is_left_alone(void **state)

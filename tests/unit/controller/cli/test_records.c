@@ -349,7 +349,8 @@ static void reading_begins_and_ends_where_it_is_told(void **state)
         assert_string_equal(s->fake.out, rows[i][1]);
     }
     assert_int_equal(run(s, "consume orders -p 0 --from 6", ""), CLI_FAILED);
-    assert_says(s->fake.err, "offset 6 is out of range; the partition has offsets 0 to 5");
+    assert_says(s->fake.err,
+                "offset 6 is out of range; the start offset is 0 and the end offset is 5");
     assert_int_equal(run(s, "consume orders -p 0 --from x", ""), CLI_USAGE);
 }
 
