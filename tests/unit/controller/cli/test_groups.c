@@ -381,8 +381,7 @@ static void what_has_members_is_left_alone(void **state)
     struct story *s = *state;
     s->code = KAFKA_UNKNOWN_MEMBER_ID;
     assert_int_equal(run(s, "group reset billing orders"), CLI_FAILED);
-    assert_says(s->fake.err, "the group has members, and only they may commit offsets; stop "
-                             "them first");
+    assert_says(s->fake.err, "cannot change offsets while the group has members");
     s->code = KAFKA_NON_EMPTY_GROUP;
     assert_int_equal(run(s, "group delete billing"), CLI_FAILED);
     assert_says(s->fake.err, "the group has members; stop them first");
