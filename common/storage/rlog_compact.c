@@ -126,7 +126,10 @@ void rlog_compact_start(struct rlog *l, struct rlog_compaction *c)
 void rlog_compact_stop(struct rlog_compaction *c)
 {
     struct compaction_run *run = c->log->compaction;
-    if (run != NULL && run->op == c) run->is_stopped = true;
+    if (run == NULL || run->op != c) return;
+    run->is_stopped = true;
+    /* The pause is as long as the last job took, which can be a whole disk outage. */
+    if (env_timer_is_running(&run->next)) env_timer_start_us(run->log->env, &run->next, 0, on_next);
 }
 
 static void run_free(struct compaction_run *run)

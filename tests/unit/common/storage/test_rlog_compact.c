@@ -228,6 +228,28 @@ static void a_log_that_closes_does_not_wait_for_it(void **state)
     world_free(w);
 }
 
+static void stop_call(void *arg)
+{
+    rlog_compact_stop(arg);
+}
+
+/* A snapshot cannot be installed until the compaction has ended. */
+static void stopped_compaction_does_not_finish_its_pause_after_a_slow_job(void **state)
+{
+    enum { OUTAGE_MS = 20000 };
+    struct world *w = world_with_keys();
+    struct compact_call call = compact_call_of(w, BASE + 26, 1000);
+    sim_disk_fail_next(w->s.disk, SIM_OP_READ, "*.log", 1, SIM_FAULT_HANG, OUTAGE_MS);
+    sim_process_call(w->s.process, compact_call, &call);
+    sim_run_for(w->s.sim, OUTAGE_MS + 1000);
+    assert_false(call.is_done);
+    sim_process_call(w->s.process, stop_call, &call.op);
+    sim_run_for(w->s.sim, 100);
+    assert_true(call.is_done);
+    assert_int_equal(call.result, STATUS_CANCELED);
+    world_free(w);
+}
+
 /* Retention may take what is being written anew. */
 static void what_is_dropped_meanwhile_stays_dropped(void **state)
 {
@@ -488,6 +510,7 @@ int main(void)
         cmocka_unit_test(an_owner_who_says_no_ends_it_and_nothing_has_changed),
         cmocka_unit_test(what_a_run_that_ended_on_the_way_has_not_done_the_next_one_does),
         cmocka_unit_test(a_log_that_closes_does_not_wait_for_it),
+        cmocka_unit_test(stopped_compaction_does_not_finish_its_pause_after_a_slow_job),
         cmocka_unit_test(what_is_dropped_meanwhile_stays_dropped),
         cmocka_unit_test(what_is_dropped_while_keys_are_learned_ends_no_run),
         cmocka_unit_test(what_is_merged_with_a_dropped_file_at_any_moment_stays),
