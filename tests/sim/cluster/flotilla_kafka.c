@@ -351,6 +351,8 @@ static const struct create_topics_config compacted[] = {
       { (const uint8_t *)(value), sizeof(value) - 1 } }
     CONFIG("cleanup.policy", "compact"),
     CONFIG("segment.ms", "500"),
+    CONFIG("max.compaction.lag.ms",
+           "5000"), /* so that a leader does not wait for a lost follower */
     CONFIG("min.cleanable.dirty.ratio", "0.01"),
 #undef CONFIG
 };
