@@ -186,7 +186,7 @@ static void a_variable_that_is_no_option_causes_a_warning_only(void **state)
         { "FLOTILLA_NUM_PARTITIONS=2", "use_instead=FLOTILLA_NUM__PARTITIONS" },
         { "FLOTILLA_rack=1", "use_instead=FLOTILLA_RACK" },
         { "FLOTILLA_LOG_DIRS=/a", "use_instead=FLOTILLA_DATA" },
-        { "FLOTILLA_CONTROLLERS=a:1,b:1", "only the flotilla command" },
+        { "FLOTILLA_CONTROLLERS=a:1,b:1", "format of the flotilla command" },
         { "KAFKA_LOG_DIRS=/a", "name=KAFKA_LOG_DIRS use_instead=FLOTILLA_DATA" },
         { "KAFKA_CFG_NODE_ID=2", "use_instead=FLOTILLA_NODE_ID" },
         { "KAFKA_LOG_RETENTION_HOURS=2", "use_instead=FLOTILLA_LOG__RETENTION__HOURS" },
