@@ -70,6 +70,11 @@ foreach(test ${unit_tests})
     set_tests_properties(${folder}/${name} PROPERTIES LABELS unit TIMEOUT ${hangs_s} ENVIRONMENT "${test_environment}")
 endforeach()
 
+# Each of these takes over ten seconds, so the quick tier leaves them to the default tier.
+set_tests_properties(broker/handlers/offsets common/raft/changes common/raft/compaction common/raft/host
+                     common/raft/install common/raft/replica common/storage/rlog_crash controller/controller
+                     PROPERTIES LABELS "unit;long")
+
 file(GLOB sim_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/sim sim/*/test_*.c)
 add_custom_target(simulation_tests)
 foreach(test ${sim_tests})
