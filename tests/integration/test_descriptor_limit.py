@@ -5,7 +5,7 @@ import resource
 
 import pytest
 from cluster import eventually
-from wire import Connection, record_batch
+from wire import Connection, recent_batch, record_batch
 
 
 @pytest.mark.parametrize(("limit", "partitions"), [(256, 150), pytest.param(1024, 600, marks=pytest.mark.full)])
@@ -38,7 +38,7 @@ def test_partitions_start_and_accept_writes_while_connections_use_most_descripto
         cluster.flotilla("topic", "create", "many", "--partitions", partitions, "--timeout", "60s")
 
         def produce_to_all():
-            batches = [{"index": p, "records": record_batch()} for p in range(partitions)]
+            batches = [{"index": p, "records": recent_batch()} for p in range(partitions)]
             topics = [{"name": "many", "partitions": batches}]
             response = connections[0].ask("Produce", 7, transactional_id=None, acks=-1, timeout_ms=30000, topics=topics)
             return all(p["error_code"] == 0 for p in response["topics"][0]["partitions"])

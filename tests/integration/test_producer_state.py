@@ -2,14 +2,14 @@
 
 import pytest
 from cluster import eventually
-from wire import Connection, record_batch
+from wire import Connection, recent_batch
 
 PARTITIONS, PRODUCERS = 20, 1500  # 30,000 entries; a quarter of 16 MiB holds 13,800
 
 
 def produce(connection, producer_id):
     """Writes the producer's first batch to every partition. The offsets, or None after any error."""
-    batch = record_batch(producer_id=producer_id, producer_epoch=0, base_sequence=0)
+    batch = recent_batch(producer_id=producer_id, producer_epoch=0, base_sequence=0)
     topics = [{"name": "t", "partitions": [{"index": i, "records": batch} for i in range(PARTITIONS)]}]
     results = connection.ask("Produce", 9, acks=-1, timeout_ms=30000, topics=topics)["topics"][0]["partitions"]
     return None if any(r["error_code"] for r in results) else {r["base_offset"] for r in results}

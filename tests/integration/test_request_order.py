@@ -2,7 +2,7 @@
 
 import pytest
 from cluster import eventually
-from wire import APIS, Connection, record_batch, request_header, response_body
+from wire import APIS, Connection, recent_batch, request_header, response_body
 
 ROUNDS = 20
 TOPIC_RESOURCE = 2
@@ -42,7 +42,7 @@ def metadata(topic):
 
 
 def produce(topic, acks=-1):
-    topics = [{"name": topic, "partitions": [{"index": 0, "records": record_batch()}]}]
+    topics = [{"name": topic, "partitions": [{"index": 0, "records": recent_batch()}]}]
     return "Produce", 7, {"acks": acks, "timeout_ms": 60000, "topics": topics}
 
 

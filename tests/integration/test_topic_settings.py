@@ -7,7 +7,7 @@ import sys
 
 import pytest
 from cluster import eventually
-from wire import ROOT, Connection, record_batch
+from wire import ROOT, Connection, recent_batch
 
 sys.path.append(str(ROOT / "tests/upgrade"))
 import release_data  # noqa: E402
@@ -64,7 +64,7 @@ def test_librdkafka_reads_what_the_broker_compressed(shared_cluster, codec):
 def test_acks_0_batches_are_recompressed_and_written_after_the_producer_disconnects(shared_cluster):
     shared_cluster.flotilla("topic", "create", "unanswered", "--config", "compression.type=gzip")
     kcat(shared_cluster, "-P", "-t", "unanswered", input=b"first\n")  # waits until the leader serves
-    topics = [{"name": "unanswered", "partitions": [{"index": 0, "records": record_batch([b"v"])}] * 50}]
+    topics = [{"name": "unanswered", "partitions": [{"index": 0, "records": recent_batch([b"v"])}] * 50}]
     with Connection(shared_cluster["broker1"].address("kafka")) as c:
         c.tell("Produce", 9, acks=0, timeout_ms=30000, topics=topics)
     assert kcat(shared_cluster, "-C", "-t", "unanswered", "-c", "51") == b"first\n" + b"v\n" * 50

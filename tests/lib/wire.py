@@ -13,6 +13,7 @@ import re
 import socket
 import struct
 import sys
+import time
 import uuid
 from pathlib import Path
 
@@ -371,6 +372,11 @@ def record_batch(values=(b"v",), times=None, squeeze=None, crc=None, **header):
     data = BATCH.pack(*(fields[name] for name in BATCH_FIELDS)) + records
     crc = crc32c(data[CRC_BEGIN:]) if crc is None else crc
     return data[:CRC_BEGIN - 4] + struct.pack(">I", crc) + data[CRC_BEGIN:]
+
+
+def recent_batch(values=(b"v",), **header):
+    """A batch with the current time. The default time of record_batch is old enough for retention to delete it."""
+    return record_batch(values, times=[int(time.time() * 1000)] * len(values), **header)
 
 
 def batches(data):
