@@ -179,7 +179,8 @@ static enum status read_everything(struct wanted_cache *c, struct store *s, stru
     if (status == STATUS_OK) status = take_brokers(c, s, &w);
     if (status != STATUS_OK) return status;
     const struct wanted_partition *next = w.partitions;
-    for (const struct topic_row *row = rows.at; row != rows.at + rows.n; row++) {
+    for (size_t i = 0; i < rows.n; i++) {
+        const struct topic_row *row = &rows.at[i];
         ASSERT(uuid_equal(next->topic_id, row->topic_id));
         topic_add(c, row, next, (size_t)row->partitions);
         next += row->partitions;
