@@ -1,0 +1,149 @@
+/* Kafka's ACL model: bindings, filters, and an indexed set that decides requests the way Kafka's
+ * StandardAuthorizer does. Super users and the audit mode are in authorizer.h.
+ *
+ * Everything here is pure. A set is immutable, so any thread may build or read one. The numbers of
+ * the enums are those of Kafka's protocol. */
+#ifndef FLOTILLA_SECURITY_ACL_H
+#define FLOTILLA_SECURITY_ACL_H
+
+#include "common/base/err.h"
+#include "common/base/slice.h"
+#include "common/base/status.h"
+#include "common/env/env.h"
+
+/* The longest resource name and principal in a binding. A prefixed pattern covers longer names. */
+enum { ACL_NAME_BYTES_MAX = 512, ACL_PRINCIPAL_BYTES_MAX = 512 };
+
+#define ACL_WILDCARD "*"
+#define ACL_ANY_USER "User:*"
+#define ACL_CLUSTER_NAME "kafka-cluster"
+
+/* ANY and MATCH occur only in filters. */
+enum acl_resource_type {
+    ACL_RESOURCE_ANY = 1,
+    ACL_RESOURCE_TOPIC,
+    ACL_RESOURCE_GROUP,
+    ACL_RESOURCE_CLUSTER,
+    ACL_RESOURCE_TRANSACTIONAL_ID,
+    ACL_RESOURCE_DELEGATION_TOKEN, /* stored for ACLs imported from Kafka, never consulted */
+    ACL_RESOURCE_USER,             /* likewise */
+    ACL_RESOURCE_END,
+};
+
+enum acl_pattern_type {
+    ACL_PATTERN_ANY = 1,
+    ACL_PATTERN_MATCH, /* every pattern that applies to the filter's resource name */
+    ACL_PATTERN_LITERAL,
+    ACL_PATTERN_PREFIXED,
+    ACL_PATTERN_END,
+};
+
+enum acl_operation {
+    ACL_OP_ANY = 1,
+    ACL_OP_ALL,
+    ACL_OP_READ,
+    ACL_OP_WRITE,
+    ACL_OP_CREATE,
+    ACL_OP_DELETE,
+    ACL_OP_ALTER,
+    ACL_OP_DESCRIBE,
+    ACL_OP_CLUSTER_ACTION,
+    ACL_OP_DESCRIBE_CONFIGS,
+    ACL_OP_ALTER_CONFIGS,
+    ACL_OP_IDEMPOTENT_WRITE,
+    ACL_OP_CREATE_TOKENS,
+    ACL_OP_DESCRIBE_TOKENS,
+    ACL_OP_TWO_PHASE_COMMIT,
+    ACL_OP_END,
+};
+
+enum acl_permission {
+    ACL_PERMISSION_ANY = 1,
+    ACL_PERMISSION_DENY,
+    ACL_PERMISSION_ALLOW,
+    ACL_PERMISSION_END,
+};
+
+/* Kafka's spelling: "TransactionalId", "Prefixed", "DescribeConfigs", "Allow". Any other number is
+ * "Unknown". */
+const char *acl_resource_type_name(enum acl_resource_type type);
+const char *acl_pattern_type_name(enum acl_pattern_type type);
+const char *acl_operation_name(enum acl_operation operation);
+const char *acl_permission_name(enum acl_permission permission);
+/* Ignores case, '-' and '_', so "describe-configs" is DescribeConfigs. */
+bool acl_operation_parse(const char *text, enum acl_operation *out);
+/* The operations that apply to a type of resource, with bit 1 << operation set for each. */
+uint32_t acl_operations_of(enum acl_resource_type type);
+
+/* One ACL. The slices are borrowed. */
+struct acl_binding {
+    enum acl_resource_type resource_type;
+    struct slice resource_name; /* with a literal pattern, "*" is every resource of the type */
+    enum acl_pattern_type pattern_type;
+    struct slice principal; /* "User:alice", or "User:*" for every principal */
+    struct slice host;      /* an IPv4 or IPv6 address, or "*" */
+    enum acl_operation operation;
+    enum acl_permission permission;
+};
+
+/* Whether the binding may be stored: OK, or INVALID with the cause. The enums may hold any number
+ * from the wire. */
+enum status acl_binding_check(const struct acl_binding *binding, struct err *err);
+bool acl_binding_equal(const struct acl_binding *a, const struct acl_binding *b);
+/* "Allow User:alice Read on Topic prefixed:orders- from *". A checked binding always fits. */
+enum { ACL_BINDING_TEXT_SIZE = ACL_NAME_BYTES_MAX + ACL_PRINCIPAL_BYTES_MAX + 128 };
+void acl_binding_text(const struct acl_binding *binding, char out[ACL_BINDING_TEXT_SIZE]);
+
+/* Selects bindings for DescribeAcls and DeleteAcls. A null slice or ANY matches every value. */
+struct acl_filter {
+    enum acl_resource_type resource_type;
+    struct slice resource_name;
+    enum acl_pattern_type pattern_type;
+    struct slice principal;
+    struct slice host;
+    enum acl_operation operation;
+    enum acl_permission permission;
+};
+
+/* OK, or INVALID with the cause if an enum holds an unknown number. */
+enum status acl_filter_check(const struct acl_filter *filter, struct err *err);
+bool acl_filter_matches(const struct acl_filter *filter, const struct acl_binding *binding);
+
+/* May this principal, connecting from this address, perform the operation on the resource? */
+struct acl_query {
+    struct slice principal;
+    struct env_ip host;
+    enum acl_operation operation; /* neither ANY nor ALL */
+    enum acl_resource_type resource_type;
+    struct slice resource_name;
+};
+
+struct acl_decision {
+    bool is_allowed;
+    /* The binding that decided, owned by the set. NULL if none matched, which denies. */
+    const struct acl_binding *rule;
+};
+
+/* Wherever a set is read, NULL is the empty set. */
+struct acl_set;
+
+/* Copies the bindings. Returns INVALID with the cause if one fails acl_binding_check. */
+enum status acl_set_new(const struct acl_binding *bindings, size_t count, struct acl_set **out,
+                        struct err *err);
+void acl_set_free(struct acl_set *set);
+size_t acl_set_count(const struct acl_set *set);
+/* Bindings are ordered by resource type, name and pattern type, so those of one pattern are
+ * adjacent, as a DescribeAcls response needs them. */
+const struct acl_binding *acl_set_at(const struct acl_set *set, size_t i);
+
+/* A matching Deny wins over any Allow. An Allow of Read, Write, Delete or Alter also allows
+ * Describe, and an Allow of AlterConfigs also allows DescribeConfigs. A Deny implies nothing. */
+struct acl_decision acl_set_decide(const struct acl_set *set, const struct acl_query *query);
+/* Whether the operation is allowed on at least one resource of the type, whether or not that
+ * resource exists. Ignores query->resource_name. */
+struct acl_decision acl_set_decide_any(const struct acl_set *set, const struct acl_query *query);
+
+/* Parses an IPv4 or IPv6 address without brackets or port. */
+bool acl_host_parse(struct slice text, struct env_ip *out);
+
+#endif

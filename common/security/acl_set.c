@@ -1,0 +1,369 @@
+/* The index of a set of ACLs.
+ *
+ * Bindings are grouped into scopes, one for each principal and host that they name. A query visits
+ * at most four scopes: its principal or User:*, with its address or *. Hash tables find them.
+ *
+ * Within a scope, the patterns of each resource type are sorted by name, and each points to the
+ * longest prefixed pattern that its own name begins with. Every name that sorts between a prefix
+ * and a resource's name begins with that prefix. So one binary search, followed by those pointers,
+ * finds all patterns that apply to the resource. */
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/base/hash_table.h"
+#include "common/security/acl.h"
+
+/* A binding with its parsed host. */
+struct rule {
+    const struct acl_binding *binding;
+    bool is_any_host;
+    struct env_ip host; /* zero if is_any_host */
+};
+
+/* The rules of one scope that share a resource pattern. */
+struct pattern {
+    struct slice name;
+    bool is_prefixed;
+    const struct pattern *prefix; /* NULL if no prefixed pattern begins this name */
+    const struct rule *rules;
+    size_t rules_n;
+};
+
+struct pattern_list {
+    const struct pattern *at; /* by name; a prefixed pattern precedes the literal one of its name */
+    size_t n;
+    const struct pattern *wildcard; /* the literal "*" among them, or NULL */
+};
+
+struct scope {
+    struct env_ip host;
+    struct pattern_list by_type[ACL_RESOURCE_END - ACL_RESOURCE_TOPIC];
+    UT_hash_handle hh;
+};
+
+struct subject {
+    struct scope *any_host; /* may be NULL */
+    struct scope *by_host;
+    UT_hash_handle hh; /* keyed by the principal */
+};
+
+struct acl_set {
+    struct acl_binding *bindings;
+    size_t count;
+    uint8_t *texts; /* the bytes of every slice in bindings */
+    struct rule *rules;
+    struct pattern *patterns;
+    struct scope *scopes;
+    struct subject *subjects;
+    size_t patterns_n, scopes_n, subjects_n;
+    struct subject *by_principal;
+    const struct subject *any_user;
+};
+
+enum { SCOPES_PER_QUERY = 4 };
+
+static bool begins_with(struct slice name, struct slice prefix)
+{
+    return name.n >= prefix.n && slice_equal(slice_of(name.at, prefix.n), prefix);
+}
+
+/* ---- building ---- */
+
+static int compare_patterns(const struct acl_binding *a, const struct acl_binding *b)
+{
+    int order = (int)a->resource_type - (int)b->resource_type;
+    if (order == 0) order = slice_compare(a->resource_name, b->resource_name);
+    return order != 0 ? order : (int)b->pattern_type - (int)a->pattern_type;
+}
+
+static int compare_bindings(const void *left, const void *right)
+{
+    const struct acl_binding *a = left, *b = right;
+    int order = compare_patterns(a, b);
+    if (order == 0) order = slice_compare(a->principal, b->principal);
+    if (order == 0) order = slice_compare(a->host, b->host);
+    if (order == 0) order = (int)a->operation - (int)b->operation;
+    return order != 0 ? order : (int)a->permission - (int)b->permission;
+}
+
+static int compare_scopes(const struct rule *a, const struct rule *b)
+{
+    int order = slice_compare(a->binding->principal, b->binding->principal);
+    if (order == 0) order = (int)b->is_any_host - (int)a->is_any_host;
+    return order != 0 ? order : memcmp(&a->host, &b->host, sizeof a->host);
+}
+
+/* The bindings are sorted by pattern already, so their addresses give the order within a scope. */
+static int compare_rules(const void *left, const void *right)
+{
+    const struct rule *a = left, *b = right;
+    int order = compare_scopes(a, b);
+    return order != 0 ? order : (a->binding > b->binding) - (a->binding < b->binding);
+}
+
+static void *zeroed(size_t count, size_t size)
+{
+    void *memory = calloc(count + 1, size);
+    ASSERT(memory != NULL);
+    return memory;
+}
+
+static void move_text(struct slice *text, uint8_t **to)
+{
+    memcpy(*to, text->at, text->n);
+    text->at = *to;
+    *to += text->n;
+}
+
+static void copy_bindings(struct acl_set *set, const struct acl_binding *bindings)
+{
+    size_t text_bytes = 0;
+    set->bindings = zeroed(set->count, sizeof *set->bindings);
+    for (size_t i = 0; i < set->count; i++) {
+        set->bindings[i] = bindings[i];
+        text_bytes += bindings[i].resource_name.n + bindings[i].principal.n + bindings[i].host.n;
+    }
+    qsort(set->bindings, set->count, sizeof *set->bindings, compare_bindings);
+    uint8_t *next = set->texts = zeroed(text_bytes, 1);
+    for (size_t i = 0; i < set->count; i++) {
+        move_text(&set->bindings[i].resource_name, &next);
+        move_text(&set->bindings[i].principal, &next);
+        move_text(&set->bindings[i].host, &next);
+    }
+}
+
+static void sort_rules(struct acl_set *set)
+{
+    set->rules = zeroed(set->count, sizeof *set->rules);
+    for (size_t i = 0; i < set->count; i++) {
+        struct rule *rule = &set->rules[i];
+        struct env_ip host;
+        rule->binding = &set->bindings[i];
+        rule->is_any_host = !acl_host_parse(rule->binding->host, &host);
+        if (!rule->is_any_host) rule->host = host;
+    }
+    qsort(set->rules, set->count, sizeof *set->rules, compare_rules);
+}
+
+static struct scope *add_scope(struct acl_set *set, const struct rule *rule)
+{
+    struct slice principal = rule->binding->principal;
+    struct subject *subject;
+    HASH_FIND(hh, set->by_principal, principal.at, principal.n, subject);
+    if (subject == NULL) {
+        subject = &set->subjects[set->subjects_n++];
+        HASH_ADD_KEYPTR(hh, set->by_principal, principal.at, principal.n, subject);
+        if (slice_equal_text(principal, ACL_ANY_USER)) set->any_user = subject;
+    }
+    struct scope *scope = &set->scopes[set->scopes_n++];
+    scope->host = rule->host;
+    if (rule->is_any_host)
+        subject->any_host = scope;
+    else
+        HASH_ADD(hh, subject->by_host, host, sizeof scope->host, scope);
+    return scope;
+}
+
+/* The longest prefixed pattern that begins `name`, given the last pattern that sorts before it. */
+static const struct pattern *longest_prefix(const struct pattern *before, struct slice name)
+{
+    while (before != NULL && !(before->is_prefixed && begins_with(name, before->name)))
+        before = before->prefix;
+    return before;
+}
+
+static struct pattern *add_pattern(struct acl_set *set, struct scope *scope,
+                                   const struct rule *rule)
+{
+    const struct acl_binding *binding = rule->binding;
+    struct pattern_list *list = &scope->by_type[binding->resource_type - ACL_RESOURCE_TOPIC];
+    struct pattern *pattern = &set->patterns[set->patterns_n++];
+    *pattern = (struct pattern){
+        .name = binding->resource_name,
+        .is_prefixed = binding->pattern_type == ACL_PATTERN_PREFIXED,
+        .prefix = list->n > 0 ? longest_prefix(pattern - 1, binding->resource_name) : NULL,
+        .rules = rule,
+    };
+    if (list->n++ == 0) list->at = pattern;
+    if (!pattern->is_prefixed && slice_equal_text(pattern->name, ACL_WILDCARD))
+        list->wildcard = pattern;
+    return pattern;
+}
+
+static bool begins_scope(const struct acl_set *set, size_t i)
+{
+    return i == 0 || compare_scopes(&set->rules[i - 1], &set->rules[i]) != 0;
+}
+
+static void build_index(struct acl_set *set)
+{
+    size_t scopes_n = 0;
+    for (size_t i = 0; i < set->count; i++) scopes_n += begins_scope(set, i);
+    set->scopes = zeroed(scopes_n, sizeof *set->scopes);
+    set->subjects = zeroed(scopes_n, sizeof *set->subjects);
+    set->patterns = zeroed(set->count, sizeof *set->patterns);
+    struct scope *scope = NULL;
+    struct pattern *pattern = NULL;
+    for (size_t i = 0; i < set->count; i++) {
+        const struct rule *rule = &set->rules[i];
+        if (scope == NULL || begins_scope(set, i)) {
+            scope = add_scope(set, rule);
+            pattern = NULL;
+        }
+        if (pattern == NULL || compare_patterns(pattern->rules->binding, rule->binding) != 0)
+            pattern = add_pattern(set, scope, rule);
+        pattern->rules_n++;
+    }
+}
+
+enum status acl_set_new(const struct acl_binding *bindings, size_t count, struct acl_set **out,
+                        struct err *err)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (acl_binding_check(&bindings[i], err) == STATUS_OK) continue;
+        err_wrap(err, "ACL %zu", i + 1);
+        return STATUS_INVALID;
+    }
+    struct acl_set *set = calloc(1, sizeof *set);
+    ASSERT(set != NULL);
+    set->count = count;
+    copy_bindings(set, bindings);
+    sort_rules(set);
+    build_index(set);
+    *out = set;
+    return STATUS_OK;
+}
+
+void acl_set_free(struct acl_set *set)
+{
+    if (set == NULL) return;
+    for (size_t i = 0; i < set->subjects_n; i++) HASH_CLEAR(hh, set->subjects[i].by_host);
+    HASH_CLEAR(hh, set->by_principal);
+    free(set->subjects);
+    free(set->scopes);
+    free(set->patterns);
+    free(set->rules);
+    free(set->texts);
+    free(set->bindings);
+    free(set);
+}
+
+size_t acl_set_count(const struct acl_set *set)
+{
+    return set != NULL ? set->count : 0;
+}
+
+const struct acl_binding *acl_set_at(const struct acl_set *set, size_t i)
+{
+    ASSERT(i < acl_set_count(set));
+    return &set->bindings[i];
+}
+
+/* ---- deciding ---- */
+
+/* The patterns that a query has to consider. */
+struct candidates {
+    const struct pattern_list *lists[SCOPES_PER_QUERY];
+    size_t n;
+};
+
+static void add_candidates(struct candidates *found, const struct subject *subject,
+                           const struct acl_query *query)
+{
+    if (subject == NULL) return;
+    size_t type = query->resource_type - ACL_RESOURCE_TOPIC;
+    const struct scope *of_host;
+    HASH_FIND(hh, subject->by_host, &query->host, sizeof query->host, of_host);
+    if (of_host != NULL) found->lists[found->n++] = &of_host->by_type[type];
+    if (subject->any_host != NULL) found->lists[found->n++] = &subject->any_host->by_type[type];
+}
+
+static struct candidates find_candidates(const struct acl_set *set, const struct acl_query *query)
+{
+    ASSERT(query->resource_type >= ACL_RESOURCE_TOPIC && query->resource_type < ACL_RESOURCE_END);
+    ASSERT(query->operation > ACL_OP_ALL && query->operation < ACL_OP_END);
+    struct candidates found = { .n = 0 };
+    if (set == NULL || query->principal.n == 0) return found;
+    const struct subject *subject;
+    HASH_FIND(hh, set->by_principal, query->principal.at, query->principal.n, subject);
+    add_candidates(&found, subject, query);
+    add_candidates(&found, set->any_user, query);
+    return found;
+}
+
+static bool applies_to(const struct acl_binding *binding, enum acl_operation operation)
+{
+    enum acl_operation named = binding->operation;
+    if (named == operation || named == ACL_OP_ALL) return true;
+    if (binding->permission == ACL_PERMISSION_DENY) return false;
+    if (operation == ACL_OP_DESCRIBE_CONFIGS) return named == ACL_OP_ALTER_CONFIGS;
+    return operation == ACL_OP_DESCRIBE && (named == ACL_OP_READ || named == ACL_OP_WRITE ||
+                                            named == ACL_OP_DELETE || named == ACL_OP_ALTER);
+}
+
+/* The first Deny stays the deciding rule. Until then, the first Allow does. */
+static void weigh(const struct pattern *pattern, enum acl_operation operation,
+                  struct acl_decision *decision)
+{
+    for (size_t i = 0; pattern != NULL && i < pattern->rules_n; i++) {
+        const struct acl_binding *binding = pattern->rules[i].binding;
+        if (!applies_to(binding, operation)) continue;
+        bool allows = binding->permission == ACL_PERMISSION_ALLOW;
+        if (decision->rule == NULL || (decision->is_allowed && !allows))
+            *decision = (struct acl_decision){ .is_allowed = allows, .rule = binding };
+    }
+}
+
+static const struct pattern *last_at_or_before(const struct pattern_list *list, struct slice name)
+{
+    size_t low = 0, high = list->n;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (slice_compare(list->at[middle].name, name) <= 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low > 0 ? &list->at[low - 1] : NULL;
+}
+
+/* With ACL_PATTERN_PREFIXED, `name` stands for some unnamed resource that begins with it. */
+static struct acl_decision decide(const struct candidates *found, enum acl_operation operation,
+                                  struct slice name, enum acl_pattern_type meaning)
+{
+    struct acl_decision decision = { .is_allowed = false };
+    for (size_t i = 0; i < found->n; i++) {
+        const struct pattern *last = last_at_or_before(found->lists[i], name);
+        if (meaning == ACL_PATTERN_LITERAL && last != NULL && !last->is_prefixed &&
+            slice_equal(last->name, name))
+            weigh(last, operation, &decision);
+        for (const struct pattern *p = longest_prefix(last, name); p != NULL; p = p->prefix)
+            weigh(p, operation, &decision);
+        weigh(found->lists[i]->wildcard, operation, &decision);
+    }
+    return decision;
+}
+
+struct acl_decision acl_set_decide(const struct acl_set *set, const struct acl_query *query)
+{
+    struct candidates found = find_candidates(set, query);
+    return decide(&found, query->operation, query->resource_name, ACL_PATTERN_LITERAL);
+}
+
+struct acl_decision acl_set_decide_any(const struct acl_set *set, const struct acl_query *query)
+{
+    struct candidates found = find_candidates(set, query);
+    /* Only the wildcard applies to the empty prefix, and it settles the question either way. */
+    struct acl_decision decision =
+        decide(&found, query->operation, slice_of_text(""), ACL_PATTERN_PREFIXED);
+    if (decision.rule != NULL) return decision;
+    for (size_t i = 0; i < found.n; i++) {
+        for (size_t k = 0; k < found.lists[i]->n; k++) {
+            const struct pattern *p = &found.lists[i]->at[k];
+            struct acl_decision own =
+                decide(&found, query->operation, p->name, p->rules->binding->pattern_type);
+            if (own.is_allowed) return own;
+        }
+    }
+    return decision;
+}
