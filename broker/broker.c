@@ -57,7 +57,8 @@ static void on_state(void *owner, struct partition *p)
 static const struct content_type *content_of(struct uuid topic_id)
 {
     switch (internal_topic_of(topic_id)) {
-    case INTERNAL_TOPIC_NONE: return NULL;
+    case INTERNAL_TOPIC_NONE:
+    case INTERNAL_TOPIC_TRANSACTION_STATE: return NULL;
     case INTERNAL_TOPIC_CONSUMER_OFFSETS: return &ledger_content;
     }
     UNREACHABLE();

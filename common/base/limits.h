@@ -76,6 +76,14 @@
 /* What the consumer groups here and their members take: names, subscriptions, assignments. At the limit
  * nobody new is taken in; a quarter above it nobody says more, or is assigned more, than before. */
 #define LIMIT_GROUP_MEMBERS_BYTES MIB(256)
+/* The transactional ids of one partition of __transaction_state, as its checkpoint stores them. At the
+ * limit a new id gets COORDINATOR_NOT_AVAILABLE; a sixth above it, so does a transaction that grows. */
+#define LIMIT_TRANSACTION_STORE_BYTES MIB(48)
+/* Requests that wait for one transactional id. More: CONCURRENT_TRANSACTIONS. */
+#define LIMIT_TRANSACTION_WAITERS 16384
+/* Calls from other brokers to the partition leaders of this one that have no reply yet. More are
+ * dropped, and their senders retry. */
+#define LIMIT_LEADER_CALLS 65536
 /* host:port text */
 #define LIMIT_ADDRESS 272
 

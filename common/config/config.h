@@ -105,6 +105,11 @@ struct config_broker {
     int64_t group_session_min_ms, group_session_max_ms; /* that a member may ask for */
     int64_t group_consumer_session_ms;                  /* of those who cannot ask */
     int32_t group_members_max;
+    /* transactions, by Kafka's names */
+    int32_t transaction_partitions;  /* of __transaction_state, when it is created */
+    int32_t transaction_replication; /* as default_replication */
+    int64_t transaction_timeout_max_ms;
+    int64_t transactional_id_expiration_ms;
 };
 
 struct config_controller {

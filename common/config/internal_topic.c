@@ -15,6 +15,13 @@ static const struct row {
                                                         { "segment.bytes", "104857600" },
                                                         /* a consumer group's members are one batch */
                                                         { "max.message.bytes", "16777216" } } },
+    [INTERNAL_TOPIC_TRANSACTION_STATE] = { .name = TRANSACTION_STATE_TOPIC,
+                                           .mark = { 0, 0, 0, 0, 0, 2 },
+                                           .settings = { { "cleanup.policy", "compact" },
+                                                         { "compression.type", "producer" },
+                                                         { "segment.bytes", "104857600" },
+                                                         /* one record lists all partitions */
+                                                         { "max.message.bytes", "16777216" } } },
 };
 
 enum { ROWS = sizeof rows / sizeof *rows };

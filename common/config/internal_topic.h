@@ -12,10 +12,12 @@
 
 enum internal_topic {
     INTERNAL_TOPIC_NONE,
-    INTERNAL_TOPIC_CONSUMER_OFFSETS, /* what consumer groups have committed, and who is in them */
+    INTERNAL_TOPIC_CONSUMER_OFFSETS,  /* what consumer groups have committed, and who is in them */
+    INTERNAL_TOPIC_TRANSACTION_STATE, /* the state of each transactional id; feature level 2 */
 };
 
 #define CONSUMER_OFFSETS_TOPIC "__consumer_offsets"
+#define TRANSACTION_STATE_TOPIC "__transaction_state"
 
 enum internal_topic internal_topic_named(struct slice name);
 enum internal_topic internal_topic_of(struct uuid topic_id);

@@ -224,6 +224,24 @@ const struct config_option config_options[] = {
     { "group.max.size", CONFIG_INT, 1, INT32_MAX, .preset = "10000", OF_BROKER(group_members_max),
       .help = "Maximum number of members of a consumer group. Further consumers are rejected "
               "with GROUP_MAX_SIZE_REACHED." },
+
+    { "transaction.state.log.num.partitions", CONFIG_INT, 1, LIMIT_PARTITIONS_PER_TOPIC,
+      .preset = "50", OF_BROKER(transaction_partitions),
+      .help = "Number of partitions of __transaction_state, over whose leaders the transactional "
+              "ids are spread. The topic is created for the first transactional producer, and the "
+              "number cannot be changed afterwards." },
+    { "transaction.state.log.replication.factor", CONFIG_INT, 1, LIMIT_REPLICATION,
+      .or_minus_one = true, .preset = "-1", OF_BROKER(transaction_replication),
+      .help = "Number of replicas of __transaction_state. -1 has the same meaning as in "
+              "default.replication.factor." },
+    { "transaction.max.timeout.ms", CONFIG_DURATION, 1, INT32_MAX, .plain_ms = true, .preset = "1h",
+      OF_BROKER(transaction_timeout_max_ms),
+      .help = "Largest transaction.timeout.ms that a producer may request. An abandoned "
+              "transaction blocks read_committed consumers of its partitions until it times out." },
+    { "transactional.id.expiration.ms", CONFIG_DURATION, 1, INT32_MAX, .plain_ms = true,
+      .preset = "7d", OF_BROKER(transactional_id_expiration_ms),
+      .help = "Time after which the coordinator forgets a transactional id that has had no "
+              "transaction. A producer that still uses the id must then be restarted." },
 };
 
 const size_t config_options_count = sizeof config_options / sizeof config_options[0];
