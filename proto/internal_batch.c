@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/limits.h"
+#include "proto/bytes.h"
 #include "proto/wire.h"
 
 static_assert(LIMIT_COMMAND_BYTES + BATCH_HEADER_BYTES <= LIMIT_BATCH_BYTES,
@@ -60,9 +61,17 @@ struct buf *internal_batch_closing(struct account *account, struct uuid topic_id
                               slice_of(topic_id.bytes, sizeof topic_id.bytes), timestamp_ms);
 }
 
-static bool type_is_known(uint16_t type)
+struct buf *internal_batch_level(struct account *account, int32_t level, int64_t timestamp_ms)
 {
-    return type >= INTERNAL_CONFIGURATION && type <= INTERNAL_CLOSING;
+    uint8_t payload[sizeof level];
+    bytes_put_u32(payload, (uint32_t)level);
+    return internal_batch_new(account, INTERNAL_LEVEL, slice_of(payload, sizeof payload),
+                              timestamp_ms);
+}
+
+bool internal_type_is_known(uint16_t type)
+{
+    return type >= INTERNAL_CONFIGURATION && type <= INTERNAL_ABORTED;
 }
 
 enum status internal_batch_parse(struct slice bytes, struct internal_batch *out)
@@ -71,7 +80,7 @@ enum status internal_batch_parse(struct slice bytes, struct internal_batch *out)
     if (record_batch_view(bytes, &b) != STATUS_OK) return STATUS_MALFORMED;
     if (!record_batch_is_internal(&b)) return STATUS_UNSUPPORTED_VERSION;
     if (!record_batch_crc_holds(&b)) return STATUS_CORRUPT;
-    if (!type_is_known(b.attributes)) return STATUS_UNSUPPORTED_VERSION;
+    if (!internal_type_is_known(b.attributes)) return STATUS_UNSUPPORTED_VERSION;
     if (b.count != 0 || b.last_offset_delta != -1 || b.leader_epoch < 0 || b.base_offset < 0)
         return STATUS_MALFORMED;
     *out = (struct internal_batch){
@@ -102,6 +111,14 @@ enum status internal_batch_parse_closing(const struct internal_batch *b, struct 
     return reader_done(&r);
 }
 
+enum status internal_batch_parse_level(const struct internal_batch *b, int32_t *level)
+{
+    ASSERT(b->type == INTERNAL_LEVEL);
+    struct reader r = reader_of(b->payload);
+    *level = read_int32(&r);
+    return reader_done(&r);
+}
+
 const char *internal_type_text(enum internal_type type)
 {
     switch (type) {
@@ -110,6 +127,8 @@ const char *internal_type_text(enum internal_type type)
     case INTERNAL_COMMAND: return "command";
     case INTERNAL_LOG_START: return "log_start";
     case INTERNAL_CLOSING: return "closing";
+    case INTERNAL_LEVEL: return "level";
+    case INTERNAL_ABORTED: return "aborted";
     }
     return "unknown";
 }

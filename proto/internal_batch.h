@@ -14,7 +14,11 @@ enum internal_type {
     INTERNAL_COMMAND = 4,       /* struct metadata_entry */
     INTERNAL_LOG_START = 5,     /* the log start moved, or idempotent producers expired */
     INTERNAL_CLOSING = 6,       /* the topic is deleted; only barriers follow */
+    INTERNAL_LEVEL = 7,         /* a feature level, as an int32 */
+    INTERNAL_ABORTED = 8,       /* rows of the aborted-transaction index */
 };
+
+bool internal_type_is_known(uint16_t type);
 
 struct internal_batch {
     enum internal_type type;
@@ -39,6 +43,7 @@ struct buf *internal_batch_producer_expiry(struct account *account, struct inter
                                            int64_t timestamp_ms);
 struct buf *internal_batch_closing(struct account *account, struct uuid topic_id,
                                    int64_t timestamp_ms);
+struct buf *internal_batch_level(struct account *account, int32_t level, int64_t timestamp_ms);
 
 /* CORRUPT: the CRC does not hold. UNSUPPORTED_VERSION: no internal batch, or a type that is not known
  * here: stop and say so. MALFORMED: it claims offsets, or bytes are missing. */
@@ -46,6 +51,7 @@ enum status internal_batch_parse(struct slice bytes, struct internal_batch *out)
 enum status internal_batch_parse_log_start(const struct internal_batch *b,
                                            struct internal_log_start *out);
 enum status internal_batch_parse_closing(const struct internal_batch *b, struct uuid *topic_id);
+enum status internal_batch_parse_level(const struct internal_batch *b, int32_t *level);
 
 const char *internal_type_text(enum internal_type type);
 

@@ -14,7 +14,8 @@ struct content_type {
     void *(*begin)(void); /* empty */
     void (*end)(void *content);
     /* Whatever is not OK ends the process: these records are ours alone, and to skip one would let
-     * replicas differ. */
+     * replicas differ. Transactional batches arrive when they commit in Raft, before their outcome
+     * is known, and their marker arrives later (proto/txn_marker.h). */
     enum status (*apply)(void *content, const struct record_batch *b);
     /* As it is now, to be saved while more is applied. It holds the loop up: it copies, and no more. */
     void *(*freeze)(const void *content);

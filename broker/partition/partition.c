@@ -204,6 +204,8 @@ static void on_apply(void *machine, const struct entry *e)
         return;
     case ENTRY_CONFIGURATION:
     case ENTRY_BARRIER: return;
+    case ENTRY_LEVEL:
+    case ENTRY_ABORTED:
     case ENTRY_COMMAND: break;
     }
     env_fatal(p->shard->env,

@@ -15,12 +15,23 @@
 #include "broker/partition/cleaning.h"
 #include "broker/partition/content.h"
 #include "broker/partition/producers.h"
+#include "broker/partition/txn_verifier.h"
 #include "common/config/topic.h"
 #include "common/raft/host.h"
 #include "proto/record_batch.h"
 
 struct partition;
 struct append_validation;
+struct verification_queue;
+struct aborted_search;
+
+/* An internal entry that was read from a partition's log. */
+struct cached_entry {
+    const struct partition *partition; /* NULL: the slot is free */
+    uint64_t index;
+    struct piece batch;
+};
+enum { CACHED_ENTRIES_MAX = 64 };
 
 /* What partitions of one broker share. */
 struct partition_shard {
@@ -49,6 +60,9 @@ struct partition_shard {
     struct producer_pool producers;
     uint64_t producers_added_at_round;
     struct env_deferred producers_round;
+    /* private to partition_aborted.c */
+    struct cached_entry aborted_cache[CACHED_ENTRIES_MAX];
+    size_t aborted_cache_next;
 };
 
 struct partition_spec {
@@ -83,6 +97,7 @@ struct partition_facts {
     bool is_serving;     /* leader with an own-term commit, a majority was heard lately */
     bool is_following;   /* follower that hears its leader and is close behind it */
     uint64_t log_start_offset;
+    uint64_t last_stable_offset; /* in [log_start_offset, high_watermark] */
     uint64_t high_watermark;
     uint64_t offset_end; /* uncommitted included */
     bool is_closing_committed;
@@ -90,6 +105,10 @@ struct partition_facts {
 };
 void partition_facts(const struct partition *p, struct partition_facts *out);
 uint64_t partition_high_watermark(const struct partition *p);
+/* The committed producer state, including open transactions. */
+const struct producers *partition_producers(const struct partition *p);
+/* How long the oldest open transaction has been open on this replica; 0 if there is none. */
+uint64_t partition_oldest_transaction_ms(const struct partition *p);
 
 /* ---- does it still lead? ---- */
 
@@ -109,6 +128,17 @@ void partition_confirm_forget(struct partition_confirm *c);
 
 /* ---- append ---- */
 
+/* What a transactional batch needs besides its bytes. Either `verifier` or `number` is set. */
+struct append_txn {
+    /* The partition asks the verifier unless the producer's transaction is already open here. */
+    struct txn_verifier *verifier;
+    struct slice transactional_id; /* valid until the append's callback */
+    bool may_enrol;                /* as in struct txn_verification */
+    /* The result of a verification that the caller started in the current term. */
+    int64_t number;
+    enum txn_verdict verdict; /* why the append failed with REFUSED */
+};
+
 struct partition_append {
     /* One checked batch (record_batch_check); the append takes the reference. Its bytes are stamped
      * in place and must be nobody else's to read. */
@@ -116,11 +146,16 @@ struct partition_append {
     uint64_t timeout_ms;
     bool needs_validation; /* it comes from a client: see batch_validator.h */
     bool is_acks_all;      /* min.insync.replicas applies */
+    /* Only for a batch with BATCH_TRANSACTIONAL. The broker's own batches may have the base sequence
+     * -1, which skips the sequence check. */
+    struct append_txn txn;
     /* Exactly once, never from inside partition_append_start.
      * OK: base_offset. Nothing was appended: NOT_LEADER, OUT_OF_ORDER, PRODUCER_FENCED, TOO_BIG,
      * DISK_FULL, BUSY, DELETED, CLOSED, and the results of batch_validate. Outcome unknown: TIMED_OUT
      * (was_appended), LEADERSHIP_LOST. UNREACHABLE: the ISR is smaller than min.insync.replicas,
-     * before or after the append (was_appended). */
+     * before or after the append (was_appended). For transactions, with nothing appended: REFUSED
+     * (see txn.verdict), CONFLICT (a plain batch inside its producer's open transaction),
+     * UNSUPPORTED_VERSION (this broker has not learned of feature level 2). */
     void (*cb)(struct partition_append *a, enum status result);
     uint64_t base_offset;
     int64_t log_append_time_ms; /* -1 unless message.timestamp.type is LogAppendTime */
@@ -131,6 +166,7 @@ struct partition_append {
     uint32_t faults_n;
     /* private */
     struct append_validation *validation; /* while it is queued or running */
+    struct verification_queue *queue;     /* while it waits for the transaction coordinator */
     size_t recompressed_bytes;
     struct partition *partition;
     struct record_batch view;
@@ -148,15 +184,36 @@ void partition_append_forget(struct partition_append *a);
 
 /* ---- read ---- */
 
+/* Finds the aborted transactions that have batches in [from_offset, end_offset). It omits those whose
+ * marker compaction has passed, because their batches are gone. */
+struct aborted_lookup {
+    uint64_t from_offset, end_offset;
+    /* OK; NOT_LEADER (the log is closed); FAULTY; IO. */
+    void (*cb)(struct aborted_lookup *lookup, enum status result);
+    struct aborted_txn *rows; /* ordered by marker offset; the starter frees them */
+    size_t n;
+};
+/* True: complete at return, without a callback. A lookup cannot be canceled. */
+bool partition_find_aborted(struct partition *p, struct aborted_lookup *lookup,
+                            enum status *result);
+/* An end offset for a lookup that bounds the number of its rows; UINT64_MAX if few are left. */
+uint64_t partition_aborted_window_end(const struct partition *p, uint64_t from_offset);
+
 struct partition_read {
     uint64_t offset;
     size_t bytes_max; /* at least one batch comes, however big */
     bool memory_only; /* as in struct rlog_read */
+    /* Stop at the last stable offset, and list the aborted transactions among the entries. */
+    bool is_read_committed;
     /* OK: pieces below the high watermark, in order, perhaps none; the offset lies in
      * [log start, high watermark]. OUT_OF_RANGE, NOT_LEADER (nor a follower that keeps up), FAULTY. */
     void (*cb)(struct partition_read *rd, enum status result);
-    struct rlog_read entries; /* entries.entries[0 .. entries.n) until partition_read_close */
-    uint64_t high_watermark, log_start_offset;
+    struct rlog_read entries;      /* entries.entries[0 .. entries.n) until partition_read_close */
+    struct aborted_lookup aborted; /* likewise aborted.rows[0 .. aborted.n) */
+    uint64_t high_watermark, last_stable_offset, log_start_offset;
+    /* private */
+    struct partition *partition;
+    uint64_t offset_at_base; /* when the read began */
 };
 /* True: complete at return, no callback. */
 bool partition_read_start(struct partition *p, struct partition_read *rd, enum status *result);

@@ -195,11 +195,6 @@ void frame_finish(struct frame *f, uint64_t boot, uint32_t generation, struct ac
 
 /* ---- in: batches ---- */
 
-static bool is_internal(uint8_t type)
-{
-    return type >= ENTRY_CONFIGURATION && type <= ENTRY_CLOSING;
-}
-
 static enum status internal_check(struct slice bytes, uint8_t type, struct slice *payload)
 {
     struct internal_batch b;
@@ -222,7 +217,7 @@ enum status entry_from_batch(struct piece bytes, uint64_t index, uint32_t term, 
     out->piece = bytes;
     if (out->length_bytes != bytes.slice.n || out->term != term || (uint8_t)out->type != type)
         return STATUS_CORRUPT;
-    if (is_internal(type)) return internal_check(bytes.slice, type, payload);
+    if (internal_type_is_known(type)) return internal_check(bytes.slice, type, payload);
     return record_batch_crc_holds(&b) ? STATUS_OK : STATUS_CORRUPT;
 }
 

@@ -15,6 +15,8 @@ enum entry_type {
     ENTRY_COMMAND = 4,       /* the controllers' metadata commands */
     ENTRY_LOG_START = 5,     /* the log start offset moved to `offset in its payload` */
     ENTRY_CLOSING = 6,       /* the topic is deleted; only barriers may follow */
+    ENTRY_LEVEL = 7,         /* later entries may use the formats of this feature level */
+    ENTRY_ABORTED = 8,       /* a part of the aborted-transaction index */
 };
 
 struct entry {

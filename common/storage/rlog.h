@@ -16,6 +16,7 @@
 #include "common/base/err.h"
 #include "common/base/uuid.h"
 #include "common/env/env.h"
+#include "common/storage/aborted_txn.h"
 #include "common/storage/entry.h"
 #include "common/storage/group_commit.h"
 #include "common/storage/hard_state.h"
@@ -344,6 +345,9 @@ struct rlog_compaction {
     uint64_t purge_offset;
     size_t keys_max;       /* that a run looks for; what comes behind is the next one's */
     uint64_t leaves_bytes; /* free on the disk, for others who write there; else DISK_FULL */
+    /* Asks for the aborted transactions that have batches at or after the offset. The owner must
+     * call rlog_compact_take_aborted once, possibly from inside. NULL: the log has none. */
+    void (*find_aborted)(struct rlog_compaction *c, uint64_t from_offset);
     /* Asked before each file takes its place: false ends the run. Must not end it itself. */
     bool (*may_replace)(struct rlog_compaction *c);
     /* It has: the raft log may begin later now. */
@@ -364,6 +368,11 @@ struct rlog_compaction {
 void rlog_compact_start(struct rlog *l, struct rlog_compaction *c);
 /* The callback comes soon. */
 void rlog_compact_stop(struct rlog_compaction *c);
+/* The response to find_aborted: every aborted transaction with batches in [from_offset, end_offset).
+ * The owner chooses the end, above from_offset, to bound the memory; the run asks again when it gets
+ * there. The rows are from malloc. Any result but OK ends the run. */
+void rlog_compact_take_aborted(struct rlog_compaction *c, enum status result,
+                               struct aborted_txn *take_rows, size_t n, uint64_t end_offset);
 
 /* ---- checkpoint, retention ---- */
 

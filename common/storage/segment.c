@@ -308,20 +308,8 @@ enum status segment_read_batches(const struct segment_view *v, struct env_file *
 
 /* ---- batches as entries ---- */
 
-static bool internal_type_is_known(uint16_t attributes)
-{
-    switch ((enum internal_type)attributes) {
-    case INTERNAL_CONFIGURATION:
-    case INTERNAL_BARRIER:
-    case INTERNAL_COMMAND:
-    case INTERNAL_LOG_START:
-    case INTERNAL_CLOSING: return true;
-    }
-    return false;
-}
-
 static_assert((int)ENTRY_CONFIGURATION == (int)INTERNAL_CONFIGURATION, "one numbering on disk");
-static_assert((int)ENTRY_CLOSING == (int)INTERNAL_CLOSING, "one numbering on disk");
+static_assert((int)ENTRY_ABORTED == (int)INTERNAL_ABORTED, "one numbering on disk");
 
 enum status entry_of_batch(const struct record_batch *b, uint64_t index, struct entry *out)
 {
