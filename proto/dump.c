@@ -92,6 +92,12 @@ void dump_word(struct dump *d, const char *word)
     put_text(d, word);
 }
 
+bool dump_hides_secret(struct dump *d)
+{
+    if (!d->shows_secrets) dump_word(d, "<secret>");
+    return !d->shows_secrets;
+}
+
 void dump_bool(struct dump *d, bool value)
 {
     dump_word(d, value ? "true" : "false");

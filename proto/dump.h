@@ -13,6 +13,7 @@ struct dump {
     char *text; /* NUL-terminated once anything was dumped */
     size_t n;
     bool is_bare;
+    bool shows_secrets; /* otherwise a field marked `secret` in its schema is <secret> */
     /* private */
     size_t capacity;
 };
@@ -26,6 +27,8 @@ void dump_close(struct dump *d, char bracket);
 void dump_open_array(struct dump *d, bool is_null);
 void dump_close_array(struct dump *d, bool is_null);
 void dump_word(struct dump *d, const char *word);
+/* Writes the placeholder for a secret and returns true, unless the dump shows secrets. */
+bool dump_hides_secret(struct dump *d);
 void dump_bool(struct dump *d, bool value);
 void dump_int(struct dump *d, int64_t value);
 void dump_uint(struct dump *d, uint64_t value);

@@ -22,13 +22,16 @@ travels into the C struct. `a-b`, `a+` and `a` are ranges of versions.
     enum name int8              rows: name number; an unknown number fails the decoder
     union name uint16           rows: name number, with fields below: a kind, then the body it says
 
-A field:  name type [versions] [tag N] [= default] [ignorable] [fixed] [always]  # unit, meaning
+A field:  name type [versions] [tag N] [= default] [ignorable] [fixed] [always] [secret]  # meaning
     type        bool int8..int64 uint8..uint64 float64 uuid string bytes records, a struct, an enum,
                 [type] an array; `?` may be null, `?12+` in these versions. A null struct is NULL.
     = default   else 0, "", empty; a string or struct that may be null is null
     ignorable   dropped where the version has no such field; else a value there fails the encoder
     fixed       not in the struct: written as the default, and nothing else is accepted
     always      a tagged field that is written at its default, too
+    secret      a dump does not show the value
+
+A message's throttle_time_ms is written with write_throttle_time, so that the service can fill it in.
 
 For every struct X: X_init, X_decode, X_encode, X_dump; for arrays of it struct X_array and
 X_array_init. Besides: api.{h,c}, the table of APIs, and messages.{h,c}, the table of messages.
@@ -103,7 +106,7 @@ class Field:
         self.name, self.base, self.is_array, self.null = name, base, is_array, null
         self.versions, self.comment = versions, comment
         self.tag, self.default, self.ignorable, self.fixed = None, None, False, False
-        self.always = False
+        self.always, self.secret = False, False
         self.type = None  # Struct, Enum or Union; None for what wire.h reads
 
 
@@ -192,7 +195,7 @@ def parse_field(schema, line, outer):
             field.tag = int(rest.pop(0))
         elif word == "=":
             field.default = rest.pop(0)
-        elif word in ("ignorable", "fixed", "always"):
+        elif word in ("ignorable", "fixed", "always", "secret"):
             setattr(field, word, True)
         else:
             field.versions = Range.parse(word).clip(outer)
@@ -612,6 +615,8 @@ class Emitter:
             return [f"    {f.type.cname}_encode(w, version, &{value});"]
         if f.fixed:
             return [f"    write_{f.base}(w, {f.default});"]
+        if f.name == "throttle_time_ms" and self.s.is_message:
+            return [f"    write_throttle_time(w, {value});"]
         by_address = "&" if f.is_array or f.base == "records" else ""
         args = ["w"] + [self.form()] * takes_form(f) + [by_address + value]
         call = f"{wire_name(f)}({', '.join(args)});"
@@ -745,7 +750,10 @@ class Emitter:
         self.code.add("    dump_close(d, '}');", "}", "")
 
     def dump_field(self, f):
-        lines = [f'    dump_name(d, "{f.name}");'] + self.dump_value(f, "x->" + f.name)
+        value = self.dump_value(f, "x->" + f.name)
+        if f.secret:
+            value = ["    if (!dump_hides_secret(d)) {", *["    " + line for line in value], "    }"]
+        lines = [f'    dump_name(d, "{f.name}");'] + value
         if f.tag is None:
             return lines
         return [f"    if ({is_said(f)}) {{", *["    " + line for line in lines], "    }"]

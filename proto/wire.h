@@ -192,6 +192,7 @@ struct writer {
     size_t chunk_begin, used;
     bool is_counting;
     uint8_t scratch[16];
+    uint8_t *throttle_time; /* where write_throttle_time put its value; NULL = nowhere */
 };
 
 /* Blocks count against the account (may be NULL). */
@@ -214,6 +215,11 @@ struct writer_mark writer_reserve_int32(struct writer *w);
 void writer_patch_int32(const struct writer_mark *mark, int32_t value);
 /* Writes the number of bytes since the mark into it: the length of a frame. */
 void writer_patch_size(struct writer *w, const struct writer_mark *mark);
+
+/* An int32 that writer_raise_throttle_time can change once the size of the response is known. */
+void write_throttle_time(struct writer *w, int32_t time_ms);
+/* Does nothing if the message has no throttle time, or a longer one. */
+void writer_raise_throttle_time(struct writer *w, int32_t time_ms);
 
 void write_bool(struct writer *w, bool value);
 void write_int8(struct writer *w, int8_t value);

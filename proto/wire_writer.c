@@ -42,6 +42,7 @@ void writer_close(struct writer *w)
     message_close(&w->message);
     buf_unref(w->block);
     w->block = NULL;
+    w->throttle_time = NULL;
     w->capacity = 0;
     w->size_bytes = w->used = w->chunk_begin = 0;
 }
@@ -147,6 +148,19 @@ struct writer_mark writer_reserve_int32(struct writer *w)
 void writer_patch_int32(const struct writer_mark *mark, int32_t value)
 {
     bytes_put_u32(mark->at, (uint32_t)value);
+}
+
+void write_throttle_time(struct writer *w, int32_t time_ms)
+{
+    w->throttle_time = reserve(w, 4);
+    bytes_put_u32(w->throttle_time, (uint32_t)time_ms);
+}
+
+void writer_raise_throttle_time(struct writer *w, int32_t time_ms)
+{
+    if (w->status != STATUS_OK || w->throttle_time == NULL) return;
+    if ((int32_t)bytes_get_u32(w->throttle_time) < time_ms)
+        bytes_put_u32(w->throttle_time, (uint32_t)time_ms);
 }
 
 void writer_patch_size(struct writer *w, const struct writer_mark *mark)

@@ -1,5 +1,10 @@
 #include "common/net/bad_input.h"
 
+#include "proto/gen/api.h"
+#include "proto/header.h"
+
+enum { ALTER_USER_SCRAM_CREDENTIALS = 51, SIGNATURE_BYTES = 4 };
+
 const char *bad_input_looks_like(struct slice first_bytes)
 {
     static const struct {
@@ -26,6 +31,25 @@ const char *bad_input_looks_like(struct slice first_bytes)
             return known[i].what;
     }
     return NULL;
+}
+
+static bool is_credential_key(int16_t api_key)
+{
+    return api_key == API_SASL_AUTHENTICATE || api_key == ALTER_USER_SCRAM_CREDENTIALS ||
+           api_key == API_FORWARD;
+}
+
+bool bad_input_may_be_secret(struct slice first_bytes)
+{
+    struct reader bare = reader_of(first_bytes), framed = bare;
+    (void)read_int32(&framed);
+    return is_credential_key(read_int16(&bare)) || is_credential_key(read_int16(&framed));
+}
+
+struct slice bad_input_harmless_part(struct slice first_bytes)
+{
+    bool is_foreign = first_bytes.n >= SIGNATURE_BYTES && bad_input_looks_like(first_bytes) != NULL;
+    return is_foreign ? slice_of(first_bytes.at, SIGNATURE_BYTES) : slice_of("", 0);
 }
 
 void bad_input_trace(struct trace_ration *ration, struct env *env, const char *listener,

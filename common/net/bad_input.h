@@ -14,4 +14,9 @@ const char *bad_input_looks_like(struct slice first_bytes);
 void bad_input_trace(struct trace_ration *ration, struct env *env, const char *listener,
                      const char *peer, const char *what, struct slice first_bytes);
 
+/* Whether the bytes begin a request that carries credentials, with or without its length. */
+bool bad_input_may_be_secret(struct slice first_bytes);
+/* What may be logged of input that can hold a secret: only the signature of a foreign protocol. */
+struct slice bad_input_harmless_part(struct slice first_bytes);
+
 #endif

@@ -30,10 +30,20 @@ enum {
     BUDGET_FRAME_BYTES = 64 << 10,
     BUDGET_TURN_BYTES = 4 << 20,
     BUDGET_RESUMED_PER_TURN = 8,
+    /* See connection_restrict. */
+    RESTRICTED_FRAME_BYTES = 64 << 10,
+    RESTRICTED_READ_BYTES = 4 << 10,
 };
 
 struct connection {
     struct connection_opts opts;
+    struct { /* what connection_unrestrict restores */
+        struct account *account;
+        struct connection_limits limits;
+        size_t read_bytes;
+    } unrestricted;
+    bool is_restricted, hides_input;
+    struct env_timer unmute; /* runs while the connection is muted */
     struct framed *framed;
     struct list slots; /* in the order of their frames */
     size_t slot_count, unanswered_count;
@@ -69,6 +79,11 @@ static void mark_dirty(struct connection *c)
 static uint64_t now_us(struct connection *c)
 {
     return env_now_us(c->opts.env);
+}
+
+static bool is_muted(const struct connection *c)
+{
+    return env_timer_is_running(&c->unmute);
 }
 
 /* ---- end ---- */
@@ -109,6 +124,7 @@ static void end(struct connection *c, enum status why)
     list_remove(&c->budget_node);
     env_timer_stop(c->opts.env, &c->check);
     env_timer_stop(c->opts.env, &c->next_turn);
+    env_timer_stop(c->opts.env, &c->unmute);
     framed_close(c->framed, on_closed, c);
 }
 
@@ -127,6 +143,7 @@ static void bad_input(struct connection *c, enum status why, const char *what, s
 {
     if (c->is_ending) return;
     c->opts.stats->bad_input++;
+    if (c->hides_input || bad_input_may_be_secret(bytes)) bytes = bad_input_harmless_part(bytes);
     bad_input_trace(c->opts.bad_input, c->opts.env, c->opts.listener, c->peer, what, bytes);
     end(c, why);
 }
@@ -164,7 +181,8 @@ uint64_t connection_drain_ms(const struct connection *c)
 /* Whether one more request may be taken in. */
 static bool has_room(struct connection *c)
 {
-    return !c->is_ending && !c->is_draining && c->slot_count < c->opts.limits.requests_max &&
+    return !c->is_ending && !c->is_draining && !is_muted(c) &&
+           c->slot_count < c->opts.limits.requests_max &&
            connection_out_bytes(c) < c->opts.limits.out_bytes_max && !is_blocked(c);
 }
 
@@ -189,7 +207,7 @@ static void refuse_length(struct connection *c)
     bool is_too_big = announced > 0 && (size_t)announced > c->opts.limits.frame_bytes_max;
     char what[96];
     snprintf(what, sizeof what, "frame length %d is outside the range of %zu to %zu bytes",
-             (int)announced, (size_t)FRAME_BYTES_MIN, c->opts.limits.frame_bytes_max);
+             (int)announced, in->frame_bytes_min, c->opts.limits.frame_bytes_max);
     bool is_foreign = bad_input_looks_like(bytes) != NULL;
     bad_input(c, is_too_big && !is_foreign ? STATUS_TOO_BIG : STATUS_MALFORMED, what, bytes);
 }
@@ -294,7 +312,8 @@ static void read_or_pause(struct connection *c)
         c->progress_us = now_us(c); /* the pause was ours */
         framed_read_start(c->framed);
     } else {
-        c->opts.stats->paused += !c->is_draining && !c->was_blocked;
+        c->opts.stats->paused +=
+            !c->is_draining && !c->was_blocked && !c->is_restricted && !is_muted(c);
         framed_read_stop(c->framed);
     }
 }
@@ -373,7 +392,6 @@ static void slot_answer(struct reply_slot *slot, struct message *take_answer)
 
 void reply_slot_send(struct reply_slot *take_slot, struct message *take_answer)
 {
-    ASSERT(take_answer->size_bytes > 0); /* an empty message means "no answer" here */
     slot_answer(take_slot, take_answer);
 }
 
@@ -386,6 +404,7 @@ void reply_slot_let_pass(struct reply_slot *slot)
 void reply_slot_skip(struct reply_slot *take_slot)
 {
     struct message none = { 0 };
+    take_slot->is_skipped = true;
     slot_answer(take_slot, &none);
 }
 
@@ -405,7 +424,7 @@ static void release_answers(struct connection *c)
         list_remove(&slot->node);
         c->slot_count--;
         c->held_bytes -= slot->answer.size_bytes;
-        if (slot->answer.size_bytes > 0) framed_put(c->framed, &slot->answer);
+        if (!slot->is_skipped) framed_put(c->framed, &slot->answer);
         slot_free(slot);
     }
 }
@@ -453,6 +472,7 @@ static uint64_t still_at_us(const struct connection *c, bool is_short)
     bool has_begun = input_bytes > 0;
     uint64_t writing_us = framed_writing_since_us(c->framed), at = UINT64_MAX;
     if (writing_us > 0) at = least(at, writing_us + progress_ms * 1000);
+    if (is_muted(c)) return at;
     if (c->was_blocked) {
         /* The wait is ours, so the short timeout does not apply. The socket is not read, so the
          * client may have left unnoticed. */
@@ -516,6 +536,71 @@ static void watch(struct connection *c)
     if (at_us >= c->check_at_us) return;
     c->check_at_us = at_us;
     env_timer_start_us(c->opts.env, &c->check, at_us > now ? at_us - now : 0, on_check);
+}
+
+/* ---- authentication and quotas ---- */
+
+static void apply_limits(struct connection *c, size_t read_bytes)
+{
+    struct inbox *in = framed_mutable_inbox(c->framed);
+    in->account = c->opts.account;
+    in->frame_bytes_max = c->opts.limits.frame_bytes_max;
+    in->read_bytes = read_bytes;
+    account_forget(&c->room);
+    mark_dirty(c);
+}
+
+void connection_restrict(struct connection *c, struct account *account)
+{
+    ASSERT(!c->is_restricted && !c->is_ending);
+    c->is_restricted = c->hides_input = true;
+    c->unrestricted.account = c->opts.account;
+    c->unrestricted.limits = c->opts.limits;
+    c->unrestricted.read_bytes = framed_inbox(c->framed)->read_bytes;
+    c->opts.account = account;
+    c->opts.limits.frame_bytes_max = RESTRICTED_FRAME_BYTES;
+    c->opts.limits.requests_max = 1;
+    apply_limits(c, RESTRICTED_READ_BYTES);
+}
+
+void connection_unrestrict(struct connection *c)
+{
+    if (!c->is_restricted || c->is_ending) return;
+    c->is_restricted = false;
+    c->opts.account = c->unrestricted.account;
+    c->opts.limits = c->unrestricted.limits;
+    apply_limits(c, c->unrestricted.read_bytes);
+}
+
+void connection_expect_tokens(struct connection *c, bool expects_tokens)
+{
+    if (c->is_ending) return;
+    framed_mutable_inbox(c->framed)->frame_bytes_min = expects_tokens ? 0 : FRAME_BYTES_MIN;
+}
+
+static void on_unmute(struct env_timer *t)
+{
+    struct connection *c = CONTAINER_OF(t, struct connection, unmute);
+    c->active_us = c->progress_us = now_us(c); /* the pause was ours */
+    mark_dirty(c);
+}
+
+void connection_mute(struct connection *c, uint64_t until_us)
+{
+    uint64_t now = now_us(c);
+    if (c->is_ending || (until_us <= now && !is_muted(c))) return;
+    env_timer_start_us(c->opts.env, &c->unmute, until_us > now ? until_us - now : 0, on_unmute);
+    mark_dirty(c);
+}
+
+struct env_stream *connection_stream(const struct connection *c)
+{
+    return c->is_ending ? NULL : framed_stream(c->framed);
+}
+
+uint64_t connection_active_us(const struct connection *c)
+{
+    return c->active_us;
 }
 
 /* ---- life ---- */

@@ -31,7 +31,7 @@ struct reply_slot {
     struct connection *connection;
     struct list node;
     struct message answer;
-    bool is_answered, lets_pass;
+    bool is_answered, is_skipped, lets_pass;
 };
 
 /* Takes the message (*take_answer is empty then). Its length is put in front of it here. */
@@ -110,6 +110,21 @@ void connection_close(struct connection *c);
 void connection_drain(struct connection *c);
 /* What the owner cannot decode: one trace line with the escaped first bytes, then closed. */
 void connection_bad_input(struct connection *c, const char *what, struct slice bytes);
+
+/* For a caller that has yet to authenticate: one request at a time, small frames and small buffers,
+ * which count against `account`. From here on no input appears in the log, since it may hold a
+ * password. Call it before the first frame. */
+void connection_restrict(struct connection *c, struct account *account);
+/* Returns to the limits of connection_opts. Idempotent. */
+void connection_unrestrict(struct connection *c);
+/* While true, frames are bare SASL tokens, which can be shorter than any request. */
+void connection_expect_tokens(struct connection *c, bool expects_tokens);
+/* Takes no request before `until_us`; responses still leave. Replaces an earlier time. */
+void connection_mute(struct connection *c, uint64_t until_us);
+/* NULL once the connection is closing. */
+struct env_stream *connection_stream(const struct connection *c);
+/* When the last byte was read or written. */
+uint64_t connection_active_us(const struct connection *c);
 
 /* Context of the owner, NULL at first: who speaks, what it said in its hello. */
 void *connection_user(const struct connection *c);

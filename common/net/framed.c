@@ -76,6 +76,16 @@ const struct inbox *framed_inbox(const struct framed *f)
     return &f->in;
 }
 
+struct inbox *framed_mutable_inbox(struct framed *f)
+{
+    return &f->in;
+}
+
+struct env_stream *framed_stream(const struct framed *f)
+{
+    return f->stream;
+}
+
 void framed_shrink_inbox(struct framed *f)
 {
     inbox_shrink(&f->in);

@@ -28,6 +28,9 @@ void framed_read_start(struct framed *f);
 void framed_read_stop(struct framed *f);
 enum inbox_found framed_take(struct framed *f, struct piece *take_out);
 const struct inbox *framed_inbox(const struct framed *f);
+/* For changing its account and limits between frames. */
+struct inbox *framed_mutable_inbox(struct framed *f);
+struct env_stream *framed_stream(const struct framed *f);
 void framed_shrink_inbox(struct framed *f);
 
 void framed_put(struct framed *f, struct message *take_frame);

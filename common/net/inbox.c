@@ -28,6 +28,7 @@ void inbox_init(struct inbox *in, struct account *account, size_t frame_bytes_mi
         .account = account,
         .frame_bytes_min = frame_bytes_min,
         .frame_bytes_max = frame_bytes_max,
+        .read_bytes = READ_BYTES,
     };
 }
 
@@ -60,10 +61,10 @@ bool inbox_is_paid_for(const struct inbox *in)
 static size_t bytes_allowed(const struct inbox *in)
 {
     size_t have = inbox_bytes(in);
-    if (have < FRAME_LENGTH_BYTES) return READ_BYTES;
+    if (have < FRAME_LENGTH_BYTES) return in->read_bytes;
     size_t whole = (size_t)inbox_announced(in) + FRAME_LENGTH_BYTES; /* checked by inbox_take */
-    size_t proven = max(READ_BYTES, max(2 * have, in->proven_bytes));
-    return whole + SLACK_BYTES <= proven ? max(whole + SLACK_BYTES, READ_BYTES)
+    size_t proven = max(in->read_bytes, max(2 * have, in->proven_bytes));
+    return whole + SLACK_BYTES <= proven ? max(whole + SLACK_BYTES, in->read_bytes)
                                          : min(whole, proven);
 }
 

@@ -14,6 +14,7 @@
 struct inbox {
     struct account *account; /* may be NULL */
     size_t frame_bytes_min, frame_bytes_max;
+    size_t read_bytes; /* the smallest buffer that a read gets */
     /* private */
     struct buf *buf;   /* NULL = no bytes */
     size_t begin, end; /* bytes in it that are in no frame yet */

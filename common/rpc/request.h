@@ -16,12 +16,15 @@
 #include "common/base/arena.h"
 #include "common/identity/acquaintances.h"
 #include "common/net/connection.h"
+#include "common/security/audit.h"
+#include "common/security/principal.h"
 #include "proto/api.h"
 #include "proto/header.h"
 #include "proto/wire.h"
 
 struct service;
 struct api_row;
+struct session;
 
 enum listener_kind { LISTENER_KAFKA = 1, LISTENER_CONTROL = 2 };
 
@@ -34,6 +37,8 @@ struct caller {
     struct greeting greeting; /* then: who it is */
     void *user;               /* of the program, for the connection's life; NULL at first */
     int16_t last_api_key;     /* of the latest request that was started */
+    struct principal principal;
+    struct session *session; /* the state of its authentication (gate.h) */
 };
 
 struct request {
@@ -42,6 +47,11 @@ struct request {
     const struct api *api;     /* its name and versions */
     enum listener_kind listener;
     struct caller *caller; /* borrowed; NULL once the connection has gone (on_gone was called) */
+    /* Copied from the caller, so they outlive the connection. For a forwarded request, the
+     * controller replaces the principal and the ip with those of the client. */
+    struct principal principal;
+    struct env_ip ip;
+    char address[ENV_PEER_TEXT_SIZE]; /* of the connection: numeric, with port */
     struct request_header header;
     struct piece frame; /* one reference */
     struct reader body; /* behind the header */
@@ -54,6 +64,7 @@ struct request {
     /* private */
     struct reply_slot *slot;
     bool is_answering, failed;
+    uint64_t throttled_until_us;
 };
 
 static inline int16_t request_version(const struct request *r)
@@ -72,6 +83,8 @@ void request_answer(struct request *take_r, struct writer *take_w);
 void request_count_error(struct request *r, int16_t code);
 /* "Hello from 10.0.0.7:4431 refused: <text>", but not one line per attempt of a flood. */
 void request_trace_refused(const struct request *r, const char *text);
+/* Writes an audit event with the request's principal, address, client id and API. */
+void request_audit(const struct request *r, struct audit_event event);
 /* It may wait for long: others on its connection are answered meanwhile (reply_slot_let_pass). */
 void request_let_pass(struct request *r);
 /* The row's own form of "no", or the end of the connection where it has none. */

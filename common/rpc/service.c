@@ -35,6 +35,8 @@ struct service {
     struct row_facts *facts; /* one per row */
     struct metric_family *errors;
     struct trace_ration refusals;
+    struct audit *audit;
+    const struct access *access;
     size_t requests_kept, connections;
     struct account arenas;            /* of requests: a few bytes of a frame become many here */
     struct service_listener *closing; /* freed with the service: their connections point to them */
@@ -110,6 +112,7 @@ struct service *service_new(const struct service_opts *opts)
     account_init(&s->arenas, opts->account != NULL ? 2 * opts->account->limit_bytes : SIZE_MAX);
     for (size_t i = 1; i < opts->rows_n; i++) ASSERT(opts->rows[i - 1].key < opts->rows[i].key);
     facts_open(s);
+    s->audit = audit_new(opts->env, opts->metrics);
     return s;
 }
 
@@ -230,6 +233,9 @@ static struct request *request_new(struct service *s, enum listener_kind kind,
     r->service = s;
     r->listener = kind;
     r->caller = caller;
+    r->principal = caller->principal;
+    r->ip = caller->ip;
+    memcpy(r->address, caller->address, sizeof r->address);
     r->frame = take_frame;
     r->body = reader_of_piece(take_frame);
     r->received_us = env_now_us(s->opts.env);
@@ -291,7 +297,10 @@ static void on_frame(void *owner, struct connection *c, struct reply_slot *take_
 {
     struct service_listener *sl = owner;
     struct service *s = sl->service;
-    struct request *r = request_new(s, sl->kind, connection_user(c), take_slot, take_frame);
+    struct caller *caller = connection_user(c);
+    if (caller->said_hello && caller->principal.kind != PRINCIPAL_NODE)
+        principal_init_node(&caller->principal, caller->greeting.process);
+    struct request *r = request_new(s, sl->kind, caller, take_slot, take_frame);
     enum status decoded = request_header_decode(&r->body, &r->header);
     if (decoded != STATUS_OK && decoded != STATUS_UNSUPPORTED_VERSION) {
         request_hang_up(r, "malformed request header");
@@ -362,6 +371,15 @@ void request_trace_refused(const struct request *r, const char *text)
                r->caller != NULL ? r->caller->address : "a closed connection", text, left_out);
 }
 
+void request_audit(const struct request *r, struct audit_event event)
+{
+    event.principal = &r->principal;
+    event.ip = &r->ip;
+    event.client_id = r->header.client_id;
+    if (event.api == NULL && r->api != NULL) event.api = r->api->name;
+    audit_record(r->service->audit, &event);
+}
+
 void request_refuse(struct request *take_r, enum status why, const char *text)
 {
     struct request *r = take_r;
@@ -409,11 +427,17 @@ void service_drain(struct service *s)
         listener_drain(sl->listener);
 }
 
+static void on_audit_closed(void *arg)
+{
+    struct service *s = arg;
+    if (s->on_closed != NULL) s->on_closed(s->on_closed_arg);
+}
+
 static void on_listener_closed(void *arg)
 {
     struct service *s = arg;
     ASSERT(s->listeners_closing > 0);
-    if (--s->listeners_closing == 0 && s->on_closed != NULL) s->on_closed(s->on_closed_arg);
+    if (--s->listeners_closing == 0) audit_close(s->audit, on_audit_closed, s);
 }
 
 static void on_close_asked(struct env_deferred *d)
@@ -447,6 +471,7 @@ void service_free(struct service *s)
         s->closing = sl->next;
         free(sl);
     }
+    audit_free(s->audit);
     free(s->facts);
     free(s);
 }
@@ -461,6 +486,21 @@ void service_each_listener(const struct service *s, void (*each)(void *arg, stru
 void *service_owner(const struct service *s)
 {
     return s->opts.owner;
+}
+
+struct audit *service_audit(const struct service *s)
+{
+    return s->audit;
+}
+
+struct authorizer *service_authorizer(const struct service *s)
+{
+    return s->opts.authorizer;
+}
+
+void service_set_access(struct service *s, const struct access *access)
+{
+    s->access = access;
 }
 
 size_t service_apis(const struct service *s, enum listener_kind kind, const struct api *out[],

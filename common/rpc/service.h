@@ -42,11 +42,15 @@ struct api_row {
     void (*refuse)(struct request *take_r, enum status why, const char *text);
 };
 
+struct access;
+struct authorizer;
+
 struct service_opts {
     struct env *env;
     struct account *account;
     struct metrics *metrics;
-    const struct api_row *rows; /* sorted by key; outlive the service */
+    struct authorizer *authorizer; /* outlives the service; may be NULL */
+    const struct api_row *rows;    /* sorted by key; outlive the service */
     size_t rows_n;
     void *owner; /* service_owner: the program, for handlers */
     /* OK, or DENIED with *text ("unauthorized inter-broker request from 10.0.0.9:40312"). */
@@ -66,6 +70,7 @@ struct service_listener_opts {
     struct account *account; /* of what is read here; NULL = the service's */
     struct connection_limits limits;
     size_t connections_max, connections_per_ip_max; /* 0 = the listener's defaults */
+    unsigned authentication; /* AUTH_BIT of each accepted method; 0 = callers are anonymous */
 };
 enum status service_listen(struct service *s, const struct service_listener_opts *opts,
                            struct listener **out, struct err *err);
@@ -79,6 +84,11 @@ void service_free(struct service *s);
 void service_each_listener(const struct service *s, void (*each)(void *arg, struct listener *l),
                            void *arg);
 void *service_owner(const struct service *s);
+struct audit *service_audit(const struct service *s);
+struct authorizer *service_authorizer(const struct service *s);
+/* The users, ACLs and quotas from now on. They are borrowed until the next call. NULL, as at first,
+ * means that they are not loaded: then no password is accepted. */
+void service_set_access(struct service *s, const struct access *access);
 /* The n-th row's API, for ApiVersions: those served on listeners of this kind. */
 size_t service_apis(const struct service *s, enum listener_kind kind, const struct api *out[],
                     size_t max);
