@@ -16,22 +16,48 @@ static struct slice address_slice(const struct config_address *a, char text[LIMI
 struct bound {
     struct config_slot slot;
     const struct config_address *address;
+    const char *remedy; /* what it lacks for an address beyond loopback; NULL if nothing */
 };
 
 enum { BOUND_MAX = CONFIG_LISTENERS_MAX + 2 };
 
+static const char *cluster_remedy(const struct config_security *s)
+{
+    return s->tls.cluster == CONFIG_CLUSTER_TLS_REQUIRE ? NULL : "set tls.cluster: require";
+}
+
+static const char *listener_remedy(const struct config_security *s, const struct config_listener *l)
+{
+    if (l->insecure) return NULL;
+    if (l->kind == CONFIG_LISTENER_CONTROL) return cluster_remedy(s);
+    return l->tls.enabled && l->authentication != 0 ? NULL
+                                                    : "give the listener tls and authentication";
+}
+
+static const char *http_remedy(const struct config_security *s)
+{
+    bool is_secured = s->http_tls.enabled && s->http_token_file[0] != '\0';
+    return is_secured || s->http_insecure ? NULL
+                                          : "set http_tls and http_token_file (or http_insecure)";
+}
+
 static size_t collect_bound(struct config *c, struct bound out[BOUND_MAX])
 {
+    const struct config_security *s = config_security(c);
     size_t n = 0;
     if (c->program == CONFIG_BROKER) {
         const struct config_option *bind = config_option_find(c->program, "listeners.x.bind");
         struct config_listeners *all = &c->values.broker.listeners;
         for (size_t i = 0; i < all->count; i++)
-            out[n++] = (struct bound){ config_slot_of(c, bind, (int)i), &all->item[i].bind };
-        out[n++] = (struct bound){ config_slot_named(c, "http"), &c->values.broker.http };
+            out[n++] = (struct bound){ config_slot_of(c, bind, (int)i), &all->item[i].bind,
+                                       listener_remedy(s, &all->item[i]) };
+        out[n++] =
+            (struct bound){ config_slot_named(c, "http"), &c->values.broker.http, http_remedy(s) };
     } else {
-        out[n++] = (struct bound){ config_slot_named(c, "listen"), &c->values.controller.listen };
-        out[n++] = (struct bound){ config_slot_named(c, "http"), &c->values.controller.http };
+        out[n++] = (struct bound){ config_slot_named(c, "listen"), &c->values.controller.listen,
+                                   cluster_remedy(s) };
+        out[n++] = (struct bound){ config_slot_named(c, "http"), &c->values.controller.http,
+                                   http_remedy(s) };
     }
     return n;
 }
@@ -61,17 +87,19 @@ static bool check_loopback(struct config *c, const struct bound *bound, size_t n
 {
     char text[LIMIT_ADDRESS];
     for (size_t i = 0; i < n && !insecure; i++)
-        if (!config_address_is_loopback(bound[i].address))
+        if (bound[i].remedy != NULL && !config_address_is_loopback(bound[i].address))
             return config_refuse(c, &bound[i].slot, address_slice(bound[i].address, text), err,
-                                 "is not a loopback address, and connections are neither "
-                                 "encrypted nor authenticated. Use a loopback address, or "
-                                 "accept the risk with insecure: true");
+                                 "is not a loopback address, and connections are not both "
+                                 "encrypted and authenticated. Use a loopback address, %s, or "
+                                 "accept the risk with insecure: true",
+                                 bound[i].remedy);
     return true;
 }
 
 static bool check_bound(struct config *c, bool insecure, struct err *err)
 {
     struct bound bound[BOUND_MAX];
+    if (!config_complete_security(c, err)) return false;
     size_t n = collect_bound(c, bound);
     return check_loopback(c, bound, n, insecure, err) && check_ports(c, bound, n, err);
 }

@@ -179,6 +179,7 @@ static void listener_preset(struct config *c, int listener)
         const struct config_option *o = &config_options[i];
         const char *why;
         if (!config_option_is_of_listener(o) || o->preset == NULL) continue;
+        if (config_option_is_list(o)) continue; /* a listener's lists start empty */
         bool ok = config_value_parse(o, slice_of_text(o->preset),
                                      config_slot_of(c, o, listener).field, &why);
         ASSERT(ok);
@@ -288,7 +289,7 @@ static bool take_items(const struct config *c, struct config_slot *slot, struct 
     text = config_text_unwrap(text);
     if (text.n >= 2 && text.at[0] == '[' && text.at[text.n - 1] == ']')
         text = slice_of(text.at + 1, text.n - 2);
-    while (config_list_next(&text, &item))
+    while (config_value_next_item(slot->option, &text, &item))
         if (!take_value(c, slot, item, err)) return false;
     return true;
 }

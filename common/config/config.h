@@ -18,6 +18,7 @@
 #include "common/base/status.h"
 #include "common/base/trace.h"
 #include "common/config/address.h"
+#include "common/config/security.h"
 
 enum config_program { CONFIG_BROKER, CONFIG_CONTROLLER, CONFIG_PROGRAMS };
 
@@ -32,7 +33,6 @@ const char *config_program_name(enum config_program program);
 #define CONFIG_DEFAULT_CONTROLLER_HTTP "127.0.0.1:9645"
 
 enum {
-    CONFIG_TEXT_SIZE = 512,          /* paths and names, with the NUL */
     CONFIG_NAME_SIZE = 33,           /* name of a listener */
     CONFIG_LISTENERS_MAX = 8,        /* per broker */
     CONFIG_NETWORKS_MAX = 64,        /* of one allow list */
@@ -46,6 +46,10 @@ struct config_listener {
     enum config_listener_kind kind;
     struct config_address bind;
     struct config_address advertised; /* what others are told; never a wildcard */
+    struct config_server_tls tls;
+    char client_ca[CONFIG_TEXT_SIZE]; /* set exactly if authentication includes mtls */
+    unsigned authentication; /* enum config_authentication, or-ed; 0 = clients are anonymous */
+    bool insecure;
 };
 
 struct config_listeners {
@@ -110,6 +114,7 @@ struct config_broker {
     int32_t transaction_replication; /* as default_replication */
     int64_t transaction_timeout_max_ms;
     int64_t transactional_id_expiration_ms;
+    struct config_security security;
 };
 
 struct config_controller {
@@ -133,6 +138,10 @@ struct config_controller {
     int64_t scrub_every_ms;   /* 0 = never */
     int32_t default_partitions;
     int32_t default_replication;
+    bool console;
+    char console_hosts[CONFIG_TEXT_SIZE];
+    unsigned authentication; /* of administrators: enum config_authentication, or-ed */
+    struct config_security security;
 };
 
 /* Weakest first: defaults < file < environment < set. */
@@ -156,6 +165,11 @@ void config_free(struct config *c);
 /* The values; they live as long as `c`. Each asks for its own program. */
 const struct config_broker *config_broker(const struct config *c);
 const struct config_controller *config_controller(const struct config *c);
+const struct config_security *config_security(const struct config *c);
+
+/* Copies the options that can change while a process runs: `allow`, `tls`, `authorization`,
+ * `deny_principals`, and the paths of the certificates of TLS listeners and of the HTTP server. */
+void config_reload(struct config *running, const struct config *fresh);
 
 /* Log lines about input that was ignored or may be a mistake; NULL after the last one. */
 const char *config_warning(const struct config *c, size_t i);

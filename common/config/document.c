@@ -7,7 +7,7 @@
 #include "common/base/assert.h"
 #include "common/config/yaml_typo.h"
 
-enum { PATH_SIZE = 96, DEPTH_MAX = 8, KEYS_MAX = 128 };
+enum { PATH_SIZE = 96, DEPTH_MAX = 8, KEYS_MAX = 256 };
 
 /* Every key so far, so that a second one can name the line of the first. */
 struct seen {

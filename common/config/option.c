@@ -23,6 +23,8 @@
     .at = { offsetof(struct config_listener, field), CONFIG_ABSENT },                              \
     .size_bytes = SIZE_OF(config_listener, field)
 
+#define OPTIONAL_TEXT CONFIG_TEXT, 0, CONFIG_TEXT_SIZE - 1, .preset = ""
+
 #define SECONDS(n) ((int64_t)(n) * 1000)
 #define MINUTES(n) (60 * SECONDS(n))
 #define DAYS(n) (24 * 60 * MINUTES(n))
@@ -30,6 +32,12 @@
 static const char *const level_names[] = { "debug", "info", "warn", "error", NULL };
 static const char *const sync_names[] = { "auto", "file", "filesystem", NULL };
 static const char *const kind_names[] = { "kafka", "control", NULL };
+static const char *const cluster_tls_names[] = { "off", "accept", "dial", "require", NULL };
+static const char *const principal_names[] = { "cn", "dn", NULL };
+static const char *const authorization_names[] = { "off", "audit", "enforce", NULL };
+/* In the order of the bits of enum config_authentication. */
+static const char *const authentication_names[] = { "mtls",  "SCRAM-SHA-256", "SCRAM-SHA-512",
+                                                    "PLAIN", "OAUTHBEARER",   NULL };
 
 static_assert(TRACE_ERROR == 3, "level_names follows enum trace_level");
 static_assert(sizeof(enum trace_level) == sizeof(int), "enums are filled in as int");
@@ -64,6 +72,26 @@ const struct config_option config_options[] = {
       OF_LISTENER(advertised),
       .help = "Address that clients or nodes using this listener are told to connect to. "
               "Required if bind is a wildcard address." },
+    { "listeners.*.authentication", CONFIG_FLAGS, .names = authentication_names, .preset = "",
+      OF_LISTENER(authentication),
+      .help =
+          "Ways in which clients of this kafka listener may authenticate: mtls for a client "
+          "certificate, and SASL mechanisms. If the list is empty, every client is User:ANONYMOUS." },
+    { "listeners.*.tls.enabled", CONFIG_BOOL,
+      .preset_help = "true if it has TLS files, or has authentication and tls.cert is set",
+      OF_LISTENER(tls.enabled), .help = "Require TLS on this kafka listener." },
+    { "listeners.*.tls.cert", OPTIONAL_TEXT, OF_LISTENER(tls.cert),
+      .help = "PEM file with the certificate that this listener presents, followed by its "
+              "intermediate certificates. Empty means the node's tls.cert." },
+    { "listeners.*.tls.key", OPTIONAL_TEXT, OF_LISTENER(tls.key),
+      .help =
+          "PEM file with the private key of this listener's certificate. Empty means the node's tls.key." },
+    { "listeners.*.tls.client_ca", OPTIONAL_TEXT, OF_LISTENER(client_ca),
+      .help = "PEM file with the CAs whose client certificates this listener accepts for mtls. "
+              "Empty means the node's tls.ca." },
+    { "listeners.*.insecure", CONFIG_BOOL, .preset = "false", OF_LISTENER(insecure),
+      .help =
+          "Allow this listener to bind to an address other than loopback although it lacks TLS or authentication." },
 
     { "listen", CONFIG_ADDRESS, .preset = CONFIG_DEFAULT_CONTROLLER_ADDRESS, OF_CONTROLLER(listen),
       .help = "Address on which this controller accepts connections from brokers, other "
@@ -89,13 +117,100 @@ const struct config_option config_options[] = {
               "are checked as well. On a controller the list also applies to the flotilla "
               "command. It does not restrict Kafka clients of a broker." },
     { "insecure", CONFIG_BOOL, .preset = "false", OF_BOTH(insecure),
-      .help = "Allow listening on addresses other than loopback. Connections are neither "
-              "encrypted nor authenticated, so any client that can reach a port can read, write "
-              "and delete data." },
+      .help =
+          "Allow every port of this node to listen on addresses other than loopback without TLS "
+          "and authentication. Any client that can reach such a port can read, write and delete data." },
+
+    { "tls.cluster", CONFIG_ENUM, .names = cluster_tls_names,
+      .preset_help = "require if tls.cert is set, otherwise off", OF_BOTH(security.tls.cluster),
+      .help =
+          "Mutual TLS between brokers and controllers. require uses only TLS. accept and dial are "
+          "the steps by which a running cluster gets there: both accept TLS and plaintext, "
+          "and dial also opens its own connections with TLS. SIGHUP reloads all tls options." },
+    { "tls.ca", OPTIONAL_TEXT, OF_BOTH(security.tls.ca),
+      .help =
+          "PEM file with the CA certificates of this cluster. Do not share a CA between clusters: "
+          "it issues the identities of nodes and administrators." },
+    { "tls.cert", OPTIONAL_TEXT, OF_BOTH(security.tls.cert),
+      .help =
+          "PEM file with this node's certificate, as written by flotilla cert init. Certificate, "
+          "key and CA files are reloaded within 10 seconds of a change." },
+    { "tls.key", OPTIONAL_TEXT, OF_BOTH(security.tls.key),
+      .help = "PEM file with this node's unencrypted private key. It must not be world-readable." },
+    { "tls.groups", OPTIONAL_TEXT, OF_BOTH(security.tls.groups),
+      .help = "Key exchange groups in OpenSSL's syntax, such as X25519:P-256. Empty follows the "
+              "system's OpenSSL policy." },
+    { "tls.principal", CONFIG_ENUM, .names = principal_names, .preset = "cn",
+      OF_BOTH(security.tls.principal),
+      .help =
+          "User name of a client certificate: its common name (cn), or its whole subject in the "
+          "RFC 2253 form that Kafka uses by default (dn)." },
+    { "authentication", CONFIG_FLAGS, .names = authentication_names,
+      .preset_help = "all but OAUTHBEARER, or none if tls.cluster is off",
+      OF_CONTROLLER(authentication),
+      .help = "Ways in which the flotilla command and Kafka admin tools may authenticate to this "
+              "controller: mtls for a certificate, and SASL mechanisms." },
+    { "authorization", CONFIG_ENUM, .names = authorization_names,
+      .preset_help = "enforce if any listener has authentication, otherwise off",
+      OF_BOTH(security.authorization),
+      .help = "Whether ACLs are checked. enforce denies what no ACL allows. audit allows it but "
+              "records it in the audit log. SIGHUP reloads this option." },
+    { "super_users", CONFIG_PRINCIPALS, 0, CONFIG_PRINCIPAL_SIZE - 1, .preset = "",
+      OF_BOTH(security.super_users),
+      .help = "Principals that may do everything, in addition to the holders of administrator "
+              "certificates. Use the same list on all nodes." },
+    { "deny_principals", CONFIG_PRINCIPALS, 0, CONFIG_PRINCIPAL_SIZE - 1, .preset = "",
+      OF_BOTH(security.deny_principals),
+      .help =
+          "Principals that this node rejects regardless of ACLs. Use it to lock out a user while "
+          "the controllers are down. SIGHUP reloads this option." },
+    { "audit_file", OPTIONAL_TEXT, OF_BOTH(security.audit_file),
+      .help =
+          "File that receives authentications, denials and administrative changes as JSON lines. "
+          "SIGHUP reopens it. Empty disables the audit log." },
+    { "oauth.jwks", OPTIONAL_TEXT, OF_BOTH(security.oauth.jwks),
+      .help =
+          "File or https:// URL with the JSON Web Key Set that verifies OAUTHBEARER tokens. It can "
+          "be set only in the configuration file." },
+    { "oauth.jwks_ca", OPTIONAL_TEXT, OF_BOTH(security.oauth.jwks_ca),
+      .help =
+          "PEM file with the CAs that verify the server of oauth.jwks. Empty means the system's CAs." },
+    { "oauth.issuer", OPTIONAL_TEXT, OF_BOTH(security.oauth.issuer),
+      .help = "Value that the iss claim of a token must have." },
+    { "oauth.audience", OPTIONAL_TEXT, OF_BOTH(security.oauth.audience),
+      .help = "Value that the aud claim of a token must contain." },
+    { "oauth.principal_claim", CONFIG_TEXT, 1, 255, .preset = "sub",
+      OF_BOTH(security.oauth.principal_claim),
+      .help = "Claim of a token that holds the user name." },
+    { "connections.max.reauth.ms", CONFIG_DURATION, 0, DAYS(365), .plain_ms = true, .preset = "0",
+      OF_BOTH(security.max_reauth_ms),
+      .help =
+          "Time after which a SASL client must authenticate again or is disconnected (KIP-368). "
+          "0 means no limit other than the expiry of an OAUTHBEARER token." },
+
     { "http", CONFIG_ADDRESS, .preset = CONFIG_DEFAULT_BROKER_HTTP, OF_BROKER(http),
       .help = "Address of the HTTP server for /metrics, /healthz and /readyz." },
     { "http", CONFIG_ADDRESS, .preset = CONFIG_DEFAULT_CONTROLLER_HTTP, OF_CONTROLLER(http),
       .help = "Address of the HTTP server for /metrics, /healthz and /readyz." },
+    { "http_tls", CONFIG_BOOL, .preset = "false", OF_BOTH(security.http_tls.enabled),
+      .help = "Serve HTTPS instead of HTTP on the http address." },
+    { "http_cert", OPTIONAL_TEXT, OF_BOTH(security.http_tls.cert),
+      .help = "PEM file with the certificate for HTTPS. Empty means tls.cert." },
+    { "http_key", OPTIONAL_TEXT, OF_BOTH(security.http_tls.key),
+      .help = "PEM file with the private key for HTTPS. Empty means tls.key." },
+    { "http_token_file", OPTIONAL_TEXT, OF_BOTH(security.http_token_file),
+      .help =
+          "File with the bearer token that /metrics requires. It must not be world-readable. Empty "
+          "means that no token is required." },
+    { "http_insecure", CONFIG_BOOL, .preset = "false", OF_BOTH(security.http_insecure),
+      .help =
+          "Allow the HTTP server to bind to an address other than loopback without http_tls and "
+          "http_token_file. Anyone who can reach it can then read the metrics." },
+    { "console", CONFIG_BOOL, .preset = "true", OF_CONTROLLER(console),
+      .help = "Serve the web console at /console/ on the http address." },
+    { "console_hosts", OPTIONAL_TEXT, OF_CONTROLLER(console_hosts),
+      .help =
+          "Comma-separated host names under which browsers may reach the console, besides localhost and the hosts of http and advertised." },
     { "log_level", CONFIG_ENUM, .names = level_names, .preset = "info", OF_BOTH(log_level),
       .help = "Lowest severity of the log lines that are written to standard error." },
 
@@ -119,6 +234,10 @@ const struct config_option config_options[] = {
     { "max.connections", CONFIG_INT, 16, 1000000, .preset = "10000", OF_BOTH(max_connections),
       .help = "Maximum number of open connections per listener. Further connections are closed "
               "immediately." },
+    { "max.connections.per.ip", CONFIG_INT, 1, 1000000, .preset = "2000",
+      OF_BOTH(security.max_connections_per_ip),
+      .help = "Maximum number of open connections from one address to one listener. Further "
+              "connections are closed immediately." },
     { "command_timeout", CONFIG_DURATION, SECONDS(1), MINUTES(10), .preset = "30s",
       OF_CONTROLLER(command_timeout_ms),
       .help = "Time that a broker has to start or stop a partition replica before the "
@@ -257,7 +376,8 @@ bool config_option_is_of(const struct config_option *o, enum config_program prog
 
 bool config_option_is_list(const struct config_option *o)
 {
-    return o->type == CONFIG_CONTROLLERS || o->type == CONFIG_NETWORKS;
+    return o->type == CONFIG_CONTROLLERS || o->type == CONFIG_NETWORKS || o->type == CONFIG_FLAGS ||
+           o->type == CONFIG_PRINCIPALS;
 }
 
 bool config_option_is_of_listener(const struct config_option *o)
@@ -302,6 +422,7 @@ bool config_option_is_section(enum config_program program, const char *key)
 {
     size_t depth = dots(key);
     if (key[0] == '\0' || key[strlen(key) - 1] == '.') return false;
+    if (config_option_find(program, key) != NULL) return false; /* max.connections[.per.ip] */
     for (size_t i = 0; i < config_options_count; i++) {
         const struct config_option *o = &config_options[i];
         char head[128];

@@ -19,6 +19,8 @@ enum config_type {
     CONFIG_ADDRESS,     /* struct config_address */
     CONFIG_CONTROLLERS, /* struct config_controllers */
     CONFIG_NETWORKS,    /* struct config_networks */
+    CONFIG_FLAGS,       /* unsigned, a list of names[]; bit i stands for names[i] */
+    CONFIG_PRINCIPALS,  /* struct config_principals */
 };
 
 #define CONFIG_ABSENT ((ptrdiff_t)-1)

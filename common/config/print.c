@@ -41,6 +41,12 @@ static void print_slot(const struct config *c, const struct config_slot *slot, c
     config_text_add(out, "\n");
 }
 
+/* "listeners.*.tls.cert" -> "tls.cert" */
+static const char *listener_field(const struct config_option *o)
+{
+    return strchr(o->key, '*') + 2;
+}
+
 static void print_listeners_help(struct config_text *out)
 {
     config_text_wrap(
@@ -50,7 +56,7 @@ static void print_listeners_help(struct config_text *out)
     for (size_t i = 0; i < config_options_count; i++) {
         const struct config_option *o = &config_options[i];
         if (!config_option_is_of_listener(o)) continue;
-        config_text_add(out, "#\n#   %s\n", strrchr(o->key, '.') + 1);
+        config_text_add(out, "#\n#   %s\n", listener_field(o));
         print_help(o, "#     ", out);
     }
 }
@@ -66,7 +72,7 @@ static void print_listeners(struct config *c, enum style style, struct config_te
             if (!config_option_is_of_listener(o)) continue;
             struct config_slot slot = config_slot_of(c, o, (int)l);
             config_text_add(out, "    ");
-            print_slot(c, &slot, strrchr(o->key, '.') + 1, style, out);
+            print_slot(c, &slot, listener_field(o), style, out);
         }
     }
 }

@@ -21,7 +21,7 @@ struct config_origin {
     const struct config_alias *alias; /* the name that was used, or NULL for the option's own */
 };
 
-enum { CONFIG_OPTIONS_MAX = 64, CONFIG_KEY_SIZE = 128, CONFIG_WHERE_SIZE = 256 };
+enum { CONFIG_OPTIONS_MAX = 128, CONFIG_KEY_SIZE = 128, CONFIG_WHERE_SIZE = 256 };
 enum { CONFIG_WARNINGS_MAX = 64 }; /* the last one says that more were left out */
 
 struct config {
@@ -82,5 +82,7 @@ bool config_load_environment(struct config *c, const struct config_sources *from
 bool config_resolve_data_path(struct config *c, const struct config_sources *from, struct err *err);
 /* check.c: fills in what is made from other values, then looks at what must fit together. */
 bool config_complete(struct config *c, struct err *err);
+/* check_security.c: the part of config_complete that concerns security. */
+bool config_complete_security(struct config *c, struct err *err);
 
 #endif

@@ -154,6 +154,57 @@ static bool networks_add(struct slice text, struct config_networks *list, const 
     return true;
 }
 
+static bool flags_add(const struct config_option *o, struct slice text, unsigned *flags,
+                      const char **why)
+{
+    int index = 0;
+    if (!enum_parse(o, text, &index, why)) return false;
+    *flags |= 1u << index;
+    return true;
+}
+
+/* The length of the "User:" or "Admin:" that begins `text`, or 0. */
+static size_t principal_prefix(struct slice text)
+{
+    if (text.n >= 5 && memcmp(text.at, "User:", 5) == 0) return 5;
+    return text.n >= 6 && memcmp(text.at, "Admin:", 6) == 0 ? 6 : 0;
+}
+
+static bool principals_add(const struct config_option *o, struct slice text,
+                           struct config_principals *list, const char **why)
+{
+    char checked[CONFIG_TEXT_SIZE];
+    size_t prefix = principal_prefix(text);
+    if (prefix == 0 || prefix == text.n) return refuse(why, "is not a principal");
+    if (!text_parse(o, text, checked, why)) return false;
+    if (list->count == CONFIG_PRINCIPALS_MAX)
+        return refuse(why, "exceeds the maximum number of entries");
+    slice_to_text(text, list->item[list->count++], CONFIG_PRINCIPAL_SIZE);
+    return true;
+}
+
+/* A distinguished name contains commas, so a comma or semicolon separates two principals only if
+ * a principal follows it. */
+static bool is_principal_separator(struct slice text, size_t i)
+{
+    if (text.at[i] != ',' && text.at[i] != ';') return false;
+    do i++;
+    while (i < text.n && (text.at[i] == ' ' || text.at[i] == '"' || text.at[i] == '\''));
+    return i == text.n || principal_prefix(slice_of(text.at + i, text.n - i)) > 0;
+}
+
+bool config_value_next_item(const struct config_option *o, struct slice *text, struct slice *item)
+{
+    if (o->type != CONFIG_PRINCIPALS) return config_list_next(text, item);
+    if (config_text_unwrap(*text).n == 0) return false;
+    size_t n = 0;
+    while (n < text->n && !is_principal_separator(*text, n)) n++;
+    *item = slice_of(text->at, n);
+    n += n < text->n;
+    *text = slice_of(text->at + n, text->n - n);
+    return true;
+}
+
 void config_value_clear(const struct config_option *o, void *field)
 {
     ASSERT(config_option_is_list(o));
@@ -191,6 +242,8 @@ bool config_value_parse(const struct config_option *o, struct slice text, void *
     case CONFIG_ADDRESS: return address_parse(text, field, why);
     case CONFIG_CONTROLLERS: return controllers_add(o, text, field, why);
     case CONFIG_NETWORKS: return networks_add(text, field, why);
+    case CONFIG_FLAGS: return flags_add(o, text, field, why);
+    case CONFIG_PRINCIPALS: return principals_add(o, text, field, why);
     }
     UNREACHABLE();
 }
@@ -231,6 +284,15 @@ const char *config_value_allowed(const struct config_option *o, char *out, size_
     case CONFIG_BYTES:
     case CONFIG_DURATION: allowed_quantity(o, out, size); break;
     case CONFIG_ENUM: allowed_names(o, out, size); break;
+    case CONFIG_FLAGS: {
+        size_t n = (size_t)snprintf(out, size, "a list of ");
+        if (n < size) allowed_names(o, out + n, size - n);
+        break;
+    }
+    case CONFIG_PRINCIPALS:
+        snprintf(out, size, "up to %d principals, as in User:alice, Admin:root",
+                 CONFIG_PRINCIPALS_MAX);
+        break;
     case CONFIG_TEXT:
         snprintf(out, size, "text of %lld to %lld bytes", (long long)o->min, (long long)o->max);
         break;
@@ -309,6 +371,28 @@ static void print_networks(const struct config_networks *list, struct config_tex
     config_text_add(out, "]");
 }
 
+static void print_flags(const struct config_option *o, unsigned flags, struct config_text *out)
+{
+    const char *separator = "";
+    config_text_add(out, "[");
+    for (int i = 0; o->names[i] != NULL; i++) {
+        if ((flags >> i & 1u) == 0) continue;
+        config_text_add(out, "%s%s", separator, o->names[i]);
+        separator = ", ";
+    }
+    config_text_add(out, "]");
+}
+
+static void print_principals(const struct config_principals *list, struct config_text *out)
+{
+    config_text_add(out, "[");
+    for (size_t i = 0; i < list->count; i++) {
+        config_text_add(out, i == 0 ? "" : ", ");
+        print_text(list->item[i], out);
+    }
+    config_text_add(out, "]");
+}
+
 void config_value_print(const struct config_option *o, const void *field, struct config_text *out)
 {
     char text[LIMIT_ADDRESS];
@@ -325,5 +409,7 @@ void config_value_print(const struct config_option *o, const void *field, struct
     case CONFIG_ADDRESS: print_address(config_address_text(field, text), out); break;
     case CONFIG_CONTROLLERS: print_controllers(field, out); break;
     case CONFIG_NETWORKS: print_networks(field, out); break;
+    case CONFIG_FLAGS: print_flags(o, *(const unsigned *)field, out); break;
+    case CONFIG_PRINCIPALS: print_principals(field, out); break;
     }
 }

@@ -13,6 +13,8 @@
  * wrong with the text ("is out of range"). */
 bool config_value_parse(const struct config_option *o, struct slice text, void *field,
                         const char **why);
+/* Takes the next item from the text of a list. Returns false at the end. */
+bool config_value_next_item(const struct config_option *o, struct slice *text, struct slice *item);
 /* A list's end: whether it has as many items as it may have. */
 bool config_value_list_is_complete(const struct config_option *o, const void *field,
                                    const char **why);

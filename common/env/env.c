@@ -9,6 +9,7 @@ void env_init(struct env *env, const struct env_ops *ops, struct trace *trace)
 {
     env->ops = ops;
     env->trace = trace;
+    env->secure = NULL;
     deadlines_init(&env->timers);
     list_init(&env->deferred);
 }

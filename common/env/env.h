@@ -25,11 +25,14 @@
 
 struct env;
 struct env_ops;
+struct secure;
+struct secure_peer;
 
 /* The common part; a backend embeds it first. */
 struct env {
     const struct env_ops *ops;
     struct trace *trace;
+    struct secure *secure; /* this process's TLS (common/net/secure.h); NULL if it has none */
     size_t
         streams_n; /* open streams that count towards env_descriptor_limit; kept by the backend */
     /* private: kept by env.c for every backend */
@@ -101,6 +104,8 @@ enum env_job_class {
     ENV_JOB_READ,       /* cold reads for fetches and followers */
     ENV_JOB_OTHER,      /* recovery, cuts, rolls, retention, copies */
     ENV_JOB_IDLE,       /* checking what lies there: one at a time, after all others at the disk */
+    ENV_JOB_CRYPTO,     /* handshakes and password checks of clients: one at a time */
+    ENV_JOB_CLUSTER_CRYPTO, /* handshakes between nodes, which must not wait for clients */
     ENV_JOB_CLASSES
 };
 
@@ -158,6 +163,8 @@ enum env_open {
      * is still empty, this turns off copy-on-write for it on btrfs. It is only a hint: after a
      * snapshot, or on ZFS, an overwrite can still fail with DISK_FULL. */
     ENV_OPEN_IN_PLACE = 16,
+    ENV_OPEN_PRIVATE = 32, /* with WRITE: the file gets mode 0600, also if it already exists */
+    ENV_OPEN_SECRET = 64,  /* fails with INVALID if every user of the machine can read the file */
 };
 
 enum status env_file_open(struct env *env, const char *path, unsigned flags, struct env_file **out);
@@ -366,6 +373,7 @@ struct env_stream {
     const struct env_stream_ops *ops;
     /* when env_stream_moves last said yes, or a write had to wait (the backend says so) */
     size_t untaken_bytes;
+    const struct secure_peer *secure_peer; /* NULL on a plaintext stream */
 };
 struct env_listener_ops {
     uint16_t (*port)(const struct env_listener *l);

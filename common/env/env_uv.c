@@ -192,7 +192,7 @@ static void on_uv_signal(uv_signal_t *handle, int signal)
 static void on_hangup(uv_signal_t *handle, int signal)
 {
     struct env_uv *u = handle->data;
-    TRACE_INFO(&u->trace, "SIGHUP ignored: restart the process to apply configuration changes");
+    u->reload(u->on_signal_arg);
 }
 
 static void watch_signals(struct env_uv *u, const struct env_uv_opts *opts)
@@ -202,7 +202,7 @@ static void watch_signals(struct env_uv *u, const struct env_uv_opts *opts)
     uv_signal_init(&u->loop, &u->on_int);
     uv_signal_init(&u->loop, &u->on_hangup);
     u->on_term.data = u->on_int.data = u->on_hangup.data = u;
-    if (opts->ignores_hangup) uv_signal_start(&u->on_hangup, on_hangup, SIGHUP);
+    if (u->reload != NULL) uv_signal_start(&u->on_hangup, on_hangup, SIGHUP);
     if (u->on_signal == NULL) return;
     uv_signal_start(&u->on_term, on_uv_signal, SIGTERM);
     uv_signal_start(&u->on_int, on_uv_signal, SIGINT);
@@ -341,6 +341,7 @@ struct env_uv *env_uv_new(const struct env_uv_opts *opts)
     u->trace = (struct trace){ .level_min = opts->trace_level_min, .write = on_trace };
     u->trace_fd = opts->trace_fd == 0 ? STDERR_FILENO : opts->trace_fd;
     u->on_signal = opts->on_signal;
+    u->reload = opts->on_hangup;
     u->on_signal_arg = opts->arg;
     u->alarm_at = UINT64_MAX;
     u->stands_still_ms_max = opts->stands_still_ms_max;

@@ -19,7 +19,7 @@ struct env_uv_opts {
      * once. NULL: the signals keep their default. SIGPIPE is ignored in any case. */
     void (*on_signal)(void *arg, int signal, unsigned count);
     void *arg;
-    bool ignores_hangup; /* for servers: SIGHUP is logged instead of ending the process */
+    void (*on_hangup)(void *arg); /* SIGHUP; if NULL, it ends the process */
     /* The descriptor limit is raised as far as this process may; when it stays below, one line says
      * so. 0 = do not touch it. */
     uint64_t descriptors_wanted;

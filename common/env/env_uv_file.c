@@ -168,6 +168,12 @@ static void disable_copy_on_write(int fd)
     (void)ioctl(fd, FS_IOC_SETFLAGS, &attributes);
 }
 
+static bool is_world_readable(int fd)
+{
+    struct stat st;
+    return fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && (st.st_mode & S_IROTH) != 0;
+}
+
 enum status env_uv_file_open(struct env *env, const char *path, unsigned flags,
                              struct env_file **out)
 {
@@ -175,7 +181,7 @@ enum status env_uv_file_open(struct env *env, const char *path, unsigned flags,
     ASSERT((flags & ENV_OPEN_WRITE) || !(flags & (ENV_OPEN_CREATE | ENV_OPEN_CREATE_OR_OPEN)));
     *out = NULL;
     int fd;
-    do fd = open(path, open_flags(flags), 0640);
+    do fd = open(path, open_flags(flags), flags & ENV_OPEN_PRIVATE ? 0600 : 0640);
     while (fd < 0 && errno == EINTR);
     if (fd < 0) return env_uv_fail(errno, "open", path);
     if (!leaves_enough_for_folders(fd)) {
@@ -183,6 +189,11 @@ enum status env_uv_file_open(struct env *env, const char *path, unsigned flags,
         if (flags & ENV_OPEN_CREATE) unlink(path); /* it is ours alone */
         return env_uv_fail(EMFILE, "open", path);
     }
+    if ((flags & ENV_OPEN_SECRET) && is_world_readable(fd)) {
+        close(fd);
+        return STATUS_INVALID;
+    }
+    if (flags & ENV_OPEN_PRIVATE) (void)fchmod(fd, 0600); /* some file systems have no modes */
     if (flags & ENV_OPEN_IN_PLACE) disable_copy_on_write(fd);
     size_t path_bytes = strlen(path) + 1;
     struct uv_file *file = malloc(sizeof *file + path_bytes);

@@ -17,6 +17,8 @@ void env_uv_jobs_init(struct env_uv *u)
         [ENV_JOB_READ] = WIDTH_READ,
         [ENV_JOB_OTHER] = WIDTH_OTHER,
         [ENV_JOB_IDLE] = WIDTH_IDLE,
+        [ENV_JOB_CRYPTO] = WIDTH_CRYPTO,
+        [ENV_JOB_CLUSTER_CRYPTO] = WIDTH_CLUSTER_CRYPTO,
     };
     struct env_uv_worker *next = u->workers;
     for (size_t i = 0; i < ENV_JOB_CLASSES; i++) {

@@ -21,10 +21,13 @@ enum {
     WIDTH_READ = 8,
     WIDTH_OTHER = 4,
     WIDTH_IDLE = 1,
+    WIDTH_CRYPTO = 1,
+    WIDTH_CLUSTER_CRYPTO = 1,
     /* getaddrinfo, in uv's own slow class. Each name that nobody answers for holds one for many seconds, and
      * several machines may be gone at once. */
     WIDTH_LOOKUP = 8,
-    WIDTH_ALL = WIDTH_HARD_STATE + WIDTH_SYNC + WIDTH_READ + WIDTH_OTHER + WIDTH_IDLE + WIDTH_LOOKUP
+    WIDTH_ALL = WIDTH_HARD_STATE + WIDTH_SYNC + WIDTH_READ + WIDTH_OTHER + WIDTH_IDLE +
+                WIDTH_CRYPTO + WIDTH_CLUSTER_CRYPTO + WIDTH_LOOKUP
 };
 
 struct env_uv_worker {
@@ -56,6 +59,7 @@ struct env_uv {
 
     uv_signal_t on_term, on_int, on_hangup;
     void (*on_signal)(void *arg, int signal, unsigned count);
+    void (*reload)(void *arg);
     void *on_signal_arg;
     unsigned signals;
 

@@ -165,6 +165,8 @@ static void on_accept(void *owner, struct env_stream *take_stream)
         turn_away(l, take_stream, peer, "listener", l->opts.connections_max);
     else if (per_ip_max > 0 && caller->connections >= per_ip_max)
         turn_away(l, take_stream, peer, "address", per_ip_max);
+    else if (l->opts.events->may_accept != NULL && !l->opts.events->may_accept(l->opts.owner, &ip))
+        env_stream_close(take_stream);
     else
         admit(l, take_stream, caller);
     caller_release(l, caller);

@@ -14,6 +14,8 @@
 struct listener;
 
 struct listener_events {
+    /* Asked before any handshake; false closes the connection. NULL accepts all. */
+    bool (*may_accept)(void *owner, const struct env_ip *ip);
     /* A connection was accepted; may be NULL. The place to set its user context. */
     void (*on_open)(void *owner, struct connection *c);
     struct connection_events connection;

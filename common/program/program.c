@@ -65,6 +65,14 @@ static void on_signal(void *arg, int signal, unsigned count)
     r->program->stop(r->self, on_stopped, r);
 }
 
+static void on_hangup(void *arg)
+{
+    struct running *r = arg;
+    TRACE_INFO(r->env->trace, "SIGHUP ignored: restart the process to apply configuration changes");
+    if (r->self != NULL && !r->is_stopping && r->program->reload != NULL)
+        r->program->reload(r->self);
+}
+
 static bool is_ready(void *owner, char reason[256])
 {
     struct running *r = owner;
@@ -194,7 +202,7 @@ int program_main(const struct program *program, int argc, char *const *argv,
     r.uv = env_uv_new(&(struct env_uv_opts){ .trace_level_min = level,
                                              .on_signal = on_signal,
                                              .arg = &r,
-                                             .ignores_hangup = true,
+                                             .on_hangup = on_hangup,
                                              .descriptors_wanted = DESCRIPTORS_WANTED,
                                              .stands_still_ms_max = STANDS_STILL_MS_MAX });
     r.env = env_uv_env(r.uv);

@@ -22,6 +22,9 @@ struct program {
     void (*free)(void *self);
     bool (*is_ready)(void *self, char reason[256]);
     struct metrics *(*metrics)(void *self);
+    /* Called on SIGHUP, after config_reload has updated the configuration given to `open`. It is
+     * also called if the new configuration was rejected, so that log files are reopened. */
+    void (*reload)(void *self);
     /* --recover: NULL, there is nothing of that kind. on_done comes once, never from inside; then free. */
     void *(*recover)(struct env *env, const struct config *config,
                      void (*on_done)(void *arg, bool is_done, const char *text), void *arg);

@@ -7,30 +7,36 @@
 
 static void a_listener_beyond_loopback_needs_to_be_told_insecure(void **state)
 {
-    static const char why[] = "is not a loopback address, and connections are neither encrypted "
-                              "nor authenticated. Use a loopback address, or accept the risk "
-                              "with insecure: true";
+    static const char why[] =
+        "is not a loopback address, and connections are not both encrypted and authenticated. Use a loopback address";
     static const char *const beyond[] = { "10.0.0.1:1", "host:1", "[fd00::1]:1" };
     static const char *const loopback[] = { "127.1.2.3:1", "localhost:1", "[::1]:1" };
-    char set[64], insecure[] = "insecure=true", expected[256];
+    char set[64], insecure[] = "insecure=true", expected[320];
     const char *const sets[] = { set, NULL }, *const both[] = { set, insecure, NULL };
     for (size_t i = 0; i < 3; i++) {
         snprintf(set, sizeof set, "listeners.kafka.bind=%s", beyond[i]);
-        snprintf(expected, sizeof expected, "--set: listeners.kafka.bind: '%s' %s", beyond[i], why);
+        snprintf(
+            expected, sizeof expected,
+            "--set: listeners.kafka.bind: '%s' %s, give the listener tls and authentication, or accept the risk with insecure: true",
+            beyond[i], why);
         assert_refused(CONFIG_BROKER, NULL, NO_ENVIRONMENT, sets, expected);
         config_free(loaded(CONFIG_BROKER, NULL, NO_ENVIRONMENT, both));
         snprintf(set, sizeof set, "listeners.kafka.bind=%s", loopback[i]);
         config_free(loaded(CONFIG_BROKER, NULL, NO_ENVIRONMENT, sets));
     }
     snprintf(set, sizeof set, "http=0.0.0.0:1");
-    snprintf(expected, sizeof expected, "--set: http: '0.0.0.0:1' %s", why);
+    snprintf(
+        expected, sizeof expected,
+        "--set: http: '0.0.0.0:1' %s, set http_tls and http_token_file (or http_insecure), or accept the risk with insecure: true",
+        why);
     assert_refused(CONFIG_CONTROLLER, NULL, NO_ENVIRONMENT, sets, expected);
     config_free(loaded(CONFIG_CONTROLLER, NULL, NO_ENVIRONMENT, both));
-    assert_controller_file_refused("\nlisten: 10.0.0.1:1\n",
-                                   "c.yaml:2:9: listen: '10.0.0.1:1' is not a loopback address, "
-                                   "and connections are neither encrypted nor authenticated. "
-                                   "Use a loopback address, or accept the risk with insecure: "
-                                   "true");
+    assert_controller_file_refused(
+        "\nlisten: 10.0.0.1:1\n",
+        "c.yaml:2:9: listen: '10.0.0.1:1' is not a loopback address, "
+        "and connections are not both encrypted and authenticated. "
+        "Use a loopback address, set tls.cluster: require, or accept the risk with insecure: "
+        "true");
 }
 
 static void a_wildcard_needs_an_address_that_others_are_told(void **state)

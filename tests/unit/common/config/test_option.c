@@ -18,6 +18,8 @@ static size_t size_of_type(enum config_type type)
     case CONFIG_ADDRESS: return sizeof(struct config_address);
     case CONFIG_CONTROLLERS: return sizeof(struct config_controllers);
     case CONFIG_NETWORKS: return sizeof(struct config_networks);
+    case CONFIG_FLAGS: return sizeof(unsigned);
+    case CONFIG_PRINCIPALS: return sizeof(struct config_principals);
     }
     fail();
     return 0;

@@ -1,0 +1,112 @@
+/* The interface between connections and TLS: which listeners and links use it, how a handshake is
+ * started, and what it proved about the peer. common/tls implements it with OpenSSL. The simulator
+ * implements it without cryptography.
+ *
+ * A process has at most one struct secure, in env->secure. Without one, all traffic is plaintext.
+ * It is used only on the event loop and outlives all listeners and links. */
+#ifndef FLOTILLA_NET_SECURE_H
+#define FLOTILLA_NET_SECURE_H
+
+#include "common/env/env.h"
+
+/* How the processes of a cluster connect to each other (tls.cluster), in the order of a migration. */
+enum secure_mode {
+    SECURE_OFF,     /* accept and dial plaintext */
+    SECURE_ACCEPT,  /* accept both, dial plaintext */
+    SECURE_DIAL,    /* accept both, dial TLS */
+    SECURE_REQUIRE, /* accept and dial TLS */
+};
+
+enum secure_peer_kind {
+    SECURE_PEER_PLAINTEXT, /* the connection does not use TLS */
+    SECURE_PEER_ANONYMOUS, /* TLS, and the peer has not proved an identity */
+    SECURE_PEER_USER,      /* the principal User:<name> */
+    SECURE_PEER_ADMIN,     /* the super user Admin:<name>; only the cluster's CA can issue one */
+    SECURE_PEER_BROKER,
+    SECURE_PEER_CONTROLLER,
+};
+
+enum { SECURE_NAME_SIZE = 256, SECURE_FINGERPRINT_BYTES = 32 };
+
+/* What the handshake of a connection proved. A zeroed struct describes a plaintext connection. */
+struct secure_peer {
+    enum secure_peer_kind kind;
+    int32_t node_id;             /* of a broker or controller */
+    char name[SECURE_NAME_SIZE]; /* of a user or administrator; has no control characters */
+    uint8_t fingerprint[SECURE_FINGERPRINT_BYTES]; /* SHA-256 of the certificate in DER form */
+};
+
+/* Never NULL. The result lives as long as the stream, so copy it to keep it. */
+const struct secure_peer *secure_peer_of(const struct env_stream *stream);
+
+static inline bool secure_peer_is_encrypted(const struct secure_peer *peer)
+{
+    return peer->kind != SECURE_PEER_PLAINTEXT;
+}
+
+static inline bool secure_peer_is_node(const struct secure_peer *peer)
+{
+    return peer->kind == SECURE_PEER_BROKER || peer->kind == SECURE_PEER_CONTROLLER;
+}
+
+/* Describes the peer for a message, as in "broker 2" or "User:alice". Returns `out`. */
+enum { SECURE_PEER_TEXT_SIZE = SECURE_NAME_SIZE + 16 };
+const char *secure_peer_text(const struct secure_peer *peer, char out[SECURE_PEER_TEXT_SIZE]);
+const char *secure_mode_name(enum secure_mode mode);
+
+/* Why a handshake failed. */
+enum secure_failure {
+    SECURE_FAILED_CLOSED,      /* the peer left without sending anything, as a port probe does */
+    SECURE_FAILED_PLAINTEXT,   /* the peer does not speak TLS */
+    SECURE_FAILED_CERTIFICATE, /* this process rejected the peer's certificate */
+    SECURE_FAILED_PROTOCOL, /* anything else, including the peer's rejection of our certificate */
+    SECURE_FAILURES
+};
+
+/* One handshake, embedded in its starter's state. It has no deadline of its own. */
+struct secure_handshake {
+    struct account *account; /* is charged for ciphertext; may be NULL */
+    /* Accepting: the name of a Kafka listener, or NULL for the control listener. */
+    const char *listener;
+    /* Dialing: the host name that the server's certificate must match. NULL requires a node
+     * certificate instead, whose identity the caller checks. */
+    const char *host;
+    /* Called once, unless the handshake is canceled. The stream is NULL after a failure. On a
+     * control listener that accepts both forms, it may be a plaintext stream. */
+    void (*cb)(struct secure_handshake *h, struct env_stream *take_stream);
+    /* Set by the implementation. */
+    bool has_input; /* the peer has sent something */
+    enum secure_failure failure;
+    char reason[200];
+    void *backend;
+};
+
+struct secure;
+
+struct secure_ops {
+    /* Whether the Kafka listener of that name uses TLS. */
+    bool (*has_listener)(const struct secure *s, const char *listener);
+    void (*accept)(struct secure *s, struct secure_handshake *h, struct env_stream *take_stream);
+    void (*connect)(struct secure *s, struct secure_handshake *h, struct env_stream *take_stream);
+    /* Closes the stream. The callback is not called, and `h` may be freed at once. */
+    void (*cancel)(struct secure *s, struct secure_handshake *h);
+};
+
+struct secure {
+    const struct secure_ops *ops;
+    enum secure_mode mode; /* can change at a reload */
+    /* When the first of this process's certificates expires, in wall-clock time; 0 if it has none. */
+    int64_t expires_ms;
+    bool has_reload_failed; /* the latest reload failed, so older files are in use */
+    /* Set by the broker or controller; may be NULL. Asked after each handshake, and periodically for
+     * established connections. */
+    bool (*is_revoked)(void *owner, const uint8_t fingerprint[SECURE_FINGERPRINT_BYTES]);
+    void *owner;
+};
+
+static inline enum secure_mode secure_mode_of(const struct env *env)
+{
+    return env->secure != NULL ? env->secure->mode : SECURE_OFF;
+}
+
+#endif
