@@ -12,6 +12,7 @@
 
 #include "common/base/assert.h"
 #include "common/net/allow.h"
+#include "common/security/access.h"
 #include "controller/api/admission.h"
 #include "controller/api/api_table.h"
 #include "controller/api/handlers.h"
@@ -147,9 +148,19 @@ static void on_following(void *owner)
     controller_update_peers(c);
 }
 
+static void use_access(struct controller *c)
+{
+    struct access *current = store_access(metadata_group_store(c->metadata));
+    if (current == c->access) return;
+    service_set_access(c->node.service, current);
+    access_unref(c->access);
+    c->access = access_ref(current);
+}
+
 static void on_changed(void *owner)
 {
     struct controller *c = owner;
+    use_access(c);
     if (metadata_group_leads(c->metadata)) propose_found(c);
     reconciler_poke(c->reconciler);
     quorum_poke(c->quorum);
@@ -219,6 +230,7 @@ static enum status open_allow(struct controller *c, struct err *err)
 
 static void open_parts(struct controller *c)
 {
+    use_access(c);
     c->sessions = sessions_new(&(struct sessions_opts){
         .env = c->env,
         .timeout_ms = (uint64_t)c->config->broker_session_timeout_ms,
@@ -438,6 +450,7 @@ void controller_free(struct controller *c)
     quorum_free(c->quorum);
     sessions_free(c->sessions);
     founder_free(c->founder);
+    access_unref(c->access);
     metadata_group_free(c->metadata);
     node_free(&c->node);
     free(c);

@@ -1019,7 +1019,8 @@ def messages_source(schemas):
         key = -1 if s.key is None else s.key
         code.add(f'    {{ "{t.cname}", {key}, {s.versions.lo}, {s.versions.hi},',
                  f"      sizeof(struct {t.cname}), init_{t.cname}, decode_{t.cname},",
-                 f"      encode_{t.cname}, dump_{t.cname} }},")
+                 f"      encode_{t.cname},",
+                 f"      dump_{t.cname} }},")
     code.add("};")
     return code.text()
 

@@ -12,6 +12,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
+#include "common/security/access.h"
 
 enum { IMAGE_DELAY_MS = 100, LEADERS_DELAY_MS = 5000 };
 
@@ -45,13 +46,33 @@ static enum status load_image(struct agent *a, struct err *err)
     return s;
 }
 
+static void use_access(struct agent *a)
+{
+    const struct access *access = cluster_access(a->opts.cluster);
+    service_set_access(a->opts.node->service, access);
+    if (access != NULL && access_lacks_credentials(access))
+        TRACE_WARN(a->env->trace,
+                   "users cannot log in with a password: controllers send credentials only over "
+                   "TLS or loopback; configure tls.cluster version=%llu",
+                   (unsigned long long)access_version(access));
+}
+
+/* The controller holds back its response to a change until the brokers report it. */
+static void on_access_written(void *owner)
+{
+    session_hurry(((struct agent *)owner)->session);
+}
+
 static void open_parts(struct agent *a)
 {
+    use_access(a);
+    image_file_watch_access(a->image, on_access_written, a);
     a->session = session_new(&(struct session_opts){ .env = a->env,
                                                      .client = a->opts.client,
                                                      .poll_client = a->opts.poll_client,
                                                      .catalog = a->opts.catalog,
                                                      .cluster = a->opts.cluster,
+                                                     .image = a->image,
                                                      .identity = &a->opts.node->identity,
                                                      .config = a->opts.config,
                                                      .on_registered = on_registered,
@@ -250,7 +271,11 @@ static void on_image(void *owner, const struct cluster_image *applied)
         use_view(a);
     else
         use_changed_topics(a, applied);
-    image_file_changed(a->image, IMAGE_DELAY_MS);
+    if (applied->is_full || !slice_is_null(applied->access)) use_access(a);
+    if (slice_is_null(applied->access))
+        image_file_changed(a->image, IMAGE_DELAY_MS);
+    else
+        image_file_flush(a->image);
 }
 
 static void before_report(void *owner)

@@ -22,6 +22,7 @@
 
 #include "broker/agent/report.h"
 #include "common/base/assert.h"
+#include "common/security/access.h"
 #include "proto/gen/api.h"
 #include "proto/gen/broker_register.h"
 #include "proto/gen/controller_discover.h"
@@ -399,6 +400,7 @@ static void heartbeat_start(struct session *s)
     q->draw = s->opts.identity->draw;
     q->sequence = ++s->sequence;
     q->image_version = cluster_version(s->opts.cluster);
+    q->access_version = image_file_access_version(s->opts.image);
     q->is_shutting_down = s->is_farewell;
     s->opts.before_report(s->opts.owner);
     report_fill(s->report, next_scope(s), &s->arena, q);
@@ -513,6 +515,9 @@ static void poll_encode(struct ask *a, struct writer *w)
     q.since_version = version == 0 || s->wants_whole ? -1 : (int64_t)version;
     q.max_wait_ms = POLL_WAIT_MS;
     q.topics.is_null = true;
+    const struct access *access = cluster_access(s->opts.cluster);
+    q.access_version = access != NULL ? access_version(access) : 0;
+    q.lacks_credentials = access != NULL && access_lacks_credentials(access);
     get_topic_metadata_request_encode(w, 0, &q);
 }
 
@@ -583,7 +588,7 @@ static void take_image(struct session *s, const struct cluster_image *image)
 static bool is_nothing_new(const struct session *s, const struct cluster_image *x)
 {
     return !x->is_full && !x->are_brokers_full && x->version == cluster_version(s->opts.cluster) &&
-           x->topics.n == 0 && x->deleted_topics.n == 0;
+           x->topics.n == 0 && x->deleted_topics.n == 0 && slice_is_null(x->access);
 }
 
 static void take_poll(struct session *s, struct reader *body)

@@ -13,6 +13,7 @@
 #define FLOTILLA_BROKER_AGENT_SESSION_H
 
 #include "broker/metadata/cluster.h"
+#include "broker/metadata/image_file.h"
 #include "broker/partition/catalog.h"
 #include "common/config/config.h"
 #include "common/rpc/client.h"
@@ -26,6 +27,7 @@ struct session_opts {
         *poll_client; /* of its own: answers of one connection come in order, and a poll waits */
     struct catalog *catalog;
     struct cluster *cluster;
+    const struct image_file *image;
     struct identity *identity; /* learns the cluster's id at the first registration */
     const struct config_broker *config;
     void (*on_registered)(void *owner, uint32_t term);

@@ -93,6 +93,7 @@ void cluster_free(struct cluster *c)
     config_texts_free(&c->configs);
     deleted_free(c);
     early_free(c);
+    access_unref(c->access);
     free(c);
 }
 
@@ -222,6 +223,11 @@ uint64_t cluster_version(const struct cluster *c)
 int32_t cluster_feature_level(const struct cluster *c)
 {
     return c->feature_level;
+}
+
+struct access *cluster_access(const struct cluster *c)
+{
+    return c->access;
 }
 
 uint32_t cluster_term(const struct cluster *c)

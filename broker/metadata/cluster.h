@@ -16,6 +16,7 @@
 #include "common/env/env.h"
 #include "proto/gen/cluster_image.h"
 
+struct access;
 struct cluster;
 
 struct cluster_listener {
@@ -132,6 +133,9 @@ uint32_t cluster_term(const struct cluster *c);    /* of the controller whose wo
 struct uuid cluster_id(const struct cluster *c);
 /* See common/base/feature_level.h. FEATURE_LEVEL_UNKNOWN before the first image. */
 int32_t cluster_feature_level(const struct cluster *c);
+/* The users, ACLs, quotas and revoked certificates (common/security/access.h). NULL before the first
+ * image. Take a reference to keep it beyond the next cluster_apply. */
+struct access *cluster_access(const struct cluster *c);
 
 /* As clients see it: a topic that is being deleted has no name any more, only its id. */
 const struct cluster_topic *cluster_topic_by_name(const struct cluster *c, struct slice name);

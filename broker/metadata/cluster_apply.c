@@ -19,6 +19,7 @@ struct draft {
     struct cluster_broker *brokers;
     struct cluster_controller *controllers;
     size_t controllers_n;
+    struct access *access; /* NULL if the image has no access section */
     struct err *err;
 };
 
@@ -267,7 +268,8 @@ static bool draft_all(struct draft *d)
     for (uint32_t i = 0; i < d->image->brokers.n; i++)
         if (!draft_broker(d, &d->image->brokers.at[i])) return false;
     draft_controllers(d);
-    return true;
+    return slice_is_null(d->image->access) ||
+           access_decode(d->image->access, &d->access, d->err) == STATUS_OK;
 }
 
 /* What was not taken over. */
@@ -283,6 +285,7 @@ static void draft_close(struct draft *d)
     }
     cluster_brokers_free(d->brokers);
     cluster_controllers_free(d->controllers, d->controllers_n);
+    access_unref(d->access);
 }
 
 /* ---- 3 ---- */
@@ -476,6 +479,16 @@ static void take_brokers(struct cluster *c, struct draft *d)
         topic_configure(c, t);
 }
 
+/* The controllers omit the section while the broker's version is theirs, and both start empty. */
+static void take_access(struct cluster *c, struct draft *d)
+{
+    if (d->access != NULL) {
+        access_unref(c->access);
+        c->access = access_ref(d->access);
+    }
+    if (c->access == NULL) c->access = access_new_empty();
+}
+
 enum status cluster_apply(struct cluster *c, const struct cluster_image *image, struct err *err)
 {
     struct err ignored;
@@ -491,6 +504,7 @@ enum status cluster_apply(struct cluster *c, const struct cluster_image *image, 
     c->version = image->version;
     c->term = image->term;
     c->feature_level = image->feature_level;
+    take_access(c, &d);
     take_topics(c, &d);
     if (image->is_full || image->are_brokers_full) take_brokers(c, &d);
     draft_close(&d);

@@ -126,6 +126,8 @@ enum status cluster_image(const struct cluster *c, struct arena *a, struct clust
     out->term = c->term;
     out->is_full = out->are_brokers_full = true;
     out->feature_level = c->feature_level;
+    if (c->access != NULL && access_version(c->access) != 0)
+        out->access = access_encoded(c->access);
     bool fits = put_brokers(c, a, out) && put_controllers(c, a, out) && put_topics(c, a, out) &&
                 put_gone(c, a, out);
     return fits ? STATUS_OK : STATUS_NO_MEMORY;

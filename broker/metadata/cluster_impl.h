@@ -4,6 +4,7 @@
 #define FLOTILLA_BROKER_METADATA_CLUSTER_IMPL_H
 
 #include "broker/metadata/cluster.h"
+#include "common/security/access.h"
 
 /* A leader of a raft group that no image named yet: announcements overtake images. */
 struct early_leader {
@@ -37,6 +38,7 @@ struct cluster {
     uint64_t version;
     uint32_t term;
     int32_t feature_level;
+    struct access *access;
     struct cluster_topic *topics_by_id;
     struct cluster_topic *topics_by_name; /* active ones */
     bool are_names_sorted;                /* sorted when they are listed, not with each image */

@@ -10,9 +10,14 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/security/access.h"
 #include "common/storage/durable.h"
 
-enum { IMAGE_MAGIC = 0x464c494d /* "FLIM" */, IMAGE_FORMAT = 1, AGAIN_MS = 5000 };
+enum { IMAGE_MAGIC = 0x464c494d /* "FLIM" */, AGAIN_MS = 5000 };
+
+/* Format 2 has an access section. A program of feature level 1 would skip that section and serve
+ * without the ACLs, so it must refuse the file. */
+enum { IMAGE_FORMAT_1 = 1, IMAGE_FORMAT_2 = 2 };
 
 /* The file is rewritten as a whole, so a large one is rewritten less often. */
 enum { BYTES_PER_DELAY_MS = 200, DELAY_MAX_MS = 5000 };
@@ -32,6 +37,10 @@ struct image_file {
     bool is_dirty, is_writing, is_closing;
     struct buf *bytes; /* being written */
     uint64_t version_writing, version_written;
+    uint64_t access_writing, access_written; /* versions of the access tables */
+    bool is_urgent;                          /* the next write does not wait */
+    void (*on_access_written)(void *owner);
+    void *owner;
     enum status result;
     struct env_deferred closed;
     void (*on_closed)(void *arg);
@@ -62,6 +71,12 @@ void image_file_free(struct image_file *f)
     free(f);
 }
 
+static uint64_t current_access_version(const struct image_file *f)
+{
+    const struct access *access = cluster_access(f->cluster);
+    return access != NULL ? access_version(access) : 0;
+}
+
 /* ---- at start ---- */
 
 static enum status image_decode(struct image_file *f, struct slice file, struct err *err)
@@ -69,7 +84,9 @@ static enum status image_decode(struct image_file *f, struct slice file, struct 
     struct slice body;
     struct arena arena;
     struct cluster_image image;
-    enum status s = durable_unseal(IMAGE_MAGIC, IMAGE_FORMAT, file, &body);
+    enum status s = durable_unseal(IMAGE_MAGIC, IMAGE_FORMAT_2, file, &body);
+    if (s == STATUS_UNSUPPORTED_VERSION)
+        s = durable_unseal(IMAGE_MAGIC, IMAGE_FORMAT_1, file, &body);
     if (s != STATUS_OK) {
         err_set(err, "%s", status_text(s));
         return s;
@@ -100,11 +117,13 @@ enum status image_file_load(struct image_file *f, struct err *err)
     } else {
         err_set(err, "%s", status_text(s));
     }
-    if (s == STATUS_OK)
-        f->version_written = cluster_version(f->cluster);
-    else
+    if (s != STATUS_OK) {
         err_wrap(err, "%s", f->path);
-    return s;
+        return s;
+    }
+    f->version_written = cluster_version(f->cluster);
+    f->access_written = current_access_version(f);
+    return STATUS_OK;
 }
 
 /* ---- while it runs ---- */
@@ -122,7 +141,8 @@ static struct buf *image_encode(const struct cluster *c)
     arena_close(&arena);
     struct buf *body = writer_finish_buf(&w);
     ASSERT(body != NULL);
-    struct buf *file = durable_seal(IMAGE_MAGIC, IMAGE_FORMAT, buf_slice(body));
+    uint32_t format = slice_is_null(image.access) ? IMAGE_FORMAT_1 : IMAGE_FORMAT_2;
+    struct buf *file = durable_seal(IMAGE_MAGIC, format, buf_slice(body));
     buf_unref(body);
     return file;
 }
@@ -131,7 +151,8 @@ static void write_start(struct image_file *f)
 {
     ASSERT(!f->is_writing);
     f->is_writing = true;
-    f->is_dirty = false;
+    f->is_dirty = f->is_urgent = false;
+    f->access_writing = current_access_version(f);
     f->version_writing = cluster_version(f->cluster);
     f->bytes = image_encode(f->cluster);
     f->delay_min_ms = f->bytes->size_bytes / BYTES_PER_DELAY_MS;
@@ -155,6 +176,13 @@ void image_file_changed(struct image_file *f, uint64_t delay_ms)
     write_within(f, delay_ms);
 }
 
+void image_file_flush(struct image_file *f)
+{
+    if (f->is_closing) return;
+    f->is_dirty = f->is_urgent = true;
+    if (!f->is_writing) write_start(f);
+}
+
 static void on_timer(struct env_timer *t)
 {
     struct image_file *f = CONTAINER_OF(t, struct image_file, timer);
@@ -175,15 +203,33 @@ static void on_written(struct env_job *job)
     f->bytes = NULL;
     if (f->result == STATUS_OK) {
         f->version_written = f->version_writing;
+        bool is_access_new = f->access_written != f->access_writing;
+        f->access_written = f->access_writing;
+        if (is_access_new && f->on_access_written != NULL && !f->is_closing)
+            f->on_access_written(f->owner);
     } else {
         f->is_dirty = true;
         TRACE_WARN(f->env->trace, "cannot write the metadata cache file=%s error=\"%s\"", f->path,
                    env_failure_reason(f->env, f->result));
     }
-    if (f->is_closing)
+    if (f->is_urgent)
+        write_start(f);
+    else if (f->is_closing)
         env_defer(f->env, &f->closed, on_close_done);
     else if (f->is_dirty && !env_timer_is_running(&f->timer))
         write_within(f, f->result == STATUS_OK ? 0 : AGAIN_MS);
+}
+
+uint64_t image_file_access_version(const struct image_file *f)
+{
+    return f->access_written;
+}
+
+void image_file_watch_access(struct image_file *f, void (*on_access_written)(void *owner),
+                             void *owner)
+{
+    f->on_access_written = on_access_written;
+    f->owner = owner;
 }
 
 uint64_t image_file_version(const struct image_file *f)

@@ -66,6 +66,15 @@
  * piece after each change, 9 us each, and who is silent for an election timeout leads no more: at 100,000 none
  * would for long. More: POLICY_VIOLATION. */
 #define LIMIT_PARTITIONS 50000
+/* Every broker receives all of these whenever one changes, and indexes them on its event loop. A
+ * quota is one key of one entity. More: POLICY_VIOLATION. */
+#define LIMIT_USERS 10000
+#define LIMIT_ACLS 50000
+#define LIMIT_ACL_NAMES_BYTES MIB(16)
+#define LIMIT_QUOTAS 10000
+#define LIMIT_REVOKED_CERTIFICATES 10000
+/* Credentials, ACLs or quotas that one request changes, as in Kafka. More: INVALID_REQUEST. */
+#define LIMIT_ACCESS_CHANGES 10000
 #define LIMIT_BROKERS 1024
 #define LIMIT_CONTROLLERS 5
 /* Protocols that one member of a consumer group offers to assign partitions by. More: INVALID_REQUEST. */

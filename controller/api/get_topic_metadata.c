@@ -12,10 +12,14 @@
  * sent again only after a pause in proportion to its size, unless there is other news to send.
  *
  * Who is alive is known by sessions alone and has no version in the tables: what was told last on a
- * connection is remembered with it, and brokers are told again when it has changed. */
+ * connection is remembered with it, and brokers are told again when it has changed.
+ *
+ * The access tables go only to brokers, as a whole, whenever the broker's version is not ours. */
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/net/allow.h"
+#include "common/security/access.h"
 #include "controller/api/handlers.h"
 #include "controller/state/image.h"
 #include "controller/state/query.h"
@@ -127,6 +131,40 @@ static uint64_t postponed_us(const struct watch *w, uint64_t now_us)
     return told->recheck_us - now_us;
 }
 
+/* ---- the access tables ---- */
+
+/* The SCRAM keys allow guessing passwords offline and posing as a broker, so they never cross a
+ * network in plaintext. Loopback is trusted so that a local cluster can use SASL without
+ * certificates. */
+static bool may_have_credentials(const struct caller *caller)
+{
+    return env_ip_is_loopback(&caller->ip);
+}
+
+static bool needs_access(const struct watch *w)
+{
+    const struct caller *caller = w->request->caller;
+    if (caller == NULL || !caller->said_hello || caller->greeting.process.role != PROCESS_BROKER)
+        return false;
+    const struct access *access = store_access(metadata_group_store(w->controller->metadata));
+    return w->q.access_version != access_version(access) ||
+           (w->q.lacks_credentials && may_have_credentials(caller));
+}
+
+/* Returns the buffer that the section points into, if it needs one of its own. */
+static struct buf *add_access(const struct watch *w, struct cluster_image *image)
+{
+    if (!needs_access(w)) return NULL;
+    const struct access *access = store_access(metadata_group_store(w->controller->metadata));
+    if (may_have_credentials(w->request->caller) || access_version(access) == 0) {
+        image->access = access_encoded(access);
+        return NULL;
+    }
+    struct buf *encoded = access_encode_without_credentials(access);
+    image->access = buf_slice(encoded);
+    return encoded;
+}
+
 /* ---- the answer ---- */
 
 static void answer(struct request *take_r, struct get_topic_metadata_response *a)
@@ -198,6 +236,7 @@ static void watch_answer(struct watch *w)
         answer_no(r, s, "the metadata exceeds the memory limit of one request");
         return;
     }
+    struct buf *access = add_access(w, &a.image);
     rest(c, &a.image);
     a.leader_id = controller_leader(c);
     if (r->caller != NULL) {
@@ -205,6 +244,7 @@ static void watch_answer(struct watch *w)
         remember_large_topics(watcher_of(r->caller), &a.image, env_now_us(c->env));
     }
     answer(r, &a);
+    buf_unref(access);
 }
 
 static void watch_end(struct watch *w, enum status why)
@@ -220,7 +260,7 @@ static bool has_news(const struct watch *w)
 {
     uint64_t version = store_facts(metadata_group_store(w->controller->metadata))->version;
     return w->q.since_version < 0 || version != (uint64_t)w->q.since_version ||
-           w->alive_told != w->controller->alive_version;
+           w->alive_told != w->controller->alive_version || needs_access(w);
 }
 
 static void on_again(struct env_timer *t)
@@ -250,7 +290,7 @@ static bool look(struct watch *w)
     else if (now_us < c->watches_rest_until_us)
         wait_us = c->watches_rest_until_us - now_us;
     else
-        wait_us = postponed_us(w, now_us);
+        wait_us = needs_access(w) ? 0 : postponed_us(w, now_us);
     if (wait_us > 0)
         look_again_in(c, wait_us);
     else

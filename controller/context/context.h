@@ -26,6 +26,7 @@ struct controller {
     struct sessions *sessions;
     struct reconciler *reconciler;
     struct quorum *quorum;
+    struct access *access;         /* the reference that the service borrows */
     struct page_scrub *page_scrub; /* the log is scrubbed by the raft host */
     struct allow *allow;           /* the configured list */
     struct allow *controllers;     /* addresses of controllers, configured and members */

@@ -393,6 +393,7 @@ static void take_facts(struct session *x, const struct broker_heartbeat_request 
     f->is_disk_low = q->disk_free_bytes == 0 && q->disk_total_bytes > 0;
     f->disk_free_bytes = q->disk_free_bytes;
     f->image_version = q->image_version;
+    f->access_version = q->access_version;
     f->disk_total_bytes = q->disk_total_bytes;
     f->is_shutting_down = q->is_shutting_down;
     if (!q->is_full && q->strangers.n == 0) return;
@@ -430,6 +431,7 @@ enum status sessions_heartbeat(struct sessions *s, const struct broker_heartbeat
         set_alive(s, x, true);
         return STATUS_OK;
     }
+    bool has_new_access = x->facts.access_version != q->access_version;
     take_facts(x, q);
     if (!fits) {
         *wants_full = true;
@@ -446,7 +448,7 @@ enum status sessions_heartbeat(struct sessions *s, const struct broker_heartbeat
     x->reported_ms = x->heard_ms;
     x->sequence = q->sequence;
     set_alive(s, x, true);
-    if (was_alive && is_news) s->opts.on_changed(s->opts.owner);
+    if (was_alive && (is_news || has_new_access)) s->opts.on_changed(s->opts.owner);
     return STATUS_OK;
 }
 

@@ -49,7 +49,8 @@ struct session_facts {
     uint64_t disk_free_bytes; /* 0 while it takes no writes for want of room */
     uint64_t disk_total_bytes;
     bool is_disk_low;
-    uint64_t image_version; /* of the metadata that it serves from */
+    uint64_t image_version;  /* of the metadata that it serves from */
+    uint64_t access_version; /* of the access tables that it enforces and has on disk */
     bool is_shutting_down;
     int32_t feature_level_max;
     char **strangers;

@@ -59,6 +59,14 @@ static void dispatch(struct applying *a, const struct metadata_command *c)
     case METADATA_COMMAND_RECORD_CONTROLLERS:
         apply_record_controllers(a, &c->record_controllers);
         return;
+    case METADATA_COMMAND_ALTER_CREDENTIALS:
+        apply_alter_credentials(a, &c->alter_credentials);
+        return;
+    case METADATA_COMMAND_ALTER_ACLS: apply_alter_acls(a, &c->alter_acls); return;
+    case METADATA_COMMAND_ALTER_QUOTAS: apply_alter_quotas(a, &c->alter_quotas); return;
+    case METADATA_COMMAND_REVOKE_CERTIFICATE:
+        apply_revoke_certificate(a, &c->revoke_certificate);
+        return;
     case METADATA_COMMAND_MOVE_CONTROLLER: apply_move_controller(a, &c->move_controller); return;
     case METADATA_COMMAND_SET_FEATURE_LEVEL:
         apply_set_feature_level(a, &c->set_feature_level);
@@ -83,12 +91,12 @@ static void forget_results(struct applying *a)
 }
 
 static enum status apply_decoded(struct store *s, uint64_t index, uint32_t term,
-                                 const struct metadata_command *c, struct apply_result *out)
+                                 const struct metadata_entry *entry, struct apply_result *out)
 {
-    struct applying a = { s, index, out };
+    struct applying a = { s, index, out, entry->principal };
     begin_result(&a);
     store_begin(s);
-    dispatch(&a, c);
+    dispatch(&a, &entry->command);
     if (is_rejected(&a)) {
         store_undo(s);
         forget_results(&a);
@@ -118,7 +126,7 @@ enum status apply_command(struct store *s, uint64_t index, uint32_t term, struct
     metadata_entry_decode(&r, 1, &arena, &entry);
     enum status status = reader_done(&r);
     if (status == STATUS_OK && is_beyond_us(&entry.command)) status = STATUS_UNSUPPORTED_VERSION;
-    if (status == STATUS_OK) status = apply_decoded(s, index, term, &entry.command, out);
+    if (status == STATUS_OK) status = apply_decoded(s, index, term, &entry, out);
     arena_close(&arena);
     return status;
 }

@@ -15,6 +15,7 @@ struct applying {
     struct store *s;
     uint64_t index;
     struct apply_result *out;
+    struct slice principal; /* that requested the command; empty if the controllers decided it */
 };
 
 /* The first rejection stands. */
@@ -58,6 +59,15 @@ void set_fate(struct applying *a, uint64_t raft_group, uint64_t replica_id, enum
 void bury_replica(struct applying *a, uint64_t raft_group, uint64_t replica_id);
 /* This replica's log is gone: it is lost, and another takes its place on the same broker. */
 uint64_t replace_replica(struct applying *a, uint64_t raft_group, uint64_t replica_id);
+
+/* ---- access control (access_apply.c) ---- */
+
+void apply_alter_credentials(struct applying *a,
+                             const struct metadata_command_alter_credentials *x);
+void apply_alter_acls(struct applying *a, const struct metadata_command_alter_acls *x);
+void apply_alter_quotas(struct applying *a, const struct metadata_command_alter_quotas *x);
+void apply_revoke_certificate(struct applying *a,
+                              const struct metadata_command_revoke_certificate *x);
 
 /* ---- the commands ---- */
 

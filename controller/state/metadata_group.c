@@ -327,12 +327,14 @@ static void on_tell(struct env_deferred *d)
 
 /* ---- commands ---- */
 
-static struct buf *encode(struct metadata_group *g, const struct metadata_command *command)
+static struct buf *encode(struct metadata_group *g, const struct metadata_command *command,
+                          struct slice principal)
 {
     struct writer w;
     struct metadata_entry entry;
     metadata_entry_init(&entry);
     entry.command = *command;
+    if (store_feature_level(g->store) >= FEATURE_LEVEL_2) entry.principal = principal;
     writer_init(&w, &g->node->account);
     metadata_entry_encode(&w, 1, &entry);
     struct buf *payload = writer_finish_buf(&w);
@@ -399,13 +401,19 @@ static void on_go_on(struct env_deferred *d)
 void command_start(struct metadata_group *g, struct command_op *op,
                    const struct metadata_command *command)
 {
+    command_start_as(g, op, command, slice_of_text(""));
+}
+
+void command_start_as(struct metadata_group *g, struct command_op *op,
+                      const struct metadata_command *command, struct slice principal)
+{
     op->group = g;
     op->applied = (struct apply_result){ 0 };
     op->waiter = (struct metadata_waiter){ 0 };
     op->proposal = (struct proposal){ 0 };
     op->done = (struct env_deferred){ 0 };
     op->is_under_way = false;
-    op->batch = encode(g, command);
+    op->batch = encode(g, command, principal);
     list_init(&op->node);
     list_push_back(&g->held, &op->node);
     propose_held(g);

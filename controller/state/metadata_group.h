@@ -91,6 +91,9 @@ struct command_op {
 /* More than the log takes at once wait until others are committed. */
 void command_start(struct metadata_group *g, struct command_op *op,
                    const struct metadata_command *command);
+/* The same for a command that a client requested. The log entry records the principal. */
+void command_start_as(struct metadata_group *g, struct command_op *op,
+                      const struct metadata_command *command, struct slice principal);
 /* The callback does not come any more; what was proposed stays proposed. Idempotent. */
 void command_forget(struct command_op *op);
 

@@ -12,10 +12,67 @@ static const char level_2_sql[] =
     " level INTEGER PRIMARY KEY,"
     " since_ms INTEGER NOT NULL"
     ") STRICT;"
-    "INSERT INTO feature_level_history SELECT 1, created_ms FROM meta WHERE feature_level = 1;";
+    "INSERT INTO feature_level_history SELECT 1, created_ms FROM meta WHERE feature_level = 1;"
+
+    /* Access control: see access_tables.schema. changed_by is the principal that wrote the row. */
+    "CREATE TABLE access_state ("
+    " id INTEGER PRIMARY KEY CHECK (id = 1),"
+    " version INTEGER NOT NULL,"
+    " secret BLOB NOT NULL"
+    ") STRICT;"
+    "INSERT INTO access_state VALUES (1, 0, x'');"
+
+    "CREATE TABLE scram_credentials ("
+    " user TEXT NOT NULL,"
+    " mechanism INTEGER NOT NULL,"
+    " iterations INTEGER NOT NULL,"
+    " salt BLOB NOT NULL,"
+    " stored_key BLOB NOT NULL,"
+    " server_key BLOB NOT NULL,"
+    " changed_by TEXT NOT NULL,"
+    " PRIMARY KEY (user, mechanism)"
+    ") STRICT, WITHOUT ROWID;"
+
+    "CREATE TABLE acls ("
+    " resource_type INTEGER NOT NULL,"
+    " resource_name TEXT NOT NULL,"
+    " pattern_type INTEGER NOT NULL,"
+    " principal TEXT NOT NULL,"
+    " host TEXT NOT NULL,"
+    " operation INTEGER NOT NULL,"
+    " permission INTEGER NOT NULL,"
+    " changed_by TEXT NOT NULL,"
+    " PRIMARY KEY (resource_type, resource_name, pattern_type, principal, host, operation,"
+    " permission)"
+    ") STRICT, WITHOUT ROWID;"
+
+    "CREATE TABLE quotas ("
+    " user_match INTEGER NOT NULL,"
+    " user TEXT NOT NULL,"
+    " client_id_match INTEGER NOT NULL,"
+    " client_id TEXT NOT NULL,"
+    " ip_match INTEGER NOT NULL,"
+    " ip TEXT NOT NULL,"
+    " key TEXT NOT NULL,"
+    " value REAL NOT NULL,"
+    " changed_by TEXT NOT NULL,"
+    " PRIMARY KEY (user_match, user, client_id_match, client_id, ip_match, ip, key)"
+    ") STRICT, WITHOUT ROWID;"
+
+    "CREATE TABLE revoked_certificates ("
+    " fingerprint BLOB PRIMARY KEY,"
+    " note TEXT NOT NULL,"
+    " revoked_ms INTEGER NOT NULL,"
+    " changed_by TEXT NOT NULL"
+    ") STRICT, WITHOUT ROWID;";
 
 static const struct schema_table level_2_tables[] = {
     { "feature_level_history", "SELECT * FROM feature_level_history ORDER BY level" },
+    { "access_state", "SELECT * FROM access_state ORDER BY id" },
+    { "scram_credentials", "SELECT * FROM scram_credentials ORDER BY user, mechanism" },
+    { "acls", "SELECT * FROM acls ORDER BY 1, 2, 3, 4, 5, 6, 7" },
+    { "quotas", "SELECT * FROM quotas ORDER BY 1, 2, 3, 4, 5, 6, 7" },
+    { "revoked_certificates", "SELECT * FROM revoked_certificates ORDER BY fingerprint" },
 };
 
 const struct migration migrations[] = {

@@ -44,6 +44,18 @@ void sql_bind_text(struct sql *q, struct slice value)
            SQLITE_OK);
 }
 
+void sql_bind_blob(struct sql *q, struct slice value)
+{
+    const void *at = value.n > 0 ? (const void *)value.at : "";
+    ASSERT(sqlite3_bind_blob(q->statement, ++q->bind_next, at, (int)value.n, SQLITE_STATIC) ==
+           SQLITE_OK);
+}
+
+void sql_bind_real(struct sql *q, double value)
+{
+    ASSERT(sqlite3_bind_double(q->statement, ++q->bind_next, value) == SQLITE_OK);
+}
+
 bool sql_row(struct sql *q)
 {
     if (q->store->is_full) return false;
@@ -73,6 +85,18 @@ struct slice sql_text(struct sql *q)
     const unsigned char *at = sqlite3_column_text(q->statement, q->column_next);
     int n = sqlite3_column_bytes(q->statement, q->column_next++);
     return slice_of(at != NULL ? at : (const unsigned char *)"", (size_t)n);
+}
+
+struct slice sql_blob(struct sql *q)
+{
+    const void *at = sqlite3_column_blob(q->statement, q->column_next);
+    int n = sqlite3_column_bytes(q->statement, q->column_next++);
+    return slice_of(at != NULL ? at : "", (size_t)n);
+}
+
+double sql_real(struct sql *q)
+{
+    return sqlite3_column_double(q->statement, q->column_next++);
 }
 
 char *sql_text_copy(struct sql *q, struct arena *a)

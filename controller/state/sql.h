@@ -33,6 +33,8 @@ static inline void sql_bind_u64(struct sql *q, uint64_t value)
 void sql_bind_uuid(struct sql *q, struct uuid value);
 /* Borrowed until sql_end. */
 void sql_bind_text(struct sql *q, struct slice value);
+void sql_bind_blob(struct sql *q, struct slice value);
+void sql_bind_real(struct sql *q, double value);
 /* The next row; false at the end. Columns begin anew. */
 bool sql_row(struct sql *q);
 int64_t sql_int(struct sql *q);
@@ -43,6 +45,8 @@ static inline uint64_t sql_u64(struct sql *q)
 struct uuid sql_uuid(struct sql *q);
 /* Borrowed until the next row or sql_end. */
 struct slice sql_text(struct sql *q);
+struct slice sql_blob(struct sql *q);
+double sql_real(struct sql *q);
 /* A copy; NULL when the arena is full. */
 char *sql_text_copy(struct sql *q, struct arena *a);
 void sql_end(struct sql *q);

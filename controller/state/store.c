@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/security/access.h"
 #include "controller/state/migrations.h"
 
 /* "Flot": tells our databases from others. */
@@ -137,6 +138,13 @@ static void hash_column(struct hash *h, sqlite3_stmt *row, int column)
     hash_number(h, (uint64_t)type);
     if (type == SQLITE_INTEGER) {
         hash_number(h, (uint64_t)sqlite3_column_int64(row, column));
+        return;
+    }
+    if (type == SQLITE_FLOAT) { /* its text differs between versions of SQLite */
+        double value = sqlite3_column_double(row, column);
+        uint64_t bits;
+        memcpy(&bits, &value, sizeof bits);
+        hash_number(h, bits);
         return;
     }
     const void *at = sqlite3_column_blob(row, column);
@@ -419,6 +427,7 @@ void store_close(struct store *s)
 {
     if (s == NULL) return;
     store_disconnect(s);
+    access_unref(s->access);
     vfs_free(s->vfs);
     free(s);
 }

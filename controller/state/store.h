@@ -26,6 +26,7 @@
     "if other controllers are running, restart this one with an empty data "                       \
     "directory; otherwise move metadata.db* away and run it once with --recover"
 
+struct access;
 struct store;
 
 /* What stands in the table meta. */
@@ -51,6 +52,9 @@ void store_end(struct store *s);
 const struct store_facts *store_facts(const struct store *s);
 /* See common/base/feature_level.h. FEATURE_LEVEL_UNKNOWN before the cluster is bootstrapped. */
 int32_t store_feature_level(const struct store *s);
+/* The users, ACLs, quotas and revoked certificates (common/security/access.h). Never NULL. Borrowed
+ * until the next entry is applied; the tables are read again only after one of them has changed. */
+struct access *store_access(struct store *s);
 const char *store_path(const struct store *s);
 
 /* One number over every row of every table in canonical order, equal on all controllers at an equal

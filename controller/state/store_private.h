@@ -9,7 +9,7 @@
 #include "controller/state/store.h"
 #include "controller/state/vfs.h"
 
-enum { STATEMENTS_MAX = 192, STORE_PATH_SIZE = 320 };
+enum { STATEMENTS_MAX = 256, STORE_PATH_SIZE = 320 };
 
 struct store {
     struct env *env;
@@ -24,6 +24,8 @@ struct store {
         sqlite3_stmt *statement;
     } kept[STATEMENTS_MAX];
     size_t kept_n;
+    struct access *access;           /* see store_access; NULL until it is first needed */
+    uint64_t access_checked_version; /* the metadata version at which it was last up to date */
 };
 
 /* ---- transactions: all or nothing, with the applied index ---- */

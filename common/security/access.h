@@ -1,0 +1,57 @@
+/* The cluster's users, ACLs, quotas and revoked certificates at one moment, indexed for lookups.
+ *
+ * Controllers get it from store_access and brokers from cluster_access. A change produces a new
+ * snapshot, so one that is referenced never changes. The reference count belongs to the event loop;
+ * a job may read a snapshot while its starter holds a reference. Results of lookups live as long as
+ * the snapshot.
+ *
+ * A broker without metadata has no snapshot and must not serve clients. Below feature level 2 the
+ * snapshot is empty. */
+#ifndef FLOTILLA_SECURITY_ACCESS_H
+#define FLOTILLA_SECURITY_ACCESS_H
+
+#include "common/base/buf.h"
+#include "common/security/acl.h"
+#include "common/security/quota.h"
+#include "common/security/scram.h"
+
+enum {
+    ACCESS_SECRET_BYTES = 32,
+    ACCESS_FINGERPRINT_BYTES = 32, /* SHA-256 */
+};
+
+struct access;
+struct access_tables; /* proto/gen/access_tables.h */
+
+struct access *access_new_empty(void);
+/* Copies and indexes the tables. Returns INVALID with the cause if a row is invalid or out of order. */
+enum status access_new(const struct access_tables *tables, struct access **out, struct err *err);
+/* The same from the result of access_encoded. */
+enum status access_decode(struct slice encoded, struct access **out, struct err *err);
+struct access *access_ref(struct access *a);
+/* Accepts NULL. */
+void access_unref(struct access *a);
+
+/* The index of the metadata entry that last changed a table; 0 if none has. */
+uint64_t access_version(const struct access *a);
+/* The controller did not trust the connection with the credentials, so no user can log in. */
+bool access_lacks_credentials(const struct access *a);
+
+/* NULL if the user has no credential for the mechanism. */
+const struct scram_credential *access_credential(const struct access *a, struct slice user,
+                                                 enum scram_mechanism mechanism);
+/* ACCESS_SECRET_BYTES from which the salts of unknown users are derived. It is created with the
+ * first user and never changes. Until then it is a null slice. */
+struct slice access_secret(const struct access *a);
+const struct acl_set *access_acls(const struct access *a);
+const struct quota_table *access_quotas(const struct access *a);
+bool access_is_revoked(const struct access *a, const uint8_t fingerprint[ACCESS_FINGERPRINT_BYTES]);
+
+/* All rows in order, for listing. */
+const struct access_tables *access_rows(const struct access *a);
+/* The tables as the metadata image carries them. They include the SCRAM keys. */
+struct slice access_encoded(const struct access *a);
+/* The same without the credentials and the secret. The caller releases the buffer. */
+struct buf *access_encode_without_credentials(const struct access *a);
+
+#endif

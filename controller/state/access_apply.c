@@ -1,0 +1,192 @@
+/* The commands that change users, ACLs, quotas and revoked certificates.
+ *
+ * The leader validates each row before it proposes a command (controller/api). The limits depend on
+ * earlier commands, so they are checked here. A command that changes no row leaves the version
+ * alone, and brokers receive nothing. */
+#include "common/base/limits.h"
+#include "controller/state/applying.h"
+
+static bool need_level_2(struct applying *a)
+{
+    struct err err;
+    if (feature_level_require(a->s->facts.feature_level, FEATURE_LEVEL_2, "Access control", &err) !=
+        STATUS_OK)
+        reject(a, STATUS_INVALID, KAFKA_UNSUPPORTED_VERSION, "%s", err.text);
+    return !is_rejected(a);
+}
+
+static void touch_access(struct applying *a)
+{
+    struct sql q = sql_begin(a->s, "UPDATE access_state SET version = ?");
+    sql_bind_u64(&q, a->index);
+    sql_run(&q);
+    store_changed(a->s, a->index);
+}
+
+static void need_at_most(struct applying *a, const char *literal, int64_t limit, const char *what)
+{
+    struct sql q = sql_begin(a->s, literal);
+    int64_t n = sql_row(&q) ? sql_int(&q) : 0;
+    sql_end(&q);
+    if (n > limit)
+        reject(a, STATUS_INVALID, KAFKA_POLICY_VIOLATION,
+               "The cluster would have %lld %s, but the limit is %lld. Nothing was changed.",
+               (long long)n, what, (long long)limit);
+}
+
+/* ---- users ---- */
+
+static int delete_credential(struct applying *a, const struct stored_credential *row)
+{
+    struct sql q =
+        sql_begin(a->s, "DELETE FROM scram_credentials WHERE user = ? AND mechanism = ?");
+    sql_bind_text(&q, row->user);
+    sql_bind_int(&q, row->mechanism);
+    return sql_run(&q);
+}
+
+static int put_credential(struct applying *a, const struct stored_credential *row)
+{
+    struct sql q = sql_begin(a->s, "REPLACE INTO scram_credentials VALUES (?, ?, ?, ?, ?, ?, ?)");
+    sql_bind_text(&q, row->user);
+    sql_bind_int(&q, row->mechanism);
+    sql_bind_int(&q, row->iterations);
+    sql_bind_blob(&q, row->salt);
+    sql_bind_blob(&q, row->stored_key);
+    sql_bind_blob(&q, row->server_key);
+    sql_bind_text(&q, a->principal);
+    return sql_run(&q);
+}
+
+void apply_alter_credentials(struct applying *a, const struct metadata_command_alter_credentials *x)
+{
+    if (!need_level_2(a)) return;
+    int changed = 0;
+    for (uint32_t i = 0; i < x->deletions.n; i++)
+        changed += delete_credential(a, &x->deletions.at[i]);
+    for (uint32_t i = 0; i < x->upsertions.n; i++)
+        changed += put_credential(a, &x->upsertions.at[i]);
+    if (changed == 0) return;
+    struct sql q = sql_begin(a->s, "UPDATE access_state SET secret = ? WHERE length(secret) = 0");
+    sql_bind_blob(&q, x->secret);
+    sql_run(&q);
+    need_at_most(a, "SELECT count(DISTINCT user) FROM scram_credentials", LIMIT_USERS, "users");
+    touch_access(a);
+}
+
+/* ---- ACLs ---- */
+
+static void bind_acl(struct sql *q, const struct stored_acl *row)
+{
+    sql_bind_int(q, row->resource_type);
+    sql_bind_text(q, row->resource_name);
+    sql_bind_int(q, row->pattern_type);
+    sql_bind_text(q, row->principal);
+    sql_bind_text(q, row->host);
+    sql_bind_int(q, row->operation);
+    sql_bind_int(q, row->permission);
+}
+
+static int delete_acl(struct applying *a, const struct stored_acl *row)
+{
+    struct sql q = sql_begin(a->s, "DELETE FROM acls WHERE resource_type = ? AND resource_name = ?"
+                                   " AND pattern_type = ? AND principal = ? AND host = ?"
+                                   " AND operation = ? AND permission = ?");
+    bind_acl(&q, row);
+    return sql_run(&q);
+}
+
+static int put_acl(struct applying *a, const struct stored_acl *row)
+{
+    struct sql q = sql_begin(a->s, "INSERT OR IGNORE INTO acls VALUES (?, ?, ?, ?, ?, ?, ?, ?)");
+    bind_acl(&q, row);
+    sql_bind_text(&q, a->principal);
+    return sql_run(&q);
+}
+
+void apply_alter_acls(struct applying *a, const struct metadata_command_alter_acls *x)
+{
+    if (!need_level_2(a)) return;
+    int deleted = 0, created = 0;
+    for (uint32_t i = 0; i < x->deletions.n; i++) deleted += delete_acl(a, &x->deletions.at[i]);
+    for (uint32_t i = 0; i < x->creations.n; i++) created += put_acl(a, &x->creations.at[i]);
+    if (created > 0) {
+        need_at_most(a, "SELECT count(*) FROM acls", LIMIT_ACLS, "ACLs");
+        need_at_most(a, "SELECT sum(length(CAST(resource_name || principal AS BLOB))) FROM acls",
+                     LIMIT_ACL_NAMES_BYTES, "bytes of resource names and principals in ACLs");
+    }
+    if (deleted + created > 0) touch_access(a);
+}
+
+/* ---- quotas ---- */
+
+static void bind_quota_key(struct sql *q, const struct stored_quota *row)
+{
+    sql_bind_int(q, row->user_match);
+    sql_bind_text(q, row->user);
+    sql_bind_int(q, row->client_id_match);
+    sql_bind_text(q, row->client_id);
+    sql_bind_int(q, row->ip_match);
+    sql_bind_text(q, row->ip);
+    sql_bind_text(q, row->key);
+}
+
+static int delete_quota(struct applying *a, const struct stored_quota *row)
+{
+    struct sql q = sql_begin(a->s, "DELETE FROM quotas WHERE user_match = ? AND user = ?"
+                                   " AND client_id_match = ? AND client_id = ?"
+                                   " AND ip_match = ? AND ip = ? AND key = ?");
+    bind_quota_key(&q, row);
+    return sql_run(&q);
+}
+
+static int put_quota(struct applying *a, const struct stored_quota *row)
+{
+    struct sql q = sql_begin(a->s, "REPLACE INTO quotas VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)");
+    bind_quota_key(&q, row);
+    sql_bind_real(&q, row->value);
+    sql_bind_text(&q, a->principal);
+    return sql_run(&q);
+}
+
+void apply_alter_quotas(struct applying *a, const struct metadata_command_alter_quotas *x)
+{
+    if (!need_level_2(a)) return;
+    int changed = 0;
+    for (uint32_t i = 0; i < x->deletions.n; i++) changed += delete_quota(a, &x->deletions.at[i]);
+    for (uint32_t i = 0; i < x->upsertions.n; i++) changed += put_quota(a, &x->upsertions.at[i]);
+    if (changed == 0) return;
+    need_at_most(a, "SELECT count(*) FROM quotas", LIMIT_QUOTAS, "quotas");
+    touch_access(a);
+}
+
+/* ---- revoked certificates ---- */
+
+static int delete_revocation(struct applying *a, struct slice fingerprint)
+{
+    struct sql q = sql_begin(a->s, "DELETE FROM revoked_certificates WHERE fingerprint = ?");
+    sql_bind_blob(&q, fingerprint);
+    return sql_run(&q);
+}
+
+static int put_revocation(struct applying *a, const struct metadata_command_revoke_certificate *x)
+{
+    struct sql q =
+        sql_begin(a->s, "INSERT OR IGNORE INTO revoked_certificates VALUES (?, ?, ?, ?)");
+    sql_bind_blob(&q, x->fingerprint);
+    sql_bind_text(&q, x->note);
+    sql_bind_int(&q, x->revoked_ms);
+    sql_bind_text(&q, a->principal);
+    return sql_run(&q);
+}
+
+void apply_revoke_certificate(struct applying *a,
+                              const struct metadata_command_revoke_certificate *x)
+{
+    if (!need_level_2(a)) return;
+    int changed = x->is_restored ? delete_revocation(a, x->fingerprint) : put_revocation(a, x);
+    if (changed == 0) return;
+    need_at_most(a, "SELECT count(*) FROM revoked_certificates", LIMIT_REVOKED_CERTIFICATES,
+                 "revoked certificates");
+    touch_access(a);
+}
