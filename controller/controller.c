@@ -246,6 +246,9 @@ static void open_parts(struct controller *c)
         .request_timeout_ms = (uint64_t)c->config->command_timeout_ms,
         .replace_after_ms = (uint64_t)c->config->replace_after_ms,
         .auto_leader_rebalance = c->config->auto_leader_rebalance,
+        .auto_rebalance = c->config->auto_rebalance,
+        .evacuate_after_ms = (uint64_t)c->config->evacuate_after_ms,
+        .session_timeout_ms = (uint64_t)c->config->broker_session_timeout_ms,
         .on_compared = on_compared,
         .owner = c,
     });

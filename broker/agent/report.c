@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/base/hash_table.h"
+#include "common/raft/install.h"
 
 enum { PROGRESS_MS = 5000, LAG_ENTRIES = 64, STRANGERS_MAX = 256 };
 
@@ -28,7 +29,7 @@ struct standing {
 /* What changes all the time. */
 struct progress {
     uint64_t offset_start, offset_end, high_watermark, size_bytes, commit_index, last_index;
-    uint64_t match_sum;
+    uint64_t transferred_bytes, match_sum;
 };
 
 struct noted {
@@ -185,6 +186,7 @@ static void put_running(const struct filling *f, const struct partition *p,
     out->offset_end = pf.offset_end;
     out->high_watermark = pf.high_watermark;
     out->size_bytes = lf.size_bytes;
+    out->transferred_bytes = install_received_bytes(partition_replica(p));
     out->commit_index = rf.commit_index;
     out->last_index = rf.last_index;
     out->configuration_index = rf.configuration_index;
@@ -232,13 +234,8 @@ static struct standing standing_of(const struct broker_heartbeat_replica *x)
 
 static struct progress progress_of(const struct broker_heartbeat_replica *x)
 {
-    struct progress p = { x->offset_start,
-                          x->offset_end,
-                          x->high_watermark,
-                          x->size_bytes,
-                          x->commit_index,
-                          x->last_index,
-                          0 };
+    struct progress p = { x->offset_start, x->offset_end, x->high_watermark,    x->size_bytes,
+                          x->commit_index, x->last_index, x->transferred_bytes, 0 };
     for (uint32_t i = 0; i < x->members.n; i++) p.match_sum += x->members.at[i].match_index;
     return p;
 }
@@ -261,7 +258,7 @@ static bool is_due(const struct filling *f, const struct noted *n,
     if (f->is_full || !n->is_told) return true;
     if (memcmp(&n->standing, &n->standing_filled, sizeof n->standing) != 0) return true;
     if (memcmp(&n->progress, &n->progress_filled, sizeof n->progress) == 0) return false;
-    return somebody_waits(x) || f->now_ms - n->told_ms >= PROGRESS_MS;
+    return somebody_waits(x) || x->transferred_bytes > 0 || f->now_ms - n->told_ms >= PROGRESS_MS;
 }
 
 /* ---- all of them ---- */

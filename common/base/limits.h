@@ -77,6 +77,12 @@
 #define LIMIT_ACCESS_CHANGES 10000
 #define LIMIT_BROKERS 1024
 #define LIMIT_CONTROLLERS 5
+/* Operations (rebalance, decommission, ...) that run at a time. More: the command is rejected. */
+#define LIMIT_OPERATIONS 256
+/* Operations that stay listed after they have ended. Older ones are forgotten. */
+#define LIMIT_OPERATIONS_ENDED 32
+/* Replicas that operations are creating on one broker at a time. Further moves wait their turn. */
+#define LIMIT_MOVES_PER_BROKER 32
 /* Protocols that one member of a consumer group offers to assign partitions by. More: INVALID_REQUEST. */
 #define LIMIT_GROUP_PROTOCOLS 32
 /* New members of one consumer group that got an id and have not come with it yet; the next is turned

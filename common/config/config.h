@@ -134,8 +134,10 @@ struct config_controller {
     int64_t command_timeout_ms;
     int64_t broker_session_timeout_ms;
     bool auto_leader_rebalance;
-    int64_t replace_after_ms; /* 0 = never */
-    int64_t scrub_every_ms;   /* 0 = never */
+    bool auto_rebalance;
+    int64_t evacuate_after_ms; /* 0 = never */
+    int64_t replace_after_ms;  /* 0 = never */
+    int64_t scrub_every_ms;    /* 0 = never */
     int32_t default_partitions;
     int32_t default_replication;
     bool console;

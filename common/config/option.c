@@ -254,6 +254,15 @@ const struct config_option config_options[] = {
       .help = "Move each partition's leadership back to its preferred replica once that replica "
               "has caught up. If false, leadership stays where it is until a preferred leader "
               "election is requested, for example with flotilla partition elect." },
+    { "auto_rebalance", CONFIG_BOOL, .preset = "false", OF_CONTROLLER(auto_rebalance),
+      .help = "Move replicas whenever their numbers, leaders or disk use are uneven, as flotilla "
+              "cluster rebalance does, and replace the replicas of a broker that stays offline. "
+              "This also overrides manual reassignments. Use the same value on all controllers." },
+    { "evacuate_after", CONFIG_DURATION, 0, DAYS(365), .preset = "15m",
+      OF_CONTROLLER(evacuate_after_ms),
+      .help = "With auto_rebalance, the time that a broker may be offline before its replicas are "
+              "rebuilt on other brokers. A broker in maintenance is exempt. The time restarts "
+              "when the controller leader changes. 0 disables this." },
     { "replace_after", CONFIG_DURATION, 0, DAYS(365), .preset = "10m",
       OF_CONTROLLER(replace_after_ms),
       .help =

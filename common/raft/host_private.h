@@ -7,6 +7,7 @@
 #include "common/raft/host.h"
 #include "common/raft/peer_codec.h"
 #include "common/raft/peers.h"
+#include "common/raft/throttle.h"
 
 struct host {
     struct host_options options;
@@ -51,6 +52,7 @@ struct host {
     uint32_t copies_interrupted; /* of these */
     uint32_t mends;              /* replicas that mend damage right now */
     uint64_t entries_mended;     /* with what others have */
+    struct throttle throttle;
     struct scrub *scrub;
     struct scrub_facts scrubbed;
 

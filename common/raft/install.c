@@ -16,6 +16,8 @@
  * Step 5 is a restart, not RAFT_RECEIVE with RAFT_PERSISTED_SNAPSHOT: the same path then serves a
  * crash between any two of its steps. What was copied is committed, so it may be adopted whoever
  * leads by then; the leader's next heartbeat finds its anchor in our log and goes on from there. */
+#include "common/raft/install.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -68,6 +70,9 @@ struct install {
     uint64_t lease;
     bool is_interrupted;
     struct env_timer lease_timer; /* while it is */
+    uint64_t received_bytes;
+    uint64_t throttled_until_ms; /* the next chunk is not requested before this time */
+    struct env_timer throttle_timer;
 
     /* facts; owned copies */
     struct rlog_adoption adoption;
@@ -141,6 +146,7 @@ static void reset(struct install *in)
     in->stage = INSTALL_IDLE;
     in->lease = 0;
     in->next_index = in->state_position = 0;
+    in->received_bytes = in->throttled_until_ms = 0;
     in->has_state = in->chunk_is_last = false;
     in->err.text[0] = '\0';
 }
@@ -226,6 +232,7 @@ void install_stop(struct replica *r)
     struct install *in = r->install;
     if (in == NULL) return;
     interruption_ends(in);
+    env_timer_stop(r->host->env, &in->throttle_timer);
     if (in->is_asking && in->is_local) {
         host_answer_forget(&in->answer);
         in->is_asking = false;
@@ -245,6 +252,40 @@ void install_dispose(struct replica *r)
     reset(in);
     free(in);
     r->install = NULL;
+}
+
+uint64_t install_received_bytes(const struct replica *r)
+{
+    return r->install != NULL ? r->install->received_bytes : 0;
+}
+
+/* ---- throttling ---- */
+
+static void count_chunk(struct install *in, const struct read_entries_response *chunk)
+{
+    struct replica *r = in->replica;
+    uint32_t pause_ms = throttle_charge(r, THROTTLE_RECEIVE, r->key.replica_id, chunk);
+    if (chunk->pause_ms > pause_ms) pause_ms = chunk->pause_ms;
+    if (pause_ms > THROTTLE_PAUSE_MAX_MS) pause_ms = THROTTLE_PAUSE_MAX_MS;
+    in->throttled_until_ms = env_now_ms(r->host->env) + pause_ms;
+    in->received_bytes += throttle_bytes_of(chunk);
+}
+
+static void on_throttle_over(struct env_timer *t)
+{
+    ask_next(CONTAINER_OF(t, struct install, throttle_timer));
+}
+
+/* The pause also follows the last chunk, or many small logs would not be limited at all. */
+static void ask_next_throttled(struct install *in)
+{
+    struct env *env = in->replica->host->env;
+    uint64_t now_ms = env_now_ms(env);
+    if (in->throttled_until_ms <= now_ms)
+        ask_next(in);
+    else
+        env_timer_start(env, &in->throttle_timer, in->throttled_until_ms - now_ms,
+                        on_throttle_over);
 }
 
 /* ---- asking ---- */
@@ -578,6 +619,9 @@ static bool have_it_all(const struct install *in)
 
 static void ask_next(struct install *in)
 {
+    int32_t bytes_max =
+        (int32_t)throttle_chunk_bytes(in->replica, THROTTLE_RECEIVE, in->replica->key.replica_id,
+                                      LIMIT_APPEND_BYTES);
     read_entries_request_init(&in->request);
     if (have_it_all(in)) { /* another leader fed us meanwhile */
         give_up(in, "the replica caught up during the transfer");
@@ -588,13 +632,13 @@ static void ask_next(struct install *in)
         in->stage = INSTALL_ENTRIES;
         in->request.wants_compacted = true;
         in->request.compacted_offset = in->compacted_offset;
-        in->request.bytes_max = (int32_t)LIMIT_APPEND_BYTES;
+        in->request.bytes_max = bytes_max;
         ask(in, on_entries);
     } else if (in->next_index <= in->adoption.checkpoint.index) {
         in->stage = INSTALL_ENTRIES;
         in->request.first_index = in->next_index;
         in->request.to_index = in->adoption.checkpoint.index;
-        in->request.bytes_max = (int32_t)LIMIT_APPEND_BYTES;
+        in->request.bytes_max = bytes_max;
         ask(in, on_entries);
     } else if (in->incoming == NULL) {
         job_start(in, entries_work, on_entries_written); /* there is none: only make incoming/ */
@@ -644,6 +688,7 @@ static void on_entries(struct host_ask *a, enum status result,
     struct install *in = CONTAINER_OF(a, struct install, ask);
     struct replica *r = in->replica;
     if (!answer_fails(in, result, answer)) {
+        count_chunk(in, answer);
         if (take_entries(in, &answer->entries))
             job_start(in, entries_work, on_entries_written);
         else
@@ -692,7 +737,7 @@ static void on_entries_written(struct env_job *job)
         else
             in->next_index += in->entries_n;
         entries_free(in);
-        ask_next(in);
+        ask_next_throttled(in);
     }
     replica_child_end(r);
 }
@@ -718,6 +763,7 @@ static void on_state(struct host_ask *a, enum status result,
     struct install *in = CONTAINER_OF(a, struct install, ask);
     struct replica *r = in->replica;
     if (!answer_fails(in, result, answer)) {
+        count_chunk(in, answer);
         if (answer->state != NULL && take_chunk(in, answer->state))
             job_start(in, state_work, on_state_written);
         else
@@ -741,7 +787,7 @@ static void on_state_written(struct env_job *job)
         in->state_position += in->chunk.slice.n;
         in->has_state = !in->chunk_is_last;
         entries_free(in);
-        ask_next(in);
+        ask_next_throttled(in);
     }
     replica_child_end(r);
 }

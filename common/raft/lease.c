@@ -437,7 +437,7 @@ static void read_entries(struct lease *l, const struct read_entries_request *ask
         .from_index = ask->wants_compacted ? 0 : ask->first_index,
         .from_offset = ask->compacted_offset,
         .to_index = to != 0 && to < l->export.index ? to : l->export.index,
-        .bytes_max = bytes_max,
+        .bytes_max = throttle_chunk_bytes(r, THROTTLE_SEND, l->asker, bytes_max),
         .cb = on_read,
     };
     if (ask->wants_compacted) l->read.to_index = log.base_index;
@@ -633,6 +633,7 @@ static void on_read(struct rlog_read *op, enum status result)
     response.term = r->term;
     if (result == STATUS_FAULTY) l->is_ending = true; /* or retention never takes that damage */
     if (result == STATUS_OK) fill_entries(op, &arena, &response.entries);
+    response.pause_ms = throttle_charge(r, THROTTLE_SEND, l->asker, &response);
     answer(question_of(l), &response);
     rlog_read_close(op);
     op->cb = NULL;
@@ -669,6 +670,7 @@ static void on_chunk(struct env_job *job)
         chunk.is_last = l->chunk_position + l->chunk_n == l->state_bytes;
         chunk.bytes = records_of(&piece);
         response.state = &chunk;
+        response.pause_ms = throttle_charge(r, THROTTLE_SEND, l->asker, &response);
     } else {
         TRACE_WARN(
             r->host->env->trace,

@@ -113,6 +113,6 @@ void serve_admin_command(struct request *take_r)
     case ADMIN_COMMAND_KIND_PARTITION_ELECT: admin_partition_elect(c); return;
     case ADMIN_COMMAND_KIND_TOPIC_FREE_NAME: admin_topic_free_name(c); return;
     case ADMIN_COMMAND_KIND_FEATURE_LEVEL: admin_feature_level(c); return;
+    default: admin_command_refuse(c, STATUS_INVALID, "unknown command"); return;
     }
-    UNREACHABLE(); /* the decoder refuses others */
 }

@@ -68,7 +68,9 @@ enum placement_error placement_check_assignment(const int32_t *assigned, size_t 
         const struct placement_broker *b = find(brokers, n, assigned[i]);
         if (b == NULL || !b->usable) {
             err_set(why, "Broker %d is %s.", (int)assigned[i],
-                    b == NULL ? "not known" : "not available");
+                    b == NULL      ? "not known"
+                    : b->is_closed ? "being decommissioned"
+                                   : "not available");
             return PLACEMENT_INVALID_ASSIGNMENT;
         }
         for (size_t j = 0; j < i; j++)
@@ -83,7 +85,7 @@ enum placement_error placement_check_assignment(const int32_t *assigned, size_t 
 
 /* ---- choosing ---- */
 
-static bool is_chosen(const struct placement *p, int32_t node_id)
+bool placement_has(const struct placement *p, int32_t node_id)
 {
     for (size_t i = 0; i < p->n; i++)
         if (p->brokers[i] == node_id) return true;
@@ -136,7 +138,7 @@ static struct placement_broker *next_best(struct placement_broker *brokers, size
     uint32_t crowd_best = 0;
     for (size_t i = 0; i < n; i++) {
         struct placement_broker *b = &brokers[i];
-        if (!b->usable || is_chosen(p, b->node_id)) continue;
+        if (!b->usable || placement_has(p, b->node_id)) continue;
         uint32_t crowd = rack_crowd(b, &racks);
         if (best == NULL || is_better(b, crowd, best, crowd_best, p->n == 0)) {
             best = b;
@@ -185,7 +187,7 @@ void placement_begin_topic(struct placement_broker *brokers, size_t n)
 void placement_count_in_topic(struct placement_broker *brokers, size_t n, const struct placement *p)
 {
     for (size_t i = 0; i < n && p->n > 0; i++) {
-        brokers[i].topic_replicas += is_chosen(p, brokers[i].node_id);
+        brokers[i].topic_replicas += placement_has(p, brokers[i].node_id);
         brokers[i].topic_leaders += brokers[i].node_id == p->brokers[0];
     }
 }

@@ -27,12 +27,15 @@ struct placement_broker {
     uint32_t leaders;  /* partitions that prefer it; likewise */
     bool is_disk_low;
     uint32_t topic_replicas, topic_leaders; /* the same two counts, of the topic being placed */
+    bool is_closed; /* it is being decommissioned, and therefore not usable */
 };
 
 struct placement {
     int32_t brokers[LIMIT_REPLICATION]; /* [0] = preferred leader */
     size_t n;
 };
+
+bool placement_has(const struct placement *p, int32_t node_id);
 
 /* Kafka's error codes; *why has the text when it is not PLACEMENT_OK. */
 enum placement_error {

@@ -35,10 +35,11 @@ struct wanted_replica {
     uint64_t replica_id;
     int32_t broker;
     enum replica_fate fate;
-    bool founder;          /* one of the founding voters; that set never changes */
-    bool created;          /* recorded: a broker made its folder */
-    bool voter;            /* recorded: founding voter, or seen promoted */
-    uint64_t refound_from; /* != 0: made from this replica's log, by a person's command */
+    bool founder;           /* one of the founding voters; that set never changes */
+    bool created;           /* recorded: a broker made its folder */
+    bool voter;             /* recorded: founding voter, or seen promoted */
+    uint64_t refound_from;  /* != 0: made from this replica's log, by a person's command */
+    bool is_in_maintenance; /* its broker is, so it should not lead */
 };
 
 struct wanted_partition {

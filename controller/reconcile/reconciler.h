@@ -20,6 +20,9 @@ struct reconciler_opts {
     uint64_t request_timeout_ms;
     uint64_t replace_after_ms; /* 0 = never */
     bool auto_leader_rebalance;
+    bool auto_rebalance;
+    uint64_t evacuate_after_ms; /* 0 = never */
+    uint64_t session_timeout_ms;
     /* A comparison was made: who waits for something may look. */
     void (*on_compared)(void *owner);
     void *owner;

@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/limits.h"
+#include "controller/state/apply_operations.h"
 #include "controller/state/applying.h"
 
 void reject(struct applying *a, enum status status, enum kafka_error code, const char *format, ...)
@@ -40,6 +41,12 @@ static void dispatch(struct applying *a, const struct metadata_command *c)
     case METADATA_COMMAND_REPLACE_BROKER: apply_replace_broker(a, &c->replace_broker); return;
     case METADATA_COMMAND_REMOVE_BROKER: apply_remove_broker(a, &c->remove_broker); return;
     case METADATA_COMMAND_ASSIGN_PARTITION: apply_assign_partition(a, &c->assign_partition); return;
+    case METADATA_COMMAND_START_OPERATION: apply_start_operation(a, &c->start_operation); return;
+    case METADATA_COMMAND_END_OPERATION: apply_end_operation(a, &c->end_operation); return;
+    case METADATA_COMMAND_MOVE_PARTITIONS: apply_move_partitions(a, &c->move_partitions); return;
+    case METADATA_COMMAND_CANCEL_REASSIGNMENTS:
+        apply_cancel_reassignments(a, &c->cancel_reassignments);
+        return;
     case METADATA_COMMAND_RECORD_REPLICAS: apply_record_replicas(a, &c->record_replicas); return;
     case METADATA_COMMAND_REPLACE_REPLICA: apply_replace_replica(a, &c->replace_replica); return;
     case METADATA_COMMAND_TOMBSTONE_REPLICAS:

@@ -11,7 +11,7 @@
  * of the folder from the past, an equal one with another draw a second process on a copy. */
 #include "common/base/assert.h"
 #include "common/base/limits.h"
-#include "controller/state/applying.h"
+#include "controller/state/apply_operations.h"
 
 struct broker {
     enum broker_state state;
@@ -254,6 +254,14 @@ void apply_replace_broker(struct applying *a, const struct metadata_command_repl
     touch_nodes(a);
 }
 
+/* common/config/throttle.h describes these names. */
+static void forget_settings_of(struct applying *a, int32_t node_id)
+{
+    struct sql q = sql_begin(a->s, "DELETE FROM cluster_configs WHERE name GLOB '*@' || ?");
+    sql_bind_int(&q, node_id);
+    sql_run(&q);
+}
+
 void apply_remove_broker(struct applying *a, const struct metadata_command_remove_broker *x)
 {
     struct broker b;
@@ -266,9 +274,9 @@ void apply_remove_broker(struct applying *a, const struct metadata_command_remov
         count_rows(a->s, "SELECT count(*) FROM replicas WHERE broker = ?", (uint64_t)x->node_id);
     if (replicas > 0) {
         reject(a, STATUS_BUSY, KAFKA_INVALID_REQUEST,
-               "Broker %d still has %lld replicas. Move them with `flotilla partition "
-               "reassign` first.",
-               (int)x->node_id, (long long)replicas);
+               "Broker %d still has %lld replicas. To move them away and then remove it, run "
+               "`flotilla broker decommission %d`.",
+               (int)x->node_id, (long long)replicas, (int)x->node_id);
         return;
     }
     struct sql q = sql_begin(a->s, "UPDATE brokers SET state = 2 WHERE node_id = ?");
@@ -276,6 +284,8 @@ void apply_remove_broker(struct applying *a, const struct metadata_command_remov
     sql_run(&q);
     delete_listeners(a, x->node_id);
     forget_tombstones_of(a, x->node_id);
+    forget_settings_of(a, x->node_id);
+    operations_end_of_broker(a, x->node_id);
     touch_nodes(a);
 }
 

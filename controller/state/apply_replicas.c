@@ -1,7 +1,7 @@
 /* Commands about where replicas are, and what was seen of them. */
 #include "common/base/assert.h"
 #include "controller/plan/placement.h"
-#include "controller/state/applying.h"
+#include "controller/state/apply_operations.h"
 
 struct row {
     bool exists;
@@ -91,7 +91,7 @@ static void let_stay(struct applying *a, uint64_t raft_group, const struct stayi
     sql_run(&q);
 }
 
-static void assign(struct applying *a, uint64_t raft_group, const struct int32_array *brokers)
+void assign_brokers(struct applying *a, uint64_t raft_group, const struct int32_array *brokers)
 {
     struct staying staying[LIMIT_REPLICATION] = { 0 };
     find_staying(a, raft_group, brokers, staying);
@@ -117,7 +117,7 @@ static bool need_room_for_rows(struct applying *a, uint64_t raft_group)
     return !is_rejected(a);
 }
 
-static void set_wish(struct applying *a, struct uuid topic_id, int32_t wish)
+void set_replication_wish(struct applying *a, struct uuid topic_id, int32_t wish)
 {
     struct sql q = sql_begin(a->s, "UPDATE topics SET replication_wish = ? WHERE topic_id = ?");
     sql_bind_int(&q, wish);
@@ -147,8 +147,8 @@ static bool need_mere_raise(struct applying *a, uint64_t raft_group,
     return is_mere;
 }
 
-/* A replica that leaves never stays again, even if its broker is named again: it may have missed
- * something as no member, and comes back under a new id. */
+/* A broker whose replica is leaving gets a new replica if it is named again. Only a cancellation
+ * keeps the old one (apply_reassignments.c). */
 void apply_assign_partition(struct applying *a, const struct metadata_command_assign_partition *x)
 {
     uint64_t raft_group = need_partition(a, x->topic_id, x->partition);
@@ -160,9 +160,11 @@ void apply_assign_partition(struct applying *a, const struct metadata_command_as
         return;
     }
     if (x->is_raise && !need_mere_raise(a, raft_group, &x->brokers)) return;
-    assign(a, raft_group, &x->brokers);
+    reassignment_begin(a, raft_group, x->replication_wish);
+    assign_brokers(a, raft_group, &x->brokers);
     if (!need_room_for_rows(a, raft_group)) return;
-    set_wish(a, x->topic_id, x->replication_wish);
+    reassignment_settle(a, raft_group);
+    set_replication_wish(a, x->topic_id, x->replication_wish);
     touch_topic(a, x->topic_id);
 }
 
@@ -197,6 +199,7 @@ void apply_record_replicas(struct applying *a, const struct metadata_command_rec
         int changed = r->set_created || r->set_voter ? record_replica(a, r) : 0;
         changed += r->set_founded ? record_founded(a, r->raft_group) : 0;
         if (changed > 0) touch_partition(a, r->raft_group);
+        if (changed > 0 && r->set_voter) reassignment_settle(a, r->raft_group);
     }
 }
 
@@ -229,6 +232,7 @@ void apply_tombstone_replicas(struct applying *a,
         struct row row = row_of(a, r->raft_group, r->replica_id);
         if (!row.exists || row.fate == FATE_STAYS || !row.founded) continue;
         bury_replica(a, r->raft_group, r->replica_id);
+        reassignment_settle(a, r->raft_group);
         touch_partition(a, r->raft_group);
     }
 }
@@ -348,5 +352,6 @@ void apply_recover_partition(struct applying *a, const struct metadata_command_r
         return;
     }
     recover(a, raft_group, x->survivor_replica_id, row.broker);
+    reassignment_forget(a, raft_group);
     touch_topic(a, x->topic_id);
 }

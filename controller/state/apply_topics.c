@@ -2,7 +2,7 @@
 #include "common/base/assert.h"
 #include "common/base/limits.h"
 #include "controller/plan/placement.h"
-#include "controller/state/applying.h"
+#include "controller/state/apply_operations.h"
 
 /* Deletions that readers can ask for; whoever is further behind reads everything. */
 enum { DELETED_TOPICS_KEPT = 1000 };
@@ -226,6 +226,7 @@ void apply_delete_topic(struct applying *a, const struct metadata_command_delete
     struct sql q = sql_begin(a->s, "UPDATE topics SET state = 1 WHERE topic_id = ?");
     sql_bind_uuid(&q, x->topic_id);
     sql_run(&q);
+    operations_end_of_topic(a, x->topic_id);
     touch_topic(a, x->topic_id);
 }
 

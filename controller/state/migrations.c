@@ -7,6 +7,32 @@
  * longer match their schema. Until then, new tables go into the newest migration. */
 
 static const char level_2_sql[] =
+    /* Long-running changes, and the last ones that have ended: see query_operations.h. */
+    "CREATE TABLE operations ("
+    " operation_id INTEGER PRIMARY KEY,"
+    " kind INTEGER NOT NULL,"
+    " outcome INTEGER NOT NULL,"
+    " broker INTEGER NOT NULL,"
+    " topic_id BLOB NOT NULL,"
+    " topic TEXT NOT NULL,"
+    " replication INTEGER NOT NULL,"
+    " original_wish INTEGER NOT NULL,"
+    " is_automatic INTEGER NOT NULL,"
+    " started_ms INTEGER NOT NULL,"
+    " moves_started INTEGER NOT NULL,"
+    " ended_index INTEGER NOT NULL"
+    ") STRICT;"
+    "INSERT INTO counters VALUES ('operation', 1);"
+
+    /* Where moving partitions came from. `original` is a list of brokers, such as '1,2,3'. */
+    "CREATE TABLE reassignments ("
+    " raft_group INTEGER PRIMARY KEY,"
+    " operation_id INTEGER NOT NULL,"
+    " original TEXT NOT NULL,"
+    " original_wish INTEGER NOT NULL,"
+    " is_running INTEGER NOT NULL"
+    ") STRICT;"
+
     /* When the cluster reached each level that it has had. since_ms is 0 if that is unknown. */
     "CREATE TABLE feature_level_history ("
     " level INTEGER PRIMARY KEY,"
@@ -67,6 +93,8 @@ static const char level_2_sql[] =
     ") STRICT, WITHOUT ROWID;";
 
 static const struct schema_table level_2_tables[] = {
+    { "operations", "SELECT * FROM operations ORDER BY operation_id" },
+    { "reassignments", "SELECT * FROM reassignments ORDER BY raft_group" },
     { "feature_level_history", "SELECT * FROM feature_level_history ORDER BY level" },
     { "access_state", "SELECT * FROM access_state ORDER BY id" },
     { "scram_credentials", "SELECT * FROM scram_credentials ORDER BY user, mechanism" },
