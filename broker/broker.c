@@ -22,6 +22,7 @@
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 #include "common/net/allow.h"
+#include "common/security/authorizer.h"
 
 enum { TRANSFER_MS = 3000, TICK_MS = 100 };
 
@@ -198,9 +199,19 @@ static bool is_tombstoned(void *owner, uint64_t raft_group, uint64_t replica_id)
     return agent_has_tombstone(((struct broker *)owner)->agent, raft_group, replica_id);
 }
 
+static void configure_authorizer(struct broker *b)
+{
+    const struct config_security *security = &b->config->security;
+    struct authorizer *authorizer = service_authorizer(b->node.service);
+    authorizer_set_mode(authorizer, (enum authorizer_mode)security->authorization);
+    for (size_t i = 0; i < security->super_users.count; i++)
+        authorizer_add_super_user(authorizer, security->super_users.item[i]);
+}
+
 static enum status open_agent(struct broker *b, struct err *err)
 {
     const struct config_broker *c = b->config;
+    configure_authorizer(b);
     b->cluster = cluster_new(&b->topic_defaults);
     b->catalog = catalog_new(&(struct catalog_opts){
         .env = b->env,
@@ -230,6 +241,7 @@ static enum status open_agent(struct broker *b, struct err *err)
         .session_timeout_max_ms = (int32_t)c->group_session_max_ms,
         .modern_session_timeout_ms = (int32_t)c->group_consumer_session_ms,
         .members_max = c->group_members_max,
+        .authorizer = service_authorizer(b->node.service),
     });
     b->lag = lag_new(&(struct lag_opts){ .env = b->env,
                                          .coordinator = b->coordinator,

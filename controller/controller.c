@@ -13,6 +13,7 @@
 #include "common/base/assert.h"
 #include "common/net/allow.h"
 #include "common/security/access.h"
+#include "common/security/authorizer.h"
 #include "controller/api/admission.h"
 #include "controller/api/api_table.h"
 #include "controller/api/handlers.h"
@@ -211,7 +212,14 @@ static enum status open_node(struct controller *c, struct err *err)
     c->program.rows_n = controller_api_table_n;
     opts.program = &c->program;
     opts.owner = c;
-    return node_open(&c->node, &opts, err);
+    enum status s = node_open(&c->node, &opts, err);
+    if (s != STATUS_OK) return s;
+    const struct config_security *security = &c->config->security;
+    struct authorizer *authorizer = service_authorizer(c->node.service);
+    authorizer_set_mode(authorizer, (enum authorizer_mode)security->authorization);
+    for (size_t i = 0; i < security->super_users.count; i++)
+        authorizer_add_super_user(authorizer, security->super_users.item[i]);
+    return STATUS_OK;
 }
 
 static enum status open_allow(struct controller *c, struct err *err)

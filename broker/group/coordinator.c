@@ -34,6 +34,7 @@ struct coordinator *coordinator_new(const struct coordinator_opts *opts)
                                         .heartbeat_interval_ms = heartbeat_ms,
                                         .members_max = (uint32_t)opts->members_max,
                                         .cluster = opts->cluster,
+                                        .authorizer = opts->authorizer,
                                         .classic = &c->classic,
                                         .account = &c->members,
                                         .trace = opts->env->trace };

@@ -20,6 +20,7 @@
 
 struct coordinator;
 struct classic_groups;
+struct authorizer;
 struct modern_groups;
 struct consumer_group;
 
@@ -28,6 +29,7 @@ struct coordinator_opts {
     struct account *account;
     const struct catalog *catalog;
     const struct cluster *cluster;
+    const struct authorizer *authorizer; /* filters the topics that subscription patterns match */
     int64_t offsets_retention_ms;
     /* Of members of the classic protocol. */
     int32_t session_timeout_min_ms, session_timeout_max_ms;

@@ -2,11 +2,13 @@
 
 #include "broker/context/context.h"
 #include "common/base/assert.h"
+#include "common/rpc/authorize.h"
 
 static void on_confirmed(struct partition_confirm *confirm, enum status result);
 
 bool assent_begin(struct assent *a, struct request *r, uint32_t n)
 {
+    a->request = r;
     a->coordinator = broker_of(r)->coordinator;
     a->asks = arena_array(&r->arena, n, sizeof *a->asks);
     a->n = n;
@@ -26,7 +28,9 @@ void assent_ask_desk(struct assent *a, uint32_t i, struct desk *d)
 void assent_ask_group(struct assent *a, uint32_t i, struct slice group_id)
 {
     struct desk *desk = NULL;
-    enum kafka_error error = coordinator_desk(a->coordinator, group_id, &desk);
+    enum kafka_error error = request_may_group(a->request, ACL_OP_DESCRIBE, group_id)
+                                 ? coordinator_desk(a->coordinator, group_id, &desk)
+                                 : KAFKA_GROUP_AUTHORIZATION_FAILED;
     if (error == KAFKA_NONE)
         assent_ask_desk(a, i, desk);
     else

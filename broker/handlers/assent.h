@@ -18,6 +18,7 @@ struct assent {
     /* Once, when all have answered; from inside assent_end if nobody had to be asked. */
     void (*cb)(struct assent *a);
     /* private */
+    const struct request *request;
     struct coordinator *coordinator;
     struct assent_ask *asks;
     uint32_t n, waiting;
@@ -25,6 +26,7 @@ struct assent {
 
 /* About n of them. False: over the request's memory budget. */
 bool assent_begin(struct assent *a, struct request *r, uint32_t n);
+/* The group's error is GROUP_AUTHORIZATION_FAILED unless the client may Describe it. */
 void assent_ask_group(struct assent *a, uint32_t i, struct slice group_id);
 void assent_ask_desk(struct assent *a, uint32_t i, struct desk *d);
 void assent_end(struct assent *a);

@@ -5,7 +5,6 @@
 #include "broker/group/consumer_group.h"
 #include "broker/handlers/assent.h"
 #include "broker/handlers/handlers.h"
-#include "broker/handlers/rights.h"
 
 enum { SPEAKS_CLASSIC = 0, SPEAKS_CONSUMER = 1 };
 
@@ -55,6 +54,35 @@ static void put_used(struct describe *d, const struct modern_member *m,
     partition_set_clear(&used);
 }
 
+/* A subscription can name topics that have no partition assigned, or do not exist. */
+static void omit_hidden_topics(const struct request *r, struct string_array *names)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < names->n; i++)
+        if (request_may_quietly(r, ACL_OP_DESCRIBE, ACL_RESOURCE_TOPIC, names->at[i]))
+            names->at[kept++] = names->at[i];
+    names->n = kept;
+}
+
+static bool may_describe_topics(const struct describe *d, const struct partition_set *set)
+{
+    for (uint32_t i = 0; i < set->n; i += partition_set_same_topic(set, i)) {
+        const struct cluster_topic *t = cluster_topic_by_id(d->cluster, set->at[i].topic_id);
+        if (t != NULL && !request_may_topic(d->request, ACL_OP_DESCRIBE, slice_of_text(t->name)))
+            return false;
+    }
+    return true;
+}
+
+static bool may_describe_assignments(const struct describe *d, const struct modern_group *g)
+{
+    for (const struct modern_member *m = NULL; (m = modern_group_next_member(g, m)) != NULL;)
+        if (!may_describe_topics(d, &m->assigned) || !may_describe_topics(d, &m->revoking) ||
+            !may_describe_topics(d, &m->target))
+            return false;
+    return true;
+}
+
 static void put_member(struct describe *d, const struct modern_member *m,
                        struct consumer_group_describe_member *out)
 {
@@ -68,6 +96,7 @@ static void put_member(struct describe *d, const struct modern_member *m,
     out->client_id = said.client_id;
     out->client_host = said.client_host;
     out->subscribed_topic_names = said.subscribed_topic_names;
+    omit_hidden_topics(d->request, &out->subscribed_topic_names);
     out->subscribed_topic_regex =
         slice_is_null(said.subscribed_topic_regex) ? slice_of("", 0) : said.subscribed_topic_regex;
     if (request_version(d->request) >= 1)
@@ -99,8 +128,8 @@ static void describe(struct describe *d, uint32_t i)
     struct consumer_group_describe_group *out = &d->a.groups.at[i];
     struct slice id = d->q.group_ids.at[i];
     struct desk *desk = NULL;
-    enum kafka_error error =
-        id.n == 0 ? KAFKA_INVALID_GROUP_ID : assent_desk(&d->assent, i, id, &desk);
+    enum kafka_error error = assent_desk(&d->assent, i, id, &desk);
+    if (id.n == 0 && error != KAFKA_GROUP_AUTHORIZATION_FAILED) error = KAFKA_INVALID_GROUP_ID;
     const struct consumer_group *cg = error == KAFKA_NONE ? consumer_group_wake(desk, id) : NULL;
     const struct modern_group *g = cg != NULL ? consumer_group_modern(cg) : NULL;
     out->group_id = id;
@@ -110,9 +139,13 @@ static void describe(struct describe *d, uint32_t i)
         out->error_message = slice_of_text(
             cg == NULL ? "There is no such consumer group."
                        : "The group uses the classic protocol. Describe it with DescribeGroups.");
+    } else if (g != NULL && !may_describe_assignments(d, g)) {
+        error = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+        out->error_message =
+            slice_of_text("The group consumes topics that the principal may not describe.");
     }
     out->error_code = (int16_t)error;
-    if (g != NULL) put_group(d, g, out);
+    if (error == KAFKA_NONE) put_group(d, g, out);
 }
 
 static void on_assent(struct assent *assent)
@@ -123,7 +156,8 @@ static void on_assent(struct assent *assent)
     for (uint32_t i = 0; d->fits && i < d->q.group_ids.n; i++) {
         describe(d, i);
         if (d->q.include_authorized_operations && d->a.groups.at[i].error_code == 0)
-            d->a.groups.at[i].authorized_operations = RIGHTS_OF_GROUP;
+            d->a.groups.at[i].authorized_operations =
+                request_authorized_operations(r, ACL_RESOURCE_GROUP, d->q.group_ids.at[i]);
         request_count_error(r, d->a.groups.at[i].error_code);
     }
     if (!d->fits) {

@@ -55,11 +55,25 @@ static bool repeats_stored_pattern(const struct beat *b)
            modern_group_has_pattern(modern, b->q.member_id, b->q.subscribed_topic_regex);
 }
 
+/* The topics that a pattern matches are checked whenever the group computes its assignment. */
+static enum kafka_error authorize(const struct beat *b)
+{
+    const struct string_array *topics = &b->q.subscribed_topic_names;
+    if (!request_may_group(b->request, ACL_OP_READ, b->q.group_id))
+        return KAFKA_GROUP_AUTHORIZATION_FAILED;
+    for (uint32_t i = 0; i < topics->n; i++)
+        if (!request_may_topic(b->request, ACL_OP_DESCRIBE, topics->at[i]))
+            return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    return KAFKA_NONE;
+}
+
 /* Validates the request and finds its coordinator partition. */
 static enum kafka_error check(struct beat *b, const char **text)
 {
     struct request *r = b->request;
-    enum kafka_error error = modern_heartbeat_check(&b->q, request_version(r), &r->arena, text);
+    enum kafka_error error = authorize(b);
+    if (error == KAFKA_NONE)
+        error = modern_heartbeat_check(&b->q, request_version(r), &r->arena, text);
     if (error != KAFKA_NONE && error != KAFKA_INVALID_REGULAR_EXPRESSION) return error;
     enum kafka_error located = coordinator_desk(broker_of(r)->coordinator, b->q.group_id, &b->desk);
     if (located == KAFKA_NONE && error != KAFKA_NONE && !repeats_stored_pattern(b)) return error;
@@ -88,6 +102,7 @@ void handle_consumer_group_heartbeat(struct request *take_r)
                                       .q = &b->q,
                                       .client_id = take_r->header.client_id,
                                       .client_host = client_host(take_r),
+                                      .identity = { take_r->principal, take_r->ip },
                                       .arena = &take_r->arena };
     take_r->user = b;
     take_r->on_gone = on_gone;

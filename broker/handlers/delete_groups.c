@@ -42,6 +42,8 @@ static enum kafka_error group_start(struct deletion *x)
 {
     struct request *r = x->all->request;
     struct desk *desk = NULL;
+    if (!request_may_group(r, ACL_OP_DELETE, x->result->group_id))
+        return KAFKA_GROUP_AUTHORIZATION_FAILED;
     enum kafka_error error =
         coordinator_desk(broker_of(r)->coordinator, x->result->group_id, &desk);
     if (error != KAFKA_NONE) return error;
@@ -63,6 +65,8 @@ static void on_erased(struct erasure *e, enum kafka_error result)
 {
     struct deletion *x = CONTAINER_OF(e, struct deletion, erasure);
     x->result->error_code = (int16_t)result;
+    request_audit_change(x->all->request, ACL_RESOURCE_GROUP, x->result->group_id, NULL,
+                         x->result->error_code);
     group_done(x->all);
 }
 

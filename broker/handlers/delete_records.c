@@ -1,6 +1,10 @@
 /* DeleteRecords (KIP-107): the log start moves, by an entry of the raft group, so that all replicas
  * agree; answered when it is applied here. */
 #include "proto/gen/delete_records.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
@@ -8,6 +12,7 @@
 struct trim_part {
     struct delete_records *all;
     struct delete_records_partition_result *result;
+    struct slice topic;
     struct partition *partition;
     struct partition_trim trim;
     bool is_waiting;
@@ -45,6 +50,11 @@ static void on_trimmed(struct partition_trim *trim, enum status result)
     partition_facts(part->partition, &f);
     part->result->error_code = (int16_t)kafka_error_of(result, trim->is_proposed);
     part->result->low_watermark = result == STATUS_OK ? (int64_t)f.log_start_offset : -1;
+    char detail[64];
+    snprintf(detail, sizeof detail, "partition=%d offset=%" PRIu64, part->result->index,
+             trim->offset);
+    request_audit_change(part->all->request, ACL_RESOURCE_TOPIC, part->topic, detail,
+                         part->result->error_code);
     trims_done(part->all);
 }
 
@@ -90,14 +100,17 @@ static bool start_all(struct delete_records *d)
     }
     for (uint32_t i = 0; i < d->q.topics.n; i++) {
         const struct delete_records_topic *topic = &d->q.topics.at[i];
+        bool may_delete = request_may_topic(d->request, ACL_OP_DELETE, topic->name);
         d->a.topics.at[i].name = topic->name;
         for (uint32_t j = 0; j < topic->partitions.n; j++) {
             struct trim_part *part = &d->parts[d->parts_n++];
             *part = (struct trim_part){ .all = d, .result = &d->a.topics.at[i].partitions.at[j] };
             part->result->index = topic->partitions.at[j].index;
-            struct target t;
-            target_find(d->broker, topic->name, (struct uuid){ { 0 } }, part->result->index, -1,
-                        &t);
+            part->topic = topic->name;
+            struct target t = { .error = KAFKA_TOPIC_AUTHORIZATION_FAILED };
+            if (may_delete)
+                target_find(d->broker, topic->name, (struct uuid){ { 0 } }, part->result->index, -1,
+                            &t);
             part_start(part, &topic->partitions.at[j], &t);
         }
     }

@@ -2,7 +2,6 @@
 #include "proto/gen/describe_cluster.h"
 #include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
-#include "broker/handlers/rights.h"
 #include "broker/handlers/topic_view.h"
 #include "proto/kafka_error_map.h"
 
@@ -56,7 +55,7 @@ void handle_describe_cluster(struct request *take_r)
         a.cluster_id = slice_of_text(cluster);
         a.controller_id = b->config->node_id;
         if (q.include_cluster_authorized_operations)
-            a.cluster_authorized_operations = RIGHTS_OF_CLUSTER;
+            a.cluster_authorized_operations = request_cluster_authorized_operations(take_r);
         struct describe d = { .broker = b,
                               .listener = take_r->caller->listener,
                               .include_fenced = q.include_fenced_brokers };

@@ -305,7 +305,11 @@ void handle_describe_configs(struct request *take_r)
         d.result = &a.results.at[i];
         d.result->type = d.resource->type;
         d.result->name = d.resource->name;
-        if (d.resource->type == RESOURCE_TOPIC)
+        struct acl_resource guard = acl_resource_of_configs(d.resource->type, d.resource->name);
+        if (!request_may(take_r, ACL_OP_DESCRIBE_CONFIGS, guard.type, guard.name))
+            fail(&d, authorization_error_of(guard.type),
+                 "The principal has no DescribeConfigs permission on this resource.");
+        else if (d.resource->type == RESOURCE_TOPIC)
             describe_topic(&d);
         else if (d.resource->type == RESOURCE_BROKER)
             describe_broker(&d);

@@ -4,7 +4,6 @@
 #include "broker/handlers/assent.h"
 #include "broker/handlers/group_view.h"
 #include "broker/handlers/handlers.h"
-#include "broker/handlers/rights.h"
 
 struct describe_groups {
     struct request *request;
@@ -70,7 +69,8 @@ static void on_assent(struct assent *assent)
             return;
         }
         if (d->q.include_authorized_operations && d->a.groups.at[i].error_code == 0)
-            d->a.groups.at[i].authorized_operations = RIGHTS_OF_GROUP;
+            d->a.groups.at[i].authorized_operations =
+                request_authorized_operations(r, ACL_RESOURCE_GROUP, d->q.groups.at[i]);
         request_count_error(r, d->a.groups.at[i].error_code);
     }
     request_begin_answer(r, &w);

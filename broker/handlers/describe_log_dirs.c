@@ -83,6 +83,15 @@ static void put_topics(struct log_dirs *d)
     }
 }
 
+static void answer(struct request *take_r, const struct describe_log_dirs_response *a)
+{
+    struct writer w;
+    request_count_error(take_r, a->error_code);
+    request_begin_answer(take_r, &w);
+    describe_log_dirs_response_encode(&w, request_version(take_r), a);
+    request_answer(take_r, &w);
+}
+
 void handle_describe_log_dirs(struct request *take_r)
 {
     struct log_dirs d = { .request = take_r, .broker = broker_of(take_r) };
@@ -94,6 +103,12 @@ void handle_describe_log_dirs(struct request *take_r)
         return;
     }
     describe_log_dirs_response_init(&a);
+    if (!request_may_cluster(take_r, ACL_OP_DESCRIBE)) {
+        /* Before version 3, an empty list of directories means the same. */
+        if (request_version(take_r) >= 3) a.error_code = KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+        answer(take_r, &a);
+        return;
+    }
     if (describe_log_dirs_result_array_init(&a.results, &take_r->arena, 1)) {
         d.result = &a.results.at[0];
         put_topics(&d);
@@ -106,8 +121,5 @@ void handle_describe_log_dirs(struct request *take_r)
     d.result->log_dir = slice_of_text(d.broker->config->data);
     d.result->total_bytes = (int64_t)total_bytes;
     d.result->usable_bytes = (int64_t)free_bytes;
-    struct writer w;
-    request_begin_answer(take_r, &w);
-    describe_log_dirs_response_encode(&w, request_version(take_r), &a);
-    request_answer(take_r, &w);
+    answer(take_r, &a);
 }

@@ -3,7 +3,6 @@
 
 #include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
-#include "broker/handlers/rights.h"
 #include "broker/handlers/topic_view.h"
 #include "proto/gen/describe_topic_partitions.h"
 
@@ -27,7 +26,9 @@ static int by_bytes(const void *x, const void *y)
 static void add_name(void *arg, const struct cluster_topic *t)
 {
     struct page *p = arg;
-    p->names[p->names_n++] = slice_of_text(t->name);
+    struct slice name = slice_of_text(t->name);
+    if (request_may_quietly(p->request, ACL_OP_DESCRIBE, ACL_RESOURCE_TOPIC, name))
+        p->names[p->names_n++] = name;
 }
 
 static bool gather_names(struct page *p, const struct describe_topic_partitions_request *q)
@@ -84,7 +85,13 @@ static bool fill_topic(struct page *p, struct slice name,
     struct arena *a = &p->request->arena;
     const struct cluster_topic *t = cluster_topic_by_name(p->broker->cluster, name);
     out->name = name;
-    out->topic_authorized_operations = RIGHTS_OF_TOPIC;
+    if (!request_may_topic(p->request, ACL_OP_DESCRIBE, name)) {
+        out->error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+        request_count_error(p->request, out->error_code);
+        return true;
+    }
+    out->topic_authorized_operations =
+        request_authorized_operations(p->request, ACL_RESOURCE_TOPIC, name);
     if (t == NULL) {
         out->error_code = (int16_t)(topic_name_is_valid(name) ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
                                                               : KAFKA_INVALID_TOPIC);

@@ -33,6 +33,7 @@ struct fetch_part {
     struct fetch_partition_result *result;
     struct slice topic_name;
     struct uuid topic_id;
+    enum kafka_error denial;     /* of its topic, by target_authorize */
     struct partition *partition; /* valid in this turn, and as long as it is read or watched */
     struct partition_read read;
     struct partition_watch watch;
@@ -62,6 +63,7 @@ struct fetch {
     bool is_share_used; /* the memory budget, not the client's limits, left records out */
     bool has_news;      /* something that the client has to act upon: it must not wait */
     uint64_t started_us;
+    uint64_t acl_generation; /* of the authorizer when this pass began */
     struct env_timer deadline;
     struct env_deferred again;
     struct env_timer retry;
@@ -126,7 +128,7 @@ static void fetch_answer(struct fetch *f)
             hint_endpoint(f, result->current_leader.leader_id);
     }
     struct writer w;
-    fetch_session_answer(f->broker->fetch_sessions, &f->q, request_version(r), &f->a,
+    fetch_session_answer(f->broker->fetch_sessions, &r->principal, &f->q, request_version(r), &f->a,
                          env_now_ms(f->broker->env));
     if (f->a.topics.n == 0) request_count_error(r, f->a.error_code); /* its session's */
     request_begin_answer(r, &w);
@@ -164,6 +166,37 @@ static void tell_ends(struct fetch_part *part, uint64_t log_start_offset, uint64
     part->result->high_watermark = (int64_t)high_watermark;
     part->result->last_stable_offset = (int64_t)high_watermark;
     part->result->log_start_offset = (int64_t)log_start_offset;
+}
+
+/* ---- authorization ---- */
+
+/* Runs before every pass, so it also covers a Fetch that waited and the partitions of a session. */
+static void authorize_parts(struct fetch *f)
+{
+    struct fetch_part *part = f->parts;
+    f->acl_generation = authorizer_generation(service_authorizer(f->request->service));
+    for (uint32_t i = 0; i < f->q.topics.n; i++) {
+        const struct fetch_topic *topic = &f->q.topics.at[i];
+        enum kafka_error denial =
+            target_authorize(f->request, ACL_OP_READ, topic->name, topic->topic_id);
+        for (uint32_t j = 0; j < topic->partitions.n; j++) (part++)->denial = denial;
+    }
+}
+
+static void part_deny(struct fetch_part *part)
+{
+    result_reset(part);
+    part->partition = NULL;
+    part_fail(part, part->denial, &(struct target){ .error = part->denial });
+}
+
+/* The ACLs may have changed while the pass waited for the disk. */
+static void withhold_revoked_parts(struct fetch *f)
+{
+    if (f->acl_generation == authorizer_generation(service_authorizer(f->request->service))) return;
+    authorize_parts(f);
+    for (uint32_t i = 0; i < f->parts_n; i++)
+        if (f->parts[i].denial != KAFKA_NONE) part_deny(&f->parts[i]);
 }
 
 /* ---- a pass over the partitions ---- */
@@ -334,6 +367,10 @@ static bool part_read(struct fetch_part *part)
 {
     struct fetch *f = part->fetch;
     struct target t;
+    if (part->denial != KAFKA_NONE) {
+        part_deny(part);
+        return true;
+    }
     result_reset(part);
     part_find(part, &t);
     if (t.is_about_to_serve && may_wait_for_leader(f)) {
@@ -388,6 +425,7 @@ static void pass_start(struct fetch *f)
     f->has_moved = false;
     env_timer_stop(f->broker->env, &f->retry);
     f->watched = 0;
+    authorize_parts(f);
     pass_next(f);
 }
 
@@ -436,6 +474,7 @@ static void fetch_wait(struct fetch *f)
 static void pass_end(struct fetch *f)
 {
     f->is_passing = false;
+    withhold_revoked_parts(f);
     /* Without memory for more it gets what there is: it would be read, and let go of, again and again. */
     bool is_limited = f->is_waiting_for_room || f->is_share_used;
     bool enough = f->bytes > 0 && (f->ready >= (size_t)f->q.min_bytes || is_limited);
@@ -568,8 +607,9 @@ static enum kafka_error take_request(struct fetch *f)
 {
     if (f->q.replica_id >= 0 || f->q.replica_state.replica_id >= 0)
         return KAFKA_CLUSTER_AUTHORIZATION_FAILED; /* nobody fetches as a replica here */
-    return fetch_session_begin(f->broker->fetch_sessions, &f->q, request_version(f->request),
-                               &f->request->arena, env_now_ms(f->broker->env));
+    return fetch_session_begin(f->broker->fetch_sessions, &f->request->principal, &f->q,
+                               request_version(f->request), &f->request->arena,
+                               env_now_ms(f->broker->env));
 }
 
 static void refuse(struct fetch *f, enum kafka_error error)

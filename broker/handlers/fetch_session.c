@@ -33,6 +33,7 @@ struct session {
     UT_hash_handle hh; /* sessions->all */
     int32_t id, epoch; /* epoch: of the next request */
     bool by_id;        /* its topics' names are ids */
+    struct principal owner;
     struct wanted *wanted;
     size_t bytes;
     uint64_t used_ms;
@@ -126,6 +127,13 @@ static struct session *session_find(struct fetch_sessions *s, int32_t id)
     struct session *x;
     HASH_FIND_INT(s->all, &id, x);
     return x;
+}
+
+static struct session *session_of(struct fetch_sessions *s, const struct principal *principal,
+                                  int32_t id)
+{
+    struct session *x = session_find(s, id);
+    return x != NULL && principal_equal(&x->owner, principal) ? x : NULL;
 }
 
 static void session_use(struct fetch_sessions *s, struct session *x, uint64_t now_ms)
@@ -250,10 +258,9 @@ static bool spell_out(const struct session *x, struct fetch_topic_array *out, st
     return true;
 }
 
-static enum kafka_error go_on(struct fetch_sessions *s, struct fetch_request *q, int16_t version,
-                              struct arena *a, uint64_t now_ms)
+static enum kafka_error go_on(struct fetch_sessions *s, struct session *x, struct fetch_request *q,
+                              int16_t version, struct arena *a, uint64_t now_ms)
 {
-    struct session *x = session_find(s, q->session_id);
     if (x == NULL) return KAFKA_FETCH_SESSION_ID_NOT_FOUND;
     if (x->epoch != q->session_epoch) return KAFKA_INVALID_FETCH_SESSION_EPOCH;
     if (x->by_id != (version >= VERSION_TOPIC_IDS)) return KAFKA_FETCH_SESSION_TOPIC_ID_ERROR;
@@ -267,15 +274,17 @@ static enum kafka_error go_on(struct fetch_sessions *s, struct fetch_request *q,
     return KAFKA_NONE;
 }
 
-enum kafka_error fetch_session_begin(struct fetch_sessions *s, struct fetch_request *q,
-                                     int16_t version, struct arena *a, uint64_t now_ms)
+enum kafka_error fetch_session_begin(struct fetch_sessions *s, const struct principal *principal,
+                                     struct fetch_request *q, int16_t version, struct arena *a,
+                                     uint64_t now_ms)
 {
     if (version < VERSION_SESSIONS) return KAFKA_NONE;
+    struct session *x = session_of(s, principal, q->session_id);
     if (q->session_epoch == EPOCH_OPENS || q->session_epoch == EPOCH_ENDS) {
-        session_end(s, session_find(s, q->session_id));
+        session_end(s, x);
         return KAFKA_NONE;
     }
-    enum kafka_error error = go_on(s, q, version, a, now_ms);
+    enum kafka_error error = go_on(s, x, q, version, a, now_ms);
     if (error != KAFKA_NONE) q->topics.n = 0;
     return error;
 }
@@ -313,10 +322,9 @@ static void leave_news(struct session *x, struct fetch_topic_result *t, bool by_
     t->partitions.n = kept;
 }
 
-static void answer_news(struct fetch_sessions *s, const struct fetch_request *q,
+static void answer_news(struct fetch_sessions *s, struct session *x, const struct fetch_request *q,
                         struct fetch_response *answer, uint64_t now_ms)
 {
-    struct session *x = session_find(s, q->session_id);
     int32_t next = q->session_epoch == INT32_MAX ? 1 : q->session_epoch + 1;
     uint32_t kept = 0;
     if (x == NULL)
@@ -343,7 +351,8 @@ static int32_t free_id(struct fetch_sessions *s)
     return id;
 }
 
-static void answer_all(struct fetch_sessions *s, const struct fetch_request *q, int16_t version,
+static void answer_all(struct fetch_sessions *s, const struct principal *principal,
+                       const struct fetch_request *q, int16_t version,
                        struct fetch_response *answer, uint64_t now_ms)
 {
     bool by_id = version >= VERSION_TOPIC_IDS;
@@ -355,6 +364,7 @@ static void answer_all(struct fetch_sessions *s, const struct fetch_request *q, 
     x->id = answer->session_id = free_id(s);
     x->epoch = 1;
     x->by_id = by_id;
+    x->owner = *principal;
     list_init(&x->by_use);
     HASH_ADD_INT(s->all, id, x);
     s->facts.n++;
@@ -370,13 +380,14 @@ static void answer_all(struct fetch_sessions *s, const struct fetch_request *q, 
     }
 }
 
-void fetch_session_answer(struct fetch_sessions *s, const struct fetch_request *q, int16_t version,
+void fetch_session_answer(struct fetch_sessions *s, const struct principal *principal,
+                          const struct fetch_request *q, int16_t version,
                           struct fetch_response *answer, uint64_t now_ms)
 {
     if (version < VERSION_SESSIONS || answer->error_code != 0 || q->session_epoch == EPOCH_ENDS)
         return;
     if (q->session_epoch == EPOCH_OPENS)
-        answer_all(s, q, version, answer, now_ms);
+        answer_all(s, principal, q, version, answer, now_ms);
     else
-        answer_news(s, q, answer, now_ms);
+        answer_news(s, session_of(s, principal, q->session_id), q, answer, now_ms);
 }

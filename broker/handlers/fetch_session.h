@@ -4,13 +4,15 @@
  *
  * life    a complete request's answer opens it -> fetch_session_begin, fetch_session_answer for each
  *         request that goes on with it -> it is ended, replaced, empty, or driven out
- * owner   struct broker; a session belongs to who knows its id, on whatever connection
+ * owner   struct broker; a session belongs to the principal that opened it, on any connection.
+ *         For every other principal it does not exist
  * bound   LIMIT_FETCH_SESSIONS_BYTES for all. Beyond it who was silent longest is driven out; if
  *         nobody was silent the newcomer gets none, and says everything each time
  * pure    the time and the seed are arguments */
 #ifndef FLOTILLA_BROKER_HANDLERS_FETCH_SESSION_H
 #define FLOTILLA_BROKER_HANDLERS_FETCH_SESSION_H
 
+#include "common/security/principal.h"
 #include "proto/gen/fetch.h"
 #include "proto/kafka_error.h"
 
@@ -22,10 +24,12 @@ void fetch_sessions_free(struct fetch_sessions *s);
 /* Takes in what the request says of its session. NONE: q->topics are now all partitions that it reads,
  * those that went on without being named included. FETCH_SESSION_ID_NOT_FOUND (it begins anew then),
  * INVALID_FETCH_SESSION_EPOCH, FETCH_SESSION_TOPIC_ID_ERROR: q->topics is empty. */
-enum kafka_error fetch_session_begin(struct fetch_sessions *s, struct fetch_request *q,
-                                     int16_t version, struct arena *a, uint64_t now_ms);
+enum kafka_error fetch_session_begin(struct fetch_sessions *s, const struct principal *principal,
+                                     struct fetch_request *q, int16_t version, struct arena *a,
+                                     uint64_t now_ms);
 /* The answer is about to leave: opens the session that q wanted, or leaves only news in `answer`. */
-void fetch_session_answer(struct fetch_sessions *s, const struct fetch_request *q, int16_t version,
+void fetch_session_answer(struct fetch_sessions *s, const struct principal *principal,
+                          const struct fetch_request *q, int16_t version,
                           struct fetch_response *answer, uint64_t now_ms);
 
 struct fetch_sessions_facts {

@@ -14,6 +14,7 @@
  * gone              the ask goes on, nobody hears its answer */
 #include "broker/handlers/forward.h"
 
+#include "common/rpc/authorize.h"
 #include "proto/gen/api.h"
 #include "proto/gen/forward.h"
 #include "proto/kafka_error_map.h"
@@ -33,7 +34,6 @@ struct forward {
     uint64_t metadata_version; /* that includes the change */
     uint64_t metadata_until_ms, metadata_pause_ms;
     struct env_timer metadata_timer;
-    char client_address[ENV_PEER_TEXT_SIZE];
     char listener[64];
     /* Encodes "this did not happen in time" for every item. */
     bool (*fail)(struct request *r, struct writer *w, const char *why);
@@ -71,11 +71,8 @@ void forward_start(struct request *take_r, struct slice body, int32_t timeout_ms
     f->until_ms = env_now_ms(f->broker->env) + wait_ms;
     env_random(f->broker->env, &f->request_id, sizeof f->request_id);
     f->fail = fail;
-    if (take_r->caller != NULL) {
-        slice_to_text(slice_of_text(take_r->caller->address), f->client_address,
-                      sizeof f->client_address);
+    if (take_r->caller != NULL)
         slice_to_text(slice_of_text(take_r->caller->listener), f->listener, sizeof f->listener);
-    }
     f->ask = (struct ask){
         .api_key = API_FORWARD,
         .is_idempotent = take_r->header.api_key == API_CREATE_TOPICS, /* by its request_id */
@@ -93,9 +90,12 @@ static void encode(struct ask *a, struct writer *w)
     struct forward *f = CONTAINER_OF(a, struct forward, ask);
     struct forward_request q;
     uint64_t now_ms = env_now_ms(f->broker->env);
+    struct authorizer_origin origin = request_origin(f->request);
     forward_request_init(&q);
-    q.principal = slice_of_text("User:ANONYMOUS");
-    q.client_address = slice_of_text(f->client_address);
+    q.principal = slice_of_text(principal_text(&f->request->principal));
+    q.authorization_mode = (int8_t)origin.mode;
+    q.is_super_user = origin.is_super_user;
+    q.client_address = slice_of_text(f->request->address);
     q.client_id = f->request->header.client_id;
     q.listener = slice_of_text(f->listener);
     q.api_key = f->request->header.api_key;

@@ -1,8 +1,10 @@
 /* handlers -- Kafka's APIs on the broker's listeners, one file each. Every function takes a request
- * whose caller was checked and answers it exactly once (common/rpc/request.h). */
+ * whose caller was authenticated, checks its permissions (common/rpc/authorize.h) and answers it
+ * exactly once (common/rpc/request.h). */
 #ifndef FLOTILLA_BROKER_HANDLERS_HANDLERS_H
 #define FLOTILLA_BROKER_HANDLERS_HANDLERS_H
 
+#include "common/rpc/authorize.h"
 #include "common/rpc/service.h"
 
 void handle_produce(struct request *take_r);

@@ -15,8 +15,13 @@ void handle_heartbeat(struct request *take_r)
         request_hang_up(take_r, "malformed Heartbeat request");
         return;
     }
-    enum kafka_error error = coordinator_desk(broker_of(take_r)->coordinator, q.group_id, &desk);
-    if (q.group_id.n == 0) error = KAFKA_INVALID_GROUP_ID;
+    enum kafka_error error;
+    if (!request_may_group(take_r, ACL_OP_READ, q.group_id))
+        error = KAFKA_GROUP_AUTHORIZATION_FAILED;
+    else if (q.group_id.n == 0)
+        error = KAFKA_INVALID_GROUP_ID;
+    else
+        error = coordinator_desk(broker_of(take_r)->coordinator, q.group_id, &desk);
     if (error == KAFKA_NONE) error = consumer_group_heartbeat(desk, &q);
     /* As Kafka does: some clients (aiokafka) give up when they hear that it is loading. */
     if (error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS) error = KAFKA_NONE;

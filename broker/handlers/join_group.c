@@ -51,6 +51,10 @@ void handle_join_group(struct request *take_r)
         request_hang_up(take_r, "malformed JoinGroup request");
         return;
     }
+    if (!request_may_group(take_r, ACL_OP_READ, j->q.group_id)) {
+        refuse(j, KAFKA_GROUP_AUTHORIZATION_FAILED);
+        return;
+    }
     enum kafka_error error =
         coordinator_desk(broker_of(take_r)->coordinator, j->q.group_id, &j->desk);
     if (j->q.group_id.n == 0) error = KAFKA_INVALID_GROUP_ID;

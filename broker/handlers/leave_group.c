@@ -56,8 +56,12 @@ void handle_leave_group(struct request *take_r)
         request_hang_up(take_r, "malformed LeaveGroup request");
         return;
     }
-    l->leave.error = coordinator_desk(broker_of(take_r)->coordinator, l->q.group_id, &l->desk);
-    if (l->q.group_id.n == 0) l->leave.error = KAFKA_INVALID_GROUP_ID;
+    if (!request_may_group(take_r, ACL_OP_READ, l->q.group_id))
+        l->leave.error = KAFKA_GROUP_AUTHORIZATION_FAILED;
+    else if (l->q.group_id.n == 0)
+        l->leave.error = KAFKA_INVALID_GROUP_ID;
+    else
+        l->leave.error = coordinator_desk(broker_of(take_r)->coordinator, l->q.group_id, &l->desk);
     if (l->leave.error != KAFKA_NONE) {
         answer(l);
         return;

@@ -79,10 +79,13 @@ void handle_list_config_resources(struct request *take_r)
     l.a.resources.n = 0;
     for (uint32_t i = 0; i < l.q.types.n; i++)
         if (!is_known(l.q.types.at[i])) l.a.error_code = KAFKA_UNSUPPORTED_VERSION;
+    if (!request_may_cluster(take_r, ACL_OP_DESCRIBE_CONFIGS))
+        l.a.error_code = KAFKA_CLUSTER_AUTHORIZATION_FAILED;
     if (l.a.error_code == 0 && is_asked(&l, RESOURCE_TOPIC)) cluster_each_topic(c, put_topic, &l);
     if (l.a.error_code == 0 && is_asked(&l, RESOURCE_BROKER))
         cluster_each_broker(c, put_broker, &l);
     struct writer w;
+    request_count_error(take_r, l.a.error_code);
     request_begin_answer(take_r, &w);
     list_config_resources_response_encode(&w, request_version(take_r), &l.a);
     request_answer(take_r, &w);

@@ -92,6 +92,16 @@ static void fill(const struct coordinator *c, const struct list_groups_request *
     }
 }
 
+static void omit_hidden(const struct request *r, struct list_groups_group_array *groups)
+{
+    if (request_is_granted_on_cluster(r, ACL_OP_DESCRIBE)) return;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < groups->n; i++)
+        if (request_may_quietly(r, ACL_OP_DESCRIBE, ACL_RESOURCE_GROUP, groups->at[i].group_id))
+            groups->at[kept++] = groups->at[i];
+    groups->n = kept;
+}
+
 static enum kafka_error error_of_all(const struct assent *a)
 {
     for (uint32_t i = 0; i < a->n; i++)
@@ -114,6 +124,7 @@ static void on_assent(struct assent *assent)
             return;
         }
         fill(c, &l->q, &a.groups);
+        omit_hidden(r, &a.groups);
     }
     request_count_error(r, a.error_code);
     request_begin_answer(r, &w);

@@ -190,6 +190,7 @@ static void start_all(struct list_offsets *l)
 {
     for (uint32_t i = 0; i < l->q.topics.n; i++) {
         const struct list_offsets_topic *topic = &l->q.topics.at[i];
+        bool may_describe = request_may_topic(l->request, ACL_OP_DESCRIBE, topic->name);
         for (uint32_t j = 0; j < topic->partitions.n; j++) {
             const struct list_offsets_partition *q = &topic->partitions.at[j];
             struct list_part *part = &l->parts[l->parts_n++];
@@ -198,9 +199,10 @@ static void start_all(struct list_offsets *l)
             list_init(&part->node);
             part->result = &l->a.topics.at[i].partitions.at[j];
             part->result->index = q->index;
-            struct target t;
-            target_find(l->broker, topic->name, (struct uuid){ { 0 } }, q->index,
-                        q->current_leader_epoch, &t);
+            struct target t = { .error = KAFKA_TOPIC_AUTHORIZATION_FAILED };
+            if (may_describe)
+                target_find(l->broker, topic->name, (struct uuid){ { 0 } }, q->index,
+                            q->current_leader_epoch, &t);
             if (t.error == KAFKA_NONE)
                 part_start(part, q, &t);
             else

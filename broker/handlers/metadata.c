@@ -4,7 +4,6 @@
 #include "proto/gen/metadata.h"
 #include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
-#include "broker/handlers/rights.h"
 #include "broker/handlers/topic_view.h"
 #include "broker/metadata/auto_create.h"
 #include "common/base/repeats.h"
@@ -87,10 +86,18 @@ static bool fill_partition(struct metadata *m, const struct cluster_topic *t,
     return true;
 }
 
+static void fill_authorized_operations(struct metadata *m, struct metadata_topic_result *out)
+{
+    if (m->q.include_topic_authorized_operations)
+        out->topic_authorized_operations =
+            request_authorized_operations(m->request, ACL_RESOURCE_TOPIC, out->name);
+}
+
 static void fill_topic(struct metadata *m, const struct cluster_topic *t,
                        struct metadata_topic_result *out)
 {
     out->name = slice_of_text(t->name);
+    fill_authorized_operations(m, out);
     out->topic_id = t->topic_id;
     out->is_internal = t->is_internal;
     /* Clients retry this error for a topic, but some give up on a partition without a leader. */
@@ -109,7 +116,9 @@ static void fill_topic(struct metadata *m, const struct cluster_topic *t,
 static void fill_next_topic(void *arg, const struct cluster_topic *t)
 {
     struct metadata *m = arg;
-    fill_topic(m, t, &m->a.topics.at[m->filled++]);
+    if (request_may_quietly(m->request, ACL_OP_DESCRIBE, ACL_RESOURCE_TOPIC,
+                            slice_of_text(t->name)))
+        fill_topic(m, t, &m->a.topics.at[m->filled++]);
 }
 
 static bool fill_all_topics(struct metadata *m)
@@ -119,14 +128,18 @@ static bool fill_all_topics(struct metadata *m)
         return false;
     m->filled = 0;
     cluster_each_topic(m->broker->cluster, fill_next_topic, m);
+    m->a.topics.n = m->filled;
     return !m->is_full;
 }
 
 static enum kafka_error missing(struct metadata *m, struct slice name)
 {
+    bool creates = m->q.allow_auto_topic_creation && m->broker->config->auto_create_topics;
+    if (creates && !request_is_granted_on_cluster(m->request, ACL_OP_CREATE) &&
+        !request_may_topic(m->request, ACL_OP_CREATE, name))
+        return KAFKA_TOPIC_AUTHORIZATION_FAILED;
     if (!topic_name_is_valid(name)) return KAFKA_INVALID_TOPIC;
-    if (!m->q.allow_auto_topic_creation || !m->broker->config->auto_create_topics)
-        return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    if (!creates) return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     auto_create_topic(m->broker->auto_create, name, m->request);
     return KAFKA_LEADER_NOT_AVAILABLE; /* the client asks again soon */
 }
@@ -137,13 +150,22 @@ static void fill_asked_topic(struct metadata *m, const struct metadata_topic *q,
     bool by_id = !uuid_is_zero(q->topic_id);
     const struct cluster_topic *t = by_id ? cluster_topic_by_id(m->broker->cluster, q->topic_id)
                                           : cluster_topic_by_name(m->broker->cluster, q->name);
-    if (t != NULL) {
+    enum kafka_error error = KAFKA_NONE;
+    if (by_id && t == NULL)
+        error = KAFKA_UNKNOWN_TOPIC_ID;
+    else if (!request_may_topic(m->request, ACL_OP_DESCRIBE,
+                                by_id ? slice_of_text(t->name) : q->name))
+        error = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    else if (t == NULL)
+        error = missing(m, q->name);
+    if (error == KAFKA_NONE) {
         fill_topic(m, t, out);
         return;
     }
     out->name = q->name;
     out->topic_id = q->topic_id;
-    out->error_code = (int16_t)(by_id ? KAFKA_UNKNOWN_TOPIC_ID : missing(m, q->name));
+    out->error_code = (int16_t)error;
+    if (!by_id && error != KAFKA_TOPIC_AUTHORIZATION_FAILED) fill_authorized_operations(m, out);
     request_count_error(m->request, out->error_code);
 }
 
@@ -190,14 +212,12 @@ void handle_metadata(struct request *take_r)
     m.a.cluster_id = slice_of_text(cluster);
     m.a.controller_id = m.broker->config->node_id;
     if (m.q.include_cluster_authorized_operations)
-        m.a.cluster_authorized_operations = RIGHTS_OF_CLUSTER;
+        m.a.cluster_authorized_operations = request_cluster_authorized_operations(take_r);
     bool wants_all = m.q.topics.is_null || (request_version(take_r) == 0 && m.q.topics.n == 0);
     if (!fill_brokers(&m) || !(wants_all ? fill_all_topics(&m) : fill_asked_topics(&m))) {
         request_hang_up(take_r, "Metadata response exceeds the memory limit of a request");
         return;
     }
-    for (uint32_t i = 0; m.q.include_topic_authorized_operations && i < m.a.topics.n; i++)
-        m.a.topics.at[i].topic_authorized_operations = RIGHTS_OF_TOPIC;
     struct writer w;
     request_begin_answer(take_r, &w);
     metadata_response_encode(&w, request_version(take_r), &m.a);

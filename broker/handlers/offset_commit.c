@@ -9,6 +9,7 @@
 #include "broker/group/consumer/modern_group.h"
 #include "broker/group/consumer_group.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/target.h"
 #include "proto/gen/coordinator_value.h"
 
 enum { METADATA_BYTES_MAX = 4096 }; /* Kafka's offset.metadata.max.bytes */
@@ -19,6 +20,7 @@ struct commit {
     struct offset_commit_request q;
     struct offset_commit_response a;
     int64_t now_ms;
+    bool may_read_group;
     struct coordinator_write write;
     /* Those that are fine, in the same order. */
     struct stored *records;
@@ -53,6 +55,7 @@ static void refuse(struct commit *c, enum kafka_error error, bool is_coordinator
     for (uint32_t i = 0; i < c->a.topics.n; i++)
         for (uint32_t j = 0; j < c->a.topics.at[i].partitions.n; j++) {
             int16_t *code = &c->a.topics.at[i].partitions.at[j].error_code;
+            if (*code == KAFKA_TOPIC_AUTHORIZATION_FAILED) continue;
             if (!is_coordinator || *code == KAFKA_NONE || *code == KAFKA_OFFSET_METADATA_TOO_LARGE)
                 *code = (int16_t)error;
         }
@@ -80,11 +83,11 @@ static void add(struct commit *c, const struct cluster_topic *t,
     c->results[c->n++] = out;
 }
 
-static enum kafka_error check(const struct cluster_topic *t, bool by_id,
+static enum kafka_error check(const struct cluster_topic *t,
                               const struct offset_commit_partition *q)
 {
-    if (t == NULL) return by_id ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
-    if (cluster_partition(t, q->partition_index) == NULL) return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    if (t == NULL || cluster_partition(t, q->partition_index) == NULL)
+        return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     return q->committed_metadata.n > METADATA_BYTES_MAX ? KAFKA_OFFSET_METADATA_TOO_LARGE
                                                         : KAFKA_NONE;
 }
@@ -96,6 +99,10 @@ static bool lay_out_topic(struct commit *c, const struct offset_commit_topic *q,
     const struct cluster *known = c->broker->cluster;
     const struct cluster_topic *t =
         by_id ? cluster_topic_by_id(known, q->topic_id) : cluster_topic_by_name(known, q->name);
+    enum kafka_error denial =
+        c->may_read_group
+            ? target_authorize(c->request, ACL_OP_READ, by_id ? SLICE_NULL : q->name, q->topic_id)
+            : KAFKA_GROUP_AUTHORIZATION_FAILED;
     out->name = q->name;
     out->topic_id = q->topic_id;
     if (!offset_commit_partition_result_array_init(&out->partitions, &c->request->arena,
@@ -104,7 +111,8 @@ static bool lay_out_topic(struct commit *c, const struct offset_commit_topic *q,
     for (uint32_t i = 0; i < q->partitions.n; i++) {
         struct offset_commit_partition_result *result = &out->partitions.at[i];
         result->partition_index = q->partitions.at[i].partition_index;
-        result->error_code = (int16_t)check(t, by_id, &q->partitions.at[i]);
+        result->error_code =
+            (int16_t)(denial != KAFKA_NONE ? denial : check(t, &q->partitions.at[i]));
         if (result->error_code == KAFKA_NONE) add(c, t, &q->partitions.at[i], result);
     }
     return true;
@@ -177,8 +185,13 @@ void handle_offset_commit(struct request *take_r)
         request_hang_up(take_r, "malformed OffsetCommit request");
         return;
     }
+    c->may_read_group = request_may_group(take_r, ACL_OP_READ, c->q.group_id);
     if (!lay_out(c)) {
         request_hang_up(take_r, "OffsetCommit request exceeds the memory limit of one request");
+        return;
+    }
+    if (!c->may_read_group) {
+        answer(c);
         return;
     }
     enum kafka_error error = coordinator_desk(c->broker->coordinator, c->q.group_id, &desk);

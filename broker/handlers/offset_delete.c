@@ -43,6 +43,7 @@ static bool lay_out_topic(struct offset_delete *d, const struct offset_delete_to
                           bool is_read, struct offset_delete_topic_result *out)
 {
     const struct cluster_topic *t = cluster_topic_by_name(d->broker->cluster, q->name);
+    bool may_read = request_may_topic(d->request, ACL_OP_READ, q->name);
     out->name = q->name;
     if (!offset_delete_partition_result_array_init(&out->partitions, &d->request->arena,
                                                    q->partitions.n))
@@ -50,7 +51,9 @@ static bool lay_out_topic(struct offset_delete *d, const struct offset_delete_to
     for (uint32_t i = 0; i < q->partitions.n; i++) {
         int32_t partition = q->partitions.at[i].partition_index;
         out->partitions.at[i].partition_index = partition;
-        if (t == NULL || cluster_partition(t, partition) == NULL)
+        if (!may_read)
+            out->partitions.at[i].error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+        else if (t == NULL || cluster_partition(t, partition) == NULL)
             out->partitions.at[i].error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         else if (is_read)
             out->partitions.at[i].error_code = KAFKA_GROUP_SUBSCRIBED_TO_TOPIC;
@@ -114,6 +117,10 @@ void handle_offset_delete(struct request *take_r)
         request_hang_up(take_r, "malformed OffsetDelete request");
         return;
     }
+    if (!request_may_group(take_r, ACL_OP_DELETE, d->q.group_id)) {
+        answer(d, KAFKA_GROUP_AUTHORIZATION_FAILED);
+        return;
+    }
     enum kafka_error error = coordinator_desk(d->broker->coordinator, d->q.group_id, &desk);
     if (d->q.group_id.n == 0) error = KAFKA_INVALID_GROUP_ID;
     if (error == KAFKA_NONE) error = look(d, desk);
@@ -136,5 +143,7 @@ void handle_offset_delete(struct request *take_r)
 
 static void on_written(struct coordinator_write *w, enum kafka_error result)
 {
-    answer(CONTAINER_OF(w, struct offset_delete, write), result);
+    struct offset_delete *d = CONTAINER_OF(w, struct offset_delete, write);
+    request_audit_change(d->request, ACL_RESOURCE_GROUP, d->q.group_id, NULL, (int16_t)result);
+    answer(d, result);
 }

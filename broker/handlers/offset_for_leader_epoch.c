@@ -12,7 +12,6 @@ static void part_answer(const struct broker *b, struct slice topic,
     struct target t;
     uint32_t epoch;
     uint64_t end_offset;
-    result->index = q->index;
     target_find(b, topic, (struct uuid){ { 0 } }, q->index, q->current_leader_epoch, &t);
     result->error_code = (int16_t)t.error;
     if (t.error != KAFKA_NONE || q->leader_epoch < 0 ||
@@ -44,9 +43,14 @@ void handle_offset_for_leader_epoch(struct request *take_r)
                             "OffsetForLeaderEpoch request exceeds the memory limit of one request");
             return;
         }
+        bool may_describe = request_may_topic(take_r, ACL_OP_DESCRIBE, topic->name);
         for (uint32_t j = 0; j < topic->partitions.n; j++) {
-            part_answer(broker_of(take_r), topic->name, &topic->partitions.at[j],
-                        &result->partitions.at[j]);
+            result->partitions.at[j].index = topic->partitions.at[j].index;
+            if (may_describe)
+                part_answer(broker_of(take_r), topic->name, &topic->partitions.at[j],
+                            &result->partitions.at[j]);
+            else
+                result->partitions.at[j].error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
             request_count_error(take_r, result->partitions.at[j].error_code);
         }
     }

@@ -263,6 +263,9 @@ static bool lay_out(struct produce *p)
 static enum kafka_error check_request(const struct produce *p, const char **why)
 {
     *why = NULL;
+    if (p->q.transactional_id.n > 0 &&
+        !request_may_transactional_id(p->request, ACL_OP_WRITE, p->q.transactional_id))
+        return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     if (p->q.acks < -1 || p->q.acks > 1) return KAFKA_INVALID_REQUIRED_ACKS;
     if (p->q.transactional_id.n > 0) { /* some clients write "" for none */
         *why = no_transactions;
@@ -277,9 +280,16 @@ static void start_all(struct produce *p)
     enum kafka_error error = check_request(p, &why);
     uint32_t k = 0;
     for (uint32_t i = 0; i < p->q.topics.n; i++) {
+        const struct produce_topic *topic = &p->q.topics.at[i];
+        enum kafka_error denial =
+            error == KAFKA_NONE
+                ? target_authorize(p->request, ACL_OP_WRITE, topic->name, topic->topic_id)
+                : KAFKA_NONE;
         for (uint32_t j = 0; j < p->q.topics.at[i].partitions.n; j++, k++) {
             if (error != KAFKA_NONE)
                 part_fail(&p->parts[k], error, why);
+            else if (denial != KAFKA_NONE)
+                part_fail(&p->parts[k], denial, NULL);
             else
                 part_start(&p->parts[k],
                            records_piece(&p->q.topics.at[i].partitions.at[j].records));

@@ -23,6 +23,19 @@ static void answer(struct request *take_r, const struct sync_group_response *a)
     request_answer(take_r, &w);
 }
 
+/* Validates the request and finds its coordinator partition. */
+static enum kafka_error check(struct sync *s)
+{
+    struct request *r = s->request;
+    if (!request_may_group(r, ACL_OP_READ, s->q.group_id)) return KAFKA_GROUP_AUTHORIZATION_FAILED;
+    if (s->q.group_id.n == 0) return KAFKA_INVALID_GROUP_ID;
+    /* Kafka requires these two in every version that has them (KIP-559). */
+    if (request_version(r) >= 5 &&
+        (slice_is_null(s->q.protocol_type) || slice_is_null(s->q.protocol_name)))
+        return KAFKA_INCONSISTENT_GROUP_PROTOCOL;
+    return coordinator_desk(broker_of(r)->coordinator, s->q.group_id, &s->desk);
+}
+
 void handle_sync_group(struct request *take_r)
 {
     struct sync *s = arena_alloc(&take_r->arena, sizeof *s);
@@ -32,13 +45,7 @@ void handle_sync_group(struct request *take_r)
         request_hang_up(take_r, "malformed SyncGroup request");
         return;
     }
-    enum kafka_error error =
-        coordinator_desk(broker_of(take_r)->coordinator, s->q.group_id, &s->desk);
-    if (request_version(take_r) >= 5 &&
-        (slice_is_null(s->q.protocol_type) || slice_is_null(s->q.protocol_name)))
-        error =
-            KAFKA_INCONSISTENT_GROUP_PROTOCOL; /* as Kafka: whoever can say it, must (KIP-559) */
-    if (s->q.group_id.n == 0) error = KAFKA_INVALID_GROUP_ID;
+    enum kafka_error error = check(s);
     /* Java's client and aiokafka give up when they hear that it is loading: they are to join again. */
     if (error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS) error = KAFKA_REBALANCE_IN_PROGRESS;
     if (error != KAFKA_NONE) {

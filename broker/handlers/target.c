@@ -1,5 +1,16 @@
 #include "broker/handlers/target.h"
 
+enum kafka_error target_authorize(const struct request *r, enum acl_operation operation,
+                                  struct slice name, struct uuid topic_id)
+{
+    if (slice_is_null(name)) {
+        const struct cluster_topic *topic = cluster_topic_by_id(broker_of(r)->cluster, topic_id);
+        if (topic == NULL) return KAFKA_UNKNOWN_TOPIC_ID;
+        name = slice_of_text(topic->name);
+    }
+    return request_may_topic(r, operation, name) ? KAFKA_NONE : KAFKA_TOPIC_AUTHORIZATION_FAILED;
+}
+
 static enum kafka_error check_epoch(int32_t client_epoch, uint32_t term)
 {
     if (client_epoch >= 0 && (uint32_t)client_epoch < term) return KAFKA_FENCED_LEADER_EPOCH;

@@ -4,6 +4,7 @@
 #define FLOTILLA_BROKER_HANDLERS_TARGET_H
 
 #include "broker/context/context.h"
+#include "common/rpc/authorize.h"
 #include "proto/kafka_error_map.h"
 
 struct target {
@@ -15,6 +16,10 @@ struct target {
     bool is_about_to_serve;                    /* worth waiting for */
 };
 
+/* Checks the ACLs of a topic, which is given by id if the name is null. Returns NONE,
+ * TOPIC_AUTHORIZATION_FAILED, or UNKNOWN_TOPIC_ID for an id that has no name to check. */
+enum kafka_error target_authorize(const struct request *r, enum acl_operation operation,
+                                  struct slice name, struct uuid topic_id);
 /* By id if the name is null. client_epoch -1: not checked. NONE: it serves here. */
 void target_find(const struct broker *b, struct slice name, struct uuid topic_id, int32_t index,
                  int32_t client_epoch, struct target *out);

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
+#include "common/rpc/authorize.h"
 #include "proto/gen/api.h"
 #include "proto/gen/create_topics.h"
 #include "proto/gen/forward.h"
@@ -16,6 +17,8 @@ struct creation {
     struct auto_create *all;
     char name[LIMIT_TOPIC_NAME + 1];
     char client_address[ENV_PEER_TEXT_SIZE];
+    struct principal principal;
+    struct authorizer_origin origin;
     struct uuid request_id;
     struct ask ask;
     struct list node;
@@ -68,9 +71,14 @@ void auto_create_topic(struct auto_create *a, struct slice name, const struct re
     ASSERT(c != NULL);
     c->all = a;
     slice_to_text(name, c->name, sizeof c->name);
-    if (asked_by->caller != NULL)
-        slice_to_text(slice_of_text(asked_by->caller->address), c->client_address,
-                      sizeof c->client_address);
+    memcpy(c->client_address, asked_by->address, sizeof c->client_address);
+    if (internal_topic_named(name) == INTERNAL_TOPIC_NONE) {
+        c->principal = asked_by->principal;
+        c->origin = request_origin(asked_by);
+    } else {
+        principal_init_node(&c->principal,
+                            (struct process_id){ a->config->node_id, PROCESS_BROKER });
+    }
     env_random(a->env, &c->request_id, sizeof c->request_id);
     list_init(&c->node);
     list_push_back(&a->creations, &c->node);
@@ -132,7 +140,9 @@ static void encode(struct ask *a, struct writer *w)
     struct buf *body = encode_create(c);
     struct piece piece = { .buf = body, .slice = buf_slice(body) };
     forward_request_init(&q);
-    q.principal = slice_of_text("User:ANONYMOUS");
+    q.principal = slice_of_text(principal_text(&c->principal));
+    q.authorization_mode = (int8_t)c->origin.mode;
+    q.is_super_user = c->origin.is_super_user;
     q.client_address = slice_of_text(c->client_address);
     q.listener = slice_of_text("");
     q.api_key = API_CREATE_TOPICS;

@@ -17,7 +17,8 @@ struct auto_create *auto_create_new(struct env *env, const struct config_broker 
 /* After client_close's callback. */
 void auto_create_free(struct auto_create *a);
 /* With num.partitions and default.replication.factor of this broker, as in Kafka; an internal topic with
- * its own two. */
+ * its own two. The controller authorizes the client of `asked_by`, except for an internal topic,
+ * which the broker creates as itself. */
 void auto_create_topic(struct auto_create *a, struct slice name, const struct request *asked_by);
 
 #endif

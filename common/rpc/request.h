@@ -24,6 +24,7 @@
 
 struct service;
 struct api_row;
+struct forwarded_client;
 struct session;
 
 enum listener_kind { LISTENER_KAFKA = 1, LISTENER_CONTROL = 2 };
@@ -51,7 +52,8 @@ struct request {
      * controller replaces the principal and the ip with those of the client. */
     struct principal principal;
     struct env_ip ip;
-    char address[ENV_PEER_TEXT_SIZE]; /* of the connection: numeric, with port */
+    char address[ENV_PEER_TEXT_SIZE];         /* of the connection: numeric, with port */
+    const struct forwarded_client *forwarded; /* NULL unless a broker forwarded it (authorize.h) */
     struct request_header header;
     struct piece frame; /* one reference */
     struct reader body; /* behind the header */

@@ -12,6 +12,8 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/security/access.h"
+#include "common/security/authorizer.h"
 #include "proto/gen/api.h"
 
 struct row_facts {
@@ -36,6 +38,7 @@ struct service {
     struct metric_family *errors;
     struct trace_ration refusals;
     struct audit *audit;
+    struct authorizer *authorizer;
     const struct access *access;
     size_t requests_kept, connections;
     struct account arenas;            /* of requests: a few bytes of a frame become many here */
@@ -111,8 +114,10 @@ struct service *service_new(const struct service_opts *opts)
     s->opts = *opts;
     account_init(&s->arenas, opts->account != NULL ? 2 * opts->account->limit_bytes : SIZE_MAX);
     for (size_t i = 1; i < opts->rows_n; i++) ASSERT(opts->rows[i - 1].key < opts->rows[i].key);
+    for (size_t i = 0; i < opts->rows_n; i++) ASSERT(opts->rows[i].rule != NULL);
     facts_open(s);
     s->audit = audit_new(opts->env, opts->metrics);
+    s->authorizer = authorizer_new(opts->env, opts->metrics, s->audit);
     return s;
 }
 
@@ -471,6 +476,7 @@ void service_free(struct service *s)
         s->closing = sl->next;
         free(sl);
     }
+    authorizer_free(s->authorizer);
     audit_free(s->audit);
     free(s->facts);
     free(s);
@@ -495,12 +501,13 @@ struct audit *service_audit(const struct service *s)
 
 struct authorizer *service_authorizer(const struct service *s)
 {
-    return s->opts.authorizer;
+    return s->authorizer;
 }
 
 void service_set_access(struct service *s, const struct access *access)
 {
     s->access = access;
+    authorizer_set_acls(s->authorizer, access != NULL ? access_acls(access) : NULL);
 }
 
 size_t service_apis(const struct service *s, enum listener_kind kind, const struct api *out[],

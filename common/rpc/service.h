@@ -40,6 +40,9 @@ struct api_row {
     void (*handle)(struct request *take_r);
     /* Answers in the API's own form; NULL = the connection ends. */
     void (*refuse)(struct request *take_r, enum status why, const char *text);
+    /* The permissions that the handler checks (authorize.h), in the words of
+     * docs/reference/permissions.md. Required. */
+    const char *rule;
 };
 
 struct access;
@@ -49,8 +52,7 @@ struct service_opts {
     struct env *env;
     struct account *account;
     struct metrics *metrics;
-    struct authorizer *authorizer; /* outlives the service; may be NULL */
-    const struct api_row *rows;    /* sorted by key; outlive the service */
+    const struct api_row *rows; /* sorted by key; outlive the service */
     size_t rows_n;
     void *owner; /* service_owner: the program, for handlers */
     /* OK, or DENIED with *text ("unauthorized inter-broker request from 10.0.0.9:40312"). */

@@ -84,6 +84,35 @@ static const struct forwarded *forwarded_find(const struct forward_request *q)
     return NULL;
 }
 
+/* "10.0.0.5:40312" or "[::1]:40312". */
+static bool parse_client_address(struct slice address, struct env_ip *out)
+{
+    const uint8_t *colon = address.n > 0 ? memrchr(address.at, ':', address.n) : NULL;
+    if (colon == NULL) return false;
+    struct slice host = slice_of(address.at, (size_t)(colon - address.at));
+    if (host.n >= 2 && host.at[0] == '[') host = slice_of(host.at + 1, host.n - 2);
+    return ip_parse(host, out);
+}
+
+/* From here on, ACLs, quotas and the audit log see the broker's client instead of the broker. */
+static bool act_as_client(struct admin_call *c, const struct forward_request *q)
+{
+    struct request *r = c->request;
+    if (q->authorization_mode < AUTHORIZER_OFF || q->authorization_mode > AUTHORIZER_ENFORCE ||
+        !principal_parse(&r->principal, q->principal))
+        return false;
+    /* Version 0.1.0 sends no address if the client has already disconnected. */
+    r->ip = (struct env_ip){ { 0 } };
+    if (q->client_address.n > 0 && !parse_client_address(q->client_address, &r->ip)) return false;
+    r->header.client_id = q->client_id;
+    c->client = (struct forwarded_client){
+        .api = api_find(q->api_key),
+        .origin = { (enum authorizer_mode)q->authorization_mode, q->is_super_user },
+    };
+    r->forwarded = &c->client;
+    return true;
+}
+
 /* Whoever asked goes on to the one that leads; only a leader looks at the body. All that clients ask of
  * one broker comes on one connection: a topic that does not come to run holds none of it up. */
 void serve_forward(struct request *take_r)
@@ -107,6 +136,11 @@ void serve_forward(struct request *take_r)
     }
     struct admin_call *c = admin_call_of(take_r);
     if (c == NULL) return;
+    if (!act_as_client(c, &q)) {
+        answer_forward(take_r, STATUS_MALFORMED,
+                       "the forwarded principal, address or authorization mode is invalid", NULL);
+        return;
+    }
     c->version = q.api_version;
     c->body = reader_of_piece(records_piece(&q.body));
     c->is_forwarded = true;
@@ -209,6 +243,31 @@ struct admin_outcome admin_refusal(enum status why, const char *text)
 {
     ASSERT(why == STATUS_DENIED);
     return (struct admin_outcome){ KAFKA_CLUSTER_AUTHORIZATION_FAILED, slice_of_text(text) };
+}
+
+struct admin_outcome admin_authorize(struct admin_call *c, enum acl_operation operation,
+                                     enum acl_resource_type type, struct slice name)
+{
+    if (request_may(c->request, operation, type, name)) return admin_fine();
+    /* The text omits the name, which a client that sent a topic id may not know. */
+    return admin_fail(c, (int16_t)authorization_error_of(type),
+                      "%s has no %s permission on this %s resource.",
+                      principal_text(&c->request->principal), acl_operation_name(operation),
+                      acl_resource_type_name(type));
+}
+
+struct admin_outcome admin_authorize_cluster(struct admin_call *c, enum acl_operation operation)
+{
+    return admin_authorize(c, operation, ACL_RESOURCE_CLUSTER, slice_of_text(ACL_CLUSTER_NAME));
+}
+
+void admin_audit(const struct admin_call *c, enum acl_resource_type type, struct slice name,
+                 const char *detail, struct admin_outcome outcome)
+{
+    if (outcome.code == KAFKA_NOT_CONTROLLER ||
+        outcome.code == (int16_t)authorization_error_of(type))
+        return;
+    request_audit_change(c->request, type, name, detail, outcome.code);
 }
 
 struct admin_outcome admin_outcome_of(struct admin_call *c, enum status result,

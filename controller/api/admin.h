@@ -5,6 +5,7 @@
 #define FLOTILLA_CONTROLLER_API_ADMIN_H
 
 #include "common/config/topic.h"
+#include "common/rpc/authorize.h"
 #include "controller/context/context.h"
 #include "proto/kafka_error.h"
 
@@ -15,6 +16,7 @@ struct admin_call {
     int16_t version;
     struct reader body;
     bool is_forwarded;
+    struct forwarded_client client; /* forwarded: what request->forwarded points to */
     struct uuid request_id; /* forwarded: the same when it is asked again; zero = it will not be */
     int32_t timeout_ms;     /* forwarded: what is left of it */
     bool is_elsewhere;      /* something was not done, as this controller does not lead */
@@ -51,6 +53,16 @@ struct admin_outcome admin_out_of_memory(void);
 struct admin_outcome admin_not_leading(struct admin_call *c);
 /* As the service refuses: unauthorized. */
 struct admin_outcome admin_refusal(enum status why, const char *text);
+
+/* Checks the client's ACLs: fine, or the resource type's authorization error. Only the leader is
+ * sure to have the current ACLs, so check for leadership first. */
+struct admin_outcome admin_authorize(struct admin_call *c, enum acl_operation operation,
+                                     enum acl_resource_type type, struct slice name);
+struct admin_outcome admin_authorize_cluster(struct admin_call *c, enum acl_operation operation);
+/* Records the outcome of a change in the audit log, unless it was a denial, which has its own
+ * record, or a referral to the leader. `detail` may be NULL. */
+void admin_audit(const struct admin_call *c, enum acl_resource_type type, struct slice name,
+                 const char *detail, struct admin_outcome outcome);
 
 /* The handlers that Forward knows, too. */
 void admin_serve_create_topics(struct admin_call *take_c);

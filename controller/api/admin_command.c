@@ -30,6 +30,14 @@ void refuse_admin_command(struct request *take_r, enum status why, const char *t
     answer(take_r, &a);
 }
 
+static void audit(const struct admin_command *c, enum status result, const char *message)
+{
+    char detail[512];
+    snprintf(detail, sizeof detail, "%s: %s", admin_command_kind_text(c->q.kind), message);
+    request_audit_change(c->request, c->q.topic.n > 0 ? ACL_RESOURCE_TOPIC : ACL_RESOURCE_CLUSTER,
+                         c->q.topic, detail, status_code(result));
+}
+
 void admin_command_refuse(struct admin_command *take_c, enum status why, const char *format, ...)
 {
     char text[1024];
@@ -37,6 +45,7 @@ void admin_command_refuse(struct admin_command *take_c, enum status why, const c
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
+    if (why != STATUS_NOT_LEADER) audit(take_c, why, text);
     refuse_admin_command(take_c->request, why, text);
 }
 
@@ -61,6 +70,7 @@ void admin_command_done(struct admin_command *take_c, const char *message)
     a.leader_id = controller_leader(c);
     a.version = store_facts(metadata_group_store(c->metadata))->version;
     trace_done(take_c, message);
+    audit(take_c, STATUS_OK, message);
     answer(take_c->request, &a);
 }
 
@@ -100,6 +110,11 @@ void serve_admin_command(struct request *take_r)
     }
     if (!controller_leads(c->controller)) {
         admin_command_refuse(c, STATUS_NOT_LEADER, "this controller is not the leader");
+        return;
+    }
+    if (!request_may_cluster(take_r, ACL_OP_ALTER)) {
+        refuse_admin_command(take_r, STATUS_DENIED,
+                             "the principal has no Alter permission on the cluster");
         return;
     }
     switch (c->q.kind) {

@@ -8,6 +8,9 @@
  * To delete what is not set is done already, whatever its name, as in Kafka: so kafka-reassign-partitions
  * clears throttles after each move, of topics and of single brokers. */
 #include "proto/gen/alter_configs.h"
+
+#include <stdio.h>
+
 #include "controller/api/admin.h"
 #include "controller/api/handlers.h"
 #include "controller/api/topic_checks.h"
@@ -78,6 +81,16 @@ static void done(struct alter *x)
 
 static void finish(struct alteration *t, struct admin_outcome o)
 {
+    struct admin_call *c = t->all->call;
+    struct acl_resource guard = acl_resource_of_configs(t->asked->type, t->asked->name);
+    char detail[512] = "";
+    for (size_t i = 0, n = 0; i < t->asked->configs.n && n < sizeof detail; i++) {
+        const struct incremental_alter_configs_config *s = &t->asked->configs.at[i];
+        /* Only names: a setting that is rejected as unknown may be a password meant for Kafka. */
+        n += (size_t)snprintf(detail + n, sizeof detail - n, "%s%.*s",
+                              i > 0 ? "," : "configs=", (int)s->name.n, (const char *)s->name.at);
+    }
+    if (!t->all->q.validate_only) admin_audit(c, guard.type, guard.name, detail, o);
     t->result->error_code = o.code;
     t->result->error_message = o.text;
     done(t->all);
@@ -293,7 +306,10 @@ static void begin(struct alteration *t)
     struct metadata_command m;
     struct configured to;
     struct config_entry_array configs;
-    struct admin_outcome o = check(t, &to, &configs);
+    struct acl_resource guard = acl_resource_of_configs(t->asked->type, t->asked->name);
+    struct admin_outcome o =
+        admin_authorize(t->all->call, ACL_OP_ALTER_CONFIGS, guard.type, guard.name);
+    if (o.code == 0) o = check(t, &to, &configs);
     if (o.code != 0 || configs.n == 0 || t->all->q.validate_only) {
         finish(t, o);
         return;

@@ -18,6 +18,7 @@ struct reassign;
 
 struct move {
     struct reassign *all;
+    struct slice topic;
     struct alter_partition_reassignments_partition_result *result;
     struct command_op op;
 };
@@ -62,6 +63,9 @@ static void done(struct reassign *x)
 
 static void finish(struct move *m, struct admin_outcome o)
 {
+    struct admin_call *c = m->all->call;
+    admin_audit(c, ACL_RESOURCE_TOPIC, m->topic,
+                arena_printf(c->arena, "partition=%d", m->result->index), o);
     m->result->error_code = o.code;
     m->result->error_message = o.text;
     done(m->all);
@@ -102,6 +106,7 @@ static size_t replicas_of(const struct wanted_partition *p)
 struct found {
     struct admin_outcome outcome;
     struct topic_row topic;
+    struct slice name;
     const struct wanted_topic *wanted;
 };
 
@@ -143,7 +148,7 @@ static void begin(struct reassign *x, const struct found *f,
         done(x);
         return;
     }
-    *m = (struct move){ .all = x, .result = result, .op.cb = on_assigned };
+    *m = (struct move){ .all = x, .topic = f->name, .result = result, .op.cb = on_assigned };
     struct admin_outcome o = check(x, f, asked, &command);
     if (o.code != 0)
         finish(m, o);
@@ -187,6 +192,11 @@ void admin_serve_alter_partition_reassignments(struct admin_call *take_c)
         fail(x, admin_not_leading(take_c));
         return;
     }
+    struct admin_outcome denial = admin_authorize_cluster(take_c, ACL_OP_ALTER);
+    if (denial.code != 0) {
+        fail(x, denial);
+        return;
+    }
     struct wanted_topics topics;
     const struct wanted *wanted = reconciler_wanted(take_c->controller->reconciler);
     if (!results_init(x) || !wanted_topics_list(wanted, take_c->arena, &topics) ||
@@ -198,7 +208,8 @@ void admin_serve_alter_partition_reassignments(struct admin_call *take_c)
     x->waiting = 1; /* ours */
     for (uint32_t i = 0; i < x->q.topics.n; i++) {
         const struct alter_partition_reassignments_topic *topic = &x->q.topics.at[i];
-        struct found f = { .wanted = wanted_topics_find(&topics, topic->name) };
+        struct found f = { .name = topic->name,
+                           .wanted = wanted_topics_find(&topics, topic->name) };
         f.outcome = topic_find(take_c, topic->name, (struct uuid){ { 0 } }, &f.topic);
         for (uint32_t j = 0; j < topic->partitions.n; j++) {
             x->waiting++;

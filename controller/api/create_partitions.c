@@ -56,6 +56,10 @@ static void done(struct grow *x)
 
 static void finish(struct growth *g, struct admin_outcome o)
 {
+    struct admin_call *c = g->all->call;
+    if (!g->all->q.validate_only)
+        admin_audit(c, ACL_RESOURCE_TOPIC, g->asked->name,
+                    arena_printf(c->arena, "partitions=%d", g->asked->count), o);
     g->result->error_code = o.code;
     g->result->error_message = o.text;
     done(g->all);
@@ -154,7 +158,8 @@ static struct admin_outcome check(struct growth *g, struct topic_row *topic,
                                   struct command_placement_array *out)
 {
     struct admin_call *c = g->all->call;
-    struct admin_outcome o = topic_find(c, g->asked->name, (struct uuid){ { 0 } }, topic);
+    struct admin_outcome o = admin_authorize(c, ACL_OP_ALTER, ACL_RESOURCE_TOPIC, g->asked->name);
+    if (o.code == 0) o = topic_find(c, g->asked->name, (struct uuid){ { 0 } }, topic);
     if (o.code != 0) return o;
     if (g->all->names.has_twin[g->asked - g->all->q.topics.at])
         return admin_fail(c, KAFKA_INVALID_REQUEST, "The request names this topic twice.");

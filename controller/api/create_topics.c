@@ -116,6 +116,10 @@ static void describe(struct creation *x)
 {
     struct create_topics_topic_result *r = x->result;
     struct admin_call *c = x->all->call;
+    if (!request_may_quietly(c->request, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_TOPIC, r->name)) {
+        r->topic_config_error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
+        return;
+    }
     r->num_partitions = x->partitions;
     r->replication_factor = (int16_t)x->replication;
     if (!create_topics_config_result_array_init(&r->configs, c->arena,
@@ -139,6 +143,9 @@ static void done(struct create *x)
 static void finish(struct creation *x, struct admin_outcome outcome)
 {
     struct create *all = x->all;
+    if (!all->q.validate_only)
+        admin_audit(all->call, ACL_RESOURCE_TOPIC, x->asked->name, NULL,
+                    x->exists ? admin_fine() : outcome);
     x->result->error_code = outcome.code;
     x->result->error_message = outcome.text;
     if (x->exists || outcome.code == 0) x->result->topic_id = x->topic_id;
@@ -328,7 +335,7 @@ static bool is_made(struct creation *x)
     struct topic_row row;
     struct partition_rows first;
     if (query_topic_by_id(store, c->arena, x->topic_id, &row) != STATUS_OK ||
-        row.state != TOPIC_ACTIVE ||
+        row.state != TOPIC_ACTIVE || !slice_equal_text(x->asked->name, row.name) ||
         query_partitions(store, c->arena, x->topic_id, 0, 1, &first) != STATUS_OK || first.n == 0)
         return false;
     x->partitions = row.partitions;
@@ -371,9 +378,21 @@ static bool is_name_free(struct wait *w)
     return s == STATUS_NOT_FOUND;
 }
 
+static struct admin_outcome authorize(struct creation *x)
+{
+    struct admin_call *c = x->all->call;
+    if (request_is_granted_on_cluster(c->request, ACL_OP_CREATE)) return admin_fine();
+    return admin_authorize(c, ACL_OP_CREATE, ACL_RESOURCE_TOPIC, x->asked->name);
+}
+
 static void begin(struct creation *x)
 {
     bool is_deleting;
+    struct admin_outcome denial = authorize(x);
+    if (denial.code != 0) {
+        finish(x, denial);
+        return;
+    }
     if (is_made(x)) {
         wait_until_it_runs(x);
         return;

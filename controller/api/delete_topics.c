@@ -52,6 +52,7 @@ static void done(struct delete *x)
 
 static void finish(struct deletion *d, struct admin_outcome o)
 {
+    admin_audit(d->all->call, ACL_RESOURCE_TOPIC, d->result->name, NULL, o);
     d->result->error_code = o.code;
     d->result->error_message = o.text;
     done(d->all);
@@ -108,6 +109,25 @@ static bool has_begun(const struct delete *x, struct uuid topic_id)
     return d != NULL;
 }
 
+/* As in Kafka, only a client that may describe the topic learns that it is missing, or the name
+ * that belongs to an id. */
+static struct admin_outcome
+find_authorized(struct admin_call *c, struct delete_topics_topic_result *r, struct topic_row *row)
+{
+    bool by_id = slice_is_null(r->name);
+    struct admin_outcome found = topic_find(c, r->name, r->topic_id, row);
+    if (request_is_granted_on_cluster(c->request, ACL_OP_DELETE) || (by_id && found.code != 0))
+        return found;
+    struct slice name = by_id ? slice_of_text(row->name) : r->name;
+    if (request_may_quietly(c->request, ACL_OP_DESCRIBE, ACL_RESOURCE_TOPIC, name)) {
+        if (found.code != 0) return found;
+        r->name = name;
+    }
+    struct admin_outcome o = admin_authorize(c, ACL_OP_DELETE, ACL_RESOURCE_TOPIC, name);
+    if (o.code == 0) o = admin_authorize(c, ACL_OP_DESCRIBE, ACL_RESOURCE_TOPIC, name);
+    return o.code != 0 ? o : found;
+}
+
 static void begin(struct deletion *d)
 {
     struct metadata_command m = { .kind = METADATA_COMMAND_DELETE_TOPIC };
@@ -123,7 +143,7 @@ static void begin(struct deletion *d)
         finish(d, admin_fail(c, KAFKA_INVALID_REQUEST, "The request names this topic twice."));
         return;
     }
-    struct admin_outcome o = topic_find(c, r->name, r->topic_id, &row);
+    struct admin_outcome o = find_authorized(c, r, &row);
     if (o.code == 0 && has_begun(d->all, row.topic_id))
         o = admin_fail(c, KAFKA_INVALID_REQUEST, "The request names this topic twice.");
     if (o.code != 0) {

@@ -107,8 +107,12 @@ void admin_serve_describe_configs(struct admin_call *take_c)
                  metadata_group_may_answer(take_c->controller->metadata);
     for (uint32_t i = 0; i < x.q.resources.n; i++) {
         struct describe_configs_result *r = &x.a.results.at[i];
-        if (!leads)
-            fail(r, admin_not_leading(take_c));
+        struct acl_resource guard = acl_resource_of_configs(r->type, r->name);
+        struct admin_outcome o =
+            leads ? admin_authorize(take_c, ACL_OP_DESCRIBE_CONFIGS, guard.type, guard.name)
+                  : admin_not_leading(take_c);
+        if (o.code != 0)
+            fail(r, o);
         else if (x.q.resources.at[i].type != RESOURCE_TOPIC)
             fail(
                 r,

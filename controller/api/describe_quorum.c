@@ -166,6 +166,11 @@ void admin_serve_describe_quorum(struct admin_call *take_c)
         fail(&x, admin_not_leading(take_c));
         return;
     }
+    struct admin_outcome denial = admin_authorize_cluster(take_c, ACL_OP_DESCRIBE);
+    if (denial.code != 0) {
+        fail(&x, denial);
+        return;
+    }
     replica_facts(metadata_group_replica(c->metadata), &x.facts);
     describe_quorum_response_init(&x.a);
     if (query_controllers(metadata_group_store(c->metadata), take_c->arena, &x.controllers) ==

@@ -243,6 +243,11 @@ void admin_serve_elect_leaders(struct admin_call *take_c)
         fail_all(x, admin_not_leading(take_c));
         return;
     }
+    struct admin_outcome denial = admin_authorize_cluster(take_c, ACL_OP_ALTER);
+    if (denial.code != 0) {
+        fail_all(x, denial);
+        return;
+    }
     if (x->q.election_type != ELECTION_PREFERRED && x->q.election_type != ELECTION_UNCLEAN) {
         fail_all(x, admin_fail(take_c, KAFKA_INVALID_REQUEST, "Election type %d is unknown.",
                                x->q.election_type));
@@ -259,6 +264,8 @@ void admin_serve_elect_leaders(struct admin_call *take_c)
         answer(x);
         return;
     }
+    admin_audit(take_c, ACL_RESOURCE_CLUSTER, SLICE_NULL,
+                arena_printf(take_c->arena, "elections=%zu", x->elections_n), admin_fine());
     uint64_t for_ms = x->q.timeout_ms > 0 ? (uint64_t)x->q.timeout_ms : 0;
     for (size_t i = 0; i < x->elections_n; i++)
         reconciler_elect(c->reconciler, x->elections[i].raft_group, for_ms);

@@ -214,6 +214,21 @@ static void rest(struct controller *c, const struct cluster_image *told)
     if (rest_us >= REST_US_MIN) c->watches_rest_until_us = env_now_us(c->env) + rest_us;
 }
 
+static void omit_hidden_topics(const struct request *r, struct cluster_image *image)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < image->topics.n; i++)
+        if (request_may_quietly(r, ACL_OP_DESCRIBE, ACL_RESOURCE_TOPIC, image->topics.at[i].name))
+            image->topics.at[kept++] = image->topics.at[i];
+    image->topics.n = kept;
+    kept = 0;
+    for (uint32_t i = 0; i < image->deleted_topics.n; i++)
+        if (request_may_quietly(r, ACL_OP_DESCRIBE, ACL_RESOURCE_TOPIC,
+                                image->deleted_topics.at[i].name))
+            image->deleted_topics.at[kept++] = image->deleted_topics.at[i];
+    image->deleted_topics.n = kept;
+}
+
 static void watch_answer(struct watch *w)
 {
     struct request *r = w->request;
@@ -237,6 +252,7 @@ static void watch_answer(struct watch *w)
         return;
     }
     struct buf *access = add_access(w, &a.image);
+    omit_hidden_topics(r, &a.image);
     rest(c, &a.image);
     a.leader_id = controller_leader(c);
     if (r->caller != NULL) {

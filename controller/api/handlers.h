@@ -1,10 +1,12 @@
 /* handlers -- what a controller answers, one file an API or a family. Every function takes a request
- * whose caller was checked and answers it exactly once (common/rpc/request.h).
+ * whose caller was authenticated, checks its permissions (common/rpc/authorize.h) and answers it
+ * exactly once (common/rpc/request.h).
  *
  * Kafka's admin APIs come directly or in a Forward (api/admin.h): the same code answers both. */
 #ifndef FLOTILLA_CONTROLLER_API_HANDLERS_H
 #define FLOTILLA_CONTROLLER_API_HANDLERS_H
 
+#include "common/rpc/authorize.h"
 #include "controller/context/context.h"
 
 /* ---- ours ---- */

@@ -128,6 +128,11 @@ void admin_serve_list_partition_reassignments(struct admin_call *take_c)
         fail(&x, admin_not_leading(take_c));
         return;
     }
+    struct admin_outcome denial = admin_authorize_cluster(take_c, ACL_OP_DESCRIBE);
+    if (denial.code != 0) {
+        fail(&x, denial);
+        return;
+    }
     list_partition_reassignments_response_init(&x.a);
     x.wanted = reconciler_wanted(take_c->controller->reconciler);
     if (list_all(&x))

@@ -346,6 +346,11 @@ void serve_cluster_status(struct request *take_r)
         request_hang_up(take_r, "malformed ClusterStatus request");
         return;
     }
+    if (!request_may_cluster(take_r, ACL_OP_DESCRIBE)) {
+        refuse_cluster_status(take_r, STATUS_DENIED,
+                              "the principal has no Describe permission on the cluster");
+        return;
+    }
     struct store *store = metadata_group_store(x.controller->metadata);
     bool leads =
         controller_leads(x.controller) && metadata_group_may_answer(x.controller->metadata);

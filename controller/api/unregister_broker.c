@@ -40,6 +40,11 @@ void admin_serve_unregister_broker(struct admin_call *take_c)
         answer(take_c, admin_not_leading(take_c));
         return;
     }
+    struct admin_outcome denial = admin_authorize_cluster(take_c, ACL_OP_ALTER);
+    if (denial.code != 0) {
+        answer(take_c, denial);
+        return;
+    }
     metadata_command_remove_broker_init(&m.remove_broker);
     m.remove_broker.node_id = x->q.broker_id;
     x->op.cb = on_removed;
@@ -49,7 +54,10 @@ void admin_serve_unregister_broker(struct admin_call *take_c)
 static void on_removed(struct command_op *op, enum status result)
 {
     struct unregister *x = CONTAINER_OF(op, struct unregister, op);
-    answer(x->call, admin_outcome_of(x->call, result, &op->applied));
+    struct admin_outcome o = admin_outcome_of(x->call, result, &op->applied);
+    admin_audit(x->call, ACL_RESOURCE_CLUSTER, SLICE_NULL,
+                arena_printf(x->call->arena, "broker=%d", x->q.broker_id), o);
+    answer(x->call, o);
 }
 
 void serve_unregister_broker(struct request *take_r)

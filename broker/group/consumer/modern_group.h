@@ -51,6 +51,7 @@ struct modern_groups {
     const struct cluster *cluster; /* the topics there are */
     struct account *account;       /* of members' bytes; full: no new ones. NULL: not counted */
     const struct classic_groups *classic; /* what members that speak the classic protocol may ask */
+    const struct authorizer *authorizer;  /* NULL: a pattern may match every topic */
     struct trace *trace;
     uint64_t rebalances[MODERN_REASONS]; /* how often, for the metrics */
 };
@@ -75,6 +76,7 @@ struct modern_heartbeat {
     struct classic_wait wait;
     const struct consumer_group_heartbeat_request *q;
     struct slice client_id, client_host;
+    struct modern_identity identity;
     struct arena *arena; /* of the request: the answer lies there */
     struct consumer_group_heartbeat_response a;
 };

@@ -21,6 +21,8 @@ struct modern_group {
     int32_t epoch, target_epoch;
     uint64_t topics_hash;    /* of what is read: other partitions, another epoch */
     uint64_t topics_version; /* of the metadata in which that was looked up */
+    uint64_t acl_generation; /* of the authorizer at that time */
+    bool has_new_identity;   /* of a member with a pattern, since then */
     uint64_t first_version;  /* that this coordinator had: the one before may have had a newer */
     size_t looked_at;        /* the last time: topics, each for all members that name or match it */
     uint64_t rests_until_ms; /* before it looks again */

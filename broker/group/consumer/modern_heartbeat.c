@@ -527,6 +527,7 @@ void modern_group_heartbeat(struct modern_group *g, struct modern_heartbeat *h, 
     }
     if (g->is_behind) modern_want_store(g); /* nothing is told that may not be stored */
     bool wants_other = listen_to(g, h, m, is_new);
+    if (m->regex.n > 0 && modern_member_identify(m, &h->identity)) g->has_new_identity = true;
     bool is_other = modern_advance(g, m, is_new, wants_other, &h->q->topic_partitions, now_ms);
     h->a.member_epoch = m->epoch;
     h->a.heartbeat_interval_ms = g->all->heartbeat_interval_ms;

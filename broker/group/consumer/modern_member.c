@@ -24,6 +24,9 @@ struct modern_member *modern_member_new(struct account *account, struct slice id
 void modern_member_free(struct modern_member *m)
 {
     if (m->account != NULL) account_subtract(m->account, sizeof *m);
+    if (m->account != NULL && m->identity != NULL)
+        account_subtract(m->account, sizeof *m->identity);
+    free(m->identity);
     partition_set_clear(&m->assigned);
     partition_set_clear(&m->revoking);
     partition_set_clear(&m->target);
@@ -31,6 +34,20 @@ void modern_member_free(struct modern_member *m)
     buf_unref(m->said);
     buf_unref(m->shown);
     free(m);
+}
+
+bool modern_member_identify(struct modern_member *m, const struct modern_identity *identity)
+{
+    if (m->identity == NULL) {
+        m->identity = malloc(sizeof *m->identity);
+        ASSERT(m->identity != NULL);
+        if (m->account != NULL) account_add(m->account, sizeof *m->identity);
+    } else if (principal_equal(&m->identity->principal, &identity->principal) &&
+               memcmp(&m->identity->ip, &identity->ip, sizeof identity->ip) == 0) {
+        return false;
+    }
+    *m->identity = *identity;
+    return true;
 }
 
 void modern_member_rename(struct modern_member *m, struct slice id)

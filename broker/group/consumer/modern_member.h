@@ -15,9 +15,16 @@
 #include "common/base/deadlines.h"
 #include "common/base/hash_table.h"
 #include "common/base/list.h"
+#include "common/security/authorizer.h"
 #include "proto/gen/consumer_value.h"
 
 struct modern_group;
+
+/* What the ACLs know a member by. */
+struct modern_identity {
+    struct principal principal;
+    struct env_ip ip;
+};
 
 enum modern_member_state { /* as they are stored */
                            MODERN_STABLE = 0,
@@ -57,6 +64,9 @@ struct modern_member {
     bool is_said_sent, is_assigned_sent, is_target_sent;          /* with the last store */
     struct list changed_node, sent_node; /* linked while one of those is set */
     struct modern_pattern *pattern;      /* the group's entry for `regex` */
+    /* Of its latest heartbeat. It is not stored, so it is NULL after the group was loaded, and it is
+     * kept only for members that have used a pattern. */
+    struct modern_identity *identity;
     struct modern_alarm silence, revocation;
     struct list node;
     UT_hash_handle hh, hh_instance;
@@ -77,6 +87,8 @@ void modern_member_said(const struct modern_member *m, struct arena *a,
 /* The same in an arena that may be full, as a request's: then false. */
 bool modern_member_try_said(const struct modern_member *m, struct arena *a,
                             struct consumer_member_value *out);
+/* Returns whether the identity is new or has changed. */
+bool modern_member_identify(struct modern_member *m, const struct modern_identity *identity);
 /* A static member is back in another process. */
 void modern_member_rename(struct modern_member *m, struct slice id);
 

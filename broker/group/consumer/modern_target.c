@@ -78,6 +78,48 @@ static void each_once(struct reader_of_topics *r)
     r->topics_n = kept + 1;
 }
 
+static bool is_enforcing(const struct modern_group *g)
+{
+    return g->all->authorizer != NULL && authorizer_mode(g->all->authorizer) == AUTHORIZER_ENFORCE;
+}
+
+static bool has_topic(const struct partition_set *set, struct uuid topic_id)
+{
+    for (uint32_t i = 0; i < set->n; i += partition_set_same_topic(set, i))
+        if (uuid_equal(set->at[i].topic_id, topic_id)) return true;
+    return false;
+}
+
+/* A pattern gives a member only the topics that its own principal may describe. A member that this
+ * coordinator has not heard from yet keeps its topics and gets no others. */
+static bool may_match(const struct reading *x, const struct modern_member *m,
+                      const struct cluster_topic *t)
+{
+    if (!is_enforcing(x->g)) return true;
+    if (m->identity == NULL) return has_topic(&m->target, t->topic_id);
+    struct authorizer_client client = { .principal = &m->identity->principal,
+                                        .ip = &m->identity->ip };
+    struct authorizer_action describe = { .operation = ACL_OP_DESCRIBE,
+                                          .resource_type = ACL_RESOURCE_TOPIC,
+                                          .resource_name = slice_of_text(t->name) };
+    return authorizer_decide(x->g->all->authorizer, &client, &describe).verdict !=
+           AUTHORIZER_DENIED;
+}
+
+/* Whether the member's target has an existing topic that is not among those it reads. */
+static bool keeps_unread_topic(const struct reading *x, const struct reader_of_topics *r)
+{
+    const struct partition_set *target = &r->member->target;
+    for (uint32_t i = 0; i < target->n; i += partition_set_same_topic(target, i)) {
+        struct read_topic *t;
+        HASH_FIND(hh, x->topics, &target->at[i].topic_id, sizeof t->id, t);
+        if (t != NULL && (r->topics_n == 0 ||
+                          bsearch(&t, r->topics, r->topics_n, sizeof *r->topics, by_id) == NULL))
+            return true;
+    }
+    return false;
+}
+
 /* Topics that do not exist are read as soon as they do. */
 static void look_at_member(struct reading *x, struct reader_of_topics *r)
 {
@@ -95,7 +137,7 @@ static void look_at_member(struct reading *x, struct reader_of_topics *r)
         uint32_t n = modern_pattern_topics(r->member->pattern, &matched);
         for (uint32_t i = 0; i < n; i++) {
             const struct cluster_topic *t = cluster_topic_by_id(c, matched[i]);
-            if (t != NULL) reads(x, r, t);
+            if (t != NULL && may_match(x, r->member, t)) reads(x, r, t);
         }
         x->g->looked_at += n;
     }
@@ -214,6 +256,9 @@ static void look_at_topics(struct modern_group *g)
     struct reading x;
     reading_open(&x, g);
     bool is_other = hash_of(&x) != g->topics_hash && !knows_less(&x);
+    /* The hash does not change when an ACL hides a topic from one member but not from all. */
+    for (uint32_t i = 0; !is_other && is_enforcing(g) && i < x.readers_n; i++)
+        is_other = x.readers[i].member->pattern != NULL && keeps_unread_topic(&x, &x.readers[i]);
     reading_close(&x);
     if (is_other) modern_raise(g, MODERN_TOPICS_CHANGED, SLICE_NULL);
 }
@@ -341,10 +386,18 @@ static void begin_with_empty_target(struct modern_group *g)
     modern_want_store(g);
 }
 
+static bool have_permissions_changed(const struct modern_group *g)
+{
+    return g->patterns != NULL && g->all->authorizer != NULL &&
+           (g->acl_generation != authorizer_generation(g->all->authorizer) ||
+            (g->has_new_identity && is_enforcing(g)));
+}
+
 void modern_renew_target(struct modern_group *g, uint64_t now_ms)
 {
     uint64_t version = cluster_version(g->all->cluster);
-    bool is_current = g->target_epoch == g->epoch && g->topics_version == version;
+    bool is_current =
+        g->target_epoch == g->epoch && g->topics_version == version && !have_permissions_changed(g);
     if (is_current || now_ms < g->rests_until_ms) return;
     if (!modern_patterns_resolve(g, now_ms, &version)) {
         if (g->target_epoch == 0) begin_with_empty_target(g);
@@ -353,6 +406,8 @@ void modern_renew_target(struct modern_group *g, uint64_t now_ms)
     if (g->target_epoch == g->epoch) look_at_topics(g);
     if (g->target_epoch != g->epoch) assign(g);
     g->topics_version = version;
+    g->has_new_identity = false;
+    if (g->all->authorizer != NULL) g->acl_generation = authorizer_generation(g->all->authorizer);
     g->rests_until_ms = now_ms + rest_ms(g);
 }
 

@@ -212,12 +212,17 @@ static inline void handle_discover(struct request *take_r)
 }
 
 static const struct api_row controller_rows[] = {
-    { API_CONTROLLER_DISCOVER, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_discover, NULL },
-    { API_GET_TOPIC_METADATA, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle_poll, NULL },
-    { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, NULL, fake_handle_hello, NULL },
-    { API_BROKER_REGISTER, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle_register, NULL },
-    { API_BROKER_HEARTBEAT, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle_heartbeat, NULL },
-    { API_ALLOCATE_PRODUCER_IDS, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle_ids, NULL },
+    { API_CONTROLLER_DISCOVER, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_discover, NULL,
+      "Nothing" },
+    { API_GET_TOPIC_METADATA, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle_poll, NULL,
+      "Nothing" },
+    { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, NULL, fake_handle_hello, NULL, "Nothing" },
+    { API_BROKER_REGISTER, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle_register, NULL,
+      "Nothing" },
+    { API_BROKER_HEARTBEAT, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle_heartbeat, NULL,
+      "Nothing" },
+    { API_ALLOCATE_PRODUCER_IDS, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle_ids, NULL,
+      "Nothing" },
 };
 
 static inline void on_link_up(void *owner, struct process_id p, const struct greeting *theirs)

@@ -18,6 +18,8 @@ enum { VERSION = 12, TOPICS = 3, PARTS = 4, ALL = TOPICS * PARTS };
 static const char *const names[TOPICS] = { "a", "bb", "a.very.long.name" };
 
 /* The broker's truth about one partition, and what a reader has understood of it. */
+static const struct principal anonymous;
+
 struct part {
     int64_t high_watermark, log_start_offset;
     int16_t error;
@@ -130,10 +132,11 @@ static enum kafka_error fetch(struct reader_of_parts *r)
     struct arena a;
     arena_init(&a, MIB(1));
     struct fetch_request q = request_of(r, &a, r->epoch <= 0);
-    enum kafka_error error = fetch_session_begin(r->sessions, &q, VERSION, &a, r->now_ms);
+    enum kafka_error error =
+        fetch_session_begin(r->sessions, &anonymous, &q, VERSION, &a, r->now_ms);
     if (error == KAFKA_NONE) {
         struct fetch_response answer = answer_to(r, &q, &a);
-        fetch_session_answer(r->sessions, &q, VERSION, &answer, r->now_ms);
+        fetch_session_answer(r->sessions, &anonymous, &q, VERSION, &answer, r->now_ms);
         error = answer.error_code;
         take_answer(r, &answer);
         r->id = answer.session_id;
@@ -254,9 +257,9 @@ static void a_name_that_is_none_is_not_remembered(void **state)
     assert_true(fetch_topic_array_init(&q.topics, &a, 1));
     q.topics.at[0].name = slice_of(name, sizeof name);
     assert_true(fetch_partition_array_init(&q.topics.at[0].partitions, &a, 1));
-    assert_int_equal(fetch_session_begin(s, &q, VERSION, &a, 0), KAFKA_NONE);
+    assert_int_equal(fetch_session_begin(s, &anonymous, &q, VERSION, &a, 0), KAFKA_NONE);
     fetch_response_init(&answer);
-    fetch_session_answer(s, &q, VERSION, &answer, 0);
+    fetch_session_answer(s, &anonymous, &q, VERSION, &answer, 0);
     assert_int_equal(answer.session_id, 0);
     arena_close(&a);
     fetch_sessions_free(s);

@@ -77,9 +77,11 @@ static inline void trio_replicas_closed(void *owner)
 }
 
 static const struct api_row trio_rows[] = {
-    { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, "hello", node_handle_hello, NULL },
-    { API_PEER_FRAME, API_INTER_BROKER, LISTENER_CONTROL, NULL, node_handle_peer_frame, NULL },
-    { API_READ_ENTRIES, API_INTER_BROKER, LISTENER_CONTROL, NULL, node_handle_read_entries, NULL },
+    { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, "hello", node_handle_hello, NULL, "Nothing" },
+    { API_PEER_FRAME, API_INTER_BROKER, LISTENER_CONTROL, NULL, node_handle_peer_frame, NULL,
+      "Nothing" },
+    { API_READ_ENTRIES, API_INTER_BROKER, LISTENER_CONTROL, NULL, node_handle_read_entries, NULL,
+      "Nothing" },
 };
 
 static const struct node_program trio_program = {

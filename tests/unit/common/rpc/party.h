@@ -109,8 +109,9 @@ static inline void party_handle_frame(struct request *take_r)
 }
 
 static const struct api_row party_rows[] = {
-    { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, "hello", party_handle_hello, NULL },
-    { API_PEER_FRAME, API_INTER_BROKER, LISTENER_CONTROL, NULL, party_handle_frame, NULL },
+    { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, "hello", party_handle_hello, NULL, "Nothing" },
+    { API_PEER_FRAME, API_INTER_BROKER, LISTENER_CONTROL, NULL, party_handle_frame, NULL,
+      "Nothing" },
 };
 
 static inline enum status party_authorize(void *owner, const struct request *r, struct err *err)

@@ -45,8 +45,9 @@ static void handle_register(struct request *take_r)
 }
 
 static const struct api_row rows[] = {
-    { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, "hello", party_handle_hello, NULL },
-    { API_BROKER_REGISTER, API_CONTROLLER, LISTENER_CONTROL, NULL, handle_register, NULL },
+    { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, "hello", party_handle_hello, NULL, "Nothing" },
+    { API_BROKER_REGISTER, API_CONTROLLER, LISTENER_CONTROL, NULL, handle_register, NULL,
+      "Nothing" },
 };
 
 struct question {

@@ -224,7 +224,8 @@ static void on_answered(struct call *c, enum status result, struct reader *body)
 static void one_that_answers_slowly_one_after_the_other_is_left_alone(void **state)
 {
     const struct api_row rows[] = {
-        { API_CONTROLLER_VERIFY, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_slowly, NULL },
+        { API_CONTROLLER_VERIFY, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_slowly, NULL,
+          "Nothing" },
         party_rows[0],
         party_rows[1],
     };
@@ -274,7 +275,8 @@ static void as_many_questions_as_may_wait_leave_room_for_a_sign_of_life(void **s
 {
     enum { QUESTIONS = 1100 };
     const struct api_row rows[] = {
-        { API_CONTROLLER_VERIFY, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_late, NULL },
+        { API_CONTROLLER_VERIFY, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_late, NULL,
+          "Nothing" },
         party_rows[0],
         party_rows[1],
     };

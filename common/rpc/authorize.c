@@ -1,0 +1,137 @@
+#include "common/rpc/authorize.h"
+
+#include <stdio.h>
+
+#include "common/rpc/service.h"
+#include "common/security/audit.h"
+
+enum { CONFIG_RESOURCE_TOPIC = 2, CONFIG_RESOURCE_GROUP = 32 };
+
+static struct authorizer_client client_of(const struct request *r)
+{
+    struct authorizer_client client = {
+        .principal = &r->principal,
+        .ip = &r->ip,
+        .client_id = r->header.client_id,
+        .api = r->api->name,
+    };
+    if (r->forwarded != NULL) {
+        client.api = r->forwarded->api->name;
+        client.origin = r->forwarded->origin;
+    }
+    return client;
+}
+
+static bool check(const struct request *r, struct authorizer_action action)
+{
+    struct authorizer_client client = client_of(r);
+    return authorizer_check(service_authorizer(r->service), &client, &action);
+}
+
+static enum authorizer_verdict verdict_on(const struct request *r, enum acl_operation operation,
+                                          enum acl_resource_type type, struct slice name)
+{
+    struct authorizer_client client = client_of(r);
+    struct authorizer_action action = { .operation = operation,
+                                        .resource_type = type,
+                                        .resource_name = name };
+    return authorizer_decide(service_authorizer(r->service), &client, &action).verdict;
+}
+
+bool request_may(const struct request *r, enum acl_operation operation, enum acl_resource_type type,
+                 struct slice name)
+{
+    return check(r, (struct authorizer_action){
+                        .operation = operation, .resource_type = type, .resource_name = name });
+}
+
+bool request_may_quietly(const struct request *r, enum acl_operation operation,
+                         enum acl_resource_type type, struct slice name)
+{
+    return verdict_on(r, operation, type, name) != AUTHORIZER_DENIED;
+}
+
+bool request_may_any_topic(const struct request *r, enum acl_operation operation)
+{
+    return check(r, (struct authorizer_action){ .operation = operation,
+                                                .resource_type = ACL_RESOURCE_TOPIC,
+                                                .is_any_resource = true });
+}
+
+bool request_is_granted_on_cluster(const struct request *r, enum acl_operation operation)
+{
+    return verdict_on(r, operation, ACL_RESOURCE_CLUSTER, slice_of_text(ACL_CLUSTER_NAME)) ==
+           AUTHORIZER_GRANTED;
+}
+
+bool request_is_from_node(const struct request *r)
+{
+    return r->principal.kind == PRINCIPAL_NODE;
+}
+
+int32_t request_authorized_operations(const struct request *r, enum acl_resource_type type,
+                                      struct slice name)
+{
+    uint32_t operations = acl_operations_of(type);
+    for (enum acl_operation operation = ACL_OP_READ; operation < ACL_OP_END; operation++) {
+        uint32_t bit = 1U << operation;
+        if ((operations & bit) != 0 && !request_may_quietly(r, operation, type, name))
+            operations &= ~bit;
+    }
+    return (int32_t)operations;
+}
+
+int32_t request_cluster_authorized_operations(const struct request *r)
+{
+    int32_t operations =
+        request_authorized_operations(r, ACL_RESOURCE_CLUSTER, slice_of_text(ACL_CLUSTER_NAME));
+    return (operations & (1 << ACL_OP_DESCRIBE)) != 0 ? operations : 0;
+}
+
+enum kafka_error authorization_error_of(enum acl_resource_type type)
+{
+    if (type == ACL_RESOURCE_TOPIC) return KAFKA_TOPIC_AUTHORIZATION_FAILED;
+    if (type == ACL_RESOURCE_GROUP) return KAFKA_GROUP_AUTHORIZATION_FAILED;
+    if (type == ACL_RESOURCE_TRANSACTIONAL_ID) return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+    return KAFKA_CLUSTER_AUTHORIZATION_FAILED;
+}
+
+struct acl_resource acl_resource_of_configs(int8_t config_resource_type, struct slice name)
+{
+    if (config_resource_type == CONFIG_RESOURCE_TOPIC)
+        return (struct acl_resource){ ACL_RESOURCE_TOPIC, name };
+    if (config_resource_type == CONFIG_RESOURCE_GROUP)
+        return (struct acl_resource){ ACL_RESOURCE_GROUP, name };
+    return (struct acl_resource){ ACL_RESOURCE_CLUSTER, slice_of_text(ACL_CLUSTER_NAME) };
+}
+
+struct authorizer_origin request_origin(const struct request *r)
+{
+    const struct authorizer *a = service_authorizer(r->service);
+    return (struct authorizer_origin){
+        .mode = authorizer_mode(a),
+        .is_super_user = authorizer_is_super_user(a, &r->principal),
+    };
+}
+
+void request_audit_change(const struct request *r, enum acl_resource_type type, struct slice name,
+                          const char *detail, int16_t error_code)
+{
+    char failure[ACL_BINDING_TEXT_SIZE + 32];
+    if (error_code != 0)
+        snprintf(failure, sizeof failure, "error_code=%d%s%s", error_code,
+                 detail != NULL ? " " : "", detail != NULL ? detail : "");
+    struct authorizer_client client = client_of(r);
+    struct audit_event event = {
+        .kind = AUDIT_CHANGE,
+        .outcome = error_code == 0 ? AUDIT_SUCCESS : AUDIT_FAILURE,
+        .principal = client.principal,
+        .ip = client.ip,
+        .client_id = client.client_id,
+        .api = client.api,
+        .resource_type = acl_resource_type_name(type),
+        .resource = name,
+        .detail = error_code == 0 ? detail : failure,
+    };
+    audit_record(service_audit(r->service), &event);
+}

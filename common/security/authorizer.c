@@ -1,0 +1,180 @@
+#include "common/security/authorizer.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/base/metrics.h"
+#include "common/base/trace.h"
+#include "common/security/audit.h"
+
+struct authorizer {
+    struct env *env;
+    struct audit *audit;
+    enum authorizer_mode mode;
+    char **super_users;
+    size_t super_users_n;
+    const struct acl_set *acls;
+    uint64_t generation;
+    struct metric_family *denials;
+    struct trace_ration lines;
+};
+
+static const char *const mode_names[] = { "off", "audit", "enforce" };
+
+static void read_mode(void *arg, struct metrics_reading *into)
+{
+    const struct authorizer *a = arg;
+    for (size_t mode = 0; mode < sizeof mode_names / sizeof *mode_names; mode++)
+        metrics_emit(into, &mode_names[mode], mode == a->mode);
+}
+
+static uint64_t *denials_of(struct authorizer *a, enum acl_resource_type type,
+                            enum authorizer_mode mode)
+{
+    return metric_counter(a->denials,
+                          (const char *const[]){ acl_resource_type_name(type), mode_names[mode] });
+}
+
+struct authorizer *authorizer_new(struct env *env, struct metrics *metrics, struct audit *audit)
+{
+    static const char *const mode[] = { "mode" }, *const type_mode[] = { "resource_type", "mode" };
+    struct authorizer *a = calloc(1, sizeof *a);
+    ASSERT(a != NULL);
+    a->env = env;
+    a->audit = audit;
+    a->denials = metrics_counters(metrics, "authorization_denials_total",
+                                  "Operations that the ACLs do not allow, by resource type. In "
+                                  "audit mode they went ahead nevertheless.",
+                                  type_mode, 2);
+    /* An alert on the rate misses the first denial of a series that did not exist before. */
+    for (enum acl_resource_type t = ACL_RESOURCE_TOPIC; t <= ACL_RESOURCE_TRANSACTIONAL_ID; t++) {
+        (void)denials_of(a, t, AUTHORIZER_AUDIT);
+        (void)denials_of(a, t, AUTHORIZER_ENFORCE);
+    }
+    metrics_read(metrics, METRIC_GAUGE, "authorization_mode",
+                 "1 for the authorization mode of this process: off, audit or enforce.", mode, 1,
+                 read_mode, a);
+    return a;
+}
+
+void authorizer_free(struct authorizer *a)
+{
+    if (a == NULL) return;
+    for (size_t i = 0; i < a->super_users_n; i++) free(a->super_users[i]);
+    free(a->super_users);
+    free(a);
+}
+
+void authorizer_set_mode(struct authorizer *a, enum authorizer_mode mode)
+{
+    a->mode = mode;
+    a->generation++;
+}
+
+void authorizer_add_super_user(struct authorizer *a, const char *principal)
+{
+    char **all = reallocarray(a->super_users, a->super_users_n + 1, sizeof *all);
+    ASSERT(all != NULL);
+    all[a->super_users_n] = strdup(principal);
+    ASSERT(all[a->super_users_n] != NULL);
+    a->super_users = all;
+    a->super_users_n++;
+    a->generation++;
+}
+
+void authorizer_set_acls(struct authorizer *a, const struct acl_set *acls)
+{
+    a->acls = acls;
+    a->generation++;
+}
+
+enum authorizer_mode authorizer_mode(const struct authorizer *a)
+{
+    return a->mode;
+}
+
+uint64_t authorizer_generation(const struct authorizer *a)
+{
+    return a->generation;
+}
+
+bool authorizer_is_super_user(const struct authorizer *a, const struct principal *principal)
+{
+    if (principal->kind == PRINCIPAL_ADMIN || principal->kind == PRINCIPAL_NODE) return true;
+    for (size_t i = 0; i < a->super_users_n; i++)
+        if (strcmp(a->super_users[i], principal_text(principal)) == 0) return true;
+    return false;
+}
+
+struct authorizer_decision authorizer_decide(const struct authorizer *a,
+                                             const struct authorizer_client *client,
+                                             const struct authorizer_action *action)
+{
+    enum authorizer_mode mode = client->origin.mode > a->mode ? client->origin.mode : a->mode;
+    if (mode == AUTHORIZER_OFF || client->origin.is_super_user ||
+        authorizer_is_super_user(a, client->principal))
+        return (struct authorizer_decision){ .verdict = AUTHORIZER_GRANTED };
+    struct acl_query query = {
+        .principal = slice_of_text(principal_text(client->principal)),
+        .host = *client->ip,
+        .operation = action->operation,
+        .resource_type = action->resource_type,
+        .resource_name = action->resource_name,
+    };
+    struct acl_decision by_acls = action->is_any_resource ? acl_set_decide_any(a->acls, &query)
+                                                          : acl_set_decide(a->acls, &query);
+    enum authorizer_verdict otherwise =
+        mode == AUTHORIZER_AUDIT ? AUTHORIZER_WOULD_DENY : AUTHORIZER_DENIED;
+    return (struct authorizer_decision){
+        .verdict = by_acls.is_allowed ? AUTHORIZER_GRANTED : otherwise,
+        .rule = by_acls.rule,
+    };
+}
+
+static void trace_denial(struct authorizer *a, const struct audit_event *denial)
+{
+    char left_out[TRACE_LEFT_OUT_SIZE], address[IP_TEXT_SIZE];
+    char principal[TRACE_ESCAPED_SIZE], resource[TRACE_ESCAPED_SIZE];
+    if (!trace_ration_take(&a->lines, env_now_us(a->env), left_out)) return;
+    TRACE_INFO(a->env->trace,
+               "%s principal=\"%s\" address=%s api=%s operation=%s resource_type=%s "
+               "resource=\"%s\" reason=%s%s",
+               denial->outcome == AUDIT_DENIED ? "access denied"
+                                               : "access allowed only by audit mode",
+               trace_escape(slice_of_text(principal_text(denial->principal)), principal),
+               ip_text(denial->ip, address), denial->api != NULL ? denial->api : "none",
+               denial->operation, denial->resource_type, trace_escape(denial->resource, resource),
+               denial->rule != NULL ? "deny_acl" : "no_matching_acl", left_out);
+}
+
+static void report_denial(struct authorizer *a, const struct authorizer_client *client,
+                          const struct authorizer_action *action,
+                          struct authorizer_decision decision)
+{
+    bool is_enforced = decision.verdict == AUTHORIZER_DENIED;
+    char rule[ACL_BINDING_TEXT_SIZE];
+    if (decision.rule != NULL) acl_binding_text(decision.rule, rule);
+    struct audit_event denial = {
+        .kind = AUDIT_AUTHORIZATION,
+        .outcome = is_enforced ? AUDIT_DENIED : AUDIT_WOULD_DENY,
+        .principal = client->principal,
+        .ip = client->ip,
+        .client_id = client->client_id,
+        .api = client->api,
+        .resource_type = acl_resource_type_name(action->resource_type),
+        .resource = action->is_any_resource ? slice_of_text(ACL_WILDCARD) : action->resource_name,
+        .operation = acl_operation_name(action->operation),
+        .rule = decision.rule != NULL ? rule : NULL,
+    };
+    ++*denials_of(a, action->resource_type, is_enforced ? AUTHORIZER_ENFORCE : AUTHORIZER_AUDIT);
+    audit_record(a->audit, &denial);
+    trace_denial(a, &denial);
+}
+
+bool authorizer_check(struct authorizer *a, const struct authorizer_client *client,
+                      const struct authorizer_action *action)
+{
+    struct authorizer_decision decision = authorizer_decide(a, client, action);
+    if (decision.verdict != AUTHORIZER_GRANTED) report_denial(a, client, action, decision);
+    return decision.verdict != AUTHORIZER_DENIED;
+}

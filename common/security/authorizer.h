@@ -1,0 +1,81 @@
+/* The authorizer of one process. It applies the configured mode and super users to the cluster's
+ * ACLs, and reports denials to the metrics, the log and the audit log.
+ *
+ * Owned by the service and used only on the event loop. Request handlers reach it through
+ * common/rpc/authorize.h. */
+#ifndef FLOTILLA_SECURITY_AUTHORIZER_H
+#define FLOTILLA_SECURITY_AUTHORIZER_H
+
+#include "common/security/acl.h"
+#include "common/security/principal.h"
+
+struct audit;
+struct metrics;
+
+/* In order of strictness. Forward and enum config_authorization use the same numbers. */
+enum authorizer_mode {
+    AUTHORIZER_OFF,
+    AUTHORIZER_AUDIT, /* reports denials, but allows the request */
+    AUTHORIZER_ENFORCE,
+};
+
+/* How the broker that forwarded a request would treat its client. A controller applies the stricter
+ * of the two modes, so that a laxer configuration there does not open the admin APIs. */
+struct authorizer_origin {
+    enum authorizer_mode mode;
+    bool is_super_user;
+};
+
+/* Everything is borrowed for the call. */
+struct authorizer_client {
+    const struct principal *principal;
+    const struct env_ip *ip;
+    struct authorizer_origin origin; /* zero unless the request was forwarded */
+    /* Only for reports; both may be null. */
+    struct slice client_id;
+    const char *api;
+};
+
+struct authorizer_action {
+    enum acl_operation operation;
+    enum acl_resource_type resource_type;
+    struct slice resource_name;
+    bool is_any_resource; /* at least one resource of the type; the name is ignored */
+};
+
+enum authorizer_verdict {
+    AUTHORIZER_DENIED,
+    AUTHORIZER_WOULD_DENY, /* allowed only by the audit mode */
+    AUTHORIZER_GRANTED,    /* by an ACL, to a super user, or because authorization is off */
+};
+
+struct authorizer_decision {
+    enum authorizer_verdict verdict;
+    const struct acl_binding *rule; /* NULL if no ACL decided; valid until authorizer_set_acls */
+};
+
+/* Starts with mode OFF and no ACLs. `audit` may be NULL. */
+struct authorizer *authorizer_new(struct env *env, struct metrics *metrics, struct audit *audit);
+void authorizer_free(struct authorizer *a);
+
+void authorizer_set_mode(struct authorizer *a, enum authorizer_mode mode);
+/* Copies a principal such as "User:root". */
+void authorizer_add_super_user(struct authorizer *a, const char *principal);
+/* Borrows the set until the next call. With NULL, only super users are granted anything. */
+void authorizer_set_acls(struct authorizer *a, const struct acl_set *acls);
+
+enum authorizer_mode authorizer_mode(const struct authorizer *a);
+/* Changes whenever a decision may have changed. */
+uint64_t authorizer_generation(const struct authorizer *a);
+/* Administrators, the cluster's own processes, and the configured super users. */
+bool authorizer_is_super_user(const struct authorizer *a, const struct principal *principal);
+
+/* Has no side effects. */
+struct authorizer_decision authorizer_decide(const struct authorizer *a,
+                                             const struct authorizer_client *client,
+                                             const struct authorizer_action *action);
+/* Decides, reports a denial, and returns whether the action may go ahead. */
+bool authorizer_check(struct authorizer *a, const struct authorizer_client *client,
+                      const struct authorizer_action *action);
+
+#endif
