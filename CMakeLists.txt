@@ -212,11 +212,14 @@ flotilla_library(controller_context    DIR controller/context    LIBS controller
 flotilla_library(controller_recovery   DIR controller/recovery   LIBS controller_context)
 flotilla_library(controller_api        DIR controller/api        LIBS controller_context)
 flotilla_library(controller            DIR controller            LIBS controller_api controller_recovery)
-flotilla_library(cli                   DIR controller/cli        LIBS rpc tls config compress PkgConfig::JANSSON PkgConfig::SMARTCOLS)
+flotilla_library(dev                   DIR controller/dev        LIBS base)
+flotilla_library(cli                   DIR controller/cli        LIBS dev rpc tls config compress PkgConfig::JANSSON PkgConfig::SMARTCOLS)
 
 flotilla_program(flotilla-broker     MAIN broker/main.c         LIBS broker program)
 flotilla_program(flotilla-controller MAIN controller/main.c     LIBS controller program)
 flotilla_program(flotilla            MAIN controller/cli/main.c LIBS cli env_uv)
+
+include(configs/package/package.cmake)
 
 if(FLOTILLA_TESTS)
     enable_testing()

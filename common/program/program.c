@@ -10,6 +10,7 @@
 #include "common/config/start.h"
 #include "common/env/env_uv.h"
 #include "common/net/http.h"
+#include "common/program/notify.h"
 
 enum { EXIT_AT_ONCE = 130, DESCRIPTORS_WANTED = 65536, MEMORY_LOOK_MS = 10000 };
 enum { STANDS_STILL_MS_MAX = 30000 }; /* as a sync that does not end */
@@ -19,6 +20,7 @@ struct running {
     struct env_uv *uv;
     struct env *env;
     struct http *http;
+    struct notifier *notifier;
     void *self;
     struct env_timer memory_timer;
     bool is_stopping;
@@ -60,6 +62,7 @@ static void on_signal(void *arg, int signal, unsigned count)
     }
     if (r->self == NULL || r->is_stopping) return;
     r->is_stopping = true;
+    notifier_stopping(r->notifier);
     TRACE_INFO(r->env->trace, "stopping; a second signal exits immediately signal=\"%s\"",
                strsignal(signal));
     r->program->stop(r->self, on_stopped, r);
@@ -141,7 +144,10 @@ static int run(struct running *r, const struct config *config)
         _exit(1); /* nothing was answered or promised yet */
     }
     env_timer_start(r->env, &r->memory_timer, MEMORY_LOOK_MS, on_memory_timer);
+    r->notifier = notifier_new(&(struct notifier_opts){
+        .env = r->env, .socket_name = getenv("NOTIFY_SOCKET"), .is_ready = is_ready, .owner = r });
     env_uv_run(r->uv);
+    notifier_free(r->notifier);
     env_timer_stop(r->env, &r->memory_timer);
     if (r->http != NULL) http_close(r->http);
     r->program->free(r->self);

@@ -161,7 +161,7 @@ static bool unknown_word(struct parsing *p, const char *word)
 {
     const struct command_group *g = p->args->group;
     const char *near = command_nearest(g, word);
-    if (g != NULL && command_find(command_group_find(NULL), word) != NULL)
+    if (g != NULL && command_group_of(word) != NULL)
         return refuse(p, "unknown command '%s'; did you mean 'flotilla %s'?", word, word);
     if (g == command_group_find("cluster") && strcmp(word, "health") == 0) near = "status --check";
     if (g == NULL && strcmp(word, "version") == 0) near = "--version";
@@ -184,8 +184,8 @@ static bool take_word(struct parsing *p, const char *word)
         return true;
     }
     if (a->group == NULL && (a->group = command_group_find(word)) != NULL) return true;
-    const struct command_group *g = a->group != NULL ? a->group : command_group_find(NULL);
-    a->command = command_find(g, word);
+    const struct command_group *g = a->group != NULL ? a->group : command_group_of(word);
+    a->command = g != NULL ? command_find(g, word) : NULL;
     return a->command != NULL || unknown_word(p, word);
 }
 

@@ -3,13 +3,18 @@
 #include <string.h>
 
 const struct command_group command_groups[] = {
-    { "topic", "Create, inspect, change and delete topics", topic_commands },
-    { "cluster", "Inspect and manage the whole cluster", cluster_commands },
-    { "broker", "List, replace and remove brokers", broker_commands },
-    { "controller", "Inspect the controller quorum and change its members", controller_commands },
-    { "partition", "Move and repair partitions, and change their leaders", partition_commands },
-    { "group", "Inspect consumer groups and their lag, and reset their offsets", group_commands },
-    { NULL, "Write and read records (these commands have no subcommand)", record_commands },
+    { "topic", "Create, inspect, change and delete topics", topic_commands, NULL },
+    { "cluster", "Inspect and manage the whole cluster", cluster_commands, NULL },
+    { "broker", "List, replace and remove brokers", broker_commands, NULL },
+    { "controller", "Inspect the controller quorum and change its members", controller_commands,
+      NULL },
+    { "partition", "Move and repair partitions, and change their leaders", partition_commands,
+      NULL },
+    { "group", "Inspect consumer groups and their lag, and reset their offsets", group_commands,
+      NULL },
+    { NULL, "Write and read records (these commands have no subcommand)", record_commands,
+      "records" },
+    { NULL, "Work on this machine (these commands have no subcommand)", local_commands, "local" },
     { 0 },
 };
 
@@ -52,8 +57,14 @@ const struct option_synonym option_synonyms[] = {
 const struct command_group *command_group_find(const char *name)
 {
     for (const struct command_group *g = command_groups; g->commands != NULL; g++)
-        if (name == NULL ? g->name == NULL : g->name != NULL && strcmp(g->name, name) == 0)
-            return g;
+        if (g->name != NULL && strcmp(g->name, name) == 0) return g;
+    return NULL;
+}
+
+const struct command_group *command_group_of(const char *command_name)
+{
+    for (const struct command_group *g = command_groups; g->commands != NULL; g++)
+        if (g->name == NULL && command_find(g, command_name) != NULL) return g;
     return NULL;
 }
 
@@ -104,12 +115,12 @@ const char *command_nearest(const struct command_group *g, const char *word)
 {
     const char *best = NULL;
     size_t best_at = NEAR + 1;
-    for (const struct command_group *all = command_groups; g == NULL && all->commands != NULL;
-         all++)
-        if (all->name != NULL) consider(word, all->name, &best, &best_at);
-    if (g == NULL) g = command_group_find(NULL);
-    for (const struct command *c = g->commands; c->name != NULL; c++)
-        consider(word, c->name, &best, &best_at);
+    for (const struct command_group *all = command_groups; all->commands != NULL; all++) {
+        if (g == NULL && all->name != NULL) consider(word, all->name, &best, &best_at);
+        if (g != NULL ? all != g : all->name != NULL) continue;
+        for (const struct command *c = all->commands; c->name != NULL; c++)
+            consider(word, c->name, &best, &best_at);
+    }
     return best;
 }
 

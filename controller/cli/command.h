@@ -45,6 +45,7 @@ struct command_group {
     const char *name; /* NULL: commands without a group */
     const char *summary;
     const struct command *commands; /* ends with one without a name */
+    const char *heading;            /* in --help, if there is no name */
 };
 
 /* In the order of --help; ends with one without commands. */
@@ -57,6 +58,7 @@ extern const struct command controller_commands[];
 extern const struct command partition_commands[];
 extern const struct command group_commands[];
 extern const struct command record_commands[];
+extern const struct command local_commands[];
 
 /* Options of every command. */
 extern const struct option common_options[];
@@ -70,6 +72,8 @@ extern const struct option_synonym option_synonyms[];
 
 /* NULL if there is none. */
 const struct command_group *command_group_find(const char *name);
+/* The group without a name that has this command, or NULL. */
+const struct command_group *command_group_of(const char *command_name);
 const struct command *command_find(const struct command_group *g, const char *name);
 /* The nearest word to one that does not exist, NULL if none is near. group NULL: a group's name or a
  * command without one. */

@@ -143,7 +143,7 @@ static void help_of_all(struct config_text *t)
                     "  flotilla COMMAND [SUBCOMMAND] [ARGUMENTS] [OPTIONS]\n",
                     about);
     for (const struct command_group *g = command_groups; g->commands != NULL; g++) {
-        config_text_add(t, "\n%s -- %s\n", g->name != NULL ? g->name : "records", g->summary);
+        config_text_add(t, "\n%s -- %s\n", g->name != NULL ? g->name : g->heading, g->summary);
         for (const struct command *c = g->commands; c->name != NULL; c++) add_command_row(t, c);
     }
     config_text_add(t, "\nglobal options:\n");

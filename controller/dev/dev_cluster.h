@@ -1,0 +1,39 @@
+/* Runs one controller and one broker in the foreground, for flotilla dev. They are the installed
+ * servers, so what works against them works against a real cluster. */
+#ifndef FLOTILLA_DEV_DEV_CLUSTER_H
+#define FLOTILLA_DEV_DEV_CLUSTER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/base/err.h"
+
+enum { DEV_KAFKA_PORT = 9092, DEV_CONTROLLER_PORT = 9190, DEV_ADDRESS_SIZE = 300 };
+
+/* Where the running cluster is reached. */
+struct dev_addresses {
+    char bootstrap[DEV_ADDRESS_SIZE];
+    uint16_t controller_port, controller_http_port, broker_http_port;
+};
+
+struct dev_cluster_opts {
+    const char *directory;
+    const char *bind_host; /* an IP address */
+    uint16_t port;         /* 0 = any free port */
+    /* HOST:PORT for clients, or a file that will contain it. Both NULL: localhost and the port. */
+    const char *advertised, *advertised_file;
+    const char *const *broker_settings; /* KEY=VALUE */
+    size_t broker_settings_n;
+    bool is_verbose;
+    char *const *environment;
+    void (*on_waiting)(void *arg, const char *what);
+    void (*on_ready)(void *arg, const struct dev_addresses *addresses);
+    void *arg;
+};
+
+/* Returns true after SIGINT, SIGTERM or SIGHUP, once both servers have stopped cleanly. Returns false
+ * if a server cannot start or exits by itself. No child is left either way. */
+bool dev_cluster_run(const struct dev_cluster_opts *opts, struct err *err);
+
+#endif

@@ -1,0 +1,39 @@
+/* A controller or broker that runs as a child process.
+ *
+ * The child has a session of its own, so Ctrl-C reaches only the parent, which can then stop its
+ * children in order. The child receives SIGTERM if the parent dies. It reports its state through
+ * the sd_notify protocol. */
+#ifndef FLOTILLA_DEV_SERVER_H
+#define FLOTILLA_DEV_SERVER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <sys/types.h>
+
+#include "common/base/err.h"
+
+enum { SERVER_SETTINGS_MAX = 288 };
+
+struct server {
+    const char *program; /* "flotilla-broker" */
+    char *settings[SERVER_SETTINGS_MAX];
+    size_t settings_n;
+    pid_t pid;     /* 0 unless it runs */
+    int notify_fd; /* readable when server_read_status has something to read */
+    char status[256];
+    int wait_status; /* once it has exited */
+};
+
+void server_init(struct server *s, const char *program);
+void server_close(struct server *s);
+
+/* Adds a KEY=VALUE argument for --set. It replaces an earlier one with the same key. */
+__attribute__((format(printf, 2, 3))) void server_set(struct server *s, const char *format, ...);
+/* Runs the program that is installed beside this one, without the FLOTILLA_* and KAFKA_* variables. */
+bool server_start(struct server *s, char *const *environment, struct err *err);
+void server_read_status(struct server *s);
+bool server_is_ready(const struct server *s);
+/* Collects the exit status, if the process has exited. */
+void server_reap(struct server *s);
+
+#endif

@@ -1,0 +1,135 @@
+"""Each way to install Flotilla gives programs that work outside the checkout.
+
+tests/parts/60-packages builds the packages and runs this file."""
+
+import os
+import re
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+from cluster import ROOT, build_bin, eventually, free_ports
+from dev_cluster import assert_round_trip, dev_process, read_addresses
+
+PACKAGES = build_bin("release").parent / "packages"
+UNITS = ("flotilla-broker.service", "flotilla-controller.service")
+
+
+def run(*command, **options):
+    return subprocess.run(list(map(str, command)), check=True, text=True, stdout=subprocess.PIPE, **options).stdout
+
+
+def assert_dev_works(flotilla, directory):
+    with dev_process(flotilla, "--port", 0, "--dir", directory) as dev:
+        assert_round_trip(flotilla, read_addresses(dev))
+    assert dev.returncode == 0
+
+
+class Debian:
+    """A minimal Debian of this machine's release, in a directory."""
+
+    def __init__(self, root):
+        self.root = root
+        # A private mount namespace: /proc disappears with the command.
+        self.prefix = ["unshare", "--mount", f"--mount-proc={root}/proc", "chroot", root]
+
+    def run(self, *command):
+        return run(*self.prefix, *command, env={**os.environ, "DEBIAN_FRONTEND": "noninteractive", "TMPDIR": "/tmp",
+                                                "LC_ALL": "C.UTF-8"})
+
+
+@pytest.fixture(scope="module")
+def debian(tmp_path_factory):
+    if subprocess.run(["unshare", "--mount", "true"], check=False).returncode != 0:
+        pytest.skip("a chroot needs root")
+    root = tmp_path_factory.mktemp("debian") / "root"
+    codename = re.search(r"^VERSION_CODENAME=(\w+)", Path("/etc/os-release").read_text(), re.M)[1]
+    mirror = run("apt-get", "indextargets", "--format", "$(REPO_URI)", "Origin: Debian", f"Codename: {codename}")
+    run("debootstrap", "--variant=minbase", codename, root, mirror.split()[0])
+    yield Debian(root)
+    shutil.rmtree(root)
+
+
+def test_the_tarball_needs_only_glibc_and_can_be_moved(debian):
+    (tarball,) = PACKAGES.glob("*.tar.gz")
+    (debian.root / "opt/some where").mkdir()
+    run("tar", "-xzf", tarball, "--strip-components=1", "-C", debian.root / "opt/some where")
+    for program in ("flotilla", "flotilla-broker", "flotilla-controller"):
+        from_system = re.findall(r"(\S+) => /(?!opt/)", debian.run("ldd", f"/opt/some where/bin/{program}"))
+        assert set(from_system) <= {"libc.so.6", "libm.so.6"}
+    assert (debian.root / "opt/some where/share/doc/flotilla/licences/libuv1").exists() or \
+           (debian.root / "opt/some where/share/doc/flotilla/licences/libuv1t64").exists()
+    assert_dev_works([*debian.prefix, "/opt/some where/bin/flotilla"], "/tmp/dev")
+
+
+def test_the_deb_installs_runs_as_its_units_say_and_keeps_the_data_when_purged(debian):
+    (deb,) = PACKAGES.glob("*.deb")
+    shutil.copy(deb, debian.root / "tmp/flotilla.deb")
+    debian.run("apt-get", "update")
+    debian.run("apt-get", "install", "--yes", "--no-install-recommends", "/tmp/flotilla.deb")
+    for path in ("man/man1/flotilla.1.gz", "man/man8/flotilla-broker.8.gz", "man/man8/flotilla-controller.8.gz"):
+        assert subprocess.run(["man", "--warnings", "-l", debian.root / "usr/share" / path], check=True,
+                              capture_output=True, text=True).stderr == ""
+    for path in ("bash-completion/completions/flotilla", "zsh/vendor-completions/_flotilla",
+                 "fish/vendor_completions.d/flotilla.fish", "doc/flotilla/operations/deployment.md"):
+        assert (debian.root / "usr/share" / path).is_file()
+
+    port = free_ports()
+    controller = f"127.0.0.1:{port}"
+    settings = {UNITS[0]: [f"controllers={controller}", f"listeners.kafka.bind=127.0.0.1:{port + 1}",
+                           f"listeners.control.bind=127.0.0.1:{port + 2}", f"http=127.0.0.1:{port + 3}"],
+                UNITS[1]: [f"listen={controller}", f"http=127.0.0.1:{port + 4}"]}
+    servers = []
+    try:
+        for unit in UNITS:
+            text = (debian.root / "usr/lib/systemd/system" / unit).read_text()
+            user, start = (re.search(rf"^{key}=(.*)", text, re.M)[1] for key in ("User", "ExecStart"))
+            servers.append(subprocess.Popen([*debian.prefix, "setpriv", f"--reuid={user}", f"--regid={user}",
+                                             "--clear-groups", *start.split(),
+                                             *(word for s in settings[unit] for word in ("--set", s))]))
+        check = ["flotilla", "cluster", "status", "--check", "-c", controller]
+        eventually("a healthy cluster", lambda: debian.run(*check), seconds=120)
+        assert_round_trip([*debian.prefix, "flotilla"], {"controllers": controller})
+    finally:
+        for server in servers:
+            server.terminate()
+        assert [server.wait(120) for server in servers] == [0, 0]
+
+    debian.run("apt-get", "purge", "--yes", "flotilla")
+    assert not (debian.root / "usr/bin/flotilla").exists()
+    assert any((debian.root / "var/lib/flotilla/broker").iterdir())
+
+
+@pytest.mark.parametrize("unit", UNITS)
+def test_systemd_accepts_the_unit_and_rates_it_as_hardened(unit, tmp_path):
+    text = (ROOT / "configs/package" / unit).read_text().replace("/usr/bin/", f"{build_bin('release')}/")
+    (tmp_path / unit).write_text(text)
+    assert run("systemd-analyze", "verify", "--man=no", tmp_path / unit, stderr=subprocess.STDOUT) == ""
+    run("systemd-analyze", "security", "--offline=true", "--threshold=20", tmp_path / unit)  # 2.0 of 10
+
+
+def system_calls_in(group):
+    names = [line.strip() for line in run("systemd-analyze", "syscall-filter", group).splitlines()[1:]]
+    return {call for name in names if name and name[0] != "#"
+            for call in (system_calls_in(name) if name[0] == "@" else [name])}
+
+
+def test_the_units_allow_every_system_call_that_the_servers_make(tmp_path):
+    flotilla, trace = build_bin("release") / "flotilla", tmp_path / "trace"
+    assert_dev_works(["strace", "--daemonize", "--follow-forks", "--output", trace, flotilla], tmp_path / "dev")
+    used = set(re.findall(r"^\d+ +(\w+)\(", trace.read_text(), re.M))
+    assert {"fdatasync", "accept4"} <= used
+    assert used - (system_calls_in("@system-service") - system_calls_in("@privileged")) == set()
+
+
+def test_a_clone_builds_and_installs(tmp_path):
+    source, prefix = tmp_path / "source", tmp_path / "prefix"
+    run("git", "clone", "--quiet", ROOT.as_uri(), source)
+    # Without optimization the build takes a fraction of the time.
+    run("cmake", "--preset", "release", "-DFLOTILLA_TESTS=OFF", "-DCMAKE_BUILD_TYPE=None", cwd=source)
+    run("cmake", "--build", "--preset", "release", cwd=source)
+    run("cmake", "--install", "build/release", "--prefix", prefix, cwd=source)
+    shutil.rmtree(source)
+    assert (prefix / "share/man/man1/flotilla.1.gz").is_file()
+    assert_dev_works([prefix / "bin/flotilla"], tmp_path / "dev")
