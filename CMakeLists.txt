@@ -98,6 +98,8 @@ pkg_check_modules(CODECS REQUIRED IMPORTED_TARGET liblz4 libzstd snappy zlib)
 pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
 pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto>=3.0)
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET libssl>=3.0)
+pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET cjose)
+pkg_check_modules(CURL REQUIRED libcurl>=7.85) # only its headers: common/oauth loads it when needed
 
 # RE2 has only a C++ interface. Its wrapper is built like the library itself, without our C warnings
 # and sanitizers, and programs are still linked by the C compiler.
@@ -188,7 +190,8 @@ flotilla_library(identity DIR common/identity                          LIBS env 
 flotilla_library(security DIR common/security                          LIBS env proto PkgConfig::CRYPTO)
 flotilla_library(tls      DIR common/tls                               LIBS net security PkgConfig::SSL)
 flotilla_library(rpc      DIR common/rpc                               LIBS identity net security)
-flotilla_library(node     DIR common/node                              LIBS raft rpc)
+flotilla_library(oauth    DIR common/oauth                             LIBS security PkgConfig::CJOSE PkgConfig::JANSSON ${CMAKE_DL_LIBS})
+flotilla_library(node     DIR common/node                              LIBS raft rpc config oauth)
 flotilla_library(program  DIR common/program                           LIBS config env_uv net_http tls)
 
 flotilla_library(broker_metadata       DIR broker/metadata       LIBS rpc storage config)

@@ -22,7 +22,7 @@
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 #include "common/net/allow.h"
-#include "common/security/authorizer.h"
+#include "common/node/node_security.h"
 
 enum { TRANSFER_MS = 3000, TICK_MS = 100 };
 
@@ -199,19 +199,9 @@ static bool is_tombstoned(void *owner, uint64_t raft_group, uint64_t replica_id)
     return agent_has_tombstone(((struct broker *)owner)->agent, raft_group, replica_id);
 }
 
-static void configure_authorizer(struct broker *b)
-{
-    const struct config_security *security = &b->config->security;
-    struct authorizer *authorizer = service_authorizer(b->node.service);
-    authorizer_set_mode(authorizer, (enum authorizer_mode)security->authorization);
-    for (size_t i = 0; i < security->super_users.count; i++)
-        authorizer_add_super_user(authorizer, security->super_users.item[i]);
-}
-
 static enum status open_agent(struct broker *b, struct err *err)
 {
     const struct config_broker *c = b->config;
-    configure_authorizer(b);
     b->cluster = cluster_new(&b->topic_defaults);
     b->catalog = catalog_new(&(struct catalog_opts){
         .env = b->env,
@@ -274,6 +264,8 @@ static enum status open_listeners(struct broker *b, struct err *err)
             .limits = { .frame_bytes_max =
                             is_control ? LIMIT_PEER_FRAME_BYTES + KIB(64) : LIMIT_FRAME_BYTES },
             .connections_max = (size_t)b->config->max_connections,
+            .connections_per_ip_max = (size_t)b->config->security.max_connections_per_ip,
+            .authentication = node_auth_methods(l->authentication),
         };
         snprintf(opts.at.host, sizeof opts.at.host, "%s", l->bind.host);
         opts.at.port = l->bind.port;
@@ -298,6 +290,7 @@ enum status broker_open(struct env *env, const struct config_broker *config, str
     account_init(&b->peers_account, (size_t)config->memory_bytes);
     *out = b;
     enum status s = open_node(b, err);
+    if (s == STATUS_OK) s = node_security_open(&b->node, &config->security, err);
     if (s == STATUS_OK) s = open_allow(b, err);
     if (s != STATUS_OK) return s; /* the process ends */
     host_set_lag_max(b->node.host, (uint64_t)config->replica_lag_max_ms);

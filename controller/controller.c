@@ -12,8 +12,8 @@
 
 #include "common/base/assert.h"
 #include "common/net/allow.h"
+#include "common/node/node_security.h"
 #include "common/security/access.h"
-#include "common/security/authorizer.h"
 #include "controller/api/admission.h"
 #include "controller/api/api_table.h"
 #include "controller/api/handlers.h"
@@ -213,13 +213,7 @@ static enum status open_node(struct controller *c, struct err *err)
     opts.program = &c->program;
     opts.owner = c;
     enum status s = node_open(&c->node, &opts, err);
-    if (s != STATUS_OK) return s;
-    const struct config_security *security = &c->config->security;
-    struct authorizer *authorizer = service_authorizer(c->node.service);
-    authorizer_set_mode(authorizer, (enum authorizer_mode)security->authorization);
-    for (size_t i = 0; i < security->super_users.count; i++)
-        authorizer_add_super_user(authorizer, security->super_users.item[i]);
-    return STATUS_OK;
+    return s == STATUS_OK ? node_security_open(&c->node, &c->config->security, err) : s;
 }
 
 static enum status open_allow(struct controller *c, struct err *err)
@@ -274,6 +268,8 @@ static enum status open_listener(struct controller *c, struct err *err)
         .limits = { .frame_bytes_max = LIMIT_PEER_FRAME_BYTES + KIB(64),
                     .requests_max = REQUESTS_MAX },
         .connections_max = (size_t)o->max_connections,
+        .connections_per_ip_max = (size_t)o->security.max_connections_per_ip,
+        .authentication = node_auth_methods(o->authentication),
     };
     snprintf(opts.at.host, sizeof opts.at.host, "%s", o->listen.host);
     opts.at.port = o->listen.port;

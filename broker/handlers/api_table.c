@@ -2,6 +2,7 @@
 
 #include "broker/handlers/handlers.h"
 #include "common/node/node.h"
+#include "common/rpc/gate.h"
 #include "proto/gen/api.h"
 
 #define KAFKA(key, class, handler, rule) { key, class, LISTENER_KAFKA, NULL, handler, NULL, rule }
@@ -27,6 +28,7 @@ const struct api_row broker_api_table[] = {
     KAFKA(API_DESCRIBE_GROUPS, API_DATA, handle_describe_groups, "Describe on Group"),
     KAFKA(API_LIST_GROUPS, API_DATA, handle_list_groups,
           "Describe on Cluster, or Describe on Group (filter)"),
+    KAFKA(API_SASL_HANDSHAKE, API_METADATA_READ, gate_handle_sasl_handshake, "Nothing"),
     KAFKA(API_API_VERSIONS, API_METADATA_READ, handle_api_versions, "Nothing"),
     KAFKA(API_CREATE_TOPICS, API_METADATA_WRITE, handle_create_topics,
           "Create on Cluster or Topic; DescribeConfigs on Topic to see its settings"),
@@ -44,6 +46,7 @@ const struct api_row broker_api_table[] = {
           "AlterConfigs on Topic, Group or Cluster"),
     KAFKA(API_DESCRIBE_LOG_DIRS, API_METADATA_READ, handle_describe_log_dirs,
           "Describe on Cluster"),
+    KAFKA(API_SASL_AUTHENTICATE, API_METADATA_READ, gate_handle_sasl_authenticate, "Nothing"),
     KAFKA(API_CREATE_PARTITIONS, API_METADATA_WRITE, handle_create_partitions, "Alter on Topic"),
     KAFKA(API_DELETE_GROUPS, API_DATA, handle_delete_groups, "Delete on Group"),
     KAFKA(API_ELECT_LEADERS, API_METADATA_WRITE, handle_elect_leaders, "Alter on Cluster"),

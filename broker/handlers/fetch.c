@@ -17,6 +17,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/nearest.h"
 #include "broker/handlers/target.h"
+#include "common/rpc/throttle.h"
 
 /* Record batches of one answer, as Kafka's fetch.max.bytes; the first one comes whole, however big. */
 enum { ANSWER_BYTES_MAX = 55 << 20 };
@@ -61,6 +62,7 @@ struct fetch {
     bool is_reading;      /* a callback of at's read is due */
     bool is_gone, is_over, is_waiting_for_leader, is_waiting_for_room;
     bool is_share_used; /* the memory budget, not the client's limits, left records out */
+    bool is_throttled;  /* the client is over its quota, and gets not even a first batch */
     bool has_news;      /* something that the client has to act upon: it must not wait */
     uint64_t started_us;
     uint64_t acl_generation; /* of the authorizer when this pass began */
@@ -394,7 +396,7 @@ static bool part_read(struct fetch_part *part)
     }
     tell_ends(part, t.facts.log_start_offset, t.facts.high_watermark);
     size_t room = room_for(f, part);
-    bool has_room = room > 0 || f->bytes == 0;
+    bool has_room = room > 0 || (f->bytes == 0 && !f->is_throttled);
     if (is_sent_on(part, &t) || has_diverged(part, &t)) return true;
     if (!has_room && is_in_range(part, &t)) {
         f->is_share_used |= requested_room(f, part) > 0;
@@ -639,7 +641,10 @@ void handle_fetch(struct request *take_r)
         request_hang_up(take_r, "Fetch request exceeds the memory limit of one request");
         return;
     }
-    if (f->q.max_wait_ms < 0) f->q.max_wait_ms = 0;
+    int32_t quota_bytes = request_fetch_bytes_max(take_r);
+    f->is_throttled = quota_bytes == 0;
+    if (f->q.max_wait_ms < 0 || f->is_throttled) f->q.max_wait_ms = 0;
+    if (f->q.max_bytes > quota_bytes) f->q.max_bytes = quota_bytes;
     if (f->q.max_bytes > ANSWER_BYTES_MAX) f->q.max_bytes = ANSWER_BYTES_MAX; /* P13 */
     if (f->q.min_bytes > f->q.max_bytes) f->q.min_bytes = f->q.max_bytes;     /* more never comes */
     if (error != KAFKA_NONE) {

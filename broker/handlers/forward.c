@@ -15,6 +15,7 @@
 #include "broker/handlers/forward.h"
 
 #include "common/rpc/authorize.h"
+#include "common/rpc/throttle.h"
 #include "proto/gen/api.h"
 #include "proto/gen/forward.h"
 #include "proto/kafka_error_map.h"
@@ -125,7 +126,7 @@ static void respond(struct request *take_r, struct slice response)
 {
     struct writer w;
     request_begin_answer(take_r, &w);
-    write_raw(&w, response);
+    request_write_forwarded(take_r, &w, response);
     request_answer(take_r, &w);
 }
 

@@ -553,7 +553,7 @@ static void apply_limits(struct connection *c, size_t read_bytes)
 void connection_restrict(struct connection *c, struct account *account)
 {
     ASSERT(!c->is_restricted && !c->is_ending);
-    c->is_restricted = c->hides_input = true;
+    c->is_restricted = true;
     c->unrestricted.account = c->opts.account;
     c->unrestricted.limits = c->opts.limits;
     c->unrestricted.read_bytes = framed_inbox(c->framed)->read_bytes;
@@ -570,6 +570,11 @@ void connection_unrestrict(struct connection *c)
     c->opts.account = c->unrestricted.account;
     c->opts.limits = c->unrestricted.limits;
     apply_limits(c, c->unrestricted.read_bytes);
+}
+
+void connection_hide_input(struct connection *c)
+{
+    c->hides_input = framed_mutable_inbox(c->framed)->wipes_copied_frames = true;
 }
 
 void connection_expect_tokens(struct connection *c, bool expects_tokens)

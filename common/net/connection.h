@@ -112,11 +112,12 @@ void connection_drain(struct connection *c);
 void connection_bad_input(struct connection *c, const char *what, struct slice bytes);
 
 /* For a caller that has yet to authenticate: one request at a time, small frames and small buffers,
- * which count against `account`. From here on no input appears in the log, since it may hold a
- * password. Call it before the first frame. */
+ * which count against `account`. Call it before the first frame. */
 void connection_restrict(struct connection *c, struct account *account);
 /* Returns to the limits of connection_opts. Idempotent. */
 void connection_unrestrict(struct connection *c);
+/* The input may hold passwords: none of it is logged, and none is left behind in a read buffer. */
+void connection_hide_input(struct connection *c);
 /* While true, frames are bare SASL tokens, which can be shorter than any request. */
 void connection_expect_tokens(struct connection *c, bool expects_tokens);
 /* Takes no request before `until_us`; responses still leave. Replaces an earlier time. */

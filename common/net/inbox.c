@@ -110,6 +110,8 @@ static struct piece cut_frame(struct inbox *in, size_t size_bytes)
     if (size_bytes > in->buf->size_bytes / COPIED_BELOW)
         return (struct piece){ buf_ref(in->buf), frame };
     struct buf *copy = buf_copy(in->account, frame);
+    if (in->wipes_copied_frames)
+        explicit_bzero(in->buf->bytes + in->begin - size_bytes, size_bytes);
     return (struct piece){ copy, buf_slice(copy) };
 }
 

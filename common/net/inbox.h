@@ -14,7 +14,8 @@
 struct inbox {
     struct account *account; /* may be NULL */
     size_t frame_bytes_min, frame_bytes_max;
-    size_t read_bytes; /* the smallest buffer that a read gets */
+    size_t read_bytes;        /* the smallest buffer that a read gets */
+    bool wipes_copied_frames; /* so that a secret exists only in the frame that is handed over */
     /* private */
     struct buf *buf;   /* NULL = no bytes */
     size_t begin, end; /* bytes in it that are in no frame yet */

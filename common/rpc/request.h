@@ -16,6 +16,7 @@
 #include "common/base/arena.h"
 #include "common/identity/acquaintances.h"
 #include "common/net/connection.h"
+#include "common/net/secure.h"
 #include "common/security/audit.h"
 #include "common/security/principal.h"
 #include "proto/api.h"
@@ -25,7 +26,7 @@
 struct service;
 struct api_row;
 struct forwarded_client;
-struct session;
+struct gate_session;
 
 enum listener_kind { LISTENER_KAFKA = 1, LISTENER_CONTROL = 2 };
 
@@ -34,12 +35,13 @@ struct caller {
     const char *listener;             /* its name */
     char address[ENV_PEER_TEXT_SIZE]; /* numeric, with port */
     struct env_ip ip;
-    bool said_hello;          /* its greeting was judged and accepted */
-    struct greeting greeting; /* then: who it is */
-    void *user;               /* of the program, for the connection's life; NULL at first */
-    int16_t last_api_key;     /* of the latest request that was started */
+    bool said_hello;           /* its greeting was judged and accepted */
+    struct greeting greeting;  /* then: who it is */
+    void *user;                /* of the program, for the connection's life; NULL at first */
+    int16_t last_api_key;      /* of the latest request that was started */
+    struct secure_peer secure; /* what the TLS handshake proved */
     struct principal principal;
-    struct session *session; /* the state of its authentication (gate.h) */
+    struct gate_session *session; /* the state of its authentication (gate.h) */
 };
 
 struct request {
@@ -79,6 +81,8 @@ const struct connection *request_connection(const struct request *r);
 
 /* Begins an answer: w is initialised and holds the response header. */
 void request_begin_answer(struct request *r, struct writer *w);
+/* The same without a header, for the reply to a bare SASL token. */
+void request_begin_bare_answer(struct request *r, struct writer *w);
 /* Sends what was encoded; frees the request. An encoding error closes the connection and says so. */
 void request_answer(struct request *take_r, struct writer *take_w);
 /* Counts an error code (Kafka's, or our protocols') against the API; 0 counts nothing. */

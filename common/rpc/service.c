@@ -3,15 +3,18 @@
  * 2 request_open  header, row of the table            not decodable: one line, the connection ends
  * 3 on_unsupported                                    no such key or version here: ApiVersions is
  *                                                     answered with what is, others end
- * 4 authorize     by class, before the body is read   no: the row's own refusal, counted
- * 5 handle        the handler's from here on
- * 6 request_answer  counted, timed, put in its slot   connection gone: dropped there */
+ * 4 gate_admits   authenticated, and not expired      no: the connection ends
+ * 5 authorize     by class, before the body is read   no: the row's own refusal, counted
+ * 6 throttle_run  the handler's from here on          over a quota: served, and the connection muted
+ * 7 request_answer  counted, timed, put in its slot   connection gone: dropped there */
 #include "common/rpc/service.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/rpc/gate.h"
+#include "common/rpc/throttle.h"
 #include "common/security/access.h"
 #include "common/security/authorizer.h"
 #include "proto/gen/api.h"
@@ -28,6 +31,7 @@ struct service_listener {
     struct service *service;
     struct listener *listener;
     enum listener_kind kind;
+    struct gate_listener gate;
     struct service_listener *next;
 };
 
@@ -39,7 +43,8 @@ struct service {
     struct trace_ration refusals;
     struct audit *audit;
     struct authorizer *authorizer;
-    const struct access *access;
+    struct gate *gate;
+    struct throttle *throttle;
     size_t requests_kept, connections;
     struct account arenas;            /* of requests: a few bytes of a frame become many here */
     struct service_listener *closing; /* freed with the service: their connections point to them */
@@ -49,6 +54,7 @@ struct service {
     void *on_closed_arg;
 };
 
+static bool may_accept(void *owner, const struct env_ip *ip);
 static void on_open(void *owner, struct connection *c);
 static void on_frame(void *owner, struct connection *c, struct reply_slot *take_slot,
                      struct piece take_frame);
@@ -57,6 +63,7 @@ static void on_slot_gone(struct reply_slot *slot);
 static bool may_overlap(void *owner, struct connection *c, int16_t api_key);
 
 static const struct listener_events listener_events = {
+    .may_accept = may_accept,
     .on_open = on_open,
     .connection = { .on_frame = on_frame, .on_closed = on_closed, .may_overlap = may_overlap },
 };
@@ -118,6 +125,8 @@ struct service *service_new(const struct service_opts *opts)
     facts_open(s);
     s->audit = audit_new(opts->env, opts->metrics);
     s->authorizer = authorizer_new(opts->env, opts->metrics, s->audit);
+    s->gate = gate_new(opts->env, opts->metrics, s->audit);
+    s->throttle = throttle_new(opts->env, opts->metrics);
     return s;
 }
 
@@ -127,6 +136,7 @@ enum status service_listen(struct service *s, const struct service_listener_opts
     struct service_listener *sl = calloc(1, sizeof *sl);
     ASSERT(sl != NULL);
     *sl = (struct service_listener){ .service = s, .kind = opts->kind, .next = s->listeners };
+    gate_listener_init(&sl->gate, s->gate, opts->kind, opts->authentication);
     struct listener_opts lo = {
         .env = s->opts.env,
         .name = opts->name,
@@ -152,6 +162,12 @@ enum status service_listen(struct service *s, const struct service_listener_opts
 
 /* ---- connections and their callers ---- */
 
+static bool may_accept(void *owner, const struct env_ip *ip)
+{
+    const struct service_listener *sl = owner;
+    return sl->kind != LISTENER_KAFKA || throttle_accepts(sl->service->throttle, ip);
+}
+
 static void on_open(void *owner, struct connection *c)
 {
     struct service_listener *sl = owner;
@@ -160,8 +176,10 @@ static void on_open(void *owner, struct connection *c)
     caller->listener = connection_listener(c);
     caller->ip = *connection_ip(c);
     snprintf(caller->address, sizeof caller->address, "%s", connection_peer(c));
+    caller->secure = *secure_peer_of(connection_stream(c));
     connection_set_user(c, caller);
     sl->service->connections++;
+    gate_session_open(&sl->gate, c, caller);
 }
 
 static void on_closed(void *owner, struct connection *c, enum status why)
@@ -169,6 +187,7 @@ static void on_closed(void *owner, struct connection *c, enum status why)
     struct service *s = ((struct service_listener *)owner)->service;
     struct caller *caller = connection_user(c);
     if (s->opts.on_caller_gone != NULL) s->opts.on_caller_gone(s->opts.owner, caller);
+    gate_session_free(caller->session);
     free(caller);
     s->connections--;
 }
@@ -223,8 +242,11 @@ static struct row_facts *facts_of(const struct request *r)
 }
 
 /* The cluster's own requests never go short because of what clients ask for. */
-static size_t arena_limit(const struct service *s, enum listener_kind kind)
+static size_t arena_limit(const struct service *s, enum listener_kind kind,
+                          const struct caller *caller)
 {
+    if (caller->session != NULL && gate_session_is_pending(caller->session))
+        return LIMIT_REQUEST_ARENA_SHORT_BYTES;
     return kind == LISTENER_KAFKA && account_is_full(&s->arenas) ? LIMIT_REQUEST_ARENA_SHORT_BYTES
                                                                  : LIMIT_REQUEST_ARENA_BYTES;
 }
@@ -245,7 +267,7 @@ static struct request *request_new(struct service *s, enum listener_kind kind,
     r->body = reader_of_piece(take_frame);
     r->received_us = env_now_us(s->opts.env);
     r->slot = slot;
-    arena_init(&r->arena, arena_limit(s, kind));
+    arena_init(&r->arena, arena_limit(s, kind, caller));
     r->arena.account = &s->arenas;
     slot->user = r;
     slot->on_gone = on_slot_gone;
@@ -281,7 +303,7 @@ static void dispatch(struct service *s, struct request *r)
         request_refuse(r, may, err.text);
         return;
     }
-    r->row->handle(r);
+    throttle_run(s->throttle, r);
 }
 
 static bool is_ordered_by_log(int16_t api_key)
@@ -303,9 +325,11 @@ static void on_frame(void *owner, struct connection *c, struct reply_slot *take_
     struct service_listener *sl = owner;
     struct service *s = sl->service;
     struct caller *caller = connection_user(c);
-    if (caller->said_hello && caller->principal.kind != PRINCIPAL_NODE)
-        principal_init_node(&caller->principal, caller->greeting.process);
     struct request *r = request_new(s, sl->kind, caller, take_slot, take_frame);
+    if (gate_session_expects_token(caller->session)) {
+        gate_handle_token(r);
+        return;
+    }
     enum status decoded = request_header_decode(&r->body, &r->header);
     if (decoded != STATUS_OK && decoded != STATUS_UNSUPPORTED_VERSION) {
         request_hang_up(r, "malformed request header");
@@ -314,18 +338,24 @@ static void on_frame(void *owner, struct connection *c, struct reply_slot *take_
     r->caller->last_api_key = r->header.api_key;
     r->row = row_find(s, r->header.api_key);
     r->api = r->row != NULL ? facts_of(r)->api : NULL;
-    if (decoded == STATUS_OK && r->row != NULL && (r->row->listeners & (unsigned)r->listener) != 0)
-        dispatch(s, r);
-    else
+    if (decoded != STATUS_OK || r->row == NULL || (r->row->listeners & (unsigned)r->listener) == 0)
         not_served(s, r);
+    else if (gate_admits(r))
+        dispatch(s, r);
+    gate_session_note_hello(caller->session);
 }
 
-void request_begin_answer(struct request *r, struct writer *w)
+void request_begin_bare_answer(struct request *r, struct writer *w)
 {
     ASSERT(!r->is_answering);
     r->is_answering = true;
     writer_init(w, r->service->opts.account);
     w->bytes_max = LIMIT_FRAME_BYTES;
+}
+
+void request_begin_answer(struct request *r, struct writer *w)
+{
+    request_begin_bare_answer(r, w);
     response_header_encode(w, r->header.api_key, r->header.api_version, r->header.correlation_id);
 }
 
@@ -345,6 +375,7 @@ void request_answer(struct request *take_r, struct writer *take_w)
     struct request *r = take_r;
     struct message m;
     ASSERT(r->is_answering);
+    throttle_complete(r->service->throttle, r, take_w);
     enum status s = writer_finish(take_w, &m);
     if (s != STATUS_OK) {
         r->is_answering = false;
@@ -408,6 +439,7 @@ void request_let_pass(struct request *r)
 
 void request_drop(struct request *take_r)
 {
+    throttle_complete(take_r->service->throttle, take_r, NULL);
     request_measure(take_r);
     reply_slot_skip(take_r->slot);
     take_r->slot = NULL;
@@ -417,6 +449,7 @@ void request_drop(struct request *take_r)
 void request_hang_up(struct request *take_r, const char *why)
 {
     struct connection *c = reply_slot_connection(take_r->slot);
+    throttle_complete(take_r->service->throttle, take_r, NULL);
     take_r->slot->on_gone = NULL;
     if (c != NULL) connection_bad_input(c, why, take_r->frame.slice);
     reply_slot_skip(take_r->slot);
@@ -438,11 +471,17 @@ static void on_audit_closed(void *arg)
     if (s->on_closed != NULL) s->on_closed(s->on_closed_arg);
 }
 
+static void on_gate_closed(void *arg)
+{
+    struct service *s = arg;
+    audit_close(s->audit, on_audit_closed, s);
+}
+
 static void on_listener_closed(void *arg)
 {
     struct service *s = arg;
     ASSERT(s->listeners_closing > 0);
-    if (--s->listeners_closing == 0) audit_close(s->audit, on_audit_closed, s);
+    if (--s->listeners_closing == 0) gate_close(s->gate, on_gate_closed, s);
 }
 
 static void on_close_asked(struct env_deferred *d)
@@ -477,6 +516,8 @@ void service_free(struct service *s)
         free(sl);
     }
     authorizer_free(s->authorizer);
+    throttle_free(s->throttle);
+    gate_free(s->gate);
     audit_free(s->audit);
     free(s->facts);
     free(s);
@@ -504,10 +545,29 @@ struct authorizer *service_authorizer(const struct service *s)
     return s->authorizer;
 }
 
+struct gate *service_gate(const struct service *s)
+{
+    return s->gate;
+}
+
+struct throttle *service_throttle(const struct service *s)
+{
+    return s->throttle;
+}
+
+static void unmute(void *arg, struct connection *c)
+{
+    connection_mute(c, 0);
+}
+
+/* A quota may have been raised. If not, the debt remains and the next request is throttled. */
 void service_set_access(struct service *s, const struct access *access)
 {
-    s->access = access;
     authorizer_set_acls(s->authorizer, access != NULL ? access_acls(access) : NULL);
+    gate_set_access(s->gate, access);
+    throttle_set_quotas(s->throttle, access != NULL ? access_quotas(access) : NULL);
+    for (struct service_listener *sl = s->listeners; sl != NULL; sl = sl->next)
+        listener_each(sl->listener, unmute, NULL);
 }
 
 size_t service_apis(const struct service *s, enum listener_kind kind, const struct api *out[],

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/rpc/throttle.h"
 #include "controller/api/handlers.h"
 #include "proto/gen/api.h"
 #include "proto/gen/forward.h"
@@ -197,6 +198,7 @@ void admin_answer(struct admin_call *take_c, struct writer *take_w)
         answer_elsewhere(r);
         return;
     }
+    request_fill_throttle_time(r, take_w);
     struct buf *bytes = writer_finish_buf(take_w);
     if (bytes == NULL) {
         writer_close(take_w);
@@ -219,6 +221,14 @@ struct admin_outcome admin_fail(struct admin_call *c, int16_t code, const char *
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
     return (struct admin_outcome){ code, slice_of_text(arena_text(c->arena, slice_of_text(text))) };
+}
+
+struct admin_outcome admin_admit_mutations(struct admin_call *c, int16_t api_key,
+                                           int64_t partitions)
+{
+    if (request_admit_mutations(c->request, api_key, c->version, partitions)) return admin_fine();
+    return admin_fail(c, KAFKA_THROTTLING_QUOTA_EXCEEDED,
+                      "The controller_mutation_rate quota is exceeded. Try again later.");
 }
 
 struct admin_outcome admin_out_of_memory(void)

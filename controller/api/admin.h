@@ -59,6 +59,9 @@ struct admin_outcome admin_refusal(enum status why, const char *text);
 struct admin_outcome admin_authorize(struct admin_call *c, enum acl_operation operation,
                                      enum acl_resource_type type, struct slice name);
 struct admin_outcome admin_authorize_cluster(struct admin_call *c, enum acl_operation operation);
+/* Charges the client's controller_mutation_rate: fine, or THROTTLING_QUOTA_EXCEEDED. */
+struct admin_outcome admin_admit_mutations(struct admin_call *c, int16_t api_key,
+                                           int64_t partitions);
 /* Records the outcome of a change in the audit log, unless it was a denial, which has its own
  * record, or a referral to the leader. `detail` may be NULL. */
 void admin_audit(const struct admin_call *c, enum acl_resource_type type, struct slice name,

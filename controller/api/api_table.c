@@ -1,6 +1,7 @@
 #include "controller/api/api_table.h"
 
 #include "common/node/node.h"
+#include "common/rpc/gate.h"
 #include "controller/api/handlers.h"
 #include "proto/gen/api.h"
 
@@ -9,6 +10,8 @@
 
 /* The class decides who may call: controller/api/authority.h. */
 const struct api_row controller_api_table[] = {
+    { API_SASL_HANDSHAKE, API_METADATA_READ, LISTENER_CONTROL, NULL, gate_handle_sasl_handshake,
+      NULL, "Nothing" },
     { API_API_VERSIONS, API_METADATA_READ, LISTENER_CONTROL, NULL, serve_api_versions, NULL,
       "Nothing" },
     ROW(API_CREATE_TOPICS, API_METADATA_WRITE, NULL, create_topics,
@@ -18,6 +21,8 @@ const struct api_row controller_api_table[] = {
         "DescribeConfigs on Topic, Group or Cluster"),
     ROW(API_ALTER_CONFIGS, API_METADATA_WRITE, NULL, alter_configs,
         "AlterConfigs on Topic, Group or Cluster"),
+    { API_SASL_AUTHENTICATE, API_METADATA_READ, LISTENER_CONTROL, NULL,
+      gate_handle_sasl_authenticate, NULL, "Nothing" },
     ROW(API_CREATE_PARTITIONS, API_METADATA_WRITE, NULL, create_partitions, "Alter on Topic"),
     ROW(API_ELECT_LEADERS, API_METADATA_WRITE, NULL, elect_leaders, "Alter on Cluster"),
     ROW(API_INCREMENTAL_ALTER_CONFIGS, API_METADATA_WRITE, NULL, incremental_alter_configs,

@@ -6,6 +6,7 @@
 #include "controller/api/topic_checks.h"
 #include "controller/api/waits.h"
 #include "controller/plan/seen.h"
+#include "proto/gen/api.h"
 
 #include "common/base/assert.h"
 #include "common/base/repeats.h"
@@ -188,6 +189,9 @@ static void begin(struct growth *g)
     struct admin_outcome o = check(g, &topic, &m.create_partitions.partitions);
     if (o.code == 0 && g->all->q.validate_only)
         o = topic_check_room(g->all->call, m.create_partitions.partitions.n, &g->all->validated);
+    if (o.code == 0 && !g->all->q.validate_only)
+        o = admin_admit_mutations(g->all->call, API_CREATE_PARTITIONS,
+                                  m.create_partitions.partitions.n);
     if (o.code != 0 || g->all->q.validate_only) {
         finish(g, o);
         return;

@@ -17,6 +17,7 @@
 #include "controller/api/topic_checks.h"
 #include "controller/api/topic_settings.h"
 #include "controller/api/waits.h"
+#include "proto/gen/api.h"
 
 #include "common/base/assert.h"
 #include "common/base/repeats.h"
@@ -398,6 +399,8 @@ static void begin(struct creation *x)
         return;
     }
     struct admin_outcome o = check(x, &is_deleting);
+    if (o.code == 0 && !is_deleting && !x->all->q.validate_only)
+        o = admin_admit_mutations(x->all->call, API_CREATE_TOPICS, x->partitions);
     if (o.code != 0) {
         finish(x, o);
     } else if (is_deleting) {

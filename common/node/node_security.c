@@ -1,0 +1,81 @@
+#include "common/node/node_security.h"
+
+#include "common/oauth/oauth.h"
+#include "common/rpc/gate.h"
+#include "common/security/authorizer.h"
+
+unsigned node_auth_methods(unsigned authentication)
+{
+    static const unsigned config_bits[AUTH_METHODS] = {
+        [AUTH_MTLS] = CONFIG_AUTH_MTLS,
+        [AUTH_PLAIN] = CONFIG_AUTH_PLAIN,
+        [AUTH_SCRAM_SHA_256] = CONFIG_AUTH_SCRAM_SHA_256,
+        [AUTH_SCRAM_SHA_512] = CONFIG_AUTH_SCRAM_SHA_512,
+        [AUTH_OAUTHBEARER] = CONFIG_AUTH_OAUTHBEARER,
+    };
+    unsigned methods = 0;
+    for (enum auth_method method = AUTH_NONE; method < AUTH_METHODS; method++) {
+        if ((authentication & config_bits[method]) != 0) methods |= AUTH_BIT(method);
+    }
+    return methods;
+}
+
+static bool is_denied(const void *owner, const struct principal *principal)
+{
+    const struct config_principals *denied = owner;
+    for (size_t i = 0; i < denied->count; i++) {
+        if (strcmp(denied->item[i], principal_text(principal)) == 0) return true;
+    }
+    return false;
+}
+
+static enum status open_oauth(struct node *n, const struct config_oauth *config,
+                              struct token_verifier **out, struct err *err)
+{
+    struct oauth_opts opts = {
+        .env = n->env,
+        .metrics = n->metrics,
+        .jwks = config->jwks,
+        .jwks_ca = config->jwks_ca,
+        .policy = { .issuer = config->issuer,
+                    .audience = config->audience,
+                    .principal_claim = config->principal_claim },
+        .data_directory = n->identity.folder,
+    };
+    return oauth_open(&opts, out, err);
+}
+
+static void set_authorization(struct node *n, const struct config_security *config)
+{
+    authorizer_set_mode(service_authorizer(n->service),
+                        (enum authorizer_mode)config->authorization);
+}
+
+enum status node_security_open(struct node *n, const struct config_security *config,
+                               struct err *err)
+{
+    struct gate_settings settings = {
+        .authenticator = { .is_denied = is_denied, .owner = &config->deny_principals },
+        .session_ms_max = config->max_reauth_ms,
+    };
+    struct principal self;
+    enum status s = STATUS_OK;
+    set_authorization(n, config);
+    for (size_t i = 0; i < config->super_users.count; i++)
+        authorizer_add_super_user(service_authorizer(n->service), config->super_users.item[i]);
+    principal_init_node(&self, n->identity.process);
+    if (config->audit_file[0] != '\0')
+        s = audit_open_file(service_audit(n->service), config->audit_file,
+                            (const char *)principal_name(&self).at, err);
+    if (s == STATUS_OK && config->oauth.jwks[0] != '\0')
+        s = open_oauth(n, &config->oauth, &settings.authenticator.token_verifier, err);
+    if (s == STATUS_OK) gate_configure(service_gate(n->service), &settings);
+    return s;
+}
+
+void node_security_reload(struct node *n, const struct config_security *config)
+{
+    set_authorization(n, config);
+    audit_reopen(service_audit(n->service));
+    gate_reload(service_gate(n->service));
+}

@@ -1,0 +1,63 @@
+/* The authentication gate of a service. It gives each connection its principal, lets only the
+ * requests of a login through until then, and ends sessions that are no longer valid.
+ *
+ * Each connection has one session. The gate is owned by the service and used only on the event
+ * loop. */
+#ifndef FLOTILLA_RPC_GATE_H
+#define FLOTILLA_RPC_GATE_H
+
+#include "common/rpc/request.h"
+#include "common/security/authenticator.h"
+
+struct gate;
+
+/* The gate's state for one listener. Embedded by the service; it outlives its connections. */
+struct gate_listener {
+    enum listener_kind kind;
+    unsigned methods; /* AUTH_BIT of each; 0 = callers are anonymous */
+    /* private */
+    struct gate *gate;
+    struct list pending; /* sessions that have yet to authenticate, the oldest first */
+    size_t pending_n;
+};
+
+struct gate_settings {
+    struct authenticator_settings authenticator;
+    int64_t session_ms_max; /* connections.max.reauth.ms; 0 = unlimited */
+};
+
+struct gate *service_gate(const struct service *s);
+struct authenticator *gate_authenticator(const struct gate *g);
+/* Call it at most once. The gate takes over the token verifier. */
+void gate_configure(struct gate *g, const struct gate_settings *settings);
+/* Refreshes the token verifier, and closes the connections of principals that are now denied. */
+void gate_reload(struct gate *g);
+
+/* Rows of every program. */
+void gate_handle_sasl_handshake(struct request *take_r);
+void gate_handle_sasl_authenticate(struct request *take_r);
+
+/* ---- for the service ---- */
+
+struct gate *gate_new(struct env *env, struct metrics *metrics, struct audit *audit);
+void gate_set_access(struct gate *g, const struct access *access);
+/* Calls back when no job runs, never from inside. */
+void gate_close(struct gate *g, void (*on_closed)(void *arg), void *arg);
+void gate_free(struct gate *g);
+void gate_listener_init(struct gate_listener *l, struct gate *g, enum listener_kind kind,
+                        unsigned methods);
+
+/* Sets caller->session. It may close the connection. */
+void gate_session_open(struct gate_listener *l, struct connection *c, struct caller *caller);
+void gate_session_free(struct gate_session *s);
+/* Whether the next frame is a bare SASL token, for gate_handle_token, instead of a request. */
+bool gate_session_expects_token(const struct gate_session *s);
+void gate_handle_token(struct request *take_r);
+/* Whether the caller still has to authenticate for the first time. */
+bool gate_session_is_pending(const struct gate_session *s);
+/* Notices that a Hello was accepted, which authenticates a node. */
+void gate_session_note_hello(struct gate_session *s);
+/* Returns true if the request may go on. Otherwise the gate has taken it and ends the connection. */
+bool gate_admits(struct request *r);
+
+#endif

@@ -1,0 +1,155 @@
+#include "common/rpc/login.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/security/scram_exchange.h"
+#include "proto/gen/api.h"
+#include "proto/gen/sasl_authenticate.h"
+#include "proto/gen/sasl_handshake.h"
+#include "proto/kafka_error.h"
+
+enum { HANDSHAKE_VERSION = 1, AUTHENTICATE_VERSION = 1, RESPONSE_ARENA_BYTES = 64 << 10 };
+
+struct login {
+    struct env *env;
+    struct credentials *credentials;
+    struct link *link;
+    struct call call;
+    enum scram_mechanism mechanism;
+    bool has_proved;
+    struct scram_exchange exchange;
+};
+
+struct login *login_new(struct env *env, struct credentials *credentials)
+{
+    struct login *l = calloc(1, sizeof *l);
+    ASSERT(l != NULL);
+    l->env = env;
+    l->credentials = credentials;
+    return l;
+}
+
+void login_free(struct login *l)
+{
+    if (l != NULL) explicit_bzero(l, sizeof *l);
+    free(l);
+}
+
+static void give_up(struct login *l, const char *why)
+{
+    const struct credentials *c = l->credentials;
+    err_set(&l->credentials->rejection, "cannot log in to %s as %.*s with %s: %s",
+            link_name(l->link), (int)c->user.n, (const char *)c->user.at,
+            scram_mechanism_name(l->mechanism), why);
+    link_reject(l->link, STATUS_DENIED);
+}
+
+/* Whether there is a response to look at. If the link has failed, it has dealt with that itself. */
+static bool has_response(struct login *l, enum status result)
+{
+    if (link_state(l->link) != LINK_HELLO) return false;
+    if (result != STATUS_OK) link_reject(l->link, result);
+    return result == STATUS_OK;
+}
+
+static void on_token(struct call *call, enum status result, struct reader *body);
+
+static void send_token(struct login *l)
+{
+    struct writer w;
+    call_begin(&l->call, l->link, API_SASL_AUTHENTICATE, AUTHENTICATE_VERSION, &w);
+    sasl_authenticate_request_encode(&w, AUTHENTICATE_VERSION,
+                                     &(struct sasl_authenticate_request){ .auth_bytes =
+                                                                              l->exchange.reply });
+    call_send_hello(&l->call, &w, on_token);
+}
+
+static void continue_exchange(struct login *l, struct slice token)
+{
+    const char *why = l->has_proved ? scram_client_verify(&l->exchange, token)
+                                    : scram_client_prove(&l->exchange, l->mechanism,
+                                                         l->credentials->password, token);
+    if (why != NULL) {
+        give_up(l, why);
+    } else if (l->has_proved) {
+        link_accept(l->link);
+    } else {
+        l->has_proved = true;
+        send_token(l);
+    }
+}
+
+static void on_token(struct call *call, enum status result, struct reader *body)
+{
+    struct login *l = CONTAINER_OF(call, struct login, call);
+    struct sasl_authenticate_response response;
+    struct arena arena;
+    if (!has_response(l, result)) return;
+    arena_init(&arena, RESPONSE_ARENA_BYTES);
+    sasl_authenticate_response_decode(body, AUTHENTICATE_VERSION, &arena, &response);
+    if (!reader_ok(body))
+        link_reject(l->link, STATUS_MALFORMED);
+    else if (response.error_code != KAFKA_NONE)
+        give_up(l, "the user or the password is wrong, or the user is denied");
+    else
+        continue_exchange(l, response.auth_bytes);
+    arena_close(&arena);
+}
+
+/* The server closes the connection after this error, so the switch takes effect on the next one. */
+static void on_mechanism_unsupported(struct login *l, const struct string_array *offered)
+{
+    enum scram_mechanism other = l->mechanism == SCRAM_SHA_256 ? SCRAM_SHA_512 : SCRAM_SHA_256;
+    for (uint32_t i = 0; i < offered->n && l->credentials->may_switch_mechanism; i++) {
+        if (!slice_equal_text(offered->at[i], scram_mechanism_name(other))) continue;
+        l->credentials->mechanism = other;
+        link_reject(l->link, STATUS_BUSY);
+        return;
+    }
+    give_up(l, "the listener does not offer that mechanism");
+}
+
+static void begin_exchange(struct login *l)
+{
+    uint8_t random[SCRAM_RANDOM_BYTES];
+    env_random(l->env, random, sizeof random);
+    scram_client_begin(&l->exchange, l->credentials->user, random);
+    send_token(l);
+}
+
+static void on_handshake(struct call *call, enum status result, struct reader *body)
+{
+    struct login *l = CONTAINER_OF(call, struct login, call);
+    struct sasl_handshake_response response;
+    struct arena arena;
+    if (!has_response(l, result)) return;
+    arena_init(&arena, RESPONSE_ARENA_BYTES);
+    sasl_handshake_response_decode(body, HANDSHAKE_VERSION, &arena, &response);
+    if (!reader_ok(body))
+        link_reject(l->link, STATUS_MALFORMED);
+    else if (response.error_code == KAFKA_NONE)
+        begin_exchange(l);
+    else if (response.error_code == KAFKA_ILLEGAL_SASL_STATE)
+        link_accept(l->link);
+    else
+        on_mechanism_unsupported(l, &response.mechanisms);
+    arena_close(&arena);
+}
+
+void login_start(struct login *l, struct link *k)
+{
+    struct writer w;
+    if (l->credentials->rejection.text[0] != '\0') {
+        link_reject(k, STATUS_DENIED);
+        return;
+    }
+    l->link = k;
+    l->mechanism = l->credentials->mechanism;
+    l->has_proved = false;
+    call_begin(&l->call, k, API_SASL_HANDSHAKE, HANDSHAKE_VERSION, &w);
+    sasl_handshake_request_encode(&w, HANDSHAKE_VERSION,
+                                  &(struct sasl_handshake_request){
+                                      slice_of_text(scram_mechanism_name(l->mechanism)) });
+    call_send_hello(&l->call, &w, on_handshake);
+}

@@ -1,0 +1,29 @@
+/* The client's side of SCRAM on a link, for the CLI. A login runs each time the link connects, and
+ * then accepts the link or rejects it. DENIED means that trying again is pointless.
+ *
+ * Owned by the link's owner and used only on its loop, which it blocks for one PBKDF2. */
+#ifndef FLOTILLA_RPC_LOGIN_H
+#define FLOTILLA_RPC_LOGIN_H
+
+#include "common/rpc/call.h"
+#include "common/security/scram.h"
+
+/* Shared by all links of a program, and outlives them. */
+struct credentials {
+    struct slice user; /* a valid principal name */
+    struct slice password;
+    enum scram_mechanism mechanism;
+    bool may_switch_mechanism; /* if a server offers only the other one */
+    /* Why a server rejected them; empty until then. They are not sent again afterwards. */
+    struct err rejection;
+};
+
+struct login;
+
+struct login *login_new(struct env *env, struct credentials *credentials);
+/* Call it from the link's on_connected. A server without SASL accepts the link as it is. */
+void login_start(struct login *l, struct link *k);
+/* After the link has closed. Accepts NULL. */
+void login_free(struct login *l);
+
+#endif

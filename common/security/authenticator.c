@@ -1,0 +1,182 @@
+#include "common/security/authenticator.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/base/hash_table.h"
+#include "common/security/access.h"
+#include "common/security/password_checker.h"
+
+enum {
+    FAILURES_MAX = 10, /* of one address in FAILURE_WINDOW_MS; then its logins are delayed */
+    FAILURE_WINDOW_MS = 60000,
+    PENALTY_MS = 1000,
+    ADDRESSES_MAX = 10000, /* beyond it, the address with the oldest failure is forgotten */
+};
+
+struct failures {
+    struct env_ip ip;
+    uint64_t at_ms[FAILURES_MAX]; /* a ring of the latest ones */
+    uint64_t count;
+    UT_hash_handle hh;
+};
+
+struct authenticator {
+    struct env *env;
+    struct authenticator_settings settings;
+    const struct access *access;
+    struct password_checker *passwords;
+    struct failures *failures; /* ordered by their latest failure */
+    uint8_t own_secret[ACCESS_SECRET_BYTES];
+    bool has_own_secret;
+    uint64_t *successes_total[AUTH_METHODS], *failures_total[AUTH_METHODS];
+};
+
+struct authenticator *authenticator_new(struct env *env, struct metrics *metrics)
+{
+    static const char *const labels[] = { "mechanism", "outcome" };
+    struct authenticator *a = calloc(1, sizeof *a);
+    ASSERT(a != NULL);
+    a->env = env;
+    a->passwords = password_checker_new(env);
+    struct metric_family *logins =
+        metrics_counters(metrics, "authentications_total",
+                         "Authentications and re-authentications, by mechanism and outcome.",
+                         labels, 2);
+    for (enum auth_method m = AUTH_MTLS; m < AUTH_METHODS; m++) {
+        const char *name = auth_method_name(m);
+        a->successes_total[m] = metric_counter(logins, (const char *const[]){ name, "success" });
+        a->failures_total[m] = metric_counter(logins, (const char *const[]){ name, "failure" });
+    }
+    return a;
+}
+
+void authenticator_configure(struct authenticator *a, const struct authenticator_settings *settings)
+{
+    a->settings = *settings;
+}
+
+static bool has_user(void *arg, struct slice user)
+{
+    return authenticator_credential(arg, user, AUTH_PLAIN) != NULL;
+}
+
+void authenticator_set_access(struct authenticator *a, const struct access *access)
+{
+    a->access = access;
+    password_checker_prune(a->passwords, has_user, a);
+}
+
+void authenticator_free(struct authenticator *a)
+{
+    struct failures *f = a->failures;
+    HASH_CLEAR(hh, a->failures);
+    while (f != NULL) {
+        struct failures *next = f->hh.next;
+        free(f);
+        f = next;
+    }
+    password_checker_free(a->passwords);
+    free(a);
+}
+
+struct env *authenticator_env(const struct authenticator *a)
+{
+    return a->env;
+}
+
+struct password_checker *authenticator_password_checker(const struct authenticator *a)
+{
+    return a->passwords;
+}
+
+struct token_verifier *authenticator_token_verifier(const struct authenticator *a)
+{
+    return a->settings.token_verifier;
+}
+
+/* ---- users ---- */
+
+bool authenticator_knows_users(const struct authenticator *a)
+{
+    return a->access != NULL && !access_lacks_credentials(a->access);
+}
+
+static enum scram_mechanism mechanism_of(enum auth_method method)
+{
+    return method == AUTH_SCRAM_SHA_512 ? SCRAM_SHA_512 : SCRAM_SHA_256;
+}
+
+const struct scram_credential *authenticator_credential(const struct authenticator *a,
+                                                        struct slice user, enum auth_method method)
+{
+    if (a->access == NULL) return NULL;
+    const struct scram_credential *c = access_credential(a->access, user, mechanism_of(method));
+    if (c == NULL && method == AUTH_PLAIN) c = access_credential(a->access, user, SCRAM_SHA_512);
+    return c;
+}
+
+/* The cluster has no secret until it has a user, and until then there is nothing to hide. */
+static struct slice secret_of(struct authenticator *a)
+{
+    struct slice secret = a->access != NULL ? access_secret(a->access) : SLICE_NULL;
+    if (secret.n > 0) return secret;
+    if (!a->has_own_secret) env_random(a->env, a->own_secret, sizeof a->own_secret);
+    a->has_own_secret = true;
+    return slice_of(a->own_secret, sizeof a->own_secret);
+}
+
+/* The stored key is zero, and no known input has that hash. */
+void authenticator_fake_credential(struct authenticator *a, struct slice user,
+                                   enum auth_method method, struct scram_credential *out)
+{
+    *out = (struct scram_credential){ .mechanism = mechanism_of(method),
+                                      .iterations = SCRAM_ITERATIONS_DEFAULT,
+                                      .salt_bytes = SCRAM_SALT_BYTES_DEFAULT };
+    scram_hmac(out->mechanism, secret_of(a), user, out->salt);
+}
+
+bool authenticator_admits(const struct authenticator *a, const struct principal *principal,
+                          enum auth_method method)
+{
+    const struct authenticator_settings *s = &a->settings;
+    bool uses_password =
+        method == AUTH_PLAIN || method == AUTH_SCRAM_SHA_256 || method == AUTH_SCRAM_SHA_512;
+    if (s->is_denied != NULL && s->is_denied(s->owner, principal)) return false;
+    return !uses_password || authenticator_credential(a, principal_name(principal), method) != NULL;
+}
+
+/* ---- failures ---- */
+
+static void note_failure(struct authenticator *a, const struct env_ip *ip)
+{
+    struct failures *f;
+    HASH_FIND(hh, a->failures, ip, sizeof *ip, f);
+    bool is_new = f == NULL;
+    if (is_new && HASH_COUNT(a->failures) >= ADDRESSES_MAX) f = a->failures;
+    if (f != NULL)
+        HASH_DELETE(hh, a->failures, f);
+    else
+        f = malloc(sizeof *f);
+    ASSERT(f != NULL);
+    if (is_new) *f = (struct failures){ .ip = *ip };
+    f->at_ms[f->count++ % FAILURES_MAX] = env_now_ms(a->env);
+    HASH_ADD(hh, a->failures, ip, sizeof f->ip, f);
+}
+
+void authenticator_count(struct authenticator *a, enum auth_method method, const struct env_ip *ip,
+                         bool is_success)
+{
+    ASSERT(method != AUTH_NONE);
+    ++*(is_success ? a->successes_total : a->failures_total)[method];
+    if (!is_success) note_failure(a, ip);
+}
+
+uint64_t authenticator_penalty_ms(struct authenticator *a, const struct env_ip *ip)
+{
+    const struct failures *f;
+    HASH_FIND(hh, a->failures, ip, sizeof *ip, f);
+    if (f == NULL || f->count < FAILURES_MAX) return 0;
+    uint64_t oldest_ms = f->at_ms[f->count % FAILURES_MAX];
+    return env_now_ms(a->env) - oldest_ms < FAILURE_WINDOW_MS ? PENALTY_MS : 0;
+}

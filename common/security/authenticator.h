@@ -1,0 +1,55 @@
+/* What all logins of a process share: the users, the denied principals, the token verifier, and the
+ * recent failures of each address. sasl_server.h runs one login against it.
+ *
+ * Owned by the gate of the service and used only on the event loop. */
+#ifndef FLOTILLA_SECURITY_AUTHENTICATOR_H
+#define FLOTILLA_SECURITY_AUTHENTICATOR_H
+
+#include "common/base/metrics.h"
+#include "common/security/scram.h"
+#include "common/security/token_verifier.h"
+
+struct access;
+struct authenticator;
+struct password_checker;
+
+struct authenticator_settings {
+    /* Whether `deny_principals` lists the principal now. May be NULL. */
+    bool (*is_denied)(const void *owner, const struct principal *principal);
+    const void *owner;
+    struct token_verifier *token_verifier; /* NULL without OAUTHBEARER */
+};
+
+struct authenticator *authenticator_new(struct env *env, struct metrics *metrics);
+void authenticator_configure(struct authenticator *a,
+                             const struct authenticator_settings *settings);
+/* Borrowed until the next call. NULL, as at first, means that the users are not known. */
+void authenticator_set_access(struct authenticator *a, const struct access *access);
+/* No login may be left, and the password checker must have stopped. */
+void authenticator_free(struct authenticator *a);
+
+/* Whether a principal that logged in with `method` may still have a session: it is not denied, and
+ * if it used a password, its user still exists. */
+bool authenticator_admits(const struct authenticator *a, const struct principal *principal,
+                          enum auth_method method);
+/* Counts the result of a login. A failure also counts against the address. */
+void authenticator_count(struct authenticator *a, enum auth_method method, const struct env_ip *ip,
+                         bool is_success);
+
+/* ---- for sasl_server.c ---- */
+
+struct env *authenticator_env(const struct authenticator *a);
+struct password_checker *authenticator_password_checker(const struct authenticator *a);
+struct token_verifier *authenticator_token_verifier(const struct authenticator *a);
+bool authenticator_knows_users(const struct authenticator *a);
+/* The credential that `method` checks the user's password against; NULL if there is none. */
+const struct scram_credential *authenticator_credential(const struct authenticator *a,
+                                                        struct slice user, enum auth_method method);
+/* A credential that no password matches. It looks like a real one, and is the same on every attempt
+ * and every node, so that a client cannot find out which users exist. */
+void authenticator_fake_credential(struct authenticator *a, struct slice user,
+                                   enum auth_method method, struct scram_credential *out);
+/* How long a login from this address has to wait before it starts. */
+uint64_t authenticator_penalty_ms(struct authenticator *a, const struct env_ip *ip);
+
+#endif

@@ -1,0 +1,516 @@
+/* links: sim */
+#include "common/rpc/login.h"
+#include "tests/unit/common/rpc/secured.h"
+
+static const char *const USERS[] = { "a,b=c", "alice", "bob" };
+static const uint8_t RANDOM[SCRAM_RANDOM_BYTES] = { 7 };
+
+static int setup_with(void **state, int64_t session_ms_max)
+{
+    struct world *w = *state = world_new(session_ms_max);
+    set_users(w, USERS, 3, PASSWORD);
+    connect_to(w, SASL_PORT);
+    return 0;
+}
+
+static int setup(void **state)
+{
+    return setup_with(state, 0);
+}
+
+static int setup_short_sessions(void **state)
+{
+    return setup_with(state, 5000);
+}
+
+/* Runs the exchange up to the client's proof, which is then in x->reply. */
+static struct slice scram_challenge(struct world *w, struct scram_exchange *x,
+                                    enum scram_mechanism mechanism, const char *user,
+                                    const char *password)
+{
+    assert_int_equal(handshake(w, scram_mechanism_name(mechanism), 1), KAFKA_NONE);
+    scram_client_begin(x, slice_of_text(user), RANDOM);
+    struct sasl_authenticate_response first = authenticate(w, x->reply);
+    assert_int_equal(first.error_code, KAFKA_NONE);
+    assert_null(scram_client_prove(x, mechanism, slice_of_text(password), first.auth_bytes));
+    return arena_slice(&w->arena, first.auth_bytes);
+}
+
+static struct sasl_authenticate_response present_token(struct world *w, const char *id,
+                                                       const char *token)
+{
+    char message[128];
+    snprintf(message, sizeof message, "n,%s,\1auth=Bearer %s\1\1", id, token);
+    assert_int_equal(handshake(w, "OAUTHBEARER", 1), KAFKA_NONE);
+    return authenticate(w, slice_of_text(message));
+}
+
+static void assert_rejected(struct world *w, struct sasl_authenticate_response response)
+{
+    assert_int_equal(response.error_code, KAFKA_SASL_AUTHENTICATION_FAILED);
+    assert_true(
+        slice_equal_text(response.error_message, "Authentication failed: invalid credentials"));
+    assert_int_equal(response.auth_bytes.n, 0);
+    assert_true(is_disconnected(w));
+}
+
+/* ---- mechanisms ---- */
+
+static void scram_authenticates_both_sides_with_either_hash(void **state)
+{
+    struct world *w = *state;
+    struct scram_exchange x;
+    for (enum scram_mechanism m = SCRAM_SHA_256; m <= SCRAM_SHA_512; m++) {
+        connect_to(w, SASL_PORT);
+        scram_challenge(w, &x, m, "a,b=c", PASSWORD);
+        struct sasl_authenticate_response last = authenticate(w, x.reply);
+        assert_null(scram_client_verify(&x, last.auth_bytes));
+        assert_int_equal(last.session_lifetime_ms, 0);
+        assert_string_equal(who_am_i(w), "User:a,b=c");
+    }
+    assert_true(
+        metric(w, "authentications_total{mechanism=\"SCRAM-SHA-512\",outcome=\"success\"}") == 1);
+}
+
+static void wrong_password_is_rejected_after_a_delay(void **state)
+{
+    struct world *w = *state;
+    struct scram_exchange x;
+    scram_challenge(w, &x, SCRAM_SHA_256, "alice", "guess");
+    uint64_t sent_ms = sim_now_ms(w->sim);
+    struct sasl_authenticate_response response = authenticate(w, x.reply);
+    assert_true(sim_now_ms(w->sim) - sent_ms >= 100);
+    assert_rejected(w, response);
+    assert_non_null(sim_process_trace_find(w->server, "login of alice failed: the password is"));
+    connect_to(w, SASL_PORT);
+    assert_rejected(w, log_in(w, "alice", "guess"));
+}
+
+static void replayed_scram_exchange_is_rejected(void **state)
+{
+    struct world *w = *state;
+    struct scram_exchange recorded, again;
+    scram_challenge(w, &recorded, SCRAM_SHA_256, "alice", PASSWORD);
+    assert_int_equal(authenticate(w, recorded.reply).error_code, KAFKA_NONE);
+    connect_to(w, SASL_PORT);
+    scram_challenge(w, &again, SCRAM_SHA_256, "alice", PASSWORD);
+    assert_rejected(w, authenticate(w, recorded.reply));
+}
+
+static const char *salt_of(struct world *w, const char *user)
+{
+    struct scram_exchange x;
+    connect_to(w, SASL_PORT);
+    struct slice challenge = scram_challenge(w, &x, SCRAM_SHA_256, user, PASSWORD);
+    assert_rejected(w, authenticate(w, x.reply));
+    return strstr(arena_text(&w->arena, challenge), ",s=");
+}
+
+static void unknown_user_gets_a_stable_salt_and_the_same_error(void **state)
+{
+    struct world *w = *state;
+    const char *first = salt_of(w, "carol");
+    assert_string_equal(salt_of(w, "carol"), first);
+    assert_string_not_equal(salt_of(w, "dave"), first);
+    connect_to(w, SASL_PORT);
+    assert_rejected(w, log_in(w, "carol", PASSWORD));
+}
+
+static void password_change_during_a_login_rejects_the_old_password(void **state)
+{
+    struct world *w = *state;
+    struct scram_exchange x;
+    scram_challenge(w, &x, SCRAM_SHA_256, "alice", PASSWORD);
+    set_users(w, USERS, 3, "new");
+    assert_rejected(w, authenticate(w, x.reply));
+}
+
+static void remembered_password_needs_no_job_until_it_changes(void **state)
+{
+    struct world *w = *state;
+    sim_options(w->sim)->job_us[ENV_JOB_CRYPTO] = (struct sim_range){ 500000, 500000 };
+    assert_int_equal(log_in(w, "alice", PASSWORD).error_code, KAFKA_NONE);
+    connect_to(w, SASL_PORT);
+    uint64_t begun_ms = sim_now_ms(w->sim);
+    assert_int_equal(log_in(w, "alice", PASSWORD).error_code, KAFKA_NONE);
+    assert_true(sim_now_ms(w->sim) - begun_ms < 100);
+    connect_to(w, SASL_PORT);
+    assert_rejected(w, log_in(w, "alice", "guess"));
+    set_users(w, USERS, 3, "new");
+    connect_to(w, SASL_PORT);
+    assert_rejected(w, log_in(w, "alice", PASSWORD));
+}
+
+static void plain_rejects_another_authorization_id(void **state)
+{
+    static const char token[] = "bob\0alice\0" PASSWORD;
+    struct world *w = *state;
+    assert_int_equal(handshake(w, "PLAIN", 1), KAFKA_NONE);
+    assert_rejected(w, authenticate(w, slice_of(token, sizeof token - 1)));
+}
+
+static void plain_is_not_offered_over_an_unencrypted_network(void **state)
+{
+    struct world *w = *state;
+    raw_close(&w->raw);
+    sim_run_for(w->sim, 5);
+    raw_open(&w->raw, w->remote, "server", SASL_PORT);
+    assert_int_equal(handshake(w, "PLAIN", 1), KAFKA_UNSUPPORTED_SASL_MECHANISM);
+    assert_true(is_disconnected(w));
+}
+
+static void version_0_exchanges_bare_tokens_of_any_size(void **state)
+{
+    struct world *w = *state;
+    set_users(w, USERS + 2, 1, "x");
+    assert_int_equal(handshake(w, "PLAIN", 0), KAFKA_NONE);
+    send_frame(w, slice_of("", 0), plain_token(w, "bob", "x"));
+    struct slice reply = await_frame(w);
+    assert_true(!slice_is_null(reply) && reply.n == 0);
+    assert_string_equal(who_am_i(w), "User:bob");
+    connect_to(w, SASL_PORT);
+    assert_int_equal(handshake(w, "PLAIN", 0), KAFKA_NONE);
+    send_frame(w, slice_of("", 0), slice_of("", 0));
+    assert_true(slice_is_null(await_frame(w)));
+}
+
+static void token_gives_the_principal_and_the_session_lifetime(void **state)
+{
+    struct world *w = *state;
+    assert_int_equal(present_token(w, "", "good-carol").session_lifetime_ms, 60000);
+    assert_string_equal(who_am_i(w), "User:carol");
+    sim_run_for(w->sim, 60000);
+    assert_string_equal(who_am_i(w), "disconnected");
+    connect_to(w, SASL_PORT);
+    assert_rejected(w, present_token(w, "", "bad"));
+    connect_to(w, SASL_PORT);
+    assert_rejected(w, present_token(w, "a=alice", "good-carol"));
+}
+
+static void deliver_key(void *arg)
+{
+    ((struct world *)arg)->is_key_pending = false;
+}
+
+static void token_waits_for_its_key_until_the_deadline(void **state)
+{
+    struct world *w = *state;
+    w->is_key_pending = true;
+    assert_int_equal(present_token(w, "", "good-carol").error_code, DISCONNECTED);
+    connect_to(w, SASL_PORT);
+    sim_at(w->sim, 2000, deliver_key, w);
+    assert_int_equal(present_token(w, "", "good-carol").error_code, KAFKA_NONE);
+}
+
+/* ---- sequence ---- */
+
+static void only_api_versions_is_served_before_authentication(void **state)
+{
+    struct world *w = *state;
+    raw_send(&w->raw, API_API_VERSIONS, 0, "");
+    assert_false(slice_is_null(await_frame(w)));
+    assert_string_equal(who_am_i(w), "disconnected");
+    connect_to(w, SASL_PORT);
+    assert_int_equal(handshake(w, "PLAIN", 1), KAFKA_NONE);
+    assert_string_equal(who_am_i(w), "disconnected");
+    assert_int_equal(w->handled, 1);
+}
+
+static void wrong_mechanism_or_sequence_gets_its_error_code(void **state)
+{
+    struct world *w = *state;
+    assert_int_equal(handshake(w, "GSSAPI", 1), KAFKA_UNSUPPORTED_SASL_MECHANISM);
+    assert_true(is_disconnected(w));
+    connect_to(w, SASL_PORT);
+    assert_int_equal(authenticate(w, plain_token(w, "alice", PASSWORD)).error_code,
+                     KAFKA_ILLEGAL_SASL_STATE);
+    assert_true(is_disconnected(w));
+    connect_to(w, SASL_PORT);
+    assert_int_equal(handshake(w, "PLAIN", 1), KAFKA_NONE);
+    assert_int_equal(handshake(w, "PLAIN", 1), KAFKA_ILLEGAL_SASL_STATE);
+    connect_to(w, OPEN_PORT);
+    assert_int_equal(handshake(w, "PLAIN", 1), KAFKA_ILLEGAL_SASL_STATE);
+    assert_string_equal(who_am_i(w), "User:ANONYMOUS");
+}
+
+static void hello_authenticates_a_node_on_the_control_listener(void **state)
+{
+    struct world *w = *state;
+    connect_to(w, CONTROL_PORT);
+    assert_string_equal(who_am_i(w), "disconnected");
+    connect_to(w, CONTROL_PORT);
+    raw_send(&w->raw, API_HELLO, 0, "");
+    assert_false(slice_is_null(await_frame(w)));
+    sim_run_for(w->sim, 11000);
+    assert_memory_equal(who_am_i(w), "Node:", 5);
+}
+
+static void reauthentication_extends_the_session(void **state)
+{
+    struct world *w = *state;
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(log_in(w, "alice", PASSWORD).session_lifetime_ms, 5000);
+        sim_run_for(w->sim, 4000);
+        assert_string_equal(who_am_i(w), "User:alice");
+    }
+    sim_run_for(w->sim, 1000);
+    assert_string_equal(who_am_i(w), "disconnected");
+    assert_true(metric(w, "sessions_closed_total{reason=\"expired\"}") == 1);
+}
+
+static void expired_version_0_session_is_closed(void **state)
+{
+    struct world *w = *state;
+    assert_int_equal(handshake(w, "PLAIN", 0), KAFKA_NONE);
+    send_frame(w, slice_of("", 0), plain_token(w, "alice", PASSWORD));
+    assert_false(slice_is_null(await_frame(w)));
+    assert_string_equal(who_am_i(w), "User:alice");
+    sim_run_for(w->sim, 5000);
+    assert_string_equal(who_am_i(w), "disconnected");
+}
+
+static void reauthentication_keeps_principal_and_mechanism_and_is_rate_limited(void **state)
+{
+    struct world *w = *state;
+    log_in(w, "alice", PASSWORD);
+    assert_rejected(w, log_in(w, "bob", PASSWORD));
+    connect_to(w, SASL_PORT);
+    log_in(w, "alice", PASSWORD);
+    assert_int_equal(handshake(w, "SCRAM-SHA-256", 1), KAFKA_ILLEGAL_SASL_STATE);
+    assert_true(is_disconnected(w));
+    connect_to(w, SASL_PORT);
+    log_in(w, "alice", PASSWORD);
+    assert_int_equal(log_in(w, "alice", PASSWORD).error_code, KAFKA_NONE);
+    assert_int_equal(handshake(w, "PLAIN", 1), KAFKA_ILLEGAL_SASL_STATE);
+}
+
+/* ---- revocation ---- */
+
+static void deleting_a_user_closes_only_its_connections(void **state)
+{
+    struct world *w = *state;
+    log_in(w, "alice", PASSWORD);
+    set_users(w, USERS, 2, PASSWORD);
+    assert_string_equal(who_am_i(w), "User:alice");
+    set_users(w, USERS, 1, PASSWORD);
+    assert_true(is_disconnected(w));
+    connect_to(w, SASL_PORT);
+    assert_rejected(w, log_in(w, "alice", PASSWORD));
+}
+
+static void denied_principal_is_disconnected_and_cannot_log_in(void **state)
+{
+    struct world *w = *state;
+    present_token(w, "", "good-alice");
+    w->denied = "User:alice";
+    gate_reload(service_gate(w->service));
+    assert_true(is_disconnected(w));
+    connect_to(w, SASL_PORT);
+    assert_rejected(w, log_in(w, "alice", PASSWORD));
+    w->denied = "User:ANONYMOUS";
+    connect_to(w, OPEN_PORT);
+    assert_true(is_disconnected(w));
+    connect_to(w, SASL_PORT);
+    assert_int_equal(log_in(w, "alice", PASSWORD).error_code, KAFKA_NONE);
+}
+
+static void without_users_connections_are_closed_without_a_fatal_error(void **state)
+{
+    struct world *w = *state;
+    set_tables(w, &(struct access_tables){ .are_credentials_withheld = true });
+    assert_int_equal(log_in(w, "alice", PASSWORD).error_code, DISCONNECTED);
+    service_set_access(w->service, NULL);
+    connect_to(w, SASL_PORT);
+    assert_true(is_disconnected(w));
+    assert_true(metric(w, "sessions_closed_total{reason=\"unavailable\"}") == 2);
+}
+
+/* ---- limits ---- */
+
+static void login_deadline_ignores_progress(void **state)
+{
+    struct world *w = *state;
+    for (int s = 0; s < 9; s++) {
+        raw_send(&w->raw, API_API_VERSIONS, 0, "");
+        sim_run_for(w->sim, 1000);
+    }
+    assert_false(is_disconnected(w));
+    sim_run_for(w->sim, 1000);
+    assert_true(is_disconnected(w));
+}
+
+static void frame_limit_rises_at_authentication(void **state)
+{
+    static char large[(64 << 10) + 1];
+    struct world *w = *state;
+    memset(large, 'x', sizeof large - 1);
+    raw_send(&w->raw, API_API_VERSIONS, 0, large);
+    assert_true(slice_is_null(await_frame(w)));
+    connect_to(w, SASL_PORT);
+    log_in(w, "alice", PASSWORD);
+    raw_send(&w->raw, API_PRODUCE, 3, large);
+    assert_false(slice_is_null(await_frame(w)));
+}
+
+static void announced_length_takes_no_memory_before_authentication(void **state)
+{
+    struct world *w = *state;
+    raw_send_bytes(&w->raw, "\0\0\xff\xff\0\x24", 6);
+    sim_run_for(w->sim, 20);
+    assert_true(metric(w, "unauthenticated_memory_bytes") == 4096);
+    assert_int_equal(w->account.used_bytes, 0);
+}
+
+static void on_dialed(struct env_dial *d, enum status result, struct env_stream *take_stream)
+{
+    assert_int_equal(result, STATUS_OK); /* the stream ends with the simulation */
+}
+
+static void full_listener_evicts_a_silent_login_or_refuses_the_newcomer(void **state)
+{
+    static struct env_dial crowd[1024];
+    struct world *w = *state;
+    raw_close(&w->raw);
+    sim_run_for(w->sim, 5);
+    for (size_t i = 0; i < sizeof crowd / sizeof *crowd; i++) {
+        crowd[i] =
+            (struct env_dial){ .to = { "server", SASL_PORT }, .timeout_ms = 500, .cb = on_dialed };
+        env_dial_start(sim_process_env(w->remote), &crowd[i]);
+    }
+    sim_run_for(w->sim, 200);
+    connect_to(w, SASL_PORT);
+    assert_true(is_disconnected(w));
+    assert_true(metric(w, "unauthenticated_connections") == 1024);
+    sim_run_for(w->sim, 1000);
+    connect_to(w, SASL_PORT);
+    assert_int_equal(log_in(w, "alice", PASSWORD).error_code, KAFKA_NONE);
+    assert_true(metric(w, "unauthenticated_connections") == 1023);
+    sim_process_crash(w->remote, SIM_KILL);
+}
+
+static uint64_t login_ms(struct world *w)
+{
+    connect_to(w, SASL_PORT);
+    uint64_t begun_ms = sim_now_ms(w->sim);
+    assert_int_equal(present_token(w, "", "good-alice").error_code, KAFKA_NONE);
+    return sim_now_ms(w->sim) - begun_ms;
+}
+
+static void ten_failures_delay_an_address_for_a_minute(void **state)
+{
+    struct world *w = *state;
+    for (int i = 0; i < 10; i++) {
+        assert_true(login_ms(w) < 100);
+        connect_to(w, SASL_PORT);
+        assert_rejected(w, present_token(w, "", "bad"));
+    }
+    assert_true(login_ms(w) >= 1000);
+    sim_run_for(w->sim, 60000);
+    assert_true(login_ms(w) < 100);
+}
+
+/* The teardown looks for the password in the log. */
+static void malformed_frames_with_a_password_are_not_logged(void **state)
+{
+    struct world *w = *state;
+    send_frame(w, slice_of("", 0), plain_token(w, "alice", PASSWORD));
+    assert_true(is_disconnected(w));
+    connect_to(w, OPEN_PORT);
+    raw_send(&w->raw, API_SASL_AUTHENTICATE, 1, PASSWORD);
+    assert_true(is_disconnected(w));
+    assert_int_equal(sim_process_trace_count(w->server, "bad input"), 2);
+}
+
+static void service_closes_while_a_password_is_being_checked(void **state)
+{
+    struct world *w = *state;
+    sim_options(w->sim)->job_us[ENV_JOB_CRYPTO] = (struct sim_range){ 500000, 500000 };
+    assert_int_equal(handshake(w, "PLAIN", 0), KAFKA_NONE);
+    send_frame(w, slice_of("", 0), plain_token(w, "alice", PASSWORD));
+    sim_run_for(w->sim, 20);
+    assert_int_equal(service_requests(w->service), 1);
+}
+
+/* ---- the CLI's side ---- */
+
+static void on_connected(void *owner, struct link *k)
+{
+    login_start(owner, k);
+}
+
+static void on_link_closed(void *arg)
+{
+    login_free(arg);
+}
+
+static bool link_comes_up(struct world *w, uint16_t port, struct credentials *credentials)
+{
+    static const struct link_events events = { .on_connected = on_connected };
+    struct env *env = sim_process_env(w->remote);
+    struct login *login = login_new(env, credentials);
+    struct link *k = link_new(&(struct link_opts){ .env = env,
+                                                   .name = "server",
+                                                   .to = { "server", port },
+                                                   .events = &events,
+                                                   .owner = login });
+    sim_run_for(w->sim, 2000);
+    bool is_up = link_is_up(k);
+    link_close(k, on_link_closed, login);
+    sim_run_for(w->sim, 20);
+    return is_up;
+}
+
+static void login_switches_to_the_offered_hash_and_sends_a_wrong_password_once(void **state)
+{
+    struct world *w = *state;
+    struct credentials c = { .user = slice_of_text("alice"),
+                             .password = slice_of_text(PASSWORD),
+                             .mechanism = SCRAM_SHA_512,
+                             .may_switch_mechanism = true };
+    assert_true(link_comes_up(w, OPEN_PORT, &c));
+    assert_true(link_comes_up(w, CONTROL_PORT, &c));
+    assert_int_equal(c.mechanism, SCRAM_SHA_256);
+    c.password = slice_of_text("guess");
+    assert_false(link_comes_up(w, CONTROL_PORT, &c));
+    assert_non_null(strstr(c.rejection.text, "the user or the password is wrong"));
+    assert_true(
+        metric(w, "authentications_total{mechanism=\"SCRAM-SHA-256\",outcome=\"failure\"}") == 1);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define SHORT_SESSIONS(name) cmocka_unit_test_setup_teardown(name, setup_short_sessions, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(scram_authenticates_both_sides_with_either_hash),
+        TEST(wrong_password_is_rejected_after_a_delay),
+        TEST(replayed_scram_exchange_is_rejected),
+        TEST(unknown_user_gets_a_stable_salt_and_the_same_error),
+        TEST(password_change_during_a_login_rejects_the_old_password),
+        TEST(remembered_password_needs_no_job_until_it_changes),
+        TEST(plain_rejects_another_authorization_id),
+        TEST(plain_is_not_offered_over_an_unencrypted_network),
+        TEST(version_0_exchanges_bare_tokens_of_any_size),
+        TEST(token_gives_the_principal_and_the_session_lifetime),
+        TEST(token_waits_for_its_key_until_the_deadline),
+        TEST(only_api_versions_is_served_before_authentication),
+        TEST(wrong_mechanism_or_sequence_gets_its_error_code),
+        TEST(hello_authenticates_a_node_on_the_control_listener),
+        SHORT_SESSIONS(reauthentication_extends_the_session),
+        SHORT_SESSIONS(expired_version_0_session_is_closed),
+        TEST(reauthentication_keeps_principal_and_mechanism_and_is_rate_limited),
+        TEST(deleting_a_user_closes_only_its_connections),
+        TEST(denied_principal_is_disconnected_and_cannot_log_in),
+        TEST(without_users_connections_are_closed_without_a_fatal_error),
+        TEST(login_deadline_ignores_progress),
+        TEST(frame_limit_rises_at_authentication),
+        TEST(announced_length_takes_no_memory_before_authentication),
+        TEST(full_listener_evicts_a_silent_login_or_refuses_the_newcomer),
+        TEST(ten_failures_delay_an_address_for_a_minute),
+        TEST(malformed_frames_with_a_password_are_not_logged),
+        TEST(service_closes_while_a_password_is_being_checked),
+        TEST(login_switches_to_the_offered_hash_and_sends_a_wrong_password_once),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
