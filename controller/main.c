@@ -1,3 +1,4 @@
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "common/program/program.h"
@@ -57,5 +58,6 @@ int main(int argc, char **argv)
         .recover = recover,
         .recover_free = free_recovery,
     };
+    umask(S_IRWXG | S_IRWXO); /* the metadata log and its snapshots hold SCRAM keys */
     return program_main(&program, argc, argv, environ);
 }

@@ -192,7 +192,7 @@ static void on_timer(struct env_timer *t)
 static void write_work(struct env_job *job)
 {
     struct image_file *f = CONTAINER_OF(job, struct image_file, job);
-    f->result = durable_replace(f->env, f->path, buf_slice(f->bytes));
+    f->result = durable_replace_private(f->env, f->path, buf_slice(f->bytes));
 }
 
 static void on_written(struct env_job *job)

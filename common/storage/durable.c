@@ -131,6 +131,11 @@ enum status durable_replace_in_place(struct env *env, const char *path, struct s
     return replace(env, path, content, ENV_OPEN_IN_PLACE);
 }
 
+enum status durable_replace_private(struct env *env, const char *path, struct slice content)
+{
+    return replace(env, path, content, ENV_OPEN_PRIVATE);
+}
+
 enum status durable_read(struct env *env, const char *path, size_t bytes_max, struct buf **out)
 {
     struct env_file *file;

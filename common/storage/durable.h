@@ -33,6 +33,8 @@ enum status durable_rename(struct env *env, const char *from, const char *to);
 enum status durable_replace(struct env *env, const char *path, struct slice content);
 /* The same for a file that will be overwritten in place afterwards (ENV_OPEN_IN_PLACE). */
 enum status durable_replace_in_place(struct env *env, const char *path, struct slice content);
+/* The same for a file that only its owner may read (ENV_OPEN_PRIVATE). */
+enum status durable_replace_private(struct env *env, const char *path, struct slice content);
 /* All of a file. OK, NOT_FOUND, TOO_BIG, IO, DENIED. */
 enum status durable_read(struct env *env, const char *path, size_t bytes_max, struct buf **out);
 

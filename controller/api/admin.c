@@ -74,6 +74,10 @@ static const struct forwarded forwarded[] = {
     { API_LIST_PARTITION_REASSIGNMENTS, admin_serve_list_partition_reassignments },
     { API_DESCRIBE_QUORUM, admin_serve_describe_quorum },
     { API_UNREGISTER_BROKER, admin_serve_unregister_broker },
+    { API_CREATE_ACLS, admin_serve_create_acls },
+    { API_DELETE_ACLS, admin_serve_delete_acls },
+    { API_ALTER_CLIENT_QUOTAS, admin_serve_alter_client_quotas },
+    { API_ALTER_USER_SCRAM_CREDENTIALS, admin_serve_alter_user_scram_credentials },
 };
 
 static const struct forwarded *forwarded_find(const struct forward_request *q)

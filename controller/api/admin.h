@@ -79,5 +79,9 @@ void admin_serve_alter_partition_reassignments(struct admin_call *take_c);
 void admin_serve_list_partition_reassignments(struct admin_call *take_c);
 void admin_serve_describe_quorum(struct admin_call *take_c);
 void admin_serve_unregister_broker(struct admin_call *take_c);
+void admin_serve_create_acls(struct admin_call *take_c);
+void admin_serve_delete_acls(struct admin_call *take_c);
+void admin_serve_alter_client_quotas(struct admin_call *take_c);
+void admin_serve_alter_user_scram_credentials(struct admin_call *take_c);
 
 #endif

@@ -17,6 +17,9 @@ const struct api_row controller_api_table[] = {
     ROW(API_CREATE_TOPICS, API_METADATA_WRITE, NULL, create_topics,
         "Create on Cluster or Topic; DescribeConfigs on Topic to see its settings"),
     ROW(API_DELETE_TOPICS, API_METADATA_WRITE, NULL, delete_topics, "Delete on Cluster or Topic"),
+    ROW(API_DESCRIBE_ACLS, API_METADATA_READ, NULL, describe_acls, "Describe on Cluster"),
+    ROW(API_CREATE_ACLS, API_METADATA_WRITE, NULL, create_acls, "Alter on Cluster"),
+    ROW(API_DELETE_ACLS, API_METADATA_WRITE, NULL, delete_acls, "Alter on Cluster"),
     ROW(API_DESCRIBE_CONFIGS, API_METADATA_READ, NULL, describe_configs,
         "DescribeConfigs on Topic, Group or Cluster"),
     ROW(API_ALTER_CONFIGS, API_METADATA_WRITE, NULL, alter_configs,
@@ -31,6 +34,14 @@ const struct api_row controller_api_table[] = {
         "Alter on Cluster"),
     ROW(API_LIST_PARTITION_REASSIGNMENTS, API_METADATA_READ, NULL, list_partition_reassignments,
         "Describe on Cluster"),
+    ROW(API_DESCRIBE_CLIENT_QUOTAS, API_METADATA_READ, NULL, describe_client_quotas,
+        "DescribeConfigs on Cluster"),
+    ROW(API_ALTER_CLIENT_QUOTAS, API_METADATA_WRITE, NULL, alter_client_quotas,
+        "AlterConfigs on Cluster"),
+    ROW(API_DESCRIBE_USER_SCRAM_CREDENTIALS, API_METADATA_READ, NULL,
+        describe_user_scram_credentials, "Describe on Cluster"),
+    ROW(API_ALTER_USER_SCRAM_CREDENTIALS, API_METADATA_WRITE, NULL, alter_user_scram_credentials,
+        "Alter on Cluster"),
     ROW(API_DESCRIBE_QUORUM, API_METADATA_READ, NULL, describe_quorum, "Describe on Cluster"),
     ROW(API_UNREGISTER_BROKER, API_METADATA_WRITE, NULL, unregister_broker, "Alter on Cluster"),
     ROW(API_CONTROLLER_DISCOVER, API_METADATA_READ, "controller_discover", controller_discover,
@@ -54,6 +65,8 @@ const struct api_row controller_api_table[] = {
         "Describe on Cluster"),
     ROW(API_ADMIN_COMMAND, API_METADATA_WRITE, "admin_command", admin_command, "Alter on Cluster"),
     ROW(API_FORWARD, API_INTER_BROKER, "forward", forward, "A broker"),
+    ROW(API_REVOKE_CERTIFICATE, API_METADATA_WRITE, "revoke_certificate", revoke_certificate,
+        "Alter on Cluster; Describe on Cluster to list"),
 };
 
 const size_t controller_api_table_n = sizeof controller_api_table / sizeof *controller_api_table;

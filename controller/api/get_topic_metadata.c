@@ -138,7 +138,7 @@ static uint64_t postponed_us(const struct watch *w, uint64_t now_us)
  * certificates. */
 static bool may_have_credentials(const struct caller *caller)
 {
-    return env_ip_is_loopback(&caller->ip);
+    return caller->secure.kind == SECURE_PEER_BROKER || env_ip_is_loopback(&caller->ip);
 }
 
 static bool needs_access(const struct watch *w)

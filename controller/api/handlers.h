@@ -21,6 +21,7 @@ void serve_genesis(struct request *take_r);               /* 1011 */
 void serve_cluster_status(struct request *take_r);        /* 1014 */
 void serve_admin_command(struct request *take_r);         /* 1015 */
 void serve_forward(struct request *take_r);               /* 1016 */
+void serve_revoke_certificate(struct request *take_r);    /* 1019 */
 
 /* ---- Kafka's, direct ---- */
 
@@ -36,6 +37,13 @@ void serve_alter_partition_reassignments(struct request *take_r);
 void serve_list_partition_reassignments(struct request *take_r);
 void serve_describe_quorum(struct request *take_r);
 void serve_unregister_broker(struct request *take_r);
+void serve_describe_acls(struct request *take_r);
+void serve_create_acls(struct request *take_r);
+void serve_delete_acls(struct request *take_r);
+void serve_describe_client_quotas(struct request *take_r);
+void serve_alter_client_quotas(struct request *take_r);
+void serve_describe_user_scram_credentials(struct request *take_r);
+void serve_alter_user_scram_credentials(struct request *take_r);
 bool serve_unsupported(struct request *take_r);
 
 /* ---- "no", in each API's own form ---- */
@@ -62,6 +70,15 @@ void refuse_alter_partition_reassignments(struct request *take_r, enum status wh
 void refuse_list_partition_reassignments(struct request *take_r, enum status why, const char *text);
 void refuse_describe_quorum(struct request *take_r, enum status why, const char *text);
 void refuse_unregister_broker(struct request *take_r, enum status why, const char *text);
+void refuse_describe_acls(struct request *take_r, enum status why, const char *text);
+void refuse_create_acls(struct request *take_r, enum status why, const char *text);
+void refuse_delete_acls(struct request *take_r, enum status why, const char *text);
+void refuse_describe_client_quotas(struct request *take_r, enum status why, const char *text);
+void refuse_alter_client_quotas(struct request *take_r, enum status why, const char *text);
+void refuse_describe_user_scram_credentials(struct request *take_r, enum status why,
+                                            const char *text);
+void refuse_alter_user_scram_credentials(struct request *take_r, enum status why, const char *text);
+void refuse_revoke_certificate(struct request *take_r, enum status why, const char *text);
 
 /* ---- what happens meanwhile ---- */
 

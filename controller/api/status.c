@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "common/base/host_port.h"
+#include "common/security/access.h"
 #include "controller/api/handlers.h"
 #include "controller/api/upgrade.h"
 #include "controller/plan/seen.h"
@@ -175,12 +176,15 @@ static bool add_session(struct status_answer *x, const struct seen *seen,
     struct session_facts f;
     const struct seen_broker *b = seen_broker_find(seen, to->node_id);
     if (b != NULL && b->connected) to->leaders = (int32_t)b->led_n;
+    uint64_t latest_access = access_version(x->controller->access);
+    to->is_access_stale = latest_access != 0;
     if (!sessions_find(x->controller->sessions, to->node_id, &f)) return true;
     to->is_connected = f.is_alive;
     if (f.heard_ms != 0) to->heard_ms_ago = (int64_t)(env_now_ms(x->controller->env) - f.heard_ms);
     to->disk_free_bytes = f.disk_free_bytes;
     to->disk_total_bytes = f.disk_total_bytes;
     to->is_shutting_down = f.is_shutting_down;
+    to->is_access_stale = f.access_version != latest_access;
     return add_strangers(x, &f, running, to);
 }
 
@@ -213,6 +217,7 @@ static bool add_brokers(struct status_answer *x)
         if (!add_listeners(x, row, &to->listeners) || !add_session(x, &seen, &strangers, to))
             return false;
         to->state = slice_of_text(state_of(row, to));
+        if (row->state == BROKER_REMOVED) to->is_access_stale = false;
     }
     return true;
 }

@@ -57,6 +57,7 @@ const struct command broker_commands[] = {
           "  awaiting replacement  its data directory is new; see flotilla broker replace (held in JSON)\n"
           "  shutting down         it is handing over its leaderships before it exits\n"
           "  removed               it was removed from the cluster\n"
+          "\"access stale\" is added while the broker has not confirmed the latest users, ACLs and quotas.\n"
           "REPLICAS counts the replicas assigned to the broker, and LEADERS the partitions that it leads.\n"
           "UNKNOWN counts the broker's replicas that are missing from the cluster metadata, whether they\n"
           "are running or only on disk.\n",

@@ -217,7 +217,8 @@ static void begin(struct cli *cli, const struct cli_opts *opts, const struct arg
         .opts = opts,
         .loop = { .env = opts->env, .run = opts->run, .stop = opts->stop, .arg = opts->arg },
         .args = args,
-        .is_json = strcmp(args_text(args, "output", "table"), "json") == 0,
+        .is_json =
+            args_has(args, "json") || strcmp(args_text(args, "output", "table"), "json") == 0,
         .timeout_ms = (uint64_t)args_number(args, "timeout", TIMEOUT_MS),
     };
     arena_init(&cli->arena, LIMIT_REQUEST_ARENA_BYTES);

@@ -57,6 +57,9 @@ extern const struct command broker_commands[];
 extern const struct command controller_commands[];
 extern const struct command partition_commands[];
 extern const struct command group_commands[];
+extern const struct command user_commands[];
+extern const struct command acl_commands[];
+extern const struct command quota_commands[];
 extern const struct command record_commands[];
 extern const struct command local_commands[];
 

@@ -116,6 +116,7 @@ static json_t *broker_tree(const struct cluster_status_broker *b)
     put(o, "state", show_text(b->state));
     put(o, "is_connected", json_boolean(b->is_connected));
     put(o, "is_shutting_down", json_boolean(b->is_shutting_down));
+    put(o, "is_access_stale", json_boolean(b->is_access_stale));
     put(o, "rack", b->rack.n > 0 ? show_text(b->rack) : json_null());
     put(o, "listeners", listeners_tree(&b->listeners));
     put(o, "folder_id", show_uuid(b->folder_id));
@@ -170,7 +171,11 @@ json_t *status_broker_rows(const struct cluster_status_response *s)
         const struct cluster_status_broker *b = &s->brokers.at[i];
         json_t *row = json_array_get(rows, i);
         char text[16];
-        put(row, "state", state_text(b));
+        json_t *state = state_text(b);
+        put(row, "state",
+            json_sprintf("%s%s", json_string_value(state),
+                         b->is_access_stale ? ", access stale" : ""));
+        json_decref(state);
         put(row, "address", client_address(&b->listeners));
         bool is_told =
             b->disk_free_bytes > 0 || b->disk_total_bytes > 0; /* since this leader leads */

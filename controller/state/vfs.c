@@ -330,9 +330,9 @@ bool vfs_rewrite_page(sqlite3 *db, const uint8_t page[VFS_PAGE_BYTES], uint64_t 
 static unsigned env_flags_of(int flags)
 {
     if (flags & SQLITE_OPEN_READONLY) return ENV_OPEN_READ;
-    if (!(flags & SQLITE_OPEN_CREATE)) return ENV_OPEN_READ | ENV_OPEN_WRITE;
-    return ENV_OPEN_READ | ENV_OPEN_WRITE |
-           (flags & SQLITE_OPEN_EXCLUSIVE ? ENV_OPEN_CREATE : ENV_OPEN_CREATE_OR_OPEN);
+    unsigned writable = ENV_OPEN_READ | ENV_OPEN_WRITE | ENV_OPEN_PRIVATE; /* it holds SCRAM keys */
+    if (!(flags & SQLITE_OPEN_CREATE)) return writable;
+    return writable | (flags & SQLITE_OPEN_EXCLUSIVE ? ENV_OPEN_CREATE : ENV_OPEN_CREATE_OR_OPEN);
 }
 
 static int vfs_open(sqlite3_vfs *base, const char *path, sqlite3_file *file, int flags,

@@ -1,0 +1,102 @@
+/* A change of users, ACLs, quotas or revocations:
+ *
+ * 1. Commit the command. A request that changes nothing commits one too: that proves that this
+ *    controller still leads, and so that its tables were current.
+ * 2. Wait until every live broker reports that it enforces the resulting tables and has them on
+ *    disk, but at most for PROPAGATION_MS.
+ * 3. Respond.
+ *
+ * Once step 1 has succeeded, the request succeeds, also after a timeout or a loss of leadership.
+ * ClusterStatus names the brokers that are behind. */
+#include "controller/api/access_change.h"
+
+enum { PROPAGATION_MS = 2000 };
+
+const struct access *access_of_call(const struct admin_call *c)
+{
+    return store_access(metadata_group_store(c->controller->metadata));
+}
+
+struct admin_outcome access_check_read(struct admin_call *c, enum acl_operation operation)
+{
+    if (!controller_leads(c->controller)) return admin_not_leading(c);
+    return admin_authorize_cluster(c, operation);
+}
+
+struct admin_outcome access_check_change(struct admin_call *c, enum acl_operation operation)
+{
+    struct admin_outcome refusal = access_check_read(c, operation);
+    if (refusal.code != 0) return refusal;
+    struct err err;
+    int32_t level = store_feature_level(metadata_group_store(c->controller->metadata));
+    if (feature_level_require(level, FEATURE_LEVEL_2, "Access control", &err) != STATUS_OK)
+        return admin_fail(c, KAFKA_UNSUPPORTED_VERSION, "%s", err.text);
+    return admin_fine();
+}
+
+struct admin_outcome access_check_count(struct admin_call *c, struct admin_outcome refusal,
+                                        uint64_t changes)
+{
+    if (refusal.code != 0 || changes <= LIMIT_ACCESS_CHANGES) return refusal;
+    return admin_fail(c, KAFKA_INVALID_REQUEST,
+                      "One request may make at most %d changes. Split it into smaller requests.",
+                      LIMIT_ACCESS_CHANGES);
+}
+
+static bool is_awaited(const struct access_change *change, const struct broker_row *broker)
+{
+    struct controller *c = change->call->controller;
+    struct session_facts session;
+    if (broker->state != BROKER_ACTIVE) return false;
+    /* A new leader has not heard from every live broker yet. */
+    if (!sessions_find(c->sessions, broker->node_id, &session) || session.heard_ms == 0)
+        return env_now_ms(c->env) - c->leading_since_ms <
+               (uint64_t)c->config->broker_session_timeout_ms;
+    return session.is_alive && !session.is_shutting_down &&
+           session.access_version < change->version;
+}
+
+static bool has_propagated(struct wait *w)
+{
+    const struct access_change *change = CONTAINER_OF(w, struct access_change, wait);
+    for (size_t i = 0; i < change->brokers.n; i++)
+        if (is_awaited(change, &change->brokers.at[i])) return false;
+    return true;
+}
+
+static void on_propagated(struct wait *w, enum status result)
+{
+    struct access_change *change = CONTAINER_OF(w, struct access_change, wait);
+    for (size_t i = 0; result == STATUS_TIMED_OUT && i < change->brokers.n; i++)
+        if (is_awaited(change, &change->brokers.at[i]))
+            TRACE_WARN(w->controller->env->trace,
+                       "broker has not confirmed a change of users, ACLs or quotas broker=%d "
+                       "version=%llu",
+                       change->brokers.at[i].node_id, (unsigned long long)change->version);
+    change->on_done(change, admin_fine());
+}
+
+static void on_applied(struct command_op *op, enum status result)
+{
+    struct access_change *change = CONTAINER_OF(op, struct access_change, op);
+    struct admin_call *c = change->call;
+    struct admin_outcome outcome = admin_outcome_of(c, result, &op->applied);
+    if (outcome.code != 0 || c->controller->is_stopping) {
+        change->on_done(change, outcome);
+        return;
+    }
+    change->version = access_version(access_of_call(c));
+    if (query_brokers(metadata_group_store(c->controller->metadata), c->arena, &change->brokers) !=
+        STATUS_OK)
+        change->brokers.n = 0;
+    change->wait = (struct wait){ .is_over = has_propagated, .cb = on_propagated };
+    wait_start(c->controller, &change->wait, PROPAGATION_MS);
+}
+
+void access_change_start(struct access_change *change, const struct metadata_command *command)
+{
+    struct admin_call *c = change->call;
+    change->op.cb = on_applied;
+    command_start_as(c->controller->metadata, &change->op, command,
+                     slice_of_text(principal_text(&c->request->principal)));
+}
