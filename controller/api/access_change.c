@@ -95,8 +95,6 @@ static void on_applied(struct command_op *op, enum status result)
 
 void access_change_start(struct access_change *change, const struct metadata_command *command)
 {
-    struct admin_call *c = change->call;
     change->op.cb = on_applied;
-    command_start_as(c->controller->metadata, &change->op, command,
-                     slice_of_text(principal_text(&c->request->principal)));
+    admin_propose(change->call->request, &change->op, command);
 }

@@ -166,6 +166,13 @@ bool admin_decoded(struct admin_call *c)
     return false;
 }
 
+void admin_propose(const struct request *r, struct command_op *op,
+                   const struct metadata_command *command)
+{
+    command_start_as(controller_of(r)->metadata, op, command,
+                     slice_of_text(principal_text(&r->principal)));
+}
+
 void admin_send_on(struct admin_call *take_c)
 {
     ASSERT(take_c->is_forwarded);

@@ -27,6 +27,9 @@ struct admin_call {
 struct admin_call *admin_call_of(struct request *take_r);
 /* Everything was read and nothing is left; else it is answered so. */
 bool admin_decoded(struct admin_call *c);
+/* command_start on behalf of the request's principal, which the log entry records. */
+void admin_propose(const struct request *r, struct command_op *op,
+                   const struct metadata_command *command);
 void admin_begin_answer(struct admin_call *c, struct writer *w);
 void admin_answer(struct admin_call *take_c, struct writer *take_w);
 /* Forwarded, and this controller leads no more: the broker asks the one that does. */

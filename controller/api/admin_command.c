@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "controller/api/admin.h"
 #include "controller/api/handlers.h"
 #include "proto/status_code.h"
 
@@ -83,7 +84,7 @@ void admin_command_propose(struct admin_command *take_c, const struct metadata_c
     }
     take_c->message = message;
     take_c->op.cb = on_applied;
-    command_start(take_c->controller->metadata, &take_c->op, m);
+    admin_propose(take_c->request, &take_c->op, m);
 }
 
 static void on_applied(struct command_op *op, enum status result)

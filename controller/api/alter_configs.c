@@ -325,7 +325,7 @@ static void begin(struct alteration *t)
         m.set_cluster_configs.configs = configs;
     }
     t->op.cb = on_altered;
-    command_start(t->all->call->controller->metadata, &t->op, &m);
+    admin_propose(t->all->call->request, &t->op, &m);
 }
 
 static void on_altered(struct command_op *op, enum status result)

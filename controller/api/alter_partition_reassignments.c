@@ -153,7 +153,7 @@ static void begin(struct reassign *x, const struct found *f,
     if (o.code != 0)
         finish(m, o);
     else
-        command_start(x->call->controller->metadata, &m->op, &command);
+        admin_propose(x->call->request, &m->op, &command);
 }
 
 static void on_assigned(struct command_op *op, enum status result)

@@ -199,7 +199,7 @@ static void begin(struct growth *g)
     g->topic_id = m.create_partitions.topic_id = topic.topic_id;
     g->before = m.create_partitions.partitions_before = topic.partitions;
     g->op.cb = on_created;
-    command_start(g->all->call->controller->metadata, &g->op, &m);
+    admin_propose(g->all->call->request, &g->op, &m);
 }
 
 static bool is_running(struct wait *w)

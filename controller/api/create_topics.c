@@ -325,7 +325,7 @@ static void propose(struct creation *x)
         return;
     }
     x->op.cb = on_created;
-    command_start(c->controller->metadata, &x->op, &m);
+    admin_propose(c->request, &x->op, &m);
 }
 
 /* By this request, when it was asked before. */

@@ -159,7 +159,7 @@ static void begin(struct deletion *d)
     m.delete_topic.topic_id = row.topic_id;
     m.delete_topic.deleted_ms = env_wall_ms(c->controller->env);
     d->op.cb = on_deleting;
-    command_start(c->controller->metadata, &d->op, &m);
+    admin_propose(c->request, &d->op, &m);
 }
 
 static void on_deleting(struct command_op *op, enum status result)

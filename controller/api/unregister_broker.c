@@ -48,7 +48,7 @@ void admin_serve_unregister_broker(struct admin_call *take_c)
     metadata_command_remove_broker_init(&m.remove_broker);
     m.remove_broker.node_id = x->q.broker_id;
     x->op.cb = on_removed;
-    command_start(take_c->controller->metadata, &x->op, &m);
+    admin_propose(take_c->request, &x->op, &m);
 }
 
 static void on_removed(struct command_op *op, enum status result)
