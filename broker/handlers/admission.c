@@ -5,6 +5,7 @@
 #include "broker/context/context.h"
 #include "common/base/assert.h"
 #include "common/net/allow.h"
+#include "common/security/authorizer.h"
 
 static bool is_controller_address(struct broker *b, const struct env_ip *ip)
 {
@@ -88,8 +89,20 @@ static bool is_authorized(struct broker *b, const struct request *r)
     UNREACHABLE();
 }
 
+/* Without metadata every ACL check would fail. Clients give up after an authorization error, but
+ * retry after a disconnect. */
+static bool lacks_acls(const struct broker *b, const struct request *r)
+{
+    return r->listener == LISTENER_KAFKA && cluster_access(b->cluster) == NULL &&
+           authorizer_mode(service_authorizer(r->service)) == AUTHORIZER_ENFORCE;
+}
+
 enum status broker_authorize(void *owner, const struct request *r, struct err *err)
 {
+    if (lacks_acls(owner, r)) {
+        err_set(err, "the broker enforces ACLs and has no metadata yet");
+        return STATUS_DENIED;
+    }
     if (is_authorized(owner, r)) return STATUS_OK;
     err_set(err, "unauthorized inter-broker request from %s",
             r->caller != NULL ? r->caller->address : "a closed connection");
