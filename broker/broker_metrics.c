@@ -1,5 +1,7 @@
 #include "broker/broker_metrics.h"
 
+#include <stdio.h>
+
 #include "broker/group/consumer/modern_group.h"
 #include "broker/group/coordinator.h"
 #include "broker/group/lag.h"
@@ -73,6 +75,22 @@ static double under_replicated(void *arg)
     struct lacking l = { .broker = arg };
     catalog_each(l.broker->catalog, count_lacking, &l);
     return (double)l.n;
+}
+
+static void emit_oldest_transaction(void *arg, struct partition *p)
+{
+    struct partition_facts f;
+    partition_facts(p, &f);
+    if (f.role != REPLICA_LEADER || producers_open_count(partition_producers(p)) == 0) return;
+    char partition[16];
+    snprintf(partition, sizeof partition, "%d", partition_spec(p)->id.partition);
+    metrics_emit(arg, (const char *[]){ partition_spec(p)->topic, partition },
+                 (double)partition_oldest_transaction_ms(p) / 1000);
+}
+
+static void oldest_transactions(void *arg, struct metrics_reading *into)
+{
+    catalog_each(((struct broker *)arg)->catalog, emit_oldest_transaction, into);
 }
 
 static double metadata_version(void *arg)
@@ -254,6 +272,10 @@ void broker_metrics_open(struct broker *b)
                   "Partitions led by this broker that have an assigned replica outside the "
                   "in-sync replica set.",
                   under_replicated, b);
+    metrics_read(m, METRIC_GAUGE, "partition_oldest_transaction_seconds",
+                 "Age of the oldest open transaction, which holds back read_committed consumers. "
+                 "Reported by the partition's leader while a transaction is open.",
+                 (const char *[]){ "topic", "partition" }, 2, oldest_transactions, b);
     metrics_gauge(m, "metadata_version", "Version of the cluster metadata that this broker serves.",
                   metadata_version, b);
     metrics_gauge(m, "controllers_registered",

@@ -33,8 +33,9 @@ struct broker {
     struct coordinator *coordinator; /* of consumer groups */
     struct lag *lag;                 /* theirs, for the metrics */
     struct fetch_sessions *fetch_sessions;
-    struct allow *allow;       /* the configured list */
-    struct allow *controllers; /* addresses of the configured controllers */
+    struct txn_verifier *txn_verifier; /* reaches the transaction coordinators, for Produce */
+    struct allow *allow;               /* the configured list */
+    struct allow *controllers;         /* addresses of the configured controllers */
     /* private */
     struct node_program program;
     int closing; /* parts that are on their way out */

@@ -10,7 +10,8 @@
  * 4 on_change      something moved: a pass, once a turn
  *   on_deadline    max_wait_ms are over: answer what is there
  * gone             the client left: nothing is kept */
-#include "proto/gen/fetch.h"
+#include <stdlib.h>
+
 #include "broker/context/context.h"
 #include "broker/handlers/fetch_budget.h"
 #include "broker/handlers/fetch_session.h"
@@ -18,6 +19,7 @@
 #include "broker/handlers/nearest.h"
 #include "broker/handlers/target.h"
 #include "common/rpc/throttle.h"
+#include "proto/gen/fetch.h"
 
 /* Record batches of one answer, as Kafka's fetch.max.bytes; the first one comes whole, however big. */
 enum { ANSWER_BYTES_MAX = 55 << 20 };
@@ -42,7 +44,8 @@ struct fetch_part {
     size_t refused_bytes; /* of its next batch, if that was read and did not fit into memory */
     struct piece *pieces; /* room for what is found, in every pass the same */
     size_t pieces_max;
-    struct piece one; /* whatever there is of memory: a batch comes */
+    struct fetch_aborted_transaction *aborted; /* from malloc, because every pass has its own */
+    struct piece one;                          /* whatever there is of memory: a batch comes */
 };
 
 struct fetch {
@@ -87,6 +90,8 @@ static void part_let_go(struct fetch_part *part)
 {
     if (part->has_read) partition_read_close(&part->read);
     part->has_read = false;
+    free(part->aborted);
+    part->aborted = NULL;
 }
 
 static void fetch_close(struct fetch *f)
@@ -163,11 +168,30 @@ static void result_reset(struct fetch_part *part)
     part_let_go(part);
 }
 
-static void tell_ends(struct fetch_part *part, uint64_t log_start_offset, uint64_t high_watermark)
+static void tell_ends(struct fetch_part *part, uint64_t log_start_offset,
+                      uint64_t last_stable_offset, uint64_t high_watermark)
 {
+    ASSERT(last_stable_offset <= high_watermark);
     part->result->high_watermark = (int64_t)high_watermark;
-    part->result->last_stable_offset = (int64_t)high_watermark;
+    part->result->last_stable_offset = (int64_t)last_stable_offset;
     part->result->log_start_offset = (int64_t)log_start_offset;
+}
+
+/* The response may end before the read does. */
+static void tell_aborted(struct fetch_part *part, uint64_t end_offset)
+{
+    const struct aborted_lookup *found = &part->read.aborted;
+    if (found->n == 0) return;
+    part->aborted = calloc(found->n, sizeof *part->aborted);
+    ASSERT(part->aborted != NULL);
+    uint32_t n = 0;
+    for (size_t i = 0; i < found->n; i++) {
+        if (found->rows[i].first_offset >= end_offset) continue;
+        part->aborted[n].producer_id = found->rows[i].producer_id;
+        part->aborted[n++].first_offset = (int64_t)found->rows[i].first_offset;
+    }
+    part->result->aborted_transactions.at = part->aborted;
+    part->result->aborted_transactions.n = n;
 }
 
 /* ---- authorization ---- */
@@ -282,7 +306,8 @@ static void make_room(struct fetch_part *part, size_t pieces)
 static void part_take(struct fetch_part *part, enum status result)
 {
     struct fetch *f = part->fetch;
-    tell_ends(part, part->read.log_start_offset, part->read.high_watermark);
+    tell_ends(part, part->read.log_start_offset, part->read.last_stable_offset,
+              part->read.high_watermark);
     if (result != STATUS_OK) {
         struct target t;
         target_find(f->broker, part->topic_name, part->topic_id, part->q->index, -1, &t);
@@ -302,7 +327,10 @@ static void part_take(struct fetch_part *part, enum status result)
     }
     if (!has_records && n < e->n) n = bytes = 0; /* places that compaction kept are no answer */
     part->result->records = (struct records){ .at = part->pieces, .n = (uint32_t)n };
-    bool is_more = n > 0 && entry_offset_end(&e->entries[n - 1]) < part->read.high_watermark;
+    if (n > 0) tell_aborted(part, entry_offset_end(&e->entries[n - 1]));
+    uint64_t end_offset =
+        part->read.is_read_committed ? part->read.last_stable_offset : part->read.high_watermark;
+    bool is_more = n > 0 && entry_offset_end(&e->entries[n - 1]) < end_offset;
     f->is_share_used |= (is_more || n < e->n) && room < requested_room(f, part);
     f->bytes += bytes;
     f->ready += is_more && bytes < room ? room : bytes;
@@ -394,7 +422,7 @@ static bool part_read(struct fetch_part *part)
         part_fail(part, is_behind ? KAFKA_OFFSET_NOT_AVAILABLE : KAFKA_OFFSET_OUT_OF_RANGE, &t);
         return true;
     }
-    tell_ends(part, t.facts.log_start_offset, t.facts.high_watermark);
+    tell_ends(part, t.facts.log_start_offset, t.facts.last_stable_offset, t.facts.high_watermark);
     size_t room = room_for(f, part);
     bool has_room = room > 0 || (f->bytes == 0 && !f->is_throttled);
     if (is_sent_on(part, &t) || has_diverged(part, &t)) return true;
@@ -408,6 +436,7 @@ static bool part_read(struct fetch_part *part)
     part->read = (struct partition_read){ .offset = (uint64_t)part->q->fetch_offset,
                                           .bytes_max = room,
                                           .memory_only = memory_only,
+                                          .is_read_committed = f->q.isolation_level != 0,
                                           .cb = on_read };
     part->has_read = true;
     enum status result;

@@ -22,7 +22,7 @@ enum { TABLE_BYTES = 1024 };
 struct wanted {
     UT_hash_handle hh; /* session->wanted, in the order in which they are read */
     struct fetch_partition asked;
-    int64_t high_watermark, log_start_offset; /* as last told */
+    int64_t high_watermark, last_stable_offset, log_start_offset; /* as last told */
     size_t key_n;
     uint8_t key[]; /* index, topic */
 };
@@ -94,7 +94,7 @@ static void want(struct fetch_sessions *s, struct session *x, struct slice topic
         size_t n = key_of(topic, asked->index, key);
         w = calloc(1, sizeof *w + n);
         ASSERT(w != NULL);
-        w->high_watermark = w->log_start_offset = -1;
+        w->high_watermark = w->last_stable_offset = w->log_start_offset = -1;
         w->key_n = n;
         memcpy(w->key, key, n);
         HASH_ADD_KEYPTR(hh, x->wanted, w->key, n, w);
@@ -294,6 +294,7 @@ enum kafka_error fetch_session_begin(struct fetch_sessions *s, const struct prin
 static bool is_news(const struct wanted *w, const struct fetch_partition_result *r)
 {
     return r->error_code != 0 || r->records.n > 0 || r->high_watermark != w->high_watermark ||
+           r->last_stable_offset != w->last_stable_offset ||
            r->log_start_offset != w->log_start_offset || r->preferred_read_replica >= 0 ||
            r->diverging_epoch.epoch >= 0;
 }
@@ -301,6 +302,7 @@ static bool is_news(const struct wanted *w, const struct fetch_partition_result 
 static void remember(struct wanted *w, const struct fetch_partition_result *r)
 {
     w->high_watermark = r->high_watermark;
+    w->last_stable_offset = r->last_stable_offset;
     w->log_start_offset = r->log_start_offset;
 }
 

@@ -30,6 +30,8 @@ void handle_describe_configs(struct request *take_r);
 void handle_describe_cluster(struct request *take_r);
 void handle_describe_topic_partitions(struct request *take_r);
 void handle_describe_log_dirs(struct request *take_r);
+void handle_describe_producers(struct request *take_r);
+void handle_write_txn_markers(struct request *take_r);
 void handle_list_config_resources(struct request *take_r);
 void handle_consumer_group_heartbeat(struct request *take_r);
 void handle_consumer_group_describe(struct request *take_r);

@@ -127,12 +127,20 @@ static void part_start(struct list_part *part, const struct list_offsets_partiti
     partition_confirm_start(part->partition, &part->confirm);
 }
 
+/* The offset below which this client may read. */
+static uint64_t readable_end(const struct list_part *part)
+{
+    struct partition_facts f;
+    partition_facts(part->partition, &f);
+    return part->list->q.isolation_level != 0 ? f.last_stable_offset : f.high_watermark;
+}
+
 static void part_look(struct list_part *part)
 {
     struct partition_facts f;
     partition_facts(part->partition, &f);
     switch (part->timestamp) {
-    case LATEST: part_offset(part, f.high_watermark, -1, f.term); return;
+    case LATEST: part_offset(part, readable_end(part), -1, f.term); return;
     case EARLIEST:
     case EARLIEST_LOCAL:
         part_offset(part, f.log_start_offset, -1,
@@ -158,6 +166,7 @@ static void on_confirmed(struct partition_confirm *confirm, enum status result)
 static void on_found(struct partition_find *find, enum status result)
 {
     struct list_part *part = CONTAINER_OF(find, struct list_part, find);
+    if (result == STATUS_OK && find->offset >= readable_end(part)) result = STATUS_NOT_FOUND;
     if (result == STATUS_OK)
         part_offset(part, find->offset, find->found_ms,
                     partition_epoch_at(part->partition, find->offset));

@@ -1,5 +1,5 @@
 /* Produce                                            and when it fails
- * 1 handle_produce    decode, acks, transaction      answered at once for every partition
+ * 1 handle_produce    decode, acks                   answered at once for every partition
  * 2 part_start        target, one checked batch      that partition's error; the others go on
  * 3 partition_append  in the order of the request
  * 4 on_appended       error, offset, hint            outcome unknown: 7 or 20, the client repeats
@@ -10,13 +10,16 @@
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 #include "common/base/feature_level.h"
+#include "proto/txn_marker.h"
 
 enum {
     /* A record is answered when it is on a majority's disks, never at once: a client that gives less
      * time than that takes would never hear that its records are there. */
     PATIENCE_MIN_MS = 1000,
     PATIENCE_WITHOUT_ANSWER_MS = 30000, /* acks=0: nobody waits; a failure ends the connection */
-    RECORD_ERRORS_MAX = 10000,          /* in one response; further records are not named */
+    VERSION_ABORTABLE = 11,             /* the client knows TRANSACTION_ABORTABLE (KIP-890) */
+    VERSION_IMPLICIT_ENROLMENT = 12,
+    RECORD_ERRORS_MAX = 10000, /* in one response; further records are not named */
 };
 
 struct produce_part {
@@ -38,9 +41,6 @@ struct produce {
     uint32_t record_errors_n;
     bool is_starting;
 };
-
-static const char no_transactions[] =
-    "Transactions are not supported. Remove transactional.id from the producer's settings.";
 
 static void on_appended(struct partition_append *append, enum status result);
 static void on_gone(struct request *r);
@@ -116,13 +116,13 @@ static void produce_answer(struct produce *p)
 
 /* ---- one partition ---- */
 
-static enum kafka_error check_batch(const struct produce *p, struct slice bytes, const char **why)
+static enum kafka_error check_batch(const struct produce *p, struct slice bytes,
+                                    struct record_batch *batch, const char **why)
 {
-    struct record_batch batch;
-    enum batch_fault fault = record_batch_check(bytes, &batch);
+    enum batch_fault fault = record_batch_check(bytes, batch);
     *why = fault != BATCH_FINE ? batch_fault_text(fault) : NULL;
     if (fault != BATCH_FINE) return kafka_error_of_fault(fault);
-    if (record_batch_codec(&batch) == CODEC_ZSTD && request_version(p->request) < 7)
+    if (record_batch_codec(batch) == CODEC_ZSTD && request_version(p->request) < 7)
         return KAFKA_UNSUPPORTED_COMPRESSION;
     if (bytes.n > LIMIT_BATCH_BYTES_LEVEL_1 &&
         cluster_feature_level(p->broker->cluster) < FEATURE_LEVEL_2) {
@@ -130,9 +130,10 @@ static enum kafka_error check_batch(const struct produce *p, struct slice bytes,
                "broker, then run `flotilla cluster upgrade --finalize`.";
         return KAFKA_MESSAGE_TOO_LARGE;
     }
-    if ((batch.attributes & BATCH_TRANSACTIONAL) != 0) {
-        *why = no_transactions;
-        return KAFKA_INVALID_REQUEST;
+    /* Some clients send "" for no transactional id. The error code is Kafka's. */
+    if (record_batch_is_transactional(batch) && p->q.transactional_id.n == 0) {
+        *why = "A request with a transactional batch must have a transactional id.";
+        return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     }
     return KAFKA_NONE;
 }
@@ -147,6 +148,7 @@ static void part_start(struct produce_part *part, struct piece records)
 {
     struct produce *p = part->produce;
     const char *why = NULL;
+    struct record_batch batch;
     struct target t;
     target_find(p->broker, part->topic_name, part->topic_id, part->result->index, -1, &t);
     enum kafka_error error = t.is_about_to_serve ? KAFKA_NONE : t.error;
@@ -156,7 +158,7 @@ static void part_start(struct produce_part *part, struct piece records)
         error = KAFKA_INVALID_TOPIC;
         why = "Clients cannot produce to an internal topic.";
     }
-    if (error == KAFKA_NONE) error = check_batch(p, records.slice, &why);
+    if (error == KAFKA_NONE) error = check_batch(p, records.slice, &batch, &why);
     if (error != KAFKA_NONE) {
         part_fail(part, error, why);
         return;
@@ -168,14 +170,45 @@ static void part_start(struct produce_part *part, struct piece records)
         .is_acks_all = p->q.acks == -1,
         .cb = on_appended,
     };
+    if (record_batch_is_transactional(&batch))
+        part->append.txn = (struct append_txn){
+            .verifier = p->broker->txn_verifier,
+            .transactional_id = p->q.transactional_id,
+            .may_enrol = request_version(p->request) >= VERSION_IMPLICIT_ENROLMENT,
+        };
     part->result->log_start_offset = (int64_t)t.facts.log_start_offset;
     part->is_waiting = true;
     p->waiting++;
     partition_append_start(t.hosted, &part->append);
 }
 
-static enum kafka_error error_of(const struct partition_append *append, enum status result)
+/* NOT_ENOUGH_REPLICAS is what Kafka sends for an unavailable coordinator, because every client
+ * retries it. */
+static const struct {
+    enum kafka_error error;
+    const char *reason;
+} refusals[] = {
+    [TXN_NOT_ENROLLED] = { KAFKA_INVALID_TXN_STATE,
+                           "The partition is not part of an ongoing transaction of this producer." },
+    [TXN_FENCED] = { KAFKA_INVALID_PRODUCER_EPOCH,
+                     "The producer is fenced by a newer epoch, or its transaction has timed out." },
+    [TXN_UNKNOWN_PRODUCER] = { KAFKA_INVALID_PRODUCER_ID_MAPPING,
+                               "The producer id does not belong to this transactional id." },
+    [TXN_UNAVAILABLE] = { KAFKA_NOT_ENOUGH_REPLICAS,
+                          "The transaction coordinator is unavailable, or the partition has too "
+                          "many open transactions." },
+};
+
+static enum kafka_error error_of(const struct produce_part *part, enum status result)
 {
+    const struct partition_append *append = &part->append;
+    if (result == STATUS_REFUSED && append->txn.verdict == TXN_NOT_ENROLLED &&
+        request_version(part->produce->request) >= VERSION_ABORTABLE)
+        return KAFKA_TRANSACTION_ABORTABLE;
+    if (result == STATUS_REFUSED) return refusals[append->txn.verdict].error;
+    if (result == STATUS_CONFLICT) return KAFKA_INVALID_TXN_STATE;
+    /* The coordinator may have learned of feature level 2 before this broker. */
+    if (result == STATUS_UNSUPPORTED_VERSION) return KAFKA_NOT_ENOUGH_REPLICAS;
     if (result == STATUS_INVALID) return KAFKA_INVALID_RECORD;
     if (result == STATUS_UNREACHABLE)
         return append->was_appended ? KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND
@@ -186,6 +219,12 @@ static enum kafka_error error_of(const struct partition_append *append, enum sta
 static const char *reason_of(const struct partition_append *append, enum status result)
 {
     if (append->reason != NULL) return append->reason;
+    if (result == STATUS_REFUSED) return refusals[append->txn.verdict].reason;
+    if (result == STATUS_CONFLICT)
+        return "The batch is not transactional, but its producer has an open transaction here.";
+    if (result == STATUS_UNSUPPORTED_VERSION)
+        return "Transactions need feature level 2. Upgrade every controller and broker, then run "
+               "`flotilla cluster upgrade --finalize`.";
     if (result == STATUS_UNREACHABLE)
         return "The partition has fewer in-sync replicas than min.insync.replicas.";
     if (result == STATUS_TOO_BIG)
@@ -220,7 +259,7 @@ static void on_appended(struct partition_append *append, enum status result)
         part->result->base_offset = (int64_t)append->base_offset;
         part->result->log_append_time_ms = append->log_append_time_ms;
     } else {
-        part_fail(part, error_of(append, result), reason_of(append, result));
+        part_fail(part, error_of(part, result), reason_of(append, result));
         name_bad_records(part);
     }
     ASSERT(p->waiting > 0);
@@ -260,24 +299,18 @@ static bool lay_out(struct produce *p)
     return true;
 }
 
-static enum kafka_error check_request(const struct produce *p, const char **why)
+static enum kafka_error check_request(const struct produce *p)
 {
-    *why = NULL;
     if (p->q.transactional_id.n > 0 &&
         !request_may_transactional_id(p->request, ACL_OP_WRITE, p->q.transactional_id))
         return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     if (p->q.acks < -1 || p->q.acks > 1) return KAFKA_INVALID_REQUIRED_ACKS;
-    if (p->q.transactional_id.n > 0) { /* some clients write "" for none */
-        *why = no_transactions;
-        return KAFKA_INVALID_REQUEST;
-    }
     return KAFKA_NONE;
 }
 
 static void start_all(struct produce *p)
 {
-    const char *why;
-    enum kafka_error error = check_request(p, &why);
+    enum kafka_error error = check_request(p);
     uint32_t k = 0;
     for (uint32_t i = 0; i < p->q.topics.n; i++) {
         const struct produce_topic *topic = &p->q.topics.at[i];
@@ -287,7 +320,7 @@ static void start_all(struct produce *p)
                 : KAFKA_NONE;
         for (uint32_t j = 0; j < p->q.topics.at[i].partitions.n; j++, k++) {
             if (error != KAFKA_NONE)
-                part_fail(&p->parts[k], error, why);
+                part_fail(&p->parts[k], error, NULL);
             else if (denial != KAFKA_NONE)
                 part_fail(&p->parts[k], denial, NULL);
             else

@@ -23,7 +23,7 @@ static double ratio_of(const struct share *s)
     return s->all_bytes == 0 ? 0 : (double)s->dirty_bytes / (double)s->all_bytes;
 }
 
-/* What is committed, no longer written to, and old enough: min.compaction.lag.ms. */
+/* What is stable, no longer written to, and old enough: min.compaction.lag.ms. */
 static size_t compactable(const struct cleaning_log *log, const struct topic_config *config,
                           int64_t now_ms)
 {
@@ -32,7 +32,7 @@ static size_t compactable(const struct cleaning_log *log, const struct topic_con
         const struct rlog_segment_facts *s = &log->segments[n];
         bool is_young = config->min_compaction_lag_ms > 0 &&
                         s->timestamp_max_ms > now_ms - config->min_compaction_lag_ms;
-        if (s->offset_end > log->high_watermark || is_young) break;
+        if (s->offset_end > log->last_stable_offset || is_young) break;
     }
     return n;
 }
@@ -106,6 +106,7 @@ struct cleaning cleaning_plan(const struct cleaning_log *log, const struct topic
                               int64_t now_ms)
 {
     const struct rlog_segment_facts *purged = segment_to_purge(log);
+    if (purged != NULL && purged->offset_end > log->last_stable_offset) purged = NULL;
     if (purged != NULL && purged->last_index < log->below_index)
         return (struct cleaning){ .below_index = purged->last_index + 1,
                                   .is_late = true,

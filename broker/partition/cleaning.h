@@ -9,10 +9,10 @@
 struct cleaning_log {
     const struct rlog_segment_facts *segments; /* oldest first; the last is written to */
     size_t n;
-    uint64_t clean_offset; /* below it each key stands once */
-    uint64_t below_index;  /* raft lets segments wholly below it go; 0: nothing now */
-    uint64_t high_watermark;
-    uint64_t purge_offset; /* records below it are to be erased now; 0: none are */
+    uint64_t clean_offset;       /* below it each key stands once */
+    uint64_t below_index;        /* raft lets segments wholly below it go; 0: nothing now */
+    uint64_t last_stable_offset; /* only segments wholly below it are rewritten */
+    uint64_t purge_offset;       /* records below it are to be erased now; 0: none are */
 };
 
 struct cleaning {

@@ -25,6 +25,7 @@ struct compactor {
     struct env_timer look;
     bool is_stopped, is_running;
     struct replica_compaction run;
+    struct aborted_lookup aborted;
     uint64_t raft_group, replica_id; /* of the run */
     char name[LIMIT_TOPIC_NAME + 16];
     uint64_t begun_ms;
@@ -100,6 +101,24 @@ static void look_at(void *arg, struct partition *p)
 
 /* ---- 2 ---- */
 
+static void on_aborted_found(struct aborted_lookup *lookup, enum status result)
+{
+    struct compactor *c = CONTAINER_OF(lookup, struct compactor, aborted);
+    rlog_compact_take_aborted(&c->run.log, result == STATUS_NOT_LEADER ? STATUS_CANCELED : result,
+                              lookup->rows, lookup->n, lookup->end_offset);
+}
+
+static void find_aborted(struct rlog_compaction *log, uint64_t from_offset)
+{
+    struct compactor *c = CONTAINER_OF(log, struct compactor, run.log);
+    struct partition *p = catalog_replica(c->catalog, c->raft_group, c->replica_id);
+    enum status result = STATUS_CANCELED;
+    c->aborted = (struct aborted_lookup){ .from_offset = from_offset, .cb = on_aborted_found };
+    if (p != NULL) c->aborted.end_offset = partition_aborted_window_end(p, from_offset);
+    if (p == NULL || partition_find_aborted(p, &c->aborted, &result))
+        on_aborted_found(&c->aborted, result);
+}
+
 static void begin(struct compactor *c, const struct choice *chosen)
 {
     const struct partition_spec *spec = partition_spec(chosen->partition);
@@ -114,6 +133,7 @@ static void begin(struct compactor *c, const struct choice *chosen)
                  .delete_retention_ms = spec->config.delete_retention_ms,
                  .purge_offset = chosen->plan.purge_offset,
                  .keys_max = KEYS_MAX,
+                 .find_aborted = find_aborted,
                  .leaves_bytes = catalog_disk_to_leave(c->catalog) },
         .cb = on_compacted,
     };

@@ -14,6 +14,8 @@ struct partition *partition_new(struct partition_shard *shard, const struct part
     p->spec = *spec;
     p->producers = producers_new(PRODUCER_EXPIRATION_MS);
     producers_join(p->producers, &shard->producers, p);
+    p->aborted = aborted_index_new();
+    p->level = FEATURE_LEVEL_1;
     if (shard->content_of != NULL) p->content_type = shard->content_of(spec->id.topic_id);
     if (p->content_type != NULL) p->content = p->content_type->begin();
     list_init(&p->waiting);
@@ -29,6 +31,7 @@ static void partition_end_of_life(struct partition *p)
     env_timer_stop(p->shard->env, &p->busy_timer);
     env_timer_stop(p->shard->env, &p->insync_timer);
     if (p->content_type != NULL) p->content_type->end(p->content);
+    aborted_index_free(p->aborted);
     free(p);
 }
 
@@ -39,6 +42,8 @@ void partition_free(struct partition *p)
     ASSERT(list_is_empty(&p->inflight));
     ASSERT(list_is_empty(&p->watches));
     ASSERT(list_is_empty(&p->replicating));
+    ASSERT(p->verifications == NULL);
+    aborted_cache_forget(p);
     /* The shard may be freed after its last partition. The next new producer starts a round again. */
     env_defer_cancel(&p->shard->producers_round);
     producers_free(p->producers);
@@ -110,6 +115,34 @@ static bool keeps_up(const struct partition *p)
            replica_keeps_up(p->replica);
 }
 
+static bool oldest_open(const struct partition *p, struct producer_state *out)
+{
+    return !p->is_freed && producers_oldest_open(p->producers, out);
+}
+
+uint64_t partition_last_stable_offset(const struct partition *p)
+{
+    struct producer_state oldest;
+    if (!oldest_open(p, &oldest)) return p->high_watermark;
+    uint64_t offset = (uint64_t)oldest.txn_first_offset;
+    ASSERT(offset < p->high_watermark);
+    return offset > p->log_start_offset ? offset : p->log_start_offset;
+}
+
+uint64_t partition_oldest_transaction_ms(const struct partition *p)
+{
+    struct producer_state oldest;
+    if (!oldest_open(p, &oldest)) return 0;
+    /* Batch timestamps come from clients, and are often event times. */
+    uint64_t since_ms = oldest.txn_since_ms != 0 ? oldest.txn_since_ms : p->state_loaded_ms;
+    return env_now_ms(p->shard->env) - since_ms;
+}
+
+const struct producers *partition_producers(const struct partition *p)
+{
+    return p->producers;
+}
+
 void partition_facts(const struct partition *p, struct partition_facts *out)
 {
     *out = (struct partition_facts){
@@ -119,6 +152,7 @@ void partition_facts(const struct partition *p, struct partition_facts *out)
         .is_serving = partition_answers(p),
         .is_following = keeps_up(p),
         .log_start_offset = p->log_start_offset,
+        .last_stable_offset = partition_last_stable_offset(p),
         .high_watermark = p->high_watermark,
         .offset_end = p->high_watermark,
         .is_closing_committed = p->is_closing_committed,
@@ -155,21 +189,52 @@ static void apply_to_content(struct partition *p, const struct entry *e,
             p->spec.topic, p->spec.id.partition, (unsigned long long)e->index, status_text(s));
 }
 
+struct producer_batch producer_batch_of(const struct record_batch *b)
+{
+    struct producer_batch pb = {
+        .producer_id = b->producer_id,
+        .epoch = b->producer_epoch,
+        .sequence_first = b->base_sequence,
+        .count = (uint32_t)b->count,
+        .timestamp_max_ms = b->max_timestamp_ms,
+        .kind = record_batch_is_transactional(b) ? PRODUCER_TRANSACTIONAL : PRODUCER_PLAIN,
+    };
+    if (!record_batch_is_marker(b)) return pb;
+    struct txn_marker marker;
+    enum status s = txn_marker_parse(b, &marker);
+    ASSERT(s == STATUS_OK); /* only brokers write control batches */
+    pb.kind = PRODUCER_MARKER;
+    pb.txn_number = marker.txn_number;
+    pb.coordinator_epoch = marker.coordinator_epoch;
+    return pb;
+}
+
+/* A marker can also reach a partition that was enrolled but never written to. */
+static void index_if_aborted(struct partition *p, const struct entry *e,
+                             const struct record_batch *b)
+{
+    struct txn_marker marker;
+    struct producer_state state;
+    if (txn_marker_parse(b, &marker) != STATUS_OK || marker.outcome != TXN_ABORT) return;
+    if (!producers_state(p->producers, b->producer_id, &state) || state.txn_first_offset < 0)
+        return;
+    aborted_index_add(p->aborted,
+                      (struct aborted_txn){ .producer_id = b->producer_id,
+                                            .first_offset = (uint64_t)state.txn_first_offset,
+                                            .marker_offset = e->offset });
+}
+
 static void apply_batch(struct partition *p, const struct entry *e)
 {
     struct record_batch b;
     enum status s = record_batch_view(e->piece.slice, &b);
     ASSERT(s == STATUS_OK); /* it was checked when it was appended, and by its index record */
     if (b.producer_id >= 0) {
-        struct producer_batch pb = {
-            .producer_id = b.producer_id,
-            .epoch = b.producer_epoch,
-            .sequence_first = b.base_sequence,
-            .count = e->count,
-            .offset = e->offset,
-            .index = e->index,
-            .timestamp_max_ms = e->timestamp_max_ms,
-        };
+        struct producer_batch pb = producer_batch_of(&b);
+        pb.offset = e->offset;
+        pb.index = e->index;
+        if (pb.kind == PRODUCER_TRANSACTIONAL) pb.applied_ms = env_now_ms(p->shard->env);
+        if (pb.kind == PRODUCER_MARKER) index_if_aborted(p, e, &b);
         producers_commit(p->producers, &pb);
     }
     if (p->content_type != NULL) apply_to_content(p, e, &b);
@@ -177,19 +242,49 @@ static void apply_batch(struct partition *p, const struct entry *e)
     p->high_watermark = entry_offset_end(e);
 }
 
-static void apply_log_start(struct partition *p, const struct entry *e)
+static enum status apply_log_start(struct partition *p, const struct entry *e,
+                                   const struct internal_batch *b)
 {
-    struct internal_batch b;
-    struct internal_log_start start = { 0 };
-    enum status s = internal_batch_parse(e->piece.slice, &b);
-    if (s == STATUS_OK) s = internal_batch_parse_log_start(&b, &start);
-    if (s != STATUS_OK)
-        env_fatal(p->shard->env,
-                  "cannot decode a log start entry topic=%s partition=%d index=%llu error=\"%s\"",
-                  p->spec.topic, p->spec.id.partition, (unsigned long long)e->index,
-                  status_text(s));
+    struct internal_log_start start;
+    enum status s = internal_batch_parse_log_start(b, &start);
+    if (s != STATUS_OK) return s;
     if ((uint64_t)start.offset > p->log_start_offset) p->log_start_offset = (uint64_t)start.offset;
     producers_forget_below(p->producers, (uint64_t)start.producers_offset);
+    aborted_index_forget_below(p->aborted, p->log_start_offset);
+    return STATUS_OK;
+}
+
+static enum status apply_level(struct partition *p, const struct entry *e,
+                               const struct internal_batch *b)
+{
+    int32_t level;
+    enum status s = internal_batch_parse_level(b, &level);
+    if (s != STATUS_OK) return s;
+    if (level > FEATURE_LEVEL_NEWEST) return STATUS_UNSUPPORTED_VERSION;
+    if (level > p->level) p->level = level;
+    return STATUS_OK;
+}
+
+static enum status apply_aborted(struct partition *p, const struct entry *e,
+                                 const struct internal_batch *b)
+{
+    return aborted_index_apply_part(p->aborted, e->index, b->payload);
+}
+
+/* To skip an entry would let replicas differ, so one that cannot be applied ends the process. */
+static void apply_internal(struct partition *p, const struct entry *e,
+                           enum status (*apply)(struct partition *p, const struct entry *e,
+                                                const struct internal_batch *b))
+{
+    struct internal_batch b;
+    enum status s = internal_batch_parse(e->piece.slice, &b);
+    if (s == STATUS_OK) s = apply(p, e, &b);
+    if (s != STATUS_OK)
+        env_fatal(p->shard->env,
+                  "cannot apply an internal entry topic=%s partition=%d index=%llu type=%s "
+                  "error=\"%s\"",
+                  p->spec.topic, p->spec.id.partition, (unsigned long long)e->index,
+                  internal_type_text((enum internal_type)e->type), status_text(s));
 }
 
 static void on_apply(void *machine, const struct entry *e)
@@ -197,15 +292,15 @@ static void on_apply(void *machine, const struct entry *e)
     struct partition *p = machine;
     switch (e->type) {
     case ENTRY_BATCH: apply_batch(p, e); return;
-    case ENTRY_LOG_START: apply_log_start(p, e); return;
+    case ENTRY_LOG_START: apply_internal(p, e, apply_log_start); return;
+    case ENTRY_LEVEL: apply_internal(p, e, apply_level); return;
+    case ENTRY_ABORTED: apply_internal(p, e, apply_aborted); return;
     case ENTRY_CLOSING:
         p->is_closing_committed = true;
         p->shard->on_state(p->shard->owner, p);
         return;
     case ENTRY_CONFIGURATION:
     case ENTRY_BARRIER: return;
-    case ENTRY_LEVEL:
-    case ENTRY_ABORTED:
     case ENTRY_COMMAND: break;
     }
     env_fatal(p->shard->env,
@@ -222,6 +317,7 @@ static void on_applied(void *machine, uint64_t index)
         replica_checkpoint(p->replica, p->log_start_offset);
     }
     producers_enforce_budget(p->shard);
+    aborted_propose_if_due(p);
     appends_drain(p);
     partition_wake(p);
 }
@@ -298,7 +394,7 @@ const struct state_machine partition_machine = {
     .closed = on_closed,
 };
 
-/* ---- watching and reading ---- */
+/* ---- watching and confirming ---- */
 
 void partition_wake(struct partition *p)
 {
@@ -320,44 +416,6 @@ void partition_watch(struct partition *p, struct partition_watch *w)
 void partition_unwatch(struct partition_watch *w)
 {
     if (w->node.next != NULL) list_remove(&w->node);
-}
-
-static void on_entries_read(struct rlog_read *op, enum status result)
-{
-    struct partition_read *rd = CONTAINER_OF(op, struct partition_read, entries);
-    rd->cb(rd, result);
-}
-
-bool partition_read_start(struct partition *p, struct partition_read *rd, enum status *result)
-{
-    struct partition_facts f;
-    partition_facts(p, &f);
-    rd->high_watermark = f.high_watermark;
-    rd->log_start_offset = f.log_start_offset;
-    rd->entries = (struct rlog_read){ .cb = on_entries_read };
-    *result = STATUS_OK;
-    struct rlog *log = p->replica != NULL ? replica_log(p->replica) : NULL;
-    if ((!f.is_serving && !f.is_following) || log == NULL)
-        *result = STATUS_NOT_LEADER;
-    else if (rd->offset < f.log_start_offset || rd->offset > f.offset_end)
-        *result = STATUS_OUT_OF_RANGE;
-    if (*result != STATUS_OK || rd->offset >= f.high_watermark) return true;
-    struct replica_facts rf;
-    replica_facts(p->replica, &rf);
-    if (rd->offset >= rf.offset_end)
-        return true; /* a full disk cost the end of the log, and it has not come again yet */
-    rd->entries.from_offset = rd->offset;
-    /* P2: nothing above the high watermark */
-    rd->entries.to_index = rf.applied_index;
-    rd->entries.bytes_max = rd->bytes_max;
-    rd->entries.skip_internal = true;
-    rd->entries.memory_only = rd->memory_only;
-    return rlog_read_start(log, &rd->entries);
-}
-
-void partition_read_close(struct partition_read *rd)
-{
-    rlog_read_close(&rd->entries);
 }
 
 static void on_confirmed(struct replica_confirm *confirm, enum status result)

@@ -7,6 +7,8 @@
  * 3 append_one              size, ISR, records    refused with its reason, nothing was appended. It
  *                           (partition_validate), stays at the head while a job validates it
  *                           producer
+ *                           transaction            it waits aside for the coordinator, then returns
+ *                           (partition_verify)     to the head
  *                           a repeat of what is    joins its waiters, or is answered with the old
  *                           known                  offset
  *                           out of order           said only by who leads for certain (on_proven)
@@ -40,6 +42,7 @@ static void on_deadline(struct env_timer *t);
 static void leave(struct partition_append *a)
 {
     env_timer_stop(a->partition->shard->env, &a->timer);
+    verification_leave(a);
     list_remove(&a->node);
     partition_confirm_forget(&a->proof);
     append_validation_close(a);
@@ -92,6 +95,7 @@ void appends_fail_waiting(struct partition *p, enum status why)
 {
     env_timer_stop(p->shard->env, &p->ready_timer);
     env_timer_stop(p->shard->env, &p->busy_timer);
+    verification_fail_all(p, why);
     while (!list_is_empty(&p->waiting))
         append_answer_later(LIST_ENTRY(p->waiting.next, struct partition_append, node), why);
     insync_fail_all(p, why);
@@ -124,15 +128,13 @@ static struct inflight *inflight_at(struct partition *p, uint64_t index)
     return NULL;
 }
 
-static struct producer_batch producer_of(const struct record_batch *b)
+void append_join_inflight(struct partition_append *a, uint64_t index)
 {
-    return (struct producer_batch){
-        .producer_id = b->producer_id,
-        .epoch = b->producer_epoch,
-        .sequence_first = b->base_sequence,
-        .count = (uint32_t)b->count,
-        .timestamp_max_ms = b->max_timestamp_ms,
-    };
+    struct inflight *f = inflight_at(a->partition, index);
+    ASSERT(f != NULL);
+    a->was_appended = true;
+    list_remove(&a->node);
+    list_push_back(&f->appends, &a->node);
 }
 
 /* What this batch follows is missing. If this replica takes everything since a moment only, it may have
@@ -170,10 +172,19 @@ static void on_proven(struct partition_confirm *proof, enum status result)
 static bool joined_known(struct partition *p, struct partition_append *a, enum status *refused)
 {
     uint64_t offset = 0, index = 0;
-    struct producer_batch pb = producer_of(&a->view);
+    struct producer_batch pb = producer_batch_of(&a->view);
     *refused = STATUS_OK;
     if (a->view.producer_id < 0) return false;
-    switch (producers_check(p->producers, &pb, &offset, &index)) {
+    if (verification_join(p, a)) return true;
+    enum producers_verdict verdict = producers_check(p->producers, &pb, &offset, &index);
+    if (verdict == PRODUCERS_APPEND || verdict == PRODUCERS_MIDDLE ||
+        verdict == PRODUCERS_OUT_OF_ORDER) {
+        *refused = verification_admit(p, a);
+        if (*refused != STATUS_OK || a->queue != NULL) return a->queue != NULL;
+    }
+    /* In transaction version 2 every transaction has a new epoch, which starts at sequence 0. */
+    if (verdict == PRODUCERS_MIDDLE && a->txn.may_enrol) verdict = PRODUCERS_OUT_OF_ORDER;
+    switch (verdict) {
     case PRODUCERS_APPEND: return false;
     case PRODUCERS_MIDDLE:
         if (may_follow_a_refused_one(p)) *refused = STATUS_NOT_LEADER;
@@ -185,14 +196,7 @@ static bool joined_known(struct partition *p, struct partition_append *a, enum s
             a->log_append_time_ms = producers_repeat_timestamp_ms(p->producers, &pb);
         if (!insync_hold(a)) append_answer_later(a, STATUS_OK);
         return true;
-    case PRODUCERS_IN_FLIGHT: {
-        struct inflight *f = inflight_at(p, index);
-        ASSERT(f != NULL);
-        a->was_appended = true;
-        list_remove(&a->node);
-        list_push_back(&f->appends, &a->node);
-        return true;
-    }
+    case PRODUCERS_IN_FLIGHT: append_join_inflight(a, index); return true;
     case PRODUCERS_OUT_OF_ORDER:
         if (may_follow_a_refused_one(p) || may_follow_one_elsewhere(p, offset)) {
             *refused = STATUS_NOT_LEADER;
@@ -205,7 +209,7 @@ static bool joined_known(struct partition *p, struct partition_append *a, enum s
     UNREACHABLE();
 }
 
-static enum status propose(struct partition *p, struct partition_append *a)
+enum status append_propose(struct partition *p, struct partition_append *a)
 {
     struct inflight *f = calloc(1, sizeof *f);
     ASSERT(f != NULL);
@@ -228,9 +232,10 @@ static enum status propose(struct partition *p, struct partition_append *a)
         free(f);
         return s;
     }
-    f->producer = producer_of(&a->view);
+    f->producer = producer_batch_of(&a->view);
     f->producer.offset = f->proposal.offset;
     f->producer.index = f->proposal.index;
+    if (f->producer.kind == PRODUCER_TRANSACTIONAL) f->producer.txn_number = a->txn.number;
     if (f->producer.producer_id >= 0) producers_pend(p->producers, &f->producer);
     a->was_appended = true;
     list_push_back(&p->inflight, &f->node);
@@ -243,13 +248,15 @@ static enum status propose(struct partition *p, struct partition_append *a)
 static enum status append_one(struct partition *p, struct partition_append *a)
 {
     enum status s = check_place(p);
+    if (record_batch_is_marker(&a->view) && (s == STATUS_OK || s == STATUS_DISK_FULL))
+        return marker_append(p, a); /* it lets retention and compaction make room */
     if (s != STATUS_OK) return s;
     if (a->view.bytes.n > (uint64_t)p->spec.config.max_message_bytes) return STATUS_TOO_BIG;
     if (a->is_acks_all && insync_is_too_small(p)) return STATUS_UNREACHABLE;
     s = append_validate(a);
     if (s != STATUS_OK) return s;
     if (joined_known(p, a, &s)) return STATUS_OK;
-    return s != STATUS_OK ? s : propose(p, a);
+    return s != STATUS_OK ? s : append_propose(p, a);
 }
 
 void appends_drain(struct partition *p)
@@ -263,7 +270,7 @@ void appends_drain(struct partition *p)
         if (s == STATUS_BUSY && !env_timer_is_running(&p->busy_timer))
             env_timer_start(p->shard->env, &p->busy_timer, BUSY_RETRY_MS, on_busy_retry);
         if (s == STATUS_NOT_READY || s == STATUS_BUSY) return;
-        if (s == STATUS_DISK_FULL || s == STATUS_UNREACHABLE)
+        if (s == STATUS_DISK_FULL || s == STATUS_UNREACHABLE || s == STATUS_UNSUPPORTED_VERSION)
             p->serves_since_ms = env_now_ms(p->shard->env);
         if (s != STATUS_OK) append_answer_later(a, s);
     }
@@ -286,6 +293,7 @@ void partition_append_start(struct partition *p, struct partition_append *a)
     a->faults = NULL;
     a->faults_n = 0;
     a->validation = NULL;
+    a->queue = NULL;
     a->recompressed_bytes = 0;
     list_init(&a->node);
     enum status s = record_batch_view(a->batch.slice, &a->view);
@@ -313,7 +321,9 @@ static void on_deadline(struct env_timer *t)
 {
     struct partition_append *a = CONTAINER_OF(t, struct partition_append, timer);
     if (!a->was_appended) a->partition->serves_since_ms = env_now_ms(a->partition->shard->env);
-    if (partition_append_is_validating(a))
+    if (a->queue != NULL)
+        verification_fail(a->queue, STATUS_REFUSED);
+    else if (partition_append_is_validating(a))
         append_answer_later(a, STATUS_TIMED_OUT);
     else
         answer_now(a, STATUS_TIMED_OUT);

@@ -109,7 +109,7 @@ void partition_retain(struct partition *p, int64_t wall_ms)
     size_t n;
     struct rlog_segment_facts *segments = rlog_all_segments(log, &n);
     uint64_t start = retention_log_start(segments, n, &p->spec.config, p->log_start_offset,
-                                         p->high_watermark, wall_ms);
+                                         partition_last_stable_offset(p), wall_ms);
     free(segments);
     if (start <= p->log_start_offset) return;
     TRACE_INFO(p->shard->env->trace,
@@ -172,7 +172,7 @@ struct cleaning partition_cleaning(const struct partition *p, int64_t wall_ms)
     struct cleaning_log of = { .clean_offset = facts.clean_offset,
                                .below_index =
                                    replica_compact_below(p->replica, follower_wait_ms(p)),
-                               .high_watermark = p->high_watermark,
+                               .last_stable_offset = partition_last_stable_offset(p),
                                .purge_offset = p->cleaning.purge_offset };
     struct rlog_segment_facts *segments = rlog_all_segments(log, &of.n);
     of.segments = segments;

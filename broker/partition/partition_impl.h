@@ -1,11 +1,19 @@
-/* partition_impl -- the inside of struct partition, for the files of this noun alone: partition.c
- * (machine, facts, reads), partition_append.c (appends, trims), partition_validate.c,
- * partition_insync.c, partition_producers.c, partition_state.c (state files). */
+/* The inside of struct partition, for partition.c and the partition_*.c files alone. */
 #ifndef FLOTILLA_BROKER_PARTITION_PARTITION_IMPL_H
 #define FLOTILLA_BROKER_PARTITION_PARTITION_IMPL_H
 
+#include "broker/partition/aborted.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/retention.h"
+#include "common/base/feature_level.h"
+#include "proto/internal_batch.h"
+#include "proto/txn_marker.h"
+
+/* An internal entry of which at most one is in flight, and which nothing waits for. */
+struct internal_proposal {
+    struct proposal proposal;
+    bool is_running;
+};
 
 /* One entry between append and commit, and who waits for it: its producer, and those who sent the
  * same batch again. */
@@ -23,11 +31,14 @@ struct partition {
     struct partition_spec spec;
     struct replica *replica; /* NULL before it is started and after it is closed */
     struct producers *producers;
+    struct aborted_index *aborted;
+    int32_t level;                           /* of the last ENTRY_LEVEL that was applied, else 1 */
     const struct content_type *content_type; /* NULL: it has no content */
     void *content;
     uint64_t high_watermark;
     uint64_t log_start_offset;
     uint64_t log_start_checkpointed;
+    uint64_t state_loaded_ms;
     bool is_serving;          /* own-term commit applied, still leader */
     uint64_t elected_ms;      /* when it last changed its role */
     uint64_t serves_since_ms; /* and since when nothing was refused for want of room or time */
@@ -41,8 +52,8 @@ struct partition {
     struct list replicating; /* committed appends that wait for min.insync.replicas */
     struct env_timer insync_timer;
     uint64_t insync_poll_ms;
-    struct proposal producer_expiry;
-    bool is_expiring_producers;
+    struct verification_queue *verifications; /* a hash table by producer id */
+    struct internal_proposal producer_expiry, level_entry, aborted_part;
     struct list watches;
     struct env_timer ready_timer, busy_timer;
     struct partition_trim retention; /* its own */
@@ -55,6 +66,9 @@ struct partition {
 
 /* partition.c */
 bool partition_answers(const struct partition *p); /* serving, and a majority was heard lately */
+uint64_t partition_last_stable_offset(const struct partition *p);
+/* What a batch means for the producer table; offset and index are left to the caller. */
+struct producer_batch producer_batch_of(const struct record_batch *b);
 void partition_wake(struct partition *p);
 void partition_hold(struct partition *p);
 void partition_release(struct partition *p);
@@ -62,6 +76,30 @@ void partition_release(struct partition *p);
 void appends_drain(struct partition *p);
 void appends_fail_waiting(struct partition *p, enum status why);
 void append_answer_later(struct partition_append *a, enum status result);
+/* The append at the head of the line becomes an entry, or waits for the entry at the index. */
+enum status append_propose(struct partition *p, struct partition_append *a);
+void append_join_inflight(struct partition_append *a, uint64_t index);
+/* partition_marker.c. With OK the append has left the line. */
+enum status marker_append(struct partition *p, struct partition_append *a);
+/* partition_verify.c. True: the append waits behind a verification of its producer. */
+bool verification_join(struct partition *p, struct partition_append *a);
+/* Checks a new batch against its producer's transaction. With OK it may be appended, unless it now
+ * waits in a->queue. */
+enum status verification_admit(struct partition *p, struct partition_append *a);
+void verification_leave(struct partition_append *a);
+void verification_note_marker(struct partition *p, const struct txn_marker *marker);
+/* REFUSED stands for the verdict TXN_UNAVAILABLE. */
+void verification_fail(struct verification_queue *take_q, enum status why);
+void verification_fail_all(struct partition *p, enum status why);
+/* partition_internal.c. The results are those of replica_propose. */
+enum status internal_propose(struct partition *p, struct internal_proposal *ip,
+                             enum entry_type type, struct buf *take_batch);
+/* With OK, the next entry may need feature level 2. UNSUPPORTED_VERSION: the cluster is below it. */
+enum status internal_require_level_2(struct partition *p);
+int32_t shard_feature_level(const struct partition_shard *shard);
+/* partition_aborted.c */
+void aborted_propose_if_due(struct partition *p);
+void aborted_cache_forget(const struct partition *p);
 /* partition_validate.c. BUSY: a job will call appends_drain. */
 enum status append_validate(struct partition_append *a);
 void append_validation_close(struct partition_append *a);

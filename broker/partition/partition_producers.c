@@ -19,27 +19,16 @@ static size_t replicated_limit(const struct partition_shard *shard)
     return shard->account->limit_bytes / 4 / PRODUCER_BYTES;
 }
 
-static void on_expiry_committed(struct proposal *proposal, enum status result)
-{
-    CONTAINER_OF(proposal, struct partition, producer_expiry)->is_expiring_producers = false;
-}
-
 static void propose_expiry(void *owner, uint64_t below_offset)
 {
     struct partition *p = owner;
-    if (!p->is_serving || p->is_ended || p->replica == NULL || p->is_expiring_producers) return;
+    if (!p->is_serving || p->producer_expiry.is_running) return;
     struct internal_log_start payload = { .offset = (int64_t)p->log_start_offset,
                                           .producers_offset = (int64_t)below_offset };
     struct buf *b =
         internal_batch_producer_expiry(p->shard->account, payload, env_wall_ms(p->shard->env));
-    p->producer_expiry = (struct proposal){
-        .type = ENTRY_LOG_START,
-        .piece = { .buf = b, .slice = buf_slice(b) },
-        .cb = on_expiry_committed,
-    };
     /* If Raft is busy, the next round selects these producers again. */
-    p->is_expiring_producers = replica_propose(p->replica, &p->producer_expiry) == STATUS_OK;
-    buf_unref(b);
+    (void)internal_propose(p, &p->producer_expiry, ENTRY_LOG_START, b);
 }
 
 static void expire_locally(void *owner, uint64_t below_offset)
@@ -62,8 +51,7 @@ static void on_round(struct env_deferred *d)
                 "of memory forgotten=%zu remaining=%zu",
                 before - pool->count, pool->count);
     }
-    bool may_replicate = shard->feature_level != NULL &&
-                         shard->feature_level(shard->feature_level_arg) >= FEATURE_LEVEL_2;
+    bool may_replicate = shard_feature_level(shard) >= FEATURE_LEVEL_2;
     if (may_replicate && pool->count > limit)
         producer_pool_select(pool, pool->count - limit + limit / 8, propose_expiry);
     shard->producers_added_at_round = pool->added;

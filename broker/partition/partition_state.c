@@ -5,6 +5,10 @@
  *   producers (length u32, producers_save), content (length u32, as its type saves it; from version
  *   2 on), CRC32C of all before it
  *
+ * Version 3 has more between the producers and the content: the partition's feature level i32, and
+ * a count u16 of sections, each with tag u16, length u32 and bytes. A replica writes it only after
+ * it has applied an ENTRY_LEVEL.
+ *
  * 1 partition_checkpoint    what it is now; of its content a copy, which may be tens of MB
  * 2 write_work (job)        encode, write, sync    no room: DISK_FULL; any other error ends the process
  * 3 on_written              name it, call back
@@ -22,10 +26,31 @@
 
 enum {
     STATE_MAGIC = 0x464c5053 /* "FLPS" */,
-    STATE_VERSION = 2,
+    STATE_VERSION_LEVEL_1 = 2,
+    STATE_VERSION_SECTIONS = 3,
     FLAG_CLOSING = 1,
     STATE_BYTES_MAX = 64 << 20,
 };
+
+static struct buf *save_aborted(const struct partition *p)
+{
+    return aborted_index_save(p->aborted);
+}
+
+static enum status load_aborted(struct partition *p, struct slice bytes)
+{
+    return aborted_index_load(p->aborted, bytes);
+}
+
+/* Replicated state that needs feature level 2. A section's tag is its position in this table, so new
+ * sections go at the end. `load` replaces the state, and gets no bytes if the file lacks the section. */
+static const struct state_section {
+    struct buf *(*save)(const struct partition *p);
+    enum status (*load)(struct partition *p, struct slice bytes);
+} sections[] = {
+    { save_aborted, load_aborted },
+};
+enum { SECTIONS_N = sizeof sections / sizeof *sections };
 
 struct state_job {
     struct env_job job;
@@ -39,6 +64,8 @@ struct state_job {
     uint64_t high_watermark, log_start_offset;
     uint8_t flags;
     struct slice producers;
+    int32_t level;
+    struct slice sections[SECTIONS_N];
     void *content; /* NULL: none, or it is the partition's already */
     enum status result;
     struct state_checkpoint *checkpoint;
@@ -70,18 +97,30 @@ static void put_part(struct writer *w, struct buf *take_part)
     buf_unref(take_part);
 }
 
+static void put_sections(struct writer *w, const struct partition *p)
+{
+    write_int32(w, p->level);
+    write_uint16(w, SECTIONS_N);
+    for (size_t tag = 0; tag < SECTIONS_N; tag++) {
+        write_uint16(w, (uint16_t)tag);
+        put_part(w, sections[tag].save(p));
+    }
+}
+
 /* All but the content. */
 static struct buf *encode_head(const struct partition *p, uint64_t index)
 {
+    bool has_sections = p->level >= FEATURE_LEVEL_2;
     struct writer w;
     writer_init(&w, NULL);
     write_uint32(&w, STATE_MAGIC);
-    write_uint16(&w, STATE_VERSION);
+    write_uint16(&w, has_sections ? STATE_VERSION_SECTIONS : STATE_VERSION_LEVEL_1);
     write_uint64(&w, index);
     write_uint64(&w, p->high_watermark);
     write_uint64(&w, p->log_start_offset);
     write_uint8(&w, p->is_closing_committed ? FLAG_CLOSING : 0);
     put_part(&w, producers_save(p->producers));
+    if (has_sections) put_sections(&w, p);
     struct buf *head = writer_finish_buf(&w);
     ASSERT(head != NULL);
     return head;
@@ -173,6 +212,19 @@ void partition_import_state(void *machine, struct state_import *op)
     env_spawn(j->env, &j->job, ENV_JOB_OTHER, read_work, on_read);
 }
 
+static void read_sections(struct state_job *j, struct reader *rd)
+{
+    j->level = read_int32(rd);
+    if (j->level > FEATURE_LEVEL_NEWEST) reader_fail(rd, STATUS_UNSUPPORTED_VERSION);
+    for (uint16_t left = read_uint16(rd); left > 0 && reader_ok(rd); left--) {
+        uint16_t tag = read_uint16(rd);
+        if (tag < SECTIONS_N)
+            j->sections[tag] = read_raw(rd, read_uint32(rd));
+        else
+            reader_fail(rd, STATUS_UNSUPPORTED_VERSION);
+    }
+}
+
 static enum status state_decode(struct state_job *j)
 {
     struct slice bytes = buf_slice(j->bytes);
@@ -183,12 +235,14 @@ static enum status state_decode(struct state_job *j)
     struct reader rd = reader_of(body);
     if (read_uint32(&rd) != STATE_MAGIC) return STATUS_CORRUPT;
     uint16_t version = read_uint16(&rd);
-    if (version < 1 || version > STATE_VERSION) return STATUS_UNSUPPORTED_VERSION;
+    if (version < 1 || version > STATE_VERSION_SECTIONS) return STATUS_UNSUPPORTED_VERSION;
     if (read_uint64(&rd) != j->import->index) return STATUS_CORRUPT; /* of another checkpoint */
     j->high_watermark = read_uint64(&rd);
     j->log_start_offset = read_uint64(&rd);
     j->flags = read_uint8(&rd);
     j->producers = read_raw(&rd, read_uint32(&rd));
+    j->level = FEATURE_LEVEL_1;
+    if (version >= STATE_VERSION_SECTIONS) read_sections(j, &rd);
     struct slice content = version < 2 ? SLICE_NULL : read_raw(&rd, read_uint32(&rd));
     enum status s = reader_done(&rd);
     if (s != STATUS_OK) return s;
@@ -222,10 +276,29 @@ static void content_replace(struct partition *p, void *take_content)
     p->content = take_content;
 }
 
+static void state_begin_empty(struct partition *p)
+{
+    producers_free(p->producers);
+    p->producers = producers_new(PRODUCER_EXPIRATION_MS);
+    producers_join(p->producers, &p->shard->producers, p);
+    if (p->content_type != NULL) content_replace(p, p->content_type->begin());
+    for (size_t tag = 0; tag < SECTIONS_N; tag++) (void)sections[tag].load(p, SLICE_NULL);
+    p->level = FEATURE_LEVEL_1;
+    p->high_watermark = p->log_start_offset = p->log_start_checkpointed = 0;
+    p->is_closing_committed = false;
+}
+
 static enum status state_take(struct partition *p, struct state_job *j)
 {
     enum status s = producers_load(p->producers, j->producers);
-    if (s != STATUS_OK) return s;
+    for (size_t tag = 0; tag < SECTIONS_N && s == STATUS_OK; tag++)
+        s = sections[tag].load(p, j->sections[tag]);
+    if (s != STATUS_OK) {
+        state_begin_empty(p); /* half of a state would contradict the high watermark */
+        return s;
+    }
+    p->level = j->level;
+    p->state_loaded_ms = env_now_ms(p->shard->env);
     producers_enforce_budget(p->shard);
     if (j->content != NULL) content_replace(p, j->content);
     j->content = NULL;
@@ -233,16 +306,6 @@ static enum status state_take(struct partition *p, struct state_job *j)
     p->log_start_offset = p->log_start_checkpointed = j->log_start_offset;
     p->is_closing_committed = (j->flags & FLAG_CLOSING) != 0;
     return STATUS_OK;
-}
-
-static void state_begin_empty(struct partition *p)
-{
-    producers_free(p->producers);
-    p->producers = producers_new(PRODUCER_EXPIRATION_MS);
-    producers_join(p->producers, &p->shard->producers, p);
-    if (p->content_type != NULL) content_replace(p, p->content_type->begin());
-    p->high_watermark = p->log_start_offset = p->log_start_checkpointed = 0;
-    p->is_closing_committed = false;
 }
 
 static void on_read(struct env_job *job)

@@ -8,7 +8,7 @@
 #include "common/base/list.h"
 #include "proto/wire.h"
 
-enum { SNAPSHOT_MAGIC = 0x464c5053 /* "FLPS" */, SNAPSHOT_VERSION = 1 };
+enum { SNAPSHOT_MAGIC = 0x464c5053 /* "FLPS" */, SNAPSHOT_PLAIN = 1, SNAPSHOT_TRANSACTIONS = 2 };
 
 struct sequence_range {
     int32_t first, last; /* first may be greater: sequences wrap from 2^31 - 1 to 0 */
@@ -22,18 +22,25 @@ struct sequence_range {
 struct pending {
     struct sequence_range range;
     int16_t epoch;
+    enum producer_batch_kind kind;
+    int64_t txn_number;
     struct list node;
 };
 
 struct producer {
     int64_t id;
     int16_t epoch;
+    uint8_t kept_n;                           /* in this epoch */
+    int32_t coordinator_epoch;                /* as in struct producer_state */
     int64_t used_ms;                          /* the log's time when it last wrote */
+    uint64_t last_offset;                     /* of its last batch or marker */
+    int64_t txn_first_offset;                 /* likewise */
+    uint64_t txn_since_ms;                    /* likewise */
+    int64_t ended_number, verified_number;    /* as in struct producer_txn */
     struct sequence_range kept[BATCHES_KEPT]; /* oldest first */
-    size_t kept_n;                            /* 0 = only pending batches are known */
     struct list pending;                      /* struct pending, oldest first */
-    struct list used;                         /* in producers.by_use while kept_n > 0 */
-    struct list pooled;                       /* in the pool's by_use, likewise */
+    struct list used; /* in producers.by_use or .open; in neither if all its batches are pending */
+    struct list pooled; /* in the pool's by_use while it is in producers.by_use */
     struct producers *table;
     UT_hash_handle hh;
 };
@@ -43,7 +50,10 @@ static_assert(sizeof(struct producer) + 32 <= PRODUCER_BYTES, "the budget counts
 struct producers {
     struct producer *by_id;
     struct list by_use; /* committed ones, longest unused first */
-    size_t committed_n;
+    size_t committed_n; /* in by_use */
+    struct list open;   /* those with an open transaction, by its first offset */
+    size_t open_n;
+    bool has_transactions; /* now or earlier */
     int64_t expiration_ms;
     int64_t newest_ms;          /* the log's time: largest batch time applied */
     struct producer_pool *pool; /* may be NULL */
@@ -60,6 +70,7 @@ struct producers *producers_new(int64_t expiration_ms)
     ASSERT(p != NULL);
     p->expiration_ms = expiration_ms;
     list_init(&p->by_use);
+    list_init(&p->open);
     return p;
 }
 
@@ -71,14 +82,39 @@ void producers_join(struct producers *p, struct producer_pool *pool, void *owner
     p->owner = owner;
 }
 
+static bool is_committed(const struct producer *r)
+{
+    return list_is_linked(&r->used);
+}
+
+static bool has_open_txn(const struct producer *r)
+{
+    return r->txn_first_offset >= 0;
+}
+
 static void unlink_used(struct producers *p, struct producer *r)
 {
-    if (!list_is_linked(&r->used)) return;
+    if (!is_committed(r)) return;
     list_remove(&r->used);
-    p->committed_n--;
+    if (has_open_txn(r))
+        p->open_n--;
+    else
+        p->committed_n--;
     if (p->pool == NULL) return;
     list_remove(&r->pooled);
     p->pool->count--;
+}
+
+static void link_used(struct producers *p, struct producer *r)
+{
+    list_push_back(has_open_txn(r) ? &p->open : &p->by_use, &r->used);
+    if (has_open_txn(r))
+        p->open_n++;
+    else
+        p->committed_n++;
+    if (p->pool == NULL) return;
+    if (!has_open_txn(r)) list_push_back(&p->pool->by_use, &r->pooled);
+    p->pool->count++;
 }
 
 static void pending_free_all(struct producer *r)
@@ -101,6 +137,7 @@ static void producers_clear(struct producers *p)
     HASH_ITER(hh, p->by_id, r, next)
     producer_free(p, r);
     p->newest_ms = 0;
+    p->has_transactions = false;
 }
 
 void producers_free(struct producers *p)
@@ -115,7 +152,7 @@ size_t producers_count(const struct producers *p)
     return HASH_COUNT(p->by_id);
 }
 
-static struct producer *producer_find(struct producers *p, int64_t id)
+static struct producer *producer_find(const struct producers *p, int64_t id)
 {
     struct producer *r;
     HASH_FIND(hh, p->by_id, &id, sizeof id, r);
@@ -130,6 +167,8 @@ static struct producer *producer_get(struct producers *p, int64_t id, int16_t ep
     ASSERT(r != NULL);
     r->id = id;
     r->epoch = epoch;
+    r->coordinator_epoch = -1;
+    r->txn_first_offset = -1;
     list_init(&r->pending);
     list_init(&r->used);
     list_init(&r->pooled);
@@ -156,9 +195,23 @@ static bool same_sequences(const struct sequence_range *a, const struct sequence
     return a->first == b->first && a->last == b->last;
 }
 
-static const struct pending *pending_last(const struct producer *r)
+/* The producer's highest epoch, and the last batch with a sequence in it, if there is one. */
+struct position {
+    int16_t epoch;
+    const struct sequence_range *last;
+};
+
+static struct position position_of(const struct producer *r)
 {
-    return list_is_empty(&r->pending) ? NULL : LIST_ENTRY(r->pending.prev, struct pending, node);
+    struct position at = { .epoch = is_committed(r) ? r->epoch : -1,
+                           .last = r->kept_n > 0 ? &r->kept[r->kept_n - 1] : NULL };
+    LIST_FOR_EACH(node, &r->pending)
+    {
+        const struct pending *q = LIST_ENTRY(node, struct pending, node);
+        if (q->epoch > at.epoch) at = (struct position){ .epoch = q->epoch };
+        if (q->range.first >= 0) at.last = &q->range;
+    }
+    return at;
 }
 
 /* Is this batch one that we have, in this epoch? */
@@ -193,17 +246,17 @@ enum producers_verdict producers_check(struct producers *p, const struct produce
     ASSERT(b->producer_id >= 0);
     ASSERT(b->count >= 1);
     const struct producer *r = producer_find(p, b->producer_id);
-    if (r == NULL) return b->sequence_first == 0 ? PRODUCERS_APPEND : PRODUCERS_MIDDLE;
+    if (r == NULL) return b->sequence_first <= 0 ? PRODUCERS_APPEND : PRODUCERS_MIDDLE;
     enum producers_verdict verdict;
-    const struct pending *last = pending_last(r);
-    const struct sequence_range *before = last != NULL ? &last->range : &r->kept[r->kept_n - 1];
-    int16_t epoch = last != NULL ? last->epoch : r->epoch;
-    *offset = before->offset;
-    if (b->epoch < epoch) return PRODUCERS_FENCED;
-    if (b->epoch > epoch) return b->sequence_first == 0 ? PRODUCERS_APPEND : PRODUCERS_OUT_OF_ORDER;
+    struct position at = position_of(r);
+    *offset = at.last != NULL ? at.last->offset : r->last_offset;
+    if (b->epoch < at.epoch) return PRODUCERS_FENCED;
+    if (b->sequence_first < 0) return PRODUCERS_APPEND;
+    if (b->epoch > at.epoch || at.last == NULL)
+        return b->sequence_first == 0 ? PRODUCERS_APPEND : PRODUCERS_OUT_OF_ORDER;
     if (find_repeat(r, b, &verdict, offset, index)) return verdict;
-    return b->sequence_first == sequence_add(before->last, 1) ? PRODUCERS_APPEND
-                                                              : PRODUCERS_OUT_OF_ORDER;
+    return b->sequence_first == sequence_add(at.last->last, 1) ? PRODUCERS_APPEND
+                                                               : PRODUCERS_OUT_OF_ORDER;
 }
 
 int64_t producers_repeat_timestamp_ms(struct producers *p, const struct producer_batch *b)
@@ -222,6 +275,10 @@ void producers_pend(struct producers *p, const struct producer_batch *b)
     ASSERT(q != NULL);
     q->range = range_of(b);
     q->epoch = b->epoch;
+    q->kind = b->kind;
+    q->txn_number = b->txn_number;
+    if (b->kind == PRODUCER_TRANSACTIONAL && b->txn_number > r->verified_number)
+        r->verified_number = b->txn_number;
     list_init(&q->node);
     list_push_back(&r->pending, &q->node);
 }
@@ -238,23 +295,25 @@ static void pending_settle(struct producer *r, const struct producer_batch *b)
 
 static void kept_add(struct producer *r, const struct producer_batch *b)
 {
+    bool is_stale_marker = b->kind == PRODUCER_MARKER && is_committed(r) && b->epoch < r->epoch;
+    if (is_stale_marker) return;
     if (b->epoch != r->epoch) r->kept_n = 0;
     r->epoch = b->epoch;
+    if (b->sequence_first < 0) return;
     if (r->kept_n == BATCHES_KEPT) memmove(r->kept, r->kept + 1, --r->kept_n * sizeof *r->kept);
     r->kept[r->kept_n] = range_of(b);
     r->kept[r->kept_n++].timestamp_ms = b->timestamp_max_ms;
 }
 
-static void mark_used(struct producers *p, struct producer *r)
+/* A producer keeps its place among the open transactions until its marker. */
+static void mark_used(struct producers *p, struct producer *r, const struct producer_batch *b)
 {
-    bool is_new = !list_is_linked(&r->used);
+    if (has_open_txn(r) && b->kind != PRODUCER_MARKER) return;
+    if (p->pool != NULL) p->pool->added += !is_committed(r);
     unlink_used(p, r);
-    list_push_back(&p->by_use, &r->used);
-    p->committed_n++;
-    if (p->pool == NULL) return;
-    list_push_back(&p->pool->by_use, &r->pooled);
-    p->pool->count++;
-    p->pool->added += is_new;
+    r->txn_first_offset = b->kind == PRODUCER_TRANSACTIONAL ? (int64_t)b->offset : -1;
+    r->txn_since_ms = b->kind == PRODUCER_TRANSACTIONAL ? b->applied_ms : 0;
+    link_used(p, r);
 }
 
 static void committed_forget(struct producers *p, struct producer *r)
@@ -264,6 +323,8 @@ static void committed_forget(struct producers *p, struct producer *r)
         return;
     }
     r->kept_n = 0;
+    r->ended_number = 0;
+    r->coordinator_epoch = -1;
     unlink_used(p, r);
 }
 
@@ -287,7 +348,13 @@ void producers_commit(struct producers *p, const struct producer_batch *b)
     if (b->timestamp_max_ms > p->newest_ms) p->newest_ms = b->timestamp_max_ms;
     kept_add(r, b);
     r->used_ms = p->newest_ms;
-    mark_used(p, r);
+    r->last_offset = b->offset;
+    p->has_transactions |= b->kind != PRODUCER_PLAIN;
+    if (b->kind == PRODUCER_MARKER) {
+        r->coordinator_epoch = b->coordinator_epoch;
+        if (b->txn_number > r->ended_number) r->ended_number = b->txn_number;
+    }
+    mark_used(p, r, b);
     forget_old(p);
 }
 
@@ -297,22 +364,87 @@ void producers_drop_pending(struct producers *p)
     HASH_ITER(hh, p->by_id, r, next)
     {
         pending_free_all(r);
-        if (r->kept_n == 0) producer_free(p, r);
+        if (!is_committed(r)) producer_free(p, r);
+    }
+}
+
+/* ---- transactions ---- */
+
+struct producer_txn producers_txn(const struct producers *p, int64_t producer_id)
+{
+    const struct producer *r = producer_find(p, producer_id);
+    if (r == NULL) return (struct producer_txn){ .epoch = -1 };
+    struct producer_txn txn = { .is_open = has_open_txn(r),
+                                .epoch = position_of(r).epoch,
+                                .ended_number = r->ended_number,
+                                .verified_number = r->verified_number };
+    LIST_FOR_EACH(node, &r->pending)
+    {
+        const struct pending *q = LIST_ENTRY(node, struct pending, node);
+        if (q->kind != PRODUCER_PLAIN) txn.is_open = q->kind == PRODUCER_TRANSACTIONAL;
+        if (q->kind != PRODUCER_MARKER) continue;
+        txn.marker_index = q->range.index;
+        if (q->txn_number > txn.ended_number) txn.ended_number = q->txn_number;
+    }
+    return txn;
+}
+
+static struct producer_state state_of(const struct producer *r)
+{
+    const struct sequence_range *last = r->kept_n > 0 ? &r->kept[r->kept_n - 1] : NULL;
+    bool has_own_time = last != NULL && last->offset == r->last_offset && last->timestamp_ms >= 0;
+    return (struct producer_state){
+        .producer_id = r->id,
+        .epoch = r->epoch,
+        .last_sequence = last != NULL ? last->last : -1,
+        .last_timestamp_ms = has_own_time ? last->timestamp_ms : r->used_ms,
+        .coordinator_epoch = r->coordinator_epoch,
+        .ended_number = r->ended_number,
+        .txn_first_offset = r->txn_first_offset,
+        .txn_since_ms = r->txn_since_ms,
+    };
+}
+
+bool producers_state(const struct producers *p, int64_t producer_id, struct producer_state *out)
+{
+    const struct producer *r = producer_find(p, producer_id);
+    if (r == NULL || !is_committed(r)) return false;
+    *out = state_of(r);
+    return true;
+}
+
+bool producers_oldest_open(const struct producers *p, struct producer_state *out)
+{
+    if (list_is_empty(&p->open)) return false;
+    *out = state_of(LIST_ENTRY(p->open.next, struct producer, used));
+    return true;
+}
+
+size_t producers_open_count(const struct producers *p)
+{
+    return p->open_n;
+}
+
+void producers_each(const struct producers *p,
+                    void (*each)(void *arg, const struct producer_state *state), void *arg)
+{
+    const struct list *lists[] = { &p->by_use, &p->open };
+    for (size_t i = 0; i < 2; i++) {
+        LIST_FOR_EACH(node, lists[i])
+        {
+            struct producer_state state = state_of(LIST_ENTRY(node, struct producer, used));
+            each(arg, &state);
+        }
     }
 }
 
 /* ---- the bound on all tables of a broker ---- */
 
-static uint64_t last_offset(const struct producer *r)
-{
-    return r->kept[r->kept_n - 1].offset;
-}
-
 void producers_forget_below(struct producers *p, uint64_t offset)
 {
     while (!list_is_empty(&p->by_use)) {
         struct producer *r = LIST_ENTRY(p->by_use.next, struct producer, used);
-        if (last_offset(r) >= offset) break;
+        if (r->last_offset >= offset) break;
         committed_forget(p, r);
     }
 }
@@ -329,7 +461,7 @@ void producer_pool_select(struct producer_pool *pool, size_t n,
             p->next_selected = selected;
             selected = p;
         }
-        p->selected_below = last_offset(r) + 1;
+        p->selected_below = r->last_offset + 1;
         n--;
     }
     for (struct producers *p = selected; p != NULL; p = p->next_selected) {
@@ -338,31 +470,39 @@ void producer_pool_select(struct producer_pool *pool, size_t n,
     }
 }
 
-/* ---- snapshot: magic, version, producers longest unused first, CRC32C of all before it ---- */
+/* ---- snapshot: magic, version, producers as in producers_each, CRC32C of all before it ---- */
 
-static void write_producer(struct writer *w, const struct producer *r)
+static void write_producer(struct writer *w, const struct producer *r, uint16_t version)
 {
     write_int64(w, r->id);
     write_int16(w, r->epoch);
     write_int64(w, r->used_ms);
-    write_uint8(w, (uint8_t)r->kept_n);
+    write_uint8(w, r->kept_n);
     for (size_t i = 0; i < r->kept_n; i++) {
         write_int32(w, r->kept[i].first);
         write_int32(w, r->kept[i].last);
         write_uint64(w, r->kept[i].offset);
     }
+    if (version < SNAPSHOT_TRANSACTIONS) return;
+    write_uint64(w, r->last_offset);
+    write_int64(w, r->ended_number);
+    write_int32(w, r->coordinator_epoch);
+    write_int64(w, r->txn_first_offset);
 }
 
 struct buf *producers_save(const struct producers *p)
 {
+    uint16_t version = p->has_transactions ? SNAPSHOT_TRANSACTIONS : SNAPSHOT_PLAIN;
     struct writer w;
     writer_init(&w, NULL);
     write_uint32(&w, SNAPSHOT_MAGIC);
-    write_uint16(&w, SNAPSHOT_VERSION);
+    write_uint16(&w, version);
     write_int64(&w, p->newest_ms);
-    write_uint32(&w, (uint32_t)p->committed_n);
+    write_uint32(&w, (uint32_t)(p->committed_n + p->open_n));
     LIST_FOR_EACH(node, &p->by_use)
-    write_producer(&w, LIST_ENTRY(node, struct producer, used));
+    write_producer(&w, LIST_ENTRY(node, struct producer, used), version);
+    LIST_FOR_EACH(node, &p->open)
+    write_producer(&w, LIST_ENTRY(node, struct producer, used), version);
     struct buf *body = writer_finish_buf(&w);
     ASSERT(body != NULL);
     struct buf *all = buf_new(NULL, body->size_bytes + sizeof(uint32_t));
@@ -384,7 +524,8 @@ static void read_producer(struct producers *p, struct reader *rd)
     int64_t used_ms = read_int64(rd);
     uint8_t kept_n = read_uint8(rd);
     if (!reader_ok(rd)) return;
-    if (id < 0 || kept_n == 0 || kept_n > BATCHES_KEPT || producer_find(p, id) != NULL) {
+    bool lacks_batch = kept_n == 0 && !p->has_transactions;
+    if (id < 0 || lacks_batch || kept_n > BATCHES_KEPT || producer_find(p, id) != NULL) {
         reader_fail(rd, STATUS_MALFORMED);
         return;
     }
@@ -396,8 +537,16 @@ static void read_producer(struct producers *p, struct reader *rd)
         range->last = read_int32(rd);
         range->offset = read_uint64(rd);
         range->timestamp_ms = -1;
+        r->last_offset = range->offset;
     }
-    mark_used(p, r);
+    if (p->has_transactions) {
+        r->last_offset = read_uint64(rd);
+        r->ended_number = read_int64(rd);
+        r->coordinator_epoch = read_int32(rd);
+        r->txn_first_offset = read_int64(rd);
+    }
+    link_used(p, r);
+    if (p->pool != NULL) p->pool->added++;
 }
 
 enum status producers_load(struct producers *p, struct slice bytes)
@@ -409,7 +558,10 @@ enum status producers_load(struct producers *p, struct slice bytes)
     if (read_uint32(&seal) != crc32c(0, body.at, body.n)) return STATUS_CORRUPT;
     struct reader rd = reader_of(body);
     if (read_uint32(&rd) != SNAPSHOT_MAGIC) return STATUS_MALFORMED;
-    if (read_uint16(&rd) != SNAPSHOT_VERSION) return STATUS_UNSUPPORTED_VERSION;
+    uint16_t version = read_uint16(&rd);
+    if (version < SNAPSHOT_PLAIN || version > SNAPSHOT_TRANSACTIONS)
+        return STATUS_UNSUPPORTED_VERSION;
+    p->has_transactions = version == SNAPSHOT_TRANSACTIONS;
     p->newest_ms = read_int64(&rd);
     uint32_t n = read_uint32(&rd);
     for (uint32_t i = 0; i < n && reader_ok(&rd); i++) read_producer(p, &rd);

@@ -11,6 +11,9 @@
  * producer's own times, as who copies old records writes now. One batch can move the log's time by
  * years, so the last PRODUCERS_KEPT that wrote are never too old.
  *
+ * The table also tracks transactions. A producer with an open transaction is never forgotten, and a
+ * marker with a higher epoch restarts the producer's sequence at 0.
+ *
  * The tables of one broker share a struct producer_pool, which orders their entries by last use so
  * that partition_producers.c can bound them together.
  * owner  struct partition; loop thread; pure: no effects */
@@ -31,7 +34,8 @@ enum {
     PRODUCERS_MAX = 100000,
     PRODUCER_EXPIRATION_MS = 24 * 3600 * 1000, /* Kafka's producer.id.expiration.ms */
     PRODUCERS_NEVER_SELECTED = 64, /* the most recent of each table, by producer_pool_select */
-    PRODUCER_BYTES = 304,          /* of one entry, with its share of the allocator and the table */
+    OPEN_TRANSACTIONS_MAX = 50000, /* per partition; a further one gets a retriable error */
+    PRODUCER_BYTES = 336,          /* of one entry, with its share of the allocator and the table */
 };
 
 struct producers;
@@ -44,15 +48,21 @@ struct producer_pool {
     struct list by_use;
 };
 
+enum producer_batch_kind { PRODUCER_PLAIN, PRODUCER_TRANSACTIONAL, PRODUCER_MARKER };
+
 /* What a record batch says of its producer; producer_id -1 = not idempotent. */
 struct producer_batch {
     int64_t producer_id;
     int16_t epoch;
-    int32_t sequence_first;
-    uint32_t count; /* records, >= 1 */
+    int32_t sequence_first; /* -1: a marker, or a batch of the broker's own */
+    uint32_t count;         /* records, >= 1 */
     uint64_t offset;
     uint64_t index; /* raft */
     int64_t timestamp_max_ms;
+    enum producer_batch_kind kind;
+    int64_t txn_number;        /* of a marker, or of the verification of a pending batch; else 0 */
+    int32_t coordinator_epoch; /* of a marker */
+    uint64_t applied_ms;       /* this replica's monotonic clock, which decides nothing */
 };
 
 enum producers_verdict {
@@ -83,6 +93,35 @@ void producers_commit(struct producers *p, const struct producer_batch *b);
 /* Leadership ended: what is not committed is unknown. */
 void producers_drop_pending(struct producers *p);
 
+/* A producer's transaction as the leader sees it, with the pending batches included. */
+struct producer_txn {
+    bool is_open;
+    int16_t epoch;           /* the highest so far; -1 for an unknown producer */
+    int64_t ended_number;    /* the highest of any marker */
+    uint64_t marker_index;   /* of the last pending marker; 0: none is pending */
+    int64_t verified_number; /* the highest that this replica appended a batch for as leader */
+};
+struct producer_txn producers_txn(const struct producers *p, int64_t producer_id);
+
+/* The committed state of one producer. */
+struct producer_state {
+    int64_t producer_id;
+    int16_t epoch;
+    int32_t last_sequence; /* -1: none in this epoch */
+    int64_t last_timestamp_ms;
+    int32_t coordinator_epoch; /* of its last marker; -1: none */
+    int64_t ended_number;
+    int64_t txn_first_offset; /* of its open transaction; -1: none */
+    uint64_t txn_since_ms;    /* applied_ms of that batch; 0 if it was loaded */
+};
+/* Both return false if there is none. */
+bool producers_state(const struct producers *p, int64_t producer_id, struct producer_state *out);
+bool producers_oldest_open(const struct producers *p, struct producer_state *out);
+size_t producers_open_count(const struct producers *p);
+/* In the same order on every replica. `each` must not change the table. */
+void producers_each(const struct producers *p,
+                    void (*each)(void *arg, const struct producer_state *state), void *arg);
+
 /* Forgets the producers whose last committed batch starts below this offset. */
 void producers_forget_below(struct producers *p, uint64_t offset);
 /* Selects up to n of the longest unused entries, and forgets none. Calls `expire` once for each
@@ -90,7 +129,8 @@ void producers_forget_below(struct producers *p, uint64_t offset);
 void producer_pool_select(struct producer_pool *pool, size_t n,
                           void (*expire)(void *owner, uint64_t below_offset));
 
-/* The committed part. Load replaces everything; MALFORMED, CORRUPT leave it empty. */
+/* The committed part. Load replaces everything; MALFORMED, CORRUPT leave it empty. A table that has
+ * never seen a transaction is saved in the format of feature level 1. */
 struct buf *producers_save(const struct producers *p);
 enum status producers_load(struct producers *p, struct slice bytes);
 

@@ -5,14 +5,14 @@
 #include "common/config/topic.h"
 #include "common/storage/rlog.h"
 
-/* Whole segments go, oldest first, never the last one and nothing at or above the high watermark: by
+/* Whole segments go, oldest first, never the last one and nothing at or above the last stable offset: by
  * time, when a segment's newest record is older than retention_ms; by size, while what is left is
  * still above retention_bytes. Returns the offset at which the log should start: log_start_offset if
  * nothing is due. A segment without a timestamp (-1) goes with the next that has
  * one: else it would keep for ever what comes after it. */
 uint64_t retention_log_start(const struct rlog_segment_facts *segments, size_t n,
                              const struct topic_config *config, uint64_t log_start_offset,
-                             uint64_t high_watermark, int64_t now_ms);
+                             uint64_t last_stable_offset, int64_t now_ms);
 
 /* The age at which the active segment is rolled. Only finished segments are deleted or compacted, so
  * this is how far a deadline can be overrun. */

@@ -18,7 +18,11 @@
  * took, and its jobs come behind all others at the disk.
  *
  * A purge skips step 2, takes only the segments that hold offsets below the purge offset, and leaves
- * the clean offset unchanged. */
+ * the clean offset unchanged.
+ *
+ * Before a step of 2 or 3 reads a segment that was never compacted, the run asks its owner for the
+ * aborted transactions there, one window of offsets at a time. Purges drop aborted batches too,
+ * because nothing remembers them once their marker is behind the base. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -46,6 +50,9 @@ struct compaction_run {
     uint64_t whole_to;     /* offset */
     uint64_t clean_offset; /* at the start */
     struct rlog_checkpoint_op checkpoint;
+    struct aborted_set aborted; /* complete for the offsets [aborted_from, aborted_end) */
+    uint64_t aborted_from, aborted_end;
+    void (*work)(struct env_job *job); /* of the step that waits for them */
 
     /* the job's */
     struct env_job job;
@@ -137,6 +144,7 @@ static void run_free(struct compaction_run *run)
     env_timer_stop(run->log->env, &run->next);
     compacted_writer_close(&run->writer);
     key_map_free(run->keys);
+    free(run->aborted.rows);
     free(run->inputs);
     free(run);
 }
@@ -175,9 +183,40 @@ static void read_input(struct compaction_run *run, size_t i)
     run->end_offset = run->inputs[i]->offset_end;
 }
 
+/* Whether the run can tell if the input's batch at this offset is aborted. */
+static bool knows_aborted(const struct compaction_run *run, uint64_t offset)
+{
+    if (run->op->find_aborted == NULL || run->view.generation > 0) return true;
+    return run->aborted_from <= offset && offset < run->aborted_end;
+}
+
 static void step(struct compaction_run *run, void (*work)(struct env_job *job))
 {
-    env_spawn(run->log->env, &run->job, ENV_JOB_IDLE, work, on_worked);
+    run->work = work;
+    if (knows_aborted(run, run->next_offset))
+        env_spawn(run->log->env, &run->job, ENV_JOB_IDLE, work, on_worked);
+    else
+        run->op->find_aborted(run->op, run->next_offset);
+}
+
+void rlog_compact_take_aborted(struct rlog_compaction *c, enum status result,
+                               struct aborted_txn *take_rows, size_t n, uint64_t end_offset)
+{
+    struct compaction_run *run = c->log->compaction;
+    free(run->aborted.rows);
+    run->aborted = (struct aborted_set){ .rows = take_rows, .n = n };
+    if (run->is_stopped || run->log->closing != NULL) result = STATUS_CANCELED;
+    if (result != STATUS_OK) {
+        err_set(&c->err, "%s: cannot read the aborted-transaction index: %s", run->view.folder,
+                status_text(result));
+        finish(run, result);
+        return;
+    }
+    ASSERT(end_offset > run->next_offset);
+    aborted_set_sort(&run->aborted);
+    run->aborted_from = run->next_offset;
+    run->aborted_end = end_offset;
+    step(run, run->work);
 }
 
 static bool is_purge(const struct compaction_run *run)
@@ -224,7 +263,8 @@ static void begin_to_sift(struct compaction_run *run)
     uint64_t end = is_purge(run) ? run->op->purge_offset : run->keys_end;
     while (run->inputs_n > run->group && run->inputs[run->inputs_n - 1]->head.base_offset >= end)
         leave_input(run, --run->inputs_n);
-    run->sieve = (struct sieve){ .keys = run->keys,
+    run->sieve = (struct sieve){ .aborted = &run->aborted,
+                                 .keys = run->keys,
                                  .keys_end = is_purge(run) ? 0 : run->keys_end,
                                  .purge_offset = run->op->purge_offset,
                                  .now_ms = run->op->now_ms,
@@ -336,7 +376,8 @@ static enum status read_some(struct compaction_run *run, struct segment_files *f
     run->looked_at = (struct rlog_range){ from, from + n };
     enum status s = segment_read_records(&run->view, files->index, from, n, records, &run->op->err);
     if (s != STATUS_OK) return s;
-    while (wanted < n && (wanted == 0 || *bytes < STEP_BYTES))
+    while (wanted < n &&
+           (wanted == 0 || (*bytes < STEP_BYTES && knows_aborted(run, records[wanted].offset))))
         *bytes += records[wanted++].length_bytes;
     run->looked_at.end = from + wanted;
     s = segment_read_batches(&run->view, files->log, from, records, wanted, &batches,
@@ -356,7 +397,7 @@ static enum status read_step(struct compaction_run *run, take_batch take)
     run->looked_at = (struct rlog_range){ run->next_index, run->next_index + 1 };
     if (s != STATUS_OK) return segment_unopened(&run->view, s, &run->op->err);
     while (s == STATUS_OK && run->next_index < run->end_index && bytes < STEP_BYTES &&
-           !run->keys_are_full)
+           !run->keys_are_full && knows_aborted(run, run->next_offset))
         s = read_some(run, &files, &bytes, take);
     segment_files_close(&files);
     return s;
@@ -366,6 +407,10 @@ static enum status learn_one(struct compaction_run *run, const struct record_bat
 {
     uint64_t end = (uint64_t)record_batch_offset_end(batch);
     if (end <= run->clean_offset || run->keys_are_full) return STATUS_OK;
+    if (aborted_set_has(&run->aborted, batch)) {
+        run->keys_end = end;
+        return STATUS_OK;
+    }
     enum status s = sieve_learn(run->keys, batch, run->clean_offset, &run->keys_end);
     run->keys_are_full = run->keys_end < end;
     return s;

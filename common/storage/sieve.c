@@ -1,5 +1,7 @@
 #include "common/storage/sieve.h"
 
+#include <stdlib.h>
+
 #include "common/base/assert.h"
 #include "common/base/limits.h"
 #include "common/compress/recompress.h"
@@ -45,6 +47,30 @@ static bool walk_next(struct walk *w)
     w->is_fine = w->r.offset > w->last_offset;
     w->last_offset = w->r.offset;
     return w->is_fine;
+}
+
+/* ---- aborted transactions ---- */
+
+/* A producer's transactions do not overlap, so a point inside one compares equal to it. */
+static int compare_aborted(const void *left, const void *right)
+{
+    const struct aborted_txn *a = left, *b = right;
+    if (a->producer_id != b->producer_id) return a->producer_id < b->producer_id ? -1 : 1;
+    if (a->marker_offset < b->first_offset) return -1;
+    return a->first_offset > b->marker_offset;
+}
+
+void aborted_set_sort(struct aborted_set *set)
+{
+    if (set->n > 0) qsort(set->rows, set->n, sizeof *set->rows, compare_aborted);
+}
+
+bool aborted_set_has(const struct aborted_set *set, const struct record_batch *batch)
+{
+    if (set == NULL || set->n == 0 || (batch->attributes & BATCH_TRANSACTIONAL) == 0) return false;
+    uint64_t offset = (uint64_t)batch->base_offset;
+    struct aborted_txn point = { batch->producer_id, offset, offset };
+    return bsearch(&point, set->rows, set->n, sizeof point, compare_aborted) != NULL;
 }
 
 /* ---- which stay ---- */
@@ -186,17 +212,23 @@ static enum status sift(const struct sieve *s, const struct record_batch *batch,
     return write_rest(s, batch, plain, &l, out);
 }
 
+static void drop_unopened(const struct record_batch *batch, bool keep_place, struct sieved *out)
+{
+    out->records_n = (uint64_t)batch->count;
+    out->kind = keep_place ? SIEVED_LESS : SIEVED_GONE;
+    if (keep_place) out->batch = empty_batch(batch);
+}
+
 /* A purge only opens the batch that holds the purge offset. Returns false for that batch. */
 static bool purge_unopened(const struct sieve *s, const struct record_batch *batch, bool keep_place,
                            struct sieved *out)
 {
     bool is_kept = (uint64_t)batch->base_offset >= s->purge_offset;
     if (!is_kept && (uint64_t)record_batch_offset_end(batch) > s->purge_offset) return false;
-    out->records_n = (uint64_t)batch->count;
-    out->kept_n = is_kept ? out->records_n : 0;
-    if (is_kept) return true;
-    out->kind = keep_place ? SIEVED_LESS : SIEVED_GONE;
-    if (keep_place) out->batch = empty_batch(batch);
+    if (is_kept)
+        out->records_n = out->kept_n = (uint64_t)batch->count;
+    else
+        drop_unopened(batch, keep_place, out);
     return true;
 }
 
@@ -205,9 +237,12 @@ enum status sieve_batch(struct sieve *s, const struct record_batch *batch, bool 
 {
     struct decompressed plain;
     *out = (struct sieved){ .kind = SIEVED_WHOLE };
-    if ((batch->attributes & BATCH_CONTROL) != 0) return STATUS_OK;
-    if (batch->count == 0) {
+    if ((batch->attributes & BATCH_CONTROL) != 0 || batch->count == 0) {
         out->kind = keep_place ? SIEVED_WHOLE : SIEVED_GONE;
+        return STATUS_OK;
+    }
+    if (aborted_set_has(s->aborted, batch)) {
+        drop_unopened(batch, keep_place, out);
         return STATUS_OK;
     }
     if (s->purge_offset != 0 && purge_unopened(s, batch, keep_place, out)) return STATUS_OK;

@@ -1,8 +1,10 @@
 /* sieve -- one batch through a compaction: which of its records stay. Pure.
  * goes    a record whose key stands again further on, among the records that the map knows; and a
- *         tombstone (no value) whose time is over; and a record below purge_offset
+ *         tombstone (no value) whose time is over; a record below purge_offset; the batches
+ *         of aborted transactions, unopened; and markers, because no state is ever read from them again
  * stays   everything else, at its offset: also what has no key, and what cannot be opened; nobody can
- *         say that it was replaced. Control batches stay as they are
+ *         say that it was replaced. A marker that ends a file stays whole, because sarama
+ *         fails on an empty control batch
  * time    as in Kafka (KIP-534): the first compaction that keeps a tombstone writes into its batch
  *         until when readers shall still see it
  * order   a sieve sees all batches from the log's first on: a tombstone behind one that stays though some of
@@ -10,10 +12,20 @@
 #ifndef FLOTILLA_STORAGE_SIEVE_H
 #define FLOTILLA_STORAGE_SIEVE_H
 
+#include "common/storage/aborted_txn.h"
 #include "common/storage/key_map.h"
 #include "proto/record_batch.h"
 
+/* Aborted transactions, in the order that aborted_set_sort gives them. */
+struct aborted_set {
+    struct aborted_txn *rows;
+    size_t n;
+};
+void aborted_set_sort(struct aborted_set *set);
+bool aborted_set_has(const struct aborted_set *set, const struct record_batch *batch);
+
 struct sieve {
+    const struct aborted_set *aborted; /* may be NULL */
     const struct key_map *keys;
     uint64_t keys_end;     /* records from here on are not in the map: they stay */
     uint64_t purge_offset; /* not 0: a purge, which has no map */

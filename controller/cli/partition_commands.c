@@ -142,6 +142,8 @@ const struct command partition_commands[] = {
           "replicas\n"
           "had are lost. With two replicas, no acknowledged record is lost. With more, the latest ones may "
           "be.\n"
+          "Lost records can include parts of transactions and their markers. A transaction can then be\n"
+          "incomplete, or stay open until `flotilla transaction abort --partition` ends it.\n"
           "Never use it while a lost replica may still return; wait for that replica instead.\n"
           "If the surviving replica turns out to be corrupt, nothing is discarded: name another broker.\n",
       .examples = "# Show what may be lost.\n"

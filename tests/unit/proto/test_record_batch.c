@@ -191,7 +191,7 @@ static void an_internal_batch_guards_every_bit_of_itself(void **state)
 
 static void a_type_from_the_future_is_named_as_such(void **state)
 {
-    struct buf *b = internal_batch_new(NULL, (enum internal_type)7, slice_of("", 0), 0);
+    struct buf *b = internal_batch_new(NULL, (enum internal_type)15, slice_of("", 0), 0);
     struct internal_batch i;
     assert_int_equal(internal_batch_parse(buf_slice(b), &i), STATUS_UNSUPPORTED_VERSION);
     buf_unref(b);

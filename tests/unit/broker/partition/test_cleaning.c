@@ -38,7 +38,7 @@ static void given(struct given *g)
                                     .n = N,
                                     .clean_offset = 200,
                                     .below_index = 1000,
-                                    .high_watermark = 600 };
+                                    .last_stable_offset = 600 };
 }
 
 static struct cleaning plan(const struct given *g)
@@ -81,7 +81,7 @@ static void what_is_young_or_not_committed_stays(void **state)
     g.config.min_compaction_lag_ms = 5500; /* now is 10000: records up to 4500 */
     assert_int_equal(plan(&g).below_index, 401);
     g.config.min_compaction_lag_ms = 0;
-    g.log.high_watermark = 350;
+    g.log.last_stable_offset = 350;
     assert_int_equal(plan(&g).below_index, 301);
 }
 

@@ -359,11 +359,18 @@ static void nor_when_the_rest_of_it_would_fit_later(void **state)
     buf_unref(value);
 }
 
-static void control_batches_are_left_alone(void **state)
+static void a_marker_goes_unless_it_ends_the_file(void **state)
 {
     struct lines l = { { { 'a', 0, 10 }, { 'a', 0, 10 } }, 2 };
-    expect(sift(batch_of(&l, 0, BATCH_CONTROL | BATCH_TRANSACTIONAL), HOUR_MS * 9, SIEVED_WHOLE),
-           "0a-10 1a-10 ");
+    struct buf *b = batch_of(&l, 0, BATCH_CONTROL | BATCH_TRANSACTIONAL);
+    struct record_batch marker = view_of(b);
+    struct sieve s = { .keys = NULL };
+    struct sieved out;
+    assert_int_equal(sieve_batch(&s, &marker, false, &out), STATUS_OK);
+    assert_int_equal(out.kind, SIEVED_GONE);
+    assert_int_equal(sieve_batch(&s, &marker, true, &out), STATUS_OK);
+    assert_int_equal(out.kind, SIEVED_WHOLE);
+    buf_unref(b);
 }
 
 static void a_full_map_says_how_far_it_goes(void **state)
@@ -467,7 +474,7 @@ int main(void)
         cmocka_unit_test(a_batch_that_would_outgrow_all_batches_stays_whole),
         cmocka_unit_test(what_such_a_batch_kept_is_not_brought_back),
         cmocka_unit_test(nor_when_the_rest_of_it_would_fit_later),
-        cmocka_unit_test(control_batches_are_left_alone),
+        cmocka_unit_test(a_marker_goes_unless_it_ends_the_file),
         cmocka_unit_test(a_full_map_says_how_far_it_goes),
         cmocka_unit_test(the_time_of_a_tombstone_behind_the_map_does_not_begin),
         cmocka_unit_test(whatever_a_batch_holds_the_last_value_of_each_key_stays),
