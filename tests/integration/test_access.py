@@ -1,7 +1,11 @@
 """Users, ACLs, quotas and revocations: the CLI, Kafka's APIs, and the copy that brokers keep."""
 
 import json
+import os
+import pty
+import select
 import stat
+import subprocess
 
 import pytest
 from cluster import eventually
@@ -358,6 +362,65 @@ def test_a_broker_restarts_with_the_tables_while_the_controllers_are_down(start_
     files = [broker.data / "image", *(path for path in controller.data.rglob("*") if path.is_file())]
     assert {stat.S_IMODE(path.stat().st_mode) for path in files} == {0o600}
     assert not any(b"planted-password" in path.read_bytes() for path in [*files, broker.log, controller.log])
+
+
+def test_passwords_and_acls_work_on_loopback_while_the_controllers_are_down(start_cluster):
+    settings = ["brokers:listeners.kafka.authentication=SCRAM-SHA-256,SCRAM-SHA-512,PLAIN"]
+    cluster = start_cluster(settings=settings)
+    broker = cluster["broker1"]
+
+    def produce(user, password, mechanism="SCRAM-SHA-256"):
+        """Returns kcat's error output, or None after a success."""
+        command = ["kcat", "-P", "-b", cluster.bootstrap, "-t", "orders", "-p", "0"]
+        for setting in (
+            "security.protocol=SASL_PLAINTEXT",
+            f"sasl.mechanism={mechanism}",
+            f"sasl.username={user}",
+            f"sasl.password={password}",
+        ):
+            command += ["-X", setting]
+        done = subprocess.run(command, input="record\n", text=True, capture_output=True, timeout=120, check=False)
+        return done.stderr if done.returncode else None
+
+    cluster.flotilla("topic", "create", "orders", "--wait")
+    for user in ("alice", "bob"):
+        cluster.flotilla("user", "create", user, stdin="old\n")
+        cluster.flotilla("acl", "add", user, "--producer", "--topic", "orders")
+    cluster.flotilla("user", "password", "alice", stdin="new\n")
+    cluster.flotilla("acl", "delete", "bob", "--operation", "write", "--topic", "orders")
+    eventually("the broker has stored the change", lambda: not cluster.ask("broker", "list")[0]["is_access_stale"])
+    cluster["controller1"].kill()
+    broker.kill()
+    broker.start()
+    broker.wait_ready()
+    for mechanism in ("SCRAM-SHA-256", "SCRAM-SHA-512", "PLAIN"):
+        assert produce("alice", "new", mechanism) is None
+    assert "SASL authentication error" in produce("alice", "old")
+    assert "Topic authorization failed" in produce("bob", "old")
+
+
+@pytest.mark.parametrize(("repeated", "status"), [(b"typed-secret", 0), (b"other-secret", USAGE)])
+def test_a_terminal_is_prompted_twice_without_echo(shared_cluster, repeated, status):
+    ours, theirs = pty.openpty()
+    command = [
+        shared_cluster.binary("flotilla"),
+        "user",
+        "create",
+        f"typist{status}",
+        "-c",
+        shared_cluster.controller_addresses,
+    ]
+    with subprocess.Popen(command, stdin=theirs, stdout=theirs, stderr=theirs) as process:
+        screen = b""
+        for prompt, answer in ((b"New password: ", b"typed-secret"), (b"Repeat the password: ", repeated)):
+            while prompt not in screen:
+                assert select.select([ours], [], [], 120)[0], screen
+                screen += os.read(ours, 4096)
+            os.write(ours, answer + b"\n")
+        assert process.wait(120) == status
+    assert b"secret" not in screen + os.read(ours, 4096)
+    os.close(ours)
+    os.close(theirs)
 
 
 def test_a_broker_that_misses_a_change_is_named_until_it_has_it(start_cluster):
