@@ -30,6 +30,7 @@ enum {
     WAIT_MAX_MS = 60000,
     REST_US_PER_PARTITION = 10,
     REST_US_PER_BROKER = 10,
+    REST_ACCESS_BYTES_PER_US = 200,
     REST_US_MIN = 1000,
     AGAIN_US = 100000,
     LARGE_TOPIC_PARTITIONS = 64,
@@ -209,6 +210,7 @@ static bool is_silent(void *owner, int32_t node_id)
 static void rest(struct controller *c, const struct cluster_image *told)
 {
     uint64_t rest_us = (uint64_t)told->brokers.n * REST_US_PER_BROKER;
+    rest_us += told->access.n / REST_ACCESS_BYTES_PER_US;
     for (uint32_t i = 0; i < told->topics.n; i++)
         rest_us += told->topics.at[i].partitions.n * REST_US_PER_PARTITION;
     if (rest_us >= REST_US_MIN) c->watches_rest_until_us = env_now_us(c->env) + rest_us;
