@@ -92,6 +92,7 @@ static const struct node_program node_program = {
     .rows = broker_api_table,
     .authorize = broker_authorize,
     .on_unsupported = on_unsupported,
+    .check_address = broker_check_address,
     .may_greet = broker_check_hello,
     .on_peer_up = on_peer_up,
     .on_replicas_closed = on_replicas_closed,
@@ -300,9 +301,16 @@ enum status broker_open(struct env *env, const struct config_broker *config, str
     if (s != STATUS_OK) return s;
     TRACE_INFO(env->trace, "starting broker=%d start_counter=%llu", config->node_id,
                (unsigned long long)b->node.identity.boot);
+    broker_admission_configure(b);
     broker_metrics_open(b);
     agent_start(b->agent);
     return STATUS_OK;
+}
+
+void broker_reload(struct broker *b)
+{
+    node_security_reload(&b->node, &b->config->security);
+    broker_admission_configure(b);
 }
 
 bool broker_is_ready(const struct broker *b, char reason[256])

@@ -15,6 +15,8 @@ enum status broker_open(struct env *env, const struct config_broker *config, str
                         struct err *err);
 void broker_stop(struct broker *b, void (*on_stopped)(void *arg), void *arg);
 void broker_free(struct broker *b);
+/* Applies the options that config_reload has changed, and reopens the audit log. */
+void broker_reload(struct broker *b);
 bool broker_is_ready(const struct broker *b, char reason[256]);
 
 #endif

@@ -22,6 +22,11 @@ static void free_broker(void *self)
     broker_free(self);
 }
 
+static void reload(void *self)
+{
+    broker_reload(self);
+}
+
 static bool is_ready(void *self, char reason[256])
 {
     return broker_is_ready(self, reason);
@@ -41,6 +46,7 @@ int main(int argc, char **argv)
         .free = free_broker,
         .is_ready = is_ready,
         .metrics = metrics_of,
+        .reload = reload,
     };
     return program_main(&program, argc, argv, environ);
 }

@@ -75,6 +75,7 @@ static const struct node_program node_program = {
     .rows = controller_api_table,
     .authorize = admission_authorize,
     .on_unsupported = on_unsupported,
+    .check_address = admission_check_address,
     .may_greet = admission_may_greet,
     .on_greeted = on_greeted,
     .on_peer_up = on_peer_up,
@@ -372,6 +373,7 @@ enum status controller_open(struct env *env, const struct config_controller *con
     if (s != STATUS_OK) return s; /* the process ends */
     open_parts(c);
     open_metrics(c);
+    admission_configure(c);
     s = founder_new(&(struct founder_opts){ .env = env,
                                             .node = &c->node,
                                             .config = config,
@@ -385,6 +387,12 @@ enum status controller_open(struct env *env, const struct config_controller *con
                (unsigned long long)c->node.identity.boot);
     founder_begin(c->founder);
     return STATUS_OK;
+}
+
+void controller_reload(struct controller *c)
+{
+    node_security_reload(&c->node, &c->config->security);
+    admission_configure(c);
 }
 
 bool controller_is_ready(const struct controller *c, char reason[256])

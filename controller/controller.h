@@ -15,6 +15,8 @@ enum status controller_open(struct env *env, const struct config_controller *con
                             struct controller **out, struct err *err);
 void controller_stop(struct controller *c, void (*on_stopped)(void *arg), void *arg);
 void controller_free(struct controller *c);
+/* Applies the options that config_reload has changed, and reopens the audit log. */
+void controller_reload(struct controller *c);
 /* Member of a founded cluster with a known leader; else why not. */
 bool controller_is_ready(const struct controller *c, char reason[256]);
 

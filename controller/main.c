@@ -24,6 +24,11 @@ static void free_controller(void *self)
     controller_free(self);
 }
 
+static void reload(void *self)
+{
+    controller_reload(self);
+}
+
 static bool is_ready(void *self, char reason[256])
 {
     return controller_is_ready(self, reason);
@@ -55,6 +60,7 @@ int main(int argc, char **argv)
         .free = free_controller,
         .is_ready = is_ready,
         .metrics = metrics_of,
+        .reload = reload,
         .recover = recover,
         .recover_free = free_recovery,
     };

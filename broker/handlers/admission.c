@@ -5,6 +5,8 @@
 #include "broker/context/context.h"
 #include "common/base/assert.h"
 #include "common/net/allow.h"
+#include "common/node/node_checks.h"
+#include "common/security/access.h"
 #include "common/security/authorizer.h"
 
 static bool is_controller_address(struct broker *b, const struct env_ip *ip)
@@ -35,22 +37,25 @@ const char *broker_check_controller(void *owner, const struct greeting *controll
                : NULL;
 }
 
-static const char *check_controller_hello(struct broker *b, const struct greeting *theirs,
-                                          const struct env_ip *ip)
+const char *broker_check_address(void *owner, struct process_id process, const struct env_ip *ip)
 {
-    if (!is_controller_address(b, ip))
+    struct broker *b = owner;
+    if (process.role == PROCESS_CONTROLLER && !is_controller_address(b, ip))
         return "the address is neither a controller's nor in `allow`";
+    if (process.role == PROCESS_BROKER && !is_broker_address(b, process, ip))
+        return "the address is neither in `allow` nor registered for that broker (yet); if it is the broker's, add it to `allow` on all brokers";
+    return NULL;
+}
+
+static const char *check_controller_hello(struct broker *b, const struct greeting *theirs)
+{
     if (!agent_knows(b->agent, theirs->process))
         return "no controller of this cluster has that node id";
     return broker_check_controller(b, theirs);
 }
 
-/* The address comes first: a caller from elsewhere must neither learn nor change anything. */
-static const char *check_broker_hello(struct broker *b, const struct greeting *theirs,
-                                      const struct env_ip *ip)
+static const char *check_broker_hello(struct broker *b, const struct greeting *theirs)
 {
-    if (!is_broker_address(b, theirs->process, ip))
-        return "the address is neither in `allow` nor registered for that broker (yet); if it is the broker's, add it to `allow` on all brokers";
     const struct cluster_broker *listed = cluster_broker(b->cluster, theirs->process.node_id);
     if (listed != NULL && uuid_equal(listed->folder_id, theirs->folder_id))
         acquaintances_make_way(b->node.known, theirs); /* another process may hold its node id */
@@ -62,11 +67,34 @@ static const char *check_broker_hello(struct broker *b, const struct greeting *t
 const char *broker_check_hello(void *owner, const struct greeting *theirs,
                                const struct caller *caller)
 {
-    if (theirs->process.role == PROCESS_CONTROLLER)
-        return check_controller_hello(owner, theirs, &caller->ip);
-    if (theirs->process.role == PROCESS_BROKER)
-        return check_broker_hello(owner, theirs, &caller->ip);
+    if (theirs->process.role == PROCESS_CONTROLLER) return check_controller_hello(owner, theirs);
+    if (theirs->process.role == PROCESS_BROKER) return check_broker_hello(owner, theirs);
     return "only controllers and brokers may send Hello";
+}
+
+static bool is_node_address(void *owner, const struct env_ip *ip)
+{
+    struct broker *b = owner;
+    return is_localhost(ip) || is_controller_address(b, ip) || mesh_has_address(b->node.mesh, ip);
+}
+
+static bool is_revoked(void *owner, const uint8_t fingerprint[SECURE_FINGERPRINT_BYTES])
+{
+    const struct access *access = cluster_access(((struct broker *)owner)->cluster);
+    return access != NULL && access_is_revoked(access, fingerprint);
+}
+
+void broker_admission_configure(struct broker *b)
+{
+    const struct config_broker *c = b->config;
+    char text[CONFIG_NETWORK_TEXT_SIZE];
+    allow_clear_networks(b->allow);
+    for (size_t i = 0; i < c->allow.count; i++)
+        (void)allow_add(b->allow, config_network_text(&c->allow.item[i], text), NULL);
+    node_checks_configure(&b->node, &(struct node_checks_opts){
+                                        .authorization = (uint8_t)c->security.authorization,
+                                        .is_revoked = is_revoked,
+                                        .is_node_address = is_node_address });
 }
 
 static bool said_hello_as(const struct request *r, enum process_role role)

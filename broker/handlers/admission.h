@@ -1,7 +1,7 @@
 /* Decides which processes a broker accepts handshakes and requests from.
  *
- * Kafka listeners are open to all clients. On the control listener, a process must first complete
- * the Hello handshake, which is accepted only from these addresses:
+ * On the control listener, a process must first complete the Hello handshake
+ * (common/node/node_checks.h), which is accepted only from these addresses:
  *
  *   a controller   a controller's address, or the `allow` list
  *   a broker       those, 127.0.0.1, ::1, or an address of the control listener that it registered
@@ -13,8 +13,14 @@
 
 #include "common/rpc/service.h"
 
+struct broker;
+
+/* Applies the configuration, at start-up and after each reload. */
+void broker_admission_configure(struct broker *b);
+
 enum status broker_authorize(void *owner, const struct request *r, struct err *err);
-/* Returns NULL to accept the handshake, or the reason to reject it. */
+/* Both return NULL to accept the handshake, or the reason to reject it. */
+const char *broker_check_address(void *owner, struct process_id process, const struct env_ip *ip);
 const char *broker_check_hello(void *owner, const struct greeting *theirs,
                                const struct caller *caller);
 /* Returns the reason to reject a controller that has left the quorum, or NULL. */

@@ -105,7 +105,8 @@ static bool strip_scheme(struct slice *text, const char **why)
         return true;
     for (size_t i = 0; i < sizeof secure / sizeof secure[0]; i++)
         if (strcasestr(scheme, secure[i]) != NULL)
-            return refuse(why, "asks for TLS or SASL, which Flotilla does not support");
+            return refuse(
+                why, "asks for TLS or SASL, which separate options turn on; remove the prefix");
     *text = slice_of(text->at + n + 3, text->n - n - 3);
     if (text->n > 0 && text->at[text->n - 1] == '/') text->n--;
     return true;

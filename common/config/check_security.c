@@ -182,36 +182,3 @@ bool config_complete_security(struct config *c, struct err *err)
         config_warn(c, "clients are authenticated, but ACLs are not checked authorization=off");
     return true;
 }
-
-static void reload_shared(struct config_security *running, const struct config_security *fresh)
-{
-    running->tls = fresh->tls;
-    running->authorization = fresh->authorization;
-    running->deny_principals = fresh->deny_principals;
-    if (running->http_tls.enabled && fresh->http_tls.enabled) running->http_tls = fresh->http_tls;
-}
-
-static void reload_listener(struct config_listener *running, const struct config_listeners *fresh)
-{
-    for (size_t i = 0; i < fresh->count; i++) {
-        const struct config_listener *l = &fresh->item[i];
-        if (strcmp(l->name, running->name) == 0 && l->tls.enabled == running->tls.enabled &&
-            l->authentication == running->authentication) {
-            running->tls = l->tls;
-            memcpy(running->client_ca, l->client_ca, sizeof l->client_ca);
-        }
-    }
-}
-
-void config_reload(struct config *running, const struct config *fresh)
-{
-    reload_shared(security_of(running), config_security(fresh));
-    if (running->program == CONFIG_CONTROLLER) {
-        running->values.controller.allow = fresh->values.controller.allow;
-        return;
-    }
-    struct config_broker *b = &running->values.broker;
-    b->allow = fresh->values.broker.allow;
-    for (size_t i = 0; i < b->listeners.count; i++)
-        reload_listener(&b->listeners.item[i], &fresh->values.broker.listeners);
-}

@@ -172,6 +172,9 @@ const struct config_security *config_security(const struct config *c);
 /* Copies the options that can change while a process runs: `allow`, `tls`, `authorization`,
  * `deny_principals`, and the paths of the certificates of TLS listeners and of the HTTP server. */
 void config_reload(struct config *running, const struct config *fresh);
+/* The key of an option whose value differs, or NULL. Any difference between listeners is reported as
+ * "listeners". */
+const char *config_first_difference(const struct config *a, const struct config *b);
 
 /* Log lines about input that was ignored or may be a mistake; NULL after the last one. */
 const char *config_warning(const struct config *c, size_t i);

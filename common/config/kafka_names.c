@@ -34,7 +34,7 @@ struct advice_row {
 };
 
 static const char one_directory[] = "it takes one directory";
-static const char no_security[] = "Flotilla has no encryption, authentication or ACLs";
+static const char per_listener[] = "give each listener its tls and authentication";
 static const char no_threads[] = "Flotilla sizes its threads and socket buffers itself";
 static const char always_majority[] =
     "a write is always acknowledged once a majority of replicas has synced it";
@@ -61,12 +61,15 @@ static const struct advice_row advice_rows[] = {
     { "process.roles", { 0 }, "the program decides: flotilla-broker or flotilla-controller" },
     { "cluster.id", { 0 }, "the controllers generate the cluster id" },
     { "zookeeper.", { 0 }, "Flotilla does not use ZooKeeper" },
-    { "listener.", { 0 }, no_security },
-    { "security.", { 0 }, no_security },
-    { "ssl.", { 0 }, no_security },
-    { "sasl.", { 0 }, no_security },
-    { "authorizer.class.name", { 0 }, no_security },
-    { "super.users", { 0 }, no_security },
+    { "listener.", { 0 }, per_listener },
+    { "security.", { 0 }, "tls.cluster secures the links between nodes" },
+    { "ssl.", { 0 }, "tls.ca, tls.cert and tls.key name PEM files" },
+    { "sasl.oauthbearer.", { 0 }, "use oauth.jwks, oauth.issuer and oauth.audience" },
+    { "sasl.", { 0 }, "authentication lists the mechanisms, and flotilla user creates users" },
+    { "authorizer.class.name",
+      { "authorization", "authorization" },
+      "it is off, audit or enforce" },
+    { "super.users", { "super_users", "super_users" }, NULL },
     { "num.network.threads", { 0 }, no_threads },
     { "num.io.threads", { 0 }, no_threads },
     { "num.replica.fetchers", { 0 }, no_threads },

@@ -21,6 +21,7 @@
 #include "common/base/process.h"
 #include "common/base/status.h"
 #include "common/base/uuid.h"
+#include "common/identity/security_status.h"
 
 struct env;
 
@@ -32,6 +33,7 @@ struct greeting {
     uint64_t draw;
     uint64_t age, age_at_start; /* of its folder; 0: not known */
     int32_t feature_level_max;  /* the highest that its program supports */
+    struct security_status security;
 };
 
 enum greeting_news { GREETING_SAME, GREETING_FIRST, GREETING_REBOOTED, GREETING_OTHER_FOLDER };

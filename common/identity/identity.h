@@ -14,6 +14,7 @@
 #include "common/base/process.h"
 #include "common/base/uuid.h"
 #include "common/env/env.h"
+#include "common/identity/security_status.h"
 
 enum { IDENTITY_FOLDER_MAX = 180 }; /* bytes of a data folder's path */
 
@@ -27,8 +28,9 @@ struct identity {
     bool is_new;                /* the folder was made by this start */
     char host[256]; /* where others reach the control listener: the program sets it; "" = unset */
     uint16_t port;
-    int32_t feature_level;     /* the highest that the cluster is known to have reached */
-    int32_t feature_level_max; /* the highest that this program supports */
+    int32_t feature_level;           /* the highest that the cluster is known to have reached */
+    int32_t feature_level_max;       /* the highest that this program supports */
+    struct security_status security; /* kept up to date by the node */
     /* private */
     struct env *env;
     char folder[IDENTITY_FOLDER_MAX + 1];

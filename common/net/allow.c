@@ -262,6 +262,11 @@ enum status allow_add(struct allow *a, const char *entry, struct err *err)
     return STATUS_OK;
 }
 
+void allow_clear_networks(struct allow *a)
+{
+    a->network_count = 0;
+}
+
 enum status allow_new(struct env *env, const char *const *entries, size_t count, struct allow **out,
                       struct err *err)
 {

@@ -22,6 +22,8 @@ enum status allow_check(const char *entry, struct err *err);
 bool allow_has(struct allow *a, const struct env_ip *ip);
 /* Adds an entry while running (a newcomer's address); a duplicate changes nothing. */
 enum status allow_add(struct allow *a, const char *entry, struct err *err);
+/* Forgets all addresses and networks, but no names. */
+void allow_clear_networks(struct allow *a);
 /* Every name has been looked up at least once, well or not. */
 bool allow_is_settled(const struct allow *a);
 /* NULL: nothing, not even on_closed. */

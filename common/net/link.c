@@ -1,7 +1,8 @@
 /* A link's life                                          and when it fails
  * 1 start_dial      LINK_DIALING                          -
- * 2 on_dialed       generation + 1, LINK_HELLO,           came_down: on_failed (or on_proven_dead),
- *                   on_connected                          back-off, 1
+ * 2 on_dialed       with TLS: on_secured first; then      came_down: on_failed (or on_proven_dead),
+ *                   generation + 1, LINK_HELLO,           back-off, 1
+ *                   on_connected
  * 3 link_accept     LINK_UP, the turn tells on_up and     link_reject, hello_ms over: came_down
  *                   sends what waited
  * 4 on_read         answers to their requests, the rest   nobody asked: came_down MALFORMED
@@ -35,6 +36,11 @@ enum {
     DYING_US = 200000,
     DYING_PAUSE_US = 5000,
     DYING_DIAL_MS = 50,
+    /* After a change to SECURE_DIAL, the plaintext links of a process reconnect one at a time. Each
+     * waits for a moment without pending requests, but not for ever: long polls leave none. */
+    UPGRADE_CHECK_MS = 250,
+    UPGRADE_SPACING_US = 100000,
+    UPGRADE_POSTPONEMENTS_MAX = 8,
 };
 
 /* What on_turn has to tell about the last end. */
@@ -54,6 +60,13 @@ struct link {
     uint64_t redialed_at_once_us;
     uint64_t backoff_ms, next_dial_us;
     struct env_timer timer; /* DOWN: back-off; HELLO: its deadline; UP: bytes that nobody takes */
+
+    struct secure_handshake handshake;
+    bool is_securing; /* DIALING: the TLS handshake runs */
+    struct secure_peer secure_peer;
+    char tls_problem[SECURE_REASON_SIZE], traced_problem[SECURE_REASON_SIZE];
+    struct env_timer upgrade; /* of a plaintext connection */
+    unsigned upgrade_postponements;
 
     struct framed *framed; /* in HELLO and UP */
     size_t framed_closing; /* earlier ones whose end is due */
@@ -100,7 +113,7 @@ static void mark_dirty(struct link *k)
 static void check(const struct link *k)
 {
     ASSERT((k->framed != NULL) == (k->state == LINK_HELLO || k->state == LINK_UP));
-    ASSERT(k->state != LINK_DIALING || k->is_dialing);
+    ASSERT(k->state != LINK_DIALING || k->is_dialing || k->is_securing);
     ASSERT(k->state == LINK_UP || !k->is_up_told);
 }
 
@@ -206,6 +219,9 @@ static void came_down(struct link *k, enum status why)
     bool was_up = k->state == LINK_UP;
     k->last_failure = why;
     env_timer_stop(k->opts.env, &k->timer);
+    env_timer_stop(k->opts.env, &k->upgrade);
+    if (k->is_securing) k->opts.env->secure->ops->cancel(k->opts.env->secure, &k->handshake);
+    k->is_securing = false;
     if (k->framed != NULL) {
         k->framed_closing++;
         framed_close(k->framed, on_framed_closed, k);
@@ -260,6 +276,7 @@ static void start_dial(struct link *k)
     env_timer_stop(k->opts.env, &k->timer);
     k->next_dial_us = 0;
     k->is_dial_wanted = false;
+    k->tls_problem[0] = '\0';
     k->is_dialing = true;
     k->dial = (struct env_dial){
         .to = k->opts.to,
@@ -279,6 +296,21 @@ static void on_read(void *owner, size_t n);
 static void on_written(void *owner, size_t n);
 static void on_end(void *owner, enum status why);
 
+static void on_upgrade_check(struct env_timer *t)
+{
+    struct link *k = CONTAINER_OF(t, struct link, upgrade);
+    struct secure *secure = k->opts.env->secure;
+    if (secure->mode < SECURE_DIAL || now_us(k) < secure->next_upgrade_us ||
+        (k->request_count > 0 && k->upgrade_postponements++ < UPGRADE_POSTPONEMENTS_MAX)) {
+        env_timer_start(k->opts.env, t, UPGRADE_CHECK_MS, on_upgrade_check);
+        return;
+    }
+    TRACE_INFO(k->opts.env->trace, "reconnecting with TLS peer=%s", k->name);
+    secure->next_upgrade_us = now_us(k) + UPGRADE_SPACING_US;
+    link_cut(k);
+    if (k->opts.mode == LINK_KEEP_UP) link_redial_now(k);
+}
+
 static void connected(struct link *k, struct env_stream *take_stream)
 {
     static const struct framed_events events = {
@@ -289,6 +321,10 @@ static void connected(struct link *k, struct env_stream *take_stream)
     struct inbox in;
     struct env_ip ip;
     env_stream_peer(take_stream, k->peer, &ip);
+    k->secure_peer = *secure_peer_of(take_stream);
+    k->upgrade_postponements = 0;
+    if (k->opts.env->secure != NULL && !secure_peer_is_encrypted(&k->secure_peer))
+        env_timer_start(k->opts.env, &k->upgrade, UPGRADE_CHECK_MS, on_upgrade_check);
     inbox_init(&in, k->opts.account, ANSWER_BYTES_MIN, k->opts.frame_bytes_max);
     k->framed = framed_new(k->opts.env, take_stream, &in, &events, k);
     framed_read_start(k->framed);
@@ -302,6 +338,70 @@ static void connected(struct link *k, struct env_stream *take_stream)
         k->opts.events->on_connected(k->opts.owner, k);
 }
 
+/* Logs a problem once, not at every attempt. */
+static void note_tls_problem(struct link *k, const char *problem)
+{
+    snprintf(k->tls_problem, sizeof k->tls_problem, "%s", problem);
+    if (strcmp(k->tls_problem, k->traced_problem) == 0) return;
+    memcpy(k->traced_problem, k->tls_problem, sizeof k->traced_problem);
+    TRACE_WARN(k->opts.env->trace, "TLS connection to peer failed peer=%s reason=\"%s\"", k->name,
+               problem);
+}
+
+static bool is_wanted_peer(const struct link *k, const struct secure_peer *peer)
+{
+    switch (k->opts.peer) {
+    case LINK_TO_CONTROLLER: return peer->kind == SECURE_PEER_CONTROLLER;
+    case LINK_TO_PROCESS: return secure_peer_is(peer, k->opts.process);
+    case LINK_TO_KAFKA_LISTENER: return true; /* the handshake has checked the host name */
+    }
+    UNREACHABLE();
+}
+
+static void reject_peer(struct link *k, struct env_stream *take_stream)
+{
+    char problem[SECURE_REASON_SIZE], found[SECURE_PEER_TEXT_SIZE], wanted[SECURE_PEER_TEXT_SIZE];
+    struct secure_peer process = secure_peer_of_process(k->opts.process);
+    snprintf(problem, sizeof problem,
+             "the certificate at that address is that of %.40s, not of %.40s",
+             secure_peer_text(secure_peer_of(take_stream), found),
+             k->opts.peer == LINK_TO_PROCESS ? secure_peer_text(&process, wanted) : "a controller");
+    env_stream_close(take_stream);
+    note_tls_problem(k, problem);
+    came_down(k, STATUS_CONFLICT);
+}
+
+/* A failed handshake shows that a process is there, so it never proves one dead. */
+static void on_secured(struct secure_handshake *h, struct env_stream *take_stream)
+{
+    struct link *k = CONTAINER_OF(h, struct link, handshake);
+    k->is_securing = false;
+    if (take_stream != NULL && is_wanted_peer(k, secure_peer_of(take_stream))) {
+        connected(k, take_stream);
+    } else if (take_stream != NULL) {
+        reject_peer(k, take_stream);
+    } else if (h->failure == SECURE_FAILED_CLOSED && k->is_in_doubt) {
+        came_down_in_doubt(k, STATUS_CLOSED);
+    } else {
+        note_tls_problem(k, h->reason);
+        came_down(k, h->failure == SECURE_FAILED_CLOSED ? STATUS_CLOSED : STATUS_DENIED);
+    }
+}
+
+static void start_handshake(struct link *k, struct env_stream *take_stream)
+{
+    struct secure *secure = k->opts.env->secure;
+    k->is_securing = true;
+    k->handshake = (struct secure_handshake){
+        .account = k->opts.account,
+        .host = k->opts.peer == LINK_TO_KAFKA_LISTENER ? k->opts.to.host : NULL,
+        .is_urgent = true,
+        .cb = on_secured,
+    };
+    env_timer_start(k->opts.env, &k->timer, k->opts.hello_ms, on_hello_late);
+    secure->ops->connect(secure, &k->handshake, take_stream);
+}
+
 static void on_dialed(struct env_dial *d, enum status result, struct env_stream *take_stream)
 {
     struct link *k = CONTAINER_OF(d, struct link, dial);
@@ -312,7 +412,10 @@ static void on_dialed(struct env_dial *d, enum status result, struct env_stream 
         return;
     }
     if (result == STATUS_OK) {
-        connected(k, take_stream);
+        if (secure_mode_of(k->opts.env) >= SECURE_DIAL)
+            start_handshake(k, take_stream);
+        else
+            connected(k, take_stream);
         return;
     }
     if (k->is_in_doubt && (result == STATUS_CLOSED || result == STATUS_TIMED_OUT)) {
@@ -357,7 +460,7 @@ void link_redial_now(struct link *k)
 void link_cut(struct link *k)
 {
     k->is_in_doubt = false;
-    if (k->state == LINK_DIALING) env_dial_cancel(k->opts.env, &k->dial);
+    if (k->state == LINK_DIALING && k->is_dialing) env_dial_cancel(k->opts.env, &k->dial);
     if (k->state != LINK_DOWN) came_down(k, STATUS_CANCELED);
 }
 
@@ -548,6 +651,10 @@ static enum status dispatch(struct link *k, struct piece frame)
 static void trace_malformed(struct link *k, struct slice bytes)
 {
     char escaped[TRACE_ESCAPED_SIZE];
+    if (bytes.n >= 2 && memcmp(bytes.at, "\x15\x03", 2) == 0) { /* a TLS alert */
+        note_tls_problem(k, "the peer requires TLS, but this connection is plaintext");
+        return;
+    }
     TRACE_WARN(
         k->opts.env->trace,
         "connection closed: the peer sent an invalid frame peer=%s address=%s first_bytes=%s",
@@ -576,13 +683,20 @@ static void on_read(void *owner, size_t n)
         }
         buf_unref(frame.buf);
     }
+    if (k->state == LINK_UP) k->traced_problem[0] = '\0';
     if (k->framed == framed && !list_is_empty(&k->pending))
         k->unanswered_us = k->heard_us; /* the others are still open */
 }
 
 static void on_end(void *owner, enum status why)
 {
-    ended_by_peer(owner, why);
+    struct link *k = owner;
+    const struct secure *secure = k->opts.env->secure;
+    /* With TLS 1.3, a server rejects our certificate only after our side of the handshake has ended. */
+    const char *problem =
+        secure != NULL ? secure->ops->stream_problem(framed_stream(k->framed)) : "";
+    if (problem[0] != '\0') note_tls_problem(k, problem);
+    ended_by_peer(k, why);
 }
 
 /* ---- the turn ---- */
@@ -714,6 +828,16 @@ const struct env_address *link_address(const struct link *k)
 enum status link_last_failure(const struct link *k)
 {
     return k->last_failure;
+}
+
+const char *link_tls_problem(const struct link *k)
+{
+    return k->tls_problem[0] != '\0' ? k->tls_problem : NULL;
+}
+
+const struct secure_peer *link_secure_peer(const struct link *k)
+{
+    return &k->secure_peer;
 }
 
 uint64_t link_next_dial_us(const struct link *k)

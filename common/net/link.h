@@ -6,6 +6,8 @@
  * order   frames leave in the order in which they were given, one write a turn; a frame given in
  *         generation g never leaves in generation g+1
  * bounds  out_bytes_max queued, requests_max pending: beyond BUSY
+ * TLS     If env->secure says so, DIALING includes a TLS handshake and the check of the peer's
+ *         certificate against link_opts.peer. A link never falls back to plaintext.
  *
  *                 link_new, back-off over, link_redial_now
  *        +------+ ---------------------------------------> +---------+
@@ -27,6 +29,7 @@
 
 #include "common/base/buf.h"
 #include "common/env/env.h"
+#include "common/net/secure.h"
 #include "proto/wire.h"
 
 struct link;
@@ -64,6 +67,13 @@ enum link_frames {
     LINK_FRAMES_ONLY, /* after the hello frames are one-way: all go to on_frame */
 };
 
+/* What the peer's certificate must prove if the link uses TLS. */
+enum link_peer {
+    LINK_TO_CONTROLLER,     /* any controller of the cluster */
+    LINK_TO_PROCESS,        /* link_opts.process */
+    LINK_TO_KAFKA_LISTENER, /* the host name that was dialed */
+};
+
 struct link_opts {
     struct env *env;
     struct account *account; /* may be NULL */
@@ -73,6 +83,8 @@ struct link_opts {
     void *owner;
     enum link_mode mode;
     enum link_frames frames;
+    enum link_peer peer;
+    struct process_id process;
     /* 0 = the default in brackets */
     uint64_t dial_ms;        /* [3000] look-up and connect */
     uint64_t hello_ms;       /* [5000] from connected to link_accept */
@@ -102,8 +114,12 @@ uint64_t link_generation(const struct link *k);
 const char *link_name(const struct link *k);
 const struct env_address *link_address(const struct link *k);
 enum status link_last_failure(const struct link *k); /* OK = none since it was last up */
-uint64_t link_next_dial_us(const struct link *k);    /* env time; 0 = none planned */
-uint64_t link_heard_us(const struct link *k);        /* env time of the last bytes from there */
+/* Explains the last failure if TLS, or the lack of it, was the cause. Otherwise NULL. */
+const char *link_tls_problem(const struct link *k);
+/* Of the current connection, or else of the last one. */
+const struct secure_peer *link_secure_peer(const struct link *k);
+uint64_t link_next_dial_us(const struct link *k); /* env time; 0 = none planned */
+uint64_t link_heard_us(const struct link *k);     /* env time of the last bytes from there */
 /* Env time when the socket last took some of what stands before the newest question: until then it was not
  * even asked. 0: nothing stood there. */
 uint64_t link_behind_us(const struct link *k);

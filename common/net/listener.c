@@ -21,6 +21,7 @@ struct member {
     struct list node;
     struct listener *listener;
     struct connection *connection;
+    bool is_plaintext;
 };
 
 struct listener {
@@ -29,7 +30,8 @@ struct listener {
     struct env_listener *env_listener; /* NULL once it accepts no more */
     uint16_t port;
     struct list members;
-    size_t member_count;
+    size_t member_count, plaintext_count;
+    struct handshakes handshakes;
     struct caller *callers;
     struct connection_stats stats;
     struct trace_ration bad_input;
@@ -106,6 +108,7 @@ static void on_connection_closed(void *owner, struct connection *c, enum status 
     caller_release(l, caller);
     list_remove(&m->node);
     l->member_count--;
+    l->plaintext_count -= m->is_plaintext;
     free(m);
     check_closed(l);
 }
@@ -124,7 +127,7 @@ static void turn_away(struct listener *l, struct env_stream *stream, const char 
     env_stream_close(stream);
 }
 
-static void admit(struct listener *l, struct env_stream *stream, struct caller *caller)
+static void admit(struct listener *l, struct env_stream *stream)
 {
     static const struct connection_events events = {
         .on_frame = on_frame,
@@ -137,7 +140,8 @@ static void admit(struct listener *l, struct env_stream *stream, struct caller *
     list_init(&m->node);
     list_push_back(&l->members, &m->node);
     l->member_count++;
-    caller->connections++;
+    m->is_plaintext = !secure_peer_is_encrypted(secure_peer_of(stream));
+    l->plaintext_count += m->is_plaintext;
     struct connection_opts opts = {
         .env = l->opts.env,
         .account = l->opts.account,
@@ -153,22 +157,48 @@ static void admit(struct listener *l, struct env_stream *stream, struct caller *
     if (l->opts.events->on_open != NULL) l->opts.events->on_open(l->opts.owner, m->connection);
 }
 
+static void on_handshake_ended(struct handshakes *all, const struct env_ip *ip,
+                               struct env_stream *take_stream)
+{
+    struct listener *l = CONTAINER_OF(all, struct listener, handshakes);
+    struct caller *caller = caller_of(l, ip);
+    if (take_stream != NULL) {
+        admit(l, take_stream);
+        return;
+    }
+    caller->connections--;
+    caller_release(l, caller);
+}
+
+static void begin_connection(struct listener *l, struct env_stream *take_stream,
+                             struct caller *caller)
+{
+    caller->connections++;
+    if (handshakes_are_needed(&l->handshakes))
+        handshakes_start(&l->handshakes, take_stream);
+    else
+        admit(l, take_stream);
+}
+
 static void on_accept(void *owner, struct env_stream *take_stream)
 {
     struct listener *l = owner;
     char peer[ENV_PEER_TEXT_SIZE];
     struct env_ip ip;
     env_stream_peer(take_stream, peer, &ip);
+    bool has_room = handshakes_make_room(&l->handshakes, &ip); /* may free a struct caller */
     struct caller *caller = caller_of(l, &ip);
     size_t per_ip_max = l->opts.connections_per_ip_max;
-    if (l->member_count >= l->opts.connections_max)
+    if (l->member_count + l->handshakes.count >= l->opts.connections_max)
         turn_away(l, take_stream, peer, "listener", l->opts.connections_max);
+    else if (!has_room)
+        turn_away(l, take_stream, peer, "handshakes", HANDSHAKES_MAX);
     else if (per_ip_max > 0 && caller->connections >= per_ip_max)
         turn_away(l, take_stream, peer, "address", per_ip_max);
     else if (l->opts.events->may_accept != NULL && !l->opts.events->may_accept(l->opts.owner, &ip))
         env_stream_close(take_stream);
     else
-        admit(l, take_stream, caller);
+        begin_connection(l, take_stream, caller);
     caller_release(l, caller);
 }
 
@@ -201,6 +231,11 @@ enum status listener_open(const struct listener_opts *opts, struct listener **ou
     snprintf(l->name, sizeof l->name, "%s", opts->name);
     l->opts.name = l->name;
     list_init(&l->members);
+    handshakes_init(&l->handshakes, &(struct handshakes_opts){ .env = opts->env,
+                                                               .account = opts->account,
+                                                               .listener = l->name,
+                                                               .is_internal = opts->is_internal,
+                                                               .on_ended = on_handshake_ended });
     l->read_budget.env = opts->env;
     list_init(&l->read_budget.waiting);
     *out = NULL;
@@ -245,8 +280,33 @@ uint64_t listener_turned_away(const struct listener *l)
     return l->turned_away;
 }
 
+const struct handshake_stats *listener_handshake_stats(const struct listener *l)
+{
+    return &l->handshakes.stats;
+}
+
+bool listener_is_internal(const struct listener *l)
+{
+    return l->opts.is_internal;
+}
+
+size_t listener_plaintext_connections(const struct listener *l)
+{
+    return l->plaintext_count;
+}
+
+void listener_close_plaintext(struct listener *l)
+{
+    LIST_FOR_EACH(it, &l->members)
+    {
+        struct member *m = LIST_ENTRY(it, struct member, node);
+        if (m->is_plaintext) connection_close(m->connection);
+    }
+}
+
 void listener_stop_accepting(struct listener *l)
 {
+    handshakes_cancel_all(&l->handshakes);
     env_listener_close(l->env_listener);
     l->env_listener = NULL;
 }

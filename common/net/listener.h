@@ -4,12 +4,16 @@
  *         -> listener_close -> on_closed after its last connection has gone; then it is freed
  * owner   the program; connections belong to the listener
  * thread  loop thread
- * bounds  connections in total and per IP: beyond, the newest is closed with one trace line */
+ * bounds  connections in total and per IP: beyond, the newest is closed with one trace line
+ *
+ * If env->secure asks for TLS on this listener, the owner hears of a connection only after its
+ * handshake (handshakes.h). */
 #ifndef FLOTILLA_NET_LISTENER_H
 #define FLOTILLA_NET_LISTENER_H
 
 #include "common/base/err.h"
 #include "common/net/connection.h"
+#include "common/net/handshakes.h"
 
 struct listener;
 
@@ -43,6 +47,10 @@ size_t listener_connections(const struct listener *l);
 const struct connection_stats *listener_stats(const struct listener *l);
 /* Accepted and closed at once because of a bound. */
 uint64_t listener_turned_away(const struct listener *l);
+const struct handshake_stats *listener_handshake_stats(const struct listener *l);
+bool listener_is_internal(const struct listener *l);
+size_t listener_plaintext_connections(const struct listener *l);
+void listener_close_plaintext(struct listener *l);
 
 void listener_each(struct listener *l, void (*each)(void *arg, struct connection *c), void *arg);
 void listener_stop_accepting(struct listener *l);

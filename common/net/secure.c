@@ -8,6 +8,13 @@ const struct secure_peer *secure_peer_of(const struct env_stream *stream)
     return stream->secure_peer != NULL ? stream->secure_peer : &plaintext;
 }
 
+bool secure_peer_is(const struct secure_peer *peer, struct process_id process)
+{
+    bool has_role = (peer->kind == SECURE_PEER_BROKER && process.role == PROCESS_BROKER) ||
+                    (peer->kind == SECURE_PEER_CONTROLLER && process.role == PROCESS_CONTROLLER);
+    return has_role && peer->node_id == process.node_id;
+}
+
 const char *secure_peer_text(const struct secure_peer *peer, char out[SECURE_PEER_TEXT_SIZE])
 {
     static const char *const prefixes[] = {

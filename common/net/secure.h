@@ -7,6 +7,7 @@
 #ifndef FLOTILLA_NET_SECURE_H
 #define FLOTILLA_NET_SECURE_H
 
+#include "common/base/process.h"
 #include "common/env/env.h"
 
 /* How the processes of a cluster connect to each other (tls.cluster), in the order of a migration. */
@@ -26,7 +27,7 @@ enum secure_peer_kind {
     SECURE_PEER_CONTROLLER,
 };
 
-enum { SECURE_NAME_SIZE = 256, SECURE_FINGERPRINT_BYTES = 32 };
+enum { SECURE_NAME_SIZE = 256, SECURE_FINGERPRINT_BYTES = 32, SECURE_REASON_SIZE = 200 };
 
 /* What the handshake of a connection proved. A zeroed struct describes a plaintext connection. */
 struct secure_peer {
@@ -48,6 +49,17 @@ static inline bool secure_peer_is_node(const struct secure_peer *peer)
 {
     return peer->kind == SECURE_PEER_BROKER || peer->kind == SECURE_PEER_CONTROLLER;
 }
+
+static inline struct secure_peer secure_peer_of_process(struct process_id process)
+{
+    return (struct secure_peer){
+        .kind = process.role == PROCESS_BROKER ? SECURE_PEER_BROKER : SECURE_PEER_CONTROLLER,
+        .node_id = process.node_id,
+    };
+}
+
+/* Whether the peer has the certificate of that broker or controller. */
+bool secure_peer_is(const struct secure_peer *peer, struct process_id process);
 
 /* Describes the peer for a message, as in "broker 2" or "User:alice". Returns `out`. */
 enum { SECURE_PEER_TEXT_SIZE = SECURE_NAME_SIZE + 16 };
@@ -71,13 +83,14 @@ struct secure_handshake {
     /* Dialing: the host name that the server's certificate must match. NULL requires a node
      * certificate instead, whose identity the caller checks. */
     const char *host;
+    bool is_urgent; /* the peer is probably a node, which must not wait behind clients */
     /* Called once, unless the handshake is canceled. The stream is NULL after a failure. On a
      * control listener that accepts both forms, it may be a plaintext stream. */
     void (*cb)(struct secure_handshake *h, struct env_stream *take_stream);
     /* Set by the implementation. */
     bool has_input; /* the peer has sent something */
     enum secure_failure failure;
-    char reason[200];
+    char reason[SECURE_REASON_SIZE];
     void *backend;
 };
 
@@ -90,6 +103,8 @@ struct secure_ops {
     void (*connect)(struct secure *s, struct secure_handshake *h, struct env_stream *take_stream);
     /* Closes the stream. The callback is not called, and `h` may be freed at once. */
     void (*cancel)(struct secure *s, struct secure_handshake *h);
+    /* Why TLS ended an established stream; empty if it did not. */
+    const char *(*stream_problem)(const struct env_stream *stream);
 };
 
 struct secure {
@@ -101,7 +116,10 @@ struct secure {
     /* Set by the broker or controller; may be NULL. Asked after each handshake, and periodically for
      * established connections. */
     bool (*is_revoked)(void *owner, const uint8_t fingerprint[SECURE_FINGERPRINT_BYTES]);
+    /* Whether a node of the cluster could call from this address. May be NULL. */
+    bool (*is_node_address)(void *owner, const struct env_ip *ip);
     void *owner;
+    uint64_t next_upgrade_us; /* when the next plaintext link may reconnect with TLS */
 };
 
 static inline enum secure_mode secure_mode_of(const struct env *env)

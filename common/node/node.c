@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/node/node_checks.h"
 #include "common/node/node_copies.h"
 #include "common/node/node_metrics.h"
 #include "proto/gen/api.h"
@@ -192,6 +193,7 @@ enum status node_open(struct node *n, const struct node_opts *opts, struct err *
                                                      .on_caller_gone = on_caller_gone,
                                                      .on_unsupported = on_unsupported });
     node_metrics_open(n);
+    node_checks_open(n);
     reserve_open(&n->reserve, n->env, n->identity.folder);
     return STATUS_OK;
 }
@@ -202,6 +204,7 @@ static void on_older(struct env_timer *t)
     struct node *n = CONTAINER_OF(t, struct node, aging);
     env_timer_start(n->env, t, TELL_AGE_MS, on_older);
     n->identity.age = host_age(n->host);
+    node_checks_refresh(n);
     mesh_greet(n->mesh);
 }
 
@@ -234,8 +237,7 @@ static void on_peer_writable(void *owner, struct process_id p)
 
 static const char *may_greet(void *arg, const struct greeting *theirs, const struct caller *caller)
 {
-    struct node *n = arg;
-    return n->program->may_greet(n->owner, theirs, caller);
+    return node_check_hello(arg, theirs, caller);
 }
 
 void node_handle_hello(struct request *take_r)

@@ -26,7 +26,11 @@ struct node_program {
     /* As in service_opts. */
     enum status (*authorize)(void *owner, const struct request *r, struct err *err);
     bool (*on_unsupported)(void *owner, struct request *take_r);
-    /* Whether this process may say hello on this connection: NULL = yes, else why not. */
+    /* Whether that process may call from this address: NULL = yes, else why not. It has no side
+     * effects, because the caller has proved nothing yet. NULL accepts all addresses. */
+    const char *(*check_address)(void *owner, struct process_id process, const struct env_ip *ip);
+    /* Whether this process may say hello: NULL = yes, else why not. Asked after the address and the
+     * certificate have been checked (node_checks.h). */
     const char *(*may_greet)(void *owner, const struct greeting *theirs,
                              const struct caller *caller);
     /* A hello was accepted, on their link or on ours. */
@@ -54,6 +58,8 @@ struct node_opts {
     void *owner;
 };
 
+enum node_check { NODE_CHECK_ADDRESS, NODE_CHECK_CERTIFICATE, NODE_CHECK_ID, NODE_CHECKS };
+
 struct node {
     struct env *env;
     struct identity identity;
@@ -66,6 +72,8 @@ struct node {
     /* private */
     const struct node_program *program;
     void *owner;
+    uint64_t failed_checks[NODE_CHECKS]; /* of Hello requests */
+    char refusal[128];
     struct reserve reserve;
     struct host_close host_closing;
     struct env_timer draining, aging;

@@ -11,6 +11,7 @@
 #include "common/env/env_uv.h"
 #include "common/net/http.h"
 #include "common/program/notify.h"
+#include "common/program/reloader.h"
 
 enum { EXIT_AT_ONCE = 130, DESCRIPTORS_WANTED = 65536, MEMORY_LOOK_MS = 10000 };
 enum { STANDS_STILL_MS_MAX = 30000 }; /* as a sync that does not end */
@@ -21,6 +22,8 @@ struct running {
     struct env *env;
     struct http *http;
     struct notifier *notifier;
+    struct reloader_opts command_line;
+    struct reloader *reloader;
     void *self;
     struct env_timer memory_timer;
     bool is_stopping;
@@ -71,9 +74,24 @@ static void on_signal(void *arg, int signal, unsigned count)
 static void on_hangup(void *arg)
 {
     struct running *r = arg;
-    TRACE_INFO(r->env->trace, "SIGHUP ignored: restart the process to apply configuration changes");
-    if (r->self != NULL && !r->is_stopping && r->program->reload != NULL)
-        r->program->reload(r->self);
+    if (r->self != NULL && !r->is_stopping) reloader_reload(r->reloader);
+}
+
+static void on_reloaded(void *owner)
+{
+    struct running *r = owner;
+    if (r->self != NULL && !r->is_stopping) r->program->reload(r->self);
+}
+
+static void on_reloader_closed(void *arg)
+{
+    env_uv_stop(arg);
+}
+
+static void close_reloader(struct running *r)
+{
+    reloader_close(r->reloader, on_reloader_closed, r->uv);
+    env_uv_run(r->uv);
 }
 
 static bool is_ready(void *owner, char reason[256])
@@ -132,7 +150,9 @@ static int run(struct running *r, const struct config *config)
         TRACE_INFO(r->env->trace,
                    "environment variables override the configuration file variables=\"%s\"",
                    config_variables(config));
-    enum status s = r->program->open(r->env, config, &r->self, &err);
+    enum status s = reloader_open(&r->command_line, &r->reloader, &err);
+    if (s == STATUS_OK) s = r->program->open(r->env, config, &r->self, &err);
+    if (s == STATUS_OK) reloader_add_metrics(r->reloader, r->program->metrics(r->self));
     if (s == STATUS_OK) s = http_begin(r, config, &err);
     if (s != STATUS_OK) {
         TRACE_ERROR(
@@ -150,6 +170,7 @@ static int run(struct running *r, const struct config *config)
     notifier_free(r->notifier);
     env_timer_stop(r->env, &r->memory_timer);
     if (r->http != NULL) http_close(r->http);
+    close_reloader(r);
     r->program->free(r->self);
     return 0;
 }
@@ -172,9 +193,15 @@ static void on_recovered(void *arg, bool is_done, const char *text)
 static int recover(struct running *r, const struct config *config)
 {
     struct recovering x = { .uv = r->uv };
+    struct err err;
     r->is_recovering = true;
+    if (reloader_open(&r->command_line, &r->reloader, &err) != STATUS_OK) {
+        fprintf(stderr, "%s: %s\n", config_program_name(r->program->which), err.text);
+        return 1;
+    }
     void *recovery = r->program->recover(r->env, config, on_recovered, &x);
     env_uv_run(r->uv);
+    close_reloader(r);
     r->program->recover_free(recovery);
     return x.is_done ? 0 : 1;
 }
@@ -212,6 +239,15 @@ int program_main(const struct program *program, int argc, char *const *argv,
                                              .descriptors_wanted = DESCRIPTORS_WANTED,
                                              .stands_still_ms_max = STANDS_STILL_MS_MAX });
     r.env = env_uv_env(r.uv);
+    r.command_line = (struct reloader_opts){ .env = r.env,
+                                             .program = program->which,
+                                             .config = config,
+                                             .argc = argc,
+                                             .argv = argv,
+                                             .environment = environment,
+                                             .read_file = read_file,
+                                             .on_reloaded = on_reloaded,
+                                             .owner = &r };
     for (size_t i = 0; config_warning(config, i) != NULL; i++)
         TRACE_WARN(r.env->trace, "%s", config_warning(config, i));
     int result = start == CONFIG_START_RECOVER ? recover(&r, config) : run(&r, config);

@@ -3,7 +3,7 @@
  *
  *   1 config_start        --help, --check-config and the like end here
  *   2 env, open           blocking: identity, files, listeners     refused: one line, exit 1
- *   3 loop                until a signal
+ *   3 loop                until a signal; SIGHUP reloads (reloader.h)
  *   4 SIGTERM, SIGINT     stop: leaderships move away, answers leave, logs close    a second: at once
  *
  * The only place above common/env that knows the real environment. */
@@ -22,8 +22,9 @@ struct program {
     void (*free)(void *self);
     bool (*is_ready)(void *self, char reason[256]);
     struct metrics *(*metrics)(void *self);
-    /* Called on SIGHUP, after config_reload has updated the configuration given to `open`. It is
-     * also called if the new configuration was rejected, so that log files are reopened. */
+    /* Called on SIGHUP, after config_reload has updated the configuration given to `open`, and when
+     * certificates have changed. It is also called if the new configuration was rejected, so that log
+     * files are reopened. */
     void (*reload)(void *self);
     /* --recover: NULL, there is nothing of that kind. on_done comes once, never from inside; then free. */
     void *(*recover)(struct env *env, const struct config *config,

@@ -393,6 +393,8 @@ static void cut_if_dead(struct ask *a)
 /* For whoever wrote down the address. */
 static const char *reason(const struct ask *a, enum status result)
 {
+    const char *tls_problem = link_tls_problem(a->client->links[a->at].link);
+    if (tls_problem != NULL) return tls_problem;
     if (result == STATUS_NOT_FOUND) return "unknown host name";
     if (result == STATUS_CLOSED && a->is_for_any)
         return "the peer closed the connection; check that this is a controller's address";
@@ -474,6 +476,7 @@ const char *client_refusal(const struct client *c)
     for (size_t i = 0; i < c->links_n; i++) {
         if (link_is_up(c->links[i].link)) return NULL;
         if (c->links[i].is_refused) why = c->links[i].refusal.text;
+        if (why == NULL) why = link_tls_problem(c->links[i].link);
     }
     return why;
 }

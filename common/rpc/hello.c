@@ -14,6 +14,32 @@
 
 static void on_answer(struct call *c, enum status result, struct reader *body);
 
+static struct greeting_facts_security_facts security_facts_of(const struct security_status *status)
+{
+    return (struct greeting_facts_security_facts){
+        .is_configured = status->is_configured,
+        .tls_mode = status->tls_mode,
+        .authorization = status->authorization,
+        .has_reload_failed = status->has_reload_failed,
+        .plaintext_node_connections = status->plaintext_node_connections,
+        .plaintext_client_connections = status->plaintext_client_connections,
+        .certificate_expires_ms = status->certificate_expires_ms,
+    };
+}
+
+static struct security_status security_status_of(const struct greeting_facts_security_facts *facts)
+{
+    return (struct security_status){
+        .is_configured = facts->is_configured,
+        .tls_mode = facts->tls_mode,
+        .authorization = facts->authorization,
+        .has_reload_failed = facts->has_reload_failed,
+        .plaintext_node_connections = facts->plaintext_node_connections,
+        .plaintext_client_connections = facts->plaintext_client_connections,
+        .certificate_expires_ms = facts->certificate_expires_ms,
+    };
+}
+
 struct greeting_facts hello_facts(const struct identity *self)
 {
     struct greeting_facts me;
@@ -31,6 +57,7 @@ struct greeting_facts hello_facts(const struct identity *self)
     me.is_founding = uuid_is_zero(self->cluster_id);
     if (self->feature_level_max != FEATURE_LEVEL_UNKNOWN)
         me.feature_level_max = self->feature_level_max;
+    if (self->security.is_configured) me.security = security_facts_of(&self->security);
     return me;
 }
 
@@ -45,6 +72,7 @@ struct greeting greeting_of(const struct greeting_facts *facts)
         .age = facts->age,
         .age_at_start = facts->age_at_start,
         .feature_level_max = facts->feature_level_max,
+        .security = security_status_of(&facts->security),
     };
 }
 
@@ -56,6 +84,7 @@ static void encode(struct hello *h, struct link *k, struct writer *w)
     q.host = slice_of_text(h->self->host);
     q.port = h->self->port;
     h->err = (struct err){ { 0 } };
+    h->link = k;
     call_begin(&h->call, k, API_HELLO, 0, w);
     hello_request_encode(w, 0, &q);
 }
@@ -109,6 +138,11 @@ static enum status judge(struct hello *h, const struct hello_response *a, struct
         return STATUS_DENIED;
     }
     *theirs = greeting_of(&a->me);
+    const struct secure_peer *certified = link_secure_peer(h->link);
+    if (secure_peer_is_encrypted(certified) && !secure_peer_is(certified, theirs->process)) {
+        err_set(&h->err, "its Hello names another process than its certificate");
+        return STATUS_CONFLICT;
+    }
     enum status s = versions_meet(a->me.version_min, a->me.version_max, &h->err);
     if (s == STATUS_OK) s = check_feature_level(h->self, theirs, &h->err);
     if (s == STATUS_OK)
@@ -132,7 +166,9 @@ static void on_answer(struct call *c, enum status result, struct reader *body)
     if (result == STATUS_OK)
         result = judge(h, &answer, &theirs, &news);
     else
-        err_set(&h->err, "%s", status_text(result));
+        err_set(&h->err, "%s",
+                link_tls_problem(h->link) != NULL ? link_tls_problem(h->link)
+                                                  : status_text(result));
     arena_close(&arena);
     h->cb(h, result, &theirs, news);
 }

@@ -22,6 +22,7 @@ struct hello {
     struct err err;
     /* private */
     struct call call;
+    struct link *link;
 };
 
 struct greeting_facts;

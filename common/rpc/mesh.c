@@ -139,6 +139,8 @@ static struct peer *peer_new(struct mesh *m, struct process_id process,
         .owner = p,
         .mode = LINK_KEEP_UP,
         .frames = LINK_ANSWERS,
+        .peer = LINK_TO_PROCESS,
+        .process = process,
         .backoff_min_ms = 50,
         .backoff_max_ms = 1000,
     };
@@ -360,6 +362,7 @@ static void on_down(void *owner, struct link *k, enum status why)
 static void on_failed(void *owner, struct link *k, enum status why)
 {
     struct peer *p = owner;
+    if (link_tls_problem(k) != NULL) err_set(&p->refusal, "%s", link_tls_problem(k));
     if (p->was_up)
         TRACE_DEBUG(p->mesh->opts.env->trace, "cannot connect to peer peer=%s reason=\"%s\"",
                     link_name(k), status_text(why));
@@ -388,6 +391,13 @@ bool mesh_is_address_of(struct mesh *m, struct process_id process, const struct 
 {
     struct peer *p = find(m, process);
     return p != NULL && p->addresses != NULL && allow_has(p->addresses, ip);
+}
+
+bool mesh_has_address(struct mesh *m, const struct env_ip *ip)
+{
+    for (struct peer *p = m->peers; p != NULL; p = p->hh.next)
+        if (p->addresses != NULL && allow_has(p->addresses, ip)) return true;
+    return false;
 }
 
 bool mesh_is_up(const struct mesh *m, struct process_id process)

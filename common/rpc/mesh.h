@@ -47,6 +47,8 @@ struct link *mesh_link(struct mesh *m, struct process_id p);
 /* Whether `ip` is an address of the host at which a broker is wanted. Names are resolved in the
  * background from mesh_want on, as in common/net/allow.h. Only a broker's mesh knows this. */
 bool mesh_is_address_of(struct mesh *m, struct process_id p, const struct env_ip *ip);
+/* The same for any broker. */
+bool mesh_has_address(struct mesh *m, const struct env_ip *ip);
 bool mesh_is_up(const struct mesh *m, struct process_id p);
 /* It is up, or was less than so long ago. */
 bool mesh_was_up_within(const struct mesh *m, struct process_id p, uint64_t ms);

@@ -1,6 +1,8 @@
 #include "controller/api/admission.h"
 
 #include "common/net/allow.h"
+#include "common/node/node_checks.h"
+#include "common/security/access.h"
 #include "controller/api/authority.h"
 #include "controller/context/context.h"
 
@@ -25,6 +27,37 @@ enum status admission_authorize(void *owner, const struct request *r, struct err
     err_set(err, "unauthorized inter-broker request from %s%s%s", r->caller->address,
             why != NULL ? ": " : "", why != NULL ? why : "");
     return STATUS_DENIED;
+}
+
+const char *admission_check_address(void *owner, struct process_id process, const struct env_ip *ip)
+{
+    struct authority_caller from = caller_of(owner, &(struct caller){ .ip = *ip });
+    bool is_known_controller = true; /* admission_may_greet checks that */
+    return authority_may_greet(process.role, is_known_controller, &from);
+}
+
+static bool is_node_address(void *owner, const struct env_ip *ip)
+{
+    return admission_check_address(owner, (struct process_id){ .role = PROCESS_BROKER }, ip) ==
+           NULL;
+}
+
+static bool is_revoked(void *owner, const uint8_t fingerprint[SECURE_FINGERPRINT_BYTES])
+{
+    return access_is_revoked(((struct controller *)owner)->access, fingerprint);
+}
+
+void admission_configure(struct controller *c)
+{
+    const struct config_controller *o = c->config;
+    char text[CONFIG_NETWORK_TEXT_SIZE];
+    allow_clear_networks(c->allow);
+    for (size_t i = 0; i < o->allow.count; i++)
+        (void)allow_add(c->allow, config_network_text(&o->allow.item[i], text), NULL);
+    node_checks_configure(&c->node, &(struct node_checks_opts){
+                                        .authorization = (uint8_t)o->security.authorization,
+                                        .is_revoked = is_revoked,
+                                        .is_node_address = is_node_address });
 }
 
 struct membership_facts {

@@ -7,6 +7,7 @@
 #include "common/base/host_port.h"
 #include "common/security/access.h"
 #include "controller/api/handlers.h"
+#include "controller/api/security_report.h"
 #include "controller/api/upgrade.h"
 #include "controller/plan/seen.h"
 #include "controller/state/query.h"
@@ -378,5 +379,6 @@ void serve_cluster_status(struct request *take_r)
                               "partitions");
         return;
     }
+    if (leads) security_report_add(x.controller, x.arena, &x.a);
     answer(take_r, &x.a);
 }

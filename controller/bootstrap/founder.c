@@ -164,6 +164,8 @@ static void open_link(struct founder_peer *p)
                                             .events = &no_events,
                                             .mode = LINK_ON_DEMAND,
                                             .frames = LINK_ANSWERS,
+                                            .peer = LINK_TO_PROCESS,
+                                            .process = { p->node_id, PROCESS_CONTROLLER },
                                             .dial_ms = ASK_MS,
                                             .backoff_min_ms = 50,
                                             .backoff_max_ms = ROUND_MS });

@@ -64,6 +64,7 @@ static void node_add(struct brokers *b, int32_t id, struct env_address at)
                                               .events = &no_events,
                                               .mode = LINK_ON_DEMAND,
                                               .frames = LINK_ANSWERS,
+                                              .peer = LINK_TO_KAFKA_LISTENER,
                                               .backoff_min_ms = PAUSE_MS,
                                               .backoff_max_ms = 1000 }),
     };
@@ -206,7 +207,9 @@ enum status brokers_ask(struct brokers *b, int32_t node_id, const struct exchang
     loop_wait(q.loop);
     if (q.result == STATUS_OK) q.result = exchange_decode(x, reader_of(q.answer), a, response);
     if (q.result != STATUS_OK)
-        err_set(err, "broker at %s: %s", link_name(node->link), status_text(q.result));
+        err_set(err, "broker at %s: %s", link_name(node->link),
+                link_tls_problem(node->link) != NULL ? link_tls_problem(node->link)
+                                                     : status_text(q.result));
     return q.result;
 }
 

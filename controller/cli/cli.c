@@ -11,6 +11,7 @@
 #include "common/config/text.h"
 #include "controller/cli/admin.h"
 #include "controller/cli/brokers.h"
+#include "controller/cli/certs.h"
 #include "controller/cli/escape.h"
 #include "controller/cli/help.h"
 
@@ -68,6 +69,8 @@ int cli_fail_unanswered(struct cli *cli, enum status status, const struct err *e
 {
     static const char discover[] = "flotilla controller discover";
     struct failure f = failure_of_status(status);
+    if (strstr(err->text, "the peer requires TLS") != NULL)
+        return cli_fail(cli, f.exit, "%s; use --certs DIR, or --ca FILE with --user", err->text);
     if (status == STATUS_LEADERSHIP_LOST)
         return cli_fail(cli, f.exit,
                         "the connection closed before the response arrived (%s). The request "
@@ -176,7 +179,7 @@ struct controllers *cli_controllers(struct cli *cli)
     const char *text = args_text(cli->args, "controllers", NULL);
     if (text == NULL) text = cli_variable(cli, "FLOTILLA_CONTROLLERS");
     if (text == NULL) text = CONFIG_DEFAULT_CONTROLLER_ADDRESS;
-    if (!addresses_parse(cli, text, controllers, &n)) return NULL;
+    if (!addresses_parse(cli, text, controllers, &n) || !certs_open(cli)) return NULL;
     cli->controllers = controllers_new(&(struct controllers_opts){
         .loop = &cli->loop, .controllers = controllers, .controllers_n = n });
     return cli->controllers;
@@ -205,7 +208,10 @@ uint64_t cli_patience_ms(const struct cli *cli)
 
 struct brokers *cli_brokers(struct cli *cli, enum cli_exit *exit)
 {
-    if (cli->brokers == NULL) cli->brokers = brokers_find(cli, exit);
+    if (!certs_open(cli))
+        *exit = CLI_USAGE;
+    else if (cli->brokers == NULL)
+        cli->brokers = brokers_find(cli, exit);
     return cli->brokers;
 }
 
@@ -229,6 +235,7 @@ static void end(struct cli *cli)
 {
     brokers_free(cli->brokers);
     controllers_free(cli->controllers);
+    certs_close(cli);
     arena_close(&cli->arena);
 }
 

@@ -19,6 +19,7 @@
 
 struct brokers;
 struct cluster_status_response;
+struct tls;
 
 struct cli_opts {
     struct env *env;
@@ -43,6 +44,7 @@ struct cli {
     bool is_progressing;
     struct controllers *controllers;
     struct brokers *brokers;
+    struct tls *tls;
 };
 
 /* Everything but the environment's own start and end. Returns an enum cli_exit. */

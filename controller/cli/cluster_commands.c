@@ -6,6 +6,7 @@
 #include "controller/cli/admin.h"
 #include "controller/cli/await.h"
 #include "controller/cli/cli.h"
+#include "controller/cli/security_view.h"
 #include "controller/cli/status_view.h"
 #include "controller/cli/upgrade_command.h"
 
@@ -46,6 +47,7 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
                     leader, s->term, s->version);
     add_table(&text, status_controller_rows(s), status_controller_columns);
     add_table(&text, status_broker_rows(s), status_broker_columns);
+    security_view_add(s, env_wall_ms(cli->opts->env), &text);
     config_text_add(&text, "\n%zu partition%s: %zu healthy, %zu working, %zu blocked", c.partitions,
                     c.partitions == 1 ? "" : "s", c.settled, c.working, c.blocked);
     /* What is not settled may well serve. */

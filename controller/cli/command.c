@@ -5,6 +5,7 @@
 const struct command_group command_groups[] = {
     { "topic", "Create, inspect, change and delete topics", topic_commands, NULL },
     { "cluster", "Inspect and manage the whole cluster", cluster_commands, NULL },
+    { "cert", "Create, renew and revoke TLS certificates", cert_commands, NULL },
     { "broker", "List, replace and remove brokers", broker_commands, NULL },
     { "controller", "Inspect the controller quorum and change its members", controller_commands,
       NULL },
@@ -28,6 +29,15 @@ const struct option common_options[] = {
       .value = "ADDRESSES",
       .help = "controller addresses as HOST:PORT,...; one that responds is enough. Default: "
               "$FLOTILLA_CONTROLLERS, or else 127.0.0.1:9190" },
+    { .name = "certs",
+      .kind = OPTION_TEXT,
+      .value = "DIR",
+      .help = "use TLS, with the ca.pem, cert.pem and key.pem in DIR. Default: $FLOTILLA_CERTS" },
+    { .name = "ca",
+      .kind = OPTION_TEXT,
+      .value = "FILE",
+      .help = "use TLS without a client certificate, and trust the CAs in FILE. With --certs, "
+              "FILE verifies only Kafka listeners. Default: $FLOTILLA_CA" },
     { .name = "output",
       .letter = 'o',
       .kind = OPTION_CHOICE,

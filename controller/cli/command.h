@@ -53,6 +53,7 @@ extern const struct command_group command_groups[];
 
 extern const struct command topic_commands[];
 extern const struct command cluster_commands[];
+extern const struct command cert_commands[];
 extern const struct command broker_commands[];
 extern const struct command controller_commands[];
 extern const struct command partition_commands[];

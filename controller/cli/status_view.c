@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
 #include "common/base/limits.h"
+#include "controller/cli/security_view.h"
 
 static void put(json_t *object, const char *key, json_t *take_value)
 {
@@ -462,6 +463,7 @@ json_t *status_tree(const struct cluster_status_response *s)
     put(o, "feature_level", json_integer(s->feature_level));
     put(o, "controllers", status_controllers(s));
     put(o, "brokers", status_brokers(s));
+    put(o, "security", security_view_tree(s));
     put(o, "partitions_settled", json_integer((json_int_t)c.settled));
     put(o, "partitions_working", json_integer((json_int_t)c.working));
     put(o, "partitions_blocked", json_integer((json_int_t)c.blocked));

@@ -6,7 +6,7 @@ import pytest
 
 
 @pytest.mark.parametrize("name", ["controller1", "broker1"])
-def test_sighup_is_logged_and_the_process_keeps_running(shared_cluster, name):
+def test_sighup_reloads_and_the_process_keeps_running(shared_cluster, name):
     shared_cluster[name].signal(signal.SIGHUP)
-    shared_cluster.wait_line(name, "SIGHUP ignored.*", 60)
+    shared_cluster.wait_line(name, "configuration reloaded", 60)
     assert shared_cluster[name].state() == "running"

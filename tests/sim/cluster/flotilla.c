@@ -195,6 +195,7 @@ static void program_open(void *arg)
     struct incarnation *run = arg;
     struct node_of_flotilla *n = run->node;
     struct env *env = sim_process_env(n->process);
+    if (n->f->opts.before_open != NULL) n->f->opts.before_open(n->number, env);
     if (is_controller(n->number))
         run->opened =
             controller_open(env, config_controller(n->config), &run->controller, &run->err);

@@ -29,6 +29,8 @@ struct flotilla_opts {
     bool may_die;                     /* env_fatal is no failure: it is counted */
     bool has_racks;                   /* broker n stands in rack "r<n>" */
     int namesake; /* the last broker says that it is this one; 0: it is itself */
+    /* Called at each start of a node, before its program opens. May be NULL. */
+    void (*before_open)(int node, struct env *env);
 };
 
 /* Everything is made, nothing runs. */

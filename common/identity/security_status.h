@@ -1,0 +1,18 @@
+/* What a process reports about its security settings in each Hello, for `flotilla cluster status`. */
+#ifndef FLOTILLA_IDENTITY_SECURITY_STATUS_H
+#define FLOTILLA_IDENTITY_SECURITY_STATUS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct security_status {
+    bool is_configured;    /* false: it uses neither TLS nor ACLs, and all other fields are zero */
+    uint8_t tls_mode;      /* enum secure_mode */
+    uint8_t authorization; /* enum config_authorization */
+    bool has_reload_failed;
+    int32_t plaintext_node_connections;   /* accepted on the control listener */
+    int32_t plaintext_client_connections; /* accepted on Kafka listeners */
+    int64_t certificate_expires_ms;       /* the earliest, in wall-clock time; 0 = it has none */
+};
+
+#endif

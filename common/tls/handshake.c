@@ -1,0 +1,244 @@
+/* A handshake costs up to milliseconds of CPU, so none of it runs on the event loop:
+ *
+ * 1. The loop reads what the peer has sent and stops reading. The first byte tells TLS from
+ *    plaintext.
+ * 2. A job gives the bytes to OpenSSL, which verifies certificates and produces the reply.
+ * 3. The loop sends the reply, and continues at step 1 until the handshake is complete.
+ * 4. The loop checks the certificate against the revocation list and hands over the stream.
+ *
+ * After a failure, OpenSSL's alert is sent and the transport is closed. A handshake that is canceled
+ * while its job is queued or running is freed when the job ends. */
+#include <openssl/err.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/net/bad_input.h"
+#include "common/tls/state.h"
+
+enum {
+    RECORD_HANDSHAKE = 0x16,
+    RECORD_ALERT = 0x15,
+    READ_BYTES = 4 << 10,
+    INPUT_BYTES_MAX = 64 << 10, /* twice the longest certificate chain */
+};
+
+enum step { STEP_NEEDS_INPUT, STEP_COMPLETE, STEP_FAILED };
+
+struct handshake {
+    struct tls *tls;
+    struct secure_handshake *request;
+    struct tls_stream *stream; /* one reference, besides the future owner's */
+    struct tls_contexts *contexts;
+    bool is_server;
+    size_t input_bytes;
+    enum env_job_class job_class;
+    struct env_job job;
+    bool is_working;
+    atomic_bool is_canceled;
+    /* results of the job */
+    enum step step;
+    bool lacks_certificate;
+};
+
+static void handshake_free(struct handshake *h)
+{
+    tls_stream_unref(h->stream);
+    tls_contexts_unref(h->contexts);
+    free(h);
+}
+
+static void fail(struct handshake *h, enum secure_failure failure, const char *reason)
+{
+    struct secure_handshake *request = h->request;
+    request->failure = failure;
+    snprintf(request->reason, sizeof request->reason, "%s", reason);
+    tls_stream_send_output(h->stream);
+    tls_stream_abandon(h->stream);
+    handshake_free(h);
+    request->cb(request, NULL);
+}
+
+static void succeed(struct handshake *h)
+{
+    struct secure_handshake *request = h->request;
+    struct tls_stream *s = h->stream;
+    tls_stream_establish(s);
+    handshake_free(h);
+    request->cb(request, &s->stream);
+}
+
+static void complete(struct handshake *h)
+{
+    const struct secure_peer *peer = &h->stream->verification.peer;
+    char name[SECURE_PEER_TEXT_SIZE], reason[SECURE_REASON_SIZE];
+    if (tls_is_revoked(h->tls, peer)) {
+        snprintf(reason, sizeof reason, "the certificate of %.100s is revoked",
+                 secure_peer_text(peer, name));
+        fail(h, SECURE_FAILED_CERTIFICATE, reason);
+    } else if (secure_peer_is_node(peer) && SSL_version(h->stream->ssl) < TLS1_3_VERSION) {
+        fail(h, SECURE_FAILED_PROTOCOL, "nodes must use TLS 1.3");
+    } else {
+        succeed(h);
+    }
+}
+
+static void step_work(struct env_job *job)
+{
+    struct handshake *h = CONTAINER_OF(job, struct handshake, job);
+    struct tls_stream *s = h->stream;
+    if (h->is_canceled) return;
+    ERR_clear_error();
+    s->verification.now_ms = env_wall_ms(h->tls->opts.env);
+    if (s->ssl == NULL) tls_stream_set_ssl(s, tls_contexts_new_ssl(&s->verification));
+    int result = SSL_do_handshake(s->ssl);
+    if (result == 1) {
+        h->step = STEP_COMPLETE;
+    } else if (SSL_get_error(s->ssl, result) == SSL_ERROR_WANT_READ) {
+        h->step = STEP_NEEDS_INPUT;
+    } else {
+        h->step = STEP_FAILED;
+        h->lacks_certificate =
+            ERR_GET_REASON(ERR_peek_error()) == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE;
+        tls_take_problem(s->problem);
+    }
+}
+
+static void continue_after_step(struct handshake *h)
+{
+    struct tls_stream *s = h->stream;
+    tls_stream_send_output(s);
+    if (h->step == STEP_NEEDS_INPUT)
+        env_stream_read_start(s->transport);
+    else if (h->step == STEP_COMPLETE)
+        complete(h);
+    else if (s->verification.rejection[0] != '\0')
+        fail(h, SECURE_FAILED_CERTIFICATE, s->verification.rejection);
+    else if (h->lacks_certificate)
+        fail(h, SECURE_FAILED_CERTIFICATE,
+             "the client sent no certificate, and this listener requires one");
+    else
+        fail(h, SECURE_FAILED_PROTOCOL, s->problem);
+}
+
+static void step_done(struct env_job *job)
+{
+    struct handshake *h = CONTAINER_OF(job, struct handshake, job);
+    struct tls *t = h->tls;
+    h->is_working = false;
+    if (h->is_canceled)
+        handshake_free(h);
+    else
+        continue_after_step(h);
+    tls_job_ended(t);
+}
+
+static void step_start(struct handshake *h)
+{
+    env_stream_read_stop(h->stream->transport);
+    h->is_working = true;
+    h->tls->jobs++;
+    env_spawn(h->tls->opts.env, &h->job, h->job_class, step_work, step_done);
+}
+
+/* No legal frame begins with the byte of a handshake record: it would announce 352 MiB. */
+static void on_plaintext(struct handshake *h)
+{
+    /* A fatal protocol_version alert. Kafka clients recognize it and suggest enabling TLS. */
+    static const uint8_t alert[] = { RECORD_ALERT, 3, 3, 0, 2, 2, SSL_AD_PROTOCOL_VERSION };
+    struct tls_stream *s = h->stream;
+    const char *like = bad_input_looks_like(s->input);
+    char reason[SECURE_REASON_SIZE];
+    if (s->verification.role == TLS_PEER_CONTROL_CLIENT && h->tls->secure.mode != SECURE_REQUIRE) {
+        succeed(h);
+        return;
+    }
+    if (h->is_server) tls_stream_add_output(s, slice_of(alert, sizeof alert));
+    snprintf(reason, sizeof reason, "%s%s%s",
+             h->is_server ? "the client speaks plaintext, but this listener requires TLS"
+                          : "the server does not speak TLS",
+             like != NULL ? "; " : "", like != NULL ? like : "");
+    fail(h, SECURE_FAILED_PLAINTEXT, reason);
+}
+
+static struct env_room on_room(void *owner)
+{
+    struct handshake *h = owner;
+    return (struct env_room){ h->tls->streams.received, READ_BYTES };
+}
+
+static void on_read(void *owner, size_t n)
+{
+    struct handshake *h = owner;
+    const uint8_t *received = h->tls->streams.received;
+    bool is_first = h->input_bytes == 0;
+    h->input_bytes += n;
+    h->request->has_input = true;
+    tls_stream_keep_input(h->stream, slice_of(received, n));
+    if (is_first && received[0] != RECORD_HANDSHAKE &&
+        (h->is_server || received[0] != RECORD_ALERT))
+        on_plaintext(h);
+    else if (h->input_bytes > INPUT_BYTES_MAX)
+        fail(h, SECURE_FAILED_PROTOCOL, "the handshake is longer than 64 KiB");
+    else
+        step_start(h);
+}
+
+static void on_end(void *owner, enum status why)
+{
+    struct handshake *h = owner;
+    ASSERT(!h->is_working);
+    if (h->input_bytes > 0)
+        fail(h, SECURE_FAILED_PROTOCOL, "the peer closed the connection during the handshake");
+    else
+        fail(h, SECURE_FAILED_CLOSED,
+             "the peer closed the connection at once; check that it uses TLS on that port");
+}
+
+static struct handshake *handshake_new(struct tls *t, struct secure_handshake *request,
+                                       struct env_stream *take_stream, enum tls_peer_role role,
+                                       const char *name)
+{
+    static const struct env_stream_events events = { on_room, on_read, on_end };
+    struct handshake *h = calloc(1, sizeof *h);
+    ASSERT(h != NULL);
+    h->tls = t;
+    h->request = request;
+    h->contexts = t->contexts;
+    h->contexts->refs++;
+    h->job_class = request->is_urgent ? ENV_JOB_CLUSTER_CRYPTO : ENV_JOB_CRYPTO;
+    h->stream = tls_stream_new(&t->streams, take_stream, request->account);
+    h->stream->refs++;
+    struct tls_verification *v = &h->stream->verification;
+    v->role = role;
+    v->set = h->contexts;
+    snprintf(v->name, sizeof v->name, "%s", name != NULL ? name : "");
+    request->backend = h;
+    request->has_input = false;
+    env_stream_own(take_stream, &events, h);
+    return h;
+}
+
+void tls_handshake_accept(struct secure *s, struct secure_handshake *h,
+                          struct env_stream *take_stream)
+{
+    enum tls_peer_role role = h->listener != NULL ? TLS_PEER_KAFKA_CLIENT : TLS_PEER_CONTROL_CLIENT;
+    handshake_new((struct tls *)s, h, take_stream, role, h->listener)->is_server = true;
+    env_stream_read_start(take_stream);
+}
+
+void tls_handshake_connect(struct secure *s, struct secure_handshake *h,
+                           struct env_stream *take_stream)
+{
+    enum tls_peer_role role = h->host != NULL ? TLS_PEER_KAFKA_LISTENER : TLS_PEER_NODE;
+    step_start(handshake_new((struct tls *)s, h, take_stream, role, h->host));
+}
+
+void tls_handshake_cancel(struct secure *s, struct secure_handshake *h)
+{
+    struct handshake *running = h->backend;
+    running->is_canceled = true;
+    tls_stream_abandon(running->stream);
+    if (!running->is_working) handshake_free(running);
+}

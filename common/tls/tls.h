@@ -1,0 +1,60 @@
+/* The TLS of one process: its certificates, and the implementation of common/net/secure.h.
+ *
+ * tls_open installs it in env->secure before the first listener or link exists, and tls_close ends
+ * it after the last one is closed. It is used only on the event loop. */
+#ifndef FLOTILLA_TLS_TLS_H
+#define FLOTILLA_TLS_TLS_H
+
+#include "common/base/metrics.h"
+#include "common/tls/identity.h"
+
+enum { TLS_PATH_SIZE = 512, TLS_LISTENERS_MAX = 8, TLS_LISTENER_NAME_SIZE = 64 };
+
+/* Paths of PEM files; an empty one is not set. */
+struct tls_files {
+    char ca[TLS_PATH_SIZE]; /* verifies the peer */
+    char cert[TLS_PATH_SIZE];
+    char key[TLS_PATH_SIZE];
+};
+
+struct tls_listener_settings {
+    char name[TLS_LISTENER_NAME_SIZE];
+    struct tls_files files; /* without a CA, clients are not asked for a certificate */
+    bool requires_certificate;
+};
+
+struct tls_settings {
+    enum secure_mode mode;
+    /* The broker or controller that `cluster.cert` must name. Zeroed in a client, which accepts no
+     * connections and may have any certificate or none. */
+    struct secure_peer self;
+    struct tls_files cluster;
+    char
+        listeners_ca[TLS_PATH_SIZE]; /* of a client: verifies Kafka listeners; empty = cluster.ca */
+    char groups[TLS_PATH_SIZE];
+    enum tls_user_name user_name;
+    struct tls_listener_settings listeners[TLS_LISTENERS_MAX];
+    size_t listeners_n;
+};
+
+struct tls_opts {
+    struct env *env;
+    const struct tls_settings *settings; /* copied */
+    /* Called after each tls_reload, and whenever changed files have been loaded. If it is NULL, files
+     * and established connections are not watched. */
+    void (*on_reloaded)(void *owner);
+    void *owner;
+};
+
+struct tls;
+
+/* Blocking. On failure, `err` names the file and the cause. */
+enum status tls_open(const struct tls_opts *opts, struct tls **out, struct err *err);
+/* Loads and checks the files on a worker thread. If that fails, the error is logged, and the earlier
+ * settings stay in effect until the files are corrected. */
+void tls_reload(struct tls *t, const struct tls_settings *settings);
+void tls_add_metrics(struct tls *t, struct metrics *m);
+/* Waits for running jobs, frees `t` and calls back, never from inside. */
+void tls_close(struct tls *t, void (*on_closed)(void *arg), void *arg);
+
+#endif

@@ -1,0 +1,42 @@
+#include "controller/api/security_report.h"
+
+#include "common/node/node_checks.h"
+
+static void add(struct controller *c, enum process_role role, int32_t node_id,
+                struct cluster_status_response *a)
+{
+    bool is_self = role == PROCESS_CONTROLLER && node_id == c->config->node_id;
+    const struct greeting *g =
+        acquaintances_find(c->node.known, (struct process_id){ node_id, role });
+    if (!is_self && g == NULL) return;
+    const struct security_status *status = is_self ? &c->node.identity.security : &g->security;
+    a->security.at[a->security.n++] = (struct cluster_status_process_security){
+        .role = (enum node_role)role,
+        .node_id = node_id,
+        .is_configured = status->is_configured,
+        .tls_mode = status->tls_mode,
+        .authorization = status->authorization,
+        .has_reload_failed = status->has_reload_failed,
+        .plaintext_node_connections = status->plaintext_node_connections,
+        .plaintext_client_connections = status->plaintext_client_connections,
+        .certificate_expires_ms = status->certificate_expires_ms,
+    };
+}
+
+void security_report_add(struct controller *c, struct arena *arena,
+                         struct cluster_status_response *a)
+{
+    bool is_used = false;
+    if (!cluster_status_process_security_array_init(&a->security, arena,
+                                                    a->controllers.n + a->brokers.n))
+        return;
+    a->security.n = 0;
+    node_checks_refresh(&c->node);
+    for (uint32_t i = 0; i < a->controllers.n; i++)
+        if (a->controllers.at[i].is_connected)
+            add(c, PROCESS_CONTROLLER, a->controllers.at[i].node_id, a);
+    for (uint32_t i = 0; i < a->brokers.n; i++)
+        if (a->brokers.at[i].is_connected) add(c, PROCESS_BROKER, a->brokers.at[i].node_id, a);
+    for (uint32_t i = 0; i < a->security.n; i++) is_used |= a->security.at[i].is_configured;
+    if (!is_used) a->security.n = 0;
+}

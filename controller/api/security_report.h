@@ -1,0 +1,14 @@
+/* The part of ClusterStatus that shows each process's TLS mode, plaintext connections and certificate
+ * expiry, as the process reported them in its latest Hello. */
+#ifndef FLOTILLA_CONTROLLER_API_SECURITY_REPORT_H
+#define FLOTILLA_CONTROLLER_API_SECURITY_REPORT_H
+
+#include "controller/context/context.h"
+#include "proto/gen/cluster_status.h"
+
+/* Lists the connected controllers and brokers of `a`, or none if none of them uses TLS or ACLs or
+ * if the arena is full. */
+void security_report_add(struct controller *c, struct arena *arena,
+                         struct cluster_status_response *a);
+
+#endif

@@ -1,0 +1,46 @@
+/* The files that `flotilla cert init` and `flotilla cert issue` write:
+ *
+ *   ca.pem, ca-key.pem     the CA; ca.pem may be a bundle
+ *   broker-1/, controller-1/, admin/, admin-NAME/, user-NAME/
+ *       ca.pem             a copy of the bundle
+ *       cert.pem, key.pem
+ *       previous-cert.pem  after a renewal
+ *       tls.yaml           of a node: the lines for its configuration file
+ *
+ * Keys get mode 0600. A file is replaced by renaming, because a running node may be reading it. */
+#ifndef FLOTILLA_CLI_CERT_DIRECTORY_H
+#define FLOTILLA_CLI_CERT_DIRECTORY_H
+
+#include "common/tls/issue.h"
+
+#define CERT_CA_FILE "ca.pem"
+#define CERT_CA_KEY_FILE "ca-key.pem"
+
+enum { CERT_HOSTS_MAX = 32, CERT_PATH_SIZE = 4096 };
+
+struct cert_directory {
+    struct env *env;
+    const char *path;
+    const char *install_path; /* of a node's files on that node; NULL = where they are written */
+};
+
+/* One node, administrator or user. */
+struct cert_entry {
+    struct secure_peer identity;
+    const char *hosts[CERT_HOSTS_MAX];
+    size_t hosts_n;
+    char name[96]; /* of its directory */
+};
+
+/* Sets entry->name; `kind` is "broker", "controller", "admin" or "user". */
+void cert_entry_name(struct cert_entry *entry, const char *kind);
+
+bool cert_directory_has(const struct cert_directory *d, const char *name);
+enum status cert_directory_create_ca(const struct cert_directory *d, int64_t valid_ms,
+                                     struct err *err);
+struct tls_ca *cert_directory_open_ca(const struct cert_directory *d, struct err *err);
+enum status cert_directory_write_entry(const struct cert_directory *d,
+                                       const struct cert_entry *entry,
+                                       const struct tls_issued *issued, struct err *err);
+
+#endif
