@@ -177,6 +177,16 @@ static void show_defaults(struct describe *d, bool is_set_only)
 
 enum listener_form { LISTENERS_BOUND, LISTENERS_ADVERTISED, LISTENERS_PROTOCOLS };
 
+static const char *security_protocol(const struct config_broker *config,
+                                     const struct config_listener *l)
+{
+    if (l->kind != CONFIG_LISTENER_KAFKA)
+        return config->security.tls.cluster == CONFIG_CLUSTER_TLS_OFF ? "PLAINTEXT" : "SSL";
+    if ((l->authentication & ~(unsigned)CONFIG_AUTH_MTLS) != 0)
+        return l->tls.enabled ? "SASL_SSL" : "SASL_PLAINTEXT";
+    return l->tls.enabled ? "SSL" : "PLAINTEXT";
+}
+
 /* In Kafka's syntax. Like Kafka's controller listener, the control listener is not advertised. */
 static const char *listeners_text(struct describe *d, enum listener_form form)
 {
@@ -190,7 +200,8 @@ static const char *listeners_text(struct describe *d, enum listener_form form)
         for (const char *c = l->name; *c != '\0'; c++) text[n++] = (char)toupper((unsigned char)*c);
         config_address_text(form == LISTENERS_BOUND ? &l->bind : &l->advertised, address);
         n += (size_t)(form == LISTENERS_PROTOCOLS
-                          ? snprintf(text + n, sizeof text - n, ":PLAINTEXT")
+                          ? snprintf(text + n, sizeof text - n, ":%s",
+                                     security_protocol(d->broker->config, l))
                           : snprintf(text + n, sizeof text - n, "://%s", address));
     }
     return arena_text(&d->request->arena, slice_of_text(text));

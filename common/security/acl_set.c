@@ -13,9 +13,11 @@
 #include "common/base/hash_table.h"
 #include "common/security/acl.h"
 
-/* A binding with its parsed host. */
+/* What a decision needs of a binding, so that it does not have to load the binding itself. */
 struct rule {
-    const struct acl_binding *binding;
+    struct acl_binding *binding;
+    uint16_t operations; /* bit 1 << operation for each one that it allows or denies */
+    bool allows;
     bool is_any_host;
     struct env_ip host; /* zero if is_any_host */
 };
@@ -108,28 +110,25 @@ static void *zeroed(size_t count, size_t size)
     return memory;
 }
 
-static void move_text(struct slice *text, uint8_t **to)
+static void sort_bindings(struct acl_set *set, const struct acl_binding *bindings)
 {
-    memcpy(*to, text->at, text->n);
-    text->at = *to;
-    *to += text->n;
+    set->bindings = zeroed(set->count, sizeof *set->bindings);
+    for (size_t i = 0; i < set->count; i++) set->bindings[i] = bindings[i];
+    qsort(set->bindings, set->count, sizeof *set->bindings, compare_bindings);
 }
 
-static void copy_bindings(struct acl_set *set, const struct acl_binding *bindings)
+static uint16_t operations_of(const struct acl_binding *binding)
 {
-    size_t text_bytes = 0;
-    set->bindings = zeroed(set->count, sizeof *set->bindings);
-    for (size_t i = 0; i < set->count; i++) {
-        set->bindings[i] = bindings[i];
-        text_bytes += bindings[i].resource_name.n + bindings[i].principal.n + bindings[i].host.n;
-    }
-    qsort(set->bindings, set->count, sizeof *set->bindings, compare_bindings);
-    uint8_t *next = set->texts = zeroed(text_bytes, 1);
-    for (size_t i = 0; i < set->count; i++) {
-        move_text(&set->bindings[i].resource_name, &next);
-        move_text(&set->bindings[i].principal, &next);
-        move_text(&set->bindings[i].host, &next);
-    }
+    static_assert(ACL_OP_END <= 16, "every operation has a bit");
+    enum acl_operation named = binding->operation;
+    if (named == ACL_OP_ALL) return UINT16_MAX;
+    unsigned operations = 1U << named;
+    if (binding->permission == ACL_PERMISSION_DENY) return (uint16_t)operations;
+    if (named == ACL_OP_READ || named == ACL_OP_WRITE || named == ACL_OP_DELETE ||
+        named == ACL_OP_ALTER)
+        operations |= 1U << ACL_OP_DESCRIBE;
+    if (named == ACL_OP_ALTER_CONFIGS) operations |= 1U << ACL_OP_DESCRIBE_CONFIGS;
+    return (uint16_t)operations;
 }
 
 static void sort_rules(struct acl_set *set)
@@ -139,10 +138,43 @@ static void sort_rules(struct acl_set *set)
         struct rule *rule = &set->rules[i];
         struct env_ip host;
         rule->binding = &set->bindings[i];
+        rule->operations = operations_of(rule->binding);
+        rule->allows = rule->binding->permission == ACL_PERMISSION_ALLOW;
         rule->is_any_host = !acl_host_parse(rule->binding->host, &host);
         if (!rule->is_any_host) rule->host = host;
     }
     qsort(set->rules, set->count, sizeof *set->rules, compare_rules);
+}
+
+/* Shares the bytes of `previous` if they are the same. */
+static void copy_text(struct slice *text, struct slice previous, uint8_t **to)
+{
+    if (slice_equal(*text, previous)) {
+        *text = previous;
+        return;
+    }
+    memcpy(*to, text->at, text->n);
+    text->at = *to;
+    *to += text->n;
+}
+
+/* In the order of the rules, so that the texts that one decision compares are close together. */
+static void copy_texts(struct acl_set *set)
+{
+    size_t text_bytes = 0;
+    for (size_t i = 0; i < set->count; i++) {
+        const struct acl_binding *b = &set->bindings[i];
+        text_bytes += b->principal.n + b->host.n + b->resource_name.n;
+    }
+    uint8_t *next = set->texts = zeroed(text_bytes, 1);
+    struct acl_binding previous = { .principal = SLICE_NULL };
+    for (size_t i = 0; i < set->count; i++) {
+        struct acl_binding *b = set->rules[i].binding;
+        copy_text(&b->principal, previous.principal, &next);
+        copy_text(&b->host, previous.host, &next);
+        copy_text(&b->resource_name, previous.resource_name, &next);
+        previous = *b;
+    }
 }
 
 static struct scope *add_scope(struct acl_set *set, const struct rule *rule)
@@ -227,8 +259,9 @@ enum status acl_set_new(const struct acl_binding *bindings, size_t count, struct
     struct acl_set *set = calloc(1, sizeof *set);
     ASSERT(set != NULL);
     set->count = count;
-    copy_bindings(set, bindings);
+    sort_bindings(set, bindings);
     sort_rules(set);
+    copy_texts(set);
     build_index(set);
     *out = set;
     return STATUS_OK;
@@ -291,26 +324,15 @@ static struct candidates find_candidates(const struct acl_set *set, const struct
     return found;
 }
 
-static bool applies_to(const struct acl_binding *binding, enum acl_operation operation)
-{
-    enum acl_operation named = binding->operation;
-    if (named == operation || named == ACL_OP_ALL) return true;
-    if (binding->permission == ACL_PERMISSION_DENY) return false;
-    if (operation == ACL_OP_DESCRIBE_CONFIGS) return named == ACL_OP_ALTER_CONFIGS;
-    return operation == ACL_OP_DESCRIBE && (named == ACL_OP_READ || named == ACL_OP_WRITE ||
-                                            named == ACL_OP_DELETE || named == ACL_OP_ALTER);
-}
-
 /* The first Deny stays the deciding rule. Until then, the first Allow does. */
 static void weigh(const struct pattern *pattern, enum acl_operation operation,
                   struct acl_decision *decision)
 {
     for (size_t i = 0; pattern != NULL && i < pattern->rules_n; i++) {
-        const struct acl_binding *binding = pattern->rules[i].binding;
-        if (!applies_to(binding, operation)) continue;
-        bool allows = binding->permission == ACL_PERMISSION_ALLOW;
-        if (decision->rule == NULL || (decision->is_allowed && !allows))
-            *decision = (struct acl_decision){ .is_allowed = allows, .rule = binding };
+        const struct rule *rule = &pattern->rules[i];
+        if ((rule->operations & (1U << operation)) == 0) continue;
+        if (decision->rule == NULL || (decision->is_allowed && !rule->allows))
+            *decision = (struct acl_decision){ .is_allowed = rule->allows, .rule = rule->binding };
     }
 }
 

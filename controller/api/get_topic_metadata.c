@@ -231,6 +231,18 @@ static void omit_hidden_topics(const struct request *r, struct cluster_image *im
     image->deleted_topics.n = kept;
 }
 
+static void omit_hidden_settings(const struct request *r, struct cluster_image *image)
+{
+    for (uint32_t i = 0; i < image->topics.n; i++) {
+        struct cluster_image_topic *topic = &image->topics.at[i];
+        if (!request_may_quietly(r, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_TOPIC, topic->name))
+            topic->configs.n = 0;
+    }
+    if (!request_may_quietly(r, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_CLUSTER,
+                             slice_of_text(ACL_CLUSTER_NAME)))
+        image->cluster_configs.n = 0;
+}
+
 static void watch_answer(struct watch *w)
 {
     struct request *r = w->request;
@@ -255,6 +267,7 @@ static void watch_answer(struct watch *w)
     }
     struct buf *access = add_access(w, &a.image);
     omit_hidden_topics(r, &a.image);
+    omit_hidden_settings(r, &a.image);
     rest(c, &a.image);
     a.leader_id = controller_leader(c);
     if (r->caller != NULL) {

@@ -14,6 +14,7 @@ struct modern_member *modern_member_new(struct account *account, struct slice id
     m->account = account;
     if (account != NULL) account_add(account, sizeof *m);
     m->instance_id = m->assignor = m->regex = SLICE_NULL;
+    m->assignable_topics = -1;
     list_init(&m->node);
     list_init(&m->changed_node);
     list_init(&m->sent_node);

@@ -67,6 +67,7 @@ struct modern_member {
     /* Of its latest heartbeat. It is not stored, so it is NULL after the group was loaded, and it is
      * kept only for members that have used a pattern. */
     struct modern_identity *identity;
+    int32_t assignable_topics; /* how many the current target was computed with; -1: not known */
     struct modern_alarm silence, revocation;
     struct list node;
     UT_hash_handle hh, hh_instance;

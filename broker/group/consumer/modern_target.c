@@ -120,6 +120,15 @@ static bool keeps_unread_topic(const struct reading *x, const struct reader_of_t
     return false;
 }
 
+/* The group's hash misses an ACL that hides or reveals a topic for one member but not for all. */
+static bool sees_other_topics(const struct reading *x, const struct reader_of_topics *r)
+{
+    const struct modern_member *m = r->member;
+    return m->pattern != NULL &&
+           ((m->assignable_topics >= 0 && m->assignable_topics != (int32_t)r->topics_n) ||
+            keeps_unread_topic(x, r));
+}
+
 /* Topics that do not exist are read as soon as they do. */
 static void look_at_member(struct reading *x, struct reader_of_topics *r)
 {
@@ -256,9 +265,8 @@ static void look_at_topics(struct modern_group *g)
     struct reading x;
     reading_open(&x, g);
     bool is_other = hash_of(&x) != g->topics_hash && !knows_less(&x);
-    /* The hash does not change when an ACL hides a topic from one member but not from all. */
     for (uint32_t i = 0; !is_other && is_enforcing(g) && i < x.readers_n; i++)
-        is_other = x.readers[i].member->pattern != NULL && keeps_unread_topic(&x, &x.readers[i]);
+        is_other = sees_other_topics(&x, &x.readers[i]);
     reading_close(&x);
     if (is_other) modern_raise(g, MODERN_TOPICS_CHANGED, SLICE_NULL);
 }
@@ -340,6 +348,7 @@ static void take_target(struct reading *x, const struct assignment *a)
             modern_changed(x->g, m);
         }
         partition_set_move(&m->target, &targets[i]);
+        m->assignable_topics = (int32_t)x->readers[i].topics_n;
     }
     free(targets);
 }

@@ -17,9 +17,9 @@ enum { VERSION = 12, TOPICS = 3, PARTS = 4, ALL = TOPICS * PARTS };
 
 static const char *const names[TOPICS] = { "a", "bb", "a.very.long.name" };
 
-/* The broker's truth about one partition, and what a reader has understood of it. */
 static const struct principal anonymous;
 
+/* The broker's truth about one partition, and what a reader has understood of it. */
 struct part {
     int64_t high_watermark, log_start_offset;
     int16_t error;
@@ -32,6 +32,7 @@ struct part {
 
 struct reader_of_parts {
     struct fetch_sessions *sessions;
+    struct principal principal;
     struct part parts[ALL];
     int32_t id, epoch;
     uint64_t now_ms;
@@ -133,10 +134,10 @@ static enum kafka_error fetch(struct reader_of_parts *r)
     arena_init(&a, MIB(1));
     struct fetch_request q = request_of(r, &a, r->epoch <= 0);
     enum kafka_error error =
-        fetch_session_begin(r->sessions, &anonymous, &q, VERSION, &a, r->now_ms);
+        fetch_session_begin(r->sessions, &r->principal, &q, VERSION, &a, r->now_ms);
     if (error == KAFKA_NONE) {
         struct fetch_response answer = answer_to(r, &q, &a);
-        fetch_session_answer(r->sessions, &anonymous, &q, VERSION, &answer, r->now_ms);
+        fetch_session_answer(r->sessions, &r->principal, &q, VERSION, &answer, r->now_ms);
         error = answer.error_code;
         take_answer(r, &answer);
         r->id = answer.session_id;
@@ -265,6 +266,22 @@ static void a_name_that_is_none_is_not_remembered(void **state)
     fetch_sessions_free(s);
 }
 
+static void another_principal_can_neither_use_nor_end_a_session(void **state)
+{
+    struct reader_of_parts owner = { .sessions = fetch_sessions_new(1, MIB(1)) };
+    assert_true(principal_init(&owner.principal, PRINCIPAL_USER, slice_of_text("alice")));
+    want(&owner, 0);
+    assert_int_equal(fetch(&owner), KAFKA_NONE);
+    struct reader_of_parts other = owner;
+    other.principal = anonymous;
+    assert_int_equal(fetch(&other), KAFKA_FETCH_SESSION_ID_NOT_FOUND);
+    other.epoch = -1;
+    assert_int_equal(fetch(&other), KAFKA_NONE);
+    assert_int_equal(fetch(&owner), KAFKA_NONE);
+    assert_int_equal(owner.answered, 0);
+    fetch_sessions_free(owner.sessions);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -273,6 +290,7 @@ int main(void)
         cmocka_unit_test(who_is_not_where_its_session_is_begins_anew),
         cmocka_unit_test(silent_readers_make_room_and_busy_ones_do_not),
         cmocka_unit_test(a_name_that_is_none_is_not_remembered),
+        cmocka_unit_test(another_principal_can_neither_use_nor_end_a_session),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

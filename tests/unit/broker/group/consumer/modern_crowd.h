@@ -25,6 +25,7 @@ struct consumer {
     struct consumer *next;
     char id[32];
     const char *instance, *regex, *assignor;
+    struct modern_identity identity;
     const char *topics[4];
     uint32_t unknown; /* and so many that do not exist */
     int32_t epoch;
@@ -218,6 +219,7 @@ static inline int crowd_ask(struct crowd *f, struct consumer *c, int32_t epoch)
                                       .q = &c->q,
                                       .client_id = slice_of_text("client"),
                                       .client_host = slice_of_text("/10.0.0.1"),
+                                      .identity = c->identity,
                                       .arena = &c->arena };
     c->heard = WAITS;
     c->is_asking = true;
