@@ -5,8 +5,8 @@
 
 enum { STATUS_TIMEOUT_MS = 3000 };
 
-int access_ask(struct cli *cli, const struct exchange *exchange, const void *request,
-               void *response)
+int access_client_ask(struct cli *cli, const struct exchange *exchange, const void *request,
+                      void *response)
 {
     struct err err = { { 0 } };
     struct controllers *controllers = cli_controllers(cli);
@@ -16,7 +16,7 @@ int access_ask(struct cli *cli, const struct exchange *exchange, const void *req
     return status == STATUS_OK ? CLI_DONE : cli_fail_unanswered(cli, status, &err);
 }
 
-int access_check(struct cli *cli, const char *what, int16_t error_code, struct slice message)
+int access_client_check(struct cli *cli, const char *what, int16_t error_code, struct slice message)
 {
     if (error_code == 0) return CLI_DONE;
     struct failure failure = failure_of_kafka(error_code);
@@ -24,7 +24,7 @@ int access_check(struct cli *cli, const char *what, int16_t error_code, struct s
     return cli_fail_with(cli, failure, what, message);
 }
 
-int access_check_count(struct cli *cli, uint32_t results, uint32_t expected)
+int access_client_check_count(struct cli *cli, uint32_t results, uint32_t expected)
 {
     if (results == expected) return CLI_DONE;
     return cli_fail(cli, CLI_FAILED, "the controller returned %u results for %u items", results,
@@ -32,7 +32,7 @@ int access_check_count(struct cli *cli, uint32_t results, uint32_t expected)
 }
 
 /* The change has succeeded, so a failure here is not worth reporting. */
-void access_warn_of_stale_brokers(struct cli *cli)
+void access_client_warn_if_stale(struct cli *cli)
 {
     struct string_array no_topics = { 0 };
     struct cluster_status_response status;

@@ -110,13 +110,13 @@ static int run_add(struct cli *cli, const struct args *args)
             .operation = (int8_t)acls.at[i].operation,
             .permission = (int8_t)acls.at[i].permission,
         };
-    result = access_ask(cli, &create_acls, &q, &r);
-    if (result == CLI_DONE) result = access_check_count(cli, r.results.n, acls.n);
+    result = access_client_ask(cli, &create_acls, &q, &r);
+    if (result == CLI_DONE) result = access_client_check_count(cli, r.results.n, acls.n);
     for (uint32_t i = 0; i < acls.n && result == CLI_DONE; i++)
-        result = access_check(cli, "cannot add the ACLs", r.results.at[i].error_code,
-                              r.results.at[i].error_message);
+        result = access_client_check(cli, "cannot add the ACLs", r.results.at[i].error_code,
+                                     r.results.at[i].error_message);
     if (result != CLI_DONE) return result;
-    access_warn_of_stale_brokers(cli);
+    access_client_warn_if_stale(cli);
     json_t *rows = json_array();
     for (uint32_t i = 0; i < acls.n; i++) json_array_append_new(rows, acl_tree(&acls.at[i]));
     return cli_show(cli, rows, acl_columns);
@@ -179,19 +179,19 @@ static int run_delete(struct cli *cli, const struct args *args)
             .operation = (int8_t)acls.at[i].operation,
             .permission = (int8_t)acls.at[i].permission,
         };
-    result = access_ask(cli, &delete_acls, &q, &r);
-    if (result == CLI_DONE) result = access_check_count(cli, r.results.n, acls.n);
+    result = access_client_ask(cli, &delete_acls, &q, &r);
+    if (result == CLI_DONE) result = access_client_check_count(cli, r.results.n, acls.n);
     uint32_t deleted = 0;
     for (uint32_t i = 0; i < acls.n && result == CLI_DONE; i++) {
-        result = access_check(cli, "cannot delete the ACLs", r.results.at[i].error_code,
-                              r.results.at[i].error_message);
+        result = access_client_check(cli, "cannot delete the ACLs", r.results.at[i].error_code,
+                                     r.results.at[i].error_message);
         deleted += r.results.at[i].matches.n;
     }
     if (result != CLI_DONE) return result;
     if (deleted == 0 && !args_has(args, "if-exists"))
         return cli_fail(cli, CLI_NOT_FOUND,
                         "no ACL matches these options exactly; see flotilla acl list");
-    access_warn_of_stale_brokers(cli);
+    access_client_warn_if_stale(cli);
     return cli_show(cli, deleted_rows(&r), acl_columns);
 }
 
@@ -206,9 +206,9 @@ static int fetch_acls(struct cli *cli, struct slice principal, struct acl_list *
                                        .operation = ACL_OP_ANY,
                                        .permission = ACL_PERMISSION_ANY };
     struct describe_acls_response r;
-    int result = access_ask(cli, &describe_acls, &q, &r);
+    int result = access_client_ask(cli, &describe_acls, &q, &r);
     if (result == CLI_DONE)
-        result = access_check(cli, "cannot read the ACLs", r.error_code, r.error_message);
+        result = access_client_check(cli, "cannot read the ACLs", r.error_code, r.error_message);
     if (result != CLI_DONE) return result;
     size_t n = 0;
     for (uint32_t i = 0; i < r.resources.n; i++) n += r.resources.at[i].acls.n;

@@ -136,10 +136,10 @@ static int fetch_quotas(struct cli *cli, const struct entity *filter, bool is_st
         };
     struct describe_client_quotas_request q = { .components = { .at = components, .n = filter->n },
                                                 .is_strict = is_strict };
-    int result = access_ask(cli, &describe_quotas, &q, out);
-    return result != CLI_DONE
-               ? result
-               : access_check(cli, "cannot read the quotas", out->error_code, out->error_message);
+    int result = access_client_ask(cli, &describe_quotas, &q, out);
+    return result != CLI_DONE ? result
+                              : access_client_check(cli, "cannot read the quotas", out->error_code,
+                                                    out->error_message);
 }
 
 static int change_quotas(struct cli *cli, struct entity *entity,
@@ -149,12 +149,12 @@ static int change_quotas(struct cli *cli, struct entity *entity,
                                                .ops = ops };
     struct alter_client_quotas_request q = { .entries = { .at = &entry, .n = 1 } };
     struct alter_client_quotas_response r;
-    int result = access_ask(cli, &alter_quotas, &q, &r);
-    if (result == CLI_DONE) result = access_check_count(cli, r.entries.n, 1);
+    int result = access_client_ask(cli, &alter_quotas, &q, &r);
+    if (result == CLI_DONE) result = access_client_check_count(cli, r.entries.n, 1);
     if (result == CLI_DONE)
-        result = access_check(cli, "cannot change the quotas", r.entries.at[0].error_code,
-                              r.entries.at[0].error_message);
-    if (result == CLI_DONE) access_warn_of_stale_brokers(cli);
+        result = access_client_check(cli, "cannot change the quotas", r.entries.at[0].error_code,
+                                     r.entries.at[0].error_message);
+    if (result == CLI_DONE) access_client_warn_if_stale(cli);
     return result;
 }
 
