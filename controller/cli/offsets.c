@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "common/base/assert.h"
 #include "proto/gen/api.h"
 #include "proto/gen/list_offsets.h"
 #include "proto/kafka_error.h"
@@ -11,6 +12,8 @@ enum {
     PAUSE_MS = 100,
     LAST_MS = 500, /* for who is asked once more when the time is over */
 };
+
+#define NOT_KNOWN INT64_MIN
 
 static const struct exchange list_offsets = {
     .api_key = API_LIST_OFFSETS,
@@ -32,16 +35,54 @@ int offsets_open(struct offsets *o, struct cli *cli, struct brokers *b, const ch
     return offsets_look(o);
 }
 
-int offsets_look(struct offsets *o)
+static void forget_place(struct offsets *o)
 {
     arena_close(&o->arena);
     arena_init(&o->arena, LIMIT_REQUEST_ARENA_BYTES);
+    memset(o->known, 0, sizeof o->known);
+}
+
+int offsets_look(struct offsets *o)
+{
+    forget_place(o);
     return brokers_topic(o->brokers, o->topic, o->only, deadline(o), &o->arena, &o->place);
 }
 
 void offsets_close(struct offsets *o)
 {
     arena_close(&o->arena);
+}
+
+static int64_t *known_at(struct offsets *o, int64_t timestamp)
+{
+    struct offsets_known *known = &o->known[timestamp < 0 ? -timestamp : 0];
+    if (known->at != NULL && known->timestamp == timestamp) return known->at;
+    if (known->at == NULL)
+        known->at = arena_array(&o->arena, o->place.partitions_n, sizeof *known->at);
+    ASSERT(known->at != NULL);
+    known->timestamp = timestamp;
+    for (uint32_t i = 0; i < o->place.partitions_n; i++) known->at[i] = NOT_KNOWN;
+    return known->at;
+}
+
+/* Asks about `partition`, and about the later ones of the same leader. */
+static void fill_request(const struct offsets *o, int32_t partition, int64_t timestamp,
+                         struct arena *a, struct list_offsets_request *q)
+{
+    const struct partition_place *places = o->place.partitions;
+    uint32_t end = o->only >= 0 || o->asks_singly ? (uint32_t)partition + 1 : o->place.partitions_n;
+    list_offsets_request_init(q);
+    list_offsets_topic_array_init(&q->topics, a, 1);
+    struct list_offsets_partition_array *asked = &q->topics.at[0].partitions;
+    list_offsets_partition_array_init(asked, a, end - (uint32_t)partition);
+    q->replica_id = -1;
+    q->topics.at[0].name = slice_of_text(o->topic);
+    asked->n = 0;
+    for (int32_t i = partition; i < (int32_t)end; i++) {
+        if (places[i].leader != places[partition].leader) continue;
+        asked->at[asked->n].index = i;
+        asked->at[asked->n++].timestamp = timestamp;
+    }
 }
 
 static int16_t ask(struct offsets *o, int32_t partition, int64_t timestamp, uint64_t timeout_ms,
@@ -51,21 +92,30 @@ static int16_t ask(struct offsets *o, int32_t partition, int64_t timestamp, uint
     struct list_offsets_response r;
     struct arena a;
     int16_t code = KAFKA_REQUEST_TIMED_OUT;
+    if ((uint32_t)partition >= o->place.partitions_n) {
+        err_set(err, "%s", failure_of_kafka(KAFKA_UNKNOWN_TOPIC_OR_PARTITION).text);
+        return KAFKA_UNKNOWN_TOPIC_OR_PARTITION; /* a broker with older metadata gave the place */
+    }
+    int64_t *known = known_at(o, timestamp);
+    if (known[partition] != NOT_KNOWN) {
+        *out = known[partition];
+        return 0;
+    }
     arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
-    list_offsets_request_init(&q);
-    list_offsets_topic_array_init(&q.topics, &a, 1);
-    list_offsets_partition_array_init(&q.topics.at[0].partitions, &a, 1);
-    q.replica_id = -1;
-    q.topics.at[0].name = slice_of_text(o->topic);
-    q.topics.at[0].partitions.at[0].index = partition;
-    q.topics.at[0].partitions.at[0].timestamp = timestamp;
+    fill_request(o, partition, timestamp, &a, &q);
     enum status s = brokers_ask(o->brokers, o->place.partitions[partition].leader, &list_offsets,
                                 &q, timeout_ms, &a, &r, err);
-    if (s == STATUS_OK && r.topics.n == 1 && r.topics.at[0].partitions.n == 1) {
-        code = r.topics.at[0].partitions.at[0].error_code;
-        *out = r.topics.at[0].partitions.at[0].offset;
+    for (uint32_t i = 0; s == STATUS_OK && r.topics.n == 1 && i < r.topics.at[0].partitions.n;
+         i++) {
+        const struct list_offsets_partition_result *p = &r.topics.at[0].partitions.at[i];
+        if (p->error_code == 0 && (uint32_t)p->index < o->place.partitions_n)
+            known[p->index] = p->offset;
+        if (p->index != partition) continue;
+        code = p->error_code;
+        *out = p->offset;
         if (code != 0) err_set(err, "%s", failure_of_kafka(code).text);
     }
+    o->asks_singly |= s == STATUS_TIMED_OUT;
     arena_close(&a);
     return code;
 }
@@ -73,8 +123,7 @@ static int16_t ask(struct offsets *o, int32_t partition, int64_t timestamp, uint
 static void see(struct offsets *o)
 {
     struct err err;
-    arena_close(&o->arena);
-    arena_init(&o->arena, LIMIT_REQUEST_ARENA_BYTES);
+    forget_place(o);
     brokers_see(o->brokers, o->topic, o->until_ms, &o->arena, &o->place, &err);
 }
 

@@ -9,6 +9,12 @@
 
 enum { TIMESTAMP_LATEST = -1, TIMESTAMP_EARLIEST = -2 };
 
+/* The offsets of all partitions at one timestamp, as far as their leaders have been asked. */
+struct offsets_known {
+    int64_t timestamp;
+    int64_t *at; /* by partition; NULL until the first request */
+};
+
 struct offsets {
     struct cli *cli;
     struct brokers *brokers;
@@ -17,6 +23,10 @@ struct offsets {
     struct arena arena; /* of place */
     struct topic_place place;
     uint64_t until_ms; /* of offsets_see */
+    /* A leader is asked about all of its partitions at once. The results are kept in the arena, with
+     * the place: one each for the end, the start and a time. */
+    struct offsets_known known[3];
+    bool asks_singly; /* after a failure, so that one stuck partition does not hold up the others */
 };
 
 /* All three: CLI_DONE, or it was said what failed. Close it in any case. */
