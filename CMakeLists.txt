@@ -218,8 +218,17 @@ flotilla_library(controller            DIR controller            LIBS controller
 flotilla_library(dev                   DIR controller/dev        LIBS base)
 flotilla_library(cli                   DIR controller/cli        LIBS dev rpc tls config compress PkgConfig::JANSSON PkgConfig::SMARTCOLS)
 
+set(console_dir ${PROJECT_SOURCE_DIR}/controller/console)
+set(console_assets ${PROJECT_BINARY_DIR}/gen/console_assets.c)
+file(GLOB_RECURSE console_web CONFIGURE_DEPENDS ${console_dir}/web/*)
+add_custom_command(OUTPUT ${console_assets}
+                   COMMAND ${Python3_EXECUTABLE} -B ${console_dir}/embed.py ${console_dir}/web ${console_assets}
+                   DEPENDS ${console_dir}/embed.py ${console_web}
+                   COMMENT "controller/console/web -> C" VERBATIM)
+flotilla_library(console DIR controller/console SOURCES ${console_assets} LIBS controller_api cli net_http env_uv)
+
 flotilla_program(flotilla-broker     MAIN broker/main.c         LIBS broker program)
-flotilla_program(flotilla-controller MAIN controller/main.c     LIBS controller program)
+flotilla_program(flotilla-controller MAIN controller/main.c     LIBS controller console program)
 flotilla_program(flotilla            MAIN controller/cli/main.c LIBS cli env_uv)
 
 include(configs/package/package.cmake)

@@ -18,6 +18,7 @@
 #include "broker/handlers/fetch_session.h"
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/auto_create.h"
+#include "broker/metadata/topic_traffic.h"
 #include "broker/partition/compactor.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
@@ -240,6 +241,7 @@ static enum status open_agent(struct broker *b, struct err *err)
                                          .cluster = b->cluster,
                                          .mesh = b->node.mesh });
     b->fetch_sessions = open_fetch_sessions(b->env);
+    b->traffic = topic_traffic_new(b->cluster);
     return agent_new(&(struct agent_opts){ .env = b->env,
                                            .node = &b->node,
                                            .client = b->client,
@@ -379,6 +381,7 @@ static void on_controllers_closed(void *arg)
 void broker_free(struct broker *b)
 {
     fetch_sessions_free(b->fetch_sessions);
+    topic_traffic_free(b->traffic);
     auto_create_free(b->auto_create);
     agent_free(b->agent);
     lag_free(b->lag);

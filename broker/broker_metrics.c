@@ -8,6 +8,7 @@
 #include "broker/handlers/fetch_session.h"
 #include "broker/handlers/topic_view.h"
 #include "broker/partition/compactor.h"
+#include "broker/topic_metrics.h"
 
 struct counts {
     uint64_t hosted, leading, serving, stopped;
@@ -291,4 +292,5 @@ void broker_metrics_open(struct broker *b)
                  fetch_sessions_driven_out, b);
     consumer_group_metrics_open(b);
     compaction_metrics_open(b);
+    topic_metrics_open(b);
 }

@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include "common/program/program.h"
+#include "controller/console/console.h"
 #include "controller/controller.h"
 #include "controller/recovery/refounder.h"
 
@@ -10,23 +11,31 @@ static enum status open_controller(struct env *env, const struct config *config,
 {
     struct controller *c = NULL;
     enum status s = controller_open(env, config_controller(config), &c, err);
+    if (s == STATUS_OK) c->console = console_new(c);
     *out = c;
     return s;
 }
 
 static void stop_controller(void *self, void (*on_stopped)(void *arg), void *arg)
 {
+    console_stop(((struct controller *)self)->console);
     controller_stop(self, on_stopped, arg);
 }
 
 static void free_controller(void *self)
 {
+    console_free(((struct controller *)self)->console);
     controller_free(self);
 }
 
 static void reload(void *self)
 {
     controller_reload(self);
+}
+
+static struct http_site *site_of(void *self)
+{
+    return console_site(((struct controller *)self)->console);
 }
 
 static bool is_ready(void *self, char reason[256])
@@ -59,6 +68,7 @@ int main(int argc, char **argv)
         .stop = stop_controller,
         .free = free_controller,
         .is_ready = is_ready,
+        .site = site_of,
         .metrics = metrics_of,
         .reload = reload,
         .recover = recover,

@@ -13,6 +13,7 @@ struct auto_create;
 struct coordinator;
 struct lag;
 struct fetch_sessions;
+struct topic_traffic;
 
 struct broker {
     struct env *env;
@@ -33,6 +34,7 @@ struct broker {
     struct coordinator *coordinator; /* of consumer groups */
     struct lag *lag;                 /* theirs, for the metrics */
     struct fetch_sessions *fetch_sessions;
+    struct topic_traffic *traffic;
     struct txn_verifier *txn_verifier; /* reaches the transaction coordinators, for Produce */
     struct allow *allow;               /* the configured list */
     struct allow *controllers;         /* addresses of the configured controllers */

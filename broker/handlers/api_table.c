@@ -3,6 +3,7 @@
 #include "broker/handlers/handlers.h"
 #include "common/node/node.h"
 #include "common/rpc/gate.h"
+#include "common/rpc/relayed.h"
 #include "proto/gen/api.h"
 
 #define KAFKA(key, class, handler, rule) { key, class, LISTENER_KAFKA, NULL, handler, NULL, rule }
@@ -97,6 +98,10 @@ const struct api_row broker_api_table[] = {
       node_handle_read_entries, NULL, "A broker" },
     { API_CHANGE_REPLICA, API_CONTROLLER, LISTENER_CONTROL, "change_replica", handle_change_replica,
       refuse_change, "A controller" },
+    { API_RELAY, API_CONTROLLER, LISTENER_CONTROL, "relay", handle_relay, refuse_relay,
+      "A controller" },
+    { API_TOPIC_STATS, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_topic_stats,
+      refuse_topic_stats, "Describe on Cluster" },
 };
 
 const size_t broker_api_table_n = sizeof broker_api_table / sizeof *broker_api_table;

@@ -18,6 +18,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/nearest.h"
 #include "broker/handlers/target.h"
+#include "broker/metadata/topic_traffic.h"
 #include "common/rpc/throttle.h"
 #include "proto/gen/fetch.h"
 
@@ -131,6 +132,9 @@ static void fetch_answer(struct fetch *f)
     for (uint32_t i = 0; i < f->parts_n; i++) {
         const struct fetch_partition_result *result = f->parts[i].result;
         request_count_error(r, result->error_code);
+        topic_traffic_add(f->broker->traffic, f->parts[i].topic_name, f->parts[i].topic_id,
+                          (struct traffic){ .fetched_bytes =
+                                                records_size_bytes(&result->records) });
         if (result->current_leader.leader_id >= 0 && request_version(r) >= 16)
             hint_endpoint(f, result->current_leader.leader_id);
     }

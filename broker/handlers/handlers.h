@@ -60,6 +60,11 @@ void handle_stop_raft_group(struct request *take_r);
 void handle_change_replica(struct request *take_r);
 void handle_announce_leaders(struct request *take_r);
 
+/* For the web console. */
+void handle_relay(struct request *take_r);
+void handle_topic_stats(struct request *take_r);
+void refuse_topic_stats(struct request *take_r, enum status why, const char *text);
+
 /* How the controllers' commands are refused, in their own form. */
 void refuse_start(struct request *take_r, enum status why, const char *text);
 void refuse_stop(struct request *take_r, enum status why, const char *text);

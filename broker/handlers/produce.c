@@ -9,6 +9,7 @@
 #include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
+#include "broker/metadata/topic_traffic.h"
 #include "common/base/feature_level.h"
 #include "proto/txn_marker.h"
 
@@ -258,6 +259,9 @@ static void on_appended(struct partition_append *append, enum status result)
     if (result == STATUS_OK) {
         part->result->base_offset = (int64_t)append->base_offset;
         part->result->log_append_time_ms = append->log_append_time_ms;
+        topic_traffic_add(p->broker->traffic, part->topic_name, part->topic_id,
+                          (struct traffic){ .produced_bytes = append->view.bytes.n,
+                                            .produced_records = (uint64_t)append->view.count });
     } else {
         part_fail(part, error_of(part, result), reason_of(append, result));
         name_bad_records(part);

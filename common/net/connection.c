@@ -374,6 +374,10 @@ static void slot_answer(struct reply_slot *slot, struct message *take_answer)
     struct connection *c = slot->connection;
     ASSERT(!slot->is_answered); /* exactly once */
     slot->is_answered = true;
+    if (slot->on_answer != NULL) {
+        slot->on_answer(slot, take_answer);
+        return;
+    }
     slot->answer = *take_answer;
     *take_answer = (struct message){ 0 };
     if (c == NULL) {

@@ -27,6 +27,9 @@ struct reply_slot {
      * Called once; may answer the slot (into the void), may also do so later. */
     void (*on_gone)(struct reply_slot *slot);
     void *user;
+    /* Set only in a slot that has no connection and is embedded in its owner's struct. It gets the
+     * answer, which is empty if there is none. */
+    void (*on_answer)(struct reply_slot *slot, struct message *take_answer);
     /* private */
     struct connection *connection;
     struct list node;

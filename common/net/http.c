@@ -1,199 +1,294 @@
-/* A request                                              and when it fails
- * 1 on_request    MHD's thread: the state is asked for    other method: 405, other path: 404
- * 2 wait_fresh    sleeps until the loop has published     stall_ms over: 503, the loop hangs
- * 3 on_tick       loop: asked? render, publish, wake      -
- * 4 answer        a copy of what was published            no memory: MHD closes the connection */
+/* A request is served in these steps, all on the thread of its connection:
+ *
+ * 1. When its head has arrived, reject a wrong method or a body that is too large, so that no such
+ *    body is read.
+ * 2. Collect the body.
+ * 3. Hand the request to the site if the path has its prefix, and to the probes otherwise.
+ *
+ * A reloader thread watches the certificate, key and token files. libmicrohttpd cannot change the
+ * certificate of a running daemon, so the reloader starts a second daemon on the same socket. The
+ * first one stops accepting, and serves its connections until the next check. If the new daemon
+ * does not start, nothing changes. */
 #include "common/net/http.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <microhttpd.h>
 #include <netdb.h>
-#include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
+#include <strings.h>
+#include <unistd.h>
 
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
+#include "common/net/http_credentials.h"
+#include "common/net/http_probes.h"
 
 enum {
-    TICK_MS = 250,
-    FRESH_US = 900000, /* a publication serves all who ask within this time */
-    CONNECTIONS_MAX = 64,
+    CONNECTIONS_MAX = 128,
     CONNECTIONS_PER_IP_MAX = 32,
-    CONNECTION_MEMORY_BYTES = 16 << 10, /* a longer head is refused by MHD with 431 */
+    CONNECTION_MEMORY_BYTES = 16 << 10, /* MHD rejects a longer head with status 431 */
     CONNECTION_TIMEOUT_S = 10,
+    RELOAD_EVERY_MS = 10000,
 };
 
 struct http {
     struct http_opts opts;
-    struct MHD_Daemon *daemon;
+    struct http_probes *probes;
+    struct sockaddr_storage address;
     uint16_t port;
-    struct env_timer tick;
-    atomic_bool is_asked;
-    pthread_mutex_t mutex; /* guards what follows; nobody holds it while rendering or sending */
-    pthread_cond_t published;
-    uint64_t published_us; /* 0 = never */
-    bool is_ready, is_closing;
-    char reason[256];
-    char *metrics; /* as rendered */
-    size_t metrics_bytes;
+    /* Only the reloader uses these while it runs. */
+    struct MHD_Daemon *daemon, *retired;
+    int retired_socket; /* must stay open until its daemon has stopped */
+    bool has_reloader;
+    pthread_t reloader;
+    atomic_bool has_reload_failed;
+    pthread_mutex_t mutex; /* guards what follows */
+    pthread_cond_t news;
+    struct http_paths paths;
+    struct http_credentials credentials;
+    bool is_reload_wanted, is_closing;
 };
 
-/* ---- the loop's side ---- */
+/* ---- requests ---- */
 
-static void publish(struct http *h)
-{
-    struct metrics_text text = { 0 };
-    char reason[sizeof h->reason] = "";
-    bool is_ready = h->opts.is_ready == NULL || h->opts.is_ready(h->opts.owner, reason);
-    if (h->opts.metrics != NULL) metrics_render(h->opts.metrics, &text);
-    pthread_mutex_lock(&h->mutex);
-    char *old = h->metrics;
-    h->metrics = text.at;
-    h->metrics_bytes = text.n;
-    h->is_ready = is_ready;
-    memcpy(h->reason, reason, sizeof reason);
-    h->reason[sizeof h->reason - 1] = '\0';
-    h->published_us = env_clock_us(h->opts.env);
-    pthread_cond_broadcast(&h->published);
-    pthread_mutex_unlock(&h->mutex);
-    free(old);
-}
-
-static void on_tick(struct env_timer *t)
-{
-    struct http *h = CONTAINER_OF(t, struct http, tick);
-    if (atomic_exchange(&h->is_asked, false)) publish(h);
-    env_timer_start(h->opts.env, &h->tick, TICK_MS, on_tick);
-}
-
-/* ---- libmicrohttpd's side ---- */
-
-static bool is_fresh(const struct http *h)
-{
-    return h->published_us != 0 && env_clock_us(h->opts.env) - h->published_us < FRESH_US;
-}
-
-/* With the mutex held. False: the loop did not publish in time. */
-static bool wait_fresh(struct http *h)
-{
-    uint64_t end_us = env_clock_us(h->opts.env) + h->opts.stall_ms * 1000;
-    struct timespec end = { .tv_sec = (time_t)(end_us / 1000000),
-                            .tv_nsec = (long)(end_us % 1000000) * 1000 };
-    if (!is_fresh(h)) atomic_store(&h->is_asked, true);
-    while (!is_fresh(h) && !h->is_closing) {
-        if (pthread_cond_timedwait(&h->published, &h->mutex, &end) != 0) return is_fresh(h);
-    }
-    return !h->is_closing;
-}
-
-static enum MHD_Result answer(struct MHD_Connection *connection, unsigned code, const char *type,
-                              const char *text, size_t n)
-{
-    struct MHD_Response *r =
-        MHD_create_response_from_buffer(n, (void *)text, MHD_RESPMEM_MUST_COPY);
-    if (r == NULL) return MHD_NO;
-    MHD_add_response_header(r, MHD_HTTP_HEADER_CONTENT_TYPE, type);
-    MHD_add_response_header(r, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
-    if (code == MHD_HTTP_METHOD_NOT_ALLOWED)
-        MHD_add_response_header(r, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
-    enum MHD_Result result = MHD_queue_response(connection, code, r);
-    MHD_destroy_response(r);
-    return result;
-}
-
-static enum MHD_Result answer_text(struct MHD_Connection *connection, unsigned code,
-                                   const char *text)
-{
-    return answer(connection, code, "text/plain; charset=utf-8", text, strlen(text));
-}
-
-static enum MHD_Result answer_health(struct http *h, struct MHD_Connection *connection)
-{
-    return answer_text(connection, MHD_HTTP_OK, "ok\n");
-}
-
-static enum MHD_Result answer_ready(struct http *h, struct MHD_Connection *connection)
-{
-    char text[sizeof h->reason + 16];
-    if (h->is_ready) return answer_text(connection, MHD_HTTP_OK, "ready\n");
-    snprintf(text, sizeof text, "not ready: %s\n", h->reason);
-    return answer_text(connection, MHD_HTTP_SERVICE_UNAVAILABLE, text);
-}
-
-static enum MHD_Result answer_metrics(struct http *h, struct MHD_Connection *connection)
-{
-    return answer(connection, MHD_HTTP_OK, "text/plain; version=0.0.4; charset=utf-8",
-                  h->metrics == NULL ? "" : h->metrics, h->metrics_bytes);
-}
-
-static const struct page {
-    const char *path;
-    enum MHD_Result (*answer)(struct http *h, struct MHD_Connection *connection);
-} pages[] = {
-    { "/healthz", answer_health },
-    { "/readyz", answer_ready },
-    { "/metrics", answer_metrics },
+/* What libmicrohttpd keeps for us between the calls for one request. */
+struct upload {
+    size_t n, capacity;
+    uint8_t bytes[];
 };
 
-static const struct page *page_of(const char *path)
+static const char *site_path(const struct http *h, const char *path)
 {
-    for (size_t i = 0; i < sizeof pages / sizeof pages[0]; i++) {
-        if (strcmp(pages[i].path, path) == 0) return &pages[i];
+    const struct http_site *site = h->opts.site;
+    if (site == NULL || strncmp(path, site->prefix, strlen(site->prefix)) != 0) return NULL;
+    return path + strlen(site->prefix);
+}
+
+/* "/", or the site's prefix without its last slash. */
+static bool leads_to_site(const struct http *h, const char *path)
+{
+    const struct http_site *site = h->opts.site;
+    if (site == NULL) return false;
+    size_t n = strlen(site->prefix) - 1;
+    return strcmp(path, "/") == 0 || (strlen(path) == n && memcmp(path, site->prefix, n) == 0);
+}
+
+/* Returns NULL after filling in the rejection. */
+static struct upload *accept_head(const struct http_request *request, bool is_for_site,
+                                  struct http_response *rejection)
+{
+    const char *length = http_request_header(request, MHD_HTTP_HEADER_CONTENT_LENGTH);
+    unsigned long long size_bytes = length != NULL ? strtoull(length, NULL, 10) : 0;
+    bool is_chunked = http_request_header(request, MHD_HTTP_HEADER_TRANSFER_ENCODING) != NULL;
+    if (!is_for_site && strcmp(request->method, MHD_HTTP_METHOD_GET) != 0 &&
+        strcmp(request->method, MHD_HTTP_METHOD_HEAD) != 0) {
+        http_respond_text(rejection, HTTP_METHOD_NOT_ALLOWED, "only GET and HEAD are supported\n");
+        http_response_add_header(rejection, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
+    } else if (!is_for_site && (size_bytes > 0 || is_chunked)) {
+        http_respond_text(rejection, HTTP_CONTENT_TOO_LARGE, "a request body is not allowed\n");
+    } else if (is_chunked) {
+        http_respond_text(rejection, HTTP_LENGTH_REQUIRED, "a body needs a Content-Length\n");
+    } else if (size_bytes > HTTP_BODY_BYTES_MAX) {
+        http_respond_text(rejection, HTTP_CONTENT_TOO_LARGE,
+                          "the request is larger than the limit of 64 KiB\n");
+    } else {
+        struct upload *upload = malloc(sizeof *upload + size_bytes);
+        ASSERT(upload != NULL);
+        upload->n = 0;
+        upload->capacity = size_bytes;
+        return upload;
     }
     return NULL;
 }
 
-static enum MHD_Result answer_page(struct http *h, struct MHD_Connection *connection,
-                                   const struct page *page)
+static bool is_trusted(struct http *h, const struct http_request *request)
+{
+    static const char scheme[] = "Bearer ";
+    const char *given = http_request_header(request, MHD_HTTP_HEADER_AUTHORIZATION);
+    pthread_mutex_lock(&h->mutex);
+    const char *token = h->credentials.token.text;
+    bool trusted =
+        token == NULL || (given != NULL && strncasecmp(given, scheme, strlen(scheme)) == 0 &&
+                          http_secret_matches(token, given + strlen(scheme)));
+    pthread_mutex_unlock(&h->mutex);
+    return trusted;
+}
+
+static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, const char *path,
+                                  const char *method, const char *version, const char *bytes,
+                                  size_t *size_bytes, void **state)
+{
+    struct http *h = arg;
+    struct upload *upload = *state;
+    struct http_request request = { .method = method, .path = site_path(h, path) };
+    struct http_response response = { 0 };
+    struct http_site *site = request.path != NULL ? h->opts.site : NULL;
+    http_request_init(&request, connection);
+    if (upload == NULL) {
+        *state = accept_head(&request, site != NULL, &response);
+        if (*state != NULL) return MHD_YES;
+    } else if (*size_bytes > 0) {
+        if (*size_bytes > upload->capacity - upload->n) return MHD_NO;
+        memcpy(upload->bytes + upload->n, bytes, *size_bytes);
+        upload->n += *size_bytes;
+        *size_bytes = 0;
+        return MHD_YES;
+    } else if (site != NULL) {
+        request.body = slice_of(upload->bytes, upload->n);
+        site->serve(site, &request, &response);
+    } else if (leads_to_site(h, path)) {
+        http_respond_text(&response, HTTP_FOUND, "redirecting\n");
+        http_response_add_header(&response, MHD_HTTP_HEADER_LOCATION, h->opts.site->prefix);
+    } else {
+        http_probes_serve(h->probes, path, is_trusted(h, &request), &response);
+    }
+    return http_response_send(&response, site != NULL ? site->headers : NULL, connection) ? MHD_YES
+                                                                                          : MHD_NO;
+}
+
+static void on_request_end(void *arg, struct MHD_Connection *connection, void **state,
+                           enum MHD_RequestTerminationCode why)
+{
+    struct upload *upload = *state;
+    if (upload != NULL) explicit_bzero(upload->bytes, upload->n); /* it may hold a password */
+    free(upload);
+    *state = NULL;
+}
+
+/* ---- the daemon ---- */
+
+__attribute__((format(printf, 2, 0))) static void on_mhd_log(void *arg, const char *format,
+                                                             va_list args)
+{
+    struct http *h = arg;
+    char line[TRACE_LINE_SIZE];
+    vsnprintf(line, sizeof line, format, args);
+    TRACE_DEBUG(h->opts.env->trace, "HTTP server message detail=\"%s\"", line);
+}
+
+/* Binds h->address unless `take_socket` is a listening socket. */
+static struct MHD_Daemon *start_daemon(struct http *h, const struct http_credentials *credentials,
+                                       int take_socket)
+{
+    struct MHD_OptionItem options[] = {
+        take_socket >= 0 ? (struct MHD_OptionItem){ MHD_OPTION_LISTEN_SOCKET, take_socket, NULL }
+                         : (struct MHD_OptionItem){ MHD_OPTION_SOCK_ADDR, 0, &h->address },
+        { MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS_MAX, NULL },
+        { MHD_OPTION_PER_IP_CONNECTION_LIMIT, CONNECTIONS_PER_IP_MAX, NULL },
+        { MHD_OPTION_CONNECTION_MEMORY_LIMIT, CONNECTION_MEMORY_BYTES, NULL },
+        { MHD_OPTION_CONNECTION_TIMEOUT, CONNECTION_TIMEOUT_S, NULL },
+        /* Without a certificate, the list ends here. */
+        { credentials->cert.text != NULL ? MHD_OPTION_HTTPS_MEM_CERT : MHD_OPTION_END, 0,
+          credentials->cert.text },
+        { MHD_OPTION_HTTPS_MEM_KEY, 0, credentials->key.text },
+        { MHD_OPTION_HTTPS_PRIORITIES, 0,
+          (void *)"NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2:-RSA:-DHE-RSA:-MAC-ALL:+AEAD" },
+        { MHD_OPTION_END, 0, NULL },
+    };
+    unsigned flags = MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_THREAD_PER_CONNECTION |
+                     MHD_USE_POLL | MHD_USE_ITC | MHD_USE_ERROR_LOG;
+    if (h->address.ss_family == AF_INET6) flags |= MHD_USE_DUAL_STACK; /* :: is IPv4, too */
+    if (credentials->cert.text != NULL) flags |= MHD_USE_TLS;
+    return MHD_start_daemon(flags, 0, NULL, NULL, on_request, h,
+                            /* first, so that failures during the start are logged */
+                            MHD_OPTION_EXTERNAL_LOGGER, on_mhd_log, h, MHD_OPTION_NOTIFY_COMPLETED,
+                            on_request_end, NULL, MHD_OPTION_ARRAY, options, MHD_OPTION_END);
+}
+
+static void explain_bad_certificate(const struct http_paths *paths, struct err *err)
+{
+    err_set(err, "cannot use the certificate %s with the key %s: both must be PEM, and match",
+            paths->cert, paths->key);
+}
+
+/* ---- the reloader ---- */
+
+static void stop_retired(struct http *h)
+{
+    if (h->retired == NULL) return;
+    MHD_stop_daemon(h->retired);
+    if (h->retired_socket >= 0) close(h->retired_socket);
+    h->retired = NULL;
+}
+
+static bool replace_daemon(struct http *h, const struct http_credentials *credentials)
+{
+    int listening = MHD_get_daemon_info(h->daemon, MHD_DAEMON_INFO_LISTEN_FD)->listen_fd;
+    int copy = fcntl(listening, F_DUPFD_CLOEXEC, 0);
+    struct MHD_Daemon *next = copy >= 0 ? start_daemon(h, credentials, copy) : NULL;
+    if (next == NULL) return false;
+    stop_retired(h);
+    h->retired = h->daemon;
+    h->daemon = next;
+    h->retired_socket = MHD_quiesce_daemon(h->retired);
+    TRACE_INFO(h->opts.env->trace, "HTTP certificate reloaded");
+    return true;
+}
+
+static void reload(struct http *h, const struct http_paths *paths)
+{
+    struct http_credentials fresh;
+    struct err err;
+    bool is_usable = http_credentials_read(h->opts.env, paths, &fresh, &err) == STATUS_OK;
+    if (is_usable && !http_credentials_same_certificate(&fresh, &h->credentials)) {
+        is_usable = replace_daemon(h, &fresh);
+        if (!is_usable) explain_bad_certificate(paths, &err);
+    }
+    if (is_usable) {
+        pthread_mutex_lock(&h->mutex);
+        struct http_credentials old = h->credentials;
+        h->credentials = fresh;
+        pthread_mutex_unlock(&h->mutex);
+        fresh = old;
+    }
+    http_credentials_close(&fresh);
+    if (!atomic_exchange(&h->has_reload_failed, !is_usable) && !is_usable)
+        TRACE_WARN(
+            h->opts.env->trace,
+            "cannot reload the HTTP certificate and token; keeping the old ones reason=\"%s\"",
+            err.text);
+}
+
+static void *run_reloader(void *arg)
+{
+    struct http *h = arg;
+    for (;;) {
+        struct timespec next = http_deadline(h->opts.env, RELOAD_EVERY_MS);
+        bool is_due = false;
+        pthread_mutex_lock(&h->mutex);
+        while (!is_due && !h->is_reload_wanted && !h->is_closing)
+            is_due = pthread_cond_timedwait(&h->news, &h->mutex, &next) == ETIMEDOUT;
+        struct http_paths paths = h->paths;
+        bool is_closing = h->is_closing;
+        h->is_reload_wanted = false;
+        pthread_mutex_unlock(&h->mutex);
+        if (is_closing) return NULL;
+        if (is_due) stop_retired(h);
+        reload(h, &paths);
+    }
+}
+
+void http_reload(struct http *h, struct http_files files)
 {
     pthread_mutex_lock(&h->mutex);
-    enum MHD_Result result = wait_fresh(h) ? page->answer(h, connection)
-                                           : answer_text(connection, MHD_HTTP_SERVICE_UNAVAILABLE,
-                                                         "the event loop is not responding\n");
+    h->paths = http_paths_of(files);
+    h->is_reload_wanted = true;
+    pthread_cond_signal(&h->news);
     pthread_mutex_unlock(&h->mutex);
-    return result;
 }
 
-static bool has_body(struct MHD_Connection *connection)
+static double reload_failed(void *arg)
 {
-    const char *length =
-        MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_CONTENT_LENGTH);
-    return (length != NULL && strcmp(length, "0") != 0) ||
-           MHD_lookup_connection_value(connection, MHD_HEADER_KIND,
-                                       MHD_HTTP_HEADER_TRANSFER_ENCODING) != NULL;
-}
-
-/* MHD calls once when the head is there and once more when the request is whole. Refusals go out
- * the first time, so that no body is read. */
-static enum MHD_Result on_request(void *arg, struct MHD_Connection *connection, const char *path,
-                                  const char *method, const char *version, const char *upload,
-                                  size_t *upload_bytes, void **state)
-{
-    static const char head_seen;
-    struct http *h = arg;
-    const struct page *page = page_of(path);
-    if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0)
-        return answer_text(connection, MHD_HTTP_METHOD_NOT_ALLOWED,
-                           "only GET and HEAD are supported\n");
-    if (has_body(connection))
-        return answer_text(connection, MHD_HTTP_CONTENT_TOO_LARGE,
-                           "a request body is not allowed\n");
-    if (*state == NULL) {
-        *state = (void *)&head_seen;
-        return MHD_YES;
-    }
-    if (page == NULL)
-        return answer_text(connection, MHD_HTTP_NOT_FOUND,
-                           "not found; use /healthz, /readyz or /metrics\n");
-    return answer_page(h, connection, page);
+    return atomic_load(&((struct http *)arg)->has_reload_failed) ? 1 : 0;
 }
 
 /* ---- life ---- */
 
-/* Blocking when the host is a name, as at the listeners: nobody waits yet. */
+/* Blocks if the host is a name, as the listeners do at start-up. */
 static bool sockaddr_of(const struct env_address *at, struct sockaddr_storage *out)
 {
     const char *host = strcmp(at->host, "localhost") == 0 ? "127.0.0.1" : at->host;
@@ -207,74 +302,70 @@ static bool sockaddr_of(const struct env_address *at, struct sockaddr_storage *o
     return true;
 }
 
-__attribute__((format(printf, 2, 0))) static void on_mhd_log(void *arg, const char *format,
-                                                             va_list args)
+/* libmicrohttpd does not say why it failed, so this tries the address without a certificate. */
+static enum status explain_start_failure(struct http *h, struct err *err)
 {
-    struct http *h = arg;
-    char line[TRACE_LINE_SIZE];
-    vsnprintf(line, sizeof line, format, args);
-    TRACE_DEBUG(h->opts.env->trace, "HTTP server message detail=\"%s\"", line);
+    char text[LIMIT_ADDRESS];
+    struct MHD_Daemon *plain = NULL;
+    h->opts.site = NULL; /* nothing may be served without TLS */
+    http_probes_stop(h->probes);
+    if (h->credentials.cert.text != NULL)
+        plain = start_daemon(h, &(struct http_credentials){ 0 }, -1);
+    if (plain != NULL) {
+        MHD_stop_daemon(plain);
+        explain_bad_certificate(&h->paths, err);
+        err_wrap(err, "http");
+        return STATUS_INVALID;
+    }
+    err_set(
+        err,
+        "http: cannot listen on %s (the address is in use or is not an address of this machine); check the option `http`",
+        host_port_text(h->opts.at.host, h->opts.at.port, text));
+    return STATUS_EXISTS;
 }
 
-static struct MHD_Daemon *start_daemon(struct http *h, const struct sockaddr_storage *at)
+static enum status start(struct http *h, struct err *err)
 {
-    unsigned flags = MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_EPOLL | MHD_USE_ERROR_LOG |
-                     (at->ss_family == AF_INET6 ? MHD_USE_DUAL_STACK : 0); /* :: is IPv4, too */
-    return MHD_start_daemon(flags, 0, NULL, NULL, on_request, h,
-                            /* first, so that what fails while starting is said */
-                            MHD_OPTION_EXTERNAL_LOGGER, on_mhd_log, h, MHD_OPTION_SOCK_ADDR,
-                            (const struct sockaddr *)at, MHD_OPTION_CONNECTION_LIMIT,
-                            (unsigned)CONNECTIONS_MAX, MHD_OPTION_PER_IP_CONNECTION_LIMIT,
-                            (unsigned)CONNECTIONS_PER_IP_MAX, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
-                            (size_t)CONNECTION_MEMORY_BYTES, MHD_OPTION_CONNECTION_TIMEOUT,
-                            (unsigned)CONNECTION_TIMEOUT_S, MHD_OPTION_END);
-}
-
-static void init_sync(struct http *h)
-{
-    pthread_condattr_t attr;
-    pthread_condattr_init(&attr);
-    pthread_condattr_setclock(&attr, CLOCK_MONOTONIC); /* what env_clock_us counts */
-    pthread_mutex_init(&h->mutex, NULL);
-    pthread_cond_init(&h->published, &attr);
-    pthread_condattr_destroy(&attr);
-}
-
-static void dispose(struct http *h)
-{
-    pthread_cond_destroy(&h->published);
-    pthread_mutex_destroy(&h->mutex);
-    free(h->metrics);
-    free(h);
+    if (!sockaddr_of(&h->opts.at, &h->address)) {
+        err_set(err, "http: '%s' is not an address of this machine", h->opts.at.host);
+        return STATUS_INVALID;
+    }
+    enum status s = http_credentials_read(h->opts.env, &h->paths, &h->credentials, err);
+    if (s != STATUS_OK) {
+        err_wrap(err, "http");
+        return s;
+    }
+    h->daemon = start_daemon(h, &h->credentials, -1);
+    if (h->daemon == NULL) return explain_start_failure(h, err);
+    h->port = MHD_get_daemon_info(h->daemon, MHD_DAEMON_INFO_BIND_PORT)->port;
+    h->has_reloader = h->credentials.cert.text != NULL || h->credentials.token.text != NULL;
+    if (h->has_reloader) {
+        int failed = pthread_create(&h->reloader, NULL, run_reloader, h);
+        ASSERT(failed == 0);
+    }
+    return STATUS_OK;
 }
 
 enum status http_open(const struct http_opts *opts, struct http **out, struct err *err)
 {
-    struct sockaddr_storage at;
-    *out = NULL;
-    if (!sockaddr_of(&opts->at, &at)) {
-        err_set(err, "http: '%s' is not an address of this machine", opts->at.host);
-        return STATUS_INVALID;
-    }
     struct http *h = calloc(1, sizeof *h);
     ASSERT(h != NULL);
     h->opts = *opts;
-    if (h->opts.stall_ms == 0) h->opts.stall_ms = 2000;
-    init_sync(h);
-    h->daemon = start_daemon(h, &at);
-    if (h->daemon == NULL) {
-        char text[LIMIT_ADDRESS];
-        err_set(
-            err,
-            "http: cannot listen on %s (the address is in use or is not an address of this machine); check the option `http`",
-            host_port_text(opts->at.host, opts->at.port, text));
-        dispose(h);
-        return STATUS_EXISTS;
+    h->paths = http_paths_of(opts->files);
+    h->probes = http_probes_new(&h->opts);
+    pthread_mutex_init(&h->mutex, NULL);
+    http_cond_init(&h->news);
+    enum status s = start(h, err);
+    *out = s == STATUS_OK ? h : NULL;
+    if (s != STATUS_OK) {
+        http_close(h);
+    } else if (opts->metrics != NULL) {
+        metrics_gauge(opts->metrics, "http_reload_failed",
+                      "1 while the HTTP server cannot use its changed certificate or token file "
+                      "and keeps the old one, otherwise 0.",
+                      reload_failed, h);
     }
-    h->port = MHD_get_daemon_info(h->daemon, MHD_DAEMON_INFO_BIND_PORT)->port;
-    env_timer_start(opts->env, &h->tick, TICK_MS, on_tick);
-    *out = h;
-    return STATUS_OK;
+    return s;
 }
 
 uint16_t http_port(const struct http *h)
@@ -285,11 +376,18 @@ uint16_t http_port(const struct http *h)
 void http_close(struct http *h)
 {
     if (h == NULL) return;
-    env_timer_stop(h->opts.env, &h->tick);
+    http_probes_stop(h->probes);
+    if (h->opts.site != NULL) h->opts.site->stop(h->opts.site);
     pthread_mutex_lock(&h->mutex);
     h->is_closing = true;
-    pthread_cond_broadcast(&h->published);
+    pthread_cond_signal(&h->news);
     pthread_mutex_unlock(&h->mutex);
-    MHD_stop_daemon(h->daemon); /* waits for its thread, which now waits for nothing */
-    dispose(h);
+    if (h->has_reloader) pthread_join(h->reloader, NULL);
+    stop_retired(h);
+    if (h->daemon != NULL) MHD_stop_daemon(h->daemon);
+    http_probes_free(h->probes);
+    http_credentials_close(&h->credentials);
+    pthread_cond_destroy(&h->news);
+    pthread_mutex_destroy(&h->mutex);
+    free(h);
 }

@@ -11,6 +11,7 @@
 #include "common/env/env_uv.h"
 #include "common/net/http.h"
 #include "common/program/notify.h"
+#include "common/program/process_metrics.h"
 #include "common/program/reloader.h"
 
 enum { EXIT_AT_ONCE = 130, DESCRIPTORS_WANTED = 65536, MEMORY_LOOK_MS = 10000 };
@@ -26,6 +27,7 @@ struct running {
     struct reloader *reloader;
     void *self;
     struct env_timer memory_timer;
+    struct process_metrics process_metrics;
     bool is_stopping;
     bool is_recovering; /* which may end at any moment */
 };
@@ -47,6 +49,14 @@ static char *read_file(const char *path, size_t *size_bytes, struct err *err)
     }
     fclose(f);
     return text;
+}
+
+static struct http_files http_files_of(const struct config *config)
+{
+    const struct config_security *s = config_security(config);
+    return (struct http_files){ .cert = s->http_tls.enabled ? s->http_tls.cert : NULL,
+                                .key = s->http_tls.key,
+                                .token = s->http_token_file };
 }
 
 static void on_stopped(void *arg)
@@ -81,6 +91,7 @@ static void on_reloaded(void *owner)
 {
     struct running *r = owner;
     if (r->self != NULL && !r->is_stopping) r->program->reload(r->self);
+    if (r->http != NULL) http_reload(r->http, http_files_of(r->command_line.config));
 }
 
 static void on_reloader_closed(void *arg)
@@ -111,33 +122,26 @@ static void on_memory_timer(struct env_timer *t)
     env_timer_start(r->env, t, MEMORY_LOOK_MS, on_memory_timer);
 }
 
-static double memory_bytes(void *arg)
-{
-    return (double)env_uv_memory_bytes();
-}
-
-static double descriptors_open(void *arg)
-{
-    return (double)env_uv_descriptors_open();
-}
-
-static double descriptors_limit(void *arg)
-{
-    return (double)env_uv_descriptors_limit();
-}
-
 static enum status http_begin(struct running *r, const struct config *config, struct err *err)
 {
     const struct config_address *at = r->program->which == CONFIG_BROKER
                                           ? &config_broker(config)->http
                                           : &config_controller(config)->http;
     struct metrics *m = r->program->metrics(r->self);
-    metrics_gauge(m, "process_resident_memory_bytes", "Resident memory of the process in bytes.",
-                  memory_bytes, NULL);
-    metrics_gauge(m, "process_open_fds", "Open file descriptors.", descriptors_open, NULL);
-    metrics_gauge(m, "process_max_fds", "Limit on open file descriptors.", descriptors_limit, NULL);
+    bool is_broker = r->program->which == CONFIG_BROKER;
+    r->process_metrics = (struct process_metrics){
+        .env = r->env,
+        .role = is_broker ? "broker" : "controller",
+        .data_folder = is_broker ? config_broker(config)->data : config_controller(config)->data,
+    };
+    process_metrics_open(&r->process_metrics, m);
     if (!config_address_is_set(at)) return STATUS_OK;
-    struct http_opts opts = { .env = r->env, .is_ready = is_ready, .metrics = m, .owner = r };
+    struct http_opts opts = { .env = r->env,
+                              .is_ready = is_ready,
+                              .metrics = m,
+                              .owner = r,
+                              .files = http_files_of(config),
+                              .site = r->program->site != NULL ? r->program->site(r->self) : NULL };
     snprintf(opts.at.host, sizeof opts.at.host, "%s", at->host);
     opts.at.port = at->port;
     return http_open(&opts, &r->http, err);

@@ -14,6 +14,8 @@
 #include "common/config/config.h"
 #include "common/env/env.h"
 
+struct http_site;
+
 struct program {
     enum config_program which;
     enum status (*open)(struct env *env, const struct config *config, void **out, struct err *err);
@@ -21,6 +23,7 @@ struct program {
     void (*stop)(void *self, void (*on_stopped)(void *arg), void *arg);
     void (*free)(void *self);
     bool (*is_ready)(void *self, char reason[256]);
+    struct http_site *(*site)(void *self); /* may be NULL, and may return NULL */
     struct metrics *(*metrics)(void *self);
     /* Called on SIGHUP, after config_reload has updated the configuration given to `open`, and when
      * certificates have changed. It is also called if the new configuration was rejected, so that log

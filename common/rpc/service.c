@@ -306,6 +306,27 @@ static void dispatch(struct service *s, struct request *r)
     throttle_run(s->throttle, r);
 }
 
+const struct api_row *service_client_row(const struct service *s,
+                                         const struct request_header *header)
+{
+    const struct api_row *row = row_find(s, header->api_key);
+    if (row == NULL || row->api_class == API_CONTROLLER || row->api_class == API_INTER_BROKER)
+        return NULL;
+    return api_serves(api_find(row->key), header->api_version) ? row : NULL;
+}
+
+void service_handle_local(struct service *s, enum listener_kind kind, struct caller *caller,
+                          struct reply_slot *slot, const struct request_header *header,
+                          struct piece take_body)
+{
+    struct request *r = request_new(s, kind, caller, slot, take_body);
+    r->header = *header;
+    r->row = row_find(s, header->api_key);
+    r->api = facts_of(r)->api;
+    ++*facts_of(r)->requests;
+    r->row->handle(r);
+}
+
 static bool is_ordered_by_log(int16_t api_key)
 {
     return api_key == API_PRODUCE || api_key == API_OFFSET_COMMIT;

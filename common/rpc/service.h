@@ -83,6 +83,14 @@ void service_drain(struct service *s);
 void service_close(struct service *s, void (*on_closed)(void *arg), void *arg);
 void service_free(struct service *s);
 
+/* For common/rpc/relayed.h. The row of an API that clients may use in that version, else NULL. */
+const struct api_row *service_client_row(const struct service *s,
+                                         const struct request_header *header);
+/* Hands a request that came on no connection to the handler of such a row. */
+void service_handle_local(struct service *s, enum listener_kind kind, struct caller *caller,
+                          struct reply_slot *slot, const struct request_header *header,
+                          struct piece take_body);
+
 void service_each_listener(const struct service *s, void (*each)(void *arg, struct listener *l),
                            void *arg);
 void *service_owner(const struct service *s);

@@ -2,6 +2,7 @@
 
 #include "common/node/node.h"
 #include "common/rpc/gate.h"
+#include "common/rpc/relayed.h"
 #include "controller/api/handlers.h"
 #include "proto/gen/api.h"
 
@@ -67,6 +68,7 @@ const struct api_row controller_api_table[] = {
     ROW(API_FORWARD, API_INTER_BROKER, "forward", forward, "A broker"),
     ROW(API_REVOKE_CERTIFICATE, API_METADATA_WRITE, "revoke_certificate", revoke_certificate,
         "Alter on Cluster; Describe on Cluster to list"),
+    ROW(API_RELAY, API_CONTROLLER, "relay", relay, "A controller"),
 };
 
 const size_t controller_api_table_n = sizeof controller_api_table / sizeof *controller_api_table;

@@ -22,6 +22,7 @@ void serve_cluster_status(struct request *take_r);        /* 1014 */
 void serve_admin_command(struct request *take_r);         /* 1015 */
 void serve_forward(struct request *take_r);               /* 1016 */
 void serve_revoke_certificate(struct request *take_r);    /* 1019 */
+void serve_relay(struct request *take_r);                 /* 1024 */
 
 /* ---- Kafka's, direct ---- */
 

@@ -8,6 +8,7 @@
 #include "common/config/text.h"
 #include "common/rpc/call.h"
 #include "controller/cli/admin.h"
+#include "controller/cli/relay.h"
 #include "proto/gen/api.h"
 #include "proto/gen/metadata.h"
 #include "proto/kafka_error.h"
@@ -147,6 +148,10 @@ struct brokers *brokers_find(struct cli *cli, enum cli_exit *exit)
     struct brokers *b = calloc(1, sizeof *b);
     ASSERT(b != NULL);
     b->cli = cli;
+    if (cli->opts->relay != NULL) { /* it chooses among the brokers itself */
+        *exit = CLI_DONE;
+        return b;
+    }
     const char *text = args_text(cli->args, "bootstrap", NULL);
     if (text == NULL && !args_has(cli->args, "controllers"))
         text = cli_variable(cli, "FLOTILLA_BOOTSTRAP");
@@ -191,6 +196,9 @@ enum status brokers_ask(struct brokers *b, int32_t node_id, const struct exchang
                         const void *request, uint64_t timeout_ms, struct arena *a, void *response,
                         struct err *err)
 {
+    struct cli_relay *relay = b->cli->opts->relay;
+    if (relay != NULL)
+        return cli_relay_to_broker(relay, node_id, x, request, timeout_ms, a, response, err);
     struct node *node = node_of(b, node_id);
     struct asking q = { .loop = &b->cli->loop, .arena = a };
     struct writer w;

@@ -180,8 +180,10 @@ struct controllers *cli_controllers(struct cli *cli)
     if (text == NULL) text = cli_variable(cli, "FLOTILLA_CONTROLLERS");
     if (text == NULL) text = CONFIG_DEFAULT_CONTROLLER_ADDRESS;
     if (!addresses_parse(cli, text, controllers, &n) || !certs_open(cli)) return NULL;
-    cli->controllers = controllers_new(&(struct controllers_opts){
-        .loop = &cli->loop, .controllers = controllers, .controllers_n = n });
+    cli->controllers = controllers_new(&(struct controllers_opts){ .loop = &cli->loop,
+                                                                   .controllers = controllers,
+                                                                   .controllers_n = n,
+                                                                   .relay = cli->opts->relay });
     return cli->controllers;
 }
 
@@ -227,7 +229,9 @@ static void begin(struct cli *cli, const struct cli_opts *opts, const struct arg
             args_has(args, "json") || strcmp(args_text(args, "output", "table"), "json") == 0,
         .timeout_ms = (uint64_t)args_number(args, "timeout", TIMEOUT_MS),
     };
-    arena_init(&cli->arena, LIMIT_REQUEST_ARENA_BYTES);
+    /* A full arena can trip an assertion, which must not end the controller that hosts a relayed
+     * command. The relay limits the size of the responses instead. */
+    arena_init(&cli->arena, opts->relay != NULL ? SIZE_MAX / 2 : LIMIT_REQUEST_ARENA_BYTES);
     if (args_has(args, "verbose")) opts->env->trace->level_min = TRACE_DEBUG;
 }
 
@@ -237,6 +241,15 @@ static void end(struct cli *cli)
     controllers_free(cli->controllers);
     certs_close(cli);
     arena_close(&cli->arena);
+}
+
+int cli_run(const struct cli_opts *opts, const struct args *args)
+{
+    struct cli cli;
+    begin(&cli, opts, args);
+    int result = args->command->run(&cli, args);
+    end(&cli);
+    return result;
 }
 
 int cli_main(const struct cli_opts *opts, int argc, char *const *argv)

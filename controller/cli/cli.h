@@ -31,6 +31,7 @@ struct cli_opts {
     char *const *environment;
     /* Columns, 0 = no terminal. */
     size_t out_width, err_width;
+    struct cli_relay *relay; /* NULL: commands open connections of their own */
 };
 
 struct cli {
@@ -49,6 +50,9 @@ struct cli {
 
 /* Everything but the environment's own start and end. Returns an enum cli_exit. */
 int cli_main(const struct cli_opts *opts, int argc, char *const *argv);
+
+/* The same for arguments that were parsed already, and name a command to run. */
+int cli_run(const struct cli_opts *opts, const struct args *args);
 
 /* ---- for commands ---- */
 

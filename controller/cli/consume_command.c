@@ -34,39 +34,36 @@ static const struct exchange fetch = {
     .response = "fetch_response",
 };
 
-/* What is read of one partition. */
-struct lane {
-    int32_t partition;
-    int64_t position; /* offset of the next record */
-    int64_t end;      /* as of the beginning */
-};
-
 struct consuming {
     struct cli *cli;
     struct brokers *brokers;
-    struct offsets at; /* the topic, and its leaders */
+    struct offsets *at; /* the topic, and its leaders */
     const char *topic;
     struct slice separator; /* null: keys are not printed */
     struct start_at from;
     bool is_following;
     int64_t left; /* records still to print */
+    consume_record_cb on_record;
+    void *arg;
+    int32_t partition_bytes; /* of one Fetch */
     uint32_t lanes_n;
-    struct lane *lanes;
+    struct consume_range *lanes;
     uint64_t progress_ms; /* when something came last, or nothing was missing */
 };
 
-static bool is_done(const struct consuming *c, const struct lane *l)
+static bool is_done(const struct consuming *c, const struct consume_range *l)
 {
     return !c->is_following && l->position >= l->end;
 }
 
 /* ---- records ---- */
 
-static void print_record(struct consuming *c, int32_t partition, const struct record *r)
+static bool print_record(void *arg, struct consume_range *range, const struct record *r)
 {
+    const struct consuming *c = arg;
     FILE *out = c->cli->opts->out;
     if (c->cli->is_json) {
-        json_t *tree = record_tree(c->topic, partition, r);
+        json_t *tree = record_tree(c->topic, range->partition, r);
         json_dumpf(tree, out, JSON_COMPACT);
         json_decref(tree);
     } else {
@@ -77,9 +74,10 @@ static void print_record(struct consuming *c, int32_t partition, const struct re
         fwrite(r->value.at != NULL ? r->value.at : (const uint8_t *)"", 1, r->value.n, out);
     }
     fputc('\n', out);
+    return true;
 }
 
-static enum status take_records(struct consuming *c, struct lane *l,
+static enum status take_records(struct consuming *c, struct consume_range *l,
                                 const struct record_batch *batch, struct slice plain)
 {
     struct record_iterator it;
@@ -87,14 +85,14 @@ static enum status take_records(struct consuming *c, struct lane *l,
     record_iterator_init(&it, batch, plain);
     while (c->left > 0 && record_next(&it, &r)) {
         if (r.offset < l->position || is_done(c, l)) continue;
-        print_record(c, l->partition, &r);
+        c->left = c->on_record(c->arg, l, &r) ? c->left - 1 : 0;
         l->position = r.offset + 1;
-        c->left--;
     }
     return it.status;
 }
 
-static enum status take_batch(struct consuming *c, struct lane *l, const struct record_batch *batch)
+static enum status take_batch(struct consuming *c, struct consume_range *l,
+                              const struct record_batch *batch)
 {
     struct decompressed plain = { 0 };
     enum status s = STATUS_OK;
@@ -110,7 +108,7 @@ static enum status take_batch(struct consuming *c, struct lane *l, const struct 
     return s;
 }
 
-static int take(struct consuming *c, struct lane *l, struct slice bytes)
+static int take(struct consuming *c, struct consume_range *l, struct slice bytes)
 {
     struct record_batch batch;
     int64_t before = l->position;
@@ -139,23 +137,23 @@ static void fetch_request_fill(struct consuming *c, int32_t leader, struct arena
     q->min_bytes = 1;
     q->max_bytes = FETCH_BYTES;
     fetch_topic_array_init(&q->topics, a, 1);
-    q->topics.at[0].topic_id = c->at.place.id;
+    q->topics.at[0].topic_id = c->at->place.id;
     struct fetch_partition_array *partitions = &q->topics.at[0].partitions;
     fetch_partition_array_init(partitions, a, c->lanes_n);
     partitions->n = 0;
     for (uint32_t i = 0; i < c->lanes_n; i++) {
-        const struct lane *l = &c->lanes[i];
-        const struct partition_place *at = &c->at.place.partitions[l->partition];
+        const struct consume_range *l = &c->lanes[i];
+        const struct partition_place *at = &c->at->place.partitions[l->partition];
         if (is_done(c, l) || at->leader != leader) continue;
         struct fetch_partition *p = &partitions->at[partitions->n++];
         p->index = l->partition;
         p->current_leader_epoch = at->leader_epoch;
         p->fetch_offset = l->position;
-        p->max_bytes = PARTITION_BYTES;
+        p->max_bytes = c->partition_bytes;
     }
 }
 
-static struct lane *lane_of(struct consuming *c, int32_t partition)
+static struct consume_range *lane_of(struct consuming *c, int32_t partition)
 {
     for (uint32_t i = 0; i < c->lanes_n; i++)
         if (c->lanes[i].partition == partition) return &c->lanes[i];
@@ -170,7 +168,7 @@ static int take_answer(struct consuming *c, const struct fetch_response *r, bool
     for (uint32_t t = 0; t < r->topics.n; t++) {
         for (uint32_t i = 0; i < r->topics.at[t].partitions.n && result == CLI_DONE; i++) {
             const struct fetch_partition_result *p = &r->topics.at[t].partitions.at[i];
-            struct lane *l = lane_of(c, p->index);
+            struct consume_range *l = lane_of(c, p->index);
             if (l == NULL) continue;
             if (p->error_code == 0)
                 result = take(c, l, records_piece(&p->records).slice);
@@ -206,10 +204,10 @@ static int fetch_from(struct consuming *c, int32_t leader, bool *again)
 /* Whether an earlier lane has the same leader: it was asked for both. */
 static bool was_asked(const struct consuming *c, uint32_t lane)
 {
-    int32_t leader = c->at.place.partitions[c->lanes[lane].partition].leader;
+    int32_t leader = c->at->place.partitions[c->lanes[lane].partition].leader;
     for (uint32_t i = 0; i < lane; i++)
         if (!is_done(c, &c->lanes[i]) &&
-            c->at.place.partitions[c->lanes[i].partition].leader == leader)
+            c->at->place.partitions[c->lanes[i].partition].leader == leader)
             return true;
     return false;
 }
@@ -220,7 +218,7 @@ static int round_of_leaders(struct consuming *c, bool *again)
     size_t n = 0;
     for (uint32_t i = 0; i < c->lanes_n && n < LIMIT_BROKERS; i++)
         if (!is_done(c, &c->lanes[i]) && !was_asked(c, i))
-            leaders[n++] = c->at.place.partitions[c->lanes[i].partition].leader;
+            leaders[n++] = c->at->place.partitions[c->lanes[i].partition].leader;
     for (size_t i = 0; i < n && c->left > 0; i++) {
         int failed = fetch_from(c, leaders[i], again);
         if (failed != CLI_DONE) return failed;
@@ -230,12 +228,17 @@ static int round_of_leaders(struct consuming *c, bool *again)
 
 static int look_again(struct consuming *c)
 {
-    struct uuid before = c->at.place.id;
+    struct uuid before = c->at->place.id;
+    uint32_t partitions_n = c->at->place.partitions_n;
     loop_sleep(&c->cli->loop, PAUSE_MS);
-    int failed = offsets_look(&c->at);
-    if (failed == CLI_DONE && !uuid_equal(before, c->at.place.id))
+    int failed = offsets_look(c->at);
+    if (failed == CLI_DONE && !uuid_equal(before, c->at->place.id))
         failed =
             cli_fail(c->cli, CLI_NOT_FOUND, "topic %s was deleted and created again", c->topic);
+    if (failed == CLI_DONE && c->at->place.partitions_n < partitions_n)
+        failed = cli_fail(c->cli, CLI_FAILED,
+                          "a broker does not know the new partitions of topic %s yet; try again",
+                          c->topic);
     return failed;
 }
 
@@ -266,6 +269,25 @@ static int consume_all(struct consuming *c)
     return result;
 }
 
+int consume_ranges(struct offsets *at, struct consume_range *ranges, uint32_t n,
+                   consume_record_cb on_record, void *arg)
+{
+    struct consuming c = {
+        .cli = at->cli,
+        .brokers = at->brokers,
+        .at = at,
+        .topic = at->topic,
+        .left = INT64_MAX,
+        .on_record = on_record,
+        .arg = arg,
+        .partition_bytes =
+            n > FETCH_BYTES / PARTITION_BYTES ? FETCH_BYTES / (int32_t)n : PARTITION_BYTES,
+        .lanes_n = n,
+        .lanes = ranges,
+    };
+    return consume_all(&c);
+}
+
 /* ---- beginning ---- */
 
 static int begin(struct consuming *c)
@@ -276,32 +298,37 @@ static int begin(struct consuming *c)
     c->separator = record_key_separator(c->cli);
     c->brokers = cli_brokers(c->cli, &exit);
     if (c->brokers == NULL) return exit;
-    int failed = offsets_open(&c->at, c->cli, c->brokers, c->topic, only);
+    int failed = offsets_open(c->at, c->cli, c->brokers, c->topic, only);
     if (failed != CLI_DONE) return failed;
-    if (only >= (int32_t)c->at.place.partitions_n)
+    if (only >= (int32_t)c->at->place.partitions_n)
         return cli_fail(c->cli, CLI_NOT_FOUND,
                         "no such partition: topic %s has %u partitions, numbered 0 to %u", c->topic,
-                        c->at.place.partitions_n, c->at.place.partitions_n - 1);
-    uint32_t lanes_n = only >= 0 ? 1 : c->at.place.partitions_n;
+                        c->at->place.partitions_n, c->at->place.partitions_n - 1);
+    uint32_t lanes_n = only >= 0 ? 1 : c->at->place.partitions_n;
     c->lanes = calloc(lanes_n, sizeof *c->lanes);
     ASSERT(c->lanes != NULL);
     for (; failed == CLI_DONE && c->lanes_n < lanes_n; c->lanes_n++) {
-        struct lane *l = &c->lanes[c->lanes_n];
+        struct consume_range *l = &c->lanes[c->lanes_n];
         l->partition = only >= 0 ? only : (int32_t)c->lanes_n;
-        failed = offsets_begin_at(&c->at, l->partition, &c->from, &l->position, &l->end);
+        failed = offsets_begin_at(c->at, l->partition, &c->from, &l->position, &l->end);
     }
     return failed;
 }
 
 int consume_command_run(struct cli *cli, const struct args *args)
 {
+    struct offsets at = { 0 };
     struct consuming c = { .cli = cli,
+                           .at = &at,
+                           .on_record = print_record,
+                           .arg = &c,
+                           .partition_bytes = PARTITION_BYTES,
                            .topic = args_positional(args, 0),
                            .is_following = args_has(args, "follow"),
                            .left = args_number(args, "count", INT64_MAX) };
     int result = begin(&c);
     if (result == CLI_DONE) result = consume_all(&c);
     free(c.lanes);
-    offsets_close(&c.at);
+    offsets_close(&at);
     return result;
 }

@@ -12,6 +12,7 @@
 
 #include "common/base/assert.h"
 #include "common/rpc/client.h"
+#include "controller/cli/relay.h"
 #include "proto/gen/api.h"
 #include "proto/gen/controller_discover.h"
 #include "proto/status_code.h"
@@ -30,6 +31,7 @@ struct controllers {
     struct loop *loop;
     struct config_controller_address known[CONTROLLERS_ADDRESSES_MAX]; /* the given ones first */
     size_t known_n;
+    struct cli_relay *relay;
     struct client *client; /* NULL until it is open */
     size_t looks;          /* for the cluster: each begins at the next address */
 };
@@ -169,6 +171,7 @@ struct controllers *controllers_new(const struct controllers_opts *opts)
     struct controllers *s = calloc(1, sizeof *s);
     ASSERT(s != NULL);
     s->loop = opts->loop;
+    s->relay = opts->relay;
     s->known_n = opts->controllers_n;
     memcpy(s->known, opts->controllers, opts->controllers_n * sizeof *opts->controllers);
     return s;
@@ -292,6 +295,9 @@ enum status controllers_open(struct controllers *s, uint64_t timeout_ms, struct 
 enum status controllers_ask(struct controllers *s, const struct exchange *x, const void *request,
                             uint64_t timeout_ms, struct arena *a, void *response, struct err *err)
 {
+    if (s->relay != NULL)
+        return cli_relay_to_controllers(s->relay, s->loop, x, request, timeout_ms, a, response,
+                                        err);
     uint64_t begun_ms = loop_now_ms(s->loop);
     enum status status = controllers_open(s, timeout_ms, err);
     uint64_t took_ms = loop_now_ms(s->loop) - begun_ms;

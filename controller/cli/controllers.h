@@ -18,12 +18,14 @@
 
 enum { CONTROLLERS_ADDRESSES_MAX = 2 * LIMIT_CONTROLLERS };
 
+struct cli_relay;
 struct controllers;
 
 struct controllers_opts {
     struct loop *loop;
     const struct config_controller_address *controllers;
-    size_t controllers_n; /* 1 to LIMIT_CONTROLLERS */
+    size_t controllers_n;    /* 1 to LIMIT_CONTROLLERS */
+    struct cli_relay *relay; /* if set, controllers_ask uses it instead of the addresses */
 };
 
 /* Asks nobody yet. */

@@ -2,10 +2,26 @@
 #ifndef FLOTILLA_CLI_RECORD_COMMANDS_H
 #define FLOTILLA_CLI_RECORD_COMMANDS_H
 
-#include "controller/cli/cli.h"
+#include "controller/cli/offsets.h"
+#include "proto/record.h"
 
 int produce_command_run(struct cli *cli, const struct args *args);
 int consume_command_run(struct cli *cli, const struct args *args);
+
+/* What is read of one partition. */
+struct consume_range {
+    int32_t partition;
+    int64_t position; /* offset of the next record */
+    int64_t end;
+};
+
+/* It may lower the range's end. Returning false ends the whole read. */
+typedef bool (*consume_record_cb)(void *arg, struct consume_range *range,
+                                  const struct record *record);
+
+/* Reads the ranges of an open topic as consume does, and passes each record to the callback. */
+int consume_ranges(struct offsets *at, struct consume_range *ranges, uint32_t n,
+                   consume_record_cb on_record, void *arg);
 
 /* The value of --key with its escapes replaced, in the arena. Null if the option is not given. */
 struct slice record_key_separator(struct cli *cli);

@@ -426,12 +426,18 @@ json_t *status_topic_rows(const struct cluster_status_response *s)
     for (uint32_t i = 0; i < s->partitions.n; i++) {
         const struct cluster_status_partition *p = &s->partitions.at[i];
         if (!status_is_first_of_topic(s, i)) continue;
-        struct status_counts c = status_count(s, &p->topic_id);
+        struct cluster_status_response one = { 0 };
+        one.partitions.at = &s->partitions.at[i];
+        one.partitions.n = 1;
+        while (i + one.partitions.n < s->partitions.n &&
+               !status_is_first_of_topic(s, i + one.partitions.n))
+            one.partitions.n++;
+        struct status_counts c = status_count(&one, NULL);
         json_t *o = json_object();
         put(o, "topic", show_text(p->topic));
         put(o, "topic_id", show_uuid(p->topic_id));
         put(o, "partitions", json_integer((json_int_t)c.partitions));
-        put(o, "replication", json_integer(replication(s, &p->topic_id)));
+        put(o, "replication", json_integer(replication(&one, &p->topic_id)));
         put(o, "leaderless", json_integer((json_int_t)c.leaderless));
         put(o, "working", json_integer((json_int_t)c.working));
         put(o, "blocked", json_integer((json_int_t)c.blocked));

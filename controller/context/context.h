@@ -14,6 +14,7 @@
 #include "controller/state/metadata_group.h"
 
 struct allow;
+struct console;
 struct listener;
 struct page_scrub;
 
@@ -31,6 +32,7 @@ struct controller {
     struct allow *allow;           /* the configured list */
     struct allow *controllers;     /* addresses of controllers, configured and members */
     struct listener *listener;
+    struct console *console; /* main's; NULL if it is off, and in the simulator */
     bool is_stopping;
     uint64_t leading_since_ms; /* right after that not every broker was heard of */
     /* Counts changes of who is alive: told to brokers with the metadata. */

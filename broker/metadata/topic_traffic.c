@@ -1,0 +1,115 @@
+#include "broker/metadata/topic_traffic.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+
+enum { PRUNE_AT_MIN = 64 };
+
+struct entry {
+    struct uuid topic_id;
+    struct traffic traffic;
+    bool has_series;
+    UT_hash_handle hh;
+};
+
+struct topic_traffic {
+    const struct cluster *cluster;
+    struct entry *entries;
+    size_t series_n; /* entries with has_series */
+    size_t prune_at; /* number of entries */
+    struct traffic others;
+};
+
+struct topic_traffic *topic_traffic_new(const struct cluster *cluster)
+{
+    struct topic_traffic *t = calloc(1, sizeof *t);
+    ASSERT(t != NULL);
+    t->cluster = cluster;
+    t->prune_at = PRUNE_AT_MIN;
+    return t;
+}
+
+void topic_traffic_free(struct topic_traffic *t)
+{
+    if (t == NULL) return;
+    struct entry *e = t->entries;
+    HASH_CLEAR(hh, t->entries);
+    while (e != NULL) {
+        struct entry *next = e->hh.next;
+        free(e);
+        e = next;
+    }
+    free(t);
+}
+
+void topic_traffic_prune(struct topic_traffic *t)
+{
+    struct entry *e, *next;
+    HASH_ITER(hh, t->entries, e, next)
+    {
+        if (cluster_topic_by_id(t->cluster, e->topic_id) != NULL) continue;
+        t->series_n -= e->has_series;
+        HASH_DELETE(hh, t->entries, e);
+        free(e);
+    }
+    t->prune_at = 2 * (size_t)HASH_COUNT(t->entries) + PRUNE_AT_MIN;
+}
+
+static struct entry *find(const struct topic_traffic *t, struct uuid topic_id)
+{
+    struct entry *e;
+    HASH_FIND(hh, t->entries, &topic_id, sizeof topic_id, e);
+    return e;
+}
+
+static struct entry *find_or_add(struct topic_traffic *t, struct uuid topic_id)
+{
+    struct entry *e = find(t, topic_id);
+    if (e != NULL) return e;
+    if (HASH_COUNT(t->entries) >= t->prune_at) topic_traffic_prune(t);
+    e = calloc(1, sizeof *e);
+    ASSERT(e != NULL);
+    e->topic_id = topic_id;
+    e->has_series = t->series_n < TOPIC_TRAFFIC_SERIES_MAX;
+    t->series_n += e->has_series;
+    HASH_ADD(hh, t->entries, topic_id, sizeof e->topic_id, e);
+    return e;
+}
+
+static void add(struct traffic *sum, struct traffic more)
+{
+    sum->produced_bytes += more.produced_bytes;
+    sum->produced_records += more.produced_records;
+    sum->fetched_bytes += more.fetched_bytes;
+}
+
+void topic_traffic_add(struct topic_traffic *t, struct slice name, struct uuid topic_id,
+                       struct traffic more)
+{
+    if (more.produced_bytes == 0 && more.fetched_bytes == 0) return;
+    if (uuid_is_zero(topic_id)) {
+        const struct cluster_topic *named = cluster_topic_by_name(t->cluster, name);
+        if (named == NULL) return;
+        topic_id = named->topic_id;
+    }
+    struct entry *e = find_or_add(t, topic_id);
+    add(&e->traffic, more);
+    if (!e->has_series) add(&t->others, more);
+}
+
+const struct traffic *topic_traffic_of(const struct topic_traffic *t, struct uuid topic_id)
+{
+    const struct entry *e = find(t, topic_id);
+    return e != NULL ? &e->traffic : NULL;
+}
+
+bool topic_traffic_has_series(struct topic_traffic *t, struct uuid topic_id)
+{
+    return find_or_add(t, topic_id)->has_series;
+}
+
+const struct traffic *topic_traffic_of_others(const struct topic_traffic *t)
+{
+    return &t->others;
+}

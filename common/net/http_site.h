@@ -1,0 +1,95 @@
+/* Pages that a program serves below one path of its HTTP server, and the requests and responses
+ * that they see. */
+#ifndef FLOTILLA_NET_HTTP_SITE_H
+#define FLOTILLA_NET_HTTP_SITE_H
+
+#include "common/env/env.h"
+
+enum {
+    HTTP_BODY_BYTES_MAX = 64 << 10, /* of a request; a larger one gets status 413 */
+    HTTP_RESPONSE_HEADERS_MAX = 4,
+};
+
+enum http_code {
+    HTTP_OK = 200,
+    HTTP_FOUND = 302,
+    HTTP_BAD_REQUEST = 400,
+    HTTP_UNAUTHORIZED = 401,
+    HTTP_FORBIDDEN = 403,
+    HTTP_NOT_FOUND = 404,
+    HTTP_METHOD_NOT_ALLOWED = 405,
+    HTTP_CONFLICT = 409,
+    HTTP_LENGTH_REQUIRED = 411,
+    HTTP_CONTENT_TOO_LARGE = 413,
+    HTTP_UNPROCESSABLE = 422,
+    HTTP_UNAVAILABLE = 503,
+    HTTP_GATEWAY_TIMEOUT = 504,
+};
+
+struct MHD_Connection;
+
+struct http_request {
+    const char *method;
+    const char *path; /* behind the site's prefix */
+    struct slice body;
+    struct env_ip ip;
+    char address[ENV_PEER_TEXT_SIZE]; /* numeric, with port */
+    /* private */
+    struct MHD_Connection *connection;
+};
+
+/* Both return NULL if the request has none of that name. */
+const char *http_request_header(const struct http_request *request, const char *name);
+const char *http_request_cookie(const struct http_request *request, const char *name);
+
+/* Compares in a time that depends only on the lengths. `given` may be NULL, and never matches an
+ * empty secret. */
+bool http_secret_matches(const char *secret, const char *given);
+
+struct http_header {
+    const char *name; /* NULL ends a list */
+    const char *value;
+};
+
+struct http_response {
+    enum http_code code;
+    const char *content_type;
+    struct slice body;
+    /* private */
+    char *owned_body;
+    struct {
+        const char *name;
+        char value[256];
+    } headers[HTTP_RESPONSE_HEADERS_MAX];
+    size_t headers_n;
+};
+
+/* Sets a plain-text body, which must be static. */
+void http_respond_text(struct http_response *r, enum http_code code, const char *text);
+/* Sets a body from malloc. */
+void http_respond_owned(struct http_response *r, enum http_code code, const char *content_type,
+                        char *take_body, size_t size_bytes);
+/* `name` is static; `value` is copied. */
+void http_response_add_header(struct http_response *r, const char *name, const char *value);
+
+struct http_site {
+    const char *prefix;                /* "/console/"; requests for "/" are redirected to it */
+    const struct http_header *headers; /* of every response */
+    /* Runs on the connection's thread, for several requests at once, and may block. */
+    void (*serve)(struct http_site *site, const struct http_request *request,
+                  struct http_response *response);
+    /* Runs on the loop's thread when the server closes. From then on, no call of `serve` may wait
+     * for the loop. */
+    void (*stop)(struct http_site *site);
+};
+
+/* ---- for the server ---- */
+
+/* Fills in the connection and its peer's address. */
+void http_request_init(struct http_request *request, struct MHD_Connection *connection);
+/* Queues the response with `more_headers`, which may be NULL, and releases its body. Returns false
+ * if the connection must be closed. */
+bool http_response_send(struct http_response *r, const struct http_header *more_headers,
+                        struct MHD_Connection *connection);
+
+#endif

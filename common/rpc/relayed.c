@@ -1,0 +1,107 @@
+#include "common/rpc/relayed.h"
+
+#include "proto/gen/api.h"
+#include "proto/status_code.h"
+
+static void on_finished(struct env_deferred *d)
+{
+    struct relayed *r = CONTAINER_OF(d, struct relayed, finished);
+    if (r->result != STATUS_OK) {
+        r->cb(r, r->result, (struct piece){ 0 }, r->text);
+        return;
+    }
+    struct buf *frame = message_flatten(&r->response, NULL);
+    struct reader reader = reader_of(buf_slice(frame));
+    message_close(&r->response);
+    response_header_decode(&reader, r->api_key, r->api_version);
+    r->cb(r, STATUS_OK, (struct piece){ frame, read_rest(&reader) }, NULL);
+    buf_unref(frame);
+}
+
+static void finish(struct relayed *r, enum status result, const char *text)
+{
+    r->result = result;
+    r->text = text;
+    r->is_finished = true;
+    env_defer(r->env, &r->finished, on_finished);
+}
+
+static void on_answer(struct reply_slot *slot, struct message *take_answer)
+{
+    struct relayed *r = CONTAINER_OF(slot, struct relayed, slot);
+    r->response = *take_answer;
+    *take_answer = (struct message){ 0 };
+    if (r->response.size_bytes > 0)
+        finish(r, STATUS_OK, NULL);
+    else
+        finish(r, STATUS_CLOSED, "the node rejected the request without a response");
+}
+
+/* The console signs in only ordinary users. */
+static bool caller_init(struct caller *c, const struct relay_request *q)
+{
+    if (!principal_parse(&c->principal, q->principal) || q->client_ip.n != sizeof c->ip.bytes)
+        return false;
+    memcpy(c->ip.bytes, q->client_ip.at, sizeof c->ip.bytes);
+    return slice_to_text(q->client_address, c->address, sizeof c->address) &&
+           (c->principal.kind == PRINCIPAL_USER || c->principal.kind == PRINCIPAL_ANONYMOUS);
+}
+
+/* These keep state for the life of a connection. */
+static bool needs_connection(int16_t api_key)
+{
+    return api_key == API_SASL_HANDSHAKE || api_key == API_SASL_AUTHENTICATE ||
+           api_key == API_GET_TOPIC_METADATA;
+}
+
+void relayed_start(struct relayed *r, const struct relay_request *q)
+{
+    r->caller = (struct caller){ .listener = r->listener };
+    r->slot = (struct reply_slot){ .on_answer = on_answer };
+    r->api_key = q->api_key;
+    r->api_version = q->api_version;
+    r->is_finished = false;
+    if (!caller_init(&r->caller, q)) {
+        finish(r, STATUS_INVALID, "the principal or address of the relayed request is invalid");
+        return;
+    }
+    struct request_header header = { .api_key = q->api_key,
+                                     .api_version = q->api_version,
+                                     .client_id = slice_of_text("flotilla-console") };
+    const struct api_row *row = service_client_row(r->service, &header);
+    if (row == NULL || needs_connection(q->api_key)) {
+        finish(r, STATUS_UNSUPPORTED_VERSION, "this API or version cannot be relayed to this node");
+        return;
+    }
+    struct buf *body = buf_copy(NULL, records_piece(&q->body).slice);
+    service_handle_local(r->service, r->kind, &r->caller, &r->slot, &header,
+                         (struct piece){ body, buf_slice(body) });
+}
+
+void relayed_abandon(struct relayed *r)
+{
+    void (*on_gone)(struct reply_slot *slot) = r->slot.on_gone;
+    if (r->is_finished || on_gone == NULL) return;
+    r->slot.on_gone = NULL;
+    on_gone(&r->slot);
+}
+
+void relayed_respond(struct request *take_r, enum status result, struct piece body,
+                     const char *text)
+{
+    struct relay_response a;
+    struct writer w;
+    relay_response_init(&a);
+    a.error_code = status_code(result);
+    a.error_message = slice_of_text(text);
+    if (result == STATUS_OK) a.body = records_of(&body);
+    request_count_error(take_r, a.error_code);
+    request_begin_answer(take_r, &w);
+    relay_response_encode(&w, 0, &a);
+    request_answer(take_r, &w);
+}
+
+void refuse_relay(struct request *take_r, enum status why, const char *text)
+{
+    relayed_respond(take_r, why, (struct piece){ 0 }, text);
+}

@@ -1,0 +1,44 @@
+/* Serves a request that a controller makes for a user of the web console (control API Relay).
+ *
+ * The request goes to its ordinary handler, with the user's principal and address, so the same ACL
+ * checks apply as on a connection of that user. The response comes back to a callback.
+ *
+ * Used only on the event loop. The struct is embedded in its starter's, and stays in place until
+ * the callback. */
+#ifndef FLOTILLA_RPC_RELAYED_H
+#define FLOTILLA_RPC_RELAYED_H
+
+#include "common/rpc/service.h"
+#include "proto/gen/relay.h"
+
+struct relayed {
+    struct env *env;
+    struct service *service;
+    enum listener_kind kind;
+    const char *listener; /* whose addresses a response names; outlives the request */
+    /* Runs exactly once, never from inside relayed_start. With STATUS_OK, `body` is the response
+     * without its header, and is borrowed. Otherwise `text` says what failed. */
+    void (*cb)(struct relayed *r, enum status result, struct piece body, const char *text);
+    /* private */
+    struct caller caller;
+    struct reply_slot slot;
+    int16_t api_key, api_version;
+    enum status result;
+    const char *text;
+    struct message response;
+    struct env_deferred finished;
+    bool is_finished;
+};
+
+/* Copies what it needs of `q`. */
+void relayed_start(struct relayed *r, const struct relay_request *q);
+/* Tells the handler that its caller has gone, so that it stops waiting. The callback still runs. */
+void relayed_abandon(struct relayed *r);
+
+/* Responds to a Relay request. The arguments are those of the callback above. */
+void relayed_respond(struct request *take_r, enum status result, struct piece body,
+                     const char *text);
+/* The rejection of a Relay request, for the API tables. */
+void refuse_relay(struct request *take_r, enum status why, const char *text);
+
+#endif

@@ -1,0 +1,191 @@
+#include "controller/api/relay.h"
+
+#include "common/base/feature_level.h"
+#include "controller/api/handlers.h"
+#include "proto/gen/api.h"
+#include "proto/status_code.h"
+
+enum { TIMEOUT_MS_MAX = 120000 };
+
+static const char *role_text(struct process_id p)
+{
+    return p.role == PROCESS_BROKER ? "broker" : "controller";
+}
+
+static void on_failed(struct env_deferred *d)
+{
+    struct relay_route *route = CONTAINER_OF(d, struct relay_route, failed);
+    route->cb(route, route->failure, (struct piece){ 0 }, route->err.text);
+}
+
+/* route->err says why. */
+static void fail(struct controller *c, struct relay_route *route, enum status why)
+{
+    route->state = RELAY_ROUTE_FAILED;
+    route->failure = why;
+    env_defer(c->env, &route->failed, on_failed);
+}
+
+/* ---- on this controller ---- */
+
+static void on_served(struct relayed *local, enum status result, struct piece body,
+                      const char *text)
+{
+    struct relay_route *route = CONTAINER_OF(local, struct relay_route, local);
+    route->cb(route, result, body, text);
+}
+
+static void serve_here(struct controller *c, struct relay_route *route,
+                       const struct relay_request *q)
+{
+    route->state = RELAY_ROUTE_LOCAL;
+    route->local = (struct relayed){ .env = c->env,
+                                     .service = c->node.service,
+                                     .kind = LISTENER_CONTROL,
+                                     .listener = "console",
+                                     .cb = on_served };
+    relayed_start(&route->local, q);
+}
+
+/* ---- on another node ---- */
+
+static void on_response(struct call *call, enum status result, struct reader *body)
+{
+    struct relay_route *route = CONTAINER_OF(call, struct relay_route, remote);
+    struct relay_response a;
+    struct arena arena;
+    arena_init(&arena, KIB(64));
+    if (result == STATUS_OK) {
+        relay_response_decode(body, 0, &arena, &a);
+        result = reader_done(body);
+    }
+    if (result != STATUS_OK) {
+        err_set(&route->err, "no response from %s %d: %s", role_text(route->peer),
+                route->peer.node_id, status_text(result));
+        route->cb(route, result == STATUS_TIMED_OUT ? result : STATUS_CLOSED, (struct piece){ 0 },
+                  route->err.text);
+    } else if (a.error_code != 0) {
+        slice_to_text(a.error_message, route->err.text, sizeof route->err.text);
+        route->cb(route, status_of_code(a.error_code), (struct piece){ 0 }, route->err.text);
+    } else {
+        route->cb(route, STATUS_OK, records_piece(&a.body), NULL);
+    }
+    arena_close(&arena);
+}
+
+static void send_to(struct controller *c, struct relay_route *route, struct process_id peer,
+                    const struct relay_request *q)
+{
+    struct writer w;
+    if (peer.node_id < 0 || !mesh_is_up(c->node.mesh, peer)) {
+        if (peer.node_id >= 0)
+            err_set(&route->err, "%s %d is not connected", role_text(peer), peer.node_id);
+        else if (peer.role == PROCESS_BROKER)
+            err_set(&route->err, "no broker is connected");
+        else
+            err_set(&route->err, "no controller is leader");
+        fail(c, route, STATUS_UNREACHABLE);
+        return;
+    }
+    bool is_bounded = q->timeout_ms > 0 && q->timeout_ms < TIMEOUT_MS_MAX;
+    route->state = RELAY_ROUTE_REMOTE;
+    route->peer = peer;
+    call_begin(&route->remote, mesh_link(c->node.mesh, peer), API_RELAY, 0, &w);
+    relay_request_encode(&w, 0, q);
+    call_send(&route->remote, &w, is_bounded ? (uint64_t)q->timeout_ms : TIMEOUT_MS_MAX,
+              on_response);
+}
+
+struct connected_brokers {
+    int32_t ids[LIMIT_BROKERS];
+    size_t n;
+};
+
+static void note_connected(void *arg, struct process_id p, struct link *k)
+{
+    struct connected_brokers *all = arg;
+    if (p.role == PROCESS_BROKER && link_is_up(k) && all->n < LIMIT_BROKERS)
+        all->ids[all->n++] = p.node_id;
+}
+
+/* At random, so that a retry avoids a broker that cannot serve. -1 if there is none. */
+static int32_t any_broker(struct controller *c)
+{
+    struct connected_brokers all = { .n = 0 };
+    uint32_t choice;
+    mesh_each(c->node.mesh, note_connected, &all);
+    env_random(c->env, &choice, sizeof choice);
+    return all.n > 0 ? all.ids[choice % all.n] : -1;
+}
+
+/* ---- routing ---- */
+
+void relay_route_start(struct controller *c, struct relay_route *route,
+                       const struct relay_request *q)
+{
+    int32_t level = store_feature_level(metadata_group_store(c->metadata));
+    if (c->is_stopping || level == FEATURE_LEVEL_UNKNOWN) {
+        err_set(&route->err, "controller %d %s", c->config->node_id,
+                c->is_stopping ? "is stopping" : "has no metadata yet");
+        fail(c, route, STATUS_UNREACHABLE);
+    } else if (feature_level_require(level, FEATURE_LEVEL_2, "The console", &route->err) !=
+               STATUS_OK) {
+        fail(c, route, STATUS_UNSUPPORTED_VERSION);
+    } else if (!controller_leads(c)) {
+        send_to(c, route, (struct process_id){ controller_leader(c), PROCESS_CONTROLLER }, q);
+    } else if (q->target == RELAY_TARGET_CONTROLLER_LEADER) {
+        serve_here(c, route, q);
+    } else {
+        int32_t broker = q->target == RELAY_TARGET_BROKER ? q->broker_id : any_broker(c);
+        send_to(c, route, (struct process_id){ broker, PROCESS_BROKER }, q);
+    }
+}
+
+void relay_route_abandon(struct relay_route *route)
+{
+    switch (route->state) {
+    case RELAY_ROUTE_FAILED: break;
+    case RELAY_ROUTE_LOCAL: relayed_abandon(&route->local); break;
+    case RELAY_ROUTE_REMOTE: call_cancel(&route->remote); break;
+    }
+}
+
+/* ---- from another controller ---- */
+
+struct incoming {
+    struct relay_route route;
+    struct request *request;
+};
+
+static void on_routed(struct relay_route *route, enum status result, struct piece body,
+                      const char *text)
+{
+    relayed_respond(CONTAINER_OF(route, struct incoming, route)->request, result, body, text);
+}
+
+static void on_gone(struct request *r)
+{
+    relay_route_abandon(&((struct incoming *)r->user)->route);
+}
+
+void serve_relay(struct request *take_r)
+{
+    struct controller *c = controller_of(take_r);
+    struct relay_request q;
+    struct incoming *incoming = arena_alloc(&take_r->arena, sizeof *incoming);
+    request_let_pass(take_r);
+    relay_request_decode(&take_r->body, 0, &take_r->arena, &q);
+    if (incoming == NULL || reader_done(&take_r->body) != STATUS_OK) {
+        request_hang_up(take_r, "malformed Relay request");
+        return;
+    }
+    if (!controller_leads(c)) {
+        refuse_relay(take_r, STATUS_UNREACHABLE, "the controller leader has changed");
+        return;
+    }
+    incoming->request = take_r;
+    incoming->route.cb = on_routed;
+    take_r->user = incoming;
+    take_r->on_gone = on_gone;
+    relay_route_start(c, &incoming->route, &q);
+}

@@ -1,0 +1,139 @@
+#include "controller/console/actions.h"
+
+#include "common/base/assert.h"
+#include "controller/cli/escape.h"
+#include "controller/cli/partitioner.h"
+#include "controller/console/views.h"
+
+enum { WORDS_MAX = 128 };
+
+/* Never list an option that names a file or an address. */
+static const struct console_action actions[] = {
+    { "cluster", .view = view_cluster },
+    { "stats", .view = view_stats },
+    { "topic/list", .group = "topic", .command = "list" },
+    { "topic/partitions", .view = view_partitions },
+    { "topic/settings", .group = "topic", .command = "config" },
+    { "topic/create", .group = "topic", .command = "create",
+      .options = "partitions replication config", .is_change = true },
+    { "topic/configure", .group = "topic", .command = "config", .options = "set unset",
+      .is_change = true },
+    { "topic/grow", .group = "topic", .command = "grow", .is_change = true },
+    { "topic/delete", .group = "topic", .command = "delete", .is_change = true },
+    { "record/read", .view = view_records },
+    { "record/produce", .view = view_produce, .is_change = true },
+    { "group/list", .group = "group", .command = "list" },
+    { "group/describe", .group = "group", .command = "describe" },
+    { "group/reset", .group = "group", .command = "reset", .options = "to partition dry-run",
+      .is_change = true },
+    { "group/delete", .group = "group", .command = "delete", .is_change = true },
+    { "user/list", .group = "user", .command = "list" },
+    { "acl/list", .group = "acl", .command = "list" },
+};
+
+const struct console_action *console_action_find(const char *name)
+{
+    for (size_t i = 0; i < sizeof actions / sizeof *actions; i++)
+        if (strcmp(actions[i].name, name) == 0) return &actions[i];
+    return NULL;
+}
+
+struct words {
+    struct arena *arena;
+    struct err *err;
+    char *at[WORDS_MAX];
+    int n;
+};
+
+/* `word` is NULL if the arena was full. */
+static bool add(struct words *w, const char *word)
+{
+    if (word == NULL || w->n == WORDS_MAX) {
+        err_set(w->err, "the request has too many arguments");
+        return false;
+    }
+    w->at[w->n++] = (char *)word;
+    return true;
+}
+
+static bool is_listed(const char *list, const char *name)
+{
+    for (const char *at = list; at != NULL && *at != '\0';) {
+        size_t n = strcspn(at, " ");
+        if (slice_equal_text(slice_of(at, n), name)) return true;
+        at += n + (at[n] == ' ');
+    }
+    return false;
+}
+
+static bool add_value(struct words *w, const char *name, const json_t *value)
+{
+    if (json_is_null(value) || json_is_false(value)) return true;
+    if (json_is_true(value)) return add(w, arena_printf(w->arena, "--%s", name));
+    if (json_is_integer(value))
+        return add(w, arena_printf(w->arena, "--%s=%" JSON_INTEGER_FORMAT, name,
+                                   json_integer_value(value)));
+    if (json_is_string(value))
+        return add(w, arena_printf(w->arena, "--%s=%s", name, json_string_value(value)));
+    err_set(w->err, "the option %s must be a string, a whole number or a boolean", name);
+    return false;
+}
+
+static bool add_options(struct words *w, const struct console_action *action, json_t *options)
+{
+    const char *name;
+    const json_t *value;
+    json_object_foreach(options, name, value)
+    {
+        if (!is_listed(action->options, name)) {
+            err_set(w->err, "%s has no option '%s'", action->name, name);
+            return false;
+        }
+        if (!json_is_array(value) && !add_value(w, name, value)) return false;
+        for (size_t i = 0; i < json_array_size(value); i++)
+            if (!add_value(w, name, json_array_get(value, i))) return false;
+    }
+    return true;
+}
+
+/* Reverses show_text, which writes a name that is not UTF-8 as $'a\xff'. */
+static const char *unquoted(struct arena *a, const char *shown)
+{
+    struct slice name = slice_of_text(shown);
+    if (!escape_looks_quoted(name)) return shown;
+    const char *inside = arena_text(a, slice_of(shown + 2, name.n - 3));
+    uint8_t *bytes = arena_alloc(a, name.n);
+    if (inside == NULL || bytes == NULL) return NULL;
+    size_t n = separator_unescape(inside, bytes);
+    return memchr(bytes, '\0', n) == NULL ? (const char *)bytes : shown;
+}
+
+static bool add_positionals(struct words *w, const json_t *positionals)
+{
+    for (size_t i = 0; i < json_array_size(positionals); i++) {
+        const char *text = json_string_value(json_array_get(positionals, i));
+        if (text == NULL) {
+            err_set(w->err, "the arguments must be strings");
+            return false;
+        }
+        if (!add(w, unquoted(w->arena, text))) return false;
+    }
+    return true;
+}
+
+enum status console_action_args(const struct console_action *action, const json_t *parameters,
+                                struct arena *a, struct args *out, struct err *err)
+{
+    struct words w = { .arena = a, .err = err };
+    bool is_view = action->view != NULL;
+    /* A view takes only the common options, for which any command will do. */
+    add(&w, "flotilla");
+    add(&w, is_view ? "group" : action->group);
+    add(&w, is_view ? "list" : action->command);
+    add(&w, "--output=json");
+    add(&w, action->is_change ? "--timeout=30s" : "--timeout=8s");
+    if (!is_view && !(add_options(&w, action, json_object_get(parameters, "options")) &&
+                      add(&w, "--") && add_positionals(&w, json_object_get(parameters, "args"))))
+        return STATUS_INVALID;
+    return args_parse(w.n, w.at, out, err);
+}

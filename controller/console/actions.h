@@ -1,0 +1,26 @@
+/* What the console's pages may ask for. An action is either a command of the CLI, whose JSON output
+ * is the result, or a view of the console's own. */
+#ifndef FLOTILLA_CONTROLLER_CONSOLE_ACTIONS_H
+#define FLOTILLA_CONTROLLER_CONSOLE_ACTIONS_H
+
+#include "controller/cli/cli.h"
+
+struct console_action {
+    const char *name; /* its path below /console/api/ */
+    /* A command: its words, and the options that a page may set, separated by spaces. */
+    const char *group, *command, *options;
+    /* Or a view, which prints its result with view_print and returns an enum cli_exit. */
+    int (*view)(struct cli *cli, const json_t *parameters);
+    bool is_change; /* it gets more time */
+};
+
+/* NULL if there is none of that name. */
+const struct console_action *console_action_find(const char *name);
+
+/* Turns {"args": ["orders"], "options": {"partitions": 3, "config": ["a=1", "b=2"]}} into the
+ * arguments of the action's command, in the arena. A value never becomes an option, whatever it
+ * begins with. Returns STATUS_INVALID if `err` says what is wrong. */
+enum status console_action_args(const struct console_action *action, const json_t *parameters,
+                                struct arena *a, struct args *out, struct err *err);
+
+#endif

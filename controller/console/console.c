@@ -1,0 +1,192 @@
+/* A request passes these checks, in this order:
+ *
+ * 1. Its Host is one of ours. The static files need no more, and contain no data.
+ * 2. A call of the API is a POST from our own origin, with a JSON object as its body.
+ * 3. Except for `session` and `login`, it has the cookie and the CSRF token of a live session, whose
+ *    user still exists and is not denied.
+ * 4. The nodes that serve the action's requests apply that user's ACLs.
+ *
+ * Every call is a POST, also one that only reads, so that all of them get the same checks. */
+#include "controller/console/console.h"
+
+#include <errno.h>
+#include <semaphore.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "common/base/assert.h"
+#include "controller/console/assets.h"
+#include "controller/console/origin.h"
+#include "controller/console/runner.h"
+#include "controller/console/sign_in.h"
+
+enum { ACTIONS_RUNNING_MAX = 8, ACTION_WAIT_S = 10 };
+
+struct console {
+    struct http_site site;
+    struct controller *controller;
+    struct bridge *bridge;
+    struct sign_in *sign_in;
+    sem_t free_runs;
+};
+
+static const struct http_header protections[] = {
+    { "Content-Security-Policy", "default-src 'self'; frame-ancestors 'none'; base-uri 'none'; "
+                                 "form-action 'none'; require-trusted-types-for 'script'" },
+    { "X-Content-Type-Options", "nosniff" },
+    { "Referrer-Policy", "same-origin" },
+    { "Cross-Origin-Resource-Policy", "same-origin" },
+    { 0 },
+};
+
+static struct console *console_of(struct http_site *site)
+{
+    return CONTAINER_OF(site, struct console, site);
+}
+
+static void serve_asset(const struct http_request *request, struct http_response *response)
+{
+    const char *path = request->path[0] != '\0' ? request->path : "index.html";
+    const struct asset *asset = console_assets;
+    while (asset->path != NULL && strcmp(asset->path, path) != 0) asset++;
+    if (asset->path == NULL) {
+        http_respond_text(response, HTTP_NOT_FOUND, "not found\n");
+    } else if (strcmp(request->method, "GET") != 0 && strcmp(request->method, "HEAD") != 0) {
+        http_respond_text(response, HTTP_METHOD_NOT_ALLOWED, "only GET and HEAD are supported\n");
+        http_response_add_header(response, "Allow", "GET, HEAD");
+    } else {
+        response->code = HTTP_OK;
+        response->content_type = asset->content_type;
+        response->body = slice_of(asset->bytes, asset->size_bytes);
+    }
+}
+
+static bool take_run(struct console *c)
+{
+    struct timespec until = { .tv_sec = env_wall_ms(c->controller->env) / 1000 + ACTION_WAIT_S };
+    while (sem_timedwait(&c->free_runs, &until) != 0)
+        if (errno != EINTR) return false;
+    return true;
+}
+
+static void serve_action(struct console *c, const char *name, const struct http_request *request,
+                         const json_t *parameters, struct http_response *response)
+{
+    struct principal user;
+    struct runner_opts run = { .controller = c->controller,
+                               .bridge = c->bridge,
+                               .user = &user,
+                               .request = request,
+                               .action = console_action_find(name),
+                               .parameters = parameters };
+    if (!sign_in_check(c->sign_in, request, &user, response)) return;
+    if (strcmp(name, "logout") == 0) {
+        sign_in_end(c->sign_in, request, response);
+    } else if (run.action == NULL) {
+        console_respond_error(response, HTTP_NOT_FOUND, "there is no such action");
+    } else if (!take_run(c)) {
+        console_respond_error(response, HTTP_UNAVAILABLE, "the console is busy; try again");
+    } else {
+        runner_run(&run, response);
+        sem_post(&c->free_runs);
+    }
+}
+
+static void serve_api(struct console *c, const char *name, const struct http_request *request,
+                      struct http_response *response)
+{
+    if (strcmp(request->method, "POST") != 0) {
+        console_respond_error(response, HTTP_METHOD_NOT_ALLOWED, "only POST is supported");
+        http_response_add_header(response, "Allow", "POST");
+        return;
+    }
+    if (origin_scheme_of(http_request_header(request, "Origin"),
+                         http_request_header(request, "Host")) == ORIGIN_FOREIGN) {
+        console_respond_error(response, HTTP_FORBIDDEN,
+                              "the request does not come from the console: its Origin header "
+                              "does not match its Host header");
+        return;
+    }
+    json_t *parameters = json_loadb((const char *)request->body.at, request->body.n, 0, NULL);
+    if (!json_is_object(parameters))
+        console_respond_error(response, HTTP_BAD_REQUEST,
+                              "the body must be a JSON object whose strings contain no NUL");
+    else if (strcmp(name, "session") == 0)
+        sign_in_describe(c->sign_in, request, response);
+    else if (strcmp(name, "login") == 0)
+        sign_in_begin(c->sign_in, request, parameters, response);
+    else
+        serve_action(c, name, request, parameters, response);
+    json_decref(parameters);
+}
+
+static void serve(struct http_site *site, const struct http_request *request,
+                  struct http_response *response)
+{
+    static const char api[] = "api/";
+    struct console *c = console_of(site);
+    if (!origin_host_is_known(c->controller->config, http_request_header(request, "Host")))
+        http_respond_text(response, HTTP_FORBIDDEN,
+                          "the console is not served under this host name; add it to the "
+                          "controller's option console_hosts\n");
+    else if (strncmp(request->path, api, strlen(api)) == 0)
+        serve_api(c, request->path + strlen(api), request, response);
+    else
+        serve_asset(request, response);
+}
+
+static void stop(struct http_site *site)
+{
+    console_stop(console_of(site));
+}
+
+/* NULL if it is safe to serve the console. */
+static const char *obstacle(const struct config_controller *config)
+{
+    if (config_address_is_loopback(&config->http)) return NULL;
+    if (config->authentication == 0)
+        return "`http` is not a loopback address, and `authentication` is not set";
+    if (!config->security.http_tls.enabled)
+        return "`http` is not a loopback address, and `http_tls` is not set";
+    return NULL;
+}
+
+struct console *console_new(struct controller *controller)
+{
+    const struct config_controller *config = controller->config;
+    if (!config->console || !config_address_is_set(&config->http)) return NULL;
+    if (obstacle(config) != NULL) {
+        TRACE_INFO(controller->env->trace, "console is not served reason=\"%s\"", obstacle(config));
+        return NULL;
+    }
+    struct console *c = calloc(1, sizeof *c);
+    ASSERT(c != NULL);
+    c->site = (struct http_site){
+        .prefix = "/console/", .headers = protections, .serve = serve, .stop = stop
+    };
+    c->controller = controller;
+    c->bridge = bridge_new(controller->env);
+    c->sign_in = sign_in_new(controller, c->bridge);
+    sem_init(&c->free_runs, 0, ACTIONS_RUNNING_MAX);
+    json_object_seed(0); /* before several threads use jansson */
+    return c;
+}
+
+struct http_site *console_site(struct console *c)
+{
+    return c != NULL ? &c->site : NULL;
+}
+
+void console_stop(struct console *c)
+{
+    if (c != NULL) bridge_stop(c->bridge);
+}
+
+void console_free(struct console *c)
+{
+    if (c == NULL) return;
+    sem_destroy(&c->free_runs);
+    sign_in_free(c->sign_in);
+    bridge_free(c->bridge);
+    free(c);
+}

@@ -1,0 +1,219 @@
+#include "controller/console/runner.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "controller/api/relay.h"
+#include "controller/cli/relay.h"
+#include "controller/console/command_env.h"
+
+enum { RUN_MS_MAX = 60000 };
+#define RESPONSES_BYTES_MAX MIB(128)
+
+static const char json_content_type[] = "application/json";
+
+struct run {
+    const struct runner_opts *opts;
+    struct command_env env;
+    struct cli_opts cli;
+    struct cli_relay relay;
+    uint64_t until_ms;
+    size_t responses_bytes;
+    struct err aborted; /* why no request of this run can succeed any more; empty until then */
+};
+
+/* ---- one request ---- */
+
+/* The loop writes the results while the HTTP thread waits. */
+struct sending {
+    struct bridge_call call;
+    struct relay_route route;
+    struct controller *controller;
+    const struct relay_request *request;
+    enum status result;
+    struct buf *response;
+    struct err *err;
+};
+
+static void on_routed(struct relay_route *route, enum status result, struct piece body,
+                      const char *text)
+{
+    struct sending *s = CONTAINER_OF(route, struct sending, route);
+    s->result = result;
+    if (result == STATUS_OK)
+        s->response = buf_copy(NULL, body.slice); /* a reference count is not for two threads */
+    else
+        err_set(s->err, "%s", text);
+    bridge_finish(&s->call);
+}
+
+static void start_sending(struct bridge_call *call)
+{
+    struct sending *s = CONTAINER_OF(call, struct sending, call);
+    relay_route_start(s->controller, &s->route, s->request);
+}
+
+static void abandon_sending(struct bridge_call *call)
+{
+    relay_route_abandon(&CONTAINER_OF(call, struct sending, call)->route);
+}
+
+static enum status give_up(struct run *run, struct err *err)
+{
+    *err = run->aborted;
+    command_env_expire(&run->env);
+    return STATUS_CANCELED;
+}
+
+static enum status send_request(struct cli_relay *relay, struct relay_request *q, struct arena *a,
+                                struct slice *response, struct err *err)
+{
+    struct run *run = CONTAINER_OF(relay, struct run, relay);
+    const struct runner_opts *o = run->opts;
+    struct sending s = { .call = { .start = start_sending, .abandon = abandon_sending },
+                         .route = { .cb = on_routed },
+                         .controller = o->controller,
+                         .request = q,
+                         .err = err };
+    if (run->aborted.text[0] == '\0' && env_now_ms(&run->env.env) > run->until_ms)
+        err_set(&run->aborted, "the action did not finish within %d s", RUN_MS_MAX / 1000);
+    if (run->aborted.text[0] != '\0') return give_up(run, err);
+    q->principal = slice_of_text(principal_text(o->user));
+    q->client_address = slice_of_text(o->request->address);
+    q->client_ip = slice_of(o->request->ip.bytes, sizeof o->request->ip.bytes);
+    if (!bridge_run(o->bridge, &s.call)) {
+        err_set(&run->aborted, "the controller is stopping");
+    } else if (s.result == STATUS_UNSUPPORTED_VERSION) {
+        run->aborted = *err;
+    } else if (s.result == STATUS_OK) {
+        run->responses_bytes += s.response->size_bytes;
+        *response = arena_slice(a, buf_slice(s.response));
+        buf_unref(s.response);
+        if (slice_is_null(*response) || run->responses_bytes > RESPONSES_BYTES_MAX)
+            err_set(&run->aborted, "the result is too large for the console; use the CLI");
+    }
+    return run->aborted.text[0] != '\0' ? give_up(run, err) : s.result;
+}
+
+/* ---- the response ---- */
+
+void console_respond(struct http_response *response, enum http_code code, json_t *take_tree)
+{
+    char *text = json_dumps(take_tree, JSON_COMPACT);
+    ASSERT(text != NULL);
+    json_decref(take_tree);
+    http_respond_owned(response, code, json_content_type, text, strlen(text));
+}
+
+void console_respond_error(struct http_response *response, enum http_code code, const char *text)
+{
+    console_respond(response, code, json_pack("{s:o}", "error", show_text(slice_of_text(text))));
+}
+
+static enum http_code code_of(int exit)
+{
+    switch (exit) {
+    case CLI_USAGE: return HTTP_BAD_REQUEST;
+    case CLI_TIMED_OUT: return HTTP_GATEWAY_TIMEOUT;
+    case CLI_NOT_FOUND: return HTTP_NOT_FOUND;
+    case CLI_EXISTS: return HTTP_CONFLICT;
+    default: return HTTP_UNPROCESSABLE;
+    }
+}
+
+/* Removes the program's name from the start of each line, and the last line feed. */
+static const char *plain_messages(char *text)
+{
+    static const char prefix[] = "flotilla: ";
+    char *to = text;
+    for (const char *line = text; *line != '\0';) {
+        if (strncmp(line, prefix, strlen(prefix)) == 0) line += strlen(prefix);
+        size_t n = strcspn(line, "\n");
+        if (to > text) *to++ = '\n';
+        const char *next = line + n + (line[n] == '\n');
+        memmove(to, line, n);
+        to += n;
+        line = next;
+    }
+    *to = '\0';
+    return text;
+}
+
+/* `output` is JSON already, and may be large, so it is not parsed again. */
+static void respond_with_output(struct http_response *response, const char *output,
+                                const char *messages)
+{
+    json_t *warning = show_text(slice_of_text(messages));
+    char *quoted = json_dumps(warning, JSON_ENCODE_ANY), *body = NULL;
+    ASSERT(quoted != NULL);
+    int n = asprintf(&body, "{\"result\":%s,\"warning\":%s}", output[0] != '\0' ? output : "null",
+                     quoted);
+    ASSERT(n > 0);
+    http_respond_owned(response, HTTP_OK, json_content_type, body, (size_t)n);
+    free(quoted);
+    json_decref(warning);
+}
+
+/* ---- the command ---- */
+
+static int run_view(struct cli *cli, const struct args *args)
+{
+    const struct runner_opts *o = CONTAINER_OF(cli->opts->relay, struct run, relay)->opts;
+    return o->action->view(cli, o->parameters);
+}
+
+/* command_env_step returns by itself. */
+static void ignore_stop(void *arg)
+{
+}
+
+static void run_command(const struct runner_opts *opts, const struct args *args,
+                        struct http_response *response)
+{
+    struct run run = { .opts = opts, .relay = { .send = send_request } };
+    char *output = NULL, *messages = NULL;
+    size_t output_bytes, messages_bytes;
+    command_env_init(&run.env, opts->controller->env);
+    run.until_ms = env_now_ms(&run.env.env) + RUN_MS_MAX;
+    run.cli = (struct cli_opts){ .env = &run.env.env,
+                                 .run = command_env_step,
+                                 .stop = ignore_stop,
+                                 .arg = &run.env,
+                                 .out = open_memstream(&output, &output_bytes),
+                                 .err = open_memstream(&messages, &messages_bytes),
+                                 .in = -1,
+                                 .relay = &run.relay };
+    ASSERT(run.cli.out != NULL && run.cli.err != NULL);
+    int exit = cli_run(&run.cli, args);
+    fclose(run.cli.out);
+    fclose(run.cli.err);
+    command_env_close(&run.env);
+    if (run.aborted.text[0] != '\0')
+        console_respond_error(response, HTTP_UNAVAILABLE, run.aborted.text);
+    else if (exit != CLI_DONE)
+        console_respond_error(response, code_of(exit), plain_messages(messages));
+    else
+        respond_with_output(response, output, plain_messages(messages));
+    free(output);
+    free(messages);
+}
+
+void runner_run(const struct runner_opts *opts, struct http_response *response)
+{
+    struct arena arena;
+    struct args args;
+    struct err err;
+    struct command view;
+    arena_init(&arena, MIB(1));
+    if (console_action_args(opts->action, opts->parameters, &arena, &args, &err) != STATUS_OK) {
+        console_respond_error(response, HTTP_BAD_REQUEST, err.text);
+    } else {
+        if (opts->action->view != NULL) {
+            view = *args.command;
+            view.run = run_view;
+            args.command = &view;
+        }
+        run_command(opts, &args, response);
+    }
+    arena_close(&arena);
+}

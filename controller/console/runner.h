@@ -1,0 +1,27 @@
+/* Runs one action for one user, on the calling HTTP thread. Each request of the action crosses the
+ * bridge to the event loop, which relays it as that user (controller/api/relay.h). */
+#ifndef FLOTILLA_CONTROLLER_CONSOLE_RUNNER_H
+#define FLOTILLA_CONTROLLER_CONSOLE_RUNNER_H
+
+#include "common/net/http_site.h"
+#include "controller/console/actions.h"
+#include "controller/console/bridge.h"
+#include "controller/context/context.h"
+
+struct runner_opts {
+    struct controller *controller;
+    struct bridge *bridge;
+    const struct principal *user;
+    const struct http_request *request;
+    const struct console_action *action;
+    const json_t *parameters;
+};
+
+/* The response is {"result": ..., "warning": "..."} or {"error": "..."}. */
+void runner_run(const struct runner_opts *opts, struct http_response *response);
+
+/* Responds with JSON. */
+void console_respond(struct http_response *response, enum http_code code, json_t *take_tree);
+void console_respond_error(struct http_response *response, enum http_code code, const char *text);
+
+#endif

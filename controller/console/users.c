@@ -1,0 +1,124 @@
+#include "controller/console/users.h"
+
+#include "common/rpc/gate.h"
+#include "common/security/sasl_server.h"
+
+enum { FAILURE_DELAY_MS = 100 };
+
+struct question {
+    struct bridge_call call;
+    struct controller *controller;
+    const struct env_ip *ip;
+    struct slice name, password;
+    struct principal user;
+    enum user_verdict verdict;
+    struct sasl_server *server;
+    struct env_timer delay;
+};
+
+static struct question *question_of(struct bridge_call *call)
+{
+    return CONTAINER_OF(call, struct question, call);
+}
+
+static struct authenticator *authenticator_of(const struct question *q)
+{
+    return gate_authenticator(service_gate(q->controller->node.service));
+}
+
+static enum user_verdict ask(struct users users, struct question *q)
+{
+    q->controller = users.controller;
+    return bridge_run(users.bridge, &q->call) ? q->verdict : USER_UNKNOWN_NOW;
+}
+
+static void audit(const struct question *q, const char *mechanism, const char *detail)
+{
+    audit_record(service_audit(q->controller->node.service),
+                 &(struct audit_event){
+                     .kind = AUDIT_CONSOLE_LOGIN,
+                     .outcome = q->verdict == USER_ACCEPTED ? AUDIT_SUCCESS : AUDIT_FAILURE,
+                     .principal = &q->user,
+                     .ip = q->ip,
+                     .mechanism = mechanism,
+                     .detail = detail,
+                 });
+}
+
+/* ---- a password ---- */
+
+static void on_delay_over(struct env_timer *t)
+{
+    bridge_finish(&CONTAINER_OF(t, struct question, delay)->call);
+}
+
+static void end_check(struct question *q, uint64_t delay_ms)
+{
+    sasl_server_free(q->server);
+    q->server = NULL;
+    env_timer_start(q->controller->env, &q->delay, delay_ms, on_delay_over);
+}
+
+static void on_step(void *arg, const struct sasl_step *step)
+{
+    struct question *q = arg;
+    q->user = step->principal;
+    if (step->result == SASL_SUCCESS) q->verdict = USER_ACCEPTED;
+    if (step->result == SASL_FAILURE) q->verdict = USER_REJECTED;
+    audit(q, "password", step->reason);
+    end_check(q, q->verdict == USER_ACCEPTED ? 0 : FAILURE_DELAY_MS);
+}
+
+static void start_check(struct bridge_call *call)
+{
+    struct question *q = question_of(call);
+    q->server = sasl_server_new(authenticator_of(q), AUTH_PLAIN, q->ip, on_step, q);
+    sasl_server_check_password(q->server, q->name, q->password);
+}
+
+static void abandon_check(struct bridge_call *call)
+{
+    end_check(question_of(call), 0);
+}
+
+enum user_verdict users_check_password(struct users users, const struct env_ip *ip,
+                                       struct slice name, struct slice password,
+                                       struct principal *user)
+{
+    struct question q = { .call = { .start = start_check, .abandon = abandon_check },
+                          .ip = ip,
+                          .name = name,
+                          .password = password,
+                          .verdict = USER_UNKNOWN_NOW };
+    enum user_verdict verdict = ask(users, &q);
+    *user = q.user;
+    return verdict;
+}
+
+/* ---- the others ---- */
+
+static void start_admit(struct bridge_call *call)
+{
+    struct question *q = question_of(call);
+    q->verdict = authenticator_admits(authenticator_of(q), &q->user, AUTH_PLAIN) ? USER_ACCEPTED
+                                                                                 : USER_REJECTED;
+    bridge_finish(call);
+}
+
+enum user_verdict users_admit(struct users users, const struct principal *user)
+{
+    return ask(users, &(struct question){ .call = { .start = start_admit }, .user = *user });
+}
+
+static void start_audit(struct bridge_call *call)
+{
+    audit(question_of(call), "token", NULL);
+    bridge_finish(call);
+}
+
+void users_audit_token(struct users users, const struct env_ip *ip, bool is_success)
+{
+    ask(users, &(struct question){ .call = { .start = start_audit },
+                                   .ip = ip,
+                                   .verdict = is_success ? USER_ACCEPTED : USER_REJECTED });
+}

@@ -1,0 +1,28 @@
+/* Asks the controller's authenticator about the console's users, and writes the audit records of
+ * sign-ins. These functions run on an HTTP thread, and wait for the event loop. */
+#ifndef FLOTILLA_CONTROLLER_CONSOLE_USERS_H
+#define FLOTILLA_CONTROLLER_CONSOLE_USERS_H
+
+#include "controller/console/bridge.h"
+#include "controller/context/context.h"
+
+struct users {
+    struct controller *controller;
+    struct bridge *bridge;
+};
+
+enum user_verdict {
+    USER_ACCEPTED,
+    USER_REJECTED,
+    USER_UNKNOWN_NOW, /* the controller is starting or stopping */
+};
+
+/* As SASL PLAIN does, with the same delays after failures. Sets *user if it is accepted. */
+enum user_verdict users_check_password(struct users users, const struct env_ip *ip,
+                                       struct slice name, struct slice password,
+                                       struct principal *user);
+/* Whether a user who signed in earlier still exists and is not in deny_principals. */
+enum user_verdict users_admit(struct users users, const struct principal *user);
+void users_audit_token(struct users users, const struct env_ip *ip, bool is_success);
+
+#endif

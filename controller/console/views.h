@@ -1,0 +1,30 @@
+/* The actions for which the CLI has no command. They use its clients and its JSON views, but return
+ * only as much as one page shows. Each returns an enum cli_exit. */
+#ifndef FLOTILLA_CONTROLLER_CONSOLE_VIEWS_H
+#define FLOTILLA_CONTROLLER_CONSOLE_VIEWS_H
+
+#include "controller/cli/cli.h"
+
+/* `flotilla cluster status`, whose `topics` hold only the first partitions that are not healthy. */
+int view_cluster(struct cli *cli, const json_t *parameters);
+/* {topic, first, count}: one page of `flotilla topic describe`. */
+int view_partitions(struct cli *cli, const json_t *parameters);
+/* {topic?, first?, count?}: sizes and traffic counters by broker, topic and partition. */
+int view_stats(struct cli *cli, const json_t *parameters);
+/* {topic, partition?, count, from | cursor, newest?}: records, and the cursor behind them. */
+int view_records(struct cli *cli, const json_t *parameters);
+/* {topic, partition?, key?, value?, headers?}: writes one record. */
+int view_produce(struct cli *cli, const json_t *parameters);
+
+/* ---- for the views ---- */
+
+int view_print(struct cli *cli, json_t *take_tree);
+/* The parameter `name`, at most `max`. Returns `otherwise` if it is missing or negative. */
+int64_t view_number(const json_t *parameters, const char *name, int64_t otherwise, int64_t max);
+/* The parameter `topic`. Returns NULL after reporting that it is missing or too long. */
+const char *view_topic(struct cli *cli, const json_t *parameters);
+/* Fails unless the topic has this partition or it is negative. */
+int view_check_partition(struct cli *cli, const char *topic, int32_t partition,
+                         uint32_t partitions_n);
+
+#endif

@@ -1,0 +1,65 @@
+// Calls to the controller. The actions are listed in controller/console/actions.c.
+
+// Cookies are shared by all ports of a host, but this storage is not.
+const CSRF_TOKEN = "csrf-token";
+
+let signedOut = () => {};
+
+export class ApiError extends Error {
+  constructor(message, status) {
+    super(message);
+    this.status = status;
+  }
+}
+
+async function post(name, parameters, { signal, isRefresh } = {}) {
+  const headers = {
+    "Content-Type": "application/json",
+    "X-CSRF-Token": localStorage.getItem(CSRF_TOKEN) ?? "",
+  };
+  if (isRefresh) headers["X-Background"] = "1"; // it does not count as the user's activity
+  let response, text;
+  try {
+    const body = JSON.stringify(parameters);
+    response = await fetch(`api/${name}`, { method: "POST", headers, body, signal });
+    text = await response.text();
+  } catch (error) {
+    throw signal?.aborted ? error : new ApiError("The controller does not respond.", 0);
+  }
+  const isJson = response.headers.get("Content-Type") === "application/json";
+  const answer = isJson ? JSON.parse(text) : { error: text };
+  if (!response.ok) throw new ApiError(answer.error, response.status);
+  return answer;
+}
+
+// Resolves to the action's result. `options.onWarning` gets what the command warned of, or "".
+export async function call(name, parameters = {}, options = {}) {
+  try {
+    const answer = await post(name, parameters, options);
+    options.onWarning?.(answer.warning);
+    return answer.result;
+  } catch (error) {
+    if (error.status === 401) signedOut();
+    throw error;
+  }
+}
+
+export function onSignedOut(handler) {
+  signedOut = handler;
+}
+
+export function resumeSession() {
+  return post("session", {});
+}
+
+export async function createSession(credentials) {
+  const session = await post("login", credentials);
+  localStorage.setItem(CSRF_TOKEN, session.csrf_token);
+  return session;
+}
+
+export async function signOut() {
+  await call("logout");
+  localStorage.removeItem(CSRF_TOKEN);
+  location.reload(); // forgets what the pages remember of this user's data
+}

@@ -1,0 +1,66 @@
+// Small parts that the pages share. A tone is "good", "warn", "bad", "info" or "plain".
+import { address, h, icon, patch } from "./dom.js";
+import { sentence } from "./format.js";
+
+const TOAST_MS = 6000;
+
+export function badge(label, tone = "plain") {
+  return h(`span.badge.${tone}`, label);
+}
+
+export function notice(message, tone) {
+  return h(`div.notice.${tone}`, { role: tone === "bad" ? "alert" : "status" },
+    icon(tone === "good" ? "check" : "alert"), h("span", sentence(message)));
+}
+
+export function toast(message, tone = "good") {
+  const element = h("div.toast", notice(message, tone));
+  document.querySelector(".toast")?.remove();
+  document.body.append(element);
+  setTimeout(() => element.remove(), TOAST_MS);
+}
+
+export function card(title, content, beside) {
+  return h("section.card", title && h("header", h("h2", title), beside), content);
+}
+
+export function emptyState(message) {
+  return h("div.empty", message);
+}
+
+export function button(label, onclick, { kind = "plain", iconName } = {}) {
+  return h(`button.${kind}`, { type: "button", onclick }, iconName && icon(iconName), label);
+}
+
+// A row of headline numbers. update({label: value or [value, remark]}) sets some of them.
+export function figures(...labels) {
+  const values = new Map(labels.map((label) => [label, "–"]));
+  const node = h("dl.figures.card");
+  function update(changes) {
+    for (const entry of Object.entries(changes)) values.set(...entry);
+    patch(node, [...values].map(([label, shown]) => {
+      const [value, remark] = [shown].flat();
+      return h("div", { "data-figure": label }, h("dt", label),
+        h("dd", h("strong", value), remark && h("span", remark)));
+    }));
+  }
+  update({});
+  return { node, update };
+}
+
+export function meter(fraction, label, tone = "info") {
+  const percent = Math.round(Math.min(Math.max(fraction, 0), 1) * 100);
+  return h("div.meter", h(`progress.${tone}`, { max: 100, value: percent }), h("span", label));
+}
+
+// `labels` maps the last segment of each tab's address to its label.
+export function tabs(labels, current, ...segments) {
+  return h("nav.tabs", Object.entries(labels).map(([name, label]) =>
+    h("a", { href: address(...segments, name), "aria-current": name === current && "page" },
+      label)));
+}
+
+// A name with a second, quieter line.
+export function twoLines(first, second) {
+  return h("div.two-lines", h("div", first), second && h("small", second));
+}

@@ -1,0 +1,143 @@
+import { call } from "../lib/api.js";
+import { chart, remember } from "../lib/chart.js";
+import { address, fill, h, link, patch } from "../lib/dom.js";
+import { compact, number, plural, sentence, text } from "../lib/format.js";
+import {
+  confirmDeletion, field, openDialog, optionalNumber, positionFields, select,
+} from "../lib/forms.js";
+import { groupBadge, topicsOf } from "../lib/groups.js";
+import { numberColumn, table, textColumn } from "../lib/table.js";
+import { button, card, figures, notice, toast } from "../lib/widgets.js";
+
+function previewTable(group, rows) {
+  const committed = new Map(group.partitions.filter((p) => p.topic === rows[0]?.topic)
+    .map((p) => [p.partition, p.committed]));
+  const preview = table({
+    pageSize: 5,
+    columns: [
+      numberColumn("Partition", "partition"),
+      numberColumn("Committed", "committed"),
+      numberColumn("New offset", "offset"),
+      numberColumn("New lag", "lag"),
+    ],
+  });
+  preview.update(rows.map((row) =>
+    ({ ...row, committed: committed.get(row.partition), lag: row.end - row.offset })));
+  return card(null, preview.node);
+}
+
+function resetOffsets(group, onReset) {
+  const topics = topicsOf(group);
+  const position = positionFields(["beginning", "end", "offset", "time"]);
+  const preview = h("div");
+  let previews = 0;
+
+  function reset(isDryRun) {
+    const { topic, partition } = Object.fromEntries(new FormData(form));
+    return call("group/reset", {
+      args: [group.group, topic],
+      options: { to: position.value(), partition: optionalNumber(partition), "dry-run": isDryRun },
+    });
+  }
+
+  async function showPreview() {
+    const turn = ++previews;
+    const content = form.checkValidity() && await reset(true)
+      .then((rows) => previewTable(group, rows), (error) => notice(error.message, "bad"));
+    if (turn === previews) fill(preview, content);
+  }
+
+  const form = openDialog({
+    title: "Reset offsets",
+    action: "Reset offsets",
+    content: [
+      group.members.length > 0 &&
+        notice("Stop the group's consumers first. A group with members cannot be reset.", "warn"),
+      h("div.fields",
+        field("Topic", topics.length > 0
+          ? select({ name: "topic" }, topics.map((topic) => [topic, topic]))
+          : h("input", { name: "topic", required: true })),
+        field("Partition", h("input", { name: "partition", type: "number", min: 0, placeholder: "All" }))),
+      h("div.fields", position.nodes),
+      preview,
+    ],
+    async submit() {
+      toast(`Reset the offsets of ${plural((await reset(false)).length, "partition")}.`);
+      onReset();
+    },
+  });
+  form.addEventListener("change", showPreview);
+  showPreview();
+}
+
+function deleteGroup(name) {
+  confirmDeletion({
+    noun: "consumer group",
+    name,
+    consequence: "Its committed offsets are lost. The group must have no members.",
+    async submit() {
+      await call("group/delete", { args: [name] });
+      toast("Deleted the consumer group.");
+      location.hash = address("groups");
+    },
+  });
+}
+
+function render(view, { group: name }) {
+  let group = null;
+  const points = [];
+  const state = h("div.line");
+  const rebalance = h("span.remark");
+  const summary = figures("Lag", "Members", "Partitions", "Protocol", "Coordinator");
+  const lag = chart("Lag", [{ key: "lag", label: "Records" }], { format: compact });
+  const members = table({
+    empty: "The group has no members.",
+    pageSize: 10,
+    columns: [
+      textColumn("Member", "member_id"),
+      textColumn("Client", "client_id"),
+      textColumn("Instance", "instance_id"),
+      textColumn("Host", "host"),
+      numberColumn("Partitions", "partitions"),
+    ],
+  });
+  const offsets = table({
+    empty: "The group has committed no offsets.",
+    columns: [
+      { ...textColumn("Topic", "topic"), cell: (row) => link(row.topic, "topics", row.topic) },
+      numberColumn("Partition", "partition"),
+      numberColumn("Committed", "committed"),
+      numberColumn("End offset", "end"),
+      numberColumn("Lag", "lag"),
+      textColumn("Member", "member_id"),
+    ],
+  });
+  view.heading(name, {
+    parent: ["Consumer groups", "groups"],
+    beside: state,
+    actions: [
+      button("Delete", () => deleteGroup(name), { kind: "quiet-danger" }),
+      button("Reset offsets", () => group && resetOffsets(group, refresh), { kind: "primary" }),
+    ],
+  });
+  view.append(summary.node, lag.node, card("Members", members.node, rebalance),
+    card("Offsets", offsets.node));
+
+  const refresh = view.poll(async (load) => {
+    group = await load("group/describe", { args: [name] });
+    patch(state, [groupBadge(group)]);
+    summary.update({
+      Lag: [number(group.lag), group.partitions.some((p) => p.lag === null) ? "or more" : "records"],
+      Members: number(group.members.length),
+      Partitions: [number(group.partitions.length), `of ${plural(topicsOf(group).length, "topic")}`],
+      Protocol: [sentence(group.type), group.protocol],
+      Coordinator: `Broker ${text(group.coordinator)}`,
+    });
+    rebalance.textContent = group.last_rebalance ? `Last rebalance: ${group.last_rebalance}` : "";
+    lag.update(remember(points, { lag: group.lag }));
+    members.update(group.members);
+    offsets.update(group.partitions);
+  });
+}
+
+export default { path: "groups/:group", render };

@@ -1,0 +1,59 @@
+import { STATUS_EVERY_MS, topicBadge } from "../lib/cluster.js";
+import { h, link } from "../lib/dom.js";
+import { bytes, number } from "../lib/format.js";
+import { numberColumn, table, textColumn } from "../lib/table.js";
+import { clusterTraffic, pollTraffic, rateColumn, sum } from "../lib/traffic.js";
+import { button, card, figures } from "../lib/widgets.js";
+import { createTopic } from "../topic/dialogs.js";
+
+function render(view) {
+  let topics = null;
+  let traffic = new Map();
+  const summary = figures("Topics", "Partitions", "Records", "Size");
+  const internal = h("input", { type: "checkbox", onchange: show });
+  const list = table({
+    empty: "There are no topics yet.",
+    search: { label: "Filter topics", text: (row) => row.topic },
+    tools: h("label.check", internal, "Show internal topics"),
+    sortBy: "Topic",
+    columns: [
+      { ...textColumn("Topic", "topic"), cell: (row) => link(row.topic, "topics", row.topic) },
+      { title: "State", value: (row) => -(row.leaderless + row.blocked + row.working), cell: topicBadge },
+      numberColumn("Partitions", "partitions"),
+      numberColumn("Replicas", "replication"),
+      numberColumn("Records", "records"),
+      numberColumn("Size", "size_bytes", bytes),
+      rateColumn("In", "produced_bytes"),
+      rateColumn("Out", "fetched_bytes"),
+    ],
+  });
+
+  function show() {
+    if (!topics) return;
+    const rows = topics.filter((row) => internal.checked || !row.topic.startsWith("__"))
+      .map((row) => ({ ...row, ...traffic.get(row.topic) }));
+    list.update(rows);
+    summary.update({
+      Topics: number(rows.length),
+      Partitions: number(sum(rows, (row) => row.partitions)),
+      Records: number(sum(rows, (row) => row.records)),
+      Size: [bytes(sum(rows, (row) => row.size_bytes)),
+        `${bytes(sum(rows, (row) => row.disk_bytes))} with replicas`],
+    });
+  }
+
+  view.heading("Topics", {
+    actions: button("Create topic", createTopic, { kind: "primary", iconName: "plus" }),
+  });
+  view.append(summary.node, card(null, list.node));
+  view.poll(async (call) => {
+    topics = await call("topic/list");
+    show();
+  }, STATUS_EVERY_MS);
+  pollTraffic(view, clusterTraffic, (sample) => {
+    traffic = sample.topics;
+    show();
+  });
+}
+
+export default { path: "topics", nav: { label: "Topics", icon: "layers", order: 30 }, render };

@@ -1,0 +1,58 @@
+// The sign-in form, and the one-time link.
+import { createSession } from "./lib/api.js";
+import { h } from "./lib/dom.js";
+import { field } from "./lib/forms.js";
+import { notice } from "./lib/widgets.js";
+
+// The token is in the fragment, which browsers send to no server. Returns why it failed, if it did.
+export async function signInFromAddress() {
+  const token = /^#token=(.*)/.exec(location.hash)?.[1];
+  if (token === undefined) return null;
+  history.replaceState(null, "", location.pathname);
+  return createSession({ token }).then(() => null, (error) => error.message);
+}
+
+function passwordFields() {
+  return [
+    field("User", h("input", { name: "user", autocomplete: "username", required: true })),
+    field("Password", h("input", {
+      name: "password", type: "password", autocomplete: "current-password", required: true,
+    })),
+  ];
+}
+
+function tokenFields() {
+  return [
+    field("One-time link or token",
+      h("input", { name: "token", type: "password", autocomplete: "off", required: true }),
+      ["It is in the file ", h("code", "console-url"), " in the controller's data directory."]),
+  ];
+}
+
+// Resolves to the new session.
+export function signIn(server, firstError) {
+  return new Promise((resolve) => {
+    const problem = h("div", firstError && notice(firstError, "bad"));
+    const submit = h("button.primary", { type: "submit" }, "Sign in");
+    async function onsubmit(event) {
+      event.preventDefault();
+      const values = Object.fromEntries(new FormData(event.target));
+      if (values.token) values.token = values.token.trim().replace(/.*#token=/, "");
+      submit.disabled = true;
+      try {
+        resolve(await createSession(values));
+      } catch (error) {
+        problem.replaceChildren(notice(error.message, "bad"));
+        submit.disabled = false;
+      }
+    }
+    const form = h("form.card", { onsubmit },
+      h("img", { src: "logo.svg", alt: "" }),
+      h("h1", "Sign in to Flotilla"),
+      server.sign_in === "password" ? passwordFields() : tokenFields(),
+      problem, submit);
+    document.title = "Sign in · Flotilla";
+    document.body.replaceChildren(h("div.sign-in", form));
+    form.querySelector("input").focus();
+  });
+}

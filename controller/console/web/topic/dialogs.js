@@ -1,0 +1,122 @@
+// The dialogs that change a topic.
+import { call } from "../lib/api.js";
+import { address, h } from "../lib/dom.js";
+import { number } from "../lib/format.js";
+import {
+  confirmDeletion, field, nonEmptyLines, openDialog, optionalNumber, select,
+} from "../lib/forms.js";
+import { toast } from "../lib/widgets.js";
+
+const PARTITIONS_MAX = 10000;
+
+export function createTopic() {
+  openDialog({
+    title: "Create topic",
+    action: "Create",
+    content: [
+      field("Name", h("input", { name: "topic", required: true, autocomplete: "off" }),
+        "Letters, digits, dots, underscores and hyphens"),
+      h("div.fields",
+        field("Partitions", h("input", {
+          name: "partitions", type: "number", min: 1, max: PARTITIONS_MAX, placeholder: "Default",
+        })),
+        field("Replicas", h("input", {
+          name: "replication", type: "number", min: 1, max: 5, placeholder: "Default",
+        }))),
+      h("div.fields",
+        field("Cleanup policy", select({ name: "policy" }, [
+          ["", "Default"], ["delete", "Delete"], ["compact", "Compact"],
+          ["compact,delete", "Compact and delete"],
+        ])),
+        field("Retention", h("input", { name: "retention", placeholder: "Default, or 7d, 12h, -1" }))),
+      field("Other settings", h("textarea", {
+        name: "settings", rows: 2, placeholder: "max.message.bytes=4MiB",
+      }), "One NAME=VALUE per line"),
+    ],
+    async submit({ topic, partitions, replication, policy, retention, settings }) {
+      const config = nonEmptyLines(settings);
+      if (policy) config.push(`cleanup.policy=${policy}`);
+      if (retention) config.push(`retention.ms=${retention.trim()}`);
+      await call("topic/create", {
+        args: [topic],
+        options: {
+          partitions: optionalNumber(partitions), replication: optionalNumber(replication), config,
+        },
+      });
+      toast(`Created topic ${topic}.`);
+      location.hash = address("topics", topic);
+    },
+  });
+}
+
+export function growTopic(topic, partitions) {
+  openDialog({
+    title: "Add partitions",
+    action: "Add partitions",
+    content: [
+      h("p", "Existing records do not move, so new records with the same key may go to another " +
+        "partition. The number of partitions cannot be reduced again."),
+      field("New number of partitions", h("input", {
+        name: "total", type: "number", required: true,
+        min: partitions + 1, max: PARTITIONS_MAX, value: partitions + 1,
+      })),
+    ],
+    async submit({ total }) {
+      await call("topic/grow", { args: [topic, total] });
+      toast(`Topic ${topic} now has ${number(Number(total))} partitions.`);
+    },
+  });
+}
+
+export function deleteTopic(topic) {
+  confirmDeletion({
+    noun: "topic",
+    name: topic,
+    consequence: topic.startsWith("__")
+      ? "This is an internal topic. Deleting it loses the state that the cluster keeps in it, " +
+        "such as the offsets of all consumer groups."
+      : "Clients lose access at once, and all of the topic's records are lost.",
+    async submit() {
+      await call("topic/delete", { args: [topic] });
+      toast(`Deleted topic ${topic}.`);
+      location.hash = address("topics");
+    },
+  });
+}
+
+function parseHeader(line) {
+  const at = line.indexOf("=");
+  if (at < 1) throw new Error(`The header "${line}" is not of the form NAME=VALUE.`);
+  return { key: line.slice(0, at), value: line.slice(at + 1) };
+}
+
+export function produceRecord(topic, onProduced) {
+  const value = h("textarea", { name: "value", rows: 7, spellcheck: "false" });
+  openDialog({
+    title: "Produce record",
+    action: "Produce",
+    content: [
+      h("div.fields",
+        field("Key", h("input", { name: "key", placeholder: "None", autocomplete: "off" })),
+        field("Partition", h("input", {
+          name: "partition", type: "number", min: 0, placeholder: "By key, or any",
+        }))),
+      field("Value", value),
+      h("label.check", h("input", {
+        type: "checkbox", onchange: (event) => (value.disabled = event.target.checked),
+      }), "Tombstone (no value)"),
+      field("Headers", h("textarea", { name: "headers", rows: 2 }), "One NAME=VALUE per line"),
+    ],
+    async submit({ key, partition, headers }) {
+      const written = await call("record/produce", {
+        topic,
+        partition: optionalNumber(partition),
+        key: key || null,
+        value: value.disabled ? null : value.value,
+        headers: nonEmptyLines(headers).map(parseHeader),
+      });
+      toast(`Produced to partition ${written.partition} at offset ${number(written.offset)}.`);
+      onProduced?.();
+    },
+  });
+}
