@@ -10,8 +10,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/metadata/transfer_rate.h"
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
+#include "common/raft/throttle.h"
 #include "common/security/access.h"
 
 enum { IMAGE_DELAY_MS = 100, LEADERS_DELAY_MS = 5000 };
@@ -235,8 +237,17 @@ static void use_changed_topics(struct agent *a, const struct cluster_image *appl
     }
 }
 
+static uint64_t transfer_rate(void *arg, uint64_t raft_group, enum throttle_side side)
+{
+    const struct agent *a = arg;
+    return transfer_rate_of(a->opts.cluster,
+                            side == THROTTLE_SEND ? RATE_SETTING_LEADER : RATE_SETTING_FOLLOWER,
+                            a->opts.config->node_id, raft_group);
+}
+
 void agent_start(struct agent *a)
 {
+    host_set_throttle(a->opts.node->host, transfer_rate, a);
     if (cluster_version(a->opts.cluster) != 0)
         TRACE_INFO(a->env->trace, "loaded cached metadata version=%llu",
                    (unsigned long long)cluster_version(a->opts.cluster));

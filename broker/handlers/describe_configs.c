@@ -11,11 +11,18 @@
 #include "broker/context/context.h"
 #include "broker/group/coordinator.h"
 #include "broker/handlers/handlers.h"
+#include "broker/metadata/transfer_rate.h"
 #include "proto/gen/describe_configs.h"
 #include "proto/kafka_error_map.h"
 
 enum resource_type { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32 };
-enum config_source { SOURCE_TOPIC = 1, SOURCE_CLUSTER = 3, SOURCE_STATIC = 4, SOURCE_DEFAULT = 5 };
+enum config_source {
+    SOURCE_TOPIC = 1,
+    SOURCE_BROKER = 2,
+    SOURCE_CLUSTER = 3,
+    SOURCE_STATIC = 4,
+    SOURCE_DEFAULT = 5
+};
 enum { ORIGINS_MAX = 4, BROKER_OPTIONS_MAX = 32, GROUP_OPTIONS_MAX = 2 };
 enum { HOUR_MS = 3600 * 1000, KAFKA_GROUP_SESSION_MS = 45000 };
 
@@ -175,6 +182,22 @@ static void show_defaults(struct describe *d, bool is_set_only)
     }
 }
 
+/* As in Kafka, a rate is listed only while it is set. */
+static void show_transfer_rates(struct describe *d, int32_t broker)
+{
+    for (enum rate_setting i = 0; i < RATE_SETTINGS; i++) {
+        const char *of_all = transfer_rate_text(d->broker->cluster, i, RATE_SETTING_ALL_BROKERS);
+        const char *own = transfer_rate_text(d->broker->cluster, i, broker);
+        struct shown shown = { .name = rate_setting_name(i),
+                               .help = rate_setting_help(i),
+                               .type = TOPIC_OPTION_LONG };
+        if (own != NULL && broker != RATE_SETTING_ALL_BROKERS)
+            add_origin(&shown, shown.name, own, SOURCE_BROKER);
+        if (of_all != NULL) add_origin(&shown, shown.name, of_all, SOURCE_CLUSTER);
+        if (shown.origins_n > 0) show(d, &shown);
+    }
+}
+
 enum listener_form { LISTENERS_BOUND, LISTENERS_ADVERTISED, LISTENERS_PROTOCOLS };
 
 static const char *security_protocol(const struct config_broker *config,
@@ -257,8 +280,9 @@ static void describe_broker(struct describe *d)
              "A broker describes only itself. Send the request to the broker with that id.");
         return;
     }
-    if (!reserve(d, topic_options_count() + BROKER_OPTIONS_MAX)) return;
+    if (!reserve(d, topic_options_count() + RATE_SETTINGS + BROKER_OPTIONS_MAX)) return;
     show_defaults(d, is_all);
+    show_transfer_rates(d, is_all ? RATE_SETTING_ALL_BROKERS : c->node_id);
     if (is_all) return;
     show_static(d, "advertised.listeners", TOPIC_OPTION_LIST,
                 listeners_text(d, LISTENERS_ADVERTISED));

@@ -82,7 +82,6 @@ static void get_ratio(const struct topic_config *c, struct topic_value *out)
 #define FOREVER "9223372036854775807"
 #define NO_TIERS "Flotilla has no tiered storage."
 #define ALWAYS_SYNCED "Every record is synced to disk on a majority before it is acknowledged."
-#define NO_THROTTLE "Replication is not throttled."
 
 enum { DECOMPRESSED_BYTES_UNLIMITED = INT32_MAX - 8 };
 
@@ -118,12 +117,14 @@ static const struct row rows[] = {
         ALWAYS_SYNCED, 1, INT64_MAX } },
     { .option = { "flush.ms", TOPIC_OPTION_LONG, FOREVER, "log.flush.interval.ms", TOPIC_OPTION_NO_EFFECT,
         ALWAYS_SYNCED, 0, INT64_MAX } },
-    { .option = { "follower.replication.throttled.replicas", TOPIC_OPTION_LIST, "", NULL, TOPIC_OPTION_NO_EFFECT,
-        .help = NO_THROTTLE } },
+    { .option = { "follower.replication.throttled.replicas", TOPIC_OPTION_LIST, "", NULL, TOPIC_OPTION_HONOURED,
+        .help = "New replicas that receive no faster than their broker's "
+                "follower.replication.throttled.rate, as PARTITION:BROKER,... or * for all." } },
     { .option = { "index.interval.bytes", TOPIC_OPTION_INT, "4096", "log.index.interval.bytes", TOPIC_OPTION_NO_EFFECT,
         "Every batch has an index entry.", 0, INT32_MAX } },
-    { .option = { "leader.replication.throttled.replicas", TOPIC_OPTION_LIST, "", NULL, TOPIC_OPTION_NO_EFFECT,
-        .help = NO_THROTTLE } },
+    { .option = { "leader.replication.throttled.replicas", TOPIC_OPTION_LIST, "", NULL, TOPIC_OPTION_HONOURED,
+        .help = "Leaders that send to new replicas no faster than their broker's "
+                "leader.replication.throttled.rate, as PARTITION:BROKER,... or * for all." } },
     { .option = { "local.retention.bytes", TOPIC_OPTION_LONG, "-2", "log.local.retention.bytes", TOPIC_OPTION_NO_EFFECT,
         NO_TIERS, -2, INT64_MAX } },
     { .option = { "local.retention.ms", TOPIC_OPTION_LONG, "-2", "log.local.retention.ms", TOPIC_OPTION_NO_EFFECT,
@@ -199,6 +200,17 @@ enum { ROWS = sizeof rows / sizeof *rows };
 static const struct row *row_of(const struct topic_option *option)
 {
     return (const struct row *)option; /* its first member */
+}
+
+/* These lists are not part of struct topic_config: see topic_replica_list_has. */
+static bool is_replica_list(const struct topic_option *option)
+{
+    return option->type == TOPIC_OPTION_LIST && row_of(option)->choices == NULL;
+}
+
+static bool is_in_config(const struct topic_option *option)
+{
+    return option->support == TOPIC_OPTION_HONOURED && !is_replica_list(option);
 }
 
 static bool is_named(const struct topic_option *option, const char *name)
@@ -343,6 +355,20 @@ static bool is_partition_and_broker(struct slice item)
     return is_digits(slice_of(item.at, n)) && is_digits(slice_of(colon + 1, item.n - n - 1));
 }
 
+static bool lists_only_replicas(struct slice list)
+{
+    for (struct slice item; list_next(&list, &item);)
+        if (item.n > 0 && !is_partition_and_broker(item)) return false;
+    return true;
+}
+
+bool topic_replica_list_has(const char *list, int32_t partition, int32_t broker)
+{
+    char item[32];
+    snprintf(item, sizeof item, "%d:%d", (int)partition, (int)broker);
+    return strcmp(list, "*") == 0 || list_has(slice_of_text(list), slice_of_text(item));
+}
+
 /* A list without choices is one of throttled replicas. */
 static bool parse_list(const char *const *choices, struct topic_value *v, struct err *expected)
 {
@@ -400,6 +426,10 @@ enum status topic_value_parse(const struct topic_option *option, struct slice in
         return STATUS_INVALID;
     }
     input = trimmed(input);
+    /* kafka-reassign-partitions names every moving replica. Throttling all of the topic's new
+     * replicas comes to the same, and keeps the metadata small. */
+    if (input.n > TOPIC_VALUE_BYTES_MAX && is_replica_list(option) && lists_only_replicas(input))
+        input = slice_of_text("*");
     if (!slice_to_text(input, out->text, sizeof out->text)) return too_long(option, err);
     if (strlen(out->text) != input.n || !parse_text(option, out, &expected)) {
         err_set(err, "Invalid value '%.*s' for %s: expected %s.", quoted_bytes(input),
@@ -474,7 +504,7 @@ struct topic_config topic_config_default(void)
 void topic_config_apply(struct topic_config *c, struct slice name, struct slice value)
 {
     const struct topic_option *option = topic_option_find(name);
-    if (option == NULL || option->support != TOPIC_OPTION_HONOURED || slice_is_null(value)) return;
+    if (option == NULL || !is_in_config(option) || slice_is_null(value)) return;
     const struct row *row = row_of(option);
     struct topic_value parsed;
     if (option->type == TOPIC_OPTION_LIST) {
@@ -506,7 +536,7 @@ void topic_config_text(const struct topic_config *c, const struct topic_option *
                        struct topic_value *out)
 {
     const struct row *row = row_of(option);
-    if (option->support != TOPIC_OPTION_HONOURED) {
+    if (!is_in_config(option)) {
         snprintf(out->text, sizeof out->text, "%s", option->preset);
     } else if (row->get != NULL) {
         row->get(c, out);

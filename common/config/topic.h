@@ -100,6 +100,9 @@ enum status topic_value_change_list(const struct topic_option *option, const cha
                                     enum topic_list_change change, struct slice items,
                                     struct topic_value *out, struct err *err);
 
+/* Whether a stored list of throttled replicas names this one, or is "*". */
+bool topic_replica_list_has(const char *list, int32_t partition, int32_t broker);
+
 /* The lowest feature level at which every broker applies this parsed value. `replication` is the
  * topic's replication factor, or 0 for a default of all topics. */
 int32_t topic_value_feature_level(const struct topic_option *option, const char *value,

@@ -72,6 +72,7 @@ struct install {
     struct env_timer lease_timer; /* while it is */
     uint64_t received_bytes;
     uint64_t throttled_until_ms; /* the next chunk is not requested before this time */
+    bool was_limited;            /* this host had a limit of its own when the pause began */
     struct env_timer throttle_timer;
 
     /* facts; owned copies */
@@ -261,6 +262,11 @@ uint64_t install_received_bytes(const struct replica *r)
 
 /* ---- throttling ---- */
 
+static bool is_limited(const struct install *in)
+{
+    return throttle_rate(in->replica, THROTTLE_RECEIVE, in->replica->key.replica_id) != 0;
+}
+
 static void count_chunk(struct install *in, const struct read_entries_response *chunk)
 {
     struct replica *r = in->replica;
@@ -268,24 +274,32 @@ static void count_chunk(struct install *in, const struct read_entries_response *
     if (chunk->pause_ms > pause_ms) pause_ms = chunk->pause_ms;
     if (pause_ms > THROTTLE_PAUSE_MAX_MS) pause_ms = THROTTLE_PAUSE_MAX_MS;
     in->throttled_until_ms = env_now_ms(r->host->env) + pause_ms;
+    in->was_limited = is_limited(in);
     in->received_bytes += throttle_bytes_of(chunk);
 }
 
-static void on_throttle_over(struct env_timer *t)
+static void ask_next_throttled(struct install *in);
+
+static void on_throttle_timer(struct env_timer *t)
 {
-    ask_next(CONTAINER_OF(t, struct install, throttle_timer));
+    struct install *in = CONTAINER_OF(t, struct install, throttle_timer);
+    if (in->was_limited && !is_limited(in)) in->throttled_until_ms = 0;
+    ask_next_throttled(in);
 }
 
-/* The pause also follows the last chunk, or many small logs would not be limited at all. */
+/* The pause also follows the last chunk, or many small logs would not be limited at all. It ends
+ * early if the limit is removed. */
 static void ask_next_throttled(struct install *in)
 {
     struct env *env = in->replica->host->env;
     uint64_t now_ms = env_now_ms(env);
-    if (in->throttled_until_ms <= now_ms)
+    if (in->throttled_until_ms <= now_ms) {
         ask_next(in);
-    else
-        env_timer_start(env, &in->throttle_timer, in->throttled_until_ms - now_ms,
-                        on_throttle_over);
+        return;
+    }
+    uint64_t pause_ms = in->throttled_until_ms - now_ms;
+    env_timer_start(env, &in->throttle_timer, pause_ms < PAUSE_MS ? pause_ms : PAUSE_MS,
+                    on_throttle_timer);
 }
 
 /* ---- asking ---- */

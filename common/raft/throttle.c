@@ -10,7 +10,7 @@ void host_set_throttle(struct host *h, throttle_rate_fn *rate, void *arg)
     h->throttle = (struct throttle){ .rate = rate, .arg = arg };
 }
 
-static uint64_t rate_of(const struct replica *r, enum throttle_side side, uint64_t receiver)
+uint64_t throttle_rate(const struct replica *r, enum throttle_side side, uint64_t receiver)
 {
     const struct throttle *t = &r->host->throttle;
     const struct member *m = configuration_find(replica_configuration(r), receiver);
@@ -21,7 +21,7 @@ static uint64_t rate_of(const struct replica *r, enum throttle_side side, uint64
 size_t throttle_chunk_bytes(const struct replica *r, enum throttle_side side, uint64_t receiver,
                             size_t bytes_max)
 {
-    uint64_t rate = rate_of(r, side, receiver);
+    uint64_t rate = throttle_rate(r, side, receiver);
     uint64_t bytes = rate / CHUNKS_PER_SECOND + 1;
     return rate != 0 && bytes < bytes_max ? (size_t)bytes : bytes_max;
 }
@@ -37,7 +37,7 @@ size_t throttle_bytes_of(const struct read_entries_response *chunk)
 uint32_t throttle_charge(struct replica *r, enum throttle_side side, uint64_t receiver,
                          const struct read_entries_response *chunk)
 {
-    uint64_t rate = rate_of(r, side, receiver);
+    uint64_t rate = throttle_rate(r, side, receiver);
     if (rate == 0) return 0;
     uint64_t *paid_until_us = &r->host->throttle.paid_until_us[side];
     uint64_t now_us = env_now_ms(r->host->env) * 1000;

@@ -33,6 +33,8 @@ void host_set_throttle(struct host *h, throttle_rate_fn *rate, void *arg);
 
 /* `receiver` is the id of the replica that receives the snapshot; `r` is the replica on this host. */
 
+/* Bytes per second; 0 if the transfer is not limited on this side. */
+uint64_t throttle_rate(const struct replica *r, enum throttle_side side, uint64_t receiver);
 /* `bytes_max`, or less if one chunk of that size would be a long burst. */
 size_t throttle_chunk_bytes(const struct replica *r, enum throttle_side side, uint64_t receiver,
                             size_t bytes_max);

@@ -70,8 +70,12 @@ void admin_command_done(struct admin_command *take_c, const char *message)
     a.message = slice_of_text(message);
     a.leader_id = controller_leader(c);
     a.version = store_facts(metadata_group_store(c->metadata))->version;
-    trace_done(take_c, message);
-    audit(take_c, STATUS_OK, message);
+    a.operation_id = take_c->operation_id;
+    a.plan = take_c->plan;
+    if (!take_c->q.is_dry_run) {
+        trace_done(take_c, message);
+        audit(take_c, STATUS_OK, message);
+    }
     answer(take_c->request, &a);
 }
 
@@ -90,12 +94,19 @@ void admin_command_propose(struct admin_command *take_c, const struct metadata_c
 static void on_applied(struct command_op *op, enum status result)
 {
     struct admin_command *c = CONTAINER_OF(op, struct admin_command, op);
+    c->operation_id = op->applied.operation_id;
     if (result != STATUS_OK)
         admin_command_refuse(c, result, "%s", status_text(result));
     else if (op->applied.status != STATUS_OK)
         admin_command_refuse(c, op->applied.status, "%s", op->applied.text);
     else
         admin_command_done(c, c->message);
+}
+
+static bool has_dry_run(enum admin_command_kind kind)
+{
+    return kind == ADMIN_COMMAND_KIND_REBALANCE || kind == ADMIN_COMMAND_KIND_BROKER_DECOMMISSION ||
+           kind == ADMIN_COMMAND_KIND_TOPIC_REPLICATION;
 }
 
 void serve_admin_command(struct request *take_r)
@@ -118,6 +129,10 @@ void serve_admin_command(struct request *take_r)
                              "the principal has no Alter permission on the cluster");
         return;
     }
+    if (c->q.is_dry_run && !has_dry_run(c->q.kind)) {
+        admin_command_refuse(c, STATUS_INVALID, "This command has no dry run.");
+        return;
+    }
     switch (c->q.kind) {
     case ADMIN_COMMAND_KIND_CONTROLLER_ADD: admin_controller_add(c); return;
     case ADMIN_COMMAND_KIND_CONTROLLER_REMOVE: admin_controller_remove(c); return;
@@ -129,6 +144,14 @@ void serve_admin_command(struct request *take_r)
     case ADMIN_COMMAND_KIND_PARTITION_ELECT: admin_partition_elect(c); return;
     case ADMIN_COMMAND_KIND_TOPIC_FREE_NAME: admin_topic_free_name(c); return;
     case ADMIN_COMMAND_KIND_FEATURE_LEVEL: admin_feature_level(c); return;
-    default: admin_command_refuse(c, STATUS_INVALID, "unknown command"); return;
+    case ADMIN_COMMAND_KIND_REBALANCE: admin_rebalance(c); return;
+    case ADMIN_COMMAND_KIND_BROKER_DECOMMISSION: admin_broker_decommission(c); return;
+    case ADMIN_COMMAND_KIND_BROKER_RECOMMISSION: admin_broker_recommission(c); return;
+    case ADMIN_COMMAND_KIND_MAINTENANCE_BEGIN: admin_maintenance_begin(c); return;
+    case ADMIN_COMMAND_KIND_MAINTENANCE_END: admin_maintenance_end(c); return;
+    case ADMIN_COMMAND_KIND_TOPIC_REPLICATION: admin_topic_replication(c); return;
+    case ADMIN_COMMAND_KIND_OPERATION_CANCEL: admin_operation_cancel(c); return;
+    case ADMIN_COMMAND_KIND_REASSIGNMENT_CANCEL: admin_reassignment_cancel(c); return;
     }
+    UNREACHABLE(); /* the decoder refuses others */
 }

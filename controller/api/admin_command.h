@@ -14,7 +14,9 @@ struct admin_command {
     struct arena *arena;
     struct admin_command_request q;
     struct command_op op;
-    const char *message;        /* if the command is accepted */
+    const char *message;   /* if the command is accepted */
+    uint64_t operation_id; /* for the response, like the plan */
+    struct admin_command_plan *plan;
     struct candidate candidate; /* controller add: the newcomer */
     struct env_timer deadline;
 };
@@ -28,7 +30,9 @@ void admin_command_propose(struct admin_command *take_c, const struct metadata_c
 /* Done without a command. */
 void admin_command_done(struct admin_command *take_c, const char *message);
 
-/* admin_partition.c */
+/* admin_partition.c. The first two answer the command if they find nothing, and return false or 0. */
+bool admin_find_active_topic(struct admin_command *c, struct topic_row *out);
+uint64_t admin_find_raft_group(struct admin_command *c);
 void admin_partition_reassign(struct admin_command *take_c);
 void admin_partition_replace(struct admin_command *take_c);
 void admin_partition_recover(struct admin_command *take_c);
@@ -40,6 +44,16 @@ void admin_controller_add(struct admin_command *take_c);
 void admin_controller_remove(struct admin_command *take_c);
 void admin_broker_replace(struct admin_command *take_c);
 void admin_broker_remove(struct admin_command *take_c);
+
+/* admin_operations.c */
+void admin_rebalance(struct admin_command *take_c);
+void admin_broker_decommission(struct admin_command *take_c);
+void admin_broker_recommission(struct admin_command *take_c);
+void admin_maintenance_begin(struct admin_command *take_c);
+void admin_maintenance_end(struct admin_command *take_c);
+void admin_topic_replication(struct admin_command *take_c);
+void admin_operation_cancel(struct admin_command *take_c);
+void admin_reassignment_cancel(struct admin_command *take_c);
 
 /* upgrade.c */
 void admin_feature_level(struct admin_command *take_c);

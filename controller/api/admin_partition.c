@@ -29,14 +29,18 @@ static bool find_topic(struct admin_command *c, struct topic_row *out)
     return false;
 }
 
+bool admin_find_active_topic(struct admin_command *c, struct topic_row *out)
+{
+    if (!find_topic(c, out)) return false;
+    if (out->state == TOPIC_ACTIVE) return true;
+    admin_command_refuse(c, STATUS_DELETED, "Topic '%s' is being deleted.", out->name);
+    return false;
+}
+
 /* Answers when there is none. */
 static bool find(struct admin_command *c, struct target *out)
 {
-    if (!find_topic(c, &out->topic)) return false;
-    if (out->topic.state != TOPIC_ACTIVE) {
-        admin_command_refuse(c, STATUS_DELETED, "Topic '%s' is being deleted.", out->topic.name);
-        return false;
-    }
+    if (!admin_find_active_topic(c, &out->topic)) return false;
     out->wanted = reconciler_wanted(c->controller->reconciler);
     for (size_t i = 0; i < out->wanted->partitions_n; i++) {
         out->partition = &out->wanted->partitions[i];
@@ -47,6 +51,12 @@ static bool find(struct admin_command *c, struct target *out)
     admin_command_refuse(c, STATUS_NOT_FOUND, "Topic '%s' has no partition %d.", out->topic.name,
                          c->q.partition);
     return false;
+}
+
+uint64_t admin_find_raft_group(struct admin_command *c)
+{
+    struct target t;
+    return find(c, &t) ? t.partition->raft_group : 0;
 }
 
 static const struct wanted_replica *replica_on(const struct wanted_partition *p, int32_t broker)
@@ -291,6 +301,12 @@ void admin_partition_elect(struct admin_command *take_c)
     struct target t;
     if (!find(c, &t)) return;
     int32_t preferred = wanted_preferred(t.partition)->broker;
+    if (wanted_preferred(t.partition)->is_in_maintenance) {
+        admin_command_refuse(c, STATUS_CONFLICT,
+                             "The preferred replica is on broker %d, which is in maintenance.",
+                             preferred);
+        return;
+    }
     reconciler_elect(c->controller->reconciler, t.partition->raft_group, ELECT_MS);
     admin_command_done(
         c, arena_printf(c->arena,

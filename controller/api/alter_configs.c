@@ -1,6 +1,7 @@
 /* IncrementalAlterConfigs (KIP-339) and AlterConfigs: each setting is checked over what is in force, then
  * all of a resource become one command. A resource is a topic, or all brokers together (a broker without
- * a name): what topics get that set nothing themselves. The rest stands in a broker's file.
+ * a name): what topics get that set nothing themselves. Transfer rates can be set for all brokers and for
+ * a single one. The rest stands in a broker's file.
  *
  * AlterConfigs says all that shall be set. It becomes the incremental one: what is set and not named is
  * deleted.
@@ -13,12 +14,14 @@
 
 #include "controller/api/admin.h"
 #include "controller/api/handlers.h"
+#include "controller/api/rate_changes.h"
 #include "controller/api/topic_checks.h"
 #include "controller/api/topic_settings.h"
 #include "proto/gen/incremental_alter_configs.h"
 
 #include "common/base/assert.h"
 #include "common/base/repeats.h"
+#include "common/config/rate_setting.h"
 
 enum resource_type { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32 };
 enum operation { OPERATION_SET, OPERATION_DELETE, OPERATION_APPEND, OPERATION_SUBTRACT };
@@ -124,9 +127,10 @@ static void fail_all(struct alter *x, struct admin_outcome why)
 
 /* ---- checks ---- */
 
-/* What is configured: one topic, or all brokers together. */
+/* What is configured: one topic, one broker, or all brokers together. */
 struct configured {
     bool is_topic;
+    int32_t broker; /* RATE_SETTING_ALL_BROKERS unless it is a single broker */
     struct topic_row topic;
     struct config_rows rows;        /* set now */
     struct topic_settings settings; /* with the changes checked so far */
@@ -149,13 +153,25 @@ static const struct topic_option *option_find(const struct configured *to, struc
     return to->is_topic ? topic_option_find(name) : topic_option_of_broker(name);
 }
 
-/* What is no topic is all brokers together, or refused before anybody looks for its twin. */
+static bool is_single_broker(const struct incremental_alter_configs_resource *asked)
+{
+    return asked->type == RESOURCE_BROKER && asked->name.n > 0;
+}
+
+/* Other resources are all brokers together, or are refused before their twins matter. */
+static struct slice twin_name(struct arena *a, const struct incremental_alter_configs_resource *r)
+{
+    if (r->type == RESOURCE_TOPIC) return r->name;
+    if (!is_single_broker(r)) return slice_of("\0", 1);
+    return slice_of_text(arena_printf(a, "broker %.*s", (int)r->name.n, (const char *)r->name.at));
+}
+
 static bool find_twins(struct alter *x)
 {
     const struct incremental_alter_configs_resource_array *all = &x->q.resources;
     struct slice *names = arena_array(x->call->arena, all->n, sizeof *names);
     for (uint32_t i = 0; names != NULL && i < all->n; i++)
-        names[i] = all->at[i].type == RESOURCE_TOPIC ? all->at[i].name : slice_of("\0", 1);
+        names[i] = twin_name(x->call->arena, &all->at[i]);
     return names != NULL && repeats_find(&x->resources, x->call->arena,
                                          (struct names){ names, sizeof *names, all->n });
 }
@@ -197,12 +213,24 @@ static struct admin_outcome check_one(struct configured *to,
     if (s->operation != OPERATION_DELETE && slice_is_null(s->value))
         return admin_fail(c, KAFKA_INVALID_REQUEST,
                           "A config value is null. Use DELETE to restore the default.");
+    enum rate_setting rate;
+    if (!to->is_topic && rate_setting_find(s->name, &rate))
+        return rate_change_check(c, &to->rows, rate, to->broker, s, out);
+    if (to->broker != RATE_SETTING_ALL_BROKERS && s->operation == OPERATION_DELETE)
+        return admin_fine();
+    if (to->broker != RATE_SETTING_ALL_BROKERS)
+        return admin_fail(
+            c, KAFKA_INVALID_REQUEST,
+            "Settings of a single broker, other than transfer rates, cannot be changed at run time. Edit "
+            "its file and restart it, or set a topic default for all brokers "
+            "(--entity-default).");
     if (option == NULL && s->operation == OPERATION_DELETE) return admin_fine();
     if (option == NULL && to->is_topic) return topic_settings_unknown(c, s->name);
     if (option == NULL)
-        return admin_fail(c, KAFKA_INVALID_CONFIG,
-                          "Only defaults of topic settings, such as log.retention.ms, can be set "
-                          "for the whole cluster. Set other options in each broker's file.");
+        return admin_fail(
+            c, KAFKA_INVALID_CONFIG,
+            "Only transfer rates and defaults of topic settings, such as log.retention.ms, can be set "
+            "for the whole cluster. Set other options in each broker's file.");
     out->name = s->name;
     if (s->operation == OPERATION_SET)
         return topic_settings_set(&to->settings, scope_of(to), option, s->value, replication_of(to),
@@ -212,19 +240,13 @@ static struct admin_outcome check_one(struct configured *to,
     return admin_fine();
 }
 
-static bool only_deletes(const struct incremental_alter_configs_resource *asked)
-{
-    for (uint32_t i = 0; i < asked->configs.n; i++)
-        if (asked->configs.at[i].operation != OPERATION_DELETE) return false;
-    return true;
-}
-
 static struct admin_outcome find(struct alteration *t, struct configured *out)
 {
     struct admin_call *c = t->all->call;
     struct store *store = metadata_group_store(c->controller->metadata);
     enum status s;
     out->is_topic = t->asked->type == RESOURCE_TOPIC;
+    out->broker = RATE_SETTING_ALL_BROKERS;
     if (t->asked->type == RESOURCE_GROUP)
         return admin_fail(c, KAFKA_INVALID_REQUEST,
                           "Settings of a single group cannot be changed. Set "
@@ -234,12 +256,8 @@ static struct admin_outcome find(struct alteration *t, struct configured *out)
                           "Resource type %d cannot be configured. Only topics and the cluster's "
                           "defaults can.",
                           t->asked->type);
-    if (!out->is_topic && t->asked->name.n > 0)
-        return admin_fail(
-            c, KAFKA_INVALID_REQUEST,
-            "Settings of a single broker, including replication throttles, cannot be "
-            "changed at run time. Edit its file and restart it, or set a topic default "
-            "for all brokers (--entity-default).");
+    if (is_single_broker(t->asked) && !rate_change_parse_broker(t->asked->name, &out->broker))
+        return admin_fail(c, KAFKA_INVALID_REQUEST, "The name of a broker must be its node id.");
     if (t->all->resources.has_twin[t->asked - t->all->q.resources.at])
         return admin_fail(c, KAFKA_INVALID_REQUEST, "The request names this resource twice.");
     if (out->is_topic && t->asked->name.n == 0)
@@ -264,9 +282,11 @@ static void delete_others(const struct alteration *t, struct configured *to,
                           struct config_entry_array *out)
 {
     for (size_t i = 0; t->all->is_whole && i < to->rows.n; i++) {
-        struct slice name = slice_of_text(to->rows.at[i].name);
+        struct slice name = slice_of_text(to->rows.at[i].name), plain_name;
         const struct topic_option *option = option_find(to, name);
-        if (is_named(t->asked, name)) continue;
+        if (rate_setting_split(to->rows.at[i].name, &plain_name) != to->broker ||
+            is_named(t->asked, plain_name))
+            continue;
         out->at[out->n++] = (struct config_entry){ .name = name, .value = SLICE_NULL };
         if (option != NULL) topic_settings_unset(&to->settings, scope_of(to), option);
     }
@@ -277,8 +297,6 @@ static struct admin_outcome check(struct alteration *t, struct configured *to,
 {
     struct admin_call *c = t->all->call;
     out->n = 0;
-    if (t->asked->type == RESOURCE_BROKER && t->asked->name.n > 0 && only_deletes(t->asked))
-        return admin_fine(); /* nothing is set for one broker alone */
     struct admin_outcome o = find(t, to);
     if (o.code != 0) return o;
     /* Settings that an earlier version let contradict each other do not block other changes. */

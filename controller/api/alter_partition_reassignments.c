@@ -1,15 +1,16 @@
 /* AlterPartitionReassignments (KIP-455): other brokers for partitions' replicas. Answered when it is
  * committed; the reconciler moves them, ListPartitionReassignments says how far it is.
  *
- * To stop one that runs is to assign the brokers that vote now: those from before it, until the first new
- * replica has caught up. Later the old list is not known: no table has it, and the row of a replica that has
- * left is gone. One that had begun to leave does not stay after all: its broker gets a new one. */
+ * A null list of replicas cancels a reassignment and restores the original replicas. Those are not
+ * recorded for a reassignment that began below feature level 2; cancelling it assigns the brokers
+ * that vote now. */
 #include "proto/gen/alter_partition_reassignments.h"
 #include "controller/api/admin.h"
 #include "controller/api/handlers.h"
 #include "controller/api/reassignment.h"
 #include "controller/api/topic_checks.h"
 #include "controller/plan/seen.h"
+#include "controller/state/query_operations.h"
 #include "controller/state/query_wanted.h"
 
 #include "common/base/assert.h"
@@ -21,6 +22,7 @@ struct move {
     struct slice topic;
     struct alter_partition_reassignments_partition_result *result;
     struct command_op op;
+    uint64_t raft_group;
 };
 
 struct reassign {
@@ -102,6 +104,18 @@ static size_t replicas_of(const struct wanted_partition *p)
     return n;
 }
 
+/* False if the partition's original replicas are not recorded. */
+static bool fill_cancellation(struct move *m, struct metadata_command *out)
+{
+    struct store *store = metadata_group_store(m->all->call->controller->metadata);
+    struct reassignment_row row;
+    if (!query_reassignment(store, m->raft_group, &row)) return false;
+    *out = (struct metadata_command){ .kind = METADATA_COMMAND_CANCEL_REASSIGNMENTS };
+    out->cancel_reassignments.raft_groups.at = &m->raft_group;
+    out->cancel_reassignments.raft_groups.n = 1;
+    return true;
+}
+
 /* What all partitions of one topic have in common. */
 struct found {
     struct admin_outcome outcome;
@@ -110,10 +124,11 @@ struct found {
     const struct wanted_topic *wanted;
 };
 
-static struct admin_outcome check(struct reassign *x, const struct found *f,
+static struct admin_outcome check(struct move *m, const struct found *f,
                                   const struct alter_partition_reassignments_partition *asked,
                                   struct metadata_command *out)
 {
+    struct reassign *x = m->all;
     struct admin_call *c = x->call;
     struct int32_array brokers;
     struct err why = { { 0 } };
@@ -122,6 +137,8 @@ static struct admin_outcome check(struct reassign *x, const struct found *f,
     if (p == NULL)
         return admin_fail(c, KAFKA_UNKNOWN_TOPIC_OR_PARTITION, "The topic has no partition %d.",
                           asked->index);
+    m->raft_group = p->raft_group;
+    if (asked->replicas.is_null && fill_cancellation(m, out)) return admin_fine();
     struct admin_outcome o = find_target(c, p, asked, &brokers);
     if (o.code != 0) return o;
     if (!x->q.may_change_replication && brokers.n != replicas_of(p))
@@ -149,7 +166,7 @@ static void begin(struct reassign *x, const struct found *f,
         return;
     }
     *m = (struct move){ .all = x, .topic = f->name, .result = result, .op.cb = on_assigned };
-    struct admin_outcome o = check(x, f, asked, &command);
+    struct admin_outcome o = check(m, f, asked, &command);
     if (o.code != 0)
         finish(m, o);
     else

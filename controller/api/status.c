@@ -8,6 +8,7 @@
 #include "common/security/access.h"
 #include "controller/api/handlers.h"
 #include "controller/api/security_report.h"
+#include "controller/api/status_operations.h"
 #include "controller/api/upgrade.h"
 #include "controller/plan/seen.h"
 #include "controller/state/query.h"
@@ -184,6 +185,7 @@ static bool add_session(struct status_answer *x, const struct seen *seen,
     if (f.heard_ms != 0) to->heard_ms_ago = (int64_t)(env_now_ms(x->controller->env) - f.heard_ms);
     to->disk_free_bytes = f.disk_free_bytes;
     to->disk_total_bytes = f.disk_total_bytes;
+    to->size_bytes = f.size_bytes;
     to->is_shutting_down = f.is_shutting_down;
     to->is_access_stale = f.access_version != latest_access;
     return add_strangers(x, &f, running, to);
@@ -244,6 +246,7 @@ static bool add_replica(struct status_answer *x, const struct wanted_partition *
     bool is_alive = sessions_is_alive(x->controller->sessions, r->broker);
     to->state = slice_of_text(is_alive ? seen_state_name(report.state) : "away");
     to->offset_end = report.offset_end;
+    to->size_bytes = report.size_bytes;
     to->last_index = report.last_index;
     to->problem = slice_of_text(arena_text(x->arena, slice_of_text(report.problem)));
     return true;
@@ -373,7 +376,8 @@ void serve_cluster_status(struct request *take_r)
         x.a.error_message = slice_of_text("this controller is not the leader");
     }
     if (!add_controllers(&x) ||
-        (leads && (!add_brokers(&x) || !add_partitions(&x) || !add_upgrade(&x)))) {
+        (leads && (!add_brokers(&x) || !add_partitions(&x) || !add_upgrade(&x) ||
+                   !status_add_operations(x.controller, x.arena, &x.a)))) {
         refuse_cluster_status(take_r, STATUS_NO_MEMORY,
                               "the response exceeds the memory limit of a request: request fewer "
                               "partitions");

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "controller/cli/admin.h"
+#include "controller/cli/operation_view.h"
 #include "proto/status_code.h"
 
 enum { PAUSE_MS = 300 };
@@ -30,6 +31,18 @@ static void say_missing(const struct cluster_status_partition *p, size_t settled
              (int)why.n, (const char *)why.at);
 }
 
+/* "5 of 6 partitions healthy; 1 partition moving, 1.5 GiB left, about 3 min" */
+static void say_moving(const struct cluster_status_response *s,
+                       const struct cluster_status_partition *p, size_t settled, size_t all,
+                       char line[AWAIT_LINE_SIZE])
+{
+    const struct cluster_status_operation *o = operation_find(s, p->move->operation_id);
+    char progress[OPERATION_LINE_SIZE];
+    if (o != NULL && o->bytes_left > 0)
+        snprintf(line, AWAIT_LINE_SIZE, "%zu of %zu partitions healthy; %s", settled, all,
+                 operation_progress_line(o, progress));
+}
+
 static bool has_broker(const struct cluster_status_response *s)
 {
     for (uint32_t i = 0; i < s->brokers.n; i++)
@@ -54,6 +67,9 @@ static bool partitions_are_settled(const struct await *a, const struct cluster_s
             missing = p;
     }
     if (missing != NULL) say_missing(missing, settled, all, line);
+    if (missing != NULL && missing->move != NULL && missing->move->bytes_left > 0 &&
+        missing->blocked_by.n == 0)
+        say_moving(s, missing, settled, all, line);
     if (all == 0 && a->topic != NULL)
         snprintf(line, AWAIT_LINE_SIZE, "topic %s does not exist yet", a->topic);
     if (a->needs_broker && !has_broker(s)) {

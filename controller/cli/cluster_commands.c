@@ -6,6 +6,8 @@
 #include "controller/cli/admin.h"
 #include "controller/cli/await.h"
 #include "controller/cli/cli.h"
+#include "controller/cli/operation_commands.h"
+#include "controller/cli/operation_view.h"
 #include "controller/cli/security_view.h"
 #include "controller/cli/status_view.h"
 #include "controller/cli/upgrade_command.h"
@@ -23,21 +25,11 @@ static const struct option status_options[] = {
     { 0 },
 };
 
-static void add_table(struct config_text *text, json_t *take_rows, const struct column *columns)
-{
-    if (json_array_size(take_rows) > 0) {
-        char *table = show_table(take_rows, columns);
-        config_text_add(text, "\n%s", table);
-        free(table);
-    }
-    json_decref(take_rows);
-}
-
 static char *status_words(struct cli *cli, const struct cluster_status_response *s)
 {
     struct config_text text = { 0 };
     struct status_counts c = status_count(s, NULL);
-    char id[UUID_TEXT_SIZE], leader[32];
+    char id[UUID_TEXT_SIZE], leader[32], rate[16];
     uuid_to_text(s->cluster_id, id);
     if (s->leader_id >= 0)
         snprintf(leader, sizeof leader, "leader is controller %d", s->leader_id);
@@ -45,9 +37,13 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
         snprintf(leader, sizeof leader, "no controller is leader");
     config_text_add(&text, "cluster %s: %s (term %" PRIu32 "), metadata version %" PRIu64 "\n", id,
                     leader, s->term, s->version);
-    add_table(&text, status_controller_rows(s), status_controller_columns);
-    add_table(&text, status_broker_rows(s), status_broker_columns);
+    status_add_table(&text, status_controller_rows(s), status_controller_columns);
+    status_add_table(&text, status_broker_rows(s), status_broker_columns);
     security_view_add(s, env_wall_ms(cli->opts->env), &text);
+    status_add_table(&text, operation_rows(s, OPERATIONS_RUNNING), operation_columns);
+    if (s->transfer_bytes_per_second > 0)
+        config_text_add(&text, "\nReplica transfers are throttled to %s/s per broker.\n",
+                        show_bytes(s->transfer_bytes_per_second, rate));
     config_text_add(&text, "\n%zu partition%s: %zu healthy, %zu working, %zu blocked", c.partitions,
                     c.partitions == 1 ? "" : "s", c.settled, c.working, c.blocked);
     /* What is not settled may well serve. */
@@ -55,11 +51,12 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
         config_text_add(&text, "; %zu without a leader and unavailable\n", c.leaderless);
     else
         config_text_add(&text, "%s\n", c.partitions > c.settled ? "; all have a leader" : "");
-    add_table(&text,
-              status_partition_rows(s, NULL,
-                                    args_has(cli->args, "all") ? STATUS_ALL_PARTITIONS
-                                                               : STATUS_UNSETTLED_PARTITIONS),
-              status_partition_columns);
+    status_add_table(&text,
+                     status_partition_rows(s, NULL,
+                                           args_has(cli->args, "all")
+                                               ? STATUS_ALL_PARTITIONS
+                                               : STATUS_UNSETTLED_PARTITIONS),
+                     status_partition_columns);
     status_explain(s, NULL, EXPLAINED_MAX, cli->opts->out_width, &text);
     return config_text_take(&text);
 }
@@ -101,6 +98,51 @@ const struct command cluster_commands[] = {
           ".partitions_blocked\n",
       .options = status_options,
       .run = run_status },
+    { .group = "cluster",
+      .name = "rebalance",
+      .summary = "Even out replicas, leaders and disk use over the brokers",
+      .help =
+          "Moves as few replicas as possible until the brokers are within one replica and one leader of\n"
+          "each other, and their disks are about equally full. Partitions are spread over racks first, so\n"
+          "racks of unequal size can keep the counts apart. Topics stay available. The rebalance waits\n"
+          "while a broker is offline or in maintenance. To limit its traffic, see flotilla cluster\n"
+          "throttle. To rebalance continuously, set auto_rebalance on the controllers.\n",
+      .examples = "flotilla cluster rebalance --dry-run\n"
+                  "flotilla cluster rebalance --wait --timeout 2h\n",
+      .options = cluster_rebalance_options,
+      .run = cluster_rebalance_run },
+    { .group = "cluster",
+      .name = "operations",
+      .summary = "List rebalances, decommissions and other operations with their progress",
+      .help =
+          "The controllers carry out operations, which therefore survive an interrupted command and a\n"
+          "controller failover. STATE is running, blocked (PROGRESS gives the reason), holding (a\n"
+          "maintenance has taken effect), done or cancelled. The last 32 that have ended stay listed.\n",
+      .examples = "flotilla cluster operations\n"
+                  "flotilla cluster operations --wait --timeout 2h\n",
+      .options = cluster_operations_options,
+      .run = cluster_operations_run },
+    { .group = "cluster",
+      .name = "cancel",
+      .positionals = "ID",
+      .summary = "Cancel an operation",
+      .help =
+          "Partitions that are still moving return to their original replicas. For a decommission or a\n"
+          "change of replication, so do those that have already moved.\n",
+      .examples = "flotilla cluster cancel 7\n",
+      .options = cluster_cancel_options,
+      .run = cluster_cancel_run },
+    { .group = "cluster",
+      .name = "throttle",
+      .positionals = "[RATE]",
+      .summary = "Show or limit the rate at which new replicas are copied",
+      .help =
+          "RATE is the number of bytes per second that each broker may send, and may receive, or off. It\n"
+          "also applies to transfers that are running, and to the rebuilding of lost replicas. Replication\n"
+          "between a partition's voters is never limited. Kafka's throttle settings apply as well.\n",
+      .examples = "flotilla cluster throttle 50MiB\n"
+                  "flotilla cluster throttle off\n",
+      .run = cluster_throttle_run },
     { .group = "cluster",
       .name = "upgrade",
       .summary = "Show the feature level, or raise it after a rolling upgrade",

@@ -6,7 +6,7 @@ const struct command_group command_groups[] = {
     { "topic", "Create, inspect, change and delete topics", topic_commands, NULL },
     { "cluster", "Inspect and manage the whole cluster", cluster_commands, NULL },
     { "cert", "Create, renew and revoke TLS certificates", cert_commands, NULL },
-    { "broker", "List, replace and remove brokers", broker_commands, NULL },
+    { "broker", "List, maintain, replace and remove brokers", broker_commands, NULL },
     { "controller", "Inspect the controller quorum and change its members", controller_commands,
       NULL },
     { "partition", "Move and repair partitions, and change their leaders", partition_commands,

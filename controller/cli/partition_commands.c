@@ -3,7 +3,12 @@
 #include <string.h>
 
 #include "controller/cli/admin.h"
+#include "controller/cli/confirm.h"
+#include "controller/cli/operation.h"
+#include "controller/cli/operation_view.h"
 #include "controller/cli/order.h"
+
+enum { BROKER_LIST_SIZE = LIMIT_REPLICATION * 12 + 1 };
 
 /* The partition of the first word, in the request and as what is waited for. */
 static bool begin(struct cli *cli, enum admin_command_kind kind, struct admin_command_request *q,
@@ -19,6 +24,23 @@ static bool begin(struct cli *cli, enum admin_command_kind kind, struct admin_co
     return true;
 }
 
+/* The brokers that the partition is assigned to, as in "1,2,3". Returns how many there are. */
+static int list_assignment(const struct cluster_status_response *s, int32_t partition,
+                           char out[BROKER_LIST_SIZE])
+{
+    int count = 0;
+    size_t length = 0;
+    out[0] = '\0';
+    for (uint32_t i = 0; i < s->partitions.n; i++) {
+        const struct cluster_status_partition *p = &s->partitions.at[i];
+        for (uint32_t j = 0; p->partition == partition && j < p->replicas.n; j++)
+            if (p->replicas.at[j].is_wanted && count++ < LIMIT_REPLICATION)
+                length += (size_t)snprintf(out + length, BROKER_LIST_SIZE - length, "%s%d",
+                                           length > 0 ? "," : "", p->replicas.at[j].broker_id);
+    }
+    return count;
+}
+
 static int run_reassign(struct cli *cli, const struct args *args)
 {
     struct admin_command_request q;
@@ -29,7 +51,41 @@ static int run_reassign(struct cli *cli, const struct args *args)
         return cli_fail(cli, CLI_USAGE,
                         "missing --brokers; give the new brokers, as in --brokers 1,2,3");
     if (!order_parse_brokers(cli, "brokers", brokers, &q.brokers)) return CLI_USAGE;
-    return order_send(cli, &q, args_positional(args, 0), &a);
+    const char *partition = args_positional(args, 0);
+    struct cluster_status_response s;
+    char before[BROKER_LIST_SIZE];
+    int failed = cli_status(cli, a.topic, &s);
+    if (failed != CLI_DONE) return failed;
+    int replicas = list_assignment(&s, q.partition, before);
+    if (!operation_confirm_replicas(cli, partition, replicas, (int)q.brokers.n)) return CLI_FAILED;
+    failed = order_send(cli, &q, partition, &a);
+    if (failed != CLI_DONE || cli->is_json) return failed;
+    return cli_done(cli, NULL, "To undo it, run: flotilla partition reassign %s --brokers %s\n",
+                    partition, before);
+}
+
+static int run_reassignments(struct cli *cli, const struct args *args)
+{
+    struct cluster_status_response s;
+    int failed = cli_status(cli, args_positional(args, 0), &s);
+    if (failed != CLI_DONE) return failed;
+    json_t *rows = reassignment_rows(&s);
+    if (json_array_size(rows) == 0)
+        return cli_done(cli, rows, "No partition is being reassigned.\n");
+    return cli_show(cli, rows, reassignment_columns);
+}
+
+static int run_cancel(struct cli *cli, const struct args *args)
+{
+    const char *partition = args_positional(args, 0);
+    struct operation_order order = operation_order(ADMIN_COMMAND_KIND_REASSIGNMENT_CANCEL,
+                                                   partition != NULL ? partition : "reassignments");
+    if ((partition != NULL) == args_has(args, "all"))
+        return cli_fail(cli, CLI_USAGE, "give either one partition, as in orders-3, or --all");
+    if (partition != NULL &&
+        !order_parse_partition(cli, partition, &order.request.topic, &order.request.partition))
+        return CLI_USAGE;
+    return operation_send(cli, &order);
 }
 
 static int run_replace(struct cli *cli, const struct args *args)
@@ -39,6 +95,9 @@ static int run_replace(struct cli *cli, const struct args *args)
     if (!begin(cli, ADMIN_COMMAND_KIND_PARTITION_REPLACE, &q, &a) ||
         !order_parse_id(cli, "broker", args_positional(args, 1), &q.broker_id))
         return CLI_USAGE;
+    if (!confirm(cli, "Discard the replica of %s on broker %d and copy it again?",
+                 args_positional(args, 0), q.broker_id))
+        return CLI_FAILED;
     q.is_forced = args_has(args, "force");
     return order_send(cli, &q, args_positional(args, 0), &a);
 }
@@ -71,7 +130,17 @@ static const struct option reassign_options[] = {
       .value = "LIST",
       .help = "brokers that should hold the replicas, as in 1,2,3; the first is the preferred "
               "leader" },
+    CONFIRM_OPTION,
     AWAIT_OPTION("wait until the new replicas have caught up and the old ones are removed"),
+    { 0 },
+};
+
+static const struct option cancel_options[] = {
+    { .name = "all",
+      .letter = 'a',
+      .kind = OPTION_FLAG,
+      .help = "cancel every reassignment that does not belong to an operation" },
+    AWAIT_OPTION("wait until no such reassignment is left"),
     { 0 },
 };
 
@@ -81,6 +150,7 @@ static const struct option settle_options[] = {
 };
 
 static const struct option replace_options[] = {
+    CONFIRM_OPTION,
     { .name = "force",
       .kind = OPTION_FLAG,
       .help = "discard the replica's log although the partition has no leader. Records that "
@@ -115,6 +185,26 @@ const struct command partition_commands[] = {
                   "flotilla partition reassign orders-0 --brokers 2,3,4 --wait --timeout 1h\n",
       .options = reassign_options,
       .run = run_reassign },
+    { .group = "partition",
+      .name = "reassignments",
+      .positionals = "[TOPIC]",
+      .summary = "List the partitions that are moving",
+      .help =
+          "FROM lists the brokers that a cancellation restores. LEFT is what the new replicas still have\n"
+          "to copy. OPERATION is the ID in flotilla cluster operations, if the move belongs to one.\n",
+      .examples = "flotilla partition reassignments\n",
+      .run = run_reassignments },
+    { .group = "partition",
+      .name = "cancel",
+      .positionals = "[TOPIC-PARTITION]",
+      .summary = "Cancel a reassignment and restore the original replicas",
+      .help =
+          "Original replicas that still exist are kept, so only those that were already deleted are\n"
+          "copied again. To stop the moves of an operation, use flotilla cluster cancel.\n",
+      .examples = "flotilla partition cancel orders-0\n"
+                  "flotilla partition cancel --all --wait\n",
+      .options = cancel_options,
+      .run = run_cancel },
     { .group = "partition",
       .name = "replace",
       .positionals = "TOPIC-PARTITION BROKER",

@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
 #include "common/base/limits.h"
+#include "controller/cli/operation_view.h"
 #include "controller/cli/security_view.h"
 
 static void put(json_t *object, const char *key, json_t *take_value)
@@ -25,6 +26,16 @@ static json_t *address(struct slice host, uint16_t port)
 {
     char text[LIMIT_ADDRESS];
     return show_text(slice_of_text(host_port_of_slice(host, port, text)));
+}
+
+void status_add_table(struct config_text *text, json_t *take_rows, const struct column *columns)
+{
+    if (json_array_size(take_rows) > 0) {
+        char *table = show_table(take_rows, columns);
+        config_text_add(text, "\n%s", table);
+        free(table);
+    }
+    json_decref(take_rows);
 }
 
 /* ---- controllers ---- */
@@ -80,10 +91,12 @@ json_t *status_controller_rows(const struct cluster_status_response *s)
 const struct column status_broker_columns[] = {
     { "BROKER", "node_id", COLUMN_NUMBER },
     { "STATE", "state", COLUMN_TEXT },
+    { "MODE", "mode", COLUMN_PROSE },
     { "RACK", "rack", COLUMN_PROSE },
     { "ADDRESS", "address", COLUMN_TEXT },
     { "REPLICAS", "replicas", COLUMN_NUMBER },
     { "LEADERS", "leaders", COLUMN_NUMBER },
+    { "SIZE", "size", COLUMN_NUMBER },
     { "FREE", "free", COLUMN_NUMBER },
     { "LAST HEARTBEAT", "heard", COLUMN_NUMBER },
     { "VERSION", "software_version", COLUMN_TEXT },
@@ -115,6 +128,7 @@ static json_t *broker_tree(const struct cluster_status_broker *b)
     json_t *o = json_object();
     put(o, "node_id", json_integer(b->node_id));
     put(o, "state", show_text(b->state));
+    put(o, "mode", show_text(b->mode));
     put(o, "is_connected", json_boolean(b->is_connected));
     put(o, "is_shutting_down", json_boolean(b->is_shutting_down));
     put(o, "is_access_stale", json_boolean(b->is_access_stale));
@@ -125,6 +139,7 @@ static json_t *broker_tree(const struct cluster_status_broker *b)
     put(o, "software_version", show_text(b->software_version));
     put(o, "replicas", json_integer(b->replicas));
     put(o, "leaders", json_integer(b->leaders));
+    put(o, "size_bytes", json_integer((json_int_t)b->size_bytes));
     put(o, "disk_free_bytes", json_integer((json_int_t)b->disk_free_bytes));
     put(o, "disk_total_bytes", json_integer((json_int_t)b->disk_total_bytes));
     put(o, "unknown", texts(&b->strangers));
@@ -180,6 +195,7 @@ json_t *status_broker_rows(const struct cluster_status_response *s)
         put(row, "address", client_address(&b->listeners));
         bool is_told =
             b->disk_free_bytes > 0 || b->disk_total_bytes > 0; /* since this leader leads */
+        put(row, "size", is_told ? json_string(show_bytes(b->size_bytes, text)) : json_null());
         put(row, "free", is_told ? json_string(show_bytes(b->disk_free_bytes, text)) : json_null());
         put(row, "heard", seconds_ago(b->heard_ms_ago));
         if (b->strangers.n == 0) put(row, "unknown", json_null());
@@ -218,6 +234,7 @@ static json_t *replica_tree(const struct cluster_status_replica *r)
     put(o, "state", show_text(r->state));
     put(o, "offset_end", json_integer((json_int_t)r->offset_end));
     put(o, "last_index", json_integer((json_int_t)r->last_index));
+    put(o, "size_bytes", json_integer((json_int_t)r->size_bytes));
     put(o, "problem", show_text(r->problem));
     return o;
 }
@@ -237,6 +254,7 @@ static json_t *partition_tree(const struct cluster_status_partition *p)
     put(o, "blocked_by", show_text(p->blocked_by));
     put(o, "next_action", show_text(p->next_action));
     put(o, "next_try_ms", show_id(p->next_try_ms));
+    put(o, "move", move_tree(p->move));
     put(o, "replicas", replicas);
     return o;
 }
@@ -251,7 +269,7 @@ static bool is_of(const struct cluster_status_partition *p, const struct uuid *t
     return topic_id == NULL || uuid_equal(p->topic_id, *topic_id);
 }
 
-static json_t *brokers_of(const struct cluster_status_partition *p)
+json_t *status_assignment(const struct cluster_status_partition *p)
 {
     json_t *all = json_array();
     for (uint32_t i = 0; i < p->replicas.n; i++)
@@ -269,7 +287,7 @@ json_t *status_partition_rows(const struct cluster_status_response *s, const str
         if (!is_of(p, topic_id) || (is_settled && which == STATUS_UNSETTLED_PARTITIONS)) continue;
         json_t *row = partition_tree(p);
         put(row, "topic", show_text(p->topic));
-        put(row, "on", brokers_of(p));
+        put(row, "on", status_assignment(p));
         if (is_settled) put(row, "verdict", json_string("healthy"));
         append(rows, row);
     }
@@ -382,7 +400,7 @@ const struct column status_topic_columns[] = {
     { "TOPIC", "topic", COLUMN_TEXT },
     { "ID", "topic_id", COLUMN_TEXT },
     { "PARTITIONS", "partitions", COLUMN_NUMBER },
-    { "REPLICAS", "replication", COLUMN_NUMBER },
+    { "REPLICAS", "replication_range", COLUMN_NUMBER },
     { "WITHOUT LEADER", "leaderless", COLUMN_NUMBER },
     { "WORKING", "working", COLUMN_NUMBER },
     { "BLOCKED", "blocked", COLUMN_NUMBER },
@@ -408,16 +426,19 @@ json_t *status_topics(const struct cluster_status_response *s)
     return topics;
 }
 
-static json_int_t replication(const struct cluster_status_response *s, const struct uuid *topic_id)
+struct status_replication status_replication(const struct cluster_status_response *s,
+                                             const struct uuid *topic_id)
 {
-    json_int_t most = 0;
+    struct status_replication r = { 0 };
     for (uint32_t i = 0; i < s->partitions.n; i++) {
         const struct cluster_status_partition *p = &s->partitions.at[i];
-        json_int_t n = 0;
+        int n = 0;
+        if (!is_of(p, topic_id)) continue;
         for (uint32_t j = 0; j < p->replicas.n; j++) n += p->replicas.at[j].is_wanted;
-        if (is_of(p, topic_id) && n > most) most = n;
+        if (r.max == 0 || n < r.min) r.min = n;
+        if (n > r.max) r.max = n;
     }
-    return most;
+    return r;
 }
 
 json_t *status_topic_rows(const struct cluster_status_response *s)
@@ -433,11 +454,15 @@ json_t *status_topic_rows(const struct cluster_status_response *s)
                !status_is_first_of_topic(s, i + one.partitions.n))
             one.partitions.n++;
         struct status_counts c = status_count(&one, NULL);
+        struct status_replication r = status_replication(&one, NULL);
         json_t *o = json_object();
         put(o, "topic", show_text(p->topic));
         put(o, "topic_id", show_uuid(p->topic_id));
         put(o, "partitions", json_integer((json_int_t)c.partitions));
-        put(o, "replication", json_integer(replication(&one, &p->topic_id)));
+        put(o, "replication", json_integer(r.max));
+        put(o, "replication_min", json_integer(r.min));
+        put(o, "replication_range",
+            r.min < r.max ? json_sprintf("%d-%d", r.min, r.max) : json_sprintf("%d", r.max));
         put(o, "leaderless", json_integer((json_int_t)c.leaderless));
         put(o, "working", json_integer((json_int_t)c.working));
         put(o, "blocked", json_integer((json_int_t)c.blocked));
@@ -470,6 +495,9 @@ json_t *status_tree(const struct cluster_status_response *s)
     put(o, "controllers", status_controllers(s));
     put(o, "brokers", status_brokers(s));
     put(o, "security", security_view_tree(s));
+    put(o, "operations", operations_tree(s));
+    put(o, "transfer_bytes_per_second",
+        show_id(s->transfer_bytes_per_second > 0 ? (int64_t)s->transfer_bytes_per_second : -1));
     put(o, "partitions_settled", json_integer((json_int_t)c.settled));
     put(o, "partitions_working", json_integer((json_int_t)c.working));
     put(o, "partitions_blocked", json_integer((json_int_t)c.blocked));

@@ -16,7 +16,13 @@ json_t *status_brokers(const struct cluster_status_response *s);
  * its successor of the same name are two. */
 json_t *status_topics(const struct cluster_status_response *s);
 
+/* The brokers that the partition is assigned to, the preferred one first. */
+json_t *status_assignment(const struct cluster_status_partition *p);
+
 /* ---- rows of tables ---- */
+
+/* Adds an empty line and the table, unless there are no rows. */
+void status_add_table(struct config_text *text, json_t *take_rows, const struct column *columns);
 
 extern const struct column status_topic_columns[];
 extern const struct column status_controller_columns[];
@@ -42,6 +48,13 @@ json_t *status_replica_rows(const struct cluster_status_response *s, const struc
  * next and when. Words wrapped to `width`, 0 = no terminal, not at all. */
 void status_explain(const struct cluster_status_response *s, const struct uuid *topic_id,
                     size_t partitions_max, size_t width, struct config_text *out);
+
+/* The fewest and the most replicas that a partition is assigned. topic_id NULL: of all. */
+struct status_replication {
+    int min, max;
+};
+struct status_replication status_replication(const struct cluster_status_response *s,
+                                             const struct uuid *topic_id);
 
 struct status_counts {
     size_t partitions, settled, working, blocked, leaderless, deleting;

@@ -6,6 +6,7 @@
 #include "controller/cli/admin.h"
 #include "controller/cli/await.h"
 #include "controller/cli/cli.h"
+#include "controller/cli/operation_commands.h"
 #include "controller/cli/order.h"
 #include "controller/cli/status_view.h"
 #include "controller/cli/topic_config.h"
@@ -388,6 +389,14 @@ const struct command topic_commands[] = {
                   "flotilla topic grow orders 24 --wait\n",
       .options = grow_options,
       .run = run_grow },
+    { .group = "topic",
+      .name = "replication",
+      .positionals = "TOPIC REPLICAS",
+      .summary = "Change a topic's number of replicas",
+      .help = topic_replication_help,
+      .examples = topic_replication_examples,
+      .options = topic_replication_options,
+      .run = topic_replication_run },
     { .group = "topic",
       .name = "config",
       .positionals = "TOPIC",

@@ -315,7 +315,8 @@ void plan_partition(struct planning *g, const struct wanted_partition *p)
     enum membership_kind members = plan_members(g, p, leader);
     bury(g, p, leader);
     plan_catch_up(g, p, leader);
-    if (members != MEMBERSHIP_SETTLED) return;
+    if (members != MEMBERSHIP_SETTLED && members != MEMBERSHIP_WAITS) return;
+    if (plan_maintenance(g, p, leader) || members != MEMBERSHIP_SETTLED) return;
     plan_raise(g, p);
     plan_rebalance(g, p, leader);
 }

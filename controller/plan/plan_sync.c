@@ -48,18 +48,68 @@ void plan_catch_up(struct planning *g, const struct wanted_partition *p,
     }
 }
 
+static struct action transfer_to(const struct wanted_partition *p, const struct seen_leader *leader,
+                                 const struct wanted_replica *to)
+{
+    struct action x = planning_action(p, ACTION_TRANSFER);
+    x.replica_id = to->replica_id;
+    x.member_node = to->broker;
+    x.broker = leader->node_id;
+    x.term = leader->term;
+    x.configuration_index = leader->configuration_index;
+    return x;
+}
+
 void plan_rebalance(struct planning *g, const struct wanted_partition *p,
                     const struct seen_leader *leader)
 {
     if (g->s->rebalance == NULL) return;
     struct rebalance_schedule when = rebalance_schedule(g->s->rebalance, p, g->s, g->now_ms);
     if (when.due_ms == 0 || (when.is_backing_off && g->now_ms < when.due_ms)) return;
-    const struct wanted_replica *preferred = wanted_preferred(p);
-    struct action x = planning_action(p, ACTION_TRANSFER);
-    x.replica_id = preferred->replica_id;
-    x.member_node = preferred->broker;
-    x.broker = leader->node_id;
-    x.term = leader->term;
-    x.configuration_index = leader->configuration_index;
+    struct action x = transfer_to(p, leader, wanted_preferred(p));
     planning_take_at(g, &x, when.due_ms);
+}
+
+static bool can_take_over(const struct planning *g, const struct wanted_partition *p,
+                          const struct wanted_replica *r, const struct seen_leader *leader)
+{
+    const struct seen_member *m = seen_member_find(leader, r->replica_id);
+    return m != NULL && m->voter && seen_why_unfit(g->s, p, r) == NULL &&
+           seen_progress(g->s, p, r, leader) == PROGRESS_CAUGHT_UP;
+}
+
+static uint16_t *hand_overs_to(struct planning *g, int32_t broker)
+{
+    return &g->hand_overs[wanted_broker_find(g->w, broker) - g->w->brokers];
+}
+
+static size_t leaderships_of(struct planning *g, int32_t broker)
+{
+    return seen_broker_find(g->s, broker)->led_n + *hand_overs_to(g, broker);
+}
+
+bool plan_maintenance(struct planning *g, const struct wanted_partition *p,
+                      const struct seen_leader *leader)
+{
+    const struct wanted_replica *best = NULL;
+    bool has_other = false;
+    if (!wanted_replica_find(p, leader->replica_id)->is_in_maintenance || !leader->serving ||
+        !leader->configuration_committed)
+        return false;
+    for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++) {
+        if (r->fate != FATE_STAYS || r->is_in_maintenance) continue;
+        has_other = true;
+        if (can_take_over(g, p, r, leader) &&
+            (best == NULL || leaderships_of(g, r->broker) < leaderships_of(g, best->broker)))
+            best = r;
+    }
+    if (best != NULL) {
+        struct action x = transfer_to(p, leader, best);
+        ++*hand_overs_to(g, best->broker);
+        planning_take(g, &x);
+    } else if (has_other) {
+        planning_waits(g, "move leadership off broker %d once another replica can take over",
+                       (int)leader->node_id);
+    }
+    return has_other;
 }

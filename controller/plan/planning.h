@@ -14,7 +14,8 @@ struct planning {
     /* actions: NULL when explaining */
     struct action *out;
     size_t out_max, n;
-    uint16_t requests[LIMIT_BROKERS]; /* among them, by place in w->brokers */
+    uint16_t requests[LIMIT_BROKERS];   /* among them, by place in w->brokers */
+    uint16_t hand_overs[LIMIT_BROKERS]; /* leaderships that plan_maintenance gives to each */
     /* sentences: NULL when planning */
     struct verdict *verdict;
     char waits_for[192]; /* the first planning_waits */
@@ -67,6 +68,9 @@ void plan_catch_up(struct planning *g, const struct wanted_partition *p,
                    const struct seen_leader *leader);
 void plan_rebalance(struct planning *g, const struct wanted_partition *p,
                     const struct seen_leader *leader);
+/* plan_sync.c: moves leadership away from a broker in maintenance. False if it has nothing to do. */
+bool plan_maintenance(struct planning *g, const struct wanted_partition *p,
+                      const struct seen_leader *leader);
 /* plan_raise.c: the wish for -1 replicas can be fulfilled further. */
 void plan_raise(struct planning *g, const struct wanted_partition *p);
 

@@ -72,6 +72,7 @@ struct wanted_broker {
     struct placement_broker
         place; /* node id, rack; usable = active; replicas and leaders counted */
     bool held; /* a new folder under a known id: waits to be replaced */
+    bool is_in_maintenance;
     /* kept by the runner, not by the tables */
     size_t requests; /* that it has not answered yet */
     bool unreached;  /* there is no connection to it */

@@ -64,17 +64,22 @@ size_t wanted_same_topic(const struct wanted *w, size_t i)
     return n;
 }
 
+struct placement wanted_assignment(const struct wanted_partition *p)
+{
+    struct placement placed = { .n = 0 };
+    for (size_t i = 0; i < p->n && placed.n < LIMIT_REPLICATION; i++)
+        if (p->replicas[i].fate == FATE_STAYS) placed.brokers[placed.n++] = p->replicas[i].broker;
+    return placed;
+}
+
 void wanted_resume_placement(const struct wanted *w, struct uuid topic_id,
                              struct placement_broker *brokers, size_t n)
 {
     placement_begin_topic(brokers, n);
     for (size_t i = 0; i < w->partitions_n; i++) {
         const struct wanted_partition *p = &w->partitions[i];
-        struct placement placed = { .n = 0 };
         if (!uuid_equal(p->topic_id, topic_id)) continue;
-        for (size_t j = 0; j < p->n && placed.n < LIMIT_REPLICATION; j++)
-            if (p->replicas[j].fate == FATE_STAYS)
-                placed.brokers[placed.n++] = p->replicas[j].broker;
+        struct placement placed = wanted_assignment(p);
         placement_count_in_topic(brokers, n, &placed);
     }
 }
@@ -124,6 +129,7 @@ const char *seen_why_unfit(const struct seen *s, const struct wanted_partition *
 {
     const struct seen_broker *b = seen_broker_find(s, r->broker);
     const struct seen_replica *x = seen_replica_find(b, p->raft_group, r->replica_id);
+    if (r->is_in_maintenance) return "is in maintenance";
     if (b != NULL && b->is_disk_low) return "is low on disk space";
     return x != NULL && x->state == SEEN_DAMAGED ? "has a corrupt log" : NULL;
 }

@@ -32,6 +32,8 @@ bool wanted_topics_list(const struct wanted *w, struct arena *a, struct wanted_t
 const struct wanted_topic *wanted_topics_find(const struct wanted_topics *t, struct slice name);
 /* NULL: there is no such partition. `t` may be NULL. */
 const struct wanted_partition *wanted_topic_partition(const struct wanted_topic *t, int32_t number);
+/* The brokers of the replicas that stay, the preferred one first. */
+struct placement wanted_assignment(const struct wanted_partition *p);
 /* The first replica that stays: it should lead. */
 const struct wanted_replica *wanted_preferred(const struct wanted_partition *p);
 /* Why it would not keep a leadership, which would go to and fro: "has no room", "has a damaged copy"; or NULL. */

@@ -15,6 +15,7 @@
 
 #include "common/base/assert.h"
 #include "controller/plan/seen.h"
+#include "controller/reconcile/balancer.h"
 #include "controller/reconcile/reconciler_private.h"
 
 enum {
@@ -38,6 +39,7 @@ struct reconciler *reconciler_new(const struct reconciler_opts *opts)
     ASSERT(r != NULL);
     r->opts = *opts;
     r->cache = wanted_cache_new(&r->worklist.pending);
+    r->balancer = balancer_new(r);
     r->sweeps = 1;
     attempts_init(&r->attempts);
     ailments_init(&r->ailments, opts->replace_after_ms);
@@ -88,6 +90,7 @@ static void forget_past(struct reconciler *r)
 void reconciler_lead(struct reconciler *r)
 {
     r->leads = true;
+    r->leading_since_ms = reconciler_now_ms(r);
     forget_past(r);
     reconciler_poke(r);
 }
@@ -95,6 +98,7 @@ void reconciler_lead(struct reconciler *r)
 void reconciler_follow(struct reconciler *r)
 {
     r->leads = false;
+    balancer_stop(r->balancer);
     errands_forget(r);
     records_forget(r);
     forget_wishes(r);
@@ -107,6 +111,7 @@ void reconciler_free(struct reconciler *r)
 {
     if (r == NULL) return;
     reconciler_follow(r);
+    balancer_free(r->balancer);
     wanted_cache_free(r->cache);
     attempts_close(&r->attempts);
     ailments_close(&r->ailments);
@@ -394,6 +399,7 @@ static void on_next(struct env_timer *t)
     r->next_at_ms = 0;
     if (!r->leads || !metadata_group_leads(r->opts.metadata)) return;
     compare(r);
+    balancer_poke(r->balancer);
     r->opts.on_compared(r->opts.owner);
 }
 

@@ -10,6 +10,7 @@
 #include "controller/reconcile/sessions.h"
 #include "controller/state/metadata_group.h"
 
+struct balancer;
 struct reconciler;
 
 struct reconciler_opts {
@@ -40,6 +41,10 @@ void reconciler_on_peer_up(struct reconciler *r, struct process_id p);
 
 /* What should be, as of now. Borrowed until the next call of anything here. */
 const struct wanted *reconciler_wanted(struct reconciler *r);
+/* One partition of what reconciler_wanted returned last; NULL if there is none. */
+const struct wanted_partition *reconciler_partition(const struct reconciler *r,
+                                                    uint64_t raft_group);
+const struct balancer *reconciler_balancer(const struct reconciler *r);
 /* The brokers and their load, as query_placement returns them, without reading every replica.
  * False if the arena is full. */
 bool reconciler_placement(struct reconciler *r, struct arena *a, struct placement_broker **out,

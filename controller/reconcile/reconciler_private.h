@@ -27,6 +27,8 @@ struct election_wish {
 struct reconciler {
     struct reconciler_opts opts;
     bool leads;
+    uint64_t leading_since_ms;
+    struct balancer *balancer;
     struct attempts attempts;
     struct ailments ailments;
     struct rebalance rebalance;

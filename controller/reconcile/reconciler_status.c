@@ -17,6 +17,16 @@ const struct wanted *reconciler_wanted(struct reconciler *r)
     return &r->all;
 }
 
+const struct wanted_partition *reconciler_partition(const struct reconciler *r, uint64_t raft_group)
+{
+    return wanted_cache_partition(r->cache, raft_group);
+}
+
+const struct balancer *reconciler_balancer(const struct reconciler *r)
+{
+    return r->balancer;
+}
+
 bool reconciler_placement(struct reconciler *r, struct arena *a, struct placement_broker **out,
                           size_t *n)
 {

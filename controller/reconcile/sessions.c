@@ -21,7 +21,7 @@ struct report {
     struct seen_replica seen;
     struct seen_group group; /* if is_leader */
     bool is_leader;
-    uint64_t offset_end, size_bytes;
+    uint64_t offset_end, size_bytes, transferred_bytes;
     char *problem;
     bool is_mentioned; /* in the full heartbeat that is being taken */
     UT_hash_handle hh;
@@ -343,7 +343,9 @@ static bool take_replica(struct sessions *s, struct session *x,
     };
     r->is_leader = q->is_leader;
     r->offset_end = q->offset_end;
+    x->facts.size_bytes = x->facts.size_bytes - r->size_bytes + q->size_bytes;
     r->size_bytes = q->size_bytes;
+    r->transferred_bytes = q->transferred_bytes;
     r->is_mentioned = true;
     take_group(x, q, r);
     note_leader(s, x, r);
@@ -356,6 +358,7 @@ static bool take_replica(struct sessions *s, struct session *x,
 static void take_gone(struct sessions *s, struct session *x, struct report *r)
 {
     r->is_leader = false;
+    x->facts.size_bytes -= r->size_bytes;
     group_set_add(&s->changes.groups, r->key.raft_group);
     note_leader(s, x, r);
     report_free(x, r);
@@ -482,6 +485,7 @@ bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_gr
                                     .offset_end = r->offset_end,
                                     .last_index = r->seen.last_index,
                                     .size_bytes = r->size_bytes,
+                                    .transferred_bytes = r->transferred_bytes,
                                     .problem = r->problem };
     return true;
 }

@@ -48,6 +48,7 @@ struct session_facts {
     uint64_t heard_ms;        /* 0 = never since it registered */
     uint64_t disk_free_bytes; /* 0 while it takes no writes for want of room */
     uint64_t disk_total_bytes;
+    uint64_t size_bytes; /* of the logs of its replicas */
     bool is_disk_low;
     uint64_t image_version;  /* of the metadata that it serves from */
     uint64_t access_version; /* of the access tables that it enforces and has on disk */
@@ -70,6 +71,7 @@ void sessions_take_changes(struct sessions *s, struct group_changes *to);
 struct replica_report {
     enum seen_state state;
     uint64_t offset_end, last_index, size_bytes;
+    uint64_t transferred_bytes; /* of a snapshot that it is receiving */
     const char *problem;
 };
 bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_group,

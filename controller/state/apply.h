@@ -29,6 +29,7 @@ struct apply_result {
     uint64_t raft_group_first; /* create_topic, create_partitions: ids are consecutive */
     uint32_t partitions;       /* how many were made */
     uint64_t replica_id;       /* the replica made by replace_replica, recover, add_controller */
+    uint64_t operation_id;     /* that start_operation or end_operation started */
     int64_t producer_id_first; /* allocate_producer_ids */
     int32_t producer_ids;
     bool held; /* register_broker: its folder is new, it waits for replace_broker */

@@ -254,7 +254,7 @@ void apply_replace_broker(struct applying *a, const struct metadata_command_repl
     touch_nodes(a);
 }
 
-/* common/config/throttle.h describes these names. */
+/* common/config/rate_setting.h describes these names. */
 static void forget_settings_of(struct applying *a, int32_t node_id)
 {
     struct sql q = sql_begin(a->s, "DELETE FROM cluster_configs WHERE name GLOB '*@' || ?");

@@ -109,6 +109,7 @@ static void insert_operation(struct applying *a, const struct metadata_command_s
     sql_bind_int(&q, x->is_automatic);
     sql_bind_int(&q, x->started_ms);
     sql_run(&q);
+    a->out->operation_id = operation_id;
     touch_operation(a, x->kind);
 }
 

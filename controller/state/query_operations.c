@@ -57,6 +57,26 @@ const struct operation_row *operation_rows_find(const struct operation_rows *row
     return NULL;
 }
 
+const struct operation_row *operation_rows_find_topic(const struct operation_rows *rows,
+                                                      struct uuid topic_id)
+{
+    for (size_t i = 0; i < rows->n; i++) {
+        const struct operation_row *row = &rows->at[i];
+        if (row->outcome == OPERATION_RUNNING && uuid_equal(row->topic_id, topic_id)) return row;
+    }
+    return NULL;
+}
+
+bool query_has_running_operations(struct store *s)
+{
+    if (!has_tables(s)) return false;
+    struct sql q = sql_begin(s, "SELECT 1 FROM operations WHERE outcome = 0"
+                                " UNION ALL SELECT 1 FROM reassignments LIMIT 1");
+    bool exists = sql_row(&q);
+    sql_end(&q);
+    return exists;
+}
+
 /* ---- reassignments ---- */
 
 #define REASSIGNMENT_COLUMNS                                                                       \

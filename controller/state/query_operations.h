@@ -34,6 +34,11 @@ enum status query_operations(struct store *s, struct arena *a, struct operation_
 /* The running operation of that kind on that broker (-1 for none), or NULL. */
 const struct operation_row *operation_rows_find(const struct operation_rows *rows,
                                                 enum operation_kind kind, int32_t broker);
+/* The running replication change of that topic, or NULL. */
+const struct operation_row *operation_rows_find_topic(const struct operation_rows *rows,
+                                                      struct uuid topic_id);
+/* Whether any operation or reassignment is running. */
+bool query_has_running_operations(struct store *s);
 
 struct reassignment_row {
     uint64_t raft_group;

@@ -2,18 +2,37 @@
 
 #include "common/base/assert.h"
 #include "controller/state/query.h"
+#include "controller/state/query_operations.h"
 #include "controller/state/rows.h"
 
 struct collecting {
     struct store *s;
     struct arena *a;
+    struct operation_rows maintenances; /* those that run */
     struct wanted_partition *partitions;
     size_t n;
 };
 
 /* ---- partitions ---- */
 
-static void fill_replicas(const struct partition_row *row, struct wanted_partition *to)
+static enum status collecting_init(struct collecting *c, struct store *s, struct arena *a)
+{
+    struct operation_rows all;
+    enum status status = query_operations(s, a, &all);
+    *c = (struct collecting){ .s = s, .a = a, .maintenances.at = all.at };
+    for (size_t i = 0; i < all.n; i++)
+        if (all.at[i].kind == OPERATION_KIND_MAINTENANCE && all.at[i].outcome == OPERATION_RUNNING)
+            all.at[c->maintenances.n++] = all.at[i];
+    return status;
+}
+
+static bool is_under(const struct operation_rows *rows, enum operation_kind kind, int32_t broker)
+{
+    return operation_rows_find(rows, kind, broker) != NULL;
+}
+
+static void fill_replicas(const struct collecting *c, const struct partition_row *row,
+                          struct wanted_partition *to)
 {
     ASSERT(row->replicas_n <= PLAN_REPLICAS_MAX);
     to->n = row->replicas_n;
@@ -27,6 +46,7 @@ static void fill_replicas(const struct partition_row *row, struct wanted_partiti
             .created = r->created,
             .voter = r->voter,
             .refound_from = r->refound_from,
+            .is_in_maintenance = is_under(&c->maintenances, OPERATION_KIND_MAINTENANCE, r->broker),
         };
     }
 }
@@ -44,7 +64,7 @@ static bool add_partition(struct collecting *c, const struct topic_row *topic,
     to->deleting = topic->state == TOPIC_DELETING;
     to->founded = row->founded;
     to->replication_wish = topic->replication_wish;
-    fill_replicas(row, to);
+    fill_replicas(c, row, to);
     return true;
 }
 
@@ -63,20 +83,25 @@ static enum status add_topic(struct collecting *c, const struct topic_row *topic
 static enum status add_brokers(struct store *s, struct arena *a, struct wanted *out)
 {
     struct broker_rows rows;
+    struct operation_rows operations;
     enum status status = query_brokers_and_load(s, a, &rows);
+    if (status == STATUS_OK) status = query_operations(s, a, &operations);
     if (status != STATUS_OK) return status;
     struct wanted_broker *to = arena_array(a, rows.n, sizeof *to);
     if (to == NULL) return STATUS_NO_MEMORY;
     for (size_t i = 0; i < rows.n; i++) {
         const struct broker_row *row = &rows.at[i];
         if (row->state == BROKER_REMOVED) continue;
+        bool is_closed = is_under(&operations, OPERATION_KIND_DECOMMISSION, row->node_id);
         to[out->brokers_n++] = (struct wanted_broker){
             .place = { .node_id = row->node_id,
                        .rack = row->rack,
-                       .usable = row->state == BROKER_ACTIVE,
+                       .usable = row->state == BROKER_ACTIVE && !is_closed,
+                       .is_closed = is_closed,
                        .replicas = row->replicas,
                        .leaders = row->leaders },
             .held = row->state == BROKER_HELD,
+            .is_in_maintenance = is_under(&operations, OPERATION_KIND_MAINTENANCE, row->node_id),
         };
     }
     out->brokers = to;
@@ -110,9 +135,10 @@ enum status query_wanted_tombstones(struct store *s, struct arena *a, uint64_t r
 
 enum status query_wanted(struct store *s, struct arena *a, struct wanted *out)
 {
-    struct collecting c = { .s = s, .a = a };
+    struct collecting c;
     struct topic_rows topics;
-    enum status status = query_topics(s, a, &topics);
+    enum status status = collecting_init(&c, s, a);
+    if (status == STATUS_OK) status = query_topics(s, a, &topics);
     for (size_t i = 0; status == STATUS_OK && i < topics.n; i++)
         status = add_topic(&c, &topics.at[i], 0, SIZE_MAX);
     *out = (struct wanted){ .partitions = c.partitions, .partitions_n = c.n };
@@ -124,8 +150,9 @@ enum status query_wanted(struct store *s, struct arena *a, struct wanted *out)
 enum status query_wanted_topic(struct store *s, struct arena *a, const struct topic_row *topic,
                                int32_t first, size_t max, struct wanted *out)
 {
-    struct collecting c = { .s = s, .a = a };
-    enum status status = add_topic(&c, topic, first, max);
+    struct collecting c;
+    enum status status = collecting_init(&c, s, a);
+    if (status == STATUS_OK) status = add_topic(&c, topic, first, max);
     out->partitions = c.partitions;
     out->partitions_n = c.n;
     return status;

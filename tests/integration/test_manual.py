@@ -86,7 +86,8 @@ def brokers_of_orders(cluster):
 
 def test_every_operations_page_is_followed_by_a_test():
     pages = {page.stem for page in (ROOT / "docs/operations").glob("*.md")}
-    followed = set(re.findall(r'with Page\("([\w-]+)"', (ROOT / "tests/integration/test_manual.py").read_text()))
+    tests = "".join(path.read_text() for path in (ROOT / "tests/integration").glob("test_*.py"))
+    followed = set(re.findall(r'\bPage\("([\w-]+)"', tests))
     assert pages - followed == {"upgrades"}  # tests/upgrade follows that one
 
 
@@ -126,11 +127,9 @@ def test_lagging_group_is_found_and_reset(start_cluster):
 
 
 @pytest.mark.full
-def test_deployment_files_are_valid_and_brokers_can_be_added_and_removed(start_cluster, tmp_path):
-    cluster = start_cluster(3, 4, settings=["brokers:offsets.topic.num.partitions=2"])
+def test_deployment_files_are_valid(start_cluster, tmp_path):
+    cluster = start_cluster(3, 1)
     create_orders(cluster)
-    cluster.flotilla("group", "reset", "billing", "orders")
-    cluster.flotilla("topic", "create", "events", "--place", "3,1,2", "--place", "1,2,3", "--wait")
     with Page("deployment", cluster) as page:
         # The installation needs root and changes the machine, so only its syntax is checked.
         subprocess.run(["bash", "-n", "-c", page.take("sudo cmake --install")], check=True)
@@ -139,17 +138,6 @@ def test_deployment_files_are_valid_and_brokers_can_be_added_and_removed(start_c
         page.replacements["/etc/flotilla"] = tmp_path
         assert "zone-a" in page.run("--check-config")
         page.run("controller verify")
-        page.run("partition reassign orders-0")
-        assert brokers_of_orders(cluster) == {1, 2, 4}
-        page.run("--argjson old 3")
-        # The page leaves the partitions that broker 4 already had to the operator.
-        for partition in cluster.topic("__consumer_offsets")["partitions"]:
-            if {3, 4} <= {replica["broker"] for replica in partition["replicas"]}:
-                name = f"__consumer_offsets-{partition['partition']}"
-                cluster.flotilla("partition", "reassign", name, "--brokers", "1,2,4", "--wait")
-        cluster["broker3"].stop()
-        wait_for_broker_state(cluster, 3, "silent")
-        page.run("broker remove 3")
     assert_healthy_with_all_records(cluster)
 
 
