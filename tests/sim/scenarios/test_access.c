@@ -1,0 +1,501 @@
+/* Users and ACLs change while processes crash and the network is partitioned.
+ *
+ * Once a change is acknowledged and a broker has reported it, that broker allows nothing that the
+ * change forbids, also after a power loss. It still allows what was granted and never revoked. The
+ * checker asks each broker's own authorizer and authenticator after every millisecond of a request
+ * and every tenth of a pause. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "broker/broker.h"
+#include "common/rpc/gate.h"
+#include "common/security/access_responses.h"
+#include "common/security/authenticator.h"
+#include "common/security/authorizer.h"
+#include "controller/controller.h"
+#include "proto/gen/api.h"
+#include "tests/sim/cluster/flotilla_kafka_private.h"
+#include "tests/sim/cluster/flotilla_story.h"
+#include "tests/sim/cluster/sim_secure.h"
+
+enum { CONTROLLERS = 3, BROKERS = 3, GRANTS_MAX = 64, STEPS = 40, REQUEST_MS = 4000 };
+
+/* A right of the user "u<index>". It is granted once and revoked at most once, so a request that
+ * takes effect long after its timeout cannot undo a later one. */
+enum grant_kind {
+    GRANT_PASSWORD,         /* revoked by deleting the credential */
+    GRANT_ACL,              /* Read on a topic, revoked by deleting the ACL */
+    GRANT_ACL_UNTIL_DENIED, /* the same, revoked by adding a Deny */
+    GRANT_KINDS
+};
+
+struct grant {
+    enum grant_kind kind;
+    char principal[16];
+    /* Versions of the tables that include the acknowledged change; 0 without an acknowledgement. */
+    uint64_t granted, revoked;
+    bool is_revoking; /* a revocation was sent, whatever became of it */
+};
+
+struct story {
+    struct flotilla *f;
+    struct kafka *k;
+    struct grant grants[GRANTS_MAX];
+    size_t grants_n;
+    uint64_t reported[BROKERS + 1]; /* the highest version that a controller has heard from each */
+    size_t revocations_checked;
+    struct kafka_request request;
+    struct buf *response;
+};
+
+static struct sim_secure tls[FLOTILLA_NODES + 1];
+
+static void install_tls(int node, struct env *env)
+{
+    sim_secure_install(&tls[node], env);
+}
+
+static void story_begin(struct story *s, uint64_t seed, enum secure_mode mode,
+                        const char *super_users)
+{
+    struct flotilla_opts opts = { .controllers = CONTROLLERS,
+                                  .brokers = BROKERS,
+                                  .broker_sets = { "authorization=enforce", super_users },
+                                  .before_open = install_tls };
+    for (int node = 1; node <= FLOTILLA_NODES; node++) {
+        struct process_id process = { .node_id = node, .role = PROCESS_CONTROLLER };
+        if (node >= BROKER(1))
+            process = (struct process_id){ .node_id = node - BROKER(0), .role = PROCESS_BROKER };
+        tls[node] = (struct sim_secure){ .secure.mode = mode,
+                                         .certificate.identity = secure_peer_of_process(process) };
+    }
+    *s = (struct story){ .f = flotilla_new(seed, &opts) };
+    flotilla_start_all(s->f);
+    flotilla_settle(s->f, 20000);
+    s->k = kafka_new(s->f, "admin", (int[]){ 1, 2, 3, 0 });
+}
+
+static void begin_secured(struct story *s, uint64_t seed)
+{
+    story_begin(s, seed, SECURE_REQUIRE, "super_users=User:ANONYMOUS");
+}
+
+static struct slice user_of(const struct grant *g)
+{
+    return slice_of_text(g->principal + strlen("User:"));
+}
+
+/* ---- the checker ---- */
+
+static bool allows(const struct broker *b, const struct grant *g)
+{
+    if (g->kind == GRANT_PASSWORD)
+        return authenticator_credential(gate_authenticator(service_gate(b->node.service)),
+                                        user_of(g), AUTH_SCRAM_SHA_256) != NULL;
+    struct principal principal;
+    assert_true(principal_init(&principal, PRINCIPAL_USER, user_of(g)));
+    struct authorizer_client client = { .principal = &principal, .ip = &(struct env_ip){ { 0 } } };
+    struct authorizer_action read = { .operation = ACL_OP_READ,
+                                      .resource_type = ACL_RESOURCE_TOPIC,
+                                      .resource_name = slice_of_text("orders") };
+    return authorizer_decide(service_authorizer(b->node.service), &client, &read).verdict !=
+           AUTHORIZER_DENIED;
+}
+
+static uint64_t latest_version(struct story *s)
+{
+    uint64_t latest = 0;
+    for (int n = 1; n <= CONTROLLERS; n++) {
+        const struct controller *c = flotilla_controller(s->f, n);
+        uint64_t version = c != NULL ? access_version(c->access) : 0;
+        if (version > latest) latest = version;
+    }
+    return latest;
+}
+
+static void note_reports(struct story *s, int broker)
+{
+    for (int n = 1; n <= CONTROLLERS; n++) {
+        const struct controller *c = flotilla_controller(s->f, n);
+        struct session_facts facts;
+        if (c != NULL && sessions_find(c->sessions, broker, &facts) &&
+            facts.access_version > s->reported[broker])
+            s->reported[broker] = facts.access_version;
+    }
+}
+
+static void check_grant(struct story *s, int broker, const struct grant *g)
+{
+    const struct broker *b = flotilla_broker(s->f, broker);
+    bool has_tables = cluster_access(b->cluster) != NULL;
+    bool is_revoked = g->revoked != 0 && s->reported[broker] >= g->revoked;
+    bool is_granted = g->granted != 0 && s->reported[broker] >= g->granted && !g->is_revoking;
+    s->revocations_checked += is_revoked;
+    if ((is_revoked || !has_tables) && allows(b, g))
+        fail_msg("broker %d allows %s, whose right is revoked or unknown", broker, g->principal);
+    if (is_granted && has_tables && !allows(b, g))
+        fail_msg("broker %d has lost the right of %s", broker, g->principal);
+}
+
+static void check(struct story *s)
+{
+    for (int broker = 1; broker <= BROKERS; broker++) {
+        note_reports(s, broker);
+        for (size_t i = 0; i < s->grants_n && flotilla_is_alive(s->f, BROKER(broker)); i++)
+            check_grant(s, broker, &s->grants[i]);
+    }
+}
+
+static void run_checked(struct story *s, uint64_t ms)
+{
+    for (uint64_t passed = 0; passed < ms; passed += 10) {
+        flotilla_run(s->f, 10);
+        check(s);
+    }
+}
+
+static bool all_have_reported(void *arg)
+{
+    struct story *s = arg;
+    check(s);
+    for (int broker = 1; broker <= BROKERS; broker++)
+        if (s->reported[broker] < latest_version(s)) return false;
+    return true;
+}
+
+/* ---- requests ---- */
+
+static void on_response(struct kafka_request *r, enum status result, struct reader *body)
+{
+    struct story *s = CONTAINER_OF(r, struct story, request);
+    if (result == STATUS_OK) s->response = buf_copy(NULL, read_rest(body));
+}
+
+/* Returns the response, or NULL. The caller releases it. */
+static struct buf *send_and_wait(struct story *s, struct writer *take_w)
+{
+    s->response = NULL;
+    kafka_send(&s->request, take_w, REQUEST_MS, on_response);
+    while (s->request.is_running) {
+        flotilla_run(s->f, 1);
+        check(s);
+    }
+    return s->response;
+}
+
+/* The three responses start alike: the throttle time, then one result. */
+static bool is_acknowledged(struct story *s, struct writer *take_w, struct slice user)
+{
+    struct buf *response = send_and_wait(s, take_w);
+    if (response == NULL) return false;
+    struct reader r = reader_of(buf_slice(response));
+    (void)read_int32(&r);
+    assert_int_equal(read_uvarint(&r), 1 + 1);
+    if (!slice_is_null(user)) assert_true(slice_equal(read_string(&r, WIRE_COMPACT), user));
+    int16_t error_code = read_int16(&r);
+    assert_true(reader_ok(&r));
+    buf_unref(response);
+    return error_code == 0;
+}
+
+static bool create_acl(struct story *s, int via, const struct grant *g,
+                       enum acl_permission permission)
+{
+    struct create_acls_creation acl = { .resource_type = ACL_RESOURCE_TOPIC,
+                                        .resource_name = slice_of_text("orders"),
+                                        .pattern_type = ACL_PATTERN_LITERAL,
+                                        .principal = slice_of_text(g->principal),
+                                        .host = slice_of_text(ACL_WILDCARD),
+                                        .operation = ACL_OP_READ,
+                                        .permission = (int8_t)permission };
+    struct create_acls_request q = { .creations = { .at = &acl, .n = 1 } };
+    struct writer w;
+    kafka_begin(s->k, &s->request, (size_t)via - 1, API_CREATE_ACLS, &w);
+    create_acls_request_encode(&w, s->request.version, &q);
+    return is_acknowledged(s, &w, SLICE_NULL);
+}
+
+static bool delete_acls(struct story *s, int via, const struct grant *g)
+{
+    struct delete_acls_filter filter = { .resource_type = ACL_RESOURCE_ANY,
+                                         .pattern_type = ACL_PATTERN_ANY,
+                                         .principal = slice_of_text(g->principal),
+                                         .operation = ACL_OP_ANY,
+                                         .permission = ACL_PERMISSION_ANY };
+    struct delete_acls_request q = { .filters = { .at = &filter, .n = 1 } };
+    struct writer w;
+    kafka_begin(s->k, &s->request, (size_t)via - 1, API_DELETE_ACLS, &w);
+    delete_acls_request_encode(&w, s->request.version, &q);
+    return is_acknowledged(s, &w, SLICE_NULL);
+}
+
+/* Deletes the credential of a grant that is being revoked, and otherwise sets it. */
+static bool alter_user(struct story *s, int via, const struct grant *g)
+{
+    static const uint8_t salted_password[32];
+    struct alter_user_scram_credentials_deletion deletion = { user_of(g), SCRAM_SHA_256 };
+    struct alter_user_scram_credentials_upsertion upsertion = {
+        .name = user_of(g),
+        .mechanism = SCRAM_SHA_256,
+        .iterations = SCRAM_ITERATIONS_MIN,
+        .salt = slice_of_text("salt"),
+        .salted_password = slice_of(salted_password, sizeof salted_password),
+    };
+    struct alter_user_scram_credentials_request q = {
+        .deletions = { .at = &deletion, .n = g->is_revoking },
+        .upsertions = { .at = &upsertion, .n = !g->is_revoking },
+    };
+    struct writer w;
+    kafka_begin(s->k, &s->request, (size_t)via - 1, API_ALTER_USER_SCRAM_CREDENTIALS, &w);
+    alter_user_scram_credentials_request_encode(&w, s->request.version, &q);
+    return is_acknowledged(s, &w, user_of(g));
+}
+
+/* No process ends during a request, so the controller that acknowledged it still has the change. */
+static struct grant *grant(struct story *s, int via, enum grant_kind kind)
+{
+    assert_true(s->grants_n < GRANTS_MAX);
+    struct grant *g = &s->grants[s->grants_n];
+    g->kind = kind;
+    (void)snprintf(g->principal, sizeof g->principal, "User:u%u", (unsigned)s->grants_n++);
+    if (kind == GRANT_PASSWORD ? alter_user(s, via, g)
+                               : create_acl(s, via, g, ACL_PERMISSION_ALLOW))
+        g->granted = latest_version(s);
+    return g;
+}
+
+static void revoke_grant(struct story *s, int via, struct grant *g)
+{
+    g->is_revoking = true;
+    bool is_done = g->kind == GRANT_PASSWORD ? alter_user(s, via, g)
+                   : g->kind == GRANT_ACL    ? delete_acls(s, via, g)
+                                             : create_acl(s, via, g, ACL_PERMISSION_DENY);
+    if (is_done) g->revoked = latest_version(s);
+}
+
+/* ---- faults ---- */
+
+static void restart(struct story *s, int node)
+{
+    if (flotilla_is_alive(s->f, node)) flotilla_kill(s->f, node, SIM_POWER_LOSS);
+    flotilla_start(s->f, node);
+    check(s);
+}
+
+static void isolate_from_controllers(struct story *s, int node)
+{
+    for (int n = 1; n <= CONTROLLERS; n++)
+        if (CONTROLLER(n) != node)
+            sim_cut(flotilla_process(s->f, node), flotilla_process(s->f, CONTROLLER(n)),
+                    SIM_BOTH_WAYS);
+}
+
+static void stop_controllers(struct story *s)
+{
+    for (int n = 1; n <= CONTROLLERS; n++)
+        if (flotilla_is_alive(s->f, CONTROLLER(n)))
+            flotilla_kill(s->f, CONTROLLER(n), SIM_POWER_LOSS);
+}
+
+static void corrupt_image(struct story *s, int broker)
+{
+    flotilla_kill(s->f, BROKER(broker), SIM_POWER_LOSS);
+    sim_disk_flip(flotilla_disk(s->f, BROKER(broker)), "data/image", 40, 0);
+    restart(s, BROKER(broker));
+}
+
+static int pick(struct story *s, int n)
+{
+    return 1 + (int)sim_random(flotilla_sim(s->f), (uint64_t)n);
+}
+
+static void inject_fault(struct story *s)
+{
+    int broker = pick(s, BROKERS), leader = flotilla_leader(s->f);
+    switch (pick(s, 12)) {
+    case 1: restart(s, BROKER(broker)); break;
+    case 2: restart(s, CONTROLLER(leader != 0 ? leader : 1)); break;
+    case 3:
+        isolate_from_controllers(s, BROKER(broker));
+        restart(s, BROKER(broker));
+        break;
+    case 4: isolate_from_controllers(s, CONTROLLER(leader != 0 ? leader : 1)); break;
+    case 5:
+        stop_controllers(s);
+        restart(s, BROKER(broker));
+        run_checked(s, 200);
+        flotilla_start_all(s->f);
+        break;
+    case 6:
+        if (s->reported[broker] != 0) corrupt_image(s, broker);
+        break;
+    default: sim_heal_all(flotilla_sim(s->f)); break;
+    }
+}
+
+/* ---- tests ---- */
+
+static void change_under_faults(void *arg, uint64_t seed)
+{
+    struct story s;
+    begin_secured(&s, seed);
+    for (enum grant_kind kind = 0; kind < GRANT_KINDS; kind++)
+        revoke_grant(&s, 1, grant(&s, 1, kind));
+    for (int step = 0; step < STEPS; step++) {
+        struct grant *g = &s.grants[pick(&s, (int)s.grants_n) - 1];
+        if (g->granted != 0 && !g->is_revoking)
+            revoke_grant(&s, pick(&s, BROKERS), g);
+        else
+            grant(&s, pick(&s, BROKERS), (enum grant_kind)(pick(&s, GRANT_KINDS) - 1));
+        inject_fault(&s);
+        run_checked(&s, (uint64_t)pick(&s, 500));
+    }
+    sim_heal_all(flotilla_sim(s.f));
+    flotilla_settle(s.f, 60000);
+    WANT(s.f, flotilla_run_until(s.f, all_have_reported, &s, 60000));
+    assert_true(s.revocations_checked > 0);
+    end(s.f, s.k);
+}
+
+static void no_broker_allows_what_a_reported_change_forbids(void **state)
+{
+    sim_for_seeds(1, 3, change_under_faults, NULL);
+}
+
+static void a_change_is_acknowledged_when_all_live_brokers_have_reported_it(void **state)
+{
+    struct story s;
+    begin_secured(&s, 1);
+    sim_link_delay(flotilla_process(s.f, BROKER(3)),
+                   flotilla_process(s.f, CONTROLLER(flotilla_leader(s.f))), SIM_BOTH_WAYS,
+                   (struct sim_range){ 100000, 100000 });
+    uint64_t started_ms = sim_now_ms(flotilla_sim(s.f));
+    assert_true(grant(&s, 1, GRANT_ACL)->granted != 0);
+    assert_true(all_have_reported(&s));
+    assert_true(sim_now_ms(flotilla_sim(s.f)) - started_ms < 1000);
+    end(s.f, s.k);
+}
+
+static void a_broker_with_a_full_disk_enforces_a_change_but_does_not_report_it(void **state)
+{
+    struct story s;
+    begin_secured(&s, 1);
+    struct grant *g = grant(&s, 1, GRANT_ACL);
+    struct sim_disk *disk = flotilla_disk(s.f, BROKER(3));
+    sim_disk_set_others(disk, sim_disk_options(disk)->size_bytes - sim_disk_used(disk));
+    revoke_grant(&s, 1, g);
+    assert_true(g->revoked != 0);
+    assert_false(allows(flotilla_broker(s.f, 3), g));
+    assert_true(s.reported[3] < g->revoked);
+    WANT(s.f,
+         sim_process_trace_count(flotilla_process(s.f, CONTROLLER(flotilla_leader(s.f))),
+                                 "has not confirmed a change of users, ACLs or quotas broker=3") ==
+             1);
+    sim_disk_set_others(disk, 0);
+    WANT(s.f, flotilla_run_until(s.f, all_have_reported, &s, 20000));
+    end(s.f, s.k);
+}
+
+static bool answers_metadata(struct story *s, int broker)
+{
+    struct writer w;
+    kafka_begin(s->k, &s->request, (size_t)broker - 1, API_METADATA, &w);
+    kafka_metadata_encode(&w, s->request.version, "orders");
+    struct buf *response = send_and_wait(s, &w);
+    buf_unref(response);
+    return response != NULL;
+}
+
+static void a_broker_without_a_readable_image_closes_connections_until_it_has_one(void **state)
+{
+    struct story s;
+    story_begin(&s, 1, SECURE_REQUIRE, NULL);
+    flotilla_run(s.f, 1000);
+    stop_controllers(&s);
+    corrupt_image(&s, 1);
+    flotilla_kill(s.f, BROKER(2), SIM_POWER_LOSS);
+    sim_disk_remove(flotilla_disk(s.f, BROKER(2)), "data/image");
+    restart(&s, BROKER(2));
+    restart(&s, BROKER(3));
+    flotilla_run(s.f, 1000);
+    for (int broker = 1; broker <= BROKERS; broker++) {
+        assert_int_equal(flotilla_node_is_ready(s.f, BROKER(broker)), broker == 3);
+        assert_int_equal(answers_metadata(&s, broker), broker == 3);
+    }
+    flotilla_start_all(s.f);
+    flotilla_settle(s.f, 20000);
+    assert_true(answers_metadata(&s, 1) && answers_metadata(&s, 2));
+    end(s.f, s.k);
+}
+
+static bool knows_users(void *broker)
+{
+    return !access_lacks_credentials(cluster_access(((struct broker *)broker)->cluster));
+}
+
+static void credentials_cross_a_network_only_with_tls(void **state)
+{
+    struct story s;
+    story_begin(&s, 1, SECURE_ACCEPT, "super_users=User:ANONYMOUS");
+    struct grant *acl = grant(&s, 1, GRANT_ACL);
+    struct grant user = { .kind = GRANT_PASSWORD, .principal = "User:alice" };
+    assert_true(alter_user(&s, 1, &user));
+    struct broker *b = flotilla_broker(s.f, 1);
+    assert_true(allows(b, acl));
+    assert_false(allows(b, &user));
+    assert_true(slice_is_null(access_secret(cluster_access(b->cluster))));
+    assert_int_equal(sim_process_trace_count(flotilla_process(s.f, BROKER(1)),
+                                             "users cannot log in"),
+                     1);
+
+    tls[BROKER(1)].secure.mode = SECURE_DIAL;
+    WANT(s.f, flotilla_run_until(s.f, knows_users, b, 60000));
+    assert_true(allows(b, &user));
+    end(s.f, s.k);
+}
+
+static bool controller_1_leads(void *f)
+{
+    return flotilla_leader(f) == 1;
+}
+
+static void recovery_from_one_controller_keeps_every_grant_and_revocation(void **state)
+{
+    struct story s;
+    char text[2048];
+    begin_secured(&s, 1);
+    for (enum grant_kind kind = 0; kind < GRANT_KINDS; kind++) {
+        grant(&s, 1, kind);
+        revoke_grant(&s, 2, grant(&s, 3, kind));
+    }
+    run_checked(&s, 1000);
+    stop_controllers(&s);
+    WANT(s.f, flotilla_recover(s.f, CONTROLLER(1), text));
+    flotilla_start(s.f, CONTROLLER(1));
+    WANT(s.f, flotilla_run_until(s.f, controller_1_leads, s.f, 20000));
+    run_checked(&s, 15000);
+    assert_true(grant(&s, 1, GRANT_ACL)->granted != 0); /* now brokers have the recovered tables */
+    WANT(s.f, flotilla_run_until(s.f, all_have_reported, &s, 20000));
+    for (size_t i = 0; i < s.grants_n; i++)
+        assert_int_equal(allows(flotilla_broker(s.f, 2), &s.grants[i]), !s.grants[i].is_revoking);
+    end(s.f, s.k);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(no_broker_allows_what_a_reported_change_forbids),
+        cmocka_unit_test(a_change_is_acknowledged_when_all_live_brokers_have_reported_it),
+        cmocka_unit_test(a_broker_with_a_full_disk_enforces_a_change_but_does_not_report_it),
+        cmocka_unit_test(a_broker_without_a_readable_image_closes_connections_until_it_has_one),
+        cmocka_unit_test(credentials_cross_a_network_only_with_tls),
+        cmocka_unit_test(recovery_from_one_controller_keeps_every_grant_and_revocation),
+    };
+    if (getenv("SIM_TEST") != NULL) cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
