@@ -134,9 +134,9 @@ static uint64_t postponed_us(const struct watch *w, uint64_t now_us)
 
 /* ---- the access tables ---- */
 
-/* The SCRAM keys allow guessing passwords offline and posing as a broker, so they never cross a
- * network in plaintext. Loopback is trusted so that a local cluster can use SASL without
- * certificates. */
+/* The SCRAM keys allow guessing passwords offline and posing as a broker, so claiming to be a
+ * broker is not enough to receive them. Loopback is trusted so that a local cluster can use SASL
+ * without certificates. */
 static bool may_have_credentials(const struct caller *caller)
 {
     return caller->secure.kind == SECURE_PEER_BROKER || env_ip_is_loopback(&caller->ip);

@@ -9,6 +9,7 @@ import subprocess
 
 import pytest
 from cluster import eventually
+from secure_cluster import SecureCluster
 from test_manual import Page
 from wire import Connection
 
@@ -423,6 +424,19 @@ def test_a_terminal_is_prompted_twice_without_echo(shared_cluster, repeated, sta
     os.close(theirs)
 
 
+def test_changes_are_audited_with_their_principal_and_without_secrets(tmp_path):
+    audit = tmp_path / "audit.jsonl"
+    with SecureCluster(tmp_path / "cluster", settings=[f"controllers:audit_file={audit}"]) as cluster:
+        cluster.flotilla("user", "create", "alice", stdin="planted-password\n")
+        cluster.flotilla("acl", "add", "alice", "--operation", "read", "--topic", "orders")
+        cluster.flotilla("quota", "set", "--for-user", "alice", "producer_byte_rate=1000")
+        assert cluster.run("acl", "delete", "alice", "--all", "--certs", cluster.issue_user("alice")).returncode == 1
+        assert len(cluster.ask("acl", "list")) == 1
+    for detail in ("set SCRAM-SHA-512", "Allow User:alice Read on Topic", "set producer_byte_rate=1000 for user=alice"):
+        assert any(detail in line and "Admin:admin" in line for line in audit.read_text().splitlines())
+    assert "planted-password" not in audit.read_text()
+
+
 def test_a_broker_that_misses_a_change_is_named_until_it_has_it(start_cluster):
     cluster = start_cluster()
     cluster["broker1"].pause()
@@ -430,6 +444,7 @@ def test_a_broker_that_misses_a_change_is_named_until_it_has_it(start_cluster):
     assert done.returncode == 0
     assert "broker 1 has not confirmed the change" in done.stderr
     assert "access stale" in cluster.flotilla("broker", "list")
+    assert "access stale" in cluster.run("cluster", "status").stdout
     cluster["broker1"].resume()
     eventually("the broker has the change", lambda: not cluster.ask("broker", "list")[0]["is_access_stale"])
 
