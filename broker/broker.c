@@ -20,6 +20,7 @@
 #include "broker/metadata/auto_create.h"
 #include "broker/metadata/topic_traffic.h"
 #include "broker/partition/compactor.h"
+#include "broker/transactions/transaction_coordinator.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 #include "common/net/allow.h"
@@ -46,6 +47,7 @@ static void on_leadership(void *owner, struct partition *p)
 {
     struct broker *b = owner;
     if (b->coordinator != NULL) coordinator_on_change(b->coordinator, p);
+    if (b->transactions != NULL) transaction_coordinator_on_change(b->transactions, p);
     if (b->agent != NULL) agent_on_leadership(b->agent, p);
 }
 
@@ -53,14 +55,15 @@ static void on_state(void *owner, struct partition *p)
 {
     struct broker *b = owner;
     if (b->coordinator != NULL) coordinator_on_change(b->coordinator, p);
+    if (b->transactions != NULL) transaction_coordinator_on_change(b->transactions, p);
     if (b->agent != NULL) agent_on_state(b->agent, p);
 }
 
 static const struct content_type *content_of(struct uuid topic_id)
 {
     switch (internal_topic_of(topic_id)) {
-    case INTERNAL_TOPIC_NONE:
-    case INTERNAL_TOPIC_TRANSACTION_STATE: return NULL;
+    case INTERNAL_TOPIC_NONE: return NULL;
+    case INTERNAL_TOPIC_TRANSACTION_STATE: return &transaction_store_content;
     case INTERNAL_TOPIC_CONSUMER_OFFSETS: return &ledger_content;
     }
     UNREACHABLE();
@@ -254,6 +257,29 @@ static enum status open_agent(struct broker *b, struct err *err)
                      &b->agent, err);
 }
 
+static void open_transactions(struct broker *b)
+{
+    b->leader_channel = leader_channel_new(&(struct leader_channel_opts){
+        .env = b->env,
+        .mesh = b->node.mesh,
+        .cluster = b->cluster,
+        .catalog = b->catalog,
+        .self = b->config->node_id,
+    });
+    b->transactions = transaction_coordinator_new(&(struct transaction_coordinator_opts){
+        .env = b->env,
+        .account = &b->node.account,
+        .metrics = b->node.metrics,
+        .catalog = b->catalog,
+        .cluster = b->cluster,
+        .channel = b->leader_channel,
+        .producer_ids = agent_producer_ids(b->agent),
+        .timeout_max_ms = b->config->transaction_timeout_max_ms,
+        .id_expiration_ms = b->config->transactional_id_expiration_ms,
+    });
+    b->txn_verifier = transaction_coordinator_verifier(b->transactions);
+}
+
 static enum status open_listeners(struct broker *b, struct err *err)
 {
     enum status s = STATUS_OK;
@@ -303,6 +329,7 @@ enum status broker_open(struct env *env, const struct config_broker *config, str
     if (s != STATUS_OK) return s;
     TRACE_INFO(env->trace, "starting broker=%d start_counter=%llu", config->node_id,
                (unsigned long long)b->node.identity.boot);
+    open_transactions(b);
     broker_admission_configure(b);
     broker_metrics_open(b);
     agent_start(b->agent);
@@ -355,6 +382,8 @@ static void on_replicas_closed(void *owner)
     struct broker *b = owner;
     lag_end(b->lag);
     coordinator_end(b->coordinator);
+    transaction_coordinator_end(b->transactions);
+    leader_channel_end(b->leader_channel);
     catalog_end(b->catalog);
     client_close(b->forward_client, on_part_closed, b);
 }
@@ -388,6 +417,8 @@ void broker_free(struct broker *b)
     coordinator_free(b->coordinator);
     compactor_free(b->compactor);
     catalog_free(b->catalog);
+    transaction_coordinator_free(b->transactions);
+    leader_channel_free(b->leader_channel);
     cluster_free(b->cluster);
     client_free(b->client);
     client_free(b->poll_client);

@@ -13,6 +13,8 @@ struct auto_create;
 struct coordinator;
 struct lag;
 struct fetch_sessions;
+struct leader_channel;
+struct transaction_coordinator;
 struct topic_traffic;
 
 struct broker {
@@ -31,6 +33,8 @@ struct broker {
     struct client *client, *poll_client, *forward_client;
     struct agent *agent;
     struct auto_create *auto_create;
+    struct leader_channel *leader_channel;
+    struct transaction_coordinator *transactions;
     struct coordinator *coordinator; /* of consumer groups */
     struct lag *lag;                 /* theirs, for the metrics */
     struct fetch_sessions *fetch_sessions;

@@ -343,7 +343,8 @@ static void turn_classic(struct consumer_group *cg)
  * what is stored; once that is known: a store of before may still arrive. */
 static void fall_back(struct consumer_group *cg)
 {
-    if (!list_is_empty(&cg->stores) || writes_in_doubt(cg->desk)) return; /* it tries again */
+    if (!list_is_empty(&cg->stores) || coordinator_writes_in_doubt(&cg->desk->shard))
+        return; /* it tries again */
     put_down(cg, KAFKA_COORDINATOR_NOT_AVAILABLE);
     cg->has_leftovers = false;
     load(cg);

@@ -11,11 +11,9 @@
 #ifndef FLOTILLA_BROKER_GROUP_COORDINATOR_H
 #define FLOTILLA_BROKER_GROUP_COORDINATOR_H
 
+#include "broker/coordinator/coordinator_write.h"
 #include "broker/group/core/ledger.h"
 #include "broker/group/core/stored.h"
-#include "broker/metadata/cluster.h"
-#include "broker/partition/catalog.h"
-#include "common/base/hash_table.h"
 #include "proto/kafka_error_map.h"
 
 struct coordinator;
@@ -48,25 +46,14 @@ void coordinator_free(struct coordinator *c);
 const struct classic_groups *coordinator_classic_groups(const struct coordinator *c);
 const struct modern_groups *coordinator_modern_groups(const struct coordinator *c);
 
-/* Where a consumer group falls, as Kafka's clients and tools compute it, too. */
-int32_t coordinator_partition(struct slice group_id, int32_t partitions);
-
 /* ---- desks ---- */
 
 struct desk {
+    struct coordinator_shard shard;
     struct coordinator *coordinator;
-    struct partition *partition;
     const struct ledger *ledger; /* of the partition */
-    int32_t number;              /* of the partition */
     /* private */
     struct consumer_group *groups; /* that live, by id (consumer_group.h) */
-    struct write_batch *filling;   /* records of this turn; NULL: none yet */
-    struct list sent;              /* struct write_batch: on their way */
-    size_t sent_bytes;             /* by so much they may make the ledger larger */
-    /* Of those whose outcome is unknown: applied or not, once the partition is so far. */
-    size_t doubtful_bytes;
-    uint64_t doubtful_until; /* offset */
-    UT_hash_handle hh;
 };
 
 /* Where this consumer group is coordinated. NONE: at *out, valid in this turn. NOT_COORDINATOR: not
@@ -87,22 +74,14 @@ void coordinator_facts(const struct coordinator *c, struct coordinator_facts *ou
 
 /* ---- writing ---- */
 
-struct coordinator_write {
-    /* Exactly once, never from inside coordinator_write_start. NONE: committed, and in the ledger.
-     * NOT_COORDINATOR: led elsewhere now; it may have been committed. COORDINATOR_NOT_AVAILABLE: not in
-     * time, or no room. MESSAGE_TOO_LARGE: more than one batch holds, or the ledger is full and this would
-     * make it larger. The desk may be gone. */
-    void (*cb)(struct coordinator_write *w, enum kafka_error result);
-    /* private */
-    struct list node;
-    struct env_deferred answer;
-    enum kafka_error result;
-    unsigned group_hash; /* whose records they are */
-};
 /* All of them or none, in this order; n > 0. They are encoded at once. Of one consumer group, unless they only
- * erase. */
+ * erase. A full ledger takes only records that do not enlarge it. */
 void coordinator_write_start(struct desk *d, struct coordinator_write *w,
                              const struct stored *records, uint32_t n);
+/* The same for offsets that stay pending until the transaction's marker arrives. txn may be NULL. */
+void coordinator_write_pending(struct desk *d, struct coordinator_write *w,
+                               const struct coordinator_write_txn *txn,
+                               const struct stored *records, uint32_t n);
 
 /* ---- waiting for a coordinator ---- */
 

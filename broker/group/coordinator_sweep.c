@@ -131,6 +131,7 @@ static void sweep_group(struct sweep *s, const struct desk *d, const struct ledg
                         .is_deleted = is_deleted,
                         .is_read = is_read,
                         .arg = &swept };
+    if (g->pending != NULL) return; /* a transaction is about to commit offsets */
     /* What has members lives: the ledger may have them in the other protocol, or not yet. */
     e.has_members = swept.live != NULL && consumer_group_members(swept.live) > 0;
     if (swept.live != NULL && !e.has_members) return; /* it is changing right now: the next time */
@@ -142,7 +143,8 @@ static void sweep_group(struct sweep *s, const struct desk *d, const struct ledg
     bool is_over =
         expired == g->offsets_n && !e.has_members && e.now_ms - e.empty_since_ms >= EMPTY_STAYS_MS;
     if (expired == 0 && !is_over) return;
-    if (writes_concern(d, g->id)) { /* somebody commits what would be erased behind it */
+    if (coordinator_writes_concern(&d->shard,
+                                   g->id)) { /* somebody commits what would be erased behind it */
         s->n = before;
         return;
     }
@@ -157,9 +159,10 @@ static void sweep_group(struct sweep *s, const struct desk *d, const struct ledg
 static struct desk *next_desk(struct coordinator *c)
 {
     struct desk *next = NULL, *first = NULL;
-    for (struct desk *d = c->desks; d != NULL; d = d->hh.next) {
-        if (first == NULL || d->number < first->number) first = d;
-        if (d->number > c->swept && (next == NULL || d->number < next->number)) next = d;
+    for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;) {
+        if (first == NULL || d->shard.number < first->shard.number) first = d;
+        if (d->shard.number > c->swept && (next == NULL || d->shard.number < next->shard.number))
+            next = d;
     }
     return next != NULL ? next : first;
 }
@@ -190,8 +193,9 @@ static void on_sweep(struct env_timer *t)
     struct coordinator *c = CONTAINER_OF(t, struct coordinator, sweep_timer);
     struct desk *d = next_desk(c);
     if (d != NULL) {
-        c->swept = d->number;
-        if (!writes_in_doubt(d)) sweep_desk(c, d); /* else it may erase what is yet to count */
+        c->swept = d->shard.number;
+        /* Otherwise it might erase an offset whose newer value is about to commit. */
+        if (!coordinator_writes_in_doubt(&d->shard)) sweep_desk(c, d);
     }
     env_timer_start(c->opts.env, &c->sweep_timer, SWEEP_MS, on_sweep);
 }

@@ -48,9 +48,16 @@ void erasure_start(struct erasure *e, struct desk *d, const struct coordinator_k
 
 uint32_t ledger_keys(const struct ledger_group *g)
 {
-    uint32_t n = g->offsets_n;
+    uint32_t n = g->offsets_n + HASH_COUNT(g->pending);
     for (const struct ledger_record *r = NULL; (r = ledger_next_record(g, r)) != NULL;) n++;
     return n;
+}
+
+static void decode_key(struct slice bytes, struct coordinator_key *key)
+{
+    struct reader r = reader_of(bytes);
+    coordinator_key_decode(&r, 0, NULL, key);
+    ASSERT(reader_ok(&r)); /* it was read when it was applied */
 }
 
 void ledger_keys_fill(const struct ledger_group *g, struct coordinator_key *keys)
@@ -62,9 +69,8 @@ void ledger_keys_fill(const struct ledger_group *g, struct coordinator_key *keys
                 .kind = COORDINATOR_KEY_OFFSET_COMMIT,
                 .offset_commit = { g->id, t->name, t->offsets[i].partition },
             };
-    for (const struct ledger_record *r = NULL; (r = ledger_next_record(g, r)) != NULL;) {
-        struct reader key = reader_of(r->key);
-        coordinator_key_decode(&key, 0, NULL, &keys[n++]);
-        ASSERT(reader_ok(&key)); /* it was read when it was applied */
-    }
+    for (const struct pending_key *k = g->pending; k != NULL; k = k->hh.next)
+        decode_key(k->key, &keys[n++]);
+    for (const struct ledger_record *r = NULL; (r = ledger_next_record(g, r)) != NULL;)
+        decode_key(r->key, &keys[n++]);
 }

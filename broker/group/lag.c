@@ -137,7 +137,8 @@ static const struct desk *next_desk(const struct lag *l, size_t *desks)
     *desks = 0;
     for (struct desk *d = NULL; (d = coordinator_next_desk(l->opts.coordinator, d)) != NULL;) {
         *desks += 1;
-        if (d->number > l->done && (next == NULL || d->number < next->number)) next = d;
+        if (d->shard.number > l->done && (next == NULL || d->shard.number < next->shard.number))
+            next = d;
     }
     return next;
 }
@@ -158,7 +159,7 @@ static void on_step(struct env_timer *t)
     const struct desk *d = next_desk(l, &desks);
     if (d != NULL) {
         count_desk(l, d);
-        l->done = d->number;
+        l->done = d->shard.number;
     } else {
         finish(l);
     }

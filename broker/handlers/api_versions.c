@@ -4,24 +4,65 @@
 #include "proto/gen/api_versions.h"
 #include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
+#include "common/base/feature_level.h"
 #include "proto/gen/api.h"
 #include "proto/kafka_error_map.h"
 
 enum { APIS_MAX = 128 };
+
+/* With this feature, clients that know KIP-890 use its protocol. */
+#define TRANSACTION_VERSION_FEATURE "transaction.version"
+enum { TRANSACTION_VERSION = 2 };
+
+static const int16_t apis_of_level_2[] = {
+    API_ADD_PARTITIONS_TO_TXN, API_ADD_OFFSETS_TO_TXN, API_END_TXN,
+    API_WRITE_TXN_MARKERS,     API_TXN_OFFSET_COMMIT,  API_DESCRIBE_PRODUCERS,
+    API_DESCRIBE_TRANSACTIONS, API_LIST_TRANSACTIONS,
+};
+
+/* A broker that knows no level yet advertises everything. A client keeps the list for as long as
+ * its connection, and a missing API is fatal to it, whereas these APIs fail with retriable errors. */
+static bool is_advertised(const struct api *api, int32_t level)
+{
+    for (size_t i = 0; i < sizeof apis_of_level_2 / sizeof *apis_of_level_2; i++)
+        if (apis_of_level_2[i] == api->key) return level != FEATURE_LEVEL_1;
+    return true;
+}
+
+static bool add_features(struct request *r, int32_t level, struct api_versions_response *a)
+{
+    if (level < FEATURE_LEVEL_2) return true;
+    if (!api_versions_supported_feature_array_init(&a->supported_features, &r->arena, 1) ||
+        !api_versions_finalized_feature_array_init(&a->finalized_features, &r->arena, 1))
+        return false;
+    struct slice name = slice_of_text(TRANSACTION_VERSION_FEATURE);
+    a->supported_features.at[0] =
+        (struct api_versions_supported_feature){ name, TRANSACTION_VERSION, TRANSACTION_VERSION };
+    a->finalized_features.at[0] =
+        (struct api_versions_finalized_feature){ name, TRANSACTION_VERSION, TRANSACTION_VERSION };
+    a->finalized_features_epoch = level;
+    return true;
+}
 
 static void answer(struct request *take_r, int16_t error, const struct api *const *apis, size_t n)
 {
     struct api_versions_response a;
     api_versions_response_init(&a);
     a.error_code = error;
-    if (!api_versions_api_key_array_init(&a.api_keys, &take_r->arena, (uint32_t)n)) {
+    int32_t level = cluster_feature_level(broker_of(take_r)->cluster);
+    if (!api_versions_api_key_array_init(&a.api_keys, &take_r->arena, (uint32_t)n) ||
+        (error == KAFKA_NONE && !add_features(take_r, level, &a))) {
         request_hang_up(take_r, "ApiVersions response exceeds the memory limit of one request");
         return;
     }
+    a.api_keys.n = 0;
     for (size_t i = 0; i < n; i++) {
-        a.api_keys.at[i].key = apis[i]->key;
-        a.api_keys.at[i].version_min = apis[i]->advertised_min;
-        a.api_keys.at[i].version_max = apis[i]->version_max;
+        if (!is_advertised(apis[i], level)) continue;
+        a.api_keys.at[a.api_keys.n++] = (struct api_versions_api_key){
+            .key = apis[i]->key,
+            .version_min = apis[i]->advertised_min,
+            .version_max = apis[i]->version_max,
+        };
     }
     struct writer w;
     request_count_error(take_r, error);

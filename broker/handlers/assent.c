@@ -16,13 +16,13 @@ bool assent_begin(struct assent *a, struct request *r, uint32_t n)
     return a->asks != NULL;
 }
 
-void assent_ask_desk(struct assent *a, uint32_t i, struct desk *d)
+void assent_ask_shard(struct assent *a, uint32_t i, struct coordinator_shard *s)
 {
     struct assent_ask *ask = &a->asks[i];
     ASSERT(i < a->n);
     *ask = (struct assent_ask){ .assent = a, .confirm.cb = on_confirmed };
     a->waiting++;
-    partition_confirm_start(d->partition, &ask->confirm);
+    partition_confirm_start(s->partition, &ask->confirm);
 }
 
 void assent_ask_group(struct assent *a, uint32_t i, struct slice group_id)
@@ -32,7 +32,7 @@ void assent_ask_group(struct assent *a, uint32_t i, struct slice group_id)
                                  ? coordinator_desk(a->coordinator, group_id, &desk)
                                  : KAFKA_GROUP_AUTHORIZATION_FAILED;
     if (error == KAFKA_NONE)
-        assent_ask_desk(a, i, desk);
+        assent_ask_shard(a, i, &desk->shard);
     else
         a->asks[i] = (struct assent_ask){ .error = error };
 }

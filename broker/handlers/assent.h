@@ -1,7 +1,7 @@
 /* assent -- who reads consumer groups asks first whether a majority still follows those that coordinate
  * them: a deposed coordinator would show how they were.
  *
- *   assent_begin -> assent_ask_group or _desk, each -> assent_end -> cb -> assent_error */
+ *   assent_begin -> assent_ask_group or _shard, each -> assent_end -> cb -> assent_error */
 #ifndef FLOTILLA_BROKER_HANDLERS_ASSENT_H
 #define FLOTILLA_BROKER_HANDLERS_ASSENT_H
 
@@ -28,7 +28,7 @@ struct assent {
 bool assent_begin(struct assent *a, struct request *r, uint32_t n);
 /* The group's error is GROUP_AUTHORIZATION_FAILED unless the client may Describe it. */
 void assent_ask_group(struct assent *a, uint32_t i, struct slice group_id);
-void assent_ask_desk(struct assent *a, uint32_t i, struct desk *d);
+void assent_ask_shard(struct assent *a, uint32_t i, struct coordinator_shard *s);
 void assent_end(struct assent *a);
 
 /* Inside cb. NONE: what its coordinator knows holds. */

@@ -2,7 +2,7 @@
  * 1 handle_find_coordinator  each key: who leads its      another kind of coordinator: refused
  *                            partition?
  * 2 look                     nobody yet, or there is no   not in time: COORDINATOR_NOT_AVAILABLE, and
- *                            __consumer_offsets: it is    the client asks again
+ *                            internal topic yet: it is    the client asks again
  *                            made, and all wait a while
  * Waiting here, and not in the client, saves the first consumer group of a cluster its back-offs. */
 #include "proto/gen/find_coordinator.h"
@@ -11,6 +11,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 #include "broker/handlers/topic_view.h"
+#include "broker/handlers/transaction_errors.h"
 #include "broker/metadata/auto_create.h"
 #include "common/config/internal_topic.h"
 
@@ -18,7 +19,20 @@ enum {
     WAIT_MAX_MS = 2000,
     WAITING_KEYS_MAX = 64, /* more of them are looked up once: waiting means looking again */
 };
-enum key_type { KEY_CONSUMER_GROUP };
+
+/* By key type. */
+static const struct key_kind {
+    const char *topic;
+    enum acl_resource_type resource;
+    const char *no_leader;
+} key_kinds[] = {
+    { CONSUMER_OFFSETS_TOPIC, ACL_RESOURCE_GROUP,
+      "The group's partition of " CONSUMER_OFFSETS_TOPIC " has no leader yet. Retry the request." },
+    { TRANSACTION_STATE_TOPIC, ACL_RESOURCE_TRANSACTIONAL_ID,
+      "The transactional id's partition of " TRANSACTION_STATE_TOPIC
+      " has no leader yet. Retry the request." },
+};
+enum key_type { KEY_CONSUMER_GROUP, KEY_TRANSACTIONAL_ID, KEY_TYPES };
 
 struct find {
     struct request *request;
@@ -26,6 +40,7 @@ struct find {
     const char *listener; /* that the client came in on */
     struct find_coordinator_request q;
     struct find_coordinator_response a;
+    bool *is_rejected; /* for each key: its result is final */
     struct coordinator_wait wait;
     uint64_t until_ms;
 };
@@ -76,7 +91,7 @@ static bool has_begun(const struct broker *b, const struct cluster_topic *t,
 static bool find_one(struct find *f, struct arena *a, struct find_coordinator_coordinator *out)
 {
     struct broker *b = f->broker;
-    struct slice name = slice_of_text(CONSUMER_OFFSETS_TOPIC);
+    struct slice name = slice_of_text(key_kinds[f->q.key_type].topic);
     const struct cluster_topic *t = cluster_topic_by_name(b->cluster, name);
     struct partition_view view;
     if (t == NULL) {
@@ -107,11 +122,9 @@ static void look(struct find *f)
     arena_init(&a, LIMIT_REQUEST_ARENA_BYTES);
     for (uint32_t i = 0; i < f->a.coordinators.n; i++) {
         struct find_coordinator_coordinator *out = &f->a.coordinators.at[i];
-        if (find_one(f, &a, out)) continue;
+        if (f->is_rejected[i] || find_one(f, &a, out)) continue;
         is_found = false;
-        say(out, KAFKA_COORDINATOR_NOT_AVAILABLE,
-            "The group's partition of " CONSUMER_OFFSETS_TOPIC
-            " has no leader yet. Retry the request.");
+        say(out, KAFKA_COORDINATOR_NOT_AVAILABLE, key_kinds[f->q.key_type].no_leader);
     }
     arena_close(&a);
     if (is_found || env_now_ms(f->broker->env) >= f->until_ms ||
@@ -129,11 +142,33 @@ static bool lay_out(struct find *f)
     bool has_many = request_version(f->request) >= 4;
     uint32_t n = has_many ? f->q.coordinator_keys.n : 1;
     find_coordinator_response_init(&f->a);
-    if (!find_coordinator_coordinator_array_init(&f->a.coordinators, &f->request->arena, n))
+    f->is_rejected = arena_array(&f->request->arena, n, sizeof *f->is_rejected);
+    if (f->is_rejected == NULL ||
+        !find_coordinator_coordinator_array_init(&f->a.coordinators, &f->request->arena, n))
         return false;
     for (uint32_t i = 0; i < n; i++)
         f->a.coordinators.at[i].key = has_many ? f->q.coordinator_keys.at[i] : f->q.key;
     return true;
+}
+
+/* Gives a final result to the keys that must not be looked up. */
+static void reject_keys(struct find *f)
+{
+    bool is_known = f->q.key_type >= 0 && f->q.key_type < KEY_TYPES;
+    const char *obstacle =
+        f->q.key_type == KEY_TRANSACTIONAL_ID ? transactions_unavailable(f->request) : NULL;
+    for (uint32_t i = 0; i < f->a.coordinators.n; i++) {
+        struct find_coordinator_coordinator *out = &f->a.coordinators.at[i];
+        if (!is_known)
+            say(out, KAFKA_INVALID_REQUEST,
+                "Flotilla coordinates only consumer groups and transactions.");
+        else if (!request_may(f->request, ACL_OP_DESCRIBE, key_kinds[f->q.key_type].resource,
+                              out->key))
+            say(out, authorization_error_of(key_kinds[f->q.key_type].resource), NULL);
+        else if (obstacle != NULL)
+            say(out, KAFKA_COORDINATOR_NOT_AVAILABLE, obstacle);
+        f->is_rejected[i] = out->error_code != KAFKA_NONE;
+    }
 }
 
 void handle_find_coordinator(struct request *take_r)
@@ -154,12 +189,6 @@ void handle_find_coordinator(struct request *take_r)
     f->wait.cb = on_look_again;
     f->until_ms = env_now_ms(f->broker->env);
     if (f->a.coordinators.n <= WAITING_KEYS_MAX) f->until_ms += WAIT_MAX_MS;
-    if (f->q.key_type == KEY_CONSUMER_GROUP) {
-        look(f);
-        return;
-    }
-    for (uint32_t i = 0; i < f->a.coordinators.n; i++)
-        say(&f->a.coordinators.at[i], KAFKA_INVALID_REQUEST,
-            "Flotilla coordinates only consumer groups. Transactions and share groups are not supported.");
-    answer(f);
+    reject_keys(f);
+    look(f);
 }

@@ -15,6 +15,12 @@ void handle_api_versions(struct request *take_r);
 void handle_delete_records(struct request *take_r);
 void handle_init_producer_id(struct request *take_r);
 void handle_offset_for_leader_epoch(struct request *take_r);
+void handle_add_partitions_to_txn(struct request *take_r);
+void handle_add_offsets_to_txn(struct request *take_r);
+void handle_end_txn(struct request *take_r);
+void handle_txn_offset_commit(struct request *take_r);
+void handle_describe_transactions(struct request *take_r);
+void handle_list_transactions(struct request *take_r);
 void handle_find_coordinator(struct request *take_r);
 void handle_offset_commit(struct request *take_r);
 void handle_offset_fetch(struct request *take_r);
@@ -59,6 +65,8 @@ void handle_start_raft_group(struct request *take_r);
 void handle_stop_raft_group(struct request *take_r);
 void handle_change_replica(struct request *take_r);
 void handle_announce_leaders(struct request *take_r);
+/* Calls from other brokers to the leaders of partitions. */
+void handle_leader_calls(struct request *take_r);
 
 /* For the web console. */
 void handle_relay(struct request *take_r);

@@ -148,7 +148,7 @@ static void confirm_when_loaded(struct coordinator_wait *w)
         return;
     }
     for (struct desk *d = NULL; (d = coordinator_next_desk(c, d)) != NULL;)
-        assent_ask_desk(&l->assent, i++, d);
+        assent_ask_shard(&l->assent, i++, &d->shard);
     assent_end(&l->assent);
 }
 

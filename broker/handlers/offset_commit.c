@@ -4,7 +4,7 @@
  * 2 lay_out               each partition: a record  no such topic, too much metadata: for that one
  * 3 on_written            the ledger has them:      led elsewhere meanwhile: the client commits again,
  *                         answer                    there */
-#include "proto/gen/offset_commit.h"
+#include "broker/handlers/offset_commit.h"
 #include "broker/context/context.h"
 #include "broker/group/consumer/modern_group.h"
 #include "broker/group/consumer_group.h"
@@ -13,21 +13,6 @@
 #include "proto/gen/coordinator_value.h"
 
 enum { METADATA_BYTES_MAX = 4096 }; /* Kafka's offset.metadata.max.bytes */
-
-struct commit {
-    struct request *request;
-    struct broker *broker;
-    struct offset_commit_request q;
-    struct offset_commit_response a;
-    int64_t now_ms;
-    bool may_read_group;
-    struct coordinator_write write;
-    /* Those that are fine, in the same order. */
-    struct stored *records;
-    struct offset_commit_value *values;
-    struct offset_commit_partition_result **results;
-    uint32_t n;
-};
 
 static void on_written(struct coordinator_write *w, enum kafka_error result);
 
@@ -45,7 +30,7 @@ static void answer(struct commit *c)
 static void finish(struct commit *c, enum kafka_error error)
 {
     for (uint32_t i = 0; i < c->n; i++) c->results[i]->error_code = (int16_t)error;
-    answer(c);
+    c->answer(c);
 }
 
 /* Not here: whoever is not the coordinator may not know the topic, either, and is not to say that there is
@@ -59,7 +44,7 @@ static void refuse(struct commit *c, enum kafka_error error, bool is_coordinator
             if (!is_coordinator || *code == KAFKA_NONE || *code == KAFKA_OFFSET_METADATA_TOO_LARGE)
                 *code = (int16_t)error;
         }
-    answer(c);
+    c->answer(c);
 }
 
 static void add(struct commit *c, const struct cluster_topic *t,
@@ -95,7 +80,7 @@ static enum kafka_error check(const struct cluster_topic *t,
 static bool lay_out_topic(struct commit *c, const struct offset_commit_topic *q,
                           struct offset_commit_topic_result *out)
 {
-    bool by_id = request_version(c->request) >= 10;
+    bool by_id = c->by_id;
     const struct cluster *known = c->broker->cluster;
     const struct cluster_topic *t =
         by_id ? cluster_topic_by_id(known, q->topic_id) : cluster_topic_by_name(known, q->name);
@@ -140,8 +125,7 @@ static bool lay_out(struct commit *c)
 static void keep_newer_topics(struct commit *c, const struct desk *desk)
 {
     const struct ledger_group *g = ledger_group(desk->ledger, c->q.group_id);
-    bool by_id = request_version(c->request) >= 10;
-    for (uint32_t i = 0; g != NULL && !by_id && i < c->n; i++) {
+    for (uint32_t i = 0; g != NULL && !c->by_id && i < c->n; i++) {
         const struct coordinator_key_offset_commit *key = &c->records[i].key.offset_commit;
         const struct ledger_offset *o = ledger_offset(g, key->topic, key->partition);
         if (o != NULL && !uuid_is_zero(o->topic_id) &&
@@ -162,39 +146,39 @@ static bool had_all(const struct commit *c, const struct desk *desk)
     return g != NULL;
 }
 
+/* Producers from before KIP-447 name no member, and consumers that assign their own partitions are
+ * none. */
+static bool is_anonymous_producer(const struct commit *c)
+{
+    return c->txn != NULL && c->q.generation_id_or_member_epoch < 0 && c->q.member_id.n == 0 &&
+           slice_is_null(c->q.group_instance_id);
+}
+
 static enum kafka_error check_member(const struct commit *c, struct desk *desk)
 {
+    if (is_anonymous_producer(c)) return KAFKA_NONE;
     enum kafka_error error =
         consumer_group_commit(desk, c->q.group_id, c->q.member_id, c->q.group_instance_id,
                               c->q.generation_id_or_member_epoch);
     if (error == KAFKA_STALE_MEMBER_EPOCH && had_all(c, desk)) return KAFKA_NONE;
+    /* As in Kafka, a producer may commit while its consumer waits for the new assignment. */
+    if (c->txn != NULL) return error == KAFKA_REBALANCE_IN_PROGRESS ? KAFKA_NONE : error;
     return error == KAFKA_GROUP_ID_NOT_FOUND && request_version(c->request) < 9
                ? KAFKA_ILLEGAL_GENERATION
                : error;
 }
 
-void handle_offset_commit(struct request *take_r)
+void offset_commit_run(struct commit *c)
 {
-    struct commit *c = arena_alloc(&take_r->arena, sizeof *c);
     struct desk *desk = NULL;
-    c->request = take_r;
-    c->broker = broker_of(take_r);
+    c->broker = broker_of(c->request);
     c->now_ms = env_wall_ms(c->broker->env);
-    offset_commit_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &c->q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed OffsetCommit request");
-        return;
-    }
-    c->may_read_group = request_may_group(take_r, ACL_OP_READ, c->q.group_id);
     if (!lay_out(c)) {
-        request_hang_up(take_r, "OffsetCommit request exceeds the memory limit of one request");
+        request_hang_up(c->request, "the offset commit exceeds the memory limit of one request");
         return;
     }
-    if (!c->may_read_group) {
-        answer(c);
-        return;
-    }
-    enum kafka_error error = coordinator_desk(c->broker->coordinator, c->q.group_id, &desk);
+    enum kafka_error error = c->error;
+    if (error == KAFKA_NONE) error = coordinator_desk(c->broker->coordinator, c->q.group_id, &desk);
     if (error != KAFKA_NONE) {
         refuse(c, error, false);
         return;
@@ -205,12 +189,28 @@ void handle_offset_commit(struct request *take_r)
         return;
     }
     if (c->n == 0) {
-        answer(c);
+        c->answer(c);
         return;
     }
     keep_newer_topics(c, desk);
     c->write.cb = on_written;
-    coordinator_write_start(desk, &c->write, c->records, c->n);
+    coordinator_write_pending(desk, &c->write, c->txn, c->records, c->n);
+}
+
+void handle_offset_commit(struct request *take_r)
+{
+    struct commit *c = arena_alloc(&take_r->arena, sizeof *c);
+    offset_commit_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &c->q);
+    if (!reader_ok(&take_r->body)) {
+        request_hang_up(take_r, "malformed OffsetCommit request");
+        return;
+    }
+    c->request = take_r;
+    c->answer = answer;
+    c->by_id = request_version(take_r) >= 10;
+    c->may_read_group = request_may_group(take_r, ACL_OP_READ, c->q.group_id);
+    c->error = c->may_read_group ? KAFKA_NONE : KAFKA_GROUP_AUTHORIZATION_FAILED;
+    offset_commit_run(c);
 }
 
 static void on_written(struct coordinator_write *w, enum kafka_error result)

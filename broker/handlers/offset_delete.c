@@ -57,7 +57,8 @@ static bool lay_out_topic(struct offset_delete *d, const struct offset_delete_to
             out->partitions.at[i].error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
         else if (is_read)
             out->partitions.at[i].error_code = KAFKA_GROUP_SUBSCRIBED_TO_TOPIC;
-        else if (ledger_offset(d->group, q->name, partition) != NULL)
+        else if (ledger_offset(d->group, q->name, partition) != NULL ||
+                 ledger_is_pending(d->group, q->name, partition))
             d->records[d->n++].key =
                 (struct coordinator_key){ .kind = COORDINATOR_KEY_OFFSET_COMMIT,
                                           .offset_commit = { d->q.group_id, q->name, partition } };

@@ -9,6 +9,7 @@
 #include "broker/group/consumer_group.h"
 #include "broker/handlers/assent.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/target.h"
 
 struct offset_fetch {
     struct request *request;
@@ -61,6 +62,13 @@ static const struct ledger_offset *living(const struct broker *b, const struct c
     return cluster_is_deleted(b->cluster, o->topic_id) ? NULL : o;
 }
 
+/* A consumer that asks for stable offsets must retry until the transaction has ended (KIP-447). */
+static bool is_unstable(const struct offset_fetch *f, const struct ledger_group *known,
+                        struct slice topic, int32_t partition)
+{
+    return f->q.require_stable && ledger_is_pending(known, topic, partition);
+}
+
 static bool fill_asked(struct offset_fetch *f, const struct ledger_group *known,
                        const struct offset_fetch_topic *q, enum kafka_error error,
                        struct offset_fetch_topic_result *out)
@@ -69,7 +77,8 @@ static bool fill_asked(struct offset_fetch *f, const struct ledger_group *known,
     const struct cluster_topic *t = by_id ? cluster_topic_by_id(f->broker->cluster, q->topic_id)
                                           : cluster_topic_by_name(f->broker->cluster, q->name);
     struct slice name = !by_id ? q->name : t != NULL ? slice_of_text(t->name) : SLICE_NULL;
-    if (by_id && t == NULL && error == KAFKA_NONE) error = KAFKA_UNKNOWN_TOPIC_ID;
+    if (error == KAFKA_NONE)
+        error = target_authorize(f->request, ACL_OP_DESCRIBE, name, q->topic_id);
     out->name = q->name;
     out->topic_id = q->topic_id;
     if (!offset_fetch_partition_result_array_init(&out->partitions, &f->request->arena,
@@ -80,18 +89,24 @@ static bool fill_asked(struct offset_fetch *f, const struct ledger_group *known,
         const struct ledger_offset *o =
             error == KAFKA_NONE ? living(f->broker, t, ledger_offset(known, name, partition))
                                 : NULL;
-        say(&out->partitions.at[i], partition, o, error);
+        if (error == KAFKA_NONE && is_unstable(f, known, name, partition))
+            say(&out->partitions.at[i], partition, NULL, KAFKA_UNSTABLE_OFFSET_COMMIT);
+        else
+            say(&out->partitions.at[i], partition, o, error);
     }
     return true;
 }
 
-static bool fill_known(struct offset_fetch *f, const struct ledger_topic *known,
+static bool fill_known(struct offset_fetch *f, const struct ledger_group *group,
+                       const struct ledger_topic *known,
                        struct offset_fetch_topic_result_array *topics)
 {
     const struct cluster_topic *t = cluster_topic_by_name(f->broker->cluster, known->name);
     struct offset_fetch_topic_result *out = &topics->at[topics->n];
     offset_fetch_topic_result_init(out);
     if (t == NULL && request_version(f->request) >= 10) return true; /* it has no id any more */
+    if (!request_may_quietly(f->request, ACL_OP_DESCRIBE, ACL_RESOURCE_TOPIC, known->name))
+        return true;
     if (!offset_fetch_partition_result_array_init(&out->partitions, &f->request->arena,
                                                   known->offsets_n))
         return false;
@@ -100,7 +115,12 @@ static bool fill_known(struct offset_fetch *f, const struct ledger_topic *known,
     out->partitions.n = 0;
     for (uint32_t i = 0; i < known->offsets_n; i++) {
         const struct ledger_offset *o = living(f->broker, t, &known->offsets[i]);
-        if (o != NULL) say(&out->partitions.at[out->partitions.n++], o->partition, o, KAFKA_NONE);
+        if (o == NULL) continue;
+        struct offset_fetch_partition_result *result = &out->partitions.at[out->partitions.n++];
+        if (is_unstable(f, group, known->name, o->partition))
+            say(result, o->partition, NULL, KAFKA_UNSTABLE_OFFSET_COMMIT);
+        else
+            say(result, o->partition, o, KAFKA_NONE);
     }
     topics->n += out->partitions.n > 0;
     return true;
@@ -114,7 +134,7 @@ static bool fill_all_known(struct offset_fetch *f, const struct ledger_group *kn
         return false;
     topics->n = 0;
     for (const struct ledger_topic *t = NULL; (t = ledger_next_topic(known, t)) != NULL;)
-        if (!fill_known(f, t, topics)) return false;
+        if (!fill_known(f, known, t, topics)) return false;
     return true;
 }
 

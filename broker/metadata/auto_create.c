@@ -119,11 +119,17 @@ static struct buf *encode_create(const struct creation *c)
     const struct config_broker *config = c->all->config;
     create_topics_topic_init(&topic);
     topic.name = slice_of_text(c->name);
-    bool is_internal = internal_topic_named(topic.name) != INTERNAL_TOPIC_NONE;
-    topic.num_partitions = is_internal ? config->offsets_partitions : config->default_partitions;
-    topic.replication_factor =
-        (int16_t)(is_internal ? config->offsets_replication : config->default_replication);
-    if (is_internal) configure_internal(&topic, configs);
+    enum internal_topic internal = internal_topic_named(topic.name);
+    topic.num_partitions = config->default_partitions;
+    topic.replication_factor = (int16_t)config->default_replication;
+    if (internal == INTERNAL_TOPIC_CONSUMER_OFFSETS) {
+        topic.num_partitions = config->offsets_partitions;
+        topic.replication_factor = (int16_t)config->offsets_replication;
+    } else if (internal == INTERNAL_TOPIC_TRANSACTION_STATE) {
+        topic.num_partitions = config->transaction_partitions;
+        topic.replication_factor = (int16_t)config->transaction_replication;
+    }
+    if (internal != INTERNAL_TOPIC_NONE) configure_internal(&topic, configs);
     create_topics_request_init(&q);
     q.topics.at = &topic;
     q.topics.n = 1;

@@ -26,6 +26,11 @@ static const struct row {
 
 enum { ROWS = sizeof rows / sizeof *rows };
 
+const char *internal_topic_name(enum internal_topic topic)
+{
+    return rows[topic].name;
+}
+
 enum internal_topic internal_topic_named(struct slice name)
 {
     for (size_t i = 1; i < ROWS; i++)

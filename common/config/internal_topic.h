@@ -19,6 +19,7 @@ enum internal_topic {
 #define CONSUMER_OFFSETS_TOPIC "__consumer_offsets"
 #define TRANSACTION_STATE_TOPIC "__transaction_state"
 
+const char *internal_topic_name(enum internal_topic topic);
 enum internal_topic internal_topic_named(struct slice name);
 enum internal_topic internal_topic_of(struct uuid topic_id);
 /* An id for a new topic of that name: the given one, marked if the name is an internal topic's. */

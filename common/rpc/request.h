@@ -38,6 +38,7 @@ struct caller {
     bool said_hello;           /* its greeting was judged and accepted */
     struct greeting greeting;  /* then: who it is */
     void *user;                /* of the program, for the connection's life; NULL at first */
+    uint64_t serial;           /* from 1; a connection that was accepted later has a higher one */
     int16_t last_api_key;      /* of the latest request that was started */
     struct secure_peer secure; /* what the TLS handshake proved */
     struct principal principal;

@@ -38,6 +38,7 @@ struct service_listener {
 struct service {
     struct service_opts opts;
     struct service_listener *listeners;
+    uint64_t last_caller_serial;
     struct row_facts *facts; /* one per row */
     struct metric_family *errors;
     struct trace_ration refusals;
@@ -175,6 +176,7 @@ static void on_open(void *owner, struct connection *c)
     ASSERT(caller != NULL);
     caller->listener = connection_listener(c);
     caller->ip = *connection_ip(c);
+    caller->serial = ++sl->service->last_caller_serial;
     snprintf(caller->address, sizeof caller->address, "%s", connection_peer(c));
     caller->secure = *secure_peer_of(connection_stream(c));
     connection_set_user(c, caller);

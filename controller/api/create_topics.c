@@ -20,6 +20,7 @@
 #include "proto/gen/api.h"
 
 #include "common/base/assert.h"
+#include "common/base/feature_level.h"
 #include "common/base/repeats.h"
 #include "common/config/internal_topic.h"
 
@@ -263,6 +264,18 @@ static struct admin_outcome check_settings(struct creation *x)
     return topic_settings_check(&x->settings);
 }
 
+/* Brokers of feature level 1 would take the transaction log for an ordinary topic. */
+static struct admin_outcome check_feature_level(struct admin_call *c, struct slice name)
+{
+    struct err err;
+    if (internal_topic_named(name) != INTERNAL_TOPIC_TRANSACTION_STATE ||
+        feature_level_require(store_feature_level(metadata_group_store(c->controller->metadata)),
+                              FEATURE_LEVEL_2, "The topic " TRANSACTION_STATE_TOPIC,
+                              &err) == STATUS_OK)
+        return admin_fine();
+    return admin_fail(c, KAFKA_INVALID_REQUEST, "%s", err.text);
+}
+
 static struct admin_outcome check(struct creation *x, bool *is_deleting)
 {
     struct admin_call *c = x->all->call;
@@ -270,6 +283,7 @@ static struct admin_outcome check(struct creation *x, bool *is_deleting)
     if (x->all->names.has_twin[x->asked - x->all->q.topics.at])
         return admin_fail(c, KAFKA_INVALID_REQUEST, "The request names this topic twice.");
     struct admin_outcome o = topic_check_name(c, x->asked->name, is_deleting);
+    if (o.code == 0) o = check_feature_level(c, x->asked->name);
     if (o.code == 0) o = x->asked->assignments.n > 0 ? place_by_hand(x) : place(x);
     if (o.code != 0) return o;
     x->replication = (int32_t)x->places.at[0].brokers.n;

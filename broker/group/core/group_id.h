@@ -6,9 +6,6 @@
 
 #include "common/base/slice.h"
 
-/* Java's String.hashCode of the id, by which Kafka chooses the coordinator partition. */
-uint32_t group_id_java_hash(struct slice id);
-
 enum { GROUP_ID_LABEL_SIZE = 288 };
 /* The id as a metric label: valid UTF-8 that differs for different ids. Control characters and
  * invalid bytes become \xNN, and so does a backslash before an "x". A label of more than 249 bytes

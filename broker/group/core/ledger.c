@@ -6,10 +6,16 @@
 #include "common/base/assert.h"
 #include "proto/gen/coordinator_value.h"
 #include "proto/record.h"
+#include "proto/txn_marker.h"
+
+/* In a checkpoint, the key of a pending offset begins with this kind and the producer id. Such keys
+ * follow a transactional batch, so they never occur below feature level 2. */
+enum { SAVED_PENDING_KIND = -1 };
 
 struct ledger {
     struct ledger_group *groups;
     size_t offsets_n, bytes;
+    struct pending_offsets pending;
 };
 
 /* ---- memory ---- */
@@ -80,8 +86,14 @@ static void group_free(struct ledger *l, struct ledger_group *g)
 {
     while (g->topics != NULL) topic_free(l, g, g->topics);
     while (g->records != NULL) record_free(l, g, g->records);
+    while (g->pending != NULL) pending_offsets_remove_key(&l->pending, g->pending);
     HASH_DEL(l->groups, g);
     free(g);
+}
+
+static void group_free_if_empty(struct ledger *l, struct ledger_group *g)
+{
+    if (g->topics == NULL && g->records == NULL && g->pending == NULL) group_free(l, g);
 }
 
 void ledger_free(struct ledger *l)
@@ -105,7 +117,7 @@ size_t ledger_offsets(const struct ledger *l)
 
 size_t ledger_bytes(const struct ledger *l)
 {
-    return l->bytes;
+    return l->bytes + l->pending.bytes;
 }
 
 static struct ledger_group *group_at(const struct ledger *l, struct slice group_id)
@@ -171,14 +183,30 @@ static struct ledger_record *record_at(const struct ledger_group *g, struct slic
     return r;
 }
 
-struct slice ledger_value(const struct ledger_group *g, const struct coordinator_key *key)
+static struct buf *encode_key(const struct coordinator_key *key)
 {
-    if (g == NULL) return SLICE_NULL;
     struct writer w;
     writer_init(&w, NULL);
     coordinator_key_encode(&w, 0, key);
     struct buf *bytes = writer_finish_buf(&w);
     ASSERT(bytes != NULL);
+    return bytes;
+}
+
+bool ledger_is_pending(const struct ledger_group *g, struct slice topic, int32_t partition)
+{
+    if (g == NULL || g->pending == NULL) return false;
+    struct buf *key = encode_key(&(struct coordinator_key){
+        .kind = COORDINATOR_KEY_OFFSET_COMMIT, .offset_commit = { g->id, topic, partition } });
+    bool is_pending = pending_offsets_find(g->pending, buf_slice(key)) != NULL;
+    buf_unref(key);
+    return is_pending;
+}
+
+struct slice ledger_value(const struct ledger_group *g, const struct coordinator_key *key)
+{
+    if (g == NULL) return SLICE_NULL;
+    struct buf *bytes = encode_key(key);
     const struct ledger_record *r = record_at(g, buf_slice(bytes));
     buf_unref(bytes);
     return r != NULL ? r->value : SLICE_NULL;
@@ -307,7 +335,7 @@ static void erase(struct ledger *l, struct slice group_id, const struct coordina
     if (g == NULL) return;
     if (key->kind == COORDINATOR_KEY_OFFSET_COMMIT) erase_offset(l, g, &key->offset_commit);
     if (r != NULL) record_free(l, g, r);
-    if (g->topics == NULL && g->records == NULL) group_free(l, g);
+    group_free_if_empty(l, g);
 }
 
 static enum status put(struct ledger *l, const struct coordinator_key *key, struct slice key_bytes,
@@ -323,26 +351,83 @@ static enum status put(struct ledger *l, const struct coordinator_key *key, stru
     return s;
 }
 
+static enum status decode_key(struct slice bytes, struct coordinator_key *key)
+{
+    struct reader r = reader_of(bytes);
+    coordinator_key_decode(&r, 0, NULL, key);
+    return reader_done(&r);
+}
+
 static enum status apply_record(struct ledger *l, struct slice key_bytes, struct slice value)
 {
     struct coordinator_key key;
-    struct reader r = reader_of(key_bytes);
-    coordinator_key_decode(&r, 0, NULL, &key);
-    enum status s = reader_done(&r);
+    enum status s = decode_key(key_bytes, &key);
     if (s != STATUS_OK) return s;
+    struct ledger_group *g = group_at(l, stored_group_id(&key));
+    struct pending_key *outdated = g != NULL ? pending_offsets_find(g->pending, key_bytes) : NULL;
+    if (outdated != NULL) pending_offsets_remove_key(&l->pending, outdated);
     if (!slice_is_null(value)) return put(l, &key, key_bytes, value);
     erase(l, stored_group_id(&key), &key, key_bytes);
     return STATUS_OK;
 }
 
+/* ---- transactions ---- */
+
+static enum status apply_pending(struct ledger *l, int64_t producer_id, struct slice key_bytes,
+                                 struct slice value)
+{
+    struct coordinator_key key;
+    union stored_value checked;
+    enum status s = decode_key(key_bytes, &key);
+    if (s != STATUS_OK) return s;
+    if (key.kind != COORDINATOR_KEY_OFFSET_COMMIT) return STATUS_MALFORMED;
+    s = stored_value_decode(key.kind, value, NULL, &checked);
+    if (s != STATUS_OK) return s;
+    struct ledger_group *g = group_of(l, key.offset_commit.group_id);
+    pending_offsets_add(&l->pending, &g->pending, producer_id, key_bytes, value);
+    return STATUS_OK;
+}
+
+static void end_pending(struct ledger *l, struct pending_value *v, enum txn_outcome outcome)
+{
+    struct coordinator_key key;
+    enum status s = decode_key(v->key->key, &key);
+    ASSERT(s == STATUS_OK); /* apply_pending checked the record */
+    struct ledger_group *g = group_at(l, key.offset_commit.group_id);
+    if (outcome == TXN_COMMIT) {
+        s = put(l, &key, v->key->key, v->value);
+        ASSERT(s == STATUS_OK);
+        pending_offsets_remove_through(&l->pending, v);
+    } else {
+        pending_offsets_remove(&l->pending, v);
+    }
+    group_free_if_empty(l, g);
+}
+
+static enum status apply_marker(struct ledger *l, const struct record_batch *b)
+{
+    struct txn_marker marker;
+    enum status s = txn_marker_parse(b, &marker);
+    if (s != STATUS_OK) return s;
+    struct pending_value *v;
+    while ((v = pending_offsets_first_of(&l->pending, marker.producer_id)) != NULL)
+        end_pending(l, v, marker.outcome);
+    return STATUS_OK;
+}
+
+/* ---- one batch ---- */
+
 enum status ledger_apply(struct ledger *l, const struct record_batch *b)
 {
     struct record_iterator it;
     struct record r;
+    if (record_batch_is_marker(b)) return apply_marker(l, b);
     if (record_batch_codec(b) != CODEC_NONE) return STATUS_MALFORMED;
     record_iterator_init(&it, b, b->records);
     while (record_next(&it, &r)) {
-        enum status s = apply_record(l, r.key, r.value);
+        enum status s = record_batch_is_transactional(b)
+                            ? apply_pending(l, b->producer_id, r.key, r.value)
+                            : apply_record(l, r.key, r.value);
         if (s != STATUS_OK) return s;
     }
     return it.status;
@@ -357,6 +442,8 @@ struct frozen_part {
     struct ledger_offset *offsets; /* NULL: a record */
     uint32_t offsets_n;
     struct slice key, value;
+    bool is_pending; /* the record belongs to the open transaction of producer_id */
+    int64_t producer_id;
 };
 
 struct frozen {
@@ -384,6 +471,19 @@ static void freeze_topic(struct frozen *f, struct slice group_id, const struct l
             x->offsets[i].metadata = arena_slice(&f->memory, t->offsets[i].metadata);
 }
 
+static void freeze_pending(struct frozen *f, struct slice group_id, const struct pending_key *k)
+{
+    LIST_FOR_EACH(node, &k->values)
+    {
+        const struct pending_value *v = LIST_ENTRY(node, struct pending_value, of_key);
+        struct frozen_part *x = freeze_part(f, group_id);
+        x->key = arena_slice(&f->memory, k->key);
+        x->value = arena_slice(&f->memory, v->value);
+        x->is_pending = true;
+        x->producer_id = v->producer_id;
+    }
+}
+
 static void *freeze(const void *content)
 {
     const struct ledger *l = content;
@@ -400,6 +500,9 @@ static void *freeze(const void *content)
             x->key = arena_slice(&f->memory, r->key);
             x->value = arena_slice(&f->memory, r->value);
         }
+        /* They come last, because loading a committed offset would discard them. */
+        for (const struct pending_key *k = g->pending; k != NULL; k = k->hh.next)
+            freeze_pending(f, id, k);
     }
     return f;
 }
@@ -430,7 +533,13 @@ static void save_part(struct writer *w, const struct frozen_part *x)
 {
     for (uint32_t i = 0; i < x->offsets_n; i++) save_offset(w, x, &x->offsets[i]);
     if (x->offsets != NULL) return;
-    write_bytes(w, WIRE_CLASSIC, x->key);
+    struct writer_mark mark = writer_reserve_int32(w);
+    if (x->is_pending) {
+        write_int16(w, SAVED_PENDING_KIND);
+        write_int64(w, x->producer_id);
+    }
+    write_raw(w, x->key);
+    writer_patch_size(w, &mark);
     write_bytes(w, WIRE_CLASSIC, x->value);
 }
 
@@ -447,13 +556,21 @@ static struct buf *save(void *take_frozen)
     return out;
 }
 
+static enum status load_record(struct ledger *l, struct slice key, struct slice value)
+{
+    struct reader r = reader_of(key);
+    if (read_int16(&r) != SAVED_PENDING_KIND) return apply_record(l, key, value);
+    int64_t producer_id = read_int64(&r);
+    return reader_ok(&r) ? apply_pending(l, producer_id, read_rest(&r), value) : r.status;
+}
+
 static enum status load(void *content, struct slice bytes)
 {
     struct reader r = reader_of(bytes);
     while (reader_left(&r) > 0 && reader_ok(&r)) {
         struct slice key = read_bytes(&r, WIRE_CLASSIC);
         struct slice value = read_bytes(&r, WIRE_CLASSIC);
-        enum status s = reader_ok(&r) ? apply_record(content, key, value) : r.status;
+        enum status s = reader_ok(&r) ? load_record(content, key, value) : r.status;
         if (s != STATUS_OK) return s;
     }
     return reader_done(&r);

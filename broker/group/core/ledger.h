@@ -1,6 +1,6 @@
 /* ledger -- what the records of one partition of __consumer_offsets amount to: for each consumer group
  * how far it has read, and what else was stored of it. A key's last record counts, one without a value
- * ends it.
+ * ends it. Offsets that a transaction commits are pending until its marker applies or discards them.
  *
  * life    the partition's content (broker/partition/content.h): fed with committed batches in the order
  *         of the log, on every replica alike, and part of its checkpoint: a new coordinator has all
@@ -9,6 +9,7 @@
 #ifndef FLOTILLA_BROKER_GROUP_CORE_LEDGER_H
 #define FLOTILLA_BROKER_GROUP_CORE_LEDGER_H
 
+#include "broker/group/core/pending_offsets.h"
 #include "broker/partition/content.h"
 #include "common/base/hash_table.h"
 #include "common/base/uuid.h"
@@ -43,6 +44,7 @@ struct ledger_record {
 struct ledger_group {
     struct slice id;
     uint32_t offsets_n;
+    struct pending_key *pending; /* NULL if no transaction has pending offsets of the group */
     /* private */
     struct ledger_topic *topics;
     struct ledger_record *records;
@@ -68,6 +70,8 @@ const struct ledger_topic *ledger_topic(const struct ledger_group *g, struct sli
 /* NULL: none was committed. g may be NULL. */
 const struct ledger_offset *ledger_offset(const struct ledger_group *g, struct slice topic,
                                           int32_t partition);
+/* Whether an open transaction has committed an offset for the partition. g may be NULL. */
+bool ledger_is_pending(const struct ledger_group *g, struct slice topic, int32_t partition);
 /* The value under the key, version first; null if there is none. g may be NULL. */
 struct slice ledger_value(const struct ledger_group *g, const struct coordinator_key *key);
 

@@ -18,7 +18,7 @@ static const struct desk *desk_of(const struct crew *c, int n)
     int32_t number = coordinator_partition(slice_of_text(c->group), CREW_OFFSETS_PARTITIONS);
     if (b == NULL || b->coordinator == NULL) return NULL;
     for (const struct desk *d = NULL; (d = coordinator_next_desk(b->coordinator, d)) != NULL;)
-        if (d->number == number && partition_replica(d->partition) != NULL) return d;
+        if (d->shard.number == number && partition_replica(d->shard.partition) != NULL) return d;
     return NULL;
 }
 
@@ -63,7 +63,7 @@ static const struct post *look_at(struct crew *c, int n)
     const struct sim_process *process = flotilla_process(c->f, BROKER(n));
     uint64_t now_ms = sim_now_ms(c->sim);
     struct replica_facts facts = { .term = 0 };
-    if (d != NULL) replica_facts(partition_replica(d->partition), &facts);
+    if (d != NULL) replica_facts(partition_replica(d->shard.partition), &facts);
     if (facts.term != p->term) c->moved_ms = now_ms;
     if (d == NULL || facts.term != p->term)
         *p = (struct post){ .term = facts.term, .opened_ms = now_ms, .unsteady_ms = now_ms };

@@ -12,47 +12,6 @@
 #include "proto/header.h"
 #include "tests/unit/proto/golden.h"
 
-static const char *const files[] = {
-    "alter_configs",
-    "alter_partition_reassignments",
-    "api_versions",
-    "consumer_group_describe",
-    "consumer_group_heartbeat",
-    "coordinator_records",
-    "create_partitions",
-    "create_topics",
-    "delete_groups",
-    "delete_records",
-    "delete_topics",
-    "describe_cluster",
-    "describe_configs",
-    "describe_groups",
-    "describe_log_dirs",
-    "describe_quorum",
-    "describe_topic_partitions",
-    "elect_leaders",
-    "fetch",
-    "find_coordinator",
-    "heartbeat",
-    "incremental_alter_configs",
-    "init_producer_id",
-    "join_group",
-    "leave_group",
-    "list_config_resources",
-    "list_groups",
-    "list_offsets",
-    "list_partition_reassignments",
-    "metadata",
-    "offset_commit",
-    "offset_delete",
-    "offset_fetch",
-    "offset_for_leader_epoch",
-    "produce",
-    "sync_group",
-    "unregister_broker",
-};
-enum { FILES = sizeof files / sizeof files[0] };
-
 struct example {
     const struct message_type *type;
     int16_t version;
@@ -61,22 +20,35 @@ struct example {
     const char *text;
 };
 
-static size_t each_example(void (*check)(const struct example *e))
+static size_t each_example_in(const char *file, void (*check)(const struct example *e))
 {
     size_t count = 0;
-    for (size_t i = 0; i < FILES; i++) {
-        struct golden g;
-        golden_open(&g, files[i]);
-        while (golden_next(&g, true)) {
-            struct example e = { message_type_find(g.words[0]), (int16_t)atoi(g.words[1] + 1),
-                                 g.words[2], buf_slice(g.bytes), g.text };
-            assert_non_null(e.type);
-            /* Kafka keeps a version in which only what we do not speak is new. */
-            if (e.version < e.type->version_min || e.version > e.type->version_max) continue;
-            check(&e);
-            count++;
-        }
-        golden_close(&g);
+    struct golden g;
+    golden_open(&g, file);
+    while (golden_next(&g, true)) {
+        struct example e = { message_type_find(g.words[0]), (int16_t)atoi(g.words[1] + 1),
+                             g.words[2], buf_slice(g.bytes), g.text };
+        assert_non_null(e.type);
+        /* Kafka keeps a version in which only what we do not speak is new. */
+        if (e.version < e.type->version_min || e.version > e.type->version_max) continue;
+        check(&e);
+        count++;
+    }
+    golden_close(&g);
+    return count;
+}
+
+/* Every Kafka API that has a schema must have a file, named like its request without the suffix. */
+static size_t each_example(void (*check)(const struct example *e))
+{
+    size_t count = each_example_in("coordinator_records", check);
+    for (size_t i = 0; i < MESSAGE_TYPE_COUNT; i++) {
+        const struct message_type *type = &message_types[i];
+        const char *suffix = strrchr(type->name, '_');
+        char file[64];
+        if (type->api_key < 0 || type->api_key >= 1000 || strcmp(suffix, "_request") != 0) continue;
+        snprintf(file, sizeof file, "%.*s", (int)(suffix - type->name), type->name);
+        count += each_example_in(file, check);
     }
     return count;
 }
@@ -99,7 +71,8 @@ static void assert_values_equal(const struct example *e)
     dump_init(&d);
     d.is_bare = true;
     e->type->dump(&d, e->version, x);
-    assert_string_equal(d.text, e->text);
+    /* A dump hides secrets. The test of the bytes still covers those messages. */
+    if (strstr(d.text, "<secret>") == NULL) assert_string_equal(d.text, e->text);
     dump_close_text(&d);
     arena_close(&a);
 }
@@ -210,7 +183,7 @@ static void request_headers_are_those_of_kafka(void **state)
     size_t count = 0;
     while (golden_next(&g, false)) {
         int16_t key = (int16_t)atoi(g.words[1]), version = (int16_t)atoi(g.words[2] + 1);
-        if (!api_serves(api_find(key), version)) continue;
+        if (api_find(key) == NULL || !api_serves(api_find(key), version)) continue;
         struct reader r = reader_of(buf_slice(g.bytes));
         struct writer w;
         writer_init(&w, NULL);

@@ -198,7 +198,6 @@ static void very_many_who_wait_look_again_in_turns(void **state)
 static void other_kinds_of_coordinators_are_refused(void **state)
 {
     struct scene *s = *state;
-    assert_int_equal(find(s, "a transaction", 3, 1), -KAFKA_INVALID_REQUEST);
     assert_int_equal(find(s, "a share group", 6, 2), -KAFKA_INVALID_REQUEST);
 }
 
@@ -972,7 +971,7 @@ static void commits_that_come_together_share_a_batch(void **state)
     assert_int_equal(coordinator_desk(flotilla_broker(s->f, at)->coordinator, slice_of_text("g"),
                                       &desk),
                      KAFKA_NONE);
-    replica_facts(partition_replica(desk->partition), &before);
+    replica_facts(partition_replica(desk->shard.partition), &before);
     for (int i = 0; i < COMMITS; i++) {
         struct commit c = a_commit(s, "g", 0, i);
         commit_begin(s, &x[i], at, 8, &c);
@@ -982,7 +981,7 @@ static void commits_that_come_together_share_a_batch(void **state)
         question_wait(&x[i]);
         assert_int_equal(commit_end(&x[i]), 0);
     }
-    replica_facts(partition_replica(desk->partition), &after);
+    replica_facts(partition_replica(desk->shard.partition), &after);
     assert_in_range(after.last_index - before.last_index, 1, COMMITS / 4);
     assert_int_equal(after.offset_end - before.offset_end, COMMITS);
     assert_int_equal(fetch_t(s, at, "g", 0).offset, COMMITS - 1);

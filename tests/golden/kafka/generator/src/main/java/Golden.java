@@ -44,8 +44,9 @@ import org.apache.kafka.common.record.internal.SimpleRecord;
  */
 public final class Golden {
     private static final int[] KEYS = {
-        0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 18, 19, 20, 21, 22, 23,
-        32, 33, 35, 37, 42, 43, 44, 45, 46, 47, 55, 60, 64, 68, 69, 74, 75
+        0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28,
+        29, 30, 31, 32, 33, 35, 36, 37, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 55, 60, 61, 64, 65,
+        66, 68, 69, 74, 75
     };
     /* Records of __consumer_offsets: a key's type, its class, and the class and our name of the value. */
     private static final String[][] RECORDS = {
@@ -214,6 +215,7 @@ public final class Golden {
         if (type == short.class || type == Short.class) return (short) (1000 + counter);
         if (type == int.class || type == Integer.class) return (int) (100_000_000 + counter);
         if (type == long.class || type == Long.class) return (1L << 60) + counter;
+        if (type == double.class) return 1024.5 + counter;
         if (type == String.class) return name.replace('_', '-') + "-\u00e9\"" + counter;
         if (type == Uuid.class) return new Uuid(0x0123456789ab4cdeL + counter, -counter);
         if (type == byte[].class) return new byte[] {0, (byte) counter, (byte) 0xff};

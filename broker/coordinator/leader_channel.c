@@ -1,0 +1,383 @@
+/* 1. A call is queued as a row in the outbox of the broker that leads its partition.
+ * 2. At the end of the loop iteration each outbox is sent. This broker's own is delivered directly.
+ * 3. The receiver passes the call to the handler of its kind, whose reply returns in the same way.
+ *
+ * Any row can be lost. Each call therefore has a timer, and is sent again when the leader, its term
+ * or the link has changed, when the reply asks for it, and after RESEND_MS without a reply. */
+#include "broker/coordinator/leader_channel.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/rpc/call.h"
+#include "proto/gen/api.h"
+#include "proto/gen/leader_calls.h"
+
+enum {
+    RESEND_MS = 1000,
+    /* The timer waits for a quarter of the call's age, within these bounds. Failover is then quick,
+     * and many calls to an unavailable partition cost little. */
+    CHECK_MIN_MS = 5,
+    CHECK_MAX_MS = 250,
+    MESSAGE_ROWS_MAX = 1024,
+    MESSAGE_BYTES_ENOUGH = 1 << 20,
+};
+
+static const struct leader_route no_route = { .broker = -1 };
+
+struct row {
+    struct list node;
+    struct buf *body; /* NULL: empty */
+    bool is_reply;
+    union {
+        struct leader_calls_call call;
+        struct leader_calls_reply reply;
+    };
+};
+
+struct outbox {
+    int32_t broker;
+    struct list rows;
+    UT_hash_handle hh;
+};
+
+struct leader_channel {
+    struct leader_channel_opts opts;
+    struct {
+        leader_handler *handler;
+        void *owner;
+    } served[LEADER_CALL_KINDS];
+    struct leader_call *calls; /* by id */
+    uint64_t next_id;
+    size_t unanswered; /* calls that handlers hold */
+    struct outbox *outboxes;
+    struct env_deferred flush;
+    bool is_ended;
+    /* The message that is being encoded. */
+    struct leader_calls_call message_calls[MESSAGE_ROWS_MAX];
+    struct leader_calls_reply message_replies[MESSAGE_ROWS_MAX];
+};
+
+static void on_flush(struct env_deferred *d);
+static void on_check(struct env_timer *t);
+
+struct leader_channel *leader_channel_new(const struct leader_channel_opts *opts)
+{
+    struct leader_channel *ch = calloc(1, sizeof *ch);
+    ASSERT(ch != NULL);
+    ch->opts = *opts;
+    /* A reply to an earlier run of this broker must match no call. */
+    env_random(opts->env, &ch->next_id, sizeof ch->next_id);
+    return ch;
+}
+
+void leader_channel_free(struct leader_channel *ch)
+{
+    if (ch == NULL) return;
+    ASSERT(ch->calls == NULL && ch->outboxes == NULL && ch->unanswered == 0);
+    free(ch);
+}
+
+void leader_channel_serve(struct leader_channel *ch, enum leader_call_kind kind,
+                          leader_handler *handler, void *owner)
+{
+    ch->served[kind].handler = handler;
+    ch->served[kind].owner = owner;
+}
+
+/* ---- outboxes ---- */
+
+static void row_free(struct row *row)
+{
+    buf_unref(row->body);
+    free(row);
+}
+
+static void rows_free(struct list *rows)
+{
+    for (struct list *node; (node = list_pop_front(rows)) != NULL;)
+        row_free(LIST_ENTRY(node, struct row, node));
+}
+
+static struct row *row_queue(struct leader_channel *ch, int32_t broker, struct buf *take_body)
+{
+    struct outbox *box;
+    HASH_FIND(hh, ch->outboxes, &broker, sizeof broker, box);
+    if (box == NULL) {
+        box = calloc(1, sizeof *box);
+        ASSERT(box != NULL);
+        box->broker = broker;
+        list_init(&box->rows);
+        HASH_ADD(hh, ch->outboxes, broker, sizeof broker, box);
+    }
+    struct row *row = calloc(1, sizeof *row);
+    ASSERT(row != NULL);
+    row->body = take_body;
+    list_init(&row->node);
+    list_push_back(&box->rows, &row->node);
+    env_defer(ch->opts.env, &ch->flush, on_flush);
+    return row;
+}
+
+/* Removes the oldest outbox, moves its rows to `rows` and returns its broker. */
+static int32_t outbox_take(struct leader_channel *ch, struct list *rows)
+{
+    struct outbox *box = ch->outboxes;
+    int32_t broker = box->broker;
+    list_init(rows);
+    list_splice_back(rows, &box->rows);
+    HASH_DEL(ch->outboxes, box);
+    free(box);
+    return broker;
+}
+
+static void queue_reply(struct leader_caller to, enum kafka_error error, struct buf *take_body)
+{
+    if (to.channel->is_ended) {
+        buf_unref(take_body);
+        return;
+    }
+    struct row *row = row_queue(to.channel, to.broker, take_body);
+    row->is_reply = true;
+    row->reply = (struct leader_calls_reply){
+        .id = to.id,
+        .error_code = (int16_t)error,
+        .body = take_body != NULL ? buf_slice(take_body) : slice_of("", 0),
+    };
+}
+
+void leader_reply(struct leader_caller caller, enum kafka_error error, struct buf *take_body)
+{
+    ASSERT(caller.channel->unanswered > 0);
+    caller.channel->unanswered--;
+    queue_reply(caller, error, take_body);
+}
+
+/* ---- calls ---- */
+
+static struct link *link_to(const struct leader_channel *ch, int32_t broker)
+{
+    struct link *link = mesh_link(ch->opts.mesh, (struct process_id){ broker, PROCESS_BROKER });
+    return link != NULL && link_is_up(link) ? link : NULL;
+}
+
+/* This broker's replica, if it is the leader. */
+static struct partition *led_here(const struct leader_channel *ch,
+                                  const struct cluster_partition *p)
+{
+    return p != NULL ? catalog_leader(ch->opts.catalog, p->raft_group) : NULL;
+}
+
+static const struct cluster_partition *known_partition(const struct leader_channel *ch,
+                                                       struct uuid topic_id, int32_t partition)
+{
+    const struct cluster_topic *t = cluster_topic_by_id(ch->opts.cluster, topic_id);
+    return t != NULL ? cluster_partition(t, partition) : NULL;
+}
+
+static struct leader_route find_route(const struct leader_call *call)
+{
+    const struct leader_channel *ch = call->channel;
+    const struct cluster_partition *p = known_partition(ch, call->topic_id, call->partition);
+    const struct partition *here = led_here(ch, p);
+    if (here != NULL) {
+        struct partition_facts f;
+        partition_facts(here, &f);
+        if (f.term >= p->leader_term) return (struct leader_route){ ch->opts.self, f.term, 0 };
+    }
+    if (p == NULL) return no_route;
+    struct link *link = p->leader_broker >= 0 ? link_to(ch, p->leader_broker) : NULL;
+    if (link == NULL) return no_route;
+    return (struct leader_route){ p->leader_broker, p->leader_term, link_generation(link) };
+}
+
+static void send_if_due(struct leader_call *call)
+{
+    struct leader_channel *ch = call->channel;
+    struct leader_route route = find_route(call);
+    uint64_t now_ms = env_now_ms(ch->opts.env);
+    bool is_same = route.broker == call->route.broker && route.term == call->route.term &&
+                   route.link_generation == call->route.link_generation;
+    if (route.broker < 0 || (is_same && now_ms - call->sent_ms < RESEND_MS)) return;
+    call->route = route;
+    call->sent_ms = now_ms;
+    row_queue(ch, route.broker, buf_ref(call->body))->call = (struct leader_calls_call){
+        .id = call->id,
+        .kind = (int16_t)call->kind,
+        .topic_id = call->topic_id,
+        .partition = call->partition,
+        .body = buf_slice(call->body),
+    };
+}
+
+void leader_call_start(struct leader_channel *ch, struct leader_call *call, struct buf *take_body)
+{
+    call->channel = ch;
+    call->id = ch->next_id++;
+    call->body = take_body;
+    call->started_ms = call->sent_ms = env_now_ms(ch->opts.env);
+    call->route = no_route;
+    call->timer = (struct env_timer){ 0 };
+    HASH_ADD(hh, ch->calls, id, sizeof call->id, call);
+    if (!ch->is_ended) send_if_due(call);
+    env_timer_start(ch->opts.env, &call->timer, ch->is_ended ? 0 : CHECK_MIN_MS, on_check);
+}
+
+void leader_call_cancel(struct leader_call *call)
+{
+    env_timer_stop(call->channel->opts.env, &call->timer);
+    HASH_DEL(call->channel->calls, call);
+    buf_unref(call->body);
+    call->body = NULL;
+}
+
+static void call_finish(struct leader_call *call, enum kafka_error error, struct slice reply)
+{
+    leader_call_cancel(call);
+    call->cb(call, error, reply);
+}
+
+/* A deletion cannot be undone once it has begun, and no client can read the topic from then on. */
+static bool is_topic_deleted(const struct cluster *c, struct uuid topic_id)
+{
+    const struct cluster_topic *t = cluster_topic_by_id(c, topic_id);
+    return t != NULL ? t->is_deleting : cluster_is_deleted(c, topic_id);
+}
+
+static void on_check(struct env_timer *t)
+{
+    struct leader_call *call = CONTAINER_OF(t, struct leader_call, timer);
+    struct leader_channel *ch = call->channel;
+    uint64_t age_ms = env_now_ms(ch->opts.env) - call->started_ms;
+    if (ch->is_ended || (call->timeout_ms > 0 && age_ms >= call->timeout_ms)) {
+        call_finish(call, KAFKA_REQUEST_TIMED_OUT, SLICE_NULL);
+        return;
+    }
+    if (is_topic_deleted(ch->opts.cluster, call->topic_id)) {
+        call_finish(call, KAFKA_UNKNOWN_TOPIC_ID, SLICE_NULL);
+        return;
+    }
+    send_if_due(call);
+    uint64_t pause_ms = age_ms / 4;
+    if (pause_ms < CHECK_MIN_MS) pause_ms = CHECK_MIN_MS;
+    if (pause_ms > CHECK_MAX_MS) pause_ms = CHECK_MAX_MS;
+    env_timer_start(ch->opts.env, &call->timer, pause_ms, on_check);
+}
+
+/* ---- receiving ---- */
+
+static void deliver_call(struct leader_channel *ch, int32_t from,
+                         const struct leader_calls_call *call)
+{
+    struct leader_caller caller = { .channel = ch, .broker = from, .id = call->id };
+    if (ch->is_ended || ch->unanswered >= LIMIT_LEADER_CALLS) return;
+    bool is_served =
+        call->kind >= 0 && call->kind < LEADER_CALL_KINDS && ch->served[call->kind].handler != NULL;
+    struct partition *p = led_here(ch, known_partition(ch, call->topic_id, call->partition));
+    if (p == NULL || !is_served) {
+        queue_reply(caller, LEADER_REPLY_RETRY, NULL);
+        return;
+    }
+    ch->unanswered++;
+    ch->served[call->kind].handler(ch->served[call->kind].owner, p, call->body, caller);
+}
+
+static void deliver_reply(struct leader_channel *ch, const struct leader_calls_reply *reply)
+{
+    struct leader_call *call;
+    HASH_FIND(hh, ch->calls, &reply->id, sizeof reply->id, call);
+    if (call == NULL) return;
+    if (reply->error_code == LEADER_REPLY_RETRY)
+        call->route = no_route;
+    else
+        call_finish(call, (enum kafka_error)reply->error_code, reply->body);
+}
+
+void leader_channel_receive(struct leader_channel *ch, struct request *take_r)
+{
+    struct leader_calls_request q;
+    leader_calls_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &q);
+    if (take_r->body.status == STATUS_TOO_BIG) { /* memory is short; the senders will retry */
+        request_drop(take_r);
+        return;
+    }
+    if (!reader_ok(&take_r->body) || take_r->caller == NULL) {
+        request_hang_up(take_r, "malformed LeaderCalls request");
+        return;
+    }
+    int32_t from = take_r->caller->greeting.process.node_id;
+    for (uint32_t i = 0; i < q.replies.n; i++) deliver_reply(ch, &q.replies.at[i]);
+    for (uint32_t i = 0; i < q.calls.n; i++) deliver_call(ch, from, &q.calls.at[i]);
+    request_drop(take_r);
+}
+
+/* ---- sending ---- */
+
+static void deliver_here(struct leader_channel *ch, struct list *rows)
+{
+    LIST_FOR_EACH(node, rows)
+    {
+        const struct row *row = LIST_ENTRY(node, struct row, node);
+        if (row->is_reply)
+            deliver_reply(ch, &row->reply);
+        else
+            deliver_call(ch, ch->opts.self, &row->call);
+    }
+}
+
+/* Sends one message that begins with `first`, and returns the first row that it leaves. */
+static const struct list *send_message(struct leader_channel *ch, struct link *link,
+                                       const struct list *first, const struct list *end)
+{
+    struct leader_calls_request q = { .calls.at = ch->message_calls,
+                                      .replies.at = ch->message_replies };
+    const struct list *node = first;
+    size_t bytes = 0;
+    for (; node != end && q.calls.n + q.replies.n < MESSAGE_ROWS_MAX; node = node->next) {
+        const struct row *row = LIST_ENTRY(node, const struct row, node);
+        if (bytes >= MESSAGE_BYTES_ENOUGH) break;
+        if (row->body != NULL) bytes += row->body->size_bytes;
+        if (row->is_reply)
+            q.replies.at[q.replies.n++] = row->reply;
+        else
+            q.calls.at[q.calls.n++] = row->call;
+    }
+    struct writer w;
+    call_one_way_begin(link, API_LEADER_CALLS, 0, &w);
+    leader_calls_request_encode(&w, 0, &q);
+    (void)call_one_way_send(link, &w); /* a full link loses the rows */
+    return node;
+}
+
+static void send_rows(struct leader_channel *ch, int32_t broker, const struct list *rows)
+{
+    struct link *link = link_to(ch, broker);
+    for (const struct list *node = rows->next; link != NULL && node != rows;)
+        node = send_message(ch, link, node, rows);
+}
+
+static void on_flush(struct env_deferred *d)
+{
+    struct leader_channel *ch = CONTAINER_OF(d, struct leader_channel, flush);
+    while (ch->outboxes != NULL) {
+        struct list rows;
+        int32_t broker = outbox_take(ch, &rows);
+        if (broker == ch->opts.self)
+            deliver_here(ch, &rows);
+        else
+            send_rows(ch, broker, &rows);
+        rows_free(&rows);
+    }
+}
+
+void leader_channel_end(struct leader_channel *ch)
+{
+    ch->is_ended = true;
+    env_defer_cancel(&ch->flush);
+    while (ch->outboxes != NULL) {
+        struct list rows;
+        outbox_take(ch, &rows);
+        rows_free(&rows);
+    }
+    while (ch->calls != NULL) call_finish(ch->calls, KAFKA_REQUEST_TIMED_OUT, SLICE_NULL);
+}

@@ -1,0 +1,95 @@
+/* Calls from a broker to the leader of a partition, wherever that leader is.
+ *
+ * Calls and replies travel as rows of the one-way message LeaderCalls, one message per broker and
+ * loop iteration. A link answers ordinary requests in order, so with those one slow partition would
+ * delay all others. A call is sent again until it gets a final reply: it may be executed more than
+ * once, late and out of order, and its handler must allow for that.
+ *
+ * Owned by struct broker and used only on the event loop. Callers must check for feature level 2. */
+#ifndef FLOTILLA_BROKER_COORDINATOR_LEADER_CHANNEL_H
+#define FLOTILLA_BROKER_COORDINATOR_LEADER_CHANNEL_H
+
+#include "broker/metadata/cluster.h"
+#include "broker/partition/catalog.h"
+#include "common/rpc/mesh.h"
+#include "common/rpc/request.h"
+#include "proto/kafka_error.h"
+
+struct leader_channel;
+
+/* These numbers are sent to other brokers. */
+enum leader_call_kind {
+    LEADER_CALL_TRANSACTION_VERIFY = 0, /* struct transaction_verify_call */
+    LEADER_CALL_TRANSACTION_MARKER = 1, /* struct transaction_marker_call */
+    LEADER_CALL_KINDS
+};
+
+struct leader_channel_opts {
+    struct env *env;
+    struct mesh *mesh;
+    const struct cluster *cluster;
+    const struct catalog *catalog;
+    int32_t self; /* this broker's node id */
+};
+
+struct leader_channel *leader_channel_new(const struct leader_channel_opts *opts);
+/* Sends nothing more, and fails every call, also a later one, with REQUEST_TIMED_OUT. */
+void leader_channel_end(struct leader_channel *ch);
+/* Every call has ended and every handler has replied. */
+void leader_channel_free(struct leader_channel *ch);
+/* Serves a LeaderCalls message. */
+void leader_channel_receive(struct leader_channel *ch, struct request *take_r);
+
+/* ---- calling ---- */
+
+struct leader_call {
+    enum leader_call_kind kind;
+    struct uuid topic_id;
+    int32_t partition;
+    uint64_t timeout_ms; /* 0: none */
+    /* Runs exactly once unless the call is canceled, and never from inside leader_call_start. It
+     * gets the handler's reply, which is valid during the callback, or else REQUEST_TIMED_OUT, or
+     * UNKNOWN_TOPIC_ID if the topic was deleted. */
+    void (*cb)(struct leader_call *call, enum kafka_error error, struct slice reply);
+    /* private */
+    struct leader_channel *channel;
+    uint64_t id;
+    struct buf *body;
+    uint64_t started_ms, sent_ms;
+    struct leader_route {
+        int32_t broker; /* -1: none */
+        uint32_t term;
+        uint64_t link_generation;
+    } route; /* of the attempt that has no reply yet */
+    struct env_timer timer;
+    UT_hash_handle hh;
+};
+
+void leader_call_start(struct leader_channel *ch, struct leader_call *call, struct buf *take_body);
+/* The callback will not run, but the leader may still execute the call. */
+void leader_call_cancel(struct leader_call *call);
+
+/* ---- serving ---- */
+
+/* Where a reply goes. It is plain data, which a handler copies if it replies later. */
+struct leader_caller {
+    struct leader_channel *channel;
+    int32_t broker;
+    uint64_t id;
+};
+
+/* Gets a call to a partition that this broker leads, and calls leader_reply exactly once, at once
+ * or later. The body is valid only until it returns. */
+typedef void leader_handler(void *owner, struct partition *p, struct slice body,
+                            struct leader_caller caller);
+
+void leader_channel_serve(struct leader_channel *ch, enum leader_call_kind kind,
+                          leader_handler *handler, void *owner);
+
+/* The reply that makes the channel send the call again. Every other error code ends the call. */
+#define LEADER_REPLY_RETRY KAFKA_NOT_LEADER_OR_FOLLOWER
+
+/* take_body may be NULL. */
+void leader_reply(struct leader_caller caller, enum kafka_error error, struct buf *take_body);
+
+#endif

@@ -1,0 +1,516 @@
+/* links: cluster_harness */
+/* The transaction coordinator as clients see it, on virtual time. Tests that name an issue of another
+ * system script the situation in which that system failed. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "proto/gen/delete_groups.h"
+#include "tests/unit/broker/handlers/transactions_fixture.h"
+
+/* ---- without faults ---- */
+
+static void both_protocols_commit_and_abort_in_all_partitions(void **state)
+{
+    struct scene *s = *state;
+    for (enum protocol protocol = CLASSIC; protocol <= KIP890; protocol++) {
+        struct producer p = producer_new(s, protocol == CLASSIC ? "classic" : "kip890", protocol);
+        assert_int_equal(p.epoch, 0);
+        for (int32_t i = 0; i < PARTITIONS; i++) send_record(&p, i, "a");
+        assert_stable_log(s, 0, protocol == CLASSIC ? "" : "a+b-");
+        assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
+        for (int32_t i = 0; i < PARTITIONS; i++) send_record(&p, i, "b");
+        assert_int_equal(end(&p, ABORT), KAFKA_NONE);
+        assert_int_equal(p.epoch, protocol == CLASSIC ? 0 : 2);
+        await_state(s, p.id, TRANSACTION_COMPLETE_ABORT);
+    }
+    for (int32_t i = 0; i < PARTITIONS; i++) assert_stable_log(s, i, "a+b-a+b-");
+}
+
+static void consecutive_transactions_take_two_state_writes_and_no_retry(void **state)
+{
+    enum { TRANSACTIONS = 20 };
+    struct scene *s = *state;
+    struct producer p = producer_new(s, "a", CLASSIC);
+    uint64_t before = shard_of(s)->topic->records_written;
+    /* Each enrolment is sent right behind the EndTxn, so it arrives before the markers commit. */
+    assert_int_equal(enrol(&p, 0), KAFKA_NONE);
+    for (int i = 0; i < TRANSACTIONS; i++) {
+        struct question x;
+        assert_int_equal(produce(&p, 0, "a"), KAFKA_NONE);
+        end_send(&x, &p, coordinator_of(s), 3, COMMIT);
+        assert_int_equal(enrol(&p, 0), KAFKA_NONE);
+        assert_int_equal(end_wait(&x, &p), KAFKA_NONE);
+    }
+    assert_in_range(shard_of(s)->topic->records_written - before, 2 * TRANSACTIONS + 1,
+                    2 * TRANSACTIONS + TRANSACTIONS / 2);
+}
+
+static void a_new_producer_aborts_the_transaction_and_fences_the_old_one(void **state)
+{
+    struct scene *s = *state;
+    struct producer zombie = producer_new(s, "a", CLASSIC);
+    struct int32_array first = { .at = (int32_t[]){ 0 }, .n = 1 };
+    send_record(&zombie, 0, "z");
+    struct producer p = producer_new(s, "a", CLASSIC);
+    assert_int_equal(stored_value(s, "a")->state, TRANSACTION_EMPTY);
+    assert_int_equal(produce(&zombie, 0, "z"), KAFKA_INVALID_PRODUCER_EPOCH);
+    assert_int_equal(produce(&zombie, 1, "z"), KAFKA_INVALID_PRODUCER_EPOCH);
+    assert_int_equal(commit_offset_as(&zombie, 5, -1, 1), KAFKA_INVALID_PRODUCER_EPOCH);
+    assert_int_equal(add_partitions(&zombie, 1, "t", first), KAFKA_INVALID_PRODUCER_EPOCH);
+    assert_int_equal(add_partitions(&zombie, 2, "t", first), KAFKA_PRODUCER_FENCED);
+    assert_int_equal(end_with(&zombie, 1, COMMIT), KAFKA_INVALID_PRODUCER_EPOCH);
+    assert_int_equal(end_with(&zombie, 5, ABORT), KAFKA_PRODUCER_FENCED);
+    assert_int_equal(init(&zombie, 3), KAFKA_INVALID_PRODUCER_EPOCH);
+    assert_int_equal(init(&zombie, 4), KAFKA_PRODUCER_FENCED);
+    send_record(&p, 0, "a");
+    assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
+    assert_stable_log(s, 0, "z-a+");
+}
+
+static void invalid_requests_get_kafkas_errors_and_change_nothing(void **state)
+{
+    struct scene *s = *state;
+    struct producer p = uninitialized(s, "", CLASSIC);
+    struct int32_array one_missing = { .at = (int32_t[]){ 0, 9 }, .n = 2 };
+    struct int32_array first = { .at = (int32_t[]){ 0 }, .n = 1 };
+    assert_int_equal(init(&p, 5), KAFKA_INVALID_REQUEST);
+    p.id = "a";
+    assert_int_equal(enrol(&p, 0), KAFKA_INVALID_PRODUCER_ID_MAPPING);
+    p.timeout_ms = 3600001;
+    assert_int_equal(init(&p, 5), KAFKA_INVALID_TRANSACTION_TIMEOUT);
+    p.timeout_ms = 0;
+    assert_int_equal(init(&p, 5), KAFKA_INVALID_TRANSACTION_TIMEOUT);
+    assert_null(stored_value(s, "a"));
+
+    p = producer_new(s, "a", CLASSIC);
+    assert_int_equal(add_partitions(&p, 3, "t", one_missing), KAFKA_OPERATION_NOT_ATTEMPTED);
+    assert_int_equal(add_partitions(&p, 3, "none", first), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    assert_int_equal(add_partitions(&p, 3, TRANSACTION_STATE_TOPIC, first), KAFKA_INVALID_TOPIC);
+    assert_int_equal(produce(&p, 0, "a"), KAFKA_INVALID_TXN_STATE);
+    assert_int_equal(commit_offset_as(&p, 3, -1, 1), KAFKA_INVALID_TXN_STATE);
+    assert_int_equal(commit_offset_as(&p, 4, -1, 1), KAFKA_TRANSACTION_ABORTABLE);
+    assert_int_equal(end(&p, COMMIT), KAFKA_INVALID_TXN_STATE);
+    assert_int_equal(stored_value(s, "a")->state, TRANSACTION_EMPTY);
+
+    struct question x;
+    end_send(&x, &p, coordinator_of(s) % BROKERS + 1, 3, COMMIT);
+    assert_int_equal(end_wait(&x, &p), KAFKA_NOT_COORDINATOR);
+}
+
+static void a_transaction_times_out_on_time_and_its_producer_can_recover(void **state)
+{
+    struct scene *s = *state;
+    struct producer p = uninitialized(s, "a", CLASSIC);
+    p.timeout_ms = 2000;
+    assert_int_equal(init(&p, 5), KAFKA_NONE);
+    send_record(&p, 0, "a");
+    flotilla_run(s->f, 1700);
+    assert_stable_log(s, 0, "");
+    flotilla_run(s->f, 200);
+    assert_stable_log(s, 0, "a-");
+    assert_int_equal(end(&p, COMMIT), KAFKA_PRODUCER_FENCED);
+    assert_int_equal(init(&p, 5), KAFKA_NONE);
+    send_record(&p, 0, "b");
+    assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
+    assert_stable_log(s, 0, "a-b+");
+}
+
+static void an_idle_id_expires_but_one_with_an_open_transaction_does_not(void **state)
+{
+    struct scene *s = *state;
+    struct producer open = producer_new(s, "open", KIP890);
+    send_record(&open, 0, "a");
+    struct producer idle = producer_new(s, "idle", CLASSIC), before = idle;
+    flotilla_run(s->f, 25000);
+    assert_non_null(stored_value(s, "idle"));
+    flotilla_run(s->f, 16000);
+    assert_null(stored_value(s, "idle"));
+    assert_int_equal(end(&open, COMMIT), KAFKA_NONE);
+    assert_int_equal(enrol(&idle, 0), KAFKA_INVALID_PRODUCER_ID_MAPPING);
+    assert_int_equal(init(&idle, 5), KAFKA_NONE);
+    assert_int_not_equal(idle.producer_id, before.producer_id);
+    assert_int_equal(idle.epoch, 0);
+}
+
+/* Flink's sink stores the producer id and epoch, and commits after a restart. */
+static void another_process_can_repeat_a_commit_in_either_version(void **state)
+{
+    struct scene *s = *state;
+    for (int16_t first = 4; first <= 5; first++) {
+        struct producer p = producer_new(s, first == 4 ? "a" : "b", KIP890);
+        send_record(&p, 0, "a");
+        for (int i = 0; i < 4; i++) {
+            struct producer restored = p;
+            int16_t version = (int16_t)(4 + (first + i) % 2);
+            assert_int_equal(end_with(&restored, version, COMMIT), KAFKA_NONE);
+        }
+        assert_int_equal(end_with(&p, 4, ABORT), KAFKA_INVALID_TXN_STATE);
+    }
+    assert_stable_log(s, 0, "a+a+");
+}
+
+/* ---- offsets ---- */
+
+static void offsets_are_pending_until_the_marker(void **state)
+{
+    struct scene *s = *state;
+    for (enum protocol protocol = CLASSIC; protocol <= KIP890; protocol++) {
+        struct producer p = producer_new(s, "a", protocol);
+        int64_t before = fetch_offset(s, STABLE_OFFSET);
+        send_offset(&p, 10 + protocol);
+        assert_int_equal(fetch_offset(s, STABLE_OFFSET), -KAFKA_UNSTABLE_OFFSET_COMMIT);
+        assert_int_equal(fetch_offset(s, ANY_OFFSET), before);
+        assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
+        send_offset(&p, 20);
+        assert_int_equal(end(&p, ABORT), KAFKA_NONE);
+        await_state(s, "a", TRANSACTION_COMPLETE_ABORT);
+        assert_int_equal(fetch_offset(s, STABLE_OFFSET), 10 + protocol);
+    }
+}
+
+static void offsets_of_a_consumer_that_is_no_member_are_rejected(void **state)
+{
+    struct scene *s = *state;
+    struct producer p = producer_new(s, "a", KIP890);
+    assert_int_equal(commit_offset_as(&p, 5, 3, 1), KAFKA_ILLEGAL_GENERATION);
+    assert_int_equal(commit_offset_as(&p, 6, 3, 1), KAFKA_GROUP_ID_NOT_FOUND);
+    send_offset(&p, 2);
+    assert_int_equal(commit_offset_as(&p, 5, 3, 1), KAFKA_UNKNOWN_MEMBER_ID);
+    assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
+    await_state(s, "a", TRANSACTION_COMPLETE_COMMIT);
+    assert_int_equal(fetch_offset(s, STABLE_OFFSET), 2);
+}
+
+static void deleting_a_group_erases_its_pending_offsets(void **state)
+{
+    struct scene *s = *state;
+    struct producer p = producer_new(s, "a", KIP890);
+    struct question x;
+    struct slice group = slice_of_text("g");
+    struct delete_groups_response a;
+    send_offset(&p, 5);
+    begin_at(&x, &p, leader_of(s, CONSUMER_OFFSETS_TOPIC, 0), API_DELETE_GROUPS, 2);
+    delete_groups_request_encode(&x.w, 2,
+                                 &(struct delete_groups_request){ { .at = &group, .n = 1 } });
+    question_ask(&x);
+    delete_groups_response_decode(&x.body, 2, &x.arena, &a);
+    assert_int_equal(a.results.at[0].error_code, KAFKA_NONE);
+    question_end(&x);
+    assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
+    await_state(s, "a", TRANSACTION_COMPLETE_COMMIT);
+    assert_int_equal(fetch_offset(s, STABLE_OFFSET), -1);
+}
+
+/* Redpanda 6423 */
+static void abandoned_offsets_survive_a_failover_and_go_at_the_timeout(void **state)
+{
+    struct scene *s = *state;
+    struct producer p = uninitialized(s, "a", CLASSIC);
+    p.timeout_ms = 10000;
+    assert_int_equal(init(&p, 5), KAFKA_NONE);
+    send_offset(&p, 5);
+    restart_broker(s, leader_of(s, CONSUMER_OFFSETS_TOPIC, 0));
+    restart_broker(s, coordinator_of(s));
+    assert_int_equal(fetch_offset(s, STABLE_OFFSET), -KAFKA_UNSTABLE_OFFSET_COMMIT);
+    flotilla_run(s->f, 4200); /* the new coordinator does not start the timeout again */
+    assert_int_equal(fetch_offset(s, STABLE_OFFSET), -1);
+}
+
+/* ---- delayed requests ---- */
+
+/* KAFKA-17754 */
+static void a_delayed_end_does_not_end_the_next_kip890_transaction(void **state)
+{
+    struct scene *s = *state;
+    struct producer p = producer_new(s, "a", KIP890);
+    send_record(&p, 0, "a");
+    struct producer delayed = p;
+    assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
+    send_record(&p, 0, "b");
+    assert_int_equal(end(&delayed, COMMIT), KAFKA_PRODUCER_FENCED);
+    assert_int_equal(produce(&delayed, 1, "x"), KAFKA_INVALID_PRODUCER_EPOCH);
+    assert_int_equal(end(&p, ABORT), KAFKA_NONE);
+    assert_stable_log(s, 0, "a+b-");
+}
+
+/* KAFKA-17754 */
+static void a_classic_end_on_an_abandoned_connection_closes_it(void **state)
+{
+    struct scene *s = *state;
+    struct producer p = producer_new(s, "a", CLASSIC);
+    send_record(&p, 0, "a");
+    struct producer delayed = p;
+    p.k = kafka_new(s->f, "reconnected", (int[]){ 1, 2, 3, 0 });
+    assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
+    flotilla_run(s->f, 1000);
+    send_record(&p, 0, "b");
+    assert_int_equal(end(&delayed, COMMIT), KAFKA_NO_ANSWER);
+    assert_int_equal(end(&p, ABORT), KAFKA_NONE);
+    assert_stable_log(s, 0, "a+b-");
+    kafka_free(p.k);
+}
+
+/* ---- faults ---- */
+
+/* A partition whose leader is another broker than the coordinator. */
+static int32_t remote_partition(struct scene *s)
+{
+    for (int32_t i = 0; i < PARTITIONS; i++)
+        if (leader_of(s, "t", i) != coordinator_of(s)) return i;
+    fail_msg("the coordinator leads all partitions");
+    return 0;
+}
+
+/* Commits while the coordinator cannot reach the partition's leader, so that the marker is stuck. */
+static int32_t commit_with_a_stuck_marker(struct scene *s, struct producer *p)
+{
+    int32_t partition = remote_partition(s);
+    send_record(p, partition, "a");
+    sim_cut(flotilla_process(s->f, BROKER(coordinator_of(s))),
+            flotilla_process(s->f, BROKER(leader_of(s, "t", partition))), SIM_BOTH_WAYS);
+    assert_int_equal(end(p, COMMIT), KAFKA_NONE);
+    flotilla_run(s->f, 50);
+    assert_int_equal(stored_value(s, p->id)->state, TRANSACTION_PREPARE_COMMIT);
+    return partition;
+}
+
+/* Redpanda 17827 */
+static void the_next_coordinator_finishes_a_prepared_commit(void **state)
+{
+    struct scene *s = *state;
+    struct producer p = producer_new(s, "a", KIP890), retry = p;
+    int32_t partition = commit_with_a_stuck_marker(s, &p);
+    flotilla_kill(s->f, BROKER(coordinator_of(s)), SIM_KILL);
+    await_state(s, "a", TRANSACTION_COMPLETE_COMMIT);
+    assert_stable_log(s, partition, "a+");
+    assert_int_equal(end(&retry, COMMIT), KAFKA_NONE);
+    assert_int_equal(retry.epoch, p.epoch);
+}
+
+static void a_request_behind_stuck_markers_gets_concurrent_transactions(void **state)
+{
+    struct scene *s = *state;
+    struct producer p = producer_new(s, "a", CLASSIC);
+    int32_t partition = commit_with_a_stuck_marker(s, &p);
+    assert_int_equal(enrol(&p, partition), KAFKA_CONCURRENT_TRANSACTIONS);
+    sim_heal_all(flotilla_sim(s->f));
+    await_state(s, "a", TRANSACTION_COMPLETE_COMMIT);
+    assert_stable_log(s, partition, "a+");
+}
+
+static void a_broker_stops_cleanly_with_markers_and_requests_in_flight(void **state)
+{
+    struct scene *s = *state;
+    struct producer p = producer_new(s, "a", KIP890);
+    struct question waiting;
+    int32_t partition = commit_with_a_stuck_marker(s, &p);
+    int coordinator = coordinator_of(s);
+    end_send(&waiting, &p, coordinator, 5, ABORT);
+    flotilla_run(s->f, 10);
+    flotilla_stop(s->f, BROKER(coordinator));
+    int16_t error = end_wait(&waiting, &p);
+    assert_true(error == KAFKA_NOT_COORDINATOR || error == KAFKA_CONCURRENT_TRANSACTIONS);
+    await_state(s, "a", TRANSACTION_COMPLETE_COMMIT);
+    assert_stable_log(s, partition, "a+");
+}
+
+/* Redpanda 6018 */
+static void a_transaction_survives_new_leaders_of_its_partition_and_coordinator(void **state)
+{
+    struct scene *s = *state;
+    struct producer p = producer_new(s, "a", CLASSIC);
+    send_record(&p, 0, "a");
+    restart_broker(s, leader_of(s, "t", 0));
+    assert_int_equal(produce(&p, 0, "b"), KAFKA_NONE);
+    restart_broker(s, coordinator_of(s));
+    assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
+    assert_stable_log(s, 0, "ab+");
+}
+
+/* KAFKA-16386 */
+static void a_verification_follows_the_coordinator_to_its_successor(void **state)
+{
+    struct scene *s = *state;
+    struct producer p = producer_new(s, "a", KIP890);
+    struct question x;
+    int32_t partition = remote_partition(s);
+    int coordinator = coordinator_of(s);
+    sim_process_pause(flotilla_process(s->f, BROKER(coordinator)));
+    produce_send(&x, &p, leader_of(s, "t", partition), partition, "a");
+    flotilla_run(s->f, 50);
+    flotilla_kill(s->f, BROKER(coordinator), SIM_KILL);
+    assert_int_equal(produce_wait(&x, &p), KAFKA_NONE);
+    assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
+    assert_stable_log(s, partition, "a+");
+}
+
+/* KAFKA-14904 */
+static void concurrent_enrolments_all_succeed(void **state)
+{
+    struct scene *s = *state;
+    struct producer p = producer_new(s, "a", KIP890);
+    struct question x[PARTITIONS];
+    for (int32_t i = 0; i < PARTITIONS; i++) produce_send(&x[i], &p, leader_of(s, "t", i), i, "a");
+    for (int32_t i = 0; i < PARTITIONS; i++) assert_int_equal(produce_wait(&x[i], &p), KAFKA_NONE);
+    assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
+    for (int32_t i = 0; i < PARTITIONS; i++) assert_stable_log(s, i, "a+");
+}
+
+/* KAFKA-5202 */
+static void a_commit_completes_although_one_of_its_topics_is_deleted(void **state)
+{
+    struct scene *s = *state;
+    struct producer p = producer_new(s, "a", CLASSIC);
+    struct int32_array first = { .at = (int32_t[]){ 0 }, .n = 1 };
+    assert_int_equal(kafka_create_topic(s->k, "doomed", 1, 3, SETTLE_MS, NULL), 0);
+    flotilla_run(s->f, 200);
+    assert_int_equal(add_partitions(&p, 3, "doomed", first), KAFKA_NONE);
+    send_record(&p, 0, "a");
+    assert_int_equal(kafka_delete_topic(s->k, "doomed", SETTLE_MS, NULL), 0);
+    assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
+    await_state(s, "a", TRANSACTION_COMPLETE_COMMIT);
+    assert_stable_log(s, 0, "a+");
+}
+
+static void a_deposed_coordinator_gives_no_fatal_error(void **state)
+{
+    struct scene *s = *state;
+    struct producer p = producer_new(s, "a", KIP890);
+    struct question x;
+    int deposed = coordinator_of(s);
+    for (int n = 1; n <= BROKERS; n++)
+        if (n != deposed)
+            sim_cut(flotilla_process(s->f, BROKER(deposed)), flotilla_process(s->f, BROKER(n)),
+                    SIM_BOTH_WAYS);
+    p.epoch++; /* as its successor may have answered */
+    end_send(&x, &p, deposed, 5, COMMIT);
+    assert_int_equal(end_wait(&x, &p), KAFKA_NOT_COORDINATOR);
+}
+
+static void transactions_work_without_controllers_even_after_a_failover(void **state)
+{
+    struct scene *s = *state;
+    flotilla_kill(s->f, CONTROLLER(1), SIM_KILL);
+    restart_broker(s, coordinator_of(s));
+    assert_int_equal(find_coordinator(s, 1, "new"), coordinator_of(s));
+    struct producer p = producer_new(s, "new", KIP890);
+    for (int32_t i = 0; i < PARTITIONS; i++) send_record(&p, i, "a");
+    send_offset(&p, 7);
+    assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
+    for (int32_t i = 0; i < PARTITIONS; i++) assert_stable_log(s, i, "a+");
+    assert_int_equal(fetch_offset(s, STABLE_OFFSET), 7);
+}
+
+/* ---- limits ---- */
+
+struct forged {
+    struct coordinator_write write;
+    struct coordinator_shard *shard;
+    struct slice id;
+    struct transaction_value value;
+    bool is_written;
+};
+
+static void on_forged(struct coordinator_write *w, enum kafka_error result)
+{
+    assert_int_equal(result, KAFKA_NONE);
+    CONTAINER_OF(w, struct forged, write)->is_written = true;
+}
+
+static void write_forged(void *arg)
+{
+    struct forged *x = arg;
+    struct buf *key = transaction_store_encode_key(x->id);
+    struct buf *value = transaction_store_encode_value(&x->value);
+    x->write.cb = on_forged;
+    assert_true(
+        coordinator_write_begin(x->shard, &x->write, &(struct coordinator_write_opts){ 0 }));
+    coordinator_write_add(x->shard, buf_slice(key), buf_slice(value));
+    coordinator_write_finish(x->shard);
+    buf_unref(key);
+    buf_unref(value);
+}
+
+/* Stores a state that would take too long to reach. */
+static void forge(struct scene *s, const char *id, struct transaction_value value)
+{
+    struct forged x = { .shard = shard_of(s), .id = slice_of_text(id), .value = value };
+    sim_process_call(flotilla_process(s->f, BROKER(coordinator_of(s))), write_forged, &x);
+    while (!x.is_written) flotilla_run(s->f, 1);
+}
+
+static void a_commit_at_the_last_epoch_continues_with_a_new_producer_id(void **state)
+{
+    struct scene *s = *state;
+    struct producer p = producer_new(s, "a", KIP890);
+    struct transaction_value value = *stored_value(s, "a");
+    p.epoch = value.producer_epoch = TRANSACTION_EPOCH_EXHAUSTED - 1;
+    forge(s, "a", value);
+    send_record(&p, 0, "a");
+    struct producer retry = p;
+    assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
+    assert_int_not_equal(p.producer_id, retry.producer_id);
+    assert_int_equal(p.epoch, 0);
+    assert_int_equal(end(&retry, COMMIT), KAFKA_NONE);
+    assert_int_equal(retry.producer_id, p.producer_id);
+    send_record(&p, 0, "b");
+    assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
+    assert_stable_log(s, 0, "a+b+");
+}
+
+static void a_full_store_rejects_new_ids_and_serves_the_others(void **state)
+{
+    enum { BALLAST_TOPICS = 100000 }; /* each takes much more memory than log */
+    struct scene *s = *state;
+    struct producer p = producer_new(s, "a", KIP890), late = uninitialized(s, "late", KIP890);
+    const struct transaction_store *store = partition_content(shard_of(s)->partition);
+    struct transaction_value ballast = *stored_value(s, "a");
+    ballast.topics.at = calloc(BALLAST_TOPICS, sizeof *ballast.topics.at);
+    ballast.topics.n = BALLAST_TOPICS;
+    for (char id[] = "A"; transaction_store_bytes(store) < LIMIT_TRANSACTION_STORE_BYTES; id[0]++)
+        forge(s, id, ballast);
+    free(ballast.topics.at);
+    assert_int_equal(init(&late, 5), KAFKA_COORDINATOR_NOT_AVAILABLE);
+    send_record(&p, 0, "a");
+    assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
+    assert_stable_log(s, 0, "a+");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, scene_setup, scene_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(both_protocols_commit_and_abort_in_all_partitions),
+        TEST(consecutive_transactions_take_two_state_writes_and_no_retry),
+        TEST(a_new_producer_aborts_the_transaction_and_fences_the_old_one),
+        TEST(invalid_requests_get_kafkas_errors_and_change_nothing),
+        TEST(a_transaction_times_out_on_time_and_its_producer_can_recover),
+        TEST(an_idle_id_expires_but_one_with_an_open_transaction_does_not),
+        TEST(another_process_can_repeat_a_commit_in_either_version),
+        TEST(offsets_are_pending_until_the_marker),
+        TEST(offsets_of_a_consumer_that_is_no_member_are_rejected),
+        TEST(deleting_a_group_erases_its_pending_offsets),
+        TEST(abandoned_offsets_survive_a_failover_and_go_at_the_timeout),
+        TEST(a_delayed_end_does_not_end_the_next_kip890_transaction),
+        TEST(a_classic_end_on_an_abandoned_connection_closes_it),
+        TEST(the_next_coordinator_finishes_a_prepared_commit),
+        TEST(a_request_behind_stuck_markers_gets_concurrent_transactions),
+        TEST(a_broker_stops_cleanly_with_markers_and_requests_in_flight),
+        TEST(a_transaction_survives_new_leaders_of_its_partition_and_coordinator),
+        TEST(a_verification_follows_the_coordinator_to_its_successor),
+        TEST(concurrent_enrolments_all_succeed),
+        TEST(a_commit_completes_although_one_of_its_topics_is_deleted),
+        TEST(a_deposed_coordinator_gives_no_fatal_error),
+        TEST(transactions_work_without_controllers_even_after_a_failover),
+        TEST(a_commit_at_the_last_epoch_continues_with_a_new_producer_id),
+        TEST(a_full_store_rejects_new_ids_and_serves_the_others),
+    };
+    if (getenv("SIM_TEST") != NULL) cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
