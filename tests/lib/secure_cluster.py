@@ -12,10 +12,13 @@ until create_client() makes the super user of client.properties.
 import signal
 import socket
 import ssl
+import threading
 from pathlib import Path
 from typing import Any
 
 from cluster import HOST, TestCluster, eventually
+from confluent_kafka import Producer
+from wire import Connection
 
 
 class SecureCluster(TestCluster):
@@ -75,3 +78,55 @@ class SecureCluster(TestCluster):
         before = self.count_lines(name, outcome)
         self[name].signal(signal.SIGHUP)
         eventually(f"{name} logs: {outcome}", lambda: self.count_lines(name, outcome) > before, 60)
+
+    def wire(self, name: str, listener: str = "kafka", certs: Path | None = None, source: str | None = None) -> Connection:
+        """A raw protocol client over TLS."""
+        connection = Connection(self[name].address(listener), source=source)
+        connection.socket = self.ssl_context(certs).wrap_socket(connection.socket, server_hostname=HOST)
+        return connection
+
+
+class SteadyProducer:
+    """An idempotent producer that writes "<name> 0", "<name> 1", ... to a topic until finish()."""
+
+    def __init__(self, name: str, topic: str, settings: dict[str, Any]) -> None:
+        self.name, self.topic = name, topic
+        self.sent = self.acknowledged = 0
+        self.errors: list[Any] = []
+        self._producer = Producer({"enable.idempotence": True, "reconnect.backoff.max.ms": 500, **settings})
+        self._stopping = threading.Event()
+        self._thread = threading.Thread(target=self._run, daemon=True)
+        self._thread.start()
+
+    def __enter__(self) -> "SteadyProducer":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._stopping.set()
+        self._thread.join()
+
+    def _on_delivery(self, error: Any, _: Any) -> None:
+        if error is None:
+            self.acknowledged += 1
+        else:
+            self.errors.append(error)
+
+    def _run(self) -> None:
+        while not self._stopping.wait(0.02):
+            self._producer.produce(self.topic, f"{self.name} {self.sent}", key=str(self.sent), on_delivery=self._on_delivery)
+            self.sent += 1
+            self._producer.poll(0)
+
+    def wait_until_flowing(self) -> None:
+        """Waits until records that are not even sent yet have been acknowledged."""
+        wanted = self.sent + 5
+        eventually("new records are acknowledged", lambda: self.errors or self.acknowledged >= wanted, 120)
+        assert not self.errors
+
+    def finish(self) -> list[str]:
+        """Checks that no record failed, closes the connections, and returns the records."""
+        self.__exit__()
+        assert self._producer.flush(120) == 0
+        assert (self.errors, self.acknowledged) == ([], self.sent)
+        del self._producer
+        return [f"{self.name} {number}" for number in range(self.sent)]
