@@ -19,7 +19,7 @@
 enum { READ_BATCH = 10000, CALL_MS = 10000, IN_FLIGHT_MAX = 5, BROKERS_MAX = 100 };
 
 struct bench {
-    const char *bootstrap, *topic_name, *what;
+    const char *bootstrap, *topic_name, *what, *certs;
     int64_t partitions, replication, bytes, seconds, warm_up_s, records, linger_ms;
 
     rd_kafka_t *client;
@@ -34,6 +34,22 @@ struct bench {
 };
 
 /* ---- what all of them need ---- */
+
+static rd_kafka_conf_t *bench_conf(const struct bench *b)
+{
+    static const char *const files[][2] = { { "ssl.ca.location", "ca.pem" },
+                                            { "ssl.certificate.location", "cert.pem" },
+                                            { "ssl.key.location", "key.pem" } };
+    rd_kafka_conf_t *conf = conf_new(b->bootstrap);
+    if (b->certs == NULL) return conf;
+    conf_set(conf, "security.protocol", "SSL");
+    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
+        char path[4096];
+        snprintf(path, sizeof path, "%s/%s", b->certs, files[i][1]);
+        conf_set(conf, files[i][0], path);
+    }
+    return conf;
+}
 
 static void client_open(struct bench *b, rd_kafka_type_t type, rd_kafka_conf_t *take_conf)
 {
@@ -110,7 +126,7 @@ static rd_kafka_resp_err_t create_once(struct bench *b)
 /* No client_open: whoever only names a topic is given one, with as many partitions as the broker likes. */
 static void create(struct bench *b)
 {
-    b->client = client_new(RD_KAFKA_PRODUCER, conf_new(b->bootstrap));
+    b->client = client_new(RD_KAFKA_PRODUCER, bench_conf(b));
     uint64_t until = b->begun_us + (uint64_t)b->seconds * 1000000;
     rd_kafka_resp_err_t error;
     while ((error = create_once(b)) != RD_KAFKA_RESP_ERR_NO_ERROR &&
@@ -140,7 +156,7 @@ static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *m, void *a
 static int64_t in_flight(struct bench *b)
 {
     const struct rd_kafka_metadata *md;
-    client_open(b, RD_KAFKA_PRODUCER, conf_new(b->bootstrap));
+    client_open(b, RD_KAFKA_PRODUCER, bench_conf(b));
     rd_kafka_resp_err_t error = rd_kafka_metadata(b->client, 0, b->topic, &md, CALL_MS);
     if (error != RD_KAFKA_RESP_ERR_NO_ERROR) die("no metadata: %s", rd_kafka_err2str(error));
     int64_t led[BROKERS_MAX] = { 0 }, fewest = IN_FLIGHT_MAX + 1;
@@ -155,7 +171,7 @@ static int64_t in_flight(struct bench *b)
 
 static void producer_open(struct bench *b, int64_t linger_ms, int64_t requests)
 {
-    rd_kafka_conf_t *conf = conf_new(b->bootstrap);
+    rd_kafka_conf_t *conf = bench_conf(b);
     conf_set(conf, "enable.idempotence", "true");
     conf_set(conf, "acks", "all");
     conf_set(conf, "socket.nagle.disable", "true");
@@ -268,7 +284,7 @@ static void read_some(struct bench *b, rd_kafka_queue_t *queue, rd_kafka_message
 static void read_all(struct bench *b)
 {
     static rd_kafka_message_t *messages[READ_BATCH];
-    rd_kafka_conf_t *conf = conf_new(b->bootstrap);
+    rd_kafka_conf_t *conf = bench_conf(b);
     conf_set(conf, "queued.max.messages.kbytes", "65536");
     client_open(b, RD_KAFKA_CONSUMER, conf);
     rd_kafka_queue_t *queue = rd_kafka_queue_new(b->client);
@@ -296,6 +312,7 @@ int main(int argc, char **argv)
                        .begun_us = now_us() };
     const struct option_spec specs[] = {
         { "bootstrap", .text = &b.bootstrap, .meaning = "host:port,..." },
+        { "certs", .text = &b.certs, .meaning = "use TLS, with the files in this directory" },
         { "topic", .text = &b.topic_name, .meaning = "which" },
         { "do", .text = &b.what, .meaning = "write, ask, read, create" },
         { "partitions", .number = &b.partitions, .meaning = "of the topic" },

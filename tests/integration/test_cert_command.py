@@ -15,8 +15,14 @@ ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.sta
 
 
 def run(program, *words):
-    return subprocess.run([build_bin() / program, *map(str, words)], env=ENVIRONMENT, text=True, capture_output=True,
-                          timeout=120, check=False)
+    return subprocess.run(
+        [build_bin() / program, *map(str, words)],
+        env=ENVIRONMENT,
+        text=True,
+        capture_output=True,
+        timeout=120,
+        check=False,
+    )
 
 
 def cert(*words):
@@ -64,10 +70,19 @@ def test_nothing_is_overwritten_without_renew(certs):
     assert (certs / "broker-1/key.pem").read_bytes() != before[certs / "broker-1/key.pem"]
 
 
-@pytest.mark.parametrize("words", [
-    ["--broker", "b1"], ["--broker", "1="], ["--broker", "1=b1:9092"], ["--broker", "4294967297=b1"],
-    ["--broker", "1=a b"], ["--broker", "1=a", "--broker", "1=b"], ["--user", "../alice"], ["--admin", "a/b"],
-])
+@pytest.mark.parametrize(
+    "words",
+    [
+        ["--broker", "b1"],
+        ["--broker", "1="],
+        ["--broker", "1=b1:9092"],
+        ["--broker", "4294967297=b1"],
+        ["--broker", "1=a b"],
+        ["--broker", "1=a", "--broker", "1=b"],
+        ["--user", "../alice"],
+        ["--admin", "a/b"],
+    ],
+)
 def test_invalid_identity_is_a_usage_error_and_writes_nothing(tmp_path, words):
     done = cert("init", tmp_path / "certs", *words)
     assert (done.returncode, words[0] in done.stderr) == (2, True)

@@ -15,7 +15,9 @@ def test_setup_page(tmp_path):
     with SecurityPage("security", cluster, cluster.folder) as page:
         for role, text in zip(("controller", "broker"), code_blocks(page.path, "yaml"), strict=True):
             (tmp_path / "page.yaml").write_text(text)
-            subprocess.run([build_bin() / f"flotilla-{role}", "--config", tmp_path / "page.yaml", "--check-config"], check=True)
+            subprocess.run(
+                [build_bin() / f"flotilla-{role}", "--config", tmp_path / "page.yaml", "--check-config"], check=True
+            )
         shutil.rmtree(cluster.certs)
         page.run("flotilla cert init")
         assert "/etc/flotilla/tls/key.pem" in (cluster.certs / "broker-3/tls.yaml").read_text()
@@ -33,14 +35,19 @@ def install(cluster, node, files):
 
 @pytest.mark.full
 def test_rotation_page_under_load_fails_no_produce(tmp_path):
-    with SecureCluster(tmp_path / "cluster", 3, 3) as cluster, SecurityPage("rotate-certificates", cluster, cluster.folder) as page:
+    with (
+        SecureCluster(tmp_path / "cluster", 3, 3) as cluster,
+        SecurityPage("rotate-certificates", cluster, cluster.folder) as page,
+    ):
         cluster.create_client()
         cluster.flotilla("topic", "create", "orders", "--partitions", 3, "--wait", "--timeout", "100s")
         settings = dict(line.split("=", 1) for line in cluster.client_properties.read_text().splitlines())
         with SteadyProducer("renewal", "orders", settings) as producer:
             producer.wait_until_flowing()
             page.run("--renew")
-            eventually("broker1 notices the files", lambda: cluster.count_lines("broker1", "certificates loaded") >= 2, 120)
+            eventually(
+                "broker1 notices the files", lambda: cluster.count_lines("broker1", "certificates loaded") >= 2, 120
+            )
             page.run("cluster status")
             assert "disk sent for repair" in page.run("cert revoke")
             cluster.wait_line("broker2", 'TLS connection closed .*identity="broker 1".*revoked.*', 120)

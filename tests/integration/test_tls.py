@@ -121,11 +121,18 @@ def test_certificate_user_is_subject_to_acls_until_it_is_revoked(cluster):
         describe_topic(connection)
     assert cluster.run("topic", "list", "--certs", alice, "--timeout", "1s").returncode != 0
     (revoked,) = cluster.ask("cert", "revoked")
-    assert (revoked["fingerprint"], revoked["note"], revoked["revoked_by"]) == (fingerprint, "User:alice", "Admin:admin")
+    assert (revoked["fingerprint"], revoked["note"], revoked["revoked_by"]) == (
+        fingerprint,
+        "User:alice",
+        "Admin:admin",
+    )
 
     cluster.flotilla("cert", "revoke", "--undo", fingerprint)
-    eventually("alice may write", lambda: cluster.flotilla("produce", "t", "--certs", alice, "--bootstrap", cluster.bootstrap,
-                                                           stdin="x\n"), 100)
+    eventually(
+        "alice may write",
+        lambda: cluster.flotilla("produce", "t", "--certs", alice, "--bootstrap", cluster.bootstrap, stdin="x\n"),
+        100,
+    )
 
 
 def test_large_records_pass_through_tls_unchanged(cluster):
@@ -153,12 +160,15 @@ def hello_as_broker(cluster, node_id, **connection_options):
         return connection.ask("Hello", 0, me=me)
 
 
-@pytest.mark.parametrize(("check", "node_id", "certs", "source", "reason"), [
-    ("address", 1, "broker-1", "127.0.0.9", "the address is neither in `allow`"),
-    ("certificate", 1, "admin", None, "the connection has no node certificate"),
-    ("certificate", 1, None, None, "the connection has no node certificate"),
-    ("id", 2, "broker-1", None, "its certificate is that of broker 1, but its Hello names another node"),
-])
+@pytest.mark.parametrize(
+    ("check", "node_id", "certs", "source", "reason"),
+    [
+        ("address", 1, "broker-1", "127.0.0.9", "the address is neither in `allow`"),
+        ("certificate", 1, "admin", None, "the connection has no node certificate"),
+        ("certificate", 1, None, None, "the connection has no node certificate"),
+        ("id", 2, "broker-1", None, "its certificate is that of broker 1, but its Hello names another node"),
+    ],
+)
 def test_each_check_failed_alone_is_refused_logged_and_counted(cluster, check, node_id, certs, source, reason):
     name = f'node_check_failures_total{{check="{check}"}}'
     before = metric(cluster, name)
@@ -257,10 +267,29 @@ def test_local_cluster_secure_writes_client_properties_that_kcat_can_use(tmp_pat
     script = [sys.executable, ROOT / "examples/local-cluster", "--dir", tmp_path / "c"]
     kcat = ["kcat", "-F", tmp_path / "c/client.properties", "-t", "t"]
     try:
-        subprocess.run([*script, "up", "--secure", "--controllers", "1", "--brokers", "1", "--port", str(free_ports()),
-                        "--binaries", build_bin(), "--timeout", "200"], check=True)
+        subprocess.run(
+            [
+                *script,
+                "up",
+                "--secure",
+                "--controllers",
+                "1",
+                "--brokers",
+                "1",
+                "--port",
+                str(free_ports()),
+                "--binaries",
+                build_bin(),
+                "--timeout",
+                "200",
+            ],
+            check=True,
+        )
         subprocess.run([*kcat, "-P"], input=b"hello\n", timeout=200, check=True)
-        assert subprocess.run([*kcat, "-C", "-c", "1"], stdout=subprocess.PIPE, timeout=200, check=True).stdout == b"hello\n"
+        assert (
+            subprocess.run([*kcat, "-C", "-c", "1"], stdout=subprocess.PIPE, timeout=200, check=True).stdout
+            == b"hello\n"
+        )
         assert (tmp_path / "c/client.properties").stat().st_mode & 0o077 == 0
     finally:
         subprocess.run([*script, "down", "--wipe"], check=True)
@@ -271,8 +300,13 @@ def test_local_cluster_secure_writes_client_properties_that_kcat_can_use(tmp_pat
 def test_quickstart_secure_enforces_acls_and_requires_tls(tmp_path):
     script = [ROOT / "examples/quickstart", "--secure", "--dir", tmp_path / "c"]
     try:
-        output = subprocess.run([*script, "--port", str(free_ports()), "--binaries", build_bin()], text=True,
-                                stdout=subprocess.PIPE, timeout=600, check=True).stdout
+        output = subprocess.run(
+            [*script, "--port", str(free_ports()), "--binaries", build_bin()],
+            text=True,
+            stdout=subprocess.PIPE,
+            timeout=600,
+            check=True,
+        ).stdout
     finally:
         subprocess.run([*script, "--down"], check=True)
     assert "10000 of 10000" in output

@@ -9,6 +9,7 @@
 The Kafka listeners offer mtls, both SCRAM mechanisms and PLAIN. HTTP is plaintext on loopback. No SCRAM user exists
 until create_client() makes the super user of client.properties.
 """
+
 import signal
 import socket
 import ssl
@@ -48,13 +49,21 @@ class SecureCluster(TestCluster):
         return self.certs / f"user-{name}"
 
     def rdkafka(self, **settings: Any) -> dict[str, Any]:
-        return {"bootstrap.servers": self.bootstrap, "security.protocol": "SSL", "ssl.ca.location": str(self.ca),
-                **settings}
+        return {
+            "bootstrap.servers": self.bootstrap,
+            "security.protocol": "SSL",
+            "ssl.ca.location": str(self.ca),
+            **settings,
+        }
 
     @staticmethod
     def sasl(user: str, password: str, mechanism: str = "SCRAM-SHA-256") -> dict[str, str]:
-        return {"security.protocol": "SASL_SSL", "sasl.mechanism": mechanism, "sasl.username": user,
-                "sasl.password": password}
+        return {
+            "security.protocol": "SASL_SSL",
+            "sasl.mechanism": mechanism,
+            "sasl.username": user,
+            "sasl.password": password,
+        }
 
     @staticmethod
     def mtls(certs: Path) -> dict[str, str]:
@@ -79,7 +88,9 @@ class SecureCluster(TestCluster):
         self[name].signal(signal.SIGHUP)
         eventually(f"{name} logs: {outcome}", lambda: self.count_lines(name, outcome) > before, 60)
 
-    def wire(self, name: str, listener: str = "kafka", certs: Path | None = None, source: str | None = None) -> Connection:
+    def wire(
+        self, name: str, listener: str = "kafka", certs: Path | None = None, source: str | None = None
+    ) -> Connection:
         """A raw protocol client over TLS."""
         connection = Connection(self[name].address(listener), source=source)
         connection.socket = self.ssl_context(certs).wrap_socket(connection.socket, server_hostname=HOST)
@@ -113,7 +124,9 @@ class SteadyProducer:
 
     def _run(self) -> None:
         while not self._stopping.wait(0.02):
-            self._producer.produce(self.topic, f"{self.name} {self.sent}", key=str(self.sent), on_delivery=self._on_delivery)
+            self._producer.produce(
+                self.topic, f"{self.name} {self.sent}", key=str(self.sent), on_delivery=self._on_delivery
+            )
             self.sent += 1
             self._producer.poll(0)
 

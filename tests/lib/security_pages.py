@@ -27,9 +27,18 @@ class SecurityPage:
         """Runs the next block, which must contain the phrase. It stays the next one while it has times left."""
         block = self.blocks[0] if times_left else self.blocks.pop(0)
         assert phrase in block, f"the next block of {self.path} does not contain {phrase!r}:\n{block}"
-        script = re.sub(r"node\d\.example|10\.0\.0\.\d", HOST, block.replace("node1.example:9092", self.cluster.bootstrap))
+        script = re.sub(
+            r"node\d\.example|10\.0\.0\.\d", HOST, block.replace("node1.example:9092", self.cluster.bootstrap)
+        )
         environment = {name: value for name, value in os.environ.items() if not name.startswith("FLOTILLA_")}
         environment["PATH"] = f"{build_bin()}:{environment['PATH']}"
         environment["FLOTILLA_CONTROLLERS"] = self.cluster.controller_addresses
-        return subprocess.run(["bash", "-euo", "pipefail", "-c", script], cwd=self.directory, env=environment, text=True,
-                              stdout=subprocess.PIPE, timeout=400, check=True).stdout
+        return subprocess.run(
+            ["bash", "-euo", "pipefail", "-c", script],
+            cwd=self.directory,
+            env=environment,
+            text=True,
+            stdout=subprocess.PIPE,
+            timeout=400,
+            check=True,
+        ).stdout

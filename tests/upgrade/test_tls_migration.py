@@ -54,8 +54,10 @@ def restart(node):
 
 
 def test_release_cluster_moves_to_tls_and_acls_without_a_failed_produce(tmp_path):
-    with TestCluster(tmp_path / "cluster", binaries=release.binaries()) as cluster, \
-            SecurityPage("migrate-to-tls", cluster, cluster.folder) as page:
+    with (
+        TestCluster(tmp_path / "cluster", binaries=release.binaries()) as cluster,
+        SecurityPage("migrate-to-tls", cluster, cluster.folder) as page,
+    ):
         cluster.flotilla("topic", "create", "orders", "--partitions", 3, "--wait", "--timeout", "100s")
         cluster.change(binaries=build_bin())
         page.run("cert init")
@@ -79,10 +81,15 @@ def test_release_cluster_moves_to_tls_and_acls_without_a_failed_produce(tmp_path
             records = old_client.finish()
 
         audit_logs = [broker.folder / "audit.log" for broker in cluster.brokers()]
-        eventually("an audited denial", lambda: any("User:ANONYMOUS" in log.read_text() for log in audit_logs), PATIENCE_S)
+        eventually(
+            "an audited denial", lambda: any("User:ANONYMOUS" in log.read_text() for log in audit_logs), PATIENCE_S
+        )
         password = (cluster.folder / "password.txt").read_text().strip()
-        settings = {"bootstrap.servers": ",".join(map(secure_address, cluster.brokers())),
-                    "ssl.ca.location": str(cluster.certs / "ca.pem"), **SecureCluster.sasl("orders-service", password)}
+        settings = {
+            "bootstrap.servers": ",".join(map(secure_address, cluster.brokers())),
+            "ssl.ca.location": str(cluster.certs / "ca.pem"),
+            **SecureCluster.sasl("orders-service", password),
+        }
         with SteadyProducer("secure", "orders", settings) as new_client:
             eventually("no plaintext client is left", lambda: security(cluster, "plaintext_clients") == {0}, PATIENCE_S)
             reload_all(cluster, new_client, "authorization: audit", "authorization: enforce", "authorization")
@@ -93,4 +100,6 @@ def test_release_cluster_moves_to_tls_and_acls_without_a_failed_produce(tmp_path
                 new_client.wait_until_flowing()
             records += new_client.finish()
 
-        assert sorted(cluster.flotilla("consume", "orders", "--timeout", "100s", *as_admin).splitlines()) == sorted(records)
+        assert sorted(cluster.flotilla("consume", "orders", "--timeout", "100s", *as_admin).splitlines()) == sorted(
+            records
+        )

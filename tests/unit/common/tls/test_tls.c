@@ -378,6 +378,36 @@ static void silent_client_is_disconnected_at_the_deadline(void **state)
     assert_int_equal(w.client.end, STATUS_CLOSED);
 }
 
+struct silent_client {
+    struct env_dial dial;
+    struct env_stream *stream;
+};
+
+static void on_silent_dialed(struct env_dial *d, enum status result, struct env_stream *take_stream)
+{
+    assert_int_equal(result, STATUS_OK);
+    CONTAINER_OF(d, struct silent_client, dial)->stream = take_stream;
+}
+
+static void at_the_limit_only_a_client_silent_for_a_second_is_evicted(void **state)
+{
+    static struct silent_client clients[HANDSHAKES_MAX - 1];
+    struct env_ip ip = { { 0 } };
+    start_connecting(NULL);
+    for (size_t i = 0; i < HANDSHAKES_MAX - 1; i++) {
+        clients[i].dial =
+            (struct env_dial){ .to = w.dial.to, .timeout_ms = 1000, .cb = on_silent_dialed };
+        env_dial_start(w.client.env, &clients[i].dial);
+    }
+    sim_run_for(w.sim, HANDSHAKE_SILENT_MS / 2);
+    assert_false(handshakes_make_room(&w.handshakes, &ip));
+    assert_int_equal(w.handshakes.count, HANDSHAKES_MAX);
+    sim_run_for(w.sim, HANDSHAKE_SILENT_MS);
+    assert_true(handshakes_make_room(&w.handshakes, &ip));
+    assert_int_equal(w.handshakes.count, HANDSHAKES_MAX - 1);
+    for (size_t i = 0; i < HANDSHAKES_MAX - 1; i++) env_stream_close(clients[i].stream);
+}
+
 static bool has_server_input(void *arg)
 {
     return w.server.account.used_bytes > 0;
@@ -500,6 +530,7 @@ int main(void)
         TEST(missing_certificate_is_rejected_where_one_is_required),
         TEST(revoked_certificate_is_rejected),
         TEST(silent_client_is_disconnected_at_the_deadline),
+        TEST(at_the_limit_only_a_client_silent_for_a_second_is_evicted),
         TEST(handshake_canceled_during_its_job_leaves_nothing),
         TEST(connection_ends_when_its_certificate_expires_even_if_it_is_paused),
         TEST(connection_ends_when_its_certificate_is_revoked),
