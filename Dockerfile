@@ -1,7 +1,7 @@
 # Builds and tests Flotilla in one stage, and keeps only the programs in the other.
 #
 #   docker build -t flotilla .
-#   docker run --rm flotilla flotilla --help
+#   docker run --rm -p 127.0.0.1:9092:9092 flotilla flotilla dev --bind 0.0.0.0
 
 FROM debian:trixie-slim AS build
 WORKDIR /src
@@ -14,10 +14,11 @@ RUN ctest --test-dir /build -L '^unit$' --no-tests=error --output-on-failure -j 
 RUN DESTDIR=/out cmake --install /build --prefix /usr/local --strip \
  && tests/lib/deps --runtime /out/usr/local/bin/* > /out/packages
 
+# libcurl is loaded at run time, and only to fetch an OAuth key set from a URL.
 FROM debian:trixie-slim
 COPY --from=build /out/packages /tmp/packages
 RUN apt-get update \
- && xargs apt-get install -y --no-install-recommends < /tmp/packages \
+ && xargs apt-get install -y --no-install-recommends libcurl4t64 ca-certificates < /tmp/packages \
  && rm -rf /var/lib/apt/lists/* /tmp/packages \
  && useradd --uid 10001 --no-create-home --shell /usr/sbin/nologin flotilla \
  && install -d -o flotilla -g flotilla /var/lib/flotilla
