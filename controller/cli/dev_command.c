@@ -32,10 +32,11 @@ static void on_ready(void *arg, const struct dev_addresses *a)
         snprintf(export, sizeof export, "  export FLOTILLA_CONTROLLERS=%s\n", controllers);
     cli_progress(cli, NULL);
     cli_done(cli,
-             json_pack("{s:s, s:s, s:s}", "bootstrap", a->bootstrap, "controllers", controllers,
-                       "metrics", metrics),
+             json_pack("{s:s, s:s, s:s, s:s}", "bootstrap", a->bootstrap, "console", a->console,
+                       "controllers", controllers, "metrics", metrics),
              "Flotilla is ready. Press Ctrl-C to stop it.\n\n"
              "  Kafka clients  %s\n"
+             "  Web console    %s\n"
              "  Metrics        %s\n"
              "  Data           %s\n\n"
              "Try this in another terminal:\n\n"
@@ -43,7 +44,7 @@ static void on_ready(void *arg, const struct dev_addresses *a)
              "  flotilla topic create greetings\n"
              "  echo hello | flotilla produce greetings\n"
              "  flotilla consume greetings --from beginning\n",
-             a->bootstrap, metrics, directory_of(cli), export);
+             a->bootstrap, a->console, metrics, directory_of(cli), export);
 }
 
 static int check(struct cli *cli, const struct dev_cluster_opts *o)

@@ -10,6 +10,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -32,6 +33,7 @@ struct dev_cluster {
     int reservations[PORTS];
     size_t reservations_n;
     struct dev_addresses addresses;
+    char advertised[DEV_ADDRESS_SIZE];
     int signal_fd;
     unsigned stop_signals;
 };
@@ -116,12 +118,25 @@ static void choose_bootstrap_address(struct dev_cluster *d)
     if (o->advertised != NULL) {
         snprintf(address, DEV_ADDRESS_SIZE, "%s", o->advertised);
     } else if (o->advertised_file == NULL) {
+        /* Not by name, because clients would try ::1 first and log that failure. */
+        snprintf(d->advertised, DEV_ADDRESS_SIZE, "127.0.0.1:%u", d->ports[PORT_KAFKA]);
         snprintf(address, DEV_ADDRESS_SIZE, "localhost:%u", d->ports[PORT_KAFKA]);
+        return;
     } else if (!read_first_line(o->advertised_file, address)) {
         o->on_waiting(o->arg, "a line with HOST:PORT in the file of --advertise-file");
         while (d->stop_signals == 0 && !read_first_line(o->advertised_file, address))
             wait_for_event(d, FILE_CHECK_MS);
     }
+    memcpy(d->advertised, address, DEV_ADDRESS_SIZE);
+}
+
+static void read_console_link(struct dev_cluster *d)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/controller/console-url", d->opts->directory);
+    if (!read_first_line(path, d->addresses.console))
+        snprintf(d->addresses.console, DEV_ADDRESS_SIZE, "http://127.0.0.1:%u/console/",
+                 d->ports[PORT_CONSOLE]);
 }
 
 static void configure(struct dev_cluster *d)
@@ -140,7 +155,7 @@ static void configure(struct dev_cluster *d)
     server_set(b, "controllers=127.0.0.1:%u", d->ports[PORT_CONTROLLER]);
     server_set(b, "listeners.kafka.bind=%s%s%s:%u", is_ipv6 ? "[" : "", o->bind_host,
                is_ipv6 ? "]" : "", d->ports[PORT_KAFKA]);
-    server_set(b, "listeners.kafka.advertised=%s", d->addresses.bootstrap);
+    server_set(b, "listeners.kafka.advertised=%s", d->advertised);
     server_set(b, "listeners.control.bind=127.0.0.1:%u", d->ports[PORT_CONTROL]);
     server_set(b, "http=127.0.0.1:%u", d->ports[PORT_BROKER_HTTP]);
     server_set(b, "log_level=%s", log_level);
@@ -174,7 +189,7 @@ static void serve(struct dev_cluster *d, struct err *err)
     if (!start_until_ready(d, &d->controller, err) || !start_until_ready(d, &d->broker, err))
         return;
     d->addresses.controller_port = d->ports[PORT_CONTROLLER];
-    d->addresses.controller_http_port = d->ports[PORT_CONSOLE];
+    read_console_link(d);
     d->addresses.broker_http_port = d->ports[PORT_BROKER_HTTP];
     d->opts->on_ready(d->opts->arg, &d->addresses);
     while (d->stop_signals == 0 && d->controller.pid != 0 && d->broker.pid != 0)

@@ -14,7 +14,8 @@ enum { DEV_KAFKA_PORT = 9092, DEV_CONTROLLER_PORT = 9190, DEV_ADDRESS_SIZE = 300
 /* Where the running cluster is reached. */
 struct dev_addresses {
     char bootstrap[DEV_ADDRESS_SIZE];
-    uint16_t controller_port, controller_http_port, broker_http_port;
+    char console[DEV_ADDRESS_SIZE]; /* a link that signs in once */
+    uint16_t controller_port, broker_http_port;
 };
 
 struct dev_cluster_opts {

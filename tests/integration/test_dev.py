@@ -5,6 +5,7 @@ import os
 import signal
 import socket
 import subprocess
+import urllib.request
 from pathlib import Path
 
 import pytest
@@ -36,6 +37,9 @@ def test_records_survive_ctrl_c_and_a_restart_on_other_ports(tmp_path):
 
     with dev_process(FLOTILLA, "--port", 0, "--dir", tmp_path / "with space") as dev:
         addresses = read_addresses(dev)
+        page, _, token = addresses["console"].partition("#token=")
+        assert token
+        assert b"Flotilla" in urllib.request.build_opener(urllib.request.ProxyHandler({})).open(page).read()
         kcat = ["kcat", "-b", addresses["bootstrap"], "-X", "broker.address.family=v4", "-C", "-t", "greetings", "-e"]
         assert subprocess.run(kcat, capture_output=True, text=True, check=True).stdout == "hello\n"
 
