@@ -216,7 +216,7 @@ flotilla_library(controller_recovery   DIR controller/recovery   LIBS controller
 flotilla_library(controller_api        DIR controller/api        LIBS controller_context)
 flotilla_library(controller            DIR controller            LIBS controller_api controller_recovery)
 flotilla_library(dev                   DIR controller/dev        LIBS base)
-flotilla_library(cli                   DIR controller/cli        LIBS dev rpc tls config compress PkgConfig::JANSSON PkgConfig::SMARTCOLS)
+flotilla_library(cli                   DIR controller/cli        LIBS dev storage rpc tls config compress PkgConfig::JANSSON PkgConfig::SMARTCOLS)
 
 set(console_dir ${PROJECT_SOURCE_DIR}/controller/console)
 set(console_assets ${PROJECT_BINARY_DIR}/gen/console_assets.c)

@@ -1,10 +1,13 @@
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "common/base/assert.h"
 #include "common/program/program.h"
 #include "controller/console/console.h"
 #include "controller/controller.h"
 #include "controller/recovery/refounder.h"
+#include "controller/recovery/restorer.h"
 
 static enum status open_controller(struct env *env, const struct config *config, void **out,
                                    struct err *err)
@@ -48,16 +51,37 @@ static struct metrics *metrics_of(void *self)
     return ((struct controller *)self)->node.metrics;
 }
 
+/* One of the two runs. */
+struct recovery {
+    struct refounder *refounder;
+    struct restorer *restorer;
+};
+
 static void *recover(struct env *env, const struct config *config,
+                     const struct arguments *arguments,
                      void (*on_done)(void *arg, bool is_done, const char *text), void *arg)
 {
-    return refounder_start(&(struct refounder_opts){
-        .env = env, .config = config_controller(config), .on_done = on_done, .owner = arg });
+    struct recovery *r = calloc(1, sizeof *r);
+    ASSERT(r != NULL);
+    if (arguments->backup_file != NULL)
+        r->restorer = restorer_start(&(struct restorer_opts){ .env = env,
+                                                              .config = config_controller(config),
+                                                              .path = arguments->backup_file,
+                                                              .is_forced = arguments->is_forced,
+                                                              .on_done = on_done,
+                                                              .owner = arg });
+    else
+        r->refounder = refounder_start(&(struct refounder_opts){
+            .env = env, .config = config_controller(config), .on_done = on_done, .owner = arg });
+    return r;
 }
 
 static void free_recovery(void *recovery)
 {
-    refounder_free(recovery);
+    struct recovery *r = recovery;
+    if (r->refounder != NULL) refounder_free(r->refounder);
+    if (r->restorer != NULL) restorer_free(r->restorer);
+    free(r);
 }
 
 int main(int argc, char **argv)

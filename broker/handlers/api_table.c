@@ -115,6 +115,8 @@ const struct api_row broker_api_table[] = {
       "A controller" },
     { API_TOPIC_STATS, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_topic_stats,
       refuse_topic_stats, "Describe on Cluster" },
+    { API_GET_CACHED_METADATA, API_CONTROLLER, LISTENER_CONTROL, "get_cached_metadata",
+      handle_get_cached_metadata, NULL, "A controller" },
 };
 
 const size_t broker_api_table_n = sizeof broker_api_table / sizeof *broker_api_table;

@@ -81,4 +81,7 @@ void refuse_change(struct request *take_r, enum status why, const char *text);
 /* A key or version that is not served: ApiVersions says what is; others are not answered. */
 bool handle_unsupported(struct request *take_r);
 
+/* For a controller that restores a backup. */
+void handle_get_cached_metadata(struct request *take_r);
+
 #endif

@@ -79,6 +79,8 @@
 #define LIMIT_CONTROLLERS 5
 /* Operations (rebalance, decommission, ...) that run at a time. More: the command is rejected. */
 #define LIMIT_OPERATIONS 256
+/* The metadata database in a backup, which travels in one response. More: the backup fails. */
+#define LIMIT_BACKUP_BYTES MIB(60)
 /* Operations that stay listed after they have ended. Older ones are forgotten. */
 #define LIMIT_OPERATIONS_ENDED 32
 /* Replicas that operations are creating on one broker at a time. Further moves wait their turn. */

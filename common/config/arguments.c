@@ -29,6 +29,12 @@ static const struct word words[] = {
     { "--recover", false, ARGUMENTS_RECOVER, "--recover",
       "Rebuild the controller quorum from this data directory and exit. Use only when a "
       "majority of controller data directories is permanently lost." },
+    { "--restore", true, ARGUMENTS_RECOVER, "--restore FILE",
+      "Fill an empty data directory from a file of flotilla cluster backup and exit. Use only "
+      "when the data of all controllers is lost. Keep the brokers running: changes made after the "
+      "backup, such as new topics, are adopted from them." },
+    { "--force", false, ARGUMENTS_RECOVER, "--force",
+      "With --restore, go on although half of the brokers or more do not respond." },
     { "--version", false, ARGUMENTS_VERSION, "--version", "Print the version and exit." },
     { "--help", false, ARGUMENTS_HELP, "--help", "Print this help and exit." },
     { "-h", false, ARGUMENTS_HELP, NULL, NULL },
@@ -63,6 +69,12 @@ static bool take_value(struct arguments *a, const struct word *w, const char *va
         a->config_file = value;
         return true;
     }
+    if (strcmp(w->name, "--restore") == 0) {
+        if (a->backup_file != NULL) return refuse(err, w->name, "given twice");
+        if (value[0] == '\0') return refuse(err, w->name, "needs a file name");
+        a->backup_file = value;
+        return true;
+    }
     if (a->sets_count == ARGUMENTS_SETS_MAX)
         return refuse(err, w->name, "given too many times; use a configuration file");
     a->sets[a->sets_count++] = value;
@@ -93,8 +105,10 @@ static bool parse(int argc, char *const *argv, struct arguments *a, struct err *
             return refuse(err, w->name, "needs a value");
         if (w->with_value && !take_value(a, w, value != NULL ? value : argv[++i], err))
             return false;
-        if (!w->with_value) take_action(a, w->action);
+        a->is_forced |= strcmp(w->name, "--force") == 0;
+        take_action(a, w->action);
     }
+    if (a->is_forced && a->backup_file == NULL) return refuse(err, "--force", "needs --restore");
     return true;
 }
 

@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_CONFIG_ARGUMENTS_H
 #define FLOTILLA_CONFIG_ARGUMENTS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "common/base/err.h"
@@ -25,6 +26,8 @@ struct arguments {
     const char *config_file; /* NULL: none given. Points into argv, as do the sets. */
     const char *sets[ARGUMENTS_SETS_MAX];
     size_t sets_count;
+    const char *backup_file; /* of --restore, whose action is RECOVER */
+    bool is_forced;
 };
 
 /* INVALID with one sentence. --help and --version win over everything else, --recover over nothing. */

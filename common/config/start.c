@@ -78,7 +78,8 @@ enum config_start config_start(enum config_program program, int argc, char *cons
         return CONFIG_START_DONE;
     }
     if (a.action == ARGUMENTS_RECOVER && program != CONFIG_CONTROLLER) {
-        err_set(&err, "--recover: only flotilla-controller has this option; see --help");
+        err_set(&err, "%s: only flotilla-controller has this option; see --help",
+                a.backup_file != NULL ? "--restore" : "--recover");
         return refuse(program, &err, text);
     }
     if (load(program, &a, environment, read_file, config, &err) != STATUS_OK)

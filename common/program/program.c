@@ -196,6 +196,10 @@ static void on_recovered(void *arg, bool is_done, const char *text)
 
 static int recover(struct running *r, const struct config *config)
 {
+    struct arguments arguments;
+    enum status parsed =
+        arguments_parse(r->command_line.argc, r->command_line.argv, &arguments, NULL);
+    ASSERT(parsed == STATUS_OK); /* config_start has accepted them */
     struct recovering x = { .uv = r->uv };
     struct err err;
     r->is_recovering = true;
@@ -203,7 +207,7 @@ static int recover(struct running *r, const struct config *config)
         fprintf(stderr, "%s: %s\n", config_program_name(r->program->which), err.text);
         return 1;
     }
-    void *recovery = r->program->recover(r->env, config, on_recovered, &x);
+    void *recovery = r->program->recover(r->env, config, &arguments, on_recovered, &x);
     env_uv_run(r->uv);
     close_reloader(r);
     r->program->recover_free(recovery);

@@ -11,6 +11,7 @@
 #define FLOTILLA_PROGRAM_PROGRAM_H
 
 #include "common/base/metrics.h"
+#include "common/config/arguments.h"
 #include "common/config/config.h"
 #include "common/env/env.h"
 
@@ -29,8 +30,9 @@ struct program {
      * certificates have changed. It is also called if the new configuration was rejected, so that log
      * files are reopened. */
     void (*reload)(void *self);
-    /* --recover: NULL, there is nothing of that kind. on_done comes once, never from inside; then free. */
+    /* --recover and --restore; NULL in a broker. on_done comes once, never from inside; then free. */
     void *(*recover)(struct env *env, const struct config *config,
+                     const struct arguments *arguments,
                      void (*on_done)(void *arg, bool is_done, const char *text), void *arg);
     void (*recover_free)(void *recovery);
 };

@@ -15,6 +15,7 @@
 
 #include "common/base/arena.h"
 #include "common/identity/acquaintances.h"
+#include "common/net/allow.h"
 #include "common/net/connection.h"
 #include "common/net/secure.h"
 #include "common/security/audit.h"
@@ -75,6 +76,13 @@ struct request {
 static inline int16_t request_version(const struct request *r)
 {
     return r->header.api_version;
+}
+
+/* Whether the response may contain credentials: it travels over TLS or stays on this machine. */
+static inline bool request_is_confidential(const struct request *r)
+{
+    return r->caller != NULL &&
+           (secure_peer_is_encrypted(&r->caller->secure) || env_ip_is_loopback(&r->caller->ip));
 }
 
 /* NULL once the connection is closing. */

@@ -69,6 +69,7 @@ const struct api_row controller_api_table[] = {
     ROW(API_REVOKE_CERTIFICATE, API_METADATA_WRITE, "revoke_certificate", revoke_certificate,
         "Alter on Cluster; Describe on Cluster to list"),
     ROW(API_RELAY, API_CONTROLLER, "relay", relay, "A controller"),
+    ROW(API_BACKUP, API_METADATA_WRITE, "backup", backup, "Alter on Cluster"),
 };
 
 const size_t controller_api_table_n = sizeof controller_api_table / sizeof *controller_api_table;

@@ -94,4 +94,7 @@ void waits_look(struct controller *c);
 /* It leads no more, or stops: everybody who waits is answered. */
 void waits_end(struct controller *c);
 
+void serve_backup(struct request *take_r); /* 1029 */
+void refuse_backup(struct request *take_r, enum status why, const char *text);
+
 #endif

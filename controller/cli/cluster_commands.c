@@ -5,6 +5,7 @@
 #include "common/config/text.h"
 #include "controller/cli/admin.h"
 #include "controller/cli/await.h"
+#include "controller/cli/backup_command.h"
 #include "controller/cli/cli.h"
 #include "controller/cli/operation_commands.h"
 #include "controller/cli/operation_view.h"
@@ -150,5 +151,12 @@ const struct command cluster_commands[] = {
       .examples = upgrade_command_examples,
       .options = upgrade_command_options,
       .run = upgrade_command_run },
+    { .group = "cluster",
+      .name = "backup",
+      .positionals = "FILE",
+      .summary = "Write a copy of the cluster's metadata to a file",
+      .help = backup_command_help,
+      .examples = "flotilla cluster backup /var/backups/flotilla.backup\n",
+      .run = backup_command_run },
     { 0 },
 };

@@ -93,6 +93,18 @@ static enum status seal(struct store *s, sqlite3 *to)
     return store_exec(s, to, text);
 }
 
+/* `rc` is the result of the last sqlite3_backup_step. */
+static enum status finish_copy(struct store *s, struct run *run, int rc)
+{
+    enum status status = store_result(s, run->to, rc);
+    if (status == STATUS_OK) {
+        rc = sqlite3_backup_finish(run->backup);
+        run->backup = NULL;
+        status = store_result(s, run->to, rc);
+    }
+    return status == STATUS_OK ? seal(s, run->to) : status;
+}
+
 static void copy_slice(struct env_timer *t)
 {
     struct snapshot_export *x = CONTAINER_OF(t, struct snapshot_export, timer);
@@ -103,15 +115,8 @@ static void copy_slice(struct env_timer *t)
         env_timer_start_us(s->env, &x->timer, SLICE_PAUSE_US, copy_slice);
         return;
     }
-    enum status status = store_result(s, run->to, rc);
-    if (status == STATUS_OK) {
-        x->index = s->facts.applied_index;
-        rc = sqlite3_backup_finish(run->backup);
-        run->backup = NULL;
-        status = store_result(s, run->to, rc);
-    }
-    if (status == STATUS_OK) status = seal(s, run->to);
-    end_export(x, status);
+    x->index = s->facts.applied_index;
+    end_export(x, finish_copy(s, run, rc));
 }
 
 static void fail_export(struct env_timer *t)
@@ -140,6 +145,19 @@ void snapshot_export_start(struct snapshot_export *x)
     remove_database(x->store->env, x->path);
     bool is_open = open_target(x->store, run, x->path);
     env_timer_start_us(x->store->env, &x->timer, 0, is_open ? copy_slice : fail_export);
+}
+
+enum status snapshot_export_now(struct store *s, const char *path)
+{
+    struct run *run = calloc(1, sizeof *run);
+    ASSERT(run != NULL);
+    remove_database(s->env, path);
+    enum status status = open_target(s, run, path)
+                             ? finish_copy(s, run, sqlite3_backup_step(run->backup, -1))
+                             : STATUS_DISK_FULL;
+    status = close_target(s, run, status);
+    if (status != STATUS_OK) remove_database(s->env, path);
+    return status;
 }
 
 void snapshot_export_cancel(struct snapshot_export *x)

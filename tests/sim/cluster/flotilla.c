@@ -9,6 +9,7 @@
 #include "common/raft/replica_private.h"
 #include "controller/controller.h"
 #include "controller/recovery/refounder.h"
+#include "controller/recovery/restorer.h"
 
 enum { CONFIG_TEXT = 2048 };
 
@@ -313,7 +314,9 @@ void flotilla_stop(struct flotilla *f, int node)
 
 struct recovery {
     struct node_of_flotilla *node;
+    const char *backup_path; /* NULL: --recover */
     struct refounder *refounder;
+    struct restorer *restorer;
     bool has_ended, is_done;
     char *text;
 };
@@ -329,6 +332,15 @@ static void on_recovered(void *arg, bool is_done, const char *text)
 static void recovery_begin(void *arg)
 {
     struct recovery *x = arg;
+    if (x->backup_path != NULL) {
+        x->restorer =
+            restorer_start(&(struct restorer_opts){ .env = sim_process_env(x->node->process),
+                                                    .config = config_controller(x->node->config),
+                                                    .path = x->backup_path,
+                                                    .on_done = on_recovered,
+                                                    .owner = x });
+        return;
+    }
     x->refounder =
         refounder_start(&(struct refounder_opts){ .env = sim_process_env(x->node->process),
                                                   .config = config_controller(x->node->config),
@@ -338,7 +350,9 @@ static void recovery_begin(void *arg)
 
 static void recovery_free(void *arg)
 {
-    refounder_free(((struct recovery *)arg)->refounder);
+    struct recovery *x = arg;
+    if (x->refounder != NULL) refounder_free(x->refounder);
+    if (x->restorer != NULL) restorer_free(x->restorer);
 }
 
 static bool has_recovered(void *arg)
@@ -349,8 +363,13 @@ static bool has_recovered(void *arg)
 
 bool flotilla_recover(struct flotilla *f, int node, char text[2048])
 {
+    return flotilla_restore(f, node, NULL, text);
+}
+
+bool flotilla_restore(struct flotilla *f, int node, const char *path, char text[2048])
+{
     struct node_of_flotilla *n = &f->nodes[node];
-    struct recovery x = { .node = n, .text = text };
+    struct recovery x = { .node = n, .backup_path = path, .text = text };
     ASSERT(!flotilla_is_alive(f, node));
     text[0] = '\0';
     n->run = NULL;

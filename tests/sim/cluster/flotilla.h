@@ -55,6 +55,8 @@ void flotilla_stop(struct flotilla *f, int node);
 bool flotilla_try_stop(struct flotilla *f, int node);
 /* `--recover` of a dead controller. False: it was refused, or died meanwhile; `text` has what it said. */
 bool flotilla_recover(struct flotilla *f, int node, char text[2048]);
+/* The same for `--restore`, from a file on its own disk. */
+bool flotilla_restore(struct flotilla *f, int node, const char *path, char text[2048]);
 /* Its disk is empty from now on. It is dead. */
 void flotilla_wipe(struct flotilla *f, int node);
 bool flotilla_is_alive(const struct flotilla *f, int node);

@@ -1,0 +1,39 @@
+/* GetCachedMetadata gives this broker's metadata to a controller that restores a backup, so that
+ * changes made after the backup are not lost. */
+#include "proto/gen/get_cached_metadata.h"
+
+#include "broker/context/context.h"
+#include "broker/handlers/handlers.h"
+#include "broker/metadata/cluster.h"
+#include "common/security/access.h"
+#include "proto/status_code.h"
+
+void handle_get_cached_metadata(struct request *take_r)
+{
+    const struct cluster *cluster = broker_of(take_r)->cluster;
+    struct get_cached_metadata_request q;
+    get_cached_metadata_request_decode(&take_r->body, 0, &take_r->arena, &q);
+    if (reader_done(&take_r->body) != STATUS_OK) {
+        request_hang_up(take_r, "malformed GetCachedMetadata request");
+        return;
+    }
+    struct get_cached_metadata_response a;
+    get_cached_metadata_response_init(&a);
+    a.version = cluster_version(cluster);
+    enum status s = STATUS_OK;
+    if (a.version > q.since_version) s = cluster_image(cluster, &take_r->arena, &a.image);
+    if (s != STATUS_OK) cluster_image_init(&a.image);
+    a.error_code = status_code(s);
+
+    struct buf *without_credentials = NULL;
+    if (!slice_is_null(a.image.access) && !request_is_confidential(take_r)) {
+        without_credentials = access_encode_without_credentials(cluster_access(cluster));
+        a.image.access = buf_slice(without_credentials);
+    }
+    struct writer w;
+    request_count_error(take_r, a.error_code);
+    request_begin_answer(take_r, &w);
+    get_cached_metadata_response_encode(&w, 0, &a);
+    request_answer(take_r, &w);
+    buf_unref(without_credentials);
+}

@@ -1,0 +1,13 @@
+/* The file that flotilla cluster backup writes and flotilla-controller --restore reads. */
+#ifndef FLOTILLA_STORAGE_BACKUP_FILE_H
+#define FLOTILLA_STORAGE_BACKUP_FILE_H
+
+#include "common/base/buf.h"
+#include "common/base/err.h"
+#include "proto/gen/backup.h"
+
+struct buf *backup_file_encode(const struct backup_body *body);
+/* Verifies the checksum. `out` points into `file`. CORRUPT, UNSUPPORTED_VERSION. */
+enum status backup_file_decode(struct slice file, struct backup_body *out, struct err *err);
+
+#endif

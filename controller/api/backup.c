@@ -1,0 +1,93 @@
+/* Backup responds with a complete backup file.
+ *
+ * The database is copied in one turn of the event loop, so no entry and no snapshot from another
+ * controller can change it meanwhile. That blocks the loop for a few milliseconds per megabyte. */
+#include "common/security/access.h"
+#include "common/storage/backup_file.h"
+#include "common/storage/durable.h"
+#include "controller/api/handlers.h"
+#include "controller/state/snapshot.h"
+#include "proto/status_code.h"
+
+static void answer(struct request *take_r, const struct backup_response *a)
+{
+    struct writer w;
+    request_count_error(take_r, a->error_code);
+    request_begin_answer(take_r, &w);
+    backup_response_encode(&w, 0, a);
+    request_answer(take_r, &w);
+}
+
+void refuse_backup(struct request *take_r, enum status why, const char *text)
+{
+    struct backup_response a;
+    backup_response_init(&a);
+    a.error_code = status_code(why);
+    a.error_message = slice_of_text(text);
+    answer(take_r, &a);
+}
+
+static enum status make_file(struct controller *c, struct buf **out)
+{
+    struct store *store = metadata_group_store(c->metadata);
+    const struct store_facts *facts = store_facts(store);
+    struct buf *database = NULL;
+    char path[STORAGE_PATH_SIZE];
+    path_join(path, c->config->data, "backup.tmp");
+    enum status s = snapshot_export_now(store, path);
+    if (s == STATUS_OK) s = durable_read(c->env, path, LIMIT_BACKUP_BYTES, &database);
+    durable_unlink(c->env, path);
+    if (s != STATUS_OK) return s;
+    *out = backup_file_encode(&(struct backup_body){ .cluster_id = facts->cluster_id,
+                                                     .created_ms = env_wall_ms(c->env),
+                                                     .applied_index = facts->applied_index,
+                                                     .version = facts->version,
+                                                     .database = buf_slice(database) });
+    buf_unref(database);
+    return STATUS_OK;
+}
+
+static enum status check(struct request *r, const char **why)
+{
+    struct controller *c = controller_of(r);
+    *why = "this controller is not the leader";
+    if (!controller_leads(c)) return STATUS_NOT_LEADER;
+    *why = "the principal has no Alter permission on the cluster";
+    if (!request_may_cluster(r, ACL_OP_ALTER)) return STATUS_DENIED;
+    *why = "it would contain the users' credentials, which are sent only over TLS or loopback; "
+           "use --certs, or run the command on the controller leader's machine";
+    bool has_users =
+        access_rows(store_access(metadata_group_store(c->metadata)))->credentials.n > 0;
+    return has_users && !request_is_confidential(r) ? STATUS_DENIED : STATUS_OK;
+}
+
+void serve_backup(struct request *take_r)
+{
+    struct backup_request q;
+    backup_request_decode(&take_r->body, 0, &take_r->arena, &q);
+    if (reader_done(&take_r->body) != STATUS_OK) {
+        request_hang_up(take_r, "malformed Backup request");
+        return;
+    }
+    const char *why = NULL;
+    enum status s = check(take_r, &why);
+    if (s != STATUS_OK) {
+        refuse_backup(take_r, s, why);
+        return;
+    }
+    struct buf *file = NULL;
+    s = make_file(controller_of(take_r), &file);
+    request_audit_change(take_r, ACL_RESOURCE_CLUSTER, SLICE_NULL, "backup", status_code(s));
+    if (s != STATUS_OK) {
+        refuse_backup(take_r, s,
+                      s == STATUS_TOO_BIG
+                          ? "the metadata database exceeds the size limit of a backup"
+                          : status_text(s));
+        return;
+    }
+    struct backup_response a;
+    backup_response_init(&a);
+    a.file = buf_slice(file);
+    answer(take_r, &a);
+    buf_unref(file);
+}

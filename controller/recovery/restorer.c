@@ -1,0 +1,365 @@
+/* A restore has these steps:
+ *
+ * 1. Verify the backup, and load it into a staging database in the empty data directory.
+ * 2. Ask the other controllers. If one still has the cluster's metadata, stop.
+ * 3. Ask the brokers for their cached metadata, and merge the newest into the staging database.
+ * 4. Mark the directory as being recovered, and rename the staging database into place.
+ * 5. Finish as --recover does: a new Raft group with a term and ids above all earlier ones.
+ *
+ * After a failure or a crash before step 4, the restore can simply be repeated. From step 4 on, the
+ * controller refuses a normal start, and a repeated restore continues the first one. */
+#include "controller/recovery/restorer.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/base/host_port.h"
+#include "common/config/text.h"
+#include "common/storage/backup_file.h"
+#include "common/storage/durable.h"
+#include "controller/bootstrap/founding_file.h"
+#include "controller/recovery/inquiry.h"
+#include "controller/recovery/refounder.h"
+#include "controller/recovery/survey.h"
+#include "controller/state/image.h"
+#include "controller/state/merge_image.h"
+#include "controller/state/refound.h"
+#include "controller/state/snapshot.h"
+
+enum { PEERS_MAX = LIMIT_CONTROLLERS + FOUNDING_MEMBERS_MAX };
+
+struct restorer {
+    struct restorer_opts opts;
+    struct env *env;
+    struct account account;
+    struct identity identity;
+    bool is_identity_open;
+    char staging_path[STORAGE_PATH_SIZE], database_path[STORAGE_PATH_SIZE];
+    struct store *staging;
+    struct arena arena;
+    struct cluster_image backup; /* only the cluster's id, the version and the nodes */
+    struct inquiry_peer peers[PEERS_MAX];
+    size_t peers_n;
+    struct inquiry *inquiry;
+    struct survey *survey;
+    struct refounder *refounder;
+    struct config_text report;
+    struct err err;
+    struct env_deferred next;
+};
+
+static void remove_staging(struct restorer *r)
+{
+    char path[STORAGE_PATH_SIZE];
+    path_append(path, r->staging_path, "-wal");
+    durable_unlink(r->env, path);
+    durable_unlink(r->env, r->staging_path);
+}
+
+static void close_directory(struct restorer *r)
+{
+    store_close(r->staging);
+    r->staging = NULL;
+    if (r->is_identity_open) identity_close(&r->identity);
+    r->is_identity_open = false;
+}
+
+static void on_failed(struct env_deferred *d)
+{
+    struct restorer *r = CONTAINER_OF(d, struct restorer, next);
+    char text[sizeof r->err.text + 64];
+    if (r->staging != NULL) {
+        store_close(r->staging);
+        r->staging = NULL;
+        remove_staging(r);
+    }
+    close_directory(r);
+    snprintf(text, sizeof text, "Cannot restore: %s.\n", r->err.text);
+    r->opts.on_done(r->opts.owner, false, text);
+}
+
+/* r->err has the reason. */
+static void fail(struct restorer *r)
+{
+    env_defer(r->env, &r->next, on_failed);
+}
+
+/* ---- 5 ---- */
+
+static void report_next_steps(struct restorer *r)
+{
+    const struct config_controller *o = r->opts.config;
+    char address[LIMIT_ADDRESS];
+    config_text_add(&r->report, "\nNext, start this controller without --restore. Running brokers "
+                                "reconnect by themselves.\n");
+    if (o->controllers.count <= 1) return;
+    config_text_add(&r->report, "Then start the other controllers with empty data directories, and "
+                                "run:\n");
+    for (size_t i = 0; i < o->controllers.count; i++)
+        if (o->controllers.item[i].node_id != o->node_id)
+            config_text_add(&r->report, "  flotilla controller add %s --wait\n",
+                            config_controller_address_text(&o->controllers.item[i], address));
+}
+
+static void on_refounded(void *owner, bool is_done, const char *refounder_text)
+{
+    struct restorer *r = owner;
+    config_text_add(&r->report, "Controller %d is now the only controller of the cluster.\n",
+                    r->opts.config->node_id);
+    report_next_steps(r);
+    char *text = config_text_take(&r->report);
+    r->opts.on_done(r->opts.owner, is_done, is_done ? text : refounder_text);
+    free(text);
+}
+
+static void refound(struct restorer *r)
+{
+    if (env_path_exists(r->env, r->staging_path) == STATUS_OK) {
+        enum status s = durable_rename(r->env, r->staging_path, r->database_path);
+        if (s != STATUS_OK) {
+            err_set(&r->err, "%s: %s", r->database_path, status_text(s));
+            fail(r);
+            return;
+        }
+        durable_sync_folder(r->env, r->opts.config->data);
+    }
+    close_directory(r);
+    r->refounder = refounder_start(&(struct refounder_opts){
+        .env = r->env, .config = r->opts.config, .on_done = on_refounded, .owner = r });
+}
+
+/* ---- 4 ---- */
+
+static enum status mark_directory(struct restorer *r)
+{
+    const struct config_controller *o = r->opts.config;
+    uint64_t chance = 0;
+    env_random(r->env, &chance, sizeof chance);
+    struct founding_state state = {
+        .phase = FOUNDING_REFOUNDING,
+        .cluster = r->backup.cluster_id,
+        .feature_level = store_feature_level(r->staging),
+        .replica_id = refound_replica_id(r->staging, chance % REFOUND_MISSED_MAX),
+        .members_n = 1,
+    };
+    state.members[0] = (struct founding_member){ .node_id = o->node_id,
+                                                 .replica_id = state.replica_id,
+                                                 .at.port = o->advertised.port,
+                                                 .folder_id = r->identity.folder_id };
+    snprintf(state.members[0].at.host, sizeof state.members[0].at.host, "%s", o->advertised.host);
+
+    /* After the checkpoint the database file is complete without its WAL. */
+    uint64_t index = 0;
+    enum status s = snapshot_checkpoint(r->staging, &index);
+    if (s != STATUS_OK) {
+        err_set(&r->err, "%s: %s", r->staging_path, status_text(s));
+        return s;
+    }
+    store_close(r->staging);
+    r->staging = NULL;
+    r->identity.cluster_id = (struct uuid){ { 0 } }; /* so far it was set only in memory */
+    s = identity_set_cluster(&r->identity, state.cluster, &r->err);
+    return s == STATUS_OK ? founding_file_write(r->env, o->data, &state, &r->err) : s;
+}
+
+/* ---- 3 ---- */
+
+static enum status merge(struct restorer *r, const struct survey_result *found)
+{
+    config_text_add(&r->report, "%u of %u brokers responded.\n", found->responded, found->brokers);
+    if (found->responded < found->brokers)
+        config_text_add(&r->report, "Not reached: %s.\n", found->silent.text);
+    if (found->newest == &r->backup) {
+        if (found->responded > 0)
+            config_text_add(&r->report, "They know of no change after the backup.\n");
+        return STATUS_OK;
+    }
+    struct merge_summary m;
+    enum status s = merge_image(r->staging, found->newest, &m, &r->err);
+    config_text_add(&r->report,
+                    "Their metadata is newer (version %" PRIu64 ") and was merged. Topics adopted "
+                    "with their records: %u. Topics deleted since the backup: %u.\n",
+                    found->newest->version, m.topics_adopted, m.topics_deleted);
+    if (m.operations_cancelled > 0)
+        config_text_add(
+            &r->report,
+            "Operations that ran at the time of the backup were cancelled: %u. Repeat a "
+            "rebalance, decommission or maintenance that is still needed.\n",
+            m.operations_cancelled);
+    if (m.lacks_credentials)
+        config_text_add(&r->report, "Users and passwords are those of the backup, because brokers "
+                                    "send them only over TLS or loopback.\n");
+    return s;
+}
+
+static void on_surveyed(void *owner)
+{
+    struct restorer *r = owner;
+    const struct survey_result *found = survey_result(r->survey);
+    if (found->brokers > 0 && found->responded <= found->brokers / 2 && !r->opts.is_forced) {
+        err_set(&r->err,
+                "only %u of %u brokers responded, so changes made after the backup could be lost. "
+                "Start the brokers, or add --force to accept that. Not reached: %.300s",
+                found->responded, found->brokers, found->silent.text);
+        fail(r);
+    } else if (merge(r, found) != STATUS_OK || mark_directory(r) != STATUS_OK) {
+        fail(r);
+    } else {
+        refound(r);
+    }
+}
+
+/* ---- 2 ---- */
+
+static void on_inquired(void *owner)
+{
+    struct restorer *r = owner;
+    for (size_t i = 0; i < r->peers_n; i++) {
+        if (!r->peers[i].has_answered) continue;
+        char address[LIMIT_ADDRESS];
+        host_port_text(r->peers[i].at.host, r->peers[i].at.port, address);
+        err_set(&r->err,
+                "controller %d at %s still has this cluster's metadata. Add this controller with "
+                "`flotilla controller add`, or, if that one has no quorum, run --recover there",
+                r->peers[i].node_id, address);
+        fail(r);
+        return;
+    }
+    r->survey = survey_start(&(struct survey_opts){ .env = r->env,
+                                                    .account = &r->account,
+                                                    .self = &r->identity,
+                                                    .backup = &r->backup,
+                                                    .cb = on_surveyed,
+                                                    .owner = r });
+}
+
+static void add_peer(struct restorer *r, int32_t node_id, struct slice host, uint16_t port)
+{
+    const struct config_address *own = &r->opts.config->advertised;
+    if (r->peers_n == PEERS_MAX || (slice_equal_text(host, own->host) && port == own->port)) return;
+    struct inquiry_peer *p = &r->peers[r->peers_n++];
+    *p = (struct inquiry_peer){ .node_id = node_id, .at.port = port };
+    slice_to_text(host, p->at.host, sizeof p->at.host);
+}
+
+static void inquire(struct restorer *r)
+{
+    const struct config_controllers *configured = &r->opts.config->controllers;
+    const struct controller_member_array *listed = &r->backup.controllers;
+    for (size_t i = 0; i < configured->count; i++)
+        add_peer(r, configured->item[i].node_id, slice_of_text(configured->item[i].address.host),
+                 configured->item[i].address.port);
+    for (uint32_t i = 0; i < listed->n; i++)
+        add_peer(r, listed->at[i].node_id, listed->at[i].host, listed->at[i].port);
+    r->inquiry = inquiry_start(&(struct inquiry_opts){ .env = r->env,
+                                                       .account = &r->account,
+                                                       .cluster = r->backup.cluster_id,
+                                                       .peers = r->peers,
+                                                       .peers_n = r->peers_n,
+                                                       .cb = on_inquired,
+                                                       .owner = r });
+}
+
+/* ---- 1 ---- */
+
+static enum status read_backup(struct restorer *r, struct buf **file, struct backup_body *body)
+{
+    enum status s = durable_read(r->env, r->opts.path, LIMIT_BACKUP_BYTES + KIB(1), file);
+    if (s != STATUS_OK) err_set(&r->err, "%s", status_text(s));
+    if (s == STATUS_OK) s = backup_file_decode(buf_slice(*file), body, &r->err);
+    if (s != STATUS_OK) err_wrap(&r->err, "%s", r->opts.path);
+    return s;
+}
+
+static enum status open_directory(struct restorer *r, struct uuid cluster_id, bool *is_resumed)
+{
+    const struct config_controller *o = r->opts.config;
+    struct process_id self = { .node_id = o->node_id, .role = PROCESS_CONTROLLER };
+    struct founding_state state;
+    enum status s = identity_open(r->env, o->data, self, &r->identity, &r->err);
+    r->is_identity_open = s == STATUS_OK;
+    if (s == STATUS_OK) s = founding_file_read(r->env, o->data, &state, &r->err);
+    if (s != STATUS_OK) return s;
+    bool is_foreign =
+        !uuid_is_zero(r->identity.cluster_id) && !uuid_equal(r->identity.cluster_id, cluster_id);
+    *is_resumed = state.phase == FOUNDING_REFOUNDING && !is_foreign;
+    if (*is_resumed) return STATUS_OK;
+    if (is_foreign || state.phase != FOUNDING_EMPTY ||
+        env_path_exists(r->env, r->database_path) != STATUS_NOT_FOUND) {
+        err_set(
+            &r->err,
+            "%s holds a controller's data. If that data is intact, use it, with --recover if the "
+            "other controllers are lost. Otherwise move it away first",
+            o->data);
+        return STATUS_EXISTS;
+    }
+    r->identity.cluster_id = cluster_id;
+    r->identity.port = o->advertised.port;
+    snprintf(r->identity.host, sizeof r->identity.host, "%s", o->advertised.host);
+    return STATUS_OK;
+}
+
+static enum status load(struct restorer *r, const struct backup_body *body)
+{
+    char path[STORAGE_PATH_SIZE];
+    path_append(path, r->staging_path, ".snapshot");
+    remove_staging(r);
+    enum status s = durable_replace_private(r->env, path, body->database);
+    if (s != STATUS_OK) err_set(&r->err, "%s: %s", path, status_text(s));
+    if (s == STATUS_OK) s = store_open(r->env, r->staging_path, &r->staging, &r->err);
+    if (s == STATUS_OK) s = snapshot_import(r->staging, path, body->applied_index, &r->err);
+    durable_unlink(r->env, path);
+    if (s != STATUS_OK) return s;
+
+    cluster_image_init(&r->backup);
+    r->backup.cluster_id = body->cluster_id;
+    r->backup.version = store_facts(r->staging)->version;
+    s = image_add_nodes(r->staging, &r->arena, &(struct image_live){ 0 }, &r->backup);
+    if (s != STATUS_OK) err_set(&r->err, "%s: %s", r->opts.path, status_text(s));
+    char cluster[UUID_TEXT_SIZE];
+    uuid_to_text(body->cluster_id, cluster);
+    config_text_add(&r->report, "Restored cluster %s from metadata version %" PRIu64 ".\n", cluster,
+                    r->backup.version);
+    return s;
+}
+
+struct restorer *restorer_start(const struct restorer_opts *opts)
+{
+    struct restorer *r = calloc(1, sizeof *r);
+    ASSERT(r != NULL);
+    r->opts = *opts;
+    r->env = opts->env;
+    account_init(&r->account, (size_t)opts->config->memory_bytes);
+    arena_init(&r->arena, LIMIT_REQUEST_ARENA_BYTES);
+    path_join(r->staging_path, opts->config->data, "restore.db");
+    path_join(r->database_path, opts->config->data, "metadata.db");
+
+    struct buf *file = NULL;
+    struct backup_body body;
+    bool is_resumed = false;
+    enum status s = read_backup(r, &file, &body);
+    if (s == STATUS_OK) s = open_directory(r, body.cluster_id, &is_resumed);
+    if (s == STATUS_OK && !is_resumed) s = load(r, &body);
+    buf_unref(file);
+    if (s != STATUS_OK)
+        fail(r);
+    else if (is_resumed)
+        refound(r);
+    else
+        inquire(r);
+    return r;
+}
+
+void restorer_free(struct restorer *r)
+{
+    if (r->refounder != NULL) refounder_free(r->refounder);
+    survey_free(r->survey);
+    inquiry_free(r->inquiry);
+    if (r->staging != NULL) store_end(r->staging);
+    close_directory(r);
+    free(config_text_take(&r->report));
+    arena_close(&r->arena);
+    free(r);
+}

@@ -1,0 +1,28 @@
+/* flotilla-controller --restore: makes an empty data directory the only controller of the cluster
+ * that a backup came from, after all controllers were lost. It ends then, and the controller is
+ * started as usual.
+ *
+ * on_done runs once, never from inside restorer_start. Event loop only; it blocks at times, because
+ * nothing else runs. */
+#ifndef FLOTILLA_CONTROLLER_RECOVERY_RESTORER_H
+#define FLOTILLA_CONTROLLER_RECOVERY_RESTORER_H
+
+#include "common/config/config.h"
+#include "common/env/env.h"
+
+struct restorer;
+
+struct restorer_opts {
+    struct env *env;
+    const struct config_controller *config;
+    const char *path;
+    bool is_forced; /* go on although half of the brokers or more do not respond */
+    /* `text` says in whole lines what was restored, or why nothing was. */
+    void (*on_done)(void *owner, bool is_done, const char *text);
+    void *owner;
+};
+
+struct restorer *restorer_start(const struct restorer_opts *opts);
+void restorer_free(struct restorer *r);
+
+#endif

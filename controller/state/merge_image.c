@@ -1,0 +1,300 @@
+#include "controller/state/merge_image.h"
+
+#include "common/base/assert.h"
+#include "common/security/access.h"
+#include "controller/plan/placement.h"
+#include "controller/state/applying.h"
+#include "controller/state/migrations.h"
+#include "controller/state/query_operations.h"
+
+static int run(struct applying *a, const char *literal)
+{
+    struct sql q = sql_begin(a->s, literal);
+    return sql_run(&q);
+}
+
+static int run_with(struct applying *a, const char *literal, uint64_t number)
+{
+    struct sql q = sql_begin(a->s, literal);
+    sql_bind_u64(&q, number);
+    return sql_run(&q);
+}
+
+static int run_for_topic(struct applying *a, const char *literal, struct uuid topic_id)
+{
+    struct sql q = sql_begin(a->s, literal);
+    sql_bind_uuid(&q, topic_id);
+    return sql_run(&q);
+}
+
+/* ---- brokers and cluster settings ---- */
+
+static enum broker_state state_of(const struct cluster_image_broker *b)
+{
+    if (b->state == CLUSTER_IMAGE_BROKER_STATE_REMOVED) return BROKER_REMOVED;
+    return b->state == CLUSTER_IMAGE_BROKER_STATE_HELD ? BROKER_HELD : BROKER_ACTIVE;
+}
+
+/* For a broker that awaits replacement, the image has only the id of its new directory. It is stored
+ * as the offered one, so that the broker still awaits replacement when it registers. */
+static void merge_broker(struct applying *a, const struct cluster_image_broker *b)
+{
+    const struct uuid none = { { 0 } };
+    bool is_held = state_of(b) == BROKER_HELD;
+    struct sql q = sql_begin(
+        a->s, "INSERT INTO brokers (node_id, state, folder_id, offered_folder_id, boot, draw, rack,"
+              " offered_boot, offered_draw, software, registered_ms)"
+              " VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, 0, 0, '', 0)"
+              " ON CONFLICT DO UPDATE SET state = ?2, offered_folder_id = ?4, rack = ?7,"
+              " folder_id = iif(?8, folder_id, ?3), boot = iif(?8, boot, ?5),"
+              " draw = iif(?8, draw, ?6), offered_boot = 0, offered_draw = 0");
+    sql_bind_int(&q, b->node_id);
+    sql_bind_int(&q, state_of(b));
+    sql_bind_uuid(&q, is_held ? none : b->folder_id);
+    sql_bind_uuid(&q, is_held ? b->folder_id : none);
+    sql_bind_u64(&q, b->boot);
+    sql_bind_u64(&q, b->draw);
+    sql_bind_text(&q, slice_is_null(b->rack) ? slice_of_text("") : b->rack);
+    sql_bind_int(&q, is_held);
+    sql_run(&q);
+
+    run_with(a, "DELETE FROM listeners WHERE node_id = ?", (uint64_t)b->node_id);
+    for (uint32_t i = 0; i < b->listeners.n; i++) {
+        q = sql_begin(a->s,
+                      "REPLACE INTO listeners (node_id, name, host, port) VALUES (?, ?, ?, ?)");
+        sql_bind_int(&q, b->node_id);
+        sql_bind_text(&q, b->listeners.at[i].name);
+        sql_bind_text(&q, b->listeners.at[i].host);
+        sql_bind_int(&q, b->listeners.at[i].port);
+        sql_run(&q);
+    }
+    if (state_of(b) == BROKER_REMOVED)
+        run_with(a, "DELETE FROM tombstones WHERE broker = ?", (uint64_t)b->node_id);
+}
+
+static void merge_cluster_configs(struct applying *a, const struct config_entry_array *configs)
+{
+    run(a, "DELETE FROM cluster_configs");
+    for (uint32_t i = 0; i < configs->n; i++) {
+        struct sql q = sql_begin(a->s, "REPLACE INTO cluster_configs (name, value) VALUES (?, ?)");
+        sql_bind_text(&q, configs->at[i].name);
+        sql_bind_text(&q, configs->at[i].value);
+        sql_run(&q);
+    }
+}
+
+/* ---- topics ---- */
+
+/* Topics that the image has get its version. The others were deleted after the backup. */
+static uint32_t delete_missing_topics(struct applying *a, const struct cluster_image *image)
+{
+    for (uint32_t i = 0; i < image->topics.n; i++) touch_topic(a, image->topics.at[i].topic_id);
+    run_with(a,
+             "INSERT INTO tombstones (raft_group, replica_id, topic_id, topic, partition, broker)"
+             " SELECT r.raft_group, r.replica_id, t.topic_id, t.name, p.partition, r.broker"
+             " FROM topics t JOIN partitions p USING (topic_id) JOIN replicas r USING (raft_group)"
+             " JOIN brokers b ON b.node_id = r.broker WHERE t.version != ? AND b.state != 2",
+             a->index);
+    run_with(a,
+             "DELETE FROM replicas WHERE raft_group IN (SELECT raft_group FROM partitions"
+             " JOIN topics USING (topic_id) WHERE version != ?)",
+             a->index);
+    run_with(a,
+             "DELETE FROM partitions WHERE topic_id IN"
+             " (SELECT topic_id FROM topics WHERE version != ?)",
+             a->index);
+    run_with(a,
+             "DELETE FROM topic_configs WHERE topic_id IN"
+             " (SELECT topic_id FROM topics WHERE version != ?)",
+             a->index);
+    return (uint32_t)run_with(a, "DELETE FROM topics WHERE version != ?", a->index);
+}
+
+static enum replica_fate fate_of(const struct cluster_image_replica *r)
+{
+    if (r->is_lost) return FATE_LOST;
+    return r->is_leaving ? FATE_LEAVES : FATE_STAYS;
+}
+
+/* The image does not say whether a replica's directory was ever created. Assuming so is the safe
+ * choice: a missing directory is then replaced under a new id, and never votes twice. */
+static void merge_replica(struct applying *a, const struct cluster_image_partition *p,
+                          uint32_t position)
+{
+    const struct cluster_image_replica *r = &p->replicas.at[position];
+    bool is_voter = r->role == GROUP_ROLE_VOTER;
+    struct sql q = sql_begin(
+        a->s,
+        "INSERT INTO replicas (raft_group, replica_id, broker, position, fate, voter, founder,"
+        " created, refound_from) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, 1, 0)"
+        " ON CONFLICT DO UPDATE SET position = ?4, fate = ?5, voter = ?6, created = 1");
+    sql_bind_u64(&q, p->raft_group);
+    sql_bind_u64(&q, r->replica_id);
+    sql_bind_int(&q, r->broker_id);
+    sql_bind_int(&q, position);
+    sql_bind_int(&q, fate_of(r));
+    sql_bind_int(&q, is_voter);
+    sql_bind_int(&q, is_voter && !p->is_founded);
+    sql_run(&q);
+}
+
+static void merge_partition(struct applying *a, struct uuid topic_id,
+                            const struct cluster_image_partition *p)
+{
+    struct sql q =
+        sql_begin(a->s, "INSERT INTO partitions (raft_group, topic_id, partition, founded)"
+                        " VALUES (?1, ?2, ?3, ?4) ON CONFLICT DO UPDATE SET founded = ?4");
+    sql_bind_u64(&q, p->raft_group);
+    sql_bind_uuid(&q, topic_id);
+    sql_bind_int(&q, p->partition);
+    sql_bind_int(&q, p->is_founded);
+    sql_run(&q);
+
+    /* Rows that keep position -1 have left the partition. */
+    run_with(a, "UPDATE replicas SET position = -1 WHERE raft_group = ?", p->raft_group);
+    for (uint32_t i = 0; i < p->replicas.n; i++) merge_replica(a, p, i);
+    /* Without a leader, a forced recovery may be under way and may still need their logs. */
+    if (!p->is_founded)
+        run_with(a, "DELETE FROM replicas WHERE raft_group = ? AND position = -1", p->raft_group);
+    for (;;) {
+        int64_t left =
+            count_rows(a->s,
+                       "SELECT replica_id FROM replicas WHERE raft_group = ? AND position = -1",
+                       p->raft_group);
+        if (left == 0 || a->s->is_full) break;
+        bury_replica(a, p->raft_group, (uint64_t)left);
+    }
+}
+
+static int32_t replication_of(const struct cluster_image_topic *t)
+{
+    int32_t n = 0;
+    for (uint32_t i = 0; t->partitions.n > 0 && i < t->partitions.at[0].replicas.n; i++)
+        n += fate_of(&t->partitions.at[0].replicas.at[i]) == FATE_STAYS;
+    return n > 0 ? n : REPLICATION_WISH;
+}
+
+/* Returns whether the topic is new. */
+static bool merge_topic(struct applying *a, const struct cluster_image_topic *t)
+{
+    struct sql q = sql_begin(a->s, "INSERT OR IGNORE INTO topics (topic_id, name, is_internal,"
+                                   " replication_wish, version, state, created_ms)"
+                                   " VALUES (?, ?, ?, ?, ?, 0, 0)");
+    sql_bind_uuid(&q, t->topic_id);
+    sql_bind_text(&q, t->name);
+    sql_bind_int(&q, t->is_internal);
+    sql_bind_int(&q, t->is_internal ? REPLICATION_WISH : replication_of(t));
+    sql_bind_u64(&q, a->index);
+    bool is_new = sql_run(&q) > 0;
+
+    q = sql_begin(a->s, "UPDATE topics SET state = ?,"
+                        " replication_wish = iif(replication_wish = -1, -1, ?) WHERE topic_id = ?");
+    sql_bind_int(&q,
+                 t->state == CLUSTER_IMAGE_TOPIC_STATE_DELETING ? TOPIC_DELETING : TOPIC_ACTIVE);
+    sql_bind_int(&q, replication_of(t));
+    sql_bind_uuid(&q, t->topic_id);
+    sql_run(&q);
+
+    run_for_topic(a, "DELETE FROM topic_configs WHERE topic_id = ?", t->topic_id);
+    for (uint32_t i = 0; i < t->configs.n; i++) {
+        q = sql_begin(a->s, "REPLACE INTO topic_configs (topic_id, name, value) VALUES (?, ?, ?)");
+        sql_bind_uuid(&q, t->topic_id);
+        sql_bind_text(&q, t->configs.at[i].name);
+        sql_bind_text(&q, t->configs.at[i].value);
+        sql_run(&q);
+    }
+    for (uint32_t i = 0; i < t->partitions.n; i++)
+        merge_partition(a, t->topic_id, &t->partitions.at[i]);
+    return is_new;
+}
+
+/* ---- feature level 2 ---- */
+
+/* The image does not say whether they still ran. Replica moves that had begun do finish. */
+static uint32_t cancel_operations(struct applying *a)
+{
+    run(a, "DELETE FROM reassignments");
+    struct sql q =
+        sql_begin(a->s, "UPDATE operations SET outcome = ?, ended_index = ? WHERE outcome = ?");
+    sql_bind_int(&q, OPERATION_CANCELLED);
+    sql_bind_u64(&q, a->index);
+    sql_bind_int(&q, OPERATION_RUNNING);
+    return (uint32_t)sql_run(&q);
+}
+
+static void merge_access(struct applying *a, const struct access_tables *t)
+{
+    if (t->version <= access_version(store_access(a->s))) return;
+    if (!t->are_credentials_withheld) {
+        run(a, "DELETE FROM scram_credentials");
+        apply_alter_credentials(a, &(struct metadata_command_alter_credentials){
+                                       .secret = t->secret, .upsertions = t->credentials });
+    }
+    run(a, "DELETE FROM acls");
+    apply_alter_acls(a, &(struct metadata_command_alter_acls){ .creations = t->acls });
+    run(a, "DELETE FROM quotas");
+    apply_alter_quotas(a, &(struct metadata_command_alter_quotas){ .upsertions = t->quotas });
+    run(a, "DELETE FROM revoked_certificates");
+    for (uint32_t i = 0; i < t->revocations.n; i++) {
+        const struct stored_revocation *r = &t->revocations.at[i];
+        a->principal = r->revoked_by;
+        apply_revoke_certificate(a, &(struct metadata_command_revoke_certificate){
+                                        .fingerprint = r->fingerprint,
+                                        .note = r->note,
+                                        .revoked_ms = r->revoked_ms });
+    }
+    run_with(a, "UPDATE access_state SET version = ?", a->index);
+}
+
+/* ---- all of it ---- */
+
+static void merge(struct applying *a, const struct cluster_image *image,
+                  const struct access *access, struct merge_summary *out)
+{
+    /* An earlier restore or recovery raised the counters by as much as it raised the version. */
+    run_with(a, "UPDATE counters SET next = next + ?", a->index - a->s->facts.applied_index);
+    for (uint32_t i = 0; i < image->brokers.n; i++) merge_broker(a, &image->brokers.at[i]);
+    merge_cluster_configs(a, &image->cluster_configs);
+    out->topics_deleted = delete_missing_topics(a, image);
+    for (uint32_t i = 0; i < image->topics.n; i++)
+        out->topics_adopted += merge_topic(a, &image->topics.at[i]);
+    if (a->s->facts.feature_level >= FEATURE_LEVEL_2) {
+        out->operations_cancelled = cancel_operations(a);
+        if (access != NULL) merge_access(a, access_rows(access));
+        out->lacks_credentials = access != NULL && access_lacks_credentials(access);
+    }
+    touch_nodes(a);
+}
+
+enum status merge_image(struct store *s, const struct cluster_image *image,
+                        struct merge_summary *out, struct err *err)
+{
+    ASSERT(image->is_full && uuid_equal(image->cluster_id, s->facts.cluster_id));
+    *out = (struct merge_summary){ 0 };
+    if (image->version <= s->facts.applied_index) {
+        err_set(err, "the brokers' metadata and the backup come from different histories");
+        return STATUS_CORRUPT;
+    }
+    if (image->feature_level > FEATURE_LEVEL_NEWEST) {
+        err_set(err, "the cluster is at feature level %d, which this program does not support",
+                image->feature_level);
+        return STATUS_UNSUPPORTED_VERSION;
+    }
+    struct access *access = NULL;
+    if (!slice_is_null(image->access) && access_decode(image->access, &access, err) != STATUS_OK)
+        return STATUS_CORRUPT;
+
+    struct apply_result result = { .status = STATUS_OK };
+    struct applying a = {
+        .s = s, .index = image->version, .out = &result, .principal = slice_of_text("")
+    };
+    store_begin(s);
+    if (image->feature_level > s->facts.feature_level)
+        migrations_raise_level(s, image->feature_level, 0);
+    if (!s->is_full) merge(&a, image, access, out);
+    access_unref(access);
+    uint32_t term = image->term > s->facts.applied_term ? image->term : s->facts.applied_term;
+    enum status status = store_commit(s, image->version, term);
+    if (status != STATUS_OK) err_set(err, "%s: %s", store_path(s), status_text(status));
+    return status;
+}

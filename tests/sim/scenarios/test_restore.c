@@ -1,0 +1,207 @@
+/* All controllers are lost, and the metadata returns from a backup that is older than the brokers'.
+ *
+ * Invariant: after a restore, every record that was acknowledged is readable, also in topics that were
+ * created, moved or recreated after the backup, and no deleted topic returns. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/storage/backup_file.h"
+#include "common/storage/durable.h"
+#include "controller/controller.h"
+#include "controller/state/snapshot.h"
+#include "tests/sim/cluster/flotilla_kafka.h"
+#include "tests/sim/cluster/flotilla_sysadmin.h"
+
+enum { CONTROLLERS = 3, BROKERS = 4, TOPICS = 3, PATIENCE_MS = 30000 };
+
+static const char *const topics[TOPICS] = { "moved", "recreated", "new" };
+
+struct scene {
+    struct flotilla *f;
+    struct sysadmin *admin;
+    struct kafka *kafka;
+    struct kafka_writer *writers[TOPICS];
+    struct buf *backup;
+    char text[2048];
+};
+
+static void expect(struct scene *s, bool holds, const char *what)
+{
+    if (holds) return;
+    flotilla_print(s->f);
+    fail_msg("%s; the last restore said: %s", what, s->text);
+}
+
+static void create(struct scene *s, const char *topic)
+{
+    expect(s, kafka_create_topic(s->kafka, topic, 1, 3, PATIENCE_MS, NULL) == 0, topic);
+}
+
+static void move(struct scene *s, const char *topic, int32_t first_broker)
+{
+    int32_t brokers[] = { first_broker, first_broker + 1, first_broker + 2 };
+    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_PARTITION_REASSIGN);
+    char text[512];
+    q.topic = slice_of_text(topic);
+    q.partition = 0;
+    q.brokers = (struct int32_array){ .at = brokers, .n = 3 };
+    expect(s, sysadmin_command(s->admin, &q, PATIENCE_MS, text) == 0, text);
+    expect(s, sysadmin_settle(s->admin, PATIENCE_MS), "the move ends");
+}
+
+static void back_up_on_leader(void *arg)
+{
+    struct scene *s = arg;
+    struct controller *c = flotilla_controller(s->f, flotilla_leader(s->f));
+    struct store *store = metadata_group_store(c->metadata);
+    struct buf *database = NULL;
+    assert_int_equal(snapshot_export_now(store, "data/export"), STATUS_OK);
+    assert_int_equal(durable_read(c->env, "data/export", MIB(1), &database), STATUS_OK);
+    s->backup = backup_file_encode(
+        &(struct backup_body){ .cluster_id = store_facts(store)->cluster_id,
+                               .applied_index = store_facts(store)->applied_index,
+                               .database = buf_slice(database) });
+    buf_unref(database);
+}
+
+static void lose_all_controllers(struct scene *s)
+{
+    flotilla_run(s->f, 1000);
+    for (int c = 1; c <= CONTROLLERS; c++) {
+        if (flotilla_is_alive(s->f, CONTROLLER(c))) flotilla_kill(s->f, CONTROLLER(c), SIM_KILL);
+        flotilla_wipe(s->f, CONTROLLER(c));
+        sim_disk_put(flotilla_disk(s->f, CONTROLLER(c)), "backup", s->backup->bytes,
+                     s->backup->size_bytes);
+    }
+}
+
+static void begin(struct scene *s, uint64_t seed)
+{
+    struct flotilla_opts opts = { .controllers = CONTROLLERS, .brokers = BROKERS };
+    *s = (struct scene){ .f = flotilla_new(seed, &opts) };
+    flotilla_start_all(s->f);
+    flotilla_settle(s->f, PATIENCE_MS);
+    s->kafka = kafka_new(s->f, "client", (int[]){ 1, 2, 3, 4, 0 });
+    s->admin = sysadmin_new(s->f, "desk");
+    create(s, "moved");
+    create(s, "recreated");
+    create(s, "deleted");
+    move(s, "moved", 1);
+    sim_process_call(flotilla_process(s->f, CONTROLLER(flotilla_leader(s->f))), back_up_on_leader,
+                     s);
+
+    assert_int_equal(kafka_delete_topic(s->kafka, "deleted", PATIENCE_MS, NULL), 0);
+    assert_int_equal(kafka_delete_topic(s->kafka, "recreated", PATIENCE_MS, NULL), 0);
+    create(s, "recreated");
+    create(s, "new");
+    for (size_t i = 0; i < TOPICS; i++)
+        s->writers[i] =
+            kafka_writer_new(s->kafka, topics[i], topics[i], 0, (struct sim_range){ 100, 400 });
+    move(s, "moved", 2);
+    lose_all_controllers(s);
+}
+
+static bool restore(struct scene *s, int controller)
+{
+    return flotilla_restore(s->f, CONTROLLER(controller), "backup", s->text);
+}
+
+static void start_restored(struct scene *s, int controller)
+{
+    flotilla_start(s->f, CONTROLLER(controller));
+    flotilla_settle(s->f, PATIENCE_MS);
+    expect(s, sysadmin_settle(s->admin, PATIENCE_MS), "all partitions are healthy");
+}
+
+static void check_and_end(struct scene *s)
+{
+    create(s, "deleted");
+    for (size_t i = 0; i < TOPICS; i++) {
+        expect(s, kafka_writer_run(s->writers[i], 3, PATIENCE_MS), topics[i]);
+        kafka_writer_stop(s->writers[i]);
+    }
+    flotilla_run(s->f, 3000);
+    for (size_t i = 0; i < TOPICS; i++) {
+        struct kafka_log *log = kafka_read(s->kafka, topics[i], 0, PATIENCE_MS);
+        expect(s, log != NULL, topics[i]);
+        kafka_check(log, &s->writers[i], 1, NULL);
+        kafka_log_free(log);
+    }
+    buf_unref(s->backup);
+    sysadmin_free(s->admin);
+    kafka_free(s->kafka);
+    flotilla_free(s->f);
+}
+
+static void restore_twice(void *arg, uint64_t seed)
+{
+    struct scene s;
+    begin(&s, seed);
+    expect(&s, restore(&s, 1), "the first restore");
+    expect(&s, strstr(s.text, "records: 2. Topics deleted since the backup: 2.") != NULL, "counts");
+    start_restored(&s, 1);
+    create(&s, "between");
+
+    expect(&s, !restore(&s, 2), "a restore beside a running controller is refused");
+    lose_all_controllers(&s);
+    expect(&s, restore(&s, 2), "the second restore");
+    start_restored(&s, 2);
+    expect(&s, kafka_knows_topic(s.kafka, 1, "between"), "the topic of the first restore stays");
+    check_and_end(&s);
+}
+
+static void the_same_backup_can_be_restored_twice_without_losing_later_changes(void **state)
+{
+    sim_for_seeds(1, 2, restore_twice, NULL);
+}
+
+static bool is_expected_death(void *arg, int node)
+{
+    return true;
+}
+
+static void restore_under_faults(void *arg, uint64_t seed)
+{
+    struct scene s;
+    begin(&s, seed);
+    flotilla_on_death(s.f, is_expected_death, NULL);
+    flotilla_kill(s.f, BROKER(1), SIM_POWER_LOSS);
+    flotilla_kill(s.f, BROKER(2), SIM_POWER_LOSS);
+    expect(&s, !restore(&s, 3) && strstr(s.text, "only 2 of 4 brokers") != NULL, "too few brokers");
+    flotilla_start(s.f, BROKER(1));
+    flotilla_start(s.f, BROKER(2));
+
+    struct sim_disk *disk = flotilla_disk(s.f, CONTROLLER(3));
+    bool is_restored = false;
+    for (uint64_t n = 5; !is_restored && n < 1000; n += 5 + sim_random(flotilla_sim(s.f), 30)) {
+        sim_disk_crash_at(disk, n, SIM_POWER_LOSS);
+        /* The power may also fail after the last write. */
+        is_restored = restore(&s, 3) || strstr(s.text, "holds a controller's data") != NULL;
+    }
+    expect(&s, is_restored, "a restore ends");
+    sim_disk_crash_at(disk, 0, SIM_POWER_LOSS);
+    start_restored(&s, 3);
+    check_and_end(&s);
+}
+
+static void a_restore_waits_for_brokers_and_survives_power_losses(void **state)
+{
+    sim_for_seeds(1, 2, restore_under_faults, NULL);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_same_backup_can_be_restored_twice_without_losing_later_changes),
+        cmocka_unit_test(a_restore_waits_for_brokers_and_survives_power_losses),
+    };
+    cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
