@@ -4,6 +4,12 @@
 #include "common/rpc/gate.h"
 #include "common/security/authorizer.h"
 
+static const char *const MODES[] = {
+    [CONFIG_AUTHORIZATION_OFF] = "authorization=off",
+    [CONFIG_AUTHORIZATION_AUDIT] = "authorization=audit",
+    [CONFIG_AUTHORIZATION_ENFORCE] = "authorization=enforce",
+};
+
 unsigned node_auth_methods(unsigned authentication)
 {
     static const unsigned config_bits[AUTH_METHODS] = {
@@ -77,5 +83,9 @@ void node_security_reload(struct node *n, const struct config_security *config)
 {
     set_authorization(n, config);
     audit_reopen(service_audit(n->service));
+    audit_record(service_audit(n->service),
+                 &(struct audit_event){ .kind = AUDIT_RELOAD,
+                                        .outcome = AUDIT_SUCCESS,
+                                        .detail = MODES[config->authorization] });
     gate_reload(service_gate(n->service));
 }

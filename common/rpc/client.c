@@ -15,6 +15,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
+#include "common/rpc/login.h"
 #include "proto/gen/api.h"
 
 enum { TRY_MS = 5000, PAUSE_MIN_MS = 50, PAUSE_MAX_MS = 250, QUIET_MS = 1000 };
@@ -24,8 +25,9 @@ enum { LINKS_MAX = 2 * LIMIT_CONTROLLERS }; /* as many as were given, and as man
 struct controller_link {
     struct client *client;
     struct link *link;
-    struct link *beside; /* without hellos, watched: see on_watch */
-    struct call look;    /* on it */
+    struct link *beside;                /* without hellos, watched: see on_watch */
+    struct call look;                   /* on it */
+    struct login *login, *login_beside; /* NULL without credentials */
     struct hello hello, ping;
     struct env_timer watch;
     bool is_pinging;
@@ -58,6 +60,7 @@ static void on_pause(struct env_timer *t);
 static void on_deadline(struct env_timer *t);
 static void on_over(struct env_deferred *d);
 
+static void log_in(void *owner, struct link *k);
 static void on_up(void *owner, struct link *k);
 static void on_down(void *owner, struct link *k, enum status why);
 static void on_watch(struct env_timer *t);
@@ -69,6 +72,9 @@ static const struct link_events with_hello = { .on_connected = on_connected,
                                                .on_up = on_up,
                                                .on_down = on_down };
 static const struct link_events without_hello = { .on_up = on_up, .on_down = on_down };
+static const struct link_events with_login = { .on_connected = log_in,
+                                               .on_up = on_up,
+                                               .on_down = on_down };
 static const struct link_events no_events = { 0 };
 
 static void link_to(struct client *c, const struct env_address *at)
@@ -92,8 +98,11 @@ static void link_to(struct client *c, const struct env_address *at)
         .backoff_max_ms = 1000,
         .silence_ms = 20000, /* long polls are silent */
     };
+    cl->login = login_new(c->opts.env, c->opts.credentials);
+    if (cl->login != NULL) lo.events = &with_login;
     cl->link = link_new(&lo);
-    lo.events = &no_events;
+    lo.owner = cl->login_beside = login_new(c->opts.env, c->opts.credentials);
+    lo.events = cl->login_beside != NULL ? &login_link_events : &no_events;
     if (c->opts.is_watched && c->opts.self == NULL) cl->beside = link_new(&lo);
 }
 
@@ -155,6 +164,11 @@ static void on_connected(void *owner, struct link *k)
 {
     struct controller_link *cl = owner;
     hello_start(&cl->hello, k);
+}
+
+static void log_in(void *owner, struct link *k)
+{
+    login_start(((struct controller_link *)owner)->login, k);
 }
 
 /* Once, not at every try: until it succeeds or another reason is given. */
@@ -415,6 +429,13 @@ static void on_answer(struct call *call, enum status result, struct reader *body
         return;
     }
     struct link *k = a->client->links[a->at].link;
+    const struct credentials *credentials = a->client->opts.credentials;
+    if (credentials != NULL && credentials->rejection.text[0] != '\0' &&
+        !link_request_was_sent(&call->request)) {
+        a->err = credentials->rejection;
+        finish(a, STATUS_DENIED);
+        return;
+    }
     err_set(&a->err, "%s: %s", link_name(k), reason(a, result));
     if (!a->is_idempotent && link_request_was_sent(&call->request))
         finish(a, STATUS_LEADERSHIP_LOST);
@@ -467,6 +488,10 @@ void client_close(struct client *c, void (*on_closed)(void *arg), void *arg)
 
 void client_free(struct client *c)
 {
+    for (size_t i = 0; c != NULL && i < c->links_n; i++) {
+        login_free(c->links[i].login);
+        login_free(c->links[i].login_beside);
+    }
     free(c);
 }
 

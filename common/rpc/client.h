@@ -15,6 +15,8 @@
 
 struct client;
 
+struct credentials;
+
 struct client_opts {
     struct env *env;
     struct account *account;
@@ -23,6 +25,8 @@ struct client_opts {
     /* Both NULL: no hello is said (admin). */
     const struct identity *self;
     struct acquaintances *known;
+    /* For an admin client that logs in. Once they are rejected, every ask ends with DENIED. */
+    struct credentials *credentials;
     /* A controller that is silent for a second while it is waited for is asked for a sign of life, and
      * cut if none comes. With hellos: only where every request lets others pass (request_let_pass), else
      * it may be late. */

@@ -26,12 +26,12 @@ static bool is_reauthentication(const struct gate_session *s)
     return (AUTH_BIT(s->method) & AUTH_SASL_BITS) != 0;
 }
 
-/* PLAIN sends the password itself, so it must not cross a network unencrypted. */
+/* PLAIN and OAUTHBEARER send the secret itself, which must not cross a network unencrypted. */
 static unsigned offered_mechanisms(const struct gate_session *s)
 {
     unsigned offered = s->listener->methods & AUTH_SASL_BITS;
     if (!secure_peer_is_encrypted(&s->caller->secure) && !env_ip_is_loopback(&s->caller->ip))
-        offered &= ~AUTH_BIT(AUTH_PLAIN);
+        offered &= ~(AUTH_BIT(AUTH_PLAIN) | AUTH_BIT(AUTH_OAUTHBEARER));
     return offered;
 }
 

@@ -23,6 +23,7 @@ struct login {
 
 struct login *login_new(struct env *env, struct credentials *credentials)
 {
+    if (credentials == NULL) return NULL;
     struct login *l = calloc(1, sizeof *l);
     ASSERT(l != NULL);
     l->env = env;
@@ -153,3 +154,10 @@ void login_start(struct login *l, struct link *k)
                                       slice_of_text(scram_mechanism_name(l->mechanism)) });
     call_send_hello(&l->call, &w, on_handshake);
 }
+
+static void on_connected(void *owner, struct link *k)
+{
+    login_start(owner, k);
+}
+
+const struct link_events login_link_events = { .on_connected = on_connected };

@@ -20,9 +20,12 @@ struct credentials {
 
 struct login;
 
+/* Returns NULL if `credentials` is NULL. */
 struct login *login_new(struct env *env, struct credentials *credentials);
-/* Call it from the link's on_connected. A server without SASL accepts the link as it is. */
+/* Call it from the link's on_connected. If the server has no SASL, the link is accepted as it is. */
 void login_start(struct login *l, struct link *k);
+/* The events of a link that does nothing else, and whose owner is its login. */
+extern const struct link_events login_link_events;
 /* After the link has closed. Accepts NULL. */
 void login_free(struct login *l);
 

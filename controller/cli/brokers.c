@@ -7,6 +7,7 @@
 #include "common/base/host_port.h"
 #include "common/config/text.h"
 #include "common/rpc/call.h"
+#include "common/rpc/login.h"
 #include "controller/cli/admin.h"
 #include "controller/cli/relay.h"
 #include "proto/gen/api.h"
@@ -23,6 +24,7 @@ enum {
 struct node {
     int32_t id; /* BROKERS_ANY: where to begin */
     struct link *link;
+    struct login *login; /* NULL without --user */
     struct env_address at;
 };
 
@@ -56,18 +58,22 @@ static void node_add(struct brokers *b, int32_t id, struct env_address at)
     b->nodes = realloc(b->nodes, (b->nodes_n + 1) * sizeof *b->nodes);
     ASSERT(b->nodes != NULL);
     host_port_text(at.host, at.port, name);
+    struct login *login = login_new(b->cli->opts->env, b->cli->credentials);
     b->nodes[b->nodes_n++] = (struct node){
         .id = id,
+        .login = login,
         .at = at,
-        .link = link_new(&(struct link_opts){ .env = b->cli->opts->env,
-                                              .name = name,
-                                              .to = at,
-                                              .events = &no_events,
-                                              .mode = LINK_ON_DEMAND,
-                                              .frames = LINK_ANSWERS,
-                                              .peer = LINK_TO_KAFKA_LISTENER,
-                                              .backoff_min_ms = PAUSE_MS,
-                                              .backoff_max_ms = 1000 }),
+        .link =
+            link_new(&(struct link_opts){ .env = b->cli->opts->env,
+                                          .name = name,
+                                          .to = at,
+                                          .events = login != NULL ? &login_link_events : &no_events,
+                                          .owner = login,
+                                          .mode = LINK_ON_DEMAND,
+                                          .frames = LINK_ANSWERS,
+                                          .peer = LINK_TO_KAFKA_LISTENER,
+                                          .backoff_min_ms = PAUSE_MS,
+                                          .backoff_max_ms = 1000 }),
     };
 }
 
@@ -143,6 +149,25 @@ static int begin_at_known(struct brokers *b)
                     name != NULL ? " with a listener named " : "", name != NULL ? name : "");
 }
 
+/* Commands retry until their timeout, which is pointless after a rejected login. A broker may be
+ * tried twice, because the first attempt can end with a switch to the other SCRAM mechanism. */
+static enum cli_exit check_login(struct brokers *b)
+{
+    const struct err *rejection = &b->cli->credentials->rejection;
+    struct metadata_request q;
+    struct metadata_response r;
+    struct err err;
+    metadata_request_init(&q);
+    for (size_t i = 0; i <= b->first_n && rejection->text[0] == '\0'; i++) {
+        if (brokers_ask(b, BROKERS_ANY, &metadata, &q, METADATA_MS, &b->cli->arena, &r, &err) ==
+            STATUS_OK)
+            break;
+    }
+    return rejection->text[0] == '\0'
+               ? CLI_DONE
+               : (enum cli_exit)cli_fail(b->cli, CLI_FAILED, "%s", rejection->text);
+}
+
 struct brokers *brokers_find(struct cli *cli, enum cli_exit *exit)
 {
     struct brokers *b = calloc(1, sizeof *b);
@@ -158,6 +183,7 @@ struct brokers *brokers_find(struct cli *cli, enum cli_exit *exit)
     *exit = text == NULL              ? (enum cli_exit)begin_at_known(b)
             : begin_at_given(b, text) ? CLI_DONE
                                       : CLI_USAGE;
+    if (*exit == CLI_DONE && cli->credentials != NULL) *exit = check_login(b);
     if (*exit == CLI_DONE) return b;
     brokers_free(b);
     return NULL;
@@ -352,6 +378,7 @@ void brokers_free(struct brokers *b)
     loop_turn(&b->cli->loop);
     for (size_t i = 0; i < b->nodes_n; i++) link_close(b->nodes[i].link, on_closed, b);
     if (b->nodes_n > 0) loop_wait(&b->cli->loop);
+    for (size_t i = 0; i < b->nodes_n; i++) login_free(b->nodes[i].login);
     free(b->nodes);
     free(b);
 }

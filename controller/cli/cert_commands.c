@@ -77,7 +77,7 @@ static int plan_add(struct cli *cli, struct plan *plan, const char *option,
             "--%s: '%s' is not a valid name; use up to 64 letters, digits, dots, hyphens and underscores",
             option, text);
     if (!is_node) snprintf(entry->identity.name, sizeof entry->identity.name, "%s", text);
-    cert_entry_name(entry, option);
+    cert_entry_name(entry, kind == SECURE_PEER_USER ? "user" : option);
     for (size_t i = 0; i < plan->n; i++)
         if (strcmp(plan->entries[i].name, entry->name) == 0)
             return cli_fail(cli, CLI_USAGE, "--%s: %s is given twice", option, entry->name);
@@ -94,7 +94,7 @@ static int plan_parse(struct cli *cli, struct plan *plan)
         { "controller", SECURE_PEER_CONTROLLER },
         { "broker", SECURE_PEER_BROKER },
         { "admin", SECURE_PEER_ADMIN },
-        { "user", SECURE_PEER_USER },
+        { "for-user", SECURE_PEER_USER },
     };
     int failed = CLI_DONE;
     *plan = (struct plan){ .entries = arena_alloc(&cli->arena, (cli->args->options_n + 1) *
@@ -205,7 +205,7 @@ static int run_issue(struct cli *cli, const struct args *args)
     if (failed != CLI_DONE) return failed;
     if (plan.n == 0)
         return cli_fail(cli, CLI_USAGE,
-                        "nothing to issue; give --controller, --broker, --admin or --user");
+                        "nothing to issue; give --controller, --broker, --admin or --for-user");
     if (!args_has(args, "renew"))
         failed = check_absent(cli, &plan, "use --renew to replace its certificate and key");
     return failed != CLI_DONE ? failed : issue_all(cli, &plan);
@@ -333,7 +333,7 @@ static const struct option issue_options[] = {
       .value = "NAME",
       .is_repeatable = 1,
       .help = "issue a certificate for the super user Admin:NAME" },
-    { .name = "user",
+    { .name = "for-user",
       .kind = OPTION_TEXT,
       .value = "NAME",
       .is_repeatable = 1,
@@ -383,7 +383,7 @@ const struct command cert_commands[] = {
           "Works offline, with the CA that flotilla cert init created in DIR. A running node loads\n"
           "renewed files within 10 seconds, or on SIGHUP.\n",
       .examples =
-          "flotilla cert issue certs --broker 4=b4.example\nflotilla cert issue certs --user alice --days 90\n"
+          "flotilla cert issue certs --broker 4=b4.example\nflotilla cert issue certs --for-user alice --days 90\n"
           "flotilla cert issue certs --renew --broker 1=b1.example,10.0.0.5\n",
       .options = issue_options,
       .run = run_issue },

@@ -12,6 +12,7 @@
 #include "controller/cli/admin.h"
 #include "controller/cli/brokers.h"
 #include "controller/cli/certs.h"
+#include "controller/cli/credentials.h"
 #include "controller/cli/escape.h"
 #include "controller/cli/help.h"
 
@@ -179,8 +180,10 @@ struct controllers *cli_controllers(struct cli *cli)
     const char *text = args_text(cli->args, "controllers", NULL);
     if (text == NULL) text = cli_variable(cli, "FLOTILLA_CONTROLLERS");
     if (text == NULL) text = CONFIG_DEFAULT_CONTROLLER_ADDRESS;
-    if (!addresses_parse(cli, text, controllers, &n) || !certs_open(cli)) return NULL;
+    if (!addresses_parse(cli, text, controllers, &n) || !certs_open(cli) || !credentials_open(cli))
+        return NULL;
     cli->controllers = controllers_new(&(struct controllers_opts){ .loop = &cli->loop,
+                                                                   .credentials = cli->credentials,
                                                                    .controllers = controllers,
                                                                    .controllers_n = n,
                                                                    .relay = cli->opts->relay });
@@ -210,7 +213,7 @@ uint64_t cli_patience_ms(const struct cli *cli)
 
 struct brokers *cli_brokers(struct cli *cli, enum cli_exit *exit)
 {
-    if (!certs_open(cli))
+    if (!certs_open(cli) || !credentials_open(cli))
         *exit = CLI_USAGE;
     else if (cli->brokers == NULL)
         cli->brokers = brokers_find(cli, exit);
@@ -240,6 +243,7 @@ static void end(struct cli *cli)
     brokers_free(cli->brokers);
     controllers_free(cli->controllers);
     certs_close(cli);
+    credentials_close(cli);
     arena_close(&cli->arena);
 }
 

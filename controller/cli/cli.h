@@ -46,6 +46,7 @@ struct cli {
     struct controllers *controllers;
     struct brokers *brokers;
     struct tls *tls;
+    struct credentials *credentials; /* NULL without --user */
 };
 
 /* Everything but the environment's own start and end. Returns an enum cli_exit. */

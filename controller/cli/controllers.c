@@ -32,6 +32,7 @@ struct controllers {
     struct config_controller_address known[CONTROLLERS_ADDRESSES_MAX]; /* the given ones first */
     size_t known_n;
     struct cli_relay *relay;
+    struct credentials *credentials;
     struct client *client; /* NULL until it is open */
     size_t looks;          /* for the cluster: each begins at the next address */
 };
@@ -61,8 +62,11 @@ static struct env_address address_of(const struct config_controller_address *c)
 
 static struct client *client_to(struct controllers *s, const struct env_address *to, size_t n)
 {
-    return client_new(&(struct client_opts){
-        .env = s->loop->env, .controllers = to, .controllers_n = n, .is_watched = true });
+    return client_new(&(struct client_opts){ .env = s->loop->env,
+                                             .controllers = to,
+                                             .controllers_n = n,
+                                             .is_watched = true,
+                                             .credentials = s->credentials });
 }
 
 static void on_closed(void *arg)
@@ -173,6 +177,7 @@ struct controllers *controllers_new(const struct controllers_opts *opts)
     s->loop = opts->loop;
     s->relay = opts->relay;
     s->known_n = opts->controllers_n;
+    s->credentials = opts->credentials;
     memcpy(s->known, opts->controllers, opts->controllers_n * sizeof *opts->controllers);
     return s;
 }
@@ -278,7 +283,7 @@ static enum status find_cluster(struct controllers *s, struct client *c, uint64_
             status = STATUS_TIMED_OUT;
         }
         arena_close(&a);
-        if (status == STATUS_MALFORMED) break;
+        if (status == STATUS_MALFORMED || status == STATUS_DENIED) break;
     }
     return status;
 }

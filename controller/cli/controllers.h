@@ -21,8 +21,11 @@ enum { CONTROLLERS_ADDRESSES_MAX = 2 * LIMIT_CONTROLLERS };
 struct cli_relay;
 struct controllers;
 
+struct credentials;
+
 struct controllers_opts {
     struct loop *loop;
+    struct credentials *credentials; /* NULL = no login */
     const struct config_controller_address *controllers;
     size_t controllers_n;    /* 1 to LIMIT_CONTROLLERS */
     struct cli_relay *relay; /* if set, controllers_ask uses it instead of the addresses */

@@ -45,7 +45,7 @@ class SecureCluster(TestCluster):
 
     def issue_user(self, name: str) -> Path:
         """Returns the directory of a new client certificate for User:<name>."""
-        self.flotilla("cert", "issue", self.certs, "--user", name, "--renew")
+        self.flotilla("cert", "issue", self.certs, "--for-user", name, "--renew")
         return self.certs / f"user-{name}"
 
     def rdkafka(self, **settings: Any) -> dict[str, Any]:

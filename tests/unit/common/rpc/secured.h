@@ -34,6 +34,7 @@ struct world {
     const char *denied;
     char principal[PRINCIPAL_TEXT_SIZE]; /* of the latest request that reached a handler */
     size_t handled, handled_bytes;
+    void (*on_handled)(struct world *w, const struct request *r); /* may be NULL */
     struct raw raw;
     struct arena arena;
 };
@@ -45,6 +46,7 @@ static inline void handle(struct request *take_r)
     struct world *w = service_owner(take_r->service);
     struct writer out;
     snprintf(w->principal, sizeof w->principal, "%s", principal_text(&take_r->principal));
+    if (w->on_handled != NULL) w->on_handled(w, take_r);
     w->handled++;
     w->handled_bytes += take_r->frame.slice.n;
     if (take_r->header.api_key == API_HELLO) take_r->caller->said_hello = true;
@@ -107,29 +109,38 @@ static inline void set_tables(struct world *w, const struct access_tables *table
     access_unref(old);
 }
 
+/* PBKDF2 is slow under the sanitizers, so the last result is kept. `password` is a literal. */
+static inline const struct scram_credential *credential_of(enum scram_mechanism m,
+                                                           const char *password)
+{
+    static const uint8_t salt[SCRAM_SALT_BYTES_DEFAULT] = { 2 };
+    static struct scram_credential kept[SCRAM_SHA_512 + 1];
+    static const char *passwords[SCRAM_SHA_512 + 1];
+    uint8_t salted[SCRAM_KEY_BYTES_MAX];
+    if (passwords[m] != NULL && strcmp(passwords[m], password) == 0) return &kept[m];
+    passwords[m] = password;
+    scram_salt_password(m, slice_of_text(password), slice_of(salt, sizeof salt), 4096, salted);
+    assert_null(scram_credential_init(&kept[m], m, slice_of(salt, sizeof salt), 4096,
+                                      slice_of(salted, scram_key_bytes(m))));
+    return &kept[m];
+}
+
 /* The names are in order. Each user has both mechanisms. */
 static inline void set_users(struct world *w, const char *const *names, uint32_t n,
                              const char *password)
 {
-    static const uint8_t secret[ACCESS_SECRET_BYTES] = { 1 },
-                         salt[SCRAM_SALT_BYTES_DEFAULT] = { 2 };
-    struct scram_credential c[2];
+    static const uint8_t secret[ACCESS_SECRET_BYTES] = { 1 };
     struct stored_credential rows[8];
-    for (int m = SCRAM_SHA_256; m <= SCRAM_SHA_512; m++) {
-        uint8_t salted[SCRAM_KEY_BYTES_MAX];
-        size_t key_bytes = scram_key_bytes(m);
-        struct scram_credential *one = &c[m - SCRAM_SHA_256];
-        scram_salt_password(m, slice_of_text(password), slice_of(salt, sizeof salt), 4096, salted);
-        assert_null(scram_credential_init(one, m, slice_of(salt, sizeof salt), 4096,
-                                          slice_of(salted, key_bytes)));
-        for (size_t i = 0; i < n; i++)
-            rows[2 * i + (size_t)m - SCRAM_SHA_256] =
-                (struct stored_credential){ .user = slice_of_text(names[i]),
-                                            .mechanism = (int8_t)m,
-                                            .iterations = 4096,
-                                            .salt = slice_of(salt, sizeof salt),
-                                            .stored_key = slice_of(one->stored_key, key_bytes),
-                                            .server_key = slice_of(one->server_key, key_bytes) };
+    for (uint32_t i = 0; i < 2 * n; i++) {
+        enum scram_mechanism m = i % 2 == 0 ? SCRAM_SHA_256 : SCRAM_SHA_512;
+        const struct scram_credential *c = credential_of(m, password);
+        rows[i] =
+            (struct stored_credential){ .user = slice_of_text(names[i / 2]),
+                                        .mechanism = (int8_t)m,
+                                        .iterations = (int32_t)c->iterations,
+                                        .salt = slice_of(c->salt, c->salt_bytes),
+                                        .stored_key = slice_of(c->stored_key, scram_key_bytes(m)),
+                                        .server_key = slice_of(c->server_key, scram_key_bytes(m)) };
     }
     set_tables(w, &(struct access_tables){ .secret = slice_of(secret, sizeof secret),
                                            .credentials = { .at = rows, .n = 2 * n } });
@@ -145,7 +156,7 @@ static inline void listen_on(struct world *w, enum listener_kind kind, uint16_t 
     assert_int_equal(service_listen(w->service, &opts, NULL, &err), STATUS_OK);
 }
 
-static inline struct world *world_new(int64_t session_ms_max)
+static inline struct world *world_new(uint64_t seed, int64_t session_ms_max)
 {
     enum { BOTH = LISTENER_KAFKA | LISTENER_CONTROL };
     static const struct api_row rows[] = {
@@ -160,7 +171,7 @@ static inline struct world *world_new(int64_t session_ms_max)
         { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle, NULL, "" },
     };
     struct world *w = calloc(1, sizeof *w);
-    w->sim = sim_new(1, NULL);
+    w->sim = sim_new(seed, NULL);
     w->server = sim_process_new(w->sim, "server", sim_disk_new(w->sim, NULL));
     w->local = sim_process_new_beside(w->server, "local", sim_disk_new(w->sim, NULL));
     w->remote = sim_process_new(w->sim, "remote", sim_disk_new(w->sim, NULL));

@@ -7,7 +7,7 @@ static const uint8_t RANDOM[SCRAM_RANDOM_BYTES] = { 7 };
 
 static int setup_with(void **state, int64_t session_ms_max)
 {
-    struct world *w = *state = world_new(session_ms_max);
+    struct world *w = *state = world_new(1, session_ms_max);
     set_users(w, USERS, 3, PASSWORD);
     connect_to(w, SASL_PORT);
     return 0;
@@ -431,12 +431,72 @@ static void service_closes_while_a_password_is_being_checked(void **state)
     assert_int_equal(service_requests(w->service), 1);
 }
 
-/* ---- the CLI's side ---- */
+/* ---- randomized ---- */
 
-static void on_connected(void *owner, struct link *k)
+/* Only alice's password is ever sent correctly. */
+static void check_caller(struct world *w, const struct request *r)
 {
-    login_start(owner, k);
+    assert_string_equal(principal_text(&r->principal), "User:alice");
+    assert_non_null(access_credential(w->access, slice_of_text("alice"), SCRAM_SHA_256));
+    assert_null(w->denied);
 }
+
+/* Sends a whole login and a request without waiting for any response. */
+static void send_login(struct world *w)
+{
+    bool is_bare = sim_random(w->sim, 2) == 0, is_honest = sim_random(w->sim, 4) > 0;
+    struct slice token =
+        plain_token(w, is_honest ? "alice" : "bob", is_honest ? PASSWORD : "guess");
+    const uint8_t choice[] = { 0, API_SASL_HANDSHAKE, 0, !is_bare, 0, 0, 0, 1, 0, 0, 0, 5 };
+    const uint8_t header[] = { 0, API_SASL_AUTHENTICATE, 0, 1, 0, 0, 0, 2, 0, 0, 0, 0,
+                               0, (uint8_t)token.n };
+    send_frame(w, slice_of(choice, sizeof choice), slice_of_text("PLAIN"));
+    send_frame(w, slice_of(header, is_bare ? 0 : sizeof header), token);
+    raw_send(&w->raw, API_METADATA, 1, "");
+}
+
+static void take_random_step(struct world *w)
+{
+    uint64_t action = sim_random(w->sim, 20);
+    if (w->raw.has_ended || w->raw.writes_n > RAW_WRITES_MAX / 2 || action == 0) {
+        connect_to(w, SASL_PORT);
+        send_login(w);
+    } else if (action == 1) {
+        set_users(w, USERS, sim_random(w->sim, 3) == 0 ? 1 : 3, PASSWORD);
+    } else if (action == 2) {
+        w->denied = sim_random(w->sim, 3) == 0 ? "User:alice" : NULL;
+        gate_reload(service_gate(w->service));
+    } else if (action == 3) {
+        sim_process_stall(w->server, sim_random(w->sim, 3000));
+    } else if (action == 4) {
+        send_login(w);
+    } else {
+        raw_send(&w->raw, API_METADATA, 1, "");
+    }
+    sim_run_for(w->sim, sim_random(w->sim, 4) == 0 ? sim_random(w->sim, 1500) : 1);
+}
+
+static void run_random_logins(void *arg, uint64_t seed)
+{
+    struct world *w = world_new(seed, 3000);
+    sim_options(w->sim)->job_us[ENV_JOB_CRYPTO] = (struct sim_range){ 0, 400000 };
+    w->on_handled = check_caller;
+    set_users(w, USERS, 3, PASSWORD);
+    connect_to(w, SASL_PORT);
+    for (int i = 0; i < 200; i++) take_random_step(w);
+    sim_run_for(w->sim, 3000);
+    *(size_t *)arg += w->handled;
+    teardown((void **)&w);
+}
+
+static void no_request_of_an_unproved_deleted_or_denied_user_reaches_a_handler(void **state)
+{
+    size_t handled = 0;
+    sim_for_seeds(1, 4, run_random_logins, &handled);
+    assert_true(handled > 0);
+}
+
+/* ---- the CLI's side ---- */
 
 static void on_link_closed(void *arg)
 {
@@ -445,13 +505,12 @@ static void on_link_closed(void *arg)
 
 static bool link_comes_up(struct world *w, uint16_t port, struct credentials *credentials)
 {
-    static const struct link_events events = { .on_connected = on_connected };
     struct env *env = sim_process_env(w->remote);
     struct login *login = login_new(env, credentials);
     struct link *k = link_new(&(struct link_opts){ .env = env,
                                                    .name = "server",
                                                    .to = { "server", port },
-                                                   .events = &events,
+                                                   .events = &login_link_events,
                                                    .owner = login });
     sim_run_for(w->sim, 2000);
     bool is_up = link_is_up(k);
@@ -510,6 +569,7 @@ int main(void)
         TEST(ten_failures_delay_an_address_for_a_minute),
         TEST(malformed_frames_with_a_password_are_not_logged),
         TEST(service_closes_while_a_password_is_being_checked),
+        cmocka_unit_test(no_request_of_an_unproved_deleted_or_denied_user_reaches_a_handler),
         TEST(login_switches_to_the_offered_hash_and_sends_a_wrong_password_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

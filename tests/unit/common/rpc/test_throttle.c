@@ -5,7 +5,7 @@ enum { RATE = 10000, BURST = 10 * RATE };
 
 static int setup(void **state)
 {
-    struct world *w = *state = world_new(0);
+    struct world *w = *state = world_new(1, 0);
     set_tables(w, &(struct access_tables){ 0 });
     connect_to(w, OPEN_PORT);
     return 0;
