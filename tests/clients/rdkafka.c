@@ -27,6 +27,25 @@ static const char *text_of(rd_kafka_resp_err_t e)
     return e == RD_KAFKA_RESP_ERR_NO_ERROR ? no_error : rd_kafka_err2str(e);
 }
 
+/* With the properties and the token that tests/clients/security asks for. */
+static rd_kafka_t *secured_client_new(rd_kafka_type_t type, rd_kafka_conf_t *take_conf)
+{
+    const char *properties = getenv("SECURITY_RDKAFKA"), *mechanism = getenv("SECURITY_MECHANISM");
+    char *copy = strdup(properties != NULL ? properties : ""), *rest = copy, why[256];
+    for (char *value; (value = strsep(&rest, "\n")) != NULL && value[0] != '\0';) {
+        const char *key = strsep(&value, "=");
+        conf_set(take_conf, key, value);
+    }
+    free(copy);
+    rd_kafka_t *client = client_new(type, take_conf);
+    if (mechanism != NULL && strcmp(mechanism, "OAUTHBEARER") == 0 &&
+        rd_kafka_oauthbearer_set_token(client, getenv("SECURITY_SECRET"),
+                                       (time(NULL) + 3600) * 1000, getenv("SECURITY_USER"), NULL, 0,
+                                       why, sizeof why) != RD_KAFKA_RESP_ERR_NO_ERROR)
+        die("%s", why);
+    return client;
+}
+
 /* ---- writing ---- */
 
 static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *m, void *arg)
@@ -48,7 +67,7 @@ static rd_kafka_t *writer_with(struct client *c, const char *codec)
     conf_set(conf, "linger.ms", "5");
     rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
     rd_kafka_conf_set_opaque(conf, c);
-    return c->writer = client_new(RD_KAFKA_PRODUCER, conf);
+    return c->writer = secured_client_new(RD_KAFKA_PRODUCER, conf);
 }
 
 static const char *produce(struct client *c, char **words)
@@ -83,7 +102,7 @@ static const char *consume(struct client *c, char **words)
     conf_set(conf, "enable.auto.commit", "false");
     conf_set(conf, "session.timeout.ms", "6000");
     conf_set(conf, "heartbeat.interval.ms", "500");
-    c->member = client_new(RD_KAFKA_CONSUMER, conf);
+    c->member = secured_client_new(RD_KAFKA_CONSUMER, conf);
     rd_kafka_poll_set_consumer(c->member);
     rd_kafka_topic_partition_list_t *topics = rd_kafka_topic_partition_list_new(1);
     rd_kafka_topic_partition_list_add(topics, words[1], RD_KAFKA_PARTITION_UA);
@@ -143,7 +162,7 @@ static const char *leave(struct client *c, char **words)
 static const char *seek(struct client *c, char **words)
 {
     const char *why = no_error;
-    rd_kafka_t *reader = client_new(RD_KAFKA_CONSUMER, conf_new(c->bootstrap));
+    rd_kafka_t *reader = secured_client_new(RD_KAFKA_CONSUMER, conf_new(c->bootstrap));
     rd_kafka_topic_partition_list_t *place = rd_kafka_topic_partition_list_new(1);
     int32_t partition = (int32_t)strtol(words[1], NULL, 10);
     rd_kafka_topic_partition_list_add(place, words[0], partition)->offset =

@@ -208,16 +208,18 @@ def test_cli_reports_bad_credentials_without_retrying(cluster, tmp_path):
 
 def test_planted_secrets_appear_in_no_log_audit_log_or_metric(cluster, provider):
     token, rejected = provider.token("alice"), provider.token("alice", aud="other")
-    codes = [outcome(cluster, *login) for login in (
-        plain("alice"), bearer(token), plain("alice", PASSWORD + "x"), bearer(rejected), ("SCRAM-SHA-256", plain("a")[1]))]
-    assert codes == [0, 0] + [SASL_AUTHENTICATION_FAILED] * 3
+    for login in (plain("alice"), bearer(token)):
+        assert outcome(cluster, *login) == 0
+    for login in (plain("alice", PASSWORD + "x"), bearer(rejected), ("SCRAM-SHA-256", plain("alice")[1])):
+        assert outcome(cluster, *login) == SASL_AUTHENTICATION_FAILED
     with cluster.connect("broker1") as confused:
         confused.sendall(plain("alice")[1])
         cluster.wait_line("broker1", "connection closed after bad input .*")
     await_audit(cluster, "broker1", mechanism="SCRAM-SHA-256", outcome="failure")
+    secrets = ["planted", *token.split(".")[1:], *rejected.split(".")[1:]]
     for name, node in cluster.nodes.items():
-        texts = node.log.read_text(errors="replace") + (node.folder / "audit.log").read_text() + str(cluster.metrics(name))
-        assert not [secret for secret in ("planted", *token.split(".")[1:], *rejected.split(".")[1:]) if secret in texts]
+        for text in (node.log.read_text(), (node.folder / "audit.log").read_text(), str(cluster.metrics(name))):
+            assert not [secret for secret in secrets if secret in text]
 
 
 def test_broker_authenticates_and_denies_alone_after_a_restart(tmp_path):
@@ -241,7 +243,8 @@ def test_broker_authenticates_and_denies_alone_after_a_restart(tmp_path):
         (broker.data / "image").unlink()
         broker.start()
         eventually("the broker closes a connection for lack of metadata", lambda: (
-            outcome(cluster, *plain("alice")) is None and cluster.count_lines("broker1", "has not received the users")), 60)
+            outcome(cluster, *plain("alice")) is None
+            and cluster.count_lines("broker1", "has not received the users")), 60)
         broker.kill()
 
 

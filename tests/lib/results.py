@@ -26,9 +26,9 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 FOLDER = ROOT / "tests/results"
 SHOWN = {  # in this order
-    "docs/benchmarks.md": ("bench", "groups", "first-record", "scale", "compose"),
+    "docs/benchmarks.md": ("bench", "groups", "first-record", "scale", "compose", "quotas"),
     "docs/development/test-results.md": ("faults", "churn", "soak", "sim", "mutations", "crashes", "fuzz"),
-    "docs/reference/clients.md": ("clients", "kafka-tools", "apps", "compaction", "differ"),
+    "docs/reference/clients.md": ("clients", "client-security", "kafka-tools", "apps", "compaction", "differ"),
 }
 SERVES = ("proto", "broker/handlers")  # what clients talk to
 BEGIN = "<!-- figures: made by tests/lib/results.py from tests/results -->"

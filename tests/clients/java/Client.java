@@ -5,8 +5,11 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.Future;
 import java.util.stream.Collectors;
+import javax.security.auth.callback.Callback;
+import javax.security.auth.login.AppConfigurationEntry;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.ConsumerGroupDescription;
 import org.apache.kafka.clients.admin.NewTopic;
@@ -18,6 +21,9 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.security.auth.AuthenticateCallbackHandler;
+import org.apache.kafka.common.security.oauthbearer.OAuthBearerToken;
+import org.apache.kafka.common.security.oauthbearer.OAuthBearerTokenCallback;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
@@ -74,7 +80,25 @@ public final class Client {
     private Map<String, Object> with(Object... more) {
         Map<String, Object> settings = new HashMap<>(Map.of("bootstrap.servers", bootstrap));
         for (int i = 0; i < more.length; i += 2) settings.put((String) more[i], more[i + 1]);
+        System.getenv().getOrDefault("SECURITY_JAVA", "").lines() // from tests/clients/security
+                .map(line -> line.split("=", 2)).forEach(pair -> settings.put(pair[0], pair[1]));
         return settings;
+    }
+
+    /** Supplies the token of OAUTHBEARER. The handler for token endpoints exists only from version 3.1. */
+    public static final class FixedToken implements AuthenticateCallbackHandler, OAuthBearerToken {
+        private final long startMs = System.currentTimeMillis();
+
+        public void configure(Map<String, ?> settings, String mechanism, List<AppConfigurationEntry> jaas) {}
+        public void handle(Callback[] callbacks) {
+            for (Callback callback : callbacks) if (callback instanceof OAuthBearerTokenCallback c) c.token(this);
+        }
+        public void close() {}
+        public String value() { return System.getenv("SECURITY_SECRET"); }
+        public Set<String> scope() { return Set.of(); }
+        public long lifetimeMs() { return startMs + 3_600_000; }
+        public String principalName() { return System.getenv("SECURITY_USER"); }
+        public Long startTimeMs() { return startMs; }
     }
 
     private String create(String topic, int partitions, short replicas) throws Exception {

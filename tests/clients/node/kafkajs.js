@@ -2,7 +2,7 @@
 import { zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { lz4Compress, lz4Decompress, snappyCompress, snappyDecompress } from '@platformatic/wasm-utils'
 import kafkajs from 'kafkajs'
-import { committed, got, records, serve } from './lines.js'
+import { committed, got, records, security, serve } from './lines.js'
 
 const { CompressionCodecs, CompressionTypes, Kafka, logLevel } = kafkajs
 
@@ -14,7 +14,14 @@ plug(CompressionTypes.LZ4, lz4Compress, lz4Decompress)
 plug(CompressionTypes.ZSTD, zstdCompressSync, zstdDecompressSync)
 const CODECS = { none: 'None', gzip: 'GZIP', snappy: 'Snappy', lz4: 'LZ4', zstd: 'ZSTD' }
 
-const kafka = new Kafka({ brokers: process.argv[2].split(','), logLevel: logLevel.ERROR, retry: { initialRetryTime: 100, retries: 20 } })
+const { tls, sasl } = security()
+const kafka = new Kafka({
+  brokers: process.argv[2].split(','),
+  logLevel: logLevel.ERROR,
+  retry: { initialRetryTime: 100, retries: 20 },
+  ssl: tls,
+  sasl: sasl && { ...sasl, oauthBearerProvider: async () => ({ value: sasl.token }) }
+})
 const admin = kafka.admin()
 const writer = kafka.producer({ idempotent: true, maxInFlightRequests: 1 })
 let member

@@ -1,8 +1,19 @@
 // lines -- what the Node clients of the matrix share: commands come as lines, a method obeys each.
 // docs/development/testing.md says what the lines mean.
+import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 
 const KEYS = 24
+
+// What tests/clients/security asks for; nothing in other runs. The secret is a password or a token.
+export function security () {
+  const { SECURITY_MECHANISM: mechanism, SECURITY_USER: username, SECURITY_SECRET: secret } = process.env
+  if (!mechanism) return {}
+  const file = name => readFileSync(process.env[name])
+  const ca = file('SECURITY_CA')
+  if (mechanism === 'mtls') return { tls: { ca, cert: file('SECURITY_CERT'), key: file('SECURITY_KEY') } }
+  return { tls: { ca }, sasl: mechanism === 'OAUTHBEARER' ? { mechanism, token: secret } : { mechanism, username, password: secret } }
+}
 
 export function records (first, count) {
   return Array.from({ length: count }, (_, i) => ({ key: `k${(first + i) % KEYS}`, value: `v${first + i}`, first: `${first}` }))

@@ -1,9 +1,9 @@
 // @platformatic/kafka as a client of the matrix.
 import { Admin, Consumer, Producer, stringDeserializers, stringSerializers } from '@platformatic/kafka'
-import { committed, got, records, serve } from './lines.js'
+import { committed, got, records, security, serve } from './lines.js'
 
 // 30 s: an Apache Kafka needs ten until a dead broker's partitions have other leaders.
-const common = { clientId: 'flotilla-clients', bootstrapBrokers: process.argv[2].split(','), retries: 150, retryDelay: 200 }
+const common = { clientId: 'flotilla-clients', bootstrapBrokers: process.argv[2].split(','), retries: 150, retryDelay: 200, ...security() }
 const admin = new Admin(common)
 const writer = new Producer({ ...common, serializers: stringSerializers, idempotent: true })
 let member, partitions

@@ -2,9 +2,21 @@
 import asyncio
 import contextlib
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, TopicPartition
+from aiokafka.abc import AbstractTokenProvider
 from aiokafka.admin import AIOKafkaAdminClient, NewTopic, RecordsToDelete
 from aiokafka.errors import KafkaError
 import lines
+
+
+class FixedToken(AbstractTokenProvider):
+    def __init__(self, secret: str) -> None:
+        self.secret = secret
+
+    async def token(self) -> str:
+        return self.secret
+
+
+SECURITY = lines.python_security(FixedToken)
 
 
 class Client(lines.Client):
@@ -23,7 +35,7 @@ class Client(lines.Client):
 
     @contextlib.asynccontextmanager
     async def admin(self):
-        client = AIOKafkaAdminClient(bootstrap_servers=self.bootstrap)
+        client = AIOKafkaAdminClient(bootstrap_servers=self.bootstrap, **SECURITY)
         await client.start()
         yield client
         await client.close()
@@ -36,7 +48,7 @@ class Client(lines.Client):
         if codec != self.codec:
             if self.writer:
                 await self.writer.stop()
-            self.writer = AIOKafkaProducer(bootstrap_servers=self.bootstrap, enable_idempotence=True, linger_ms=5,
+            self.writer = AIOKafkaProducer(bootstrap_servers=self.bootstrap, **SECURITY, enable_idempotence=True, linger_ms=5,
                                            compression_type=None if codec == "none" else codec)
             await self.writer.start()
             self.codec = codec
@@ -44,7 +56,7 @@ class Client(lines.Client):
         await asyncio.gather(*sent)
 
     async def consume(self, group, topic):
-        self.member = AIOKafkaConsumer(topic, bootstrap_servers=self.bootstrap, group_id=group, enable_auto_commit=False,
+        self.member = AIOKafkaConsumer(topic, bootstrap_servers=self.bootstrap, **SECURITY, group_id=group, enable_auto_commit=False,
                                        auto_offset_reset="earliest", session_timeout_ms=6000, heartbeat_interval_ms=500)
         await self.member.start()
 
@@ -65,7 +77,7 @@ class Client(lines.Client):
 
     async def seek(self, topic, partition, time_ms):
         place = TopicPartition(topic, partition)
-        reader = AIOKafkaConsumer(bootstrap_servers=self.bootstrap)
+        reader = AIOKafkaConsumer(bootstrap_servers=self.bootstrap, **SECURITY)
         await reader.start()
         reader.assign([place])
         reader.seek(place, (await reader.offsets_for_times({place: time_ms}))[place].offset)

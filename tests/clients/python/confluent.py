@@ -1,10 +1,15 @@
 """confluent-kafka: the newest librdkafka."""
 import contextlib
+import os
+import time
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 import lines
 
 PATIENCE_S = 30
+SECURITY = lines.rdkafka_security()
+if os.environ.get("SECURITY_MECHANISM") == "OAUTHBEARER":
+    SECURITY["oauth_cb"] = lambda _: (os.environ["SECURITY_SECRET"], time.time() + 3600)
 
 
 class Client(lines.Client):
@@ -12,14 +17,14 @@ class Client(lines.Client):
 
     def __init__(self, bootstrap):
         super().__init__(bootstrap)
-        self.admin = AdminClient({"bootstrap.servers": bootstrap})
+        self.admin = AdminClient({**SECURITY, "bootstrap.servers": bootstrap})
 
     def create(self, topic, partitions, replicas):
         self.admin.create_topics([NewTopic(topic, partitions, replicas)])[topic].result(PATIENCE_S)
 
     def produce(self, topic, codec, first, count):
         if codec != self.codec:
-            self.writer = Producer({"bootstrap.servers": self.bootstrap, "compression.type": codec, "linger.ms": 5,
+            self.writer = Producer({**SECURITY, "bootstrap.servers": self.bootstrap, "compression.type": codec, "linger.ms": 5,
                                     "enable.idempotence": True})
             self.codec = codec
         errors = []
@@ -30,7 +35,7 @@ class Client(lines.Client):
             raise KafkaException(errors[0])
 
     def consume(self, group, topic):
-        self.member = Consumer({"bootstrap.servers": self.bootstrap, "group.id": group, "enable.auto.commit": False,
+        self.member = Consumer({**SECURITY, "bootstrap.servers": self.bootstrap, "group.id": group, "enable.auto.commit": False,
                                 "auto.offset.reset": "earliest", **lines.protocol(
                                     {"session.timeout.ms": 6000, "heartbeat.interval.ms": 500}, "group.protocol")})
         self.member.subscribe([topic])
@@ -50,7 +55,7 @@ class Client(lines.Client):
         self.member = None
 
     def seek(self, topic, partition, time_ms):
-        reader = Consumer({"bootstrap.servers": self.bootstrap, "group.id": "nobody", "enable.auto.commit": False})
+        reader = Consumer({**SECURITY, "bootstrap.servers": self.bootstrap, "group.id": "nobody", "enable.auto.commit": False})
         reader.assign(reader.offsets_for_times([TopicPartition(topic, partition, time_ms)], PATIENCE_S))
         first = reader.poll(PATIENCE_S)
         reader.close()

@@ -1,5 +1,6 @@
 """kafka-python, 2.0.2 (Debian's python3-kafka) and newer."""
 import contextlib
+import importlib
 from kafka import KafkaAdminClient, KafkaConsumer, KafkaProducer, TopicPartition
 from kafka.admin import NewTopic
 from kafka.errors import KafkaError
@@ -8,17 +9,26 @@ import lines
 
 IS_OLD = hasattr(KafkaAdminClient, "describe_consumer_groups")  # 2.x
 
+
+def token_provider(secret: str) -> object:
+    base = object if IS_OLD else importlib.import_module("kafka.net.sasl.oauth").AbstractTokenProvider
+    return type("FixedToken", (base,), {"token": lambda _: secret})()
+
+
+SECURITY = lines.python_security(token_provider)
+
+
 class Client(lines.Client):
     writer = codec = None
 
     def create(self, topic, partitions, replicas):
-        admin = KafkaAdminClient(bootstrap_servers=self.bootstrap)
+        admin = KafkaAdminClient(bootstrap_servers=self.bootstrap, **SECURITY)
         admin.create_topics([NewTopic(topic, partitions, replicas)])
         admin.close()
 
     def produce(self, topic, codec, first, count):
         if codec != self.codec:
-            self.writer = KafkaProducer(bootstrap_servers=self.bootstrap, acks="all", linger_ms=5, retries=100,
+            self.writer = KafkaProducer(bootstrap_servers=self.bootstrap, **SECURITY, acks="all", linger_ms=5, retries=100,
                                         compression_type=None if codec == "none" else codec)
             self.codec = codec
         sent = [self.writer.send(topic, value, key, headers) for key, value, headers in lines.records(first, count)]
@@ -27,7 +37,7 @@ class Client(lines.Client):
             answer.get(60)
 
     def consume(self, group, topic):
-        self.member = KafkaConsumer(topic, bootstrap_servers=self.bootstrap, group_id=group, enable_auto_commit=False,
+        self.member = KafkaConsumer(topic, bootstrap_servers=self.bootstrap, **SECURITY, group_id=group, enable_auto_commit=False,
                                     auto_offset_reset="earliest", session_timeout_ms=6000, heartbeat_interval_ms=500)
         self.member.partitions_for_topic(topic)  # else it joins without knowing them, and once more when it does: docs/reference/clients.md
 
@@ -54,7 +64,7 @@ class Client(lines.Client):
 
     def seek(self, topic, partition, time_ms):
         place = TopicPartition(topic, partition)
-        reader = KafkaConsumer(bootstrap_servers=self.bootstrap)
+        reader = KafkaConsumer(bootstrap_servers=self.bootstrap, **SECURITY)
         reader.assign([place])
         reader.seek(place, reader.offsets_for_times({place: time_ms})[place].offset)
         first = next(reader)
@@ -62,7 +72,7 @@ class Client(lines.Client):
         return [first.offset]
 
     def describe(self, topic, group):
-        admin = KafkaAdminClient(bootstrap_servers=self.bootstrap)
+        admin = KafkaAdminClient(bootstrap_servers=self.bootstrap, **SECURITY)
         partitions = admin.describe_topics([topic])[0]["partitions"]
         state, members, committed = (told if IS_OLD else told_anew)(admin, group)
         brokers = len(admin.describe_cluster()["brokers"])
@@ -72,7 +82,7 @@ class Client(lines.Client):
 
     if not IS_OLD:
         def delete(self, topic, partition, offset):
-            admin = KafkaAdminClient(bootstrap_servers=self.bootstrap)
+            admin = KafkaAdminClient(bootstrap_servers=self.bootstrap, **SECURITY)
             place = TopicPartition(topic, partition)
             low = admin.delete_records({place: offset})[place]["low_watermark"]
             admin.close()

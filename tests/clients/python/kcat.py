@@ -6,13 +6,14 @@ import threading
 import lines
 
 PATIENCE_S = 30
+KCAT = ["kcat", *(f"-X{key}={value}" for key, value in lines.rdkafka_security().items())]
 
 
 class Client(lines.Client):
     """kcat commits by itself, a moment after it has read and when it ends; it cannot create, nor delete records."""
 
     def kcat(self, *words, **more):
-        done = subprocess.run(["kcat", "-b", self.bootstrap, *map(str, words)], text=True, capture_output=True, timeout=60,
+        done = subprocess.run([*KCAT, "-b", self.bootstrap, *map(str, words)], text=True, capture_output=True, timeout=60,
                               check=False, **more)
         if done.returncode:
             raise RuntimeError(done.stderr)
@@ -24,7 +25,7 @@ class Client(lines.Client):
 
     def consume(self, group, topic):
         self.reader = subprocess.Popen(
-            ["kcat", "-b", self.bootstrap, "-q", "-u", "-f", "got %p %o %T %k %s %h\n", "-X", "auto.offset.reset=earliest",
+            [*KCAT, "-b", self.bootstrap, "-q", "-u", "-f", "got %p %o %T %k %s %h\n", "-X", "auto.offset.reset=earliest",
              "-X", "auto.commit.interval.ms=100", "-X", "session.timeout.ms=6000", "-X", "heartbeat.interval.ms=500", "-G", group, topic],
             text=True, stdout=subprocess.PIPE)
         threading.Thread(target=self.pass_on, args=[self.reader.stdout], daemon=True).start()

@@ -10,7 +10,9 @@ import faulthandler
 import os
 import select
 import signal
+import ssl
 import sys
+from collections.abc import Callable
 
 KEYS = 24
 
@@ -18,6 +20,27 @@ KEYS = 24
 def protocol(classic, name):
     """Configuration of a member: of the classic protocol, or of the next generation's, where timeouts are the broker's."""
     return {name: "consumer"} if os.environ.get("GROUP_PROTOCOL") == "consumer" else classic
+
+
+def rdkafka_security() -> dict[str, str]:
+    """The properties that tests/clients/security asks for; none in other runs."""
+    return dict(line.split("=", 1) for line in os.environ.get("SECURITY_RDKAFKA", "").splitlines())
+
+
+def python_security(token_provider: Callable[[str], object]) -> dict[str, object]:
+    """The same as keyword arguments of kafka-python and aiokafka."""
+    mechanism = os.environ.get("SECURITY_MECHANISM")
+    if not mechanism:
+        return {}
+    context = ssl.create_default_context(cafile=os.environ["SECURITY_CA"])
+    if mechanism == "mtls":
+        context.load_cert_chain(os.environ["SECURITY_CERT"], os.environ["SECURITY_KEY"])
+        return {"security_protocol": "SSL", "ssl_context": context}
+    common = {"security_protocol": "SASL_SSL", "ssl_context": context, "sasl_mechanism": mechanism}
+    secret = os.environ["SECURITY_SECRET"]
+    if mechanism == "OAUTHBEARER":
+        return {**common, "sasl_oauth_token_provider": token_provider(secret)}
+    return {**common, "sasl_plain_username": os.environ["SECURITY_USER"], "sasl_plain_password": secret}
 
 
 def records(first, count):

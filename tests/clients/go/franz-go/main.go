@@ -33,7 +33,7 @@ func main() {
 }
 
 func (c *client) open(options ...kgo.Opt) *kgo.Client {
-	opened, err := kgo.NewClient(append(options, kgo.SeedBrokers(c.bootstrap...))...)
+	opened, err := kgo.NewClient(append(append(options, security()...), kgo.SeedBrokers(c.bootstrap...))...)
 	if err != nil {
 		panic(err)
 	}

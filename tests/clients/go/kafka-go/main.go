@@ -24,7 +24,7 @@ type client struct {
 
 func main() {
 	lines.Serve(func(bootstrap []string) lines.Client {
-		return &client{bootstrap: bootstrap, broker: &kafka.Client{Addr: kafka.TCP(bootstrap...), Timeout: lines.Patience}}
+		return &client{bootstrap: bootstrap, broker: &kafka.Client{Addr: kafka.TCP(bootstrap...), Timeout: lines.Patience, Transport: transport()}}
 	})
 }
 
@@ -43,7 +43,7 @@ func (c *client) Produce(topic, codec string, records []lines.Record) error {
 			c.writer.Close()
 		}
 		c.writer = &kafka.Writer{Addr: kafka.TCP(c.bootstrap...), Balancer: &kafka.Murmur2Balancer{}, RequiredAcks: kafka.RequireAll,
-			Compression: codecs[codec], BatchTimeout: 5 * time.Millisecond, MaxAttempts: 100}
+			Compression: codecs[codec], BatchTimeout: 5 * time.Millisecond, MaxAttempts: 100, Transport: transport()}
 		c.codec = codec
 	}
 	all := make([]kafka.Message, 0, len(records))
@@ -54,7 +54,7 @@ func (c *client) Produce(topic, codec string, records []lines.Record) error {
 }
 
 func (c *client) Consume(group, topic string) (func(), error) {
-	c.member = kafka.NewReader(kafka.ReaderConfig{Brokers: c.bootstrap, GroupID: group, Topic: topic, StartOffset: kafka.FirstOffset,
+	c.member = kafka.NewReader(kafka.ReaderConfig{Brokers: c.bootstrap, Dialer: dialer(), GroupID: group, Topic: topic, StartOffset: kafka.FirstOffset,
 		SessionTimeout: 6 * time.Second, HeartbeatInterval: 500 * time.Millisecond, MaxWait: 100 * time.Millisecond})
 	c.committed = map[int]int64{}
 	return c.read, nil
@@ -79,7 +79,7 @@ func (c *client) read() {
 func (c *client) Leave() error { return c.member.Close() }
 
 func (c *client) Seek(topic string, partition int, ms int64) (int64, error) {
-	reader := kafka.NewReader(kafka.ReaderConfig{Brokers: c.bootstrap, Topic: topic, Partition: partition})
+	reader := kafka.NewReader(kafka.ReaderConfig{Brokers: c.bootstrap, Dialer: dialer(), Topic: topic, Partition: partition})
 	defer reader.Close()
 	if err := reader.SetOffsetAt(context.Background(), time.UnixMilli(ms)); err != nil {
 		return 0, err

@@ -30,6 +30,7 @@ func main() {
 
 func settings() *sarama.Config {
 	s := sarama.NewConfig()
+	secure(s)
 	s.Producer.Return.Successes = true
 	s.Producer.RequiredAcks = sarama.WaitForAll
 	s.Producer.Retry.Max = 100
