@@ -136,6 +136,24 @@ static void on_verified(struct txn_verification *v, enum txn_verdict verdict, in
     offset_commit_run(&x->commit);
 }
 
+/* Verification can begin a transaction, which a wholly denied request must not do. The denials are
+ * reported when the commit is laid out. */
+static bool is_every_topic_denied(const struct txn_commit *x)
+{
+    const struct request *r = x->commit.request;
+    for (uint32_t i = 0; i < x->q.topics.n; i++) {
+        struct slice name = x->q.topics.at[i].name;
+        if (x->commit.by_id) {
+            const struct cluster_topic *topic =
+                cluster_topic_by_id(broker_of(r)->cluster, x->q.topics.at[i].topic_id);
+            if (topic == NULL) return false;
+            name = slice_of_text(topic->name);
+        }
+        if (request_may_quietly(r, ACL_OP_READ, ACL_RESOURCE_TOPIC, name)) return false;
+    }
+    return x->q.topics.n > 0;
+}
+
 static enum kafka_error start_verification(struct txn_commit *x)
 {
     struct request *r = x->commit.request;
@@ -144,6 +162,7 @@ static enum kafka_error start_verification(struct txn_commit *x)
         return KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     x->commit.may_read_group = request_may_group(r, ACL_OP_READ, x->q.group_id);
     if (!x->commit.may_read_group) return KAFKA_GROUP_AUTHORIZATION_FAILED;
+    if (is_every_topic_denied(x)) return KAFKA_TOPIC_AUTHORIZATION_FAILED;
     enum kafka_error error = find_partition(x, &id, &x->term);
     if (error != KAFKA_NONE) return error;
     x->verification = (struct txn_verification){

@@ -122,9 +122,8 @@ static bool start_marker(struct marker_writes *all, const struct write_txn_marke
 
 static bool authorize(const struct request *r)
 {
-    bool has_cluster_action = request_may_quietly(r, ACL_OP_CLUSTER_ACTION, ACL_RESOURCE_CLUSTER,
-                                                  slice_of_text(ACL_CLUSTER_NAME));
-    return request_may_cluster(r, has_cluster_action ? ACL_OP_CLUSTER_ACTION : ACL_OP_ALTER);
+    return request_is_granted_on_cluster(r, ACL_OP_CLUSTER_ACTION) ||
+           request_may_cluster(r, ACL_OP_ALTER);
 }
 
 void handle_write_txn_markers(struct request *take_r)

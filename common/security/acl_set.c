@@ -382,8 +382,10 @@ struct acl_decision acl_set_decide_any(const struct acl_set *set, const struct a
     for (size_t i = 0; i < found.n; i++) {
         for (size_t k = 0; k < found.lists[i]->n; k++) {
             const struct pattern *p = &found.lists[i]->at[k];
-            struct acl_decision own =
-                decide(&found, query->operation, p->name, p->rules->binding->pattern_type);
+            struct acl_decision own = { .is_allowed = false };
+            weigh(p, query->operation, &own);
+            if (!own.is_allowed) continue;
+            own = decide(&found, query->operation, p->name, p->rules->binding->pattern_type);
             if (own.is_allowed) return own;
         }
     }

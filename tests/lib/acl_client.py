@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from acl_cases import Fields, succeed
 from cluster import ClusterError, eventually
-from wire import Connection
+from wire import Closed, Connection
 
 SALT, ITERATIONS = b"the same salt for all", 4096
 SALTED_PASSWORD = hashlib.pbkdf2_hmac("sha256", b"password", SALT, ITERATIONS)
@@ -88,9 +88,19 @@ def delete_acl(admin: Connection, user: str, acl: Acl) -> None:
 def _exchange(connection: Connection, message: str) -> str:
     response = connection.ask("SaslAuthenticate", 2, auth_bytes=message.encode())
     if response["error_code"]:
-        connection.socket.close()
         raise ClusterError(f"SASL failed: {response['error_message']}")
     return response["auth_bytes"].decode()
+
+
+def _authenticate(connection: Connection, user: str) -> None:
+    connection.ask("SaslHandshake", 1, mechanism="SCRAM-SHA-256")
+    first = f"n={user},r=nonce"
+    challenge = _exchange(connection, f"n,,{first}")
+    final = f"c=biws,{challenge.split(',')[0]}"
+    key = hmac.digest(SALTED_PASSWORD, b"Client Key", "sha256")
+    signature = hmac.digest(hashlib.sha256(key).digest(), f"{first},{challenge},{final}".encode(), "sha256")
+    proof = bytes(a ^ b for a, b in zip(key, signature, strict=True))
+    _exchange(connection, f"{final},p={base64.b64encode(proof).decode()}")
 
 
 def log_in(address: str, user: str, source: str | None = None) -> Connection:
@@ -98,14 +108,11 @@ def log_in(address: str, user: str, source: str | None = None) -> Connection:
 
     def attempt() -> Connection:
         connection = Connection(address, seconds=120, source=source)
-        connection.ask("SaslHandshake", 1, mechanism="SCRAM-SHA-256")
-        first = f"n={user},r=nonce"
-        challenge = _exchange(connection, f"n,,{first}")
-        final = f"c=biws,{challenge.split(',')[0]}"
-        key = hmac.digest(SALTED_PASSWORD, b"Client Key", "sha256")
-        signature = hmac.digest(hashlib.sha256(key).digest(), f"{first},{challenge},{final}".encode(), "sha256")
-        proof = bytes(a ^ b for a, b in zip(key, signature, strict=True))
-        _exchange(connection, f"{final},p={base64.b64encode(proof).decode()}")
+        try:
+            _authenticate(connection, user)
+        except (ClusterError, Closed) as error:
+            connection.socket.close()
+            raise ClusterError(str(error)) from error
         return connection
 
     return eventually(f"{user} logs in at {address}", attempt, seconds=120)

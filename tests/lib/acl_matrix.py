@@ -135,8 +135,7 @@ class Matrix:
             "the consumer gets its partition",
             lambda: (succeed(admin, "ConsumerGroupHeartbeat", 1, **joining)["assignment"] or {})["topic_partitions"],
         )
-        if APIS["AddPartitionsToTxn"].key in self.served:
-            cases.begin_transaction(admin, scene)
+        cases.begin_transaction(admin, scene)
 
     def _create_principals(self) -> None:
         users = {role.user: role.acls for case in cases.CASES for role in roles_of(case)}
@@ -147,13 +146,15 @@ class Matrix:
         """Everything that a case can change."""
 
         def ask(api: str, version: int, **fields: Any) -> Any:
-            return succeed(self.admin, api, version, **fields) if APIS[api].key in self.served else None
+            return succeed(self.admin, api, version, **fields)
 
         def position(timestamp: int) -> Any:
             wanted = [{"name": cases.THE_TOPIC, "partitions": [{"index": 0, "timestamp": timestamp}]}]
             return ask("ListOffsets", 1, replica_id=-1, topics=wanted)["topics"]
 
+        # The coordinator may remove a group without members and offsets at any time.
         groups = sorted((g["group_id"], g["group_state"]) for g in ask("ListGroups", 4)["groups"])
+        offsets = ask("OffsetFetch", 8, groups=[{"group_id": group, "topics": None} for group, _ in groups])["groups"]
         return {
             "topics": sorted((t["name"], len(t["partitions"])) for t in ask("Metadata", 1, topics=None)["topics"]),
             "positions": [position(-2), position(-1)],
@@ -161,9 +162,9 @@ class Matrix:
                 ask("DescribeConfigs", 1, **cases.configs(kind, name))
                 for kind, name in ((cases.TOPIC_CONFIG, cases.THE_TOPIC), (cases.BROKER_CONFIG, ""))
             ],
-            "groups": groups,
-            "offsets": ask("OffsetFetch", 8, groups=[{"group_id": group, "topics": None} for group, _ in groups]),
-            "transactions": ask("ListTransactions", 0),
+            "groups": [(group, state) for group, state in groups if state != "Empty"],
+            "offsets": {group["group_id"]: group["topics"] for group in offsets if group["topics"]},
+            "transactions": {t["transactional_id"]: t for t in ask("ListTransactions", 0)["transactions"]},
             "acls": ask(
                 "DescribeAcls",
                 3,
@@ -176,6 +177,13 @@ class Matrix:
             "users": ask("DescribeUserScramCredentials", 0, users=[{"name": cases.SUBJECT}]),
             "quotas": ask("DescribeClientQuotas", 1),
         }
+
+    def _settled_snapshot(self) -> Fields:
+        """Waits for the effects of earlier requests. The broker receives metadata changes in order."""
+        create_acls(self.admin, [(f"barrier-{next(self.numbers)}", Acl("Allow", "Read", cases.TOPIC, "none"))])
+        ending = {"state_filters": ["PrepareCommit", "PrepareAbort"]}
+        eventually("transactions end", lambda: not succeed(self.admin, "ListTransactions", 0, **ending)["transactions"])
+        return self.snapshot()
 
     def run(self, chosen: Iterable[Case], address: str, anonymous_address: str | None) -> list[Result]:
         """Sends the cases to `address`. Fails if a refused request changes anything, or an allowed one that should
@@ -192,7 +200,7 @@ class Matrix:
                     connections[key] = stack.enter_context(log_in(address, role.user))
                 return [self._send(connections[key], case, scene, role) for scene in scenes if key in connections]
 
-            before = self.snapshot()
+            before = self._settled_snapshot()
             results = [r for case, scenes in plan for role in roles_of(case)[:-1] for r in send(case, scenes, role)]
             changed = {part: value for part, value in self.snapshot().items() if value != before[part]}
             assert not changed, f"refused requests had an effect: {changed}"
@@ -207,7 +215,7 @@ class Matrix:
     def served_before_login(self, chosen: Iterable[Case], address: str) -> set[str]:
         """The APIs that a listener with authentication does not refuse to a client that skips it."""
         plan = [(case, self._prepare(replace(case, versions=case.served_versions[-1:]))[0]) for case in chosen]
-        before, served = self.snapshot(), set()
+        before, served = self._settled_snapshot(), set()
         for case, scene in plan:
             with Connection(address, 120) as connection, contextlib.suppress(Closed):
                 if not self._send(connection, case, scene, Role(ANONYMOUS)).outcome.errors:

@@ -13,14 +13,14 @@ PAGE = ROOT / "docs/reference/permissions.md"
 SOURCES = {"broker": "broker/handlers/api_table.c", "controller": "controller/api/api_table.c"}
 FIRST_CONTROL_KEY = 1000
 NODE_RULES = ("A broker", "A controller", "A broker or a controller")
-ROW = re.compile(r"^    (\w+\(|\{ )API_(\w+),(.*?)((?:\s*\"[^\"]*\")+)\s*[)}],$", re.M | re.S)
+ROW = re.compile(r"^    (\w+\(|\{)\s*API_(\w+),(.*?)((?:\s*\"[^\"]*\")+)\s*[)}],$", re.M | re.S)
 
 
 @dataclass(frozen=True)
 class Row:
     api: str
     rule: str
-    is_for_clients: bool  # on a broker: served on Kafka listeners
+    is_for_clients: bool  # otherwise only nodes can send it
 
 
 def rows(program: str) -> list[Row]:
@@ -30,11 +30,15 @@ def rows(program: str) -> list[Row]:
         Row(
             api=names[key],
             rule="".join(re.findall(r'"([^"]*)"', rule)),
-            is_for_clients=program == "controller" or opening == "KAFKA(" or "LISTENER_KAFKA" in middle,
+            is_for_clients=(
+                opening == "KAFKA(" or "LISTENER_KAFKA" in middle
+                if program == "broker"
+                else rule.strip().strip('"') not in NODE_RULES
+            ),
         )
         for opening, key, middle, rule in ROW.findall(source)
     ]
-    if len(found) != len(re.findall(r"^    \S+ ?API_\w+,", source, re.M)):
+    if len(found) != len(set(re.findall(r"\bAPI_(\w+)", source)) & names.keys()):
         raise ValueError(f"{SOURCES[program]}: a row does not end with its rule as a string literal")
     return found
 
