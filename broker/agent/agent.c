@@ -214,6 +214,7 @@ static void use_view(struct agent *a)
 {
     fence_heard(a->fence, cluster_term(a->opts.cluster));
     use_controllers(a);
+    host_reset_throttle(a->opts.node->host);
     cluster_each_known_topic(a->opts.cluster, name_topic, a->opts.catalog);
     catalog_forget_topics(a->opts.catalog, is_gone, a->opts.cluster);
     catalog_each(a->opts.catalog, name_members, a);

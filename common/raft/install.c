@@ -72,7 +72,7 @@ struct install {
     struct env_timer lease_timer; /* while it is */
     uint64_t received_bytes;
     uint64_t throttled_until_ms; /* the next chunk is not requested before this time */
-    bool was_limited;            /* this host had a limit of its own when the pause began */
+    uint64_t throttle_resets;    /* of the host, when the pause began */
     struct env_timer throttle_timer;
 
     /* facts; owned copies */
@@ -262,11 +262,6 @@ uint64_t install_received_bytes(const struct replica *r)
 
 /* ---- throttling ---- */
 
-static bool is_limited(const struct install *in)
-{
-    return throttle_rate(in->replica, THROTTLE_RECEIVE, in->replica->key.replica_id) != 0;
-}
-
 static void count_chunk(struct install *in, const struct read_entries_response *chunk)
 {
     struct replica *r = in->replica;
@@ -274,7 +269,7 @@ static void count_chunk(struct install *in, const struct read_entries_response *
     if (chunk->pause_ms > pause_ms) pause_ms = chunk->pause_ms;
     if (pause_ms > THROTTLE_PAUSE_MAX_MS) pause_ms = THROTTLE_PAUSE_MAX_MS;
     in->throttled_until_ms = env_now_ms(r->host->env) + pause_ms;
-    in->was_limited = is_limited(in);
+    in->throttle_resets = r->host->throttle.resets;
     in->received_bytes += throttle_bytes_of(chunk);
 }
 
@@ -283,12 +278,12 @@ static void ask_next_throttled(struct install *in);
 static void on_throttle_timer(struct env_timer *t)
 {
     struct install *in = CONTAINER_OF(t, struct install, throttle_timer);
-    if (in->was_limited && !is_limited(in)) in->throttled_until_ms = 0;
+    if (in->throttle_resets != in->replica->host->throttle.resets) in->throttled_until_ms = 0;
     ask_next_throttled(in);
 }
 
 /* The pause also follows the last chunk, or many small logs would not be limited at all. It ends
- * early if the limit is removed. */
+ * early if the limits may have changed. */
 static void ask_next_throttled(struct install *in)
 {
     struct env *env = in->replica->host->env;

@@ -10,7 +10,13 @@ void host_set_throttle(struct host *h, throttle_rate_fn *rate, void *arg)
     h->throttle = (struct throttle){ .rate = rate, .arg = arg };
 }
 
-uint64_t throttle_rate(const struct replica *r, enum throttle_side side, uint64_t receiver)
+void host_reset_throttle(struct host *h)
+{
+    h->throttle.resets++;
+    for (int side = 0; side < THROTTLE_SIDES; side++) h->throttle.paid_until_us[side] = 0;
+}
+
+static uint64_t throttle_rate(const struct replica *r, enum throttle_side side, uint64_t receiver)
 {
     const struct throttle *t = &r->host->throttle;
     const struct member *m = configuration_find(replica_configuration(r), receiver);

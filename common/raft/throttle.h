@@ -25,16 +25,17 @@ typedef uint64_t throttle_rate_fn(void *arg, uint64_t raft_group, enum throttle_
 struct throttle {
     throttle_rate_fn *rate; /* NULL: nothing is limited */
     void *arg;
+    uint64_t resets;
     uint64_t
         paid_until_us[THROTTLE_SIDES]; /* when the bytes so far will have been within the limit */
 };
 
 void host_set_throttle(struct host *h, throttle_rate_fn *rate, void *arg);
+/* The limits may have changed: ends the pauses that were computed from the old ones. */
+void host_reset_throttle(struct host *h);
 
 /* `receiver` is the id of the replica that receives the snapshot; `r` is the replica on this host. */
 
-/* Bytes per second; 0 if the transfer is not limited on this side. */
-uint64_t throttle_rate(const struct replica *r, enum throttle_side side, uint64_t receiver);
 /* `bytes_max`, or less if one chunk of that size would be a long burst. */
 size_t throttle_chunk_bytes(const struct replica *r, enum throttle_side side, uint64_t receiver,
                             size_t bytes_max);

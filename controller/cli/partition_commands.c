@@ -59,9 +59,10 @@ static int run_reassign(struct cli *cli, const struct args *args)
     int replicas = list_assignment(&s, q.partition, before);
     if (!operation_confirm_replicas(cli, partition, replicas, (int)q.brokers.n)) return CLI_FAILED;
     failed = order_send(cli, &q, partition, &a);
-    if (failed != CLI_DONE || cli->is_json) return failed;
-    return cli_done(cli, NULL, "To undo it, run: flotilla partition reassign %s --brokers %s\n",
-                    partition, before);
+    if (failed == CLI_DONE && replicas > 0 && !cli->is_json)
+        fprintf(cli->opts->err, "To undo it, run: flotilla partition reassign %s --brokers %s\n",
+                partition, before);
+    return failed;
 }
 
 static int run_reassignments(struct cli *cli, const struct args *args)

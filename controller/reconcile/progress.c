@@ -118,12 +118,13 @@ static bool is_emptied(struct assessment *a, const struct survey_broker *b)
     return b->rows == 0;
 }
 
-/* An offline broker is not waited for: its data directory cannot rejoin once it is removed. */
+/* A broker that cannot erase is not waited for: its data directory cannot rejoin once it is removed. */
 static bool assess_decommission(struct assessment *a, const struct survey_broker *b)
 {
     const struct wanted *w = a->survey->wanted;
+    bool can_erase = b->is_online && !wanted_broker_find(w, a->operation->broker)->held;
     if (!is_emptied(a, b)) return false;
-    for (size_t i = 0; i < w->tombstones_n && b->is_online; i++) {
+    for (size_t i = 0; i < w->tombstones_n && can_erase; i++) {
         if (w->tombstones[i].broker != a->operation->broker) continue;
         awaits(a, "waiting for the broker to delete its replicas");
         return false;

@@ -105,6 +105,19 @@ static bool is_registered(struct applying *a, int32_t broker)
                       (uint64_t)broker) > 0;
 }
 
+/* Whether an operation other than `except` is decommissioning the broker. */
+static bool is_closed(struct applying *a, int32_t broker, uint64_t except)
+{
+    struct sql q = sql_begin(a->s, "SELECT 1 FROM operations WHERE kind = ? AND broker = ?"
+                                   " AND outcome = 0 AND operation_id != ?");
+    sql_bind_int(&q, OPERATION_KIND_DECOMMISSION);
+    sql_bind_int(&q, broker);
+    sql_bind_u64(&q, except);
+    bool exists = sql_row(&q);
+    sql_end(&q);
+    return exists;
+}
+
 /* Every replica of a Raft group must fit into one configuration. */
 static bool has_room(struct applying *a, uint64_t raft_group, size_t added)
 {
@@ -114,17 +127,6 @@ static bool has_room(struct applying *a, uint64_t raft_group, size_t added)
 }
 
 /* ---- moves of operations ---- */
-
-static bool is_closed(struct applying *a, int32_t broker)
-{
-    struct sql q =
-        sql_begin(a->s, "SELECT 1 FROM operations WHERE kind = ? AND broker = ? AND outcome = 0");
-    sql_bind_int(&q, OPERATION_KIND_DECOMMISSION);
-    sql_bind_int(&q, broker);
-    bool exists = sql_row(&q);
-    sql_end(&q);
-    return exists;
-}
 
 static bool is_current(struct applying *a, const struct metadata_command_move *x)
 {
@@ -138,7 +140,7 @@ static bool is_current(struct applying *a, const struct metadata_command_move *x
         int32_t broker = x->to_brokers.at[i];
         bool is_new = !placement_has(&now, broker);
         if (placement_has(&to, broker) || !is_registered(a, broker) ||
-            (is_new && is_closed(a, broker)))
+            (is_new && is_closed(a, broker, 0)))
             return false;
         to.brokers[to.n++] = broker;
         added += is_new;
@@ -195,7 +197,8 @@ static void restore_wish(struct applying *a, const struct reassignment_row *row)
 /* An original replica that has no deletion marker yet stays, so nothing is copied for it. If the
  * leader has just removed it from the Raft group, it still has its log and its votes, and the
  * reconciler adds it again. Returns NULL, or why the partition was left as it is. */
-static const char *restore(struct applying *a, struct reassignment_row row)
+static const char *restore(struct applying *a, struct reassignment_row row,
+                           uint64_t cancelled_operation)
 {
     struct placement now = assignment_of(a, row.raft_group);
     uint64_t kept[LIMIT_REPLICATION] = { 0 };
@@ -205,6 +208,8 @@ static const char *restore(struct applying *a, struct reassignment_row row)
         int32_t broker = row.original.brokers[i];
         if (!is_registered(a, broker)) return "one of its original brokers has been removed";
         if (placement_has(&now, broker)) continue;
+        if (is_closed(a, broker, cancelled_operation))
+            return "one of its original brokers is being decommissioned";
         kept[i] = leaving_voter(a, row.raft_group, broker);
         added += kept[i] == 0;
     }
@@ -233,7 +238,7 @@ void apply_cancel_reassignments(struct applying *a,
     for (uint32_t i = 0; i < x->raft_groups.n; i++) {
         struct reassignment_row row;
         if (!query_reassignment(a->s, x->raft_groups.at[i], &row) || !row.is_running) continue;
-        const char *why = restore(a, row);
+        const char *why = restore(a, row, 0);
         restored += why == NULL;
         if (why != NULL) obstacle = why;
     }
@@ -262,5 +267,5 @@ void reassignments_undo(struct applying *a, uint64_t operation_id)
 {
     struct reassignment_row row;
     for (uint64_t at = 0; (at = next_of_operation(a, operation_id, at)) != 0;)
-        if (query_reassignment(a->s, at, &row)) (void)restore(a, row);
+        if (query_reassignment(a->s, at, &row)) (void)restore(a, row, operation_id);
 }

@@ -7,7 +7,8 @@
 #include "common/base/assert.h"
 #include "common/rpc/client.h"
 #include "proto/gen/api.h"
-#include "proto/gen/cluster_status.h"
+#include "proto/gen/incremental_alter_configs.h"
+#include "proto/kafka_error.h"
 #include "proto/status_code.h"
 
 struct sysadmin {
@@ -147,7 +148,81 @@ int sysadmin_command(struct sysadmin *o, const struct admin_command_request *q, 
     return error;
 }
 
+/* ---- settings ---- */
+
+struct alteration {
+    struct ask ask;
+    struct incremental_alter_configs_request request;
+    int error;
+    bool is_done;
+};
+
+static void encode_alteration(struct ask *a, struct writer *w)
+{
+    incremental_alter_configs_request_encode(w, 1,
+                                             &CONTAINER_OF(a, struct alteration, ask)->request);
+}
+
+static int alteration_error(struct reader body)
+{
+    struct incremental_alter_configs_response r;
+    struct arena arena;
+    arena_init(&arena, MIB(1));
+    incremental_alter_configs_response_decode(&body, 1, &arena, &r);
+    ASSERT(r.responses.n == 1);
+    int error = r.responses.at[0].error_code;
+    arena_close(&arena);
+    return error;
+}
+
+static bool is_not_controller(struct ask *a, struct reader body, int32_t *leader_id)
+{
+    *leader_id = -1;
+    return alteration_error(body) == KAFKA_NOT_CONTROLLER;
+}
+
+static void on_altered(struct ask *a, enum status result, struct reader *body)
+{
+    struct alteration *x = CONTAINER_OF(a, struct alteration, ask);
+    x->error = result == STATUS_OK ? alteration_error(*body) : -1;
+    x->is_done = true;
+}
+
+int sysadmin_set(struct sysadmin *o, enum sysadmin_resource type, const char *name, const char *key,
+                 const char *value)
+{
+    struct incremental_alter_configs_config config = { .name = slice_of_text(key),
+                                                       .operation = value == NULL ? 1 : 0,
+                                                       .value = slice_of_text(value) };
+    struct incremental_alter_configs_resource resource = { .type = (int8_t)type,
+                                                           .name = slice_of_text(name),
+                                                           .configs = { .at = &config, .n = 1 } };
+    struct alteration x = { .request.resources = { .at = &resource, .n = 1 } };
+    x.ask = (struct ask){ .api_key = API_INCREMENTAL_ALTER_CONFIGS,
+                          .version = 1,
+                          .is_idempotent = true,
+                          .timeout_ms = 10000,
+                          .try_ms = 10000,
+                          .encode = encode_alteration,
+                          .is_not_leading = is_not_controller,
+                          .cb = on_altered };
+    ask_start(o->client, &x.ask);
+    while (!x.is_done) sim_run_for(flotilla_sim(o->f), 1);
+    return x.error;
+}
+
 /* ---- the status ---- */
+
+bool sysadmin_status(struct sysadmin *o, struct arena *a, struct cluster_status_response *out)
+{
+    struct buf *body = ask(o, NULL, 5000);
+    if (body == NULL) return false;
+    struct reader rd = reader_of(arena_slice(a, buf_slice(body)));
+    buf_unref(body);
+    cluster_status_response_decode(&rd, 0, a, out);
+    ASSERT(reader_done(&rd) == STATUS_OK);
+    return out->error_code == 0;
+}
 
 static bool status_read(struct sysadmin *o, struct arena *arena, struct buf **body,
                         struct cluster_status_response *out)

@@ -4,6 +4,7 @@
 #define FLOTILLA_TESTS_SIM_CLUSTER_FLOTILLA_SYSADMIN_H
 
 #include "proto/gen/admin_command.h"
+#include "proto/gen/cluster_status.h"
 #include "tests/sim/cluster/flotilla.h"
 
 struct sysadmin;
@@ -16,6 +17,12 @@ struct admin_command_request sysadmin_request(enum admin_command_kind kind);
 /* 0, or the error code; -1: no controller answered within timeout_ms. text gets the words. */
 int sysadmin_command(struct sysadmin *o, const struct admin_command_request *q, uint64_t timeout_ms,
                      char text[512]);
+/* Sets a setting of all brokers ("") or of one, or of a topic; NULL deletes it. Returns as above. */
+enum sysadmin_resource { SYSADMIN_TOPIC = 2, SYSADMIN_BROKER = 4 };
+int sysadmin_set(struct sysadmin *o, enum sysadmin_resource type, const char *name, const char *key,
+                 const char *value);
+/* The whole status, in the arena. False if no controller answers. */
+bool sysadmin_status(struct sysadmin *o, struct arena *a, struct cluster_status_response *out);
 /* Nothing is left to be done: every partition is settled. Else `why` says of the first what is in the
  * way. False too if no controller answers. */
 bool sysadmin_sees_all_settled(struct sysadmin *o, char why[512]);

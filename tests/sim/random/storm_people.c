@@ -147,6 +147,15 @@ static bool move(struct storm *s, const int32_t *a)
     return command(s, &q);
 }
 
+/* The cancellation may arrive while an original replica is being removed, which then stays after all. */
+static bool cancel_move(struct storm *s, const int32_t *a)
+{
+    struct admin_command_request q = about(ADMIN_COMMAND_KIND_REASSIGNMENT_CANCEL, a[0]);
+    if (!move(s, a)) return false;
+    flotilla_run(s->f, (uint64_t)a[2]);
+    return command(s, &q);
+}
+
 static bool elect(struct storm *s, const int32_t *a)
 {
     struct admin_command_request q = about(ADMIN_COMMAND_KIND_PARTITION_ELECT, a[0]);
@@ -336,6 +345,7 @@ static const struct verb verbs[] = {
     { "delete", 9, { SIDE }, side_delete, true },
     { "rush", 3, { NUMBER(0, STORM_WRITERS - 1), MS(500, 2000) }, rush, false },
     { "move", 4, { PARTITION, NUMBER(0, 4) }, move, true },
+    { "cancel-move", 4, { PARTITION, NUMBER(0, 4), NUMBER(0, 600) }, cancel_move, true },
     { "elect", 3, { PARTITION }, elect, true },
     { "hand-over", 3, { PARTITION, MS(700, 3000) }, hand_over, true },
     { "deaf-recruit", 6, { PARTITION, MS(500, 4000) }, recruit, true },

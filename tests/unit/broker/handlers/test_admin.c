@@ -172,8 +172,7 @@ static void a_move_that_waits_for_a_broker_can_be_stopped(void **state)
     assert_int_equal(flotilla_partition_leader(s->f, "t", 0), from);
 }
 
-/* A limit, stated in docs/limits.md: Kafka would go back to `from` alone. */
-static void a_move_that_is_stopped_half_way_stays_with_those_that_vote(void **state)
+static void a_move_that_is_cancelled_half_way_returns_to_the_original_replica(void **state)
 {
     struct scene *s = *state;
     create(s, "t", 1, 1);
@@ -187,7 +186,7 @@ static void a_move_that_is_stopped_half_way_stays_with_those_that_vote(void **st
     assert_true(flotilla_run_until(s->f, nothing_moves, s, 60000));
     flotilla_run(s->f, 5000);
     assert_int_equal(flotilla_hosted(s->f, from), 1);
-    assert_int_equal(flotilla_hosted(s->f, to), 1);
+    assert_int_equal(flotilla_hosted(s->f, to), 0);
     assert_int_equal(flotilla_hosted(s->f, away), 0);
 }
 
@@ -744,7 +743,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_replica_moves_and_the_list_says_so_until_it_is_there),
         TEST(a_move_that_waits_for_a_broker_can_be_stopped),
-        TEST(a_move_that_is_stopped_half_way_stays_with_those_that_vote),
+        TEST(a_move_that_is_cancelled_half_way_returns_to_the_original_replica),
         TEST(who_leaves_is_a_replica_and_in_sync_until_it_has_left),
         TEST(a_partition_that_was_moved_in_a_small_cluster_still_grows_with_it),
         TEST(an_assignment_that_cannot_be_is_refused_with_kafkas_code),
