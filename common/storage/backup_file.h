@@ -4,7 +4,7 @@
 
 #include "common/base/buf.h"
 #include "common/base/err.h"
-#include "proto/gen/backup.h"
+#include "proto/gen/backup_file.h"
 
 struct buf *backup_file_encode(const struct backup_body *body);
 /* Verifies the checksum. `out` points into `file`. CORRUPT, UNSUPPORTED_VERSION. */

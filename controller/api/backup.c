@@ -2,6 +2,7 @@
  *
  * The database is copied in one turn of the event loop, so no entry and no snapshot from another
  * controller can change it meanwhile. That blocks the loop for a few milliseconds per megabyte. */
+#include "proto/gen/backup.h"
 #include "common/security/access.h"
 #include "common/storage/backup_file.h"
 #include "common/storage/durable.h"

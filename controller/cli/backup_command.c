@@ -7,6 +7,7 @@
 #include "common/storage/backup_file.h"
 #include "common/storage/durable.h"
 #include "proto/gen/api.h"
+#include "proto/gen/backup.h"
 #include "proto/status_code.h"
 
 const char backup_command_help[] =

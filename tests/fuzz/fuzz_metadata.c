@@ -46,7 +46,7 @@ static struct buf *entry_of(struct inventor *v, const struct script_line *line)
         inventor_make(v, type, type->version_max, (int)line->verb + 1);
     inventor_print(type, type->version_max, command);
     return codec_encode(message_type_find("metadata_entry"), type->version_max,
-                        &(struct metadata_entry){ *command });
+                        &(struct metadata_entry){ .command = *command });
 }
 
 static void apply_all(struct store *s, const struct script *script)
