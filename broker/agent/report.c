@@ -18,7 +18,7 @@ struct standing {
     int32_t state, leader_broker, members_n;
     uint32_t term, problem_crc;
     uint32_t is_leader, is_serving, is_committed, is_closing, is_closed;
-    uint64_t leader_replica, configuration_index;
+    uint64_t leader_replica, configuration_index, overdue_transaction_minutes;
     struct {
         uint64_t replica_id;
         int32_t broker, role;
@@ -51,6 +51,7 @@ struct report {
     struct list changed;  /* named by report_note since the last report_fill */
     struct list examined; /* by the last report_fill */
     uint64_t examined_total;
+    uint64_t transaction_timeout_max_ms; /* 0: not set */
     bool needs_full, was_full;
     uint32_t strangers_crc, strangers_crc_filled;
     bool has_strangers, has_strangers_filled;
@@ -160,6 +161,19 @@ static void put_members(const struct filling *f, const struct replica_facts *rf,
         };
 }
 
+void report_set_transaction_timeout_max(struct report *r, uint64_t timeout_ms)
+{
+    r->transaction_timeout_max_ms = timeout_ms;
+}
+
+static uint32_t overdue_transaction_minutes(const struct report *r, const struct partition *p)
+{
+    enum { MINUTE_MS = 60000 };
+    uint64_t age_ms = partition_oldest_transaction_ms(p);
+    if (r->transaction_timeout_max_ms == 0 || age_ms <= r->transaction_timeout_max_ms) return 0;
+    return (uint32_t)((age_ms + MINUTE_MS - 1) / MINUTE_MS);
+}
+
 static void put_running(const struct filling *f, const struct partition *p,
                         struct broker_heartbeat_replica *out)
 {
@@ -180,6 +194,8 @@ static void put_running(const struct filling *f, const struct partition *p,
     out->is_leader = rf.role == REPLICA_LEADER;
     out->is_serving = out->is_leader && rf.serving;
     out->term = rf.term;
+    if (out->is_leader)
+        out->overdue_transaction_minutes = overdue_transaction_minutes(f->report, p);
     out->leader_broker_id = rf.leader_node;
     out->leader_replica_id = rf.leader;
     out->offset_start = pf.log_start_offset;
@@ -214,6 +230,7 @@ static struct standing standing_of(const struct broker_heartbeat_replica *x)
     s.state = (int32_t)x->state;
     s.leader_broker = x->leader_broker_id;
     s.term = x->term;
+    s.overdue_transaction_minutes = x->overdue_transaction_minutes;
     s.problem_crc = slice_is_null(x->problem) ? 0 : crc32c(1, x->problem.at, x->problem.n);
     s.is_leader = x->is_leader;
     s.is_serving = x->is_serving;

@@ -158,6 +158,8 @@ struct session *session_new(const struct session_opts *opts)
     s->opts = *opts;
     s->env = opts->env;
     s->report = report_new(opts->env, opts->catalog, opts->cluster);
+    report_set_transaction_timeout_max(s->report,
+                                       (uint64_t)opts->config->transaction_timeout_max_ms);
     arena_init(&s->arena, REPORT_ARENA_BYTES);
     return s;
 }

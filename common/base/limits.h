@@ -93,7 +93,7 @@
 /* What the consumer groups here and their members take: names, subscriptions, assignments. At the limit
  * nobody new is taken in; a quarter above it nobody says more, or is assigned more, than before. */
 #define LIMIT_GROUP_MEMBERS_BYTES MIB(256)
-/* The transactional ids of one partition of __transaction_state, as its checkpoint stores them. At the
+/* The memory of the transactional ids in one partition of __transaction_state. At the
  * limit a new id gets COORDINATOR_NOT_AVAILABLE; a sixth above it, so does a transaction that grows. */
 #define LIMIT_TRANSACTION_STORE_BYTES MIB(48)
 /* Requests that wait for one transactional id. More: CONCURRENT_TRANSACTIONS. */

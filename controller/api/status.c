@@ -290,6 +290,10 @@ static bool add_partition(struct status_answer *x, const struct seen *seen,
     if (group != NULL) {
         to->leader_broker_id = group->leader.node_id;
         to->leader_term = group->leader.term;
+        struct replica_report report;
+        if (sessions_report(x->controller->sessions, group->leader.node_id, p->raft_group,
+                            group->leader.replica_id, &report))
+            to->overdue_transaction_minutes = report.overdue_transaction_minutes;
     }
     add_verdict(x, p, to);
     if (!cluster_status_replica_array_init(&to->replicas, x->arena, (uint32_t)p->n)) return false;

@@ -11,6 +11,7 @@
 #include "controller/cli/operation_view.h"
 #include "controller/cli/security_view.h"
 #include "controller/cli/status_view.h"
+#include "controller/cli/transaction_status.h"
 #include "controller/cli/upgrade_command.h"
 
 enum { EXPLAINED_MAX = 10 }; /* a broker that is away may block thousands of partitions */
@@ -59,6 +60,7 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
                                                : STATUS_UNSETTLED_PARTITIONS),
                      status_partition_columns);
     status_explain(s, NULL, EXPLAINED_MAX, cli->opts->out_width, &text);
+    transaction_status_add(s, &text);
     return config_text_take(&text);
 }
 

@@ -14,6 +14,7 @@
 #include "controller/cli/offsets.h"
 #include "controller/cli/record_commands.h"
 #include "controller/cli/record_view.h"
+#include "controller/cli/transaction_filter.h"
 #include "proto/gen/api.h"
 #include "proto/gen/fetch.h"
 #include "proto/kafka_error.h"
@@ -92,12 +93,12 @@ static enum status take_records(struct consuming *c, struct consume_range *l,
 }
 
 static enum status take_batch(struct consuming *c, struct consume_range *l,
-                              const struct record_batch *batch)
+                              const struct record_batch *batch, struct transaction_filter *filter)
 {
     struct decompressed plain = { 0 };
     enum status s = STATUS_OK;
     if (!record_batch_crc_holds(batch)) return STATUS_CORRUPT;
-    if ((batch->attributes & BATCH_CONTROL) == 0) {
+    if (!transaction_filter_is_aborted(filter, batch) && (batch->attributes & BATCH_CONTROL) == 0) {
         s = decompress(record_batch_codec(batch), batch->records, DECOMPRESS_BYTES_MAX, &plain);
         if (s == STATUS_OK) s = take_records(c, l, batch, plain.bytes);
         decompressed_close(&plain);
@@ -108,8 +109,11 @@ static enum status take_batch(struct consuming *c, struct consume_range *l,
     return s;
 }
 
-static int take(struct consuming *c, struct consume_range *l, struct slice bytes)
+static int take(struct consuming *c, struct consume_range *l,
+                const struct fetch_partition_result *p)
 {
+    struct slice bytes = records_piece(&p->records).slice;
+    struct transaction_filter filter = transaction_filter_of(p->aborted_transactions);
     struct record_batch batch;
     int64_t before = l->position;
     enum status s = STATUS_OK;
@@ -118,7 +122,7 @@ static int take(struct consuming *c, struct consume_range *l, struct slice bytes
         s = record_batch_size(bytes, &size_bytes);
         if (s == STATUS_OK && size_bytes > bytes.n) break; /* cut off: comes whole next time */
         if (s == STATUS_OK) s = record_batch_view(bytes, &batch);
-        if (s == STATUS_OK) s = take_batch(c, l, &batch);
+        if (s == STATUS_OK) s = take_batch(c, l, &batch, &filter);
         if (s == STATUS_OK) bytes = slice_of(bytes.at + size_bytes, bytes.n - size_bytes);
     }
     if (l->position > before) c->progress_ms = loop_now_ms(&c->cli->loop);
@@ -135,6 +139,7 @@ static void fetch_request_fill(struct consuming *c, int32_t leader, struct arena
     fetch_request_init(q);
     q->max_wait_ms = WAIT_MS;
     q->min_bytes = 1;
+    q->isolation_level = c->at->is_read_committed ? 1 : 0;
     q->max_bytes = FETCH_BYTES;
     fetch_topic_array_init(&q->topics, a, 1);
     q->topics.at[0].topic_id = c->at->place.id;
@@ -171,7 +176,7 @@ static int take_answer(struct consuming *c, const struct fetch_response *r, bool
             struct consume_range *l = lane_of(c, p->index);
             if (l == NULL) continue;
             if (p->error_code == 0)
-                result = take(c, l, records_piece(&p->records).slice);
+                result = take(c, l, p);
             else if (failure_is_passing(p->error_code))
                 *again = true;
             else
@@ -300,6 +305,8 @@ static int begin(struct consuming *c)
     if (c->brokers == NULL) return exit;
     int failed = offsets_open(c->at, c->cli, c->brokers, c->topic, only);
     if (failed != CLI_DONE) return failed;
+    c->at->is_read_committed =
+        strcmp(args_text(c->cli->args, "isolation", "committed"), "committed") == 0;
     if (only >= (int32_t)c->at->place.partitions_n)
         return cli_fail(c->cli, CLI_NOT_FOUND,
                         "no such partition: topic %s has %u partitions, numbered 0 to %u", c->topic,

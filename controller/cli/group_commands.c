@@ -40,26 +40,6 @@ static const struct column list_columns[] = {
     { 0 },
 };
 
-static int by_name(const void *a, const void *b)
-{
-    json_t *const *x = a, *const *y = b;
-    return slice_compare(show_string(json_object_get(*x, "group")),
-                         show_string(json_object_get(*y, "group")));
-}
-
-static json_t *sorted(json_t *take_rows)
-{
-    size_t n = json_array_size(take_rows);
-    json_t **rows = calloc(n + 1, sizeof(json_t *)), *out = json_array();
-    ASSERT(rows != NULL);
-    for (size_t i = 0; i < n; i++) rows[i] = json_array_get(take_rows, i);
-    qsort(rows, n, sizeof *rows, by_name);
-    for (size_t i = 0; i < n; i++) json_array_append(out, rows[i]);
-    free(rows);
-    json_decref(take_rows);
-    return out;
-}
-
 /* Again while it is no coordinator yet, or no more, of some that it may have. */
 static int ask_for_list(struct cli *cli, struct brokers *b, int32_t broker, uint64_t until_ms,
                         struct list_groups_response *r)
@@ -113,7 +93,7 @@ static int run_list(struct cli *cli, const struct args *args)
     json_t *rows = json_array();
     for (uint32_t i = 0; failed == CLI_DONE && i < brokers.n; i++)
         failed = list_of(cli, b, brokers.at[i], until_ms, rows);
-    if (failed == CLI_DONE) return cli_show(cli, sorted(rows), list_columns);
+    if (failed == CLI_DONE) return cli_show(cli, show_sorted(rows, "group"), list_columns);
     json_decref(rows);
     return failed;
 }

@@ -17,5 +17,8 @@ struct group_question {
  * if not NULL: who answered. */
 int groups_ask(struct cli *cli, struct brokers *b, const struct group_question *q, void *response,
                int32_t *coordinator);
+/* The same for the coordinator of the transactional id that q->group names. */
+int transactional_id_ask(struct cli *cli, struct brokers *b, const struct group_question *q,
+                         void *response, int32_t *coordinator);
 
 #endif

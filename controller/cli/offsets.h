@@ -22,7 +22,8 @@ struct offsets {
     int32_t only;       /* this partition; -1: all */
     struct arena arena; /* of place */
     struct topic_place place;
-    uint64_t until_ms; /* of offsets_see */
+    uint64_t until_ms;      /* of offsets_see */
+    bool is_read_committed; /* the end is the last stable offset; set it before the first request */
     /* A leader is asked about all of its partitions at once. The results are kept in the arena, with
      * the place: one each for the end, the start and a time. */
     struct offsets_known known[3];

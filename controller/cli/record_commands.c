@@ -62,6 +62,12 @@ static const struct option consume_options[] = {
       .letter = 'F',
       .kind = OPTION_FLAG,
       .help = "keep waiting for new records" },
+    { .name = "isolation",
+      .kind = OPTION_CHOICE,
+      .value = "LEVEL",
+      .choices = "committed|uncommitted",
+      .help = "committed skips aborted transactions and stops before the first open one; "
+              "uncommitted prints all records. Default: committed" },
     { .name = "key",
       .letter = 'k',
       .kind = OPTION_TEXT,

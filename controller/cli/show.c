@@ -173,6 +173,33 @@ json_t *show_id(int64_t id)
     return id < 0 ? json_null() : json_integer(id);
 }
 
+struct sorted_row {
+    struct slice key;
+    json_t *row;
+};
+
+static int compare_rows(const void *a, const void *b)
+{
+    return slice_compare(((const struct sorted_row *)a)->key, ((const struct sorted_row *)b)->key);
+}
+
+json_t *show_sorted(json_t *take_rows, const char *key)
+{
+    size_t n = json_array_size(take_rows);
+    struct sorted_row *rows = calloc(n + 1, sizeof *rows);
+    ASSERT(rows != NULL);
+    for (size_t i = 0; i < n; i++) {
+        rows[i].row = json_array_get(take_rows, i);
+        rows[i].key = show_string(json_object_get(rows[i].row, key));
+    }
+    qsort(rows, n, sizeof *rows, compare_rows);
+    json_t *out = json_array();
+    for (size_t i = 0; i < n; i++) json_array_append(out, rows[i].row);
+    free(rows);
+    json_decref(take_rows);
+    return out;
+}
+
 const char *show_bytes(uint64_t bytes, char out[16])
 {
     static const char *const units[] = { "B", "KiB", "MiB", "GiB", "TiB", "PiB" };

@@ -36,6 +36,8 @@ json_t *show_uuid(struct uuid id);    /* a zero one becomes null */
 json_t *show_id(int64_t id);          /* negative becomes null */
 /* The bytes of a JSON string, which may contain NUL. */
 struct slice show_string(const json_t *string);
+/* The rows in the byte order of their strings under `key`. */
+json_t *show_sorted(json_t *take_rows, const char *key);
 /* "1.5 GiB", for tables. Returns out. */
 const char *show_bytes(uint64_t bytes, char out[16]);
 

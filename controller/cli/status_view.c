@@ -255,6 +255,8 @@ static json_t *partition_tree(const struct cluster_status_partition *p)
     put(o, "next_action", show_text(p->next_action));
     put(o, "next_try_ms", show_id(p->next_try_ms));
     put(o, "move", move_tree(p->move));
+    put(o, "overdue_transaction_minutes",
+        show_id(p->overdue_transaction_minutes > 0 ? (int64_t)p->overdue_transaction_minutes : -1));
     put(o, "replicas", replicas);
     return o;
 }

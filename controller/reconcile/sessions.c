@@ -22,6 +22,7 @@ struct report {
     struct seen_group group; /* if is_leader */
     bool is_leader;
     uint64_t offset_end, size_bytes, transferred_bytes;
+    uint32_t overdue_transaction_minutes;
     char *problem;
     bool is_mentioned; /* in the full heartbeat that is being taken */
     UT_hash_handle hh;
@@ -346,6 +347,7 @@ static bool take_replica(struct sessions *s, struct session *x,
     x->facts.size_bytes = x->facts.size_bytes - r->size_bytes + q->size_bytes;
     r->size_bytes = q->size_bytes;
     r->transferred_bytes = q->transferred_bytes;
+    r->overdue_transaction_minutes = q->overdue_transaction_minutes;
     r->is_mentioned = true;
     take_group(x, q, r);
     note_leader(s, x, r);
@@ -486,6 +488,7 @@ bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_gr
                                     .last_index = r->seen.last_index,
                                     .size_bytes = r->size_bytes,
                                     .transferred_bytes = r->transferred_bytes,
+                                    .overdue_transaction_minutes = r->overdue_transaction_minutes,
                                     .problem = r->problem };
     return true;
 }

@@ -8,7 +8,7 @@ import org.apache.kafka.streams.kstream.Grouped;
 import org.apache.kafka.streams.kstream.Materialized;
 import org.apache.kafka.streams.kstream.Produced;
 
-/** WordCount BOOTSTRAP FOLDER: Kafka Streams counts the words of topic "lines" into topic "counts", until it is ended. */
+/** WordCount BOOTSTRAP FOLDER GUARANTEE: Kafka Streams counts the words of topic "lines" into topic "counts", until it is ended. */
 public final class WordCount {
     public static void main(String[] args) {
         Properties settings = new Properties();
@@ -16,6 +16,7 @@ public final class WordCount {
         settings.put("bootstrap.servers", args[0]);
         settings.put("state.dir", args[1]);
         settings.put("commit.interval.ms", 500);
+        settings.put("processing.guarantee", args[2]);
         StreamsBuilder words = new StreamsBuilder();
         words.stream("lines", Consumed.with(Serdes.String(), Serdes.String()))
                 .flatMapValues(line -> List.of(line.split(" ")))
