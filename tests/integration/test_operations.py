@@ -47,7 +47,8 @@ def fill(cluster, topic, partition=0, batches=8):
 def add_brokers(cluster, total):
     cluster.change(brokers=total)
     cluster.up()
-    eventually("all brokers are active", lambda: [b["state"] for b in brokers(cluster).values()] == ["active"] * total)
+    states = ["active"] * total
+    eventually("all are active", lambda: [b["state"] for b in brokers(cluster).values()] == states, seconds=120)
 
 
 def alter_config(cluster, kind, name, key, operation, value=None):
