@@ -22,6 +22,7 @@ import member_questions  # noqa: E402, F401
 import pipeline_questions  # noqa: E402, F401
 import record_questions  # noqa: E402, F401
 import setting_questions  # noqa: E402, F401
+import transaction_questions  # noqa: E402, F401
 from questions import T0, ask_all  # noqa: E402
 
 GOLDEN = ROOT / "tests/golden/kafka/answers.txt"
@@ -47,7 +48,8 @@ DECIDED = [
     ("produce_bad_batches/length above", 2),
     # transactions
     ("produce_bad_batches/transactional", 87),
-    ("produce_with_a_transactional_id/x", 42),
+    ("txn_end/*, repeated in the other version", 0),
+    ("txn_timeout/abort, version 3", 0),
     # one thing named twice
     ("produce_same_partition_twice/*", ANYTHING),
     ("list_offsets_refused/twice/*", ANYTHING),

@@ -19,6 +19,10 @@ IGNORED = {
 LEFT_OUT = {
     "DescribeQuorum": "describes the controllers, which differ",
     "UnregisterBroker": "the compared clusters have one broker",
+    **dict.fromkeys(("AddPartitionsToTxn", "AddOffsetsToTxn", "EndTxn", "TxnOffsetCommit", "WriteTxnMarkers", "DescribeProducers",
+                     "DescribeTransactions", "ListTransactions"), "needs a live producer: `answers.py` compares transactions"),
+    **dict.fromkeys(("SaslHandshake", "SaslAuthenticate", "DescribeAcls", "CreateAcls", "DeleteAcls", "DescribeClientQuotas", "AlterClientQuotas",
+                     "DescribeUserScramCredentials", "AlterUserScramCredentials"), "the compared clusters have no users or ACLs"),
 }
 SET_IN_KAFKA = "file.delete.delay.ms"  # differ lowers its default in Kafka, so that a long run does not fill the disk
 OLDEST = {"JoinGroup": 1}  # a newcomer of version 0 waits for the others as long as a session lasts
@@ -53,7 +57,7 @@ DECIDED = [
     ("JoinGroup|SyncGroup", "/error_code", pairs((25, 23), (23, 24)), TWO),
     ("ListOffsets", ".*/error_code", pairs((35, 75), (35, 3)), TWO),
     ("Produce", ".*/error_code", pairs((3, 21), (87, 21), (100, 21)), TWO),
-    ("ApiVersions", "/.*features.*", always, "Flotilla reports no features"),
+    ("ApiVersions", "/.*features.*", always, "Flotilla reports only `transaction.version`"),
     ("CreateTopics|DescribeConfigs", ".*/synonyms.*", always, CONFIGS),
     ("CreateTopics|DescribeConfigs", ".*/source", pairs((3, 5)), CONFIGS),
     ("DescribeConfigs", ".*/error_code", pairs((42, 3), (42, 0), (42, 17)), "a kind of resource that no client asks for fails Kafka's whole response"),
