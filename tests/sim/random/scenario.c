@@ -13,6 +13,7 @@ enum {
     PAUSE_MS_MAX = 1500, /* between two deeds */
     LEFT_OUT_PERCENT = 30,
     CLIENT_PERCENT = 15,
+    TRANSACTIONS_EVERY = 7, /* seeds; such a run takes several times as long */
     VERBS_MAX = 128,
     LINE_SIZE = 256,
 };
@@ -83,10 +84,12 @@ static void draw_settings(struct scenario *s, struct rng *dice)
 {
     for (int i = 0; i < SETTINGS; i++) {
         const struct setting_row *row = &setting_rows[i];
+        if (row->percent == 0) continue;
         int32_t value = between(dice, row->min, row->max);
         if (rng_below(dice, 100) < row->percent) s->settings[i] = value;
     }
     s->settings[SETTING_controllers] |= 1;
+    s->settings[SETTING_transactions] = s->world % TRANSACTIONS_EVERY == 0;
 }
 
 struct hat {

@@ -76,7 +76,8 @@ struct verbs {
     X(keys, 0, 3, 60, 15)                 /* of a compacted topic; 0: there is none */             \
     X(modern, 0, 1, 2, 60) /* they speak the protocol consumer (KIP-848); 2: half of them */       \
     X(whims, 0, 1, 1, 75)  /* they do all that clients may (crew_allow_whims) */                   \
-    X(pace_ms, 100, 200, 1500, 80) /* the longest that a writer pauses between two batches */
+    X(pace_ms, 100, 200, 1500, 80) /* the longest that a writer pauses between two batches */      \
+    X(transactions, 0, 1, 1, 0)    /* see TRANSACTIONS_EVERY in scenario.c */
 
 enum setting {
 #define X(name, first, min, max, percent) SETTING_##name,

@@ -17,11 +17,11 @@
 enum { ORDER_MS = 20000, WARM_MS = 500, READERS_MS = 1000 };
 
 /* The weather is first: when it is calm, nothing is broken any more. */
-static const struct storm_part *const parts[] = { &weather_part,   &people_part,  &rot_part,
-                                                  &strangers_part, &crew_part,    &keys_part,
-                                                  &ends_part,      &ghost_part,   &echo_part,
-                                                  &commands_part,  &orphans_part, &liar_part,
-                                                  &wanted_part,    &votes_part };
+static const struct storm_part *const parts[] = {
+    &weather_part, &people_part, &rot_part,    &strangers_part, &crew_part,
+    &keys_part,    &ends_part,   &ghost_part,  &echo_part,      &commands_part,
+    &orphans_part, &liar_part,   &wanted_part, &votes_part,     &transactions_part
+};
 enum { PARTS = sizeof parts / sizeof *parts };
 
 const struct verbs *storm_verbs(size_t *n)
@@ -117,9 +117,11 @@ static struct flotilla_opts options_of(const struct scenario *sc, struct option_
     if (roll_ms != 0) o.broker_sets[n++] = option(texts->roll, "log.roll.ms", roll_ms, "ms");
     if (keep_kib != 0)
         o.broker_sets[n++] = option(texts->keep, "log.retention.bytes", keep_kib, "KiB");
-    if (scenario_setting(sc, SETTING_keys) != 0)
+    bool has_transactions = scenario_setting(sc, SETTING_transactions) != 0;
+    if (has_transactions) o.broker_sets[n++] = "transaction.state.log.num.partitions=2";
+    if (scenario_setting(sc, SETTING_keys) != 0 || has_transactions)
         o.broker_sets[n++] = "log.cleaner.backoff.ms=300ms";
-    if (scenario_setting(sc, SETTING_consumers) != 0) {
+    if (scenario_setting(sc, SETTING_consumers) != 0 || has_transactions) {
         o.broker_sets[n++] = "offsets.topic.num.partitions=2";
         o.broker_sets[n++] = "group.min.session.timeout.ms=1s";
         o.broker_sets[n++] = "group.consumer.session.timeout.ms=4s";

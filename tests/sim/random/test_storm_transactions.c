@@ -1,0 +1,103 @@
+/* Transactions in randomized runs, and across the raise of the feature level. For more seeds:
+ *
+ *     SIM_SEEDS=500 build/release/tests/sim_storm_transactions */
+/* links: random_harness */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "controller/controller.h"
+#include "tests/sim/cluster/flotilla_story.h"
+#include "tests/sim/cluster/txn_workload.h"
+#include "tests/sim/random/storm.h"
+
+enum { SETTLE_MS = 30000 };
+
+static void one_storm(void *arg, uint64_t seed)
+{
+    struct scenario s;
+    size_t n;
+    const struct verbs *verbs = storm_verbs(&n);
+    scenario_draw_with(&s, seed, verbs, n, SETTING_transactions, 1);
+    storm_run(&s);
+    scenario_free(&s);
+}
+
+static void transactions_are_atomic_and_exactly_once_under_all_faults(void **state)
+{
+    sim_for_seeds(1, 3, one_storm, NULL);
+}
+
+static struct flotilla *cluster_at_level_1(uint64_t seed)
+{
+    struct flotilla *f =
+        flotilla_new(seed, &(struct flotilla_opts){
+                               .controllers = 1,
+                               .brokers = 3,
+                               .broker_sets = { "offsets.topic.num.partitions=1",
+                                                "transaction.state.log.num.partitions=1",
+                                                "log.cleaner.backoff.ms=300ms" } });
+    flotilla_start(f, CONTROLLER(1));
+    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_1;
+    flotilla_start_all(f);
+    flotilla_settle(f, SETTLE_MS);
+    return f;
+}
+
+static void raise_level(struct flotilla *f)
+{
+    char text[512];
+    struct sysadmin *admin = sysadmin_new(f, "operator");
+    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_FEATURE_LEVEL);
+    q.level = FEATURE_LEVEL_2;
+    flotilla_kill(f, CONTROLLER(1), SIM_KILL);
+    flotilla_start(f, CONTROLLER(1));
+    flotilla_settle(f, SETTLE_MS);
+    flotilla_run(f, 4000);
+    assert_int_equal(sysadmin_command(admin, &q, SETTLE_MS, text), 0);
+    sysadmin_free(admin);
+}
+
+static void upgrade(void *arg, uint64_t seed)
+{
+    struct flotilla *f = cluster_at_level_1(seed);
+    struct kafka *k = kafka_new(f, "client", (const int[]){ 1, 2, 3, 0 });
+    create(k, "orders", 3, 3);
+    struct txn_workload *w = txn_workload_new(f, k, "orders");
+    flotilla_run(f, 1000);
+    assert_int_equal(txn_workload_tally(w).commits, 0);
+    raise_level(f);
+    txn_workload_expect_progress(w);
+    for (int n = 1; n <= 3; n++) { /* each broker restores its state from a checkpoint */
+        flotilla_run(f, 1500);
+        flotilla_stop(f, BROKER(n));
+        flotilla_start(f, BROKER(n));
+        flotilla_settle(f, SETTLE_MS);
+    }
+    txn_workload_abandon(w);
+    txn_workload_expect_all_ended(w);
+    txn_workload_judge(w);
+    struct txn_tally tally = txn_workload_tally(w);
+    assert_true(tally.commits > 0 && tally.aborts > 0 && tally.repeated_requests > 0);
+    txn_workload_free(w);
+    end(f, k);
+}
+
+static void transactions_begin_at_feature_level_2_and_survive_a_rolling_restart(void **state)
+{
+    sim_for_seeds(1, 1, upgrade, NULL);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(transactions_begin_at_feature_level_2_and_survive_a_rolling_restart),
+        cmocka_unit_test(transactions_are_atomic_and_exactly_once_under_all_faults),
+    };
+    cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests_name("storm_transactions", tests, NULL, NULL);
+}
