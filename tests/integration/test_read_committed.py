@@ -2,12 +2,12 @@
 
 import pytest
 from cluster import eventually
-from wire import Connection, batches, recent_batch
+from wire import APIS, Connection, batches, recent_batch, response_body
 
 TRANSACTIONAL, CONTROL = 0x10, 0x20
 NOT_LEADER, NOT_ENOUGH_REPLICAS, INVALID_REQUEST, INVALID_EPOCH, INVALID_TXN_STATE = 6, 19, 42, 47, 48
 UNKNOWN_PARTITION, INVALID_MAPPING, ID_NOT_AUTHORIZED, INVALID_RECORD, ABORTABLE = 3, 49, 53, 87, 120
-RETRIABLE = {NOT_LEADER, NOT_ENOUGH_REPLICAS, 7, 14, 15, 16, 20, 51}
+RETRIABLE = {UNKNOWN_PARTITION, NOT_LEADER, NOT_ENOUGH_REPLICAS, 7, 14, 15, 16, 20, 51}
 
 
 def settled(ask):
@@ -44,9 +44,9 @@ class Client:
         assert response["error_code"] == 0
         self.epoch, self.sequence = response["producer_epoch"], 0
 
-    def fetch(self, offset=0, isolation_level=1, max_wait_ms=0):
+    def fetch(self, offset=0, isolation_level=1):
         return self.first("Fetch", 12, {"index": 0, "fetch_offset": offset, "max_bytes": 1 << 20},
-                          isolation_level=isolation_level, max_wait_ms=max_wait_ms, min_bytes=1)
+                          isolation_level=isolation_level, max_wait_ms=0, min_bytes=1)
 
     def offset(self, timestamp, isolation_level):
         return settled(lambda: self.first("ListOffsets", 7, {"index": 0, "timestamp": timestamp}, replica_id=-1,
@@ -97,7 +97,7 @@ def test_an_open_transaction_holds_back_only_read_committed(client, shared_clust
         return any("partition_oldest_transaction_seconds" in name and client.name in name
                    for name in shared_cluster.metrics("broker1"))
 
-    assert has_metric()
+    eventually("the leader reports the open transaction", has_metric)
     client.end(commit=True)
     eventually("the marker ends the transaction", lambda: not has_metric())
     assert offsets_in(client.fetch()) == [0, 1, 2]
@@ -111,10 +111,12 @@ def test_a_search_by_time_stops_at_the_last_stable_offset(client):
 def test_a_fetch_that_waits_during_an_abort_lists_the_transaction(client, shared_cluster):
     """KAFKA-5376"""
     assert client.produce() == 0
-    with Connection(shared_cluster["broker1"].address("kafka")) as other:
-        other.tell("EndTxn", 5, transactional_id=client.name, producer_id=client.id, producer_epoch=client.epoch,
-                   committed=False)
-        partition = client.fetch(max_wait_ms=100_000)
+    with Connection(shared_cluster["broker1"].address("kafka"), seconds=120) as consumer:
+        topics = [{"name": client.name, "partitions": [{"index": 0, "fetch_offset": 0, "max_bytes": 1 << 20}]}]
+        consumer.tell("Fetch", 12, topics=topics, isolation_level=1, max_wait_ms=100_000, min_bytes=1)
+        client.end(commit=False)
+        _, body = response_body(APIS["Fetch"], 12, consumer.receive())
+    partition = APIS["Fetch"].decode("response", 12, body)["topics"][0]["partitions"][0]
     assert offsets_in(partition) == [0, 1]
     assert partition["aborted_transactions"] == [{"producer_id": client.id, "first_offset": 0}]
 

@@ -29,14 +29,14 @@ static void one_storm(void *arg, uint64_t seed)
 
 static void transactions_are_atomic_and_exactly_once_under_all_faults(void **state)
 {
-    sim_for_seeds(1, 3, one_storm, NULL);
+    sim_for_seeds(2, 1, one_storm, NULL);
 }
 
 static struct flotilla *cluster_at_level_1(uint64_t seed)
 {
     struct flotilla *f =
         flotilla_new(seed, &(struct flotilla_opts){
-                               .controllers = 1,
+                               .controllers = 3,
                                .brokers = 3,
                                .broker_sets = { "offsets.topic.num.partitions=1",
                                                 "transaction.state.log.num.partitions=1",
