@@ -145,7 +145,7 @@ static void step_start(struct handshake *h)
 /* No legal frame begins with the byte of a handshake record: it would announce 352 MiB. */
 static void on_plaintext(struct handshake *h)
 {
-    /* A fatal protocol_version alert. Kafka clients recognize it and suggest enabling TLS. */
+    /* A fatal protocol_version alert, from which a link can tell that it needs TLS. */
     static const uint8_t alert[] = { RECORD_ALERT, 3, 3, 0, 2, 2, SSL_AD_PROTOCOL_VERSION };
     struct tls_stream *s = h->stream;
     const char *like = bad_input_looks_like(s->input);
