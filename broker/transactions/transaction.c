@@ -135,7 +135,9 @@ static enum transaction_action decide_first_init(struct step *s)
     s->next->producer_id = s->inputs->unused_producer_id;
     s->next->timeout_ms = s->event->timeout_ms;
     s->next->start_time_ms = -1;
-    /* A producer whose id has expired names its old identity, and does so again in a retry. */
+    /* A producer whose id has expired names its old identity, and does so again in a retry. Every
+     * new producer of @platformatic/kafka names 0 and 0, and two of them must not share an epoch. */
+    if (s->event->producer_id == 0 && s->event->producer_epoch == 0) return TRANSACTION_WRITE;
     s->next->previous_producer_id = s->event->producer_id;
     s->next->previous_epoch = s->event->producer_epoch;
     return TRANSACTION_WRITE;

@@ -27,7 +27,9 @@ const { open, read } = {
   },
   platformatic: {
     async open () {
-      const producer = new Producer({ ...common, serializers: stringSerializers, idempotent: true, transactionalId: topic })
+      // By default it claims to be producer 0, and Kafka and Flotilla then fence it if its transactional id exists.
+      const identity = { transactionalId: topic, producerId: -1n, producerEpoch: -1 }
+      const producer = new Producer({ ...common, ...identity, serializers: stringSerializers, idempotent: true })
       return async value => {
         const transaction = await producer.beginTransaction()
         await transaction.send({ messages: [{ topic, value }] })

@@ -169,6 +169,12 @@ static void a_repeated_init_after_expiry_gets_the_same_identity(void **state)
     }
 }
 
+static void two_producers_that_both_name_identity_0_do_not_share_an_epoch(void **state)
+{
+    assert_int_equal(init(*state, (struct identity){ 0, 0 }), KAFKA_NONE);
+    assert_int_equal(init(*state, (struct identity){ 0, 0 }), KAFKA_PRODUCER_FENCED);
+}
+
 static void the_number_rises_with_each_transaction_and_not_with_each_partition(void **state)
 {
     struct machine *m = *state;
@@ -329,6 +335,7 @@ int main(void)
         TEST(init_gives_epoch_0_to_a_new_id_and_the_next_epoch_afterwards),
         TEST(a_repeated_bump_gets_the_same_epoch),
         TEST(a_repeated_init_after_expiry_gets_the_same_identity),
+        TEST(two_producers_that_both_name_identity_0_do_not_share_an_epoch),
         TEST(the_number_rises_with_each_transaction_and_not_with_each_partition),
         TEST(only_a_partition_of_an_ongoing_transaction_is_verified),
         TEST(a_repeated_end_succeeds_only_with_the_same_outcome),
