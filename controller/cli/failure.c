@@ -67,9 +67,15 @@ static const struct row kafka_rows[] = {
     { KAFKA_INVALID_COMMIT_OFFSET_SIZE,
       false,
       { CLI_FAILED, "too many offsets in one commit (INVALID_COMMIT_OFFSET_SIZE)" } },
+    { KAFKA_TOPIC_AUTHORIZATION_FAILED,
+      false,
+      { CLI_FAILED, "no ACL allows this operation on the topic (TOPIC_AUTHORIZATION_FAILED)" } },
+    { KAFKA_GROUP_AUTHORIZATION_FAILED,
+      false,
+      { CLI_FAILED, "no ACL allows this operation on the group (GROUP_AUTHORIZATION_FAILED)" } },
     { KAFKA_CLUSTER_AUTHORIZATION_FAILED,
       false,
-      { CLI_FAILED, "the request is not allowed from this address or on this listener "
+      { CLI_FAILED, "the request is not allowed for this user, address or listener "
                     "(CLUSTER_AUTHORIZATION_FAILED)" } },
     { KAFKA_INVALID_TIMESTAMP,
       false,
