@@ -3,6 +3,9 @@
 #include "proto/gen/api.h"
 #include "proto/status_code.h"
 
+/* Shorter than the timeouts of the console's requests. The debt remains, and delays the next one. */
+enum { THROTTLE_US_MAX = 1000000 };
+
 static void on_finished(struct env_deferred *d)
 {
     struct relayed *r = CONTAINER_OF(d, struct relayed, finished);
@@ -26,15 +29,25 @@ static void finish(struct relayed *r, enum status result, const char *text)
     env_defer(r->env, &r->finished, on_finished);
 }
 
+static void on_throttle_over(struct env_timer *t)
+{
+    finish(CONTAINER_OF(t, struct relayed, throttle), STATUS_OK, NULL);
+}
+
 static void on_answer(struct reply_slot *slot, struct message *take_answer)
 {
     struct relayed *r = CONTAINER_OF(slot, struct relayed, slot);
     r->response = *take_answer;
     *take_answer = (struct message){ 0 };
-    if (r->response.size_bytes > 0)
-        finish(r, STATUS_OK, NULL);
-    else
+    const struct request *request = slot->user;
+    uint64_t now_us = env_now_us(r->env), until_us = request->throttled_until_us;
+    if (until_us > now_us + THROTTLE_US_MAX) until_us = now_us + THROTTLE_US_MAX;
+    if (r->response.size_bytes == 0)
         finish(r, STATUS_CLOSED, "the node rejected the request without a response");
+    else if (until_us > now_us && !r->is_abandoned)
+        env_timer_start_us(r->env, &r->throttle, until_us - now_us, on_throttle_over);
+    else
+        finish(r, STATUS_OK, NULL);
 }
 
 /* The console signs in only ordinary users. */
@@ -60,7 +73,7 @@ void relayed_start(struct relayed *r, const struct relay_request *q)
     r->slot = (struct reply_slot){ .on_answer = on_answer };
     r->api_key = q->api_key;
     r->api_version = q->api_version;
-    r->is_finished = false;
+    r->is_finished = r->is_abandoned = false;
     if (!caller_init(&r->caller, q)) {
         finish(r, STATUS_INVALID, "the principal or address of the relayed request is invalid");
         return;
@@ -80,10 +93,14 @@ void relayed_start(struct relayed *r, const struct relay_request *q)
 
 void relayed_abandon(struct relayed *r)
 {
-    void (*on_gone)(struct reply_slot *slot) = r->slot.on_gone;
-    if (r->is_finished || on_gone == NULL) return;
-    r->slot.on_gone = NULL;
-    on_gone(&r->slot);
+    if (r->is_finished || r->is_abandoned) return;
+    r->is_abandoned = true;
+    if (env_timer_is_running(&r->throttle)) {
+        env_timer_stop(r->env, &r->throttle);
+        finish(r, STATUS_OK, NULL);
+    } else if (r->slot.on_gone != NULL) {
+        r->slot.on_gone(&r->slot);
+    }
 }
 
 void relayed_respond(struct request *take_r, enum status result, struct piece body,

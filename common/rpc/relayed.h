@@ -1,7 +1,8 @@
 /* Serves a request that a controller makes for a user of the web console (control API Relay).
  *
  * The request goes to its ordinary handler, with the user's principal and address, so the same ACL
- * checks apply as on a connection of that user. The response comes back to a callback.
+ * checks and quotas apply as on a connection of that user. The response comes back to a callback.
+ * There is no connection to mute, so a response over a quota is held back instead.
  *
  * Used only on the event loop. The struct is embedded in its starter's, and stays in place until
  * the callback. */
@@ -26,8 +27,9 @@ struct relayed {
     enum status result;
     const char *text;
     struct message response;
+    struct env_timer throttle;
     struct env_deferred finished;
-    bool is_finished;
+    bool is_finished, is_abandoned;
 };
 
 /* Copies what it needs of `q`. */

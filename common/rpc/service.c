@@ -326,7 +326,7 @@ void service_handle_local(struct service *s, enum listener_kind kind, struct cal
     r->row = row_find(s, header->api_key);
     r->api = facts_of(r)->api;
     ++*facts_of(r)->requests;
-    r->row->handle(r);
+    throttle_run(s->throttle, r);
 }
 
 static bool is_ordered_by_log(int16_t api_key)
