@@ -149,10 +149,13 @@ static enum user_verdict verify(struct sign_in *s, const struct http_request *re
                                 const json_t *parameters, struct principal *user)
 {
     struct users users = { s->controller, s->bridge };
-    if (s->uses_passwords)
-        return users_check_password(users, &request->ip,
-                                    show_string(json_object_get(parameters, "user")),
-                                    show_string(json_object_get(parameters, "password")), user);
+    if (s->uses_passwords) {
+        struct slice name = show_string(json_object_get(parameters, "user"));
+        struct slice password = show_string(json_object_get(parameters, "password"));
+        enum user_verdict verdict = users_check_password(users, &request->ip, name, password, user);
+        if (password.n > 0) explicit_bzero((void *)password.at, password.n);
+        return verdict;
+    }
     bool matches = spend_token(s, json_string_value(json_object_get(parameters, "token")));
     *user = (struct principal){ .kind = PRINCIPAL_ANONYMOUS };
     users_audit_token(users, &request->ip, matches);

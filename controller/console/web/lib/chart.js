@@ -8,6 +8,7 @@ const SPAN_MS_MIN = 30000;
 const HEIGHT = 168;
 const MARGIN = { top: 10, right: 6, bottom: 24, left: 72 };
 const GRID_LINES = 4;
+const GRID_STEPS = [1, 2, 3, 5, 10, 15, 20, 30, 50, 75, 100, 150, 200, 250, 400, 500];
 
 // Appends a point, and forgets those that no chart shows any more.
 export function remember(points, values) {
@@ -21,7 +22,7 @@ export function remember(points, values) {
 function gridStep(max, base) {
   const least = Math.max(max / GRID_LINES, 1);
   const unit = base ** Math.floor(Math.log(least) / Math.log(base));
-  return unit * [1, 2, 5, 10, 20, 50, 100, 200, 500, base].find((step) => step * unit >= least);
+  return unit * [...GRID_STEPS, base].find((step) => step * unit >= least);
 }
 
 function line(points, x, y) {

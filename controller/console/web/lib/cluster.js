@@ -1,6 +1,6 @@
 // How the parts of the cluster status look, wherever they are shown.
 import { h, link } from "./dom.js";
-import { bytes, duration, number, plural, sentence } from "./format.js";
+import { bytes, duration, number, sentence } from "./format.js";
 import { numberColumn, table, textColumn } from "./table.js";
 import { badge, meter, twoLines } from "./widgets.js";
 
@@ -28,7 +28,7 @@ export const diskColumn = {
 
 export function partitionBadge(partition) {
   if (partition.leader === null) return badge("No leader", "bad");
-  if (partition.verdict === "blocked") return badge("Blocked", "bad");
+  if (partition.verdict === "blocked") return badge("Blocked", "warn");
   return partition.verdict === "working" ? badge("Working", "warn") : badge("Healthy", "good");
 }
 
@@ -36,14 +36,19 @@ export function partitionBadge(partition) {
 export function topicBadge(topic) {
   if (topic.state === "deleting") return badge("Deleting");
   if (topic.leaderless) return badge(`${number(topic.leaderless)} without leader`, "bad");
-  if (topic.blocked) return badge(`${number(topic.blocked)} blocked`, "bad");
+  if (topic.blocked) return badge(`${number(topic.blocked)} blocked`, "warn");
   return topic.working ? badge(`${number(topic.working)} working`, "warn") : badge("Healthy", "good");
+}
+
+function replicaKind(replica, isLeader) {
+  if (isLeader) return "info";
+  return replica.state === "running" ? "plain" : "warn.absent";
 }
 
 export function replicaChips(partition) {
   return h("div.chips", partition.replicas.map((replica) => {
     const isLeader = replica.broker === partition.leader;
-    const kind = replica.problem ? "bad" : isLeader ? "info" : "plain";
+    const kind = replica.problem ? "bad" : replicaKind(replica, isLeader);
     const facts = [isLeader ? "leader" : replica.role, replica.state, replica.problem];
     return h(`span.chip.${kind}`, { title: facts.filter(Boolean).join(", ") }, replica.broker);
   }));
@@ -58,10 +63,10 @@ export function partitionProblem(partition) {
 }
 
 // update(status) shows the partitions that are not healthy. The status holds the most urgent ones.
-export function unhealthyTable() {
+export function unhealthyTable(pageSize) {
   const rows = table({
     empty: "All partitions are healthy.",
-    pageSize: 10,
+    pageSize,
     columns: [
       { ...textColumn("Topic", "topic"), cell: (p) => link(p.topic, "topics", p.topic, "partitions") },
       numberColumn("Partition", "partition"),
@@ -75,8 +80,10 @@ export function unhealthyTable() {
     const listed = status.topics.flatMap(({ topic, partitions }) =>
       partitions.map((partition) => ({ ...partition, topic })));
     const total = status.partitions_working + status.partitions_blocked;
-    remark.textContent = total > listed.length
-      ? `The ${listed.length} most urgent of ${plural(total, "partition")}` : "";
+    remark.textContent = [
+      total > 0 && status.partitions_leaderless === 0 && "All have a leader and serve clients.",
+      total > listed.length && `These are the ${listed.length} most urgent of ${number(total)}.`,
+    ].filter(Boolean).join(" ");
     rows.update(listed);
     return total;
   }

@@ -16,7 +16,7 @@ export const bytes = known((n) => {
 });
 
 export const byteRate = known((n) => `${bytes(n)}/s`);
-export const rate = known((n) => `${compact(n)}/s`);
+export const rate = known((n) => `${compact(n < 10 ? n : Math.round(n))}/s`);
 
 export const duration = known((ms) => {
   const units = [[86400000, "d"], [3600000, "h"], [60000, "min"], [1000, "s"], [1, "ms"]];

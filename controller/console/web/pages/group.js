@@ -1,7 +1,7 @@
 import { call } from "../lib/api.js";
 import { chart, remember } from "../lib/chart.js";
 import { address, fill, h, link, patch } from "../lib/dom.js";
-import { compact, number, plural, sentence, text } from "../lib/format.js";
+import { compact, number, plural, sentence } from "../lib/format.js";
 import {
   confirmDeletion, field, openDialog, optionalNumber, positionFields, select,
 } from "../lib/forms.js";
@@ -97,7 +97,7 @@ function render(view, { group: name }) {
       textColumn("Member", "member_id"),
       textColumn("Client", "client_id"),
       textColumn("Instance", "instance_id"),
-      textColumn("Host", "host"),
+      { ...textColumn("Host", "host"), format: (host) => host.replace(/^\//, "") },
       numberColumn("Partitions", "partitions"),
     ],
   });
@@ -131,7 +131,7 @@ function render(view, { group: name }) {
       Members: number(group.members.length),
       Partitions: [number(group.partitions.length), `of ${plural(topicsOf(group).length, "topic")}`],
       Protocol: [sentence(group.type), group.protocol],
-      Coordinator: `Broker ${text(group.coordinator)}`,
+      Coordinator: `Broker ${group.coordinator}`,
     });
     rebalance.textContent = group.last_rebalance ? `Last rebalance: ${group.last_rebalance}` : "";
     lag.update(remember(points, { lag: group.lag }));

@@ -36,7 +36,7 @@ function render(view) {
     ],
   });
   const ended = table({ empty: "No operation has ended yet.", columns: COLUMNS, pageSize: 10 });
-  const partitions = unhealthyTable();
+  const partitions = unhealthyTable(10);
   view.heading("Operations");
   view.append(summary.node, card("In progress", running.node),
     card("Partitions that are changing or blocked", partitions.node, partitions.remark),
@@ -44,7 +44,7 @@ function render(view) {
 
   view.poll(async (call) => {
     const status = await call("cluster");
-    const operations = status.operations ?? [];
+    const { operations } = status;
     const active = operations.filter((operation) => !hasEnded(operation));
     const limit = status.transfer_bytes_per_second;
     summary.update({

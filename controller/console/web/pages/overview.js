@@ -5,7 +5,7 @@ import { numberColumn, table, textColumn } from "../lib/table.js";
 import { clusterTraffic, pollTraffic, rateColumn, sum, trafficCharts } from "../lib/traffic.js";
 import { badge, card, figures, notice } from "../lib/widgets.js";
 
-const TOP_TOPICS = 5;
+const TOP_ROWS = 5;
 
 function healthBadge(status) {
   if (!status.problem) return badge("Healthy", "good");
@@ -19,7 +19,7 @@ function statusFigures(status) {
   return {
     Brokers: [number(connected(brokers)), `of ${brokers.length} online`],
     Controllers: [number(connected(status.controllers)), `of ${status.controllers.length} online`],
-    Topics: number(status.topic_count),
+    Topics: [number(status.topic_count), "with internal ones"],
     Partitions: [number(status.partitions_settled + unhealthy),
       unhealthy ? `${number(unhealthy)} not healthy` : "all healthy"],
   };
@@ -30,7 +30,7 @@ function busiest(topics) {
   return [...topics].filter(([topic]) => !topic.startsWith("__"))
     .map(([topic, numbers]) => ({ topic, ...numbers }))
     .sort((a, b) => load(b) - load(a) || b.size_bytes - a.size_bytes)
-    .slice(0, TOP_TOPICS);
+    .slice(0, TOP_ROWS);
 }
 
 function render(view) {
@@ -39,11 +39,11 @@ function render(view) {
   const problem = h("div");
   const summary = figures("Brokers", "Controllers", "Topics", "Partitions", "Data on disk");
   const charts = trafficCharts(clusterTraffic);
-  const unhealthy = unhealthyTable();
+  const unhealthy = unhealthyTable(TOP_ROWS);
   const unhealthyCard = card("Partitions that are not healthy", unhealthy.node, unhealthy.remark);
   const brokers = table({
     empty: "No broker has registered yet.",
-    pageSize: TOP_TOPICS,
+    pageSize: TOP_ROWS,
     columns: [
       { title: "Broker", value: (b) => b.node_id, format: (id) => `Broker ${id}` },
       { title: "State", cell: brokerBadge },

@@ -15,7 +15,10 @@ function inUnits({ name, value }) {
 }
 
 export function settingsTab(view, topic) {
-  const load = async (get) => list.update(await get("topic/settings", { args: [topic] }));
+  async function load(get) {
+    const settings = await get("topic/settings", { args: [topic] });
+    list.update(settings.sort((a, b) => (b.source === "topic") - (a.source === "topic")));
+  }
 
   async function change(options, done) {
     await call("topic/configure", { args: [topic], options });

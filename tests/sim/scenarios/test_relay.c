@@ -1,0 +1,198 @@
+/* Controller 1 relays requests of console users while the other nodes crash and the network is cut.
+ *
+ * Every request must get exactly one result, within its timeout. A user without permissions must
+ * never be served, whichever node leads and however many hops the request takes. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "common/base/feature_level.h"
+#include "common/base/rng.h"
+#include "controller/api/relay.h"
+#include "proto/gen/api.h"
+#include "proto/message_type.h"
+#include "proto/status_code.h"
+#include "tests/sim/cluster/flotilla_story.h"
+
+enum { NODES = 3, STEPS = 30, PER_STEP = 8, TIMEOUT_MS = 2000, SEEDS = 3 };
+
+struct sent {
+    struct relay_route route;
+    struct controller *origin;
+    const char *principal;
+    enum relay_target target;
+    int32_t broker_id;
+    int16_t api_key;
+    unsigned results;
+    enum status delivery;
+    enum status verdict; /* of the handler; both APIs begin their response with it */
+};
+
+static void on_result(struct relay_route *route, enum status result, struct piece body,
+                      const char *text)
+{
+    struct sent *a = CONTAINER_OF(route, struct sent, route);
+    struct reader reader = reader_of(body.slice);
+    a->results++;
+    a->delivery = result;
+    a->verdict = result == STATUS_OK ? status_of_code(read_int16(&reader)) : result;
+}
+
+static void start_in_process(void *arg)
+{
+    static const struct env_ip ip = { { [10] = 0xff, 0xff, 10, 0, 0, 9 } };
+    struct sent *a = arg;
+    bool is_for_leader = a->target == RELAY_TARGET_CONTROLLER_LEADER;
+    const struct message_type *type =
+        message_type_find(is_for_leader ? "cluster_status_request" : "topic_stats_request");
+    void *request = calloc(1, type->size_bytes);
+    struct writer w;
+    type->init(request);
+    writer_init(&w, NULL);
+    type->encode(&w, 0, request);
+    struct buf *encoded = writer_finish_buf(&w);
+    struct piece body = { encoded, buf_slice(encoded) };
+    if (a->api_key == 0) a->api_key = type->api_key;
+    a->route.cb = on_result;
+    relay_route_start(a->origin, &a->route,
+                      &(struct relay_request){ .principal = slice_of_text(a->principal),
+                                               .client_address = slice_of_text("10.0.0.9:1"),
+                                               .client_ip = slice_of(ip.bytes, sizeof ip.bytes),
+                                               .target = a->target,
+                                               .broker_id = a->broker_id,
+                                               .timeout_ms = TIMEOUT_MS,
+                                               .api_key = a->api_key,
+                                               .body = records_of(&body) });
+    assert_int_equal(a->results, 0);
+    buf_unref(encoded);
+    free(request);
+}
+
+static void start(struct flotilla *f, struct sent *a)
+{
+    a->origin = flotilla_controller(f, 1);
+    assert_true(sim_process_call(flotilla_process(f, CONTROLLER(1)), start_in_process, a));
+}
+
+static struct flotilla *begin_with_acls(uint64_t seed)
+{
+    struct flotilla_opts opts = {
+        .controllers = NODES,
+        .brokers = NODES,
+        .controller_sets = { "authorization=enforce", "super_users=User:root" },
+        .broker_sets = { "authorization=enforce", "super_users=User:root" },
+    };
+    struct flotilla *f = flotilla_new(seed, &opts);
+    flotilla_start_all(f);
+    flotilla_settle(f, 20000);
+    flotilla_run(f, 2000);
+    return f;
+}
+
+/* Any node but controller 1. */
+static int other_node(struct rng *rng)
+{
+    int n = 2 + (int)rng_below(rng, 2 * NODES - 1);
+    return n <= NODES ? CONTROLLER(n) : BROKER(n - NODES);
+}
+
+static void disturb(struct flotilla *f, struct rng *rng)
+{
+    int node = other_node(rng);
+    if (!flotilla_is_alive(f, node)) {
+        flotilla_start(f, node);
+        return;
+    }
+    switch (rng_below(rng, 4)) {
+    case 0: flotilla_kill(f, node, SIM_CRASH_LOSES_CACHE); break;
+    case 1: flotilla_stop(f, node); break;
+    case 2:
+        sim_cut(flotilla_process(f, CONTROLLER(1)), flotilla_process(f, node), SIM_BOTH_WAYS);
+        break;
+    default: sim_heal_all(flotilla_sim(f)); break;
+    }
+}
+
+static void run_with_faults(void *arg, uint64_t seed)
+{
+    struct rng rng = { seed };
+    struct flotilla *f = begin_with_acls(seed);
+    struct sent *attempts = calloc(PER_STEP, sizeof *attempts);
+    unsigned served = 0, denied = 0, undelivered = 0;
+    for (int step = 0; step < STEPS; step++) {
+        for (int i = 0; i < PER_STEP; i++) {
+            attempts[i] = (struct sent){ .principal = i % 2 == 0 ? "User:root" : "User:guest",
+                                         .target = (enum relay_target)(1 + rng_below(&rng, 3)),
+                                         .broker_id = 1 + (int32_t)rng_below(&rng, NODES) };
+            start(f, &attempts[i]);
+        }
+        if (step > 0) disturb(f, &rng);
+        flotilla_run(f, TIMEOUT_MS + 100);
+        for (int i = 0; i < PER_STEP; i++) {
+            WANT(f, attempts[i].results == 1);
+            WANT(f, attempts[i].verdict != (i % 2 == 0 ? STATUS_DENIED : STATUS_OK));
+            served += attempts[i].verdict == STATUS_OK;
+            denied += attempts[i].verdict == STATUS_DENIED;
+            undelivered += attempts[i].delivery != STATUS_OK;
+        }
+    }
+    WANT(f, served > 0 && denied > 0 && undelivered > 0);
+    flotilla_free(f);
+    free(attempts);
+}
+
+static void each_request_gets_one_result_and_only_its_users_permissions(void **state)
+{
+    sim_for_seeds(1, SEEDS, run_with_faults, NULL);
+}
+
+static void a_relayed_request_cannot_act_as_a_node(void **state)
+{
+    static struct sent attempts[] = {
+        { .principal = "Node:broker/1", .target = RELAY_TARGET_ANY_BROKER },
+        { .principal = "Admin:root", .target = RELAY_TARGET_CONTROLLER_LEADER },
+        { .principal = "User:root", .target = RELAY_TARGET_ANY_BROKER, .api_key = API_RELAY },
+        { .principal = "User:root",
+          .target = RELAY_TARGET_CONTROLLER_LEADER,
+          .api_key = API_BROKER_REGISTER },
+    };
+    struct flotilla *f = begin_with_acls(1);
+    for (size_t i = 0; i < sizeof attempts / sizeof *attempts; i++) {
+        start(f, &attempts[i]);
+        flotilla_run(f, 500);
+        WANT(f, attempts[i].results == 1);
+        assert_int_equal(attempts[i].delivery, i < 2 ? STATUS_INVALID : STATUS_UNSUPPORTED_VERSION);
+    }
+    flotilla_free(f);
+}
+
+/* An older program would close the link on which it got a Relay request. */
+static void nothing_is_relayed_below_feature_level_2(void **state)
+{
+    struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
+    struct sent sent = { .principal = "User:root", .target = RELAY_TARGET_ANY_BROKER };
+    for (int n = 1; n <= 3; n++) flotilla_start(f, CONTROLLER(n));
+    flotilla_controller(f, 3)->node.identity.feature_level_max = FEATURE_LEVEL_1;
+    flotilla_start(f, BROKER(1));
+    flotilla_settle(f, 20000);
+    start(f, &sent);
+    flotilla_run(f, 500);
+    assert_int_equal(sent.delivery, STATUS_UNSUPPORTED_VERSION);
+    assert_non_null(strstr(sent.route.err.text, "flotilla cluster upgrade --finalize"));
+    flotilla_free(f);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_request_gets_one_result_and_only_its_users_permissions),
+        cmocka_unit_test(a_relayed_request_cannot_act_as_a_node),
+        cmocka_unit_test(nothing_is_relayed_below_feature_level_2),
+    };
+    cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
