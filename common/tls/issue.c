@@ -82,8 +82,9 @@ static struct small_file take_text(BIO *bio)
 {
     char *at = NULL;
     size_t n = (size_t)BIO_get_mem_data(bio, &at);
-    struct small_file file = { .text = strndup(at, n), .size_bytes = n };
+    struct small_file file = { .text = calloc(1, n + 1), .size_bytes = n };
     must(file.text != NULL);
+    memcpy(file.text, at, n);
     BIO_free(bio);
     return file;
 }

@@ -33,6 +33,7 @@ bool certs_open(struct cli *cli)
     const char *directory = path_option(cli, "certs", "FLOTILLA_CERTS");
     const char *ca = path_option(cli, "ca", "FLOTILLA_CA");
     struct err err;
+    if (cli->opts->relay != NULL) return true; /* a relayed command opens no connection or file */
     if (cli->tls != NULL || (directory == NULL && ca == NULL)) return true;
     if ((directory != NULL && strlen(directory) > PATH_BYTES_MAX) ||
         (ca != NULL && strlen(ca) > PATH_BYTES_MAX)) {
