@@ -76,7 +76,7 @@ def run(options: argparse.Namespace, stopping: threading.Event) -> None:
     producer = Producer({
         "bootstrap.servers": options.bootstrap,
         "transactional.id": options.id,
-        "transaction.timeout.ms": 10000,  # how long a crashed copy can block the output's consumers
+        "transaction.timeout.ms": options.timeout_ms,  # how long a crashed copy can block the output's consumers
         "linger.ms": 0,
     })
     # This aborts the transaction of an earlier copy with the same id, and fences that copy.
@@ -108,6 +108,7 @@ def main() -> None:
     parser.add_argument("--group", default="exactly-once", help="the consumer group (default: %(default)s)")
     parser.add_argument("--id", default="exactly-once-1", help="this copy's transactional id (default: %(default)s)")
     parser.add_argument("--batch", type=int, default=100, help="most records per transaction (default: %(default)s)")
+    parser.add_argument("--timeout-ms", type=int, default=10000, help="of a transaction (default: %(default)s)")
     options = parser.parse_args()
     stopping = threading.Event()
     for number in (signal.SIGINT, signal.SIGTERM):

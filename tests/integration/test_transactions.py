@@ -108,7 +108,7 @@ def test_the_example_copies_each_committed_record_once(cluster):
     for value, commit in ((b"hello", True), (b"aborted", False), (b"world", True)):
         assert (writer.produce("words", value), writer.end(commit)) == (0, 0)
     command = [sys.executable, "-B", ROOT / "examples/exactly_once.py", "words", "shouts"]
-    with subprocess.Popen([*command, "--bootstrap", cluster.bootstrap]) as example:
+    with subprocess.Popen([*command, "--bootstrap", cluster.bootstrap, "--timeout-ms", "600000"]) as example:
         try:
             eventually("both records are copied", lambda: consume(cluster, "shouts") == ["HELLO", "WORLD"], PATIENCE_S)
         finally:
