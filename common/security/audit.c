@@ -361,10 +361,19 @@ enum status audit_open_file(struct audit *a, const char *path, const char *node,
     snprintf(a->node, sizeof a->node, "%s", node);
     a->path = strdup(path);
     ASSERT(a->path != NULL);
+    char byte;
+    size_t got;
     enum status s = open_file(a);
-    if (s == STATUS_OK) return s;
-    env_failure_explain(a->env, s, path, err);
+    if (s != STATUS_OK) {
+        env_failure_explain(a->env, s, path, err);
+    } else {
+        s = env_file_read(a->file, &byte, 1, 0, &got); /* fails for a pipe or a terminal */
+        if (s == STATUS_OK) return s;
+        err_set(err, "cannot read %s: %s; it must be a regular file", path,
+                env_failure_reason(a->env, s));
+    }
     err_wrap(err, "audit_file");
+    close_file(a);
     free(a->path);
     a->path = NULL;
     return s;

@@ -4,6 +4,7 @@ import base64
 import contextlib
 import hmac
 import json
+import os
 import signal
 import subprocess
 import time
@@ -11,7 +12,7 @@ import time
 import confluent_kafka
 import kafka
 import pytest
-from cluster import HOST, build_bin, eventually
+from cluster import HOST, TestCluster, build_bin, eventually
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 from doc_pages import code_blocks
@@ -254,6 +255,17 @@ def test_authentication_page(cluster, tmp_path):
         page.run("flotilla user create", prelude=f"cd {tmp_path}")
         assert "orders" in page.run("--password-file", prelude=f"cd {tmp_path}")
         assert '"orders"' in page.run("kcat", prelude=f"cd {tmp_path}")
+
+
+@pytest.mark.parametrize(("name", "reason"), [("missing/audit.log", "not found"), ("pipe", "must be a regular file")])
+def test_unusable_audit_file_prevents_startup(tmp_path, name, reason):
+    os.mkfifo(tmp_path / "pipe")
+    cluster = TestCluster(tmp_path / "cluster", 1, 1, settings=[f"audit_file={tmp_path / name}"])
+    broker = cluster["broker1"]
+    broker.start()
+    broker.wait_gone(120)
+    assert broker.child.wait() == 1
+    assert reason in broker.log.read_text() and str(tmp_path / name) in broker.log.read_text()
 
 
 def test_audit_log_page(cluster):

@@ -105,7 +105,7 @@ static void key_set_without_a_usable_signing_key_is_refused(void **state)
         "{\"keys\":[]}",
         "{\"keys\":[{\"kty\":\"oct\",\"k\":\"c2VjcmV0\"}]}",
         "{\"keys\":[{\"kty\":\"RSA\",\"n\":\"AQAB\",\"e\":\"AQAB\"}]}",
-        "{\"keys\":[{\"use\":\"enc\"," SIGNER_POINT "}]}",
+        ("{\"keys\":[{\"use\":\"enc\"," SIGNER_POINT "}]}"),
         "{\"keys\":[{\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"AA\",\"y\":\"AA\"}]}",
     };
     struct jwks *keys;

@@ -47,7 +47,7 @@ static void address_matches_in_any_spelling_before_the_default(void **state)
 {
     struct quota_table *t = quota_table_new();
     struct env_ip ip;
-    double rate;
+    double rate = 0;
     quota_table_set(t, &(struct quota_entity){ .ip = NAMED("0:0::1") },
                     QUOTA_CONNECTION_CREATION_RATE, 5);
     quota_table_set(t, &(struct quota_entity){ .ip = DEFAULT }, QUOTA_CONNECTION_CREATION_RATE, 9);
