@@ -97,6 +97,9 @@ static int plan_parse(struct cli *cli, struct plan *plan)
         { "for-user", SECURE_PEER_USER },
     };
     int failed = CLI_DONE;
+    if (args_has(cli->args, "user"))
+        failed = cli_fail(cli, CLI_USAGE,
+                          "--user logs in to a cluster; to issue a certificate, use --for-user");
     *plan = (struct plan){ .entries = arena_alloc(&cli->arena, (cli->args->options_n + 1) *
                                                                    sizeof *plan->entries) };
     for (size_t k = 0; k < sizeof kinds / sizeof *kinds; k++) {

@@ -79,8 +79,9 @@ def test_nothing_is_overwritten_without_renew(certs):
         ["--broker", "4294967297=b1"],
         ["--broker", "1=a b"],
         ["--broker", "1=a", "--broker", "1=b"],
-        ["--user", "../alice"],
+        ["--for-user", "../alice"],
         ["--admin", "a/b"],
+        ["--user", "alice"],
     ],
 )
 def test_invalid_identity_is_a_usage_error_and_writes_nothing(tmp_path, words):
