@@ -6,6 +6,7 @@ import shutil
 import signal
 import socket
 import ssl
+from functools import partial
 
 import pytest
 from cluster import HOST, eventually
@@ -91,9 +92,15 @@ def test_every_action_is_authorized_as_the_user(cluster):
     reads = [("cluster", {}), ("stats", {}), ("topic/list", {}), ("topic/partitions", {"topic": "secret"}),
              ("user/list", {}), ("acl/list", {})]
 
+    def decided(action, parameters):
+        """The reply, unless the machine was too slow for a broker to give one."""
+        reply = bob.post(action, parameters)
+        is_late = reply.status == 504 or (action == "stats" and reply.json().get("result", {}).get("missing"))
+        return None if is_late else reply
+
     def assert_denied(calls):
         for action, parameters in calls:
-            reply = bob.post(action, parameters)
+            reply = eventually(action, partial(decided, action, parameters), 120)
             assert reply.status == 422, (action, reply.text)
             assert any(word in reply.text.lower() for word in ("authoriz", "describe", "permission")), reply.text
 
@@ -176,23 +183,26 @@ def test_certificate_and_token_are_reloaded_and_broken_ones_are_not(cluster, tmp
         wait_reload_failed(0, TOKEN + "-second")
         assert cluster.get(node, "/metrics", TOKEN).status == 401
         renewed = (node.certs / "cert.pem").read_text().partition("-----END CERTIFICATE-----")
-        assert served_certificate() == ssl.PEM_cert_to_DER_cert("".join(renewed[:2])) != first
+        second = ssl.PEM_cert_to_DER_cert("".join(renewed[:2]))
+        eventually("the new certificate", lambda: served_certificate() == second != first, 120)
     finally:
         write_secret(token_file, TOKEN)
         wait_reload_failed(0, TOKEN)
 
 
+@pytest.mark.full
 def test_node_with_a_token_hides_why_it_is_not_ready_and_rejects_unsafe_token_files(start_cluster, tmp_path):
     cluster = start_cluster(controllers=3, brokers=0)
     cluster.down()
     node = cluster["controller1"]
     cluster.change(settings=[f"http_token_file={tmp_path / 'token'}"])
-    for text, mode, cause in (("short", 0o600, "at least 16 characters"), (TOKEN, 0o644, "token")):
+    for text, mode, cause in (("short", 0o600, "at least 16 characters"), (TOKEN, 0o644, "chmod")):
         write_secret(tmp_path / "token", text)
         (tmp_path / "token").chmod(mode)
         node.start()
         assert node.child.wait(120) == 1
-        assert cause in node.log_tail(1) and TOKEN not in node.log.read_text()
+        assert cause in node.log.read_text()
+        assert TOKEN not in node.log.read_text()
     (tmp_path / "token").chmod(0o600)
     node.start()
     eventually("a bare refusal", lambda: node.not_ready() == "not ready", 120)

@@ -5,7 +5,13 @@ import json
 import ssl
 from dataclasses import dataclass
 from email.message import Message
+from http import HTTPStatus
 from typing import Any
+
+# The console gives these a few seconds, which an overloaded machine can exceed.
+READS = {"cluster", "stats", "topic/list", "topic/partitions", "record/read", "group/list", "group/describe",
+         "user/list", "acl/list"}
+READ_RETRIES = 10
 
 
 @dataclass
@@ -67,5 +73,8 @@ class ConsoleClient:
     def call(self, action: str, **parameters: Any) -> Any:
         """The result of an action that must succeed."""
         reply = self.post(action, parameters)
+        for _ in range(READ_RETRIES if action in READS else 0):
+            if reply.status == HTTPStatus.GATEWAY_TIMEOUT:
+                reply = self.post(action, parameters)
         assert reply.status == 200, f"{action}: {reply.status} {reply.text}"
         return reply.json()["result"]

@@ -18,7 +18,8 @@ function progress(operation) {
 const COLUMNS = [
   {
     title: "Operation",
-    cell: (o) => twoLines(sentence(o.description) + (o.is_automatic ? " (automatic)" : ""), o.detail),
+    cell: (o) => twoLines(sentence(o.description) + (o.is_automatic ? " (automatic)" : ""),
+      o.detail && sentence(o.detail)),
   },
   { title: "State", cell: (o) => badge(sentence(o.state), TONES[o.state]) },
   { title: "Started", value: (o) => o.started_ms, format: (ms) => dateTime(ms).slice(0, 19) },
