@@ -21,7 +21,7 @@ static const struct principal anonymous;
 
 /* The broker's truth about one partition, and what a reader has understood of it. */
 struct part {
-    int64_t high_watermark, log_start_offset;
+    int64_t high_watermark, last_stable_offset, log_start_offset;
     int16_t error;
     int64_t offset; /* the reader's */
     bool is_wanted, is_said;
@@ -100,6 +100,7 @@ static struct fetch_response answer_to(struct reader_of_parts *r, const struct f
             x->index = t->partitions.at[j].index;
             x->error_code = p->error;
             x->high_watermark = p->error != 0 ? -1 : p->high_watermark;
+            x->last_stable_offset = p->error != 0 ? -1 : p->last_stable_offset;
             x->log_start_offset = p->error != 0 ? -1 : p->log_start_offset;
             bool has_more = p->error == 0 && p->offset < p->high_watermark;
             x->records = (struct records){ .at = &record, .n = has_more && !is_full };
@@ -165,6 +166,9 @@ static void once_all_is_told_nothing_is_said(void **state)
     assert_int_equal(fetch(&r), KAFKA_NONE);
     assert_int_equal(r.answered, 1);
     assert_int_equal(r.parts[5].offset, 1);
+    r.parts[5].last_stable_offset = 1;
+    assert_int_equal(fetch(&r), KAFKA_NONE);
+    assert_int_equal(r.answered, 1);
     fetch_sessions_free(r.sessions);
 }
 
