@@ -37,6 +37,11 @@ static struct metrics *metrics_of(void *self)
     return ((struct broker *)self)->node.metrics;
 }
 
+static struct diagnostics *diagnostics_of(void *self)
+{
+    return &((struct broker *)self)->node.diagnostics;
+}
+
 int main(int argc, char **argv)
 {
     static const struct program program = {
@@ -46,6 +51,7 @@ int main(int argc, char **argv)
         .free = free_broker,
         .is_ready = is_ready,
         .metrics = metrics_of,
+        .diagnostics = diagnostics_of,
         .reload = reload,
     };
     return program_main(&program, argc, argv, environ);

@@ -46,6 +46,11 @@ static bool is_ready(void *self, char reason[256])
     return controller_is_ready(self, reason);
 }
 
+static struct diagnostics *diagnostics_of(void *self)
+{
+    return &((struct controller *)self)->node.diagnostics;
+}
+
 static struct metrics *metrics_of(void *self)
 {
     return ((struct controller *)self)->node.metrics;
@@ -94,6 +99,7 @@ int main(int argc, char **argv)
         .is_ready = is_ready,
         .site = site_of,
         .metrics = metrics_of,
+        .diagnostics = diagnostics_of,
         .reload = reload,
         .recover = recover,
         .recover_free = free_recovery,

@@ -2,6 +2,7 @@
 
 #include "broker/handlers/handlers.h"
 #include "common/node/node.h"
+#include "common/node/node_inspect.h"
 #include "common/rpc/gate.h"
 #include "common/rpc/relayed.h"
 #include "proto/gen/api.h"
@@ -95,6 +96,7 @@ const struct api_row broker_api_table[] = {
           "DescribeConfigs on Cluster"),
     KAFKA(API_DESCRIBE_TOPIC_PARTITIONS, API_METADATA_READ, handle_describe_topic_partitions,
           "Describe on Topic (filter)"),
+    KAFKA(API_CONTROLLER_DISCOVER, API_METADATA_READ, handle_controller_discover, "Authentication"),
     { API_START_PARTITION_RAFT_GROUP, API_CONTROLLER, LISTENER_CONTROL, "start_raft_group",
       handle_start_raft_group, refuse_start, "A controller" },
     { API_STOP_PARTITION_RAFT_GROUP, API_CONTROLLER, LISTENER_CONTROL, "stop_raft_group",
@@ -109,12 +111,17 @@ const struct api_row broker_api_table[] = {
       node_handle_read_entries, NULL, "A broker" },
     { API_CHANGE_REPLICA, API_CONTROLLER, LISTENER_CONTROL, "change_replica", handle_change_replica,
       refuse_change, "A controller" },
+    KAFKA(API_CLUSTER_STATUS, API_METADATA_READ, handle_cluster_status, "Describe on Cluster"),
     { API_LEADER_CALLS, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle_leader_calls, NULL,
       "A broker" },
     { API_RELAY, API_CONTROLLER, LISTENER_CONTROL, "relay", handle_relay, refuse_relay,
       "A controller" },
     { API_TOPIC_STATS, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_topic_stats,
       refuse_topic_stats, "Describe on Cluster" },
+    KAFKA(API_DESCRIBE_NODE, API_METADATA_READ, node_handle_describe_node,
+          "Alter on Cluster; Describe on Cluster for connections"),
+    KAFKA(API_LOG_LEVEL, API_METADATA_WRITE, node_handle_log_level,
+          "AlterConfigs on Cluster; DescribeConfigs on Cluster to read"),
     { API_GET_CACHED_METADATA, API_CONTROLLER, LISTENER_CONTROL, "get_cached_metadata",
       handle_get_cached_metadata, NULL, "A controller" },
 };

@@ -24,6 +24,7 @@ static const int16_t apis_of_level_2[] = {
  * its connection, and a missing API is fatal to it, whereas these APIs fail with retriable errors. */
 static bool is_advertised(const struct api *api, int32_t level)
 {
+    if (api->key >= API_CONTROLLER_DISCOVER) return false; /* not part of the Kafka protocol */
     for (size_t i = 0; i < sizeof apis_of_level_2 / sizeof *apis_of_level_2; i++)
         if (apis_of_level_2[i] == api->key) return level != FEATURE_LEVEL_1;
     return true;

@@ -22,6 +22,22 @@ const char *trace_level_name(enum trace_level level)
     return names[level];
 }
 
+const char *trace_level_word(enum trace_level level)
+{
+    static const char *const words[] = { "debug", "info", "warn", "error" };
+    return words[level];
+}
+
+void trace_set_level(struct trace *t, enum trace_level level)
+{
+    char line[64];
+    if (level == t->level_min) return;
+    snprintf(line, sizeof line, "log level changed from=%s to=%s", trace_level_word(t->level_min),
+             trace_level_word(level));
+    t->level_min = level;
+    t->write(t, TRACE_INFO, line);
+}
+
 bool trace_ration_take(struct trace_ration *r, uint64_t now_us, char left_out[TRACE_LEFT_OUT_SIZE])
 {
     uint64_t second = now_us / 1000000, gained = second - r->second;

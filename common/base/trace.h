@@ -12,9 +12,10 @@
 #include "common/base/slice.h"
 
 enum trace_level { TRACE_DEBUG, TRACE_INFO, TRACE_WARN, TRACE_ERROR };
+enum trace_format { TRACE_FORMAT_TEXT, TRACE_FORMAT_JSON };
 
 struct trace {
-    enum trace_level level_min;
+    _Atomic(enum trace_level) level_min; /* changes at run time, while other threads log */
     void (*write)(struct trace *t, enum trace_level level, const char *line);
 };
 
@@ -28,7 +29,10 @@ __attribute__((format(printf, 3, 4))) void trace_line(struct trace *t, enum trac
 #define TRACE_WARN(t, ...) trace_line(t, TRACE_WARN, __VA_ARGS__)
 #define TRACE_ERROR(t, ...) trace_line(t, TRACE_ERROR, __VA_ARGS__)
 
-const char *trace_level_name(enum trace_level level);
+const char *trace_level_name(enum trace_level level); /* "WARN" */
+const char *trace_level_word(enum trace_level level); /* "warn", as in the configuration */
+/* Changes the level, and logs the change whatever the level is. */
+void trace_set_level(struct trace *t, enum trace_level level);
 
 /* For lines that strangers cause, so that a flood of attempts is no flood of lines: 20 at once, then
  * one a second. Zero is a full one. */

@@ -83,6 +83,7 @@ struct config_broker {
     bool insecure;
     struct config_address http;
     enum trace_level log_level;
+    enum trace_format log_format;
     enum config_sync sync;
     int64_t election_timeout_ms;
     int64_t replica_lag_max_ms;
@@ -127,6 +128,7 @@ struct config_controller {
     bool insecure;
     struct config_address http;
     enum trace_level log_level;
+    enum trace_format log_format;
     enum config_sync sync;
     int64_t election_timeout_ms;
     int64_t memory_bytes;
@@ -170,7 +172,8 @@ const struct config_controller *config_controller(const struct config *c);
 const struct config_security *config_security(const struct config *c);
 
 /* Copies the options that can change while a process runs: `allow`, `tls`, `authorization`,
- * `deny_principals`, and the paths of the certificates of TLS listeners and of the HTTP server. */
+ * `deny_principals`, `log_level`, and the paths of the certificates of TLS listeners and of the HTTP
+ * server. */
 void config_reload(struct config *running, const struct config *fresh);
 /* The key of an option whose value differs, or NULL. Any difference between listeners is reported as
  * "listeners". */

@@ -30,6 +30,7 @@
 #define DAYS(n) (24 * 60 * MINUTES(n))
 
 static const char *const level_names[] = { "debug", "info", "warn", "error", NULL };
+static const char *const log_format_names[] = { "text", "json", NULL };
 static const char *const sync_names[] = { "auto", "file", "filesystem", NULL };
 static const char *const kind_names[] = { "kafka", "control", NULL };
 static const char *const cluster_tls_names[] = { "off", "accept", "dial", "require", NULL };
@@ -212,7 +213,11 @@ const struct config_option config_options[] = {
       .help =
           "Comma-separated host names under which browsers may reach the console, besides localhost and the hosts of http and advertised." },
     { "log_level", CONFIG_ENUM, .names = level_names, .preset = "info", OF_BOTH(log_level),
-      .help = "Lowest severity of the log lines that are written to standard error." },
+      .help = "Lowest severity of the log lines that are written to standard error. SIGHUP and "
+              "flotilla cluster log-level change it at run time." },
+    { "log_format", CONFIG_ENUM, .names = log_format_names, .preset = "text", OF_BOTH(log_format),
+      .help = "Format of the log. With json, each line is an object with time, level, message "
+              "and fields." },
 
     { "sync", CONFIG_ENUM, .names = sync_names, .preset = "auto", OF_BOTH(sync),
       .help = "How writes to several files are made durable. file calls fdatasync for each "

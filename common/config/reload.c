@@ -28,11 +28,13 @@ void config_reload(struct config *running, const struct config *fresh)
     if (running->program == CONFIG_CONTROLLER) {
         reload_shared(&running->values.controller.security, config_security(fresh));
         running->values.controller.allow = fresh->values.controller.allow;
+        running->values.controller.log_level = fresh->values.controller.log_level;
         return;
     }
     struct config_broker *b = &running->values.broker;
     reload_shared(&b->security, config_security(fresh));
     b->allow = fresh->values.broker.allow;
+    b->log_level = fresh->values.broker.log_level;
     for (size_t i = 0; i < b->listeners.count; i++)
         reload_listener(&b->listeners.item[i], &fresh->values.broker.listeners);
 }

@@ -16,6 +16,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
+#include "common/base/log_line.h"
 #include "common/env/env_uv_loop.h"
 
 enum { EXIT_FATAL = 70 /* EX_SOFTWARE */, ALARM_OFF_MS = -1 };
@@ -39,40 +40,35 @@ static bool is_line_taken(struct env_uv *u)
  * room for one line may have none for two. */
 static void write_line(struct env_uv *u, const char *line, size_t n)
 {
-    char with_gap[TRACE_LINE_SIZE + 128];
     if (!is_line_taken(u)) return;
-    if (u->lines_left_out > 0) {
-        n = (size_t)snprintf(with_gap, sizeof with_gap, "%.*s dropped_lines=%llu\n", (int)n - 1,
-                             line, (unsigned long long)u->lines_left_out);
-        line = with_gap;
-    }
     u->lines_left_out = 0;
     ssize_t written = write(u->trace_fd, line, n);
     (void)written; /* nobody left to tell */
-}
-
-static bool is_control_character(char c)
-{
-    return (unsigned char)c < ' ' || c == '\x7f';
 }
 
 static void on_trace(struct trace *t, enum trace_level level, const char *text)
 {
     struct env_uv *u = CONTAINER_OF(t, struct env_uv, trace);
     struct timespec now;
-    struct tm utc;
-    char line[TRACE_LINE_SIZE + 64];
+    char bytes[LOG_LINE_SIZE];
     clock_gettime(CLOCK_REALTIME, &now);
-    gmtime_r(&now.tv_sec, &utc);
-    size_t n = strftime(line, sizeof line, "%Y-%m-%dT%H:%M:%S", &utc);
-    n += (size_t)snprintf(line + n, sizeof line - n, ".%03dZ [%s] ", (int)(now.tv_nsec / 1000000),
-                          trace_level_name(level));
-    for (; *text != '\0' && n < sizeof line - 1; text++)
-        line[n++] = is_control_character(*text) ? ' ' : *text; /* one decision, one line */
-    line[n++] = '\n';
+    struct log_line line = { .wall_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000,
+                             .level = level,
+                             .text = text };
+    size_t n = log_line_format(&line, TRACE_FORMAT_TEXT, bytes);
     uv_mutex_lock(&u->trace_mutex);
-    write_line(u, line, n);
+    log_history_add(&u->history, slice_of(bytes, n));
+    line.dropped_lines = u->lines_left_out;
+    write_line(u, bytes, log_line_format(&line, u->trace_format, bytes));
     uv_mutex_unlock(&u->trace_mutex);
+}
+
+char *env_uv_recent_log(struct env_uv *u)
+{
+    uv_mutex_lock(&u->trace_mutex);
+    char *text = log_history_text(&u->history);
+    uv_mutex_unlock(&u->trace_mutex);
+    return text;
 }
 
 /* ---- time, chance, the end ---- */
@@ -340,6 +336,7 @@ struct env_uv *env_uv_new(const struct env_uv_opts *opts)
     ASSERT(uv_mutex_init(&u->trace_mutex) == 0);
     u->trace = (struct trace){ .level_min = opts->trace_level_min, .write = on_trace };
     u->trace_fd = opts->trace_fd == 0 ? STDERR_FILENO : opts->trace_fd;
+    u->trace_format = opts->trace_format;
     u->on_signal = opts->on_signal;
     u->reload = opts->on_hangup;
     u->on_signal_arg = opts->arg;
@@ -405,6 +402,7 @@ void env_uv_free(struct env_uv *u)
     env_uv_names_forget(u);
     env_close(&u->env);
     uv_mutex_destroy(&u->trace_mutex);
+    log_history_close(&u->history);
     free(u);
 }
 

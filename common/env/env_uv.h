@@ -14,6 +14,7 @@ struct env_uv;
 
 struct env_uv_opts {
     enum trace_level trace_level_min;
+    enum trace_format trace_format;
     int trace_fd; /* 0 = stderr */
     /* SIGTERM and SIGINT, count 1, 2, ...: the first asks for an orderly end, the second for one at
      * once. NULL: the signals keep their default. SIGPIPE is ignored in any case. */
@@ -37,6 +38,9 @@ struct env *env_uv_env(struct env_uv *u);
 /* Runs until env_uv_stop, which may be called before. */
 void env_uv_run(struct env_uv *u);
 void env_uv_stop(struct env_uv *u);
+
+/* The latest log lines, from malloc. */
+char *env_uv_recent_log(struct env_uv *u);
 
 /* For metrics. */
 uint64_t env_uv_descriptors_open(void); /* of this process */

@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <uv.h>
 
+#include "common/base/log_history.h"
 #include "common/env/env.h"
 #include "common/env/env_uv.h"
 
@@ -47,7 +48,9 @@ struct env_uv {
     uv_loop_t loop;
     struct trace trace;
     int trace_fd;
-    uv_mutex_t trace_mutex;  /* of the next */
+    enum trace_format trace_format;
+    uv_mutex_t trace_mutex; /* of the next two */
+    struct log_history history;
     uint64_t lines_left_out; /* since the last that was taken */
 
     uv_prepare_t prepare;

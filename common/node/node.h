@@ -11,6 +11,7 @@
 #ifndef FLOTILLA_NODE_NODE_H
 #define FLOTILLA_NODE_NODE_H
 
+#include "common/base/diagnostics.h"
 #include "common/identity/identity.h"
 #include "common/identity/reserve.h"
 #include "common/raft/host.h"
@@ -69,6 +70,7 @@ struct node {
     struct host *host;
     struct mesh *mesh;
     struct service *service;
+    struct diagnostics diagnostics;
     /* private */
     const struct node_program *program;
     void *owner;

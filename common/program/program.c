@@ -147,6 +147,16 @@ static enum status http_begin(struct running *r, const struct config *config, st
     return http_open(&opts, &r->http, err);
 }
 
+static char *configuration_text(void *arg)
+{
+    return config_print(((struct running *)arg)->command_line.config);
+}
+
+static char *recent_log(void *arg)
+{
+    return env_uv_recent_log(((struct running *)arg)->uv);
+}
+
 static int run(struct running *r, const struct config *config)
 {
     struct err err = { { 0 } };
@@ -167,6 +177,7 @@ static int run(struct running *r, const struct config *config)
                 : "");
         _exit(1); /* nothing was answered or promised yet */
     }
+    *r->program->diagnostics(r->self) = (struct diagnostics){ configuration_text, recent_log, r };
     env_timer_start(r->env, &r->memory_timer, MEMORY_LOOK_MS, on_memory_timer);
     r->notifier = notifier_new(&(struct notifier_opts){
         .env = r->env, .socket_name = getenv("NOTIFY_SOCKET"), .is_ready = is_ready, .owner = r });
@@ -240,7 +251,11 @@ int program_main(const struct program *program, int argc, char *const *argv,
     struct running r = { .program = program };
     enum trace_level level = program->which == CONFIG_BROKER ? config_broker(config)->log_level
                                                              : config_controller(config)->log_level;
+    enum trace_format format = program->which == CONFIG_BROKER
+                                   ? config_broker(config)->log_format
+                                   : config_controller(config)->log_format;
     r.uv = env_uv_new(&(struct env_uv_opts){ .trace_level_min = level,
+                                             .trace_format = format,
                                              .on_signal = on_signal,
                                              .arg = &r,
                                              .on_hangup = on_hangup,

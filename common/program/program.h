@@ -10,6 +10,7 @@
 #ifndef FLOTILLA_PROGRAM_PROGRAM_H
 #define FLOTILLA_PROGRAM_PROGRAM_H
 
+#include "common/base/diagnostics.h"
 #include "common/base/metrics.h"
 #include "common/config/arguments.h"
 #include "common/config/config.h"
@@ -26,6 +27,7 @@ struct program {
     bool (*is_ready)(void *self, char reason[256]);
     struct http_site *(*site)(void *self); /* may be NULL, and may return NULL */
     struct metrics *(*metrics)(void *self);
+    struct diagnostics *(*diagnostics)(void *self);
     /* Called on SIGHUP, after config_reload has updated the configuration given to `open`, and when
      * certificates have changed. It is also called if the new configuration was rejected, so that log
      * files are reopened. */

@@ -98,6 +98,9 @@ static void apply(struct reloader *r)
                     (int)strcspn(r->error, "\n"), r->error);
     } else {
         config_reload(r->opts.config, r->fresh);
+        trace_set_level(trace, r->opts.program == CONFIG_BROKER
+                                   ? config_broker(r->fresh)->log_level
+                                   : config_controller(r->fresh)->log_level);
         const char *key = config_first_difference(r->opts.config, r->fresh);
         if (key != NULL)
             TRACE_WARN(trace, "a changed option takes effect only after a restart key=%s", key);

@@ -177,6 +177,7 @@ static void on_open(void *owner, struct connection *c)
     caller->listener = connection_listener(c);
     caller->ip = *connection_ip(c);
     caller->serial = ++sl->service->last_caller_serial;
+    caller->opened_us = env_now_us(sl->service->opts.env);
     snprintf(caller->address, sizeof caller->address, "%s", connection_peer(c));
     caller->secure = *secure_peer_of(connection_stream(c));
     connection_set_user(c, caller);
@@ -342,6 +343,17 @@ static bool may_overlap(void *owner, struct connection *c, int16_t api_key)
     return api_key == caller->last_api_key && is_ordered_by_log(api_key);
 }
 
+static void note_request(struct caller *caller, const struct request *r)
+{
+    struct slice id = r->header.client_id;
+    caller->last_api_key = r->header.api_key;
+    caller->requests++;
+    caller->request_bytes += r->frame.slice.n;
+    if (caller->client_id[0] == '\0' && id.n > 0)
+        snprintf(caller->client_id, sizeof caller->client_id, "%.*s", (int)id.n,
+                 (const char *)id.at);
+}
+
 static void on_frame(void *owner, struct connection *c, struct reply_slot *take_slot,
                      struct piece take_frame)
 {
@@ -358,7 +370,7 @@ static void on_frame(void *owner, struct connection *c, struct reply_slot *take_
         request_hang_up(r, "malformed request header");
         return;
     }
-    r->caller->last_api_key = r->header.api_key;
+    note_request(caller, r);
     r->row = row_find(s, r->header.api_key);
     r->api = r->row != NULL ? facts_of(r)->api : NULL;
     if (decoded != STATUS_OK || r->row == NULL || (r->row->listeners & (unsigned)r->listener) == 0)

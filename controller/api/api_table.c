@@ -1,6 +1,7 @@
 #include "controller/api/api_table.h"
 
 #include "common/node/node.h"
+#include "common/node/node_inspect.h"
 #include "common/rpc/gate.h"
 #include "common/rpc/relayed.h"
 #include "controller/api/handlers.h"
@@ -69,6 +70,10 @@ const struct api_row controller_api_table[] = {
     ROW(API_REVOKE_CERTIFICATE, API_METADATA_WRITE, "revoke_certificate", revoke_certificate,
         "Alter on Cluster; Describe on Cluster to list"),
     ROW(API_RELAY, API_CONTROLLER, "relay", relay, "A controller"),
+    { API_DESCRIBE_NODE, API_METADATA_READ, LISTENER_CONTROL, NULL, node_handle_describe_node,
+      node_refuse_describe_node, "Alter on Cluster; Describe on Cluster for connections" },
+    { API_LOG_LEVEL, API_METADATA_WRITE, LISTENER_CONTROL, NULL, node_handle_log_level,
+      node_refuse_log_level, "AlterConfigs on Cluster; DescribeConfigs on Cluster to read" },
     ROW(API_BACKUP, API_METADATA_WRITE, "backup", backup, "Alter on Cluster"),
 };
 

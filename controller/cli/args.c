@@ -10,6 +10,7 @@
 #include "common/base/assert.h"
 #include "common/base/slice.h"
 #include "common/config/quantity.h"
+#include "controller/cli/aliases.h"
 
 enum { ARGUMENT_BYTES_MAX = INT16_MAX }; /* the longest string of the Kafka protocol */
 
@@ -18,6 +19,7 @@ struct parsing {
     struct err *err;
     int argc, at;
     char *const *argv;
+    struct alias_option implied; /* by the command's alias, unless the option is given */
 };
 
 __attribute__((format(printf, 2, 3))) static bool refuse(struct parsing *p, const char *format, ...)
@@ -119,8 +121,9 @@ static const struct option *option_in(const struct option *table, const char *na
 static const struct option *option_find(const struct args *a, const char *name, size_t n,
                                         char letter)
 {
-    const struct option *o = option_in(common_options, name, n, letter);
-    return o != NULL || a->command == NULL ? o : option_in(a->command->options, name, n, letter);
+    const struct option *o =
+        option_in(a->command != NULL ? a->command->options : NULL, name, n, letter);
+    return o != NULL ? o : option_in(common_options, name, n, letter);
 }
 
 static const struct option *synonym_find(const struct args *a, struct slice name)
@@ -140,6 +143,27 @@ static bool unknown_option(struct parsing *p, const char *word, size_t n, bool i
                         : refuse(p, "unknown option %.*s", (int)n, word);
 }
 
+static bool take_word(struct parsing *p, const char *word);
+
+/* Kafka's tools name the topic and the group with options, where they are arguments here. */
+static bool is_next_argument(const struct args *a, struct slice name)
+{
+    const char *form = a->command != NULL ? a->command->positionals : NULL;
+    const char *wanted = slice_equal_text(name, "topic")   ? "TOPIC"
+                         : slice_equal_text(name, "group") ? "GROUP"
+                                                           : NULL;
+    if (form == NULL || wanted == NULL) return false;
+    for (size_t i = 0; i < a->positionals_n && strchr(form, ' ') != NULL; i++)
+        form = strchr(form, ' ') + 1;
+    return strncmp(form + (form[0] == '['), wanted, strlen(wanted)) == 0;
+}
+
+static const struct option *option_of_alias(const struct args *a, const struct alias_option *alias)
+{
+    if (alias == NULL || alias->name == NULL) return NULL;
+    return option_find(a, alias->name, strlen(alias->name), '\0');
+}
+
 static bool take_option(struct parsing *p, const char *word)
 {
     bool is_long = word[1] == '-';
@@ -148,6 +172,12 @@ static bool take_option(struct parsing *p, const char *word)
     const char *value = name[n] == '\0' ? NULL : name + n + (is_long ? 1 : 0);
     const struct option *o = option_find(p->args, name, n, is_long ? '\0' : name[0]);
     if (o == NULL && is_long) o = synonym_find(p->args, slice_of(name, n));
+    const struct alias_option *alias = is_long ? alias_flag(slice_of(name, n)) : NULL;
+    if (o == NULL && value == NULL && option_of_alias(p->args, alias) != NULL)
+        return take_value(p, option_of_alias(p->args, alias), alias->value);
+    if (o == NULL && is_next_argument(p->args, slice_of(name, n)) &&
+        (value != NULL || p->at < p->argc))
+        return take_word(p, value != NULL ? value : p->argv[p->at++]);
     if (o == NULL) return unknown_option(p, word, (size_t)(name + n - word), is_long);
     if (o->kind == OPTION_FLAG)
         return value == NULL ? take_value(p, o, "") : refuse(p, "--%s takes no value", o->name);
@@ -163,8 +193,6 @@ static bool unknown_word(struct parsing *p, const char *word)
     const char *near = command_nearest(g, word);
     if (g != NULL && command_group_of(word) != NULL)
         return refuse(p, "unknown command '%s'; did you mean 'flotilla %s'?", word, word);
-    if (g == command_group_find("cluster") && strcmp(word, "health") == 0) near = "status --check";
-    if (g == NULL && strcmp(word, "version") == 0) near = "--version";
     if (near != NULL) return refuse(p, "unknown command '%s'; did you mean '%s'?", word, near);
     return refuse(p, "unknown command '%s'", word);
 }
@@ -183,9 +211,15 @@ static bool take_word(struct parsing *p, const char *word)
         a->action = ARGS_HELP;
         return true;
     }
+    if (a->group == NULL && strcmp(word, "version") == 0) {
+        a->action = ARGS_VERSION;
+        return true;
+    }
     if (a->group == NULL && (a->group = command_group_find(word)) != NULL) return true;
+    if (a->group == NULL && (a->group = alias_group(word)) != NULL) return true;
     const struct command_group *g = a->group != NULL ? a->group : command_group_of(word);
     a->command = g != NULL ? command_find(g, word) : NULL;
+    if (a->command == NULL) a->command = alias_command(a->group, word, &p->implied);
     return a->command != NULL || unknown_word(p, word);
 }
 
@@ -215,7 +249,9 @@ static bool check(struct parsing *p)
     if (a->positionals_n < min)
         return refuse(p, "missing argument: expected %s", a->command->positionals);
     if (a->positionals_n > max) return refuse(p, "unexpected argument '%s'", a->positionals[max]);
-    return true;
+    const struct option *implied = option_of_alias(a, &p->implied);
+    return implied == NULL || args_has(a, implied->name) ||
+           take_value(p, implied, p->implied.value);
 }
 
 enum status args_parse(int argc, char *const *argv, struct args *out, struct err *err)
@@ -250,6 +286,15 @@ static const struct args_option *given_find(const struct args *a, const char *na
 bool args_has(const struct args *a, const char *name)
 {
     return given_find(a, name, 0) != NULL;
+}
+
+void args_inherit(struct args *inner, const struct args *outer)
+{
+    for (size_t i = 0; i < outer->options_n && inner->options_n < ARGS_OPTIONS_MAX; i++) {
+        const char *name = outer->options[i].option->name;
+        if (option_find(inner, name, strlen(name), '\0') != NULL && !args_has(inner, name))
+            inner->options[inner->options_n++] = outer->options[i];
+    }
 }
 
 const char *args_text(const struct args *a, const char *name, const char *otherwise)

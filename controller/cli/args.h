@@ -38,6 +38,9 @@ struct args {
 /* INVALID: err says what is wrong, and where to read on. */
 enum status args_parse(int argc, char *const *argv, struct args *out, struct err *err);
 
+/* Gives `inner` the options of `outer` that its command has too, and that it was not given. */
+void args_inherit(struct args *inner, const struct args *outer);
+
 /* `name` is one of the command's options or of all commands'. */
 bool args_has(const struct args *a, const char *name);
 const char *args_text(const struct args *a, const char *name, const char *otherwise);

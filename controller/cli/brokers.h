@@ -16,17 +16,11 @@ struct brokers;
 
 /* Options of commands that use brokers. */
 #define BROKERS_OPTIONS                                                                            \
-    { .name = "bootstrap",                                                                         \
-      .letter = 'b',                                                                               \
+    { .name = "listener",                                                                          \
       .kind = OPTION_TEXT,                                                                         \
-      .value = "ADDRESSES",                                                                        \
-      .help = "broker addresses as HOST:PORT,... Default: $FLOTILLA_BOOTSTRAP, or else "           \
-              "the brokers that the controllers name" },                                           \
-        { .name = "listener",                                                                      \
-          .kind = OPTION_TEXT,                                                                     \
-          .value = "NAME",                                                                         \
-          .help = "the brokers' listener to use when the controllers name the brokers. "           \
-                  "Default: the first kafka listener" }
+      .value = "NAME",                                                                             \
+      .help = "the brokers' listener to use when the controllers name the brokers. "               \
+              "Default: the first kafka listener" }
 
 /* NULL: no broker is known; it was said why. */
 struct brokers *brokers_find(struct cli *cli, enum cli_exit *exit);

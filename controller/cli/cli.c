@@ -14,7 +14,9 @@
 #include "controller/cli/certs.h"
 #include "controller/cli/credentials.h"
 #include "controller/cli/escape.h"
+#include "controller/cli/gateway.h"
 #include "controller/cli/help.h"
+#include "controller/cli/profiles.h"
 
 enum { TIMEOUT_MS = 30000, PATIENCE_MS = 1000 };
 
@@ -177,6 +179,7 @@ struct controllers *cli_controllers(struct cli *cli)
     struct config_controller_address controllers[LIMIT_CONTROLLERS];
     size_t n;
     if (cli->controllers != NULL) return cli->controllers;
+    if (gateway_is_wanted(cli)) return cli->controllers = gateway_controllers_new(cli);
     const char *text = args_text(cli->args, "controllers", NULL);
     if (text == NULL) text = cli_variable(cli, "FLOTILLA_CONTROLLERS");
     if (text == NULL) text = CONFIG_DEFAULT_CONTROLLER_ADDRESS;
@@ -268,7 +271,10 @@ int cli_main(const struct cli_opts *opts, int argc, char *const *argv)
         cli_fail(&cli, CLI_USAGE, "%s", err.text);
     } else {
         switch (args.action) {
-        case ARGS_RUN: result = args.command->run(&cli, &args); break;
+        case ARGS_RUN:
+            result = profiles_select(&cli);
+            if (result == CLI_DONE) result = args.command->run(&cli, &args);
+            break;
         case ARGS_HELP: result = cli_print(&cli, help_text(args.group, args.command)); break;
         case ARGS_VERSION:
             result = cli_print(&cli, strdup("flotilla " FLOTILLA_VERSION "\n"));

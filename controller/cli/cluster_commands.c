@@ -7,6 +7,7 @@
 #include "controller/cli/await.h"
 #include "controller/cli/backup_command.h"
 #include "controller/cli/cli.h"
+#include "controller/cli/inspect_commands.h"
 #include "controller/cli/operation_commands.h"
 #include "controller/cli/operation_view.h"
 #include "controller/cli/security_view.h"
@@ -101,6 +102,37 @@ const struct command cluster_commands[] = {
           ".partitions_blocked\n",
       .options = status_options,
       .run = run_status },
+    { .group = "cluster",
+      .name = "config",
+      .positionals = "[get|set] [NAME] [VALUE]",
+      .summary = "Show or change the settings of all brokers",
+      .help = cluster_config_help,
+      .examples = cluster_config_examples,
+      .options = cluster_config_options,
+      .run = cluster_config_run },
+    { .group = "cluster",
+      .name = "disk",
+      .positionals = "[TOPIC...]",
+      .summary = "Show disk use by topic, partition or broker",
+      .help = cluster_disk_help,
+      .examples = cluster_disk_examples,
+      .options = cluster_disk_options,
+      .run = cluster_disk_run },
+    { .group = "cluster",
+      .name = "connections",
+      .summary = "List the clients that are connected",
+      .help = cluster_connections_help,
+      .examples = cluster_connections_examples,
+      .options = cluster_connections_options,
+      .run = cluster_connections_run },
+    { .group = "cluster",
+      .name = "log-level",
+      .positionals = "[LEVEL]",
+      .summary = "Show or change the log level of running nodes",
+      .help = cluster_log_level_help,
+      .examples = cluster_log_level_examples,
+      .options = cluster_log_level_options,
+      .run = cluster_log_level_run },
     { .group = "cluster",
       .name = "rebalance",
       .summary = "Even out replicas, leaders and disk use over the brokers",

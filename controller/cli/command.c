@@ -17,6 +17,9 @@ const struct command_group command_groups[] = {
     { "user", "Manage the users that log in with a password", user_commands, NULL },
     { "acl", "Allow and deny operations, and explain decisions", acl_commands, NULL },
     { "quota", "Limit the throughput and connections of clients", quota_commands, NULL },
+    { "profile", "Save the addresses and credentials of clusters under a name", profile_commands,
+      NULL },
+    { "debug", "Collect information for troubleshooting", debug_commands, NULL },
     { NULL, "Write and read records (these commands have no subcommand)", record_commands,
       "records" },
     { NULL, "Work on this machine (these commands have no subcommand)", local_commands, "local" },
@@ -30,6 +33,18 @@ const struct option common_options[] = {
       .value = "ADDRESSES",
       .help = "controller addresses as HOST:PORT,...; one that responds is enough. Default: "
               "$FLOTILLA_CONTROLLERS, or else 127.0.0.1:9190" },
+    { .name = "bootstrap",
+      .letter = 'b',
+      .kind = OPTION_TEXT,
+      .value = "ADDRESSES",
+      .help = "broker addresses as HOST:PORT,...; every command accepts them instead of "
+              "--controllers. Default: $FLOTILLA_BOOTSTRAP, or else the brokers that the "
+              "controllers name" },
+    { .name = "profile",
+      .kind = OPTION_TEXT,
+      .value = "NAME",
+      .help = "use the addresses and credentials of this profile. Default: $FLOTILLA_PROFILE, or "
+              "else the current profile if no address is given" },
     { .name = "certs",
       .kind = OPTION_TEXT,
       .value = "DIR",
@@ -79,7 +94,16 @@ const struct option_synonym option_synonyms[] = {
     { "replication-factor", "replication" },
     { "replicas", "replication" },
     { "bootstrap-server", "bootstrap" },
+    { "bootstrap-servers", "bootstrap" },
+    { "broker-list", "bootstrap" },
+    { "brokers", "bootstrap" },
+    { "context", "profile" },
     { "format", "output" },
+    { "max-messages", "count" },
+    { "num", "count" },
+    { "offset", "from" },
+    { "topic-config", "config" },
+    { "no-confirm", "yes" },
     { 0 },
 };
 

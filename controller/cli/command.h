@@ -64,6 +64,8 @@ extern const struct command acl_commands[];
 extern const struct command quota_commands[];
 extern const struct command record_commands[];
 extern const struct command local_commands[];
+extern const struct command profile_commands[];
+extern const struct command debug_commands[];
 
 /* Options of every command. */
 extern const struct option common_options[];

@@ -1,10 +1,10 @@
-/* flotilla consume: records to standard output.
+/* Fetches the records of one topic, for flotilla consume (consume_topics.c) and the web console.
  *
- *   1 begin        topic, ListOffsets: where to begin, where the end is now     said, ended
- *   2 round        one Fetch to each leader that has something for us           another leader, no
- *                                                                               answer: look again
- *   3 take         batches -> records -> lines                                  damaged: said, ended
- *   4 until        every partition is at its end, --count is reached; with --follow for ever */
+ * 1. A round sends one Fetch to each leader of a range that has not reached its end.
+ * 2. Each batch is checked and decompressed, and its records go to the callback.
+ * 3. After a retriable error, the leaders are looked up for the next round.
+ *
+ * A corrupt batch or any other error is reported, and ends the read. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +13,6 @@
 #include "common/compress/decompress.h"
 #include "controller/cli/offsets.h"
 #include "controller/cli/record_commands.h"
-#include "controller/cli/record_view.h"
 #include "controller/cli/transaction_filter.h"
 #include "proto/gen/api.h"
 #include "proto/gen/fetch.h"
@@ -40,10 +39,8 @@ struct consuming {
     struct brokers *brokers;
     struct offsets *at; /* the topic, and its leaders */
     const char *topic;
-    struct slice separator; /* null: keys are not printed */
-    struct start_at from;
-    bool is_following;
-    int64_t left; /* records still to print */
+    int32_t wait_ms; /* of one Fetch */
+    int64_t left;    /* records still to print */
     consume_record_cb on_record;
     void *arg;
     int32_t partition_bytes; /* of one Fetch */
@@ -54,29 +51,10 @@ struct consuming {
 
 static bool is_done(const struct consuming *c, const struct consume_range *l)
 {
-    return !c->is_following && l->position >= l->end;
+    return l->position >= l->end;
 }
 
 /* ---- records ---- */
-
-static bool print_record(void *arg, struct consume_range *range, const struct record *r)
-{
-    const struct consuming *c = arg;
-    FILE *out = c->cli->opts->out;
-    if (c->cli->is_json) {
-        json_t *tree = record_tree(c->topic, range->partition, r);
-        json_dumpf(tree, out, JSON_COMPACT);
-        json_decref(tree);
-    } else {
-        if (!slice_is_null(c->separator)) {
-            fwrite(r->key.at != NULL ? r->key.at : (const uint8_t *)"", 1, r->key.n, out);
-            fwrite(c->separator.at, 1, c->separator.n, out);
-        }
-        fwrite(r->value.at != NULL ? r->value.at : (const uint8_t *)"", 1, r->value.n, out);
-    }
-    fputc('\n', out);
-    return true;
-}
 
 static enum status take_records(struct consuming *c, struct consume_range *l,
                                 const struct record_batch *batch, struct slice plain)
@@ -137,7 +115,7 @@ static void fetch_request_fill(struct consuming *c, int32_t leader, struct arena
                                struct fetch_request *q)
 {
     fetch_request_init(q);
-    q->max_wait_ms = WAIT_MS;
+    q->max_wait_ms = c->wait_ms;
     q->min_bytes = 1;
     q->isolation_level = c->at->is_read_committed ? 1 : 0;
     q->max_bytes = FETCH_BYTES;
@@ -254,34 +232,22 @@ static bool is_over(const struct consuming *c)
     return true;
 }
 
-static int consume_all(struct consuming *c)
+static int fetch_round(struct consuming *c)
 {
-    int result = CLI_DONE;
-    c->progress_ms = loop_now_ms(&c->cli->loop);
-    while (result == CLI_DONE && !is_over(c)) {
-        bool again = false;
-        result = round_of_leaders(c, &again);
-        if (result == CLI_DONE && again) result = look_again(c);
-        uint64_t now_ms = loop_now_ms(&c->cli->loop);
-        if (result == CLI_DONE && !c->is_following && !is_over(c) &&
-            now_ms - c->progress_ms > c->cli->timeout_ms)
-            result =
-                cli_fail(c->cli, CLI_TIMED_OUT,
-                         "%s: no records arrived for %g s, although the end was not reached; see "
-                         "flotilla cluster status",
-                         c->topic, (double)c->cli->timeout_ms / 1000);
-    }
-    return result;
+    bool again = false;
+    int result = round_of_leaders(c, &again);
+    return result == CLI_DONE && again ? look_again(c) : result;
 }
 
-int consume_ranges(struct offsets *at, struct consume_range *ranges, uint32_t n,
-                   consume_record_cb on_record, void *arg)
+static struct consuming consuming_of(struct offsets *at, struct consume_range *ranges, uint32_t n,
+                                     consume_record_cb on_record, void *arg)
 {
-    struct consuming c = {
+    return (struct consuming){
         .cli = at->cli,
         .brokers = at->brokers,
         .at = at,
         .topic = at->topic,
+        .wait_ms = WAIT_MS,
         .left = INT64_MAX,
         .on_record = on_record,
         .arg = arg,
@@ -289,53 +255,36 @@ int consume_ranges(struct offsets *at, struct consume_range *ranges, uint32_t n,
             n > FETCH_BYTES / PARTITION_BYTES ? FETCH_BYTES / (int32_t)n : PARTITION_BYTES,
         .lanes_n = n,
         .lanes = ranges,
+        .progress_ms = loop_now_ms(&at->cli->loop),
     };
-    return consume_all(&c);
 }
 
-/* ---- beginning ---- */
-
-static int begin(struct consuming *c)
+int consume_fail_stalled(const struct offsets *at)
 {
-    enum cli_exit exit;
-    int32_t only = (int32_t)args_number(c->cli->args, "partition", -1);
-    if (offsets_option(c->cli, "from", &c->from) != CLI_DONE) return CLI_USAGE;
-    c->separator = record_key_separator(c->cli);
-    c->brokers = cli_brokers(c->cli, &exit);
-    if (c->brokers == NULL) return exit;
-    int failed = offsets_open(c->at, c->cli, c->brokers, c->topic, only);
-    if (failed != CLI_DONE) return failed;
-    c->at->is_read_committed =
-        strcmp(args_text(c->cli->args, "isolation", "committed"), "committed") == 0;
-    if (only >= (int32_t)c->at->place.partitions_n)
-        return cli_fail(c->cli, CLI_NOT_FOUND,
-                        "no such partition: topic %s has %u partitions, numbered 0 to %u", c->topic,
-                        c->at->place.partitions_n, c->at->place.partitions_n - 1);
-    uint32_t lanes_n = only >= 0 ? 1 : c->at->place.partitions_n;
-    c->lanes = calloc(lanes_n, sizeof *c->lanes);
-    ASSERT(c->lanes != NULL);
-    for (; failed == CLI_DONE && c->lanes_n < lanes_n; c->lanes_n++) {
-        struct consume_range *l = &c->lanes[c->lanes_n];
-        l->partition = only >= 0 ? only : (int32_t)c->lanes_n;
-        failed = offsets_begin_at(c->at, l->partition, &c->from, &l->position, &l->end);
+    return cli_fail(at->cli, CLI_TIMED_OUT,
+                    "%s: no records arrived for %g s, although the end was not reached; see "
+                    "flotilla cluster status",
+                    at->topic, (double)at->cli->timeout_ms / 1000);
+}
+
+int consume_round(struct offsets *at, struct consume_range *ranges, uint32_t n, int32_t wait_ms,
+                  consume_record_cb on_record, void *arg)
+{
+    struct consuming c = consuming_of(at, ranges, n, on_record, arg);
+    c.wait_ms = wait_ms;
+    return fetch_round(&c);
+}
+
+int consume_ranges(struct offsets *at, struct consume_range *ranges, uint32_t n,
+                   consume_record_cb on_record, void *arg)
+{
+    struct consuming c = consuming_of(at, ranges, n, on_record, arg);
+    int result = CLI_DONE;
+    while (result == CLI_DONE && !is_over(&c)) {
+        result = fetch_round(&c);
+        if (result == CLI_DONE && !is_over(&c) &&
+            loop_now_ms(&c.cli->loop) - c.progress_ms > c.cli->timeout_ms)
+            result = consume_fail_stalled(at);
     }
-    return failed;
-}
-
-int consume_command_run(struct cli *cli, const struct args *args)
-{
-    struct offsets at = { 0 };
-    struct consuming c = { .cli = cli,
-                           .at = &at,
-                           .on_record = print_record,
-                           .arg = &c,
-                           .partition_bytes = PARTITION_BYTES,
-                           .topic = args_positional(args, 0),
-                           .is_following = args_has(args, "follow"),
-                           .left = args_number(args, "count", INT64_MAX) };
-    int result = begin(&c);
-    if (result == CLI_DONE) result = consume_all(&c);
-    free(c.lanes);
-    offsets_close(&at);
     return result;
 }

@@ -12,6 +12,7 @@
 
 #include "common/base/assert.h"
 #include "common/rpc/client.h"
+#include "controller/cli/gateway.h"
 #include "controller/cli/relay.h"
 #include "proto/gen/api.h"
 #include "proto/gen/controller_discover.h"
@@ -32,6 +33,7 @@ struct controllers {
     struct config_controller_address known[CONTROLLERS_ADDRESSES_MAX]; /* the given ones first */
     size_t known_n;
     struct cli_relay *relay;
+    struct cli *gateway;
     struct credentials *credentials;
     struct client *client; /* NULL until it is open */
     size_t looks;          /* for the cluster: each begins at the next address */
@@ -170,7 +172,7 @@ static enum status ask_wait(struct controllers *s, struct client *c, const struc
 
 struct controllers *controllers_new(const struct controllers_opts *opts)
 {
-    ASSERT(opts->controllers_n >= 1);
+    ASSERT(opts->controllers_n >= 1 || opts->gateway != NULL);
     ASSERT(opts->controllers_n <= LIMIT_CONTROLLERS);
     struct controllers *s = calloc(1, sizeof *s);
     ASSERT(s != NULL);
@@ -178,7 +180,8 @@ struct controllers *controllers_new(const struct controllers_opts *opts)
     s->relay = opts->relay;
     s->known_n = opts->controllers_n;
     s->credentials = opts->credentials;
-    memcpy(s->known, opts->controllers, opts->controllers_n * sizeof *opts->controllers);
+    s->gateway = opts->gateway;
+    for (size_t i = 0; i < opts->controllers_n; i++) s->known[i] = opts->controllers[i];
     return s;
 }
 
@@ -291,6 +294,8 @@ static enum status find_cluster(struct controllers *s, struct client *c, uint64_
 enum status controllers_open(struct controllers *s, uint64_t timeout_ms, struct err *err)
 {
     if (s->client != NULL) return STATUS_OK;
+    enum status located = gateway_locate(s->gateway, s, timeout_ms, err);
+    if (located != STATUS_OK) return located;
     struct client *c = client_to_given(s);
     enum status status = find_cluster(s, c, timeout_ms, err);
     client_end(s, c);
@@ -303,6 +308,8 @@ enum status controllers_ask(struct controllers *s, const struct exchange *x, con
     if (s->relay != NULL)
         return cli_relay_to_controllers(s->relay, s->loop, x, request, timeout_ms, a, response,
                                         err);
+    if (s->gateway != NULL && gateway_serves(x))
+        return gateway_ask(s->gateway, x, request, timeout_ms, a, response, err);
     uint64_t begun_ms = loop_now_ms(s->loop);
     enum status status = controllers_open(s, timeout_ms, err);
     uint64_t took_ms = loop_now_ms(s->loop) - begun_ms;
@@ -319,6 +326,9 @@ size_t controllers_ask_each(struct controllers *s, const struct exchange *x, con
 {
     struct client *clients[CONTROLLERS_ADDRESSES_MAX];
     struct asking asking[CONTROLLERS_ADDRESSES_MAX];
+    answers[0] = (struct controllers_answer){ .address = "unknown" };
+    answers[0].status = gateway_locate(s->gateway, s, timeout_ms, &answers[0].err);
+    if (answers[0].status != STATUS_OK) return 1;
     size_t n = s->known_n, running = n;
     struct slice body = exchange_encode(x, request, a);
     struct exchange each = *x;

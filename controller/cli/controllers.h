@@ -18,6 +18,7 @@
 
 enum { CONTROLLERS_ADDRESSES_MAX = 2 * LIMIT_CONTROLLERS };
 
+struct cli;
 struct cli_relay;
 struct controllers;
 
@@ -29,6 +30,7 @@ struct controllers_opts {
     const struct config_controller_address *controllers;
     size_t controllers_n;    /* 1 to LIMIT_CONTROLLERS */
     struct cli_relay *relay; /* if set, controllers_ask uses it instead of the addresses */
+    struct cli *gateway;     /* if set, there are no addresses: see gateway.h */
 };
 
 /* Asks nobody yet. */

@@ -5,10 +5,14 @@
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 #include "common/config/text.h"
+#include "controller/cli/confirm.h"
 #include "controller/cli/escape.h"
 #include "controller/cli/group_view.h"
 #include "controller/cli/groups.h"
+#include "controller/cli/membership.h"
 #include "controller/cli/offsets.h"
+#include "controller/cli/scratch.h"
+#include "controller/cli/undo.h"
 #include "proto/gen/api.h"
 #include "proto/gen/consumer_group_describe.h"
 #include "proto/gen/delete_groups.h"
@@ -16,7 +20,7 @@
 #include "proto/gen/offset_commit.h"
 #include "proto/kafka_error.h"
 
-enum { REQUEST_MS = 10000, PAUSE_MS = 100, ENDS_MS = 3000 };
+enum { REQUEST_MS = 10000, PAUSE_MS = 100, ENDS_MS = 3000, OFFSETS_PER_COMMAND = 1000 };
 
 #define EXCHANGE(key, v, name)                                                                     \
     { .api_key = (key), .version = (v), .request = name "_request", .response = name "_response" }
@@ -37,6 +41,7 @@ static const struct column list_columns[] = {
     { "TYPE", "type", COLUMN_TEXT },
     { "PROTOCOL", "protocol_type", COLUMN_TEXT },
     { "COORDINATOR", "coordinator", COLUMN_NUMBER },
+    { "LAG", "lag", COLUMN_NUMBER },
     { 0 },
 };
 
@@ -58,8 +63,10 @@ static int ask_for_list(struct cli *cli, struct brokers *b, int32_t broker, uint
                     err.text);
 }
 
+static json_t *lag_for_list(struct cli *cli, struct brokers *b, struct slice group, json_t *ends);
+
 static int list_of(struct cli *cli, struct brokers *b, int32_t broker, uint64_t until_ms,
-                   json_t *rows)
+                   json_t *ends, json_t *rows)
 {
     struct list_groups_response r;
     int failed = ask_for_list(cli, b, broker, until_ms, &r);
@@ -73,6 +80,9 @@ static int list_of(struct cli *cli, struct brokers *b, int32_t broker, uint64_t 
                                         g->protocol_type.n > 0 ? show_text(g->protocol_type)
                                                                : json_null(),
                                         "coordinator", broker));
+        if (!args_has(cli->args, "no-lag"))
+            json_object_set_new(json_array_get(rows, json_array_size(rows) - 1), "lag",
+                                lag_for_list(cli, b, g->group_id, ends));
     }
     return CLI_DONE;
 }
@@ -90,9 +100,10 @@ static int run_list(struct cli *cli, const struct args *args)
         return cli_fail(cli, CLI_TIMED_OUT, "cannot list all consumer groups: %s: %s",
                         CONSUMER_OFFSETS_TOPIC, err.text);
     int failed = brokers_all(b, until_ms, &cli->arena, &brokers);
-    json_t *rows = json_array();
+    json_t *rows = json_array(), *ends = json_object();
     for (uint32_t i = 0; failed == CLI_DONE && i < brokers.n; i++)
-        failed = list_of(cli, b, brokers.at[i], until_ms, rows);
+        failed = list_of(cli, b, brokers.at[i], until_ms, ends, rows);
+    json_decref(ends);
     if (failed == CLI_DONE) return cli_show(cli, show_sorted(rows, "group"), list_columns);
     json_decref(rows);
     return failed;
@@ -166,24 +177,82 @@ static int describe_members(struct cli *cli, struct brokers *b, const char *name
                                                                              : too_large(cli, name);
 }
 
-static int describe(struct cli *cli, struct brokers *b, const char *name, struct described *out)
+static int fetch_offsets(struct cli *cli, struct brokers *b, struct slice name,
+                         int16_t (*code_of)(const void *response),
+                         struct offset_fetch_topic_result_array *out)
 {
     struct offset_fetch_request q;
     struct offset_fetch_response r;
     struct offset_fetch_group group;
-    int failed = describe_members(cli, b, name, out);
-    if (failed != CLI_DONE) return failed;
     offset_fetch_request_init(&q);
     offset_fetch_group_init(&group);
-    group.group_id = slice_of_text(name);
+    group.group_id = name;
     group.topics.is_null = true;
     q.groups = (struct offset_fetch_group_array){ .at = &group, .n = 1 };
-    struct group_question ask = { name, &offset_fetch, &q, fetched_code };
-    failed = groups_ask(cli, b, &ask, &r, NULL);
+    struct group_question ask = { arena_text(&cli->arena, name), &offset_fetch, &q, code_of };
+    int failed = groups_ask(cli, b, &ask, &r, NULL);
+    *out = (struct offset_fetch_topic_result_array){ 0 };
+    if (failed == CLI_DONE && r.groups.n == 1) *out = r.groups.at[0].topics;
+    return failed;
+}
+
+/* For commands that can do without the offsets, as when the user may not see them. */
+static int16_t fetched_code_if_passing(const void *response)
+{
+    return failure_is_passing(fetched_code(response)) ? fetched_code(response) : 0;
+}
+
+static int describe(struct cli *cli, struct brokers *b, const char *name, struct described *out)
+{
+    struct offset_fetch_topic_result_array offsets;
+    int failed = describe_members(cli, b, name, out);
+    if (failed == CLI_DONE)
+        failed = fetch_offsets(cli, b, slice_of_text(name), fetched_code, &offsets);
     if (failed != CLI_DONE) return failed;
-    return group_lines_collect(&out->group, &r.groups.at[0].topics, &cli->arena, &out->lines)
+    return group_lines_collect(&out->group, &offsets, &cli->arena, &out->lines)
                ? CLI_DONE
                : too_large(cli, name);
+}
+
+/* The end offsets by partition, -1 where unknown. `ends` keeps them for the next group. */
+static const json_t *ends_of(struct cli *cli, struct brokers *b, const char *topic, json_t *ends)
+{
+    struct offsets o;
+    json_t *known = json_object_get(ends, topic);
+    if (known != NULL) return known;
+    known = json_array();
+    offsets_see(&o, cli, b, topic, loop_now_ms(&cli->loop) + ENDS_MS);
+    for (uint32_t i = 0; i < o.place.partitions_n; i++) {
+        int64_t end = -1;
+        offsets_ask(&o, (int32_t)i, TIMESTAMP_LATEST, &end);
+        json_array_append_new(known, json_integer(end));
+    }
+    offsets_close(&o);
+    json_object_set_new_nocheck(ends, topic, known);
+    return known;
+}
+
+/* Counts the partitions with a committed offset. Null if there is none, or if an end is unknown. */
+static json_t *lag_for_list(struct cli *cli, struct brokers *b, struct slice group, json_t *ends)
+{
+    struct offset_fetch_topic_result_array offsets;
+    struct arena outer = scratch_begin(cli);
+    bool is_known = fetch_offsets(cli, b, group, fetched_code_if_passing, &offsets) == CLI_DONE &&
+                    offsets.n > 0;
+    int64_t lag = 0;
+    for (uint32_t t = 0; is_known && t < offsets.n; t++) {
+        const json_t *topic_ends =
+            ends_of(cli, b, arena_text(&cli->arena, offsets.at[t].name), ends);
+        for (uint32_t i = 0; is_known && i < offsets.at[t].partitions.n; i++) {
+            const struct offset_fetch_partition_result *p = &offsets.at[t].partitions.at[i];
+            const json_t *end = json_array_get(topic_ends, (size_t)p->partition_index);
+            is_known = end != NULL && json_integer_value(end) >= 0;
+            if (p->committed_offset >= 0 && p->committed_offset < json_integer_value(end))
+                lag += json_integer_value(end) - p->committed_offset;
+        }
+    }
+    scratch_end(cli, outer);
+    return is_known ? json_integer(lag) : json_null();
 }
 
 /* Lines of one topic stand together. What nobody leads now, or was deleted, hides nothing of the others. */
@@ -290,6 +359,11 @@ static const struct option reset_options[] = {
     { .name = "dry-run",
       .kind = OPTION_FLAG,
       .help = "show the new offsets without committing them" },
+    { .name = "offsets",
+      .kind = OPTION_TEXT,
+      .value = "LIST",
+      .help = "exact offsets as PARTITION=OFFSET,..., instead of --to and --partition" },
+    CONFIRM_OPTION,
     BROKERS_OPTIONS,
     { 0 },
 };
@@ -299,18 +373,9 @@ static const struct column reset_columns[] = {
     { "PARTITION", "partition", COLUMN_NUMBER },
     { "OFFSET", "offset", COLUMN_NUMBER },
     { "END", "end", COLUMN_NUMBER },
+    { "BEFORE", "previous_offset", COLUMN_NUMBER },
     { 0 },
 };
-
-static int16_t committed_code(const void *response)
-{
-    const struct offset_commit_response *r = response;
-    if (r->topics.n != 1) return KAFKA_INVALID_REQUEST;
-    for (uint32_t i = 0; i < r->topics.at[0].partitions.n; i++)
-        if (r->topics.at[0].partitions.at[i].error_code != 0)
-            return r->topics.at[0].partitions.at[i].error_code;
-    return 0;
-}
 
 /* Without a generation, as an admin: refused while the consumer group has members. */
 static int commit(struct cli *cli, struct brokers *b, const char *group,
@@ -321,7 +386,7 @@ static int commit(struct cli *cli, struct brokers *b, const char *group,
     offset_commit_request_init(&q);
     q.group_id = slice_of_text(group);
     q.topics = (struct offset_commit_topic_array){ .at = topic, .n = 1 };
-    struct group_question ask = { group, &offset_commit, &q, committed_code };
+    struct group_question ask = { group, &offset_commit, &q, membership_commit_code };
     return groups_ask(cli, b, &ask, &r, NULL);
 }
 
@@ -352,13 +417,128 @@ static int find_offsets(struct offsets *o, const struct start_at *to, int32_t on
     return failed;
 }
 
+static bool parse_listed_offset(struct slice item, int32_t *partition, int64_t *offset)
+{
+    char text[32], *end;
+    if (!slice_to_text(item, text, sizeof text) || text[strspn(text, "0123456789=")] != '\0')
+        return false;
+    long long number = strtoll(text, &end, 10);
+    if (end == text || *end != '=' || number > INT32_MAX) return false;
+    const char *digits = end + 1;
+    *partition = (int32_t)number;
+    *offset = strtoll(digits, &end, 10);
+    return end != digits && *end == '\0' && *offset < INT64_MAX;
+}
+
+/* The offsets are not checked against the log, so that any earlier commit can be restored. */
+static int find_listed_offsets(struct offsets *o, struct offset_commit_topic *topic, json_t *rows)
+{
+    struct slice list = slice_of_text(args_text(o->cli->args, "offsets", NULL)), item;
+    bool fits = offset_commit_partition_array_init(&topic->partitions, &o->cli->arena,
+                                                   (uint32_t)list.n / 2 + 1);
+    ASSERT(fits);
+    for (topic->partitions.n = 0; config_list_next(&list, &item); topic->partitions.n++) {
+        struct offset_commit_partition *p = &topic->partitions.at[topic->partitions.n];
+        int64_t end = 0;
+        if (!parse_listed_offset(item, &p->partition_index, &p->committed_offset))
+            return cli_fail(o->cli, CLI_USAGE,
+                            "invalid --offsets '%.*s': expected PARTITION=OFFSET", (int)item.n,
+                            (const char *)item.at);
+        if ((uint32_t)p->partition_index >= o->place.partitions_n)
+            return cli_fail(o->cli, CLI_NOT_FOUND, "topic %s has no partition %d", o->topic,
+                            p->partition_index);
+        int failed = offsets_find(o, p->partition_index, TIMESTAMP_LATEST, &end);
+        if (failed != CLI_DONE) return failed;
+        json_array_append_new(rows,
+                              json_pack("{s:s, s:i, s:I, s:I}", "topic", o->topic, "partition",
+                                        p->partition_index, "offset",
+                                        (json_int_t)p->committed_offset, "end", (json_int_t)end));
+    }
+    return topic->partitions.n > 0 ? CLI_DONE : cli_fail(o->cli, CLI_USAGE, "--offsets is empty");
+}
+
+/* Adds the commands that commit these offsets again, few enough in each to fit an argument. */
+static void note_offsets(struct undo *undo, const char *group,
+                         const struct offset_fetch_topic_result *t)
+{
+    for (uint32_t i = 0; i < t->partitions.n;) {
+        struct config_text list = { 0 };
+        size_t n = 0;
+        for (; i < t->partitions.n && n < OFFSETS_PER_COMMAND; i++)
+            if (t->partitions.at[i].committed_offset >= 0)
+                config_text_add(&list, "%s%d=%" PRId64, n++ > 0 ? "," : "",
+                                t->partitions.at[i].partition_index,
+                                t->partitions.at[i].committed_offset);
+        char *text = config_text_take(&list);
+        if (n > 0) {
+            undo_command(undo, "group reset");
+            undo_option(undo, "offsets", slice_of_text(text));
+            undo_word(undo, slice_of_text(group));
+            undo_word(undo, t->name);
+        }
+        free(text);
+    }
+}
+
+/* Gives each row its previous offset, and returns those of the partitions that have a row. */
+static struct offset_fetch_topic_result add_previous(struct offset_fetch_topic_result_array all,
+                                                     const char *topic, json_t *rows)
+{
+    struct offset_fetch_topic_result t = { 0 };
+    uint32_t kept = 0;
+    size_t r;
+    json_t *row;
+    for (uint32_t i = 0; i < all.n; i++)
+        if (slice_equal_text(all.at[i].name, topic)) t = all.at[i];
+    json_array_foreach(rows, r, row)
+    {
+        json_int_t partition = json_integer_value(json_object_get(row, "partition"));
+        uint32_t i = kept;
+        while (i < t.partitions.n && t.partitions.at[i].partition_index != partition) i++;
+        json_object_set_new(row, "previous_offset",
+                            show_id(i < t.partitions.n ? t.partitions.at[i].committed_offset : -1));
+        if (i == t.partitions.n) continue;
+        struct offset_fetch_partition_result found = t.partitions.at[i];
+        t.partitions.at[i] = t.partitions.at[kept];
+        t.partitions.at[kept++] = found;
+    }
+    t.partitions.n = kept;
+    return t;
+}
+
+static int reset(struct cli *cli, struct brokers *b, struct offset_commit_topic *topic,
+                 json_t *rows)
+{
+    const char *group = args_positional(cli->args, 0), *name = args_positional(cli->args, 1);
+    struct offset_fetch_topic_result_array all;
+    struct undo undo = { .cli = cli };
+    bool is_dry_run = args_has(cli->args, "dry-run");
+    if (!is_dry_run &&
+        !confirm(cli, "Reset %u offset%s of consumer group %s in topic %s to %s?",
+                 topic->partitions.n, topic->partitions.n == 1 ? "" : "s", group, name,
+                 args_text(cli->args, "offsets", args_text(cli->args, "to", "the beginning"))))
+        return CLI_FAILED;
+    int failed = fetch_offsets(cli, b, slice_of_text(group), fetched_code_if_passing, &all);
+    if (failed != CLI_DONE) return failed;
+    struct offset_fetch_topic_result previous = add_previous(all, name, rows);
+    if (is_dry_run) {
+        cli_warn(cli, "dry run: no offsets were changed");
+        return CLI_DONE;
+    }
+    note_offsets(&undo, group, &previous);
+    return undo_finish(&undo, commit(cli, b, group, topic), "To restore the previous offsets:");
+}
+
 static int run_reset(struct cli *cli, const struct args *args)
 {
-    const char *group = args_positional(args, 0), *name = args_positional(args, 1);
+    const char *name = args_positional(args, 1);
+    bool is_listed = args_has(args, "offsets");
     enum cli_exit exit;
     struct start_at to;
     struct offsets o;
     struct offset_commit_topic topic;
+    if (is_listed && (args_has(args, "to") || args_has(args, "partition")))
+        return cli_fail(cli, CLI_USAGE, "--offsets cannot be combined with --to or --partition");
     if (offsets_option(cli, "to", &to) != CLI_DONE) return CLI_USAGE;
     struct brokers *b = cli_brokers(cli, &exit);
     if (b == NULL) return exit;
@@ -367,11 +547,11 @@ static int run_reset(struct cli *cli, const struct args *args)
     topic.name = slice_of_text(name);
     int32_t only = (int32_t)args_number(args, "partition", -1);
     int failed = offsets_open(&o, cli, b, name, only);
-    if (failed == CLI_DONE) failed = find_offsets(&o, &to, only, &topic, rows);
+    if (failed == CLI_DONE)
+        failed = is_listed ? find_listed_offsets(&o, &topic, rows)
+                           : find_offsets(&o, &to, only, &topic, rows);
     offsets_close(&o);
-    if (failed == CLI_DONE && !args_has(args, "dry-run")) failed = commit(cli, b, group, &topic);
-    if (failed == CLI_DONE && args_has(args, "dry-run"))
-        cli_warn(cli, "dry run: no offsets were changed");
+    if (failed == CLI_DONE) failed = reset(cli, b, &topic, rows);
     if (failed == CLI_DONE) return cli_show(cli, rows, reset_columns);
     json_decref(rows);
     return failed;
@@ -392,12 +572,18 @@ static int run_delete(struct cli *cli, const struct args *args)
     enum cli_exit exit;
     struct delete_groups_request q;
     struct delete_groups_response r;
+    struct offset_fetch_topic_result_array offsets;
+    struct undo undo = { .cli = cli };
     struct brokers *b = cli_brokers(cli, &exit);
     if (b == NULL) return exit;
+    if (!confirm(cli, "Delete consumer group %s and its offsets?", name)) return CLI_FAILED;
+    int failed = fetch_offsets(cli, b, id, fetched_code_if_passing, &offsets);
+    if (failed != CLI_DONE) return failed;
+    for (uint32_t i = 0; i < offsets.n; i++) note_offsets(&undo, name, &offsets.at[i]);
     delete_groups_request_init(&q);
     q.groups_names = (struct string_array){ .at = &id, .n = 1 };
     struct group_question ask = { name, &delete_groups, &q, deleted_code };
-    int failed = groups_ask(cli, b, &ask, &r, NULL);
+    failed = undo_finish(&undo, groups_ask(cli, b, &ask, &r, NULL), "To restore the offsets:");
     if (failed != CLI_DONE) return failed;
     return cli_done(cli, json_pack("{s:o}", "group", show_text(id)),
                     "consumer group %s and its offsets deleted\n", cli_name(cli, name));
@@ -406,6 +592,14 @@ static int run_delete(struct cli *cli, const struct args *args)
 /* ---- the table ---- */
 
 static const struct option brokers_options[] = { BROKERS_OPTIONS, { 0 } };
+static const struct option delete_options[] = { CONFIRM_OPTION, BROKERS_OPTIONS, { 0 } };
+static const struct option list_options[] = {
+    { .name = "no-lag",
+      .kind = OPTION_FLAG,
+      .help = "omit the lag, which takes a request for each group" },
+    BROKERS_OPTIONS,
+    { 0 },
+};
 
 const struct command group_commands[] = {
     { .group = "group",
@@ -416,10 +610,11 @@ const struct command group_commands[] = {
           "Reconciling (partitions are being assigned), or Empty (committed offsets but no members).\n"
           "TYPE is the group protocol: with classic a member assigns the partitions, and with consumer\n"
           "the coordinator does. COORDINATOR is the broker that coordinates the group.\n"
+          "LAG is the number of records after the committed offsets, or - if it is not known.\n"
           "A name with unprintable characters is shown as $'a\\x0ab', which bash accepts as an argument.\n",
       .examples = "flotilla group list\n"
                   "flotilla group list -o json | jq -r '.[] | select(.state == \"Empty\").group'\n",
-      .options = brokers_options,
+      .options = list_options,
       .run = run_list },
     { .group = "group",
       .name = "describe",
@@ -438,9 +633,9 @@ const struct command group_commands[] = {
       .summary = "Reset a consumer group's offsets for a topic",
       .help =
           "Stop the group's consumers first: the reset is rejected while the group has members. A group\n"
-          "that does not exist is created, and its consumers start at these offsets. The old offsets are\n"
-          "overwritten, so check the result with --dry-run. Without --to, the group is reset to the\n"
-          "beginning.\n",
+          "that does not exist is created, and its consumers start at these offsets. Without --to, the\n"
+          "group is reset to the beginning. The command that restores the old offsets is printed to\n"
+          "standard error.\n",
       .examples = "flotilla group reset billing orders --to beginning --dry-run\n"
                   "flotilla group reset billing orders --to end\n"
                   "# Read the last 100 records of one partition again.\n"
@@ -457,7 +652,7 @@ const struct command group_commands[] = {
           "The group must have no members. Consumers that use its name afterwards start where their\n"
           "auto.offset.reset says.\n",
       .examples = "flotilla group delete billing\n",
-      .options = brokers_options,
+      .options = delete_options,
       .run = run_delete },
     { 0 },
 };

@@ -11,13 +11,13 @@ enum { WIDTH = 96, COLUMN = 28 };
 static const char about[] =
     "flotilla manages the topics, partitions, brokers, controllers and consumer groups of a "
     "Flotilla\n"
-    "cluster. The produce, consume and group commands talk to brokers, and the others to "
-    "controllers.\n";
+    "cluster. Every command needs the address of one broker or of one controller.\n";
 
 static const char surroundings[] =
     "environment:\n"
     "  FLOTILLA_CONTROLLERS      default for --controllers\n"
-    "  FLOTILLA_BOOTSTRAP        default for --bootstrap in produce, consume and group\n"
+    "  FLOTILLA_BOOTSTRAP        default for --bootstrap\n"
+    "  FLOTILLA_PROFILE          default for --profile\n"
     "\n"
     "exit status:\n"
     "  0  success\n"
@@ -65,14 +65,23 @@ static char *option_help(const struct option *o)
     return config_text_take(&help);
 }
 
-static void add_options(struct config_text *t, const struct option *table)
+static bool has_letter(const struct option *table, char letter)
+{
+    for (const struct option *o = table; o != NULL && o->name != NULL; o++)
+        if (o->letter == letter) return true;
+    return false;
+}
+
+/* The letters of `overriding` mean something else for this command. */
+static void add_options(struct config_text *t, const struct option *table,
+                        const struct option *overriding)
 {
     for (const struct option *o = table; o != NULL && o->name != NULL; o++) {
         char letter[3] = { '-', o->letter, '\0' };
+        bool is_short = o->letter != '\0' && !has_letter(overriding, o->letter);
         struct config_text left = { 0 };
-        config_text_add(&left, "%s%s--%s%s%s", o->letter != '\0' ? letter : "",
-                        o->letter != '\0' ? ", " : "    ", o->name, o->value != NULL ? " " : "",
-                        o->value != NULL ? o->value : "");
+        config_text_add(&left, "%s%s--%s%s%s", is_short ? letter : "", is_short ? ", " : "    ",
+                        o->name, o->value != NULL ? " " : "", o->value != NULL ? o->value : "");
         char *text = config_text_take(&left);
         char *help = option_help(o);
         add_row(t, text, help);
@@ -116,11 +125,11 @@ static void help_of_command(struct config_text *t, const struct command *c)
     if (c->help != NULL) config_text_add(t, "%s\n", c->help);
     if (c->options != NULL) {
         config_text_add(t, "options:\n");
-        add_options(t, c->options);
+        add_options(t, c->options, NULL);
         config_text_add(t, "\n");
     }
     config_text_add(t, "global options:\n");
-    add_options(t, common_options);
+    add_options(t, common_options, c->options);
     config_text_add(t, "\nexamples:\n");
     add_indented(t, c->examples);
 }
@@ -147,7 +156,7 @@ static void help_of_all(struct config_text *t)
         for (const struct command *c = g->commands; c->name != NULL; c++) add_command_row(t, c);
     }
     config_text_add(t, "\nglobal options:\n");
-    add_options(t, common_options);
+    add_options(t, common_options, NULL);
     config_text_add(t,
                     "\n"
                     "%s\n"

@@ -17,6 +17,7 @@
 #include "controller/cli/lines.h"
 #include "controller/cli/partitioner.h"
 #include "controller/cli/record_commands.h"
+#include "controller/cli/record_input.h"
 #include "proto/gen/api.h"
 #include "proto/gen/init_producer_id.h"
 #include "proto/gen/produce.h"
@@ -25,6 +26,9 @@
 
 enum { REQUEST_MS = 10000, SLACK_MS = 2000, PAUSE_MS = 100, ACKS_ALL = -1 };
 enum { BATCH_BYTES = KIB(256), RECORD_BYTES = 16 /* around key and value */ };
+/* A step is sent early at STEP_BYTES, which bounds its arena without an allocation failing. */
+enum { STEP_BYTES = MIB(8) };
+#define STEP_ARENA_LIMIT (SIZE_MAX / 2)
 enum { TOO_LARGE = -1 }; /* beside enum cli_exit */
 
 static const struct exchange produce = {
@@ -53,7 +57,8 @@ struct producing {
     struct cli *cli;
     struct brokers *brokers;
     const char *topic;
-    struct slice separator; /* null: lines have no key */
+    struct record_input input;
+    struct arena step_arena; /* what the records of one step need besides their lines */
     bool is_raw;
     uint64_t lines_count, keyless_count; /* read so far; those that lack the separator */
     int32_t partition;                   /* -1: by key, else in turn */
@@ -203,7 +208,7 @@ static uint32_t batch_records(const struct producing *p, const struct record *re
 {
     size_t size_bytes = 0;
     for (uint32_t i = 0; i < n; i++) {
-        size_bytes += RECORD_BYTES + records[i].key.n + records[i].value.n;
+        size_bytes += RECORD_BYTES + records[i].key.n + records[i].value.n + records[i].headers.n;
         if (i > 0 && size_bytes > p->batch_bytes) return i;
     }
     return n;
@@ -242,19 +247,27 @@ static void lane_add(struct lane *lane, const struct record *record)
     lane->records[lane->n++] = *record;
 }
 
-static void sort_line(struct producing *p, struct slice line, int64_t now_ms)
+static bool sort_line(struct producing *p, struct slice line, int64_t now_ms, struct err *err)
 {
     struct record record = { .timestamp_ms = now_ms };
-    line_split(line, p->separator, &record.key, &record.value);
-    if (!slice_is_null(p->separator) && slice_is_null(record.key) && p->keyless_count++ == 0)
+    int32_t partition = p->partition;
+    enum status s = record_input_parse(&p->input, line, &p->step_arena, &record, &partition, err);
+    if (s != STATUS_OK) return s == STATUS_NOT_FOUND;
+    if (!slice_is_null(p->input.separator) && slice_is_null(record.key) && p->keyless_count++ == 0)
         cli_warn(p->cli,
                  "line %" PRIu64
                  " does not contain the key separator '%s' and is written without a key",
                  p->lines_count, args_text(p->cli->args, "key", NULL));
-    int32_t partition = p->partition >= 0            ? p->partition
-                        : !slice_is_null(record.key) ? partition_of_key(record.key, p->lanes_n)
-                                                     : (int32_t)(p->turn % p->lanes_n);
+    if (p->partition >= 0) partition = p->partition;
+    if (partition < 0)
+        partition = !slice_is_null(record.key) ? partition_of_key(record.key, p->lanes_n)
+                                               : (int32_t)(p->turn % p->lanes_n);
+    if (partition >= (int32_t)p->lanes_n) {
+        err_set(err, "topic %s has no partition %d", p->topic, partition);
+        return false;
+    }
     lane_add(&p->lanes[partition], &record);
+    return true;
 }
 
 /* The first line tells whether the input is text that can be split at line feeds. */
@@ -269,21 +282,37 @@ static int check_first_line(struct producing *p, struct slice line)
     return CLI_DONE;
 }
 
-static int step(struct producing *p, struct lines *input)
+static int flush_all(struct producing *p)
 {
-    struct slice line;
-    int64_t now_ms = env_wall_ms(p->cli->opts->env);
-    while (lines_next(input, &line)) {
-        if (p->lines_count++ == 0 && !p->is_raw && check_first_line(p, line) != CLI_DONE)
-            return CLI_FAILED;
-        sort_line(p, p->is_raw ? line : line_strip(line), now_ms);
-    }
     p->turn++;
     for (uint32_t i = 0; i < p->lanes_n; i++) {
         int failed = p->lanes[i].n > 0 ? flush(p, (int32_t)i) : CLI_DONE;
         if (failed != CLI_DONE) return failed;
     }
+    arena_close(&p->step_arena);
+    arena_init(&p->step_arena, STEP_ARENA_LIMIT);
     return CLI_DONE;
+}
+
+/* The lines before an invalid one are written, so that the user can resume at that line. */
+static int step(struct producing *p, struct lines *input)
+{
+    struct slice line;
+    struct err err;
+    bool is_valid = true;
+    int failed = CLI_DONE;
+    int64_t now_ms = env_wall_ms(p->cli->opts->env);
+    while (is_valid && failed == CLI_DONE && lines_next(input, &line)) {
+        if (p->lines_count++ == 0 && !p->is_raw && check_first_line(p, line) != CLI_DONE)
+            return CLI_FAILED;
+        is_valid = sort_line(p, p->is_raw ? line : line_strip(line), now_ms, &err);
+        if (p->step_arena.used_bytes > STEP_BYTES) failed = flush_all(p);
+    }
+    if (failed == CLI_DONE) failed = flush_all(p);
+    if (failed != CLI_DONE || is_valid) return failed;
+    return cli_fail(p->cli, CLI_FAILED,
+                    "line %" PRIu64 ": %s; the %" PRIu64 " records before it were written",
+                    p->lines_count, err.text, p->written);
 }
 
 static int produce_all(struct producing *p)
@@ -361,16 +390,18 @@ int produce_command_run(struct cli *cli, const struct args *args)
 {
     struct producing p = { .cli = cli,
                            .topic = args_positional(args, 0),
-                           .separator = record_key_separator(cli),
                            .is_raw = args_has(args, "raw"),
                            .partition = (int32_t)args_number(args, "partition", -1),
                            .batch_bytes = BATCH_BYTES };
     arena_init(&p.arena, LIMIT_REQUEST_ARENA_BYTES);
-    int result = begin(&p);
+    arena_init(&p.step_arena, STEP_ARENA_LIMIT);
+    int result = record_input_init(&p.input, cli);
+    if (result == CLI_DONE) result = begin(&p);
     if (result == CLI_DONE) result = produce_all(&p);
     if (result == CLI_DONE) result = report(&p);
     for (uint32_t i = 0; i < p.lanes_n && p.lanes != NULL; i++) free(p.lanes[i].records);
     free(p.lanes);
     arena_close(&p.arena);
+    arena_close(&p.step_arena);
     return result;
 }

@@ -4,6 +4,7 @@
 #include "controller/cli/brokers.h"
 #include "controller/cli/partitioner.h"
 #include "controller/cli/start_at.h"
+#include "controller/cli/topic_set.h"
 
 struct slice record_key_separator(struct cli *cli)
 {
@@ -12,6 +13,15 @@ struct slice record_key_separator(struct cli *cli)
     uint8_t *bytes = arena_alloc(&cli->arena, strlen(text) + 1);
     ASSERT(bytes != NULL);
     return slice_of(bytes, separator_unescape(text, bytes));
+}
+
+const char *record_format_option(struct cli *cli)
+{
+    const char *text = args_text(cli->args, "format", NULL);
+    if (text == NULL || strcmp(text, "table") == 0) return NULL;
+    if (strcmp(text, "json") != 0) return text;
+    cli->is_json = true;
+    return NULL;
 }
 
 static const struct option produce_options[] = {
@@ -30,6 +40,23 @@ static const struct option produce_options[] = {
       .help = "split each line into key and value at the first SEPARATOR, which may contain the "
               "escapes \\t, \\r, \\0, \\\\ and \\xNN. A line without it gets no key and causes "
               "a warning" },
+    { .name = "header",
+      .letter = 'H',
+      .kind = OPTION_TEXT,
+      .value = "NAME=VALUE",
+      .is_repeatable = 1,
+      .help = "add a header to every record; NAME:VALUE works too. Can be repeated" },
+    { .name = "format",
+      .kind = OPTION_TEXT,
+      .value = "FORMAT",
+      .help = "the layout of each line, as in '%k,%v', with the fields %k key, %v value, %p "
+              "partition and %d timestamp in milliseconds. json means -o json" },
+    { .name = "input",
+      .kind = OPTION_CHOICE,
+      .value = "FORM",
+      .choices = "lines|json",
+      .help = "with json, each line is an object as consume -o json prints it. Its key, value, "
+              "headers and timestamp are used. Default: lines" },
     { .name = "raw",
       .kind = OPTION_FLAG,
       .help =
@@ -74,6 +101,19 @@ static const struct option consume_options[] = {
       .value = "SEPARATOR",
       .help = "print the key and SEPARATOR before each value. Escapes such as \\t work as in "
               "produce" },
+    { .name = "format",
+      .kind = OPTION_TEXT,
+      .value = "FORMAT",
+      .help = "print each record as in '%p %o %k %v\\n', with the fields %t topic, %p partition, "
+              "%o offset, %d timestamp in milliseconds, %k key, %v value, %h headers, and %K and "
+              "%V for the sizes of key and value (-1 if null). json means -o json" },
+    { .name = "group",
+      .letter = 'g',
+      .kind = OPTION_TEXT,
+      .value = "GROUP",
+      .help = "join this consumer group, read the partitions that it assigns from its offsets, "
+              "and commit what was printed. --from applies where the group has no offset" },
+    TOPIC_SET_REGEX_OPTION,
     BROKERS_OPTIONS,
     { 0 },
 };
@@ -88,12 +128,14 @@ const struct command record_commands[] = {
           "exactly once, even if a leader changed meanwhile.\n",
       .examples = "echo hello | flotilla produce orders\n"
                   "flotilla produce orders --key : < users.txt   # lines such as u17:signed in\n"
+                  "echo hello | flotilla produce orders --header source=cli\n"
+                  "flotilla produce orders --input json < exported.jsonl\n"
                   "flotilla produce orders --partition 0 --bootstrap 127.0.0.1:29091 < lines.txt\n",
       .options = produce_options,
       .run = produce_command_run },
     { .name = "consume",
-      .positionals = "TOPIC",
-      .summary = "Read a topic's records",
+      .positionals = "TOPIC...",
+      .summary = "Read the records of topics",
       .help =
           "Prints one value per line, with its bytes unchanged, and exits at the end offsets that the\n"
           "partitions had when it started, unless --follow is given. With -o json, each line is an object\n"
@@ -103,6 +145,8 @@ const struct command record_commands[] = {
                   "flotilla consume orders --from -10 --partition 0\n"
                   "flotilla consume orders --follow --from end -o json | jq -r .value\n"
                   "flotilla consume orders --from -15m\n"
+                  "flotilla consume orders payments --group audit --follow\n"
+                  "flotilla consume --regex 'orders-.*' --format '%t %o %v\\n'\n"
                   "flotilla consume orders --from @1767225600000 --count 1 -o json\n",
       .options = consume_options,
       .run = consume_command_run },

@@ -23,6 +23,14 @@ typedef bool (*consume_record_cb)(void *arg, struct consume_range *range,
 int consume_ranges(struct offsets *at, struct consume_range *ranges, uint32_t n,
                    consume_record_cb on_record, void *arg);
 
+/* The same with only one Fetch to each leader, which waits at most `wait_ms` for records. */
+int consume_round(struct offsets *at, struct consume_range *ranges, uint32_t n, int32_t wait_ms,
+                  consume_record_cb on_record, void *arg);
+/* Reports that nothing arrived within the command's timeout. */
+int consume_fail_stalled(const struct offsets *at);
+
+/* The format string of --format, or NULL. The values json and table choose the output instead. */
+const char *record_format_option(struct cli *cli);
 /* The value of --key with its escapes replaced, in the arena. Null if the option is not given. */
 struct slice record_key_separator(struct cli *cli);
 

@@ -4,10 +4,10 @@
 
 #include "common/base/assert.h"
 
+static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+
 char *base64_text(struct slice bytes)
 {
-    static const char letters[] =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
     char *text = malloc((bytes.n + 2) / 3 * 4 + 1), *to = text;
     ASSERT(text != NULL);
     for (size_t i = 0; i < bytes.n; i += 3) {
@@ -22,6 +22,23 @@ char *base64_text(struct slice bytes)
     }
     *to = '\0';
     return text;
+}
+
+bool base64_bytes(struct slice text, struct arena *a, struct slice *out)
+{
+    uint8_t *bytes = arena_alloc(a, text.n);
+    uint32_t bits = 0;
+    size_t n = 0;
+    for (int i = 0; i < 2 && text.n > 0 && text.at[text.n - 1] == '='; i++) text.n--;
+    if (bytes == NULL || text.n % 4 == 1) return false;
+    for (size_t i = 0; i < text.n; i++) {
+        const char *letter = memchr(letters, text.at[i], sizeof letters - 1);
+        if (letter == NULL) return false;
+        bits = (bits & 0xff) << 6 | (uint32_t)(letter - letters);
+        if (i % 4 != 0) bytes[n++] = (uint8_t)(bits >> (6 - 2 * (i % 4)));
+    }
+    *out = slice_of(bytes, n);
+    return true;
 }
 
 /* Under `name` as a string, or under `name_base64`. */

@@ -4,6 +4,7 @@
 
 #include <jansson.h>
 
+#include "common/base/arena.h"
 #include "proto/record.h"
 
 /* Key, value and header values are strings where they are UTF-8 and null where they are null; other
@@ -12,5 +13,7 @@ json_t *record_tree(const char *topic, int32_t partition, const struct record *r
 
 /* RFC 4648, padded; from malloc. */
 char *base64_text(struct slice bytes);
+/* The reverse, into the arena. Padding is optional. */
+bool base64_bytes(struct slice text, struct arena *a, struct slice *out);
 
 #endif

@@ -6,10 +6,14 @@
 #include "controller/cli/admin.h"
 #include "controller/cli/await.h"
 #include "controller/cli/cli.h"
+#include "controller/cli/confirm.h"
 #include "controller/cli/operation_commands.h"
 #include "controller/cli/order.h"
 #include "controller/cli/status_view.h"
 #include "controller/cli/topic_config.h"
+#include "controller/cli/topic_set.h"
+#include "controller/cli/topic_trim.h"
+#include "controller/cli/undo.h"
 #include "proto/kafka_error.h"
 #include "proto/status_code.h"
 
@@ -88,13 +92,13 @@ static bool places_parse(struct cli *cli, struct create_topics_topic *t)
     return true;
 }
 
-static int created(struct cli *cli, const struct create_topics_topic_result *r)
+static int created(struct cli *cli, const char *name, const struct create_topics_topic_result *r)
 {
     char id[UUID_TEXT_SIZE];
     uuid_to_text(r->topic_id, id);
     if (args_has(cli->args, "wait")) {
         struct await a = AWAIT_ALL;
-        a.topic = args_positional(cli->args, 0);
+        a.topic = name;
         int waited = await_cluster(cli, &a);
         if (waited != CLI_DONE) return waited;
     }
@@ -108,9 +112,9 @@ static int created(struct cli *cli, const struct create_topics_topic_result *r)
                     r->replication_factor == 1 ? "" : "s", id);
 }
 
-static int run_create(struct cli *cli, const struct args *args)
+static int create_topic(struct cli *cli, const char *name)
 {
-    const char *name = args_positional(args, 0);
+    const struct args *args = cli->args;
     struct create_topics_request q;
     struct create_topics_response r;
     struct err err;
@@ -136,15 +140,56 @@ static int run_create(struct cli *cli, const struct args *args)
                         "topic %s already exists\n", name);
     if (code != 0)
         return cli_fail_with(cli, failure_of_kafka(code), name, r.topics.at[0].error_message);
-    return created(cli, &r.topics.at[0]);
+    return created(cli, name, &r.topics.at[0]);
+}
+
+static int run_create(struct cli *cli, const struct args *args)
+{
+    struct topic_set topics = topic_set_of_arguments(cli);
+    /* "create orders 12" is more likely a misplaced number of partitions than two topics. */
+    for (size_t i = 1; i < topics.n; i++)
+        if (topics.names[i][strspn(topics.names[i], "0123456789")] == '\0')
+            return cli_fail(cli, CLI_USAGE,
+                            "unexpected argument '%s'; use --partitions, or create a topic of that "
+                            "name on its own",
+                            topics.names[i]);
+    return topic_set_each(cli, &topics, create_topic);
 }
 
 /* ---- list, describe ---- */
 
+static const struct option selection_options[] = { TOPIC_SET_REGEX_OPTION, { 0 } };
+
+static bool has_topic(const struct cluster_status_response *s, const char *name)
+{
+    for (uint32_t i = 0; i < s->partitions.n; i++)
+        if (slice_equal_text(s->partitions.at[i].topic, name)) return true;
+    return false;
+}
+
+/* The status of the topics that the arguments select, or of all. */
+static int selected_status(struct cli *cli, struct cluster_status_response *s)
+{
+    struct topic_set topics;
+    uint32_t n = 0;
+    int failed = topic_set_of_controllers(cli, &topics);
+    if (failed == CLI_DONE) failed = cli_status(cli, topics.n == 1 ? topics.names[0] : NULL, s);
+    if (failed != CLI_DONE || topics.n == 0) return failed;
+    for (uint32_t i = 0; i < s->partitions.n; i++)
+        if (topic_set_has(&topics, s->partitions.at[i].topic))
+            s->partitions.at[n++] = s->partitions.at[i];
+    s->partitions.n = n;
+    for (size_t i = 0; i < topics.n; i++)
+        if (!has_topic(s, topics.names[i]))
+            return cli_fail(cli, CLI_NOT_FOUND, "topic %s does not exist; see flotilla topic list",
+                            topics.names[i]);
+    return CLI_DONE;
+}
+
 static int run_list(struct cli *cli, const struct args *args)
 {
     struct cluster_status_response s;
-    int failed = cli_status(cli, NULL, &s);
+    int failed = selected_status(cli, &s);
     return failed != CLI_DONE ? failed : cli_show(cli, status_topic_rows(&s), status_topic_columns);
 }
 
@@ -179,12 +224,8 @@ static char *describe_text(struct cli *cli, const struct cluster_status_response
 static int run_describe(struct cli *cli, const struct args *args)
 {
     struct cluster_status_response s;
-    const char *name = args_positional(args, 0);
-    int failed = cli_status(cli, name, &s);
+    int failed = selected_status(cli, &s);
     if (failed != CLI_DONE) return failed;
-    if (name != NULL && s.partitions.n == 0)
-        return cli_fail(cli, CLI_NOT_FOUND, "topic %s does not exist; see flotilla topic list",
-                        name);
     if (!cli->is_json) return cli_print(cli, describe_text(cli, &s));
     return cli_show(cli, json_pack("{s:o}", "topics", status_topics(&s)), NULL);
 }
@@ -199,6 +240,8 @@ static const struct option delete_options[] = {
               "the old topic, and those records are lost" },
     { .name = "if-exists", .kind = OPTION_FLAG, .help = "succeed if the topic does not exist" },
     AWAIT_OPTION("wait until the name can be used again"),
+    TOPIC_SET_REGEX_OPTION,
+    CONFIRM_OPTION,
     { 0 },
 };
 
@@ -236,9 +279,9 @@ static int deleted(struct cli *cli, const char *name, struct uuid topic_id)
                     "topic %s deleted\n", name);
 }
 
-static int run_delete(struct cli *cli, const struct args *args)
+static int delete_topic(struct cli *cli, const char *name)
 {
-    const char *name = args_positional(args, 0);
+    const struct args *args = cli->args;
     struct delete_topics_request q;
     struct delete_topics_response r;
     struct err err;
@@ -269,6 +312,63 @@ static int run_delete(struct cli *cli, const struct args *args)
     if (code != 0)
         return cli_fail_with(cli, failure_of_kafka(code), name, r.topics.at[0].error_message);
     return deleted(cli, name, topic_id);
+}
+
+/* Notes nothing for a topic that the user may delete but not describe. */
+static int note_recreation(struct cli *cli, const char *name, struct undo *undo)
+{
+    struct slice topic = slice_of_text(name);
+    struct cluster_status_response s;
+    struct describe_configs_config_array configs;
+    struct err err;
+    enum status status =
+        admin_cluster_status(cli_controllers(cli), &(struct string_array){ .at = &topic, .n = 1 },
+                             cli->timeout_ms, &cli->arena, &s, &err);
+    if (status != STATUS_OK) return cli_fail_unanswered(cli, status, &err);
+    if (s.error_code != 0 || s.partitions.n == 0 || topic_set_is_internal(name)) return CLI_DONE;
+    struct uuid id = s.partitions.at[s.partitions.n - 1].topic_id;
+    uint32_t partitions = 0;
+    for (uint32_t i = 0; i < s.partitions.n; i++) {
+        if (s.partitions.at[i].is_deleting) continue;
+        id = s.partitions.at[i].topic_id;
+        partitions++;
+    }
+    if (partitions == 0) return CLI_DONE;
+    int failed = topic_config_own(cli, name, &configs);
+    if (failed != CLI_DONE) return failed;
+    undo_command(undo, "topic create");
+    undo_format(undo, "partitions", "%u", partitions);
+    undo_format(undo, "replication", "%d", status_replication(&s, &id).max);
+    for (uint32_t i = 0; i < configs.n; i++)
+        undo_format(undo, "config", "%s=%s", arena_text(&cli->arena, configs.at[i].name),
+                    configs.at[i].value.n > 0 ? arena_text(&cli->arena, configs.at[i].value) : "");
+    undo_word(undo, topic);
+    return CLI_DONE;
+}
+
+static int delete_undoably(struct cli *cli, const char *name)
+{
+    struct undo undo = { .cli = cli };
+    int result = note_recreation(cli, name, &undo);
+    if (result == CLI_DONE) result = delete_topic(cli, name);
+    return undo_finish(&undo, result, "To create the topic again, without its records:");
+}
+
+static int run_delete(struct cli *cli, const struct args *args)
+{
+    struct topic_set topics;
+    bool has_internal = false;
+    if (cli_controllers(cli) == NULL) return CLI_USAGE;
+    int failed = topic_set_of_controllers(cli, &topics);
+    if (failed != CLI_DONE) return failed;
+    for (size_t i = 0; i < topics.n; i++) has_internal |= topic_set_is_internal(topics.names[i]);
+    if (!confirm(cli, "%sDelete %s with all records?",
+                 has_internal ? "Internal topics hold the offsets of all consumer groups and the "
+                                "state of all transactions. "
+                              : "",
+                 topic_set_text(cli, &topics)))
+        return CLI_FAILED;
+    return topic_set_each(cli, &topics, delete_undoably);
 }
 
 /* ---- grow ---- */
@@ -319,7 +419,7 @@ static int run_grow(struct cli *cli, const struct args *args)
 const struct command topic_commands[] = {
     { .group = "topic",
       .name = "create",
-      .positionals = "TOPIC",
+      .positionals = "TOPIC...",
       .summary = "Create a topic",
       .help =
           "Returns when every partition has a leader and a majority of its replicas is running. The topic\n"
@@ -341,17 +441,19 @@ const struct command topic_commands[] = {
       .run = run_create },
     { .group = "topic",
       .name = "list",
-      .summary = "List all topics",
+      .positionals = "[TOPIC...]",
+      .summary = "List topics",
       .help =
           "Shows each topic with its number of partitions, and how many of them have no leader, are being\n"
           "worked on, or are blocked. A topic that is being deleted is listed until its last replica has\n"
           "stopped.\n",
       .examples = "flotilla topic list\n"
                   "flotilla topic list -o json | jq -r '.[].topic'\n",
+      .options = selection_options,
       .run = run_list },
     { .group = "topic",
       .name = "describe",
-      .positionals = "[TOPIC]",
+      .positionals = "[TOPIC...]",
       .summary = "Show a topic's partitions, their replicas and any problems",
       .help =
           "STATE is healthy, working (the controllers are changing the partition) or blocked. BLOCKED BY\n"
@@ -361,10 +463,11 @@ const struct command topic_commands[] = {
           "Without TOPIC, all topics are shown.\n",
       .examples = "flotilla topic describe orders\n"
                   "flotilla topic describe orders -o json | jq '.topics[0].partitions[].leader'\n",
+      .options = selection_options,
       .run = run_describe },
     { .group = "topic",
       .name = "delete",
-      .positionals = "TOPIC",
+      .positionals = "TOPIC...",
       .summary = "Delete a topic and its records",
       .help =
           "Clients lose access to the topic immediately. Its name can be reused once a majority of each\n"
@@ -373,10 +476,23 @@ const struct command topic_commands[] = {
           "for it. The files are removed after the brokers' erase_grace.\n",
       .examples = "flotilla topic delete orders\n"
                   "flotilla topic delete orders --wait\n"
+                  "flotilla topic delete --regex 'test-.*'\n"
                   "# Two of three brokers are permanently lost, and the name is needed now.\n"
                   "flotilla topic delete orders --force\n",
       .options = delete_options,
       .run = run_delete },
+    { .group = "topic",
+      .name = "trim",
+      .positionals = "TOPIC",
+      .summary = "Delete a topic's oldest records",
+      .help =
+          "Moves the start offset of each partition up. The records before it cannot be read again, and\n"
+          "their disk space is freed one segment at a time. Later records keep their offsets.\n",
+      .examples = "flotilla topic trim orders --to -24h --dry-run\n"
+                  "flotilla topic trim orders --partition 3 --to 150000\n"
+                  "flotilla topic trim orders --to end\n",
+      .options = topic_trim_options,
+      .run = topic_trim_run },
     { .group = "topic",
       .name = "grow",
       .positionals = "TOPIC PARTITIONS",
@@ -399,7 +515,7 @@ const struct command topic_commands[] = {
       .run = topic_replication_run },
     { .group = "topic",
       .name = "config",
-      .positionals = "TOPIC",
+      .positionals = "TOPIC...",
       .summary = "Show or change a topic's configuration",
       .help = "Without --set and --unset, shows the effective value and the source of each "
               "setting.\n",

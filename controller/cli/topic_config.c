@@ -6,7 +6,7 @@
 #include "common/config/topic.h"
 #include "common/config/value.h"
 #include "controller/cli/admin.h"
-#include "controller/cli/brokers.h"
+#include "controller/cli/topic_set.h"
 #include "proto/gen/api.h"
 
 enum resource { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
@@ -22,17 +22,8 @@ enum { BROKER_TIMEOUT_MS = 3000 };
 enum operation { OPERATION_SET = 0, OPERATION_DELETE = 1 };
 
 const struct option topic_config_options[] = {
-    { .name = "set",
-      .kind = OPTION_TEXT,
-      .value = "NAME=VALUE",
-      .is_repeatable = 1,
-      .help =
-          "change a setting, by its Kafka name. Durations and sizes may have a unit, such as 7d or 64MiB. Can be repeated" },
-    { .name = "unset",
-      .kind = OPTION_TEXT,
-      .value = "NAME",
-      .is_repeatable = 1,
-      .help = "restore the default of a setting. Can be repeated" },
+    TOPIC_CONFIG_CHANGE_OPTIONS,
+    TOPIC_SET_REGEX_OPTION,
     BROKERS_OPTIONS,
     { 0 },
 };
@@ -77,9 +68,8 @@ static const struct exchange describe_at_broker = {
     .response = "describe_configs_response",
 };
 
-/* NULL: the broker did not respond. */
-static const struct describe_configs_result *ask_broker(struct cli *cli, struct brokers *brokers,
-                                                        int32_t node_id)
+const struct describe_configs_result *
+topic_config_of_broker(struct cli *cli, struct brokers *brokers, int32_t node_id)
 {
     struct describe_configs_request q;
     struct describe_configs_response r;
@@ -157,7 +147,8 @@ static bool apply_broker_files(struct cli *cli, struct describe_configs_result *
         return false;
     const struct describe_configs_result *first = NULL;
     for (uint32_t i = 0; i < ids.n; i++) {
-        const struct describe_configs_result *broker = ask_broker(cli, brokers, ids.at[i]);
+        const struct describe_configs_result *broker =
+            topic_config_of_broker(cli, brokers, ids.at[i]);
         if (broker != NULL && first != NULL) warn_of_differences(cli, topic, first, broker);
         if (broker == NULL || first != NULL) continue;
         first = broker;
@@ -175,7 +166,7 @@ static const struct column columns[] = {
     { 0 },
 };
 
-static const char *source_text(int8_t source)
+const char *topic_config_source_text(int8_t source)
 {
     switch (source) {
     case SOURCE_TOPIC: return "topic";
@@ -192,25 +183,45 @@ static int show_configs(struct cli *cli, const struct describe_configs_result *r
     json_t *rows = json_array();
     for (uint32_t i = 0; i < r->configs.n; i++) {
         const struct describe_configs_config *c = &r->configs.at[i];
-        json_array_append_new(rows,
-                              json_pack("{s:o, s:o, s:s}", "name", show_text(c->name), "value",
-                                        show_text(c->value), "source", source_text(c->source)));
+        json_array_append_new(rows, json_pack("{s:o, s:o, s:s}", "name", show_text(c->name),
+                                              "value", show_text(c->value), "source",
+                                              topic_config_source_text(c->source)));
     }
     return cli_show(cli, rows, columns);
 }
 
-static int describe(struct cli *cli, const char *name)
+static enum status ask_controllers(struct cli *cli, const char *topic,
+                                   struct describe_configs_response *r, struct err *err)
 {
     struct describe_configs_request q;
-    struct describe_configs_response r;
-    struct err err;
     describe_configs_request_init(&q);
     describe_configs_resource_array_init(&q.resources, &cli->arena, 1);
-    q.resources.at[0].type = RESOURCE_TOPIC;
-    q.resources.at[0].name = slice_of_text(name);
+    q.resources.at[0].type = topic != NULL ? RESOURCE_TOPIC : RESOURCE_BROKER;
+    q.resources.at[0].name = slice_of_text(topic != NULL ? topic : "");
     q.resources.at[0].keys.is_null = true;
-    enum status s =
-        admin_describe_configs(cli_controllers(cli), &q, cli->timeout_ms, &cli->arena, &r, &err);
+    return admin_describe_configs(cli_controllers(cli), &q, cli->timeout_ms, &cli->arena, r, err);
+}
+
+int topic_config_own(struct cli *cli, const char *topic, struct describe_configs_config_array *out)
+{
+    struct describe_configs_response r;
+    struct err err;
+    enum status s = ask_controllers(cli, topic, &r, &err);
+    *out = (struct describe_configs_config_array){ 0 };
+    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
+    if (r.results.n != 1 || r.results.at[0].error_code != 0) return CLI_DONE;
+    out->at = r.results.at[0].configs.at;
+    for (uint32_t i = 0; i < r.results.at[0].configs.n; i++)
+        if (out->at[i].source == (topic != NULL ? SOURCE_TOPIC : SOURCE_CLUSTER))
+            out->at[out->n++] = out->at[i];
+    return CLI_DONE;
+}
+
+static int describe(struct cli *cli, const char *name)
+{
+    struct describe_configs_response r;
+    struct err err;
+    enum status s = ask_controllers(cli, name, &r, &err);
     if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
     if (r.results.n != 1)
         return cli_fail(cli, CLI_FAILED, "the controller's response does not match the request");
@@ -249,15 +260,16 @@ static bool changes_parse(struct cli *cli, struct incremental_alter_configs_reso
     return true;
 }
 
-static int alter(struct cli *cli, const char *name)
+int topic_config_alter(struct cli *cli, const char *topic)
 {
+    const char *name = topic != NULL ? topic : "cluster";
     struct incremental_alter_configs_request q;
     struct incremental_alter_configs_response r;
     struct err err;
     incremental_alter_configs_request_init(&q);
     incremental_alter_configs_resource_array_init(&q.resources, &cli->arena, 1);
-    q.resources.at[0].type = RESOURCE_TOPIC;
-    q.resources.at[0].name = slice_of_text(name);
+    q.resources.at[0].type = topic != NULL ? RESOURCE_TOPIC : RESOURCE_BROKER;
+    q.resources.at[0].name = slice_of_text(topic != NULL ? topic : "");
     if (!changes_parse(cli, &q.resources.at[0])) return CLI_USAGE;
     enum status s =
         admin_alter_configs(cli_controllers(cli), &q, cli->timeout_ms, &cli->arena, &r, &err);
@@ -268,14 +280,22 @@ static int alter(struct cli *cli, const char *name)
         return cli_fail_with(cli, failure_of_kafka(r.responses.at[0].error_code), name,
                              r.responses.at[0].error_message);
     uint32_t n = q.resources.at[0].configs.n;
+    if (topic == NULL)
+        return cli_done(cli, json_pack("{s:i}", "changed", (int)n),
+                        "cluster: %u setting%s changed\n", n, n == 1 ? "" : "s");
     return cli_done(cli, json_pack("{s:s, s:i}", "topic", name, "changed", (int)n),
                     "topic %s: %u setting%s changed\n", name, n, n == 1 ? "" : "s");
 }
 
 int topic_config_run(struct cli *cli, const struct args *args)
 {
-    const char *name = args_positional(args, 0);
+    struct topic_set topics;
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
-    return args_has(args, "set") || args_has(args, "unset") ? alter(cli, name)
-                                                            : describe(cli, name);
+    int failed = topic_set_of_controllers(cli, &topics);
+    if (failed != CLI_DONE) return failed;
+    if (args_has(args, "set") || args_has(args, "unset"))
+        return topic_set_each(cli, &topics, topic_config_alter);
+    if (topics.n == 1) return describe(cli, topics.names[0]);
+    return cli_fail(cli, CLI_USAGE, "settings are shown for one topic at a time, not for %s",
+                    topic_set_text(cli, &topics));
 }

@@ -95,7 +95,8 @@ def cases_of(program):
 
 @pytest.fixture(scope="module")
 def broker_results(secured):
-    return secured.matrix.run(cases_of("broker"), secured.cluster.sasl, secured.cluster.anonymous)
+    chosen = [case for case in cases_of("broker") if APIS[case.api].key < api_tables.FIRST_CONTROL_KEY]
+    return secured.matrix.run(chosen, secured.cluster.sasl, secured.cluster.anonymous)
 
 
 # ---- the matrix ----
@@ -121,6 +122,11 @@ def test_permissions_page_is_current():
 def test_broker_requires_exactly_the_declared_permissions(secured, broker_results):
     assert_no_violations(broker_results)
     assert {APIS[api].key for api in {r.case.api for r in broker_results} | SASL_APIS} == secured.matrix.served
+
+
+def test_broker_requires_the_declared_permissions_for_control_apis(secured):
+    chosen = [case for case in cases_of("broker") if APIS[case.api].key >= api_tables.FIRST_CONTROL_KEY]
+    assert_no_violations(secured.matrix.run(chosen, secured.cluster.sasl, secured.cluster.anonymous))
 
 
 def test_broker_answers_like_kafka(broker_results):

@@ -486,6 +486,10 @@ CASES = [
     # Flotilla's own APIs. Those that only nodes may call need no case.
     Case("ControllerDiscover", (), lambda s: {}),
     Case("ControllerVerify", (), lambda s: {}),
+    Case("DescribeNode", on(CLUSTER, "Describe", error=DENIED), lambda s: {"part": "connections"}, "connections"),
+    Case("DescribeNode", on(CLUSTER, "Alter", error=DENIED), lambda s: {"part": "configuration"}),
+    Case("LogLevel", on(CLUSTER, "DescribeConfigs", error=DENIED), lambda s: {}, "read"),
+    Case("LogLevel", on(CLUSTER, "AlterConfigs", error=DENIED), lambda s: {"level": 1}),
     Case("GetTopicMetadata", on(TOPIC, "Describe", error=FILTERED), lambda s: {}),
     Case("ClusterStatus", on(CLUSTER, "Describe", error=DENIED), lambda s: {}),
     Case("AdminCommand", on(CLUSTER, "Alter", error=DENIED), lambda s: {"kind": "broker_remove", "broker_id": 77}),

@@ -1,0 +1,117 @@
+/* ControllerDiscover and ClusterStatus on a Kafka listener, so that the flotilla command needs only
+ * a broker's address:
+ *
+ * 1. Check the client's permission, with this broker's ACLs.
+ * 2. Send the request to the controllers as this broker's own.
+ * 3. Return their response unchanged.
+ *
+ * If no controller responds in time, the client gets NOT_READY and may try again. The control APIs
+ * that change something are not passed on, so the controllers' `allow` list still guards them. */
+#include "broker/handlers/forward.h"
+#include "broker/handlers/handlers.h"
+#include "common/rpc/authorize.h"
+#include "proto/gen/api.h"
+#include "proto/gen/cluster_status.h"
+#include "proto/gen/controller_discover.h"
+#include "proto/status_code.h"
+
+enum { TIMEOUT_MS = 5000, REQUEST_BYTES_MAX = 256 << 10 };
+
+struct query {
+    struct request *request;
+    struct ask ask;
+    struct slice body;
+};
+
+void refuse_controller_query(struct request *take_r, enum status why, const char *text)
+{
+    struct writer w;
+    request_count_error(take_r, status_code(why));
+    request_begin_answer(take_r, &w);
+    if (take_r->header.api_key == API_CLUSTER_STATUS) {
+        struct cluster_status_response a;
+        cluster_status_response_init(&a);
+        a.error_code = status_code(why);
+        a.error_message = slice_of_text(text);
+        cluster_status_response_encode(&w, 0, &a);
+    } else {
+        struct controller_discover_response a;
+        controller_discover_response_init(&a);
+        a.error_code = status_code(why);
+        a.error_message = slice_of_text(text);
+        controller_discover_response_encode(&w, 0, &a);
+    }
+    request_answer(take_r, &w);
+}
+
+static void encode(struct ask *a, struct writer *w)
+{
+    write_raw(w, CONTAINER_OF(a, struct query, ask)->body);
+}
+
+/* Both responses begin with their error code. */
+static bool is_not_leading(struct ask *a, struct reader body, int32_t *leader_id)
+{
+    enum status s = status_of_code(read_int16(&body));
+    *leader_id = -1;
+    return s == STATUS_NOT_LEADER || s == STATUS_NOT_READY;
+}
+
+static void on_response(struct ask *a, enum status result, struct reader *body)
+{
+    struct request *r = CONTAINER_OF(a, struct query, ask)->request;
+    struct writer w;
+    if (result != STATUS_OK) {
+        err_wrap(&a->err, "the broker got no response from the controllers");
+        refuse_controller_query(r, STATUS_NOT_READY, a->err.text);
+        return;
+    }
+    request_begin_answer(r, &w);
+    write_raw(&w, read_rest(body));
+    request_answer(r, &w);
+}
+
+/* A malformed body would make the controller close the connection that all clients share. */
+static void pass_on(struct request *take_r, struct slice body)
+{
+    struct query *q = arena_alloc(&take_r->arena, sizeof *q);
+    if (q == NULL || reader_done(&take_r->body) != STATUS_OK || body.n > REQUEST_BYTES_MAX) {
+        request_hang_up(take_r, "the request for the controllers is malformed or too large");
+        return;
+    }
+    *q = (struct query){
+        .request = take_r,
+        .body = body,
+        .ask = { .api_key = take_r->header.api_key,
+                 .is_idempotent = true,
+                 .is_for_any = take_r->header.api_key == API_CONTROLLER_DISCOVER,
+                 .timeout_ms = TIMEOUT_MS,
+                 .encode = encode,
+                 .is_not_leading = is_not_leading,
+                 .cb = on_response },
+    };
+    ask_start(broker_of(take_r)->forward_client, &q->ask);
+}
+
+void handle_controller_discover(struct request *take_r)
+{
+    struct controller_discover_request q;
+    struct slice body = forward_body(take_r);
+    controller_discover_request_decode(&take_r->body, 0, &take_r->arena, &q);
+    if (q.node_id != -1)
+        request_hang_up(take_r, "a controller has this Kafka listener in its `controllers`");
+    else
+        pass_on(take_r, body);
+}
+
+void handle_cluster_status(struct request *take_r)
+{
+    struct cluster_status_request q;
+    struct slice body = forward_body(take_r);
+    cluster_status_request_decode(&take_r->body, 0, &take_r->arena, &q);
+    if (request_may_cluster(take_r, ACL_OP_DESCRIBE))
+        pass_on(take_r, body);
+    else
+        refuse_controller_query(take_r, STATUS_DENIED,
+                                "the principal has no Describe permission on the cluster");
+}

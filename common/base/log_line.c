@@ -1,0 +1,153 @@
+#include "common/base/log_line.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "common/base/assert.h"
+
+enum { FIELDS_MAX = 32 };
+
+struct output {
+    char *at;
+    size_t n;
+};
+
+struct field {
+    struct slice key, value;
+};
+
+__attribute__((format(printf, 2, 3))) static void add(struct output *o, const char *format, ...)
+{
+    va_list list;
+    va_start(list, format);
+    int n = vsnprintf(o->at + o->n, LOG_LINE_SIZE - o->n, format, list);
+    va_end(list);
+    ASSERT(n >= 0 && (size_t)n < LOG_LINE_SIZE - o->n);
+    o->n += (size_t)n;
+}
+
+static void add_time(struct output *o, int64_t wall_ms)
+{
+    struct tm utc;
+    time_t seconds = (time_t)(wall_ms / 1000);
+    gmtime_r(&seconds, &utc);
+    add(o, "%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", utc.tm_year + 1900, utc.tm_mon + 1, utc.tm_mday,
+        utc.tm_hour, utc.tm_min, utc.tm_sec, (int)(wall_ms % 1000));
+}
+
+static bool is_control(uint8_t c)
+{
+    return c < ' ' || c == 0x7f;
+}
+
+static void add_text_line(struct output *o, const struct log_line *line)
+{
+    add_time(o, line->wall_ms);
+    add(o, " [%s] ", trace_level_name(line->level));
+    for (const char *c = line->text; *c != '\0'; c++)
+        o->at[o->n++] = is_control((uint8_t)*c) ? ' ' : *c;
+    if (line->dropped_lines > 0) add(o, " dropped_lines=%" PRIu64, line->dropped_lines);
+}
+
+/* The size of the valid UTF-8 sequence of several bytes at the start of `at`, or 0. */
+static size_t multibyte_size(const uint8_t *at, size_t n)
+{
+    static const uint32_t lowest[] = { [2] = 0x80, [3] = 0x800, [4] = 0x10000 };
+    size_t size = at[0] >= 0xf0 ? 4 : at[0] >= 0xe0 ? 3 : 2;
+    if (at[0] < 0xc0 || at[0] > 0xf4 || size > n) return 0;
+    uint32_t code = at[0] & (0x7fU >> size);
+    for (size_t i = 1; i < size; i++) {
+        if ((at[i] & 0xc0) != 0x80) return 0;
+        code = code << 6 | (at[i] & 0x3fU);
+    }
+    bool is_surrogate = code >= 0xd800 && code <= 0xdfff;
+    return code >= lowest[size] && code <= 0x10ffff && !is_surrogate ? size : 0;
+}
+
+static void add_string(struct output *o, struct slice text)
+{
+    o->at[o->n++] = '"';
+    for (size_t i = 0; i < text.n; i++) {
+        uint8_t c = text.at[i];
+        size_t size = multibyte_size(text.at + i, text.n - i);
+        if (size > 0) {
+            add(o, "%.*s", (int)size, (const char *)text.at + i);
+            i += size - 1;
+        } else if (c >= 0x80 || is_control(c)) {
+            add(o, "\\u%04x", c >= 0x80 ? 0xfffdU : c);
+        } else {
+            if (c == '"' || c == '\\') o->at[o->n++] = '\\';
+            o->at[o->n++] = (char)c;
+        }
+    }
+    o->at[o->n++] = '"';
+}
+
+/* Reads key=value or key="value" at the start of a word. Returns its end, or NULL. */
+static const char *parse_field(const char *word, struct field *out)
+{
+    size_t key_bytes = strspn(word, "abcdefghijklmnopqrstuvwxyz0123456789_.");
+    if (key_bytes == 0 || word[key_bytes] != '=') return NULL;
+    const char *value = word + key_bytes + 1;
+    bool is_quoted = *value == '"';
+    value += is_quoted;
+    const char *end = value;
+    while (*end != '\0' &&
+           (is_quoted ? *end != '"' || (end[1] != ' ' && end[1] != '\0') : *end != ' '))
+        end++;
+    *out = (struct field){ slice_of(word, key_bytes), slice_of(value, (size_t)(end - value)) };
+    return end + (*end == '"');
+}
+
+static size_t parse_fields(const char *text, struct field out[FIELDS_MAX])
+{
+    size_t n = 0;
+    while (*text != '\0' && n < FIELDS_MAX) {
+        const char *end = parse_field(text, &out[n]);
+        bool is_new = end != NULL;
+        for (size_t i = 0; is_new && i < n; i++) is_new = !slice_equal(out[i].key, out[n].key);
+        n += is_new;
+        text = end != NULL ? end : text + strcspn(text, " ");
+        text += strspn(text, " ");
+    }
+    return n;
+}
+
+static void add_json_line(struct output *o, const struct log_line *line)
+{
+    struct field fields[FIELDS_MAX];
+    size_t n = parse_fields(line->text, fields);
+    add(o, "{\"time\":\"");
+    add_time(o, line->wall_ms);
+    add(o, "\",\"level\":\"%s\",\"message\":", trace_level_word(line->level));
+    add_string(o, slice_of_text(line->text));
+    add(o, ",\"fields\":{");
+    for (size_t i = 0; i < n; i++) {
+        if (i > 0) add(o, ",");
+        add_string(o, fields[i].key);
+        add(o, ":");
+        add_string(o, fields[i].value);
+    }
+    add(o, "}");
+    if (line->dropped_lines > 0) add(o, ",\"dropped_lines\":%" PRIu64, line->dropped_lines);
+    add(o, "}");
+}
+
+size_t log_line_format(const struct log_line *line, enum trace_format format,
+                       char out[LOG_LINE_SIZE])
+{
+    struct output o = { .at = out };
+    char text[TRACE_LINE_SIZE];
+    struct log_line bounded = *line;
+    snprintf(text, sizeof text, "%s", line->text);
+    bounded.text = text;
+    if (format == TRACE_FORMAT_JSON)
+        add_json_line(&o, &bounded);
+    else
+        add_text_line(&o, &bounded);
+    out[o.n++] = '\n';
+    return o.n;
+}
