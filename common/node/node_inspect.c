@@ -173,10 +173,10 @@ void node_handle_log_level(struct request *take_r)
     }
     bool is_change = q.level != -1;
     if (!request_may_cluster(take_r, is_change ? ACL_OP_ALTER_CONFIGS : ACL_OP_DESCRIBE_CONFIGS)) {
-        node_refuse_log_level(take_r, STATUS_DENIED,
-                              is_change
-                                  ? "the principal has no AlterConfigs permission on the cluster"
-                                  : "the principal has no DescribeConfigs permission on the cluster");
+        node_refuse_log_level(
+            take_r, STATUS_DENIED,
+            is_change ? "the principal has no AlterConfigs permission on the cluster"
+                      : "the principal has no DescribeConfigs permission on the cluster");
         return;
     }
     if (is_change && (q.level < TRACE_DEBUG || q.level > TRACE_ERROR)) {

@@ -5,8 +5,9 @@
 static const struct {
     const char *word, *group;
 } groups[] = {
-    { "topics", "topic" }, { "groups", "group" }, { "brokers", "broker" }, { "partitions", "partition" },
-    { "acls", "acl" },     { "users", "user" },   { "context", "profile" }, { "profiles", "profile" },
+    { "topics", "topic" },         { "groups", "group" },     { "brokers", "broker" },
+    { "partitions", "partition" }, { "acls", "acl" },         { "users", "user" },
+    { "context", "profile" },      { "profiles", "profile" },
 };
 
 /* As the group of a word, "" means none and "*" means any. As that of a command, "" means none and

@@ -49,7 +49,8 @@ static int show_settings(struct cli *cli, const struct describe_configs_result *
     }
     if (name == NULL || json_array_size(rows) > 0) return cli_show(cli, rows, columns);
     json_decref(rows);
-    return cli_fail(cli, CLI_NOT_FOUND, "no setting is named %s; see flotilla cluster config", name);
+    return cli_fail(cli, CLI_NOT_FOUND, "no setting is named %s; see flotilla cluster config",
+                    name);
 }
 
 static int describe(struct cli *cli, const char *name)

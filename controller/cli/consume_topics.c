@@ -117,8 +117,10 @@ static int resume_range(struct source *s, uint32_t i, int32_t partition)
     if (committed >= s->ranges[i].position)
         s->ranges[i].position = committed;
     else
-        cli_warn(s->at.cli, "%s-%d: offsets %" PRId64 " to %" PRId64 " were deleted before the "
-                 "group read them", s->at.topic, partition, committed, s->ranges[i].position - 1);
+        cli_warn(s->at.cli,
+                 "%s-%d: offsets %" PRId64 " to %" PRId64 " were deleted before the "
+                 "group read them",
+                 s->at.topic, partition, committed, s->ranges[i].position - 1);
     return CLI_DONE;
 }
 
@@ -180,7 +182,8 @@ static int read_round(struct consumer *c)
         if (failed != CLI_DONE) return failed;
         if (position_sum(s) != before) c->progress_ms = now_ms;
         if (c->is_following) continue;
-        return now_ms - c->progress_ms > c->cli->timeout_ms ? consume_fail_stalled(&s->at) : CLI_DONE;
+        return now_ms - c->progress_ms > c->cli->timeout_ms ? consume_fail_stalled(&s->at)
+                                                            : CLI_DONE;
     }
     return CLI_DONE;
 }
@@ -259,9 +262,10 @@ static bool is_interrupted(void)
 
 static int read_in_group(struct consumer *c, struct brokers *b, const struct topic_set *topics)
 {
-    struct membership m = {
-        .cli = c->cli, .brokers = b, .group = args_text(c->cli->args, "group", NULL), .topics = *topics
-    };
+    struct membership m = { .cli = c->cli,
+                            .brokers = b,
+                            .group = args_text(c->cli->args, "group", NULL),
+                            .topics = *topics };
     int failed = CLI_DONE;
     membership_init(&m);
     c->membership = &m;

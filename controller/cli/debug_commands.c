@@ -158,7 +158,8 @@ static int write_bundle(struct bundle *b, const char *path)
     struct buf *archive = tar_finish(&b->tar);
     enum status s = archive != NULL ? STATUS_OK : STATUS_TOO_BIG;
     if (is_empty)
-        cli_fail(cli, CLI_FAILED, "nothing was collected: %.*s", (int)strcspn(errors, "\n"), errors);
+        cli_fail(cli, CLI_FAILED, "nothing was collected: %.*s", (int)strcspn(errors, "\n"),
+                 errors);
     else if (s == STATUS_OK)
         s = durable_replace_private(cli->opts->env, path, buf_slice(archive));
     buf_unref(archive);

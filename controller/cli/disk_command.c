@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "common/base/assert.h"
-#include "controller/cli/inspect_commands.h"
 #include "controller/cli/brokers.h"
+#include "controller/cli/inspect_commands.h"
 #include "controller/cli/topic_set.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_log_dirs.h"
@@ -92,7 +92,8 @@ static void add_topic(struct usage *u, const struct describe_log_dirs_topic_resu
         json_t *row = broker_row;
         snprintf(key, sizeof key, "%.*s/%d", (int)t->name.n, (const char *)t->name.at,
                  u->by == BY_PARTITION ? p->index : 0);
-        if (u->by != BY_BROKER) row = row_for(u, key, json_pack("{s:o}", "topic", show_text(t->name)));
+        if (u->by != BY_BROKER)
+            row = row_for(u, key, json_pack("{s:o}", "topic", show_text(t->name)));
         if (u->by == BY_PARTITION) json_object_set_new(row, "partition", json_integer(p->index));
         add_to(row, "replicas", 1);
         add_to(row, "disk_bytes", p->size_bytes);
@@ -156,7 +157,7 @@ static json_t *sorted_rows(const struct usage *u)
     json_t **rows = calloc(json_object_size(u->rows) + 1, sizeof(json_t *)), *row;
     json_t *out = json_array();
     ASSERT(rows != NULL);
-    json_object_foreach (u->rows, key, row) rows[n++] = row;
+    json_object_foreach(u->rows, key, row) rows[n++] = row;
     qsort(rows, n, sizeof(json_t *), largest_first);
     for (size_t i = 0; i < n; i++) {
         json_array_append(out, rows[i]);

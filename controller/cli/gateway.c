@@ -54,7 +54,8 @@ enum status gateway_ask(struct cli *cli, const struct exchange *x, const void *r
     for (uint64_t now_ms; (now_ms = loop_now_ms(loop)) < until_ms; loop_sleep(loop, PAUSE_MS)) {
         uint64_t try_ms = until_ms - now_ms;
         if (may_repeat(x, STATUS_TIMED_OUT) && try_ms > TRY_MS) try_ms = TRY_MS;
-        enum status s = brokers_ask(cli->brokers, BROKERS_ANY, x, request, try_ms, a, response, err);
+        enum status s =
+            brokers_ask(cli->brokers, BROKERS_ANY, x, request, try_ms, a, response, err);
         if (s == STATUS_MALFORMED || s == STATUS_DENIED) return s;
         if (s != STATUS_OK && !may_repeat(x, s))
             return s == STATUS_TIMED_OUT ? s : STATUS_LEADERSHIP_LOST;

@@ -228,7 +228,8 @@ int membership_commit(struct membership *m, struct offset_commit_topic *topic)
     struct group_question ask = { m->group, &offset_commit, &q, code_unless_fenced };
     int result = groups_ask(m->cli, m->brokers, &ask, &r, NULL);
     if (result == CLI_DONE && is_fenced(membership_commit_code(&r))) {
-        cli_warn(m->cli, "consumer group %s rejected a commit, so the last records will be repeated",
+        cli_warn(m->cli,
+                 "consumer group %s rejected a commit, so the last records will be repeated",
                  m->group);
         m->heartbeat_due_ms = 0;
     }

@@ -45,8 +45,10 @@ static bool check_file(json_t *file, struct err *err)
     err_set(err, "expected an object with \"profiles\", and with a name as \"current\"");
     if (!json_is_object(profiles)) return false;
     if (current != NULL && !json_is_null(current) && !json_is_string(current)) return false;
-    json_object_foreach (profiles, name, profile) {
-        json_object_foreach (profile, key, value) {
+    json_object_foreach(profiles, name, profile)
+    {
+        json_object_foreach(profile, key, value)
+        {
             err_set(err, "profile %s: \"%s\" is not a setting, or its value is not a string", name,
                     key);
             if (!is_setting(key) || !json_is_string(value)) return false;
@@ -160,7 +162,8 @@ int profiles_select(struct cli *cli)
     if (profile != NULL)
         use_profile(cli, profile);
     else if (name != NULL)
-        result = cli_fail(cli, CLI_USAGE, "no profile is named %s; see flotilla profile list", name);
+        result =
+            cli_fail(cli, CLI_USAGE, "no profile is named %s; see flotilla profile list", name);
     json_decref(file);
     return result;
 }

@@ -56,8 +56,9 @@ int record_input_init(struct record_input *in, struct cli *cli)
         size_t n = strcspn(text, "=:");
         if (n == 0 || text[n] == '\0')
             return cli_fail(cli, CLI_USAGE, "invalid --header '%s': expected NAME=VALUE", text);
-        record_input_add_header(
-            in, cli, (struct record_header){ slice_of(text, n), slice_of_text(text + n + 1) });
+        record_input_add_header(in, cli,
+                                (struct record_header){ slice_of(text, n),
+                                                        slice_of_text(text + n + 1) });
     }
     return CLI_DONE;
 }
@@ -106,12 +107,14 @@ static bool headers_of(const struct record_input *in, const json_t *array, struc
 /* A misspelled key must not silently drop a part of the record. */
 static bool check_keys(json_t *object, struct err *err)
 {
-    static const char *const known[] = { "key",     "key_base64",   "value", "value_base64",
-                                         "headers", "timestamp_ms", "topic", "partition",
-                                         "offset",  NULL };
+    static const char *const known[] = {
+        "key",          "key_base64", "value",     "value_base64", "headers",
+        "timestamp_ms", "topic",      "partition", "offset",       NULL
+    };
     const char *key;
     json_t *value;
-    json_object_foreach (object, key, value) {
+    json_object_foreach(object, key, value)
+    {
         const char *const *name = known;
         while (*name != NULL && strcmp(*name, key) != 0) name++;
         if (*name != NULL) continue;

@@ -113,11 +113,10 @@ static int show_trims(const struct offsets *o, const struct trim *trims, uint32_
 {
     json_t *rows = json_array();
     for (const struct trim *t = trims; t < trims + n; t++)
-        json_array_append_new(rows,
-                              json_pack("{s:s, s:i, s:I, s:I, s:I}", "topic", o->topic, "partition",
-                                        t->partition, "previous_start",
-                                        (json_int_t)t->previous_start, "start",
-                                        (json_int_t)t->start, "end", (json_int_t)t->end));
+        json_array_append_new(rows, json_pack("{s:s, s:i, s:I, s:I, s:I}", "topic", o->topic,
+                                              "partition", t->partition, "previous_start",
+                                              (json_int_t)t->previous_start, "start",
+                                              (json_int_t)t->start, "end", (json_int_t)t->end));
     return cli_show(o->cli, rows, columns);
 }
 
@@ -127,13 +126,14 @@ static int trim_all(struct offsets *o, const struct trim *trims, uint32_t n)
     int64_t records = 0;
     uint32_t done = 0;
     for (uint32_t i = 0; i < n; i++) records += trims[i].start - trims[i].previous_start;
-    if (records > 0 && !confirm(o->cli,
-                                "Delete up to %" PRId64 " records of topic %s? This cannot be undone.",
-                                records, o->topic))
+    if (records > 0 &&
+        !confirm(o->cli, "Delete up to %" PRId64 " records of topic %s? This cannot be undone.",
+                 records, o->topic))
         return CLI_FAILED;
     int failed = look_again(o);
     while (failed == CLI_DONE && done < n) {
-        if (trims[done].start > trims[done].previous_start) failed = trim_partition(o, &trims[done]);
+        if (trims[done].start > trims[done].previous_start)
+            failed = trim_partition(o, &trims[done]);
         done += failed == CLI_DONE;
     }
     int shown = done > 0 ? show_trims(o, trims, done) : CLI_DONE;

@@ -7,6 +7,7 @@
 #include "proto/gen/controller_verify.h"
 #include "proto/gen/create_topics.h"
 #include "proto/gen/delete_topics.h"
+#include "proto/gen/describe_configs.h"
 #include "proto/kafka_error.h"
 #include "proto/status_code.h"
 
@@ -201,6 +202,13 @@ static void tell_command(struct story *s, struct reader *body, struct writer *w)
     admin_command_response_encode(w, 0, &a);
 }
 
+static void tell_no_configs(int16_t version, struct writer *w)
+{
+    struct describe_configs_response a;
+    describe_configs_response_init(&a);
+    describe_configs_response_encode(w, version, &a);
+}
+
 static bool answer(struct fake *f, int server, int16_t api_key, int16_t version,
                    struct reader *body, struct writer *w)
 {
@@ -221,6 +229,7 @@ static bool answer(struct fake *f, int server, int16_t api_key, int16_t version,
         if (s->is_answer_lost) return false;
         tell_deleted(s, version, body, w);
         return true;
+    case API_DESCRIBE_CONFIGS: tell_no_configs(version, w); return true;
     case API_CLUSTER_STATUS: tell_status(s, server, body, w); return true;
     case API_ADMIN_COMMAND: tell_command(s, body, w); return true;
     }

@@ -269,9 +269,9 @@ static void all_brokers_are_asked_for_their_consumer_groups(void **state)
 {
     struct story *s = *state;
     assert_int_equal(run(s, "group list"), CLI_DONE);
-    assert_string_equal(s->fake.out, "GROUP    STATE  TYPE    PROTOCOL COORDINATOR\n"
-                                     "billing  Stable classic consumer           2\n"
-                                     "shipping Empty  classic -                  1\n");
+    assert_string_equal(s->fake.out, "GROUP    STATE  TYPE    PROTOCOL COORDINATOR LAG\n"
+                                     "billing  Stable classic consumer           2  20\n"
+                                     "shipping Empty  classic -                  1  20\n");
 }
 
 /* Two of three brokers were away, and the list was empty. */
@@ -362,9 +362,10 @@ static void a_reset_commits_what_it_shows(void **state)
     assert_int_equal(run(s, "group reset billing orders --to -10 --dry-run"), CLI_DONE);
     assert_int_equal(asked(&s->fake, -1, API_OFFSET_COMMIT), 0);
     assert_int_equal(run(s, "group reset billing orders --to -10"), CLI_DONE);
-    assert_string_equal(s->fake.out, "TOPIC  PARTITION OFFSET END\n"
-                                     "orders         0     40  50\n"
-                                     "orders         1     90 100\n");
+    assert_string_equal(s->fake.out, "TOPIC  PARTITION OFFSET END BEFORE\n"
+                                     "orders         0     40  50     30\n"
+                                     "orders         1     90 100      -\n");
+    assert_says(s->fake.err, "--offsets 0=30 billing orders\n");
     assert_int_equal(s->committed[0], 40);
     assert_int_equal(s->committed[1], 90);
     assert_int_equal(run(s, "group reset billing orders --partition 1 --to 7"), CLI_DONE);

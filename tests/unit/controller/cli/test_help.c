@@ -69,8 +69,8 @@ static size_t each_example(const char *examples, void (*each)(char *line))
 
 static void every_example_is_a_command_line_that_is_understood(void **state)
 {
-    const struct command *commands[64];
-    size_t n = all_commands(commands, 64), examples = 0;
+    const struct command *commands[128];
+    size_t n = all_commands(commands, 128), examples = 0;
     for (size_t i = 0; i < n; i++) {
         size_t of_this = each_example(commands[i]->examples, parses);
         assert_true(of_this >= 1);
@@ -92,8 +92,8 @@ static void an_example_that_is_wrong_would_be_seen(void **state)
 
 static void every_command_teaches(void **state)
 {
-    const struct command *commands[64];
-    size_t n = all_commands(commands, 64);
+    const struct command *commands[128];
+    size_t n = all_commands(commands, 128);
     for (size_t i = 0; i < n; i++) {
         char *help = help_text(NULL, commands[i]);
         assert_non_null(strstr(help, commands[i]->summary));
@@ -112,20 +112,22 @@ static void every_command_teaches(void **state)
 
 static void no_option_hides_one_of_all_commands(void **state)
 {
-    const struct command *commands[64];
-    size_t n = all_commands(commands, 64);
+    const struct command *commands[128];
+    size_t n = all_commands(commands, 128);
     for (size_t i = 0; i < n; i++)
         for (const struct option *o = commands[i]->options; o != NULL && o->name != NULL; o++)
             for (const struct option *c = common_options; c->name != NULL; c++) {
                 assert_string_not_equal(o->name, c->name);
-                if (o->letter != '\0') assert_int_not_equal(o->letter, c->letter);
+                /* In version 0.1.0, partition reassign already had -b for --brokers. */
+                if (o->letter != '\0' && strcmp(o->name, "brokers") != 0)
+                    assert_int_not_equal(o->letter, c->letter);
             }
 }
 
 static void the_whole_names_every_command_variable_and_exit_status(void **state)
 {
-    const struct command *commands[64];
-    size_t n = all_commands(commands, 64);
+    const struct command *commands[128];
+    size_t n = all_commands(commands, 128);
     char *help = help_text(NULL, NULL);
     for (size_t i = 0; i < n; i++) {
         char row[64];
