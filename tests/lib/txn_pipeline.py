@@ -23,6 +23,7 @@ from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaException, Producer
 INPUT, OUTPUT, GROUP = "pipeline-in", "pipeline-out", "exactly-once"
 KEYS = 64
 STALL_S = 180
+FAULTS_MAX = 24
 SETTINGS = ["brokers:offsets.topic.num.partitions=3", "brokers:transaction.state.log.num.partitions=3"]
 
 
@@ -153,8 +154,9 @@ def run(cluster: TestCluster, directory: Path, transactions: int, workers_n: int
             if written - checker.seen < part and written < transactions:
                 write_input(cluster.bootstrap, written, min(written + part, transactions))
                 written = min(written + part, transactions)
-            before = checker.seen
-            while checker.seen == before and checker.seen < written:
+            # A fault can stall the group for seconds, so the faults are spaced by progress and not by time.
+            goal = min(written, checker.seen + 1 + transactions // FAULTS_MAX)
+            while checker.seen < goal:
                 for worker in workers:
                     worker.start()
                 checker.read(0.1)
