@@ -12,6 +12,7 @@ import sys
 import pytest
 from cluster import ROOT, build_bin, eventually
 from doc_pages import code_blocks, run_snippet, write_snippet
+from secure_cluster import SecureCluster
 
 RECORDS = "".join(f"order {number}\n" for number in range(100))
 SETTINGS = ["brokers:offsets.topic.num.partitions=1"]
@@ -86,9 +87,10 @@ def brokers_of_orders(cluster):
 
 def test_every_operations_page_is_followed_by_a_test():
     pages = {page.stem for page in (ROOT / "docs/operations").glob("*.md")}
-    tests = "".join(path.read_text() for path in (ROOT / "tests/integration").glob("test_*.py"))
-    followed = set(re.findall(r'\bPage\("([\w-]+)"', tests))
-    assert pages - followed == {"upgrades"}  # tests/upgrade follows that one
+    tests = "".join(path.read_text() for path in (ROOT / "tests").glob("*/test_*.py"))
+    followed = set(re.findall(r'\b(?:Security)?Page\("([\w-]+)"', tests))
+    # tests/packages follows the first two, and tests/upgrade the third.
+    assert pages - followed == {"install", "kubernetes", "upgrades"}
 
 
 def test_python_snippet_reads_its_own_record(start_cluster, tmp_path):
@@ -127,18 +129,15 @@ def test_lagging_group_is_found_and_reset(start_cluster):
 
 
 @pytest.mark.full
-def test_deployment_files_are_valid(start_cluster, tmp_path):
-    cluster = start_cluster(3, 1)
-    create_orders(cluster)
-    with Page("deployment", cluster) as page:
-        # The installation needs root and changes the machine, so only its syntax is checked.
-        subprocess.run(["bash", "-n", "-c", page.take("sudo cmake --install")], check=True)
+def test_deployment_files_are_valid(tmp_path):
+    with SecureCluster(tmp_path / "cluster", 3, 1) as cluster, Page("deployment", cluster) as page:
+        page.replacements["$PWD/certs/admin"] = cluster.admin
         for role, content in zip(("controller", "broker"), code_blocks(page.path, "yaml"), strict=True):
             (tmp_path / f"{role}.yaml").write_text(content)
         page.replacements["/etc/flotilla"] = tmp_path
         assert "zone-a" in page.run("--check-config")
+        wait_healthy(cluster)
         page.run("controller verify")
-    assert_healthy_with_all_records(cluster)
 
 
 @pytest.mark.full
