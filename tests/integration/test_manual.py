@@ -89,8 +89,9 @@ def test_every_operations_page_is_followed_by_a_test():
     pages = {page.stem for page in (ROOT / "docs/operations").glob("*.md")}
     tests = "".join(path.read_text() for path in (ROOT / "tests").glob("*/test_*.py"))
     followed = set(re.findall(r'\b(?:Security)?Page\("([\w-]+)"', tests))
-    # tests/packages follows the first two, and tests/upgrade the third.
-    assert pages - followed == {"install", "kubernetes", "upgrades"}
+    followed |= set(re.findall(r'code_blocks\("docs/operations/([\w-]+)\.md", "sh"\)', tests))
+    # tests/packages and tests/upgrade follow the steps of these pages, not their text.
+    assert pages - followed == {"install", "upgrades"}
 
 
 def test_python_snippet_reads_its_own_record(start_cluster, tmp_path):
