@@ -74,8 +74,8 @@ void relayed_start(struct relayed *r, const struct relay_request *q)
     r->api_key = q->api_key;
     r->api_version = q->api_version;
     r->is_finished = r->is_abandoned = false;
-    if (!caller_init(&r->caller, q)) {
-        finish(r, STATUS_INVALID, "the principal or address of the relayed request is invalid");
+    if (!caller_init(&r->caller, q) || q->authorization_mode > AUTHORIZER_ENFORCE) {
+        finish(r, STATUS_INVALID, "the relayed request describes its user wrongly");
         return;
     }
     struct request_header header = { .api_key = q->api_key,
@@ -86,8 +86,12 @@ void relayed_start(struct relayed *r, const struct relay_request *q)
         finish(r, STATUS_UNSUPPORTED_VERSION, "this API or version cannot be relayed to this node");
         return;
     }
+    r->client = (struct forwarded_client){
+        .api = api_find(q->api_key),
+        .origin = { (enum authorizer_mode)q->authorization_mode, q->is_super_user },
+    };
     struct buf *body = buf_copy(NULL, records_piece(&q->body).slice);
-    service_handle_local(r->service, r->kind, &r->caller, &r->slot, &header,
+    service_handle_local(r->service, r->kind, &r->caller, &r->client, &r->slot, &header,
                          (struct piece){ body, buf_slice(body) });
 }
 

@@ -9,6 +9,7 @@
 #ifndef FLOTILLA_RPC_RELAYED_H
 #define FLOTILLA_RPC_RELAYED_H
 
+#include "common/rpc/authorize.h"
 #include "common/rpc/service.h"
 #include "proto/gen/relay.h"
 
@@ -22,6 +23,7 @@ struct relayed {
     void (*cb)(struct relayed *r, enum status result, struct piece body, const char *text);
     /* private */
     struct caller caller;
+    struct forwarded_client client;
     struct reply_slot slot;
     int16_t api_key, api_version;
     enum status result;

@@ -319,10 +319,11 @@ const struct api_row *service_client_row(const struct service *s,
 }
 
 void service_handle_local(struct service *s, enum listener_kind kind, struct caller *caller,
-                          struct reply_slot *slot, const struct request_header *header,
-                          struct piece take_body)
+                          const struct forwarded_client *client, struct reply_slot *slot,
+                          const struct request_header *header, struct piece take_body)
 {
     struct request *r = request_new(s, kind, caller, slot, take_body);
+    r->forwarded = client;
     r->header = *header;
     r->row = row_find(s, header->api_key);
     r->api = facts_of(r)->api;

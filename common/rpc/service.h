@@ -88,8 +88,8 @@ const struct api_row *service_client_row(const struct service *s,
                                          const struct request_header *header);
 /* Hands a request that came on no connection to the handler of such a row. */
 void service_handle_local(struct service *s, enum listener_kind kind, struct caller *caller,
-                          struct reply_slot *slot, const struct request_header *header,
-                          struct piece take_body);
+                          const struct forwarded_client *client, struct reply_slot *slot,
+                          const struct request_header *header, struct piece take_body);
 
 void service_each_listener(const struct service *s, void (*each)(void *arg, struct listener *l),
                            void *arg);

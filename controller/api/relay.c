@@ -120,9 +120,23 @@ static int32_t any_broker(struct controller *c)
 
 /* ---- routing ---- */
 
-void relay_route_start(struct controller *c, struct relay_route *route,
-                       const struct relay_request *q)
+/* So that a laxer configuration of the node that serves the request does not lift the user's ACLs. */
+static struct relay_request with_our_rules(struct controller *c, const struct relay_request *q)
 {
+    const struct authorizer *authorizer = service_authorizer(c->node.service);
+    struct relay_request stricter = *q;
+    struct principal user;
+    if (authorizer_mode(authorizer) > q->authorization_mode)
+        stricter.authorization_mode = (uint8_t)authorizer_mode(authorizer);
+    if (principal_parse(&user, q->principal) && authorizer_is_super_user(authorizer, &user))
+        stricter.is_super_user = true;
+    return stricter;
+}
+
+void relay_route_start(struct controller *c, struct relay_route *route,
+                       const struct relay_request *given)
+{
+    const struct relay_request stricter = with_our_rules(c, given), *q = &stricter;
     int32_t level = store_feature_level(metadata_group_store(c->metadata));
     if (c->is_stopping || level == FEATURE_LEVEL_UNKNOWN) {
         err_set(&route->err, "controller %d %s", c->config->node_id,

@@ -30,9 +30,9 @@ struct relay_route {
     struct err err;
 };
 
-/* Copies what it needs of `q`. */
+/* Copies what it needs of the request. */
 void relay_route_start(struct controller *c, struct relay_route *route,
-                       const struct relay_request *q);
+                       const struct relay_request *given);
 /* Makes the callback come as soon as possible. */
 void relay_route_abandon(struct relay_route *route);
 

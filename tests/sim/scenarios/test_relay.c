@@ -84,7 +84,7 @@ static struct flotilla *begin_with_acls(uint64_t seed)
         .controllers = NODES,
         .brokers = NODES,
         .controller_sets = { "authorization=enforce", "super_users=User:root" },
-        .broker_sets = { "authorization=enforce", "super_users=User:root" },
+        .broker_sets = { "authorization=off" }, /* the controllers' stricter mode must win */
     };
     struct flotilla *f = flotilla_new(seed, &opts);
     flotilla_start_all(f);
