@@ -25,6 +25,7 @@ struct chain_check {
     /* results */
     int64_t ca_expires_ms;
     uint8_t ca_fingerprint[SECURE_FINGERPRINT_BYTES];
+    uint8_t alternate_fingerprint[SECURE_FINGERPRINT_BYTES]; /* of the leaf */
 };
 
 static bool is_ip_literal(const char *host)
@@ -42,8 +43,9 @@ static bool require_host(X509_VERIFY_PARAM *param, const char *host)
     return n > 0 && X509_VERIFY_PARAM_set1_host(param, host, n) == 1;
 }
 
-static void note_chain(struct chain_check *check, STACK_OF(X509) * chain)
+static bool note_chain(struct chain_check *check, STACK_OF(X509) * chain)
 {
+    const X509 *leaf = sk_X509_value(chain, 0);
     int top = sk_X509_num(chain) - 1;
     check->ca_expires_ms = pem_expires_ms(sk_X509_value(chain, top));
     for (int i = 1; i < top; i++) {
@@ -51,6 +53,11 @@ static void note_chain(struct chain_check *check, STACK_OF(X509) * chain)
         if (expires_ms < check->ca_expires_ms) check->ca_expires_ms = expires_ms;
     }
     pem_fingerprint(sk_X509_value(chain, top), check->ca_fingerprint);
+    if (top > 0)
+        return pem_alternate_fingerprint(leaf, sk_X509_value(chain, 1),
+                                         check->alternate_fingerprint);
+    pem_fingerprint(leaf, check->alternate_fingerprint); /* a trust anchor must match exactly */
+    return true;
 }
 
 /* Returns X509_V_OK or an error. Every certificate in a CA file is a trust anchor, so a cluster
@@ -69,8 +76,7 @@ static int check_chain(struct chain_check *check, X509 *leaf, STACK_OF(X509) * i
     if (check->host != NULL && !require_host(param, check->host)) {
         result = X509_V_ERR_HOSTNAME_MISMATCH;
     } else if (X509_verify_cert(ctx) == 1) {
-        result = X509_V_OK;
-        note_chain(check, X509_STORE_CTX_get0_chain(ctx));
+        if (note_chain(check, X509_STORE_CTX_get0_chain(ctx))) result = X509_V_OK;
     } else if (X509_STORE_CTX_get_error(ctx) != X509_V_OK) {
         result = X509_STORE_CTX_get_error(ctx);
     }
@@ -151,6 +157,7 @@ static int verify_peer(X509_STORE_CTX *presented, void *arg)
     v->expires_ms = pem_expires_ms(leaf);
     if (check.ca_expires_ms < v->expires_ms) v->expires_ms = check.ca_expires_ms;
     memcpy(v->ca_fingerprint, check.ca_fingerprint, sizeof v->ca_fingerprint);
+    memcpy(v->alternate_fingerprint, check.alternate_fingerprint, sizeof v->alternate_fingerprint);
     return 1;
 }
 

@@ -60,6 +60,7 @@ struct tls_verification {
     struct secure_peer peer;
     int64_t expires_ms; /* of the whole chain; 0 if the peer has no certificate */
     uint8_t ca_fingerprint[SECURE_FINGERPRINT_BYTES];
+    uint8_t alternate_fingerprint[SECURE_FINGERPRINT_BYTES]; /* see pem_alternate_fingerprint */
     char rejection[SECURE_REASON_SIZE]; /* empty unless the certificate was rejected */
 };
 

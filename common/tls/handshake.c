@@ -73,7 +73,7 @@ static void complete(struct handshake *h)
 {
     const struct secure_peer *peer = &h->stream->verification.peer;
     char name[SECURE_PEER_TEXT_SIZE], reason[SECURE_REASON_SIZE];
-    if (tls_is_revoked(h->tls, peer)) {
+    if (tls_is_revoked(h->tls, &h->stream->verification)) {
         snprintf(reason, sizeof reason, "the certificate of %.100s is revoked",
                  secure_peer_text(peer, name));
         fail(h, SECURE_FAILED_CERTIFICATE, reason);

@@ -1,7 +1,10 @@
 #include "common/tls/pem.h"
 
+#include <openssl/core_names.h>
+#include <openssl/ec.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <stdlib.h>
 #include <time.h>
 
 #include "common/base/assert.h"
@@ -119,4 +122,73 @@ void pem_fingerprint(const X509 *certificate, uint8_t out[SECURE_FINGERPRINT_BYT
 {
     if (X509_digest(certificate, EVP_sha256(), out, NULL) != 1)
         memset(out, 0, SECURE_FINGERPRINT_BYTES);
+}
+
+/* Encodes (r, -s). Returns its size, which is not positive after a failure. */
+static int negate_signature(const ASN1_BIT_STRING *encoded, const EVP_PKEY *key, uint8_t **out)
+{
+    const uint8_t *at = ASN1_STRING_get0_data(encoded);
+    ECDSA_SIG *signature = d2i_ECDSA_SIG(NULL, &at, ASN1_STRING_length(encoded));
+    BIGNUM *r = signature != NULL ? BN_dup(ECDSA_SIG_get0_r(signature)) : NULL, *s = NULL;
+    int size = 0;
+    if (r != NULL && EVP_PKEY_get_bn_param(key, OSSL_PKEY_PARAM_EC_ORDER, &s) == 1 &&
+        BN_sub(s, s, ECDSA_SIG_get0_s(signature)) == 1 && ECDSA_SIG_set0(signature, r, s) == 1) {
+        size = i2d_ECDSA_SIG(signature, out);
+    } else {
+        BN_free(r);
+        BN_free(s);
+    }
+    ECDSA_SIG_free(signature);
+    return size;
+}
+
+/* A certificate is a SEQUENCE that ends with its signature, in a BIT STRING whose first byte counts
+ * the unused bits. */
+static bool fingerprint_with_signature(struct slice der, int old_size, struct slice signature,
+                                       uint8_t out[SECURE_FINGERPRINT_BYTES])
+{
+    const uint8_t *content = der.at;
+    long content_size = 0;
+    int tag = 0, tag_class = 0, bits_size = (int)signature.n + 1;
+    if (ASN1_get_object(&content, &content_size, &tag, &tag_class, (long)der.n) !=
+        V_ASN1_CONSTRUCTED)
+        return false;
+    int kept_size = (int)content_size - ASN1_object_size(0, old_size + 1, V_ASN1_BIT_STRING);
+    int new_size = kept_size + ASN1_object_size(0, bits_size, V_ASN1_BIT_STRING);
+    if (kept_size <= 0) return false;
+    uint8_t *changed = malloc((size_t)ASN1_object_size(1, new_size, V_ASN1_SEQUENCE));
+    ASSERT(changed != NULL);
+    uint8_t *at = changed;
+    ASN1_put_object(&at, 1, new_size, V_ASN1_SEQUENCE, V_ASN1_UNIVERSAL);
+    memcpy(at, content, (size_t)kept_size);
+    at += kept_size;
+    ASN1_put_object(&at, 0, bits_size, V_ASN1_BIT_STRING, V_ASN1_UNIVERSAL);
+    *at++ = 0;
+    memcpy(at, signature.at, signature.n);
+    size_t n = (size_t)(at - changed) + signature.n;
+    bool ok = EVP_Digest(changed, n, out, NULL, EVP_sha256(), NULL) == 1;
+    free(changed);
+    return ok;
+}
+
+bool pem_alternate_fingerprint(const X509 *certificate, const X509 *issuer,
+                               uint8_t out[SECURE_FINGERPRINT_BYTES])
+{
+    const EVP_PKEY *key = X509_get0_pubkey(issuer);
+    if (key == NULL || !EVP_PKEY_is_a(key, "EC")) {
+        pem_fingerprint(certificate, out);
+        return true;
+    }
+    const ASN1_BIT_STRING *signature = NULL;
+    uint8_t *der = NULL, *negated = NULL;
+    X509_get0_signature(&signature, NULL, certificate);
+    int der_size = i2d_X509(certificate, &der);
+    int negated_size = negate_signature(signature, key, &negated);
+    bool ok =
+        der_size > 0 && negated_size > 0 &&
+        fingerprint_with_signature(slice_of(der, (size_t)der_size), ASN1_STRING_length(signature),
+                                   slice_of(negated, (size_t)negated_size), out);
+    OPENSSL_free(der);
+    OPENSSL_free(negated);
+    return ok;
 }

@@ -16,6 +16,10 @@ EVP_PKEY *pem_read_key(struct env *env, const char *path, const X509 *certificat
 bool pem_check_validity(const X509 *certificate, const char *path, int64_t now_ms, struct err *err);
 
 void pem_fingerprint(const X509 *certificate, uint8_t out[SECURE_FINGERPRINT_BYTES]);
+/* An ECDSA signature (r, s) is as valid as (r, -s), so the holder of a certificate can give it a
+ * second fingerprint without the CA's key. Computes that one; with other algorithms, the only one. */
+bool pem_alternate_fingerprint(const X509 *certificate, const X509 *issuer,
+                               uint8_t out[SECURE_FINGERPRINT_BYTES]);
 int64_t pem_expires_ms(const X509 *certificate);
 /* "2026-01-31T12:00:00Z". Returns `out`. */
 enum { PEM_TIME_SIZE = 32 };

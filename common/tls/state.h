@@ -27,7 +27,7 @@ struct tls {
 
 /* tls.c */
 void tls_job_ended(struct tls *t);
-bool tls_is_revoked(const struct tls *t, const struct secure_peer *peer);
+bool tls_is_revoked(const struct tls *t, const struct tls_verification *v);
 
 /* handshake.c: the functions of struct secure_ops */
 void tls_handshake_accept(struct secure *s, struct secure_handshake *h,

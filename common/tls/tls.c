@@ -159,17 +159,18 @@ static void on_files_timer(struct env_timer *timer)
 
 /* ---- established connections ---- */
 
-bool tls_is_revoked(const struct tls *t, const struct secure_peer *peer)
+bool tls_is_revoked(const struct tls *t, const struct tls_verification *v)
 {
-    return peer->kind != SECURE_PEER_ANONYMOUS && t->secure.is_revoked != NULL &&
-           t->secure.is_revoked(t->secure.owner, peer->fingerprint);
+    return v->peer.kind != SECURE_PEER_ANONYMOUS && t->secure.is_revoked != NULL &&
+           (t->secure.is_revoked(t->secure.owner, v->peer.fingerprint) ||
+            t->secure.is_revoked(t->secure.owner, v->alternate_fingerprint));
 }
 
 static const char *why_unacceptable(const struct tls *t, const struct tls_verification *v,
                                     int64_t now_ms)
 {
     if (now_ms >= v->expires_ms) return "the peer's certificate has expired";
-    if (tls_is_revoked(t, &v->peer)) return "the peer's certificate is revoked";
+    if (tls_is_revoked(t, v)) return "the peer's certificate is revoked";
     if (!tls_contexts_trust(t->contexts, v)) return "the peer's CA is no longer trusted";
     return NULL;
 }
