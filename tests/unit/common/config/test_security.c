@@ -129,10 +129,23 @@ static void reload_changes_only_what_can_change_and_names_the_rest(void **state)
     assert_null(config_first_difference(running, fresh));
     config_reload(running, plaintext);
     assert_string_equal(config_first_difference(running, plaintext), "listeners");
+    assert_int_equal(config_security(running)->authorization, CONFIG_AUTHORIZATION_ENFORCE);
     assert_true(config_broker(running)->listeners.item[0].tls.enabled);
     config_free(running);
     config_free(fresh);
     config_free(plaintext);
+}
+
+static void first_certificate_of_a_controller_takes_effect_only_after_a_restart(void **state)
+{
+    struct config *running = loaded(CONFIG_CONTROLLER, "node_id: 1\n", NO_ENVIRONMENT, NO_SETS);
+    struct config *fresh = loaded(CONFIG_CONTROLLER, NODE_TLS, NO_ENVIRONMENT, NO_SETS);
+    config_reload(running, fresh);
+    assert_int_equal(config_security(running)->tls.cluster, CONFIG_CLUSTER_TLS_OFF);
+    assert_int_equal(config_security(running)->authorization, CONFIG_AUTHORIZATION_OFF);
+    assert_non_null(config_first_difference(running, fresh));
+    config_free(running);
+    config_free(fresh);
 }
 
 int main(void)
@@ -144,6 +157,7 @@ int main(void)
         cmocka_unit_test(principal_lists_keep_the_commas_of_distinguished_names),
         cmocka_unit_test(printed_security_options_load_as_the_same_values),
         cmocka_unit_test(reload_changes_only_what_can_change_and_names_the_rest),
+        cmocka_unit_test(first_certificate_of_a_controller_takes_effect_only_after_a_restart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
