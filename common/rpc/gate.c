@@ -178,15 +178,15 @@ static bool has_accepted_certificate(const struct gate_session *s)
 }
 
 /* A node's certificate opens the session, but only its Hello passes the other two checks and makes
- * it a Node principal. While a cluster moves to TLS, plaintext peers work as they did before. */
+ * it a Node principal. Any other TLS peer of a control listener is pending, also where it has no way
+ * to log in. While a cluster moves to TLS, plaintext peers work as they did before. */
 static bool may_stay_anonymous(const struct gate_session *s)
 {
     const struct secure_peer *peer = &s->caller->secure;
     enum secure_mode mode = secure_mode_of(s->gate->env);
-    if (s->listener->methods == 0) return true;
-    if (s->listener->kind != LISTENER_CONTROL) return false;
-    return secure_peer_is_node(peer) ||
-           (!secure_peer_is_encrypted(peer) && (mode == SECURE_ACCEPT || mode == SECURE_DIAL));
+    if (s->listener->kind != LISTENER_CONTROL) return s->listener->methods == 0;
+    if (secure_peer_is_encrypted(peer)) return secure_peer_is_node(peer);
+    return s->listener->methods == 0 || mode == SECURE_ACCEPT || mode == SECURE_DIAL;
 }
 
 /* Clients give up after an authentication or authorization error, but retry after a disconnect. */

@@ -151,9 +151,14 @@ static void receive_token(struct gate_session *s, struct request *take_r, struct
     sasl_server_receive(s->sasl, token);
 }
 
+/* A connection holds back a frame by its API key, and a token can be too short to have one. */
 void gate_handle_token(struct request *take_r)
 {
-    receive_token(take_r->caller->session, take_r, take_r->frame.slice);
+    struct gate_session *s = take_r->caller->session;
+    if (s->request != NULL)
+        request_hang_up(take_r, "a SASL token came before the response to the previous one");
+    else
+        receive_token(s, take_r, take_r->frame.slice);
 }
 
 void gate_handle_sasl_authenticate(struct request *take_r)
