@@ -26,7 +26,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 FOLDER = ROOT / "tests/results"
 SHOWN = {  # in this order
-    "docs/benchmarks.md": ("bench", "groups", "first-record", "scale", "compose", "quotas"),
+    "docs/benchmarks.md": ("bench", "groups", "first-record", "scale", "compose", "tls", "tls-targets", "quotas",
+                           "transactions"),
     "docs/development/test-results.md": ("faults", "churn", "soak", "sim", "mutations", "crashes", "fuzz"),
     "docs/reference/clients.md": ("clients", "client-security", "kafka-tools", "apps", "compaction", "differ"),
 }
@@ -73,6 +74,17 @@ def save(name, command, begun, table, **more):
     FOLDER.mkdir(exist_ok=True)
     (FOLDER / f"{name}.json").write_text(json.dumps(content, indent=1, ensure_ascii=False) + "\n", encoding="utf-8")
     write()
+
+
+def table_of(title, columns):
+    """A table from {column: {row: number}}."""
+    rows = next(iter(columns.values()))
+    return [[title, *columns], *([row, *(f"{figures[row]:,.{0 if figures[row] >= 100 else 2}f}"
+                                         for figures in columns.values())] for row in rows)]
+
+
+def show(table):
+    print(*(" | ".join(row) for row in table), "", sep="\n")
 
 
 def section(content):
