@@ -17,8 +17,9 @@ char *log_history_text(const struct log_history *h)
     uint64_t position = 0;
     if (h->written_bytes > LOG_HISTORY_BYTES) { /* the oldest line may have lost its start */
         position = h->written_bytes - LOG_HISTORY_BYTES;
-        while (position < h->written_bytes && h->ring[position++ % LOG_HISTORY_BYTES] != '\n') {
-        }
+        while (position < h->written_bytes - 1 && h->ring[position % LOG_HISTORY_BYTES] != '\n')
+            position++;
+        position++;
     }
     char *text = malloc(h->written_bytes - position + 1), *to = text;
     ASSERT(text != NULL);

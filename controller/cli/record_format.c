@@ -16,7 +16,9 @@ static bool parse(const char *text, const char *fields, struct arena *a, struct 
     out->parts = part;
     part->literal.at = to;
     for (size_t i = 0; i < n; i++) {
-        if (bytes[i] != '%' || (++i < n && bytes[i] == '%')) {
+        bool is_escape = bytes[i] == '%';
+        i += is_escape;
+        if (!is_escape || (i < n && bytes[i] == '%')) {
             *to++ = bytes[i];
             part->literal.n++;
             continue;
