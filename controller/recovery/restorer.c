@@ -2,7 +2,8 @@
  *
  * 1. Verify the backup, and load it into a staging database in the empty data directory.
  * 2. Ask the other controllers. If one still has the cluster's metadata, stop.
- * 3. Ask the brokers for their cached metadata, and merge the newest into the staging database.
+ * 3. Ask the brokers for their cached metadata. If it names further controllers, repeat step 2.
+ *    Then merge the newest into the staging database.
  * 4. Mark the directory as being recovered, and rename the staging database into place.
  * 5. Finish as --recover does: a new Raft group with a term and ids above all earlier ones.
  *
@@ -28,7 +29,8 @@
 #include "controller/state/refound.h"
 #include "controller/state/snapshot.h"
 
-enum { PEERS_MAX = LIMIT_CONTROLLERS + FOUNDING_MEMBERS_MAX };
+/* Those of the configuration, of the backup and of the brokers' metadata. */
+enum { PEERS_MAX = LIMIT_CONTROLLERS + (2 * FOUNDING_MEMBERS_MAX) };
 
 struct restorer {
     struct restorer_opts opts;
@@ -194,11 +196,16 @@ static enum status merge(struct restorer *r, const struct survey_result *found)
     return s;
 }
 
-static void on_surveyed(void *owner)
+static bool inquire(struct restorer *r, const struct cluster_image *image);
+
+static void use_survey(struct restorer *r)
 {
-    struct restorer *r = owner;
     const struct survey_result *found = survey_result(r->survey);
-    if (found->brokers > 0 && found->responded <= found->brokers / 2 && !r->opts.is_forced) {
+    if (found->brokers == 0 && !r->opts.is_forced) {
+        err_set(&r->err, "the backup lists no broker, so topics created after it cannot be "
+                         "adopted. Use a later backup, or add --force to accept that");
+        fail(r);
+    } else if (found->responded <= found->brokers / 2 && !r->opts.is_forced) {
         err_set(&r->err,
                 "only %u of %u brokers responded, so changes made after the backup could be lost. "
                 "Start the brokers, or add --force to accept that. Not reached: %.300s",
@@ -209,6 +216,12 @@ static void on_surveyed(void *owner)
     } else {
         refound(r);
     }
+}
+
+static void on_surveyed(void *owner)
+{
+    struct restorer *r = owner;
+    if (!inquire(r, survey_result(r->survey)->newest)) use_survey(r);
 }
 
 /* ---- 2 ---- */
@@ -227,6 +240,10 @@ static void on_inquired(void *owner)
         fail(r);
         return;
     }
+    if (r->survey != NULL) {
+        use_survey(r);
+        return;
+    }
     r->survey = survey_start(&(struct survey_opts){ .env = r->env,
                                                     .account = &r->account,
                                                     .self = &r->identity,
@@ -239,20 +256,27 @@ static void add_peer(struct restorer *r, int32_t node_id, struct slice host, uin
 {
     const struct config_address *own = &r->opts.config->advertised;
     if (r->peers_n == PEERS_MAX || (slice_equal_text(host, own->host) && port == own->port)) return;
+    for (const struct inquiry_peer *p = r->peers; p < r->peers + r->peers_n; p++)
+        if (p->node_id == node_id && p->at.port == port && slice_equal_text(host, p->at.host))
+            return;
     struct inquiry_peer *p = &r->peers[r->peers_n++];
     *p = (struct inquiry_peer){ .node_id = node_id, .at.port = port };
     slice_to_text(host, p->at.host, sizeof p->at.host);
 }
 
-static void inquire(struct restorer *r)
+/* Returns false if an earlier inquiry has asked all controllers that `image` names. */
+static bool inquire(struct restorer *r, const struct cluster_image *image)
 {
+    size_t asked = r->peers_n;
     const struct config_controllers *configured = &r->opts.config->controllers;
-    const struct controller_member_array *listed = &r->backup.controllers;
+    const struct controller_member_array *listed = &image->controllers;
     for (size_t i = 0; i < configured->count; i++)
         add_peer(r, configured->item[i].node_id, slice_of_text(configured->item[i].address.host),
                  configured->item[i].address.port);
     for (uint32_t i = 0; i < listed->n; i++)
         add_peer(r, listed->at[i].node_id, listed->at[i].host, listed->at[i].port);
+    if (r->inquiry != NULL && r->peers_n == asked) return false;
+    inquiry_free(r->inquiry);
     r->inquiry = inquiry_start(&(struct inquiry_opts){ .env = r->env,
                                                        .account = &r->account,
                                                        .cluster = r->backup.cluster_id,
@@ -260,6 +284,7 @@ static void inquire(struct restorer *r)
                                                        .peers_n = r->peers_n,
                                                        .cb = on_inquired,
                                                        .owner = r });
+    return true;
 }
 
 /* ---- 1 ---- */
@@ -348,7 +373,7 @@ struct restorer *restorer_start(const struct restorer_opts *opts)
     else if (is_resumed)
         refound(r);
     else
-        inquire(r);
+        (void)inquire(r, &r->backup);
     return r;
 }
 
