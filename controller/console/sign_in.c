@@ -18,6 +18,7 @@ struct sign_in {
     struct controller *controller;
     struct bridge *bridge;
     bool uses_passwords;
+    bool uses_tls;        /* a copy, because a reload rewrites http_tls on the event loop */
     char cookie_name[32]; /* browsers share cookies among the ports of a host */
     char url[URL_SIZE];
     char url_path[PATH_SIZE];
@@ -81,6 +82,7 @@ struct sign_in *sign_in_new(struct controller *controller, struct bridge *bridge
     s->controller = controller;
     s->bridge = bridge;
     s->uses_passwords = config->authentication != 0;
+    s->uses_tls = config->security.http_tls.enabled;
     pthread_mutex_init(&s->mutex, NULL);
     const char *host =
         config_address_is_wildcard(&config->http) ? config->advertised.host : config->http.host;
@@ -112,9 +114,9 @@ static void set_cookie(const struct sign_in *s, const struct http_request *reque
                        const char *value, struct http_response *response)
 {
     char header[192];
-    bool is_https = s->controller->config->security.http_tls.enabled ||
-                    origin_scheme_of(http_request_header(request, "Origin"),
-                                     http_request_header(request, "Host")) == ORIGIN_HTTPS;
+    bool is_https =
+        s->uses_tls || origin_scheme_of(http_request_header(request, "Origin"),
+                                        http_request_header(request, "Host")) == ORIGIN_HTTPS;
     snprintf(header, sizeof header, "%s=%s; Path=/console/; HttpOnly; SameSite=Strict%s%s",
              s->cookie_name, value, is_https ? "; Secure" : "",
              value[0] == '\0' ? "; Max-Age=0" : "");

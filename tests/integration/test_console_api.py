@@ -153,7 +153,7 @@ def test_pages_of_records_cover_every_record_once_and_tail_sees_only_new_ones(sh
 def test_group_whose_name_is_not_utf8_can_be_described_and_deleted(shared_cluster, console):
     console.call("topic/create", args=["read"])
     shared_cluster.flotilla("group", "reset", "caf\udce9", "read")
-    (name,) = [row["group"] for row in console.call("group/list")]
+    (name,) = [row["group"] for row in console.call("group/list", options={"no-lag": True}) if "lag" not in row]
     assert name == "$'caf\\xe9'"
     assert console.call("group/describe", args=[name])["group"] == name
     console.call("group/delete", args=[name])

@@ -47,7 +47,8 @@ function render(view) {
   view.heading("Consumer groups");
   view.append(card(null, list.node));
   const refresh = view.poll(async (call) => {
-    groups = await call("group/list");
+    // The lag takes requests for each group, so only the rows on the screen get it.
+    groups = await call("group/list", { options: { "no-lag": true } });
     show();
     for (const row of list.shown) {
       await describe(call, row.group);
