@@ -181,18 +181,21 @@ static bool joined_known(struct partition *p, struct partition_append *a, enum s
     if (a->view.producer_id < 0) return false;
     if (verification_join(p, a)) return true;
     enum producers_verdict verdict = producers_check(p->producers, &pb, &offset, &index);
-    if (verdict == PRODUCERS_APPEND || verdict == PRODUCERS_MIDDLE ||
-        verdict == PRODUCERS_OUT_OF_ORDER) {
+    bool is_after_gap = verdict == PRODUCERS_MIDDLE || verdict == PRODUCERS_OUT_OF_ORDER;
+    /* This comes before the verification, which can take longer than TOGETHER_MS. */
+    if (is_after_gap && may_follow_a_refused_one(p)) {
+        *refused = STATUS_NOT_LEADER;
+        return false;
+    }
+    if (verdict == PRODUCERS_APPEND || is_after_gap) {
         *refused = verification_admit(p, a);
         if (*refused != STATUS_OK || a->queue != NULL) return a->queue != NULL;
     }
     /* In transaction version 2 every transaction has a new epoch, which starts at sequence 0. */
     if (verdict == PRODUCERS_MIDDLE && a->txn.may_enrol) verdict = PRODUCERS_OUT_OF_ORDER;
     switch (verdict) {
-    case PRODUCERS_APPEND: return false;
-    case PRODUCERS_MIDDLE:
-        if (may_follow_a_refused_one(p)) *refused = STATUS_NOT_LEADER;
-        return false;
+    case PRODUCERS_APPEND:
+    case PRODUCERS_MIDDLE: return false;
     case PRODUCERS_REPEAT:
         a->base_offset = offset;
         a->was_appended = true;
@@ -202,7 +205,7 @@ static bool joined_known(struct partition *p, struct partition_append *a, enum s
         return true;
     case PRODUCERS_IN_FLIGHT: append_join_inflight(a, index); return true;
     case PRODUCERS_OUT_OF_ORDER:
-        if (may_follow_a_refused_one(p) || may_follow_one_elsewhere(p, offset)) {
+        if (may_follow_one_elsewhere(p, offset)) {
             *refused = STATUS_NOT_LEADER;
             return false;
         }
