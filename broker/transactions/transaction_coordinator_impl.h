@@ -29,7 +29,7 @@ struct transaction_shard {
     const struct transaction_store *store;
     struct transaction_driver *drivers; /* by transactional id */
     size_t growth_bytes;                /* by how much the writes in flight may enlarge the store */
-    bool is_reported_full;
+    bool is_reported_full, is_reported_too_large;
 };
 
 /* transaction_driver.c */

@@ -29,6 +29,8 @@ enum {
     LINGER_MS = 60000,
     /* Each enrolment copies the list of partitions. More requests wait for the next write. */
     ROUND_ARENA_BYTES = 4 << 20,
+    /* More than the tagged fields that ending a transaction adds to its record. */
+    ENDING_BYTES = 64,
 };
 
 enum markers_state { MARKERS_NONE, MARKERS_SENDING, MARKERS_COMMITTED };
@@ -377,10 +379,33 @@ static void report_full(struct transaction_shard *s)
                s->shard.number, transaction_store_ids(s->store));
 }
 
+/* An ongoing transaction leaves space for the record that will end it. */
+static bool fits_in_batch(const struct transaction_driver *d, const struct transaction_value *v,
+                          size_t encoded_bytes)
+{
+    size_t bytes = BATCH_HEADER_BYTES + COORDINATOR_RECORD_OVERHEAD_BYTES + d->id.n + encoded_bytes;
+    if (v->state == TRANSACTION_ONGOING) bytes += ENDING_BYTES;
+    return bytes <= (size_t)partition_spec(d->shard->shard.partition)->config.max_message_bytes;
+}
+
+static void report_too_large(struct transaction_driver *d, size_t encoded_bytes)
+{
+    char id[TRACE_ESCAPED_SIZE];
+    if (d->shard->is_reported_too_large) return;
+    d->shard->is_reported_too_large = true;
+    TRACE_WARN(env_of(d)->trace,
+               "transaction state is too large to write (raise max.message.bytes) "
+               "topic=" TRANSACTION_STATE_TOPIC " transactional_id=%s size_bytes=%zu",
+               trace_escape(d->id, id), encoded_bytes);
+}
+
 static void write_value(struct transaction_driver *d, const struct transaction_value *v)
 {
     struct buf *value = transaction_store_encode_value(v);
-    if (reserve_room(d, v, value->size_bytes)) {
+    if (!fits_in_batch(d, v, value->size_bytes)) {
+        report_too_large(d, value->size_bytes);
+        fail_round(d, KAFKA_COORDINATOR_NOT_AVAILABLE);
+    } else if (reserve_room(d, v, value->size_bytes)) {
         write_record(d, buf_slice(value));
     } else {
         report_full(d->shard);
