@@ -2,6 +2,7 @@
  * matcher. */
 #include "controller/cli/access_client.h"
 #include "controller/cli/acl_options.h"
+#include "controller/cli/confirm.h"
 #include "proto/gen/api.h"
 #include "proto/gen/create_acls.h"
 #include "proto/gen/delete_acls.h"
@@ -168,6 +169,8 @@ static int run_delete(struct cli *cli, const struct args *args)
     struct delete_acls_response r;
     int result = args_has(args, "all") ? parse_delete_all(cli, &acls) : parse_bindings(cli, &acls);
     if (result != CLI_DONE) return result;
+    if (!confirm(cli, "Delete these ACLs? They will be printed, so that you can add them again."))
+        return CLI_FAILED;
     if (!delete_acls_filter_array_init(&q.filters, &cli->arena, acls.n)) return out_of_memory(cli);
     for (uint32_t i = 0; i < acls.n; i++)
         q.filters.at[i] = (struct delete_acls_filter){
@@ -355,6 +358,7 @@ static const struct option delete_options[] = {
       .kind = OPTION_FLAG,
       .help = "delete every ACL of the principal, including those that deny" },
     { .name = "if-exists", .kind = OPTION_FLAG, .help = "succeed if no ACL matches" },
+    CONFIRM_OPTION,
     { 0 },
 };
 

@@ -179,7 +179,11 @@ struct controllers *cli_controllers(struct cli *cli)
     struct config_controller_address controllers[LIMIT_CONTROLLERS];
     size_t n;
     if (cli->controllers != NULL) return cli->controllers;
-    if (gateway_is_wanted(cli)) return cli->controllers = gateway_controllers_new(cli);
+    if (gateway_is_wanted(cli)) {
+        enum cli_exit exit;
+        if (cli_brokers(cli, &exit) == NULL) return NULL;
+        if (!gateway_gives_way(cli)) return cli->controllers = gateway_controllers_new(cli);
+    }
     const char *text = args_text(cli->args, "controllers", NULL);
     if (text == NULL) text = cli_variable(cli, "FLOTILLA_CONTROLLERS");
     if (text == NULL) text = CONFIG_DEFAULT_CONTROLLER_ADDRESS;

@@ -42,7 +42,7 @@ struct cli {
     bool is_json;
     uint64_t timeout_ms;
     /* private */
-    bool is_progressing;
+    bool is_progressing, uses_profile;
     struct controllers *controllers;
     struct brokers *brokers;
     struct tls *tls;

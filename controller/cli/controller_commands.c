@@ -4,6 +4,7 @@
 
 #include "common/base/host_port.h"
 #include "controller/cli/admin.h"
+#include "controller/cli/confirm.h"
 #include "controller/cli/order.h"
 #include "controller/cli/status_view.h"
 
@@ -216,8 +217,13 @@ static int run_remove(struct cli *cli, const struct args *args)
     q.kind = ADMIN_COMMAND_KIND_CONTROLLER_REMOVE;
     if (!order_parse_id(cli, "controller", args_positional(args, 0), &q.node_id)) return CLI_USAGE;
     snprintf(what, sizeof what, "controller %d", q.node_id);
+    if (!confirm(cli, "Remove %s from the quorum? It can return only with an empty data directory.",
+                 what))
+        return CLI_FAILED;
     return order_send(cli, &q, what, NULL);
 }
+
+static const struct option remove_options[] = { CONFIRM_OPTION, { 0 } };
 
 static const struct option add_options[] = {
     { .name = "replaces",
@@ -294,6 +300,7 @@ const struct command controller_commands[] = {
           "A quorum of 3 controllers tolerates one failure, and a quorum of 2 tolerates none. Prefer\n"
           "flotilla controller add --replaces, which keeps the size of the quorum.\n",
       .examples = "flotilla controller remove 2\n",
+      .options = remove_options,
       .run = run_remove },
     { 0 },
 };

@@ -1,5 +1,8 @@
 #include "controller/cli/gateway.h"
 
+#include <string.h>
+
+#include "common/config/config.h"
 #include "controller/cli/admin.h"
 #include "controller/cli/brokers.h"
 #include "proto/gen/api.h"
@@ -13,10 +16,25 @@ bool gateway_is_wanted(const struct cli *cli)
                                                 cli_variable(cli, "FLOTILLA_CONTROLLERS") == NULL);
 }
 
+bool gateway_gives_way(struct cli *cli)
+{
+    if (args_has(cli->args, "bootstrap") || cli->uses_profile) return false;
+    struct controller_discover_request q = { .node_id = -1 };
+    struct controller_discover_response r;
+    struct err err;
+    const char *addresses = cli_variable(cli, "FLOTILLA_BOOTSTRAP");
+    do { /* BROKERS_ANY takes the next address after each failure */
+        enum status s = brokers_ask(cli->brokers, BROKERS_ANY, &admin_discover, &q, cli->timeout_ms,
+                                    &cli->arena, &r, &err);
+        if (s != STATUS_REFUSED && s != STATUS_UNREACHABLE && s != STATUS_CLOSED) return false;
+        addresses = strchr(addresses + 1, ',');
+    } while (addresses != NULL);
+    cli_warn(cli, "%s; using the default controller, " CONFIG_DEFAULT_CONTROLLER_ADDRESS, err.text);
+    return true;
+}
+
 struct controllers *gateway_controllers_new(struct cli *cli)
 {
-    enum cli_exit exit;
-    if (cli_brokers(cli, &exit) == NULL) return NULL;
     return controllers_new(&(struct controllers_opts){
         .loop = &cli->loop, .credentials = cli->credentials, .gateway = cli });
 }

@@ -159,6 +159,7 @@ int profiles_select(struct cli *cli)
     if (name == NULL) name = json_string_value(json_object_get(file, "current"));
     const json_t *profile = json_object_get(json_object_get(file, "profiles"), name);
     int result = CLI_DONE;
+    cli->uses_profile = profile != NULL;
     if (profile != NULL)
         use_profile(cli, profile);
     else if (name != NULL)

@@ -3,6 +3,7 @@
 #include "common/security/principal.h"
 #include "common/security/scram.h"
 #include "controller/cli/access_client.h"
+#include "controller/cli/confirm.h"
 #include "controller/cli/user_password.h"
 #include "proto/gen/alter_user_scram_credentials.h"
 #include "proto/gen/api.h"
@@ -152,6 +153,9 @@ static int run_delete(struct cli *cli, const struct args *args)
     if (credentials.n == 0)
         return args_has(args, "if-exists") ? done(cli, name, "deleted", false, "does not exist")
                                            : no_such_user(cli, name);
+    if (!confirm(cli, "Delete user %s and close its connections? Its password cannot be restored.",
+                 cli_name(cli, name)))
+        return CLI_FAILED;
     if (!alter_user_scram_credentials_deletion_array_init(&q.deletions, &cli->arena, credentials.n))
         return cli_fail(cli, CLI_FAILED, "out of memory");
     for (uint32_t i = 0; i < credentials.n; i++) {
@@ -226,6 +230,7 @@ static const struct option password_options[] = {
 
 static const struct option delete_options[] = {
     { .name = "if-exists", .kind = OPTION_FLAG, .help = "succeed if the user does not exist" },
+    CONFIRM_OPTION,
     { 0 },
 };
 

@@ -136,6 +136,12 @@ static void merge_replica(struct applying *a, const struct cluster_image_partiti
     sql_bind_int(&q, is_voter);
     sql_bind_int(&q, is_voter && !p->is_founded);
     sql_run(&q);
+
+    /* A forced recovery can bring back a replica that the backup has marked for deletion. */
+    q = sql_begin(a->s, "DELETE FROM tombstones WHERE raft_group = ? AND replica_id = ?");
+    sql_bind_u64(&q, p->raft_group);
+    sql_bind_u64(&q, r->replica_id);
+    sql_run(&q);
 }
 
 static void merge_partition(struct applying *a, struct uuid topic_id,

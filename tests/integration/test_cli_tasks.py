@@ -291,3 +291,27 @@ def test_bundle_contains_no_planted_secret(tmp_path):
         if any(secret in content for secret in [b"planted-", *keys])
     ] == []
     assert (tmp_path / "bundle.tar.gz").stat().st_mode & 0o077 == 0
+
+
+def test_the_default_controller_is_used_while_the_brokers_of_the_environment_are_down(sh):
+    """The default port is used, so this runs in a network namespace of its own."""
+    if subprocess.run(["unshare", "--net", "true"], check=False).returncode != 0:
+        pytest.skip("a network namespace needs root")
+    sh("""unshare --net bash -ec '
+        ip link set lo up
+        flotilla-controller --set data="$HOME/isolated" &
+        trap "kill $!; wait" EXIT
+        flotilla topic list --timeout 2m'""")
+    assert "using the default controller" in sh.errors
+
+
+def test_user_delete_asks_on_a_terminal(sh):
+    sh("echo 'a long password' | flotilla user create kept")
+    keyboard, terminal = pty.openpty()
+    os.write(keyboard, b"n\n")
+    with sh.start("flotilla user delete kept", stdin=terminal, stderr=terminal) as declined:
+        assert declined.wait(120) == 1
+    assert b"Delete user kept" in os.read(keyboard, 4096)
+    os.close(keyboard)
+    os.close(terminal)
+    sh("flotilla user delete kept")
