@@ -36,15 +36,56 @@ rack: ""
 #     Address that clients or nodes using this listener are told to connect to. Required if bind
 #     is a wildcard address.
 #     Allowed: HOST:PORT, as in 10.0.0.1:9092 or "[::1]:9092". Default: the same as bind.
+#
+#   authentication
+#     Ways in which clients of this kafka listener may authenticate: mtls for a client
+#     certificate, and SASL mechanisms. If the list is empty, every client is User:ANONYMOUS.
+#     Allowed: a list of mtls, SCRAM-SHA-256, SCRAM-SHA-512, PLAIN or OAUTHBEARER.
+#
+#   tls.enabled
+#     Require TLS on this kafka listener.
+#     Allowed: true or false. Default: true if it has TLS files, or has authentication and tls.cert is set.
+#
+#   tls.cert
+#     PEM file with the certificate that this listener presents, followed by its intermediate
+#     certificates. Empty means the node's tls.cert.
+#     Allowed: text of 0 to 511 bytes.
+#
+#   tls.key
+#     PEM file with the private key of this listener's certificate. Empty means the node's
+#     tls.key.
+#     Allowed: text of 0 to 511 bytes.
+#
+#   tls.client_ca
+#     PEM file with the CAs whose client certificates this listener accepts for mtls. Empty
+#     means the node's tls.ca.
+#     Allowed: text of 0 to 511 bytes.
+#
+#   insecure
+#     Allow this listener to bind to an address other than loopback although it lacks TLS or
+#     authentication.
+#     Allowed: true or false.
 listeners:
   kafka:
     kind: kafka
     bind: 127.0.0.1:9092
     advertised: 127.0.0.1:9092
+    authentication: []
+    tls.enabled: false
+    tls.cert: ""
+    tls.key: ""
+    tls.client_ca: ""
+    insecure: false
   control:
     kind: control
     bind: 127.0.0.1:9093
     advertised: 127.0.0.1:9093
+    authentication: []
+    tls.enabled: false
+    tls.cert: ""
+    tls.key: ""
+    tls.client_ca: ""
+    insecure: false
 
 # Addresses of all controllers (1, 3 or 5). Host names are resolved again for every connection.
 # If an entry has a node id (1@host:port), the controller at that address must have that id.
@@ -58,18 +99,121 @@ controllers: [127.0.0.1:9190]
 # Allowed: up to 64 addresses and networks, as in 10.1.2.3, 10.1.0.0/16, fd00::/8.
 allow: []
 
-# Allow listening on addresses other than loopback. Connections are neither encrypted nor
-# authenticated, so any client that can reach a port can read, write and delete data.
+# Allow every port of this node to listen on addresses other than loopback without TLS and
+# authentication. Any client that can reach such a port can read, write and delete data.
 # Allowed: true or false.
 insecure: false
+
+# Mutual TLS between brokers and controllers. require uses only TLS. accept and dial are the
+# steps by which a running cluster gets there: both accept TLS and plaintext, and dial also
+# opens its own connections with TLS. SIGHUP reloads all tls options.
+# Allowed: off, accept, dial or require. Default: require if tls.cert is set, otherwise off.
+tls.cluster: off
+
+# PEM file with the CA certificates of this cluster. Do not share a CA between clusters: it
+# issues the identities of nodes and administrators.
+# Allowed: text of 0 to 511 bytes.
+tls.ca: ""
+
+# PEM file with this node's certificate, as written by flotilla cert init. Certificate, key and
+# CA files are reloaded within 10 seconds of a change.
+# Allowed: text of 0 to 511 bytes.
+tls.cert: ""
+
+# PEM file with this node's unencrypted private key. It must not be world-readable.
+# Allowed: text of 0 to 511 bytes.
+tls.key: ""
+
+# Key exchange groups in OpenSSL's syntax, such as X25519:P-256. Empty follows the system's
+# OpenSSL policy.
+# Allowed: text of 0 to 511 bytes.
+tls.groups: ""
+
+# User name of a client certificate: its common name (cn), or its whole subject in the RFC 2253
+# form that Kafka uses by default (dn).
+# Allowed: cn or dn.
+tls.principal: cn
+
+# Whether ACLs are checked. enforce denies what no ACL allows. audit allows it but records it in
+# the audit log. SIGHUP reloads this option.
+# Allowed: off, audit or enforce. Default: enforce if any listener has authentication, otherwise off.
+authorization: off
+
+# Principals that may do everything, in addition to the holders of administrator certificates.
+# Use the same list on all nodes.
+# Allowed: up to 32 principals, as in User:alice, Admin:root.
+super_users: []
+
+# Principals that this node rejects regardless of ACLs. Use it to lock out a user while the
+# controllers are down. SIGHUP reloads this option.
+# Allowed: up to 32 principals, as in User:alice, Admin:root.
+deny_principals: []
+
+# File that receives authentications, denials and administrative changes as JSON lines. SIGHUP
+# reopens it. Empty disables the audit log.
+# Allowed: text of 0 to 511 bytes.
+audit_file: ""
+
+# File or https:// URL with the JSON Web Key Set that verifies OAUTHBEARER tokens. It can be set
+# only in the configuration file.
+# Allowed: text of 0 to 511 bytes.
+oauth.jwks: ""
+
+# PEM file with the CAs that verify the server of oauth.jwks. Empty means the system's CAs.
+# Allowed: text of 0 to 511 bytes.
+oauth.jwks_ca: ""
+
+# Value that the iss claim of a token must have.
+# Allowed: text of 0 to 511 bytes.
+oauth.issuer: ""
+
+# Value that the aud claim of a token must contain.
+# Allowed: text of 0 to 511 bytes.
+oauth.audience: ""
+
+# Claim of a token that holds the user name.
+# Allowed: text of 1 to 255 bytes.
+oauth.principal_claim: sub
+
+# Time after which a SASL client must authenticate again or is disconnected (KIP-368). 0 means
+# no limit other than the expiry of an OAUTHBEARER token.
+# Allowed: 0ms to 365d, in ms, s, m, h or d (a plain number is ms).
+connections.max.reauth.ms: 0ms
 
 # Address of the HTTP server for /metrics, /healthz and /readyz.
 # Allowed: HOST:PORT, as in 10.0.0.1:9092 or "[::1]:9092".
 http: 127.0.0.1:9644
 
-# Lowest severity of the log lines that are written to standard error.
+# Serve HTTPS instead of HTTP on the http address.
+# Allowed: true or false.
+http_tls: false
+
+# PEM file with the certificate for HTTPS. Empty means tls.cert.
+# Allowed: text of 0 to 511 bytes.
+http_cert: ""
+
+# PEM file with the private key for HTTPS. Empty means tls.key.
+# Allowed: text of 0 to 511 bytes.
+http_key: ""
+
+# File with the bearer token that /metrics requires. It must not be world-readable. Empty means
+# that no token is required.
+# Allowed: text of 0 to 511 bytes.
+http_token_file: ""
+
+# Allow the HTTP server to bind to an address other than loopback without http_tls and
+# http_token_file. Anyone who can reach it can then read the metrics.
+# Allowed: true or false.
+http_insecure: false
+
+# Lowest severity of the log lines that are written to standard error. SIGHUP and flotilla
+# cluster log-level change it at run time.
 # Allowed: debug, info, warn or error.
 log_level: info
+
+# Format of the log. With json, each line is an object with time, level, message and fields.
+# Allowed: text or json.
+log_format: text
 
 # How writes to several files are made durable. file calls fdatasync for each file, filesystem
 # calls syncfs once for all of them, and auto uses syncfs only where the file system reports
@@ -96,6 +240,11 @@ low_disk: 256MiB
 # Maximum number of open connections per listener. Further connections are closed immediately.
 # Allowed: 16 to 1000000.
 max.connections: 10000
+
+# Maximum number of open connections from one address to one listener. Further connections are
+# closed immediately.
+# Allowed: 1 to 1000000.
+max.connections.per.ip: 2000
 
 # Time that a follower may be behind its leader before it leaves the in-sync replica set (ISR).
 # A follower that disconnects or stops responding leaves sooner.
@@ -196,3 +345,24 @@ group.consumer.session.timeout.ms: 45s
 # GROUP_MAX_SIZE_REACHED.
 # Allowed: 1 to 2147483647.
 group.max.size: 10000
+
+# Number of partitions of __transaction_state, over whose leaders the transactional ids are
+# spread. The topic is created for the first transactional producer, and the number cannot be
+# changed afterwards.
+# Allowed: 1 to 10000.
+transaction.state.log.num.partitions: 50
+
+# Number of replicas of __transaction_state. -1 has the same meaning as in
+# default.replication.factor.
+# Allowed: -1, or 1 to 5.
+transaction.state.log.replication.factor: -1
+
+# Largest transaction.timeout.ms that a producer may request. An abandoned transaction blocks
+# read_committed consumers of its partitions until it times out.
+# Allowed: 1ms to 2147483647ms, in ms, s, m, h or d (a plain number is ms).
+transaction.max.timeout.ms: 1h
+
+# Time after which the coordinator forgets a transactional id that has had no transaction. A
+# producer that still uses the id must then be restarted.
+# Allowed: 1ms to 2147483647ms, in ms, s, m, h or d (a plain number is ms).
+transactional.id.expiration.ms: 7d
