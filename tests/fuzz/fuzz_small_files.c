@@ -159,6 +159,7 @@ static void state(struct run *run)
     run->shard.env = run->s.env;
     run->partition = (struct partition){ .shard = &run->shard,
                                          .producers = producers_new(PRODUCER_EXPIRATION_MS),
+                                         .aborted = aborted_index_new(),
                                          .content_type = &ledger_content,
                                          .content = ledger_content.begin() };
     run->import = (struct state_import){ .path = "data/state", .index = 7, .cb = on_imported };
@@ -169,6 +170,7 @@ static void state_end(struct run *run)
 {
     sim_single_settle(&run->s);
     producers_free(run->partition.producers);
+    aborted_index_free(run->partition.aborted);
     ledger_content.end(run->partition.content);
 }
 
