@@ -57,7 +57,7 @@ int32_t coordinator_partition(struct slice key, int32_t partitions);
 const struct cluster_topic *coordinator_topic_metadata(const struct coordinator_topic *t);
 /* Opens or closes a shard after the leadership or state of any partition has changed. */
 void coordinator_topic_on_change(struct coordinator_topic *t, struct partition *p);
-/* Closes all shards for good. */
+/* Closes all shards permanently. */
 void coordinator_topic_end(struct coordinator_topic *t);
 /* Whether this broker has won a partition that it does not serve yet. */
 bool coordinator_topic_is_loading(const struct coordinator_topic *t);

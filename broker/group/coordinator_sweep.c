@@ -144,7 +144,7 @@ static void sweep_group(struct sweep *s, const struct desk *d, const struct ledg
         expired == g->offsets_n && !e.has_members && e.now_ms - e.empty_since_ms >= EMPTY_STAYS_MS;
     if (expired == 0 && !is_over) return;
     if (coordinator_writes_concern(&d->shard,
-                                   g->id)) { /* somebody commits what would be erased behind it */
+                                   g->id)) { /* the tombstones would erase a commit in flight */
         s->n = before;
         return;
     }
