@@ -2,12 +2,16 @@
 
 #include <stdlib.h>
 
+#include "broker/partition/catalog_activity.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/base/hash_table.h"
 #include "common/raft/install.h"
 
 enum { PROGRESS_MS = 5000, LAG_ENTRIES = 64, STRANGERS_MAX = 256 };
+
+/* Bounds the cost of examining sleeping replicas, whose state hardly changes. */
+enum { SCANNED_PER_SECOND = 500 };
 
 struct noted_key {
     uint64_t raft_group, replica_id;
@@ -51,7 +55,8 @@ struct report {
     struct list changed;  /* named by report_note since the last report_fill */
     struct list examined; /* by the last report_fill */
     uint64_t examined_total;
-    uint64_t transaction_timeout_max_ms; /* 0: not set */
+    uint64_t scanned_ms, scanned_generation; /* of the last put_all */
+    uint64_t transaction_timeout_max_ms;     /* 0: not set */
     bool needs_full, was_full;
     uint32_t strangers_crc, strangers_crc_filled;
     bool has_strangers, has_strangers_filled;
@@ -328,6 +333,8 @@ static void reserve_replicas(struct filling *f, size_t n)
 static void put_all(struct filling *f)
 {
     struct report *r = f->report;
+    r->scanned_ms = f->now_ms;
+    r->scanned_generation = catalog_generation(r->catalog);
     for (struct noted *n = r->noted; n != NULL; n = n->hh.next) examine(r, n);
     catalog_each_hosted(r->catalog, count_hosted, f);
     reserve_replicas(f, f->hosted);
@@ -349,6 +356,25 @@ static void put_noted(struct filling *f)
             raft_group_of(r, &h.id) == n->key.raft_group)
             put_hosted(f, &h);
     }
+}
+
+static bool is_scan_due(const struct filling *f)
+{
+    const struct report *r = f->report;
+    return r->scanned_generation != catalog_generation(r->catalog) ||
+           (f->now_ms - r->scanned_ms) / 1000 >= HASH_COUNT(r->noted) / SCANNED_PER_SECOND;
+}
+
+static void note_active(void *report, uint64_t raft_group, uint64_t replica_id)
+{
+    report_note(report, raft_group, replica_id);
+}
+
+/* A replica stays active until its last progress is due. */
+static void put_active(struct filling *f)
+{
+    catalog_each_active(f->report->catalog, PROGRESS_MS, note_active, f->report);
+    put_noted(f);
 }
 
 static bool is_gone(const struct noted *n)
@@ -425,8 +451,10 @@ void report_fill(struct report *r, enum report_scope scope, struct arena *a,
     ASSERT(f.is_full ||
            list_is_empty(&r->examined)); /* report_told or report_forget came between */
     while (!list_is_empty(&r->examined)) list_pop_front(&r->examined);
-    if (f.is_full || scope == REPORT_ALL_REPLICAS)
+    if (f.is_full || (scope == REPORT_ALL_REPLICAS && is_scan_due(&f)))
         put_all(&f);
+    else if (scope == REPORT_ALL_REPLICAS)
+        put_active(&f);
     else
         put_noted(&f);
     put_gone(&f);

@@ -2,8 +2,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/partition/catalog_activity.h"
 #include "broker/partition/catalog_impl.h"
 #include "common/base/assert.h"
+#include "common/raft/sleep.h"
 
 static void on_quiet(struct env_deferred *d);
 
@@ -391,6 +393,18 @@ void catalog_each_hosted(const struct catalog *c,
     struct catalog_hosted hosted;
     for (const struct hosting *h = c->hostings; h != NULL; h = h->hh.next)
         if (hosted_of(h, &hosted)) each(arg, &hosted);
+}
+
+uint64_t catalog_generation(const struct catalog *c)
+{
+    return c->generation;
+}
+
+void catalog_each_active(const struct catalog *c, uint64_t recent_ms,
+                         void (*each)(void *arg, uint64_t raft_group, uint64_t replica_id),
+                         void *arg)
+{
+    host_each_active(c->opts.host, recent_ms, each, arg);
 }
 
 size_t catalog_count(const struct catalog *c)

@@ -120,6 +120,7 @@ struct catalog {
     char data_folder[188], partitions_folder[200], trash_folder[200], refound_folder[200];
     struct uuid cluster_id;
     struct hosting *hostings;
+    uint64_t generation; /* see catalog_generation */
     struct hosted_group *groups;
     struct place *places;
     struct topic_ref *topics;
@@ -206,6 +207,8 @@ void refounds_free(struct catalog *c);
 /* catalog_watch.c */
 void watch_start(struct catalog *c);
 void watch_stop(struct catalog *c);
+/* Lets idle Raft groups sleep once the cluster is at feature level 2. */
+void watch_feature_level(struct catalog *c);
 /* The first look, in a job: blocking. */
 void watch_first_look(struct catalog *c);
 

@@ -52,6 +52,7 @@ struct hosting *hosting_new(struct catalog *c, const struct rlog_id *id)
     h->place = place_of(c, id);
     list_push_back(&h->place->hostings, &h->in_place);
     HASH_ADD(hh, c->hostings, key, sizeof h->key, h);
+    c->generation++;
     return h;
 }
 
@@ -65,6 +66,7 @@ void hosting_free(struct hosting *h)
     list_remove(&h->in_place);
     place_drop_if_unused(c, h->place);
     HASH_DEL(c->hostings, h);
+    c->generation++;
     free(h);
 }
 
@@ -80,6 +82,7 @@ static void hosting_enter(struct hosting *h, enum hosting_state to)
     };
     ASSERT((to_allowed[h->state] >> to & 1u) != 0);
     h->state = to;
+    h->catalog->generation++;
     ASSERT((h->partition != NULL) ==
            (to == HOSTING_STARTING || to == HOSTING_RUNNING || to == HOSTING_STOPPING));
 }

@@ -17,6 +17,7 @@ static void on_woken(struct env_timer *t);
 void starting_begin(struct hosting *h)
 {
     struct catalog *c = h->catalog;
+    watch_feature_level(c);
     h->is_loading = !c->is_open;
     c->loading_n += h->is_loading;
     list_push_back(&c->starting, &h->starting);

@@ -6,7 +6,9 @@
 #include <stdlib.h>
 
 #include "broker/partition/catalog_impl.h"
+#include "broker/partition/partition_impl.h"
 #include "common/base/assert.h"
+#include "common/raft/sleep.h"
 
 enum { DISK_LOOK_MS = 5000, DISK_LOOK_LOW_MS = 1000 };
 /* As in Kafka. A broker that restarts more often than the check interval must still delete. */
@@ -17,6 +19,11 @@ static void on_disk_timer(struct env_timer *t);
 static void disk_work(struct env_job *job);
 static void on_disk_seen(struct env_job *job);
 static void on_retention(struct env_timer *t);
+
+void watch_feature_level(struct catalog *c)
+{
+    host_allow_sleep(c->opts.host, shard_feature_level(&c->shard) >= FEATURE_LEVEL_2);
+}
 
 /* ---- disk ---- */
 
@@ -67,6 +74,7 @@ static void on_disk_seen(struct env_job *job)
     struct catalog *c = CONTAINER_OF(job, struct catalog, disk_job);
     catalog_job_done(c);
     judge_disk(c);
+    watch_feature_level(c);
     rlog_balance_files(host_shard(c->opts.host));
     uint64_t pause_ms = c->shard.is_disk_low ? DISK_LOOK_LOW_MS : DISK_LOOK_MS;
     if (!c->is_quiet) env_timer_start(c->env, &c->disk_timer, pause_ms, on_disk_timer);

@@ -844,6 +844,11 @@ enum guard_verdict guard_timeout(struct guard *g, uint64_t now_ms, struct raft_u
     return step(g, &event, now_ms, u);
 }
 
+void guard_restart_timer(struct guard *g, uint64_t at_ms)
+{
+    if (at_ms > g->raft->election_timer_start) g->raft->election_timer_start = at_ms;
+}
+
 /* Without an entry of its own term committed, a leader's change may overwrite a change of an
  * earlier term that a majority of the other configuration holds (Ongaro, raft-dev, July 2015). */
 static bool has_own_commit(const struct guard *g)

@@ -188,6 +188,8 @@ enum guard_verdict guard_receive(struct guard *g, uint64_t now_ms, struct raft_m
 enum guard_verdict guard_persisted(struct guard *g, uint64_t now_ms, uint64_t index,
                                    struct raft_update *u);
 enum guard_verdict guard_timeout(struct guard *g, uint64_t now_ms, struct raft_update *u);
+/* Moves the start of the election timer, or of a leader's quorum check, forward to a past time. */
+void guard_restart_timer(struct guard *g, uint64_t at_ms);
 /* One entry at the end. `configuration` for changes, else SLICE_NULL. DROPPED: refused. */
 enum guard_verdict guard_submit(struct guard *g, uint64_t now_ms, enum raft_entry_type type,
                                 struct slice configuration, struct raft_update *u);

@@ -51,6 +51,11 @@ static double replicas_count(void *arg)
     return (double)((struct host *)arg)->replicas_n;
 }
 
+static double asleep_count(void *arg)
+{
+    return (double)((struct host *)arg)->asleep_n;
+}
+
 static void emit_roles(void *arg, struct metrics_reading *into)
 {
     static const char *const names[] = { "follower", "candidate", "leader" };
@@ -114,6 +119,9 @@ static void host_metrics(struct host *h, struct metrics *m)
     metrics_read(m, METRIC_GAUGE, "raft_replicas_by_role",
                  "Raft replicas hosted by this process, by current role.", role_labels, 1,
                  emit_roles, h);
+    metrics_gauge(m, "raft_replicas_asleep",
+                  "Replicas of idle Raft groups, which exchange no heartbeats of their own.",
+                  asleep_count, h);
     metrics_gauge(m, "raft_replicas_damaged",
                   "Replicas, running or stopped, with corruption that automatic repair "
                   "could not fix.",
@@ -152,6 +160,8 @@ enum status host_new(const struct host_options *o, struct host **out, struct err
     h->env = o->env;
     list_init(&h->dirty);
     list_init(&h->leaders);
+    list_init(&h->ticking);
+    list_init(&h->active);
     list_init(&h->hungry);
     list_init(&h->closed);
     deadlines_init(&h->deadlines);
@@ -159,6 +169,8 @@ enum status host_new(const struct host_options *o, struct host **out, struct err
     h->unsaved_max = unsaved_max;
     h->lag_max_ms = LAG_MAX_DEFAULT_MS;
     env_random(h->env, &h->rng, sizeof h->rng);
+    struct rng pulse_rng = h->rng;
+    h->first_pulse = rng_next(&pulse_rng) / 2;
     h->shard = (struct rlog_shard){ .env = h->env,
                                     .hard_state = o->hard_state,
                                     .tail = tail_budget_new(o->tail_budget_bytes),
@@ -240,6 +252,7 @@ enum status host_start_replica(struct host *h, const struct replica_spec *spec,
     struct replica *r = replica_new(h, spec);
     HASH_ADD(hh, h->replicas, key, sizeof r->key, r);
     h->replicas_n++;
+    list_push_back(&h->active, &r->active);
     replica_open(r);
     *out = r;
     return STATUS_OK;
@@ -261,6 +274,8 @@ void host_forget_replica(struct host *h, struct replica *r)
     checkpoint_forget_applied(r);
     list_remove(&r->dirty);
     list_remove(&r->leading);
+    list_remove(&r->ticking);
+    list_remove(&r->active);
     list_remove(&r->hungry);
     deadlines_disarm(&h->deadlines, &r->deadline);
 }
@@ -338,7 +353,7 @@ void host_rearm(struct host *h, struct replica *r)
 {
     const struct deadline *before = deadlines_first(&h->deadlines);
     uint64_t before_at = before == NULL ? 0 : before->at;
-    if (!r->raft_is_up || replica_is_leader(r)) {
+    if (!r->raft_is_up || replica_is_leader(r) || replica_is_asleep(r)) {
         deadlines_disarm(&h->deadlines, &r->deadline);
     } else {
         uint64_t at = timeout_at(r), soon = now_ms(h) + 1;
@@ -369,9 +384,10 @@ static void on_tick(struct env_timer *t)
     env_timer_start(h->env, t, h->options.tick_ms, on_tick);
     note_alive(h);
     if (h->stall_turns > 0) return;
-    LIST_FOR_EACH(it, &h->leaders)
+    sleep_on_tick(h);
+    LIST_FOR_EACH(it, &h->ticking)
     {
-        struct replica *r = LIST_ENTRY(it, struct replica, leading);
+        struct replica *r = LIST_ENTRY(it, struct replica, ticking);
         r->tick_is_due = r->confirms.tick_is_due = true;
         replica_wake(r);
     }
@@ -381,6 +397,15 @@ void host_lead(struct host *h, struct replica *r, bool leads)
 {
     list_remove(&r->leading);
     if (leads) list_push_back(&h->leaders, &r->leading);
+    host_tick_for(h, r, leads);
+}
+
+void host_tick_for(struct host *h, struct replica *r, bool ticks)
+{
+    if (!ticks)
+        list_remove(&r->ticking);
+    else if (!list_is_linked(&r->ticking))
+        list_push_back(&h->ticking, &r->ticking);
 }
 
 void host_count_leaderships(struct host *h)
@@ -511,6 +536,7 @@ static enum status receive_messages(struct host *h, struct process_id from,
 {
     for (uint32_t i = 0; i < frame->messages.n; i++) {
         const struct peer_message *pm = &frame->messages.at[i];
+        if (pulse_owns(pm)) continue;
         struct replica *r = addressee(h, from, pm);
         struct mailbox_message *m;
         if (is_about_confirming(r, from, pm)) continue;
@@ -535,8 +561,10 @@ enum status host_receive(struct host *h, struct process_id from, struct piece fr
     struct peer *p = peers_get(h, from.node_id);
     enum status s = peer_frame_decode(&rd, &arena, &decoded);
     p->heard_ms = now_ms(h);
-    if (s == STATUS_OK && peer_hears(p, decoded.boot, decoded.generation))
+    if (s == STATUS_OK && peer_hears(p, decoded.boot, decoded.generation)) {
+        if (from.role == h->options.self.role) pulse_receive(h, p, &decoded);
         s = receive_messages(h, from, &decoded, &rd);
+    }
     arena_close(&arena);
     return s;
 }

@@ -21,7 +21,8 @@ struct host {
     struct frame frame; /* its arrays are kept from turn to turn */
 
     struct list dirty;          /* replicas with events to step */
-    struct list leaders;        /* replicas that the tick drives */
+    struct list leaders;        /* asleep or not */
+    struct list ticking;        /* leaders that the tick drives */
     struct deadlines deadlines; /* of followers and candidates, milliseconds */
     struct env_timer deadline_timer, tick_timer, room_timer, hint_timer;
     struct env_deferred turn;
@@ -58,6 +59,12 @@ struct host {
 
     uint64_t lag_max_ms; /* a follower that is behind for longer leaves the ISR */
 
+    bool is_sleep_allowed;
+    struct list active;   /* replicas that host_each_active visits */
+    size_t asleep_n;      /* replicas */
+    uint64_t sleep_round; /* numbers the SLEEP requests of all leaders here */
+    uint64_t first_pulse; /* random, so that peers see a gap after a restart */
+
     bool is_stopping; /* no replica here becomes leader any more */
     struct host_close *closing;
     struct replica_close each_close;
@@ -71,6 +78,8 @@ void host_turn_wanted(struct host *h);
 void host_rearm(struct host *h, struct replica *r);
 /* The replica leads, or no more. */
 void host_lead(struct host *h, struct replica *r, bool leads);
+/* Whether the tick drives this leader. */
+void host_tick_for(struct host *h, struct replica *r, bool ticks);
 /* Frames that came during a stall are still unread: nothing is answered, no timeout counts. */
 bool host_is_stalled(const struct host *h);
 /* When what is read now was said, at the earliest: frames that waited during a stall are as old as it. */
@@ -90,5 +99,13 @@ void host_unhint(struct host *h, struct replica *r);
 void host_replica_is_gone(struct host *h);
 void host_forget_replica(struct host *h, struct replica *r);
 void host_on_room(struct env_timer *t);
+
+/* ---- sleep.c ---- */
+
+/* Schedules the pulses, and wakes the groups of silent peers. */
+void sleep_on_tick(struct host *h);
+void sleep_on_notice(struct host *h, struct peer *p, const struct peer_message *m);
+/* Wakes the groups that rely on this peer. If its link is up, also those that slept without it. */
+void sleep_end_with(struct host *h, const struct peer *p);
 
 #endif

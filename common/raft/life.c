@@ -52,6 +52,8 @@ struct replica *replica_new(struct host *h, const struct replica_spec *spec)
     snprintf(r->name, sizeof r->name, "%" PRIu64 "/%" PRIu64, r->key.raft_group, r->key.replica_id);
     list_init(&r->dirty);
     list_init(&r->leading);
+    list_init(&r->ticking);
+    list_init(&r->active);
     list_init(&r->hungry);
     list_init(&r->proposals);
     list_init(&r->confirms.waiting);
@@ -460,6 +462,7 @@ static void tell_stopped(struct replica *r)
 /* Everybody who waits is told, nobody is served any more. */
 static void close_begin(struct replica *r)
 {
+    sleep_end(r);
     replica_role_ends(r);
     raft_stop(r);
     lanes_clear(r);

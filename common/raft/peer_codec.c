@@ -336,6 +336,10 @@ static enum status take_rpc(const struct peer_message *m, struct reader *payload
         take_snapshot(&m->rpc.install_snapshot, &out->rpc);
         return STATUS_OK;
     case PEER_RPC_TIMEOUT_NOW: take_timeout_now(&m->rpc.timeout_now, &out->rpc); return STATUS_OK;
+    case PEER_RPC_PULSE:
+    case PEER_RPC_SLEEP:
+    case PEER_RPC_ASLEEP:
+    case PEER_RPC_WAKE:
     case PEER_RPC_CONFIRM:
     case PEER_RPC_CONFIRM_RESULT: break; /* the host's, not libraft's */
     }

@@ -19,6 +19,7 @@ struct peer *peers_get(struct host *h, int32_t node_id)
     ASSERT(p != NULL);
     p->id = (struct process_id){ .node_id = node_id, .role = h->options.self.role };
     p->is_up = node_id == h->options.self.node_id;
+    p->pulse.sent_sequence = h->first_pulse;
     list_init(&p->ready);
     list_init(&p->starved);
     HASH_ADD(hh, h->peers, id.node_id, sizeof p->id.node_id, p);
@@ -32,6 +33,7 @@ void peers_free(struct host *h)
     {
         ASSERT(list_is_empty(&p->ready));
         ASSERT(list_is_empty(&p->starved));
+        pulse_discard(&p->pulse);
         HASH_DEL(h->peers, p);
         free(p);
     }
@@ -54,6 +56,7 @@ void peer_forget(struct peer *p)
 
 static void drop_all(struct peer *p)
 {
+    pulse_discard(&p->pulse);
     while (!list_is_empty(&p->starved))
         lane_drop_all(LIST_ENTRY(p->starved.next, struct lane, starved));
     while (!list_is_empty(&p->ready)) lane_drop_all(LIST_ENTRY(p->ready.next, struct lane, ready));
@@ -65,21 +68,29 @@ void peer_up(struct host *h, struct peer *p)
     p->is_up = true;
     p->is_blocked = false;
     p->generation++;
+    sleep_end_with(h, p);
 }
 
 void peer_down(struct host *h, struct peer *p)
 {
     p->is_up = false;
     drop_all(p);
+    sleep_end_with(h, p);
 }
 
 /* Lanes take turns: one that has more goes behind the others. */
 static void fill(struct peer *p, struct frame *f)
 {
+    pulse_fill(&p->pulse, f);
     while (!list_is_empty(&p->ready) && !frame_is_full(f)) {
         struct lane *l = LIST_ENTRY(list_pop_front(&p->ready), struct lane, ready);
         if (lane_take(l, f)) list_push_back(&p->ready, &l->ready);
     }
+}
+
+static bool has_something(const struct peer *p)
+{
+    return !list_is_empty(&p->ready) || p->pulse.is_due;
 }
 
 static bool has_room(struct host *h, struct peer *p)
@@ -112,7 +123,7 @@ static void flush(struct host *h, struct peer *p, struct frame *f)
         flush_to_self(h, p, f);
         return;
     }
-    while (p->is_up && !p->is_blocked && !list_is_empty(&p->ready) && has_room(h, p)) {
+    while (p->is_up && !p->is_blocked && has_something(p) && has_room(h, p)) {
         fill(p, f);
         if (frame_is_empty(f)) return; /* all of it was outdated, or waits for the disk */
         struct message m;

@@ -185,9 +185,12 @@ static void contact_heard(struct replica *r, const struct raft_message *m)
 static const struct contact *contact_if_heard(const struct replica *r, uint64_t replica_id)
 {
     uint64_t now_ms = env_now_ms(r->host->env);
-    for (const struct contact *at = r->contacts; at < r->contacts + MEMBERS_MAX; at++)
-        if (at->replica_id == replica_id)
-            return now_ms - at->at_ms < r->host->options.election_timeout_ms ? at : NULL;
+    for (const struct contact *at = r->contacts; at < r->contacts + MEMBERS_MAX; at++) {
+        if (at->replica_id != replica_id) continue;
+        uint64_t heard_ms = sleep_heard_ms(r, replica_id);
+        if (heard_ms < at->at_ms) heard_ms = at->at_ms;
+        return now_ms - heard_ms < r->host->options.election_timeout_ms ? at : NULL;
+    }
     return NULL;
 }
 
@@ -522,6 +525,7 @@ static void effects_finish(struct replica *r)
 void replica_effects(struct replica *r)
 {
     ASSERT(r->effects == EFFECTS_NONE);
+    sleep_end(r);
     if (r->update.flags & UPDATE_PROMISE)
         promise_start(r);
     else
@@ -722,6 +726,7 @@ static bool step_timeout(struct replica *r)
     r->tick_is_due = r->timeout_is_due = false;
     if (!due) return false;
     if (!leads && r->host->is_stopping) return false; /* it would have to hand over again at once */
+    if (leads && sleep_takes_tick(r)) return false;
     if (leads) sync_on_tick(r);
     uint64_t silent_at = replica_silent_at(r);
     if (silent_at != 0 && silent_at <= now_ms(r)) host_elect_now(r->host, r);
@@ -815,6 +820,7 @@ void replica_run(struct replica *r)
         replica_reopen(r, REOPEN_NEVER);
     if (r->reopen == REOPEN_WITH_ROOM && r->closing != NULL)
         replica_reopen(r, REOPEN_NEVER); /* P9: an end needs no room */
+    sleep_poll(r);
     count_unwritten(r);
     if (r->reopen != REOPEN_NOT) replica_close_run(r);
 }

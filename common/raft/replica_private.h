@@ -9,6 +9,7 @@
  *   install.c    the copy of a replica that is far behind    lease.c       the leader's side of it
  *   mend.c       damage on disk, undone with what another replica has (lease.c answers that, too)
  *   compaction.c what lies below X is written anew, without what later records replaced
+ *   sleep.c      an idle group stops its heartbeats
  *   mailbox.c    messages that wait for their step         lanes.c       messages that wait to leave */
 #ifndef FLOTILLA_RAFT_REPLICA_PRIVATE_H
 #define FLOTILLA_RAFT_REPLICA_PRIVATE_H
@@ -18,6 +19,7 @@
 #include "common/raft/host_private.h"
 #include "common/raft/lanes.h"
 #include "common/raft/mailbox.h"
+#include "common/raft/sleep.h"
 
 /* Who has been heard by this leader in its term. */
 struct contact {
@@ -76,6 +78,34 @@ struct confirms {
     bool tick_is_due;
 };
 
+enum sleep_state { SLEEP_AWAKE, SLEEP_LEADING, SLEEP_FOLLOWING };
+
+enum partner_state {
+    PARTNER_ASKED,   /* a follower that has not confirmed yet */
+    PARTNER_ASLEEP,  /* the pulses of its process count for it */
+    PARTNER_OFFLINE, /* a follower without a link; the others are a majority */
+};
+
+/* A follower of a sleeping leader, or the leader of a sleeping follower. */
+struct sleep_partner {
+    struct peer *peer;
+    uint64_t replica_id;
+    enum partner_state state;
+};
+
+struct sleep {
+    enum sleep_state state;
+    uint32_t partners_n; /* 0 while awake */
+    uint64_t since_ms;
+    uint64_t active_ms; /* when it last ran */
+    /* leader only */
+    uint64_t round;      /* of its SLEEP request */
+    uint64_t idle_index; /* applied at the last tick */
+    uint32_t idle_ticks;
+    bool has_failed; /* the last sleep ended before every follower had confirmed it */
+    struct sleep_partner partners[LIMIT_REPLICATION];
+};
+
 /* Why a replica's log is closed, and what comes after. */
 enum reopen { REOPEN_NOT, REOPEN_NOW, REOPEN_WITH_ROOM, REOPEN_ADOPTED, REOPEN_NEVER };
 
@@ -86,6 +116,8 @@ struct replica {
     UT_hash_handle hh;        /* host->replicas */
     struct list dirty;        /* host->dirty */
     struct list leading;      /* host->leaders */
+    struct list ticking;      /* host->ticking */
+    struct list active;       /* host->active */
     struct deadline deadline; /* host->deadlines, milliseconds */
     /* Follows "replica=" in log lines: "1001/7", or "1001/7 partition=orders-0" once named. */
     char name[LIMIT_TOPIC_NAME + 72];
@@ -162,6 +194,7 @@ struct replica {
     struct contact contacts[MEMBERS_MAX];
     struct follower followers[MEMBERS_MAX];
     bool sync_is_untold;
+    struct sleep sleep;
     struct replica_tally tally;
     uint64_t hint_ends_ms; /* election timeout is short until then; 0 = it is not */
     uint32_t patience_ms;  /* beyond T, with a leader that is silent */
@@ -234,9 +267,22 @@ void sync_begin(struct replica *r);
 /* After libraft has processed an AppendEntries response of the current term. */
 void sync_on_response(struct replica *r, const struct raft_message *response);
 void sync_on_tick(struct replica *r);
+/* A follower that slept had every entry at that time. */
+void sync_on_pulse(struct replica *r, uint64_t replica_id, uint64_t at_ms);
 /* The member has every committed entry, or had within the last heartbeat interval. */
 bool sync_is_close(const struct replica *r, uint64_t replica_id);
 enum member_sync replica_member_sync(const struct replica *r, uint64_t replica_id);
+
+/* ---- sleep.c ---- */
+
+/* A leader's tick. True: the group sleeps, so libraft does not get the tick. */
+bool sleep_takes_tick(struct replica *r);
+/* After each run: wakes a replica that has work again. */
+void sleep_poll(struct replica *r);
+/* Does nothing if the replica is awake. */
+void sleep_end(struct replica *r);
+/* When a pulse last vouched for that follower of a sleeping leader; 0: none does. */
+uint64_t sleep_heard_ms(const struct replica *r, uint64_t replica_id);
 
 /* ---- life.c ---- */
 

@@ -118,6 +118,13 @@ void sync_on_response(struct replica *r, const struct raft_message *response)
     }
 }
 
+void sync_on_pulse(struct replica *r, uint64_t replica_id, uint64_t at_ms)
+{
+    for (struct follower *f = r->followers; f < r->followers + MEMBERS_MAX; f++)
+        if (f->replica_id == replica_id && f->heard_ms < at_ms)
+            f->heard_ms = f->caught_up_ms = f->goal_ms = at_ms;
+}
+
 static enum member_sync sync_now(const struct replica *r, const struct follower *f,
                                  const struct peer *p)
 {

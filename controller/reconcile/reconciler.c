@@ -21,6 +21,9 @@
 enum {
     GATHER_MS = 5,
     SWEEP_MS = 1000,
+    /* After a sweep that found nothing to do. Changes and retries bring the next one forward. */
+    IDLE_PARTITIONS_PER_SECOND = 400,
+    IDLE_SWEEP_MAX_MS = 10000,
     BATCH_GROUPS = 512,
     /* Comparing a partition takes one to three microseconds. */
     PARTITIONS_PER_REST_MS = 100,     /* after a batch, before the next comparison */
@@ -303,6 +306,12 @@ static void plan_and_act(struct reconciler *r, const struct wanted *w, const str
         worklist_park(&r->worklist, w);
 }
 
+static uint64_t idle_sweep_ms(const struct wanted *w)
+{
+    uint64_t ms = w->partitions_n / IDLE_PARTITIONS_PER_SECOND * 1000;
+    return ms < SWEEP_MS ? SWEEP_MS : ms > IDLE_SWEEP_MAX_MS ? IDLE_SWEEP_MAX_MS : ms;
+}
+
 static void sweep(struct reconciler *r, uint64_t now_ms)
 {
     struct seen seen;
@@ -311,7 +320,7 @@ static void sweep(struct reconciler *r, uint64_t now_ms)
     attempts_expire(&r->attempts, now_ms, &attempt_due_ms);
     expire_wishes(r, now_ms);
     r->sweeps++;
-    r->sweep_due_ms = now_ms + SWEEP_MS;
+    r->sweep_due_ms = now_ms + idle_sweep_ms(w);
     r->sweep_allowed_ms =
         now_ms + (w->partitions_n + w->tombstones_n) / PARTITIONS_PER_SWEEP_GAP_MS;
     if (attempt_due_ms > now_ms) sweep_by(r, attempt_due_ms);
@@ -324,6 +333,7 @@ static void sweep(struct reconciler *r, uint64_t now_ms)
         rebalance_update(&r->rebalance, w, &seen, &r->attempts, now_ms);
     }
     plan_and_act(r, w, &seen);
+    if (r->errands_n > 0 || r->records_n > 0) sweep_by(r, now_ms + SWEEP_MS);
 }
 
 static void compare_selection(struct reconciler *r, const struct wanted *w, struct seen *seen,

@@ -88,6 +88,7 @@ static void host_begin(struct node *n)
     };
     s = host_new(&ho, &n->host, &err);
     ASSERT(s == STATUS_OK);
+    if (n->c->opts.sleeps) cluster_allow_sleep(n);
 }
 
 static void node_links_up(struct node *n)

@@ -35,6 +35,7 @@ struct cluster_opts {
     size_t state_bytes;     /* of such a file; 0: a few */
     bool has_cold_keys;     /* some are written so seldom that their last word gets compacted */
     bool hints;             /* a crash is proven to the others (redial refused) */
+    bool sleeps;            /* an idle group may sleep, as at feature level 2 */
     bool may_die;           /* a process may end by itself (env_fatal): its test looks at it */
     /* Frames of one link overtake each other, arrive twice, or again seconds later, as no connection lets
      * them. */
@@ -156,6 +157,10 @@ void cluster_set_disk_low(struct cluster *c, int node, bool is_low);
 bool cluster_may_answer(struct cluster *c, uint64_t replica_id);
 /* P3: what a leader that may answer lacks, nobody had applied an election timeout ago. */
 void cluster_check_answers(struct cluster *c);
+bool cluster_is_asleep(struct cluster *c, uint64_t replica_id);
+/* A sleeping replica has applied and synced its whole log, and does not sleep on for long after a
+ * replica that it relies on has woken. Call it every few milliseconds. */
+void cluster_check_sleep(struct cluster *c);
 
 /* Everything acknowledged is in the log of a majority's machines; call it when all is even. */
 void cluster_check_acknowledged(struct cluster *c);

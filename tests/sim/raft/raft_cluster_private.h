@@ -91,12 +91,17 @@ struct cluster {
     uint32_t *acked_crc;
     size_t acked_n;
     uint64_t *leader_of_term;
+    uint64_t asleep_ms[CLUSTER_REPLICAS + 1]; /* when each replica was last seen asleep */
 };
 
 static inline bool cluster_is_honest(const struct cluster *c)
 {
     return c->opts.forge == NULL;
 }
+
+/* ---- raft_sleep.c ---- */
+
+void cluster_allow_sleep(struct node *n);
 
 /* ---- raft_machine.c ---- */
 

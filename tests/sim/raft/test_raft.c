@@ -26,6 +26,8 @@ struct storm {
         stop, compact, depose;
     unsigned writes; /* proposals per 20 ms, at most */
     bool keeps_tombstones;
+    bool is_mostly_idle; /* few writes and fewer faults, so that most faults hit a sleeping group */
+    size_t rounds_asleep;
     bool is_down[CLUSTER_NODES + 1];
     uint64_t up_at[CLUSTER_NODES + 1];
     size_t crashes, changes, transfers, stops, compactions, deposed;
@@ -231,6 +233,7 @@ static void compact(struct storm *s)
 
 static void write_some(struct storm *s)
 {
+    if (s->is_mostly_idle && !chance(s, 8)) return;
     uint64_t n = below(s, s->writes + 1);
     uint64_t leader = cluster_leader(s->c);
     for (uint64_t i = 0; leader != 0 && i < n; i++)
@@ -265,11 +268,14 @@ static void minute(struct storm *s)
     if (chance(s, s->reset)) cluster_reset_link(s->c, 1, 2);
     if (chance(s, s->hint)) cluster_hint(s->c, some_node(s));
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
-        if (chance(s, kinds[i].chance)) kinds[i].happens(s);
+        if (chance(s, kinds[i].chance) && (!s->is_mostly_idle || chance(s, 200)))
+            kinds[i].happens(s);
     change_early(s);
     write_some(s);
     read_some(s);
     cluster_check_answers(s->c);
+    cluster_check_sleep(s->c);
+    s->rounds_asleep += cluster_is_asleep(s->c, cluster_leader(s->c));
 }
 
 /* ---- a run ---- */
@@ -323,6 +329,8 @@ static void run(void *arg, uint64_t seed)
     so.print = getenv("SIM_PRINT") != NULL;
     so.trace_level = TRACE_DEBUG;
     struct storm s = { .seed = seed, .rng = { seed * 2654435761u + 1 }, .next_replica = 4 };
+    size_t *rounds_asleep = arg;
+    s.is_mostly_idle = rounds_asleep != NULL;
     draw(&s);
     size_t voters = below(&s, 5) == 0 ? 1 + below(&s, 2) : 3;
     s.c = raft_cluster_new(seed, &(struct cluster_opts){
@@ -331,6 +339,7 @@ static void run(void *arg, uint64_t seed)
                                      .tail_bytes = chance(&s, 500) ? KIB(4) : MIB(8),
                                      .has_state_files = chance(&s, 500),
                                      .has_cold_keys = true,
+                                     .sleeps = true,
                                      .hints = chance(&s, 500),
                                      .datagrams = chance(&s, 150),
                                      .link_ms = { 1, 1 + below(&s, 5) },
@@ -349,18 +358,20 @@ static void run(void *arg, uint64_t seed)
     fprintf(stderr,
             "seed=%llu %s proposed=%llu acked=%llu lost=%llu refused=%llu read=%llu old=%llu "
             "term=%u commit=%llu crashes=%zu changes=%zu transfers=%zu stops=%zu compactions=%zu "
-            "deposed=%zu members=%zu\n",
+            "deposed=%zu members=%zu asleep=%zu\n",
             (unsigned long long)seed, is_even ? "even" : "NOT EVEN", (unsigned long long)w.proposed,
             (unsigned long long)w.acknowledged, (unsigned long long)w.lost,
             (unsigned long long)w.refused, (unsigned long long)r.confirmed,
             (unsigned long long)r.refused, f.term, (unsigned long long)f.commit_index, s.crashes,
-            s.changes, s.transfers, s.stops, s.compactions, s.deposed, f.members_n);
+            s.changes, s.transfers, s.stops, s.compactions, s.deposed, f.members_n,
+            s.rounds_asleep);
     if (!is_even) cluster_print(s.c);
     if (!is_even) sim_print_tail(cluster_sim(s.c), 60);
     assert_true(is_even);
     cluster_check_acknowledged(s.c);
     for (uint64_t id = 1; id < s.next_replica && s.compact > 0; id++)
         if (cluster_facts(s.c, id).last_index == f.last_index) cluster_check_values(s.c, id);
+    if (rounds_asleep != NULL) *rounds_asleep += s.rounds_asleep;
     raft_cluster_free(s.c);
 }
 
@@ -369,10 +380,18 @@ static void a_storm_loses_nothing_and_ends_even(void **state)
     sim_for_seeds(1, SEEDS, run, NULL);
 }
 
+static void a_storm_over_a_sleeping_group_loses_nothing_and_ends_even(void **state)
+{
+    size_t rounds_asleep = 0;
+    sim_for_seeds(1, SEEDS, run, &rounds_asleep);
+    assert_true(rounds_asleep > 0 || getenv("SIM_SEED") != NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_storm_loses_nothing_and_ends_even),
+        cmocka_unit_test(a_storm_over_a_sleeping_group_loses_nothing_and_ends_even),
     };
     return cmocka_run_group_tests_name("raft", tests, NULL, NULL);
 }

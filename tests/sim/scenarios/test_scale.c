@@ -12,6 +12,7 @@
 #include "broker/agent/agent_impl.h"
 #include "broker/broker.h"
 #include "broker/partition/catalog_impl.h"
+#include "common/raft/host_private.h"
 #include "controller/controller.h"
 #include "controller/reconcile/reconciler_private.h"
 #include "tests/sim/cluster/flotilla_story.h"
@@ -120,6 +121,19 @@ static void small_topics_cost_the_same_beside_a_large_one(void **state)
     end(s.f, s.k);
 }
 
+static void sleeping_replicas_are_rarely_examined(void **state)
+{
+    enum { IDLE = 1000, SECONDS = 10 };
+    struct scene s = scene_new(1);
+    create(s.k, "large", IDLE, 1);
+    flotilla_run(s.f, 15000);
+    assert_int_equal(flotilla_node(s.f, BROKER(1))->host->asleep_n, IDLE);
+    struct work before = work_now(&s);
+    flotilla_run(s.f, SECONDS * 1000);
+    assert_in_range(work_now(&s).reported - before.reported, IDLE, (SECONDS / 2 + 1) * IDLE);
+    end(s.f, s.k);
+}
+
 /* P16: a comparison of the changed partitions alone would find none that needs the broker. */
 static void a_held_broker_with_the_only_replica_is_kept_while_other_topics_change(void **state)
 {
@@ -189,6 +203,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_large_topic_is_created_and_deleted_with_linear_work),
         cmocka_unit_test(small_topics_cost_the_same_beside_a_large_one),
+        cmocka_unit_test(sleeping_replicas_are_rarely_examined),
         cmocka_unit_test(a_held_broker_with_the_only_replica_is_kept_while_other_topics_change),
         cmocka_unit_test(a_restarted_broker_is_ready_when_all_its_sole_voters_serve),
         cmocka_unit_test(a_broker_becomes_ready_while_all_other_processes_are_down),

@@ -171,7 +171,7 @@ static void every_command_and_every_raft_message_comes_back(void **state)
             note_command(d.x);
         }
         arena_close(&d.arena);
-        bytes[0] = (uint8_t)(1 + i % PEER_RPC_CONFIRM_RESULT);
+        bytes[0] = (uint8_t)(1 + i % PEER_RPC_WAKE);
         r = reader_of(slice_of(bytes, sizeof bytes));
         if (decode(rpc, 1, &r, &d)) {
             assert_comes_back(rpc, 1, d.x);
@@ -181,7 +181,7 @@ static void every_command_and_every_raft_message_comes_back(void **state)
     }
     for (int kind = 1; kind <= METADATA_COMMAND_SET_FEATURE_LEVEL; kind++)
         if (!commands_seen[kind]) fail_msg("command %d never decoded", kind);
-    for (int kind = 1; kind <= PEER_RPC_CONFIRM_RESULT; kind++)
+    for (int kind = 1; kind <= PEER_RPC_WAKE; kind++)
         if (!rpcs_seen[kind]) fail_msg("raft message %d never decoded", kind);
 }
 

@@ -1,0 +1,122 @@
+/* Sleeping Raft groups in whole clusters: the feature level, and failures that hit them asleep. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "broker/broker.h"
+#include "common/raft/host_private.h"
+#include "controller/controller.h"
+#include "tests/sim/cluster/flotilla_story.h"
+#include "tests/sim/cluster/flotilla_sysadmin.h"
+
+enum { BROKERS = 3, PARTITIONS = 9, SETTLE_MS = 30000 };
+
+static const struct host *host_of(struct flotilla *f, int broker)
+{
+    return flotilla_node(f, BROKER(broker))->host;
+}
+
+static bool all_sleep(void *f)
+{
+    for (int n = 1; n <= BROKERS; n++)
+        if (host_of(f, n)->asleep_n != host_of(f, n)->replicas_n) return false;
+    return true;
+}
+
+static uint64_t elections(struct flotilla *f)
+{
+    uint64_t sum = 0;
+    for (int n = 1; n <= BROKERS; n++) sum += host_of(f, n)->elections;
+    return sum;
+}
+
+static void groups_sleep_only_after_the_upgrade_is_finalized(void **state)
+{
+    char text[512];
+    struct flotilla *f =
+        flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = BROKERS });
+    flotilla_start_all(f);
+    flotilla_controller(f, 3)->node.identity.feature_level_max = FEATURE_LEVEL_1;
+    flotilla_settle(f, SETTLE_MS);
+    struct kafka *k = kafka_new(f, "client", (const int[]){ 1, 0 });
+    create(k, "idle", PARTITIONS, BROKERS);
+    flotilla_kill(f, CONTROLLER(3), SIM_KILL);
+    flotilla_start(f, CONTROLLER(3));
+    flotilla_settle(f, SETTLE_MS);
+    flotilla_run(f, 8000);
+    for (int n = 1; n <= BROKERS; n++) assert_int_equal(host_of(f, n)->sleep_round, 0);
+
+    struct sysadmin *admin = sysadmin_new(f, "operator");
+    struct admin_command_request finalize = sysadmin_request(ADMIN_COMMAND_KIND_FEATURE_LEVEL);
+    finalize.level = FEATURE_LEVEL_2;
+    assert_int_equal(sysadmin_command(admin, &finalize, 5000, text), 0);
+    WANT(f, flotilla_run_until(f, all_sleep, f, SETTLE_MS));
+    uint64_t before = elections(f);
+    flotilla_run(f, 20000);
+    assert_true(all_sleep(f));
+    assert_int_equal(elections(f), before);
+    sysadmin_free(admin);
+    end(f, k);
+}
+
+struct outage {
+    struct flotilla *f;
+    int broker;
+};
+
+static bool others_lead_everything(void *arg)
+{
+    const struct outage *o = arg;
+    for (int32_t partition = 0; partition < PARTITIONS; partition++) {
+        int leader = flotilla_partition_leader(o->f, "idle", partition);
+        if (leader == 0 || leader == o->broker) return false;
+    }
+    return true;
+}
+
+static void run_outages(void *arg, uint64_t seed)
+{
+    struct flotilla *f = begin(seed, 1, BROKERS);
+    struct kafka *k = kafka_new(f, "client", (const int[]){ 1, 2, 3, 0 });
+    create(k, "idle", PARTITIONS, BROKERS);
+    struct kafka_writer *w =
+        kafka_writer_new(k, "writer", "idle", 0, (struct sim_range){ 500, 2500 });
+    for (int is_hang = 0; is_hang <= 1; is_hang++) {
+        WANT(f, flotilla_run_until(f, all_sleep, f, SETTLE_MS));
+        struct outage o = { f, flotilla_partition_leader(f, "idle", 0) };
+        struct sim_process *process = flotilla_process(f, BROKER(o.broker));
+        if (is_hang)
+            sim_process_pause(process);
+        else
+            flotilla_kill(f, BROKER(o.broker), SIM_KILL);
+        WANT(f, flotilla_run_until(f, others_lead_everything, &o, is_hang ? 3000 : 1500));
+        WANT(f, kafka_writer_run(w, 2, SETTLE_MS));
+        if (is_hang)
+            sim_process_resume(process);
+        else
+            flotilla_start(f, BROKER(o.broker));
+        flotilla_settle(f, SETTLE_MS);
+    }
+    WANT(f, flotilla_run_until(f, all_sleep, f, SETTLE_MS));
+    read_and_check(f, k, "idle", w, NULL);
+    end(f, k);
+}
+
+static void sleeping_groups_replace_a_killed_and_a_hung_broker(void **state)
+{
+    sim_for_seeds(1, 2, run_outages, NULL);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(groups_sleep_only_after_the_upgrade_is_finalized),
+        cmocka_unit_test(sleeping_groups_replace_a_killed_and_a_hung_broker),
+    };
+    cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
