@@ -238,10 +238,13 @@ static void call_finish(struct leader_call *call, enum kafka_error error, struct
 }
 
 /* A deletion cannot be undone once it has begun, and no client can read the topic from then on. */
-static bool is_topic_deleted(const struct cluster *c, struct uuid topic_id)
+static bool is_topic_deleted(const struct cluster *c, const struct leader_call *call)
 {
-    const struct cluster_topic *t = cluster_topic_by_id(c, topic_id);
-    return t != NULL ? t->is_deleting : cluster_is_deleted(c, topic_id);
+    const struct cluster_topic *t = cluster_topic_by_id(c, call->topic_id);
+    if (t != NULL) return t->is_deleting;
+    if (call->created_by_version != 0 && cluster_version(c) >= call->created_by_version)
+        return true;
+    return cluster_is_deleted(c, call->topic_id);
 }
 
 static void on_check(struct env_timer *t)
@@ -253,7 +256,7 @@ static void on_check(struct env_timer *t)
         call_finish(call, KAFKA_REQUEST_TIMED_OUT, SLICE_NULL);
         return;
     }
-    if (is_topic_deleted(ch->opts.cluster, call->topic_id)) {
+    if (is_topic_deleted(ch->opts.cluster, call)) {
         call_finish(call, KAFKA_UNKNOWN_TOPIC_ID, SLICE_NULL);
         return;
     }

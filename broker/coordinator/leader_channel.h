@@ -47,6 +47,9 @@ struct leader_call {
     struct uuid topic_id;
     int32_t partition;
     uint64_t timeout_ms; /* 0: none */
+    /* A metadata version by which the topic had been created, or 0. Brokers remember only recent
+     * deletions, but a topic that this or a later version lacks has certainly been deleted. */
+    uint64_t created_by_version;
     /* Runs exactly once unless the call is canceled, and never from inside leader_call_start. It
      * gets the handler's reply, which is valid during the callback, or else REQUEST_TIMED_OUT, or
      * UNKNOWN_TOPIC_ID if the topic was deleted. */

@@ -183,6 +183,8 @@ static enum transaction_action decide_enrol(struct step *s)
         v->client_version = s->event->is_kip890 ? CLIENT_VERSION_KIP890 : 0;
     }
     v->topics = transaction_topics_union(&v->topics, &s->event->topics, s->inputs->arena);
+    if (v->metadata_version < s->event->metadata_version)
+        v->metadata_version = s->event->metadata_version;
     return TRANSACTION_WRITE;
 }
 

@@ -48,6 +48,7 @@ struct transaction_event {
     int16_t producer_epoch;
     int32_t timeout_ms;                    /* INIT */
     struct transaction_topic_array topics; /* ENROL, VERIFY: after transaction_topics_normalize */
+    uint64_t metadata_version;             /* ENROL: by then, all of `topics` had been created */
     bool is_commit;                        /* END */
     bool is_kip890; /* ENROL, END: the request's version is of that protocol */
 };

@@ -100,6 +100,8 @@ void transaction_request_start(struct transaction_coordinator *c, struct transac
     r->deadline = (struct env_timer){ 0 };
     r->answer = (struct env_deferred){ 0 };
     list_init(&r->node);
+    if (r->event.metadata_version < cluster_version(c->opts.cluster))
+        r->event.metadata_version = cluster_version(c->opts.cluster);
     enum kafka_error error = transaction_coordinator_find(c, r->transactional_id, &shard);
     if (error != KAFKA_INVALID_REQUEST && !has_valid_timeout(c, &r->event))
         error = KAFKA_INVALID_TRANSACTION_TIMEOUT;

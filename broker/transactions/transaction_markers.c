@@ -61,6 +61,7 @@ void transaction_markers_start(struct transaction_markers *m, struct leader_chan
             c->call = (struct leader_call){ .kind = LEADER_CALL_TRANSACTION_MARKER,
                                             .topic_id = topic->topic_id,
                                             .partition = topic->partitions.at[j],
+                                            .created_by_version = prepared->metadata_version,
                                             .cb = on_reply };
             leader_call_start(channel, &c->call, buf_ref(body));
         }

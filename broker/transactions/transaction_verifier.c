@@ -61,7 +61,7 @@ static void on_reply(struct leader_call *call, enum kafka_error error, struct sl
     finish(CONTAINER_OF(call, struct verify_call, call), verdict, reply.number);
 }
 
-static struct buf *encode_call(const struct txn_verification *v)
+static struct buf *encode_call(const struct txn_verification *v, uint64_t metadata_version)
 {
     struct transaction_verify_call call = { .transactional_id = v->transactional_id,
                                             .producer_id = v->producer_id,
@@ -69,7 +69,8 @@ static struct buf *encode_call(const struct txn_verification *v)
                                             .may_enrol = v->may_enrol,
                                             .topic = v->topic,
                                             .topic_id = v->topic_id,
-                                            .partition = v->partition };
+                                            .partition = v->partition,
+                                            .metadata_version = metadata_version };
     struct writer w;
     writer_init(&w, NULL);
     transaction_verify_call_encode(&w, 0, &call);
@@ -101,7 +102,8 @@ static void verifier_start(struct txn_verifier *verifier, struct txn_verificatio
         .timeout_ms = VERIFY_TIMEOUT_MS,
         .cb = on_reply,
     };
-    leader_call_start(coordinator->opts.channel, &c->call, encode_call(v));
+    leader_call_start(coordinator->opts.channel, &c->call,
+                      encode_call(v, cluster_version(coordinator->opts.cluster)));
 }
 
 static void verifier_cancel(struct txn_verifier *verifier, struct txn_verification *v)
@@ -161,6 +163,7 @@ static void serve_verify(void *owner, struct partition *p, struct slice body,
         .producer_id = v->call.producer_id,
         .producer_epoch = v->call.producer_epoch,
         .topics = { .at = &v->topic, .n = 1 },
+        .metadata_version = v->call.metadata_version,
         .is_kip890 = v->call.may_enrol,
     };
     v->request.cb = on_decided;

@@ -377,6 +377,37 @@ static void a_commit_completes_although_one_of_its_topics_is_deleted(void **stat
     assert_stable_log(s, 0, "a+");
 }
 
+static void on_enrolled(struct transaction_request *r)
+{
+    assert_int_equal(r->result.error, KAFKA_NONE);
+}
+
+static void a_topic_that_the_coordinator_never_saw_counts_as_deleted_once_it_should(void **state)
+{
+    struct scene *s = *state;
+    struct producer p = producer_new(s, "a", CLASSIC);
+    struct broker *coordinator = flotilla_broker(s->f, coordinator_of(s));
+    struct transaction_topic unseen = { .name = slice_of_text("unseen"),
+                                        .topic_id = { .bytes = { 1, 2, 3 } },
+                                        .partitions = { .at = (int32_t[]){ 0 }, .n = 1 } };
+    struct transaction_request enrolment = {
+        .transactional_id = slice_of_text("a"),
+        .event = { .kind = TRANSACTION_EVENT_ENROL,
+                   .producer_id = stored_value(s, "a")->producer_id,
+                   .topics = { .at = &unseen, .n = 1 },
+                   .metadata_version = cluster_version(coordinator->cluster) + 1 },
+        .cb = on_enrolled,
+    };
+    transaction_request_start(coordinator->transactions, &enrolment);
+    await_state(s, "a", TRANSACTION_ONGOING);
+    assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
+    flotilla_run(s->f, 2000);
+    assert_int_equal(stored_value(s, "a")->state, TRANSACTION_PREPARE_COMMIT);
+
+    assert_int_equal(kafka_create_topic(s->k, "other", 1, 3, SETTLE_MS, NULL), 0);
+    await_state(s, "a", TRANSACTION_COMPLETE_COMMIT);
+}
+
 static void a_deposed_coordinator_gives_no_fatal_error(void **state)
 {
     struct scene *s = *state;
@@ -506,6 +537,7 @@ int main(void)
         TEST(a_verification_follows_the_coordinator_to_its_successor),
         TEST(concurrent_enrolments_all_succeed),
         TEST(a_commit_completes_although_one_of_its_topics_is_deleted),
+        TEST(a_topic_that_the_coordinator_never_saw_counts_as_deleted_once_it_should),
         TEST(a_deposed_coordinator_gives_no_fatal_error),
         TEST(transactions_work_without_controllers_even_after_a_failover),
         TEST(a_commit_at_the_last_epoch_continues_with_a_new_producer_id),
