@@ -19,6 +19,7 @@ struct login {
     char cookie[LOGIN_SECRET_SIZE]; /* empty: the slot is free */
     char csrf_token[LOGIN_SECRET_SIZE];
     struct principal user;
+    uint32_t password_stamp; /* from users_check_password */
     uint64_t started_ms, active_ms;
 };
 

@@ -148,13 +148,15 @@ static void forget_login(struct sign_in *s, const struct http_request *request)
 }
 
 static enum user_verdict verify(struct sign_in *s, const struct http_request *request,
-                                const json_t *parameters, struct principal *user)
+                                const json_t *parameters, struct principal *user,
+                                uint32_t *password_stamp)
 {
     struct users users = { s->controller, s->bridge };
     if (s->uses_passwords) {
         struct slice name = show_string(json_object_get(parameters, "user"));
         struct slice password = show_string(json_object_get(parameters, "password"));
-        enum user_verdict verdict = users_check_password(users, &request->ip, name, password, user);
+        enum user_verdict verdict =
+            users_check_password(users, &request->ip, name, password, user, password_stamp);
         if (password.n > 0) explicit_bzero((void *)password.at, password.n);
         return verdict;
     }
@@ -168,7 +170,8 @@ void sign_in_begin(struct sign_in *s, const struct http_request *request, const 
                    struct http_response *response)
 {
     struct principal user;
-    switch (verify(s, request, parameters, &user)) {
+    uint32_t password_stamp = 0;
+    switch (verify(s, request, parameters, &user, &password_stamp)) {
     case USER_ACCEPTED: break;
     case USER_REJECTED:
         console_respond_error(
@@ -185,7 +188,8 @@ void sign_in_begin(struct sign_in *s, const struct http_request *request, const 
     json_t *tree = session_tree(s, &user);
     forget_login(s, request);
     pthread_mutex_lock(&s->mutex);
-    const struct login *login = logins_add(&s->logins, s->controller->env, &user, now_ms(s));
+    struct login *login = logins_add(&s->logins, s->controller->env, &user, now_ms(s));
+    login->password_stamp = password_stamp;
     json_object_set_new(tree, "csrf_token", json_string(login->csrf_token));
     set_cookie(s, request, login->cookie, response);
     pthread_mutex_unlock(&s->mutex);
@@ -197,6 +201,7 @@ static enum http_code find_user(struct sign_in *s, const struct http_request *re
                                 struct principal *user)
 {
     enum http_code code = HTTP_UNAUTHORIZED;
+    uint32_t password_stamp = 0;
     pthread_mutex_lock(&s->mutex);
     struct login *login = login_of(s, request);
     if (login != NULL)
@@ -205,11 +210,13 @@ static enum http_code find_user(struct sign_in *s, const struct http_request *re
                    : HTTP_FORBIDDEN;
     if (code == HTTP_OK) {
         *user = login->user;
+        password_stamp = login->password_stamp;
         if (http_request_header(request, "X-Background") == NULL) login->active_ms = now_ms(s);
     }
     pthread_mutex_unlock(&s->mutex);
     if (code != HTTP_OK || !s->uses_passwords) return code;
-    enum user_verdict verdict = users_admit((struct users){ s->controller, s->bridge }, user);
+    enum user_verdict verdict =
+        users_admit((struct users){ s->controller, s->bridge }, user, password_stamp);
     if (verdict == USER_REJECTED) forget_login(s, request);
     if (verdict == USER_UNKNOWN_NOW) return HTTP_UNAVAILABLE;
     return verdict == USER_ACCEPTED ? HTTP_OK : HTTP_UNAUTHORIZED;

@@ -1,5 +1,6 @@
 #include "controller/console/users.h"
 
+#include "common/base/crc32c.h"
 #include "common/rpc/gate.h"
 #include "common/security/sasl_server.h"
 
@@ -11,6 +12,7 @@ struct question {
     const struct env_ip *ip;
     struct slice name, password;
     struct principal user;
+    uint32_t password_stamp;
     enum user_verdict verdict;
     struct sasl_server *server;
     struct env_timer delay;
@@ -47,6 +49,13 @@ static void audit(const struct question *q, const char *mechanism, const char *d
 
 /* ---- a password ---- */
 
+static uint32_t password_stamp_of(const struct question *q, struct slice name)
+{
+    const struct scram_credential *c =
+        authenticator_credential(authenticator_of(q), name, AUTH_PLAIN);
+    return c != NULL ? crc32c(0, c->stored_key, sizeof c->stored_key) : 0;
+}
+
 static void on_delay_over(struct env_timer *t)
 {
     bridge_finish(&CONTAINER_OF(t, struct question, delay)->call);
@@ -72,6 +81,7 @@ static void on_step(void *arg, const struct sasl_step *step)
 static void start_check(struct bridge_call *call)
 {
     struct question *q = question_of(call);
+    q->password_stamp = password_stamp_of(q, q->name);
     q->server = sasl_server_new(authenticator_of(q), AUTH_PLAIN, q->ip, on_step, q);
     sasl_server_check_password(q->server, q->name, q->password);
 }
@@ -83,7 +93,7 @@ static void abandon_check(struct bridge_call *call)
 
 enum user_verdict users_check_password(struct users users, const struct env_ip *ip,
                                        struct slice name, struct slice password,
-                                       struct principal *user)
+                                       struct principal *user, uint32_t *password_stamp)
 {
     struct question q = { .call = { .start = start_check, .abandon = abandon_check },
                           .ip = ip,
@@ -92,6 +102,7 @@ enum user_verdict users_check_password(struct users users, const struct env_ip *
                           .verdict = USER_UNKNOWN_NOW };
     enum user_verdict verdict = ask(users, &q);
     *user = q.user;
+    *password_stamp = q.password_stamp;
     return verdict;
 }
 
@@ -100,14 +111,18 @@ enum user_verdict users_check_password(struct users users, const struct env_ip *
 static void start_admit(struct bridge_call *call)
 {
     struct question *q = question_of(call);
-    q->verdict = authenticator_admits(authenticator_of(q), &q->user, AUTH_PLAIN) ? USER_ACCEPTED
-                                                                                 : USER_REJECTED;
+    bool is_admitted = authenticator_admits(authenticator_of(q), &q->user, AUTH_PLAIN) &&
+                       password_stamp_of(q, principal_name(&q->user)) == q->password_stamp;
+    q->verdict = is_admitted ? USER_ACCEPTED : USER_REJECTED;
     bridge_finish(call);
 }
 
-enum user_verdict users_admit(struct users users, const struct principal *user)
+enum user_verdict users_admit(struct users users, const struct principal *user,
+                              uint32_t password_stamp)
 {
-    return ask(users, &(struct question){ .call = { .start = start_admit }, .user = *user });
+    return ask(users, &(struct question){ .call = { .start = start_admit },
+                                          .user = *user,
+                                          .password_stamp = password_stamp });
 }
 
 static void start_audit(struct bridge_call *call)

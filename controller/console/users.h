@@ -17,12 +17,14 @@ enum user_verdict {
     USER_UNKNOWN_NOW, /* the controller is starting or stopping */
 };
 
-/* As SASL PLAIN does, with the same delays after failures. Sets *user if it is accepted. */
+/* As SASL PLAIN does, with the same delays after failures. If the user is accepted, this sets
+ * *user, and *password_stamp to a number that changes with the password. */
 enum user_verdict users_check_password(struct users users, const struct env_ip *ip,
                                        struct slice name, struct slice password,
-                                       struct principal *user);
-/* Whether a user who signed in earlier still exists and is not in deny_principals. */
-enum user_verdict users_admit(struct users users, const struct principal *user);
+                                       struct principal *user, uint32_t *password_stamp);
+/* Whether a user who signed in earlier still has that password and is not in deny_principals. */
+enum user_verdict users_admit(struct users users, const struct principal *user,
+                              uint32_t password_stamp);
 void users_audit_token(struct users users, const struct env_ip *ip, bool is_success);
 
 #endif

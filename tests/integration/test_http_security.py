@@ -145,6 +145,13 @@ def test_deleting_a_user_ends_the_session(cluster):
     assert carol.post("group/list").status == 401
 
 
+def test_changing_a_password_ends_the_session(cluster):
+    erin = sign_in(cluster, "erin")
+    assert erin.post("session").json()["user"] == "erin"
+    cluster.flotilla("user", "password", "erin", stdin="another long password\n")
+    assert erin.post("group/list").status == 401
+
+
 @pytest.mark.parametrize("name", ["controller1", "broker1"])
 def test_metrics_need_the_token_and_health_checks_do_not(cluster, name):
     node = cluster[name]
