@@ -197,7 +197,7 @@ static int run_init(struct cli *cli, const struct args *args)
     return cli_done(
         cli, NULL,
         "\nCopy each node's directory to that node, and add its tls.yaml to the node's configuration.\n"
-        "Keep %s/" CERT_CA_KEY_FILE " off the nodes: whoever has it can issue any identity.\n",
+        "Keep %s/" CERT_CA_KEY_FILE " off the nodes: that key can issue any identity.\n",
         directory.path);
 }
 

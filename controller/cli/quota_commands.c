@@ -4,6 +4,7 @@
 #include "common/config/quantity.h"
 #include "common/security/access_rows.h"
 #include "controller/cli/access_client.h"
+#include "controller/cli/confirm.h"
 #include "proto/gen/alter_client_quotas.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_client_quotas.h"
@@ -268,6 +269,9 @@ static int run_delete(struct cli *cli, const struct args *args)
     }
     if (n == 0 && !args_has(args, "if-exists"))
         return cli_fail(cli, CLI_NOT_FOUND, "no such quota is set; see flotilla quota list");
+    if (n > 0 &&
+        !confirm(cli, "Delete these quotas? They will be printed, so that you can set them again."))
+        return CLI_FAILED;
     if (n > 0)
         result =
             change_quotas(cli, &entity, (struct alter_client_quotas_op_array){ .at = ops, .n = n });
@@ -291,6 +295,7 @@ static const struct option entity_options[] = { ENTITY_OPTIONS, { 0 } };
 static const struct option delete_options[] = {
     ENTITY_OPTIONS,
     { .name = "if-exists", .kind = OPTION_FLAG, .help = "succeed if no such quota is set" },
+    CONFIRM_OPTION,
     { 0 },
 };
 

@@ -157,6 +157,18 @@ def test_topic_delete_asks_on_a_terminal_and_prints_the_definition(sh):
     )
 
 
+def test_quota_delete_asks_on_a_terminal(sh):
+    sh("flotilla quota set --client-id kept producer_byte_rate=1MiB")
+    keyboard, terminal = pty.openpty()
+    os.write(keyboard, b"n\n")
+    with sh.start("flotilla quota delete --client-id kept", stdin=terminal, stderr=terminal) as declined:
+        assert declined.wait(120) == 1
+    assert b"Delete these quotas" in os.read(keyboard, 4096)
+    os.close(keyboard)
+    os.close(terminal)
+    assert "producer_byte_rate" in sh("flotilla quota delete --client-id kept")
+
+
 def test_trim_keeps_the_later_records_and_can_be_repeated(sh):
     sh("flotilla topic create trimmed; seq 5 | flotilla produce trimmed")
     sh("flotilla topic trim trimmed", status=2)
