@@ -231,6 +231,13 @@ election_timeout: 750ms
 # Allowed: 16MiB to 1TiB, with a unit such as KiB, MiB, GiB, MB or GB.
 memory: 256MiB
 
+# Threads that read and write sockets and run TLS when the event loop has much to transfer. With
+# 0, the event loop does all of that itself. -1 means half of the cores that the process may
+# use, at most 8, and 0 on two cores or fewer. Lower it if several brokers share a machine
+# without CPU limits.
+# Allowed: -1, or 0 to 64.
+io_threads: -1
+
 # Free space on the data directory's disk below which the broker hands leadership to other
 # replicas. A partition rejects writes if a majority of its replicas is below this limit. Reads,
 # deletions and elections continue.

@@ -90,6 +90,7 @@ struct config_broker {
     int64_t memory_bytes;   /* the account of buffers */
     int64_t low_disk_bytes; /* Produce is refused below this much free space */
     int32_t max_connections;
+    int32_t io_threads; /* -1 = by the number of cores */
     int64_t erase_grace_ms;
     /* what a topic gets that does not say otherwise, by Kafka's names */
     bool auto_create_topics;

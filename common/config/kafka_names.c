@@ -70,7 +70,7 @@ static const struct advice_row advice_rows[] = {
       { "authorization", "authorization" },
       "it is off, audit or enforce" },
     { "super.users", { "super_users", "super_users" }, NULL },
-    { "num.network.threads", { 0 }, no_threads },
+    { "num.network.threads", { "io_threads", NULL }, "its default follows the number of cores" },
     { "num.io.threads", { 0 }, no_threads },
     { "num.replica.fetchers", { 0 }, no_threads },
     { "num.recovery.threads.per.data.dir", { 0 }, no_threads },

@@ -231,6 +231,12 @@ const struct config_option config_options[] = {
       .help = "Memory budget for requests and responses in flight. At the limit the node stops "
               "reading from sockets until memory is released. This does not limit the total "
               "memory of the process." },
+    { "io_threads", CONFIG_INT, 0, 64, .or_minus_one = true, .preset = "-1", OF_BROKER(io_threads),
+      .help =
+          "Threads that read and write sockets and run TLS when the event loop has much to "
+          "transfer. With 0, the event loop does all of that itself. -1 means half of the cores "
+          "that the process may use, at most 8, and 0 on two cores or fewer. Lower it if "
+          "several brokers share a machine without CPU limits." },
     { "low_disk", CONFIG_BYTES, MIB(1), (int64_t)1 << 50, .preset = "256MiB",
       OF_BROKER(low_disk_bytes),
       .help = "Free space on the data directory's disk below which the broker hands leadership to "

@@ -24,6 +24,7 @@
 #include "common/base/trace.h"
 
 struct env;
+struct env_codec;
 struct env_ops;
 struct secure;
 struct secure_peer;
@@ -287,6 +288,10 @@ void env_dial_cancel(struct env *env, struct env_dial *d);
 
 /* Gives the stream its owner; until then nothing is read. Reading starts stopped. */
 void env_stream_own(struct env_stream *s, const struct env_stream_events *events, void *owner);
+/* Lets the backend read on an I/O thread. It may then call `on_lend_room` in place of on_room. The
+ * owner must not move or free that room before the next on_read, or before it has closed the stream.
+ * That on_read comes even after env_stream_read_stop, and its `n` may be 0. */
+void env_stream_allow_lending(struct env_stream *s, struct env_room (*on_lend_room)(void *owner));
 void env_stream_read_start(struct env_stream *s);
 void env_stream_read_stop(struct env_stream *s);
 /* Writes all pieces in order, after those of earlier writes. The pieces' bytes stay valid until the
@@ -368,12 +373,18 @@ struct env_stream_ops {
     size_t (*untaken)(const struct env_stream *s); /* written bytes, here and on the way */
     void (*close)(struct env_stream *s);
     void (*peer)(const struct env_stream *s, char text[ENV_PEER_TEXT_SIZE], struct env_ip *ip);
+    /* See env_codec.h. */
+    struct env_stream *(*attach_codec)(struct env_stream *take_s, struct env_codec *take_codec,
+                                       struct slice input, struct account *account);
+    void (*abort)(struct env_stream *s);
 };
 struct env_stream {
     const struct env_stream_ops *ops;
     /* when env_stream_moves last said yes, or a write had to wait (the backend says so) */
     size_t untaken_bytes;
     const struct secure_peer *secure_peer; /* NULL on a plaintext stream */
+    struct env_codec *codec;               /* NULL if the bytes travel unchanged */
+    struct env_room (*on_lend_room)(void *owner);
 };
 struct env_listener_ops {
     uint16_t (*port)(const struct env_listener *l);
