@@ -607,6 +607,11 @@ struct env_stream *connection_stream(const struct connection *c)
     return c->is_ending ? NULL : framed_stream(c->framed);
 }
 
+uint64_t connection_accepted_us(const struct connection *c)
+{
+    return c->opts.accepted_us;
+}
+
 uint64_t connection_active_us(const struct connection *c)
 {
     return c->active_us;

@@ -102,6 +102,7 @@ struct connection_opts {
     struct connection_stats *stats; /* outlives it, too */
     struct trace_ration *bad_input;
     struct read_budget *read_budget; /* NULL: unlimited */
+    uint64_t accepted_us;            /* before any TLS handshake */
 };
 
 /* Reading begins at once (on_frame comes in a later turn). */
@@ -127,6 +128,7 @@ void connection_expect_tokens(struct connection *c, bool expects_tokens);
 void connection_mute(struct connection *c, uint64_t until_us);
 /* NULL once the connection is closing. */
 struct env_stream *connection_stream(const struct connection *c);
+uint64_t connection_accepted_us(const struct connection *c);
 /* When the last byte was read or written. */
 uint64_t connection_active_us(const struct connection *c);
 

@@ -9,7 +9,7 @@ struct pending {
     struct list node;
     struct secure_handshake handshake;
     struct env_timer deadline;
-    uint64_t accepted_ms;
+    uint64_t accepted_us;
     struct env_ip ip;
     char peer[ENV_PEER_TEXT_SIZE];
 };
@@ -32,11 +32,13 @@ static void finish(struct pending *p, struct env_stream *take_stream)
 {
     struct handshakes *all = p->all;
     struct env_ip ip = p->ip;
+    uint64_t accepted_us = p->accepted_us;
+    if (!p->handshake.is_urgent) address_tally_remove(&all->clients, &ip);
     env_timer_stop(all->opts.env, &p->deadline);
     list_remove(&p->node);
     all->count--;
     free(p);
-    all->opts.on_ended(all, &ip, take_stream);
+    all->opts.on_ended(all, &ip, accepted_us, take_stream);
 }
 
 static void cancel(struct pending *p)
@@ -82,19 +84,39 @@ static bool is_from_node(const struct handshakes *all, const struct env_ip *ip)
            secure->is_node_address(secure->owner, ip);
 }
 
-bool handshakes_make_room(struct handshakes *all, const struct env_ip *ip)
+static struct pending *oldest_silent(struct handshakes *all)
 {
-    if (all->count < HANDSHAKES_MAX) return true;
     LIST_FOR_EACH(it, &all->pending)
     {
         struct pending *p = LIST_ENTRY(it, struct pending, node);
-        if (env_now_ms(all->opts.env) - p->accepted_ms < HANDSHAKE_SILENT_MS) break;
-        if (p->handshake.has_input) continue;
-        all->stats.timed_out++;
-        cancel(p);
-        return true;
+        if ((env_now_us(all->opts.env) - p->accepted_us) / 1000 < HANDSHAKE_SILENT_MS) break;
+        if (!p->handshake.has_input) return p;
     }
-    return is_from_node(all, ip);
+    return NULL;
+}
+
+static struct pending *oldest_in_excess(struct handshakes *all, const struct env_ip *newcomer)
+{
+    struct env_ip ip;
+    if (!address_tally_find_excess(&all->clients, newcomer, &ip)) return NULL;
+    LIST_FOR_EACH(it, &all->pending)
+    {
+        struct pending *p = LIST_ENTRY(it, struct pending, node);
+        if (memcmp(&p->ip, &ip, sizeof ip) == 0) return p;
+    }
+    UNREACHABLE();
+}
+
+bool handshakes_make_room(struct handshakes *all, const struct env_ip *ip)
+{
+    if (all->count < HANDSHAKES_MAX) return true;
+    struct pending *evicted = oldest_silent(all);
+    if (evicted == NULL && is_from_node(all, ip)) return true;
+    if (evicted == NULL) evicted = oldest_in_excess(all, ip);
+    if (evicted == NULL) return false;
+    all->stats.timed_out++;
+    cancel(evicted);
+    return true;
 }
 
 void handshakes_start(struct handshakes *all, struct env_stream *take_stream)
@@ -103,7 +125,7 @@ void handshakes_start(struct handshakes *all, struct env_stream *take_stream)
     struct pending *p = calloc(1, sizeof *p);
     ASSERT(p != NULL);
     p->all = all;
-    p->accepted_ms = env_now_ms(env);
+    p->accepted_us = env_now_us(env);
     env_stream_peer(take_stream, p->peer, &p->ip);
     p->handshake = (struct secure_handshake){
         .account = all->opts.account,
@@ -114,6 +136,7 @@ void handshakes_start(struct handshakes *all, struct env_stream *take_stream)
     list_init(&p->node);
     list_push_back(&all->pending, &p->node);
     all->count++;
+    if (!p->handshake.is_urgent) address_tally_add(&all->clients, &p->ip);
     env_timer_start(env, &p->deadline, HANDSHAKE_DEADLINE_MS, on_deadline);
     env->secure->ops->accept(env->secure, &p->handshake, take_stream);
 }

@@ -5,6 +5,7 @@
 #ifndef FLOTILLA_NET_HANDSHAKES_H
 #define FLOTILLA_NET_HANDSHAKES_H
 
+#include "common/net/address_tally.h"
 #include "common/net/secure.h"
 
 enum {
@@ -28,7 +29,7 @@ struct handshakes_opts {
     const char *listener; /* its name; borrowed */
     bool is_internal;     /* the control listener */
     /* Called once for each handshakes_start; the stream is NULL if the connection was closed. */
-    void (*on_ended)(struct handshakes *all, const struct env_ip *ip,
+    void (*on_ended)(struct handshakes *all, const struct env_ip *ip, uint64_t accepted_us,
                      struct env_stream *take_stream);
 };
 
@@ -37,15 +38,17 @@ struct handshakes {
     struct handshake_stats stats;
     /* private */
     struct handshakes_opts opts;
-    struct list pending; /* oldest first */
+    struct list pending;          /* oldest first */
+    struct address_tally clients; /* the addresses of nodes are not counted */
     struct trace_ration failures;
 };
 
 void handshakes_init(struct handshakes *all, const struct handshakes_opts *opts);
 /* Whether a connection accepted now must begin with handshakes_start. */
 bool handshakes_are_needed(const struct handshakes *all);
-/* At the limit, evicts the oldest silent peer. Returns whether a handshake with `ip` may start; one
- * with a node's address always may. */
+/* At the limit, evicts the oldest silent peer, or else the oldest peer of an address that holds more
+ * than its share. Returns whether a handshake with `ip` may start; one with a node's address always
+ * may. */
 bool handshakes_make_room(struct handshakes *all, const struct env_ip *ip);
 void handshakes_start(struct handshakes *all, struct env_stream *take_stream);
 /* Calls on_ended for each, from inside. */

@@ -4,17 +4,9 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/base/hash_table.h"
 #include "common/base/host_port.h"
 
 enum { CONNECTIONS_MAX_DEFAULT = 10000 };
-
-/* How many connections one address has. */
-struct caller {
-    struct env_ip ip;
-    size_t connections;
-    UT_hash_handle hh;
-};
 
 /* One connection; the owner that it sees. */
 struct member {
@@ -32,7 +24,7 @@ struct listener {
     struct list members;
     size_t member_count, plaintext_count;
     struct handshakes handshakes;
-    struct caller *callers;
+    struct address_tally callers; /* connections and handshakes */
     struct connection_stats stats;
     struct trace_ration bad_input;
     struct read_budget read_budget;
@@ -50,7 +42,7 @@ static void on_closed(struct env_deferred *d)
     struct listener *l = CONTAINER_OF(d, struct listener, closed);
     void (*cb)(void *arg) = l->on_closed;
     void *arg = l->on_closed_arg;
-    ASSERT(l->callers == NULL);
+    ASSERT(l->callers.counts == NULL);
     env_timer_stop(l->opts.env, &l->read_budget.next_turn);
     free(l);
     if (cb != NULL) cb(arg);
@@ -59,27 +51,6 @@ static void on_closed(struct env_deferred *d)
 static void check_closed(struct listener *l)
 {
     if (l->is_closing && l->member_count == 0) env_defer(l->opts.env, &l->closed, on_closed);
-}
-
-/* ---- callers ---- */
-
-static struct caller *caller_of(struct listener *l, const struct env_ip *ip)
-{
-    struct caller *caller;
-    HASH_FIND(hh, l->callers, ip, sizeof *ip, caller);
-    if (caller != NULL) return caller;
-    caller = calloc(1, sizeof *caller);
-    ASSERT(caller != NULL);
-    caller->ip = *ip;
-    HASH_ADD(hh, l->callers, ip, sizeof caller->ip, caller);
-    return caller;
-}
-
-static void caller_release(struct listener *l, struct caller *caller)
-{
-    if (caller->connections > 0) return;
-    HASH_DELETE(hh, l->callers, caller);
-    free(caller);
 }
 
 /* ---- connections ---- */
@@ -102,10 +73,8 @@ static void on_connection_closed(void *owner, struct connection *c, enum status 
 {
     struct member *m = owner;
     struct listener *l = m->listener;
-    struct caller *caller = caller_of(l, connection_ip(c));
     l->opts.events->connection.on_closed(l->opts.owner, c, why);
-    caller->connections--;
-    caller_release(l, caller);
+    address_tally_remove(&l->callers, connection_ip(c));
     list_remove(&m->node);
     l->member_count--;
     l->plaintext_count -= m->is_plaintext;
@@ -127,7 +96,7 @@ static void turn_away(struct listener *l, struct env_stream *stream, const char 
     env_stream_close(stream);
 }
 
-static void admit(struct listener *l, struct env_stream *stream)
+static void admit(struct listener *l, struct env_stream *stream, uint64_t accepted_us)
 {
     static const struct connection_events events = {
         .on_frame = on_frame,
@@ -149,6 +118,7 @@ static void admit(struct listener *l, struct env_stream *stream)
         .owner = m,
         .limits = l->opts.limits,
         .listener = l->name,
+        .accepted_us = accepted_us,
         .stats = &l->stats,
         .bad_input = &l->bad_input,
         .read_budget = l->opts.limits.never_waits ? NULL : &l->read_budget,
@@ -158,48 +128,43 @@ static void admit(struct listener *l, struct env_stream *stream)
 }
 
 static void on_handshake_ended(struct handshakes *all, const struct env_ip *ip,
-                               struct env_stream *take_stream)
+                               uint64_t accepted_us, struct env_stream *take_stream)
 {
     struct listener *l = CONTAINER_OF(all, struct listener, handshakes);
-    struct caller *caller = caller_of(l, ip);
-    if (take_stream != NULL) {
-        admit(l, take_stream);
-        return;
-    }
-    caller->connections--;
-    caller_release(l, caller);
+    if (take_stream != NULL)
+        admit(l, take_stream, accepted_us);
+    else
+        address_tally_remove(&l->callers, ip);
 }
 
 static void begin_connection(struct listener *l, struct env_stream *take_stream,
-                             struct caller *caller)
+                             const struct env_ip *ip)
 {
-    caller->connections++;
+    address_tally_add(&l->callers, ip);
     if (handshakes_are_needed(&l->handshakes))
         handshakes_start(&l->handshakes, take_stream);
     else
-        admit(l, take_stream);
+        admit(l, take_stream, env_now_us(l->opts.env));
 }
 
+/* An address at its own limit evicts no other handshake. */
 static void on_accept(void *owner, struct env_stream *take_stream)
 {
     struct listener *l = owner;
     char peer[ENV_PEER_TEXT_SIZE];
     struct env_ip ip;
     env_stream_peer(take_stream, peer, &ip);
-    bool has_room = handshakes_make_room(&l->handshakes, &ip); /* may free a struct caller */
-    struct caller *caller = caller_of(l, &ip);
     size_t per_ip_max = l->opts.connections_per_ip_max;
-    if (l->member_count + l->handshakes.count >= l->opts.connections_max)
-        turn_away(l, take_stream, peer, "listener", l->opts.connections_max);
-    else if (!has_room)
-        turn_away(l, take_stream, peer, "handshakes", HANDSHAKES_MAX);
-    else if (per_ip_max > 0 && caller->connections >= per_ip_max)
+    if (per_ip_max > 0 && address_tally_count(&l->callers, &ip) >= per_ip_max)
         turn_away(l, take_stream, peer, "address", per_ip_max);
+    else if (!handshakes_make_room(&l->handshakes, &ip))
+        turn_away(l, take_stream, peer, "handshakes", HANDSHAKES_MAX);
+    else if (l->member_count + l->handshakes.count >= l->opts.connections_max)
+        turn_away(l, take_stream, peer, "listener", l->opts.connections_max);
     else if (l->opts.events->may_accept != NULL && !l->opts.events->may_accept(l->opts.owner, &ip))
         env_stream_close(take_stream);
     else
-        begin_connection(l, take_stream, caller);
-    caller_release(l, caller);
+        begin_connection(l, take_stream, &ip);
 }
 
 void listener_each(struct listener *l, void (*each)(void *arg, struct connection *c), void *arg)

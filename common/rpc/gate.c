@@ -6,8 +6,9 @@
  *    Hello get through.
  * 3. A SASL exchange (gate_sasl.c) or an accepted Hello opens the session.
  *
- * A pending session ends at its deadline, or when it is silent and a newcomer needs its place. An
- * open one ends when its principal is deleted or denied, or at its first request after it expires. */
+ * A pending session ends at its deadline. It also ends when a newcomer needs its place, if it is
+ * silent or its address has the most pending sessions. An open one ends when its principal is deleted or
+ * denied, or at its first request after it expires. */
 #include <stdlib.h>
 
 #include "common/base/assert.h"
@@ -30,6 +31,7 @@ static const char *const END_NAMES[SESSION_ENDS] = {
     [SESSION_END_REVOKED] = "revoked",
 };
 
+static const char ANONYMOUS_DENIED[] = "User:ANONYMOUS is in deny_principals";
 static const char NO_METADATA[] = "this broker has not received the users and ACLs yet";
 
 /* ---- the state of a session ---- */
@@ -48,6 +50,7 @@ static void leave_pending(struct gate_session *s)
 {
     if (!gate_session_is_pending(s)) return;
     list_remove(&s->pending_node);
+    address_tally_remove(&s->listener->pending_addresses, &s->caller->ip);
     s->listener->pending_n--;
     s->gate->pending_n--;
 }
@@ -57,6 +60,16 @@ static void on_deadline(struct env_timer *t)
     struct gate_session *s = CONTAINER_OF(t, struct gate_session, deadline);
     gate_session_end(s, SESSION_END_DEADLINE, "the client did not authenticate within 10 seconds");
     connection_close(s->connection);
+}
+
+/* The time for the first login includes the TLS handshake. */
+static void start_deadline(struct gate_session *s)
+{
+    struct env *env = s->gate->env;
+    uint64_t now_us = env_now_us(env);
+    uint64_t begun_us = gate_session_is_pending(s) ? connection_accepted_us(s->connection) : now_us;
+    uint64_t end_us = begun_us + LOGIN_DEADLINE_MS * UINT64_C(1000);
+    env_timer_start_us(env, &s->deadline, end_us > now_us ? end_us - now_us : 0, on_deadline);
 }
 
 void gate_session_set_state(struct gate_session *s, enum session_state state)
@@ -72,7 +85,7 @@ void gate_session_set_state(struct gate_session *s, enum session_state state)
         leave_pending(s);
         env_timer_stop(s->gate->env, &s->deadline);
     } else if (!env_timer_is_running(&s->deadline)) {
-        env_timer_start(s->gate->env, &s->deadline, LOGIN_DEADLINE_MS, on_deadline);
+        start_deadline(s);
     }
     if (state == SESSION_OPEN) connection_unrestrict(s->connection);
 }
@@ -105,13 +118,14 @@ void gate_session_end(struct gate_session *s, enum session_end end, const char *
 
 /* ---- opening ---- */
 
-/* On a control listener, nodes are anonymous until their Hello. */
+/* On a control listener, nodes are anonymous until their Hello. An anonymous caller is therefore
+ * judged only once it has sent a request that a node would not send. */
 static bool is_admitted(const struct gate_session *s)
 {
     const struct principal *principal = &s->caller->principal;
     if (principal->kind == PRINCIPAL_NODE) return true;
     if (principal->kind == PRINCIPAL_ANONYMOUS &&
-        (s->listener->kind == LISTENER_CONTROL || gate_session_is_pending(s)))
+        ((s->listener->kind == LISTENER_CONTROL && !s->is_client) || gate_session_is_pending(s)))
         return true;
     return authenticator_admits(s->gate->authenticator, principal, s->method);
 }
@@ -138,31 +152,55 @@ static void open_with_certificate(struct gate_session *s)
 }
 
 /* A session whose token is being judged waits for us, so it is not silent. */
-static bool evict_silent(struct gate_listener *l)
+static struct gate_session *oldest_silent(struct gate_listener *l)
 {
     uint64_t now_us = env_now_us(l->gate->env);
     LIST_FOR_EACH(it, &l->pending)
     {
         struct gate_session *s = LIST_ENTRY(it, struct gate_session, pending_node);
-        if (s->request != NULL || now_us - connection_active_us(s->connection) < EVICTABLE_AFTER_US)
-            continue;
-        gate_session_end(s, SESSION_END_CROWDED,
-                         "it was silent while too many logins were pending");
-        connection_close(s->connection);
-        return true;
+        if (s->request == NULL &&
+            now_us - connection_active_us(s->connection) >= EVICTABLE_AFTER_US)
+            return s;
     }
-    return false;
+    return NULL;
+}
+
+static struct gate_session *oldest_in_excess(struct gate_listener *l, const struct env_ip *newcomer)
+{
+    struct env_ip ip;
+    if (!address_tally_find_excess(&l->pending_addresses, newcomer, &ip)) return NULL;
+    LIST_FOR_EACH(it, &l->pending)
+    {
+        struct gate_session *s = LIST_ENTRY(it, struct gate_session, pending_node);
+        if (memcmp(&s->caller->ip, &ip, sizeof ip) == 0) return s;
+    }
+    UNREACHABLE();
+}
+
+static bool evict_for(struct gate_listener *l, const struct env_ip *newcomer)
+{
+    const char *why = "it was silent while too many logins were pending";
+    struct gate_session *s = oldest_silent(l);
+    if (s == NULL) {
+        why = "its address had the most logins pending while too many were";
+        s = oldest_in_excess(l, newcomer);
+    }
+    if (s == NULL) return false;
+    gate_session_end(s, SESSION_END_CROWDED, why);
+    connection_close(s->connection);
+    return true;
 }
 
 static void open_pending(struct gate_session *s)
 {
     struct gate_listener *l = s->listener;
     struct gate *g = s->gate;
-    if (l->pending_n >= PENDING_MAX && !evict_silent(l)) {
+    if (l->pending_n >= PENDING_MAX && !evict_for(l, &s->caller->ip)) {
         gate_session_end(s, SESSION_END_CROWDED, "too many logins are pending on this listener");
         return;
     }
     list_push_back(&l->pending, &s->pending_node);
+    address_tally_add(&l->pending_addresses, &s->caller->ip);
     l->pending_n++;
     g->pending_n++;
     connection_restrict(s->connection,
@@ -216,7 +254,7 @@ void gate_session_open(struct gate_listener *l, struct connection *c, struct cal
     else if (!may_stay_anonymous(s))
         open_pending(s);
     else if (!is_admitted(s))
-        gate_session_end(s, SESSION_END_REVOKED, "User:ANONYMOUS is in deny_principals");
+        gate_session_end(s, SESSION_END_REVOKED, ANONYMOUS_DENIED);
 }
 
 void gate_session_note_hello(struct gate_session *s)
@@ -239,6 +277,11 @@ void gate_session_free(struct gate_session *s)
 
 /* ---- requests ---- */
 
+static bool is_sent_before_hello(int16_t api_key)
+{
+    return api_key == API_HELLO || api_key == API_CONTROLLER_DISCOVER;
+}
+
 static bool is_part_of_login(const struct gate_session *s, int16_t api_key)
 {
     if (api_key == API_SASL_HANDSHAKE || api_key == API_SASL_AUTHENTICATE) return true;
@@ -250,14 +293,14 @@ static bool is_part_of_login(const struct gate_session *s, int16_t api_key)
            (api_key == API_CONTROLLER_DISCOVER && !secure_peer_is_encrypted(&s->caller->secure));
 }
 
-static void reject_unauthenticated(struct gate_session *s, struct request *take_r)
+static void reject_unauthenticated(struct gate_session *s, struct request *take_r,
+                                   enum session_end end, const char *why)
 {
-    static const char why[] = "the listener requires authentication before this request";
     request_audit(take_r, (struct audit_event){ .kind = AUDIT_AUTHENTICATION,
                                                 .outcome = AUDIT_FAILURE,
                                                 .listener = s->caller->listener,
                                                 .detail = why });
-    gate_session_end(s, SESSION_END_PROTOCOL, why);
+    gate_session_end(s, end, why);
     if (take_r->row->refuse != NULL)
         request_refuse(take_r, STATUS_DENIED,
                        "authentication is required; pass --certs, or --user and --password-file");
@@ -271,8 +314,17 @@ bool gate_admits(struct request *r)
     ASSERT(s->state != SESSION_ENDED); /* a draining connection takes no frames */
     if (is_part_of_login(s, r->header.api_key)) return true;
     if (s->state != SESSION_OPEN) {
-        reject_unauthenticated(s, r);
+        reject_unauthenticated(s, r, SESSION_END_PROTOCOL,
+                               "the listener requires authentication before this request");
         return false;
+    }
+    if (!s->is_client && s->caller->principal.kind == PRINCIPAL_ANONYMOUS &&
+        !is_sent_before_hello(r->header.api_key)) {
+        s->is_client = true;
+        if (!is_admitted(s)) {
+            reject_unauthenticated(s, r, SESSION_END_REVOKED, ANONYMOUS_DENIED);
+            return false;
+        }
     }
     if (s->expires_us != 0 && env_now_us(s->gate->env) >= s->expires_us) {
         gate_session_end(s, SESSION_END_EXPIRED, "the session expired without re-authentication");

@@ -6,6 +6,7 @@
 #ifndef FLOTILLA_RPC_GATE_H
 #define FLOTILLA_RPC_GATE_H
 
+#include "common/net/address_tally.h"
 #include "common/rpc/request.h"
 #include "common/security/authenticator.h"
 
@@ -19,6 +20,7 @@ struct gate_listener {
     struct gate *gate;
     struct list pending; /* sessions that have yet to authenticate, the oldest first */
     size_t pending_n;
+    struct address_tally pending_addresses;
 };
 
 struct gate_settings {

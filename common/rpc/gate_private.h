@@ -51,6 +51,7 @@ struct gate_session {
     uint64_t expires_us;         /* 0 = never */
     uint64_t reauthenticated_us; /* when the latest re-authentication began; 0 = never */
     bool has_worked;             /* a request other than those of a login was admitted */
+    bool is_client;              /* while anonymous, it sent a request that no node sends */
     struct list node, pending_node;
     struct env_timer deadline; /* runs in SESSION_AWAITS_HANDSHAKE and SESSION_IN_SASL */
     /* In SESSION_IN_SASL */

@@ -1,7 +1,7 @@
 /* A struct env_stream that carries TLS over another stream, the transport.
  *
  * handshake.c creates it and drives it until the handshake is complete. After that it belongs to
- * whoever received it, and records are encrypted and decrypted on the event loop. While a handshake
+ * a connection or link, and records are encrypted and decrypted on the event loop. While a handshake
  * job runs, only the job touches `ssl`, `input`, `output` and `verification`. */
 #ifndef FLOTILLA_TLS_STREAM_H
 #define FLOTILLA_TLS_STREAM_H

@@ -314,6 +314,26 @@ static void denied_principal_is_disconnected_and_cannot_log_in(void **state)
     assert_int_equal(log_in(w, "alice", PASSWORD).error_code, KAFKA_NONE);
 }
 
+static void
+denied_anonymous_client_is_disconnected_from_the_control_listener_but_a_node_is_not(void **state)
+{
+    enum { OPEN_CONTROL_PORT = 9095 };
+    struct world *w = *state;
+    listen_on(w, LISTENER_CONTROL, OPEN_CONTROL_PORT, 0);
+    connect_to(w, OPEN_CONTROL_PORT);
+    assert_string_equal(who_am_i(w), "User:ANONYMOUS");
+    w->denied = "User:ANONYMOUS";
+    gate_reload(service_gate(w->service));
+    assert_true(is_disconnected(w));
+    connect_to(w, OPEN_CONTROL_PORT);
+    assert_string_equal(who_am_i(w), "disconnected");
+    connect_to(w, OPEN_CONTROL_PORT);
+    gate_reload(service_gate(w->service));
+    raw_send(&w->raw, API_HELLO, 0, "");
+    assert_false(slice_is_null(await_frame(w)));
+    assert_memory_equal(who_am_i(w), "Node:", 5);
+}
+
 static void without_users_connections_are_closed_without_a_fatal_error(void **state)
 {
     struct world *w = *state;
@@ -336,6 +356,51 @@ static void login_deadline_ignores_progress(void **state)
     }
     assert_false(is_disconnected(w));
     sim_run_for(w->sim, 1000);
+    assert_true(is_disconnected(w));
+}
+
+/* A handshake that takes six seconds and leaves the stream as it is. */
+struct slow_handshake {
+    struct secure secure; /* first */
+    struct env *env;
+    struct env_timer timer;
+    struct secure_handshake *request;
+    struct env_stream *stream;
+};
+
+static bool has_every_listener(const struct secure *s, const char *listener)
+{
+    return true;
+}
+
+static void on_slow_handshake_over(struct env_timer *t)
+{
+    struct slow_handshake *slow = CONTAINER_OF(t, struct slow_handshake, timer);
+    slow->request->cb(slow->request, slow->stream);
+}
+
+static void accept_slowly(struct secure *s, struct secure_handshake *h,
+                          struct env_stream *take_stream)
+{
+    struct slow_handshake *slow = (struct slow_handshake *)s;
+    slow->request = h;
+    slow->stream = take_stream;
+    env_timer_start(slow->env, &slow->timer, 6000, on_slow_handshake_over);
+}
+
+static void login_deadline_includes_the_tls_handshake(void **state)
+{
+    static const struct secure_ops ops = { .has_listener = has_every_listener,
+                                           .accept = accept_slowly };
+    struct world *w = *state;
+    struct slow_handshake slow = { .secure.ops = &ops, .env = w->env };
+    sim_run_for(w->sim, 100);
+    w->env->secure = &slow.secure;
+    connect_to(w, SASL_PORT);
+    sim_run_for(w->sim, 9000);
+    w->env->secure = NULL;
+    assert_false(is_disconnected(w));
+    sim_run_for(w->sim, 1100);
     assert_true(is_disconnected(w));
 }
 
@@ -366,10 +431,9 @@ static void on_dialed(struct env_dial *d, enum status result, struct env_stream 
     assert_int_equal(result, STATUS_OK); /* the stream ends with the simulation */
 }
 
-static void full_listener_evicts_a_silent_login_or_refuses_the_newcomer(void **state)
+static void fill_listener_from_the_remote_address(struct world *w)
 {
     static struct env_dial crowd[1024];
-    struct world *w = *state;
     raw_close(&w->raw);
     sim_run_for(w->sim, 5);
     for (size_t i = 0; i < sizeof crowd / sizeof *crowd; i++) {
@@ -378,10 +442,28 @@ static void full_listener_evicts_a_silent_login_or_refuses_the_newcomer(void **s
         env_dial_start(sim_process_env(w->remote), &crowd[i]);
     }
     sim_run_for(w->sim, 200);
-    connect_to(w, SASL_PORT);
+}
+
+static void full_listener_evicts_a_silent_login_or_refuses_the_newcomer(void **state)
+{
+    struct world *w = *state;
+    fill_listener_from_the_remote_address(w);
+    raw_open(&w->raw, w->remote, "server", SASL_PORT);
     assert_true(is_disconnected(w));
     assert_true(metric(w, "unauthenticated_connections") == 1024);
+    raw_close(&w->raw);
     sim_run_for(w->sim, 1000);
+    raw_open(&w->raw, w->remote, "server", SASL_PORT);
+    assert_int_equal(handshake(w, "SCRAM-SHA-256", 1), KAFKA_NONE);
+    assert_true(metric(w, "unauthenticated_connections") == 1024);
+    connect_to(w, OPEN_PORT);
+    sim_process_crash(w->remote, SIM_KILL);
+}
+
+static void one_address_cannot_hold_all_pending_logins(void **state)
+{
+    struct world *w = *state;
+    fill_listener_from_the_remote_address(w);
     connect_to(w, SASL_PORT);
     assert_int_equal(log_in(w, "alice", PASSWORD).error_code, KAFKA_NONE);
     assert_true(metric(w, "unauthenticated_connections") == 1023);
@@ -561,11 +643,14 @@ int main(void)
         TEST(reauthentication_keeps_principal_and_mechanism_and_is_rate_limited),
         TEST(deleting_a_user_closes_only_its_connections),
         TEST(denied_principal_is_disconnected_and_cannot_log_in),
+        TEST(denied_anonymous_client_is_disconnected_from_the_control_listener_but_a_node_is_not),
         TEST(without_users_connections_are_closed_without_a_fatal_error),
         TEST(login_deadline_ignores_progress),
+        TEST(login_deadline_includes_the_tls_handshake),
         TEST(frame_limit_rises_at_authentication),
         TEST(announced_length_takes_no_memory_before_authentication),
         TEST(full_listener_evicts_a_silent_login_or_refuses_the_newcomer),
+        TEST(one_address_cannot_hold_all_pending_logins),
         TEST(ten_failures_delay_an_address_for_a_minute),
         TEST(malformed_frames_with_a_password_are_not_logged),
         TEST(service_closes_while_a_password_is_being_checked),

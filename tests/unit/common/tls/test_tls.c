@@ -35,6 +35,7 @@ static struct world {
     struct side server, client;
     struct env_listener *listener;
     struct handshakes handshakes;
+    struct env_ip client_ip;
     struct env_dial dial;
     struct secure_handshake handshake;
     struct env_write write;
@@ -172,8 +173,9 @@ static void adopt(struct side *side, struct env_stream *take_stream)
 }
 
 static void on_server_handshake(struct handshakes *all, const struct env_ip *ip,
-                                struct env_stream *take_stream)
+                                uint64_t accepted_us, struct env_stream *take_stream)
 {
+    w.client_ip = *ip;
     if (take_stream != NULL) adopt(&w.server, take_stream);
 }
 
@@ -389,23 +391,30 @@ static void on_silent_dialed(struct env_dial *d, enum status result, struct env_
     CONTAINER_OF(d, struct silent_client, dial)->stream = take_stream;
 }
 
-static void at_the_limit_only_a_client_silent_for_a_second_is_evicted(void **state)
+static void dial_silently(struct silent_client *c)
 {
-    static struct silent_client clients[HANDSHAKES_MAX - 1];
-    struct env_ip ip = { { 0 } };
+    c->dial = (struct env_dial){ .to = w.dial.to, .timeout_ms = 1000, .cb = on_silent_dialed };
+    env_dial_start(w.client.env, &c->dial);
+}
+
+static void
+at_the_limit_a_client_is_evicted_for_another_address_or_after_a_silent_second(void **state)
+{
+    static struct silent_client clients[HANDSHAKES_MAX];
+    struct env_ip other_ip = { { 0 } };
     start_connecting(NULL);
-    for (size_t i = 0; i < HANDSHAKES_MAX - 1; i++) {
-        clients[i].dial =
-            (struct env_dial){ .to = w.dial.to, .timeout_ms = 1000, .cb = on_silent_dialed };
-        env_dial_start(w.client.env, &clients[i].dial);
-    }
-    sim_run_for(w.sim, HANDSHAKE_SILENT_MS / 2);
-    assert_false(handshakes_make_room(&w.handshakes, &ip));
+    for (size_t i = 0; i < HANDSHAKES_MAX - 1; i++) dial_silently(&clients[i]);
+    sim_run_for(w.sim, HANDSHAKE_SILENT_MS / 4);
+    assert_true(handshakes_make_room(&w.handshakes, &other_ip));
+    assert_int_equal(w.handshakes.count, HANDSHAKES_MAX - 1);
+    dial_silently(&clients[HANDSHAKES_MAX - 1]);
+    sim_run_for(w.sim, HANDSHAKE_SILENT_MS / 4);
+    assert_false(handshakes_make_room(&w.handshakes, &w.client_ip));
     assert_int_equal(w.handshakes.count, HANDSHAKES_MAX);
     sim_run_for(w.sim, HANDSHAKE_SILENT_MS);
-    assert_true(handshakes_make_room(&w.handshakes, &ip));
+    assert_true(handshakes_make_room(&w.handshakes, &w.client_ip));
     assert_int_equal(w.handshakes.count, HANDSHAKES_MAX - 1);
-    for (size_t i = 0; i < HANDSHAKES_MAX - 1; i++) env_stream_close(clients[i].stream);
+    for (size_t i = 0; i < HANDSHAKES_MAX; i++) env_stream_close(clients[i].stream);
 }
 
 static bool has_server_input(void *arg)
@@ -530,7 +539,7 @@ int main(void)
         TEST(missing_certificate_is_rejected_where_one_is_required),
         TEST(revoked_certificate_is_rejected),
         TEST(silent_client_is_disconnected_at_the_deadline),
-        TEST(at_the_limit_only_a_client_silent_for_a_second_is_evicted),
+        TEST(at_the_limit_a_client_is_evicted_for_another_address_or_after_a_silent_second),
         TEST(handshake_canceled_during_its_job_leaves_nothing),
         TEST(connection_ends_when_its_certificate_expires_even_if_it_is_paused),
         TEST(connection_ends_when_its_certificate_is_revoked),
