@@ -4,7 +4,7 @@ import uuid
 ZERO = uuid.UUID(int=0)
 # Fields, and why nobody compares them.
 IGNORED = {
-    "throttle_time_ms": "always 0, because there are no quotas",
+    "throttle_time_ms": "always 0, because the compared clusters set no quotas",
     "error_message": "human-readable text", "message": "human-readable text", "documentation": "human-readable text",
     "cluster_id": "cluster-specific", "host": "cluster-specific", "port": "cluster-specific", "node_endpoints": "cluster-specific",
     "log_dir": "cluster-specific", "usable_bytes": "cluster-specific", "total_bytes": "cluster-specific", "session_id": "a random number",
@@ -20,7 +20,7 @@ LEFT_OUT = {
     "DescribeQuorum": "describes the controllers, which differ",
     "UnregisterBroker": "the compared clusters have one broker",
     **dict.fromkeys(("AddPartitionsToTxn", "AddOffsetsToTxn", "EndTxn", "TxnOffsetCommit", "WriteTxnMarkers", "DescribeProducers",
-                     "DescribeTransactions", "ListTransactions"), "needs a live producer: `answers.py` compares transactions"),
+                     "DescribeTransactions", "ListTransactions"), "needs a live producer, so the scripted transactions compare it"),
     **dict.fromkeys(("SaslHandshake", "SaslAuthenticate", "DescribeAcls", "CreateAcls", "DeleteAcls", "DescribeClientQuotas", "AlterClientQuotas",
                      "DescribeUserScramCredentials", "AlterUserScramCredentials"), "the compared clusters have no users or ACLs"),
 }
