@@ -348,6 +348,14 @@ group.max.session.timeout.ms: 30m
 # Allowed: 1ms to 1d, in ms, s, m, h or d (a plain number is ms).
 group.consumer.session.timeout.ms: 45s
 
+# Prefix that the name of a share group's dead-letter topic must have. Empty allows any name.
+# Allowed: text of 0 to 249 bytes.
+errors.deadletterqueue.topic.name.prefix: dlq.
+
+# Create a share group's dead-letter topic when it is needed and does not exist.
+# Allowed: true or false.
+errors.deadletterqueue.auto.create.topics.enable: false
+
 # Maximum number of members of a consumer group. Further consumers are rejected with
 # GROUP_MAX_SIZE_REACHED.
 # Allowed: 1 to 2147483647.

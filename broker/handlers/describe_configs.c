@@ -3,7 +3,7 @@
  * - a topic: each setting in force, and where it comes from;
  * - this broker: the defaults of topics, and the options that Kafka's tools look for;
  * - the broker with an empty name: the topic defaults that were set for the whole cluster;
- * - a group: the timeouts of the consumer protocol (KIP-848), which all groups share. */
+ * - a group: each setting in force, and where it comes from. */
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -21,10 +21,11 @@ enum config_source {
     SOURCE_BROKER = 2,
     SOURCE_CLUSTER = 3,
     SOURCE_STATIC = 4,
-    SOURCE_DEFAULT = 5
+    SOURCE_DEFAULT = 5,
+    SOURCE_GROUP = 8
 };
-enum { ORIGINS_MAX = 4, BROKER_OPTIONS_MAX = 32, GROUP_OPTIONS_MAX = 2 };
-enum { HOUR_MS = 3600 * 1000, KAFKA_GROUP_SESSION_MS = 45000 };
+enum { ORIGINS_MAX = 4, BROKER_OPTIONS_MAX = 32 };
+enum { HOUR_MS = 3600 * 1000 };
 
 struct origin {
     const char *name, *value;
@@ -301,12 +302,30 @@ static void describe_broker(struct describe *d)
 
 /* ---- groups ---- */
 
-static void show_of_group(struct describe *d, const char *broker_option, int64_t value_ms)
+/* The value that follows from the broker's file, or NULL if the file has no say. */
+static const char *group_value_of_file(struct describe *d, const struct group_option *o)
 {
-    bool is_default = d->broker->config->group_consumer_session_ms == KAFKA_GROUP_SESSION_MS;
-    struct shown shown = { .name = broker_option + strlen("group."), .type = TOPIC_OPTION_INT };
-    add_origin(&shown, broker_option, number_text(d, value_ms),
-               is_default ? SOURCE_DEFAULT : SOURCE_STATIC);
+    if (strcmp(o->name, "consumer.heartbeat.interval.ms") == 0)
+        return number_text(d, coordinator_heartbeat_interval_ms(d->broker->coordinator));
+    if (strcmp(o->name, "consumer.session.timeout.ms") == 0)
+        return number_text(d, d->broker->config->group_consumer_session_ms);
+    return NULL;
+}
+
+/* g may be NULL. */
+static void show_of_group(struct describe *d, const struct cluster_group *g,
+                          const struct group_option *o)
+{
+    struct shown shown = { .name = o->name, .help = o->help, .type = o->type };
+    for (size_t i = 0; g != NULL && i < g->configs_n; i++) {
+        if (strcmp(g->configs[i].name, o->name) != 0) continue;
+        add_origin(&shown, o->name, g->configs[i].value, SOURCE_GROUP);
+        break;
+    }
+    const char *of_file = group_value_of_file(d, o);
+    if (of_file != NULL && strcmp(of_file, o->preset) != 0)
+        add_origin(&shown, o->broker_option, of_file, SOURCE_STATIC);
+    add_origin(&shown, o->broker_option, o->preset, SOURCE_DEFAULT);
     show(d, &shown);
 }
 
@@ -317,11 +336,9 @@ static void describe_group(struct describe *d)
         fail(d, KAFKA_INVALID_REQUEST, "The group name is empty.");
         return;
     }
-    if (!reserve(d, GROUP_OPTIONS_MAX)) return;
-    show_of_group(d, "group.consumer.heartbeat.interval.ms",
-                  coordinator_heartbeat_interval_ms(d->broker->coordinator));
-    show_of_group(d, "group.consumer.session.timeout.ms",
-                  d->broker->config->group_consumer_session_ms);
+    if (!reserve(d, group_options_count())) return;
+    const struct cluster_group *g = cluster_group(d->broker->cluster, d->resource->name);
+    for (size_t i = 0; i < group_options_count(); i++) show_of_group(d, g, group_option(i));
 }
 
 void handle_describe_configs(struct request *take_r)

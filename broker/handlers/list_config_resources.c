@@ -1,5 +1,5 @@
-/* ListConfigResources (KIP-1142): what DescribeConfigs can be asked about: topics and brokers. Version 0
- * asks for client metrics alone, and there are none. */
+/* ListConfigResources (KIP-1142): what DescribeConfigs can be asked about: topics, brokers and the
+ * groups that have settings. Version 0 asks for client metrics alone, and there are none. */
 #include <stdio.h>
 
 #include "broker/context/context.h"
@@ -7,9 +7,9 @@
 #include "proto/gen/list_config_resources.h"
 #include "proto/kafka_error.h"
 
-enum resource_type { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
-/* The rest there is in Kafka, and none of it here: loggers of brokers, client metrics, consumer groups. */
-static const int8_t known_types[] = { RESOURCE_TOPIC, RESOURCE_BROKER, 8, 16, 32 };
+enum resource_type { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32 };
+/* The rest there is in Kafka, and none of it here: loggers of brokers and client metrics. */
+static const int8_t known_types[] = { RESOURCE_TOPIC, RESOURCE_BROKER, 8, 16, RESOURCE_GROUP };
 
 struct listing {
     struct request *request;
@@ -71,6 +71,7 @@ void handle_list_config_resources(struct request *take_r)
     list_config_resources_response_init(&l.a);
     cluster_each_broker(c, count_broker, &n);
     n += (uint32_t)cluster_topics(c);
+    for (const struct cluster_group *g = NULL; (g = cluster_next_group(c, g)) != NULL;) n++;
     if (!list_config_resources_resource_array_init(&l.a.resources, &take_r->arena, n)) {
         request_hang_up(take_r,
                         "ListConfigResources response exceeds the memory limit of one request");
@@ -84,6 +85,9 @@ void handle_list_config_resources(struct request *take_r)
     if (l.a.error_code == 0 && is_asked(&l, RESOURCE_TOPIC)) cluster_each_topic(c, put_topic, &l);
     if (l.a.error_code == 0 && is_asked(&l, RESOURCE_BROKER))
         cluster_each_broker(c, put_broker, &l);
+    if (l.a.error_code == 0 && is_asked(&l, RESOURCE_GROUP))
+        for (const struct cluster_group *g = NULL; (g = cluster_next_group(c, g)) != NULL;)
+            put(&l, RESOURCE_GROUP, g->id);
     struct writer w;
     request_count_error(take_r, l.a.error_code);
     request_begin_answer(take_r, &w);

@@ -8,6 +8,7 @@ struct cluster *cluster_new(const struct topic_config *defaults)
     struct cluster *c = calloc(1, sizeof *c);
     ASSERT(c != NULL);
     c->defaults = c->defaults_local = *defaults;
+    c->group_defaults = group_config_default();
     return c;
 }
 
@@ -91,6 +92,7 @@ void cluster_free(struct cluster *c)
     cluster_brokers_free(c->brokers);
     cluster_controllers_free(c->controllers, c->controllers_n);
     config_texts_free(&c->configs);
+    cluster_groups_free(c);
     deleted_free(c);
     early_free(c);
     access_unref(c->access);

@@ -12,6 +12,7 @@
 #include "common/base/hash_table.h"
 #include "common/base/limits.h"
 #include "common/base/uuid.h"
+#include "common/config/group.h"
 #include "common/config/topic.h"
 #include "common/env/env.h"
 #include "proto/gen/cluster_image.h"
@@ -102,6 +103,16 @@ struct cluster_topic {
     UT_hash_handle by_name, by_id;
 };
 
+/* A consumer group or share group that has settings. It need not exist. */
+struct cluster_group {
+    struct slice id;
+    struct group_config config;        /* in force */
+    struct config_entry_text *configs; /* what was set */
+    size_t configs_n;
+    /* private */
+    UT_hash_handle hh;
+};
+
 struct cluster *cluster_new(const struct topic_config *defaults);
 void cluster_free(struct cluster *c);
 
@@ -136,6 +147,16 @@ int32_t cluster_feature_level(const struct cluster *c);
 /* The users, ACLs, quotas and revoked certificates (common/security/access.h). NULL before the first
  * image. Take a reference to keep it beyond the next cluster_apply. */
 struct access *cluster_access(const struct cluster *c);
+
+/* The settings in force for a group; never NULL. */
+const struct group_config *cluster_group_config(const struct cluster *c, struct slice group_id);
+/* Changes whenever the settings of any group may have changed. */
+uint64_t cluster_group_configs_version(const struct cluster *c);
+/* NULL if nothing is set for the group. */
+const struct cluster_group *cluster_group(const struct cluster *c, struct slice group_id);
+/* Iterates over the groups that have settings. NULL begins and ends. */
+const struct cluster_group *cluster_next_group(const struct cluster *c,
+                                               const struct cluster_group *after);
 
 /* As clients see it: a topic that is being deleted has no name any more, only its id. */
 const struct cluster_topic *cluster_topic_by_name(const struct cluster *c, struct slice name);

@@ -39,7 +39,7 @@ static void *array_of(size_t n, size_t element_bytes)
     return at;
 }
 
-static struct config_texts texts_of(const struct config_entry_array *entries)
+struct config_texts config_texts_of(const struct config_entry_array *entries)
 {
     struct config_texts out = { array_of(entries->n, sizeof *out.at), 0 };
     for (uint32_t i = 0; i < entries->n; i++) {
@@ -208,7 +208,7 @@ static bool draft_topic(struct draft *d, const struct cluster_image_topic *from)
     t->name = text_of(from->name);
     t->is_internal = from->is_internal;
     t->is_deleting = is_deleting;
-    struct config_texts configs = texts_of(&from->configs);
+    struct config_texts configs = config_texts_of(&from->configs);
     t->configs = configs.at;
     t->configs_n = configs.n;
     HASH_ADD(by_id, d->topics, topic_id, sizeof t->topic_id, t);
@@ -469,7 +469,7 @@ static void take_brokers(struct cluster *c, struct draft *d)
     c->brokers = d->brokers;
     c->controllers = d->controllers;
     c->controllers_n = d->controllers_n;
-    c->configs = texts_of(&d->image->cluster_configs);
+    c->configs = config_texts_of(&d->image->cluster_configs);
     d->brokers = NULL;
     d->controllers = NULL;
     d->controllers_n = 0;
@@ -506,6 +506,7 @@ enum status cluster_apply(struct cluster *c, const struct cluster_image *image, 
     c->feature_level = image->feature_level;
     take_access(c, &d);
     take_topics(c, &d);
+    cluster_groups_take(c, image);
     if (image->is_full || image->are_brokers_full) take_brokers(c, &d);
     draft_close(&d);
     return STATUS_OK;

@@ -118,6 +118,19 @@ static bool put_gone(const struct cluster *c, struct arena *a, struct cluster_im
     return true;
 }
 
+static bool put_groups(const struct cluster *c, struct arena *a, struct cluster_image *out)
+{
+    if (c->groups == NULL) return true;
+    if (!cluster_image_group_array_init(&out->group_configs, a, HASH_COUNT(c->groups)))
+        return false;
+    struct cluster_image_group *to = out->group_configs.at;
+    for (const struct cluster_group *g = c->groups; g != NULL; g = g->hh.next, to++) {
+        to->group_id = g->id;
+        if (!put_configs(a, g->configs, g->configs_n, &to->configs)) return false;
+    }
+    return true;
+}
+
 enum status cluster_image(const struct cluster *c, struct arena *a, struct cluster_image *out)
 {
     cluster_image_init(out);
@@ -129,6 +142,6 @@ enum status cluster_image(const struct cluster *c, struct arena *a, struct clust
     if (c->access != NULL && access_version(c->access) != 0)
         out->access = access_encoded(c->access);
     bool fits = put_brokers(c, a, out) && put_controllers(c, a, out) && put_topics(c, a, out) &&
-                put_gone(c, a, out);
+                put_gone(c, a, out) && put_groups(c, a, out);
     return fits ? STATUS_OK : STATUS_NO_MEMORY;
 }

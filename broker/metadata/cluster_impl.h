@@ -1,5 +1,6 @@
 /* cluster_impl -- the inside of struct cluster, for the files of this noun alone: cluster.c (look-ups,
- * announcements), cluster_apply.c (an image becomes the view), cluster_image.c (and back). */
+ * announcements), cluster_apply.c (an image becomes the view), cluster_image.c (and back),
+ * cluster_groups.c (the settings of groups). */
 #ifndef FLOTILLA_BROKER_METADATA_CLUSTER_IMPL_H
 #define FLOTILLA_BROKER_METADATA_CLUSTER_IMPL_H
 
@@ -47,6 +48,9 @@ struct cluster {
     struct cluster_controller *controllers;
     size_t controllers_n;
     struct config_texts configs;
+    struct cluster_group *groups;
+    struct group_config group_defaults;
+    uint64_t groups_version;
     struct deleted_topic *deleted;
     struct early_leader *early;
 };
@@ -54,7 +58,10 @@ struct cluster {
 void cluster_topic_free(struct cluster_topic *t);
 void cluster_brokers_free(struct cluster_broker *brokers);
 void cluster_controllers_free(struct cluster_controller *controllers, size_t n);
+struct config_texts config_texts_of(const struct config_entry_array *entries);
 void config_texts_free(struct config_texts *t);
+void cluster_groups_take(struct cluster *c, const struct cluster_image *image);
+void cluster_groups_free(struct cluster *c);
 struct cluster_partition *cluster_group_find(const struct cluster *c, uint64_t raft_group);
 
 #endif

@@ -75,6 +75,13 @@
 #define LIMIT_REVOKED_CERTIFICATES 10000
 /* Credentials, ACLs or quotas that one request changes, as in Kafka. More: INVALID_REQUEST. */
 #define LIMIT_ACCESS_CHANGES 10000
+/* Groups that have settings. Every broker receives all of them whenever one changes. More:
+ * POLICY_VIOLATION. */
+#define LIMIT_CONFIGURED_GROUPS 10000
+/* The id of such a group, in bytes. More: INVALID_REQUEST. */
+#define LIMIT_CONFIGURED_GROUP_ID 512
+/* Topics that one member of a share group subscribes to. More: INVALID_REQUEST. */
+#define LIMIT_SHARE_SUBSCRIPTION 10000
 #define LIMIT_BROKERS 1024
 #define LIMIT_CONTROLLERS 5
 /* Operations (rebalance, decommission, ...) that run at a time. More: the command is rejected. */

@@ -94,6 +94,8 @@ struct config_broker {
     int64_t erase_grace_ms;
     /* what a topic gets that does not say otherwise, by Kafka's names */
     bool auto_create_topics;
+    bool auto_create_dead_letter_topics;
+    char dead_letter_prefix[CONFIG_TEXT_SIZE];
     int32_t default_partitions;
     int32_t default_replication; /* -1 = the largest odd number up to min(3, brokers) */
     int64_t message_max_bytes;

@@ -360,6 +360,13 @@ const struct config_option config_options[] = {
       .help = "Session timeout of consumers that use group.protocol=consumer (KIP-848), which "
               "cannot request their own. Their heartbeat interval is 5 seconds or a third of "
               "this value, whichever is shorter." },
+    { "errors.deadletterqueue.topic.name.prefix", CONFIG_TEXT, 0, LIMIT_TOPIC_NAME,
+      .preset = "dlq.", OF_BROKER(dead_letter_prefix),
+      .help = "Prefix that the name of a share group's dead-letter topic must have. Empty allows "
+              "any name." },
+    { "errors.deadletterqueue.auto.create.topics.enable", CONFIG_BOOL, .preset = "false",
+      OF_BROKER(auto_create_dead_letter_topics),
+      .help = "Create a share group's dead-letter topic when it is needed and does not exist." },
     { "group.max.size", CONFIG_INT, 1, INT32_MAX, .preset = "10000", OF_BROKER(group_members_max),
       .help = "Maximum number of members of a consumer group. Further consumers are rejected "
               "with GROUP_MAX_SIZE_REACHED." },

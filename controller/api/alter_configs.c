@@ -1,5 +1,5 @@
 /* IncrementalAlterConfigs (KIP-339) and AlterConfigs: each setting is checked over what is in force, then
- * all of a resource become one command. A resource is a topic, or all brokers together (a broker without
+ * all of a resource become one command. A resource is a topic, a group, or all brokers together (a broker without
  * a name): what topics get that set nothing themselves. Transfer rates can be set for all brokers and for
  * a single one. The rest stands in a broker's file.
  *
@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "controller/api/admin.h"
+#include "controller/api/group_changes.h"
 #include "controller/api/handlers.h"
 #include "controller/api/rate_changes.h"
 #include "controller/api/topic_checks.h"
@@ -162,6 +163,9 @@ static bool is_single_broker(const struct incremental_alter_configs_resource *as
 static struct slice twin_name(struct arena *a, const struct incremental_alter_configs_resource *r)
 {
     if (r->type == RESOURCE_TOPIC) return r->name;
+    if (r->type == RESOURCE_GROUP)
+        return slice_of_text(
+            arena_printf(a, "group %.*s", (int)r->name.n, (const char *)r->name.at));
     if (!is_single_broker(r)) return slice_of("\0", 1);
     return slice_of_text(arena_printf(a, "broker %.*s", (int)r->name.n, (const char *)r->name.at));
 }
@@ -240,6 +244,16 @@ static struct admin_outcome check_one(struct configured *to,
     return admin_fine();
 }
 
+static bool has_twin(const struct alteration *t)
+{
+    return t->all->resources.has_twin[t->asked - t->all->q.resources.at];
+}
+
+static struct admin_outcome named_twice(struct admin_call *c)
+{
+    return admin_fail(c, KAFKA_INVALID_REQUEST, "The request names this resource twice.");
+}
+
 static struct admin_outcome find(struct alteration *t, struct configured *out)
 {
     struct admin_call *c = t->all->call;
@@ -247,19 +261,14 @@ static struct admin_outcome find(struct alteration *t, struct configured *out)
     enum status s;
     out->is_topic = t->asked->type == RESOURCE_TOPIC;
     out->broker = RATE_SETTING_ALL_BROKERS;
-    if (t->asked->type == RESOURCE_GROUP)
-        return admin_fail(c, KAFKA_INVALID_REQUEST,
-                          "Settings of a single group cannot be changed. Set "
-                          "group.consumer.session.timeout.ms in each broker's file.");
     if (!out->is_topic && t->asked->type != RESOURCE_BROKER)
         return admin_fail(c, KAFKA_INVALID_REQUEST,
-                          "Resource type %d cannot be configured. Only topics and the cluster's "
-                          "defaults can.",
+                          "Resource type %d cannot be configured. Only topics, groups and the "
+                          "cluster's defaults can.",
                           t->asked->type);
     if (is_single_broker(t->asked) && !rate_change_parse_broker(t->asked->name, &out->broker))
         return admin_fail(c, KAFKA_INVALID_REQUEST, "The name of a broker must be its node id.");
-    if (t->all->resources.has_twin[t->asked - t->all->q.resources.at])
-        return admin_fail(c, KAFKA_INVALID_REQUEST, "The request names this resource twice.");
+    if (has_twin(t)) return named_twice(c);
     if (out->is_topic && t->asked->name.n == 0)
         return admin_fail(c, KAFKA_INVALID_REQUEST,
                           "The topic name is empty. To set a default for all topics, alter the "
@@ -297,6 +306,9 @@ static struct admin_outcome check(struct alteration *t, struct configured *to,
 {
     struct admin_call *c = t->all->call;
     out->n = 0;
+    if (t->asked->type == RESOURCE_GROUP)
+        return has_twin(t) ? named_twice(c)
+                           : group_changes_check(c, t->asked, t->all->is_whole, out);
     struct admin_outcome o = find(t, to);
     if (o.code != 0) return o;
     /* Settings that an earlier version let contradict each other do not block other changes. */
@@ -332,7 +344,12 @@ static void begin(struct alteration *t)
         finish(t, o);
         return;
     }
-    if (to.is_topic) {
+    if (t->asked->type == RESOURCE_GROUP) {
+        m.kind = METADATA_COMMAND_SET_GROUP_CONFIGS;
+        metadata_command_set_group_configs_init(&m.set_group_configs);
+        m.set_group_configs.group_id = t->asked->name;
+        m.set_group_configs.configs = configs;
+    } else if (to.is_topic) {
         m.kind = METADATA_COMMAND_SET_TOPIC_CONFIGS;
         metadata_command_set_topic_configs_init(&m.set_topic_configs);
         m.set_topic_configs.topic_id = to.topic.topic_id;

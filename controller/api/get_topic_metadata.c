@@ -21,6 +21,7 @@
 #include "common/net/allow.h"
 #include "common/security/access.h"
 #include "controller/api/handlers.h"
+#include "controller/state/group_configs.h"
 #include "controller/state/image.h"
 #include "controller/state/query.h"
 #include "proto/gen/get_topic_metadata.h"
@@ -107,8 +108,10 @@ static bool only_just_sent_topics_changed(const struct watch *w, const struct wa
     struct arena arena;
     struct changes changes;
     arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
-    bool is_so = query_changes(metadata_group_store(w->controller->metadata), &arena,
-                               (uint64_t)w->q.since_version, &changes) == STATUS_OK &&
+    struct store *store = metadata_group_store(w->controller->metadata);
+    uint64_t since = (uint64_t)w->q.since_version;
+    bool is_so = group_configs_version(store) <= since &&
+                 query_changes(store, &arena, since, &changes) == STATUS_OK &&
                  !changes.nodes_changed && changes.deleted.n == 0;
     for (size_t i = 0; is_so && i < changes.topics.n; i++)
         is_so = was_just_sent(told, &changes.topics.at[i]);
@@ -241,6 +244,12 @@ static void omit_hidden_settings(const struct request *r, struct cluster_image *
     if (!request_may_quietly(r, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_CLUSTER,
                              slice_of_text(ACL_CLUSTER_NAME)))
         image->cluster_configs.n = 0;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < image->group_configs.n; i++)
+        if (request_may_quietly(r, ACL_OP_DESCRIBE_CONFIGS, ACL_RESOURCE_GROUP,
+                                image->group_configs.at[i].group_id))
+            image->group_configs.at[kept++] = image->group_configs.at[i];
+    image->group_configs.n = kept;
 }
 
 static void watch_answer(struct watch *w)

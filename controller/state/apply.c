@@ -7,6 +7,7 @@
 #include "common/base/limits.h"
 #include "controller/state/apply_operations.h"
 #include "controller/state/applying.h"
+#include "controller/state/group_configs.h"
 
 void reject(struct applying *a, enum status status, enum kafka_error code, const char *format, ...)
 {
@@ -36,6 +37,9 @@ static void dispatch(struct applying *a, const struct metadata_command *c)
         return;
     case METADATA_COMMAND_SET_CLUSTER_CONFIGS:
         apply_set_cluster_configs(a, &c->set_cluster_configs);
+        return;
+    case METADATA_COMMAND_SET_GROUP_CONFIGS:
+        apply_set_group_configs(a, &c->set_group_configs);
         return;
     case METADATA_COMMAND_REGISTER_BROKER: apply_register_broker(a, &c->register_broker); return;
     case METADATA_COMMAND_REPLACE_BROKER: apply_replace_broker(a, &c->replace_broker); return;

@@ -1,6 +1,7 @@
 #include "controller/state/image.h"
 
 #include "common/base/assert.h"
+#include "controller/state/group_configs.h"
 #include "controller/state/query.h"
 
 struct building {
@@ -225,5 +226,7 @@ enum status image_build(struct store *s, struct arena *a, int64_t since,
     if (changes.nodes_changed) status = add_nodes(&b);
     if (status == STATUS_OK) status = add_topics(&b, &changes.topics, topics);
     if (status == STATUS_OK) status = add_deleted(&b, &changes.deleted);
+    if (status == STATUS_OK && group_configs_version(s) > (changes.is_full ? 0 : (uint64_t)since))
+        status = group_configs_all(s, a, &out->group_configs);
     return status;
 }

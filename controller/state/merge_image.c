@@ -4,6 +4,7 @@
 #include "common/security/access.h"
 #include "controller/plan/placement.h"
 #include "controller/state/applying.h"
+#include "controller/state/group_configs.h"
 #include "controller/state/migrations.h"
 #include "controller/state/query_operations.h"
 
@@ -266,6 +267,7 @@ static void merge(struct applying *a, const struct cluster_image *image,
         out->topics_adopted += merge_topic(a, &image->topics.at[i]);
     if (a->s->facts.feature_level >= FEATURE_LEVEL_2) {
         out->operations_cancelled = cancel_operations(a);
+        group_configs_replace(a, &image->group_configs);
         if (access != NULL) merge_access(a, access_rows(access));
         out->lacks_credentials = access != NULL && access_lacks_credentials(access);
     }

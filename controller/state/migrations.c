@@ -90,7 +90,20 @@ static const char level_2_sql[] =
     " note TEXT NOT NULL,"
     " revoked_ms INTEGER NOT NULL,"
     " changed_by TEXT NOT NULL"
-    ") STRICT, WITHOUT ROWID;";
+    ") STRICT, WITHOUT ROWID;"
+
+    /* Settings of groups. A group id can be any bytes. `version` is the index of the last change. */
+    "CREATE TABLE group_configs ("
+    " group_id BLOB NOT NULL,"
+    " name TEXT NOT NULL,"
+    " value TEXT NOT NULL,"
+    " PRIMARY KEY (group_id, name)"
+    ") STRICT, WITHOUT ROWID;"
+    "CREATE TABLE group_config_state ("
+    " id INTEGER PRIMARY KEY CHECK (id = 1),"
+    " version INTEGER NOT NULL"
+    ") STRICT;"
+    "INSERT INTO group_config_state VALUES (1, 0);";
 
 static const struct schema_table level_2_tables[] = {
     { "operations", "SELECT * FROM operations ORDER BY operation_id" },
@@ -101,6 +114,8 @@ static const struct schema_table level_2_tables[] = {
     { "acls", "SELECT * FROM acls ORDER BY 1, 2, 3, 4, 5, 6, 7" },
     { "quotas", "SELECT * FROM quotas ORDER BY 1, 2, 3, 4, 5, 6, 7" },
     { "revoked_certificates", "SELECT * FROM revoked_certificates ORDER BY fingerprint" },
+    { "group_configs", "SELECT * FROM group_configs ORDER BY group_id, name" },
+    { "group_config_state", "SELECT * FROM group_config_state ORDER BY id" },
 };
 
 const struct migration migrations[] = {

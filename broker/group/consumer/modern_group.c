@@ -234,10 +234,27 @@ void modern_arm(struct modern_group *g, struct modern_alarm *a, uint64_t at_ms,
     deadlines_arm(&g->alarms, &a->deadline, at_ms);
 }
 
+static int32_t session_timeout_ms(const struct modern_group *g)
+{
+    int64_t own_ms =
+        cluster_group_config(g->all->cluster, buf_slice(g->name))->consumer_session_timeout_ms;
+    return own_ms > 0 ? (int32_t)own_ms : g->all->session_timeout_ms;
+}
+
+int32_t modern_heartbeat_interval_ms(const struct modern_group *g)
+{
+    const struct group_config *own = cluster_group_config(g->all->cluster, buf_slice(g->name));
+    int32_t session_ms = session_timeout_ms(g), third_ms = session_ms / 3;
+    if (own->consumer_heartbeat_interval_ms > 0 && own->consumer_heartbeat_interval_ms < session_ms)
+        return (int32_t)own->consumer_heartbeat_interval_ms;
+    if (own->consumer_session_timeout_ms > 0 && third_ms < g->all->heartbeat_interval_ms)
+        return third_ms;
+    return g->all->heartbeat_interval_ms;
+}
+
 void modern_expect(struct modern_group *g, struct modern_member *m, uint64_t now_ms)
 {
-    int32_t time_ms =
-        m->session_timeout_ms > 0 ? m->session_timeout_ms : g->all->session_timeout_ms;
+    int32_t time_ms = m->session_timeout_ms > 0 ? m->session_timeout_ms : session_timeout_ms(g);
     modern_arm(g, &m->silence, now_ms + (uint32_t)time_ms, on_silence);
 }
 

@@ -63,6 +63,8 @@ bool modern_update(struct modern_group *g, struct modern_member *m,
 void modern_rename(struct modern_group *g, struct modern_member *m, struct slice id);
 void modern_remove(struct modern_group *g, struct modern_member *m);
 void modern_raise(struct modern_group *g, enum modern_reason reason, struct slice who);
+/* The group's own setting, or else the broker's. A session always has room for a heartbeat. */
+int32_t modern_heartbeat_interval_ms(const struct modern_group *g);
 /* It was heard. */
 void modern_expect(struct modern_group *g, struct modern_member *m, uint64_t now_ms);
 /* It is to let go of partitions, or need not any more. */

@@ -530,7 +530,7 @@ void modern_group_heartbeat(struct modern_group *g, struct modern_heartbeat *h, 
     if (m->regex.n > 0 && modern_member_identify(m, &h->identity)) g->has_new_identity = true;
     bool is_other = modern_advance(g, m, is_new, wants_other, &h->q->topic_partitions, now_ms);
     h->a.member_epoch = m->epoch;
-    h->a.heartbeat_interval_ms = g->all->heartbeat_interval_ms;
+    h->a.heartbeat_interval_ms = modern_heartbeat_interval_ms(g);
     if ((is_other || is_whole(h->q)) && !show_assignment(h, &m->assigned)) {
         refuse(
             g, h, KAFKA_COORDINATOR_NOT_AVAILABLE, /* it asks again, for all of it */

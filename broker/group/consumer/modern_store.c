@@ -403,6 +403,10 @@ static void load_value(struct modern_group *g, const struct coordinator_key *key
         return;
     case COORDINATOR_KEY_OFFSET_COMMIT:
     case COORDINATOR_KEY_GROUP_METADATA:
+    case COORDINATOR_KEY_SHARE_MEMBER:
+    case COORDINATOR_KEY_SHARE_GROUP:
+    case COORDINATOR_KEY_SHARE_ASSIGNMENT:
+    case COORDINATOR_KEY_SHARE_TOPICS:
     case COORDINATOR_KEY_REGULAR_EXPRESSION: return; /* not ours, or looked at anew */
     }
     UNREACHABLE();

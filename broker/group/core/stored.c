@@ -12,6 +12,10 @@ struct slice stored_group_id(const struct coordinator_key *key)
     case COORDINATOR_KEY_TARGET_ASSIGNMENT: return key->target_assignment.group_id;
     case COORDINATOR_KEY_TARGET_MEMBER: return key->target_member.group_id;
     case COORDINATOR_KEY_CURRENT_ASSIGNMENT: return key->current_assignment.group_id;
+    case COORDINATOR_KEY_SHARE_MEMBER: return key->share_member.group_id;
+    case COORDINATOR_KEY_SHARE_GROUP: return key->share_group.group_id;
+    case COORDINATOR_KEY_SHARE_ASSIGNMENT: return key->share_assignment.group_id;
+    case COORDINATOR_KEY_SHARE_TOPICS: return key->share_topics.group_id;
     case COORDINATOR_KEY_REGULAR_EXPRESSION: return key->regular_expression.group_id;
     }
     UNREACHABLE();
@@ -46,6 +50,12 @@ void stored_value_encode(struct writer *w, const struct stored *s)
     case COORDINATOR_KEY_CURRENT_ASSIGNMENT:
         current_assignment_value_encode(w, version, s->value);
         return;
+    case COORDINATOR_KEY_SHARE_MEMBER: share_member_value_encode(w, version, s->value); return;
+    case COORDINATOR_KEY_SHARE_GROUP: share_group_value_encode(w, version, s->value); return;
+    case COORDINATOR_KEY_SHARE_ASSIGNMENT:
+        share_assignment_value_encode(w, version, s->value);
+        return;
+    case COORDINATOR_KEY_SHARE_TOPICS: share_topics_value_encode(w, version, s->value); return;
     case COORDINATOR_KEY_REGULAR_EXPRESSION:
         regular_expression_value_encode(w, version, s->value);
         return;
@@ -82,6 +92,18 @@ enum status stored_value_decode(enum coordinator_key_kind kind, struct slice byt
         break;
     case COORDINATOR_KEY_CURRENT_ASSIGNMENT:
         current_assignment_value_decode(&r, version, a, &out->assigned);
+        break;
+    case COORDINATOR_KEY_SHARE_MEMBER:
+        share_member_value_decode(&r, version, a, &out->share_member);
+        break;
+    case COORDINATOR_KEY_SHARE_GROUP:
+        share_group_value_decode(&r, version, a, &out->share_group);
+        break;
+    case COORDINATOR_KEY_SHARE_ASSIGNMENT:
+        share_assignment_value_decode(&r, version, a, &out->share_assignment);
+        break;
+    case COORDINATOR_KEY_SHARE_TOPICS:
+        share_topics_value_decode(&r, version, a, &out->share_topics);
         break;
     case COORDINATOR_KEY_REGULAR_EXPRESSION:
         regular_expression_value_decode(&r, version, a, &out->pattern);

@@ -7,6 +7,7 @@
 #include "proto/gen/consumer_value.h"
 #include "proto/gen/coordinator_key.h"
 #include "proto/gen/coordinator_value.h"
+#include "proto/gen/share_group_value.h"
 
 struct stored {
     struct coordinator_key key;
@@ -29,6 +30,10 @@ union stored_value {
     struct target_member_value target;
     struct current_assignment_value assigned;
     struct regular_expression_value pattern;
+    struct share_member_value share_member;
+    struct share_group_value share_group;
+    struct share_assignment_value share_assignment;
+    struct share_topics_value share_topics;
 };
 /* Back, as the kind of its key says; arrays lie in the arena. UNSUPPORTED_VERSION: of a newer Flotilla.
  * MALFORMED, also for null. */

@@ -46,7 +46,7 @@ public final class Golden {
     private static final int[] KEYS = {
         0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28,
         29, 30, 31, 32, 33, 35, 36, 37, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 55, 60, 61, 64, 65,
-        66, 68, 69, 74, 75
+        66, 68, 69, 74, 75, 76, 77, 78, 79, 90, 91, 92
     };
     /* Records of __consumer_offsets: a key's type, its class, and the class and our name of the value. */
     private static final String[][] RECORDS = {
@@ -61,6 +61,12 @@ public final class Golden {
             "target_member_value"},
         {"8", "ConsumerGroupCurrentMemberAssignmentKey",
             "ConsumerGroupCurrentMemberAssignmentValue", "current_assignment_value"},
+        {"10", "ShareGroupMemberMetadataKey", "ShareGroupMemberMetadataValue", "share_member_value"},
+        {"11", "ShareGroupMetadataKey", "ShareGroupMetadataValue", "share_group_value"},
+        {"14", "ShareGroupCurrentMemberAssignmentKey", "ShareGroupCurrentMemberAssignmentValue",
+            "share_assignment_value"},
+        {"15", "ShareGroupStatePartitionMetadataKey", "ShareGroupStatePartitionMetadataValue",
+            "share_topics_value"},
         {"16", "ConsumerGroupRegularExpressionKey", "ConsumerGroupRegularExpressionValue",
             "regular_expression_value"},
     };

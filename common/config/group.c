@@ -1,0 +1,283 @@
+#include "common/config/group.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+
+enum { SECOND_MS = 1000, MINUTE_MS = 60 * SECOND_MS, HOUR_MS = 60 * MINUTE_MS };
+enum { DAY_MS = 24 * HOUR_MS };
+
+/* ---- values that are not integers or booleans ---- */
+
+/* Adds a number followed by `unit`, if that is what comes next. Seconds may have a fraction. */
+static bool take_duration_part(const char **text, char unit, int64_t unit_ms, int64_t *total_ms)
+{
+    enum { DIGITS_MAX = 10 }; /* so that the sum cannot overflow */
+    const char *at = *text;
+    int64_t ms = 0;
+    for (; isdigit((unsigned char)*at) && at - *text < DIGITS_MAX; at++) ms = 10 * ms + (*at - '0');
+    if (at == *text) return false;
+    ms *= unit_ms;
+    if (unit == 'S' && *at == '.')
+        for (int64_t place = 100; isdigit((unsigned char)*++at); place /= 10)
+            ms += place * (*at - '0');
+    if (toupper((unsigned char)*at) != unit) return false;
+    *text = at + 1;
+    *total_ms += ms;
+    return true;
+}
+
+/* An ISO 8601 duration, PnDTnHnMn.nS. */
+static bool parse_duration(const char *text, int64_t *out_ms)
+{
+    *out_ms = 0;
+    if (toupper((unsigned char)*text++) != 'P') return false;
+    bool has_days = take_duration_part(&text, 'D', DAY_MS, out_ms);
+    if (toupper((unsigned char)*text) != 'T') return has_days && *text == '\0';
+    const char *time = ++text;
+    take_duration_part(&text, 'H', HOUR_MS, out_ms);
+    take_duration_part(&text, 'M', MINUTE_MS, out_ms);
+    take_duration_part(&text, 'S', SECOND_MS, out_ms);
+    return text != time && *text == '\0';
+}
+
+static bool set_offset_reset(struct group_config *c, const char *value)
+{
+    static const char prefix[] = "by_duration:";
+    int64_t duration_ms = 0;
+    if (strcmp(value, "latest") == 0)
+        c->offset_reset = SHARE_RESET_LATEST;
+    else if (strcmp(value, "earliest") == 0)
+        c->offset_reset = SHARE_RESET_EARLIEST;
+    else if (strncmp(value, prefix, strlen(prefix)) == 0 &&
+             parse_duration(value + strlen(prefix), &duration_ms))
+        c->offset_reset = SHARE_RESET_BY_DURATION;
+    else
+        return false;
+    c->offset_reset_duration_ms = duration_ms;
+    return true;
+}
+
+static bool set_flag(bool *flag, const char *value, const char *off, const char *on)
+{
+    if (strcmp(value, off) != 0 && strcmp(value, on) != 0) return false;
+    *flag = strcmp(value, on) == 0;
+    return true;
+}
+
+static bool set_isolation(struct group_config *c, const char *value)
+{
+    return set_flag(&c->is_read_committed, value, "read_uncommitted", "read_committed");
+}
+
+static bool set_ordering(struct group_config *c, const char *value)
+{
+    return set_flag(&c->is_ordered_by_key, value, "none", "key");
+}
+
+static bool set_multiplier(struct group_config *c, const char *value)
+{
+    char *end;
+    double multiplier = strtod(value, &end);
+    if (end == value || *end != '\0' || !(multiplier >= 1 && multiplier <= 100)) return false;
+    c->retry_backoff_multiplier = multiplier;
+    return true;
+}
+
+static bool set_dead_letter_topic(struct group_config *c, const char *value)
+{
+    if (value[0] != '\0' &&
+        (!topic_name_is_valid(slice_of_text(value)) || strncmp(value, "__", 2) == 0))
+        return false;
+    snprintf(c->dead_letter_topic, sizeof c->dead_letter_topic, "%s", value);
+    return true;
+}
+
+/* ---- the table ---- */
+
+struct row {
+    struct group_option option;
+    /* An INT is the int64_t, and a BOOLEAN the bool, at this position in struct group_config. */
+    size_t position;
+    /* Other settings convert their value themselves. False: it is not what `expected` says. */
+    bool (*set)(struct group_config *c, const char *value);
+    const char *expected;
+};
+
+#define FIELD(name) .position = offsetof(struct group_config, name)
+
+/* clang-format off */
+static const struct row rows[] = {
+    { { "consumer.heartbeat.interval.ms", TOPIC_OPTION_INT, "5000", "group.consumer.heartbeat.interval.ms",
+        "How often members of a consumer protocol group (KIP-848) send heartbeats. If it is not set, they "
+        "send at least three in each session timeout.", 100, MINUTE_MS },
+      FIELD(consumer_heartbeat_interval_ms) },
+    { { "consumer.session.timeout.ms", TOPIC_OPTION_INT, "45000", "group.consumer.session.timeout.ms",
+        "How long a member of a consumer protocol group (KIP-848) stays in it without a heartbeat.", SECOND_MS, HOUR_MS },
+      FIELD(consumer_session_timeout_ms) },
+    { { "errors.deadletterqueue.copy.record.enable", TOPIC_OPTION_BOOLEAN, "false", NULL,
+        .help = "Whether a dead letter has the key, value and headers of the original record." },
+      FIELD(copies_dead_letters) },
+    { { "errors.deadletterqueue.topic.name", TOPIC_OPTION_STRING, "", NULL,
+        .help = "Topic that receives the records that are rejected or reach the delivery limit. If it is "
+                "empty, those records are skipped." },
+      .set = set_dead_letter_topic, .expected = "a topic name that does not begin with __, or nothing" },
+    { { "share.auto.offset.reset", TOPIC_OPTION_STRING, "latest", NULL,
+        .help = "Where the group starts in a partition that it has not read before: latest, earliest, or "
+                "by_duration:PnDTnHnMn.nS for the records of that last period." },
+      .set = set_offset_reset, .expected = "latest, earliest or by_duration:PnDTnHnMn.nS" },
+    { { "share.delivery.count.limit", TOPIC_OPTION_INT, "5", "group.share.delivery.count.limit",
+        "How often a record is delivered before it becomes a dead letter.", 1, 1000 },
+      FIELD(delivery_count_limit) },
+    { { "share.heartbeat.interval.ms", TOPIC_OPTION_INT, "5000", "group.share.heartbeat.interval.ms",
+        "How often members send heartbeats. It must be less than share.session.timeout.ms.", 100, MINUTE_MS },
+      FIELD(heartbeat_interval_ms) },
+    { { "share.isolation.level", TOPIC_OPTION_STRING, "read_uncommitted", NULL,
+        .help = "read_committed delivers transactional records only after their commit, and "
+                "read_uncommitted delivers all records." },
+      .set = set_isolation, .expected = "read_uncommitted or read_committed" },
+    { { "share.ordering", TOPIC_OPTION_STRING, "none", NULL,
+        .help = "With key, a record is delivered only after all earlier records with its key in the "
+                "partition have finished. With none, records are delivered in any order." },
+      .set = set_ordering, .expected = "none or key" },
+    { { "share.partition.max.record.locks", TOPIC_OPTION_INT, "2000", "group.share.partition.max.record.locks",
+        "Records of one partition that members can hold at a time.", 1, 65536 },
+      FIELD(max_record_locks) },
+    { { "share.record.lock.duration.ms", TOPIC_OPTION_INT, "30000", "group.share.record.lock.duration.ms",
+        "How long a member holds a record before it is delivered again, unless the member renews the lock.",
+        SECOND_MS, INT64_C(12) * HOUR_MS },
+      FIELD(record_lock_duration_ms) },
+    { { "share.renew.acknowledge.enable", TOPIC_OPTION_BOOLEAN, "true", NULL,
+        .help = "Whether members can renew their locks." },
+      FIELD(is_renew_enabled) },
+    { { "share.retry.backoff.max.ms", TOPIC_OPTION_INT, "30000", NULL,
+        "Longest wait before a retry. It must be at least share.retry.backoff.ms.", 0, INT64_C(7) * DAY_MS },
+      FIELD(retry_backoff_max_ms) },
+    { { "share.retry.backoff.ms", TOPIC_OPTION_INT, "0", NULL,
+        "How long a record waits after its first failed delivery. 0 retries at once.", 0, INT64_C(7) * DAY_MS },
+      FIELD(retry_backoff_ms) },
+    { { "share.retry.backoff.multiplier", TOPIC_OPTION_DOUBLE, "2", NULL,
+        .help = "Factor by which the wait grows with each further failed delivery." },
+      .set = set_multiplier, .expected = "a number from 1 to 100" },
+    { { "share.session.timeout.ms", TOPIC_OPTION_INT, "45000", "group.share.session.timeout.ms",
+        "How long a member stays in the group without a heartbeat.", SECOND_MS, HOUR_MS },
+      FIELD(session_timeout_ms) },
+};
+/* clang-format on */
+
+enum { ROWS = sizeof rows / sizeof *rows };
+
+static const struct row *row_of(const struct group_option *option)
+{
+    return (const struct row *)option; /* its first member */
+}
+
+size_t group_options_count(void)
+{
+    return ROWS;
+}
+
+const struct group_option *group_option(size_t i)
+{
+    ASSERT(i < ROWS);
+    return &rows[i].option;
+}
+
+const struct group_option *group_option_find(struct slice name)
+{
+    for (size_t i = 0; i < ROWS; i++)
+        if (slice_equal_text(name, rows[i].option.name)) return &rows[i].option;
+    return NULL;
+}
+
+/* Integers and booleans are spelled as in topic settings. */
+static enum status parse_plain(const struct group_option *o, struct slice input,
+                               struct topic_value *out, struct err *err)
+{
+    struct topic_option plain = { .name = o->name, .type = o->type, .min = o->min, .max = o->max };
+    return topic_value_parse(&plain, input, out, err);
+}
+
+enum status group_value_parse(const struct group_option *option, struct slice input,
+                              struct topic_value *out, struct err *err)
+{
+    const struct row *row = row_of(option);
+    struct group_config scratch;
+    if (row->set == NULL) return parse_plain(option, input, out, err);
+    while (input.n > 0 && input.at[0] <= ' ') input = slice_of(input.at + 1, input.n - 1);
+    while (input.n > 0 && input.at[input.n - 1] <= ' ') input.n--;
+    if (!slice_is_null(input) && input.n <= LIMIT_TOPIC_NAME &&
+        slice_to_text(input, out->text, sizeof out->text) && strlen(out->text) == input.n &&
+        row->set(&scratch, out->text))
+        return STATUS_OK;
+    err_set(err, "Invalid value for %s: expected %s.", option->name, row->expected);
+    return STATUS_INVALID;
+}
+
+/* ---- what is in force ---- */
+
+struct group_config group_config_default(void)
+{
+    struct group_config c = { 0 };
+    for (size_t i = 0; i < ROWS; i++)
+        group_config_apply(&c, slice_of_text(rows[i].option.name),
+                           slice_of_text(rows[i].option.preset));
+    c.consumer_session_timeout_ms = c.consumer_heartbeat_interval_ms = 0;
+    return c;
+}
+
+void group_config_apply(struct group_config *c, struct slice name, struct slice value)
+{
+    const struct group_option *option = group_option_find(name);
+    struct topic_value parsed;
+    if (option == NULL || group_value_parse(option, value, &parsed, NULL) != STATUS_OK) return;
+    const struct row *row = row_of(option);
+    if (row->set != NULL) {
+        row->set(c, parsed.text);
+    } else if (option->type == TOPIC_OPTION_BOOLEAN) {
+        bool flag = strcmp(parsed.text, "true") == 0;
+        memcpy((char *)c + row->position, &flag, sizeof flag);
+    } else {
+        int64_t number = strtoll(parsed.text, NULL, 10);
+        memcpy((char *)c + row->position, &number, sizeof number);
+    }
+}
+
+static enum status check_heartbeat(const char *prefix, int64_t interval_ms, int64_t timeout_ms,
+                                   struct err *err)
+{
+    if (timeout_ms == 0 || interval_ms < timeout_ms) return STATUS_OK;
+    err_set(err,
+            "%s.session.timeout.ms (%" PRId64
+            ") must be greater than %s.heartbeat.interval.ms (%" PRId64 ").",
+            prefix, timeout_ms, prefix, interval_ms);
+    return STATUS_INVALID;
+}
+
+enum status group_config_check(const struct group_config *c, struct err *err)
+{
+    if (c->retry_backoff_ms > c->retry_backoff_max_ms) {
+        err_set(err,
+                "share.retry.backoff.ms (%" PRId64
+                ") must not exceed share.retry.backoff.max.ms (%" PRId64 ").",
+                c->retry_backoff_ms, c->retry_backoff_max_ms);
+        return STATUS_INVALID;
+    }
+    enum status s = check_heartbeat("share", c->heartbeat_interval_ms, c->session_timeout_ms, err);
+    if (s != STATUS_OK) return s;
+    return check_heartbeat("consumer", c->consumer_heartbeat_interval_ms,
+                           c->consumer_session_timeout_ms, err);
+}
+
+int64_t group_config_backoff_ms(const struct group_config *c, int32_t attempt)
+{
+    double backoff_ms = (double)c->retry_backoff_ms, max_ms = (double)c->retry_backoff_max_ms;
+    if (c->retry_backoff_ms == 0) return 0;
+    for (int32_t i = 1; i < attempt && backoff_ms < max_ms; i++)
+        backoff_ms *= c->retry_backoff_multiplier;
+    return backoff_ms < max_ms ? (int64_t)backoff_ms : c->retry_backoff_max_ms;
+}

@@ -1,0 +1,95 @@
+#include "controller/api/group_changes.h"
+
+#include "common/base/repeats.h"
+#include "common/config/group.h"
+#include "controller/state/group_configs.h"
+
+enum { OPERATION_SET = 0, OPERATION_DELETE = 1 };
+
+static bool is_named(const struct incremental_alter_configs_resource *asked, struct slice name)
+{
+    for (uint32_t i = 0; i < asked->configs.n; i++)
+        if (slice_equal(asked->configs.at[i].name, name)) return true;
+    return false;
+}
+
+static struct admin_outcome add_change(struct admin_call *c,
+                                       const struct incremental_alter_configs_config *s,
+                                       struct config_entry_array *out)
+{
+    const struct group_option *option = group_option_find(s->name);
+    char name[TRACE_ESCAPED_SIZE];
+    struct topic_value value;
+    struct err err = { { 0 } };
+    if (option == NULL && s->operation == OPERATION_DELETE) return admin_fine();
+    if (option == NULL)
+        return admin_fail(c, KAFKA_INVALID_CONFIG,
+                          "Unknown group setting %s. `flotilla group config GROUP` lists them.",
+                          trace_escape(s->name, name));
+    struct config_entry *entry = &out->at[out->n++];
+    *entry = (struct config_entry){ .name = s->name, .value = SLICE_NULL };
+    if (s->operation == OPERATION_DELETE) return admin_fine();
+    if (s->operation != OPERATION_SET)
+        return admin_fail(c, KAFKA_INVALID_CONFIG,
+                          "%s is not a list, so only SET and DELETE apply.", option->name);
+    if (slice_is_null(s->value))
+        return admin_fail(c, KAFKA_INVALID_REQUEST,
+                          "A config value is null. Use DELETE to restore the default.");
+    if (group_value_parse(option, s->value, &value, &err) != STATUS_OK)
+        return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
+    const char *stored = arena_text(c->arena, slice_of_text(value.text));
+    if (stored == NULL) return admin_out_of_memory();
+    entry->value = slice_of_text(stored);
+    return admin_fine();
+}
+
+static struct admin_outcome check_id(struct admin_call *c, struct store *store, struct slice id)
+{
+    struct err err = { { 0 } };
+    if (id.n == 0) return admin_fail(c, KAFKA_INVALID_REQUEST, "The group name is empty.");
+    if (feature_level_require(store_facts(store)->feature_level, FEATURE_LEVEL_2, "A group setting",
+                              &err) != STATUS_OK)
+        return admin_fail(c, KAFKA_INVALID_REQUEST, "%s", err.text);
+    if (id.n > LIMIT_CONFIGURED_GROUP_ID)
+        return admin_fail(c, KAFKA_INVALID_REQUEST,
+                          "A group with settings can have a name of at most %d bytes.",
+                          LIMIT_CONFIGURED_GROUP_ID);
+    return admin_fine();
+}
+
+struct admin_outcome group_changes_check(struct admin_call *c,
+                                         const struct incremental_alter_configs_resource *asked,
+                                         bool is_whole, struct config_entry_array *out)
+{
+    struct store *store = metadata_group_store(c->controller->metadata);
+    struct config_entry_array before;
+    struct repeats names;
+    struct admin_outcome o = check_id(c, store, asked->name);
+    if (o.code != 0) return o;
+    if (group_configs_of(store, c->arena, asked->name, &before) != STATUS_OK ||
+        !config_entry_array_init(out, c->arena, asked->configs.n + before.n) ||
+        !repeats_find(&names, c->arena, NAMES_OF(asked->configs, name)))
+        return admin_out_of_memory();
+    out->n = 0;
+    for (uint32_t i = 0; i < asked->configs.n; i++) {
+        if (names.first[i] < i)
+            return admin_fail(c, KAFKA_INVALID_REQUEST, "The request names a setting twice.");
+        o = add_change(c, &asked->configs.at[i], out);
+        if (o.code != 0) return o;
+    }
+
+    struct group_config config = group_config_default();
+    for (uint32_t i = 0; i < out->n; i++)
+        group_config_apply(&config, out->at[i].name, out->at[i].value);
+    for (uint32_t i = 0; i < before.n; i++) {
+        if (is_named(asked, before.at[i].name)) continue;
+        if (is_whole)
+            out->at[out->n++] = (struct config_entry){ before.at[i].name, SLICE_NULL };
+        else
+            group_config_apply(&config, before.at[i].name, before.at[i].value);
+    }
+    struct err err = { { 0 } };
+    if (group_config_check(&config, &err) != STATUS_OK)
+        return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
+    return admin_fine();
+}

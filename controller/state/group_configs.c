@@ -1,0 +1,131 @@
+#include "controller/state/group_configs.h"
+
+#include "common/base/limits.h"
+#include "controller/state/applying.h"
+#include "controller/state/rows.h"
+
+static bool has_tables(const struct store *s)
+{
+    return s->facts.feature_level >= FEATURE_LEVEL_2;
+}
+
+static int64_t select_number(struct store *s, const char *literal)
+{
+    struct sql q = sql_begin(s, literal);
+    int64_t n = sql_row(&q) ? sql_int(&q) : 0;
+    sql_end(&q);
+    return n;
+}
+
+/* ---- queries ---- */
+
+uint64_t group_configs_version(struct store *s)
+{
+    return has_tables(s) ? (uint64_t)select_number(s, "SELECT version FROM group_config_state") : 0;
+}
+
+static bool read_entry(struct sql *q, struct arena *a, struct config_entry_array *to)
+{
+    to->at = rows_room(a, to->at, to->n, sizeof *to->at);
+    const char *name = sql_text_copy(q, a);
+    const char *value = sql_text_copy(q, a);
+    if (to->at == NULL || name == NULL || value == NULL) return false;
+    to->at[to->n++] = (struct config_entry){ slice_of_text(name), slice_of_text(value) };
+    return true;
+}
+
+enum status group_configs_of(struct store *s, struct arena *a, struct slice group_id,
+                             struct config_entry_array *out)
+{
+    *out = (struct config_entry_array){ 0 };
+    if (!has_tables(s)) return STATUS_OK;
+    struct sql q =
+        sql_begin(s, "SELECT name, value FROM group_configs WHERE group_id = ? ORDER BY name");
+    sql_bind_blob(&q, group_id);
+    bool fits = true;
+    while (fits && sql_row(&q)) fits = read_entry(&q, a, out);
+    sql_end(&q);
+    return fits ? STATUS_OK : STATUS_NO_MEMORY;
+}
+
+enum status group_configs_all(struct store *s, struct arena *a,
+                              struct cluster_image_group_array *out)
+{
+    *out = (struct cluster_image_group_array){ 0 };
+    if (!has_tables(s)) return STATUS_OK;
+    struct sql q = sql_begin(s, "SELECT DISTINCT group_id FROM group_configs ORDER BY group_id");
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && sql_row(&q)) {
+        struct slice id = arena_slice(a, sql_blob(&q));
+        out->at = rows_room(a, out->at, out->n, sizeof *out->at);
+        if (out->at == NULL || slice_is_null(id)) {
+            status = STATUS_NO_MEMORY;
+            break;
+        }
+        struct cluster_image_group *g = &out->at[out->n++];
+        g->group_id = id;
+        status = group_configs_of(s, a, id, &g->configs);
+    }
+    sql_end(&q);
+    return status;
+}
+
+/* ---- changes ---- */
+
+static void put_entries(struct applying *a, struct slice group_id,
+                        const struct config_entry_array *entries)
+{
+    for (uint32_t i = 0; i < entries->n; i++) {
+        const struct config_entry *e = &entries->at[i];
+        bool deletes = slice_is_null(e->value);
+        struct sql q =
+            deletes ? sql_begin(a->s, "DELETE FROM group_configs WHERE group_id = ? AND name = ?")
+                    : sql_begin(a->s, "REPLACE INTO group_configs VALUES (?, ?, ?)");
+        sql_bind_blob(&q, group_id);
+        sql_bind_text(&q, e->name);
+        if (!deletes) sql_bind_text(&q, e->value);
+        sql_run(&q);
+    }
+}
+
+static void touch_group_configs(struct applying *a)
+{
+    struct sql q = sql_begin(a->s, "UPDATE group_config_state SET version = ?");
+    sql_bind_u64(&q, a->index);
+    sql_run(&q);
+    store_changed(a->s, a->index);
+}
+
+void apply_set_group_configs(struct applying *a, const struct metadata_command_set_group_configs *x)
+{
+    struct err err;
+    if (feature_level_require(a->s->facts.feature_level, FEATURE_LEVEL_2, "A group setting",
+                              &err) != STATUS_OK) {
+        reject(a, STATUS_INVALID, KAFKA_UNSUPPORTED_VERSION, "%s", err.text);
+        return;
+    }
+    if (x->group_id.n == 0 || x->group_id.n > LIMIT_CONFIGURED_GROUP_ID) {
+        reject(a, STATUS_INVALID, KAFKA_INVALID_REQUEST,
+               "The id of a group with settings must have 1 to %d bytes.",
+               LIMIT_CONFIGURED_GROUP_ID);
+        return;
+    }
+    put_entries(a, x->group_id, &x->configs);
+    if (select_number(a->s, "SELECT count(DISTINCT group_id) FROM group_configs") >
+        LIMIT_CONFIGURED_GROUPS) {
+        reject(a, STATUS_INVALID, KAFKA_POLICY_VIOLATION,
+               "At most %d groups can have settings. Delete those of groups that no longer exist.",
+               LIMIT_CONFIGURED_GROUPS);
+        return;
+    }
+    touch_group_configs(a);
+}
+
+void group_configs_replace(struct applying *a, const struct cluster_image_group_array *groups)
+{
+    struct sql q = sql_begin(a->s, "DELETE FROM group_configs");
+    sql_run(&q);
+    for (uint32_t i = 0; i < groups->n; i++)
+        put_entries(a, groups->at[i].group_id, &groups->at[i].configs);
+    touch_group_configs(a);
+}
