@@ -1,22 +1,17 @@
 /* links: rdkafka */
-/* load -- what a cluster is measured with: writes as fast as it is let, one by one, or reads.
+/* bench_load writes or reads as fast as a cluster allows. bench_paced writes at a fixed rate.
  *
- *   --do write    records acknowledged a second, by an idempotent producer with acks=all
- *   --do ask      one record after the other: how long each took to be acknowledged
- *   --do read     every partition from its start, until so many records came
- *   --do create   the topic; tries until there is a cluster that makes it
+ *   --do write    writes for some time, with an idempotent producer and acks=all
+ *   --do fill     writes a number of records in the same way, and waits for all of them
+ *   --do ask      writes one record at a time, and measures each latency
+ *   --do read     reads every partition from its start, until a number of records has arrived
+ *   --do create   creates the topic, and retries until a cluster responds
  *
- * One line of JSON at the end. cpu_s is this program's own: where it shares the cores with the
- * cluster, what it needs is missing there.
- *
- * librdkafka counts the messages of a partition that are in flight, not its requests, and its network
- * threads spin while a partition has five of them and more to send. So a connection has fewer requests
- * in flight than that broker leads partitions: then it waits for the connection, which costs nothing. */
+ * It prints "counting" when the measurement starts, and one line of JSON when it ends. SIGTERM ends
+ * it early. cpu_s is this program's own CPU time. */
 #include <inttypes.h>
 
-#include "tests/lib/kafka_client.h"
-
-enum { READ_BATCH = 10000, CALL_MS = 10000, IN_FLIGHT_MAX = 5, BROKERS_MAX = 100 };
+#include "tests/bench/client.h"
 
 struct bench {
     const char *bootstrap, *topic_name, *what, *certs;
@@ -54,8 +49,7 @@ static rd_kafka_conf_t *bench_conf(const struct bench *b)
 static void client_open(struct bench *b, rd_kafka_type_t type, rd_kafka_conf_t *take_conf)
 {
     b->client = client_new(type, take_conf);
-    b->topic = rd_kafka_topic_new(b->client, b->topic_name, NULL);
-    if (b->topic == NULL) die("%s: %s", b->topic_name, rd_kafka_err2str(rd_kafka_last_error()));
+    b->topic = topic_open(b->client, b->topic_name);
 }
 
 static void client_close(struct bench *b)
@@ -83,14 +77,7 @@ static void report(const struct bench *b)
            records, b->done, seconds, (double)records / seconds,
            (double)records * (double)b->bytes / 1e6 / seconds, (b->first_us - b->begun_us) / 1000,
            cpu_seconds() - b->counted_from_cpu_s);
-    static const struct {
-        const char *name;
-        double part;
-    } percentiles[] = { { "p50", 0.5 }, { "p99", 0.99 }, { "p999", 0.999 }, { "max", 1 } };
-    for (size_t i = 0; b->took_n > 0 && i < sizeof percentiles / sizeof *percentiles; i++) {
-        size_t at = (size_t)(percentiles[i].part * (double)(b->took_n - 1));
-        printf(", \"%s_ms\": %.3f", percentiles[i].name, b->took_us[at] / 1e3);
-    }
+    print_percentiles("", b->took_us, b->took_n);
     printf("}\n");
 }
 
@@ -133,8 +120,7 @@ static void create(struct bench *b)
            error != RD_KAFKA_RESP_ERR_TOPIC_ALREADY_EXISTS) {
         if (now_us() > until || end_is_asked)
             die("%s is not created: %s", b->topic_name, rd_kafka_err2str(error));
-        struct timespec pause = { .tv_nsec = 20000000 };
-        nanosleep(&pause, NULL);
+        sleep_ms(20);
     }
     printf("{\"created_ms\": %" PRIu64 "}\n", (now_us() - b->begun_us) / 1000);
     rd_kafka_destroy(b->client);
@@ -152,38 +138,14 @@ static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *m, void *a
     if (b->done++ == 0) b->first_us = now_us();
 }
 
-/* One less than the partitions that the broker with the fewest of them leads. */
-static int64_t in_flight(struct bench *b)
-{
-    const struct rd_kafka_metadata *md;
-    client_open(b, RD_KAFKA_PRODUCER, bench_conf(b));
-    rd_kafka_resp_err_t error = rd_kafka_metadata(b->client, 0, b->topic, &md, CALL_MS);
-    if (error != RD_KAFKA_RESP_ERR_NO_ERROR) die("no metadata: %s", rd_kafka_err2str(error));
-    int64_t led[BROKERS_MAX] = { 0 }, fewest = IN_FLIGHT_MAX + 1;
-    for (int p = 0; p < md->topics[0].partition_cnt; p++)
-        led[(uint32_t)md->topics[0].partitions[p].leader % BROKERS_MAX]++;
-    for (size_t i = 0; i < BROKERS_MAX; i++)
-        if (led[i] > 0 && led[i] < fewest) fewest = led[i];
-    rd_kafka_metadata_destroy(md);
-    client_close(b);
-    return fewest > 1 ? fewest - 1 : 1;
-}
-
 static void producer_open(struct bench *b, int64_t linger_ms, int64_t requests)
 {
     rd_kafka_conf_t *conf = bench_conf(b);
-    conf_set(conf, "enable.idempotence", "true");
-    conf_set(conf, "acks", "all");
-    conf_set(conf, "socket.nagle.disable", "true");
-    conf_set(conf, "reconnect.backoff.max.ms", "50"); /* it may be there before the cluster is */
-    conf_set(conf, "queue.buffering.max.kbytes", "65536");
-    conf_set_number(conf, "linger.ms", linger_ms);
-    conf_set_number(conf, "max.in.flight", requests);
+    conf_set_producer(conf, linger_ms, requests);
     rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
     rd_kafka_conf_set_opaque(conf, b);
     client_open(b, RD_KAFKA_PRODUCER, conf);
-    b->value = malloc((size_t)b->bytes);
-    if (b->value == NULL) die("no memory");
+    b->value = allocate_zeroed((size_t)b->bytes, 1);
     for (int64_t i = 0; i < b->bytes; i++) b->value[i] = (char)('a' + i % 26);
 }
 
@@ -222,7 +184,7 @@ static void write_until(struct bench *b, uint64_t until, uint64_t *n)
 static void write_all(struct bench *b)
 {
     uint64_t n = 0;
-    producer_open(b, b->linger_ms, in_flight(b));
+    producer_open(b, b->linger_ms, in_flight_limit(bench_conf(b), b->topic_name));
     write_until(b, now_us() + (uint64_t)b->warm_up_s * 1000000, &n);
     count_from_here(b);
     write_until(b, b->counted_from_us + (uint64_t)b->seconds * 1000000, &n);
@@ -230,10 +192,16 @@ static void write_all(struct bench *b)
     producer_close(b);
 }
 
-static int by_size(const void *a, const void *b)
+static void fill(struct bench *b)
 {
-    uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
-    return (x > y) - (x < y);
+    producer_open(b, b->linger_ms, in_flight_limit(bench_conf(b), b->topic_name));
+    count_from_here(b);
+    for (uint64_t n = 0; b->done < (uint64_t)b->records && !end_is_asked;) {
+        while (n < (uint64_t)b->records && send_one(b, n)) n++;
+        rd_kafka_poll(b->client, 1);
+    }
+    report(b);
+    producer_close(b);
 }
 
 static bool ask_is_over(const struct bench *b, uint64_t now)
@@ -251,8 +219,7 @@ static void ask_once(struct bench *b, uint64_t n)
 /* The first record finds the cluster and every partition's first its leader: they do not count. */
 static void ask_all(struct bench *b)
 {
-    b->took_us = calloc((size_t)b->records, sizeof *b->took_us);
-    if (b->took_us == NULL) die("no memory");
+    b->took_us = allocate_zeroed((size_t)b->records, sizeof *b->took_us);
     producer_open(b, 0, 1);
     uint64_t n = 0;
     while (n < (uint64_t)b->partitions) ask_once(b, n++);
@@ -262,7 +229,6 @@ static void ask_all(struct bench *b)
         then = now_us();
         b->took_us[b->took_n++] = (uint32_t)(then - now);
     }
-    qsort(b->took_us, b->took_n, sizeof *b->took_us, by_size);
     report(b);
     producer_close(b);
     free(b->took_us);
@@ -270,31 +236,25 @@ static void ask_all(struct bench *b)
 
 /* ---- read ---- */
 
-static void read_some(struct bench *b, rd_kafka_queue_t *queue, rd_kafka_message_t **messages)
+static void on_record(rd_kafka_message_t *message, void *arg)
 {
-    ssize_t n = rd_kafka_consume_batch_queue(queue, 1000, messages, READ_BATCH);
-    for (ssize_t i = 0; i < n; i++) {
-        if (messages[i]->err != RD_KAFKA_RESP_ERR_NO_ERROR)
-            die("%s: %s", b->topic_name, rd_kafka_message_errstr(messages[i]));
-        if (b->done++ == 0) b->first_us = now_us();
-        rd_kafka_message_destroy(messages[i]);
-    }
+    struct bench *b = arg;
+    if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR)
+        die("%s: %s", b->topic_name, rd_kafka_message_errstr(message));
+    if (b->done++ == 0) b->first_us = now_us();
 }
 
 static void read_all(struct bench *b)
 {
-    static rd_kafka_message_t *messages[READ_BATCH];
     rd_kafka_conf_t *conf = bench_conf(b);
-    conf_set(conf, "queued.max.messages.kbytes", "65536");
+    conf_set_consumer(conf);
     client_open(b, RD_KAFKA_CONSUMER, conf);
-    rd_kafka_queue_t *queue = rd_kafka_queue_new(b->client);
     count_from_here(b);
-    for (int32_t p = 0; p < b->partitions; p++)
-        if (rd_kafka_consume_start_queue(b->topic, p, RD_KAFKA_OFFSET_BEGINNING, queue) != 0)
-            die("%s-%" PRId32 ": %s", b->topic_name, p, rd_kafka_err2str(rd_kafka_last_error()));
+    rd_kafka_queue_t *queue =
+        consumer_start(b->client, b->topic, b->partitions, RD_KAFKA_OFFSET_BEGINNING);
     uint64_t until = now_us() + (uint64_t)b->seconds * 1000000;
     while (b->done < (uint64_t)b->records && now_us() < until && !end_is_asked)
-        read_some(b, queue, messages);
+        rd_kafka_consume_callback_queue(queue, 1000, on_record, b);
     report(b);
     for (int32_t p = 0; p < b->partitions; p++) rd_kafka_consume_stop(b->topic, p);
     rd_kafka_queue_destroy(queue);
@@ -314,21 +274,23 @@ int main(int argc, char **argv)
         { "bootstrap", .text = &b.bootstrap, .meaning = "host:port,..." },
         { "certs", .text = &b.certs, .meaning = "use TLS, with the files in this directory" },
         { "topic", .text = &b.topic_name, .meaning = "which" },
-        { "do", .text = &b.what, .meaning = "write, ask, read, create" },
+        { "do", .text = &b.what, .meaning = "write, fill, ask, read, create" },
         { "partitions", .number = &b.partitions, .meaning = "of the topic" },
         { "replication", .number = &b.replication, .meaning = "create" },
         { "bytes", .number = &b.bytes, .meaning = "of a value" },
         { "seconds", .number = &b.seconds, .meaning = "at most so long" },
         { "warm-up", .number = &b.warm_up_s, .meaning = "write: seconds before it counts" },
-        { "records", .number = &b.records, .meaning = "ask, read: at most so many" },
+        { "records", .number = &b.records, .meaning = "fill, ask, read: at most so many" },
         { "linger-ms", .number = &b.linger_ms, .meaning = "write: a batch waits for more" },
     };
     static const struct {
         const char *name;
         void (*run)(struct bench *b);
-    } doings[] = {
-        { "write", write_all }, { "ask", ask_all }, { "read", read_all }, { "create", create }
-    };
+    } doings[] = { { "write", write_all },
+                   { "fill", fill },
+                   { "ask", ask_all },
+                   { "read", read_all },
+                   { "create", create } };
     options_read(argc, argv, specs, sizeof specs / sizeof *specs);
     size_t d = 0, n = sizeof doings / sizeof *doings;
     while (d < n && (b.what == NULL || strcmp(b.what, doings[d].name) != 0)) d++;

@@ -1,26 +1,47 @@
-"""processes -- what processes of this machine cost, seen from outside."""
+"""What processes of this machine cost, read from /proc and from their CPU clocks."""
+
 import contextlib
 import os
 import re
+import time
+from collections.abc import Iterable
 from pathlib import Path
 
-TICKS = os.sysconf("SC_CLK_TCK")
+
+def cpu_seconds(pids: Iterable[int]) -> float:
+    """User and system time of all threads, from the clocks of clock_getcpuclockid. /proc counts in steps of 10 ms."""
+    return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids)
 
 
-def cpu_seconds(pids):
-    """User and system time of all their threads."""
-    total = 0
-    for pid in pids:
-        fields = Path(f"/proc/{pid}/stat").read_text(encoding="utf-8").rsplit(")", 1)[1].split()
-        total += int(fields[11]) + int(fields[12])
-    return total / TICKS
+def threads_named(pid: int, pattern: str) -> list[Path]:
+    """The /proc directories of the threads whose names start with a match of the pattern."""
+    found = []
+    for thread in Path(f"/proc/{pid}/task").iterdir():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            if re.match(pattern, (thread / "comm").read_text()):
+                found.append(thread)
+    return found
 
 
-def memory_mib(pid):
-    return int(re.search(r"VmRSS:\s*(\d+)", Path(f"/proc/{pid}/status").read_text(encoding="utf-8"))[1]) / 1024
+def thread_cpu_seconds(thread: Path) -> float:
+    fields = (thread / "stat").read_text().rsplit(")", 1)[1].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def listeners_of(bootstrap):
+def _field(path: str, name: str) -> int:
+    return next(int(line.split()[1]) for line in Path(path).read_text().splitlines() if line.startswith(f"{name}:"))
+
+
+def memory_mib(pid: int) -> float:
+    return _field(f"/proc/{pid}/status", "VmRSS") / 1024
+
+
+def written_bytes(pids: Iterable[int]) -> int:
+    """Bytes that the processes have sent to storage, or have made dirty in the page cache."""
+    return sum(_field(f"/proc/{pid}/io", "write_bytes") for pid in pids)
+
+
+def listeners_of(bootstrap: str) -> list[int]:
     """The processes of this machine that listen at these addresses."""
     wanted = set()
     ports = {int(address.rsplit(":", 1)[1]) for address in bootstrap.split(",")}

@@ -63,8 +63,8 @@ class Broker:
             "transaction.state.log.min.isr": majority, "group.initial.rebalance.delay.ms": 0,
             "log.retention.check.interval.ms": 3600000, **self.kafka.settings}
 
-    def java(self, *words):
-        return ["java", *JVM, "-cp", self.kafka.jars, *map(str, words)]
+    def java(self, *words, flags=JVM):
+        return ["java", *flags, "-cp", self.kafka.jars, *map(str, words)]
 
     def start(self):
         """One that runs is left alone."""
@@ -77,8 +77,8 @@ class Broker:
             subprocess.run(self.java("kafka.tools.StorageTool", "format", "-t", CLUSTER_ID, "-c", file), check=True,
                            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         with open(self.folder / "log", "ab") as log:
-            self.process = subprocess.Popen(self.java("kafka.Kafka", file), cwd=self.folder, stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log, start_new_session=True)
+            self.process = subprocess.Popen(self.java("kafka.Kafka", file, flags=self.kafka.jvm), cwd=self.folder,
+                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 
     def end(self, number, seconds):
         self.process.send_signal(number)
@@ -93,8 +93,10 @@ class Broker:
 
 
 class ApacheKafka:
-    def __init__(self, folder, brokers=1, settings=None):
-        self.folder, self.port, self.settings, self.jars = Path(folder).absolute(), free_ports(), settings or {}, jars("server")
+    def __init__(self, folder, brokers=1, settings=None, libs=None, jvm=JVM):
+        """`libs` is a directory of Kafka's jars to use instead of Maven's, and `jvm` has the brokers' JVM flags."""
+        self.folder, self.port, self.settings, self.jvm = Path(folder).absolute(), free_ports(), settings or {}, jvm
+        self.jars = f"{Path(libs).absolute()}/*" if libs else jars("server")
         self.brokers = [None] * brokers
         self.brokers = [Broker(self, number) for number in range(1, brokers + 1)]
         self.bootstrap = ",".join(broker.address() for broker in self.brokers)

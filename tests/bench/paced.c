@@ -1,0 +1,247 @@
+/* links: rdkafka */
+/* bench_paced writes records at a fixed rate and measures their latency.
+ *
+ * 1. Each producer, on its own thread, writes one record to every partition, so that connections
+ *    and producer ids exist. It then writes on schedule, whether or not the cluster keeps up.
+ * 2. With --follow, a consumer starts at the log end and waits for a record of every partition.
+ * 3. The program prints "counting", and measures until SIGTERM arrives or --seconds have passed.
+ * 4. It waits for the records that were written during step 3, so that a stall at the end counts
+ *    too, and prints one line of JSON.
+ *
+ * A record starts with the time at which it was handed to librdkafka. Any error exits with 2. */
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "tests/bench/client.h"
+
+enum { LATENCIES_MAX = 1 << 24, WARM_UP_MS = 300, TIMEOUT_MS = 120000, POLL_MS = 5 };
+
+/* Any thread may add. `count` can exceed LATENCIES_MAX; later values are not kept. */
+struct latencies {
+    uint32_t *values_us;
+    _Atomic uint64_t count;
+};
+
+struct paced {
+    const char *bootstrap, *topic_name;
+    int64_t partitions, producers, rate, bytes, seconds, linger_ms;
+    bool keyed, follow;
+
+    _Atomic uint64_t from_us, until_us; /* The measured window. UINT64_MAX until known. */
+    _Atomic uint64_t producers_ready, partitions_seen;
+    _Atomic uint64_t acks; /* Arrived within the window, whenever their records were written. */
+    struct latencies acknowledged, received; /* Of the records written within the window. */
+    bool *seen;                              /* By partition. Only the consumer uses it. */
+};
+
+struct producer {
+    struct paced *paced;
+    uint64_t number;
+    rd_kafka_t *client;
+    rd_kafka_topic_t *topic;
+    char *value;
+    pthread_t thread;
+};
+
+static bool in_window(const struct paced *paced, uint64_t time_us)
+{
+    return time_us >= paced->from_us && time_us < paced->until_us;
+}
+
+static void latencies_add(struct latencies *latencies, const struct paced *paced,
+                          const rd_kafka_message_t *message)
+{
+    if (message->err != RD_KAFKA_RESP_ERR_NO_ERROR)
+        die("%s-%" PRId32 ": %s", paced->topic_name, message->partition,
+            rd_kafka_err2str(message->err));
+    uint64_t written_us;
+    if (message->len < sizeof written_us) return;
+    memcpy(&written_us, message->payload, sizeof written_us);
+    if (!in_window(paced, written_us)) return;
+    uint64_t at = latencies->count++;
+    if (at < LATENCIES_MAX) latencies->values_us[at] = (uint32_t)(now_us() - written_us);
+}
+
+static void latencies_print(struct latencies *latencies, const char *prefix)
+{
+    uint64_t count = latencies->count;
+    print_percentiles(prefix, latencies->values_us, count < LATENCIES_MAX ? count : LATENCIES_MAX);
+}
+
+static void wait_for(const _Atomic uint64_t *counter, uint64_t wanted, const char *what)
+{
+    uint64_t deadline_us = now_us() + (uint64_t)TIMEOUT_MS * 1000;
+    while (*counter < wanted) {
+        if (now_us() > deadline_us) die("timed out waiting for %s", what);
+        sleep_ms(POLL_MS);
+    }
+}
+
+/* ---- producers ---- */
+
+static void on_delivery(rd_kafka_t *client, const rd_kafka_message_t *message, void *arg)
+{
+    struct paced *paced = arg;
+    latencies_add(&paced->acknowledged, paced, message);
+    if (in_window(paced, now_us())) paced->acks++;
+}
+
+/* `key` may be NULL. Time spent waiting for space in the client's queue counts as latency. */
+static void producer_send(struct producer *producer, int32_t partition, const uint64_t *key)
+{
+    uint64_t written_us = now_us();
+    memcpy(producer->value, &written_us, sizeof written_us);
+    while (rd_kafka_produce(producer->topic, partition, RD_KAFKA_MSG_F_COPY, producer->value,
+                            (size_t)producer->paced->bytes, key, key ? sizeof *key : 0, NULL)) {
+        rd_kafka_resp_err_t error = rd_kafka_last_error();
+        if (error != RD_KAFKA_RESP_ERR__QUEUE_FULL) die("produce: %s", rd_kafka_err2str(error));
+        rd_kafka_poll(producer->client, 1);
+    }
+}
+
+static void producer_flush(struct producer *producer)
+{
+    if (rd_kafka_flush(producer->client, TIMEOUT_MS) != RD_KAFKA_RESP_ERR_NO_ERROR)
+        die("timed out waiting for acknowledgements");
+}
+
+/* The producers take turns: record n of the whole load is due n / rate seconds after the start. */
+static void *producer_run(void *arg)
+{
+    struct producer *producer = arg;
+    struct paced *paced = producer->paced;
+    for (int32_t p = 0; p < paced->partitions; p++) producer_send(producer, p, NULL);
+    producer_flush(producer);
+    paced->producers_ready++;
+    wait_for(&paced->producers_ready, (uint64_t)paced->producers, "the other producers");
+    uint64_t start_us = now_us(), n = producer->number;
+    for (uint64_t now = start_us; now < paced->until_us; now = now_us()) {
+        uint64_t due_us = start_us + n * 1000000 / (uint64_t)paced->rate;
+        if (due_us > now) {
+            rd_kafka_poll(producer->client, (int)((due_us - now + 999) / 1000));
+            continue;
+        }
+        uint64_t key = n * 0x9e3779b97f4a7c15U;
+        if (paced->keyed)
+            producer_send(producer, RD_KAFKA_PARTITION_UA, &key);
+        else
+            producer_send(producer, (int32_t)(n % (uint64_t)paced->partitions), NULL);
+        n += (uint64_t)paced->producers;
+    }
+    producer_flush(producer);
+    return NULL;
+}
+
+static void producer_start(struct producer *producer, int64_t in_flight)
+{
+    struct paced *paced = producer->paced;
+    rd_kafka_conf_t *conf = conf_new(paced->bootstrap);
+    conf_set_producer(conf, paced->linger_ms, in_flight);
+    conf_set(conf, "topic.metadata.refresh.interval.ms", "300000"); /* librdkafka's default */
+    rd_kafka_conf_set_dr_msg_cb(conf, on_delivery);
+    rd_kafka_conf_set_opaque(conf, paced);
+    producer->client = client_new(RD_KAFKA_PRODUCER, conf);
+    producer->topic = topic_open(producer->client, paced->topic_name);
+    producer->value = allocate_zeroed((size_t)paced->bytes, 1);
+    if (pthread_create(&producer->thread, NULL, producer_run, producer) != 0)
+        die("cannot start a producer thread");
+}
+
+/* ---- the consumer ---- */
+
+static void on_record(rd_kafka_message_t *message, void *arg)
+{
+    struct paced *paced = arg;
+    latencies_add(&paced->received, paced, message);
+    if (paced->seen[message->partition]) return;
+    paced->seen[message->partition] = true;
+    paced->partitions_seen++;
+}
+
+/* Runs until the process exits. */
+static void *consumer_run(void *arg)
+{
+    struct paced *paced = arg;
+    rd_kafka_conf_t *conf = conf_new(paced->bootstrap);
+    conf_set_consumer(conf);
+    rd_kafka_t *client = client_new(RD_KAFKA_CONSUMER, conf);
+    rd_kafka_queue_t *queue = consumer_start(client, topic_open(client, paced->topic_name),
+                                             paced->partitions, RD_KAFKA_OFFSET_END);
+    while (rd_kafka_consume_callback_queue(queue, 1000, on_record, paced) >= 0) continue;
+    die("consume: %s", rd_kafka_err2str(rd_kafka_last_error()));
+}
+
+/* ---- the measurement ---- */
+
+static void measure(struct paced *paced, struct producer *producers)
+{
+    wait_for(&paced->producers_ready, (uint64_t)paced->producers, "the producers to connect");
+    if (paced->follow)
+        wait_for(&paced->partitions_seen, (uint64_t)paced->partitions, "the consumer to start");
+    sleep_ms(WARM_UP_MS);
+
+    double cpu_before_s = cpu_seconds();
+    paced->from_us = now_us();
+    printf("counting\n");
+    while (!end_is_asked && now_us() - paced->from_us < (uint64_t)paced->seconds * 1000000)
+        sleep_ms(POLL_MS);
+    paced->until_us = now_us();
+    double cpu_s = cpu_seconds() - cpu_before_s;
+
+    for (int64_t i = 0; i < paced->producers; i++) pthread_join(producers[i].thread, NULL);
+    if (paced->follow)
+        wait_for(&paced->received.count, paced->acknowledged.count, "the consumer to catch up");
+    double seconds = (double)(paced->until_us - paced->from_us) / 1e6;
+    printf("{\"records\": %" PRIu64 ", \"seconds\": %.3f, \"records_per_s\": %.0f, \"cpu_s\": %.2f",
+           paced->acks, seconds, (double)paced->acks / seconds, cpu_s);
+    latencies_print(&paced->acknowledged, "");
+    latencies_print(&paced->received, "end_to_end_");
+    printf("}\n");
+}
+
+int main(int argc, char **argv)
+{
+    struct paced paced = { .partitions = 12,
+                           .producers = 1,
+                           .rate = 2000,
+                           .bytes = 1024,
+                           .seconds = 10,
+                           .linger_ms = 5,
+                           .from_us = UINT64_MAX,
+                           .until_us = UINT64_MAX };
+    const struct option_spec specs[] = {
+        { "bootstrap", .text = &paced.bootstrap, .meaning = "host:port,..." },
+        { "topic", .text = &paced.topic_name, .meaning = "an existing topic" },
+        { "partitions", .number = &paced.partitions, .meaning = "of the topic" },
+        { "producers", .number = &paced.producers, .meaning = "clients that share the rate" },
+        { "rate", .number = &paced.rate, .meaning = "records per second, of all producers" },
+        { "bytes", .number = &paced.bytes, .meaning = "size of a value, at least 8" },
+        { "seconds", .number = &paced.seconds, .meaning = "longest time to measure" },
+        { "linger-ms", .number = &paced.linger_ms, .meaning = "the producers' linger.ms" },
+        { "keyed", .flag = &paced.keyed, .meaning = "partition by random keys, not in turn" },
+        { "follow", .flag = &paced.follow, .meaning = "measure end-to-end latency too" },
+    };
+    options_read(argc, argv, specs, sizeof specs / sizeof *specs);
+    if (paced.bootstrap == NULL || paced.topic_name == NULL || paced.partitions < 1 ||
+        paced.producers < 1 || paced.rate < 1 || paced.bytes < (int64_t)sizeof(uint64_t))
+        options_help(argv[0], specs, sizeof specs / sizeof *specs);
+    setvbuf(stdout, NULL, _IOLBF, 0);
+    end_on_signals();
+
+    paced.acknowledged.values_us = allocate_zeroed(LATENCIES_MAX, sizeof(uint32_t));
+    paced.received.values_us = allocate_zeroed(LATENCIES_MAX, sizeof(uint32_t));
+    paced.seen = allocate_zeroed((size_t)paced.partitions, sizeof *paced.seen);
+    struct producer *producers = allocate_zeroed((size_t)paced.producers, sizeof *producers);
+    int64_t in_flight = in_flight_limit(conf_new(paced.bootstrap), paced.topic_name);
+    pthread_t consumer;
+    if (paced.follow && pthread_create(&consumer, NULL, consumer_run, &paced) != 0)
+        die("cannot start the consumer thread");
+    for (int64_t i = 0; i < paced.producers; i++) {
+        producers[i] = (struct producer){ .paced = &paced, .number = (uint64_t)i };
+        producer_start(&producers[i], in_flight);
+    }
+    measure(&paced, producers);
+    /* Closing the clients would take seconds, and the result is already printed. */
+    _Exit(0);
+}

@@ -1,0 +1,1 @@
+"""The modules of tests/bench/run. tests/bench/README.md says what each one does."""

@@ -1,0 +1,12 @@
+"""All workloads, in the order in which they run."""
+
+from suite import internals, outages, partitions, traffic
+from suite.workload import Workload
+
+# Gap is last, because the Kafka brokers that it restarts are cold.
+COMPARED: tuple[type[Workload], ...] = (
+    traffic.Latency, traffic.Small, traffic.Write, traffic.Keyed, traffic.Backlog, traffic.Retention,
+    partitions.Wide, partitions.Rest, partitions.Large, outages.Gap,
+)
+OTHERS: tuple[type[Workload], ...] = (traffic.Tiny, outages.Start, internals.Sync, internals.Calls)
+WORKLOADS = {kind.name: kind for kind in (*OTHERS, *COMPARED)}

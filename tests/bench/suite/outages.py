@@ -1,0 +1,106 @@
+"""Workloads that measure how long a cluster acknowledges nothing: after a kill, and at its start."""
+
+import tempfile
+import time
+from pathlib import Path
+
+import harness
+from cluster import eventually
+
+from suite import generators, systems, topics
+from suite.generators import Figures
+from suite.workload import Metric, Workload
+
+ACTIVE_RATE = 2000
+IDLE_PARTITIONS = 12
+PROGRESS_AGE_MS = 200  # how old a progress report of faults_load can be
+
+
+class Gap(Workload):
+    """kill -9 of a broker that leads busy and idle partitions."""
+
+    name = "gap"
+    runs_on = (systems.FLOTILLA, systems.RELEASE, systems.KAFKA)
+    needs_warm_jvm = False
+    needs_quiet = False
+    metrics = (
+        Metric("busy_ms", "Busy partitions: median gap, ms", charted=True),
+        Metric("busy_worst_ms", "Busy partitions: longest gap, ms", charted=True, summarize=max),
+        Metric("idle_ms", "Idle partition: median gap, ms"),
+        Metric("idle_worst_ms", "Idle partition: longest gap, ms", summarize=max),
+    )
+    victim: int | None = None
+
+    def rounds(self) -> int:
+        """One kill takes Kafka about 20 seconds, with its restart."""
+        kills = {systems.FLOTILLA: self.options.kills, systems.RELEASE: self.options.kills // 5}
+        return min(self.options.kills, max(self.options.rounds, kills.get(self.system.name, 0)))
+
+    def prepare(self) -> None:
+        self.busy = self.system.create_topic("busy", harness.PARTITIONS)
+        self.idle = self.system.create_topic("idle", IDLE_PARTITIONS)
+
+    def sample(self) -> Figures:
+        if self.victim:
+            self.system.restart(self.victim)
+        with tempfile.TemporaryDirectory() as directory:
+            load = harness.Load(self.system.bootstrap, self.busy, Path(directory, "history"), rate=ACTIVE_RATE)
+            try:
+                load.wait_more(ACTIVE_RATE // 5)
+                self.wait_until_asleep()
+                return self.kill_a_leader(load)
+            finally:
+                load.abandon()
+
+    def wait_until_asleep(self) -> None:
+        system = self.system
+        if isinstance(system, systems.Flotilla) and system.name == systems.FLOTILLA:
+            eventually("the idle groups sleep",
+                       lambda: system.metric("raft_replicas_asleep") >= IDLE_PARTITIONS * topics.REPLICAS)
+
+    def kill_a_leader(self, load: harness.Load) -> Figures:
+        bootstrap = self.system.bootstrap
+        busy_leaders = list(topics.leaders(bootstrap, self.busy).values())
+        idle_partition_of = {leader: partition for partition, leader in topics.leaders(bootstrap, self.idle).items()}
+        self.victim = max(busy_leaders, key=lambda leader: leader in idle_partition_of)
+        load.take_gap()
+        killed_at = time.monotonic()
+
+        def elapsed_ms() -> float:
+            return 1000 * (time.monotonic() - killed_at)
+
+        self.system.broker(self.victim).kill()
+        figures = {}
+        if self.victim in idle_partition_of:
+            topics.produce_until_acknowledged(bootstrap, self.idle, idle_partition_of[self.victim])
+            figures["idle_ms"] = figures["idle_worst_ms"] = elapsed_ms()
+        eventually("all busy partitions acknowledge again",
+                   lambda: load.gap_longest and load.silent_ms + PROGRESS_AGE_MS < elapsed_ms(),
+                   topics.TIMEOUT_S, pause=0.01)
+        figures["busy_ms"] = figures["busy_worst_ms"] = load.take_gap()
+        return figures
+
+
+class Start(Workload):
+    """From the start of all six processes until the first record is acknowledged."""
+
+    name = "start"
+    runs_on = (systems.FLOTILLA, systems.RELEASE)
+    metrics = (Metric("new_s", "A new cluster, with the creation of a topic, s"),
+               Metric("again_s", "After kill -9 of all processes, s"))
+
+    def sample(self) -> Figures:
+        system = self.system
+        assert isinstance(system, systems.Flotilla)
+        system.clear()
+        began = time.monotonic()
+        system.launch()
+        generators.run("bench_load", system, do="create", topic=self.name, partitions=1)
+        topics.produce_until_acknowledged(system.bootstrap, self.name, 0)
+        figures = {"new_s": time.monotonic() - began}
+        for node in system.cluster.nodes.values():
+            node.kill()
+        began = time.monotonic()
+        system.cluster.up(wait=False)
+        topics.produce_until_acknowledged(system.bootstrap, self.name, 0)
+        return figures | {"again_s": time.monotonic() - began}

@@ -1,0 +1,103 @@
+"""Runs one workload on several systems:
+
+1. Prepare the workload on each system.
+2. Repeat it on Kafka, and discard the samples, until the JVMs are warm.
+3. Take one sample from each system in turn, for each round. The order rotates from round to round, and
+   each system becomes quiet before the next one starts.
+4. Clear the systems.
+
+A system that fails takes no further part in the workload. Its error is reported with the others' figures."""
+
+import contextlib
+import subprocess
+import time
+from argparse import Namespace
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+
+import harness
+from cluster import ClusterError
+from wire import WireError
+
+from suite import systems
+from suite.generators import Figures
+from suite.workload import Workload
+
+STEADY_IMPROVEMENT = 1.05
+STEADY_COMPILER_CORES = 0.25
+
+
+@dataclass
+class Outcome:
+    samples: dict[str, list[Figures]] = field(default_factory=dict)  # by system
+    errors: dict[str, str] = field(default_factory=dict)  # by system
+    warm_up_s: float | None = None  # None without a JVM
+    is_steady: bool = False
+
+
+def _sample(workload: Workload) -> Figures:
+    system = workload.system
+    if workload.starts_empty:
+        system.start(workload.settings)
+        system.wait_until_quiet()
+    figures = workload.sample()
+    if workload.starts_empty:
+        system.clear()
+    if workload.needs_quiet:
+        system.wait_until_quiet()
+    return figures
+
+
+def _warm_up(workload: Workload, kafka: systems.Kafka, outcome: Outcome) -> None:
+    """The JVMs are warm when the figure has stopped improving and their compilers have little left to do."""
+    metric, began, previous = workload.metrics[0], time.monotonic(), None
+    while not outcome.is_steady and time.monotonic() - began < workload.options.warm_up:
+        compiler_before_s, sample_began = kafka.compiler_cpu_s(), time.monotonic()
+        value = _sample(workload)[metric.key]
+        compiler_cores = (kafka.compiler_cpu_s() - compiler_before_s) / (time.monotonic() - sample_began)
+        print(f"  warm-up: {metric.key}={value:.4g} compiler_cores={compiler_cores:.2f}", flush=True)
+        if previous:
+            improvement = value / previous if metric.higher_is_better else previous / value
+            outcome.is_steady = improvement < STEADY_IMPROVEMENT and compiler_cores < STEADY_COMPILER_CORES
+        previous = value
+    outcome.warm_up_s = time.monotonic() - began
+
+
+def run(kind: type[Workload], candidates: Sequence[systems.System], options: Namespace) -> Outcome:
+    outcome = Outcome()
+    workloads = [kind(system, options) for system in candidates if system.name in kind.runs_on]
+
+    @contextlib.contextmanager
+    def attempt(workload: Workload) -> Iterator[None]:
+        try:
+            yield
+        except (ClusterError, WireError, harness.Wrong, OSError, subprocess.SubprocessError) as error:
+            print(f"  {workload.system.name} failed: {error}", flush=True)
+            outcome.errors.setdefault(workload.system.name, str(error))
+
+    def healthy() -> list[Workload]:
+        return [workload for workload in workloads if workload.system.name not in outcome.errors]
+
+    for workload in workloads:
+        outcome.samples[workload.system.name] = []
+        with attempt(workload):
+            if not kind.starts_empty:
+                workload.system.start(kind.settings)
+                workload.prepare()
+            if kind.needs_quiet:
+                workload.system.wait_until_quiet()
+    for workload in healthy():
+        if kind.needs_warm_jvm and isinstance(workload.system, systems.Kafka) and outcome.warm_up_s is None:
+            with attempt(workload):
+                _warm_up(workload, workload.system, outcome)
+    for number in range(max((workload.rounds() for workload in workloads), default=0)):
+        due = [workload for workload in healthy() if number < workload.rounds()]
+        for turn in range(len(due)):
+            workload = due[(number + turn) % len(due)]
+            with attempt(workload):
+                outcome.samples[workload.system.name].append(_sample(workload))
+    for workload in workloads:
+        with attempt(workload):
+            workload.system.clear()
+            workload.system.wait_until_quiet()
+    return outcome

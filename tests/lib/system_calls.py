@@ -1,0 +1,37 @@
+"""Counts the system calls of running processes with strace."""
+
+import contextlib
+import re
+import signal
+import subprocess
+import tempfile
+from collections import Counter
+from collections.abc import Iterator, Sequence
+
+from cluster import ClusterError
+
+
+@contextlib.contextmanager
+def counted(pids: Sequence[int]) -> Iterator[Counter[str]]:
+    """Yields a counter that holds the calls of all threads, by name, once the block has ended.
+
+    sched_yield is left out, because the event loop calls it only to wait for a thread that strace has stopped."""
+    calls: Counter[str] = Counter()
+    with tempfile.NamedTemporaryFile("r") as summary:
+        command = ["strace", "--follow-forks", "--summary-only", "--summary-columns=calls,name",
+                   "--trace=!sched_yield", f"--output={summary.name}", *(f"--attach={pid}" for pid in pids)]
+        with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as strace:
+            assert strace.stderr
+            try:
+                waiting = set(pids)
+                while waiting:
+                    line = strace.stderr.readline()
+                    if not (attached := re.search(r"Process (\d+) attached", line)):
+                        raise ClusterError(f"strace cannot attach to the processes {sorted(waiting)}: {line}")
+                    waiting.discard(int(attached[1]))
+                yield calls
+            finally:
+                strace.send_signal(signal.SIGINT)
+                strace.communicate()
+        calls.update({name: int(count) for count, name in re.findall(r"^ *(\d+) +(\w+)$", summary.read(), re.M)})
+        del calls["total"]
