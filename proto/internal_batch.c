@@ -71,7 +71,7 @@ struct buf *internal_batch_level(struct account *account, int32_t level, int64_t
 
 bool internal_type_is_known(uint16_t type)
 {
-    return type >= INTERNAL_CONFIGURATION && type <= INTERNAL_ABORTED;
+    return type >= INTERNAL_CONFIGURATION && type <= INTERNAL_TIMERS;
 }
 
 enum status internal_batch_parse(struct slice bytes, struct internal_batch *out)
@@ -129,6 +129,9 @@ const char *internal_type_text(enum internal_type type)
     case INTERNAL_CLOSING: return "closing";
     case INTERNAL_LEVEL: return "level";
     case INTERNAL_ABORTED: return "aborted";
+    case INTERNAL_SHARE: return "share";
+    case INTERNAL_FORWARD: return "forward";
+    case INTERNAL_TIMERS: return "timers";
     }
     return "unknown";
 }

@@ -16,6 +16,9 @@ enum internal_type {
     INTERNAL_CLOSING = 6,       /* the topic is deleted; only barriers follow */
     INTERNAL_LEVEL = 7,         /* a feature level, as an int32 */
     INTERNAL_ABORTED = 8,       /* rows of the aborted-transaction index */
+    INTERNAL_SHARE = 9,         /* the delivery state of share groups */
+    INTERNAL_FORWARD = 10,      /* struct forward_entry */
+    INTERNAL_TIMERS = 11,       /* struct staging_entry */
 };
 
 bool internal_type_is_known(uint16_t type);

@@ -22,7 +22,7 @@ struct standing {
     int32_t state, leader_broker, members_n;
     uint32_t term, problem_crc;
     uint32_t is_leader, is_serving, is_committed, is_closing, is_closed;
-    uint64_t leader_replica, configuration_index, overdue_transaction_minutes;
+    uint64_t leader_replica, configuration_index, overdue_transaction_minutes, forward_wait;
     struct {
         uint64_t replica_id;
         int32_t broker, role;
@@ -201,6 +201,7 @@ static void put_running(const struct filling *f, const struct partition *p,
     out->term = rf.term;
     if (out->is_leader)
         out->overdue_transaction_minutes = overdue_transaction_minutes(f->report, p);
+    out->forward_wait = (int8_t)partition_forward_wait(p);
     out->leader_broker_id = rf.leader_node;
     out->leader_replica_id = rf.leader;
     out->offset_start = pf.log_start_offset;
@@ -236,6 +237,7 @@ static struct standing standing_of(const struct broker_heartbeat_replica *x)
     s.leader_broker = x->leader_broker_id;
     s.term = x->term;
     s.overdue_transaction_minutes = x->overdue_transaction_minutes;
+    s.forward_wait = (uint8_t)x->forward_wait;
     s.problem_crc = slice_is_null(x->problem) ? 0 : crc32c(1, x->problem.at, x->problem.n);
     s.is_leader = x->is_leader;
     s.is_serving = x->is_serving;

@@ -21,6 +21,8 @@ struct leader_channel;
 enum leader_call_kind {
     LEADER_CALL_TRANSACTION_VERIFY = 0, /* struct transaction_verify_call */
     LEADER_CALL_TRANSACTION_MARKER = 1, /* struct transaction_marker_call */
+    LEADER_CALL_FORWARD = 2,            /* a record batch */
+    LEADER_CALL_SHARE = 3,              /* struct share_call */
     LEADER_CALL_KINDS
 };
 

@@ -12,6 +12,7 @@
 #include "broker/group/coordinator.h"
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/transfer_rate.h"
+#include "common/config/staging_topic.h"
 #include "proto/gen/describe_configs.h"
 #include "proto/kafka_error_map.h"
 
@@ -143,8 +144,8 @@ static void describe_topic(struct describe *d)
         fail(d, valid ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_INVALID_TOPIC, NULL);
         return;
     }
-    if (!reserve(d, topic_options_count())) return;
-    for (size_t i = 0; i < topic_options_count(); i++) {
+    if (!reserve(d, topic_options_count_of(t->topic_id))) return;
+    for (size_t i = 0; i < topic_options_count_of(t->topic_id); i++) {
         const struct topic_option *o = topic_option(i);
         struct shown shown = { .name = o->name, .help = o->help, .type = o->type };
         find_origins(d, t, o, &shown);

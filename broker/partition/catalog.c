@@ -42,6 +42,11 @@ void catalog_set_cluster(struct catalog *c, struct uuid cluster_id)
     c->cluster_id = cluster_id;
 }
 
+struct partition_shard *catalog_shard(struct catalog *c)
+{
+    return &c->shard;
+}
+
 bool catalog_is_open(const struct catalog *c)
 {
     return c->is_open;

@@ -137,6 +137,8 @@ void catalog_each_of_topic(const struct catalog *c, struct uuid topic_id,
 /* Whether a replica of the Raft group is starting, running or stopping here. */
 bool catalog_runs_group(const struct catalog *c, uint64_t raft_group);
 size_t catalog_count(const struct catalog *c);
+/* For partition_shard_extend. */
+struct partition_shard *catalog_shard(struct catalog *c);
 
 /* Every replica whose folder is here, running or not. */
 struct catalog_hosted {

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/config/staging_topic.h"
 #include "proto/internal_batch.h"
 
 struct partition *partition_new(struct partition_shard *shard, const struct partition_spec *spec)
@@ -22,6 +23,7 @@ struct partition *partition_new(struct partition_shard *shard, const struct part
     list_init(&p->inflight);
     list_init(&p->replicating);
     list_init(&p->watches);
+    extensions_open(p);
     return p;
 }
 
@@ -38,6 +40,7 @@ static void partition_end_of_life(struct partition *p)
 void partition_free(struct partition *p)
 {
     if (p == NULL) return;
+    extensions_close(p);
     ASSERT(list_is_empty(&p->waiting));
     ASSERT(list_is_empty(&p->inflight));
     ASSERT(list_is_empty(&p->watches));
@@ -72,6 +75,7 @@ void partition_set_replica(struct partition *p, struct replica *r)
 void partition_end(struct partition *p)
 {
     p->is_ended = true;
+    extensions_follow_role(p);
     appends_fail_waiting(p, STATUS_CLOSED);
     partition_wake(p);
 }
@@ -79,6 +83,7 @@ void partition_end(struct partition *p)
 void partition_configure(struct partition *p, const struct topic_config *config)
 {
     p->spec.config = *config;
+    if (is_staging_topic(p->spec.id.topic_id)) staging_topic_force_config(&p->spec.config);
     if (p->replica != NULL) replica_set_options(p->replica, partition_log_options(config));
 }
 
@@ -178,15 +183,15 @@ bool partition_is_about_to_serve(const struct partition *p)
 
 /* ---- the state machine: what raft tells ---- */
 
-static void apply_to_content(struct partition *p, const struct entry *e,
-                             const struct record_batch *b)
+static void apply_records(struct partition *p, const struct entry *e, const struct record_batch *b)
 {
-    enum status s = p->content_type->apply(p->content, b);
+    enum status s = p->content_type != NULL ? p->content_type->apply(p->content, b) : STATUS_OK;
+    if (s == STATUS_OK) s = extensions_apply_batch(p, b);
     if (s != STATUS_OK)
-        env_fatal(
-            p->shard->env,
-            "cannot apply records of an internal topic topic=%s partition=%d index=%llu error=\"%s\"",
-            p->spec.topic, p->spec.id.partition, (unsigned long long)e->index, status_text(s));
+        env_fatal(p->shard->env,
+                  "cannot apply records topic=%s partition=%d index=%llu error=\"%s\"",
+                  p->spec.topic, p->spec.id.partition, (unsigned long long)e->index,
+                  status_text(s));
 }
 
 struct producer_batch producer_batch_of(const struct record_batch *b)
@@ -237,7 +242,7 @@ static void apply_batch(struct partition *p, const struct entry *e)
         if (pb.kind == PRODUCER_MARKER) index_if_aborted(p, e, &b);
         producers_commit(p->producers, &pb);
     }
-    if (p->content_type != NULL) apply_to_content(p, e, &b);
+    apply_records(p, e, &b);
     ASSERT(entry_offset_end(e) > p->high_watermark); /* P2 */
     p->high_watermark = entry_offset_end(e);
 }
@@ -251,6 +256,7 @@ static enum status apply_log_start(struct partition *p, const struct entry *e,
     if ((uint64_t)start.offset > p->log_start_offset) p->log_start_offset = (uint64_t)start.offset;
     producers_forget_below(p->producers, (uint64_t)start.producers_offset);
     aborted_index_forget_below(p->aborted, p->log_start_offset);
+    extensions_apply_log_start(p);
     return STATUS_OK;
 }
 
@@ -302,6 +308,9 @@ static void on_apply(void *machine, const struct entry *e)
     case ENTRY_LOG_START: apply_internal(p, e, apply_log_start); return;
     case ENTRY_LEVEL: apply_internal(p, e, apply_level); return;
     case ENTRY_ABORTED: apply_internal(p, e, apply_aborted); return;
+    case ENTRY_SHARE:
+    case ENTRY_FORWARD:
+    case ENTRY_TIMERS: apply_internal(p, e, extensions_apply_entry); return;
     case ENTRY_CLOSING:
         p->is_closing_committed = true;
         p->shard->on_state(p->shard->owner, p);
@@ -325,6 +334,7 @@ static void on_applied(void *machine, uint64_t index)
     }
     producers_enforce_budget(p->shard);
     aborted_propose_if_due(p);
+    extensions_applied(p);
     appends_drain(p);
     partition_wake(p);
 }
@@ -338,6 +348,7 @@ static void on_role_changed(void *machine, enum replica_role role, uint32_t term
     p->term = term;
     p->is_serving = false;
     p->elected_ms = env_now_ms(p->shard->env);
+    extensions_follow_role(p);
     if (role != REPLICA_LEADER) {
         if (was_leader) producers_drop_pending(p->producers);
         appends_fail_waiting(p, STATUS_NOT_LEADER);
@@ -355,6 +366,7 @@ static void on_serving(void *machine, uint32_t term)
     p->serves_since_ms = env_now_ms(p->shard->env);
     p->serves_from = p->high_watermark;
     env_timer_stop(p->shard->env, &p->ready_timer);
+    extensions_follow_role(p);
     appends_drain(p);
     p->shard->on_leadership(p->shard->owner, p);
     partition_wake(p);
@@ -368,6 +380,7 @@ static void on_stopped(void *machine, enum status why, const char *text)
                 p->spec.topic, p->spec.id.partition, p->stopped_why);
     p->role = REPLICA_FOLLOWER;
     p->is_serving = false;
+    extensions_follow_role(p);
     producers_drop_pending(p->producers);
     appends_fail_waiting(p, why == STATUS_DISK_FULL ? STATUS_DISK_FULL : STATUS_NOT_LEADER);
     p->shard->on_state(p->shard->owner, p);
@@ -380,6 +393,7 @@ static void on_closed(void *machine)
 {
     struct partition *p = machine;
     p->replica = NULL;
+    extensions_follow_role(p);
 }
 
 static void on_sync_changed(void *machine)

@@ -18,12 +18,17 @@
 #include "broker/partition/txn_verifier.h"
 #include "common/config/topic.h"
 #include "common/raft/host.h"
+#include "proto/forward_wait.h"
 #include "proto/record_batch.h"
 
 struct partition;
 struct append_validation;
 struct verification_queue;
 struct aborted_search;
+struct extension_type;
+
+/* See partition_extension.h. The order is that of their entry types and state-file sections. */
+enum extension_kind { EXTENSION_SHARE, EXTENSION_FORWARD, EXTENSION_STAGING, EXTENSION_KINDS };
 
 /* An internal entry that was read from a partition's log. */
 struct cached_entry {
@@ -63,6 +68,11 @@ struct partition_shard {
     /* private to partition_aborted.c */
     struct cached_entry aborted_cache[CACHED_ENTRIES_MAX];
     size_t aborted_cache_next;
+    /* private to partition_extension.c */
+    struct {
+        const struct extension_type *type;
+        void *owner;
+    } extensions[EXTENSION_KINDS];
 };
 
 struct partition_spec {
@@ -109,6 +119,8 @@ uint64_t partition_high_watermark(const struct partition *p);
 const struct producers *partition_producers(const struct partition *p);
 /* How long the oldest open transaction has been open on this replica; 0 if there is none. */
 uint64_t partition_oldest_transaction_ms(const struct partition *p);
+/* Why this leader cannot forward records to another topic. */
+enum forward_wait partition_forward_wait(const struct partition *p);
 
 /* ---- does it still lead? ---- */
 

@@ -251,6 +251,19 @@ enum status append_propose(struct partition *p, struct partition_append *a)
     return STATUS_OK;
 }
 
+/* Another broker has acknowledged these records already, so no limit of size or time applies. */
+static enum status append_forwarded(struct partition *p, struct partition_append *a)
+{
+    if (a->needs_validation) {
+        a->reason = "Producer ids from 2^62 on are reserved for brokers.";
+        return STATUS_INVALID;
+    }
+    if (insync_is_too_small(p)) return STATUS_UNREACHABLE;
+    enum status s;
+    if (joined_known(p, a, &s)) return STATUS_OK;
+    return s != STATUS_OK ? s : append_propose(p, a);
+}
+
 /* NOT_READY, BUSY: it stays at the head of the line. */
 static enum status append_one(struct partition *p, struct partition_append *a)
 {
@@ -258,11 +271,13 @@ static enum status append_one(struct partition *p, struct partition_append *a)
     if (record_batch_is_marker(&a->view) && (s == STATUS_OK || s == STATUS_DISK_FULL))
         return marker_append(p, a); /* it lets retention and compaction make room */
     if (s != STATUS_OK) return s;
+    if (producer_id_is_forwarder(a->view.producer_id)) return append_forwarded(p, a);
     if (a->view.bytes.n > (uint64_t)p->spec.config.max_message_bytes) return STATUS_TOO_BIG;
     if (a->is_acks_all && insync_is_too_small(p)) return STATUS_UNREACHABLE;
     s = append_validate(a);
     if (s != STATUS_OK) return s;
     if (joined_known(p, a, &s)) return STATUS_OK;
+    if (s == STATUS_OK) s = extensions_admit(p, a);
     return s != STATUS_OK ? s : append_propose(p, a);
 }
 

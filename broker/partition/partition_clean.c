@@ -98,19 +98,30 @@ static void on_retained(struct partition_trim *t, enum status result)
     t->partition->is_retaining = false;
 }
 
+/* Where the leader wants the log to start. */
+static uint64_t wanted_log_start(const struct partition *p, const struct rlog *log, int64_t wall_ms)
+{
+    uint64_t limit = partition_last_stable_offset(p), needed = extensions_first_needed_offset(p);
+    if (needed < limit) limit = needed;
+    if (extensions_replace_retention(p)) return limit;
+    if (!p->spec.config.is_deleted) return p->log_start_offset;
+    size_t n;
+    struct rlog_segment_facts *segments = rlog_all_segments(log, &n);
+    uint64_t start =
+        retention_log_start(segments, n, &p->spec.config, p->log_start_offset, limit, wall_ms);
+    free(segments);
+    return start;
+}
+
 void partition_retain(struct partition *p, int64_t wall_ms)
 {
     struct rlog *log = log_of(p);
     if (log == NULL) return;
     roll_if_emptied(p, log);
     drop_deleted_segments(p, log);
-    schedule_purge(p, log, wall_ms);
-    if (!p->is_serving || p->is_retaining || !p->spec.config.is_deleted) return;
-    size_t n;
-    struct rlog_segment_facts *segments = rlog_all_segments(log, &n);
-    uint64_t start = retention_log_start(segments, n, &p->spec.config, p->log_start_offset,
-                                         partition_last_stable_offset(p), wall_ms);
-    free(segments);
+    if (!extensions_replace_retention(p)) schedule_purge(p, log, wall_ms);
+    if (!p->is_serving || p->is_retaining) return;
+    uint64_t start = wanted_log_start(p, log, wall_ms);
     if (start <= p->log_start_offset) return;
     TRACE_INFO(p->shard->env->trace,
                "retention advanced the log start offset partition=%s-%d offset=%llu previous=%llu",

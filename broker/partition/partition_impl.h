@@ -3,7 +3,7 @@
 #define FLOTILLA_BROKER_PARTITION_PARTITION_IMPL_H
 
 #include "broker/partition/aborted.h"
-#include "broker/partition/partition.h"
+#include "broker/partition/partition_extension.h"
 #include "broker/partition/retention.h"
 #include "common/base/feature_level.h"
 #include "proto/internal_batch.h"
@@ -35,6 +35,9 @@ struct partition {
     int32_t level;                           /* of the last ENTRY_LEVEL that was applied, else 1 */
     const struct content_type *content_type; /* NULL: it has no content */
     void *content;
+    void *extensions[EXTENSION_KINDS]; /* NULL where it has none */
+    uint8_t extensions_leading;        /* a bit per kind, between `lead` and `resign` */
+    enum forward_wait forward_wait;
     uint64_t high_watermark;
     uint64_t log_start_offset;
     uint64_t log_start_checkpointed;
@@ -70,8 +73,6 @@ uint64_t partition_last_stable_offset(const struct partition *p);
 /* What a batch means for the producer table; offset and index are left to the caller. */
 struct producer_batch producer_batch_of(const struct record_batch *b);
 void partition_wake(struct partition *p);
-void partition_hold(struct partition *p);
-void partition_release(struct partition *p);
 /* partition_append.c */
 void appends_drain(struct partition *p);
 void appends_fail_waiting(struct partition *p, enum status why);
@@ -97,6 +98,21 @@ enum status internal_propose(struct partition *p, struct internal_proposal *ip,
 /* With OK, the next entry may need feature level 2. UNSUPPORTED_VERSION: the cluster is below it. */
 enum status internal_require_level_2(struct partition *p);
 int32_t shard_feature_level(const struct partition_shard *shard);
+/* partition_extension.c. Most of these call the function of that name in every extension. */
+void extensions_open(struct partition *p);
+void extensions_close(struct partition *p);
+/* Calls `lead` or `resign` if the partition has begun or ceased to serve. */
+void extensions_follow_role(struct partition *p);
+void extensions_applied(struct partition *p);
+enum status extensions_admit(struct partition *p, struct partition_append *a);
+enum status extensions_apply_entry(struct partition *p, const struct entry *e,
+                                   const struct internal_batch *b);
+enum status extensions_apply_batch(struct partition *p, const struct record_batch *b);
+void extensions_apply_log_start(struct partition *p);
+uint64_t extensions_first_needed_offset(const struct partition *p);
+bool extensions_replace_retention(const struct partition *p);
+struct buf *extension_save(const struct partition *p, enum extension_kind kind);
+enum status extension_load(struct partition *p, enum extension_kind kind, struct slice bytes);
 /* partition_aborted.c */
 void aborted_propose_if_due(struct partition *p);
 void aborted_cache_forget(const struct partition *p);

@@ -43,6 +43,8 @@ static bool is_replicated(const struct partition *p, const struct partition_appe
     size_t required = replicas_required(p, &facts), holders = 0;
     if (required == 0) return true;
     uint64_t offset_end = a->base_offset + (uint64_t)a->view.count;
+    /* A forwarder's repeat can be longer than the batch that it overlaps. */
+    if (offset_end > p->high_watermark) offset_end = p->high_watermark;
     for (size_t i = 0; i < facts.members_n; i++)
         holders += facts.members[i].role == MEMBER_VOTER &&
                    partition_is_held_at(p, facts.members[i].replica_id, offset_end);

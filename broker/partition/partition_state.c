@@ -29,28 +29,11 @@ enum {
     STATE_VERSION_LEVEL_1 = 2,
     STATE_VERSION_SECTIONS = 3,
     FLAG_CLOSING = 1,
-    STATE_BYTES_MAX = 64 << 20,
+    STATE_BYTES_MAX = 256 << 20,
 };
 
-static struct buf *save_aborted(const struct partition *p)
-{
-    return aborted_index_save(p->aborted);
-}
-
-static enum status load_aborted(struct partition *p, struct slice bytes)
-{
-    return aborted_index_load(p->aborted, bytes);
-}
-
-/* Replicated state that needs feature level 2. A section's tag is its position in this table, so new
- * sections go at the end. `load` replaces the state, and gets no bytes if the file lacks the section. */
-static const struct state_section {
-    struct buf *(*save)(const struct partition *p);
-    enum status (*load)(struct partition *p, struct slice bytes);
-} sections[] = {
-    { save_aborted, load_aborted },
-};
-enum { SECTIONS_N = sizeof sections / sizeof *sections };
+/* The tags of the sections. Each kind of extension has one, which is left out if it is empty. */
+enum { SECTION_ABORTED, SECTION_EXTENSIONS, SECTIONS_N = SECTION_EXTENSIONS + EXTENSION_KINDS };
 
 struct state_job {
     struct env_job job;
@@ -99,11 +82,18 @@ static void put_part(struct writer *w, struct buf *take_part)
 
 static void put_sections(struct writer *w, const struct partition *p)
 {
+    struct buf *sections[SECTIONS_N] = { [SECTION_ABORTED] = aborted_index_save(p->aborted) };
+    uint16_t count = 1;
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++) {
+        sections[SECTION_EXTENSIONS + kind] = extension_save(p, (enum extension_kind)kind);
+        count += sections[SECTION_EXTENSIONS + kind] != NULL;
+    }
     write_int32(w, p->level);
-    write_uint16(w, SECTIONS_N);
+    write_uint16(w, count);
     for (size_t tag = 0; tag < SECTIONS_N; tag++) {
+        if (sections[tag] == NULL) continue;
         write_uint16(w, (uint16_t)tag);
-        put_part(w, sections[tag].save(p));
+        put_part(w, sections[tag]);
     }
 }
 
@@ -282,17 +272,30 @@ static void state_begin_empty(struct partition *p)
     p->producers = producers_new(PRODUCER_EXPIRATION_MS);
     producers_join(p->producers, &p->shard->producers, p);
     if (p->content_type != NULL) content_replace(p, p->content_type->begin());
-    for (size_t tag = 0; tag < SECTIONS_N; tag++) (void)sections[tag].load(p, SLICE_NULL);
+    (void)aborted_index_load(p->aborted, SLICE_NULL);
+    extensions_close(p);
+    extensions_open(p);
     p->level = FEATURE_LEVEL_1;
     p->high_watermark = p->log_start_offset = p->log_start_checkpointed = 0;
     p->is_closing_committed = false;
 }
 
+static enum status load_sections(struct partition *p, const struct slice *sections)
+{
+    enum status s = aborted_index_load(p->aborted, sections[SECTION_ABORTED]);
+    extensions_close(p);
+    extensions_open(p);
+    for (size_t kind = 0; kind < EXTENSION_KINDS && s == STATUS_OK; kind++) {
+        struct slice bytes = sections[SECTION_EXTENSIONS + kind];
+        if (bytes.n > 0) s = extension_load(p, (enum extension_kind)kind, bytes);
+    }
+    return s;
+}
+
 static enum status state_take(struct partition *p, struct state_job *j)
 {
     enum status s = producers_load(p->producers, j->producers);
-    for (size_t tag = 0; tag < SECTIONS_N && s == STATUS_OK; tag++)
-        s = sections[tag].load(p, j->sections[tag]);
+    if (s == STATUS_OK) s = load_sections(p, j->sections);
     if (s != STATUS_OK) {
         state_begin_empty(p); /* half of a state would contradict the high watermark */
         return s;

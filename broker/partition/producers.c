@@ -53,6 +53,8 @@ struct producers {
     size_t committed_n; /* in by_use */
     struct list open;   /* those with an open transaction, by its first offset */
     size_t open_n;
+    struct list forwarders; /* longest unused first */
+    size_t forwarders_n;
     bool has_transactions; /* now or earlier */
     int64_t expiration_ms;
     int64_t newest_ms;          /* the log's time: largest batch time applied */
@@ -71,6 +73,7 @@ struct producers *producers_new(int64_t expiration_ms)
     p->expiration_ms = expiration_ms;
     list_init(&p->by_use);
     list_init(&p->open);
+    list_init(&p->forwarders);
     return p;
 }
 
@@ -92,10 +95,19 @@ static bool has_open_txn(const struct producer *r)
     return r->txn_first_offset >= 0;
 }
 
+static bool is_forwarder(const struct producer *r)
+{
+    return producer_id_is_forwarder(r->id) && !has_open_txn(r);
+}
+
 static void unlink_used(struct producers *p, struct producer *r)
 {
     if (!is_committed(r)) return;
     list_remove(&r->used);
+    if (is_forwarder(r)) {
+        p->forwarders_n--;
+        return;
+    }
     if (has_open_txn(r))
         p->open_n--;
     else
@@ -107,6 +119,11 @@ static void unlink_used(struct producers *p, struct producer *r)
 
 static void link_used(struct producers *p, struct producer *r)
 {
+    if (is_forwarder(r)) {
+        list_push_back(&p->forwarders, &r->used);
+        p->forwarders_n++;
+        return;
+    }
     list_push_back(has_open_txn(r) ? &p->open : &p->by_use, &r->used);
     if (has_open_txn(r))
         p->open_n++;
@@ -240,12 +257,48 @@ static bool find_repeat(const struct producer *r, const struct producer_batch *b
     return false;
 }
 
+static uint64_t forwarded_number(int16_t epoch, int32_t sequence)
+{
+    return ((uint64_t)(uint16_t)epoch << FORWARDER_SEQUENCE_BITS) + (uint32_t)sequence;
+}
+
+static uint64_t forwarded_end(int16_t epoch, const struct sequence_range *range)
+{
+    uint32_t count = (((uint32_t)range->last - (uint32_t)range->first) & INT32_MAX) + 1;
+    return forwarded_number(epoch, range->first) + count;
+}
+
+uint64_t producers_forwarded_end(const struct producers *p, int64_t producer_id)
+{
+    const struct producer *r = producer_find(p, producer_id);
+    return r != NULL && r->kept_n > 0 ? forwarded_end(r->epoch, &r->kept[r->kept_n - 1]) : 0;
+}
+
+/* A new leader may cut the same records into other batches, so any overlap counts as a repeat. The
+ * sender then learns from producers_forwarded_end where to continue. */
+static enum producers_verdict check_forwarded(const struct producer *r,
+                                              const struct producer_batch *b, uint64_t *offset,
+                                              uint64_t *index)
+{
+    uint64_t first = forwarded_number(b->epoch, b->sequence_first);
+    if (r == NULL) return PRODUCERS_APPEND;
+    *offset = r->last_offset;
+    if (first < producers_forwarded_end(r->table, r->id)) return PRODUCERS_REPEAT;
+    if (list_is_empty(&r->pending)) return PRODUCERS_APPEND;
+    const struct pending *last = LIST_ENTRY(r->pending.prev, struct pending, node);
+    *offset = last->range.offset;
+    *index = last->range.index;
+    return first < forwarded_end(last->epoch, &last->range) ? PRODUCERS_IN_FLIGHT
+                                                            : PRODUCERS_APPEND;
+}
+
 enum producers_verdict producers_check(struct producers *p, const struct producer_batch *b,
                                        uint64_t *offset, uint64_t *index)
 {
     ASSERT(b->producer_id >= 0);
     ASSERT(b->count >= 1);
     const struct producer *r = producer_find(p, b->producer_id);
+    if (producer_id_is_forwarder(b->producer_id)) return check_forwarded(r, b, offset, index);
     if (r == NULL) return b->sequence_first <= 0 ? PRODUCERS_APPEND : PRODUCERS_MIDDLE;
     enum producers_verdict verdict;
     struct position at = position_of(r);
@@ -331,6 +384,8 @@ static void committed_forget(struct producers *p, struct producer *r)
 /* By the log's time and by number, both the same on every replica. */
 static void forget_old(struct producers *p)
 {
+    if (p->forwarders_n > FORWARDERS_MAX)
+        committed_forget(p, LIST_ENTRY(p->forwarders.next, struct producer, used));
     while (!list_is_empty(&p->by_use)) {
         struct producer *r = LIST_ENTRY(p->by_use.next, struct producer, used);
         bool expired =
@@ -428,8 +483,8 @@ size_t producers_open_count(const struct producers *p)
 void producers_each(const struct producers *p,
                     void (*each)(void *arg, const struct producer_state *state), void *arg)
 {
-    const struct list *lists[] = { &p->by_use, &p->open };
-    for (size_t i = 0; i < 2; i++) {
+    const struct list *lists[] = { &p->by_use, &p->open, &p->forwarders };
+    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
         LIST_FOR_EACH(node, lists[i])
         {
             struct producer_state state = state_of(LIST_ENTRY(node, struct producer, used));
@@ -498,10 +553,12 @@ struct buf *producers_save(const struct producers *p)
     write_uint32(&w, SNAPSHOT_MAGIC);
     write_uint16(&w, version);
     write_int64(&w, p->newest_ms);
-    write_uint32(&w, (uint32_t)(p->committed_n + p->open_n));
+    write_uint32(&w, (uint32_t)(p->committed_n + p->open_n + p->forwarders_n));
     LIST_FOR_EACH(node, &p->by_use)
     write_producer(&w, LIST_ENTRY(node, struct producer, used), version);
     LIST_FOR_EACH(node, &p->open)
+    write_producer(&w, LIST_ENTRY(node, struct producer, used), version);
+    LIST_FOR_EACH(node, &p->forwarders)
     write_producer(&w, LIST_ENTRY(node, struct producer, used), version);
     struct buf *body = writer_finish_buf(&w);
     ASSERT(body != NULL);

@@ -14,6 +14,9 @@
  * The table also tracks transactions. A producer with an open transaction is never forgotten, and a
  * marker with a higher epoch restarts the producer's sequence at 0.
  *
+ * A forwarder (broker/forwarding/forwarder.h) is a producer with an id from 2^62 on. Its epoch and
+ * sequence together are one rising number, which may have gaps, and it does not expire.
+ *
  * The tables of one broker share a struct producer_pool, which orders their entries by last use so
  * that partition_producers.c can bound them together.
  * owner  struct partition; loop thread; pure: no effects */
@@ -35,8 +38,19 @@ enum {
     PRODUCER_EXPIRATION_MS = 24 * 3600 * 1000, /* Kafka's producer.id.expiration.ms */
     PRODUCERS_NEVER_SELECTED = 64, /* the most recent of each table, by producer_pool_select */
     OPEN_TRANSACTIONS_MAX = 50000, /* per partition; a further one gets a retriable error */
-    PRODUCER_BYTES = 336,          /* of one entry, with its share of the allocator and the table */
+    FORWARDERS_MAX = 65536, /* per partition, more than a cluster has sources; the idlest goes */
+    PRODUCER_BYTES = 336,   /* of one entry, with its share of the allocator and the table */
 };
+
+#define FORWARDER_ID_MIN (INT64_C(1) << 62)
+
+static inline bool producer_id_is_forwarder(int64_t producer_id)
+{
+    return producer_id >= FORWARDER_ID_MIN;
+}
+
+/* The bits of a forwarder's number that are its sequence. The epoch has the others. */
+enum { FORWARDER_SEQUENCE_BITS = 31 };
 
 struct producers;
 
@@ -90,6 +104,8 @@ int64_t producers_repeat_timestamp_ms(struct producers *p, const struct producer
 void producers_pend(struct producers *p, const struct producer_batch *b);
 /* It is committed and applied; also those that were never pending here. */
 void producers_commit(struct producers *p, const struct producer_batch *b);
+/* The number that follows a forwarder's last committed record; 0 if there is none. */
+uint64_t producers_forwarded_end(const struct producers *p, int64_t producer_id);
 /* Leadership ended: what is not committed is unknown. */
 void producers_drop_pending(struct producers *p);
 

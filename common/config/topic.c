@@ -10,6 +10,7 @@
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
 #include "common/base/limits.h"
+#include "common/config/staging_topic.h"
 
 /* ---- the table ---- */
 
@@ -78,6 +79,16 @@ static void get_ratio(const struct topic_config *c, struct topic_value *out)
     snprintf(out->text, sizeof out->text, "%g", c->min_cleanable_dirty_ratio);
 }
 
+static void set_dead_letters(struct topic_config *c, const char *value)
+{
+    c->is_dead_letter_topic = strcmp(value, "true") == 0;
+}
+
+static void get_dead_letters(const struct topic_config *c, struct topic_value *out)
+{
+    snprintf(out->text, sizeof out->text, "%s", c->is_dead_letter_topic ? "true" : "false");
+}
+
 #define FIELD(name) .position = offsetof(struct topic_config, name)
 #define FOREVER "9223372036854775807"
 #define NO_TIERS "Flotilla has no tiered storage."
@@ -109,8 +120,9 @@ static const struct row rows[] = {
     { { "delete.retention.ms", TOPIC_OPTION_LONG, "86400000", "log.cleaner.delete.retention.ms", TOPIC_OPTION_HONOURED,
         "How long a compacted topic keeps a tombstone after compaction first processes it.", 0, INT64_MAX },
       FIELD(delete_retention_ms) },
-    { .option = { "errors.deadletterqueue.group.enable", TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_NO_EFFECT,
-        .help = "Flotilla has no share groups, so none writes dead letters to the topic." } },
+    { { "errors.deadletterqueue.group.enable", TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
+        .help = "Whether share groups may write dead letters to the topic." },
+      .set = set_dead_letters, .get = get_dead_letters },
     { .option = { "file.delete.delay.ms", TOPIC_OPTION_LONG, "60000", "log.segment.delete.delay.ms", TOPIC_OPTION_NO_EFFECT,
         "An expired segment is deleted as soon as no read uses it.", 0, INT64_MAX } },
     { .option = { "flush.messages", TOPIC_OPTION_LONG, FOREVER, "log.flush.interval.messages", TOPIC_OPTION_NO_EFFECT,
@@ -192,10 +204,23 @@ static const struct row rows[] = {
     { .option = { "unclean.leader.election.enable", TOPIC_OPTION_BOOLEAN, "false", "unclean.leader.election.enable", TOPIC_OPTION_FALSE_ONLY,
         .help = "Raft never elects a replica that lacks acknowledged records. If a majority of replicas "
                 "is permanently lost, run `flotilla partition recover`." } },
+    /* Only staging topics have the rest. */
+    { .option = { STAGING_CHECK_AFTER_MS, TOPIC_OPTION_LONG, "30000", NULL, TOPIC_OPTION_HONOURED,
+        "Time from the append of a half message to its first check request.", 1, STAGING_TIME_MAX_MS } },
+    { .option = { STAGING_CHECK_INTERVAL_MAX_MS, TOPIC_OPTION_LONG, "120000", NULL, TOPIC_OPTION_HONOURED,
+        "The time between check requests doubles from 5 seconds up to this value.", 1, STAGING_TIME_MAX_MS } },
+    { .option = { STAGING_CHECK_MAX, TOPIC_OPTION_INT, "15", NULL, TOPIC_OPTION_HONOURED,
+        "Check requests after which an undecided half message expires.", 0, 10000 } },
+    { .option = { STAGING_CHECK_TOPIC, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
+        .help = "Topic that receives check requests. Without one, Produce rejects half messages." } },
+    { .option = { STAGING_DELAY_MAX_MS, TOPIC_OPTION_LONG, "3456000000", NULL, TOPIC_OPTION_HONOURED,
+        "Longest delay. Produce rejects a longer one with INVALID_RECORD.", 0, STAGING_TIME_MAX_MS } },
+    { .option = { STAGING_DELIVER_TO, TOPIC_OPTION_STRING, "", NULL, TOPIC_OPTION_HONOURED,
+        .help = "Makes a new topic a staging topic that delivers to this one. It cannot be changed." } },
 };
 /* clang-format on */
 
-enum { ROWS = sizeof rows / sizeof *rows };
+enum { ROWS = sizeof rows / sizeof *rows, STAGING_ROWS = 6 };
 
 static const struct row *row_of(const struct topic_option *option)
 {
@@ -208,9 +233,16 @@ static bool is_replica_list(const struct topic_option *option)
     return option->type == TOPIC_OPTION_LIST && row_of(option)->choices == NULL;
 }
 
+/* Nor are these: see struct staging_config. */
+static bool is_staging_option(const struct topic_option *option)
+{
+    return row_of(option) >= rows + ROWS - STAGING_ROWS;
+}
+
 static bool is_in_config(const struct topic_option *option)
 {
-    return option->support == TOPIC_OPTION_HONOURED && !is_replica_list(option);
+    return option->support == TOPIC_OPTION_HONOURED && !is_replica_list(option) &&
+           !is_staging_option(option);
 }
 
 static bool is_named(const struct topic_option *option, const char *name)
@@ -219,6 +251,11 @@ static bool is_named(const struct topic_option *option, const char *name)
 }
 
 size_t topic_options_count(void)
+{
+    return ROWS - STAGING_ROWS;
+}
+
+size_t topic_options_count_with_staging(void)
 {
     return ROWS;
 }
@@ -315,6 +352,13 @@ static bool parse_choice(const char *const *choices, const struct topic_value *v
     return false;
 }
 
+static bool parse_topic_name(const struct topic_value *v, struct err *expected)
+{
+    if (v->text[0] == '\0' || topic_name_is_valid(slice_of_text(v->text))) return true;
+    err_set(expected, "a topic name");
+    return false;
+}
+
 /* Takes the next item, which may be empty, off a comma-separated list. */
 static bool list_next(struct slice *list, struct slice *item)
 {
@@ -392,7 +436,9 @@ static bool parse_text(const struct topic_option *o, struct topic_value *v, stru
 {
     switch (o->type) {
     case TOPIC_OPTION_BOOLEAN: return parse_boolean(v, expected);
-    case TOPIC_OPTION_STRING: return parse_choice(row_of(o)->choices, v, expected);
+    case TOPIC_OPTION_STRING:
+        if (is_staging_option(o)) return parse_topic_name(v, expected);
+        return parse_choice(row_of(o)->choices, v, expected);
     case TOPIC_OPTION_SHORT:
     case TOPIC_OPTION_INT:
     case TOPIC_OPTION_LONG: return parse_integer(o, v, expected);
@@ -469,7 +515,7 @@ int32_t topic_value_feature_level(const struct topic_option *option, const char 
     struct topic_config c = topic_config_default();
     topic_config_apply(&c, slice_of_text(option->name), slice_of_text(value));
     int64_t insync_max = replication > 0 ? replication / 2 + 1 : LIMIT_REPLICATION;
-    bool is_new = c.compression != TOPIC_COMPRESSION_PRODUCER ||
+    bool is_new = is_staging_option(option) || c.compression != TOPIC_COMPRESSION_PRODUCER ||
                   c.max_message_bytes > (int64_t)LIMIT_BATCH_BYTES_LEVEL_1 ||
                   c.max_decompressed_bytes != DECOMPRESSED_BYTES_UNLIMITED ||
                   c.min_insync_replicas > insync_max ||

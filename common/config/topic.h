@@ -43,6 +43,7 @@ struct topic_config {
     enum topic_compression compression;
     bool is_log_append_time;       /* message.timestamp.type */
     bool is_deleted, is_compacted; /* cleanup.policy */
+    bool is_dead_letter_topic;     /* errors.deadletterqueue.group.enable */
 };
 
 /* The numbers are those of DescribeConfigs. */
@@ -72,8 +73,11 @@ struct topic_option {
     int64_t min, max; /* of INT and LONG */
 };
 
+/* Kafka's settings, which every topic has. */
 size_t topic_options_count(void);
-/* In ascending order of name. */
+/* The same, and those of staging topics (staging_topic.h). */
+size_t topic_options_count_with_staging(void);
+/* Kafka's settings in ascending order of name, then those of staging topics. */
 const struct topic_option *topic_option(size_t i);
 /* NULL if there is no such setting. */
 const struct topic_option *topic_option_find(struct slice name);

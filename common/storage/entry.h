@@ -17,6 +17,9 @@ enum entry_type {
     ENTRY_CLOSING = 6,       /* the topic is deleted; only barriers may follow */
     ENTRY_LEVEL = 7,         /* later entries may use the formats of this feature level */
     ENTRY_ABORTED = 8,       /* a part of the aborted-transaction index */
+    ENTRY_SHARE = 9,         /* the delivery state of share groups */
+    ENTRY_FORWARD = 10,      /* opens or closes an intent to forward records */
+    ENTRY_TIMERS = 11,       /* the timers of a staging partition */
 };
 
 struct entry {

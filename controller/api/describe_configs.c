@@ -1,6 +1,7 @@
 /* DescribeConfigs for topics, from what the controllers store. Only a broker can report the defaults
  * in its own configuration file. */
 #include "proto/gen/describe_configs.h"
+#include "common/config/staging_topic.h"
 #include "controller/api/admin.h"
 #include "controller/api/handlers.h"
 #include "controller/api/topic_checks.h"
@@ -85,12 +86,12 @@ static void describe_topic(struct describe *x, const struct describe_configs_res
                             &rows) != STATUS_OK ||
         topic_settings_load(&settings, c, &rows).code != 0 ||
         !describe_configs_config_array_init(&r->configs, c->arena,
-                                            (uint32_t)topic_options_count())) {
+                                            (uint32_t)topic_options_count_of(topic.topic_id))) {
         fail(r, admin_out_of_memory());
         return;
     }
     r->configs.n = 0;
-    for (size_t i = 0; i < topic_options_count(); i++)
+    for (size_t i = 0; i < topic_options_count_of(topic.topic_id); i++)
         if (is_asked(asked, topic_option(i)->name)) show(x, r, topic_option(i), &settings);
 }
 

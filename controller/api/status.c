@@ -292,8 +292,10 @@ static bool add_partition(struct status_answer *x, const struct seen *seen,
         to->leader_term = group->leader.term;
         struct replica_report report;
         if (sessions_report(x->controller->sessions, group->leader.node_id, p->raft_group,
-                            group->leader.replica_id, &report))
+                            group->leader.replica_id, &report)) {
             to->overdue_transaction_minutes = report.overdue_transaction_minutes;
+            to->forward_wait = report.forward_wait;
+        }
     }
     add_verdict(x, p, to);
     if (!cluster_status_replica_array_init(&to->replicas, x->arena, (uint32_t)p->n)) return false;

@@ -21,8 +21,8 @@ struct admin_outcome topic_settings_load(struct topic_settings *s, struct admin_
     struct config_rows cluster_rows;
     *s = (struct topic_settings){
         .call = c,
-        .topic = arena_array(c->arena, topic_options_count(), sizeof *s->topic),
-        .cluster = arena_array(c->arena, topic_options_count(), sizeof *s->cluster),
+        .topic = arena_array(c->arena, topic_options_count_with_staging(), sizeof *s->topic),
+        .cluster = arena_array(c->arena, topic_options_count_with_staging(), sizeof *s->cluster),
     };
     if (s->topic == NULL || s->cluster == NULL ||
         query_cluster_configs(metadata_group_store(c->controller->metadata), c->arena,

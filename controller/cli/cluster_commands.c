@@ -7,6 +7,7 @@
 #include "controller/cli/await.h"
 #include "controller/cli/backup_command.h"
 #include "controller/cli/cli.h"
+#include "controller/cli/forward_status.h"
 #include "controller/cli/inspect_commands.h"
 #include "controller/cli/operation_commands.h"
 #include "controller/cli/operation_view.h"
@@ -62,6 +63,7 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
                      status_partition_columns);
     status_explain(s, NULL, EXPLAINED_MAX, cli->opts->out_width, &text);
     transaction_status_add(s, &text);
+    forward_status_add(s, &text);
     return config_text_take(&text);
 }
 

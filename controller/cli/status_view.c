@@ -9,6 +9,7 @@
 #include "common/base/limits.h"
 #include "controller/cli/operation_view.h"
 #include "controller/cli/security_view.h"
+#include "proto/forward_wait.h"
 
 static void put(json_t *object, const char *key, json_t *take_value)
 {
@@ -257,6 +258,9 @@ static json_t *partition_tree(const struct cluster_status_partition *p)
     put(o, "move", move_tree(p->move));
     put(o, "overdue_transaction_minutes",
         show_id(p->overdue_transaction_minutes > 0 ? (int64_t)p->overdue_transaction_minutes : -1));
+    put(o, "forward_wait",
+        p->forward_wait != FORWARD_WAIT_NONE ? json_string(forward_wait_name(p->forward_wait))
+                                             : json_null());
     put(o, "replicas", replicas);
     return o;
 }

@@ -23,6 +23,7 @@ struct report {
     bool is_leader;
     uint64_t offset_end, size_bytes, transferred_bytes;
     uint32_t overdue_transaction_minutes;
+    int8_t forward_wait;
     char *problem;
     bool is_mentioned; /* in the full heartbeat that is being taken */
     UT_hash_handle hh;
@@ -348,6 +349,7 @@ static bool take_replica(struct sessions *s, struct session *x,
     r->size_bytes = q->size_bytes;
     r->transferred_bytes = q->transferred_bytes;
     r->overdue_transaction_minutes = q->overdue_transaction_minutes;
+    r->forward_wait = q->forward_wait;
     r->is_mentioned = true;
     take_group(x, q, r);
     note_leader(s, x, r);
@@ -489,6 +491,7 @@ bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_gr
                                     .size_bytes = r->size_bytes,
                                     .transferred_bytes = r->transferred_bytes,
                                     .overdue_transaction_minutes = r->overdue_transaction_minutes,
+                                    .forward_wait = r->forward_wait,
                                     .problem = r->problem };
     return true;
 }

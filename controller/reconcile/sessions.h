@@ -73,6 +73,7 @@ struct replica_report {
     uint64_t offset_end, last_index, size_bytes;
     uint64_t transferred_bytes; /* of a snapshot that it is receiving */
     uint32_t overdue_transaction_minutes;
+    int8_t forward_wait; /* enum forward_wait */
     const char *problem;
 };
 bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_group,

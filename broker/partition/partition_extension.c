@@ -1,0 +1,205 @@
+#include "broker/partition/partition_extension.h"
+
+#include "broker/partition/partition_impl.h"
+#include "common/base/assert.h"
+
+static_assert((int)ENTRY_SHARE == (int)INTERNAL_SHARE, "one numbering on disk");
+static_assert((int)ENTRY_SHARE + EXTENSION_FORWARD == (int)ENTRY_FORWARD, "kinds follow types");
+static_assert((int)ENTRY_SHARE + EXTENSION_STAGING == (int)ENTRY_TIMERS, "kinds follow types");
+
+static const struct extension_type *type_of(const struct partition *p, size_t kind)
+{
+    return p->shard->extensions[kind].type;
+}
+
+static bool is_leading(const struct partition *p, size_t kind)
+{
+    return (p->extensions_leading >> kind & 1u) != 0;
+}
+
+/* ---- lifetime ---- */
+
+void partition_shard_extend(struct partition_shard *shard, enum extension_kind kind,
+                            const struct extension_type *type, void *owner)
+{
+    shard->extensions[kind].type = type;
+    shard->extensions[kind].owner = owner;
+}
+
+void *partition_extension(const struct partition *p, enum extension_kind kind)
+{
+    return p->extensions[kind];
+}
+
+/* NULL if the broker does not have this kind. */
+static void *create_if_missing(struct partition *p, size_t kind)
+{
+    if (p->extensions[kind] == NULL && type_of(p, kind) != NULL)
+        p->extensions[kind] = type_of(p, kind)->create(p->shard->extensions[kind].owner, p);
+    return p->extensions[kind];
+}
+
+void extensions_open(struct partition *p)
+{
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++) {
+        const struct extension_type *type = type_of(p, kind);
+        if (type != NULL && type->is_always_attached != NULL &&
+            type->is_always_attached(p->spec.id.topic_id))
+            create_if_missing(p, kind);
+    }
+}
+
+static void resign_all(struct partition *p)
+{
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++) {
+        if (!is_leading(p, kind)) continue;
+        p->extensions_leading &= (uint8_t)~(1u << kind);
+        type_of(p, kind)->resign(p->extensions[kind]);
+    }
+}
+
+void extensions_close(struct partition *p)
+{
+    resign_all(p);
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++) {
+        if (p->extensions[kind] != NULL) type_of(p, kind)->destroy(p->extensions[kind]);
+        p->extensions[kind] = NULL;
+    }
+}
+
+/* ---- leadership ---- */
+
+static bool may_lead(const struct partition *p)
+{
+    return p->is_serving && !p->is_ended && p->replica != NULL;
+}
+
+static void lead_if_due(struct partition *p, size_t kind)
+{
+    if (p->extensions[kind] == NULL || is_leading(p, kind) || !may_lead(p)) return;
+    p->extensions_leading |= (uint8_t)(1u << kind);
+    type_of(p, kind)->lead(p->extensions[kind]);
+}
+
+void extensions_follow_role(struct partition *p)
+{
+    if (!may_lead(p)) resign_all(p);
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++) lead_if_due(p, kind);
+}
+
+void *partition_extension_attach(struct partition *p, enum extension_kind kind)
+{
+    ASSERT(!p->is_freed);
+    void *state = create_if_missing(p, kind);
+    ASSERT(state != NULL);
+    lead_if_due(p, kind);
+    return state;
+}
+
+void extensions_applied(struct partition *p)
+{
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++) {
+        lead_if_due(p, kind);
+        if (is_leading(p, kind) && type_of(p, kind)->applied != NULL)
+            type_of(p, kind)->applied(p->extensions[kind]);
+    }
+}
+
+enum status extensions_admit(struct partition *p, struct partition_append *a)
+{
+    enum status s = STATUS_OK;
+    for (size_t kind = 0; kind < EXTENSION_KINDS && s == STATUS_OK; kind++) {
+        if (p->extensions[kind] == NULL || type_of(p, kind)->admit == NULL) continue;
+        lead_if_due(p, kind);
+        s = internal_require_level_2(p); /* the state file must have room for what it causes */
+        if (s == STATUS_OK) s = type_of(p, kind)->admit(p->extensions[kind], a, &a->view);
+    }
+    return s;
+}
+
+enum status partition_propose(struct partition *p, enum extension_kind kind, struct slice payload,
+                              struct proposal *proposal)
+{
+    if (!may_lead(p)) return STATUS_NOT_LEADER;
+    enum status s = internal_require_level_2(p);
+    if (s != STATUS_OK) return s;
+    int type = ENTRY_SHARE + (int)kind;
+    struct buf *batch = internal_batch_new(p->shard->account, (enum internal_type)type, payload,
+                                           env_wall_ms(p->shard->env));
+    *proposal = (struct proposal){ .type = (enum entry_type)type,
+                                   .piece = { batch, buf_slice(batch) },
+                                   .cb = proposal->cb };
+    s = replica_propose(p->replica, proposal);
+    buf_unref(batch);
+    return s;
+}
+
+/* ---- the log ---- */
+
+enum status extensions_apply_entry(struct partition *p, const struct entry *e,
+                                   const struct internal_batch *b)
+{
+    size_t kind = (size_t)(e->type - ENTRY_SHARE);
+    void *state = create_if_missing(p, kind);
+    if (state == NULL) return STATUS_UNSUPPORTED_VERSION;
+    return type_of(p, kind)->apply_entry(state, b, e->index);
+}
+
+enum status extensions_apply_batch(struct partition *p, const struct record_batch *b)
+{
+    enum status s = STATUS_OK;
+    for (size_t kind = 0; kind < EXTENSION_KINDS && s == STATUS_OK; kind++)
+        if (p->extensions[kind] != NULL && type_of(p, kind)->apply_batch != NULL)
+            s = type_of(p, kind)->apply_batch(p->extensions[kind], b);
+    return s;
+}
+
+void extensions_apply_log_start(struct partition *p)
+{
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++)
+        if (p->extensions[kind] != NULL && type_of(p, kind)->apply_log_start != NULL)
+            type_of(p, kind)->apply_log_start(p->extensions[kind], p->log_start_offset);
+}
+
+uint64_t extensions_first_needed_offset(const struct partition *p)
+{
+    uint64_t first = UINT64_MAX;
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++) {
+        if (p->extensions[kind] == NULL || type_of(p, kind)->first_needed_offset == NULL) continue;
+        uint64_t offset = type_of(p, kind)->first_needed_offset(p->extensions[kind]);
+        if (offset < first) first = offset;
+    }
+    return first;
+}
+
+bool extensions_replace_retention(const struct partition *p)
+{
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++)
+        if (p->extensions[kind] != NULL && type_of(p, kind)->replaces_retention) return true;
+    return false;
+}
+
+/* ---- the state file ---- */
+
+struct buf *extension_save(const struct partition *p, enum extension_kind kind)
+{
+    return p->extensions[kind] != NULL ? type_of(p, kind)->save(p->extensions[kind]) : NULL;
+}
+
+enum status extension_load(struct partition *p, enum extension_kind kind, struct slice bytes)
+{
+    void *state = create_if_missing(p, kind);
+    return state != NULL ? type_of(p, kind)->load(state, bytes) : STATUS_UNSUPPORTED_VERSION;
+}
+
+/* ---- forwarding ---- */
+
+enum forward_wait partition_forward_wait(const struct partition *p)
+{
+    return p->forward_wait;
+}
+
+void partition_set_forward_wait(struct partition *p, enum forward_wait wait)
+{
+    p->forward_wait = wait;
+}

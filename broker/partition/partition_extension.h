@@ -1,0 +1,72 @@
+/* Extensions: replicated state machines that attach to a data partition. Each has its own entry
+ * type in the partition's Raft log and its own section of the state file, and needs feature level 2.
+ *
+ * A replica creates an extension's state when it meets its first entry or its section, so a
+ * partition that uses none holds only null pointers. The state is owned by struct partition and
+ * used only on the event loop. Installing a snapshot destroys it and creates another. */
+#ifndef FLOTILLA_BROKER_PARTITION_PARTITION_EXTENSION_H
+#define FLOTILLA_BROKER_PARTITION_PARTITION_EXTENSION_H
+
+#include "broker/partition/partition.h"
+#include "proto/internal_batch.h"
+
+/* The functions marked "optional" may be NULL. */
+struct extension_type {
+    /* Optional. True: every replica of the topic has the extension from its first entry on. */
+    bool (*is_always_attached)(struct uuid topic_id);
+    void *(*create)(void *owner, struct partition *p);
+    void (*destroy)(void *state);
+
+    /* Every replica calls these in log order. They must be deterministic, and must not propose. Any
+     * result but OK ends the process, because skipping an entry would let the replicas diverge. */
+    enum status (*apply_entry)(void *state, const struct internal_batch *b, uint64_t index);
+    enum status (*apply_batch)(void *state, const struct record_batch *b); /* optional */
+    void (*apply_log_start)(void *state, uint64_t offset);                 /* optional */
+
+    /* The section of the state file; NULL if the state is empty. It runs on the event loop. */
+    struct buf *(*save)(const void *state);
+    /* Fills a state that was just created. Returns MALFORMED or UNSUPPORTED_VERSION for bad bytes. */
+    enum status (*load)(void *state, struct slice bytes);
+
+    /* This replica leads and has applied every earlier term. It may propose from here on. */
+    void (*lead)(void *state);
+    /* It no longer leads, or is closing. Follows every `lead`, and precedes `destroy`. Stop timers
+     * and forget proposals here. */
+    void (*resign)(void *state);
+    /* Optional, between lead and resign: a run of entries has been applied. It may propose. */
+    void (*applied)(void *state);
+    /* Optional, between lead and resign: the last check of a new batch before it is appended. BUSY
+     * repeats the call later. Any other failure is the append's result, with `reason` and `faults`. */
+    enum status (*admit)(void *state, struct partition_append *a, const struct record_batch *b);
+
+    /* Optional. Retention keeps the records from this offset on; UINT64_MAX if none is needed.
+     * DeleteRecords may pass it. */
+    uint64_t (*first_needed_offset)(const void *state);
+    /* The log start offset follows the first needed offset, whatever the retention settings. No
+     * purge rewrites a segment, so internal entries stay readable while their segment exists. */
+    bool replaces_retention;
+};
+
+/* Call it before the shard's first partition is created. `owner` is passed to `create`. */
+void partition_shard_extend(struct partition_shard *shard, enum extension_kind kind,
+                            const struct extension_type *type, void *owner);
+
+/* NULL if the partition does not have the extension. */
+void *partition_extension(const struct partition *p, enum extension_kind kind);
+/* Creates the state if it is missing, and calls `lead` if this replica leads. Not from `apply_*`. */
+void *partition_extension_attach(struct partition *p, enum extension_kind kind);
+
+/* Proposes an entry of the extension's type, after an ENTRY_LEVEL if the log has none. The caller
+ * sets only proposal->cb. The payload is copied, and is at most LIMIT_COMMAND_BYTES. A low disk
+ * admits it. The results are those of replica_propose, and UNSUPPORTED_VERSION below level 2. */
+enum status partition_propose(struct partition *p, enum extension_kind kind, struct slice payload,
+                              struct proposal *proposal);
+
+/* Sets what partition_forward_wait returns. The next heartbeat reports it. */
+void partition_set_forward_wait(struct partition *p, enum forward_wait wait);
+
+/* Keeps the struct, but not its replica or extensions, valid after partition_free. */
+void partition_hold(struct partition *p);
+void partition_release(struct partition *p);
+
+#endif

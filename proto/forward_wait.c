@@ -1,0 +1,32 @@
+#include "proto/forward_wait.h"
+
+static const struct {
+    const char *name, *text;
+} rows[] = {
+    [FORWARD_WAIT_NONE] = { "none", "nothing waits" },
+    [FORWARD_WAIT_TARGET_MISSING] = { "target_missing", "the target topic does not exist" },
+    [FORWARD_WAIT_PARTITION_MISSING] = { "partition_missing",
+                                         "the target topic was created again with fewer partitions" },
+    [FORWARD_WAIT_TARGET_REFUSES] = { "target_refuses",
+                                      "the target is a staging or internal topic, or is not "
+                                      "enabled for dead letters" },
+    [FORWARD_WAIT_TARGET_FULL] = { "target_full", "the target partition is out of disk space" },
+    [FORWARD_WAIT_TARGET_UNDER_REPLICATED] = { "target_under_replicated",
+                                               "the target partition has fewer in-sync replicas "
+                                               "than min.insync.replicas" },
+    [FORWARD_WAIT_TARGET_UNAVAILABLE] = { "target_unavailable",
+                                          "the target partition has no reachable leader" },
+    [FORWARD_WAIT_SOURCE_UNREADABLE] = { "source_unreadable",
+                                         "the leader cannot read them from its log" },
+};
+enum { ROWS = sizeof rows / sizeof *rows };
+
+const char *forward_wait_name(int wait)
+{
+    return wait >= 0 && wait < ROWS ? rows[wait].name : "unknown";
+}
+
+const char *forward_wait_text(int wait)
+{
+    return wait >= 0 && wait < ROWS ? rows[wait].text : "this version does not know the reason";
+}
