@@ -1,16 +1,16 @@
 #!/usr/bin/env python3
-"""results -- what long runs found out: tests/results/NAME.json, and its table in the documentation.
+"""Keeps the results of long runs in tests/results/NAME.json, and shows them in the documentation.
 
-    results.py            writes the tables into their pages, each between its two markers
-    results.py --check    says whether they stand there already; writes nothing
-    results.py --release  before a release: also fails if proto/ or broker/handlers changed since all clients were tried
+    results.py            writes the tables into their pages, between the two markers, and draws the charts
+    results.py --check    fails if the pages or the charts are out of date; writes nothing
+    results.py --release  also fails if proto/ or broker/handlers has changed since all clients were tested
 
-A script of tests keeps its figures with
+A script saves its figures, with the commit, the date and the machine, by calling
 
-    results.save("bench", "tests/bench/run", begun, table=[["", "Flotilla"], ["memory", "8 MiB"]], figures={...})
+    results.save("compose", "tests/compose", begun, table=[["", "Flotilla"], ["memory", "8 MiB"]], figures={...})
 
-which notes commit, date and machine, too. SHOWN says which page has the table; the rest is for who wants to
-know more.
+SHOWN says which page has the table; for the benchmarks, tests/bench/sections.md does. Two more keys are shown
+if they exist: `notes` is a list of sentences, and `chart` is a list of panels for charts.py.
 """
 import datetime
 import hashlib
@@ -23,11 +23,15 @@ import sys
 import time
 from pathlib import Path
 
+sys.dont_write_bytecode = True
+import charts  # noqa: E402
+
 ROOT = Path(__file__).resolve().parents[2]
 FOLDER = ROOT / "tests/results"
+CHARTS = ROOT / "docs/charts"
+BENCHMARKS = "docs/benchmarks.md"
+BENCHMARK_SECTIONS = ROOT / "tests/bench/sections.md"
 SHOWN = {  # in this order
-    "docs/benchmarks.md": ("bench", "groups", "first-record", "scale", "compose", "tls", "tls-targets", "quotas",
-                           "transactions"),
     "docs/development/test-results.md": ("faults", "churn", "soak", "sim", "mutations", "crashes", "fuzz"),
     "docs/reference/clients.md": ("clients", "client-security", "kafka-tools", "apps", "compaction", "differ"),
 }
@@ -46,14 +50,16 @@ def git(*words):
 
 def commit():
     """What runs write themselves (results, their tables, corpora) does not make it dirty."""
-    changed = git("status", "--porcelain", "--", ".", ":!tests/results", ":!*.md", ":!tests/fuzz/corpus")
+    changed = git("status", "--porcelain", "--", ".", ":!tests/results", ":!*.md", ":!docs/charts",
+                  ":!tests/fuzz/corpus")
     return (git("describe", "--always", "--abbrev=12") or "unknown") + ("-dirty" if changed else "")
 
 
 def served():
     """What clients were served by, as a digest: that asks no history, which may be missing, or written anew."""
     digest = hashlib.sha256()
-    for path in sorted(p for folder in SERVES for p in (ROOT / folder).rglob("*") if p.suffix in (".c", ".h", ".py", ".schema")):
+    files = (path for folder in SERVES for path in (ROOT / folder).rglob("*"))
+    for path in sorted(path for path in files if path.suffix in (".c", ".h", ".py", ".schema")):
         digest.update(f"{path.relative_to(ROOT)} {path.stat().st_size}\n".encode() + path.read_bytes())
     return digest.hexdigest()
 
@@ -69,11 +75,17 @@ def machine():
 def save(name, command, begun, table, **more):
     """`begun` is time.monotonic() of the run's start; the table's first row is its head."""
     content = {"command": command, "commit": commit(),
-               "date": datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%d"),
+               "date": datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%d"),
                "minutes": round((time.monotonic() - begun) / 60, 1), "machine": machine(), "table": table, **more}
     FOLDER.mkdir(exist_ok=True)
     (FOLDER / f"{name}.json").write_text(json.dumps(content, indent=1, ensure_ascii=False) + "\n", encoding="utf-8")
     write()
+
+
+def load(name):
+    """What save() has written under that name, or None."""
+    path = FOLDER / f"{name}.json"
+    return json.loads(path.read_text(encoding="utf-8")) if path.exists() else None
 
 
 def table_of(title, columns):
@@ -87,23 +99,40 @@ def show(table):
     print(*(" | ".join(row) for row in table), "", sep="\n")
 
 
-def section(content):
-    """One result file as Markdown."""
+def markdown(name, content):
+    """One result file: its chart, its origin, its table and its notes."""
     m = content["machine"]
     head, *rows = content["table"]
-    lines = [f"`{content['command']}`, {content['date']}, commit {content['commit']}, {m['cores']} cores "
-             f"({m['cpu']}), {m['memory_gib']} GiB, Linux {m['kernel'].split('-')[0]}:", "",
-             "| " + " | ".join(head) + " |", "|---|" + "---:|" * (len(head) - 1)]
-    return "\n".join(lines + ["| " + " | ".join(map(str, row)) + " |" for row in rows])
+    lines = [f"![The main figures of the next table](charts/{name}.svg)", ""] if content.get("chart") else []
+    lines += [f"`{content['command']}`, {content['date']}, commit {content['commit']}, {m['cores']} cores "
+              f"({m['cpu']}), {m['memory_gib']} GiB, Linux {m['kernel'].split('-')[0]}:", "",
+              "| " + " | ".join(head) + " |", "|---|" + "---:|" * (len(head) - 1),
+              *("| " + " | ".join(map(str, row)) + " |" for row in rows)]
+    return "\n".join(lines + (["", *content["notes"]] if content.get("notes") else []))
 
 
-def readmes():
-    """{file: its text as it should be}"""
-    found = {path.stem: json.loads(path.read_text(encoding="utf-8")) for path in FOLDER.glob("*.json")}
-    if nowhere := found.keys() - {name for names in SHOWN.values() for name in names}:
-        sys.exit(f"no page shows {', '.join(sorted(nowhere))}: SHOWN in tests/lib/results.py")
-    return {ROOT / readme: filled(ROOT / readme, [section(found[name]) for name in names if name in found])
-            for readme, names in SHOWN.items()}
+def sections():
+    """{page: [(text that precedes the tables, names of the results)]}"""
+    parts = re.split(r"^<!-- results: (.*) -->$", BENCHMARK_SECTIONS.read_text(encoding="utf-8"), flags=re.M)
+    return {BENCHMARKS: [(text.strip(), names.split()) for names, text in zip(parts[1::2], parts[2::2], strict=True)],
+            **{page: [("", names)] for page, names in SHOWN.items()}}
+
+
+def generated_files():
+    """{file: its text as it should be}. The text is None for a chart that no result has any more."""
+    found, pages = {path.stem: load(path.stem) for path in FOLDER.glob("*.json")}, sections()
+    if nowhere := found.keys() - {name for page in pages.values() for _, names in page for name in names}:
+        sys.exit(f"no page shows {', '.join(sorted(nowhere))}: add it to tests/bench/sections.md, "
+                 "or to SHOWN in tests/lib/results.py")
+    files = dict.fromkeys(CHARTS.glob("*.svg"))
+    files |= {CHARTS / f"{name}.svg": charts.svg(saved["chart"]) for name, saved in found.items() if saved.get("chart")}
+    for page, its_sections in pages.items():
+        blocks = []
+        for text, names in its_sections:
+            if tables := [markdown(name, found[name]) for name in names if name in found]:
+                blocks += [text, *tables] if text else tables
+        files[ROOT / page] = filled(ROOT / page, blocks)
+    return files
 
 
 def filled(path, tables):
@@ -114,16 +143,20 @@ def filled(path, tables):
 
 
 def write():
-    for path, text in readmes().items():
-        path.write_text(text, encoding="utf-8")
+    for path, text in generated_files().items():
+        if text is None:
+            path.unlink()
+        else:
+            path.parent.mkdir(exist_ok=True)
+            path.write_text(text, encoding="utf-8")
 
 
 def main():
     if sys.argv[1:] in (["--check"], ["--release"]):
-        for path, text in readmes().items():
-            if text != path.read_text(encoding="utf-8"):
+        for path, text in generated_files().items():
+            if not path.exists() or text != path.read_text(encoding="utf-8"):
                 sys.exit(f"{path} shows other figures than tests/results: run tests/lib/results.py")
-        tried = json.loads((FOLDER / "clients.json").read_text(encoding="utf-8")).get("served")
+        tried = load("clients").get("served")
         if sys.argv[1] == "--release" and tried != served():
             sys.exit(f"{' or '.join(SERVES)} has changed since all clients were tried: run tests/clients/run --all")
     elif sys.argv[1:]:

@@ -83,3 +83,9 @@ def _row(target: Target, results: Results) -> list[str]:
 def table(results: Results, only_measured: bool = False) -> report.Table:
     return [["Target", "Flotilla", "Limit", "Result"],
             *(_row(target, results) for target in TARGETS if target.workload in results or not only_measured)]
+
+
+def notes(rows: report.Table) -> list[str]:
+    met = sum(row[-1] == "met" for row in rows)
+    return [f"Flotilla meets {met} of these {len(rows) - 1} targets. They are set for a machine with two cores.",
+            "The sections below have the figures behind each row, and the commit that they were measured on."]
