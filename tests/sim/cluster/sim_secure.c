@@ -205,9 +205,13 @@ static void on_handshake_end(void *owner, enum status why)
 static struct sim_secure_stream *begin(struct secure *secure, struct secure_handshake *h,
                                        struct env_stream *take_stream)
 {
-    static const struct env_stream_ops ops = { stream_own,   stream_read_start, stream_read_stop,
-                                               stream_write, stream_untaken,    stream_close,
-                                               stream_peer };
+    static const struct env_stream_ops ops = { .own = stream_own,
+                                               .read_start = stream_read_start,
+                                               .read_stop = stream_read_stop,
+                                               .write = stream_write,
+                                               .untaken = stream_untaken,
+                                               .close = stream_close,
+                                               .peer = stream_peer };
     static const struct env_stream_events events = { on_handshake_room, on_handshake_read,
                                                      on_handshake_end };
     struct sim_secure_stream *s = h->backend = calloc(1, sizeof *s);
