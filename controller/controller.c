@@ -302,25 +302,12 @@ static double applied_index(void *arg)
 
 static double brokers_alive(void *arg)
 {
-    struct controller *c = arg;
-    struct seen seen;
-    size_t alive = 0;
-    sessions_seen(c->sessions, &seen);
-    for (size_t i = 0; i < seen.brokers_n; i++) alive += seen.brokers[i].connected;
-    return (double)alive;
+    return (double)sessions_connected(((struct controller *)arg)->sessions);
 }
 
 static double without_leader(void *arg)
 {
-    struct controller *c = arg;
-    struct seen seen;
-    size_t n = 0;
-    if (!controller_leads(c)) return 0;
-    const struct wanted *w = reconciler_wanted(c->reconciler);
-    sessions_seen(c->sessions, &seen);
-    for (size_t i = 0; i < w->partitions_n; i++)
-        n += !w->partitions[i].deleting && reconcile_leader(&w->partitions[i], &seen) == NULL;
-    return (double)n;
+    return (double)reconciler_leaderless(((struct controller *)arg)->reconciler);
 }
 
 static void scrub_pages(void *arg, struct metrics_reading *into)

@@ -62,10 +62,15 @@
 #define LIMIT_TOPIC_NAME 249
 #define LIMIT_REPLICATION 5
 #define LIMIT_PARTITIONS_PER_TOPIC 10000
-/* Of all topics together, internal ones apart. The leading controller reads and compares all of them in one
- * piece after each change, 9 us each, and who is silent for an election timeout leads no more: at 100,000 none
- * would for long. More: POLICY_VIOLATION. */
-#define LIMIT_PARTITIONS 50000
+/* Of all topics together; docs/internals/scaling.md has the evidence. Internal topics may exceed it.
+ * More: POLICY_VIOLATION. */
+#define LIMIT_PARTITIONS 200000
+/* The same below feature level 2, because controllers of level 1 reject more. */
+#define LIMIT_PARTITIONS_LEVEL_1 50000
+/* The metadata of all topics must fit the arena of one request. More: POLICY_VIOLATION. */
+#define LIMIT_TOPICS 50000
+/* Deleted replicas that one broker has still to erase. At the limit no partition is created. */
+#define LIMIT_UNERASED_REPLICAS 50000
 /* Every broker receives all of these whenever one changes, and indexes them on its event loop. A
  * quota is one key of one entity. More: POLICY_VIOLATION. */
 #define LIMIT_USERS 10000

@@ -29,7 +29,7 @@
 
 enum {
     WAIT_MAX_MS = 60000,
-    REST_US_PER_PARTITION = 10,
+    REST_US_PER_PARTITION = 2,
     REST_US_PER_BROKER = 10,
     REST_ACCESS_BYTES_PER_US = 200,
     REST_US_MIN = 1000,
@@ -200,6 +200,11 @@ static bool leader_of(void *owner, uint64_t raft_group, int32_t *broker, uint32_
     return sessions_leader(((struct controller *)owner)->sessions, raft_group, broker, term);
 }
 
+static const struct wanted_partition *partitions_of(void *owner, struct uuid topic_id)
+{
+    return reconciler_topic_partitions(((struct controller *)owner)->reconciler, topic_id);
+}
+
 /* Right after an election a broker not heard of yet is not silent, only new to this leader. */
 static bool is_silent(void *owner, int32_t node_id)
 {
@@ -260,6 +265,7 @@ static void watch_answer(struct watch *w)
     struct image_live live = { .owner = c,
                                .term = metadata_group_term(c->metadata),
                                .leader_of = leader_of,
+                               .partitions_of = partitions_of,
                                .is_silent = is_silent };
     env_timer_stop(c->env, &w->deadline);
     list_remove(&w->node);

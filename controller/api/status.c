@@ -15,6 +15,8 @@
 #include "proto/gen/cluster_status.h"
 #include "proto/status_code.h"
 
+enum { HASHED_PARTITIONS_MAX = 60000 };
+
 struct status_answer {
     struct request *request;
     struct controller *controller;
@@ -146,10 +148,9 @@ struct strangers {
     size_t n;
 };
 
-static void find_strangers(struct status_answer *x, const struct seen *seen, struct strangers *out)
+static void find_strangers(struct status_answer *x, struct strangers *out)
 {
-    const struct wanted *w = reconciler_wanted(x->controller->reconciler);
-    size_t n = reconcile_strangers(w, seen, out->at, STRANGERS_MAX);
+    size_t n = reconciler_strangers(x->controller->reconciler, out->at, STRANGERS_MAX);
     out->n = n < STRANGERS_MAX ? n : STRANGERS_MAX;
 }
 
@@ -172,16 +173,15 @@ static bool add_strangers(struct status_answer *x, const struct session_facts *f
     return true;
 }
 
-static bool add_session(struct status_answer *x, const struct seen *seen,
-                        const struct strangers *running, struct cluster_status_broker *to)
+static bool add_session(struct status_answer *x, const struct strangers *running,
+                        struct cluster_status_broker *to)
 {
     struct session_facts f;
-    const struct seen_broker *b = seen_broker_find(seen, to->node_id);
-    if (b != NULL && b->connected) to->leaders = (int32_t)b->led_n;
     uint64_t latest_access = access_version(x->controller->access);
     to->is_access_stale = latest_access != 0;
     if (!sessions_find(x->controller->sessions, to->node_id, &f)) return true;
     to->is_connected = f.is_alive;
+    if (f.is_alive && !f.is_shutting_down) to->leaders = (int32_t)f.leaderships;
     if (f.heard_ms != 0) to->heard_ms_ago = (int64_t)(env_now_ms(x->controller->env) - f.heard_ms);
     to->disk_free_bytes = f.disk_free_bytes;
     to->disk_total_bytes = f.disk_total_bytes;
@@ -201,11 +201,10 @@ static const char *state_of(const struct broker_row *row, const struct cluster_s
 static bool add_brokers(struct status_answer *x)
 {
     struct broker_rows rows;
-    struct seen seen;
     struct strangers strangers;
-    sessions_seen(x->controller->sessions, &seen);
-    find_strangers(x, &seen, &strangers);
-    if (query_brokers_and_load(metadata_group_store(x->controller->metadata), x->arena, &rows) !=
+    find_strangers(x, &strangers);
+    const struct wanted *w = reconciler_wanted(x->controller->reconciler);
+    if (query_brokers(metadata_group_store(x->controller->metadata), x->arena, &rows) !=
             STATUS_OK ||
         !cluster_status_broker_array_init(&x->a.brokers, x->arena, (uint32_t)rows.n))
         return false;
@@ -216,9 +215,9 @@ static bool add_brokers(struct status_answer *x)
         to->rack = slice_of_text(row->rack);
         to->folder_id = row->state == BROKER_HELD ? row->folder_offered : row->folder_id;
         to->software_version = slice_of_text(row->software);
-        to->replicas = (int32_t)row->replicas;
-        if (!add_listeners(x, row, &to->listeners) || !add_session(x, &seen, &strangers, to))
-            return false;
+        const struct wanted_broker *b = wanted_broker_find(w, row->node_id);
+        to->replicas = b != NULL ? (int32_t)b->place.replicas : 0;
+        if (!add_listeners(x, row, &to->listeners) || !add_session(x, &strangers, to)) return false;
         to->state = slice_of_text(state_of(row, to));
         if (row->state == BROKER_REMOVED) to->is_access_stale = false;
     }
@@ -257,8 +256,8 @@ static struct slice kept(struct status_answer *x, const char *text)
     return slice_of_text(arena_text(x->arena, slice_of_text(text)));
 }
 
-static void add_verdict(struct status_answer *x, const struct wanted_partition *p,
-                        struct cluster_status_partition *to)
+static void add_verdict(struct status_answer *x, const struct seen *seen,
+                        const struct wanted_partition *p, struct cluster_status_partition *to)
 {
     static const enum cluster_status_verdict verdicts[] = {
         [VERDICT_SETTLED] = CLUSTER_STATUS_VERDICT_SETTLED,
@@ -267,7 +266,7 @@ static void add_verdict(struct status_answer *x, const struct wanted_partition *
     };
     struct verdict v;
     uint64_t now_ms = reconciler_now_ms(x->controller->reconciler);
-    reconciler_explain(x->controller->reconciler, p, &v);
+    reconciler_explain(x->controller->reconciler, p, seen, &v);
     to->verdict = verdicts[v.kind];
     to->wanted = kept(x, v.wanted);
     to->actual = kept(x, v.is);
@@ -281,7 +280,6 @@ static bool add_partition(struct status_answer *x, const struct seen *seen,
                           const struct wanted_partition *p, struct cluster_status_partition *to)
 {
     const struct seen_group *group = reconcile_leader(p, seen);
-    cluster_status_partition_init(to);
     to->topic = kept(x, p->topic);
     to->topic_id = p->topic_id;
     to->partition = p->partition;
@@ -297,7 +295,7 @@ static bool add_partition(struct status_answer *x, const struct seen *seen,
             to->forward_wait = report.forward_wait;
         }
     }
-    add_verdict(x, p, to);
+    add_verdict(x, seen, p, to);
     if (!cluster_status_replica_array_init(&to->replicas, x->arena, (uint32_t)p->n)) return false;
     for (size_t i = 0; i < p->n; i++)
         if (!add_replica(x, p, &p->replicas[i], group != NULL ? &group->leader : NULL,
@@ -321,27 +319,39 @@ static bool is_asked(const struct status_answer *x, const char *topic)
 }
 
 /* Pages count all partitions, asked for or not, so that they fit together. */
-static bool add_partitions(struct status_answer *x)
+static bool select_page(struct status_answer *x, struct arena *a, struct wanted *page)
 {
     enum { PAGE_MAX = 10000 };
     const struct wanted *w = reconciler_wanted(x->controller->reconciler);
-    struct seen seen;
     int32_t asked_max = x->q.partitions_max;
     size_t max = asked_max > 0 && asked_max < PAGE_MAX ? (size_t)asked_max : PAGE_MAX;
     size_t i = x->q.first_partition > 0 ? (size_t)x->q.first_partition : 0;
-    x->a.partitions.at = arena_array(x->arena, max < w->partitions_n ? max : w->partitions_n,
-                                     sizeof *x->a.partitions.at);
-    if (x->a.partitions.at == NULL) return false;
+    struct wanted_partition *to =
+        arena_array(a, max < w->partitions_n ? max : w->partitions_n, sizeof *to);
+    if (to == NULL) return false;
+    *page = (struct wanted){ .partitions = to };
     if (x->q.topics.n > 1)
         qsort(x->q.topics.at, x->q.topics.n, sizeof *x->q.topics.at, compare_names);
-    sessions_seen(x->controller->sessions, &seen);
-    for (; i < w->partitions_n && x->a.partitions.n < max; i++) {
-        if (!is_asked(x, w->partitions[i].topic)) continue;
-        if (!add_partition(x, &seen, &w->partitions[i], &x->a.partitions.at[x->a.partitions.n++]))
-            return false;
-    }
+    for (; i < w->partitions_n && page->partitions_n < max; i++)
+        if (is_asked(x, w->partitions[i].topic)) to[page->partitions_n++] = w->partitions[i];
     if (i < w->partitions_n) x->a.next_partition = (int32_t)i;
     return true;
+}
+
+static bool add_partitions(struct status_answer *x)
+{
+    struct arena scratch;
+    struct wanted page;
+    struct seen seen;
+    arena_init(&scratch, LIMIT_REQUEST_ARENA_BYTES);
+    bool fits = select_page(x, &scratch, &page) &&
+                sessions_seen_of(x->controller->sessions, &scratch, &page, &seen) &&
+                cluster_status_partition_array_init(&x->a.partitions, x->arena,
+                                                    (uint32_t)page.partitions_n);
+    for (uint32_t i = 0; fits && i < x->a.partitions.n; i++)
+        fits = add_partition(x, &seen, &page.partitions[i], &x->a.partitions.at[i]);
+    arena_close(&scratch);
+    return fits;
 }
 
 static bool add_upgrade(struct status_answer *x)
@@ -376,7 +386,9 @@ void serve_cluster_status(struct request *take_r)
     x.a.leader_id = controller_leader(x.controller);
     x.a.feature_level = store_facts(store)->feature_level;
     x.a.applied_index = store_facts(store)->applied_index;
-    x.a.state_hash = store_hash(store);
+    /* Hashing more would stall the event loop for about an election timeout. */
+    if (reconciler_partition_count(x.controller->reconciler) <= HASHED_PARTITIONS_MAX)
+        x.a.state_hash = store_hash(store);
     if (!leads) {
         x.a.error_code = status_code(STATUS_NOT_LEADER);
         x.a.error_message = slice_of_text("this controller is not the leader");

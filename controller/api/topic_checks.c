@@ -82,11 +82,12 @@ struct admin_outcome topic_check_name(struct admin_call *c, struct slice name, b
 
 struct admin_outcome topic_check_room(struct admin_call *c, uint32_t more, size_t *asked)
 {
-    size_t before = reconciler_wanted(c->controller->reconciler)->partitions_n + *asked;
-    if (before + more > LIMIT_PARTITIONS)
+    int max = store_partitions_max(metadata_group_store(c->controller->metadata));
+    size_t before = reconciler_partition_count(c->controller->reconciler) + *asked;
+    if (before + more > (size_t)max)
         return admin_fail(c, KAFKA_POLICY_VIOLATION,
                           "A cluster has at most %d partitions. Cannot add %u to the existing %zu.",
-                          LIMIT_PARTITIONS, more, before);
+                          max, more, before);
     *asked += more;
     return admin_fine();
 }

@@ -34,22 +34,20 @@ static struct ailment *find(const struct ailments *a, struct ailment_key key)
     return x;
 }
 
-static struct ailment *add(struct ailments *a, struct ailment_key key, uint64_t now_ms)
+static void add(struct ailments *a, struct ailment_key key, uint64_t now_ms)
 {
     struct ailment *x = calloc(1, sizeof *x);
     ASSERT(x != NULL);
     x->key = key;
     x->since_ms = now_ms;
     HASH_ADD(hh, a->by_key, key, sizeof x->key, x);
-    return x;
 }
 
 static void note(struct ailments *a, struct ailment_key key, enum health health, uint64_t now_ms)
 {
-    if (health == WELL) return;
     struct ailment *x = find(a, key);
-    if (x == NULL && health == ILL) x = add(a, key, now_ms);
-    if (x != NULL) x->look = a->looks;
+    if (x == NULL && health == ILL) add(a, key, now_ms);
+    if (x != NULL && health == WELL) forget(a, x);
 }
 
 static enum health health_of(const struct wanted *w, const struct seen *s,
@@ -66,9 +64,7 @@ static enum health health_of(const struct wanted *w, const struct seen *s,
 void ailments_look(struct ailments *a, const struct wanted *w, const struct seen *s,
                    uint64_t now_ms)
 {
-    struct ailment *x, *next;
     if (a->replace_after_ms == 0) return;
-    a->looks++;
     for (size_t i = 0; i < w->brokers_n; i++)
         note(a, (struct ailment_key){ 0, (uint64_t)w->brokers[i].place.node_id },
              w->brokers[i].held ? ILL : WELL, now_ms);
@@ -78,25 +74,15 @@ void ailments_look(struct ailments *a, const struct wanted *w, const struct seen
             note(a, (struct ailment_key){ p->raft_group, p->replicas[j].replica_id },
                  health_of(w, s, p, &p->replicas[j]), now_ms);
     }
-    HASH_ITER(hh, a->by_key, x, next)
-    {
-        if (x->look != a->looks) forget(a, x);
-    }
 }
 
-void ailments_look_partial(struct ailments *a, const struct wanted *w, const struct seen *s,
-                           uint64_t now_ms)
+void ailments_prune(struct ailments *a, bool (*exists)(void *arg, struct ailment_key key),
+                    void *arg)
 {
-    if (a->replace_after_ms == 0) return;
-    for (size_t i = 0; i < w->partitions_n; i++) {
-        const struct wanted_partition *p = &w->partitions[i];
-        for (size_t j = 0; j < p->n; j++) {
-            struct ailment_key key = { p->raft_group, p->replicas[j].replica_id };
-            enum health health = health_of(w, s, p, &p->replicas[j]);
-            struct ailment *healed = health == WELL ? find(a, key) : NULL;
-            if (healed != NULL) forget(a, healed);
-            note(a, key, health, now_ms);
-        }
+    struct ailment *x, *next;
+    HASH_ITER(hh, a->by_key, x, next)
+    {
+        if (!exists(arg, x->key)) forget(a, x);
     }
 }
 

@@ -8,6 +8,7 @@
 #ifndef FLOTILLA_CONTROLLER_PLAN_AILMENTS_H
 #define FLOTILLA_CONTROLLER_PLAN_AILMENTS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "common/base/hash_table.h"
@@ -24,26 +25,24 @@ struct ailment_key {
 struct ailment {
     struct ailment_key key;
     uint64_t since_ms;
-    uint64_t look; /* the last one that did not find it well */
     UT_hash_handle hh;
 };
 
 struct ailments {
     uint64_t replace_after_ms; /* 0: never without a person */
     /* private */
-    uint64_t looks;
     struct ailment *by_key;
 };
 
 void ailments_init(struct ailments *a, uint64_t replace_after_ms);
 void ailments_close(struct ailments *a);
 /* Compares: what is ill is counted from now on, what is well is forgotten; while a broker is away
- * nothing new is known of its replicas. */
+ * nothing new is known of its replicas. Ailments of partitions outside `w` are kept. */
 void ailments_look(struct ailments *a, const struct wanted *w, const struct seen *s,
                    uint64_t now_ms);
-/* The same for the partitions in `w` alone. Ailments of other partitions and of brokers are kept. */
-void ailments_look_partial(struct ailments *a, const struct wanted *w, const struct seen *s,
-                           uint64_t now_ms);
+/* Forgets the ailments of replicas and brokers that no longer exist. */
+void ailments_prune(struct ailments *a, bool (*exists)(void *arg, struct ailment_key key),
+                    void *arg);
 /* When it may be replaced without a person; 0 = never, as far as is known. a may be NULL. */
 uint64_t ailments_due_ms(const struct ailments *a, struct ailment_key key);
 

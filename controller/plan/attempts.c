@@ -99,6 +99,12 @@ void attempts_ended(struct attempts *a, struct attempt_key key, const char *erro
     if (t != NULL && t->state == ATTEMPT_RUNNING) end(t, error, now_ms);
 }
 
+void attempts_forget_done(struct attempts *a, struct attempt_key key)
+{
+    struct attempt *t = find(a, key);
+    if (t != NULL && t->state == ATTEMPT_DONE) forget(a, t);
+}
+
 static void end_unanswered(struct attempt *t, uint64_t deadline_ms, uint64_t now_ms)
 {
     char error[64];

@@ -60,6 +60,8 @@ bool attempts_due(const struct attempts *a, struct attempt_key key, uint64_t bas
 void attempts_started(struct attempts *a, struct attempt_key key, uint64_t basis, uint64_t now_ms);
 /* error NULL = it succeeded. Ignored unless it runs (an answer after its deadline). */
 void attempts_ended(struct attempts *a, struct attempt_key key, const char *error, uint64_t now_ms);
+/* Forgets an attempt that has succeeded. Any other is kept. */
+void attempts_forget_done(struct attempts *a, struct attempt_key key);
 /* Fails what passed its deadline, forgets what is old. *next_ms: when to call again (0 = never). */
 void attempts_expire(struct attempts *a, uint64_t now_ms, uint64_t *next_ms);
 

@@ -79,6 +79,7 @@ static bool can_be_spared(const struct planning *g, int32_t broker)
 
 void plan_held_brokers(struct planning *g)
 {
+    if (g->w->is_partial) return;
     for (size_t i = 0; i < g->w->brokers_n; i++) {
         int32_t broker = g->w->brokers[i].place.node_id;
         const struct seen_broker *b = seen_broker_find(g->s, broker);

@@ -85,7 +85,8 @@ static uint16_t *hand_overs_to(struct planning *g, int32_t broker)
 
 static size_t leaderships_of(struct planning *g, int32_t broker)
 {
-    return seen_broker_find(g->s, broker)->led_n + *hand_overs_to(g, broker);
+    const struct seen_broker *b = seen_broker_find(g->s, broker);
+    return b->led_n + b->led_omitted_n + *hand_overs_to(g, broker);
 }
 
 bool plan_maintenance(struct planning *g, const struct wanted_partition *p,

@@ -14,7 +14,7 @@ struct leader_return {
     uint64_t due_ms;     /* 0: the preferred replica cannot lead now */
     uint64_t tried_ms;   /* when the transfer became due; 0: none awaits its verdict */
     uint32_t tried_term; /* of the leader that was to hand over */
-    uint64_t update;     /* the last rebalance_update that needed this entry */
+    bool has_returned;   /* the preferred replica led at the last update */
     UT_hash_handle hh;
 };
 
@@ -90,51 +90,66 @@ static uint64_t take_slot(struct rebalance *b, uint64_t now_ms)
     return slot_ms;
 }
 
-static void update_partition(struct rebalance *b, const struct wanted_partition *p,
+static bool has_lasted(const struct leader_return *x, uint64_t now_ms)
+{
+    return x->has_returned && now_ms - x->tried_ms >= REBALANCE_DELAY_MAX_MS;
+}
+
+/* Returns whether the partition needs an entry. */
+static bool update_partition(struct rebalance *b, const struct wanted_partition *p,
                              const struct seen *s, const struct attempts *a, uint64_t now_ms)
 {
     const struct wanted_replica *preferred = wanted_preferred(p);
-    if (preferred == NULL || p->deleting || !p->founded) return;
+    if (preferred == NULL || p->deleting || !p->founded) return false;
     const struct seen_group *group = reconcile_leader(p, s);
     const struct seen_broker *broker = seen_broker_find(s, preferred->broker);
     struct leader_return *x = find(b, p->raft_group);
-    if (x != NULL && x->replica_id != preferred->replica_id) return;
-    if (broker != NULL && broker->is_stopping) return;
+    if (x != NULL && x->replica_id != preferred->replica_id) return false;
+    if (broker != NULL && broker->is_stopping) return false;
     if (group != NULL && group->leader.replica_id == preferred->replica_id) {
-        if (x == NULL || x->tried_ms == 0 || now_ms - x->tried_ms >= REBALANCE_DELAY_MAX_MS) return;
+        if (x == NULL || x->tried_ms == 0) return false;
         x->due_ms = 0;
-        x->update = b->updates;
-        return;
+        x->has_returned = true;
+        return !has_lasted(x, now_ms);
     }
     bool is_ready = can_return(p, s, preferred, group);
-    if (x == NULL && !is_ready) return;
+    if (x == NULL && !is_ready) return false;
     if (x == NULL) x = add(b, p->raft_group, preferred->replica_id);
-    x->update = b->updates;
+    x->has_returned = false;
     if (group != NULL && has_failed(x, &group->leader, a)) {
         x->failures++;
         x->tried_ms = x->due_ms = 0;
     }
     if (!is_ready) {
         x->due_ms = 0;
-        return;
+        return true;
     }
     if (x->due_ms == 0) x->due_ms = take_slot(b, now_ms) + delay_ms(x->failures);
     if (now_ms >= x->due_ms && x->tried_ms == 0) {
         x->tried_ms = now_ms;
         x->tried_term = group->leader.term;
     }
+    return true;
 }
 
 void rebalance_update(struct rebalance *b, const struct wanted *w, const struct seen *s,
                       const struct attempts *a, uint64_t now_ms)
 {
+    for (size_t i = 0; i < w->partitions_n; i++) {
+        const struct wanted_partition *p = &w->partitions[i];
+        if (update_partition(b, p, s, a, now_ms)) continue;
+        struct leader_return *x = find(b, p->raft_group);
+        if (x != NULL) forget(b, x);
+    }
+}
+
+void rebalance_prune(struct rebalance *b, bool (*exists)(void *arg, uint64_t raft_group), void *arg,
+                     uint64_t now_ms)
+{
     struct leader_return *x, *next;
-    b->updates++;
-    for (size_t i = 0; i < w->partitions_n; i++)
-        update_partition(b, &w->partitions[i], s, a, now_ms);
     HASH_ITER(hh, b->by_raft_group, x, next)
     {
-        if (x->update != b->updates) forget(b, x);
+        if (has_lasted(x, now_ms) || !exists(arg, x->raft_group)) forget(b, x);
     }
 }
 

@@ -30,15 +30,17 @@ enum {
 struct rebalance {
     /* private */
     struct leader_return *by_raft_group;
-    uint64_t updates;
     uint64_t next_slot_ms;
 };
 
 /* Forgets all partitions. A zeroed struct is ready for use. */
 void rebalance_clear(struct rebalance *b);
-/* Called before each comparison. */
+/* Called before each comparison, for the partitions that it covers. */
 void rebalance_update(struct rebalance *b, const struct wanted *w, const struct seen *s,
                       const struct attempts *a, uint64_t now_ms);
+/* Forgets the returns that have lasted, and the partitions that no longer exist. */
+void rebalance_prune(struct rebalance *b, bool (*exists)(void *arg, uint64_t raft_group), void *arg,
+                     uint64_t now_ms);
 
 struct rebalance_schedule {
     uint64_t due_ms; /* 0: the preferred replica leads, or cannot lead now */

@@ -92,6 +92,8 @@ struct wanted {
     size_t tombstones_n;
     const struct wanted_broker *brokers; /* by node id */
     size_t brokers_n;
+    /* Partitions of a held broker may be missing, so the planner cannot decide to replace it (P16). */
+    bool is_partial;
 };
 
 /* ---- seen: what brokers reported (filled by the broker sessions) ---- */
@@ -136,6 +138,7 @@ struct seen_broker {
     size_t replicas_n;
     const struct seen_group *led; /* raft groups that it leads, sorted by raft_group */
     size_t led_n;
+    size_t led_omitted_n; /* it leads these too, but they are not part of this comparison */
 };
 
 struct seen {
@@ -204,6 +207,12 @@ const char *action_name(enum action_kind kind); /* "start", "add_standby", ... *
  * out_max (the rest comes with the next comparison). */
 size_t reconcile_plan(const struct wanted *w, const struct seen *s, const struct attempts *a,
                       uint64_t now_ms, struct action out[], size_t out_max);
+
+/* The partition needs no action, and time alone cannot change that: only its metadata, a report about
+ * it, a requested election or a change of one of its brokers can. For a partition that may be raised
+ * (wanted_may_be_raised), so can a change of any broker. Its tombstones are not considered. */
+bool reconcile_is_steady(const struct wanted *w, const struct wanted_partition *p,
+                         const struct seen *s);
 
 /* ---- what to say about it ---- */
 

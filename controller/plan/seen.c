@@ -117,6 +117,11 @@ const struct wanted_partition *wanted_topic_partition(const struct wanted_topic 
     return t != NULL && number >= 0 && (size_t)number < t->n ? &t->first[number] : NULL;
 }
 
+bool wanted_may_be_raised(const struct wanted_partition *p)
+{
+    return p->replication_wish == REPLICATION_WISH && p->n < REPLICATION_WISH_FULL;
+}
+
 const struct wanted_replica *wanted_preferred(const struct wanted_partition *p)
 {
     for (size_t i = 0; i < p->n; i++)

@@ -34,6 +34,8 @@ const struct wanted_topic *wanted_topics_find(const struct wanted_topics *t, str
 const struct wanted_partition *wanted_topic_partition(const struct wanted_topic *t, int32_t number);
 /* The brokers of the replicas that stay, the preferred one first. */
 struct placement wanted_assignment(const struct wanted_partition *p);
+/* It has the default replication factor, and gets more replicas if there are enough brokers. */
+bool wanted_may_be_raised(const struct wanted_partition *p);
 /* The first replica that stays: it should lead. */
 const struct wanted_replica *wanted_preferred(const struct wanted_partition *p);
 /* Why it would not keep a leadership, which would go to and fro: "has no room", "has a damaged copy"; or NULL. */

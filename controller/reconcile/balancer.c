@@ -39,8 +39,6 @@ struct balancer {
     struct command_op op;
     bool is_proposing;
     struct err news; /* logged if the command is applied */
-    uint64_t moved[MOVES_PER_COMMAND];
-    size_t moved_n;
 };
 
 static void on_round(struct env_timer *t);
@@ -118,8 +116,6 @@ static void on_applied(struct command_op *op, enum status result)
 {
     struct balancer *b = CONTAINER_OF(op, struct balancer, op);
     b->is_proposing = false;
-    if (result == STATUS_OK && b->moved_n > 0)
-        wanted_cache_announce(b->reconciler->cache, op->applied.index, b->moved, b->moved_n);
     if (result == STATUS_OK && op->applied.status == STATUS_OK)
         TRACE_INFO(b->env->trace, "%s", b->news.text);
     else
@@ -194,27 +190,27 @@ static void start_moves(struct balancer *b, struct survey *s)
 {
     struct metadata_command c = { .kind = METADATA_COMMAND_MOVE_PARTITIONS };
     struct metadata_command_move moves[MOVES_PER_COMMAND];
+    size_t moves_n = 0;
     bool are_copies_left = has_copies_left(s);
-    for (size_t i = 0; i < s->plan.partitions_n && b->moved_n < MOVES_PER_COMMAND; i++) {
+    for (size_t i = 0; i < s->plan.partitions_n && moves_n < MOVES_PER_COMMAND; i++) {
         struct balance_partition *p = &s->plan.partitions[i];
         if (!can_start(s, i, are_copies_left)) continue;
         for (size_t j = 0; j < p->to.n; j++)
             s->brokers[survey_broker_index(s, p->to.brokers[j])].incoming +=
                 !placement_has(&p->from, p->to.brokers[j]);
-        b->moved[b->moved_n] = s->partitions[i].wanted->raft_group;
-        moves[b->moved_n] = (struct metadata_command_move){
+        moves[moves_n] = (struct metadata_command_move){
             .operation_id = s->partitions[i].operation->operation_id,
-            .raft_group = b->moved[b->moved_n],
+            .raft_group = s->partitions[i].wanted->raft_group,
             .from_brokers = array_of(&p->from),
             .to_brokers = array_of(&p->to),
         };
-        b->moved_n++;
+        moves_n++;
     }
-    if (b->moved_n == 0) return;
+    if (moves_n == 0) return;
     metadata_command_move_partitions_init(&c.move_partitions);
     c.move_partitions.moves.at = moves;
-    c.move_partitions.moves.n = (uint32_t)b->moved_n;
-    err_set(&b->news, "reassignments started for operations partitions=%zu", b->moved_n);
+    c.move_partitions.moves.n = (uint32_t)moves_n;
+    err_set(&b->news, "reassignments started for operations partitions=%zu", moves_n);
     propose(b, &c);
 }
 
@@ -316,7 +312,6 @@ static void on_round(struct env_timer *t)
     b->timer_at_ms = 0;
     if (b->is_proposing || !metadata_group_leads(b->reconciler->opts.metadata)) return;
     b->version = store_facts(store_of(b))->version;
-    b->moved_n = 0;
     bool is_check = is_automatic_check_due(b);
     if (!is_check && !query_has_running_operations(store_of(b))) {
         set_reports(b, NULL, 0);

@@ -38,6 +38,16 @@ void group_set_remove(struct group_set *s, uint64_t raft_group)
     if (m != NULL) drop(s, m);
 }
 
+bool group_set_has(const struct group_set *s, uint64_t raft_group)
+{
+    return find(s, raft_group) != NULL;
+}
+
+size_t group_set_count(const struct group_set *s)
+{
+    return HASH_COUNT(s->members);
+}
+
 bool group_set_pop(struct group_set *s, uint64_t *raft_group)
 {
     if (s->members == NULL) return false;
@@ -56,4 +66,11 @@ void group_set_move(struct group_set *to, struct group_set *from, size_t max)
 void group_set_clear(struct group_set *s)
 {
     while (s->members != NULL) drop(s, s->members);
+}
+
+void group_changes_clear(struct group_changes *c)
+{
+    group_set_clear(&c->groups);
+    group_set_clear(&c->brokers);
+    c->has_unknown_tombstones = false;
 }

@@ -15,6 +15,8 @@ struct group_set {
 /* A member that is added again keeps its place. */
 void group_set_add(struct group_set *s, uint64_t raft_group);
 void group_set_remove(struct group_set *s, uint64_t raft_group);
+bool group_set_has(const struct group_set *s, uint64_t raft_group);
+size_t group_set_count(const struct group_set *s);
 /* Removes the oldest member. False if the set is empty. */
 bool group_set_pop(struct group_set *s, uint64_t *raft_group);
 /* Moves at most `max` of the oldest members of `from` to `to`. */
@@ -29,7 +31,10 @@ static inline bool group_set_is_empty(const struct group_set *s)
 /* What has changed since it was last compared. */
 struct group_changes {
     struct group_set groups;
-    bool affects_all; /* a broker has changed, so the plan of any partition may be different */
+    struct group_set brokers;    /* node ids; the change touches all groups on them */
+    bool has_unknown_tombstones; /* of groups that are not listed */
 };
+
+void group_changes_clear(struct group_changes *c);
 
 #endif

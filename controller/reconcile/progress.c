@@ -47,7 +47,7 @@ __attribute__((format(printf, 2, 3))) static void awaits(struct assessment *a, c
 static bool explain_obstacle(struct assessment *a, const struct wanted_partition *p)
 {
     struct verdict v;
-    reconciler_explain(a->survey->reconciler, p, &v);
+    reconciler_explain(a->survey->reconciler, p, &a->survey->seen, &v);
     if (v.kind != VERDICT_BLOCKED) return false;
     obstacle(a, "%s-%d: %s", p->topic, (int)p->partition, v.blocked);
     return true;

@@ -1,36 +1,48 @@
 /* A comparison:
  *
  * 1. reconciler_poke schedules it a few milliseconds ahead, so that changes are gathered.
- * 2. The cache and the broker sessions add the Raft groups that have changed to the worklist.
- * 3. reconcile_plan compares a batch of those groups. Once a second, when a failed action is due
- *    again and when a broker has changed, it compares all groups instead: that is a sweep.
- * 4. errand_start sends requests and record_start proposes commands. When one ends, its group is
+ * 2. The cache and the broker sessions add the Raft groups that have changed to the worklist. A broker
+ *    that has changed adds the groups on it.
+ * 3. A round makes the groups due that are not steady, because their plans may depend on time. It
+ *    begins once a second, when a failed action is due again, and when a broker has changed.
+ * 4. reconcile_plan compares a batch of the listed groups.
+ * 5. errand_start sends requests and record_start proposes commands. When one ends, its group is
  *    compared again; a failed one backs off first.
  *
  * Groups whose actions did not fit stay on the worklist. A large comparison delays the next one, so
- * that the controller always has time for heartbeats and clients. */
+ * that the controller always has time for heartbeats and clients. An audit slowly walks through all
+ * groups, so that even a change that the worklist missed is acted upon in the end.
+ *
+ * A follower only keeps its cache up to date. Reading all of it after an election would take longer
+ * than the election timeout in a large cluster. */
 #include "controller/reconcile/reconciler.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
 #include "controller/plan/seen.h"
 #include "controller/reconcile/balancer.h"
 #include "controller/reconcile/reconciler_private.h"
+#include "controller/state/query_wanted.h"
 
 enum {
     GATHER_MS = 5,
-    SWEEP_MS = 1000,
-    /* After a sweep that found nothing to do. Changes and retries bring the next one forward. */
-    IDLE_PARTITIONS_PER_SECOND = 400,
-    IDLE_SWEEP_MAX_MS = 10000,
+    ROUND_MS = 1000,
     BATCH_GROUPS = 512,
-    /* Comparing a partition takes one to three microseconds. */
+    AUDITED_PER_SECOND = 128,
+    /* Comparing a partition takes a few microseconds. */
     PARTITIONS_PER_REST_MS = 100,     /* after a batch, before the next comparison */
-    PARTITIONS_PER_SWEEP_GAP_MS = 20, /* between two sweeps */
+    PARTITIONS_PER_ROUND_GAP_MS = 20, /* between two rounds */
 };
 
 static void on_next(struct env_timer *t);
+
+static void keep_cache_warm(struct reconciler *r)
+{
+    reconciler_refresh(r);
+    group_changes_clear(&r->worklist.pending);
+}
 
 /* ---- life ---- */
 
@@ -43,7 +55,7 @@ struct reconciler *reconciler_new(const struct reconciler_opts *opts)
     r->opts = *opts;
     r->cache = wanted_cache_new(&r->worklist.pending);
     r->balancer = balancer_new(r);
-    r->sweeps = 1;
+    r->rounds = 1;
     attempts_init(&r->attempts);
     ailments_init(&r->ailments, opts->replace_after_ms);
     list_init(&r->errands);
@@ -62,6 +74,7 @@ struct reconciler *reconciler_new(const struct reconciler_opts *opts)
         const char *name = action_name(i);
         r->begun[i] = metric_counter(begun, &name);
     }
+    keep_cache_warm(r);
     return r;
 }
 
@@ -84,10 +97,10 @@ static void forget_past(struct reconciler *r)
     rebalance_clear(&r->rebalance);
     ailments_close(&r->ailments);
     ailments_init(&r->ailments, r->opts.replace_after_ms);
-    wanted_cache_clear(r->cache);
     worklist_clear(&r->worklist);
+    group_set_clear(&r->leaderless);
     r->all = (struct wanted){ 0 };
-    r->sweep_due_ms = r->sweep_allowed_ms = r->rest_until_ms = 0;
+    r->round_due_ms = r->round_allowed_ms = r->audit_due_ms = r->rest_until_ms = 0;
 }
 
 void reconciler_lead(struct reconciler *r)
@@ -95,6 +108,8 @@ void reconciler_lead(struct reconciler *r)
     r->leads = true;
     r->leading_since_ms = reconciler_now_ms(r);
     forget_past(r);
+    wanted_cache_list_all(r->cache, &r->worklist.pending.groups);
+    r->worklist.pending.has_unknown_tombstones = true;
     reconciler_poke(r);
 }
 
@@ -137,19 +152,22 @@ static void compare_at(struct reconciler *r, uint64_t at_ms)
     env_timer_start(r->opts.env, &r->next, at_ms > now_ms ? at_ms - now_ms : 0, on_next);
 }
 
-static void sweep_by(struct reconciler *r, uint64_t at_ms)
+static void round_by(struct reconciler *r, uint64_t at_ms)
 {
-    if (at_ms < r->sweep_due_ms) r->sweep_due_ms = at_ms;
+    if (at_ms < r->round_due_ms) r->round_due_ms = at_ms;
 }
 
-static uint64_t next_sweep_ms(const struct reconciler *r)
+static uint64_t next_round_ms(const struct reconciler *r)
 {
-    return r->sweep_due_ms > r->sweep_allowed_ms ? r->sweep_due_ms : r->sweep_allowed_ms;
+    return r->round_due_ms > r->round_allowed_ms ? r->round_due_ms : r->round_allowed_ms;
 }
 
 void reconciler_poke(struct reconciler *r)
 {
-    compare_at(r, reconciler_now_ms(r) + GATHER_MS);
+    if (r->leads)
+        compare_at(r, reconciler_now_ms(r) + GATHER_MS);
+    else
+        keep_cache_warm(r);
 }
 
 void reconciler_on_peer_up(struct reconciler *r, struct process_id p)
@@ -191,6 +209,12 @@ void reconciler_put_wishes(const struct reconciler *r, const struct wanted *w)
     struct wanted_partition *all = (struct wanted_partition *)w->partitions;
     for (size_t i = 0; i < w->partitions_n; i++)
         all[i].elect_preferred = reconciler_has_wish(r, all[i].raft_group);
+}
+
+void reconciler_add_history(const struct reconciler *r, struct seen *seen)
+{
+    seen->ailments = &r->ailments;
+    seen->rebalance = r->opts.auto_leader_rebalance ? &r->rebalance : NULL;
 }
 
 static void expire_wishes(struct reconciler *r, uint64_t now_ms)
@@ -306,101 +330,188 @@ static void plan_and_act(struct reconciler *r, const struct wanted *w, const str
         worklist_park(&r->worklist, w);
 }
 
-static uint64_t idle_sweep_ms(const struct wanted *w)
+/* Brokers have reported their results, and a large cluster cannot keep seven per partition. */
+static void forget_creation(struct reconciler *r, const struct wanted_partition *p)
 {
-    uint64_t ms = w->partitions_n / IDLE_PARTITIONS_PER_SECOND * 1000;
-    return ms < SWEEP_MS ? SWEEP_MS : ms > IDLE_SWEEP_MAX_MS ? IDLE_SWEEP_MAX_MS : ms;
-}
-
-static void sweep(struct reconciler *r, uint64_t now_ms)
-{
-    struct seen seen;
-    uint64_t attempt_due_ms = 0;
-    const struct wanted *w = reconciler_wanted(r);
-    attempts_expire(&r->attempts, now_ms, &attempt_due_ms);
-    expire_wishes(r, now_ms);
-    r->sweeps++;
-    r->sweep_due_ms = now_ms + idle_sweep_ms(w);
-    r->sweep_allowed_ms =
-        now_ms + (w->partitions_n + w->tombstones_n) / PARTITIONS_PER_SWEEP_GAP_MS;
-    if (attempt_due_ms > now_ms) sweep_by(r, attempt_due_ms);
-    worklist_clear(&r->worklist);
-    sessions_seen(r->opts.sessions, &seen);
-    seen.ailments = &r->ailments;
-    ailments_look(&r->ailments, w, &seen, now_ms);
-    if (r->opts.auto_leader_rebalance) {
-        seen.rebalance = &r->rebalance;
-        rebalance_update(&r->rebalance, w, &seen, &r->attempts, now_ms);
+    attempts_forget_done(&r->attempts, (struct attempt_key){ p->raft_group, 0, ACTION_RECORD });
+    for (size_t i = 0; i < p->n; i++) {
+        struct attempt_key key = { p->raft_group, p->replicas[i].replica_id, ACTION_START };
+        attempts_forget_done(&r->attempts, key);
+        key.kind = ACTION_RECORD;
+        attempts_forget_done(&r->attempts, key);
     }
-    plan_and_act(r, w, &seen);
-    if (r->errands_n > 0 || r->records_n > 0) sweep_by(r, now_ms + SWEEP_MS);
 }
 
-static void compare_selection(struct reconciler *r, const struct wanted *w, struct seen *seen,
-                              uint64_t now_ms)
+/* Lists the groups of `w` that are not steady, and takes the others off the worklist. */
+static void classify(struct reconciler *r, const struct wanted *w, const struct seen *seen)
 {
+    for (size_t i = 0; i < w->partitions_n; i++) {
+        const struct wanted_partition *p = &w->partitions[i];
+        wanted_cache_topic(r->cache, p->topic_id)->unready_round = 0;
+        worklist_remove(&r->worklist, p->raft_group);
+        if (p->deleting) group_set_remove(&r->leaderless, p->raft_group);
+        if (reconcile_is_steady(w, p, seen)) {
+            forget_creation(r, p);
+            continue;
+        }
+        worklist_add_unsteady(&r->worklist, p->raft_group);
+        if (!p->deleting && reconcile_leader(p, seen) == NULL)
+            group_set_add(&r->leaderless, p->raft_group);
+    }
+    for (size_t i = 0; i < w->tombstones_n; i++)
+        worklist_add_unsteady(&r->worklist, w->tombstones[i].raft_group);
+}
+
+static void compare_selection(struct reconciler *r, const struct wanted *w, struct seen *seen)
+{
+    uint64_t now_ms = reconciler_now_ms(r);
     size_t size = w->partitions_n + w->tombstones_n;
+    if (r->rest_until_ms < now_ms) r->rest_until_ms = now_ms;
+    r->rest_until_ms += size / PARTITIONS_PER_REST_MS;
     r->examined += size;
-    r->rest_until_ms = now_ms + size / PARTITIONS_PER_REST_MS;
-    for (size_t i = 0; i < w->partitions_n; i++)
-        wanted_cache_topic(r->cache, w->partitions[i].topic_id)->unready_sweep = 0;
-    worklist_remove(&r->worklist, w);
     reconciler_put_wishes(r, w);
-    seen->ailments = &r->ailments;
-    ailments_look_partial(&r->ailments, w, seen, now_ms);
+    reconciler_add_history(r, seen);
+    ailments_look(&r->ailments, w, seen, now_ms);
+    if (seen->rebalance != NULL) rebalance_update(&r->rebalance, w, seen, &r->attempts, now_ms);
+    classify(r, w, seen);
     plan_and_act(r, w, seen);
 }
 
-static void compare_batch(struct reconciler *r, uint64_t now_ms)
+enum selection { SELECTION_ANY, SELECTION_ALL_OF_HELD_BROKERS };
+
+static void compare_groups(struct reconciler *r, const uint64_t *groups, size_t n,
+                           enum selection selection)
 {
-    uint64_t groups[BATCH_GROUPS];
-    size_t n = 0;
     struct arena arena;
     struct wanted w;
     struct seen seen;
-    while (n < BATCH_GROUPS && group_set_pop(&r->worklist.pending.groups, &groups[n])) n++;
+    for (size_t i = 0; i < n; i++) group_set_remove(&r->leaderless, groups[i]);
     arena_init(&arena, RECONCILER_ARENA_BYTES);
     enum status s = wanted_cache_select(r->cache, metadata_group_store(r->opts.metadata), &arena,
                                         groups, n, &w);
     if (s == STATUS_OK && !sessions_seen_of(r->opts.sessions, &arena, &w, &seen))
         s = STATUS_NO_MEMORY;
-    if (reconciler_fits(r, s)) compare_selection(r, &w, &seen, now_ms);
+    w.is_partial = selection != SELECTION_ALL_OF_HELD_BROKERS;
+    if (reconciler_fits(r, s)) compare_selection(r, &w, &seen);
     arena_close(&arena);
 }
 
-/* A held broker may be replaced only if every one of its partitions can spare it (P16), so the
- * planner must then see all partitions. */
-static bool has_held_broker(const struct wanted *w)
+static void compare_batch(struct reconciler *r)
 {
-    for (size_t i = 0; i < w->brokers_n; i++)
-        if (w->brokers[i].held) return true;
-    return false;
+    uint64_t groups[BATCH_GROUPS];
+    size_t n = worklist_take(&r->worklist, groups, BATCH_GROUPS);
+    compare_groups(r, groups, n, SELECTION_ANY);
 }
 
-static bool can_compare_batch(struct reconciler *r, const struct wanted *brokers)
+/* A held broker may be replaced only if every one of its partitions can spare it (P16), so the
+ * planner must see all of them at once. */
+static void compare_held_brokers(struct reconciler *r)
 {
-    return !has_held_broker(brokers) && room(r) > 0 &&
-           !group_set_is_empty(&r->worklist.pending.groups);
+    const struct wanted w = wanted_cache_brokers(r->cache);
+    struct group_set held = { 0 }, touched = { 0 };
+    for (size_t i = 0; i < w.brokers_n; i++)
+        if (w.brokers[i].held) group_set_add(&held, (uint64_t)w.brokers[i].place.node_id);
+    if (group_set_is_empty(&held)) return;
+    wanted_cache_list_touched(r->cache, &held, &touched);
+    uint64_t *groups = calloc(group_set_count(&touched) + 1, sizeof *groups);
+    size_t n = 0;
+    ASSERT(groups != NULL);
+    while (group_set_pop(&touched, &groups[n])) n++;
+    compare_groups(r, groups, n, SELECTION_ALL_OF_HELD_BROKERS);
+    free(groups);
+}
+
+/* Compares some groups that are on no list. All of them should still be steady. */
+static void audit(struct reconciler *r)
+{
+    uint64_t groups[AUDITED_PER_SECOND];
+    size_t listed = wanted_cache_list_next(r->cache, groups, AUDITED_PER_SECOND), n = 0;
+    for (size_t i = 0; i < listed; i++)
+        if (!worklist_has(&r->worklist, groups[i])) groups[n++] = groups[i];
+    if (n == 0) return;
+    compare_groups(r, groups, n, SELECTION_ANY);
+    r->audited += n;
+    for (size_t i = 0; i < n; i++) {
+        if (!worklist_is_unsteady(&r->worklist, groups[i])) continue;
+        r->missed++;
+        TRACE_WARN(r->opts.env->trace,
+                   "audit found a change that the reconciler had missed raft_group=%" PRIu64,
+                   groups[i]);
+    }
+}
+
+/* ---- rounds ---- */
+
+static bool partition_exists(void *reconciler, uint64_t raft_group)
+{
+    return reconciler_partition(reconciler, raft_group) != NULL;
+}
+
+static bool ailment_has_subject(void *reconciler, struct ailment_key key)
+{
+    const struct reconciler *r = reconciler;
+    const struct wanted w = wanted_cache_brokers(r->cache);
+    if (key.raft_group == 0) return wanted_broker_find(&w, (int32_t)key.id) != NULL;
+    const struct wanted_partition *p = reconciler_partition(r, key.raft_group);
+    return p != NULL && wanted_replica_find(p, key.id) != NULL;
+}
+
+static void begin_round(struct reconciler *r, uint64_t now_ms)
+{
+    uint64_t attempt_due_ms = 0;
+    attempts_expire(&r->attempts, now_ms, &attempt_due_ms);
+    expire_wishes(r, now_ms);
+    ailments_prune(&r->ailments, ailment_has_subject, r);
+    rebalance_prune(&r->rebalance, partition_exists, r, now_ms);
+    r->rounds++;
+    r->round_due_ms = now_ms + ROUND_MS;
+    r->round_allowed_ms = now_ms + worklist_begin_round(&r->worklist) / PARTITIONS_PER_ROUND_GAP_MS;
+    if (attempt_due_ms > now_ms) round_by(r, attempt_due_ms);
+    if (room(r) == 0) return;
+    if (r->opts.replace_after_ms != 0) compare_held_brokers(r);
+    if (now_ms < r->audit_due_ms) return;
+    r->audit_due_ms = now_ms + ROUND_MS;
+    audit(r);
+}
+
+static void list_tombstones(struct reconciler *r)
+{
+    struct arena arena;
+    struct wanted w = { 0 };
+    arena_init(&arena, RECONCILER_ARENA_BYTES);
+    if (reconciler_fits(r, query_wanted_tombstones(metadata_group_store(r->opts.metadata), &arena,
+                                                   0, &w))) {
+        worklist_add(&r->worklist, &w);
+        r->worklist.pending.has_unknown_tombstones = false;
+    }
+    arena_close(&arena);
+}
+
+static void take_changes(struct reconciler *r, uint64_t now_ms)
+{
+    struct group_changes *pending = &r->worklist.pending;
+    sessions_take_changes(r->opts.sessions, pending);
+    if (pending->has_unknown_tombstones) list_tombstones(r);
+    if (group_set_is_empty(&pending->brokers)) return;
+    wanted_cache_list_touched(r->cache, &pending->brokers, &pending->groups);
+    round_by(r, now_ms); /* for the tombstones on those brokers */
 }
 
 static void compare(struct reconciler *r)
 {
     uint64_t now_ms = reconciler_now_ms(r);
     if (!reconciler_refresh(r)) {
-        compare_at(r, now_ms + SWEEP_MS);
+        compare_at(r, now_ms + ROUND_MS);
         return;
     }
     const struct wanted brokers = wanted_cache_brokers(r->cache);
-    sessions_take_changes(r->opts.sessions, &r->worklist.pending);
+    take_changes(r, now_ms);
     errands_count(r);
-    if (r->worklist.pending.affects_all || has_held_broker(&brokers)) sweep_by(r, now_ms);
-    if (now_ms >= next_sweep_ms(r))
-        sweep(r, now_ms);
-    else if (can_compare_batch(r, &brokers))
-        compare_batch(r, now_ms);
+    if (now_ms >= next_round_ms(r)) begin_round(r, now_ms);
+    if (worklist_has_work(&r->worklist) && room(r) > 0) compare_batch(r);
     if (group_set_is_empty(&r->worklist.pending.groups)) worklist_unpark(&r->worklist, &brokers);
-    compare_at(r, next_sweep_ms(r));
-    if (!group_set_is_empty(&r->worklist.pending.groups) && room(r) > 0) reconciler_poke(r);
+    compare_at(r, next_round_ms(r));
+    if (worklist_has_work(&r->worklist) && room(r) > 0) reconciler_poke(r);
 }
 
 static void on_next(struct env_timer *t)
@@ -417,7 +528,7 @@ void reconciler_ended(struct reconciler *r, struct attempt_key key, const char *
 {
     attempts_ended(&r->attempts, key, error, reconciler_now_ms(r));
     const struct attempt *t = attempts_find(&r->attempts, key);
-    if (t != NULL && t->state == ATTEMPT_FAILED) sweep_by(r, t->next_ms);
+    if (t != NULL && t->state == ATTEMPT_FAILED) round_by(r, t->next_ms);
     group_set_add(&r->worklist.pending.groups, key.raft_group);
     reconciler_poke(r);
 }

@@ -35,23 +35,33 @@ void reconciler_lead(struct reconciler *r);
 /* Requests in flight are forgotten: what they did, the next leader sees. */
 void reconciler_follow(struct reconciler *r);
 
-/* The metadata or a report has changed: compares soon, once for all that changes meanwhile. */
+/* The metadata or a report has changed. The leader compares soon, once for all that changes meanwhile.
+ * A follower reads the change at once. */
 void reconciler_poke(struct reconciler *r);
 void reconciler_on_peer_up(struct reconciler *r, struct process_id p);
 
-/* What should be, as of now. Borrowed until the next call of anything here. */
+/* What should be, as of now. After a change this copies every partition. Borrowed until the next call of anything here. */
 const struct wanted *reconciler_wanted(struct reconciler *r);
 /* One partition of what reconciler_wanted returned last; NULL if there is none. */
 const struct wanted_partition *reconciler_partition(const struct reconciler *r,
                                                     uint64_t raft_group);
+/* All partitions of a topic as of now, borrowed as above; NULL if there is no such topic. */
+const struct wanted_partition *reconciler_topic_partitions(struct reconciler *r,
+                                                           struct uuid topic_id);
+/* Of all topics, as of now. A follower knows it too. */
+size_t reconciler_partition_count(struct reconciler *r);
+/* Partitions that had no leader when they were last compared. */
+size_t reconciler_leaderless(const struct reconciler *r);
+/* As reconcile_strangers, for the whole cluster. */
+size_t reconciler_strangers(struct reconciler *r, struct stranger out[], size_t out_max);
 const struct balancer *reconciler_balancer(const struct reconciler *r);
 /* The brokers and their load, as query_placement returns them, without reading every replica.
  * False if the arena is full. */
 bool reconciler_placement(struct reconciler *r, struct arena *a, struct placement_broker **out,
                           size_t *n);
-/* `p` is a partition that reconciler_wanted returned. */
+/* `p` is a partition that reconciler_wanted returned, and `seen` has the reports about it. */
 void reconciler_explain(struct reconciler *r, const struct wanted_partition *p,
-                        struct verdict *out);
+                        const struct seen *seen, struct verdict *out);
 /* A majority of each partition's replicas runs and a leader serves, from partition `from` on; where a
  * preferred leader was asked for and can lead, it does. False, too, if the last comparison
  * did not know partition `from`. */

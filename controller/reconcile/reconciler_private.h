@@ -35,11 +35,15 @@ struct reconciler {
     struct wanted_cache *cache;
     struct wanted all; /* what reconciler_wanted returned last */
     struct worklist worklist;
-    uint64_t sweeps;           /* the number of the last one, from 1 */
-    uint64_t sweep_due_ms;     /* the next sweep is wanted at this time, */
-    uint64_t sweep_allowed_ms; /* but does not run before this one */
-    uint64_t rest_until_ms;    /* no comparison runs before it */
-    uint64_t examined;         /* partitions and tombstones, outside sweeps: a measure of work */
+    struct group_set leaderless; /* as of the last comparison of each */
+    uint64_t rounds;             /* the number of the last one, from 1 */
+    uint64_t round_due_ms;       /* the next round is wanted at this time, */
+    uint64_t round_allowed_ms;   /* but does not begin before this one */
+    uint64_t audit_due_ms;
+    uint64_t rest_until_ms; /* no comparison runs before it */
+    uint64_t examined;      /* partitions and tombstones: a measure of work */
+    uint64_t audited;       /* of these, by the audit */
+    uint64_t missed;        /* groups that the audit found unsteady; any is a bug */
     struct election_wish *wishes;
     struct action actions[ACTIONS_MAX];
     struct list errands;
@@ -62,6 +66,8 @@ bool reconciler_refresh(struct reconciler *r);
 /* Whether `status` is OK. Otherwise it logs that the metadata is too large. */
 bool reconciler_fits(const struct reconciler *r, enum status status);
 bool reconciler_has_wish(const struct reconciler *r, uint64_t raft_group);
+/* Adds what the reconciler remembers over time: ailments and returns of leadership. */
+void reconciler_add_history(const struct reconciler *r, struct seen *seen);
 /* Sets elect_preferred in a view of the cache. */
 void reconciler_put_wishes(const struct reconciler *r, const struct wanted *w);
 

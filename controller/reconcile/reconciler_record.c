@@ -171,19 +171,6 @@ static void record_free(struct record *x)
     free(x);
 }
 
-/* Whether the command changes nothing but the Raft groups that its actions name. */
-static bool is_confined(enum action_kind kind)
-{
-    return is_plural(kind) || kind == ACTION_REPLACE_REPLICA || kind == ACTION_RAISE;
-}
-
-static void announce(const struct record *x)
-{
-    uint64_t raft_groups[RECORD_MAX];
-    for (size_t i = 0; i < x->n; i++) raft_groups[i] = x->keys[i].raft_group;
-    wanted_cache_announce(x->reconciler->cache, x->op.applied.index, raft_groups, x->n);
-}
-
 static void on_recorded(struct command_op *op, enum status result)
 {
     struct record *x = CONTAINER_OF(op, struct record, op);
@@ -193,7 +180,6 @@ static void on_recorded(struct command_op *op, enum status result)
         error = status_text(result);
     else if (op->applied.status != STATUS_OK)
         error = op->applied.text;
-    if (result == STATUS_OK && is_confined(x->kind)) announce(x);
     if (error != NULL)
         TRACE_WARN(r->opts.env->trace,
                    "metadata command failed, will retry if still needed action=%s error=\"%s\"",

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "controller/plan/seen.h"
 #include "controller/reconcile/reconciler_private.h"
+#include "controller/state/query_wanted.h"
 
 enum { READY_CHECKED_AT_ONCE = 32 }; /* partitions */
 
@@ -20,6 +21,24 @@ const struct wanted *reconciler_wanted(struct reconciler *r)
 const struct wanted_partition *reconciler_partition(const struct reconciler *r, uint64_t raft_group)
 {
     return wanted_cache_partition(r->cache, raft_group);
+}
+
+const struct wanted_partition *reconciler_topic_partitions(struct reconciler *r,
+                                                           struct uuid topic_id)
+{
+    const struct cached_topic *t =
+        reconciler_refresh(r) ? wanted_cache_topic(r->cache, topic_id) : NULL;
+    return t != NULL ? t->partitions : NULL;
+}
+
+size_t reconciler_partition_count(struct reconciler *r)
+{
+    return reconciler_refresh(r) ? wanted_cache_partition_count(r->cache) : 0;
+}
+
+size_t reconciler_leaderless(const struct reconciler *r)
+{
+    return group_set_count(&r->leaderless);
 }
 
 const struct balancer *reconciler_balancer(const struct reconciler *r)
@@ -44,13 +63,34 @@ bool reconciler_placement(struct reconciler *r, struct arena *a, struct placemen
     return true;
 }
 
-void reconciler_explain(struct reconciler *r, const struct wanted_partition *p, struct verdict *out)
+void reconciler_explain(struct reconciler *r, const struct wanted_partition *p,
+                        const struct seen *seen, struct verdict *out)
 {
-    struct seen seen;
-    sessions_seen(r->opts.sessions, &seen);
-    seen.ailments = &r->ailments;
-    if (r->opts.auto_leader_rebalance) seen.rebalance = &r->rebalance;
-    reconcile_explain(&r->all, p, &seen, &r->attempts, reconciler_now_ms(r), out);
+    struct seen with_history = *seen;
+    reconciler_add_history(r, &with_history);
+    reconcile_explain(&r->all, p, &with_history, &r->attempts, reconciler_now_ms(r), out);
+}
+
+static bool is_not_a_member(void *reconciler, uint64_t raft_group, uint64_t replica_id)
+{
+    const struct wanted_partition *p = reconciler_partition(reconciler, raft_group);
+    return p == NULL || wanted_replica_find(p, replica_id) == NULL;
+}
+
+size_t reconciler_strangers(struct reconciler *r, struct stranger out[], size_t out_max)
+{
+    struct store *store = metadata_group_store(r->opts.metadata);
+    struct arena arena;
+    struct wanted tombstones = { 0 };
+    struct seen suspects;
+    size_t n = 0;
+    arena_init(&arena, RECONCILER_ARENA_BYTES);
+    if (reconciler_refresh(r) &&
+        query_wanted_tombstones(store, &arena, 0, &tombstones) == STATUS_OK &&
+        sessions_seen_where(r->opts.sessions, &arena, is_not_a_member, r, &suspects))
+        n = reconcile_strangers(&tombstones, &suspects, out, out_max);
+    arena_close(&arena);
+    return n;
 }
 
 bool reconciler_refounding_failed(struct reconciler *r, const struct wanted_partition *p)
@@ -112,7 +152,7 @@ static bool are_ready(struct reconciler *r, struct cached_topic *t, size_t first
             is_ready = reconcile_is_ready(p, &v.seen) && !waits_for_preferred(r, p, &v.seen);
             if (is_ready) continue;
             t->unready_partition = i;
-            t->unready_sweep = r->sweeps;
+            t->unready_round = r->rounds;
         }
         arena_close(&v.arena);
     }
@@ -127,7 +167,7 @@ bool reconciler_is_ready(struct reconciler *r, struct uuid topic_id, int32_t fro
     size_t first = (size_t)from;
     if (t == NULL || first >= t->partitions_n) return false;
     if (t->unready_partition < first) return are_ready(r, t, first, t->partitions_n);
-    if (t->unready_sweep == r->sweeps) return false;
+    if (t->unready_round == r->rounds) return false;
     size_t resume = t->unready_partition;
     return are_ready(r, t, resume, t->partitions_n) && are_ready(r, t, first, resume);
 }

@@ -19,12 +19,11 @@ struct report_key {
 struct report {
     struct report_key key;
     struct seen_replica seen;
-    struct seen_group group; /* if is_leader */
-    bool is_leader;
+    struct seen_group *group; /* NULL unless it leads */
     uint64_t offset_end, size_bytes, transferred_bytes;
     uint32_t overdue_transaction_minutes;
     int8_t forward_wait;
-    char *problem;
+    char *problem;     /* NULL: none */
     bool is_mentioned; /* in the full heartbeat that is being taken */
     UT_hash_handle hh;
 };
@@ -38,6 +37,7 @@ struct session {
     uint64_t reported_ms; /* when `reports` were brought up to date last */
     struct report *reports;
     struct session_facts facts;
+    struct seen_broker planned; /* as sessions_take_changes last found it */
     /* for the planner, made anew when is_dirty */
     struct seen_replica *seen;
     struct seen_group *led;
@@ -60,7 +60,7 @@ struct sessions {
     struct known_leader *leaders;
     struct seen_broker *brokers; /* sessions_seen's answer */
     size_t brokers_capacity;
-    struct group_changes changes; /* since sessions_take_changes */
+    struct group_set changed_groups; /* since sessions_take_changes */
     struct env_timer watch;
 };
 
@@ -122,7 +122,7 @@ void sessions_clear(struct sessions *s)
         HASH_DEL(s->leaders, l);
         free(l);
     }
-    group_set_clear(&s->changes.groups);
+    group_set_clear(&s->changed_groups);
 }
 
 void sessions_free(struct sessions *s)
@@ -148,7 +148,6 @@ static void set_alive(struct sessions *s, struct session *x, bool is_alive)
     if (x->is_alive == is_alive) return;
     x->is_alive = is_alive;
     if (is_alive) x->alive_ms = env_now_ms(s->opts.env);
-    s->changes.affects_all = true;
     s->opts.on_alive_changed(s->opts.owner);
     s->opts.on_changed(s->opts.owner);
 }
@@ -208,7 +207,7 @@ static void note_leader(struct sessions *s, const struct session *x, const struc
 {
     struct known_leader *l;
     HASH_FIND(hh, s->leaders, &r->key.raft_group, sizeof r->key.raft_group, l);
-    bool leads = r->is_leader && r->group.leader.serving;
+    bool leads = r->group != NULL && r->group->leader.serving;
     if (!leads) {
         if (l != NULL && l->broker == x->node_id && l->replica_id == r->key.replica_id) {
             HASH_DEL(s->leaders, l);
@@ -222,8 +221,8 @@ static void note_leader(struct sessions *s, const struct session *x, const struc
         l->raft_group = r->key.raft_group;
         HASH_ADD(hh, s->leaders, raft_group, sizeof l->raft_group, l);
     }
-    if (r->group.leader.term < l->term) return;
-    l->term = r->group.leader.term;
+    if (r->group->leader.term < l->term) return;
+    l->term = r->group->leader.term;
     l->broker = x->node_id;
     l->replica_id = r->key.replica_id;
 }
@@ -273,11 +272,15 @@ static struct report *report_room(struct session *x, uint64_t raft_group, uint64
     return r;
 }
 
-static void take_group(const struct session *x, const struct broker_heartbeat_replica *q,
-                       struct report *r)
+/* NULL unless the replica leads. */
+static struct seen_group *group_new(const struct session *x,
+                                    const struct broker_heartbeat_replica *q)
 {
-    struct seen_leader *l = &r->group.leader;
-    r->group =
+    if (!q->is_leader) return NULL;
+    struct seen_group *group = malloc(sizeof *group);
+    ASSERT(group != NULL);
+    struct seen_leader *l = &group->leader;
+    *group =
         (struct seen_group){ .raft_group = q->raft_group, .closing_in_log = q->is_closing_in_log };
     l->replica_id = q->replica_id;
     l->node_id = x->node_id;
@@ -293,6 +296,7 @@ static void take_group(const struct session *x, const struct broker_heartbeat_re
                                   .voter = q->members.at[i].role == GROUP_ROLE_VOTER,
                                   .match_index = q->members.at[i].match_index,
                                   .sync = (enum seen_sync)q->members.at[i].sync };
+    return group;
 }
 
 /* Whether a plan may be another one: wherever records are written indexes rise, and of those it looks only
@@ -312,38 +316,52 @@ static bool is_same_leader(const struct seen_leader *a, const struct seen_leader
     return is_same;
 }
 
+static bool is_same_group(const struct seen_group *a, const struct seen_group *b)
+{
+    if (a == NULL || b == NULL) return a == b;
+    return a->closing_in_log == b->closing_in_log && is_same_leader(&a->leader, &b->leader);
+}
+
 static bool is_same_to_a_plan(const struct report *a, const struct report *b)
 {
     return a->seen.state == b->seen.state &&
            a->seen.closing_committed == b->seen.closing_committed &&
-           (a->seen.last_index == 0) == (b->seen.last_index == 0) && a->is_leader == b->is_leader &&
-           (!a->is_leader || (a->group.closing_in_log == b->group.closing_in_log &&
-                              is_same_leader(&a->group.leader, &b->group.leader)));
+           (a->seen.last_index == 0) == (b->seen.last_index == 0) &&
+           is_same_group(a->group, b->group);
+}
+
+/* NULL if there is no problem. */
+static char *problem_new(struct slice text)
+{
+    enum { PROBLEM_SIZE = 256 };
+    if (text.n == 0) return NULL;
+    char *problem = calloc(1, PROBLEM_SIZE);
+    ASSERT(problem != NULL);
+    slice_to_text(text, problem, PROBLEM_SIZE);
+    return problem;
 }
 
 /* True: a plan may depend on what is new. */
 static bool take_replica(struct sessions *s, struct session *x,
                          const struct broker_heartbeat_replica *q)
 {
-    enum { PROBLEM_SIZE = 256 };
     struct report *r = report_room(x, q->raft_group, q->replica_id);
     const struct report before = *r;
-    bool is_new = r->problem == NULL;
+    bool is_new = r->seen.problem == NULL;
     free(r->problem);
-    r->problem = calloc(1, PROBLEM_SIZE);
-    ASSERT(r->problem != NULL);
-    slice_to_text(q->problem, r->problem, PROBLEM_SIZE);
+    r->problem = problem_new(q->problem);
     r->seen = (struct seen_replica){
         .raft_group = q->raft_group,
         .replica_id = q->replica_id,
         .state = state_of(q),
         .closing_committed = q->is_closing_committed,
         .last_index = q->last_index,
-        .problem = r->problem,
+        .problem = r->problem != NULL ? r->problem : "",
         .topic_id = q->topic_id,
         .partition = q->partition,
     };
-    r->is_leader = q->is_leader;
+    r->group = group_new(x, q);
+    x->facts.leaderships = x->facts.leaderships + (r->group != NULL) - (before.group != NULL);
     r->offset_end = q->offset_end;
     x->facts.size_bytes = x->facts.size_bytes - r->size_bytes + q->size_bytes;
     r->size_bytes = q->size_bytes;
@@ -351,19 +369,21 @@ static bool take_replica(struct sessions *s, struct session *x,
     r->overdue_transaction_minutes = q->overdue_transaction_minutes;
     r->forward_wait = q->forward_wait;
     r->is_mentioned = true;
-    take_group(x, q, r);
     note_leader(s, x, r);
     x->is_dirty = true;
     bool is_news = is_new || !is_same_to_a_plan(&before, r);
-    if (is_news) group_set_add(&s->changes.groups, q->raft_group);
+    if (is_news) group_set_add(&s->changed_groups, q->raft_group);
+    free(before.group);
     return is_news;
 }
 
 static void take_gone(struct sessions *s, struct session *x, struct report *r)
 {
-    r->is_leader = false;
+    x->facts.leaderships -= r->group != NULL;
+    free(r->group);
+    r->group = NULL;
     x->facts.size_bytes -= r->size_bytes;
-    group_set_add(&s->changes.groups, r->key.raft_group);
+    group_set_add(&s->changed_groups, r->key.raft_group);
     note_leader(s, x, r);
     report_free(x, r);
     x->is_dirty = true;
@@ -446,7 +466,6 @@ enum status sessions_heartbeat(struct sessions *s, const struct broker_heartbeat
         return STATUS_OK;
     }
     bool is_news = q->is_full || q->is_shutting_down;
-    s->changes.affects_all |= is_news;
     if (q->is_full)
         take_full(s, x, q);
     else
@@ -460,6 +479,11 @@ enum status sessions_heartbeat(struct sessions *s, const struct broker_heartbeat
 }
 
 /* ---- facts ---- */
+
+static bool is_connected(const struct session *x)
+{
+    return x->is_alive && !x->facts.is_shutting_down;
+}
 
 bool sessions_find(struct sessions *s, int32_t node_id, struct session_facts *out)
 {
@@ -479,6 +503,13 @@ bool sessions_is_alive(const struct sessions *s, int32_t node_id)
     return x != NULL && x->is_alive;
 }
 
+size_t sessions_connected(const struct sessions *s)
+{
+    size_t n = 0;
+    for (const struct session *x = s->by_node; x != NULL; x = x->hh.next) n += is_connected(x);
+    return n;
+}
+
 bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_group,
                      uint64_t replica_id, struct replica_report *out)
 {
@@ -492,7 +523,7 @@ bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_gr
                                     .transferred_bytes = r->transferred_bytes,
                                     .overdue_transaction_minutes = r->overdue_transaction_minutes,
                                     .forward_wait = r->forward_wait,
-                                    .problem = r->problem };
+                                    .problem = r->seen.problem };
     return true;
 }
 
@@ -521,13 +552,13 @@ static void make_seen(struct session *x)
 {
     size_t n = HASH_COUNT(x->reports);
     x->seen = realloc(x->seen, (n + 1) * sizeof *x->seen);
-    x->led = realloc(x->led, (n + 1) * sizeof *x->led);
+    x->led = realloc(x->led, (x->facts.leaderships + 1) * sizeof *x->led);
     ASSERT(x->seen != NULL);
     ASSERT(x->led != NULL);
     x->seen_n = x->led_n = 0;
     for (const struct report *r = x->reports; r != NULL; r = r->hh.next) {
         x->seen[x->seen_n++] = r->seen;
-        if (r->is_leader) x->led[x->led_n++] = r->group;
+        if (r->group != NULL) x->led[x->led_n++] = *r->group;
     }
     if (x->seen_n > 1) qsort(x->seen, x->seen_n, sizeof *x->seen, by_replica);
     if (x->led_n > 1) qsort(x->led, x->led_n, sizeof *x->led, by_group);
@@ -538,7 +569,7 @@ static void make_seen(struct session *x)
 static struct seen_broker seen_broker_of(const struct session *x)
 {
     return (struct seen_broker){ .node_id = x->node_id,
-                                 .connected = x->is_alive && !x->facts.is_shutting_down,
+                                 .connected = is_connected(x),
                                  .is_stopping = x->facts.is_shutting_down,
                                  .connected_ms = x->alive_ms,
                                  .is_disk_low = x->facts.is_disk_low,
@@ -583,14 +614,19 @@ static int by_broker_and_replica(const void *a, const void *b)
     return by_replica(&x->report->seen, &y->report->seen);
 }
 
+static void picked_add(struct picked_reports *picked, int32_t node_id, const struct report *r)
+{
+    picked->at[picked->n++] = (struct picked_report){ node_id, r };
+    picked->leaders_n += r->group != NULL;
+}
+
 static void pick(const struct sessions *s, int32_t node_id, struct report_key key,
                  struct picked_reports *picked)
 {
     const struct session *x = find(s, node_id);
     const struct report *r = x == NULL ? NULL : report_find(x, key.raft_group, key.replica_id);
     if (r == NULL) return;
-    picked->at[picked->n++] = (struct picked_report){ node_id, r };
-    picked->leaders_n += r->is_leader;
+    picked_add(picked, node_id, r);
 }
 
 static bool pick_all(const struct sessions *s, struct arena *a, const struct wanted *w,
@@ -609,30 +645,32 @@ static bool pick_all(const struct sessions *s, struct arena *a, const struct wan
         const struct wanted_tombstone *t = &w->tombstones[i];
         pick(s, t->broker, (struct report_key){ t->raft_group, t->replica_id }, out);
     }
-    qsort(out->at, out->n, sizeof *out->at, by_broker_and_replica);
     return true;
 }
 
-bool sessions_seen_of(struct sessions *s, struct arena *a, const struct wanted *w, struct seen *out)
+static bool seen_of_picked(const struct sessions *s, struct arena *a, struct picked_reports *picked,
+                           struct seen *out)
 {
-    struct picked_reports picked;
     size_t n = 0, at = 0;
-    if (!pick_all(s, a, w, &picked)) return false;
     struct seen_broker *brokers = arena_array(a, HASH_COUNT(s->by_node), sizeof *brokers);
-    struct seen_replica *replicas = arena_array(a, picked.n, sizeof *replicas);
-    struct seen_group *led = arena_array(a, picked.leaders_n, sizeof *led);
+    struct seen_replica *replicas = arena_array(a, picked->n, sizeof *replicas);
+    struct seen_group *led = arena_array(a, picked->leaders_n, sizeof *led);
     if (brokers == NULL || replicas == NULL || led == NULL) return false;
-    for (const struct session *x = s->by_node; x != NULL; x = x->hh.next)
-        brokers[n++] = seen_broker_of(x);
+    for (const struct session *x = s->by_node; x != NULL; x = x->hh.next) {
+        brokers[n] = seen_broker_of(x);
+        brokers[n++].led_omitted_n = x->facts.leaderships;
+    }
     qsort(brokers, n, sizeof *brokers, by_broker);
+    qsort(picked->at, picked->n, sizeof *picked->at, by_broker_and_replica);
     for (struct seen_broker *b = brokers; b < brokers + n; b++) {
-        for (; at < picked.n && picked.at[at].node_id == b->node_id; at++) {
-            const struct report *r = picked.at[at].report;
+        for (; at < picked->n && picked->at[at].node_id == b->node_id; at++) {
+            const struct report *r = picked->at[at].report;
             replicas[b->replicas_n++] = r->seen;
-            if (r->is_leader) led[b->led_n++] = r->group;
+            if (r->group != NULL) led[b->led_n++] = *r->group;
         }
         b->replicas = replicas;
         b->led = led;
+        b->led_omitted_n -= b->led_n;
         replicas += b->replicas_n;
         led += b->led_n;
     }
@@ -640,9 +678,40 @@ bool sessions_seen_of(struct sessions *s, struct arena *a, const struct wanted *
     return true;
 }
 
+bool sessions_seen_of(struct sessions *s, struct arena *a, const struct wanted *w, struct seen *out)
+{
+    struct picked_reports picked;
+    return pick_all(s, a, w, &picked) && seen_of_picked(s, a, &picked, out);
+}
+
+bool sessions_seen_where(struct sessions *s, struct arena *a,
+                         bool (*matches)(void *arg, uint64_t raft_group, uint64_t replica_id),
+                         void *arg, struct seen *out)
+{
+    size_t max = 0;
+    for (const struct session *x = s->by_node; x != NULL; x = x->hh.next)
+        max += HASH_COUNT(x->reports);
+    struct picked_reports picked = { .at = arena_array(a, max, sizeof *picked.at) };
+    if (picked.at == NULL) return false;
+    for (const struct session *x = s->by_node; x != NULL; x = x->hh.next)
+        for (const struct report *r = x->reports; r != NULL; r = r->hh.next)
+            if (matches(arg, r->key.raft_group, r->key.replica_id))
+                picked_add(&picked, x->node_id, r);
+    return seen_of_picked(s, a, &picked, out);
+}
+
+static bool is_same_broker(const struct seen_broker *a, const struct seen_broker *b)
+{
+    return a->connected == b->connected && a->connected_ms == b->connected_ms &&
+           a->is_stopping == b->is_stopping && a->is_disk_low == b->is_disk_low;
+}
+
 void sessions_take_changes(struct sessions *s, struct group_changes *to)
 {
-    group_set_move(&to->groups, &s->changes.groups, SIZE_MAX);
-    to->affects_all |= s->changes.affects_all;
-    s->changes.affects_all = false;
+    group_set_move(&to->groups, &s->changed_groups, SIZE_MAX);
+    for (struct session *x = s->by_node; x != NULL; x = x->hh.next) {
+        struct seen_broker now = seen_broker_of(x);
+        if (!is_same_broker(&x->planned, &now)) group_set_add(&to->brokers, (uint64_t)x->node_id);
+        x->planned = now;
+    }
 }

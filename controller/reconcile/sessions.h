@@ -49,6 +49,7 @@ struct session_facts {
     uint64_t disk_free_bytes; /* 0 while it takes no writes for want of room */
     uint64_t disk_total_bytes;
     uint64_t size_bytes; /* of the logs of its replicas */
+    size_t leaderships;
     bool is_disk_low;
     uint64_t image_version;  /* of the metadata that it serves from */
     uint64_t access_version; /* of the access tables that it enforces and has on disk */
@@ -59,12 +60,18 @@ struct session_facts {
 };
 bool sessions_find(struct sessions *s, int32_t node_id, struct session_facts *out);
 bool sessions_is_alive(const struct sessions *s, int32_t node_id);
+/* Brokers that are alive and not shutting down. */
+size_t sessions_connected(const struct sessions *s);
 
-/* For the planner; sorted as it wants it. */
+/* For the planner; sorted as it wants it. This may copy and sort every report. */
 void sessions_seen(struct sessions *s, struct seen *out);
 /* The same with only the replicas that `w` names, in the arena. False if the arena is full. */
 bool sessions_seen_of(struct sessions *s, struct arena *a, const struct wanted *w,
                       struct seen *out);
+/* The same with only the replicas that match. */
+bool sessions_seen_where(struct sessions *s, struct arena *a,
+                         bool (*matches)(void *arg, uint64_t raft_group, uint64_t replica_id),
+                         void *arg, struct seen *out);
 /* Adds to `to` what has changed for the planner since the last call. */
 void sessions_take_changes(struct sessions *s, struct group_changes *to);
 /* For people. */

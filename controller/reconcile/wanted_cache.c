@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "controller/plan/seen.h"
 #include "controller/state/query_wanted.h"
+#include "controller/state/touches.h"
 
 #define ARENA_BYTES MIB(1024)
 
@@ -19,11 +20,10 @@ struct cached_group {
 struct wanted_cache {
     struct group_changes *changes;
     bool is_loaded;
-    uint64_t version, applied_index; /* of the store at the last refresh */
-    struct group_set announced;
-    uint64_t announced_entries; /* after applied_index */
+    uint64_t version; /* of the store at the last refresh */
     struct cached_topic *topics;
     struct cached_group *groups;
+    struct cached_group *next_listed; /* by wanted_cache_list_next; NULL: the first */
     struct arena brokers_arena;
     struct broker_rows broker_rows;
     struct wanted_broker *brokers;
@@ -87,6 +87,7 @@ static void topic_drop(struct wanted_cache *c, struct cached_topic *t)
 {
     for (size_t i = 0; i < t->partitions_n; i++) {
         count_load(c, &t->partitions[i], -1);
+        if (c->next_listed == &t->groups[i]) c->next_listed = t->groups[i].hh.next;
         HASH_DEL(c->groups, &t->groups[i]);
     }
     HASH_DEL(c->topics, t);
@@ -137,7 +138,6 @@ struct wanted_cache *wanted_cache_new(struct group_changes *changes)
 void wanted_cache_clear(struct wanted_cache *c)
 {
     while (c->topics != NULL) topic_drop(c, c->topics);
-    group_set_clear(&c->announced);
     arena_empty(&c->brokers_arena);
     arena_empty(&c->all_arena);
     c->broker_rows = (struct broker_rows){ 0 };
@@ -154,38 +154,47 @@ void wanted_cache_free(struct wanted_cache *c)
 
 /* ---- refreshing ---- */
 
-static enum status take_brokers(struct wanted_cache *c, struct store *s, const struct wanted *w)
+static bool is_same_to_a_plan(const struct wanted_broker *a, const struct wanted_broker *b)
 {
-    c->brokers = arena_array(&c->brokers_arena, w->brokers_n, sizeof *c->brokers);
-    if (c->brokers == NULL) return STATUS_NO_MEMORY;
-    for (; c->brokers_n < w->brokers_n; c->brokers_n++) {
-        struct wanted_broker *b = &c->brokers[c->brokers_n];
-        *b = w->brokers[c->brokers_n];
-        b->place.replicas = b->place.leaders = 0; /* topic_add counts them */
-        b->place.rack = arena_text(&c->brokers_arena, slice_of_text(b->place.rack));
-        if (b->place.rack == NULL) return STATUS_NO_MEMORY;
-    }
-    return query_brokers(s, &c->brokers_arena, &c->broker_rows);
+    return a->held == b->held && a->is_in_maintenance == b->is_in_maintenance &&
+           a->place.usable == b->place.usable;
 }
 
-static enum status read_everything(struct wanted_cache *c, struct store *s, struct arena *scratch)
+static void set_maintenance(struct wanted_cache *c, const struct wanted_broker *b)
 {
-    struct wanted w;
-    struct topic_rows rows;
-    wanted_cache_clear(c);
-    c->changes->affects_all = true;
-    enum status status = query_wanted(s, scratch, &w);
-    if (status == STATUS_OK) status = query_topics(s, scratch, &rows);
-    if (status == STATUS_OK) status = take_brokers(c, s, &w);
-    if (status != STATUS_OK) return status;
-    const struct wanted_partition *next = w.partitions;
-    for (size_t i = 0; i < rows.n; i++) {
-        const struct topic_row *row = &rows.at[i];
-        ASSERT(uuid_equal(next->topic_id, row->topic_id));
-        topic_add(c, row, next, (size_t)row->partitions);
-        next += row->partitions;
-    }
-    return STATUS_OK;
+    for (const struct cached_topic *t = c->topics; t != NULL; t = t->hh.next)
+        for (struct wanted_partition *p = t->partitions; p < t->partitions + t->partitions_n; p++)
+            for (struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++)
+                if (r->broker == b->place.node_id) r->is_in_maintenance = b->is_in_maintenance;
+}
+
+/* `old` is NULL for a new broker, which has no replica yet. */
+static void carry_over(struct wanted_cache *c, const struct wanted_broker *old,
+                       struct wanted_broker *b)
+{
+    if (old == NULL || !is_same_to_a_plan(old, b))
+        group_set_add(&c->changes->brokers, (uint64_t)b->place.node_id);
+    if (old == NULL) return;
+    b->place.replicas = old->place.replicas;
+    b->place.leaders = old->place.leaders;
+    if (old->is_in_maintenance != b->is_in_maintenance) set_maintenance(c, b);
+}
+
+static enum status read_brokers(struct wanted_cache *c, struct store *s)
+{
+    const struct wanted old = wanted_cache_brokers(c);
+    struct arena old_arena = c->brokers_arena;
+    struct wanted w = { 0 };
+    arena_init(&c->brokers_arena, ARENA_BYTES);
+    enum status status = query_brokers(s, &c->brokers_arena, &c->broker_rows);
+    if (status == STATUS_OK)
+        status = query_wanted_brokers(s, &c->brokers_arena, &c->broker_rows, &w);
+    c->brokers = (struct wanted_broker *)w.brokers;
+    c->brokers_n = w.brokers_n;
+    for (size_t i = 0; i < c->brokers_n; i++)
+        carry_over(c, wanted_broker_find(&old, c->brokers[i].place.node_id), &c->brokers[i]);
+    arena_close(&old_arena);
+    return status;
 }
 
 static void mark_changed(struct wanted_cache *c, const struct wanted_partition *p, size_t n)
@@ -193,88 +202,159 @@ static void mark_changed(struct wanted_cache *c, const struct wanted_partition *
     for (size_t i = 0; i < n; i++) group_set_add(&c->changes->groups, p[i].raft_group);
 }
 
-static enum status read_topic(struct wanted_cache *c, struct store *s, struct arena *scratch,
-                              const struct topic_row *row)
+static void drop_deleted(struct wanted_cache *c, const struct deleted_topic_rows *deleted)
 {
-    struct wanted w;
-    struct cached_topic *old = wanted_cache_topic(c, row->topic_id);
-    enum status status = query_wanted_topic(s, scratch, row, 0, SIZE_MAX, &w);
-    if (status != STATUS_OK) return status;
-    if (old != NULL) topic_drop(c, old);
-    topic_add(c, row, w.partitions, w.partitions_n);
-    mark_changed(c, w.partitions, w.partitions_n);
-    return STATUS_OK;
-}
-
-static enum status read_changed_topics(struct wanted_cache *c, struct store *s,
-                                       struct arena *scratch)
-{
-    struct changes changes;
-    enum status status = query_changes(s, scratch, c->version, &changes);
-    if (status != STATUS_OK) return status;
-    if (changes.nodes_changed) return read_everything(c, s, scratch);
-    for (size_t i = 0; i < changes.deleted.n; i++) {
-        struct cached_topic *t = wanted_cache_topic(c, changes.deleted.at[i].topic_id);
-        if (t == NULL) { /* it came and went, so the groups of its tombstones are not known */
-            c->changes->affects_all = true;
+    for (size_t i = 0; i < deleted->n; i++) {
+        struct cached_topic *t = wanted_cache_topic(c, deleted->at[i].topic_id);
+        if (t == NULL) { /* it came and went */
+            c->changes->has_unknown_tombstones = true;
             continue;
         }
         mark_changed(c, t->partitions, t->partitions_n);
         topic_drop(c, t);
     }
-    for (size_t i = 0; i < changes.topics.n && status == STATUS_OK; i++)
-        status = read_topic(c, s, scratch, &changes.topics.at[i]);
+}
+
+/* Adds the touched partitions to `stale`, and marks the touched topics. */
+static bool find_touched(struct wanted_cache *c, const struct touches *touches,
+                         struct group_set *stale)
+{
+    size_t i;
+    if (!touches_since(touches, c->version, &i)) return false;
+    for (; i < touches->n; i++) {
+        const struct touch *x = &touches->at[i];
+        struct cached_topic *t = x->raft_group == 0 ? wanted_cache_topic(c, x->topic_id) : NULL;
+        if (t != NULL) t->is_stale = true;
+        if (x->raft_group != 0) group_set_add(stale, x->raft_group);
+    }
+    return true;
+}
+
+static bool is_current(const struct cached_topic *t, const struct topic_row *row)
+{
+    return t != NULL && !t->is_stale && t->row.replication_wish == row->replication_wish;
+}
+
+static enum status read_topic(struct wanted_cache *c, struct store *s, const struct topic_row *row,
+                              struct group_set *stale)
+{
+    struct wanted w;
+    struct arena scratch;
+    struct cached_topic *old = wanted_cache_topic(c, row->topic_id);
+    arena_init(&scratch, ARENA_BYTES);
+    enum status status = query_wanted_topic(s, &scratch, row, 0, SIZE_MAX, &w);
+    if (status == STATUS_OK) {
+        if (old != NULL) topic_drop(c, old);
+        topic_add(c, row, w.partitions, w.partitions_n);
+        mark_changed(c, w.partitions, w.partitions_n);
+        for (size_t i = 0; i < w.partitions_n; i++)
+            group_set_remove(stale, w.partitions[i].raft_group);
+    }
+    arena_close(&scratch);
     return status;
 }
 
-static enum status read_announced(struct wanted_cache *c, struct store *s, struct arena *scratch)
+static enum status read_partition(struct wanted_cache *c, struct store *s, uint64_t raft_group)
 {
-    for (uint64_t raft_group; group_set_pop(&c->announced, &raft_group);) {
-        const struct cached_group *g = group_find(c, raft_group);
-        struct wanted w;
-        group_set_add(&c->changes->groups, raft_group);
-        if (g == NULL) continue; /* only tombstones are left of it */
-        enum status status =
-            query_wanted_topic(s, scratch, &g->topic->row, g->partition->partition, 1, &w);
-        if (status != STATUS_OK) return status;
-        ASSERT(w.partitions_n == 1);
-        partition_set(c, g, w.partitions);
-        arena_empty(scratch);
-    }
-    return STATUS_OK;
+    const struct cached_group *g = group_find(c, raft_group);
+    struct wanted w;
+    struct arena scratch;
+    group_set_add(&c->changes->groups, raft_group);
+    if (g == NULL) return STATUS_OK; /* only tombstones are left of it */
+    arena_init(&scratch, ARENA_BYTES);
+    enum status status =
+        query_wanted_topic(s, &scratch, &g->topic->row, g->partition->partition, 1, &w);
+    ASSERT(status != STATUS_OK || w.partitions_n == 1);
+    if (status == STATUS_OK) partition_set(c, g, w.partitions);
+    arena_close(&scratch);
+    return status;
 }
 
-void wanted_cache_announce(struct wanted_cache *c, uint64_t index, const uint64_t *raft_groups,
-                           size_t n)
+static enum status read_partitions(struct wanted_cache *c, struct store *s,
+                                   const struct topic_rows *changed)
 {
-    if (!c->is_loaded || index <= c->applied_index) return;
-    c->announced_entries++;
-    for (size_t i = 0; i < n; i++) group_set_add(&c->announced, raft_groups[i]);
+    struct group_set stale = { 0 };
+    enum status status = STATUS_OK;
+    bool are_touches_known = find_touched(c, store_touches(s), &stale);
+    for (size_t i = 0; i < changed->n && status == STATUS_OK; i++) {
+        const struct topic_row *row = &changed->at[i];
+        if (!are_touches_known || !is_current(wanted_cache_topic(c, row->topic_id), row))
+            status = read_topic(c, s, row, &stale);
+    }
+    for (uint64_t raft_group; group_set_pop(&stale, &raft_group);)
+        if (status == STATUS_OK) status = read_partition(c, s, raft_group);
+    return status;
+}
+
+static enum status read_changes(struct wanted_cache *c, struct store *s, struct arena *scratch)
+{
+    struct changes changes;
+    enum status status = query_changes(s, scratch, c->is_loaded ? c->version : 0, &changes);
+    if (status != STATUS_OK) return status;
+    if (changes.is_full) {
+        wanted_cache_list_all(c, &c->changes->groups);
+        wanted_cache_clear(c);
+        c->changes->has_unknown_tombstones = true;
+    }
+    if (changes.nodes_changed) status = read_brokers(c, s);
+    drop_deleted(c, &changes.deleted);
+    return status == STATUS_OK ? read_partitions(c, s, &changes.topics) : status;
 }
 
 enum status wanted_cache_refresh(struct wanted_cache *c, struct store *s)
 {
-    const struct store_facts *now = store_facts(s);
-    enum status status = STATUS_OK;
-    if (!c->is_loaded || now->version != c->version) {
-        struct arena scratch;
-        arena_init(&scratch, ARENA_BYTES);
-        c->has_all = false;
-        if (!c->is_loaded)
-            status = read_everything(c, s, &scratch);
-        else if (now->applied_index == c->applied_index + c->announced_entries)
-            status = read_announced(c, s, &scratch);
-        else
-            status = read_changed_topics(c, s, &scratch);
-        arena_close(&scratch);
-    }
-    group_set_clear(&c->announced);
-    c->announced_entries = 0;
-    c->version = now->version;
-    c->applied_index = now->applied_index;
+    uint64_t version = store_facts(s)->version;
+    struct arena scratch;
+    if (c->is_loaded && version == c->version) return STATUS_OK;
+    arena_init(&scratch, ARENA_BYTES);
+    enum status status = read_changes(c, s, &scratch);
+    arena_close(&scratch);
+    arena_empty(&c->all_arena);
+    c->has_all = false;
+    c->version = version;
     c->is_loaded = true;
     if (status != STATUS_OK) wanted_cache_clear(c);
     return status;
+}
+
+/* ---- lists of Raft groups ---- */
+
+size_t wanted_cache_partition_count(const struct wanted_cache *c)
+{
+    return HASH_COUNT(c->groups);
+}
+
+void wanted_cache_list_all(const struct wanted_cache *c, struct group_set *out)
+{
+    for (const struct cached_group *g = c->groups; g != NULL; g = g->hh.next)
+        group_set_add(out, g->raft_group);
+}
+
+/* A scan takes a few milliseconds in the largest cluster, so it needs no index by broker. */
+void wanted_cache_list_touched(const struct wanted_cache *c, struct group_set *brokers,
+                               struct group_set *out)
+{
+    bool has_changed[LIMIT_BROKERS] = { false }; /* node ids may share a slot */
+    for (uint64_t node_id; group_set_pop(brokers, &node_id);)
+        has_changed[node_id % LIMIT_BROKERS] = true;
+    for (const struct cached_topic *t = c->topics; t != NULL; t = t->hh.next) {
+        for (size_t i = 0; i < t->partitions_n; i++) {
+            const struct wanted_partition *p = &t->partitions[i];
+            bool is_touched = wanted_may_be_raised(p);
+            for (size_t j = 0; j < p->n; j++)
+                is_touched |= has_changed[(uint32_t)p->replicas[j].broker % LIMIT_BROKERS];
+            if (is_touched) group_set_add(out, p->raft_group);
+        }
+    }
+}
+
+size_t wanted_cache_list_next(struct wanted_cache *c, uint64_t *out, size_t max)
+{
+    size_t n = 0;
+    if (c->next_listed == NULL) c->next_listed = c->groups;
+    for (; n < max && c->next_listed != NULL; c->next_listed = c->next_listed->hh.next)
+        out[n++] = c->next_listed->raft_group;
+    return n;
 }
 
 /* ---- views ---- */

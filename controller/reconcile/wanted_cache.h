@@ -1,9 +1,8 @@
 /* The metadata tables in the planner's form, kept up to date by reading only what has changed.
  *
- * A refresh reads the topics whose version has risen. If every entry since the last refresh was
- * announced, it reads only the announced partitions: recording the replicas of a large topic takes
- * many commands, and each raises the version of the whole topic. A change of a broker reads
- * everything. Tombstones are not kept, but read when they are asked for.
+ * A refresh reads the brokers if any has changed, and the partitions that the store lists as touched
+ * (touches.h). If that list does not reach back far enough, it reads the topics whose version has
+ * risen. Tombstones are not kept, but read when they are asked for.
  *
  * Owned by struct reconciler and used only on the event loop. Whatever the cache returns is valid
  * until the next refresh. */
@@ -18,16 +17,17 @@
 struct wanted_cache;
 
 struct cached_topic {
-    struct topic_row row;
+    struct topic_row row;                /* its version may be out of date */
     struct wanted_partition *partitions; /* by partition number */
     size_t partitions_n;
     /* For reconciler_is_ready. Zero when the topic has been read. */
     size_t unready_partition; /* where the last check stopped */
-    uint64_t unready_sweep;   /* the sweep after which it did; 0 if the topic was compared since */
+    uint64_t unready_round;   /* the round in which it did; 0 if the topic was compared since */
     /* private */
     char name[LIMIT_TOPIC_NAME + 1];
     struct cached_group *groups;
     uint64_t selection;
+    bool is_stale; /* the whole topic was touched since it was read */
     UT_hash_handle hh;
 };
 
@@ -36,9 +36,6 @@ struct wanted_cache *wanted_cache_new(struct group_changes *changes);
 void wanted_cache_free(struct wanted_cache *c);
 void wanted_cache_clear(struct wanted_cache *c);
 
-/* The applied entry at `index` changed the replicas and tombstones of these Raft groups at most. */
-void wanted_cache_announce(struct wanted_cache *c, uint64_t index, const uint64_t *raft_groups,
-                           size_t n);
 /* NO_MEMORY leaves the cache empty. */
 enum status wanted_cache_refresh(struct wanted_cache *c, struct store *s);
 
@@ -55,6 +52,14 @@ enum status wanted_cache_select(struct wanted_cache *c, struct store *s, struct 
 
 /* All brokers with their load, and no partition. */
 struct wanted wanted_cache_brokers(const struct wanted_cache *c);
+size_t wanted_cache_partition_count(const struct wanted_cache *c);
+/* Adds the Raft groups of all partitions to `out`. */
+void wanted_cache_list_all(const struct wanted_cache *c, struct group_set *out);
+/* Adds the groups that a change of these brokers touches, and perhaps others. Empties `brokers`. */
+void wanted_cache_list_touched(const struct wanted_cache *c, struct group_set *brokers,
+                               struct group_set *out);
+/* At most `max` groups, behind those of the last call. After the last group it starts again. */
+size_t wanted_cache_list_next(struct wanted_cache *c, uint64_t *out, size_t max);
 /* These three return NULL if there is none. */
 const struct broker_row *wanted_cache_broker_row(const struct wanted_cache *c, int32_t node_id);
 struct cached_topic *wanted_cache_topic(const struct wanted_cache *c, struct uuid topic_id);

@@ -21,25 +21,65 @@ void worklist_clear(struct worklist *l)
         group_set_clear(&p->groups);
         free(p);
     }
-    group_set_clear(&l->pending.groups);
-    l->pending.affects_all = false;
+    group_changes_clear(&l->pending);
+    group_set_clear(&l->unsteady);
+    group_set_clear(&l->due);
 }
 
-static void each_group(const struct wanted *w, struct group_set *set,
-                       void (*change)(struct group_set *s, uint64_t raft_group))
+bool worklist_has_work(const struct worklist *l)
 {
-    for (size_t i = 0; i < w->partitions_n; i++) change(set, w->partitions[i].raft_group);
-    for (size_t i = 0; i < w->tombstones_n; i++) change(set, w->tombstones[i].raft_group);
+    return !group_set_is_empty(&l->pending.groups) || !group_set_is_empty(&l->due);
+}
+
+bool worklist_has(const struct worklist *l, uint64_t raft_group)
+{
+    return group_set_has(&l->pending.groups, raft_group) || worklist_is_unsteady(l, raft_group);
+}
+
+bool worklist_is_unsteady(const struct worklist *l, uint64_t raft_group)
+{
+    return group_set_has(&l->unsteady, raft_group) || group_set_has(&l->due, raft_group);
+}
+
+size_t worklist_begin_round(struct worklist *l)
+{
+    if (group_set_is_empty(&l->due)) {
+        l->due = l->unsteady;
+        l->unsteady = (struct group_set){ 0 };
+    }
+    return group_set_count(&l->due);
+}
+
+size_t worklist_take(struct worklist *l, uint64_t *out, size_t max)
+{
+    size_t n = 0;
+    for (; n < max; n++) {
+        struct group_set *first = n % 2 == 0 ? &l->pending.groups : &l->due;
+        struct group_set *second = n % 2 == 0 ? &l->due : &l->pending.groups;
+        if (!group_set_pop(first, &out[n]) && !group_set_pop(second, &out[n])) break;
+        worklist_remove(l, out[n]);
+    }
+    return n;
+}
+
+void worklist_remove(struct worklist *l, uint64_t raft_group)
+{
+    group_set_remove(&l->pending.groups, raft_group);
+    group_set_remove(&l->due, raft_group);
+    group_set_remove(&l->unsteady, raft_group);
+}
+
+void worklist_add_unsteady(struct worklist *l, uint64_t raft_group)
+{
+    group_set_add(&l->unsteady, raft_group);
 }
 
 void worklist_add(struct worklist *l, const struct wanted *w)
 {
-    each_group(w, &l->pending.groups, group_set_add);
-}
-
-void worklist_remove(struct worklist *l, const struct wanted *w)
-{
-    each_group(w, &l->pending.groups, group_set_remove);
+    for (size_t i = 0; i < w->partitions_n; i++)
+        group_set_add(&l->pending.groups, w->partitions[i].raft_group);
+    for (size_t i = 0; i < w->tombstones_n; i++)
+        group_set_add(&l->pending.groups, w->tombstones[i].raft_group);
 }
 
 static size_t request_room(const struct wanted_broker *b)

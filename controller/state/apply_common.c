@@ -11,6 +11,7 @@ void touch_topic(struct applying *a, struct uuid topic_id)
     sql_bind_u64(&q, a->index);
     sql_bind_uuid(&q, topic_id);
     sql_run(&q);
+    touches_add(&a->s->touches, (struct touch){ .index = a->index, .topic_id = topic_id });
     store_changed(a->s, a->index);
 }
 
@@ -21,6 +22,7 @@ void touch_partition(struct applying *a, uint64_t raft_group)
     sql_bind_u64(&q, a->index);
     sql_bind_u64(&q, raft_group);
     sql_run(&q);
+    touches_add(&a->s->touches, (struct touch){ .index = a->index, .raft_group = raft_group });
     store_changed(a->s, a->index);
 }
 

@@ -155,15 +155,15 @@ static int64_t count_table(struct applying *a, const char *literal)
 /* P13: topics come and go while a broker stays away, and it is given replicas if the others are too few. */
 static bool need_erasing_brokers(struct applying *a)
 {
-    if (count_table(a, "SELECT count(*) FROM tombstones") < LIMIT_PARTITIONS) return true;
+    if (count_table(a, "SELECT count(*) FROM tombstones") < LIMIT_UNERASED_REPLICAS) return true;
     struct sql q =
         sql_begin(a->s, "SELECT broker FROM tombstones GROUP BY broker HAVING count(*) >= ?");
-    sql_bind_int(&q, LIMIT_PARTITIONS);
+    sql_bind_int(&q, LIMIT_UNERASED_REPLICAS);
     if (sql_row(&q))
         reject(a, STATUS_BUSY, KAFKA_POLICY_VIOLATION,
                "Broker %lld still has at least %d deleted replicas to erase. Start it, or "
                "remove it with `flotilla broker remove`.",
-               (long long)sql_int(&q), LIMIT_PARTITIONS);
+               (long long)sql_int(&q), LIMIT_UNERASED_REPLICAS);
     sql_end(&q);
     return !is_rejected(a);
 }
@@ -172,11 +172,20 @@ static bool need_room_in_cluster(struct applying *a, uint32_t more)
 {
     if (!need_erasing_brokers(a)) return false;
     int64_t before = count_table(a, "SELECT count(*) FROM partitions");
-    if (before + more > LIMIT_PARTITIONS)
+    if (before + more > store_partitions_max(a->s))
         reject(a, STATUS_BUSY, KAFKA_POLICY_VIOLATION,
                "A cluster can have at most %d partitions. This one has %lld, so %u more "
                "cannot be added.",
-               LIMIT_PARTITIONS, (long long)before, more);
+               store_partitions_max(a->s), (long long)before, more);
+    return !is_rejected(a);
+}
+
+/* Below feature level 2, the limit on partitions is always reached first. */
+static bool need_room_for_topic(struct applying *a)
+{
+    if (count_table(a, "SELECT count(*) FROM topics") >= LIMIT_TOPICS)
+        reject(a, STATUS_BUSY, KAFKA_POLICY_VIOLATION, "A cluster can have at most %d topics.",
+               LIMIT_TOPICS);
     return !is_rejected(a);
 }
 
@@ -185,7 +194,7 @@ void apply_create_topic(struct applying *a, const struct metadata_command_create
     if (!need_valid_name(a, x->name) || !need_free_name(a, x->name) ||
         !need_new_id(a, x->topic_id) || !need_wish(a, x->replication_wish) ||
         !need_room_for(a, 0, x->partitions.n) ||
-        (!x->is_internal && !need_room_in_cluster(a, x->partitions.n)))
+        (!x->is_internal && (!need_room_in_cluster(a, x->partitions.n) || !need_room_for_topic(a))))
         return;
     insert_topic(a, x);
     for (uint32_t i = 0; i < x->configs.n; i++) set_topic_config(a, x->topic_id, &x->configs.at[i]);

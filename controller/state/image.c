@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 #include "controller/state/group_configs.h"
 #include "controller/state/query.h"
+#include "controller/state/query_wanted.h"
 
 struct building {
     struct store *s;
@@ -102,13 +103,13 @@ static enum status add_nodes(const struct building *b)
 
 /* ---- topics ---- */
 
-static enum status add_replicas(const struct building *b, const struct partition_row *row,
+static enum status add_replicas(const struct building *b, const struct wanted_partition *row,
                                 struct cluster_image_partition *to)
 {
-    if (!cluster_image_replica_array_init(&to->replicas, b->a, (uint32_t)row->replicas_n))
+    if (!cluster_image_replica_array_init(&to->replicas, b->a, (uint32_t)row->n))
         return STATUS_NO_MEMORY;
-    for (size_t i = 0; i < row->replicas_n; i++) {
-        const struct replica_row *r = &row->replicas[i];
+    for (size_t i = 0; i < row->n; i++) {
+        const struct wanted_replica *r = &row->replicas[i];
         struct cluster_image_replica *x = &to->replicas.at[i];
         x->broker_id = r->broker;
         x->replica_id = r->replica_id;
@@ -119,13 +120,13 @@ static enum status add_replicas(const struct building *b, const struct partition
     return STATUS_OK;
 }
 
-static enum status add_partition(const struct building *b, const struct partition_row *row,
+static enum status add_partition(const struct building *b, const struct wanted_partition *row,
                                  struct cluster_image_partition *to)
 {
     to->partition = row->partition;
     to->raft_group = row->raft_group;
     to->is_founded = row->founded;
-    if (row->replicas_n > 0 && row->replicas[0].fate == FATE_STAYS)
+    if (row->n > 0 && row->replicas[0].fate == FATE_STAYS)
         to->preferred_broker_id = row->replicas[0].broker;
     int32_t broker;
     uint32_t term;
@@ -140,15 +141,18 @@ static enum status add_partition(const struct building *b, const struct partitio
 static enum status add_partitions(const struct building *b, const struct topic_row *topic,
                                   struct cluster_image_topic *to)
 {
-    struct partition_rows rows;
+    struct wanted w = { .partitions_n = (size_t)topic->partitions };
     struct arena scratch; /* rows take several times what the image keeps of them */
+    enum status status = STATUS_OK;
     arena_init(&scratch, b->a->limit_bytes);
-    enum status status = query_partitions(b->s, &scratch, topic->topic_id, 0, SIZE_MAX, &rows);
+    if (b->live->partitions_of != NULL)
+        w.partitions = b->live->partitions_of(b->live->owner, topic->topic_id);
+    if (w.partitions == NULL) status = query_wanted_topic(b->s, &scratch, topic, 0, SIZE_MAX, &w);
     if (status == STATUS_OK &&
-        !cluster_image_partition_array_init(&to->partitions, b->a, (uint32_t)rows.n))
+        !cluster_image_partition_array_init(&to->partitions, b->a, (uint32_t)w.partitions_n))
         status = STATUS_NO_MEMORY;
-    for (size_t i = 0; status == STATUS_OK && i < rows.n; i++)
-        status = add_partition(b, &rows.at[i], &to->partitions.at[i]);
+    for (size_t i = 0; status == STATUS_OK && i < w.partitions_n; i++)
+        status = add_partition(b, &w.partitions[i], &to->partitions.at[i]);
     arena_close(&scratch);
     return status;
 }

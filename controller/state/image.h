@@ -3,6 +3,7 @@
 #define FLOTILLA_CONTROLLER_STATE_IMAGE_H
 
 #include "common/base/arena.h"
+#include "controller/plan/reconcile.h"
 #include "controller/state/store.h"
 #include "proto/gen/cluster_image.h"
 
@@ -12,6 +13,8 @@ struct image_live {
     uint32_t term; /* of the controller that answers */
     /* false: no leader is known. NULL: of none. */
     bool (*leader_of)(void *owner, uint64_t raft_group, int32_t *broker, uint32_t *term);
+    /* All partitions of a topic, from memory. If it is NULL or returns NULL, the tables are read. */
+    const struct wanted_partition *(*partitions_of)(void *owner, struct uuid topic_id);
     /* NULL: all sessions are alive. */
     bool (*is_silent)(void *owner, int32_t node_id);
 };

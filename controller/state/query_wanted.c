@@ -80,17 +80,17 @@ static enum status add_topic(struct collecting *c, const struct topic_row *topic
 
 /* ---- brokers, tombstones ---- */
 
-static enum status add_brokers(struct store *s, struct arena *a, struct wanted *out)
+enum status query_wanted_brokers(struct store *s, struct arena *a, const struct broker_rows *rows,
+                                 struct wanted *out)
 {
-    struct broker_rows rows;
     struct operation_rows operations;
-    enum status status = query_brokers_and_load(s, a, &rows);
-    if (status == STATUS_OK) status = query_operations(s, a, &operations);
+    enum status status = query_operations(s, a, &operations);
     if (status != STATUS_OK) return status;
-    struct wanted_broker *to = arena_array(a, rows.n, sizeof *to);
+    struct wanted_broker *to = arena_array(a, rows->n, sizeof *to);
     if (to == NULL) return STATUS_NO_MEMORY;
-    for (size_t i = 0; i < rows.n; i++) {
-        const struct broker_row *row = &rows.at[i];
+    out->brokers_n = 0;
+    for (size_t i = 0; i < rows->n; i++) {
+        const struct broker_row *row = &rows->at[i];
         if (row->state == BROKER_REMOVED) continue;
         bool is_closed = is_under(&operations, OPERATION_KIND_DECOMMISSION, row->node_id);
         to[out->brokers_n++] = (struct wanted_broker){
@@ -106,6 +106,13 @@ static enum status add_brokers(struct store *s, struct arena *a, struct wanted *
     }
     out->brokers = to;
     return STATUS_OK;
+}
+
+static enum status add_brokers(struct store *s, struct arena *a, struct wanted *out)
+{
+    struct broker_rows rows;
+    enum status status = query_brokers_and_load(s, a, &rows);
+    return status == STATUS_OK ? query_wanted_brokers(s, a, &rows, out) : status;
 }
 
 enum status query_wanted_tombstones(struct store *s, struct arena *a, uint64_t raft_group,

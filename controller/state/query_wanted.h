@@ -13,6 +13,10 @@ enum status query_wanted(struct store *s, struct arena *a, struct wanted *out);
 struct topic_row;
 enum status query_wanted_topic(struct store *s, struct arena *a, const struct topic_row *topic,
                                int32_t first, size_t max, struct wanted *out);
+/* Sets out->brokers to those of `rows` that are not removed. Their racks point into the rows. */
+struct broker_rows;
+enum status query_wanted_brokers(struct store *s, struct arena *a, const struct broker_rows *rows,
+                                 struct wanted *out);
 /* Sets out->tombstones to those of one Raft group, or to all if `raft_group` is 0. */
 enum status query_wanted_tombstones(struct store *s, struct arena *a, uint64_t raft_group,
                                     struct wanted *out);

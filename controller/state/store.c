@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/base/limits.h"
 #include "common/security/access.h"
 #include "controller/state/migrations.h"
 
@@ -335,6 +336,7 @@ static void read_facts(struct store *s)
     s->facts.cluster_id = sql_uuid(&q);
     s->facts.feature_level = (int32_t)sql_int(&q);
     sql_end(&q);
+    touches_reset(&s->touches, s->facts.version);
 }
 
 /* A damaged header shows at the first statement: so errors here are the file's, not the disk's. */
@@ -428,6 +430,7 @@ void store_close(struct store *s)
     if (s == NULL) return;
     store_disconnect(s);
     access_unref(s->access);
+    touches_reset(&s->touches, 0);
     vfs_free(s->vfs);
     free(s);
 }
@@ -446,6 +449,16 @@ const struct store_facts *store_facts(const struct store *s)
 int32_t store_feature_level(const struct store *s)
 {
     return s->facts.feature_level;
+}
+
+int store_partitions_max(const struct store *s)
+{
+    return s->facts.feature_level >= FEATURE_LEVEL_2 ? LIMIT_PARTITIONS : LIMIT_PARTITIONS_LEVEL_1;
+}
+
+const struct touches *store_touches(const struct store *s)
+{
+    return &s->touches;
 }
 
 const char *store_path(const struct store *s)

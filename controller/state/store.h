@@ -28,6 +28,7 @@
 
 struct access;
 struct store;
+struct touches;
 
 /* What stands in the table meta. */
 struct store_facts {
@@ -52,6 +53,10 @@ void store_end(struct store *s);
 const struct store_facts *store_facts(const struct store *s);
 /* See common/base/feature_level.h. FEATURE_LEVEL_UNKNOWN before the cluster is bootstrapped. */
 int32_t store_feature_level(const struct store *s);
+/* The limit on the cluster's partitions at its feature level. */
+int store_partitions_max(const struct store *s);
+/* Valid until the next entry is applied. */
+const struct touches *store_touches(const struct store *s);
 /* The users, ACLs, quotas and revoked certificates (common/security/access.h). Never NULL. Borrowed
  * until the next entry is applied; the tables are read again only after one of them has changed. */
 struct access *store_access(struct store *s);

@@ -7,6 +7,7 @@
 
 #include "controller/state/sql.h"
 #include "controller/state/store.h"
+#include "controller/state/touches.h"
 #include "controller/state/vfs.h"
 
 enum { STATEMENTS_MAX = 256, STORE_PATH_SIZE = 320 };
@@ -24,6 +25,7 @@ struct store {
         sqlite3_stmt *statement;
     } kept[STATEMENTS_MAX];
     size_t kept_n;
+    struct touches touches;
     struct access *access;           /* see store_access; NULL until it is first needed */
     uint64_t access_checked_version; /* the metadata version at which it was last up to date */
 };

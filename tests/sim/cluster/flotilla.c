@@ -12,6 +12,8 @@
 #include "controller/recovery/restorer.h"
 
 enum { CONFIG_TEXT = 2048 };
+/* More than FLOTILLA_NODES, which sizes the workloads and checkers of the randomized runs. */
+enum { NODES_MAX = BROKER(120) };
 
 struct node_of_flotilla;
 
@@ -39,7 +41,7 @@ struct node_of_flotilla {
 struct flotilla {
     struct flotilla_opts opts;
     struct sim *sim;
-    struct node_of_flotilla nodes[FLOTILLA_NODES + 1];
+    struct node_of_flotilla nodes[NODES_MAX + 1];
     size_t deaths;
     bool (*on_death)(void *arg, int node);
     void (*on_end)(void *arg, int node);
@@ -158,6 +160,7 @@ struct flotilla *flotilla_new(uint64_t seed, const struct flotilla_opts *opts)
     struct flotilla *f = calloc(1, sizeof *f);
     ASSERT(f != NULL);
     struct sim_opts so = opts->sim != NULL ? *opts->sim : sim_opts_default();
+    ASSERT(BROKER(opts->brokers) <= NODES_MAX);
     f->opts = *opts;
     so.on_death = on_death;
     so.on_death_arg = f;
@@ -170,7 +173,7 @@ struct flotilla *flotilla_new(uint64_t seed, const struct flotilla_opts *opts)
 void flotilla_free(struct flotilla *f)
 {
     sim_free(f->sim); /* buries what lives */
-    for (int i = 1; i <= FLOTILLA_NODES; i++) config_free(f->nodes[i].config);
+    for (int i = 1; i <= NODES_MAX; i++) config_free(f->nodes[i].config);
     free(f);
 }
 
@@ -239,7 +242,7 @@ bool flotilla_try_start(struct flotilla *f, int node)
 
 void flotilla_start_all(struct flotilla *f)
 {
-    for (int i = 1; i <= FLOTILLA_NODES; i++)
+    for (int i = 1; i <= BROKER(f->opts.brokers); i++)
         if (exists(f, i) && !flotilla_is_alive(f, i)) flotilla_start(f, i);
 }
 
@@ -473,7 +476,7 @@ bool flotilla_node_is_ready(struct flotilla *f, int node)
 
 bool flotilla_is_ready(struct flotilla *f, char why[320])
 {
-    for (int i = 1; i <= FLOTILLA_NODES; i++) {
+    for (int i = 1; i <= BROKER(f->opts.brokers); i++) {
         char reason[256];
         if (!exists(f, i) || !flotilla_is_alive(f, i) || node_is_ready(f, i, reason)) continue;
         snprintf(why, 320, "%s: %s", f->nodes[i].name, reason);
@@ -689,7 +692,7 @@ static void print_partition(void *arg, struct partition *p)
 void flotilla_print(struct flotilla *f)
 {
     fprintf(stderr, "at %.3f s\n", (double)sim_now_us(f->sim) / 1e6);
-    for (int i = 1; i <= FLOTILLA_NODES; i++) {
+    for (int i = 1; i <= BROKER(f->opts.brokers); i++) {
         char reason[256] = "ready";
         if (!exists(f, i)) continue;
         if (!flotilla_is_alive(f, i) || f->nodes[i].run->opened != STATUS_OK) {

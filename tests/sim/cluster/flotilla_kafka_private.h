@@ -7,7 +7,7 @@
 
 #include "tests/sim/cluster/flotilla_kafka.h"
 
-enum { KAFKA_BROKERS = 16, KAFKA_NAME_SIZE = 16 };
+enum { KAFKA_BROKERS = 128, KAFKA_NAME_SIZE = 16 };
 
 struct kafka_broker {
     int32_t id; /* -1: of the bootstrap list, not told yet */

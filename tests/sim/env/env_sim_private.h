@@ -18,7 +18,7 @@
 #include "common/base/rng.h"
 #include "tests/sim/env/env_sim.h"
 
-enum { SIM_HOSTS_MAX = 64, SIM_SECTOR = 512, SIM_PAGE = 4096 };
+enum { SIM_HOSTS_MAX = 128, SIM_SECTOR = 512, SIM_PAGE = 4096 };
 
 void *sim_alloc(size_t n); /* zeroed, never NULL */
 
@@ -134,6 +134,8 @@ struct sim_process {
     uint64_t runs;    /* times its program was called */
     size_t files_max; /* 0: no limit */
     bool paused, silent;
+    bool is_charged_cpu;
+    uint64_t turn_began_cpu_us, longest_turn_us;
     int64_t wall_offset_ms;
     void *root;
     void (*dispose)(void *root);

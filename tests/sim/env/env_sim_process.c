@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "tests/sim/env/env_sim.h"
 #include "tests/sim/env/env_sim_private.h"
@@ -191,8 +192,29 @@ static void turn_body(void *arg)
     env_run_deferred(&e->env);
 }
 
+/* Constant unless the process is charged for it. */
+static uint64_t cpu_us(const struct sim_process *p)
+{
+    struct timespec t = { 0 };
+    if (p->is_charged_cpu) clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
+}
+
+void sim_process_charge_cpu(struct sim_process *p)
+{
+    p->is_charged_cpu = true;
+}
+
+uint64_t sim_process_take_longest_turn_us(struct sim_process *p)
+{
+    uint64_t us = p->longest_turn_us;
+    p->longest_turn_us = 0;
+    return us;
+}
+
 static void turn_begin(struct sim_env *e)
 {
+    e->process->turn_began_cpu_us = cpu_us(e->process);
     ASSERT(e->life == SIM_ALIVE);
     ASSERT(!e->in_turn);
     sim_event_disarm(e->sim, &e->turn);
@@ -204,6 +226,8 @@ static void turn_end(struct sim_env *e)
 {
     struct rng *dice = &e->sim->dice_sched;
     e->in_turn = false;
+    e->cost_us += cpu_us(e->process) - e->process->turn_began_cpu_us;
+    if (e->cost_us > e->process->longest_turn_us) e->process->longest_turn_us = e->cost_us;
     uint64_t until_us = e->sim->now_us + e->cost_us + sim_draw(dice, e->sim->opts.turn_us);
     if (e->busy_until_us < until_us) e->busy_until_us = until_us;
     e->cost_us = 0;

@@ -89,6 +89,8 @@ static void look(void *arg)
     struct reconciler *chief = reconciler_of(s);
     no_folder_goes_without_a_tombstone(s, chief);
     if (chief != NULL) no_replica_is_wanted_in_another_folder(s, chief);
+    if (chief != NULL && chief->missed > 0)
+        storm_fail(s, "the reconciler's worklist missed a change that its audit then found");
     sim_at(s->sim, LOOK_MS, look, s);
 }
 

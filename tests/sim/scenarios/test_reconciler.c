@@ -12,6 +12,7 @@
 
 #include "common/rpc/client.h"
 #include "controller/controller.h"
+#include "controller/reconcile/reconciler_private.h"
 #include "proto/gen/admin_command.h"
 #include "proto/gen/api.h"
 #include "proto/kafka_error.h"
@@ -182,6 +183,15 @@ static struct reconciler *reconciler_of(struct flotilla *f)
     return leader == 0 ? NULL : flotilla_controller(f, leader)->reconciler;
 }
 
+static struct verdict verdict_of(struct reconciler *r, const struct wanted_partition *p)
+{
+    struct seen seen;
+    struct verdict v;
+    sessions_seen(r->opts.sessions, &seen);
+    reconciler_explain(r, p, &seen, &v);
+    return v;
+}
+
 /* Every partition is as it should be, and nothing is left to erase. */
 static bool is_settled(void *arg)
 {
@@ -189,8 +199,7 @@ static bool is_settled(void *arg)
     if (r == NULL) return false;
     const struct wanted *w = reconciler_wanted(r);
     for (size_t i = 0; i < w->partitions_n; i++) {
-        struct verdict v;
-        reconciler_explain(r, &w->partitions[i], &v);
+        struct verdict v = verdict_of(r, &w->partitions[i]);
         if (v.kind != VERDICT_SETTLED) return false;
     }
     return w->tombstones_n == 0;
@@ -203,8 +212,7 @@ static void settle(struct scene *s)
     const struct wanted *w = r != NULL ? reconciler_wanted(r) : NULL;
     flotilla_print(s->f);
     for (size_t i = 0; w != NULL && i < w->partitions_n; i++) {
-        struct verdict v;
-        reconciler_explain(r, &w->partitions[i], &v);
+        struct verdict v = verdict_of(r, &w->partitions[i]);
         fprintf(stderr, "%s-%d: %s: %s: %s\n", w->partitions[i].topic, w->partitions[i].partition,
                 verdict_name(v.kind), v.is, v.blocked);
     }

@@ -27,8 +27,8 @@ struct scene {
 struct work {
     uint64_t at_ms;
     uint64_t read;     /* partitions, from the controller's database */
-    uint64_t compared; /* partitions, outside the periodic sweeps */
-    uint64_t sweeps;
+    uint64_t compared; /* partitions, outside the audit */
+    uint64_t rounds;
     uint64_t reported; /* replicas, examined by the broker for heartbeats */
 };
 
@@ -43,8 +43,8 @@ static struct work work_now(const struct scene *s)
     return (struct work){
         .at_ms = sim_now_ms(flotilla_sim(s->f)),
         .read = wanted_cache_reads(r->cache),
-        .compared = r->examined,
-        .sweeps = r->sweeps,
+        .compared = r->examined - r->audited,
+        .rounds = r->rounds,
         .reported = session_replicas_examined(flotilla_broker(s->f, 1)->agent->session),
     };
 }
@@ -57,7 +57,7 @@ static void assert_work_is_linear(const struct scene *s, struct work before, uin
     uint64_t periods = (now.at_ms - before.at_ms) / HEARTBEAT_MS + 1;
     assert_in_range(now.read - before.read, 0, 4 * changed);
     assert_in_range(now.compared - before.compared, 0, 30 * changed);
-    assert_in_range(now.sweeps - before.sweeps, 0, periods);
+    assert_in_range(now.rounds - before.rounds, 0, periods);
     assert_in_range(now.reported - before.reported, 0, periods * hosted + 6 * changed);
 }
 
@@ -112,7 +112,7 @@ static void small_topics_cost_the_same_beside_a_large_one(void **state)
     struct work before = work_now(&s);
     for (int i = 0; i < FEW; i++) create(s.k, small_topic(i, name), 1, 1);
     assert_work_is_linear(&s, before, FEW, MANY + FEW);
-    /* No step waited for a sweep or for a regular heartbeat. */
+    /* No step waited for a round or for a regular heartbeat. */
     assert_in_range(work_now(&s).at_ms - before.at_ms, 0, FEW * HEARTBEAT_MS / 3);
     before = work_now(&s);
     for (int i = 0; i < FEW; i++) delete_and_wait(&s, small_topic(i, name), MANY + FEW - i - 1);

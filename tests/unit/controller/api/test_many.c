@@ -9,7 +9,7 @@
 #include "proto/gen/describe_quorum.h"
 #include "proto/kafka_error.h"
 
-/* Of six topics with 10,000 partitions each, where there may be 50,000 in all, the last one is too much. */
+/* With the most partitions that a topic can have, the last of these exceeds the cluster's limit. */
 enum { LARGE_TOPICS = LIMIT_PARTITIONS / LIMIT_PARTITIONS_PER_TOPIC + 1 };
 
 static const char *large_name(struct scene *s, uint32_t i)

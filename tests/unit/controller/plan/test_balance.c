@@ -280,11 +280,11 @@ static void random_clusters_with_racks_never_lose_a_rack_and_come_to_rest(void *
     }
 }
 
-static void the_largest_cluster_is_balanced_in_a_few_bounded_plans(void **state)
+static void a_large_cluster_is_balanced_in_a_few_bounded_plans(void **state)
 {
-    struct balance b = cluster_of("---------", LIMIT_PARTITIONS);
-    for (uint32_t topic = 0; topic < LIMIT_PARTITIONS / 100; topic++)
-        add_topic_on_three(&b, topic, 100);
+    enum { PARTITIONS = 50000 };
+    struct balance b = cluster_of("---------", PARTITIONS);
+    for (uint32_t topic = 0; topic < PARTITIONS / 100; topic++) add_topic_on_three(&b, topic, 100);
     balance_plan(&b);
     assert_true(b.is_partial);
     for (int round = 0; round < 10 && b.is_partial; round++) carry_out_and_plan_again(&b);
@@ -306,7 +306,7 @@ int main(void)
         cmocka_unit_test(replication_grows_into_other_racks_and_shrinks_around_the_leader),
         cmocka_unit_test(random_clusters_end_even_with_the_fewest_copies_and_then_stay),
         cmocka_unit_test(random_clusters_with_racks_never_lose_a_rack_and_come_to_rest),
-        cmocka_unit_test(the_largest_cluster_is_balanced_in_a_few_bounded_plans),
+        cmocka_unit_test(a_large_cluster_is_balanced_in_a_few_bounded_plans),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

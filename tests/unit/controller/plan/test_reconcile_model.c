@@ -192,6 +192,16 @@ static struct seen look(struct model *m, struct seen_broker out[TOY_BROKERS])
 }
 
 /* One comparison; how many actions it found. */
+/* The reconciler does not compare a steady partition again, so it would never take this action. */
+static void assert_not_steady(const struct wanted *w, const struct seen *seen,
+                              const struct action *x)
+{
+    if (x->kind == ACTION_STOP || x->kind == ACTION_ERASE || x->kind == ACTION_ERASED) return;
+    for (size_t i = 0; i < w->partitions_n; i++)
+        if (w->partitions[i].raft_group == x->raft_group)
+            assert_false(reconcile_is_steady(w, &w->partitions[i], seen));
+}
+
 static size_t compare(struct model *m)
 {
     struct arena a;
@@ -204,6 +214,7 @@ static size_t compare(struct model *m)
     attempts_expire(&m->attempts, m->now_ms, &next);
     ailments_look(&m->ailments, &w, &seen, m->now_ms);
     size_t n = reconcile_plan(&w, &seen, &m->attempts, m->now_ms, actions, 64);
+    for (size_t i = 0; i < n; i++) assert_not_steady(&w, &seen, &actions[i]);
     for (size_t i = 0; i < n; i++) send(m, &actions[i]);
     arena_close(&a);
     return n;

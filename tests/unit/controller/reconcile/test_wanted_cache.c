@@ -3,18 +3,13 @@
 
 #include "controller/reconcile/wanted_cache.h"
 #include "controller/state/query_wanted.h"
+#include "controller/state/touches.h"
 
 struct scene {
     struct fixture f;
     struct group_changes changes;
     struct wanted_cache *cache;
 };
-
-static void forget_changes(struct scene *s)
-{
-    group_set_clear(&s->changes.groups);
-    s->changes.affects_all = false;
-}
 
 /* Topic 1, "orders", has Raft group 1001. Topic 2, "events", has 1002 to 1004, with replicas 4 to 6. */
 static int setup(void **state)
@@ -24,8 +19,8 @@ static int setup(void **state)
     assert_int_equal(create(&s->f, 2, "events", "1, 2, 3"), STATUS_OK);
     s->cache = wanted_cache_new(&s->changes);
     assert_int_equal(wanted_cache_refresh(s->cache, s->f.store), STATUS_OK);
-    assert_true(s->changes.affects_all);
-    forget_changes(s);
+    assert_int_equal(group_set_count(&s->changes.groups), 4);
+    group_changes_clear(&s->changes);
     *state = s;
     return 0;
 }
@@ -34,7 +29,7 @@ static int teardown(void **state)
 {
     struct scene *s = *state;
     wanted_cache_free(s->cache);
-    forget_changes(s);
+    group_changes_clear(&s->changes);
     fixture_close(&s->f);
     free(s);
     return 0;
@@ -71,17 +66,13 @@ static void expect(struct scene *s, uint64_t reads, const char *changed)
     assert_int_equal(wanted_cache_all(s->cache, s->f.store, &cached), STATUS_OK);
     assert_int_equal(query_wanted(s->f.store, &s->f.arena, &stored), STATUS_OK);
     assert_string_equal(describe(&s->f.arena, &cached), describe(&s->f.arena, &stored));
-    const char *text = s->changes.affects_all ? "all" : "";
+    wanted_cache_list_touched(s->cache, &s->changes.brokers, &s->changes.groups);
+    const char *text = s->changes.has_unknown_tombstones ? "tombstones" : "";
     for (uint64_t raft_group; group_set_pop(&s->changes.groups, &raft_group);)
         text =
             arena_printf(&s->f.arena, "%s%s%d", text, text[0] != '\0' ? " " : "", (int)raft_group);
     assert_string_equal(text, changed);
-    forget_changes(s);
-}
-
-static void announce(struct scene *s, uint64_t raft_group)
-{
-    wanted_cache_announce(s->cache, s->f.index, &raft_group, 1);
+    group_changes_clear(&s->changes);
 }
 
 static void a_refresh_reads_only_the_topics_that_changed(void **state)
@@ -98,48 +89,68 @@ static void a_refresh_reads_only_the_topics_that_changed(void **state)
     expect(s, 0, "1002 1003 1004");
 }
 
-static void an_announced_command_reads_only_its_partitions(void **state)
+static void a_command_about_one_partition_reads_only_that_one(void **state)
 {
     struct scene *s = *state;
     assert_int_equal(record(&s->f, 1003, 5, "cf"), STATUS_OK);
-    announce(s, 1003);
-    expect(s, 1, "1003");
+    assert_int_equal(create(&s->f, 3, "audit", "4 1"), STATUS_OK);
+    expect(s, 2, "1005 1003");
 }
 
-static void a_command_between_announced_ones_is_not_missed(void **state)
+static void a_command_about_the_whole_topic_is_not_missed_beside_it(void **state)
 {
     struct scene *s = *state;
-    assert_int_equal(assign(&s->f, 2, 0, "4"), STATUS_OK);
-    assert_int_equal(record(&s->f, 1003, 5, "cf"), STATUS_OK);
-    announce(s, 1003);
-    expect(s, 3, "1002 1003 1004");
-}
-
-static void a_late_announcement_does_not_cover_for_a_newer_command(void **state)
-{
-    struct scene *s = *state;
+    assert_int_equal(delete_topic(&s->f, 2), STATUS_OK);
     assert_int_equal(record(&s->f, 1003, 5, "cf"), STATUS_OK);
     expect(s, 3, "1002 1003 1004");
-    announce(s, 1003);
-    assert_int_equal(delete_topic(&s->f, 1), STATUS_OK);
-    expect(s, 1, "1001");
 }
 
-static void a_new_broker_affects_all_partitions(void **state)
+static void a_change_that_the_store_no_longer_lists_reads_its_topic(void **state)
+{
+    struct scene *s = *state;
+    struct touches *touches = (struct touches *)store_touches(s->f.store);
+    assert_int_equal(record(&s->f, 1003, 5, "cf"), STATUS_OK);
+    for (int i = 0; i < TOUCHES_MAX; i++)
+        touches_add(touches, (struct touch){ .index = s->f.index, .raft_group = 1004 });
+    expect(s, 3, "1002 1003 1004");
+    assert_int_equal(record(&s->f, 1002, 4, "cf"), STATUS_OK);
+    expect(s, 1, "1002");
+}
+
+static void a_new_broker_reads_no_partition(void **state)
 {
     struct scene *s = *state;
     assert_int_equal(join(&s->f, 5), STATUS_OK);
-    expect(s, 4, "all");
+    expect(s, 0, "");
     assert_non_null(wanted_cache_broker_row(s->cache, 5));
 }
 
-static void a_topic_that_came_and_went_between_refreshes_affects_all(void **state)
+static void a_changed_broker_touches_only_its_partitions(void **state)
+{
+    struct scene *s = *state;
+    group_set_add(&s->changes.brokers, 2);
+    expect(s, 0, "1003 1001");
+}
+
+static void listing_in_turn_reaches_every_group_while_topics_are_dropped(void **state)
+{
+    struct scene *s = *state;
+    uint64_t groups[4];
+    assert_int_equal(wanted_cache_list_next(s->cache, groups, 2), 2);
+    assert_int_equal(delete_topic(&s->f, 2), STATUS_OK);
+    assert_int_equal(finish_delete(&s->f, 2), STATUS_OK);
+    expect(s, 0, "1002 1003 1004");
+    assert_int_equal(wanted_cache_list_next(s->cache, groups, 4), 1);
+    assert_int_equal(groups[0], 1001);
+}
+
+static void a_topic_that_came_and_went_between_refreshes_leaves_tombstones(void **state)
 {
     struct scene *s = *state;
     assert_int_equal(create(&s->f, 3, "brief", "1"), STATUS_OK);
     assert_int_equal(delete_topic(&s->f, 3), STATUS_OK);
     assert_int_equal(finish_delete(&s->f, 3), STATUS_OK);
-    expect(s, 0, "all");
+    expect(s, 0, "tombstones");
 }
 
 static struct wanted select_two(struct scene *s, uint64_t first, uint64_t second)
@@ -176,11 +187,13 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_refresh_reads_only_the_topics_that_changed),
-        TEST(an_announced_command_reads_only_its_partitions),
-        TEST(a_command_between_announced_ones_is_not_missed),
-        TEST(a_late_announcement_does_not_cover_for_a_newer_command),
-        TEST(a_new_broker_affects_all_partitions),
-        TEST(a_topic_that_came_and_went_between_refreshes_affects_all),
+        TEST(a_command_about_one_partition_reads_only_that_one),
+        TEST(a_command_about_the_whole_topic_is_not_missed_beside_it),
+        TEST(a_change_that_the_store_no_longer_lists_reads_its_topic),
+        TEST(a_new_broker_reads_no_partition),
+        TEST(a_changed_broker_touches_only_its_partitions),
+        TEST(listing_in_turn_reaches_every_group_while_topics_are_dropped),
+        TEST(a_topic_that_came_and_went_between_refreshes_leaves_tombstones),
         TEST(a_selection_has_all_partitions_of_a_topic_being_deleted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

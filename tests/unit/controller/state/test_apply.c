@@ -232,6 +232,10 @@ static void more_partitions_than_controllers_can_watch_are_refused(void **state)
     placements_of(&f.arena, "1", &c.create_partitions.partitions);
     assert_int_equal(apply(&f, &c), STATUS_BUSY);
     assert_int_equal(create_many(&f, 7, 50, true), STATUS_OK); /* consumer groups go on */
+    c = command_of(METADATA_COMMAND_SET_FEATURE_LEVEL);
+    c.set_feature_level.level = FEATURE_LEVEL_2;
+    assert_int_equal(apply(&f, &c), STATUS_OK);
+    assert_int_equal(create_many(&f, 8, 1, false), STATUS_OK);
     fixture_close(&f);
 }
 
@@ -240,7 +244,7 @@ static void nothing_is_created_while_a_broker_has_too_much_to_erase(void **state
 {
     struct fixture f;
     fixture_cluster(&f, 1);
-    for (uint8_t id = 1; id <= LIMIT_PARTITIONS / LIMIT_PARTITIONS_PER_TOPIC; id++) {
+    for (uint8_t id = 1; id <= LIMIT_UNERASED_REPLICAS / LIMIT_PARTITIONS_PER_TOPIC; id++) {
         assert_int_equal(create_many(&f, id, LIMIT_PARTITIONS_PER_TOPIC, false), STATUS_OK);
         assert_int_equal(delete_topic(&f, id), STATUS_OK);
         assert_int_equal(finish_delete(&f, id), STATUS_OK);
