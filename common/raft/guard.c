@@ -849,6 +849,13 @@ void guard_restart_timer(struct guard *g, uint64_t at_ms)
     if (at_ms > g->raft->election_timer_start) g->raft->election_timer_start = at_ms;
 }
 
+void guard_expire_timer(struct guard *g, uint64_t now_ms, unsigned delay_ms)
+{
+    if (g->raft->state != RAFT_FOLLOWER) return;
+    g->raft->election_timer_start = now_ms;
+    g->raft->follower_state.randomized_election_timeout = delay_ms;
+}
+
 /* Without an entry of its own term committed, a leader's change may overwrite a change of an
  * earlier term that a majority of the other configuration holds (Ongaro, raft-dev, July 2015). */
 static bool has_own_commit(const struct guard *g)

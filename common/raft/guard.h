@@ -190,6 +190,8 @@ enum guard_verdict guard_persisted(struct guard *g, uint64_t now_ms, uint64_t in
 enum guard_verdict guard_timeout(struct guard *g, uint64_t now_ms, struct raft_update *u);
 /* Moves the start of the election timer, or of a leader's quorum check, forward to a past time. */
 void guard_restart_timer(struct guard *g, uint64_t at_ms);
+/* A follower's election timer expires after `delay_ms`, once, instead of after a random time. */
+void guard_expire_timer(struct guard *g, uint64_t now_ms, unsigned delay_ms);
 /* One entry at the end. `configuration` for changes, else SLICE_NULL. DROPPED: refused. */
 enum guard_verdict guard_submit(struct guard *g, uint64_t now_ms, enum raft_entry_type type,
                                 struct slice configuration, struct raft_update *u);

@@ -20,6 +20,8 @@
 /* Where nobody leads for certain: long enough for a vote over a local network, short enough that the
  * gap is a tenth of a second. */
 enum { HINT_ELECTION_MS = 50 };
+/* Between the candidacies of two survivors of a dead leader. */
+enum { HINT_STAGGER_MS = 25 };
 /* Turns until the frames that waited through a stall are read: a turn reads each socket once, and a
  * socket holds more than one read. */
 enum { STALL_TURNS = 3 };
@@ -605,6 +607,26 @@ void host_elect_now(struct host *h, struct replica *r)
     shorten(h, r, h->options.election_timeout_ms / 2);
 }
 
+/* libraft grants no pre-vote while it follows a leader, so an election succeeds only when the timers
+ * of a majority have expired. If they expire together, the vote is split. So all but one of a majority
+ * give up the leader at once, and the other survivors follow one by one. The order differs between
+ * groups, which spreads the new leaders. */
+static unsigned candidacy_delay_ms(const struct replica *r)
+{
+    const struct configuration *c = replica_configuration(r);
+    unsigned survivors = 0, place = 0;
+    for (const struct member *m = c->members; m < c->members + c->n; m++) {
+        if (m->role != MEMBER_VOTER || m->replica_id == r->leader) continue;
+        survivors++;
+        place += m->replica_id < r->key.replica_id;
+    }
+    if (survivors == 0) return 0;
+    struct rng of_group = { r->key.raft_group };
+    unsigned rank = (place + (unsigned)rng_below(&of_group, survivors)) % survivors;
+    unsigned at_once = (survivors + 1) / 2;
+    return rank < at_once ? 0 : (rank - at_once + 1) * HINT_STAGGER_MS;
+}
+
 static void hint(struct host *h, struct replica *r)
 {
     if (!r->raft_is_up || replica_is_leader(r) || r->hint_ends_ms != 0) return;
@@ -612,6 +634,8 @@ static void hint(struct host *h, struct replica *r)
                "leader process exited, starting an election replica=%s leader=%" PRIu64, r->name,
                r->leader);
     host_elect_soon(h, r);
+    guard_expire_timer(&r->guard, now_ms(h), candidacy_delay_ms(r));
+    host_rearm(h, r);
 }
 
 void host_unhint(struct host *h, struct replica *r)

@@ -481,8 +481,10 @@ static void take_role(struct replica *r)
         r->vote_is_split = false;
     }
     if (leader != 0) r->votes_ms = 0;
-    if (leader != 0 && role == REPLICA_FOLLOWER && leader != r->leader)
-        host_unhint(r->host, r); /* the next leader was heard */
+    /* The next leader was heard. An append from a peer without a link may be the dead leader's last. */
+    if (leader != 0 && role == REPLICA_FOLLOWER && leader != r->leader &&
+        (term != r->term || peers_get(r->host, at.node_id)->is_up))
+        host_unhint(r->host, r);
     if (role == r->role && term == r->term && leader == r->leader) return;
     if (role == REPLICA_CANDIDATE && r->role != REPLICA_CANDIDATE) {
         r->tally.elections++;

@@ -111,10 +111,48 @@ static void sleeping_groups_replace_a_killed_and_a_hung_broker(void **state)
     sim_for_seeds(1, 2, run_outages, NULL);
 }
 
+static void count_released(void *arg, struct partition *p)
+{
+    struct rlog_facts log;
+    rlog_facts(replica_log(partition_replica(p)), &log);
+    *(int *)arg += log.offset_end > 0 && log.offset_base == log.offset_end;
+}
+
+static bool all_records_are_deleted(void *f)
+{
+    int released = 0;
+    for (int n = 1; n <= BROKERS; n++)
+        catalog_each(flotilla_broker(f, n)->catalog, count_released, &released);
+    return released == BROKERS;
+}
+
+static void retention_deletes_the_records_of_a_sleeping_group_on_every_replica(void **state)
+{
+    struct flotilla *f =
+        flotilla_new(1, &(struct flotilla_opts){
+                            .controllers = 1,
+                            .brokers = BROKERS,
+                            .broker_sets = { "log.retention.check.interval.ms=1000",
+                                             "log.retention.ms=10000" } });
+    flotilla_start_all(f);
+    flotilla_settle(f, SETTLE_MS);
+    struct kafka *k = kafka_new(f, "client", (const int[]){ 1, 0 });
+    create(k, "idle", 1, BROKERS);
+    struct kafka_writer *w = kafka_writer_new(k, "writer", "idle", 0, brisk);
+    WANT(f, kafka_writer_run(w, 20, SETTLE_MS));
+    kafka_writer_stop(w);
+    WANT(f, flotilla_run_until(f, all_sleep, f, 5000));
+    assert_false(all_records_are_deleted(f));
+    WANT(f, flotilla_run_until(f, all_records_are_deleted, f, SETTLE_MS));
+    WANT(f, flotilla_run_until(f, all_sleep, f, SETTLE_MS));
+    end(f, k);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(groups_sleep_only_after_the_upgrade_is_finalized),
+        cmocka_unit_test(retention_deletes_the_records_of_a_sleeping_group_on_every_replica),
         cmocka_unit_test(sleeping_groups_replace_a_killed_and_a_hung_broker),
     };
     cmocka_set_test_filter(getenv("SIM_TEST"));

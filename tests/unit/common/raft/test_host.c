@@ -173,12 +173,15 @@ static void a_split_vote_is_followed_soon_by_one_that_is_not(void **state)
 {
     int split = 0;
     for (uint64_t seed = 1; seed <= 60; seed++) {
-        struct cluster *c =
-            given(seed, (struct cluster_opts){ .voters = 3, .hints = true, .link_ms = { 8, 12 } });
+        struct cluster *c = given(seed, (struct cluster_opts){ .voters = 3, .link_ms = { 8, 12 } });
         uint64_t leader = then_somebody_leads(c);
+        int dead = cluster_node_of(c, leader), first = (dead + (int)seed % 2) % 3 + 1;
         cluster_run(c, 1000);
         uint32_t term = cluster_facts(c, leader).term;
-        cluster_crash(c, cluster_node_of(c, leader), SIM_KILL);
+        cluster_crash(c, dead, SIM_KILL);
+        cluster_hint_one(c, first, dead);
+        cluster_run(c, 25); /* for half of the seeds this cancels the stagger of the candidacies */
+        cluster_hint(c, dead);
         assert_in_range(until_next_leader(c, leader, 30000), 0, CLUSTER_ELECTION_MS);
         split += cluster_facts(c, cluster_leader(c)).term > term + 1;
         raft_cluster_free(c);

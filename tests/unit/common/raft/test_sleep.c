@@ -141,6 +141,37 @@ static void a_failed_leader_is_replaced_as_fast_asleep_as_awake(void **state)
     }
 }
 
+static void the_survivors_of_a_killed_leader_do_not_split_the_vote(void **state)
+{
+    for (uint64_t seed = 1; seed <= 20; seed++) {
+        uint64_t leader;
+        struct cluster *c = given_a_group(true, seed, &leader);
+        uint32_t term = cluster_facts(c, leader).term;
+        cluster_run(c, seed * CLUSTER_TICK_MS / 20);
+        cluster_crash(c, (int)leader, SIM_KILL);
+        assert_in_range(ms_until_replaced(c, leader), 0, 150);
+        assert_int_equal(cluster_facts(c, cluster_leader(c)).term, term + 1);
+        raft_cluster_free(c);
+    }
+}
+
+static void a_late_heartbeat_of_a_killed_leader_does_not_slow_the_election(void **state)
+{
+    for (uint64_t seed = 1; seed <= 10; seed++) {
+        uint64_t leader;
+        struct cluster *c = given_a_group(false, seed, &leader);
+        for (int node = 1; node <= 3; node++)
+            cluster_delay(c, (int)leader, node, (struct sim_range){ 90, 90 });
+        cluster_run(c, 1000 + seed * CLUSTER_TICK_MS / 10);
+        sim_process_pause(cluster_process(c, (int)leader));
+        for (int node = 1; node <= 3; node++)
+            if (node != (int)leader) cluster_cut(c, node, (int)leader);
+        cluster_hint(c, (int)leader);
+        assert_in_range(ms_until_replaced(c, leader), 0, T - 2 * CLUSTER_TICK_MS);
+        raft_cluster_free(c);
+    }
+}
+
 static void a_leader_that_hears_no_pulses_stops_serving_within_the_timeout(void **state)
 {
     uint64_t leader;
@@ -217,6 +248,8 @@ int main(void)
         cmocka_unit_test(a_sleeping_group_sends_only_pulses_and_keeps_serving),
         cmocka_unit_test(without_permission_no_message_of_level_2_is_sent),
         cmocka_unit_test(a_failed_leader_is_replaced_as_fast_asleep_as_awake),
+        cmocka_unit_test(the_survivors_of_a_killed_leader_do_not_split_the_vote),
+        cmocka_unit_test(a_late_heartbeat_of_a_killed_leader_does_not_slow_the_election),
         cmocka_unit_test(a_leader_that_hears_no_pulses_stops_serving_within_the_timeout),
         cmocka_unit_test(a_stopped_follower_leaves_the_isr_even_if_its_wake_is_lost),
         cmocka_unit_test(a_majority_sleeps_without_an_offline_follower_until_it_returns),
