@@ -20,6 +20,7 @@
 #include "broker/metadata/auto_create.h"
 #include "broker/metadata/topic_traffic.h"
 #include "broker/partition/compactor.h"
+#include "broker/staging/staging.h"
 #include "broker/transactions/transaction_coordinator.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
@@ -280,6 +281,26 @@ static void open_transactions(struct broker *b)
     b->txn_verifier = transaction_coordinator_verifier(b->transactions);
 }
 
+static void open_staging(struct broker *b)
+{
+    b->forwarder = forwarder_new(&(struct forwarder_opts){
+        .env = b->env,
+        .account = &b->node.account,
+        .metrics = b->node.metrics,
+        .catalog = b->catalog,
+        .cluster = b->cluster,
+        .channel = b->leader_channel,
+    });
+    b->staging = staging_new(&(struct staging_opts){
+        .env = b->env,
+        .account = &b->node.account,
+        .metrics = b->node.metrics,
+        .catalog = b->catalog,
+        .cluster = b->cluster,
+        .forwarder = b->forwarder,
+    });
+}
+
 static enum status open_listeners(struct broker *b, struct err *err)
 {
     enum status s = STATUS_OK;
@@ -330,6 +351,7 @@ enum status broker_open(struct env *env, const struct config_broker *config, str
     TRACE_INFO(env->trace, "starting broker=%d start_counter=%llu", config->node_id,
                (unsigned long long)b->node.identity.boot);
     open_transactions(b);
+    open_staging(b);
     broker_admission_configure(b);
     broker_metrics_open(b);
     agent_start(b->agent);
@@ -385,6 +407,8 @@ static void on_replicas_closed(void *owner)
     transaction_coordinator_end(b->transactions);
     leader_channel_end(b->leader_channel);
     catalog_end(b->catalog);
+    b->closing++;
+    forwarder_close(b->forwarder, on_part_closed, b);
     client_close(b->forward_client, on_part_closed, b);
 }
 
@@ -418,6 +442,8 @@ void broker_free(struct broker *b)
     compactor_free(b->compactor);
     catalog_free(b->catalog);
     transaction_coordinator_free(b->transactions);
+    staging_free(b->staging);
+    forwarder_free(b->forwarder);
     leader_channel_free(b->leader_channel);
     cluster_free(b->cluster);
     client_free(b->client);

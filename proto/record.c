@@ -96,6 +96,12 @@ static void write_nullable(struct writer *w, struct slice bytes)
     write_raw(w, bytes);
 }
 
+void record_header_encode(struct writer *w, struct slice key, struct slice value)
+{
+    write_nullable(w, key);
+    write_nullable(w, value);
+}
+
 static void write_record_body(struct writer *w, const struct record *record, int64_t base_time_ms,
                               uint32_t offset_delta)
 {

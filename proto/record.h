@@ -62,6 +62,8 @@ struct buf *record_batch_around(struct account *account, struct slice encoded, u
 /* One more record of a batch that grows, for record_batch_around. */
 void record_encode(struct writer *w, const struct record *record, int64_t base_timestamp_ms,
                    uint32_t offset_delta);
+/* One more header, for record.headers. */
+void record_header_encode(struct writer *w, struct slice key, struct slice value);
 /* Only the records' bytes, uncompressed. */
 struct buf *records_encode(struct account *account, const struct record *records, uint32_t n);
 

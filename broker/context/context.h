@@ -13,6 +13,8 @@ struct auto_create;
 struct coordinator;
 struct lag;
 struct fetch_sessions;
+struct forwarder;
+struct staging;
 struct leader_channel;
 struct transaction_coordinator;
 struct topic_traffic;
@@ -34,6 +36,8 @@ struct broker {
     struct agent *agent;
     struct auto_create *auto_create;
     struct leader_channel *leader_channel;
+    struct forwarder *forwarder; /* of dead letters and staged messages */
+    struct staging *staging;
     struct transaction_coordinator *transactions;
     struct coordinator *coordinator; /* of consumer groups */
     struct lag *lag;                 /* theirs, for the metrics */

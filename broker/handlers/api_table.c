@@ -33,7 +33,8 @@ const struct api_row broker_api_table[] = {
     KAFKA(API_SASL_HANDSHAKE, API_METADATA_READ, gate_handle_sasl_handshake, "Nothing"),
     KAFKA(API_API_VERSIONS, API_METADATA_READ, handle_api_versions, "Nothing"),
     KAFKA(API_CREATE_TOPICS, API_METADATA_WRITE, handle_create_topics,
-          "Create on Cluster or Topic; DescribeConfigs on Topic to see its settings"),
+          "Create on Cluster or Topic; DescribeConfigs on Topic to see its settings; Write on the "
+          "target and check Topic of a staging topic"),
     KAFKA(API_DELETE_TOPICS, API_METADATA_WRITE, handle_delete_topics,
           "Delete on Cluster or Topic"),
     KAFKA(API_DELETE_RECORDS, API_DATA, handle_delete_records, "Delete on Topic"),
@@ -114,6 +115,8 @@ const struct api_row broker_api_table[] = {
     KAFKA(API_CLUSTER_STATUS, API_METADATA_READ, handle_cluster_status, "Describe on Cluster"),
     { API_LEADER_CALLS, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle_leader_calls, NULL,
       "A broker" },
+    KAFKA(API_STAGED_MESSAGES, API_DATA, handle_staged_messages,
+          "Read on Topic to list; Write on Topic to commit or cancel"),
     { API_RELAY, API_CONTROLLER, LISTENER_CONTROL, "relay", handle_relay, refuse_relay,
       "A controller" },
     { API_TOPIC_STATS, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_topic_stats,

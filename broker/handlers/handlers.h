@@ -68,6 +68,9 @@ void handle_announce_leaders(struct request *take_r);
 /* Calls from other brokers to the leaders of partitions. */
 void handle_leader_calls(struct request *take_r);
 
+/* Pending messages of staging topics, for the flotilla command. */
+void handle_staged_messages(struct request *take_r);
+
 /* For the web console. */
 void handle_relay(struct request *take_r);
 void handle_topic_stats(struct request *take_r);

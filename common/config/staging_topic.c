@@ -1,5 +1,7 @@
 #include "common/config/staging_topic.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 /* Internal topics have the marks 1 and 2. */
@@ -12,6 +14,38 @@ static const char *const fixed_settings[][2] = {
     { "compression.type", "uncompressed" },
     { "message.timestamp.type", "LogAppendTime" },
 };
+
+bool staging_number_parse(struct slice text, int64_t *out)
+{
+    enum { DIGITS_MAX = 18 };
+    *out = 0;
+    if (text.n == 0 || text.n > DIGITS_MAX) return false;
+    for (size_t i = 0; i < text.n; i++) {
+        if (text.at[i] < '0' || text.at[i] > '9') return false;
+        *out = *out * 10 + (text.at[i] - '0');
+    }
+    return true;
+}
+
+bool staged_id_parse(struct slice text, int32_t *partition, uint64_t *offset)
+{
+    const uint8_t *dash = text.n > 0 ? memchr(text.at, '-', text.n) : NULL;
+    if (dash == NULL) return false;
+    size_t n = (size_t)(dash - text.at);
+    int64_t first, second;
+    if (!staging_number_parse(slice_of(text.at, n), &first) || first > INT32_MAX ||
+        !staging_number_parse(slice_of(dash + 1, text.n - n - 1), &second))
+        return false;
+    *partition = (int32_t)first;
+    *offset = (uint64_t)second;
+    return true;
+}
+
+const char *staged_id_text(int32_t partition, uint64_t offset, char out[STAGED_ID_SIZE])
+{
+    snprintf(out, STAGED_ID_SIZE, "%" PRId32 "-%" PRIu64, partition, offset);
+    return out;
+}
 
 bool is_staging_topic(struct uuid topic_id)
 {

@@ -30,6 +30,14 @@
 #define HEADER_CHECK_COUNT "flotilla-check-count"
 #define HEADER_OUTCOME "flotilla-outcome"
 
+/* A header's number: 1 to 18 decimal digits and nothing else. */
+bool staging_number_parse(struct slice text, int64_t *out);
+
+/* The id of a staged message is PARTITION-OFFSET. */
+enum { STAGED_ID_SIZE = 40 };
+bool staged_id_parse(struct slice text, int32_t *partition, uint64_t *offset);
+const char *staged_id_text(int32_t partition, uint64_t offset, char out[STAGED_ID_SIZE]);
+
 bool is_staging_topic(struct uuid topic_id);
 /* The given id with the mark of a staging topic. */
 struct uuid staging_topic_id(struct uuid id);

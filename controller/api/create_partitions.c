@@ -4,6 +4,7 @@
 #include "controller/api/admin.h"
 #include "controller/api/handlers.h"
 #include "controller/api/topic_checks.h"
+#include "controller/api/topic_staging.h"
 #include "controller/api/waits.h"
 #include "controller/plan/seen.h"
 #include "proto/gen/api.h"
@@ -175,6 +176,8 @@ static struct admin_outcome check(struct growth *g, struct topic_row *topic,
     if (g->asked->count > LIMIT_PARTITIONS_PER_TOPIC)
         return admin_fail(c, KAFKA_INVALID_PARTITIONS, "A topic has at most %d partitions.",
                           LIMIT_PARTITIONS_PER_TOPIC);
+    o = topic_staging_check_growth(c, topic, g->asked->count);
+    if (o.code != 0) return o;
     uint32_t more = (uint32_t)(g->asked->count - topic->partitions);
     if (!command_placement_array_init(out, c->arena, more))
         return admin_fail(c, KAFKA_INVALID_REQUEST, "Too many partitions for one request.");

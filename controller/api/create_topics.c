@@ -16,6 +16,7 @@
 #include "controller/api/handlers.h"
 #include "controller/api/topic_checks.h"
 #include "controller/api/topic_settings.h"
+#include "controller/api/topic_staging.h"
 #include "controller/api/waits.h"
 #include "proto/gen/api.h"
 
@@ -23,6 +24,7 @@
 #include "common/base/feature_level.h"
 #include "common/base/repeats.h"
 #include "common/config/internal_topic.h"
+#include "common/config/staging_topic.h"
 
 struct create;
 
@@ -32,7 +34,8 @@ struct creation {
     struct create_topics_topic_result *result;
     struct command_op op;
     struct wait wait;
-    struct uuid topic_id; /* that it has, or will have */
+    struct uuid topic_id;    /* that it has, or will have */
+    struct topic_row target; /* of a staging topic; otherwise it has no name */
     bool exists;
     int32_t partitions;
     int32_t wish;
@@ -106,11 +109,18 @@ static void fail_all(struct create *x, struct admin_outcome why)
     answer(x->call, &x->a);
 }
 
+/* The last one counts if a setting is named twice. */
+static const struct create_topics_config *setting_of(const struct create_topics_topic *asked,
+                                                     const char *name)
+{
+    for (uint32_t i = asked->configs.n; i > 0; i--)
+        if (slice_equal_text(asked->configs.at[i - 1].name, name)) return &asked->configs.at[i - 1];
+    return NULL;
+}
+
 static bool is_set(const struct create_topics_topic *asked, const char *name)
 {
-    for (uint32_t i = 0; i < asked->configs.n; i++)
-        if (slice_equal_text(asked->configs.at[i].name, name)) return true;
-    return false;
+    return setting_of(asked, name) != NULL;
 }
 
 /* KIP-525: what the topic has come out with. */
@@ -124,10 +134,9 @@ static void describe(struct creation *x)
     }
     r->num_partitions = x->partitions;
     r->replication_factor = (int16_t)x->replication;
-    if (!create_topics_config_result_array_init(&r->configs, c->arena,
-                                                (uint32_t)topic_options_count()))
-        return;
-    for (size_t i = 0; i < topic_options_count(); i++) {
+    size_t n = topic_options_count_of(x->topic_id);
+    if (!create_topics_config_result_array_init(&r->configs, c->arena, (uint32_t)n)) return;
+    for (size_t i = 0; i < n; i++) {
         const struct topic_option *option = topic_option(i);
         enum setting_source source;
         r->configs.at[i].name = slice_of_text(option->name);
@@ -224,10 +233,13 @@ static struct admin_outcome place(struct creation *x)
     struct placement_brokers *brokers = &x->all->brokers;
     struct admin_call *c = x->all->call;
     struct err err = { { 0 } };
-    x->partitions =
-        x->asked->num_partitions == -1 ? config->default_partitions : x->asked->num_partitions;
-    x->wish = x->asked->replication_factor == -1 ? config->default_replication
-                                                 : x->asked->replication_factor;
+    bool has_target = x->target.name != NULL;
+    x->partitions = x->asked->num_partitions;
+    x->wish = x->asked->replication_factor;
+    if (x->partitions == -1)
+        x->partitions = has_target ? x->target.partitions : config->default_partitions;
+    if (x->wish == -1)
+        x->wish = has_target ? x->target.replication_wish : config->default_replication;
     placement_brokers_choose(brokers, x->wish);
     size_t usable = placement_usable(brokers->at, brokers->n);
     int16_t code = (int16_t)placement_check(x->partitions, x->wish, usable, &err);
@@ -276,6 +288,16 @@ static struct admin_outcome check_feature_level(struct admin_call *c, struct sli
     return admin_fail(c, KAFKA_INVALID_REQUEST, "%s", err.text);
 }
 
+static struct admin_outcome find_target(struct creation *x)
+{
+    const struct create_topics_config *setting = setting_of(x->asked, STAGING_DELIVER_TO);
+    if (setting == NULL) return admin_fine();
+    if (internal_topic_named(x->asked->name) != INTERNAL_TOPIC_NONE)
+        return admin_fail(x->all->call, KAFKA_INVALID_CONFIG,
+                          "An internal topic cannot be a staging topic.");
+    return topic_staging_find_target(x->all->call, setting->value, &x->target);
+}
+
 static struct admin_outcome check(struct creation *x, bool *is_deleting)
 {
     struct admin_call *c = x->all->call;
@@ -284,8 +306,13 @@ static struct admin_outcome check(struct creation *x, bool *is_deleting)
         return admin_fail(c, KAFKA_INVALID_REQUEST, "The request names this topic twice.");
     struct admin_outcome o = topic_check_name(c, x->asked->name, is_deleting);
     if (o.code == 0) o = check_feature_level(c, x->asked->name);
+    if (o.code == 0) o = find_target(x);
     if (o.code == 0) o = x->asked->assignments.n > 0 ? place_by_hand(x) : place(x);
     if (o.code != 0) return o;
+    if (x->target.name != NULL && x->partitions != x->target.partitions)
+        return admin_fail(c, KAFKA_INVALID_PARTITIONS,
+                          "A staging topic needs as many partitions as its target, which has %d.",
+                          x->target.partitions);
     x->replication = (int32_t)x->places.at[0].brokers.n;
     return check_settings(x);
 }
@@ -304,17 +331,22 @@ static uint64_t left_ms(const struct create *x)
     return x->until_ms > now_ms ? x->until_ms - now_ms : 0;
 }
 
-/* What was asked for, and what an internal topic is made with besides. */
+static bool implied_setting(const struct creation *x, size_t i, const char **name,
+                            const char **value)
+{
+    if (is_staging_topic(x->topic_id)) return staging_topic_fixed_setting(i, name, value);
+    return internal_topic_setting(internal_topic_named(x->asked->name), i, name, value);
+}
+
+/* What was asked for, and what an internal or staging topic is made with besides. */
 static bool take_settings(struct creation *x, struct config_entry_array *to)
 {
-    enum internal_topic internal = internal_topic_named(x->asked->name);
     const char *name, *value;
     uint32_t n = x->asked->configs.n;
-    for (size_t i = 0; internal_topic_setting(internal, i, &name, &value); i++)
-        n += !is_set(x->asked, name);
+    for (size_t i = 0; implied_setting(x, i, &name, &value); i++) n += !is_set(x->asked, name);
     if (!config_entry_array_init(to, x->all->call->arena, n)) return false;
     for (n = 0; n < x->configs.n; n++) to->at[n] = x->configs.at[n];
-    for (size_t i = 0; internal_topic_setting(internal, i, &name, &value); i++) {
+    for (size_t i = 0; implied_setting(x, i, &name, &value); i++) {
         if (is_set(x->asked, name)) continue;
         to->at[n].name = slice_of_text(name);
         to->at[n++].value = slice_of_text(value);
@@ -502,6 +534,12 @@ static struct uuid topic_id_of(const struct create *x, uint32_t i)
     return id;
 }
 
+static struct uuid marked_id(const struct create_topics_topic *asked, struct uuid id)
+{
+    if (is_set(asked, STAGING_DELIVER_TO)) return staging_topic_id(id);
+    return internal_topic_id(asked->name, id);
+}
+
 static uint64_t timeout_of(const struct create *x)
 {
     int32_t asked = x->q.timeout_ms, left = x->call->timeout_ms;
@@ -533,11 +571,11 @@ void admin_serve_create_topics(struct admin_call *take_c)
     x->until_ms = env_now_ms(take_c->controller->env) + timeout_of(x);
     x->waiting = x->q.topics.n + 1; /* and ours */
     for (uint32_t i = 0; i < x->q.topics.n; i++) {
-        x->creations[i] = (struct creation){ .all = x,
-                                             .asked = &x->q.topics.at[i],
-                                             .result = &x->a.topics.at[i],
-                                             .topic_id = internal_topic_id(x->q.topics.at[i].name,
-                                                                           topic_id_of(x, i)) };
+        x->creations[i] =
+            (struct creation){ .all = x,
+                               .asked = &x->q.topics.at[i],
+                               .result = &x->a.topics.at[i],
+                               .topic_id = marked_id(&x->q.topics.at[i], topic_id_of(x, i)) };
         begin(&x->creations[i]);
     }
     done(x);

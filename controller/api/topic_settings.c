@@ -1,6 +1,8 @@
 #include "controller/api/topic_settings.h"
 
 #include "common/base/feature_level.h"
+#include "common/config/staging_topic.h"
+#include "controller/api/topic_staging.h"
 
 static size_t index_of(const struct topic_option *option)
 {
@@ -24,6 +26,8 @@ struct admin_outcome topic_settings_load(struct topic_settings *s, struct admin_
         .topic = arena_array(c->arena, topic_options_count_with_staging(), sizeof *s->topic),
         .cluster = arena_array(c->arena, topic_options_count_with_staging(), sizeof *s->cluster),
     };
+    s->is_stored = topic_rows != NULL;
+    if (s->is_stored) s->stored = *topic_rows;
     if (s->topic == NULL || s->cluster == NULL ||
         query_cluster_configs(metadata_group_store(c->controller->metadata), c->arena,
                               &cluster_rows) != STATUS_OK)
@@ -78,6 +82,12 @@ struct admin_outcome topic_settings_set(struct topic_settings *s, enum setting_s
                               topic_value_feature_level(option, parsed.text, replication),
                               feature.text, &err) != STATUS_OK)
         return admin_fail(c, KAFKA_INVALID_CONFIG, "%s", err.text);
+    const char *before = *slot_of(s, scope, option);
+    if (strcmp(option->name, STAGING_CHECK_TOPIC) == 0 &&
+        (before == NULL || strcmp(before, parsed.text) != 0)) {
+        struct admin_outcome o = topic_staging_check_topic(c, slice_of_text(parsed.text));
+        if (o.code != 0) return o;
+    }
     const char *text = arena_text(c->arena, slice_of_text(parsed.text));
     if (text == NULL) return admin_out_of_memory();
     *slot_of(s, scope, option) = text;
@@ -95,7 +105,7 @@ struct admin_outcome topic_settings_check(const struct topic_settings *s)
 {
     struct topic_config config = topic_settings_config(s);
     struct err err = { { 0 } };
-    if (topic_config_check(&config, &err) == STATUS_OK) return admin_fine();
+    if (topic_config_check(&config, &err) == STATUS_OK) return topic_staging_check_settings(s);
     return admin_fail(s->call, KAFKA_INVALID_CONFIG, "%s", err.text);
 }
 

@@ -22,6 +22,8 @@ struct topic_settings {
     struct admin_call *call;
     /* Both have one element per topic_option, which is NULL where nothing is set. */
     const char **topic, **cluster;
+    bool is_stored;            /* the topic exists */
+    struct config_rows stored; /* its settings before this request */
 };
 
 /* Loads the cluster's defaults and `topic_rows`, which may be NULL. */

@@ -93,8 +93,8 @@ static bool take_value(struct parsing *p, const struct option *o, const char *te
         if (!duration_parse(text, &given.number) || given.number < o->min || given.number > o->max)
             return refuse(p,
                           "--%s: '%s' is not a valid duration; write it as in 500ms, 30s, 5m "
-                          "or 1h, up to 24h",
-                          o->name, text);
+                          "or 1h%s",
+                          o->name, text, o->max <= INT32_MAX ? ", up to 24h" : "");
         break;
     case OPTION_CHOICE:
         if (!is_choice(o->choices, text))

@@ -14,6 +14,7 @@ const struct command_group command_groups[] = {
     { "group", "Inspect consumer groups and their lag, and reset their offsets", group_commands,
       NULL },
     { "transaction", "Inspect and abort transactions", transaction_commands, NULL },
+    { "staged", "Inspect, cancel and commit delayed and half messages", staged_commands, NULL },
     { "user", "Manage the users that log in with a password", user_commands, NULL },
     { "acl", "Allow and deny operations, and explain decisions", acl_commands, NULL },
     { "quota", "Limit the throughput and connections of clients", quota_commands, NULL },

@@ -59,6 +59,7 @@ extern const struct command controller_commands[];
 extern const struct command partition_commands[];
 extern const struct command group_commands[];
 extern const struct command transaction_commands[];
+extern const struct command staged_commands[];
 extern const struct command user_commands[];
 extern const struct command acl_commands[];
 extern const struct command quota_commands[];

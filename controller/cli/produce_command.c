@@ -18,6 +18,7 @@
 #include "controller/cli/partitioner.h"
 #include "controller/cli/record_commands.h"
 #include "controller/cli/record_input.h"
+#include "controller/cli/staged_options.h"
 #include "proto/gen/api.h"
 #include "proto/gen/init_producer_id.h"
 #include "proto/gen/produce.h"
@@ -153,7 +154,11 @@ static enum status attempt(struct producing *p, int32_t partition, struct piece 
     if (s == STATUS_OK) {
         out->result = r.topics.at[0].partitions.at[0];
         struct slice text = out->result.error_message;
-        if (out->result.error_code != 0 && text.n > 0)
+        const struct produce_record_error *first = out->result.record_errors.at;
+        if (out->result.error_code != 0 && out->result.record_errors.n > 0 && first->message.n > 0)
+            err_set(&out->err, "record %d of the batch: %.*s", first->batch_index,
+                    (int)first->message.n, (const char *)first->message.at);
+        else if (out->result.error_code != 0 && text.n > 0)
             err_set(&out->err, "%.*s", (int)text.n, (const char *)text.at);
         else if (out->result.error_code != 0)
             err_set(&out->err, "%s", failure_of_kafka(out->result.error_code).text);
@@ -351,6 +356,8 @@ static int report(struct producing *p)
         if (l->written == 0) continue;
         config_text_add(&text, "%s partition %u offsets %" PRId64 "-%" PRId64,
                         json_array_size(rows) == 0 ? ":" : ",", i, l->offset_first, l->offset_last);
+        if (p->written == 1 && is_staging_topic(p->place.id))
+            config_text_add(&text, " (id %u-%" PRId64 ")", i, l->offset_first);
         json_array_append_new(rows, json_pack("{s:i, s:I, s:I, s:I}", "partition", (int)i,
                                               "records", (json_int_t)l->written, "offset_first",
                                               (json_int_t)l->offset_first, "offset_last",
@@ -373,6 +380,9 @@ static int begin(struct producing *p)
     p->brokers = cli_brokers(p->cli, &exit);
     if (p->brokers == NULL) return exit;
     int failed = find_topic(p, deadline(p));
+    /* Any other topic would pass the records on to its consumers at once. */
+    if (failed == CLI_DONE && staged_options_are_given(p->cli->args))
+        failed = staged_require_topic(p->cli, p->topic, p->place.id);
     if (failed != CLI_DONE) return failed;
     p->lanes_n = p->place.partitions_n;
     if (p->partition >= (int32_t)p->lanes_n)
@@ -396,6 +406,7 @@ int produce_command_run(struct cli *cli, const struct args *args)
     arena_init(&p.arena, LIMIT_REQUEST_ARENA_BYTES);
     arena_init(&p.step_arena, STEP_ARENA_LIMIT);
     int result = record_input_init(&p.input, cli);
+    if (result == CLI_DONE) result = staged_options_apply(cli, &p.input);
     if (result == CLI_DONE) result = begin(&p);
     if (result == CLI_DONE) result = produce_all(&p);
     if (result == CLI_DONE) result = report(&p);

@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 #include "controller/cli/brokers.h"
 #include "controller/cli/partitioner.h"
+#include "controller/cli/staged_options.h"
 #include "controller/cli/start_at.h"
 #include "controller/cli/topic_set.h"
 
@@ -61,6 +62,18 @@ static const struct option produce_options[] = {
       .kind = OPTION_FLAG,
       .help =
           "keep carriage returns and byte order marks, and accept input that looks like UTF-16" },
+    STAGED_DELAY_OPTION("for a staging topic: deliver the records this long after they are "
+                        "written, as in 90s or 2d"),
+    { .name = "at",
+      .kind = OPTION_TEXT,
+      .value = "TIME",
+      .help = "for a staging topic: deliver the records at this time, as in 2027-01-31T12:00:00Z "
+              "or @MILLISECONDS since 1970" },
+    { .name = "half",
+      .kind = OPTION_TEXT,
+      .value = "GROUP",
+      .help = "for a staging topic: hold the records until they are committed. GROUP names the "
+              "producers, and appears in check requests" },
     BROKERS_OPTIONS,
     { 0 },
 };
@@ -129,6 +142,7 @@ const struct command record_commands[] = {
       .examples = "echo hello | flotilla produce orders\n"
                   "flotilla produce orders --key : < users.txt   # lines such as u17:signed in\n"
                   "echo hello | flotilla produce orders --header source=cli\n"
+                  "echo remind | flotilla produce orders.later --delay 15m\n"
                   "flotilla produce orders --input json < exported.jsonl\n"
                   "flotilla produce orders --partition 0 --bootstrap 127.0.0.1:29091 < lines.txt\n",
       .options = produce_options,

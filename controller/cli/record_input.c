@@ -7,21 +7,12 @@
 #include "controller/cli/record_commands.h"
 #include "controller/cli/record_view.h"
 
-static void write_sized(struct writer *w, struct slice bytes)
-{
-    write_varint(w, slice_is_null(bytes) ? -1 : (int32_t)bytes.n);
-    write_raw(w, bytes);
-}
-
 static struct slice encode_headers(const struct record_header *headers, uint32_t n, struct arena *a)
 {
     struct writer w;
     if (n == 0) return SLICE_NULL;
     writer_init(&w, NULL);
-    for (uint32_t i = 0; i < n; i++) {
-        write_sized(&w, headers[i].key);
-        write_sized(&w, headers[i].value);
-    }
+    for (uint32_t i = 0; i < n; i++) record_header_encode(&w, headers[i].key, headers[i].value);
     struct buf *encoded = writer_finish_buf(&w);
     ASSERT(encoded != NULL); /* no larger than the line or the arguments that it came from */
     struct slice copy = arena_slice(a, buf_slice(encoded));

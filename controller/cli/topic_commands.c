@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/config/staging_topic.h"
 #include "common/config/text.h"
 #include "controller/cli/admin.h"
 #include "controller/cli/await.h"
@@ -50,17 +51,40 @@ static const struct option create_options[] = {
       .is_repeatable = 1,
       .help = "brokers for the replicas of one partition, as in 1,2,3; the first is the "
               "preferred leader. Repeat it for each partition, starting with partition 0" },
+    { .name = "deliver-to",
+      .kind = OPTION_TEXT,
+      .value = "TARGET",
+      .help =
+          "create a staging topic, which holds delayed and half messages and delivers them to "
+          "the topic TARGET. It gets TARGET's partition count, and by default its replication" },
+    { .name = "check-topic",
+      .kind = OPTION_TEXT,
+      .value = "TOPIC",
+      .help = "with --deliver-to: allow half messages, and send their check requests to TOPIC" },
     { .name = "if-not-exists", .kind = OPTION_FLAG, .help = "succeed if the topic already exists" },
     AWAIT_OPTION("wait until every replica is running, and not only until every partition has a "
                  "leader"),
     { 0 },
 };
 
+/* Adds the setting that an option stands for. */
+static void add_config(const struct args *args, const char *option, const char *setting,
+                       struct create_topics_config_array *configs)
+{
+    if (!args_has(args, option)) return;
+    configs->at[configs->n].name = slice_of_text(setting);
+    configs->at[configs->n++].value = slice_of_text(args_text(args, option, NULL));
+}
+
 static bool configs_parse(struct cli *cli, struct create_topics_topic *t)
 {
     const char *text;
-    for (uint32_t n = 0; args_repeated(cli->args, "config", n) != NULL; n++) t->configs.n = n + 1;
-    create_topics_config_array_init(&t->configs, &cli->arena, t->configs.n);
+    uint32_t n = 0;
+    while (args_repeated(cli->args, "config", n) != NULL) n++;
+    create_topics_config_array_init(&t->configs, &cli->arena, n + 2);
+    t->configs.n = n;
+    add_config(cli->args, "deliver-to", STAGING_DELIVER_TO, &t->configs);
+    add_config(cli->args, "check-topic", STAGING_CHECK_TOPIC, &t->configs);
     for (uint32_t i = 0; (text = args_repeated(cli->args, "config", i)) != NULL; i++) {
         struct create_topics_config *c = &t->configs.at[i];
         if (!topic_config_split(text, &c->name, &c->value)) {
@@ -431,6 +455,9 @@ const struct command topic_commands[] = {
                   "# Keep records for a week, or up to 10 GiB per partition.\n"
                   "flotilla topic create orders --partitions 12 --replication 3 \\\n    --config "
                   "retention.ms=604800000 --config retention.bytes=10737418240\n"
+                  "\n"
+                  "# Hold delayed messages for the topic orders.\n"
+                  "flotilla topic create orders.later --deliver-to orders\n"
                   "\n"
                   "# Place two partitions on chosen brokers.\n"
                   "flotilla topic create orders --place 1,2,3 --place 2,3,1\n"

@@ -3,13 +3,11 @@
 #include <inttypes.h>
 
 #include "controller/cli/confirm.h"
-#include "controller/cli/offsets.h"
+#include "controller/cli/leader_question.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_producers.h"
 #include "proto/gen/write_txn_markers.h"
 #include "proto/kafka_error.h"
-
-enum { REQUEST_MS = 10000, PAUSE_MS = 100 };
 
 static const struct exchange describe_producers = { API_DESCRIBE_PRODUCERS, 0,
                                                     .request = "describe_producers_request",
@@ -26,39 +24,6 @@ static const struct column columns[] = {
     { 0 },
 };
 
-struct leader_question {
-    int32_t partition;
-    const struct exchange *exchange;
-    const void *request;
-    int16_t (*code_of)(const void *response);
-};
-
-/* Asks the partition's leader, and its successors. The response is in cli->arena. */
-static int ask_leader(struct offsets *topic, const struct leader_question *q, void *response)
-{
-    struct cli *cli = topic->cli;
-    uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
-    for (;;) {
-        struct err err;
-        int16_t code = KAFKA_REQUEST_TIMED_OUT;
-        if ((uint32_t)q->partition >= topic->place.partitions_n)
-            return cli_fail(cli, CLI_NOT_FOUND, "no such partition: %s-%d", topic->topic,
-                            q->partition);
-        if (brokers_ask(topic->brokers, topic->place.partitions[q->partition].leader, q->exchange,
-                        q->request, REQUEST_MS, &cli->arena, response, &err) == STATUS_OK) {
-            code = q->code_of(response);
-            if (code == KAFKA_NONE) return CLI_DONE;
-            err_set(&err, "%s", failure_of_kafka(code).text);
-        }
-        if (!failure_is_passing(code) || loop_now_ms(&cli->loop) > until_ms)
-            return cli_fail(cli, failure_of_kafka(code).exit, "%s-%d: %s", topic->topic,
-                            q->partition, err.text);
-        loop_sleep(&cli->loop, PAUSE_MS);
-        int result = offsets_look(topic);
-        if (result != CLI_DONE) return result;
-    }
-}
-
 static int16_t described_code(const void *response)
 {
     const struct describe_producers_response *r = response;
@@ -73,10 +38,9 @@ static int find_producers(struct offsets *topic, int32_t partition,
                                               .partitions = { .at = &partition, .n = 1 } };
     struct describe_producers_request q = { .topics = { .at = &asked, .n = 1 } };
     struct describe_producers_response r;
-    int result =
-        ask_leader(topic,
-                   &(struct leader_question){ partition, &describe_producers, &q, described_code },
-                   &r);
+    struct leader_question question = { partition, &describe_producers, &q,
+                                        .code_of = described_code };
+    int result = leader_question_ask(topic, &question, &r);
     if (result == CLI_DONE) *out = r.topics.at[0].partitions.at[0].producers;
     return result;
 }
@@ -130,9 +94,8 @@ static int write_abort_marker(struct offsets *topic, int32_t partition,
     if (!confirm(topic->cli, "Abort the transaction of producer %" PRId64 " in %s-%d?",
                  p->producer_id, topic->topic, partition))
         return CLI_FAILED;
-    int result =
-        ask_leader(topic,
-                   &(struct leader_question){ partition, &write_txn_markers, &q, marked_code }, &r);
+    struct leader_question question = { partition, &write_txn_markers, &q, .code_of = marked_code };
+    int result = leader_question_ask(topic, &question, &r);
     if (result != CLI_DONE) return result;
     return cli_done(topic->cli, row_of(topic->topic, partition, p),
                     "transaction of producer %" PRId64 " aborted in %s-%d\n", p->producer_id,

@@ -1,6 +1,7 @@
 /* Commands about topics. */
 #include "common/base/assert.h"
 #include "common/base/limits.h"
+#include "common/config/staging_topic.h"
 #include "controller/plan/placement.h"
 #include "controller/state/apply_operations.h"
 
@@ -201,6 +202,42 @@ void apply_create_topic(struct applying *a, const struct metadata_command_create
     insert_partitions(a, x->topic_id, 0, &x->partitions);
 }
 
+/* The staging topic with the lowest id above *id that delivers to the target. */
+static bool next_staging_topic(struct applying *a, struct uuid target_id, struct uuid *id,
+                               int64_t *partitions)
+{
+    struct sql q = sql_begin(
+        a->s, "SELECT t.topic_id, (SELECT count(*) FROM partitions p WHERE p.topic_id = t.topic_id)"
+              " FROM topic_configs c JOIN topics t USING (topic_id)"
+              " WHERE c.topic_id > ? AND t.state = 0 AND c.name = '" STAGING_DELIVER_TO "'"
+              " AND c.value = (SELECT name FROM topics WHERE topic_id = ?)"
+              " ORDER BY c.topic_id LIMIT 1");
+    sql_bind_uuid(&q, *id);
+    sql_bind_uuid(&q, target_id);
+    bool is_found = sql_row(&q);
+    if (is_found) {
+        *id = sql_uuid(&q);
+        *partitions = sql_int(&q);
+    }
+    sql_end(&q);
+    return is_found;
+}
+
+/* They grow in the same command, so no broker sees a staging partition without its target. Their new
+ * partitions are placed like the target's. */
+static void grow_staging_topics(struct applying *a,
+                                const struct metadata_command_create_partitions *x)
+{
+    struct uuid id = { { 0 } };
+    int64_t partitions;
+    while (!is_rejected(a) && next_staging_topic(a, x->topic_id, &id, &partitions)) {
+        if (partitions != x->partitions_before) continue; /* the target was created again */
+        if (!need_room_in_cluster(a, 2 * x->partitions.n)) return; /* the target's come last */
+        insert_partitions(a, id, x->partitions_before, &x->partitions);
+        touch_topic(a, id);
+    }
+}
+
 void apply_create_partitions(struct applying *a, const struct metadata_command_create_partitions *x)
 {
     if (!need_active_topic(a, x->topic_id)) return;
@@ -216,6 +253,8 @@ void apply_create_partitions(struct applying *a, const struct metadata_command_c
     }
     if (!need_room_for(a, before, x->partitions.n) || !need_room_in_cluster(a, x->partitions.n))
         return;
+    grow_staging_topics(a, x);
+    if (is_rejected(a)) return;
     insert_partitions(a, x->topic_id, x->partitions_before, &x->partitions);
     touch_topic(a, x->topic_id);
 }

@@ -130,7 +130,8 @@ def test_broker_requires_the_declared_permissions_for_control_apis(secured):
 
 
 def test_broker_answers_like_kafka(broker_results):
-    ours, kafkas = acl_matrix.answers_of(broker_results), acl_matrix.read_answers()
+    comparable = [r for r in broker_results if r.case.variant != "staging"]  # Kafka has no staging topics
+    ours, kafkas = acl_matrix.answers_of(comparable), acl_matrix.read_answers()
     assert not ours.keys() - kafkas.keys(), "record Kafka's answers with tests/clients/acl_answers.py"
     assert {key: (answer, kafkas[key]) for key, answer in ours.items() if answer != kafkas[key]} == {}
 

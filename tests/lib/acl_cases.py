@@ -110,6 +110,12 @@ def creation(name: str, **more: Any) -> Fields:
     return {"topics": [{"name": name, "num_partitions": 1, "replication_factor": 1}], "timeout_ms": 60000, **more}
 
 
+def staging_creation(s: Scene) -> Fields:
+    target = [{"name": "flotilla.deliver.to", "value": s.topic}]
+    topic = {"name": s.new, "num_partitions": -1, "replication_factor": -1, "configs": target}
+    return {"topics": [topic], "timeout_ms": 60000, "validate_only": True}
+
+
 def production(s: Scene, **header: int) -> Fields:
     return {"acks": -1, "timeout_ms": 60000, "topics": topics(s, index=0, records=recent_batch(**header))}
 
@@ -256,6 +262,8 @@ CASES = [
         request=lambda s: {"topics": named_topics(s, {"index": 0, "offset": s.version + 1}), "timeout_ms": 60000},
     ),
     Case("DescribeProducers", on(TOPIC, "Read"), lambda s: {"topics": named_topics(s, 0)}),
+    Case("StagedMessages", on(TOPIC, "Read"), lambda s: {"topic": s.topic, "action": "list"}, "list"),
+    Case("StagedMessages", on(TOPIC, "Write"), lambda s: {"topic": s.topic, "action": "cancel", "offsets": [0]}),
     # Topics
     Case(
         "Metadata",
@@ -279,6 +287,7 @@ CASES = [
     Case("DescribeTopicPartitions", on(TOPIC, "Describe", error=FILTERED), lambda s: {}, "all"),
     CREATE_TOPICS,
     replace(CREATE_TOPICS, variant="by-cluster", needs=on(CLUSTER, "Create", error=29), versions=range(7, 100)),
+    Case("CreateTopics", on(TOPIC, "Create", "Write"), staging_creation, "staging", range(7, 100)),
     Case(
         "CreateTopics",
         on(TOPIC, "Create", "DescribeConfigs"),

@@ -92,7 +92,7 @@ def leaves(value: Any, key: str = "") -> Iterator[tuple[str, Any]]:
 
 
 def is_denial(api: str, code: int) -> bool:
-    return code == cases.DENIED if APIS[api].key >= 1000 else code in cases.ERRORS.values()
+    return code in cases.ERRORS.values() or (APIS[api].key >= 1000 and code == cases.DENIED)
 
 
 def outcome_of(case: Case, scene: Scene, request: Fields, response: Fields) -> Outcome:

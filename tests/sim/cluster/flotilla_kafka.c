@@ -342,25 +342,13 @@ struct order {
     const char *topic;
     int32_t partitions;
     int16_t replication;
-    bool is_compacted;
-};
-
-static const struct create_topics_config compacted[] = {
-#define CONFIG(name, value)                                                                        \
-    { { (const uint8_t *)(name), sizeof(name) - 1 },                                               \
-      { (const uint8_t *)(value), sizeof(value) - 1 } }
-    CONFIG("cleanup.policy", "compact"),
-    CONFIG("segment.ms", "500"),
-    CONFIG("max.compaction.lag.ms",
-           "5000"), /* so that a leader does not wait for a lost follower */
-    CONFIG("min.cleanable.dirty.ratio", "0.01"),
-#undef CONFIG
+    const char *const *settings; /* may be NULL */
 };
 
 static void create_encode(const struct order *o, struct writer *w, int16_t version,
                           int32_t timeout_ms)
 {
-    struct create_topics_config configs[sizeof compacted / sizeof *compacted];
+    struct create_topics_config configs[8];
     struct create_topics_request q;
     struct create_topics_topic t;
     create_topics_request_init(&q);
@@ -368,11 +356,11 @@ static void create_encode(const struct order *o, struct writer *w, int16_t versi
     t.name = slice_of_text(o->topic);
     t.num_partitions = o->partitions;
     t.replication_factor = o->replication;
-    if (o->is_compacted) {
-        memcpy(configs, compacted, sizeof compacted);
-        t.configs =
-            (struct create_topics_config_array){ .at = configs,
-                                                 .n = sizeof compacted / sizeof *compacted };
+    t.configs.at = configs;
+    for (const char *const *at = o->settings; at != NULL && *at != NULL; at += 2) {
+        ASSERT(t.configs.n < sizeof configs / sizeof *configs);
+        configs[t.configs.n++] =
+            (struct create_topics_config){ slice_of_text(at[0]), slice_of_text(at[1]) };
     }
     q.topics = (struct create_topics_topic_array){ .at = &t, .n = 1 };
     q.timeout_ms = timeout_ms;
@@ -487,27 +475,44 @@ static int16_t order_send(struct kafka *k, const struct order *o, uint64_t timeo
 int16_t kafka_create_topic(struct kafka *k, const char *topic, int32_t partitions,
                            int16_t replication, uint64_t timeout_ms, char text[256])
 {
-    struct order o = { API_CREATE_TOPICS, topic, partitions, replication, false };
+    struct order o = { API_CREATE_TOPICS, topic, partitions, replication, NULL };
     return order_send(k, &o, timeout_ms, text);
 }
 
 int16_t kafka_create_compacted(struct kafka *k, const char *topic, uint64_t timeout_ms,
                                char text[256])
 {
-    struct order o = { API_CREATE_TOPICS, topic, 1, -1, true };
+    static const char *const settings[] = {
+        "cleanup.policy",
+        "compact",
+        "segment.ms",
+        "500",
+        "max.compaction.lag.ms",
+        "5000", /* so that a leader does not wait for a lost follower */
+        "min.cleanable.dirty.ratio",
+        "0.01",
+        NULL,
+    };
+    return kafka_create_configured(k, topic, 1, settings, timeout_ms, text);
+}
+
+int16_t kafka_create_configured(struct kafka *k, const char *topic, int32_t partitions,
+                                const char *const *settings, uint64_t timeout_ms, char text[256])
+{
+    struct order o = { API_CREATE_TOPICS, topic, partitions, -1, settings };
     return order_send(k, &o, timeout_ms, text);
 }
 
 int16_t kafka_grow_topic(struct kafka *k, const char *topic, int32_t partitions,
                          uint64_t timeout_ms, char text[256])
 {
-    struct order o = { API_CREATE_PARTITIONS, topic, partitions, 0, false };
+    struct order o = { API_CREATE_PARTITIONS, topic, partitions, 0, NULL };
     return order_send(k, &o, timeout_ms, text);
 }
 
 int16_t kafka_delete_topic(struct kafka *k, const char *topic, uint64_t timeout_ms, char text[256])
 {
-    struct order o = { API_DELETE_TOPICS, topic, 0, 0, false };
+    struct order o = { API_DELETE_TOPICS, topic, 0, 0, NULL };
     return order_send(k, &o, timeout_ms, text);
 }
 

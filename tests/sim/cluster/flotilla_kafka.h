@@ -28,6 +28,9 @@ int16_t kafka_create_topic(struct kafka *k, const char *topic, int32_t partition
 /* One whose log keeps the last record of each key, and as little else as it can. */
 int16_t kafka_create_compacted(struct kafka *k, const char *topic, uint64_t timeout_ms,
                                char text[256]);
+/* `settings` has a name, its value, the next name and so on, and NULL at the end. */
+int16_t kafka_create_configured(struct kafka *k, const char *topic, int32_t partitions,
+                                const char *const *settings, uint64_t timeout_ms, char text[256]);
 /* More partitions; so many in all. */
 int16_t kafka_grow_topic(struct kafka *k, const char *topic, int32_t partitions,
                          uint64_t timeout_ms, char text[256]);

@@ -18,9 +18,9 @@ enum { ORDER_MS = 20000, WARM_MS = 500, READERS_MS = 1000 };
 
 /* The weather is first: when it is calm, nothing is broken any more. */
 static const struct storm_part *const parts[] = {
-    &weather_part, &people_part, &rot_part,    &strangers_part, &crew_part,
-    &keys_part,    &ends_part,   &ghost_part,  &echo_part,      &commands_part,
-    &orphans_part, &liar_part,   &wanted_part, &votes_part,     &transactions_part
+    &weather_part, &people_part, &rot_part,          &strangers_part, &crew_part,    &keys_part,
+    &ends_part,    &ghost_part,  &echo_part,         &commands_part,  &orphans_part, &liar_part,
+    &wanted_part,  &votes_part,  &transactions_part, &staging_part
 };
 enum { PARTS = sizeof parts / sizeof *parts };
 

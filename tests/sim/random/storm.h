@@ -31,6 +31,7 @@ struct liar;
 struct wishes;
 struct votes;
 struct txn_workload;
+struct staging_workload;
 
 enum { STORM_PARTITIONS = 3, STORM_WRITERS = 4, STORM_CALM_MS = 120000 };
 #define STORM_TOPIC "orders"
@@ -65,6 +66,7 @@ struct storm {
     struct wishes *wishes;
     struct votes *votes;
     struct txn_workload *transactions; /* NULL: this run has none */
+    struct staging_workload *staging;  /* likewise */
 };
 
 struct storm_part {
@@ -80,7 +82,7 @@ struct storm_part {
 };
 extern const struct storm_part weather_part, people_part, rot_part, strangers_part, crew_part,
     keys_part, ends_part, ghost_part, echo_part, commands_part, orphans_part, liar_part,
-    wanted_part, votes_part, transactions_part;
+    wanted_part, votes_part, transactions_part, staging_part;
 
 /* What can happen in a storm. */
 const struct verbs *storm_verbs(size_t *n);

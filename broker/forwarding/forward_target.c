@@ -1,0 +1,95 @@
+/* The target's side of forwarding: its leader appends each batch that arrives through the leader
+ * channel, unless its producer table shows an overlap, and replies with the next sequence number. */
+#include <stdlib.h>
+
+#include "broker/forwarding/forwarder_impl.h"
+#include "common/base/assert.h"
+#include "common/config/internal_topic.h"
+#include "common/config/staging_topic.h"
+
+enum { APPEND_TIMEOUT_MS = 5000 };
+
+/* Replicas of the other kinds interpret their records, and trust Produce to have checked them. */
+static bool is_ordinary_topic(struct uuid topic_id)
+{
+    return internal_topic_of(topic_id) == INTERNAL_TOPIC_NONE && !is_staging_topic(topic_id);
+}
+
+const struct cluster_topic *forward_target_find(const struct forwarder *f,
+                                                enum extension_kind source, struct slice name,
+                                                enum forward_wait *wait)
+{
+    const struct cluster_topic *t = cluster_topic_by_name(f->opts.cluster, name);
+    bool (*accepts)(const struct cluster_topic *) = f->sources[source]->accepts_target;
+    *wait = FORWARD_WAIT_NONE;
+    if (t == NULL || t->partitions_n == 0)
+        *wait = FORWARD_WAIT_TARGET_MISSING;
+    else if (t->is_internal || !is_ordinary_topic(t->topic_id) || (accepts != NULL && !accepts(t)))
+        *wait = FORWARD_WAIT_TARGET_REFUSES;
+    return *wait == FORWARD_WAIT_NONE ? t : NULL;
+}
+
+struct forwarded_append {
+    struct partition_append append;
+    struct partition *partition;
+    int64_t producer_id;
+    struct leader_caller caller;
+};
+
+static enum kafka_error error_of(enum status result)
+{
+    if (result == STATUS_DISK_FULL) return KAFKA_STORAGE_ERROR;
+    if (result == STATUS_UNREACHABLE) return KAFKA_NOT_ENOUGH_REPLICAS;
+    if (result == STATUS_DELETED) return KAFKA_UNKNOWN_TOPIC_ID;
+    return LEADER_REPLY_RETRY;
+}
+
+static void on_appended(struct partition_append *append, enum status result)
+{
+    struct forwarded_append *a = CONTAINER_OF(append, struct forwarded_append, append);
+    if (result == STATUS_OK && partition_replica(a->partition) != NULL) {
+        struct forward_reply reply = {
+            .next_sequence =
+                producers_forwarded_end(partition_producers(a->partition), a->producer_id)
+        };
+        struct writer w;
+        writer_init(&w, NULL);
+        forward_reply_encode(&w, 0, &reply);
+        leader_reply(a->caller, KAFKA_NONE, writer_finish_buf(&w));
+    } else {
+        leader_reply(a->caller, error_of(result), NULL);
+    }
+    partition_release(a->partition);
+    free(a);
+}
+
+static void serve_batch(void *owner, struct partition *p, struct slice body,
+                        struct leader_caller caller)
+{
+    const struct forwarder *f = owner;
+    struct record_batch batch;
+    if (record_batch_check(body, &batch) != BATCH_FINE ||
+        !producer_id_is_forwarder(batch.producer_id) || batch.base_sequence < 0 ||
+        (batch.attributes & BATCH_TRANSACTIONAL) != 0 ||
+        !is_ordinary_topic(partition_spec(p)->id.topic_id)) {
+        leader_reply(caller, KAFKA_INVALID_REQUEST, NULL);
+        return;
+    }
+    struct forwarded_append *a = calloc(1, sizeof *a);
+    ASSERT(a != NULL);
+    struct buf *copy = buf_copy(f->opts.account, body);
+    a->append = (struct partition_append){ .batch = { copy, buf_slice(copy) },
+                                           .timeout_ms = APPEND_TIMEOUT_MS,
+                                           .is_acks_all = true,
+                                           .cb = on_appended };
+    a->partition = p;
+    a->producer_id = batch.producer_id;
+    a->caller = caller;
+    partition_hold(p);
+    partition_append_start(p, &a->append);
+}
+
+void forward_target_serve(struct forwarder *f)
+{
+    leader_channel_serve(f->opts.channel, LEADER_CALL_FORWARD, serve_batch, f);
+}

@@ -1,0 +1,99 @@
+/* Copies records from a partition to another topic exactly once. Dead letters, delayed messages and
+ * check requests all travel this way.
+ *
+ * 1. A source, which is an extension of the partition, submits a list of offsets on the leader.
+ * 2. That list commits as an intent (ENTRY_FORWARD), and every replica calls the source's `take`.
+ * 3. The leader reads the records, lets the source compose their copies, and sends those to the
+ *    target's leader until it has committed them.
+ * 4. Another ENTRY_FORWARD closes the intent, and every replica calls the source's `done`.
+ *
+ * A new leader repeats step 3 for every open intent. Each item has a sequence number, by which the
+ * target discards what it already has. A partition has at most one open intent per target topic.
+ *
+ * Owned by struct broker and used only on the event loop. */
+#ifndef FLOTILLA_BROKER_FORWARDING_FORWARDER_H
+#define FLOTILLA_BROKER_FORWARDING_FORWARDER_H
+
+#include "broker/coordinator/leader_channel.h"
+#include "broker/partition/partition_extension.h"
+#include "proto/gen/forwarding.h"
+#include "proto/record.h"
+
+struct forwarder;
+struct metrics;
+
+enum {
+    FORWARD_ITEMS_MAX = 4096,
+    FORWARD_CONTEXT_BYTES_MAX = 1 << 20,
+    FORWARD_INTENTS_MAX = 64,            /* open in one partition; a further one waits */
+    FORWARD_RECORD_BYTES_MAX = 16 << 20, /* a larger original is not read */
+};
+
+struct forward_intent {
+    enum extension_kind source;
+    /* The topic's name. The partition is the source's, modulo the target's partition count. */
+    struct slice target;
+    struct slice context;       /* the source's own */
+    struct forward_item *items; /* in the order of delivery */
+    uint32_t n;
+};
+
+/* One copy, for `compose`. It gets the time at which it is sent. */
+struct forward_copy {
+    const char *topic; /* of the original */
+    int32_t partition;
+    struct slice context;
+    struct forward_item item;
+    const struct record *original; /* NULL if it is no longer in the log, or is too large */
+    struct slice key, value;       /* null at first; they may point into the original */
+    /* private */
+    struct writer headers;
+    uint32_t headers_n;
+};
+/* The bytes are copied. */
+void forward_copy_add_header(struct forward_copy *copy, struct slice key, struct slice value);
+
+/* `state` is the source's extension of the partition, which must exist before its first intent. */
+struct forward_source {
+    /* Step 2, on every replica and deterministic. Entries that preceded the intent may have made
+     * items obsolete, so it may remove items or shorten the context. `time_ms` is the leader's wall
+     * clock. Any result but OK ends the process. */
+    enum status (*take)(void *state, struct forward_intent *intent, int64_t time_ms);
+    /* Optional. Step 4, on every replica and deterministic: the target has committed the copies. */
+    void (*done)(void *state, const struct forward_intent *intent);
+    /* Step 3, on a worker thread, so it sees only `copy`. False sends nothing for this item. */
+    bool (*compose)(struct forward_copy *copy);
+    /* On the leader: a target that was not ready may be so now. It may submit. */
+    void (*on_ready)(void *state);
+    /* Optional. False: records wait, and `flotilla cluster status` says that the topic refuses them. */
+    bool (*accepts_target)(const struct cluster_topic *target);
+    /* Retention keeps the originals until their intent is closed. */
+    bool pins_log;
+};
+
+struct forwarder_opts {
+    struct env *env;
+    struct account *account;
+    struct metrics *metrics;
+    struct catalog *catalog;
+    const struct cluster *cluster;
+    struct leader_channel *channel;
+};
+
+/* Call it before the catalog opens a partition, and free it after the catalog. */
+struct forwarder *forwarder_new(const struct forwarder_opts *opts);
+/* Calls back when no job runs any more. The partitions have resigned. */
+void forwarder_close(struct forwarder *f, void (*callback)(void *arg), void *arg);
+void forwarder_free(struct forwarder *f);
+/* Also before the catalog opens a partition. */
+void forwarder_add_source(struct forwarder *f, enum extension_kind kind,
+                          const struct forward_source *source);
+
+/* Whether the leader `p` can submit to this topic now. Ask only when records are waiting: if the
+ * topic is missing, that is reported as the reason why they wait. After false, `on_ready` follows. */
+bool forwarder_is_ready(struct partition *p, enum extension_kind source, struct slice target);
+/* Step 1. The intent is copied, and has 1 to FORWARD_ITEMS_MAX items. True: `take` follows unless
+ * leadership is lost. False: nothing happened, and `on_ready` follows. Not from `apply_*`. */
+bool forwarder_submit(struct partition *p, const struct forward_intent *intent);
+
+#endif

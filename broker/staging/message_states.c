@@ -1,0 +1,112 @@
+#include "broker/staging/message_states.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+
+static enum message_state state_in(const uint8_t *bits, uint32_t slot)
+{
+    return (enum message_state)(bits[slot / 4] >> (slot % 4 * 2) & 3);
+}
+
+/* The position of the first page whose number is not lower. */
+static size_t position_of(const struct message_states *m, uint64_t number)
+{
+    size_t low = 0, high = m->pages_n;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (m->pages[middle].number < number)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+static struct state_page *insert_page(struct message_states *m, size_t at, uint64_t number)
+{
+    struct state_page *pages = realloc(m->pages, (m->pages_n + 1) * sizeof *pages);
+    uint8_t *bits = calloc(STATE_PAGE_BYTES, 1);
+    ASSERT(pages != NULL && bits != NULL);
+    memmove(pages + at + 1, pages + at, (m->pages_n++ - at) * sizeof *pages);
+    pages[at] = (struct state_page){ .number = number, .bits = bits };
+    m->pages = pages;
+    return &pages[at];
+}
+
+void message_states_close(struct message_states *m)
+{
+    for (size_t i = 0; i < m->pages_n; i++) free(m->pages[i].bits);
+    free(m->pages);
+}
+
+enum message_state message_states_get(const struct message_states *m, uint64_t offset)
+{
+    size_t at = position_of(m, offset / STATE_PAGE_OFFSETS);
+    if (at == m->pages_n || m->pages[at].number != offset / STATE_PAGE_OFFSETS)
+        return MESSAGE_FINISHED;
+    return state_in(m->pages[at].bits, offset % STATE_PAGE_OFFSETS);
+}
+
+void message_states_set(struct message_states *m, uint64_t offset, enum message_state state)
+{
+    uint64_t number = offset / STATE_PAGE_OFFSETS;
+    uint32_t slot = offset % STATE_PAGE_OFFSETS;
+    size_t at = position_of(m, number);
+    bool has_page = at < m->pages_n && m->pages[at].number == number;
+    if (!has_page && state == MESSAGE_FINISHED) return;
+    struct state_page *page = has_page ? &m->pages[at] : insert_page(m, at, number);
+    enum message_state before = state_in(page->bits, slot);
+    page->bits[slot / 4] ^= (uint8_t)((before ^ state) << (slot % 4 * 2));
+    if (before != MESSAGE_FINISHED) {
+        m->counts[before]--;
+        page->pending--;
+    }
+    if (state != MESSAGE_FINISHED) {
+        m->counts[state]++;
+        page->pending++;
+    }
+    if (page->pending > 0) return;
+    free(page->bits);
+    memmove(page, page + 1, (--m->pages_n - at) * sizeof *page);
+}
+
+/* The first pending offset that is at least `from`, which lies in or before the first page. */
+static uint64_t first_pending_from(const struct message_states *m, uint64_t from)
+{
+    if (m->pages_n == 0) return UINT64_MAX;
+    const struct state_page *page = m->pages;
+    uint64_t base = page->number * STATE_PAGE_OFFSETS;
+    uint32_t slot = from > base ? (uint32_t)(from - base) : 0;
+    while (state_in(page->bits, slot) == MESSAGE_FINISHED) slot++;
+    return base + slot;
+}
+
+uint64_t message_states_first_pending(const struct message_states *m)
+{
+    return first_pending_from(m, 0);
+}
+
+uint64_t message_states_finish_below(struct message_states *m, uint64_t offset)
+{
+    uint64_t finished = 0;
+    for (uint64_t at = 0; (at = first_pending_from(m, at)) < offset; finished++)
+        message_states_set(m, at, MESSAGE_FINISHED);
+    return finished;
+}
+
+bool message_states_load_page(struct message_states *m, uint64_t number, struct slice bits)
+{
+    if (bits.n != STATE_PAGE_BYTES || number > INT64_MAX / STATE_PAGE_OFFSETS ||
+        position_of(m, number) != m->pages_n)
+        return false;
+    struct state_page *page = insert_page(m, m->pages_n, number);
+    memcpy(page->bits, bits.at, bits.n);
+    for (uint32_t slot = 0; slot < STATE_PAGE_OFFSETS; slot++) {
+        enum message_state state = state_in(page->bits, slot);
+        if (state == MESSAGE_FINISHED) continue;
+        m->counts[state]++;
+        page->pending++;
+    }
+    return page->pending > 0;
+}

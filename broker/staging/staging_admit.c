@@ -1,0 +1,96 @@
+#include "broker/staging/staging_admit.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "proto/txn_marker.h"
+
+static const char *check_message(const struct admission *a, const struct record *r,
+                                 uint32_t record_bytes)
+{
+    if (record_bytes > FORWARD_RECORD_BYTES_MAX) return "A staged record is larger than 16 MiB.";
+    if (a->target == NULL) return NULL;
+    if ((int64_t)record_bytes + BATCH_HEADER_BYTES > a->target->max_message_bytes)
+        return "A record is larger than the max.message.bytes of the topic that it is delivered to.";
+    if (a->target->is_compacted && slice_is_null(r->key))
+        return "A record must have a key, because it is delivered to a compacted topic.";
+    return NULL;
+}
+
+static const char *check_directive(const struct admission *a, const struct directive *d)
+{
+    if (d->due_ms > a->now_ms + a->config->delay_max_ms)
+        return "A record's delay is longer than the topic's " STAGING_DELAY_MAX_MS ".";
+    if (d->kind == DIRECTIVE_HALF && a->config->check_topic[0] == '\0')
+        return "A half message needs a topic for check requests. Set " STAGING_CHECK_TOPIC ".";
+    if (directive_is_command(d->kind) && d->partition != a->partition)
+        return "A command names a message of another partition. Send it to the partition in the id.";
+    return NULL;
+}
+
+static void reject(struct admission_verdict *v, enum status result, const char *reason)
+{
+    if (v->result != STATUS_OK) return;
+    v->result = result;
+    v->reason = reason;
+}
+
+static void reject_record(struct admission_verdict *v, int32_t index, const char *reason)
+{
+    reject(v, STATUS_INVALID, reason);
+    if (v->faults == NULL) v->faults = calloc(RECORD_FAULTS_MAX, sizeof *v->faults);
+    ASSERT(v->faults != NULL);
+    if (v->faults_n < RECORD_FAULTS_MAX)
+        v->faults[v->faults_n++] = (struct record_fault){ .index = index, .reason = reason };
+}
+
+/* Returns whether any record is a message. */
+static bool check_records(const struct admission *a, const struct record_batch *b,
+                          struct admission_verdict *v)
+{
+    /* The producer's base offset is replaced when the batch is appended. */
+    struct record_batch at_zero = *b;
+    at_zero.base_offset = 0;
+    struct record_iterator it;
+    struct record r;
+    bool has_message = false;
+    record_iterator_init(&it, &at_zero, b->records);
+    for (int32_t index = 0; record_next(&it, &r); index++) {
+        struct directive d;
+        const char *fault = directive_parse(&r, a->now_ms, &d);
+        if (fault == NULL) fault = check_directive(a, &d);
+        if (fault == NULL && !directive_is_command(d.kind))
+            fault = check_message(a, &r, it.record_bytes);
+        if (r.offset != index) fault = "The records of the batch do not have consecutive offsets.";
+        if (fault != NULL) reject_record(v, index, fault);
+        has_message |= !directive_is_command(d.kind);
+        v->has_half |= d.kind == DIRECTIVE_HALF;
+    }
+    if (it.status != STATUS_OK)
+        reject(v, STATUS_INVALID,
+               "The records of the batch are malformed, or their number differs from its header.");
+    return has_message;
+}
+
+struct admission_verdict staging_admit(const struct admission *a, const struct record_batch *b)
+{
+    struct admission_verdict v = { .result = STATUS_OK };
+    const struct timer_queue *queues = a->state->queues;
+    if (queues[QUEUE_DELIVERY].buffer_n + queues[QUEUE_CHECK].buffer_n + a->uncommitted_records >
+        STAGING_BACKLOG_MAX)
+        reject(&v, STATUS_BUSY, NULL);
+    if (record_batch_codec(b) != CODEC_NONE) /* it was validated under other settings */
+        reject(&v, STATUS_NOT_LEADER, NULL);
+    if (b->count > STAGING_BATCH_RECORDS_MAX)
+        reject(&v, STATUS_INVALID, "A batch for a staging topic has at most 65,536 records.");
+    if (v.result != STATUS_OK) return v;
+    /* The commands of a transaction are kept in memory until it ends. */
+    bool needs_memory = check_records(a, b, &v) || record_batch_is_transactional(b);
+    uint64_t more_bytes = (a->uncommitted_records + (uint64_t)b->count) * STAGING_RECORD_BYTES;
+    if (needs_memory && staging_state_bytes(a->state) + more_bytes > STAGING_STATE_BYTES_MAX)
+        reject(
+            &v, STATUS_DISK_FULL,
+            "The partition's index of pending messages has reached its limit of 32 MiB. Wait for "
+            "deliveries, end open transactions, or add partitions.");
+    return v;
+}

@@ -1,0 +1,38 @@
+/* Decides whether a staging partition takes a batch. Every replica relies on this check when it
+ * applies the batch. Nothing here has effects. */
+#ifndef FLOTILLA_BROKER_STAGING_STAGING_ADMIT_H
+#define FLOTILLA_BROKER_STAGING_STAGING_ADMIT_H
+
+#include "broker/staging/staging_state.h"
+#include "common/config/staging_topic.h"
+
+/* The state of one partition. At the limit it refuses messages, but takes commands. */
+#define STAGING_STATE_BYTES_MAX MIB(32)
+enum {
+    STAGING_BATCH_RECORDS_MAX = 65536,
+    /* Timers that are buffered or not yet committed. Beyond it, batches wait for a spill. */
+    STAGING_BACKLOG_MAX = 4 * RUN_TIMERS_MAX,
+};
+
+struct admission {
+    const struct staging_state *state;
+    const struct staging_config *config;
+    const struct topic_config *target; /* NULL while the topic is missing */
+    int32_t partition;
+    int64_t now_ms;
+    uint64_t uncommitted_records;
+};
+
+struct admission_verdict {
+    /* OK; INVALID; DISK_FULL (the state is at its limit); BUSY (try again after a commit). */
+    enum status result;
+    const char *reason;          /* static */
+    struct record_fault *faults; /* the caller frees them */
+    uint32_t faults_n;
+    bool has_half; /* a half message */
+};
+
+/* The batch has passed batch_validate, so it is uncompressed. */
+struct admission_verdict staging_admit(const struct admission *a, const struct record_batch *b);
+
+#endif

@@ -1,0 +1,120 @@
+#include "broker/staging/staging_headers.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "common/config/staging_topic.h"
+
+#define PREFIX "flotilla-"
+
+enum header { DELAY_MS, DELIVER_AT, HALF, COMMIT, CANCEL, PRODUCER_HEADERS };
+
+static const char *const producer_headers[] = {
+    [DELAY_MS] = HEADER_DELAY_MS, [DELIVER_AT] = HEADER_DELIVER_AT, [HALF] = HEADER_HALF,
+    [COMMIT] = HEADER_COMMIT,     [CANCEL] = HEADER_CANCEL,
+};
+
+static bool has_prefix(struct slice key)
+{
+    return key.n >= strlen(PREFIX) && memcmp(key.at, PREFIX, strlen(PREFIX)) == 0;
+}
+
+/* An application that stages a delivered record again often copies its headers. */
+static bool is_added_by_broker(struct slice key)
+{
+    return slice_equal_text(key, HEADER_ID) || slice_equal_text(key, HEADER_CHECK_COUNT) ||
+           slice_equal_text(key, HEADER_OUTCOME);
+}
+
+/* ---- parsing ---- */
+
+/* A header that is present has a value that is not null. */
+static const char *collect(const struct record *r, struct slice values[PRODUCER_HEADERS])
+{
+    struct reader headers = reader_of(r->headers);
+    for (struct record_header h; record_header_next(&headers, &h);) {
+        if (!has_prefix(h.key) || is_added_by_broker(h.key)) continue;
+        size_t i = 0;
+        while (i < PRODUCER_HEADERS && !slice_equal_text(h.key, producer_headers[i])) i++;
+        if (i == PRODUCER_HEADERS) /* a misspelt header must not cause a delivery at once */
+            return "A header begins with " PREFIX " but is none of " HEADER_DELAY_MS
+                   ", " HEADER_DELIVER_AT ", " HEADER_HALF ", " HEADER_COMMIT " and " HEADER_CANCEL
+                   ".";
+        if (!slice_is_null(values[i])) return "A record has the same " PREFIX " header twice.";
+        values[i] = slice_is_null(h.value) ? slice_of_text("") : h.value;
+    }
+    return NULL;
+}
+
+static const char *parse_due(struct slice delay, struct slice at, int64_t append_ms,
+                             int64_t *due_ms)
+{
+    int64_t number = 0;
+    *due_ms = append_ms;
+    if (!slice_is_null(delay) && !slice_is_null(at))
+        return "A record has both " HEADER_DELAY_MS " and " HEADER_DELIVER_AT ".";
+    if (!slice_is_null(delay)) {
+        if (!staging_number_parse(delay, &number) ||
+            __builtin_add_overflow(append_ms, number, due_ms))
+            return "The value of " HEADER_DELAY_MS " must be milliseconds in decimal digits.";
+    } else if (!slice_is_null(at)) {
+        if (!staging_number_parse(at, &number))
+            return "The value of " HEADER_DELIVER_AT
+                   " must be a Unix time in milliseconds, in decimal digits.";
+        if (number > append_ms) *due_ms = number;
+    }
+    return NULL;
+}
+
+const char *directive_parse(const struct record *r, int64_t append_ms, struct directive *out)
+{
+    struct slice values[PRODUCER_HEADERS] = { { NULL, 0 } };
+    *out = (struct directive){ .kind = DIRECTIVE_DELAY, .offset = (uint64_t)r->offset };
+    const char *fault = collect(r, values);
+    if (fault == NULL)
+        fault = parse_due(values[DELAY_MS], values[DELIVER_AT], append_ms, &out->due_ms);
+    if (fault != NULL) return fault;
+    bool is_half = !slice_is_null(values[HALF]), is_commit = !slice_is_null(values[COMMIT]);
+    bool is_cancel = !slice_is_null(values[CANCEL]);
+    bool has_time = !slice_is_null(values[DELAY_MS]) || !slice_is_null(values[DELIVER_AT]);
+    if (is_half + is_commit + is_cancel > 1)
+        return "A record may have only one of " HEADER_HALF ", " HEADER_COMMIT " and " HEADER_CANCEL
+               ".";
+    if (has_time && is_half) return "A half message cannot have a delay. Put it on the commit.";
+    if (has_time && is_cancel) return "A cancellation cannot have a delay.";
+    if (is_half) out->kind = DIRECTIVE_HALF;
+    if (is_half && values[HALF].n == 0)
+        return "The value of " HEADER_HALF " must name the producer group.";
+    if (!is_commit && !is_cancel) return NULL;
+    out->kind = is_commit ? DIRECTIVE_COMMIT : DIRECTIVE_CANCEL;
+    if (!staged_id_parse(values[is_commit ? COMMIT : CANCEL], &out->partition, &out->offset))
+        return "The value of " HEADER_COMMIT " or " HEADER_CANCEL
+               " must be a message id: PARTITION-OFFSET.";
+    return NULL;
+}
+
+/* ---- copies ---- */
+
+static void add_text(struct forward_copy *copy, const char *key, const char *value)
+{
+    forward_copy_add_header(copy, slice_of_text(key), slice_of_text(value));
+}
+
+bool staging_compose(struct forward_copy *copy)
+{
+    if (copy->original == NULL) return false;
+    copy->key = copy->original->key;
+    copy->value = copy->original->value;
+    bool is_delivery = copy->item.kind == COPY_DELIVERY;
+    struct reader headers = reader_of(copy->original->headers);
+    for (struct record_header h; record_header_next(&headers, &h);)
+        if (!has_prefix(h.key) || (!is_delivery && slice_equal_text(h.key, HEADER_HALF)))
+            forward_copy_add_header(copy, h.key, h.value);
+    char text[STAGED_ID_SIZE];
+    add_text(copy, HEADER_ID, staged_id_text(copy->partition, copy->item.offset, text));
+    if (is_delivery) return true;
+    snprintf(text, sizeof text, "%" PRIu32, copy->item.count);
+    add_text(copy, HEADER_CHECK_COUNT, text);
+    if (copy->item.kind == COPY_EXPIRY) add_text(copy, HEADER_OUTCOME, "expired");
+    return true;
+}

@@ -1,0 +1,312 @@
+/* The leader of a staging partition. For deliveries and for check requests alike, it repeats:
+ *
+ * 1. If the buffer of timers is large, spill part of it into the log.
+ * 2. Otherwise wait until a timer is due on the wall clock, and read the window of its run if needed.
+ * 3. Submit the due messages to the forwarder, or skip the timers if all of them are dead.
+ *
+ * Each queue has one such entry in flight at a time, so every decision rests on applied state. A new
+ * leader therefore has nothing to recover. */
+#include <stdlib.h>
+
+#include "broker/staging/staging_impl.h"
+#include "common/base/assert.h"
+
+enum {
+    SLEEP_MAX_MS = 1000, /* the wall clock may jump meanwhile */
+    RETRY_MS = 50,
+    RUN_TIMERS_MIN = 8,
+    SEGMENT_BYTES_PER_TIMER = 1024, /* keeps an entry small beside the topic's segments */
+};
+
+struct window_read {
+    struct run_read read;
+    struct queue_leader *queue; /* NULL once the leader has resigned */
+};
+
+struct queue_leader {
+    struct staging_leader *leader;
+    struct timer_queue *timers;
+    uint64_t steps_proposed; /* above staging_state.steps while an entry is in flight */
+    bool awaits_target;
+    struct window_read *reading;
+};
+
+struct staging_leader {
+    struct staging_partition *x;
+    struct env *env;
+    struct staging_config config;
+    uint64_t config_version; /* of the cluster's metadata */
+    int64_t check_after_ms;  /* as of the newest entry, committed or not */
+    struct queue_leader queues[QUEUE_KINDS];
+    struct env_deferred step;
+    struct env_timer timer;
+};
+
+static void on_step(struct env_deferred *d);
+static void on_timer(struct env_timer *t);
+
+/* Returns false if the broker does not know the topic, or it is being deleted. */
+static bool refresh_config(struct staging_leader *l)
+{
+    const struct cluster *cluster = l->x->staging->opts.cluster;
+    const struct cluster_topic *t =
+        cluster_topic_by_id(cluster, partition_spec(l->x->partition)->id.topic_id);
+    if (t == NULL || t->is_deleting) return false;
+    if (l->config_version != cluster_version(cluster)) {
+        l->config_version = cluster_version(cluster);
+        l->config = staging_config_default();
+        for (size_t i = 0; i < t->configs_n; i++)
+            staging_config_apply(&l->config, t->configs[i].name, t->configs[i].value);
+    }
+    return l->config.target[0] != '\0';
+}
+
+static enum status propose(struct staging_leader *l, const struct staging_entry *entry)
+{
+    struct proposal proposal = { .cb = NULL };
+    struct writer w;
+    writer_init(&w, NULL);
+    staging_entry_encode(&w, 0, entry);
+    struct buf *payload = writer_finish_buf(&w);
+    ASSERT(payload != NULL);
+    enum status s =
+        partition_propose(l->x->partition, EXTENSION_STAGING, buf_slice(payload), &proposal);
+    proposal_forget(&proposal);
+    buf_unref(payload);
+    return s;
+}
+
+/* ---- one queue ---- */
+
+static void propose_step(struct queue_leader *q, const struct staging_entry *entry)
+{
+    if (propose(q->leader, entry) == STATUS_OK) q->steps_proposed++;
+}
+
+static size_t timers_per_run(const struct staging_leader *l)
+{
+    int64_t n = partition_spec(l->x->partition)->config.segment_bytes / SEGMENT_BYTES_PER_TIMER;
+    if (n < RUN_TIMERS_MIN) return RUN_TIMERS_MIN;
+    return n > RUN_TIMERS_MAX ? RUN_TIMERS_MAX : (size_t)n;
+}
+
+static void spill(struct queue_leader *q)
+{
+    struct staging_entry entry = { .kind = STAGING_ENTRY_SPILL };
+    entry.spill.queue = (int8_t)q->timers->kind;
+    entry.spill.timers = timer_queue_plan_spill(q->timers, timers_per_run(q->leader));
+    propose_step(q, &entry);
+    free(entry.spill.timers.at);
+}
+
+static void on_window_read(struct run_read *read, const struct staging_timer_array *timers)
+{
+    struct window_read *op = CONTAINER_OF(read, struct window_read, read);
+    struct queue_leader *q = op->queue;
+    uint64_t index = read->index;
+    free(op);
+    if (q == NULL) return;
+    struct staging_leader *l = q->leader;
+    struct timer_run *run = timer_queue_run_from(q->timers, index);
+    q->reading = NULL;
+    if (run == NULL || run->summary.index != index ||
+        (timers != NULL && timer_queue_load_window(q->timers, run, timers)))
+        env_defer(l->env, &l->step, on_step);
+    else
+        env_timer_start(l->env, &l->timer, RETRY_MS, on_timer);
+}
+
+static void read_window(struct queue_leader *q, uint64_t index)
+{
+    q->reading = calloc(1, sizeof *q->reading);
+    ASSERT(q->reading != NULL);
+    q->reading->queue = q;
+    q->reading->read.cb = on_window_read;
+    run_read_start(&q->reading->read, q->leader->x, index);
+}
+
+static struct forward_item item_of(const struct queue_leader *q, const struct staging_timer *t)
+{
+    if (q->timers->kind == QUEUE_DELIVERY)
+        return (struct forward_item){ t->offset, (uint32_t)t->due_ms, COPY_DELIVERY };
+    if (t->checks >= q->leader->config.check_max)
+        return (struct forward_item){ t->offset, t->checks, COPY_EXPIRY };
+    return (struct forward_item){ t->offset, t->checks + 1u, COPY_CHECK };
+}
+
+static bool submit(struct queue_leader *q, struct slice target, int64_t now_ms)
+{
+    struct timer_pick pick;
+    timer_queue_pick(q->timers, now_ms, FORWARD_ITEMS_MAX, &pick);
+    struct staging_intent context = {
+        .queue = (int8_t)q->timers->kind,
+        .check_interval_max_ms = q->leader->config.check_interval_max_ms,
+        .progress = pick.progress,
+    };
+    struct writer w;
+    writer_init(&w, NULL);
+    staging_intent_encode(&w, 0, &context);
+    struct buf *bytes = writer_finish_buf(&w);
+    struct forward_item *items = calloc(pick.n, sizeof *items);
+    ASSERT(bytes != NULL && items != NULL);
+    for (uint32_t i = 0; i < pick.n; i++) items[i] = item_of(q, &pick.timers[i]);
+    struct forward_intent intent = { .source = EXTENSION_STAGING,
+                                     .target = target,
+                                     .context = buf_slice(bytes),
+                                     .items = items,
+                                     .n = pick.n };
+    bool is_submitted = forwarder_submit(q->leader->x->partition, &intent);
+    q->steps_proposed += is_submitted;
+    free(items);
+    buf_unref(bytes);
+    timer_pick_close(&pick);
+    return is_submitted;
+}
+
+static void forward_due(struct queue_leader *q, int64_t now_ms)
+{
+    const struct staging_leader *l = q->leader;
+    struct slice target =
+        slice_of_text(q->timers->kind == QUEUE_DELIVERY ? l->config.target : l->config.check_topic);
+    q->awaits_target = !forwarder_is_ready(l->x->partition, EXTENSION_STAGING, target) ||
+                       !submit(q, target, now_ms);
+}
+
+static void serve_due(struct queue_leader *q, int64_t now_ms)
+{
+    struct timer_pick first;
+    timer_queue_pick(q->timers, now_ms, 1, &first);
+    if (first.n > 0) {
+        forward_due(q, now_ms);
+    } else if (first.progress.buffered.n > 0 || first.progress.cursors.n > 0) {
+        struct staging_entry entry = { .kind = STAGING_ENTRY_SKIP };
+        entry.skip = (struct staging_entry_skip){ (int8_t)q->timers->kind, first.progress };
+        propose_step(q, &entry);
+    } else if (first.unloaded_index != 0) {
+        read_window(q, first.unloaded_index);
+    }
+    timer_pick_close(&first);
+}
+
+static bool is_in_flight(const struct queue_leader *q)
+{
+    return q->steps_proposed > q->leader->x->state.steps[q->timers->kind];
+}
+
+/* Returns how long the queue may sleep; UINT64_MAX if an event will wake it. */
+static uint64_t step_queue(struct queue_leader *q)
+{
+    if (is_in_flight(q)) return UINT64_MAX;
+    int64_t now_ms = env_wall_ms(q->leader->env);
+    if (q->timers->buffer_n >= timers_per_run(q->leader)) {
+        spill(q);
+    } else if (q->reading == NULL && !q->awaits_target) {
+        int64_t due_ms = timer_queue_next_due_ms(q->timers);
+        if (due_ms == INT64_MAX) return UINT64_MAX;
+        if (due_ms > now_ms) return (uint64_t)(due_ms - now_ms);
+        serve_due(q, now_ms);
+    } else {
+        return UINT64_MAX;
+    }
+    return is_in_flight(q) ? UINT64_MAX : RETRY_MS;
+}
+
+static void step(struct staging_leader *l)
+{
+    bool is_known = refresh_config(l);
+    uint64_t sleep_ms = is_known ? UINT64_MAX : RETRY_MS;
+    for (size_t queue = 0; queue < QUEUE_KINDS && is_known; queue++) {
+        uint64_t queue_ms = step_queue(&l->queues[queue]);
+        if (queue_ms < sleep_ms) sleep_ms = queue_ms;
+    }
+    if (sleep_ms == UINT64_MAX)
+        env_timer_stop(l->env, &l->timer);
+    else
+        env_timer_start(l->env, &l->timer, sleep_ms < SLEEP_MAX_MS ? sleep_ms : SLEEP_MAX_MS,
+                        on_timer);
+}
+
+static void on_step(struct env_deferred *d)
+{
+    step(CONTAINER_OF(d, struct staging_leader, step));
+}
+
+static void on_timer(struct env_timer *t)
+{
+    step(CONTAINER_OF(t, struct staging_leader, timer));
+}
+
+/* ---- events ---- */
+
+void staging_leader_start(struct staging_partition *x)
+{
+    struct staging_leader *l = calloc(1, sizeof *l);
+    ASSERT(l != NULL);
+    l->x = x;
+    l->env = x->staging->opts.env;
+    l->check_after_ms = x->state.check_after_ms;
+    for (size_t queue = 0; queue < QUEUE_KINDS; queue++)
+        l->queues[queue] = (struct queue_leader){ .leader = l,
+                                                  .timers = &x->state.queues[queue],
+                                                  .steps_proposed = x->state.steps[queue] };
+    x->leader = l;
+    env_defer(l->env, &l->step, on_step);
+}
+
+void staging_leader_stop(struct staging_partition *x)
+{
+    struct staging_leader *l = x->leader;
+    for (size_t queue = 0; queue < QUEUE_KINDS; queue++)
+        if (l->queues[queue].reading != NULL) l->queues[queue].reading->queue = NULL;
+    env_defer_cancel(&l->step);
+    env_timer_stop(l->env, &l->timer);
+    free(l);
+    x->leader = NULL;
+}
+
+void staging_leader_applied(struct staging_partition *x)
+{
+    env_defer(x->leader->env, &x->leader->step, on_step);
+}
+
+void staging_leader_retry(struct staging_partition *x)
+{
+    if (x->leader == NULL) return;
+    for (size_t queue = 0; queue < QUEUE_KINDS; queue++)
+        x->leader->queues[queue].awaits_target = false;
+    staging_leader_applied(x);
+}
+
+static enum status replicate_settings(struct staging_leader *l)
+{
+    if (l->check_after_ms == l->config.check_after_ms) return STATUS_OK;
+    struct staging_entry entry = { .kind = STAGING_ENTRY_SETTINGS };
+    entry.settings.check_after_ms = l->config.check_after_ms;
+    enum status s = propose(l, &entry);
+    if (s == STATUS_OK) l->check_after_ms = l->config.check_after_ms;
+    return s;
+}
+
+enum status staging_leader_admit(struct staging_partition *x, struct partition_append *a,
+                                 const struct record_batch *b)
+{
+    struct staging_leader *l = x->leader;
+    if (l == NULL || !refresh_config(l)) return STATUS_NOT_LEADER;
+    struct partition_facts facts;
+    partition_facts(x->partition, &facts);
+    const struct cluster_topic *target =
+        cluster_topic_by_name(x->staging->opts.cluster, slice_of_text(l->config.target));
+    struct admission admission = { .state = &x->state,
+                                   .config = &l->config,
+                                   .target = target != NULL ? &target->config : NULL,
+                                   .partition = partition_spec(x->partition)->id.partition,
+                                   .now_ms = env_wall_ms(l->env),
+                                   .uncommitted_records = facts.offset_end - facts.high_watermark };
+    struct admission_verdict v = staging_admit(&admission, b);
+    a->reason = v.reason;
+    a->faults = v.faults;
+    a->faults_n = v.faults_n;
+    if (v.result != STATUS_OK) return v.result;
+    staged_query_note_offset(x, a, facts.offset_end);
+    return v.has_half ? replicate_settings(l) : STATUS_OK;
+}

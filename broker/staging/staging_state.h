@@ -1,0 +1,65 @@
+/* The replicated state of a staging partition: which messages are pending, and when each is due.
+ *
+ *   a delayed message:  DELAYED -> finished by an intent or a cancellation
+ *   a half message:     HALF -> finished by a cancellation or its expiry
+ *                       HALF -> COMMITTED -> finished by an intent
+ *
+ * A message of an open transaction is DELAYED without a timer, so it can be canceled but not
+ * delivered. The transaction's marker starts its timers and executes its commands.
+ *
+ * It is pure, and equal on all replicas at the same Raft index. It must not move in memory. */
+#ifndef FLOTILLA_BROKER_STAGING_STAGING_STATE_H
+#define FLOTILLA_BROKER_STAGING_STAGING_STATE_H
+
+#include "broker/staging/staging_headers.h"
+#include "broker/staging/timer_queue.h"
+
+enum { CHECK_INTERVAL_FIRST_MS = 5000 };
+
+enum staging_outcome {
+    OUTCOME_DELIVERED,
+    OUTCOME_CANCELED,
+    OUTCOME_EXPIRED,
+    OUTCOME_ABORTED,
+    OUTCOME_PURGED,
+    OUTCOMES
+};
+
+struct staged_transaction;
+
+struct staging_state {
+    struct message_states messages;
+    struct timer_queue queues[QUEUE_KINDS];
+    int64_t check_after_ms; /* from the log, because replicas learn settings at different times */
+    struct staged_transaction *transactions; /* open ones, by producer id */
+    size_t transactions_bytes;
+
+    /* The rest is not replicated. The owner may reset the counts. */
+    uint64_t finished[OUTCOMES], checks;
+    uint64_t steps[QUEUE_KINDS]; /* spills, skips and intents that were applied */
+    /* May be NULL. A command outside a transaction has met a message in this state. */
+    void (*on_command)(struct staging_state *s, uint64_t command_offset, enum message_state met,
+                       bool is_changed);
+};
+
+void staging_state_init(struct staging_state *s);
+void staging_state_close(struct staging_state *s);
+/* Its memory, with the windows that a leader would load. */
+size_t staging_state_bytes(const struct staging_state *s);
+/* The most that one more record adds to that, apart from a page of states. */
+enum { STAGING_RECORD_BYTES = 48 };
+
+/* These return MALFORMED for what no leader writes. */
+enum status staging_state_apply_batch(struct staging_state *s, const struct record_batch *b);
+enum status staging_state_apply_entry(struct staging_state *s, uint64_t index,
+                                      struct slice payload);
+/* The `take` of struct forward_source. */
+enum status staging_state_apply_intent(struct staging_state *s, struct forward_intent *intent,
+                                       int64_t time_ms);
+void staging_state_apply_log_start(struct staging_state *s, uint64_t offset);
+
+struct buf *staging_state_save(const struct staging_state *s);
+/* Into an empty state. */
+enum status staging_state_load(struct staging_state *s, struct slice bytes);
+
+#endif

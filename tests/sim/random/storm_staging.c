@@ -1,0 +1,49 @@
+/* The workload of delayed and half messages (staging_workload.h) in a randomized run. */
+#include "tests/sim/cluster/staging_workload.h"
+#include "tests/sim/random/storm.h"
+#include "tests/sim/random/storm_tally.h"
+
+static void begin(struct storm *s)
+{
+    if (scenario_setting(s->scenario, SETTING_staging) != 0)
+        s->staging = staging_workload_new(s->f, &s->revenant);
+}
+
+/* Q10 holds without controllers. */
+static void judge(struct storm *s)
+{
+    if (s->staging == NULL) return;
+    staging_workload_stop(s->staging);
+    for (int i = 1; i <= flotilla_controllers(s->f); i++)
+        if (flotilla_is_alive(s->f, CONTROLLER(i))) flotilla_kill(s->f, CONTROLLER(i), SIM_KILL);
+    staging_workload_expect_drained(s->staging);
+    flotilla_start_all(s->f);
+    flotilla_settle(s->f, STORM_CALM_MS);
+    struct staging_tally tally = staging_workload_judge(s->staging);
+    tally_corner(s->tally, "staged messages delivered", tally.delivered);
+    tally_corner(s->tally, "staged messages canceled", tally.canceled);
+    tally_corner(s->tally, "cancellations that came too late", tally.late_cancellations);
+    tally_corner(s->tally, "half messages expired", tally.expired);
+    tally_corner(s->tally, "timer runs seen", tally.runs_seen);
+}
+
+static void clear_away(struct storm *s)
+{
+    if (s->staging == NULL) return;
+    storm_drop(s, STAGING_TARGET_TOPIC);
+    storm_drop(s, STAGING_TOPIC);
+    storm_drop(s, STAGING_CHECKS_TOPIC);
+}
+
+static void end(struct storm *s)
+{
+    if (s->staging != NULL) staging_workload_free(s->staging);
+}
+
+const struct storm_part staging_part = {
+    .verbs = { .part = "staging" },
+    .begin = begin,
+    .judge = judge,
+    .clear_away = clear_away,
+    .end = end,
+};

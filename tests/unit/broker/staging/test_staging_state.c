@@ -1,0 +1,426 @@
+/* links: cluster_harness */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "broker/staging/staging_admit.h"
+#include "common/base/rng.h"
+#include "proto/txn_marker.h"
+#include "tests/sim/cluster/staging_client.h"
+
+enum { NOW_MS = 1000000, PRODUCER = 7, RUNS_MAX = 64 };
+
+/* A state, and as much of its log as a leader reads back. */
+struct replica_model {
+    struct staging_state s;
+    uint64_t next_offset;
+    struct staging_timer_array runs[RUNS_MAX]; /* by Raft index, from 1 */
+    uint64_t runs_n;
+};
+
+static int setup(void **state)
+{
+    struct replica_model *m = calloc(1, sizeof *m);
+    staging_state_init(&m->s);
+    *state = m;
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    struct replica_model *m = *state;
+    for (uint64_t i = 1; i <= m->runs_n; i++) free(m->runs[i].at);
+    staging_state_close(&m->s);
+    free(m);
+    return 0;
+}
+
+static void apply(struct replica_model *m, struct buf *take_batch)
+{
+    struct record_batch b;
+    record_batch_stamp_append_time(take_batch, buf_slice(take_batch), NOW_MS);
+    record_batch_stamp(take_batch, buf_slice(take_batch), (int64_t)m->next_offset, 1);
+    assert_int_equal(record_batch_view(buf_slice(take_batch), &b), STATUS_OK);
+    assert_int_equal(staging_state_apply_batch(&m->s, &b), STATUS_OK);
+    m->next_offset += (uint64_t)b.count;
+    buf_unref(take_batch);
+}
+
+static struct buf *batch_of(const char *header, const char *value, uint16_t attributes)
+{
+    struct staged_record r = { .value = "v", .headers = { { header, value } } };
+    return staged_batch_new(&r, 1, (struct record_batch_options){ PRODUCER, 0, 0, attributes });
+}
+
+static void put(struct replica_model *m, const char *header, const char *value)
+{
+    apply(m, batch_of(header, value, 0));
+}
+
+static void put_in_transaction(struct replica_model *m, const char *header, const char *value)
+{
+    apply(m, batch_of(header, value, BATCH_TRANSACTIONAL));
+}
+
+static void end_transaction(struct replica_model *m, enum txn_outcome outcome)
+{
+    apply(m, txn_marker_batch(NULL, &(struct txn_marker){ PRODUCER, 0, outcome, 0, 1 }, NOW_MS));
+}
+
+static enum message_state state_at(const struct replica_model *m, uint64_t offset)
+{
+    return message_states_get(&m->s.messages, offset);
+}
+
+static void spill(struct replica_model *m, size_t run_timers)
+{
+    struct timer_queue *q = &m->s.queues[QUEUE_DELIVERY];
+    assert_true(++m->runs_n < RUNS_MAX);
+    m->runs[m->runs_n] = timer_queue_plan_spill(q, run_timers);
+    assert_true(timer_queue_spill(q, m->runs_n, &m->runs[m->runs_n]));
+}
+
+/* Picks like a leader, and loads the windows that it needs. */
+static void pick(struct replica_model *m, enum queue_kind queue, int64_t now_ms,
+                 struct timer_pick *out)
+{
+    struct timer_queue *q = &m->s.queues[queue];
+    for (;;) {
+        timer_queue_pick(q, now_ms, FORWARD_ITEMS_MAX, out);
+        uint64_t index = out->unloaded_index;
+        if (out->n > 0 || out->progress.cursors.n > 0 || out->progress.buffered.n > 0 || index == 0)
+            return;
+        timer_pick_close(out);
+        assert_true(timer_queue_load_window(q, timer_queue_run_from(q, index), &m->runs[index]));
+    }
+}
+
+/* Applies an intent for the pick, and returns how many of its items remain. */
+static uint32_t take(struct replica_model *m, enum queue_kind queue, const struct timer_pick *p,
+                     int64_t now_ms)
+{
+    struct forward_item items[FORWARD_ITEMS_MAX];
+    struct writer w;
+    for (uint32_t i = 0; i < p->n; i++)
+        items[i] = (struct forward_item){ p->timers[i].offset, p->timers[i].checks + 1u,
+                                          queue == QUEUE_CHECK ? COPY_CHECK : COPY_DELIVERY };
+    writer_init(&w, NULL);
+    staging_intent_encode(&w, 0, &(struct staging_intent){ (int8_t)queue, 30000, p->progress });
+    struct buf *context = writer_finish_buf(&w);
+    struct forward_intent intent = { .context = buf_slice(context), .items = items, .n = p->n };
+    assert_int_equal(staging_state_apply_intent(&m->s, &intent, now_ms), STATUS_OK);
+    buf_unref(context);
+    return intent.n;
+}
+
+static uint32_t forward_due(struct replica_model *m, enum queue_kind queue, int64_t now_ms)
+{
+    struct timer_pick p;
+    pick(m, queue, now_ms, &p);
+    uint32_t n = take(m, queue, &p, now_ms);
+    timer_pick_close(&p);
+    return n;
+}
+
+static void restore(struct replica_model *m)
+{
+    struct buf *saved = staging_state_save(&m->s);
+    staging_state_close(&m->s);
+    staging_state_init(&m->s);
+    assert_int_equal(staging_state_load(&m->s, buf_slice(saved)), STATUS_OK);
+    struct buf *again = staging_state_save(&m->s);
+    assert_true(slice_equal(buf_slice(saved), buf_slice(again)));
+    buf_unref(saved);
+    buf_unref(again);
+}
+
+/* ---- the state ---- */
+
+static void a_message_is_due_at_its_delay_and_not_a_millisecond_earlier(void **state)
+{
+    struct replica_model *m = *state;
+    put(m, HEADER_DELAY_MS, "500");
+    put(m, HEADER_DELIVER_AT, "1000900");
+    put(m, HEADER_DELIVER_AT, "5");
+    put(m, "other", "x");
+    assert_int_equal(forward_due(m, QUEUE_DELIVERY, NOW_MS - 1), 0);
+    assert_int_equal(forward_due(m, QUEUE_DELIVERY, NOW_MS + 499), 2);
+    assert_int_equal(message_states_first_pending(&m->s.messages), 0);
+    assert_int_equal(forward_due(m, QUEUE_DELIVERY, NOW_MS + 899), 1);
+    assert_int_equal(message_states_first_pending(&m->s.messages), 1);
+    assert_int_equal(forward_due(m, QUEUE_DELIVERY, NOW_MS + 900), 1);
+    assert_int_equal(staging_state_bytes(&m->s), 0);
+}
+
+static void a_cancellation_that_precedes_the_intent_in_the_log_wins(void **state)
+{
+    struct replica_model *m = *state;
+    struct timer_pick p;
+    put(m, NULL, NULL);
+    put(m, NULL, NULL);
+    pick(m, QUEUE_DELIVERY, NOW_MS, &p);
+    put(m, HEADER_CANCEL, "0-0");
+    assert_int_equal(take(m, QUEUE_DELIVERY, &p, NOW_MS), 1);
+    timer_pick_close(&p);
+    put(m, HEADER_CANCEL, "0-1");
+    assert_int_equal(m->s.finished[OUTCOME_CANCELED], 1);
+    assert_int_equal(m->s.finished[OUTCOME_DELIVERED], 1);
+}
+
+static void the_first_decision_about_a_half_message_is_final(void **state)
+{
+    struct replica_model *m = *state;
+    put(m, HEADER_HALF, "shop");
+    put(m, HEADER_HALF, "shop");
+    assert_int_equal(forward_due(m, QUEUE_DELIVERY, INT64_MAX), 0);
+    put(m, HEADER_COMMIT, "0-0");
+    put(m, HEADER_CANCEL, "0-0");
+    put(m, HEADER_COMMIT, "0-0");
+    put(m, HEADER_CANCEL, "0-1");
+    put(m, HEADER_COMMIT, "0-1");
+    put(m, HEADER_COMMIT, "0-99");
+    assert_int_equal(state_at(m, 0), MESSAGE_COMMITTED);
+    assert_int_equal(forward_due(m, QUEUE_CHECK, INT64_MAX), 0);
+    assert_int_equal(forward_due(m, QUEUE_DELIVERY, NOW_MS), 1);
+    assert_int_equal(staging_state_bytes(&m->s), 0);
+}
+
+static void check_intervals_double_from_five_seconds_up_to_the_maximum(void **state)
+{
+    static const int64_t intervals_ms[] = { 700, 5000, 10000, 20000, 30000, 30000 };
+    struct replica_model *m = *state;
+    int64_t at_ms = NOW_MS;
+    m->s.check_after_ms = 700;
+    put(m, HEADER_HALF, "shop");
+    for (size_t i = 0; i < sizeof intervals_ms / sizeof *intervals_ms; i++) {
+        restore(m);
+        at_ms += intervals_ms[i];
+        assert_int_equal(forward_due(m, QUEUE_CHECK, at_ms - 1), 0);
+        assert_int_equal(forward_due(m, QUEUE_CHECK, at_ms), 1);
+    }
+}
+
+static void transactional_records_take_effect_only_at_a_commit_marker(void **state)
+{
+    struct replica_model *m = *state;
+    put(m, HEADER_HALF, "shop");
+    for (enum txn_outcome outcome = TXN_ABORT; outcome <= TXN_COMMIT; outcome++) {
+        uint64_t first = m->next_offset;
+        put_in_transaction(m, NULL, NULL);
+        put_in_transaction(m, HEADER_HALF, "shop");
+        put_in_transaction(m, HEADER_COMMIT, "0-0");
+        restore(m);
+        assert_int_equal(forward_due(m, QUEUE_DELIVERY, INT64_MAX), 0);
+        end_transaction(m, outcome);
+        assert_int_equal(state_at(m, first + 1),
+                         outcome == TXN_COMMIT ? MESSAGE_HALF : MESSAGE_FINISHED);
+        assert_int_equal(forward_due(m, QUEUE_DELIVERY, NOW_MS), outcome == TXN_COMMIT ? 2 : 0);
+    }
+    assert_int_equal(m->s.transactions_bytes, 0);
+}
+
+static void a_message_of_an_open_transaction_can_be_canceled_but_not_committed(void **state)
+{
+    struct replica_model *m = *state;
+    put_in_transaction(m, NULL, NULL);
+    put_in_transaction(m, HEADER_HALF, "shop");
+    put(m, HEADER_CANCEL, "0-0");
+    put(m, HEADER_COMMIT, "0-1");
+    end_transaction(m, TXN_COMMIT);
+    assert_int_equal(forward_due(m, QUEUE_DELIVERY, INT64_MAX), 0);
+    assert_int_equal(state_at(m, 1), MESSAGE_HALF);
+}
+
+static void put_random_delays(struct replica_model *m, struct rng *dice, uint32_t n,
+                              uint64_t below_ms)
+{
+    struct staged_record *records = calloc(n, sizeof *records);
+    char(*delays)[24] = calloc(n, sizeof *delays);
+    for (uint32_t i = 0; i < n; i++) {
+        snprintf(delays[i], sizeof delays[i], "%llu",
+                 (unsigned long long)rng_below(dice, below_ms));
+        records[i] = (struct staged_record){ .headers = { { HEADER_DELAY_MS, delays[i] } } };
+    }
+    apply(m, staged_batch_new(records, n, RECORD_BATCH_PLAIN));
+    free(records);
+    free(delays);
+}
+
+static void runs_and_the_buffer_merge_by_due_time_then_offset_across_restores(void **state)
+{
+    enum { RUN = 3000, RUNS = 6, MESSAGES = RUNS * RUN + 500 };
+    struct replica_model *m = *state;
+    struct rng dice = { 1 };
+    for (int i = 0; i < RUNS; i++) {
+        put_random_delays(m, &dice, RUN, i < 2 ? 1 : 5000);
+        spill(m, RUN);
+    }
+    put_random_delays(m, &dice, 500, 5000);
+    uint64_t seen = 0, canceled = 0;
+    for (uint64_t offset = 0; offset < MESSAGES; offset += 7, canceled++)
+        message_states_set(&m->s.messages, offset, MESSAGE_FINISHED);
+    struct staging_timer last = { 0 };
+    for (int round = 0; timer_queue_next_due_ms(&m->s.queues[QUEUE_DELIVERY]) != INT64_MAX;
+         round++) {
+        struct timer_pick p;
+        int64_t now_ms = NOW_MS + 150 * round;
+        if (round % 5 == 4) restore(m);
+        pick(m, QUEUE_DELIVERY, now_ms, &p);
+        for (uint32_t i = 0; i < p.n; last = p.timers[i++])
+            assert_true(timer_compare(&last, &p.timers[i]) < 0 && p.timers[i].due_ms <= now_ms);
+        seen += take(m, QUEUE_DELIVERY, &p, now_ms);
+        timer_pick_close(&p);
+    }
+    assert_int_equal(seen, MESSAGES - canceled);
+    assert_int_equal(staging_state_bytes(&m->s), 0);
+}
+
+static void spilled_messages_take_less_than_a_byte_each(void **state)
+{
+    enum { RUNS = 8 };
+    struct replica_model *m = *state;
+    struct rng dice = { 2 };
+    for (int i = 0; i < RUNS; i++) {
+        put_random_delays(m, &dice, RUN_TIMERS_MAX, 86400000);
+        spill(m, RUN_TIMERS_MAX);
+    }
+    assert_int_equal(m->s.messages.counts[MESSAGE_DELAYED], RUNS * RUN_TIMERS_MAX);
+    assert_in_range(staging_state_bytes(&m->s), 1, RUNS * RUN_TIMERS_MAX * 2 / 3);
+}
+
+static void a_new_log_start_purges_the_messages_and_runs_below_it(void **state)
+{
+    struct replica_model *m = *state;
+    struct rng dice = { 3 };
+    for (int i = 0; i < 2; i++) {
+        put_random_delays(m, &dice, 10, 1000);
+        spill(m, 10);
+    }
+    staging_state_apply_log_start(&m->s, 15);
+    assert_int_equal(m->s.finished[OUTCOME_PURGED], 15);
+    assert_int_equal(m->s.queues[QUEUE_DELIVERY].runs_n, 1);
+    assert_int_equal(forward_due(m, QUEUE_DELIVERY, INT64_MAX), 5);
+}
+
+/* ---- admission ---- */
+
+struct door {
+    struct staging_config config;
+    struct topic_config target;
+    struct admission admission;
+};
+
+static void door_init(struct door *d, const struct replica_model *m)
+{
+    d->config = staging_config_default();
+    d->target = topic_config_default();
+    d->admission = (struct admission){ &m->s, &d->config, &d->target, 3, NOW_MS, 0 };
+}
+
+/* The record follows a good one. `words` is part of the reason, if the record is at fault. */
+static enum status admit(const struct door *d, struct staged_record r, const char *words)
+{
+    struct record_batch b;
+    struct staged_record records[] = { { .headers = { { HEADER_CANCEL, "3-0" } } }, r };
+    struct buf *batch = staged_batch_new(records, 2, RECORD_BATCH_PLAIN);
+    assert_int_equal(record_batch_view(buf_slice(batch), &b), STATUS_OK);
+    struct admission_verdict v = staging_admit(&d->admission, &b);
+    assert_int_equal(v.faults_n, words != NULL);
+    if (words != NULL && (v.faults[0].index != 1 || strstr(v.faults[0].reason, words) == NULL))
+        fail_msg("record %d: '%s' lacks '%s'", v.faults[0].index, v.faults[0].reason, words);
+    free(v.faults);
+    buf_unref(batch);
+    return v.result;
+}
+
+static void a_bad_record_is_refused_with_its_index_and_the_cause(void **state)
+{
+    static const struct {
+        struct staged_record record;
+        const char *words;
+    } cases[] = {
+        { { .headers = { { HEADER_DELAY_MS, "5s" } } }, "decimal digits" },
+        { { .headers = { { HEADER_DELAY_MS, "-1" } } }, "decimal digits" },
+        { { .headers = { { HEADER_DELAY_MS, NULL } } }, "decimal digits" },
+        { { .headers = { { HEADER_DELAY_MS, "9223372036854775807" } } }, "decimal digits" },
+        { { .headers = { { HEADER_DELAY_MS, "3456000001" } } }, STAGING_DELAY_MAX_MS },
+        { { .headers = { { HEADER_DELIVER_AT, "3457000001" } } }, STAGING_DELAY_MAX_MS },
+        { { .headers = { { HEADER_DELIVER_AT, "tomorrow" } } }, "Unix time" },
+        { { .headers = { { HEADER_DELAY_MS, "1" }, { HEADER_DELIVER_AT, "1" } } }, "both" },
+        { { .headers = { { HEADER_DELAY_MS, "1" }, { HEADER_DELAY_MS, "1" } } }, "twice" },
+        { { .headers = { { "flotilla-delay", "1" } } }, "none of" },
+        { { .headers = { { HEADER_HALF, "shop" } } }, STAGING_CHECK_TOPIC },
+        { { .headers = { { HEADER_HALF, "" } } }, "producer group" },
+        { { .headers = { { HEADER_HALF, "shop" }, { HEADER_DELAY_MS, "1" } } }, "on the commit" },
+        { { .headers = { { HEADER_COMMIT, "3-1" }, { HEADER_CANCEL, "3-1" } } }, "only one" },
+        { { .headers = { { HEADER_CANCEL, "3-1" }, { HEADER_DELAY_MS, "1" } } },
+          "cannot have a delay" },
+        { { .headers = { { HEADER_COMMIT, "17" } } }, "PARTITION-OFFSET" },
+        { { .headers = { { HEADER_COMMIT, "2-17" } } }, "another partition" },
+    };
+    struct door d;
+    door_init(&d, *state);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        assert_int_equal(admit(&d, cases[i].record, cases[i].words), STATUS_INVALID);
+    struct staged_record longest = { .headers = { { HEADER_DELAY_MS, "3456000000" },
+                                                  { HEADER_ID, "0-0" } } };
+    assert_int_equal(admit(&d, longest, NULL), STATUS_OK);
+}
+
+static void a_record_that_the_target_would_refuse_is_refused(void **state)
+{
+    struct door d;
+    door_init(&d, *state);
+    d.target.is_compacted = true;
+    d.target.max_message_bytes = BATCH_HEADER_BYTES + 16;
+    assert_int_equal(admit(&d, (struct staged_record){ .value = "v" }, "compacted"),
+                     STATUS_INVALID);
+    assert_int_equal(admit(&d, (struct staged_record){ .key = "k", .value = "a longer value" },
+                           "max.message.bytes"),
+                     STATUS_INVALID);
+    assert_int_equal(admit(&d, (struct staged_record){ .key = "k", .value = "v" }, NULL),
+                     STATUS_OK);
+}
+
+static void a_full_partition_refuses_messages_but_takes_commands(void **state)
+{
+    struct replica_model *m = *state;
+    struct door d;
+    door_init(&d, m);
+    for (uint64_t page = 0; page < STAGING_STATE_BYTES_MAX / STATE_PAGE_BYTES; page++)
+        message_states_set(&m->s.messages, page * STATE_PAGE_OFFSETS, MESSAGE_DELAYED);
+    assert_int_equal(admit(&d, (struct staged_record){ .value = "v" }, NULL), STATUS_DISK_FULL);
+    assert_int_equal(admit(&d, (struct staged_record){ .headers = { { HEADER_COMMIT, "3-0" } } },
+                           NULL),
+                     STATUS_OK);
+    put(m, HEADER_CANCEL, "0-0");
+    assert_int_equal(admit(&d, (struct staged_record){ .value = "v" }, NULL), STATUS_OK);
+    d.admission.uncommitted_records = STAGING_BACKLOG_MAX + 1;
+    assert_int_equal(admit(&d, (struct staged_record){ .value = "v" }, NULL), STATUS_BUSY);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_message_is_due_at_its_delay_and_not_a_millisecond_earlier),
+        TEST(a_cancellation_that_precedes_the_intent_in_the_log_wins),
+        TEST(the_first_decision_about_a_half_message_is_final),
+        TEST(check_intervals_double_from_five_seconds_up_to_the_maximum),
+        TEST(transactional_records_take_effect_only_at_a_commit_marker),
+        TEST(a_message_of_an_open_transaction_can_be_canceled_but_not_committed),
+        TEST(runs_and_the_buffer_merge_by_due_time_then_offset_across_restores),
+        TEST(spilled_messages_take_less_than_a_byte_each),
+        TEST(a_new_log_start_purges_the_messages_and_runs_below_it),
+        TEST(a_bad_record_is_refused_with_its_index_and_the_cause),
+        TEST(a_record_that_the_target_would_refuse_is_refused),
+        TEST(a_full_partition_refuses_messages_but_takes_commands),
+    };
+    return cmocka_run_group_tests_name("staging_state", tests, NULL, NULL);
+}
