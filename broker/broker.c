@@ -20,6 +20,8 @@
 #include "broker/metadata/auto_create.h"
 #include "broker/metadata/topic_traffic.h"
 #include "broker/partition/compactor.h"
+#include "broker/share/share_service.h"
+#include "broker/share/share_session.h"
 #include "broker/staging/staging.h"
 #include "broker/transactions/transaction_coordinator.h"
 #include "common/base/assert.h"
@@ -93,6 +95,12 @@ static void on_controllers(void *owner, const struct cluster_controller *members
     client_learn(b->forward_client, at, at_n);
 }
 
+static void on_caller_gone(void *owner, struct caller *c)
+{
+    const struct broker *b = owner;
+    if (b->shares != NULL) share_sessions_disconnect(share_service_sessions(b->shares), c->serial);
+}
+
 static const struct node_program node_program = {
     .rows = broker_api_table,
     .authorize = broker_authorize,
@@ -100,6 +108,7 @@ static const struct node_program node_program = {
     .check_address = broker_check_address,
     .may_greet = broker_check_hello,
     .on_peer_up = on_peer_up,
+    .on_caller_gone = on_caller_gone,
     .on_replicas_closed = on_replicas_closed,
 };
 
@@ -301,6 +310,19 @@ static void open_staging(struct broker *b)
     });
 }
 
+static void open_shares(struct broker *b)
+{
+    b->shares = share_service_new(&(struct share_service_opts){
+        .env = b->env,
+        .config = b->config,
+        .metrics = b->node.metrics,
+        .catalog = b->catalog,
+        .cluster = b->cluster,
+        .channel = b->leader_channel,
+        .auto_create = b->auto_create,
+    });
+}
+
 static enum status open_listeners(struct broker *b, struct err *err)
 {
     enum status s = STATUS_OK;
@@ -352,6 +374,7 @@ enum status broker_open(struct env *env, const struct config_broker *config, str
                (unsigned long long)b->node.identity.boot);
     open_transactions(b);
     open_staging(b);
+    open_shares(b);
     broker_admission_configure(b);
     broker_metrics_open(b);
     agent_start(b->agent);
@@ -410,6 +433,8 @@ static void on_replicas_closed(void *owner)
     b->closing++;
     forwarder_close(b->forwarder, on_part_closed, b);
     client_close(b->forward_client, on_part_closed, b);
+    b->closing++;
+    share_service_close(b->shares, on_part_closed, b);
 }
 
 static void on_part_closed(void *arg)
@@ -445,6 +470,7 @@ void broker_free(struct broker *b)
     staging_free(b->staging);
     forwarder_free(b->forwarder);
     leader_channel_free(b->leader_channel);
+    share_service_free(b->shares);
     cluster_free(b->cluster);
     client_free(b->client);
     client_free(b->poll_client);

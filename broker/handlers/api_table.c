@@ -97,6 +97,9 @@ const struct api_row broker_api_table[] = {
           "DescribeConfigs on Cluster"),
     KAFKA(API_DESCRIBE_TOPIC_PARTITIONS, API_METADATA_READ, handle_describe_topic_partitions,
           "Describe on Topic (filter)"),
+    KAFKA(API_SHARE_FETCH, API_DATA, handle_share_fetch, "Read on Group; Read on Topic"),
+    KAFKA(API_SHARE_ACKNOWLEDGE, API_DATA, handle_share_acknowledge,
+          "Read on Group; Read on Topic"),
     KAFKA(API_CONTROLLER_DISCOVER, API_METADATA_READ, handle_controller_discover, "Authentication"),
     { API_START_PARTITION_RAFT_GROUP, API_CONTROLLER, LISTENER_CONTROL, "start_raft_group",
       handle_start_raft_group, refuse_start, "A controller" },
@@ -127,6 +130,8 @@ const struct api_row broker_api_table[] = {
           "AlterConfigs on Cluster; DescribeConfigs on Cluster to read"),
     { API_GET_CACHED_METADATA, API_CONTROLLER, LISTENER_CONTROL, "get_cached_metadata",
       handle_get_cached_metadata, NULL, "A controller" },
+    KAFKA(API_SHARE_RECORDS, API_DATA, handle_share_records,
+          "Describe on Group; Describe on Topic; Read on both to replay"),
 };
 
 const size_t broker_api_table_n = sizeof broker_api_table / sizeof *broker_api_table;

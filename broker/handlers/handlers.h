@@ -71,6 +71,11 @@ void handle_leader_calls(struct request *take_r);
 /* Pending messages of staging topics, for the flotilla command. */
 void handle_staged_messages(struct request *take_r);
 
+/* The partition side of share groups. */
+void handle_share_fetch(struct request *take_r);
+void handle_share_acknowledge(struct request *take_r);
+void handle_share_records(struct request *take_r);
+
 /* For the web console. */
 void handle_relay(struct request *take_r);
 void handle_topic_stats(struct request *take_r);

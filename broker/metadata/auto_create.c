@@ -20,6 +20,7 @@ struct creation {
     struct principal principal;
     struct authorizer_origin origin;
     struct uuid request_id;
+    bool is_for_dead_letters;
     struct ask ask;
     struct list node;
 };
@@ -64,15 +65,17 @@ static bool is_running(const struct auto_create *a, struct slice name)
     return false;
 }
 
-void auto_create_topic(struct auto_create *a, struct slice name, const struct request *asked_by)
+/* Only a dead-letter topic has no `asked_by`. */
+static void create(struct auto_create *a, struct slice name, const struct request *asked_by)
 {
     if (is_running(a, name) || a->n >= AUTO_CREATE_MAX) return;
     struct creation *c = calloc(1, sizeof *c);
     ASSERT(c != NULL);
     c->all = a;
     slice_to_text(name, c->name, sizeof c->name);
-    memcpy(c->client_address, asked_by->address, sizeof c->client_address);
-    if (internal_topic_named(name) == INTERNAL_TOPIC_NONE) {
+    c->is_for_dead_letters = asked_by == NULL;
+    if (asked_by != NULL) memcpy(c->client_address, asked_by->address, sizeof c->client_address);
+    if (asked_by != NULL && internal_topic_named(name) == INTERNAL_TOPIC_NONE) {
         c->principal = asked_by->principal;
         c->origin = request_origin(asked_by);
     } else {
@@ -95,6 +98,25 @@ void auto_create_topic(struct auto_create *a, struct slice name, const struct re
         .cb = on_answer,
     };
     ask_start(a->client, &c->ask);
+}
+
+void auto_create_topic(struct auto_create *a, struct slice name, const struct request *asked_by)
+{
+    create(a, name, asked_by);
+}
+
+void auto_create_dead_letter_topic(struct auto_create *a, struct slice name)
+{
+    if (internal_topic_named(name) == INTERNAL_TOPIC_NONE) create(a, name, NULL);
+}
+
+static void configure_dead_letters(struct create_topics_topic *topic,
+                                   struct create_topics_config *config)
+{
+    create_topics_config_init(config);
+    config->name = slice_of_text("errors.deadletterqueue.group.enable");
+    config->value = slice_of_text("true");
+    topic->configs = (struct create_topics_config_array){ .at = config, .n = 1 };
 }
 
 /* As Kafka has __consumer_offsets: small files, so that what was replaced goes soon. */
@@ -130,6 +152,7 @@ static struct buf *encode_create(const struct creation *c)
         topic.replication_factor = (int16_t)config->transaction_replication;
     }
     if (internal != INTERNAL_TOPIC_NONE) configure_internal(&topic, configs);
+    if (c->is_for_dead_letters) configure_dead_letters(&topic, configs);
     create_topics_request_init(&q);
     q.topics.at = &topic;
     q.topics.n = 1;

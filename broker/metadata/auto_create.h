@@ -20,5 +20,7 @@ void auto_create_free(struct auto_create *a);
  * its own two. The controller authorizes the client of `asked_by`, except for an internal topic,
  * which the broker creates as itself. */
 void auto_create_topic(struct auto_create *a, struct slice name, const struct request *asked_by);
+/* The broker creates it as itself, with errors.deadletterqueue.group.enable. */
+void auto_create_dead_letter_topic(struct auto_create *a, struct slice name);
 
 #endif

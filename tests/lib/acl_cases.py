@@ -153,6 +153,21 @@ def create_topic(admin: Connection, s: Scene) -> uuid.UUID:
     return succeed(admin, "CreateTopics", 7, **creation(s.new))["topics"][0]["topic_id"]
 
 
+def share_fetch(s: Scene) -> Fields:
+    return {"group_id": "app-shares", "member_id": f"{s.number:021}A", "max_records": 1, "topics": topics(s, index=0)}
+
+
+def share_acknowledgement(s: Scene) -> Fields:
+    """Opens the member's session again, because a request with a denied topic also uses up an epoch."""
+    s.prepared.ask("ShareFetch", 1, **share_fetch(s))
+    accepted = [{"first_offset": 0, "last_offset": 0, "types": [1]}]
+    return share_fetch(s) | {"session_epoch": 1, "topics": topics(s, index=0, acknowledgements=accepted)}
+
+
+def share_records(s: Scene, **what: Any) -> Fields:
+    return {"group_id": s.group, "topic": s.topic, **what}
+
+
 def create_group(admin: Connection, s: Scene) -> None:
     succeed(admin, "OffsetCommit", 8, **commit(s, s.new))
 
@@ -264,6 +279,20 @@ CASES = [
     Case("DescribeProducers", on(TOPIC, "Read"), lambda s: {"topics": named_topics(s, 0)}),
     Case("StagedMessages", on(TOPIC, "Read"), lambda s: {"topic": s.topic, "action": "list"}, "list"),
     Case("StagedMessages", on(TOPIC, "Write"), lambda s: {"topic": s.topic, "action": "cancel", "offsets": [0]}),
+    Case("ShareFetch", on(GROUP, "Read") + on(TOPIC, "Read"), share_fetch),
+    Case(
+        "ShareAcknowledge",
+        on(GROUP, "Read") + on(TOPIC, "Read"),
+        share_acknowledgement,
+        prepare=lambda admin, s: admin,
+    ),
+    Case("ShareRecords", on(GROUP, "Describe") + on(TOPIC, "Describe"), share_records),
+    Case(
+        "ShareRecords",
+        on(GROUP, "Read") + on(TOPIC, "Read"),
+        lambda s: share_records(s, replay_offsets=[0]),
+        "replay",
+    ),
     # Topics
     Case(
         "Metadata",

@@ -1,0 +1,463 @@
+/* ShareFetch acknowledges records of a share group and acquires new ones:
+ *
+ * 1. Check the request, enter its session, and update the session's partitions.
+ * 2. Start the acknowledgements. They commit while the next steps run.
+ * 3. Pass over the session's partitions and acquire records. If there are none, watch the partitions
+ *    and repeat this step until MaxWaitMs is over. A request with acknowledgements waits only until
+ *    those have their result.
+ * 4. Trim the batches of which little was acquired.
+ * 5. Respond when steps 2 and 4 are complete.
+ *
+ * MinBytes is ignored, because waiting for more would use up the locks of what is already acquired.
+ * If the client disconnects, its session ends and releases the records. */
+#include <stdlib.h>
+
+#include "broker/handlers/fetch_budget.h"
+#include "broker/handlers/handlers.h"
+#include "broker/handlers/share_request.h"
+#include "broker/metadata/topic_traffic.h"
+#include "broker/share/share_service.h"
+#include "common/rpc/throttle.h"
+
+enum {
+    RESPONSE_BYTES_MAX = 55 << 20, /* as for Fetch */
+    ACQUIRE_MODE_RECORD_LIMIT = 1,
+    /* A pass leaves the disk alone once so many of its partitions are being read. */
+    LOADS_MAX = 4,
+    /* A read that has begun may prolong the wait by this much. */
+    LOAD_GRACE_MS = 500,
+    /* A pass that was short of memory is repeated with exponential back-off. */
+    RETRY_MIN_MS = 1,
+    RETRY_MAX_MS = 128,
+};
+
+struct share_fetch {
+    struct share_request common;
+    struct share_fetch_request q;
+    uint64_t session_id, session_requests;
+    uint64_t deadline_ms, retry_ms;
+    struct env_timer timer;
+    bool has_acks;
+    bool is_acquiring; /* step 3 goes on */
+    size_t trims_running;
+};
+
+/* What one pass has found. */
+struct pass {
+    struct share_budget budget;
+    size_t loads;
+    bool has_news; /* an error that the client should act on at once */
+    bool needs_retry;
+};
+
+static void on_resume(struct env_deferred *d);
+
+static struct env *env_of(const struct share_fetch *f)
+{
+    return f->common.broker->env;
+}
+
+static void resume_soon(struct share_fetch *f)
+{
+    env_defer(env_of(f), &f->common.resume, on_resume);
+}
+
+static struct share_fetch *fetch_of(const struct share_part *part)
+{
+    return CONTAINER_OF(part->owner, struct share_fetch, common);
+}
+
+/* ---- step 5 ---- */
+
+static void hang_up_without_memory(struct request *take_r)
+{
+    request_hang_up(take_r, "ShareFetch request exceeds the memory limit of one request");
+}
+
+static void refuse(struct request *take_r, struct share_error error)
+{
+    struct share_fetch_response response;
+    struct writer w;
+    share_fetch_response_init(&response);
+    response.error_code = (int16_t)error.code;
+    response.error_message = slice_of_text(error.message);
+    request_count_error(take_r, response.error_code);
+    request_begin_answer(take_r, &w);
+    share_fetch_response_encode(&w, request_version(take_r), &response);
+    request_answer(take_r, &w);
+}
+
+static bool is_reported(const struct share_part *part)
+{
+    return part->is_named || part->acquired.ranges_n > 0 || part->fetch_error.code != KAFKA_NONE;
+}
+
+static struct share_fetch_partition_result result_of(const struct share_part *part)
+{
+    const struct share_request *sr = part->owner;
+    struct share_fetch_partition_result result = {
+        .index = part->key.index,
+        .error_code = (int16_t)part->fetch_error.code,
+        .error_message = slice_of_text(part->fetch_error.message),
+        .acknowledge_error_code = (int16_t)part->ack_error.code,
+        .acknowledge_error_message = slice_of_text(part->ack_error.message),
+        .current_leader = { .leader_id = part->leader_id, .leader_epoch = part->leader_epoch },
+        .records = { .at = part->acquired.batches, .n = (uint32_t)part->acquired.batches_n },
+        .acquired = { .at = part->acquired.ranges, .n = (uint32_t)part->acquired.ranges_n },
+    };
+    request_count_error(sr->request, result.error_code);
+    request_count_error(sr->request, result.acknowledge_error_code);
+    if (result.records.n > 0)
+        topic_traffic_add(sr->broker->traffic, SLICE_NULL, part->key.topic_id,
+                          (struct traffic){ .fetched_bytes = records_size_bytes(&result.records) });
+    return result;
+}
+
+static bool add_results(struct share_request *sr, struct share_fetch_response *response)
+{
+    size_t n = 0;
+    for (size_t i = 0; i < sr->parts_n; i++) n += is_reported(&sr->parts[i]);
+    struct share_fetch_partition_result *next = arena_array(&sr->request->arena, n, sizeof *next);
+    struct share_fetch_topic_result *topic = NULL;
+    response->topics.at = arena_array(&sr->request->arena, n, sizeof *topic);
+    if (next == NULL || response->topics.at == NULL) return false;
+    for (size_t i = 0; i < sr->parts_n; i++) {
+        const struct share_part *part = &sr->parts[i];
+        if (!is_reported(part)) continue;
+        if (topic == NULL || !uuid_equal(topic->topic_id, part->key.topic_id)) {
+            topic = &response->topics.at[response->topics.n++];
+            topic->topic_id = part->key.topic_id;
+            topic->partitions.at = next;
+        }
+        *next++ = result_of(part);
+        topic->partitions.n++;
+    }
+    return true;
+}
+
+static bool add_endpoints(struct share_request *sr, struct share_fetch_response *response)
+{
+    struct share_endpoint *found;
+    uint32_t n = share_request_endpoints(sr, &found);
+    if (!share_fetch_node_endpoint_array_init(&response->node_endpoints, &sr->request->arena, n))
+        return false;
+    for (uint32_t i = 0; i < n; i++)
+        response->node_endpoints.at[i] =
+            (struct share_fetch_node_endpoint){ .node_id = found[i].node_id,
+                                                .host = found[i].host,
+                                                .port = found[i].port,
+                                                .rack = found[i].rack };
+    return true;
+}
+
+static void respond(struct share_fetch *take_f)
+{
+    struct share_request *sr = &take_f->common;
+    struct share_fetch_response response;
+    struct writer w;
+    share_fetch_response_init(&response);
+    response.acquisition_lock_timeout_ms = share_request_lock_timeout_ms(sr);
+    bool fits = add_results(sr, &response) && add_endpoints(sr, &response);
+    if (fits) {
+        request_begin_answer(sr->request, &w);
+        share_fetch_response_encode(&w, request_version(sr->request), &response);
+    }
+    for (size_t i = 0; i < sr->parts_n; i++) share_acquired_close(&sr->parts[i].acquired);
+    env_defer_cancel(&sr->resume);
+    if (fits)
+        request_answer(sr->request, &w);
+    else
+        hang_up_without_memory(sr->request);
+}
+
+/* ---- step 4 ---- */
+
+static void on_trimmed(struct share_trim *t)
+{
+    struct share_fetch *f = fetch_of(CONTAINER_OF(t, struct share_part, trim));
+    if (--f->trims_running == 0) resume_soon(f);
+}
+
+static void stop_waiting(struct share_fetch *f)
+{
+    env_timer_stop(env_of(f), &f->timer);
+    for (size_t i = 0; i < f->common.parts_n; i++) partition_unwatch(&f->common.parts[i].watch);
+}
+
+static void stop_acquiring(struct share_fetch *f)
+{
+    f->is_acquiring = false;
+    stop_waiting(f);
+    for (size_t i = 0; i < f->common.parts_n; i++) {
+        struct share_part *part = &f->common.parts[i];
+        if (!share_trim_is_useful(&part->acquired)) continue;
+        part->trim = (struct share_trim){ .acquired = &part->acquired,
+                                          .account = &f->common.broker->node.account,
+                                          .cb = on_trimmed };
+        f->trims_running++;
+        share_trim_start(share_service_jobs(f->common.broker->shares), &part->trim);
+    }
+}
+
+/* ---- step 3 ---- */
+
+static void on_change(struct partition_watch *w)
+{
+    resume_soon(fetch_of(CONTAINER_OF(w, struct share_part, watch)));
+}
+
+static void on_timer(struct env_timer *t)
+{
+    resume_soon(CONTAINER_OF(t, struct share_fetch, timer));
+}
+
+static struct fetch_budget memory_budget(const struct share_fetch *f)
+{
+    const struct account *account = &f->common.broker->node.account;
+    const struct connection *connection = request_connection(f->common.request);
+    return (struct fetch_budget){
+        .limit_bytes = account->limit_bytes,
+        .used_bytes = account->used_bytes,
+        .unsent_bytes = connection != NULL ? connection_out_bytes(connection) : 0,
+        .drain_ms = connection != NULL ? connection_drain_ms(connection) : UINT64_MAX,
+    };
+}
+
+/* As in Fetch, a topic that is unknown or denied does not end the wait for the others. */
+static void visit(struct share_fetch *f, struct share_part *part, struct pass *pass)
+{
+    struct target t;
+    struct share_delivery *d = share_part_find(part, &t, &part->fetch_error);
+    part->watch.cb = on_change;
+    if (d == NULL) {
+        if (t.error == KAFKA_NONE || t.is_about_to_serve)
+            partition_watch(t.hosted, &part->watch);
+        else
+            pass->has_news |= t.partition != NULL;
+        return;
+    }
+    part->leader_id = part->leader_epoch = -1;
+    if (share_budget_is_used(&pass->budget)) return;
+    struct fetch_budget memory = memory_budget(f);
+    pass->budget.may_read_disk = pass->loads < LOADS_MAX && fetch_budget_admits(&memory, MIB(1));
+    enum status s = share_acquire(d, f->session_id, &pass->budget, &part->acquired);
+    share_delivery_watch(d, &part->watch);
+    pass->loads += s == STATUS_NOT_READY;
+    pass->needs_retry |= s == STATUS_BUSY;
+    if (s == STATUS_OK || s == STATUS_NOT_READY || s == STATUS_BUSY || part->acquired.ranges_n > 0)
+        return;
+    part->fetch_error.code = kafka_error_of(s, false);
+    pass->has_news = true;
+}
+
+static struct pass run_pass(struct share_fetch *f, struct share_session *session)
+{
+    struct share_request *sr = &f->common;
+    struct fetch_budget memory = memory_budget(f);
+    int64_t share_bytes = (int64_t)fetch_budget_share(&memory);
+    struct pass pass = { .budget = {
+                             .records = f->q.max_records,
+                             .bytes = f->q.max_bytes < share_bytes ? f->q.max_bytes : share_bytes,
+                             .is_record_limit_strict =
+                                 f->q.acquire_mode == ACQUIRE_MODE_RECORD_LIMIT,
+                         } };
+    size_t first = session->first_partition;
+    for (size_t i = 0; i < sr->parts_n; i++) {
+        size_t at = (first + i) % sr->parts_n;
+        if (!sr->parts[at].is_fetched) continue;
+        bool had_records = pass.budget.has_records;
+        visit(f, &sr->parts[at], &pass);
+        if (pass.budget.has_records && !had_records) session->first_partition = at + 1;
+    }
+    return pass;
+}
+
+/* The session may have ended, or moved on to a later request on another connection. */
+static struct share_session *current_session(const struct share_fetch *f)
+{
+    const struct share_request *sr = &f->common;
+    struct share_session *session =
+        share_sessions_find(share_service_sessions(sr->broker->shares), f->session_id);
+    bool is_current =
+        session != NULL && session->requests == f->session_requests &&
+        sr->request->caller != NULL &&
+        request_may_quietly(sr->request, ACL_OP_READ, ACL_RESOURCE_GROUP, sr->group_id);
+    return is_current ? session : NULL;
+}
+
+/* Returns whether the request waits for records. */
+static bool acquire_or_wait(struct share_fetch *f)
+{
+    struct share_session *session = current_session(f);
+    if (session == NULL) return false;
+    stop_waiting(f);
+    struct pass pass = run_pass(f, session);
+    bool has_ack_results = f->has_acks && f->common.commits_running == 0;
+    uint64_t now_ms = env_now_ms(env_of(f));
+    uint64_t deadline_ms = f->deadline_ms + (pass.loads > 0 ? LOAD_GRACE_MS : 0);
+    if (pass.budget.has_records || pass.has_news || now_ms >= deadline_ms ||
+        (has_ack_results && pass.loads == 0))
+        return false;
+    uint64_t wait_ms = deadline_ms - now_ms;
+    if (pass.needs_retry && f->retry_ms < wait_ms) wait_ms = f->retry_ms;
+    if (pass.needs_retry && f->retry_ms < RETRY_MAX_MS) f->retry_ms *= 2;
+    env_timer_start(env_of(f), &f->timer, wait_ms, on_timer);
+    return true;
+}
+
+static void on_resume(struct env_deferred *d)
+{
+    struct share_fetch *f = CONTAINER_OF(d, struct share_fetch, common.resume);
+    if (f->is_acquiring && !acquire_or_wait(f)) stop_acquiring(f);
+    if (!f->is_acquiring && f->common.commits_running == 0 && f->trims_running == 0) respond(f);
+}
+
+static void on_gone(struct request *r)
+{
+    resume_soon(r->user);
+}
+
+/* ---- steps 1 and 2 ---- */
+
+static bool has_acknowledgements(const struct share_fetch_request *q)
+{
+    for (uint32_t i = 0; i < q->topics.n; i++) {
+        for (uint32_t j = 0; j < q->topics.at[i].partitions.n; j++)
+            if (q->topics.at[i].partitions.at[j].acknowledgements.n > 0) return true;
+    }
+    return false;
+}
+
+static const char *fault_of(const struct share_fetch *f)
+{
+    const struct share_fetch_request *q = &f->q;
+    if (q->session_epoch == SHARE_EPOCH_OPEN && f->has_acks)
+        return "A request that opens a share session cannot have acknowledgements.";
+    if (q->acquire_mode < 0 || q->acquire_mode > ACQUIRE_MODE_RECORD_LIMIT)
+        return "ShareAcquireMode must be 0 or 1.";
+    if (q->is_renew_ack &&
+        (q->max_bytes != 0 || q->min_bytes != 0 || q->max_records != 0 || q->max_wait_ms != 0))
+        return "With IsRenewAck, MaxWaitMs, MinBytes, MaxBytes and MaxRecords must be 0.";
+    return NULL;
+}
+
+static bool add_named_part(struct share_request *sr, struct uuid topic_id,
+                           const struct share_fetch_partition *partition)
+{
+    struct share_ack *acks =
+        arena_array(&sr->request->arena, partition->acknowledgements.n, sizeof *acks);
+    if (acks == NULL) return false;
+    for (uint32_t i = 0; i < partition->acknowledgements.n; i++) {
+        const struct share_fetch_acknowledgement *a = &partition->acknowledgements.at[i];
+        acks[i] = (struct share_ack){ a->first_offset, a->last_offset, a->types };
+    }
+    struct share_part *part = share_request_add_part(sr, topic_id, partition->index);
+    part->acks = (struct share_acks){ acks, partition->acknowledgements.n };
+    part->is_named = part->is_fetched = true;
+    return true;
+}
+
+static void forget(struct share_request *sr, const struct share_fetch_forgotten_topic *topic)
+{
+    for (uint32_t i = 0; i < topic->partitions.n; i++) {
+        struct share_topic_partition key = { topic->topic_id, topic->partitions.at[i] };
+        struct share_part *part =
+            bsearch(&key, sr->parts, sr->parts_n, sizeof *part, share_topic_partition_compare);
+        if (part != NULL) part->is_fetched = false;
+    }
+}
+
+static bool lay_out(struct share_fetch *f, const struct share_session *session)
+{
+    struct share_request *sr = &f->common;
+    const struct share_fetch_topic_array *topics = &f->q.topics;
+    size_t n = session->partitions_n;
+    for (uint32_t i = 0; i < topics->n; i++) n += topics->at[i].partitions.n;
+    if (!share_request_reserve_parts(sr, n)) return false;
+    for (size_t i = 0; i < session->partitions_n; i++)
+        share_request_add_part(sr, session->partitions[i].topic_id, session->partitions[i].index)
+            ->is_fetched = true;
+    for (uint32_t i = 0; i < topics->n; i++) {
+        for (uint32_t j = 0; j < topics->at[i].partitions.n; j++)
+            if (!add_named_part(sr, topics->at[i].topic_id, &topics->at[i].partitions.at[j]))
+                return false;
+    }
+    if (topics->n > 0) share_request_sort_parts(sr);
+    for (uint32_t i = 0; i < f->q.forgotten_topics.n; i++) forget(sr, &f->q.forgotten_topics.at[i]);
+    return true;
+}
+
+static bool remember_partitions(const struct share_request *sr, struct share_session *session)
+{
+    struct share_topic_partition *fetched = calloc(sr->parts_n + 1, sizeof *fetched);
+    ASSERT(fetched != NULL);
+    size_t n = 0;
+    for (size_t i = 0; i < sr->parts_n; i++)
+        if (sr->parts[i].is_fetched) fetched[n++] = sr->parts[i].key;
+    bool fits = share_sessions_set_partitions(share_service_sessions(sr->broker->shares), session,
+                                              fetched, n);
+    free(fetched);
+    return fits;
+}
+
+static void start(struct share_fetch *f, struct share_session *session)
+{
+    struct request *r = f->common.request;
+    struct share_fetch_request *q = &f->q;
+    f->session_id = session->id;
+    f->session_requests = session->requests;
+    f->is_acquiring = q->session_epoch != SHARE_EPOCH_CLOSE && q->max_records > 0;
+    int32_t quota_bytes = request_fetch_bytes_max(r);
+    if (quota_bytes == 0) f->is_acquiring = false;
+    if (q->max_bytes > quota_bytes) q->max_bytes = quota_bytes;
+    if (q->max_bytes > RESPONSE_BYTES_MAX) q->max_bytes = RESPONSE_BYTES_MAX;
+    f->deadline_ms = env_now_ms(env_of(f)) + (uint64_t)(q->max_wait_ms > 0 ? q->max_wait_ms : 0);
+    f->retry_ms = RETRY_MIN_MS;
+    r->user = f;
+    r->on_gone = on_gone;
+    share_request_acknowledge(&f->common, session);
+    /* Members that already wait get the locks that these acknowledgements have freed. */
+    if (f->has_acks)
+        resume_soon(f);
+    else
+        on_resume(&f->common.resume);
+}
+
+void handle_share_fetch(struct request *take_r)
+{
+    struct share_fetch *f = arena_alloc(&take_r->arena, sizeof *f);
+    share_fetch_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &f->q);
+    if (!reader_ok(&take_r->body)) {
+        request_hang_up(take_r, "malformed ShareFetch request");
+        return;
+    }
+    struct share_request *sr = &f->common;
+    *sr = (struct share_request){
+        .request = take_r,
+        .broker = broker_of(take_r),
+        .group_id = f->q.group_id,
+        .member_id = f->q.member_id,
+        .epoch = f->q.session_epoch,
+        .may_renew = f->q.is_renew_ack,
+        .on_committed = on_resume,
+    };
+    f->has_acks = has_acknowledgements(&f->q);
+    struct share_session *session = NULL;
+    struct share_error error = share_request_check(sr);
+    if (error.code == KAFKA_NONE && fault_of(f) != NULL)
+        error = (struct share_error){ KAFKA_INVALID_REQUEST, fault_of(f) };
+    if (error.code == KAFKA_NONE) error = share_request_enter(sr, &session);
+    if (error.code != KAFKA_NONE) {
+        refuse(take_r, error);
+    } else if (!lay_out(f, session)) {
+        hang_up_without_memory(take_r);
+    } else if (sr->epoch != SHARE_EPOCH_CLOSE && !remember_partitions(sr, session)) {
+        share_sessions_end(share_service_sessions(sr->broker->shares), session,
+                           SHARE_SESSION_CLOSED);
+        refuse(take_r, (struct share_error){ KAFKA_SHARE_SESSION_LIMIT_REACHED,
+                                             "The share session, or all sessions of the broker "
+                                             "together, would have too many partitions." });
+    } else {
+        start(f, session);
+    }
+}

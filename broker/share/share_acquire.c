@@ -1,0 +1,223 @@
+/* Chooses the records that a member of a share group gets. Each step looks at one offset: the lowest
+ * record that is ready for another delivery, or else the end of the window. The step archives the
+ * offset, adds it to the window behind its key, or locks it.
+ *
+ * Under ordering by key, the keys of the window are first read again if they are not known. */
+#include <stdlib.h>
+
+#include "broker/share/share_impl.h"
+#include "proto/record_batch.h"
+
+/* One call reads at most so many chunks, so that a long run of aborted or blocked records does not
+ * hold up the event loop. */
+enum { CHUNKS_PER_CALL_MAX = 16 };
+
+struct acquisition {
+    struct share_delivery *delivery;
+    struct share_window *window;
+    const struct group_config *config;
+    uint64_t holder_id, lock_due_ms;
+    struct share_budget *budget;
+    struct share_acquired *out;
+    int64_t log_start_offset, readable_end_offset;
+    size_t room; /* for more unfinished records */
+    const struct share_chunk *chunk;
+    size_t chunks_read;
+    enum status status; /* why the last chunk could not be read */
+};
+
+void share_acquired_close(struct share_acquired *a)
+{
+    for (size_t i = 0; i < a->batches_n; i++) buf_unref(a->batches[i].buf);
+    free(a->batches);
+    free(a->ranges);
+    *a = (struct share_acquired){ 0 };
+}
+
+static int64_t readable_end_offset(const struct partition_facts *facts,
+                                   const struct group_config *config)
+{
+    return (int64_t)(config->is_read_committed ? facts->last_stable_offset : facts->high_watermark);
+}
+
+static bool has_free_lock(const struct share_window *w, const struct group_config *config)
+{
+    return (int64_t)w->counts[SHARE_ACQUIRED] < config->max_record_locks;
+}
+
+bool share_delivery_has_work(const struct share_delivery *d)
+{
+    const struct group_config *config = share_config(d);
+    struct partition_facts facts;
+    partition_facts(d->owner->partition, &facts);
+    return has_free_lock(&d->window, config) &&
+           (share_window_has_ready(&d->window) ||
+            (d->window.end_offset < readable_end_offset(&facts, config) &&
+             share_delivery_room(d) > 0));
+}
+
+/* ---- reading ---- */
+
+/* Makes a->chunk hold the offset. */
+static bool read_at(struct acquisition *a, int64_t offset, bool wants_keys)
+{
+    const struct share_chunk *c = a->chunk;
+    if (c != NULL && offset >= c->first_offset && offset < c->end_offset &&
+        (c->has_keys || !wants_keys))
+        return true;
+    struct share_read read = { .offset = offset,
+                               .is_read_committed = a->config->is_read_committed,
+                               .wants_keys = wants_keys,
+                               .may_read_disk = a->budget->may_read_disk };
+    a->status = a->chunks_read++ < CHUNKS_PER_CALL_MAX
+                    ? share_reader_get(&a->delivery->reader, read, &a->chunk)
+                    : STATUS_BUSY;
+    return a->status == STATUS_OK;
+}
+
+/* NULL if the offset has no record to deliver. */
+static const struct share_span *span_at(const struct acquisition *a, int64_t offset)
+{
+    const struct share_span *span = share_chunk_span_from(a->chunk, offset);
+    return span != NULL && span->first_offset <= offset ? span : NULL;
+}
+
+/* A record that has left the log has no key any more, and blocks no other. */
+static bool link_keys(struct acquisition *a)
+{
+    for (struct share_record *r;
+         (r = share_window_from(a->window, a->window->keyed_offset)) != NULL;) {
+        uint64_t key_hash = SHARE_NO_KEY;
+        if (r->offset >= a->log_start_offset) {
+            if (r->offset >= a->readable_end_offset || !read_at(a, r->offset, true)) return false;
+            const struct share_span *span = span_at(a, r->offset);
+            if (span != NULL) key_hash = share_chunk_key_hash(a->chunk, span, r->offset);
+        }
+        share_window_link_key(a->window, r, key_hash);
+    }
+    return true;
+}
+
+/* ---- filling the response ---- */
+
+static bool is_last_batch(const struct share_acquired *out, struct piece batch)
+{
+    /* Two chunks can hold copies of one batch, so the base offsets are compared. */
+    return out->batches_n > 0 &&
+           memcmp(out->batches[out->batches_n - 1].slice.at, batch.slice.at, sizeof(int64_t)) == 0;
+}
+
+static bool budget_admits(const struct acquisition *a, struct piece batch)
+{
+    const struct share_budget *budget = a->budget;
+    if (is_last_batch(a->out, batch)) return budget->records > 0 || !budget->is_record_limit_strict;
+    return budget->records > 0 && (!budget->has_records || (int64_t)batch.slice.n <= budget->bytes);
+}
+
+static void add_batch(struct acquisition *a, struct piece batch)
+{
+    struct share_acquired *out = a->out;
+    out->batches =
+        share_array_fit(out->batches, &out->batches_capacity, out->batches_n + 1, sizeof batch);
+    out->batches[out->batches_n++] = batch;
+    buf_ref(batch.buf);
+    a->budget->bytes -= (int64_t)batch.slice.n;
+}
+
+static void add_offset(struct share_acquired *out, int64_t offset, int16_t delivery_count)
+{
+    struct share_fetch_acquired *last = out->ranges_n > 0 ? &out->ranges[out->ranges_n - 1] : NULL;
+    ASSERT(last == NULL || last->last_offset < offset);
+    if (last != NULL && last->last_offset + 1 == offset && last->delivery_count == delivery_count) {
+        last->last_offset = offset;
+        return;
+    }
+    out->ranges =
+        share_array_fit(out->ranges, &out->ranges_capacity, out->ranges_n + 1, sizeof *out->ranges);
+    out->ranges[out->ranges_n++] = (struct share_fetch_acquired){
+        .first_offset = offset, .last_offset = offset, .delivery_count = delivery_count
+    };
+}
+
+static void deliver(struct acquisition *a, struct share_record *r, struct piece batch)
+{
+    if (!is_last_batch(a->out, batch)) add_batch(a, batch);
+    add_offset(a->out, r->offset, (int16_t)(r->failed_deliveries + 1));
+    a->budget->records--;
+    a->budget->has_records = true;
+    share_delivery_lock(a->delivery, r, a->holder_id, a->lock_due_ms);
+}
+
+/* ---- steps: each returns whether another may follow ---- */
+
+static bool step_retry(struct acquisition *a, struct share_record *r)
+{
+    int64_t limit = a->config->delivery_count_limit;
+    if (r->failed_deliveries >= limit) { /* the limit was lowered */
+        share_delivery_archive(a->delivery, r, SHARE_OUTCOME_EXHAUSTED, r->failed_deliveries);
+        return true;
+    }
+    if (r->offset >= a->readable_end_offset || !read_at(a, r->offset, false)) return false;
+    const struct share_span *span = span_at(a, r->offset);
+    if (span == NULL) {
+        share_delivery_finish(a->delivery, r);
+        return true;
+    }
+    /* If it crashes its consumer once more, no other record loses an attempt. */
+    bool goes_alone = r->failed_deliveries > 0 && r->failed_deliveries + 1 == limit;
+    struct piece batch = a->chunk->batches[span->batch];
+    if (!budget_admits(a, batch) || (goes_alone && a->budget->has_records)) return false;
+    deliver(a, r, batch);
+    if (goes_alone) a->budget->records = 0;
+    return !goes_alone;
+}
+
+static bool step_new(struct acquisition *a)
+{
+    int64_t offset = a->window->end_offset;
+    bool is_ordered = a->config->is_ordered_by_key;
+    if (offset >= a->readable_end_offset || a->room == 0 || !read_at(a, offset, is_ordered))
+        return false;
+    const struct share_span *span = share_chunk_span_from(a->chunk, offset);
+    if (span == NULL || span->first_offset > offset) {
+        share_delivery_skip_to(a->delivery,
+                               span != NULL ? span->first_offset : a->chunk->end_offset);
+        return true;
+    }
+    struct piece batch = a->chunk->batches[span->batch];
+    if (!budget_admits(a, batch)) return false;
+    struct share_record *r = share_window_append(a->window, offset);
+    a->room--;
+    if (is_ordered)
+        share_window_link_key(a->window, r, share_chunk_key_hash(a->chunk, span, offset));
+    if (!share_record_is_blocked(r)) deliver(a, r, batch);
+    return true;
+}
+
+enum status share_acquire(struct share_delivery *d, uint64_t holder_id, struct share_budget *budget,
+                          struct share_acquired *out)
+{
+    share_delivery_expire(d);
+    struct partition_facts facts;
+    partition_facts(d->owner->partition, &facts);
+    const struct group_config *config = share_config(d);
+    struct acquisition a = {
+        .delivery = d,
+        .window = &d->window,
+        .config = config,
+        .holder_id = holder_id,
+        .lock_due_ms = env_now_ms(share_env(d)) + (uint64_t)config->record_lock_duration_ms,
+        .budget = budget,
+        .out = out,
+        .log_start_offset = (int64_t)facts.log_start_offset,
+        .readable_end_offset = readable_end_offset(&facts, config),
+        .room = share_delivery_room(d),
+    };
+    if (!config->is_ordered_by_key) share_window_forget_keys(a.window);
+    bool continues = !config->is_ordered_by_key || link_keys(&a);
+    while (continues && has_free_lock(a.window, config)) {
+        struct share_record *r = share_window_first_ready(a.window);
+        continues = r != NULL ? step_retry(&a, r) : step_new(&a);
+    }
+    return a.status;
+}

@@ -1,0 +1,29 @@
+#include "broker/share/share_array.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+
+enum { CAPACITY_MIN = 8 };
+
+void *share_array_fit(void *at, size_t *capacity, size_t n, size_t element_bytes)
+{
+    bool is_oversized = *capacity > 4 * n + CAPACITY_MIN;
+    if (at != NULL && n <= *capacity && !is_oversized) return at;
+    *capacity = n + n / 2 + CAPACITY_MIN;
+    void *moved = realloc(at, *capacity * element_bytes);
+    ASSERT(moved != NULL);
+    return moved;
+}
+
+void share_ranges_append(struct share_ranges *ranges, struct share_range range)
+{
+    struct share_range *last = ranges->n > 0 ? &ranges->at[ranges->n - 1] : NULL;
+    if (last != NULL && last->end_offset == range.first_offset && last->outcome == range.outcome &&
+        last->delivery_count == range.delivery_count && last->retry_at_ms == range.retry_at_ms) {
+        last->end_offset = range.end_offset;
+        return;
+    }
+    ranges->at = share_array_fit(ranges->at, &ranges->capacity, ranges->n + 1, sizeof range);
+    ranges->at[ranges->n++] = range;
+}

@@ -1,0 +1,277 @@
+/* Serves the calls of the group coordinator and of ShareRecords at a partition's leader.
+ *
+ * 1. If the group is to start at a time, find that offset in the log.
+ * 2. Write the change, and wait until it is applied.
+ * 3. Reply with the group's state.
+ *
+ * If leadership is lost at any step, the caller is told to send the call again. The state epoch makes
+ * that harmless. A repeated replay skips the records that are still unfinished. */
+#include <stdlib.h>
+
+#include "broker/partition/partition_find.h"
+#include "broker/share/share_impl.h"
+#include "common/base/feature_level.h"
+#include "proto/gen/share_calls.h"
+
+enum { START_LATEST = -1 };
+
+struct served_call {
+    struct share_service *service;
+    struct partition *partition;
+    struct leader_caller caller;
+    struct buf *body;
+    struct arena arena;
+    struct share_call request;
+    struct share_reply reply;
+    struct partition_find find;
+    struct share_commit commit;
+};
+
+static void call_end(struct served_call *take_c, enum kafka_error error)
+{
+    struct writer w;
+    writer_init(&w, NULL);
+    share_reply_encode(&w, 0, &take_c->reply);
+    leader_reply(take_c->caller, error, writer_finish_buf(&w));
+    arena_close(&take_c->arena);
+    buf_unref(take_c->body);
+    free(take_c);
+}
+
+static bool is_serving(const struct served_call *c, struct partition_facts *facts)
+{
+    partition_facts(c->partition, facts);
+    return facts->is_serving && !facts->is_closing_committed;
+}
+
+/* ---- describing ---- */
+
+static void describe(struct served_call *c, const struct share_delivery *d)
+{
+    struct partition_facts facts;
+    partition_facts(c->partition, &facts);
+    const struct share_record *first = share_window_from(&d->window, 0);
+    c->reply.state_epoch = d->state->state_epoch;
+    c->reply.start_offset = first != NULL ? first->offset : d->window.end_offset;
+    c->reply.leader_epoch = (int32_t)facts.term;
+    c->reply.lag = share_delivery_lag(d);
+    c->reply.unfinished = (int32_t)share_window_unfinished(&d->window);
+}
+
+static enum share_record_status status_of(const struct share_record *r)
+{
+    if (r->phase == SHARE_ACQUIRED) return SHARE_RECORD_STATUS_ACQUIRED;
+    if (r->phase == SHARE_BACKING_OFF) return SHARE_RECORD_STATUS_BACKING_OFF;
+    if (r->phase == SHARE_ARCHIVING) return SHARE_RECORD_STATUS_ARCHIVING;
+    return share_record_is_blocked(r) ? SHARE_RECORD_STATUS_BLOCKED : SHARE_RECORD_STATUS_AVAILABLE;
+}
+
+static void describe_record(const struct share_delivery *d, const struct share_record *r,
+                            struct share_pending_record *out)
+{
+    uint64_t now_ms = env_now_ms(share_env(d));
+    share_pending_record_init(out);
+    out->offset = r->offset;
+    out->status = status_of(r);
+    out->delivery_count = (int16_t)(r->failed_deliveries + (r->phase == SHARE_ACQUIRED));
+    if (r->phase == SHARE_ACQUIRED)
+        out->member_id = share_sessions_member_id(d->owner->service->sessions, r->holder_id);
+    if (r->phase == SHARE_ACQUIRED || r->phase == SHARE_BACKING_OFF)
+        out->due_in_ms = r->due_ms > now_ms ? (int64_t)(r->due_ms - now_ms) : 0;
+}
+
+/* A record whose transition is being written is left out. */
+static void list_records(struct served_call *c, const struct share_delivery *d)
+{
+    const struct share_window *w = &d->window;
+    struct share_pending_record_array *list = &c->reply.records;
+    if (c->request.max_records <= 0) return;
+    uint32_t max = (uint32_t)c->request.max_records;
+    if (max > SHARE_CALL_RECORDS_MAX) max = SHARE_CALL_RECORDS_MAX;
+    list->at = arena_array(&c->arena, max, sizeof *list->at);
+    ASSERT(list->at != NULL);
+    for (size_t i = share_window_search(w, c->request.start_offset); i < w->n; i++) {
+        const struct share_record *r = &w->records[i];
+        if (r->phase == SHARE_FINISHED || r->phase == SHARE_WRITING) continue;
+        if (list->n == max) {
+            c->reply.next_offset = r->offset;
+            return;
+        }
+        describe_record(d, r, &list->at[list->n++]);
+    }
+}
+
+/* ---- step 3 ---- */
+
+static enum kafka_error outcome_of(struct served_call *c)
+{
+    const struct share_partition *sp = partition_extension(c->partition, EXTENSION_SHARE);
+    const struct share_delivery *d = share_partition_delivery(sp, c->request.group_id);
+    c->reply.state_epoch = share_state_epoch(&sp->state, c->request.group_id);
+    if (d != NULL) describe(c, d);
+    if (c->request.action == SHARE_ACTION_REPLAY) return KAFKA_NONE;
+    if (c->reply.state_epoch > c->request.state_epoch) return KAFKA_FENCED_STATE_EPOCH;
+    bool had_no_room = c->reply.state_epoch < 0 && c->request.action != SHARE_ACTION_DELETE;
+    return had_no_room ? KAFKA_GROUP_MAX_SIZE_REACHED : KAFKA_NONE;
+}
+
+static void on_committed(struct share_commit *commit, enum status result)
+{
+    struct served_call *c = CONTAINER_OF(commit, struct served_call, commit);
+    call_end(c, result == STATUS_OK ? outcome_of(c) : LEADER_REPLY_RETRY);
+}
+
+/* ---- initialising, resetting and deleting ---- */
+
+static enum share_change_kind change_kind_of(enum share_action action)
+{
+    if (action == SHARE_ACTION_INITIALIZE) return SHARE_CHANGE_KIND_INITIALIZE;
+    return action == SHARE_ACTION_RESET ? SHARE_CHANGE_KIND_RESET : SHARE_CHANGE_KIND_DELETE;
+}
+
+static void replace_state(struct served_call *c, int64_t offset)
+{
+    struct partition_facts facts;
+    if (!is_serving(c, &facts)) {
+        call_end(c, LEADER_REPLY_RETRY);
+        return;
+    }
+    if (offset == START_LATEST || offset > (int64_t)facts.high_watermark)
+        offset = (int64_t)facts.high_watermark;
+    if (offset < (int64_t)facts.log_start_offset) offset = (int64_t)facts.log_start_offset;
+    struct share_partition *sp = partition_extension_attach(c->partition, EXTENSION_SHARE);
+    share_writer_replace(&sp->writer, &(struct share_change){
+                                          .kind = change_kind_of(c->request.action),
+                                          .group_id = c->request.group_id,
+                                          .epoch = c->request.state_epoch,
+                                          .start_offset = offset,
+                                      });
+    share_writer_wait(&sp->writer, &c->commit);
+}
+
+static void on_found(struct partition_find *find, enum status result)
+{
+    struct served_call *c = CONTAINER_OF(find, struct served_call, find);
+    share_jobs_end(&c->service->jobs);
+    if (result == STATUS_OK)
+        replace_state(c, (int64_t)find->offset);
+    else if (result == STATUS_NOT_FOUND)
+        replace_state(c, c->request.start_offset);
+    else
+        call_end(c, LEADER_REPLY_RETRY);
+}
+
+static void serve_replacement(struct served_call *c)
+{
+    int64_t timestamp_ms = c->request.start_timestamp_ms;
+    if (c->request.state_epoch < 0) {
+        call_end(c, KAFKA_INVALID_REQUEST);
+    } else if (timestamp_ms < 0 || c->request.action == SHARE_ACTION_DELETE) {
+        replace_state(c, c->request.start_offset);
+    } else {
+        /* The search does not see what is appended while it runs. */
+        c->request.start_offset = (int64_t)partition_high_watermark(c->partition);
+        c->find = (struct partition_find){ .timestamp_ms = timestamp_ms, .cb = on_found };
+        share_jobs_begin(&c->service->jobs);
+        partition_find_start(c->partition, &c->find);
+    }
+}
+
+/* ---- replaying ---- */
+
+static int by_offset(const void *left, const void *right)
+{
+    int64_t a = *(const int64_t *)left, b = *(const int64_t *)right;
+    return (a > b) - (a < b);
+}
+
+static bool is_finished(const struct share_delivery *d, int64_t offset)
+{
+    const struct share_record *r = share_window_from(&d->window, offset);
+    return offset < d->state->frontier && share_group_range_at(d->state, offset) == NULL &&
+           (r == NULL || r->offset != offset);
+}
+
+/* Leaves the distinct offsets that can be replayed, in ascending order. */
+static void select_replayable(struct served_call *c, const struct share_delivery *d,
+                              int64_t log_start_offset)
+{
+    struct int64_array *offsets = &c->request.offsets;
+    uint32_t kept = 0;
+    if (offsets->n > 0) qsort(offsets->at, offsets->n, sizeof *offsets->at, by_offset);
+    for (uint32_t i = 0; i < offsets->n; i++) {
+        int64_t offset = offsets->at[i];
+        if (offset < log_start_offset)
+            c->reply.expired++;
+        else if (is_finished(d, offset) && (kept == 0 || offsets->at[kept - 1] != offset))
+            offsets->at[kept++] = offset;
+    }
+    offsets->n = kept;
+}
+
+static void serve_replay(struct served_call *c, struct share_delivery *d, int64_t log_start_offset)
+{
+    const struct int64_array *offsets = &c->request.offsets;
+    select_replayable(c, d, log_start_offset);
+    if (offsets->n == 0 || offsets->n > share_delivery_room(d)) {
+        describe(c, d);
+        call_end(c, offsets->n == 0 ? KAFKA_NONE : KAFKA_POLICY_VIOLATION);
+        return;
+    }
+    share_window_insert(&d->window, offsets->at, offsets->n);
+    share_writer_begin_atomic(&d->owner->writer);
+    for (uint32_t i = 0; i < offsets->n; i++)
+        share_writer_update(&d->owner->writer, d->state->group_id, d->state->generation,
+                            (struct share_range){ .first_offset = offsets->at[i],
+                                                  .end_offset = offsets->at[i] + 1,
+                                                  .outcome = SHARE_OUTCOME_AVAILABLE });
+    c->reply.replayed = (int32_t)offsets->n;
+    share_writer_wait(&d->owner->writer, &c->commit);
+}
+
+/* ---- dispatch ---- */
+
+static void serve(struct served_call *c, const struct partition_facts *facts)
+{
+    struct share_delivery *d = share_delivery_find(c->partition, c->request.group_id);
+    switch (c->request.action) {
+    case SHARE_ACTION_INITIALIZE:
+    case SHARE_ACTION_RESET:
+    case SHARE_ACTION_DELETE: serve_replacement(c); return;
+    case SHARE_ACTION_REPLAY:
+        if (d == NULL) break;
+        serve_replay(c, d, (int64_t)facts->log_start_offset);
+        return;
+    case SHARE_ACTION_DESCRIBE:
+        if (d == NULL) break;
+        describe(c, d);
+        list_records(c, d);
+        break;
+    }
+    call_end(c, KAFKA_NONE);
+}
+
+void share_serve_call(void *service, struct partition *p, struct slice body,
+                      struct leader_caller caller)
+{
+    struct served_call *c = calloc(1, sizeof *c);
+    ASSERT(c != NULL);
+    c->service = service;
+    c->partition = p;
+    c->caller = caller;
+    c->body = buf_copy(NULL, body);
+    c->commit.cb = on_committed;
+    arena_init(&c->arena, LIMIT_COMMAND_BYTES);
+    share_reply_init(&c->reply);
+    struct reader r = reader_of(buf_slice(c->body));
+    share_call_decode(&r, 0, &c->arena, &c->request);
+    struct partition_facts facts;
+    if (!reader_ok(&r) || c->request.group_id.n == 0 || c->request.group_id.n > INT16_MAX ||
+        c->request.offsets.n > SHARE_CALL_RECORDS_MAX)
+        call_end(c, KAFKA_INVALID_REQUEST);
+    else if (!is_serving(c, &facts) ||
+             cluster_feature_level(c->service->opts.cluster) < FEATURE_LEVEL_2)
+        call_end(c, LEADER_REPLY_RETRY);
+    else
+        serve(c, &facts);
+}

@@ -1,0 +1,408 @@
+/* A record's transitions at the leader. Acquiring, renewing and an orderly release change only the
+ * window. Every other transition takes three steps:
+ *
+ * 1. The record enters the phase WRITING, in which nothing else can happen to it.
+ * 2. Its new state is written to the log.
+ * 3. When that entry is applied, the window gives the record the same state.
+ *
+ * If leadership is lost in between, the window is dropped, and the next leader builds its own from
+ * what has committed. */
+#include <stdlib.h>
+
+#include "broker/share/share_impl.h"
+
+static void on_timer(struct env_timer *t);
+
+/* ---- waking ---- */
+
+void share_delivery_watch(struct share_delivery *d, struct partition_watch *w)
+{
+    if (w->node.next == NULL) list_init(&w->node);
+    if (!list_is_linked(&w->node)) list_push_back(&d->watches, &w->node);
+}
+
+static void wake(struct share_delivery *d)
+{
+    for (struct list *node; (node = list_pop_front(&d->watches)) != NULL;) {
+        struct partition_watch *w = LIST_ENTRY(node, struct partition_watch, node);
+        w->cb(w);
+    }
+}
+
+static void on_loaded(struct share_reader *r)
+{
+    wake(CONTAINER_OF(r, struct share_delivery, reader));
+}
+
+/* The timer visits every record, so a large window rounds its deadlines up by a few milliseconds. */
+static void schedule(struct share_delivery *d, uint64_t due_ms)
+{
+    enum { RECORDS_PER_MS = 4096 };
+    if (env_timer_is_running(&d->timer) && d->timer_due_ms <= due_ms) return;
+    uint64_t now_ms = env_now_ms(share_env(d)), earliest_ms = now_ms + d->window.n / RECORDS_PER_MS;
+    d->timer_due_ms = due_ms;
+    env_timer_start(share_env(d), &d->timer, (due_ms > earliest_ms ? due_ms : earliest_ms) - now_ms,
+                    on_timer);
+}
+
+/* ---- steps 1 and 2 ---- */
+
+static void write_range(struct share_delivery *d, struct share_range range)
+{
+    share_writer_update(&d->owner->writer, d->state->group_id, d->state->generation, range);
+}
+
+static void write_record(struct share_delivery *d, struct share_record *r, struct share_range state)
+{
+    share_window_move(&d->window, r, SHARE_WRITING);
+    state.first_offset = r->offset;
+    state.end_offset = r->offset + 1;
+    write_range(d, state);
+}
+
+void share_delivery_finish(struct share_delivery *d, struct share_record *r)
+{
+    write_record(d, r, (struct share_range){ .outcome = SHARE_OUTCOME_FINISHED });
+}
+
+void share_delivery_skip_to(struct share_delivery *d, int64_t end_offset)
+{
+    ASSERT(end_offset > d->window.end_offset);
+    write_range(d, (struct share_range){ .first_offset = d->window.end_offset,
+                                         .end_offset = end_offset,
+                                         .outcome = SHARE_OUTCOME_FINISHED });
+    d->window.end_offset = end_offset;
+}
+
+void share_delivery_archive(struct share_delivery *d, struct share_record *r,
+                            enum share_outcome why, int16_t delivery_count)
+{
+    ASSERT(share_outcome_is_archiving(why));
+    if (share_config(d)->dead_letter_topic[0] != '\0') {
+        write_record(d, r,
+                     (struct share_range){ .outcome = why, .delivery_count = delivery_count });
+        return;
+    }
+    share_delivery_finish(d, r);
+}
+
+/* The clocks are read once for all records that fail together, so that they form one range. */
+struct failure_time {
+    const struct group_config *config;
+    uint64_t now_ms;
+    int64_t wall_ms;
+};
+
+static struct failure_time failure_time_now(const struct share_delivery *d)
+{
+    int64_t wall_ms = env_wall_ms(share_env(d));
+    return (struct failure_time){ share_config(d), env_now_ms(share_env(d)),
+                                  wall_ms > 0 ? wall_ms : 0 };
+}
+
+/* The record was released, or its lock has expired, or its holder is gone. */
+static void fail_delivery(struct share_delivery *d, struct share_record *r,
+                          const struct failure_time *at)
+{
+    int16_t count = (int16_t)(r->failed_deliveries + 1);
+    if (count >= at->config->delivery_count_limit) {
+        share_delivery_archive(d, r, SHARE_OUTCOME_EXHAUSTED, count);
+        return;
+    }
+    int64_t backoff_ms = group_config_backoff_ms(at->config, count);
+    if (backoff_ms > 0) backoff_ms++; /* the clocks are rounded down */
+    r->due_ms = at->now_ms + (uint64_t)backoff_ms;
+    write_record(d, r,
+                 (struct share_range){ .outcome = SHARE_OUTCOME_AVAILABLE,
+                                       .delivery_count = count,
+                                       .retry_at_ms =
+                                           backoff_ms > 0 ? at->wall_ms + backoff_ms : 0 });
+}
+
+/* ---- step 3 ---- */
+
+static void become_available(struct share_delivery *d, struct share_record *r, uint64_t now_ms)
+{
+    bool backs_off = r->due_ms > now_ms;
+    share_window_move(&d->window, r, backs_off ? SHARE_BACKING_OFF : SHARE_AVAILABLE);
+    if (backs_off) schedule(d, r->due_ms);
+    if (r->offset < d->expired_offset) d->expired_offset = r->offset;
+}
+
+static void take_state(struct share_delivery *d, struct share_record *r,
+                       const struct share_range *state, uint64_t now_ms)
+{
+    r->failed_deliveries = state->delivery_count;
+    r->is_rejected = state->outcome == SHARE_OUTCOME_REJECTED;
+    if (state->outcome == SHARE_OUTCOME_AVAILABLE)
+        become_available(d, r, now_ms);
+    else
+        share_window_move(&d->window, r,
+                          share_outcome_is_archiving(state->outcome) ? SHARE_ARCHIVING
+                                                                     : SHARE_FINISHED);
+}
+
+void share_delivery_apply(struct share_delivery *d, const struct share_range_array *ranges)
+{
+    struct share_window *w = &d->window;
+    uint64_t now_ms = env_now_ms(share_env(d));
+    for (uint32_t i = 0; i < ranges->n; i++) {
+        const struct share_range *range = &ranges->at[i];
+        size_t at = share_window_search(w, range->first_offset);
+        for (; at < w->n && w->records[at].offset < range->end_offset; at++)
+            take_state(d, &w->records[at], range, now_ms);
+    }
+    share_window_tidy(w);
+}
+
+/* ---- life ---- */
+
+/* A clock that is behind that of the previous leader must not prolong the back-off. */
+static uint64_t backoff_left_ms(const struct share_range *range, const struct failure_time *at)
+{
+    if (range->retry_at_ms <= at->wall_ms || range->delivery_count == 0) return 0;
+    int64_t left_ms = range->retry_at_ms - at->wall_ms;
+    int64_t whole_ms = group_config_backoff_ms(at->config, range->delivery_count) + 1;
+    return (uint64_t)(left_ms < whole_ms ? left_ms : whole_ms);
+}
+
+static void restore_range(struct share_delivery *d, const struct share_range *range,
+                          const struct failure_time *at)
+{
+    uint64_t due_ms = at->now_ms + backoff_left_ms(range, at);
+    for (int64_t offset = range->first_offset; offset < range->end_offset; offset++) {
+        struct share_record *r = share_window_append(&d->window, offset);
+        r->due_ms = due_ms;
+        share_window_move(&d->window, r, SHARE_WRITING);
+        take_state(d, r, range, at->now_ms);
+    }
+}
+
+struct share_delivery *share_delivery_new(struct share_partition *sp,
+                                          const struct share_group_state *state)
+{
+    struct share_delivery *d = calloc(1, sizeof *d);
+    ASSERT(d != NULL);
+    d->owner = sp;
+    d->state = state;
+    d->reader = (struct share_reader){ .jobs = &sp->service->jobs,
+                                       .partition = sp->partition,
+                                       .on_loaded = on_loaded };
+    list_init(&d->watches);
+    struct failure_time now = failure_time_now(d);
+    for (size_t i = 0; i < state->ranges.n; i++) restore_range(d, &state->ranges.at[i], &now);
+    d->window.end_offset = state->frontier;
+    return d;
+}
+
+void share_delivery_free(struct share_delivery *d)
+{
+    wake(d);
+    env_timer_stop(share_env(d), &d->timer);
+    share_reader_close(&d->reader);
+    share_window_close(&d->window);
+    free(d);
+}
+
+/* ---- retention ---- */
+
+/* A record that is acquired or archiving stays, because it can still finish without the log. */
+static void expire_below(struct share_delivery *d, int64_t log_start_offset)
+{
+    struct share_window *w = &d->window;
+    uint64_t expired = 0;
+    size_t at = share_window_search(w, d->expired_offset);
+    for (; at < w->n && w->records[at].offset < log_start_offset; at++) {
+        struct share_record *r = &w->records[at];
+        if (r->phase != SHARE_AVAILABLE && r->phase != SHARE_BACKING_OFF) continue;
+        share_delivery_finish(d, r);
+        expired++;
+    }
+    if (w->end_offset < log_start_offset) {
+        expired += (uint64_t)(log_start_offset - w->end_offset);
+        share_delivery_skip_to(d, log_start_offset);
+    }
+    d->expired_offset = log_start_offset;
+    share_count(d, SHARE_COUNT_EXPIRED, expired);
+}
+
+void share_delivery_expire(struct share_delivery *d)
+{
+    struct partition_facts facts;
+    partition_facts(d->owner->partition, &facts);
+    if ((int64_t)facts.log_start_offset > d->expired_offset)
+        expire_below(d, (int64_t)facts.log_start_offset);
+}
+
+void share_delivery_settle(struct share_delivery *d)
+{
+    share_delivery_expire(d);
+    if (!list_is_empty(&d->watches) && share_delivery_has_work(d)) wake(d);
+}
+
+int64_t share_delivery_lag(const struct share_delivery *d)
+{
+    int64_t ahead = (int64_t)partition_high_watermark(d->owner->partition) - d->window.end_offset;
+    return (int64_t)share_window_unfinished(&d->window) + (ahead > 0 ? ahead : 0);
+}
+
+/* ---- locks and back-offs ---- */
+
+void share_delivery_lock(struct share_delivery *d, struct share_record *r, uint64_t holder_id,
+                         uint64_t due_ms)
+{
+    share_window_move(&d->window, r, SHARE_ACQUIRED);
+    r->holder_id = holder_id;
+    r->due_ms = due_ms;
+    schedule(d, due_ms);
+}
+
+static void on_timer(struct env_timer *t)
+{
+    struct share_delivery *d = CONTAINER_OF(t, struct share_delivery, timer);
+    struct failure_time now = failure_time_now(d);
+    uint64_t next_ms = UINT64_MAX, timeouts = 0;
+    for (size_t i = 0; i < d->window.n; i++) {
+        struct share_record *r = &d->window.records[i];
+        if (r->phase != SHARE_ACQUIRED && r->phase != SHARE_BACKING_OFF) continue;
+        if (r->due_ms > now.now_ms) {
+            if (r->due_ms < next_ms) next_ms = r->due_ms;
+        } else if (r->phase == SHARE_ACQUIRED) {
+            fail_delivery(d, r, &now);
+            timeouts++;
+        } else {
+            become_available(d, r, now.now_ms);
+        }
+    }
+    if (next_ms != UINT64_MAX) schedule(d, next_ms);
+    share_count(d, SHARE_COUNT_LOCK_TIMEOUTS, timeouts);
+    share_delivery_settle(d);
+}
+
+static bool is_held_by(const struct share_record *r, uint64_t holder_id)
+{
+    return r->phase == SHARE_ACQUIRED && r->holder_id == holder_id;
+}
+
+void share_delivery_release(struct share_delivery *d, uint64_t holder_id,
+                            enum share_session_end how)
+{
+    if (d->window.counts[SHARE_ACQUIRED] == 0) return;
+    struct failure_time now = failure_time_now(d);
+    for (size_t i = 0; i < d->window.n; i++) {
+        struct share_record *r = &d->window.records[i];
+        if (!is_held_by(r, holder_id)) continue;
+        r->due_ms = now.now_ms;
+        if (how == SHARE_SESSION_LOST)
+            fail_delivery(d, r, &now);
+        else
+            become_available(d, r, now.now_ms);
+    }
+    share_delivery_settle(d);
+}
+
+/* ---- acknowledging ---- */
+
+static const char *ack_fault(const struct share_ack *ack, bool may_renew)
+{
+    if (ack->last_offset < ack->first_offset || ack->last_offset == INT64_MAX)
+        return "An acknowledgement batch has an invalid range of offsets.";
+    if (ack->types.n != 1 && ack->types.n != ack->last_offset - ack->first_offset + 1)
+        return "An acknowledgement batch needs one type, or one type for each offset.";
+    for (uint32_t i = 0; i < ack->types.n; i++) {
+        if (ack->types.at[i] < 0 || ack->types.at[i] >= SHARE_ACK_TYPES)
+            return "An acknowledgement has an unknown type.";
+        if (ack->types.at[i] == SHARE_ACK_RENEW && !may_renew)
+            return "A request that renews locks must have version 2 and set IsRenewAck.";
+    }
+    return NULL;
+}
+
+const char *share_acks_fault(struct share_acks acks, bool may_renew)
+{
+    int64_t previous_offset = -1;
+    for (size_t i = 0; i < acks.n; i++) {
+        if (acks.at[i].first_offset <= previous_offset)
+            return "Acknowledgement batches must have ascending offsets that do not overlap.";
+        const char *fault = ack_fault(&acks.at[i], may_renew);
+        if (fault != NULL) return fault;
+        previous_offset = acks.at[i].last_offset;
+    }
+    return NULL;
+}
+
+static enum share_ack_type type_at(const struct share_ack *ack, int64_t offset)
+{
+    return (enum share_ack_type)ack->types.at[ack->types.n == 1 ? 0 : offset - ack->first_offset];
+}
+
+/* Gaps may name offsets that the broker has archived by itself. */
+static int64_t records_named(const struct share_ack *ack)
+{
+    int64_t named = 0;
+    for (uint32_t i = 0; i < ack->types.n; i++) named += ack->types.at[i] != SHARE_ACK_GAP;
+    return ack->types.n == 1 ? named * (ack->last_offset - ack->first_offset + 1) : named;
+}
+
+static const char *refusal_of(const struct share_window *w, uint64_t holder_id,
+                              const struct share_ack *ack, const struct group_config *config)
+{
+    int64_t held = 0;
+    size_t at = share_window_search(w, ack->first_offset);
+    for (; at < w->n && w->records[at].offset <= ack->last_offset; at++) {
+        enum share_ack_type type = type_at(ack, w->records[at].offset);
+        if (type == SHARE_ACK_RENEW && !config->is_renew_enabled)
+            return "The group does not allow renewals: share.renew.acknowledge.enable is false.";
+        held += type != SHARE_ACK_GAP && is_held_by(&w->records[at], holder_id);
+    }
+    if (held == records_named(ack)) return NULL;
+    return "The member does not hold the record. Its lock has expired, it was acknowledged "
+           "before, or the partition has a new leader.";
+}
+
+/* Returns whether a transition was written. */
+static bool take_ack(struct share_delivery *d, struct share_record *r, enum share_ack_type type,
+                     const struct failure_time *now)
+{
+    switch (type) {
+    case SHARE_ACK_GAP:
+    case SHARE_ACK_ACCEPT: share_delivery_finish(d, r); return true;
+    case SHARE_ACK_RELEASE: fail_delivery(d, r, now); return true;
+    case SHARE_ACK_REJECT:
+        share_delivery_archive(d, r, SHARE_OUTCOME_REJECTED, (int16_t)(r->failed_deliveries + 1));
+        return true;
+    case SHARE_ACK_RENEW:
+        r->due_ms = now->now_ms + (uint64_t)now->config->record_lock_duration_ms;
+        schedule(d, r->due_ms);
+        return false;
+    case SHARE_ACK_TYPES: break;
+    }
+    UNREACHABLE();
+}
+
+struct share_ack_result share_acknowledge(struct share_delivery *d, uint64_t holder_id,
+                                          struct share_acks acks, struct share_commit *commit)
+{
+    struct share_window *w = &d->window;
+    struct failure_time now = failure_time_now(d);
+    for (size_t i = 0; i < acks.n; i++) {
+        const char *refusal = refusal_of(w, holder_id, &acks.at[i], now.config);
+        if (refusal != NULL)
+            return (struct share_ack_result){ .error = KAFKA_INVALID_RECORD_STATE,
+                                              .message = refusal };
+    }
+    share_writer_begin_atomic(&d->owner->writer);
+    bool has_written = false;
+    for (size_t i = 0; i < acks.n; i++) {
+        size_t at = share_window_search(w, acks.at[i].first_offset);
+        for (; at < w->n && w->records[at].offset <= acks.at[i].last_offset; at++) {
+            if (!is_held_by(&w->records[at], holder_id)) continue;
+            enum share_ack_type type = type_at(&acks.at[i], w->records[at].offset);
+            has_written |= take_ack(d, &w->records[at], type, &now);
+            share_count(d, (enum share_counter)type, 1);
+        }
+    }
+    if (has_written) share_writer_wait(&d->owner->writer, commit);
+    share_delivery_settle(d);
+    return (struct share_ack_result){ .is_committing = has_written };
+}

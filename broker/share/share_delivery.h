@@ -1,0 +1,89 @@
+/* Acquiring and acknowledging the records of one share group, at the leader of one partition.
+ *
+ * A struct share_delivery is owned by its partition and used only on the event loop. It ends with the
+ * leadership and when the group is reset, so callers find it again in every callback. */
+#ifndef FLOTILLA_BROKER_SHARE_SHARE_DELIVERY_H
+#define FLOTILLA_BROKER_SHARE_SHARE_DELIVERY_H
+
+#include "broker/share/share_writer.h"
+#include "proto/gen/share_fetch.h"
+#include "proto/kafka_error.h"
+
+struct share_delivery;
+
+/* NULL unless this replica leads and the group has state in the partition. */
+struct share_delivery *share_delivery_find(const struct partition *p, struct slice group_id);
+
+/* ---- acquiring ---- */
+
+/* What is left for one response. Every share_acquire lowers it. */
+struct share_budget {
+    int64_t records, bytes;      /* the first batch of a response may exceed `bytes` */
+    bool is_record_limit_strict; /* otherwise `records` may be exceeded to end at a batch */
+    bool may_read_disk;
+    bool has_records; /* the response is not empty */
+};
+
+static inline bool share_budget_is_used(const struct share_budget *budget)
+{
+    return budget->records <= 0 || (budget->has_records && budget->bytes <= 0);
+}
+
+/* The records that a member got from one partition. All zeros is empty. */
+struct share_acquired {
+    struct piece *batches; /* ascending, with one reference each */
+    size_t batches_n;
+    struct share_fetch_acquired *ranges; /* ascending */
+    size_t ranges_n;
+    /* private */
+    size_t batches_capacity, ranges_capacity;
+};
+
+void share_acquired_close(struct share_acquired *a);
+
+/* Locks records for the holder, lowest offsets first, and adds them to the empty *out. The result
+ * says why it found no more. OK: the budget is used, or a watch tells when to try again. NOT_READY:
+ * the same, and the log is being read. BUSY: try again soon. Otherwise the log cannot be read. */
+enum status share_acquire(struct share_delivery *d, uint64_t holder_id, struct share_budget *budget,
+                          struct share_acquired *out);
+
+/* Runs once when records may have become available, or when the delivery ends. The callback must
+ * only mark work as pending. Remove it with partition_unwatch. */
+void share_delivery_watch(struct share_delivery *d, struct partition_watch *w);
+
+/* ---- acknowledging ---- */
+
+/* Kafka's numbers. */
+enum share_ack_type {
+    SHARE_ACK_GAP,
+    SHARE_ACK_ACCEPT,
+    SHARE_ACK_RELEASE,
+    SHARE_ACK_REJECT,
+    SHARE_ACK_RENEW,
+    SHARE_ACK_TYPES
+};
+
+struct share_ack {
+    int64_t first_offset, last_offset;
+    struct int8_array types; /* one for all offsets, or one for each */
+};
+
+struct share_acks {
+    const struct share_ack *at;
+    size_t n;
+};
+
+/* NULL if they are well formed, otherwise what is wrong. */
+const char *share_acks_fault(struct share_acks acks, bool may_renew);
+
+struct share_ack_result {
+    enum kafka_error error;
+    const char *message; /* NULL without an error */
+    bool is_committing;  /* the commit's callback follows */
+};
+
+/* Takes all of the well-formed acknowledgements or none. */
+struct share_ack_result share_acknowledge(struct share_delivery *d, uint64_t holder_id,
+                                          struct share_acks acks, struct share_commit *commit);
+
+#endif

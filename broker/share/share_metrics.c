@@ -1,0 +1,165 @@
+/* The metrics of share groups. Each broker reports the partitions that it leads, by group and topic. */
+#include <stdlib.h>
+
+#include "broker/share/share_impl.h"
+#include "common/base/metrics.h"
+
+enum family { ACKNOWLEDGEMENTS, LOCK_TIMEOUTS, EXPIRED, DEAD_LETTERS, FAMILIES };
+
+static const struct {
+    const char *name, *help;
+    const char *labels[3]; /* the third may be NULL */
+} families[FAMILIES] = {
+    [ACKNOWLEDGEMENTS] = { "share_acknowledgements_total",
+                           "Records that members of a share group acknowledged, by type: accept, "
+                           "release, reject, renew or gap.",
+                           { "group", "topic", "type" } },
+    [LOCK_TIMEOUTS] = { "share_lock_timeouts_total",
+                        "Records whose acquisition lock expired before they were acknowledged.",
+                        { "group", "topic" } },
+    [EXPIRED] = { "share_records_expired_total",
+                  "Records that retention or DeleteRecords removed before a share group had "
+                  "finished them.",
+                  { "group", "topic" } },
+    [DEAD_LETTERS] = { "dead_letters_total",
+                       "Records that a share group sent to its dead-letter topic, by reason: "
+                       "rejected or delivery_limit.",
+                       { "group", "topic", "reason" } },
+};
+
+static const struct {
+    enum family family;
+    const char *label;
+} counters[SHARE_COUNTERS] = {
+    [SHARE_ACK_GAP] = { ACKNOWLEDGEMENTS, "gap" },
+    [SHARE_ACK_ACCEPT] = { ACKNOWLEDGEMENTS, "accept" },
+    [SHARE_ACK_RELEASE] = { ACKNOWLEDGEMENTS, "release" },
+    [SHARE_ACK_REJECT] = { ACKNOWLEDGEMENTS, "reject" },
+    [SHARE_ACK_RENEW] = { ACKNOWLEDGEMENTS, "renew" },
+    [SHARE_COUNT_LOCK_TIMEOUTS] = { LOCK_TIMEOUTS, NULL },
+    [SHARE_COUNT_EXPIRED] = { EXPIRED, NULL },
+    [SHARE_COUNT_DEAD_REJECTED] = { DEAD_LETTERS, "rejected" },
+    [SHARE_COUNT_DEAD_EXHAUSTED] = { DEAD_LETTERS, "delivery_limit" },
+};
+
+const char *share_group_text(const struct share_delivery *d, char out[GROUP_ID_LABEL_SIZE])
+{
+    group_id_label(d->state->group_id, out);
+    return out;
+}
+
+static const char *topic_of(const struct share_delivery *d)
+{
+    return partition_spec(d->owner->partition)->topic;
+}
+
+static uint64_t *series_of(struct share_delivery *d, enum share_counter counter)
+{
+    char group[GROUP_ID_LABEL_SIZE];
+    if (d->counters[counter] == NULL)
+        d->counters[counter] =
+            metric_counter(d->owner->service->counter_families[counter],
+                           (const char *const[]){ share_group_text(d, group), topic_of(d),
+                                                  counters[counter].label });
+    return d->counters[counter];
+}
+
+/* The counters that operators alert on start at 0 with the group's first event, because a rate
+ * misses the first increase of a series that did not exist before. */
+void share_count(struct share_delivery *d, enum share_counter counter, uint64_t n)
+{
+    if (n == 0) return;
+    if (d->counters[SHARE_COUNTERS - 1] == NULL)
+        for (int each = SHARE_ACK_TYPES; each < SHARE_COUNTERS; each++)
+            (void)series_of(d, (enum share_counter)each);
+    *series_of(d, counter) += n;
+}
+
+/* ---- gauges ---- */
+
+struct series {
+    struct {
+        char group[GROUP_ID_LABEL_SIZE];
+        char topic[LIMIT_TOPIC_NAME + 1];
+    } labels;
+    int64_t sum;
+    UT_hash_handle hh;
+};
+
+static void add_to_series(struct series **all, const struct share_delivery *d, int64_t value)
+{
+    struct series key, *found;
+    memset(&key, 0, sizeof key);
+    share_group_text(d, key.labels.group);
+    slice_to_text(slice_of_text(topic_of(d)), key.labels.topic, sizeof key.labels.topic);
+    HASH_FIND(hh, *all, &key.labels, sizeof key.labels, found);
+    if (found == NULL) {
+        if (HASH_COUNT(*all) >= METRICS_EMITTED_MAX) return;
+        found = malloc(sizeof *found);
+        ASSERT(found != NULL);
+        *found = key;
+        HASH_ADD(hh, *all, labels, sizeof found->labels, found);
+    }
+    found->sum += value;
+}
+
+static void emit_sums(const struct share_service *s, struct metrics_reading *into,
+                      int64_t (*value_of)(const struct share_delivery *d))
+{
+    struct series *all = NULL;
+    LIST_FOR_EACH(node, &s->led)
+    {
+        const struct share_partition *sp = LIST_ENTRY(node, struct share_partition, led_node);
+        for (const struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
+            add_to_series(&all, d, value_of(d));
+    }
+    struct series *each = all;
+    HASH_CLEAR(hh, all);
+    while (each != NULL) {
+        struct series *next = each->hh.next;
+        metrics_emit(into, (const char *[]){ each->labels.group, each->labels.topic },
+                     (double)each->sum);
+        free(each);
+        each = next;
+    }
+}
+
+static int64_t unfinished_of(const struct share_delivery *d)
+{
+    return (int64_t)share_window_unfinished(&d->window);
+}
+
+static void read_lag(void *arg, struct metrics_reading *into)
+{
+    emit_sums(arg, into, share_delivery_lag);
+}
+
+static void read_unfinished(void *arg, struct metrics_reading *into)
+{
+    emit_sums(arg, into, unfinished_of);
+}
+
+static double sessions(void *arg)
+{
+    return (double)share_sessions_count(((struct share_service *)arg)->sessions);
+}
+
+void share_metrics_open(struct share_service *s)
+{
+    struct metrics *m = s->opts.metrics;
+    for (size_t i = 0; i < SHARE_COUNTERS; i++) {
+        enum family f = counters[i].family;
+        s->counter_families[i] =
+            metrics_counters(m, families[f].name, families[f].help, families[f].labels,
+                             families[f].labels[2] != NULL ? 3 : 2);
+    }
+    metrics_read(m, METRIC_GAUGE, "share_group_lag",
+                 "Records that a share group has not finished, in the partitions that this broker "
+                 "leads. Sum it over the brokers.",
+                 (const char *[]){ "group", "topic" }, 2, read_lag, s);
+    metrics_read(m, METRIC_GAUGE, "share_records_unfinished",
+                 "Records of a share group that are acquired, or wait for a retry, for an earlier "
+                 "record with their key or for the dead-letter topic.",
+                 (const char *[]){ "group", "topic" }, 2, read_unfinished, s);
+    metrics_gauge(m, "share_sessions", "Open share sessions (KIP-932).", sessions, s);
+}

@@ -1,0 +1,160 @@
+/* The share state of a partition as an extension of its replica. Every replica applies the entries.
+ * The leader also keeps a struct share_delivery for each group. */
+#include <stdlib.h>
+
+#include "broker/share/share_impl.h"
+
+/* ---- the leader's deliveries ---- */
+
+struct share_delivery *share_partition_delivery(const struct share_partition *sp,
+                                                struct slice group_id)
+{
+    struct share_delivery *d;
+    HASH_FIND(hh, sp->deliveries, group_id.at, group_id.n, d);
+    return d;
+}
+
+struct share_delivery *share_delivery_find(const struct partition *p, struct slice group_id)
+{
+    const struct share_partition *sp = partition_extension(p, EXTENSION_SHARE);
+    return sp != NULL ? share_partition_delivery(sp, group_id) : NULL;
+}
+
+size_t share_delivery_room(const struct share_delivery *d)
+{
+    size_t all = 0, own = share_window_unfinished(&d->window);
+    for (const struct share_delivery *each = d->owner->deliveries; each != NULL;
+         each = each->hh.next)
+        all += share_window_unfinished(&each->window);
+    if (own >= SHARE_UNFINISHED_MAX || all >= SHARE_PARTITION_UNFINISHED_MAX) return 0;
+    size_t own_room = SHARE_UNFINISHED_MAX - own, room = SHARE_PARTITION_UNFINISHED_MAX - all;
+    return own_room < room ? own_room : room;
+}
+
+static void delivery_add(struct share_partition *sp, const struct share_group_state *g)
+{
+    struct share_delivery *d = share_delivery_new(sp, g);
+    HASH_ADD_KEYPTR(hh, sp->deliveries, g->group_id.at, g->group_id.n, d);
+}
+
+static void delivery_remove(struct share_partition *sp, struct share_delivery *d)
+{
+    HASH_DEL(sp->deliveries, d);
+    share_delivery_free(d);
+}
+
+static void on_applied(void *state)
+{
+    struct share_partition *sp = state;
+    for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
+        share_delivery_settle(d);
+}
+
+static void on_lead(void *state)
+{
+    struct share_partition *sp = state;
+    list_push_back(&sp->service->led, &sp->led_node);
+    for (const struct share_group_state *g = NULL; (g = share_state_next(&sp->state, g)) != NULL;)
+        delivery_add(sp, g);
+    on_applied(sp);
+}
+
+static void on_resign(void *state)
+{
+    struct share_partition *sp = state;
+    list_remove(&sp->led_node);
+    env_timer_stop(sp->service->opts.env, &sp->dead_letter_timer);
+    while (sp->deliveries != NULL) delivery_remove(sp, sp->deliveries);
+    share_writer_abandon(&sp->writer);
+}
+
+/* ---- every replica ---- */
+
+static void warn_of_dropped_dead_letters(const struct share_delivery *d)
+{
+    const struct partition_spec *spec = partition_spec(d->owner->partition);
+    char group[GROUP_ID_LABEL_SIZE];
+    if (d->window.counts[SHARE_ARCHIVING] == 0) return;
+    TRACE_WARN(share_env(d)->trace,
+               "share group was reset or deleted before its dead letters were written "
+               "group=\"%s\" topic=%s partition=%d records=%zu",
+               share_group_text(d, group), spec->topic, spec->id.partition,
+               d->window.counts[SHARE_ARCHIVING]);
+}
+
+void share_partition_apply(struct share_partition *sp, const struct share_change *change,
+                           int64_t time_ms)
+{
+    enum share_effect effect = share_state_apply(&sp->state, change, time_ms);
+    if (effect == SHARE_IGNORED || !share_partition_leads(sp)) return;
+    struct share_delivery *d = share_partition_delivery(sp, change->group_id);
+    if (effect == SHARE_UPDATED) {
+        share_delivery_apply(d, &change->ranges);
+        return;
+    }
+    if (d != NULL) {
+        warn_of_dropped_dead_letters(d);
+        delivery_remove(sp, d);
+    }
+    const struct share_group_state *g = share_state_find(&sp->state, change->group_id);
+    if (g != NULL) delivery_add(sp, g);
+}
+
+static enum status apply_entry(void *state, const struct internal_batch *b, uint64_t index)
+{
+    struct arena arena;
+    arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
+    struct reader r = reader_of(b->payload);
+    struct share_entry entry;
+    share_entry_decode(&r, 0, &arena, &entry);
+    enum status s = reader_done(&r);
+    for (uint32_t i = 0; s == STATUS_OK && i < entry.changes.n; i++) {
+        if (share_change_is_valid(&entry.changes.at[i]))
+            share_partition_apply(state, &entry.changes.at[i], b->timestamp_ms);
+        else
+            s = STATUS_MALFORMED;
+    }
+    arena_close(&arena);
+    return s;
+}
+
+static void *create(void *owner, struct partition *p)
+{
+    struct share_partition *sp = calloc(1, sizeof *sp);
+    ASSERT(sp != NULL);
+    sp->service = owner;
+    sp->partition = p;
+    list_init(&sp->led_node);
+    share_writer_init(&sp->writer, sp->service->opts.env, p);
+    return sp;
+}
+
+static void destroy(void *state)
+{
+    struct share_partition *sp = state;
+    ASSERT(!share_partition_leads(sp));
+    share_state_close(&sp->state);
+    free(sp);
+}
+
+static struct buf *save(const void *state)
+{
+    const struct share_partition *sp = state;
+    return sp->state.groups != NULL ? share_state_save(&sp->state) : NULL;
+}
+
+static enum status load(void *state, struct slice bytes)
+{
+    return share_state_load(&((struct share_partition *)state)->state, bytes);
+}
+
+const struct extension_type share_extension = {
+    .create = create,
+    .destroy = destroy,
+    .apply_entry = apply_entry,
+    .save = save,
+    .load = load,
+    .lead = on_lead,
+    .resign = on_resign,
+    .applied = on_applied,
+};

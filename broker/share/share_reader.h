@@ -1,0 +1,44 @@
+/* Reads a partition's log for one share group, and keeps the last few chunks. All members of the
+ * group are served from those, so they do not each read the same batches.
+ *
+ * Owned by struct share_delivery and used only on the event loop. */
+#ifndef FLOTILLA_BROKER_SHARE_SHARE_READER_H
+#define FLOTILLA_BROKER_SHARE_SHARE_READER_H
+
+#include "broker/partition/partition.h"
+#include "broker/share/share_chunk.h"
+#include "broker/share/share_jobs.h"
+
+/* One for new records, and the others for retries and for records that their key had blocked. */
+enum { SHARE_READER_CHUNKS = 3 };
+
+struct share_load;
+
+/* The owner sets the first three fields, and zeroes the rest. */
+struct share_reader {
+    struct share_jobs *jobs;
+    struct partition *partition;
+    void (*on_loaded)(struct share_reader *r);
+    /* private */
+    struct share_chunk *chunks[SHARE_READER_CHUNKS]; /* the most recently used first */
+    struct share_load *load;
+    enum status failure; /* of the last load, until it is reported */
+    bool was_used;
+    struct env_timer idle_timer;
+};
+
+/* A load that is running ends by itself, without on_loaded. */
+void share_reader_close(struct share_reader *r);
+
+struct share_read {
+    int64_t offset;
+    bool is_read_committed, wants_keys;
+    bool may_read_disk;
+};
+
+/* With OK, *out holds the offset, and is valid until the next call. NOT_READY: on_loaded follows.
+ * BUSY: the chunk cannot be read now, so try again soon. Otherwise the error of partition_read. */
+enum status share_reader_get(struct share_reader *r, struct share_read read,
+                             const struct share_chunk **out);
+
+#endif

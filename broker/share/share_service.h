@@ -1,0 +1,36 @@
+/* The partition side of share groups (KIP-932) on one broker: delivery state in the Raft logs of data
+ * partitions, share sessions, and dead letters. docs/internals/share-partitions.md explains it.
+ *
+ * Owned by struct broker and used only on the event loop. */
+#ifndef FLOTILLA_BROKER_SHARE_SHARE_SERVICE_H
+#define FLOTILLA_BROKER_SHARE_SHARE_SERVICE_H
+
+#include "broker/coordinator/leader_channel.h"
+#include "broker/metadata/auto_create.h"
+#include "broker/partition/partition_extension.h"
+
+struct share_jobs;
+struct share_service;
+struct share_sessions;
+
+struct share_service_opts {
+    struct env *env;
+    const struct config_broker *config;
+    struct metrics *metrics;
+    struct catalog *catalog;
+    const struct cluster *cluster;
+    struct leader_channel *channel;
+    struct auto_create *auto_create;
+};
+
+/* Call it before the catalog opens a partition. */
+struct share_service *share_service_new(const struct share_service_opts *opts);
+/* Call it after catalog_end. The callback runs when no read or job is left, never from inside. */
+void share_service_close(struct share_service *s, void (*on_closed)(void *arg), void *arg);
+/* After the catalog is freed. */
+void share_service_free(struct share_service *s);
+
+struct share_sessions *share_service_sessions(const struct share_service *s);
+struct share_jobs *share_service_jobs(struct share_service *s);
+
+#endif

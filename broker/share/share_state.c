@@ -1,0 +1,288 @@
+#include "broker/share/share_state.h"
+
+#include <stdlib.h>
+
+#include "common/base/limits.h"
+
+/* Far longer than a call can be delayed between two brokers. */
+enum { DELETED_GROUP_KEPT_MS = 3600 * 1000 };
+
+static bool is_deleted(const struct share_group_state *g)
+{
+    return g->deleted_at_ms >= 0;
+}
+
+static struct share_group_state *find(const struct share_state *s, struct slice group_id)
+{
+    struct share_group_state *g;
+    HASH_FIND(hh, s->groups, group_id.at, group_id.n, g);
+    return g;
+}
+
+const struct share_group_state *share_state_find(const struct share_state *s, struct slice group_id)
+{
+    const struct share_group_state *g = find(s, group_id);
+    return g != NULL && !is_deleted(g) ? g : NULL;
+}
+
+const struct share_group_state *share_state_next(const struct share_state *s,
+                                                 const struct share_group_state *after)
+{
+    const struct share_group_state *g = after != NULL ? after->hh.next : s->groups;
+    while (g != NULL && is_deleted(g)) g = g->hh.next;
+    return g;
+}
+
+int64_t share_state_epoch(const struct share_state *s, struct slice group_id)
+{
+    const struct share_group_state *g = find(s, group_id);
+    return g != NULL ? g->state_epoch : -1;
+}
+
+/* ---- the table of groups ---- */
+
+static bool has_room(const struct share_state *s, struct slice group_id)
+{
+    return HASH_COUNT(s->groups) < SHARE_GROUPS_MAX &&
+           s->group_ids_bytes + group_id.n <= SHARE_GROUP_IDS_BYTES_MAX;
+}
+
+static struct share_group_state *group_add(struct share_state *s, struct slice group_id)
+{
+    struct share_group_state *g = calloc(1, sizeof *g + group_id.n);
+    ASSERT(g != NULL);
+    g->group_id = slice_of(memcpy(g + 1, group_id.at, group_id.n), group_id.n);
+    HASH_ADD_KEYPTR(hh, s->groups, g->group_id.at, g->group_id.n, g);
+    s->group_ids_bytes += group_id.n;
+    return g;
+}
+
+static void group_remove(struct share_state *s, struct share_group_state *g)
+{
+    s->group_ids_bytes -= g->group_id.n;
+    HASH_DEL(s->groups, g);
+    free(g->ranges.at);
+    free(g);
+}
+
+void share_state_close(struct share_state *s)
+{
+    while (s->groups != NULL) group_remove(s, s->groups);
+}
+
+/* Forgets the deleted groups that are old, and younger ones if `newcomer` needs their room. */
+static void forget_deleted(struct share_state *s, struct slice newcomer, int64_t time_ms)
+{
+    for (struct share_group_state *g = s->groups, *next; g != NULL; g = next) {
+        next = g->hh.next;
+        if (!is_deleted(g)) continue;
+        if (time_ms - g->deleted_at_ms > DELETED_GROUP_KEPT_MS || !has_room(s, newcomer))
+            group_remove(s, g);
+    }
+}
+
+/* ---- ranges ---- */
+
+/* The index of the first range that ends after the offset. */
+static size_t range_after(const struct share_group_state *g, int64_t offset)
+{
+    size_t low = 0, high = g->ranges.n;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (g->ranges.at[middle].end_offset > offset)
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    return low;
+}
+
+const struct share_range *share_group_range_at(const struct share_group_state *g, int64_t offset)
+{
+    size_t i = range_after(g, offset);
+    return i < g->ranges.n && g->ranges.at[i].first_offset <= offset ? &g->ranges.at[i] : NULL;
+}
+
+/* Replaces the ranges [from, to) of the group. */
+static void splice(struct share_group_state *g, size_t from, size_t to,
+                   const struct share_ranges *with)
+{
+    struct share_ranges *all = &g->ranges;
+    size_t behind = all->n - to, n = from + with->n + behind;
+    all->at = share_array_fit(all->at, &all->capacity, n > all->n ? n : all->n, sizeof *all->at);
+    memmove(&all->at[from + with->n], &all->at[to], behind * sizeof *all->at);
+    if (with->n > 0) memcpy(&all->at[from], with->at, with->n * sizeof *all->at);
+    all->n = n;
+}
+
+/* The offsets that the frontier passes are unfinished until an update says otherwise. */
+static void advance_frontier(struct share_group_state *g, int64_t offset)
+{
+    if (offset <= g->frontier) return;
+    share_ranges_append(&g->ranges, (struct share_range){ .first_offset = g->frontier,
+                                                          .end_offset = offset,
+                                                          .outcome = SHARE_OUTCOME_AVAILABLE });
+    g->frontier = offset;
+}
+
+/* Appends what the ranges [*at, to) of the group say about [first_offset, end_offset). */
+static void keep_between(const struct share_group_state *g, size_t *at, size_t to,
+                         int64_t first_offset, int64_t end_offset, struct share_ranges *out)
+{
+    for (; *at < to && g->ranges.at[*at].first_offset < end_offset; ++*at) {
+        struct share_range kept = g->ranges.at[*at];
+        bool continues = kept.end_offset > end_offset;
+        if (kept.first_offset < first_offset) kept.first_offset = first_offset;
+        if (continues) kept.end_offset = end_offset;
+        if (kept.first_offset < kept.end_offset) share_ranges_append(out, kept);
+        if (continues) return;
+    }
+}
+
+/* One merge pass over the ranges that the updates overlap or touch. */
+static void update(struct share_group_state *g, const struct share_range_array *updates)
+{
+    if (updates->n == 0) return;
+    int64_t end_offset = updates->at[updates->n - 1].end_offset;
+    advance_frontier(g, end_offset);
+    size_t from = range_after(g, updates->at[0].first_offset - 1);
+    size_t to = range_after(g, end_offset);
+    if (to < g->ranges.n) to++;
+    struct share_ranges merged = { 0 };
+    size_t at = from;
+    int64_t done_offset = 0;
+    for (uint32_t i = 0; i < updates->n; i++) {
+        const struct share_range *u = &updates->at[i];
+        keep_between(g, &at, to, done_offset, u->first_offset, &merged);
+        if (u->outcome != SHARE_OUTCOME_FINISHED) share_ranges_append(&merged, *u);
+        done_offset = u->end_offset;
+    }
+    keep_between(g, &at, to, done_offset, INT64_MAX, &merged);
+    splice(g, from, to, &merged);
+    free(merged.at);
+}
+
+/* ---- changes ---- */
+
+static bool ranges_are_valid(const struct share_range_array *ranges)
+{
+    int64_t end_offset = 0;
+    for (uint32_t i = 0; i < ranges->n; i++) {
+        const struct share_range *r = &ranges->at[i];
+        if (r->first_offset < end_offset || r->end_offset <= r->first_offset ||
+            r->delivery_count < 0 || r->retry_at_ms < 0)
+            return false;
+        end_offset = r->end_offset;
+    }
+    return true;
+}
+
+bool share_change_is_valid(const struct share_change *change)
+{
+    return change->group_id.n > 0 && change->epoch >= 0 && change->start_offset >= 0 &&
+           ranges_are_valid(&change->ranges);
+}
+
+static void replace(struct share_group_state *g, const struct share_change *change, int64_t time_ms)
+{
+    free(g->ranges.at);
+    g->ranges = (struct share_ranges){ 0 };
+    g->generation = change->epoch;
+    g->frontier = change->start_offset;
+    g->deleted_at_ms = change->kind == SHARE_CHANGE_KIND_DELETE ? time_ms : -1;
+}
+
+enum share_effect share_state_apply(struct share_state *s, const struct share_change *change,
+                                    int64_t time_ms)
+{
+    struct share_group_state *g = find(s, change->group_id);
+    if (change->kind == SHARE_CHANGE_KIND_UPDATE) {
+        if (g == NULL || is_deleted(g) || g->generation != change->epoch) return SHARE_IGNORED;
+        update(g, &change->ranges);
+        return SHARE_UPDATED;
+    }
+    if (time_ms < 0) time_ms = 0;
+    if (g != NULL && change->epoch <= g->state_epoch) return SHARE_IGNORED;
+    bool keeps_state = g != NULL && !is_deleted(g) && change->kind == SHARE_CHANGE_KIND_INITIALIZE;
+    if (g == NULL) {
+        forget_deleted(s, change->group_id, time_ms);
+        if (!has_room(s, change->group_id)) return SHARE_IGNORED;
+        g = group_add(s, change->group_id);
+    }
+    g->state_epoch = change->epoch;
+    if (keeps_state) return SHARE_IGNORED;
+    replace(g, change, time_ms);
+    return SHARE_REPLACED;
+}
+
+/* ---- the state file ---- */
+
+struct buf *share_state_save(const struct share_state *s)
+{
+    struct share_snapshot snapshot;
+    share_snapshot_init(&snapshot);
+    snapshot.groups.at = calloc(HASH_COUNT(s->groups) + 1, sizeof *snapshot.groups.at);
+    ASSERT(snapshot.groups.at != NULL);
+    for (const struct share_group_state *g = s->groups; g != NULL; g = g->hh.next)
+        snapshot.groups.at[snapshot.groups.n++] = (struct share_snapshot_group){
+            .group_id = g->group_id,
+            .state_epoch = g->state_epoch,
+            .generation = g->generation,
+            .deleted_at_ms = g->deleted_at_ms,
+            .frontier = g->frontier,
+            .ranges = { .at = g->ranges.at, .n = (uint32_t)g->ranges.n },
+        };
+    struct writer w;
+    writer_init(&w, NULL);
+    share_snapshot_encode(&w, 0, &snapshot);
+    free(snapshot.groups.at);
+    struct buf *bytes = writer_finish_buf(&w);
+    ASSERT(bytes != NULL);
+    return bytes;
+}
+
+static bool saved_group_is_valid(const struct share_snapshot_group *saved)
+{
+    const struct share_range_array *ranges = &saved->ranges;
+    if (saved->group_id.n == 0 || saved->frontier < 0 || saved->deleted_at_ms < -1 ||
+        !ranges_are_valid(ranges))
+        return false;
+    int64_t unfinished = 0;
+    for (uint32_t i = 0; i < ranges->n; i++) {
+        if (ranges->at[i].outcome == SHARE_OUTCOME_FINISHED) return false;
+        if (ranges->at[i].end_offset > saved->frontier) return false;
+        unfinished += ranges->at[i].end_offset - ranges->at[i].first_offset;
+    }
+    return unfinished <= SHARE_UNFINISHED_MAX;
+}
+
+static bool load_group(struct share_state *s, const struct share_snapshot_group *saved)
+{
+    if (!saved_group_is_valid(saved) || find(s, saved->group_id) != NULL ||
+        !has_room(s, saved->group_id))
+        return false;
+    struct share_group_state *g = group_add(s, saved->group_id);
+    g->state_epoch = saved->state_epoch;
+    g->generation = saved->generation;
+    g->deleted_at_ms = saved->deleted_at_ms;
+    g->frontier = saved->frontier;
+    splice(g, 0, 0, &(struct share_ranges){ .at = saved->ranges.at, .n = saved->ranges.n });
+    return true;
+}
+
+enum status share_state_load(struct share_state *s, struct slice bytes)
+{
+    share_state_close(s);
+    if (bytes.n == 0) return STATUS_OK;
+    struct arena arena;
+    arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
+    struct reader r = reader_of(bytes);
+    struct share_snapshot snapshot;
+    share_snapshot_decode(&r, 0, &arena, &snapshot);
+    bool is_valid = reader_done(&r) == STATUS_OK;
+    for (uint32_t i = 0; is_valid && i < snapshot.groups.n; i++)
+        is_valid = load_group(s, &snapshot.groups.at[i]);
+    arena_close(&arena);
+    if (!is_valid) share_state_close(s);
+    return is_valid ? STATUS_OK : STATUS_MALFORMED;
+}

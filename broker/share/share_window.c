@@ -1,0 +1,228 @@
+#include "broker/share/share_window.h"
+
+#include <stdlib.h>
+
+#include "broker/share/share_array.h"
+#include "common/base/assert.h"
+#include "common/base/hash_table.h"
+
+struct share_key {
+    uint64_t hash;
+    int64_t last_offset; /* of the newest unfinished record with this key */
+    UT_hash_handle hh;
+};
+
+#define PHASE(name) (1U << SHARE_##name)
+static const unsigned next_phases[SHARE_PHASES] = {
+    [SHARE_AVAILABLE] = PHASE(ACQUIRED) | PHASE(WRITING),
+    [SHARE_ACQUIRED] = PHASE(AVAILABLE) | PHASE(WRITING),
+    [SHARE_BACKING_OFF] = PHASE(AVAILABLE) | PHASE(WRITING),
+    [SHARE_WRITING] = PHASE(AVAILABLE) | PHASE(BACKING_OFF) | PHASE(ARCHIVING) | PHASE(FINISHED),
+    [SHARE_ARCHIVING] = PHASE(WRITING) | PHASE(FINISHED),
+};
+
+static void keys_free(struct share_window *w)
+{
+    struct share_key *key = w->keys;
+    HASH_CLEAR(hh, w->keys);
+    while (key != NULL) {
+        struct share_key *next = key->hh.next;
+        free(key);
+        key = next;
+    }
+}
+
+void share_window_close(struct share_window *w)
+{
+    keys_free(w);
+    free(w->records);
+}
+
+/* ---- finding records ---- */
+
+size_t share_window_search(const struct share_window *w, int64_t offset)
+{
+    size_t low = 0, high = w->n;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (w->records[middle].offset >= offset)
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    return low;
+}
+
+struct share_record *share_window_from(const struct share_window *w, int64_t offset)
+{
+    size_t i = share_window_search(w, offset);
+    while (i < w->n && w->records[i].phase == SHARE_FINISHED) i++;
+    return i < w->n ? &w->records[i] : NULL;
+}
+
+static struct share_record *record_at(const struct share_window *w, int64_t offset)
+{
+    size_t i = share_window_search(w, offset);
+    ASSERT(i < w->n && w->records[i].offset == offset);
+    return &w->records[i];
+}
+
+static bool is_ready(const struct share_record *r)
+{
+    return r->phase == SHARE_AVAILABLE && !share_record_is_blocked(r);
+}
+
+struct share_record *share_window_first_ready(struct share_window *w)
+{
+    if (w->ready_n == 0) return NULL;
+    size_t i = share_window_search(w, w->ready_offset);
+    while (i < w->n && !is_ready(&w->records[i])) i++;
+    ASSERT(i < w->n);
+    w->ready_offset = w->records[i].offset;
+    return &w->records[i];
+}
+
+/* ---- counting ---- */
+
+/* Every change of a record's phase or predecessor lies between uncount and count. */
+static void uncount(struct share_window *w, const struct share_record *r)
+{
+    w->counts[r->phase]--;
+    w->ready_n -= is_ready(r);
+}
+
+static void count(struct share_window *w, const struct share_record *r)
+{
+    w->counts[r->phase]++;
+    if (!is_ready(r)) return;
+    if (w->ready_n++ == 0 || r->offset < w->ready_offset) w->ready_offset = r->offset;
+}
+
+/* ---- keys ---- */
+
+static void set_previous(struct share_window *w, struct share_record *r, int64_t offset)
+{
+    uncount(w, r);
+    r->previous_offset = offset;
+    count(w, r);
+}
+
+static struct share_key *key_find(const struct share_window *w, uint64_t hash)
+{
+    struct share_key *key;
+    HASH_FIND(hh, w->keys, &hash, sizeof hash, key);
+    return key;
+}
+
+void share_window_link_key(struct share_window *w, struct share_record *r, uint64_t key_hash)
+{
+    ASSERT(r->offset >= w->keyed_offset && r->phase != SHARE_FINISHED);
+    w->keyed_offset = r->offset + 1;
+    r->key_hash = key_hash;
+    if (key_hash == SHARE_NO_KEY) return;
+    struct share_key *key = key_find(w, key_hash);
+    if (key != NULL) {
+        record_at(w, key->last_offset)->next_offset = r->offset;
+        set_previous(w, r, key->last_offset);
+    } else {
+        key = calloc(1, sizeof *key);
+        ASSERT(key != NULL);
+        key->hash = key_hash;
+        HASH_ADD(hh, w->keys, hash, sizeof key->hash, key);
+    }
+    key->last_offset = r->offset;
+}
+
+static void unlink_key(struct share_window *w, const struct share_record *r)
+{
+    if (r->key_hash == SHARE_NO_KEY) return;
+    if (r->previous_offset >= 0) record_at(w, r->previous_offset)->next_offset = r->next_offset;
+    if (r->next_offset >= 0) {
+        set_previous(w, record_at(w, r->next_offset), r->previous_offset);
+        return;
+    }
+    struct share_key *key = key_find(w, r->key_hash);
+    ASSERT(key != NULL);
+    key->last_offset = r->previous_offset;
+    if (key->last_offset >= 0) return;
+    HASH_DEL(w->keys, key);
+    free(key);
+}
+
+void share_window_forget_keys(struct share_window *w)
+{
+    if (w->keyed_offset == 0) return;
+    keys_free(w);
+    w->keyed_offset = 0;
+    for (size_t i = 0; i < w->n; i++) {
+        w->records[i].key_hash = SHARE_NO_KEY;
+        w->records[i].next_offset = -1;
+        set_previous(w, &w->records[i], -1);
+    }
+}
+
+/* ---- changing records ---- */
+
+static struct share_record record_new(int64_t offset, enum share_phase phase)
+{
+    return (struct share_record){
+        .offset = offset, .previous_offset = -1, .next_offset = -1, .phase = phase
+    };
+}
+
+struct share_record *share_window_append(struct share_window *w, int64_t offset)
+{
+    ASSERT(offset >= w->end_offset);
+    if (w->n == w->capacity)
+        w->records = share_array_fit(w->records, &w->capacity, w->n + 1, sizeof *w->records);
+    struct share_record *r = &w->records[w->n++];
+    *r = record_new(offset, SHARE_AVAILABLE);
+    count(w, r);
+    w->end_offset = offset + 1;
+    return r;
+}
+
+static void drop_finished(struct share_window *w)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < w->n; i++)
+        if (w->records[i].phase != SHARE_FINISHED) w->records[kept++] = w->records[i];
+    w->n = kept;
+    w->counts[SHARE_FINISHED] = 0;
+}
+
+void share_window_insert(struct share_window *w, const int64_t *offsets, size_t n)
+{
+    if (n == 0) return;
+    ASSERT(offsets[n - 1] < w->end_offset);
+    share_window_forget_keys(w);
+    drop_finished(w);
+    size_t old = w->n;
+    w->n += n;
+    w->counts[SHARE_WRITING] += n;
+    w->records = share_array_fit(w->records, &w->capacity, w->n, sizeof *w->records);
+    /* Merges from the back, so that no row is overwritten before it has moved. */
+    for (size_t to = w->n; n > 0;) {
+        ASSERT(old == 0 || w->records[old - 1].offset != offsets[n - 1]);
+        if (old > 0 && w->records[old - 1].offset > offsets[n - 1])
+            w->records[--to] = w->records[--old];
+        else
+            w->records[--to] = record_new(offsets[--n], SHARE_WRITING);
+    }
+}
+
+void share_window_move(struct share_window *w, struct share_record *r, enum share_phase phase)
+{
+    ASSERT((next_phases[r->phase] & (1U << phase)) != 0);
+    uncount(w, r);
+    r->phase = phase;
+    count(w, r);
+    if (phase == SHARE_FINISHED) unlink_key(w, r);
+}
+
+void share_window_tidy(struct share_window *w)
+{
+    if (w->counts[SHARE_FINISHED] <= w->n / 2) return;
+    drop_finished(w);
+    w->records = share_array_fit(w->records, &w->capacity, w->n, sizeof *w->records);
+}

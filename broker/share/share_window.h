@@ -1,0 +1,96 @@
+/* A leader's table of the unfinished records of one share group in one partition.
+ *
+ * It has a row for every unfinished record below `end_offset`, and holds what is not replicated:
+ * locks, deadlines and the order among records with one key.
+ *
+ * Owned by struct share_delivery and used only on the event loop. Nothing here has effects. A
+ * pointer to a record is valid until the next share_window_append, _insert or _tidy. */
+#ifndef FLOTILLA_BROKER_SHARE_SHARE_WINDOW_H
+#define FLOTILLA_BROKER_SHARE_SHARE_WINDOW_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum share_phase {
+    SHARE_AVAILABLE,
+    SHARE_ACQUIRED,
+    SHARE_BACKING_OFF,
+    SHARE_WRITING, /* its next state is in an entry that has not been applied yet */
+    SHARE_ARCHIVING,
+    SHARE_FINISHED, /* the row waits for share_window_tidy */
+    SHARE_PHASES
+};
+
+/* The key hash of a record without a key. */
+enum { SHARE_NO_KEY = 0 };
+
+struct share_record {
+    int64_t offset;
+    uint64_t due_ms;    /* monotonic: when its lock or its back-off ends */
+    uint64_t holder_id; /* of the share session, while it is acquired */
+    /* The unfinished records with one key form a list, linked by offset. -1 ends it. */
+    uint64_t key_hash;
+    int64_t previous_offset, next_offset;
+    int16_t failed_deliveries; /* as committed */
+    bool is_rejected;          /* why it is archiving; otherwise its deliveries are used up */
+    enum share_phase phase;    /* changed only by share_window_move */
+};
+
+struct share_key;
+
+/* All zeros is empty. */
+struct share_window {
+    struct share_record *records; /* ascending */
+    size_t n;
+    size_t counts[SHARE_PHASES];
+    int64_t end_offset;
+    /* The key of every record below this offset is linked. Only ordering by key advances it. */
+    int64_t keyed_offset;
+    /* private */
+    size_t capacity;
+    size_t ready_n;       /* records that are available and not blocked */
+    int64_t ready_offset; /* none of those is below it */
+    struct share_key *keys;
+};
+
+void share_window_close(struct share_window *w);
+
+static inline size_t share_window_unfinished(const struct share_window *w)
+{
+    return w->n - w->counts[SHARE_FINISHED];
+}
+
+/* Some record is available and not blocked. */
+static inline bool share_window_has_ready(const struct share_window *w)
+{
+    return w->ready_n > 0;
+}
+
+/* An earlier record with its key is unfinished. */
+static inline bool share_record_is_blocked(const struct share_record *r)
+{
+    return r->previous_offset >= 0;
+}
+
+/* The index of the first row at or after the offset; w->n if there is none. */
+size_t share_window_search(const struct share_window *w, int64_t offset);
+/* The first unfinished record at or after the offset, or NULL. */
+struct share_record *share_window_from(const struct share_window *w, int64_t offset);
+/* The first record that is available and not blocked, or NULL. */
+struct share_record *share_window_first_ready(struct share_window *w);
+
+/* Adds an available record at or after end_offset, which moves behind it. */
+struct share_record *share_window_append(struct share_window *w, int64_t offset);
+/* Adds records in the phase WRITING. The offsets are ascending, below end_offset and not
+ * unfinished. All keys must then be linked again. */
+void share_window_insert(struct share_window *w, const int64_t *offsets, size_t n);
+void share_window_move(struct share_window *w, struct share_record *r, enum share_phase phase);
+/* Drops the rows of finished records once they are the majority. */
+void share_window_tidy(struct share_window *w);
+
+/* Links the first unfinished record at or after keyed_offset, which moves behind it. */
+void share_window_link_key(struct share_window *w, struct share_record *r, uint64_t key_hash);
+void share_window_forget_keys(struct share_window *w);
+
+#endif

@@ -1,0 +1,205 @@
+#include "broker/share/share_writer.h"
+
+#include <stdlib.h>
+
+#include "broker/partition/partition_extension.h"
+#include "broker/share/share_array.h"
+#include "broker/share/share_limits.h"
+
+enum {
+    /* Upper bounds of the encoded sizes. */
+    CHANGE_BYTES = 32,
+    RANGE_BYTES = 27,
+    /* An entry ends at the first size if it can, and at the second one in any case. */
+    ENTRY_BYTES_ENOUGH = 1 << 20,
+    ENTRY_BYTES_MAX = 3 << 20,
+    RETRY_MS = 5,
+};
+_Static_assert(ENTRY_BYTES_ENOUGH + CHANGE_BYTES + INT16_MAX + RANGE_BYTES * SHARE_UNFINISHED_MAX <
+                   ENTRY_BYTES_MAX,
+               "the acknowledgements of one partition fit one entry");
+
+struct queued_change {
+    struct share_change change; /* without its ranges; the group id lies in `group_id` */
+    struct buf *group_id;
+    struct share_ranges ranges;
+};
+
+/* One entry, from its first change until it is applied. */
+struct share_write {
+    struct list node;
+    struct queued_change *changes;
+    size_t changes_n, changes_capacity;
+    size_t size_bytes;
+    struct proposal proposal;
+    struct list commits;
+};
+
+static void on_flush(struct env_deferred *d);
+
+void share_writer_init(struct share_writer *w, struct env *env, struct partition *p)
+{
+    *w = (struct share_writer){ .env = env, .partition = p };
+    list_init(&w->queued);
+    list_init(&w->proposed);
+}
+
+static void write_end(struct share_write *take_write, enum status result)
+{
+    list_remove(&take_write->node);
+    for (struct list *node; (node = list_pop_front(&take_write->commits)) != NULL;) {
+        struct share_commit *c = LIST_ENTRY(node, struct share_commit, node);
+        c->cb(c, result);
+    }
+    for (size_t i = 0; i < take_write->changes_n; i++) {
+        buf_unref(take_write->changes[i].group_id);
+        free(take_write->changes[i].ranges.at);
+    }
+    free(take_write->changes);
+    free(take_write);
+}
+
+void share_writer_abandon(struct share_writer *w)
+{
+    env_defer_cancel(&w->flush);
+    env_timer_stop(w->env, &w->retry_timer);
+    list_splice_back(&w->proposed, &w->queued);
+    for (struct list *node; (node = list_pop_front(&w->proposed)) != NULL;) {
+        struct share_write *write = LIST_ENTRY(node, struct share_write, node);
+        proposal_forget(&write->proposal);
+        write_end(write, STATUS_NOT_LEADER);
+    }
+}
+
+/* ---- queueing ---- */
+
+/* The newest entry if it is smaller than bytes_max, otherwise a new one. */
+static struct share_write *write_below(struct share_writer *w, size_t bytes_max)
+{
+    env_defer(w->env, &w->flush, on_flush);
+    if (!list_is_empty(&w->queued)) {
+        struct share_write *last = LIST_ENTRY(w->queued.prev, struct share_write, node);
+        if (last->size_bytes < bytes_max) return last;
+    }
+    struct share_write *write = calloc(1, sizeof *write);
+    ASSERT(write != NULL);
+    list_init(&write->node);
+    list_init(&write->commits);
+    list_push_back(&w->queued, &write->node);
+    return write;
+}
+
+static struct queued_change *add_change(struct share_write *write,
+                                        const struct share_change *change)
+{
+    write->changes = share_array_fit(write->changes, &write->changes_capacity, write->changes_n + 1,
+                                     sizeof *write->changes);
+    struct queued_change *queued = &write->changes[write->changes_n++];
+    *queued =
+        (struct queued_change){ .change = *change, .group_id = buf_copy(NULL, change->group_id) };
+    queued->change.group_id = buf_slice(queued->group_id);
+    write->size_bytes += CHANGE_BYTES + change->group_id.n;
+    return queued;
+}
+
+void share_writer_begin_atomic(struct share_writer *w)
+{
+    (void)write_below(w, ENTRY_BYTES_ENOUGH);
+}
+
+void share_writer_replace(struct share_writer *w, const struct share_change *change)
+{
+    ASSERT(change->kind != SHARE_CHANGE_KIND_UPDATE && change->ranges.n == 0);
+    (void)add_change(write_below(w, ENTRY_BYTES_ENOUGH), change);
+}
+
+static bool is_continued_by(const struct queued_change *queued, struct slice group_id,
+                            int64_t generation, int64_t first_offset)
+{
+    return queued->change.kind == SHARE_CHANGE_KIND_UPDATE && queued->change.epoch == generation &&
+           queued->ranges.at[queued->ranges.n - 1].end_offset <= first_offset &&
+           slice_equal(queued->change.group_id, group_id);
+}
+
+void share_writer_update(struct share_writer *w, struct slice group_id, int64_t generation,
+                         struct share_range range)
+{
+    struct share_write *write = write_below(w, ENTRY_BYTES_MAX);
+    struct queued_change *last =
+        write->changes_n > 0 ? &write->changes[write->changes_n - 1] : NULL;
+    if (last == NULL || !is_continued_by(last, group_id, generation, range.first_offset))
+        last = add_change(write, &(struct share_change){ .kind = SHARE_CHANGE_KIND_UPDATE,
+                                                         .group_id = group_id,
+                                                         .epoch = generation });
+    size_t ranges_n = last->ranges.n;
+    share_ranges_append(&last->ranges, range);
+    write->size_bytes += (last->ranges.n - ranges_n) * RANGE_BYTES;
+}
+
+void share_writer_wait(struct share_writer *w, struct share_commit *c)
+{
+    ASSERT(!list_is_empty(&w->queued));
+    list_init(&c->node);
+    list_push_back(&LIST_ENTRY(w->queued.prev, struct share_write, node)->commits, &c->node);
+}
+
+/* ---- proposing ---- */
+
+static struct buf *encode(const struct share_write *write)
+{
+    struct share_entry entry;
+    share_entry_init(&entry);
+    entry.changes.at = calloc(write->changes_n + 1, sizeof *entry.changes.at);
+    ASSERT(entry.changes.at != NULL);
+    for (size_t i = 0; i < write->changes_n; i++) {
+        const struct queued_change *queued = &write->changes[i];
+        struct share_change *change = &entry.changes.at[entry.changes.n++];
+        *change = queued->change;
+        change->ranges.at = queued->ranges.at;
+        change->ranges.n = (uint32_t)queued->ranges.n;
+    }
+    struct writer w;
+    writer_init(&w, NULL);
+    share_entry_encode(&w, 0, &entry);
+    free(entry.changes.at);
+    struct buf *payload = writer_finish_buf(&w);
+    ASSERT(payload != NULL);
+    return payload;
+}
+
+static void on_proposal_ended(struct proposal *proposal, enum status result)
+{
+    write_end(CONTAINER_OF(proposal, struct share_write, proposal), result);
+}
+
+static void on_retry(struct env_timer *t)
+{
+    struct share_writer *w = CONTAINER_OF(t, struct share_writer, retry_timer);
+    env_defer(w->env, &w->flush, on_flush);
+}
+
+/* A refused entry stays at the head of the queue, because later updates build on it. */
+static void on_flush(struct env_deferred *d)
+{
+    struct share_writer *w = CONTAINER_OF(d, struct share_writer, flush);
+    while (!list_is_empty(&w->queued) && !env_timer_is_running(&w->retry_timer)) {
+        struct share_write *write = LIST_ENTRY(w->queued.next, struct share_write, node);
+        if (write->changes_n == 0) { /* the acknowledgements only renewed locks */
+            write_end(write, STATUS_OK);
+            continue;
+        }
+        struct buf *payload = encode(write);
+        write->proposal.cb = on_proposal_ended;
+        enum status s =
+            partition_propose(w->partition, EXTENSION_SHARE, buf_slice(payload), &write->proposal);
+        buf_unref(payload);
+        /* A proposal can end the leadership, which empties the queue. */
+        if (list_is_empty(&w->queued)) return;
+        if (s == STATUS_OK)
+            list_push_back(&w->proposed, list_pop_front(&w->queued));
+        else if (s == STATUS_DELETED)
+            write_end(write, s);
+        else
+            env_timer_start(w->env, &w->retry_timer, RETRY_MS, on_retry);
+    }
+}

@@ -1,0 +1,42 @@
+/* Writes a partition leader's changes of share state to its Raft log. The changes of one loop
+ * iteration share one ENTRY_SHARE, and entries commit in the order of their changes.
+ *
+ * Owned by struct share_partition and used only on the event loop, while the replica leads. */
+#ifndef FLOTILLA_BROKER_SHARE_SHARE_WRITER_H
+#define FLOTILLA_BROKER_SHARE_SHARE_WRITER_H
+
+#include "broker/partition/partition.h"
+#include "proto/gen/share_log.h"
+
+struct share_writer {
+    /* private */
+    struct env *env;
+    struct partition *partition;
+    struct list queued, proposed; /* struct share_write, oldest first */
+    struct env_deferred flush;
+    struct env_timer retry_timer;
+};
+
+/* Waits until the changes so far are committed and applied. */
+struct share_commit {
+    /* Runs once, possibly inside a Raft callback, so it must not propose. Unless the result is OK,
+     * the changes may or may not have committed. */
+    void (*cb)(struct share_commit *c, enum status result);
+    /* private */
+    struct list node;
+};
+
+void share_writer_init(struct share_writer *w, struct env *env, struct partition *p);
+/* Leadership has ended: drops every change, and fails every commit with NOT_LEADER. */
+void share_writer_abandon(struct share_writer *w);
+
+/* The updates that follow, up to one per unfinished record of one group, get the same entry. */
+void share_writer_begin_atomic(struct share_writer *w);
+void share_writer_update(struct share_writer *w, struct slice group_id, int64_t generation,
+                         struct share_range range);
+/* A change without ranges: initialize, reset or delete. */
+void share_writer_replace(struct share_writer *w, const struct share_change *change);
+/* Call it in the same loop iteration as a change. */
+void share_writer_wait(struct share_writer *w, struct share_commit *c);
+
+#endif

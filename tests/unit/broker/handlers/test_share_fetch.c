@@ -1,0 +1,529 @@
+/* links: cluster_harness */
+/* ShareFetch, ShareAcknowledge and ShareRecords as clients see them, on virtual time. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "tests/unit/broker/handlers/share_fixture.h"
+
+/* ---- acquiring and acknowledging ---- */
+
+static void members_get_disjoint_records_and_accepted_ones_never_return(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    append(s, "......");
+    a.max_records = 4;
+    assert_string_equal(take(&a), "0-3x1");
+    assert_string_equal(take(&b), "4-5x1");
+    assert_int_equal(ack_range(&b, 3, 4, "A"), KAFKA_INVALID_RECORD_STATE);
+    assert_pending(s, "0:acquired:1:a 1:acquired:1:a 2:acquired:1:a 3:acquired:1:a "
+                      "4:acquired:1:b 5:acquired:1:b");
+    ack(&a, 0, "ALAR");
+    assert_int_equal(ack_range(&a, 0, 0, "A"), KAFKA_INVALID_RECORD_STATE);
+    assert_int_equal(describe_state(s).start_offset, 1);
+    assert_int_equal(describe_state(s).lag, 3);
+    assert_metric(s, "share_group_lag", "{group=\"g\",topic=\"t\"} 3\n");
+    assert_metric(s, "share_records_unfinished", "{group=\"g\",topic=\"t\"} 3\n");
+    assert_metric(s, "share_acknowledgements_total", "topic=\"t\",type=\"accept\"} 2\n");
+    /* A new leader knows what was acknowledged, and forgets who held what. */
+    fail_over(s);
+    assert_string_equal(take(&b), "1x2 4-5x1");
+}
+
+static void batch_optimized_mode_ends_at_a_batch_and_small_parts_are_trimmed(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    append(s, "..........");
+    append_batch(s, 0, batch_of(s, "abcdefghijklmnopqrstuvwxyz", CODEC_ZSTD));
+    a.max_records = 2;
+    a.acquire_mode = 0;
+    assert_string_equal(take(&a), "0-9x1");
+    ack(&a, 0, "ALAAAAAALA");
+    assert_string_equal(take(&a), "1x2 8x2");
+    assert_int_equal(a.records_sent, 2);
+    a.acquire_mode = 1;
+    assert_string_equal(take(&a), "10-11x1");
+    assert_int_equal(a.records_sent, 2);
+    a.max_records = 13;
+    assert_string_equal(take(&a), "12-24x1");
+    assert_int_equal(a.records_sent, 26);
+}
+
+static void waiting_fetch_is_woken_by_a_produce_and_by_a_release(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    struct kafka *other = a.k = kafka_new(s->f, "other", (int[]){ 1, 2, 3, 0 });
+    assert_string_equal(take(&b), "");
+    a.max_wait_ms = 3000;
+    fetch_send_to(&a, b.broker);
+    flotilla_run(s->f, 100);
+    append(s, "..");
+    flotilla_run(s->f, 100);
+    assert_true(a.question.is_done);
+    assert_string_equal(fetch_receive(&a), "0-1x1");
+    b.max_wait_ms = 3000;
+    fetch_send_to(&b, b.broker);
+    flotilla_run(s->f, 100);
+    ack(&a, 1, "L");
+    flotilla_run(s->f, 100);
+    assert_true(b.question.is_done);
+    assert_string_equal(fetch_receive(&b), "1x2");
+    kafka_free(other);
+}
+
+static void fetch_carries_acknowledgements_and_reports_their_error_apart(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    int8_t accept = SHARE_ACK_ACCEPT;
+    struct share_fetch_acknowledgement first_two = { 0, 1, { .at = &accept, .n = 1 } };
+    append(s, "......");
+    a.max_records = 2;
+    assert_string_equal(take(&a), "0-1x1");
+    a.acks = (struct share_fetch_acknowledgement_array){ .at = &first_two, .n = 1 };
+    assert_string_equal(take(&a), "2-3x1");
+    assert_int_equal(a.ack_error, KAFKA_NONE);
+    assert_int_equal(describe_state(s).start_offset, 2);
+    a.acks.n = 1;
+    assert_string_equal(take(&a), "4-5x1");
+    assert_int_equal(a.ack_error, KAFKA_INVALID_RECORD_STATE);
+    a.acks.n = 1;
+    a.epoch = 0;
+    take(&a);
+    assert_int_equal(a.error, KAFKA_INVALID_REQUEST);
+}
+
+static void malformed_acknowledgements_change_nothing(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    append(s, "...");
+    take(&a);
+    assert_int_equal(ack_range(&a, 2, 1, "A"), KAFKA_INVALID_REQUEST);
+    assert_int_equal(ack_range(&a, -5, 1, "A"), KAFKA_INVALID_REQUEST);
+    assert_int_equal(ack_range(&a, 0, 2, "AA"), KAFKA_INVALID_REQUEST);
+    assert_int_equal(ack_range(&a, 0, 2, ""), KAFKA_INVALID_REQUEST);
+    assert_int_equal(ack_range(&a, 0, 2, "AA?"), KAFKA_INVALID_REQUEST);
+    assert_int_equal(ack_range(&a, 0, INT64_MAX, "A"), KAFKA_INVALID_REQUEST);
+    assert_int_equal(ack_range(&a, 0, INT64_MAX - 1, "A"), KAFKA_INVALID_RECORD_STATE);
+    assert_pending(s, "0:acquired:1:a 1:acquired:1:a 2:acquired:1:a");
+    ack(&a, 1, "GAG"); /* a gap may name an offset that the member does not hold */
+    assert_pending(s, "0:acquired:1:a");
+}
+
+static void follower_names_the_leader(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    int leader = leader_of(s, "t", 0);
+    a.max_wait_ms = 60000;
+    fetch_send_to(&a, leader % BROKERS + 1);
+    flotilla_run(s->f, 100);
+    assert_true(a.question.is_done);
+    fetch_receive(&a);
+    assert_int_equal(a.partition_error, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(a.leader_id, leader);
+}
+
+/* ---- locks and retries ---- */
+
+static void lock_expires_unless_it_is_renewed(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    configure(s, SETTINGS("share.record.lock.duration.ms", "2000"));
+    append(s, "..");
+    take(&a);
+    flotilla_run(s->f, 1500);
+    ack(&a, 1, "N");
+    assert_string_equal(take(&b), "");
+    flotilla_run(s->f, 1000);
+    assert_string_equal(take(&b), "0x2");
+    assert_int_equal(ack_range(&a, 0, 0, "A"), KAFKA_INVALID_RECORD_STATE);
+    assert_metric(s, "share_lock_timeouts_total", "} 1\n");
+    configure(s, SETTINGS("share.renew.acknowledge.enable", "false"));
+    assert_int_equal(ack_range(&a, 1, 1, "N"), KAFKA_INVALID_RECORD_STATE);
+    ack(&a, 1, "A");
+}
+
+static void backoff_grows_and_survives_a_failover(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    configure(s, SETTINGS("share.retry.backoff.ms", "1000", "share.retry.backoff.multiplier", "10",
+                          "share.retry.backoff.max.ms", "8000"));
+    append(s, ".");
+    take(&a);
+    ack(&a, 0, "L");
+    assert_pending(s, "0:backoff:1");
+    flotilla_run(s->f, 900);
+    assert_string_equal(take(&a), "");
+    flotilla_run(s->f, 150);
+    assert_string_equal(take(&a), "0x2");
+    uint64_t released_ms = sim_now_ms(s->k->sim);
+    ack(&a, 0, "L");
+    fail_over(s);
+    flotilla_run(s->f, released_ms + 7900 - sim_now_ms(s->k->sim));
+    assert_string_equal(take(&a), "");
+    flotilla_run(s->f, 200);
+    assert_string_equal(take(&a), "0x3");
+}
+
+static void slow_clock_of_a_new_leader_does_not_prolong_the_backoff(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    configure(s, SETTINGS("share.retry.backoff.ms", "5000"));
+    append(s, ".");
+    take(&a);
+    ack(&a, 0, "L");
+    sim_wall_jump(s->k->sim, -3600000);
+    fail_over(s);
+    flotilla_run(s->f, 5100);
+    assert_string_equal(take(&a), "0x2");
+}
+
+static void last_attempt_is_delivered_alone_and_then_archived(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    configure(s, SETTINGS("share.delivery.count.limit", "2"));
+    append(s, "...");
+    take(&a);
+    ack(&a, 0, "LLA");
+    append(s, ".");
+    assert_string_equal(take(&a), "0x2");
+    assert_int_equal(a.records_sent, 1);
+    assert_string_equal(take(&a), "1x2");
+    assert_string_equal(take(&a), "3x1");
+    ack(&a, 0, "LA");
+    assert_pending(s, "3:acquired:1:a");
+}
+
+static void stuck_record_does_not_stall_the_partition(void **state)
+{
+    struct scene *s = *state;
+    struct share_member stuck = member_of(s, "stuck"), a = member_of(s, "a");
+    configure(s, SETTINGS("share.partition.max.record.locks", "100"));
+    append_many(s, '.', 1000);
+    stuck.max_records = 1;
+    take(&stuck);
+    for (int64_t first = 1; first < 900; first += 99) {
+        char expected[32];
+        snprintf(expected, sizeof expected, "%" PRId64 "-%" PRId64 "x1", first, first + 98);
+        assert_string_equal(take(&a), expected);
+        assert_string_equal(take(&stuck), "");
+        assert_int_equal(ack_range(&a, first, first + 98, "A"), KAFKA_NONE);
+    }
+    assert_int_equal(describe_state(s).start_offset, 0);
+}
+
+/* ---- sessions ---- */
+
+static void session_checks_its_epoch(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    a.broker = leader_of(s, "t", 0);
+    a.epoch = 1;
+    take(&a);
+    assert_int_equal(a.error, KAFKA_SHARE_SESSION_NOT_FOUND);
+    a.epoch = 0;
+    assert_int_equal(ack_range(&a, 0, 0, "A"), KAFKA_INVALID_SHARE_SESSION_EPOCH);
+    take(&a);
+    a.epoch = 7;
+    take(&a);
+    assert_int_equal(a.error, KAFKA_INVALID_SHARE_SESSION_EPOCH);
+    close_session(&a);
+    a.epoch = -1;
+    assert_int_equal(ack_range(&a, -1, -1, ""), KAFKA_SHARE_SESSION_NOT_FOUND);
+    a = member_of(s, "");
+    take(&a);
+    assert_int_equal(a.error, KAFKA_INVALID_REQUEST);
+}
+
+static void closing_does_not_count_the_attempt_but_a_lost_connection_does(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    append(s, "..");
+    take(&a);
+    close_session(&a);
+    b.k = kafka_new(s->f, "other", (int[]){ 1, 2, 3, 0 });
+    assert_string_equal(take(&b), "0-1x1");
+    kafka_free(b.k);
+    flotilla_run(s->f, 100);
+    assert_string_equal(take(&a), "0-1x2");
+    assert_metric(s, "share_sessions", "share_sessions 1\n");
+}
+
+/* ---- ordering by key ---- */
+
+static void key_waits_for_its_predecessor_while_other_keys_proceed(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    configure(s, SETTINGS("share.ordering", "key"));
+    append_batch(s, 0, batch_of(s, "abab..a", CODEC_LZ4));
+    assert_string_equal(take(&a), "0-1x1 4-5x1");
+    ack(&a, 0, "LA");
+    ack(&a, 4, "AA");
+    assert_pending(s, "0:available:1 2:blocked:0 3:available:0 6:blocked:0");
+    fail_over(s); /* the new leader reads the keys from the log */
+    assert_string_equal(take(&a), "0x2 3x1");
+    ack(&a, 0, "R");
+    assert_string_equal(take(&a), "2x1");
+    configure(s, SETTINGS("share.ordering", "none"));
+    assert_string_equal(take(&a), "6x1");
+}
+
+static void new_records_stop_at_the_limit_of_unfinished_ones(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    configure(s, SETTINGS("share.ordering", "key"));
+    append_many(s, 'a', SHARE_UNFINISHED_MAX / 2);
+    append_many(s, 'a', SHARE_UNFINISHED_MAX / 2);
+    append(s, "b");
+    assert_string_equal(take(&a), "0x1");
+    assert_string_equal(take(&a), "");
+    assert_int_equal(describe_state(s).unfinished, SHARE_UNFINISHED_MAX);
+    ack(&a, 0, "A");
+    assert_string_equal(take(&a), "1x1 65536x1");
+}
+
+/* ---- what the broker archives ---- */
+
+static void read_committed_skips_aborted_records_and_markers(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    configure(s, SETTINGS("share.isolation.level", "read_committed"));
+    assert_in_range(find_coordinator(s, 1, "p"), 1, BROKERS);
+    flotilla_run(s->f, 1200);
+    struct producer p = producer_new(s, "p", KIP890);
+    assert_int_equal(produce(&p, 0, "v"), KAFKA_NONE);
+    append(s, ".");
+    assert_string_equal(take(&a), "");
+    assert_int_equal(end(&p, ABORT), KAFKA_NONE);
+    assert_int_equal(produce(&p, 0, "v"), KAFKA_NONE);
+    assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
+    flotilla_run(s->f, 200);
+    assert_string_equal(take(&a), "1x1 3x1");
+    ack(&a, 1, "A");
+    ack(&a, 3, "A");
+    assert_int_equal(describe_state(s).start_offset, 5);
+    assert_int_equal(describe_state(s).lag, 0);
+}
+
+static void records_below_the_log_start_expire(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    append(s, "......");
+    a.max_records = 3;
+    take(&a);
+    ack(&a, 0, "L");
+    delete_below(s, 5);
+    assert_string_equal(take(&a), "5x1");
+    ack(&a, 1, "AL"); /* a holder can still finish, but nothing is retried */
+    assert_string_equal(take(&a), "");
+    assert_pending(s, "5:acquired:1:a");
+    assert_metric(s, "share_records_expired_total", "} 4\n");
+}
+
+static void holes_left_by_compaction_are_archived(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    share_admin_configure_topic(s->k, "t",
+                                SETTINGS("cleanup.policy", "compact", "segment.ms", "500",
+                                         "min.cleanable.dirty.ratio", "0.01"));
+    append(s, "a");
+    append(s, "bxcyd");
+    a.max_records = 1;
+    take(&a);
+    ack(&a, 0, "L");
+    append(s, "axy");
+    flotilla_run(s->f, 5000);
+    append(s, "z");
+    flotilla_run(s->f, 5000);
+    a.max_records = 100;
+    assert_string_equal(take(&a), "1x1 3x1 5-9x1");
+    flotilla_run(s->f, 100);
+    assert_int_equal(describe_state(s).unfinished, 7);
+}
+
+/* ---- the coordinator's calls ---- */
+
+static void state_epoch_fences_delayed_calls(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    append(s, "....");
+    take(&a);
+    ack(&a, 0, "AA");
+    assert_int_equal(set_state(s, SHARE_ACTION_INITIALIZE, 11, -1), KAFKA_NONE);
+    assert_int_equal(set_state(s, SHARE_ACTION_RESET, 9, 0), KAFKA_FENCED_STATE_EPOCH);
+    assert_int_equal(describe_state(s).start_offset, 2);
+    assert_int_equal(set_state(s, SHARE_ACTION_RESET, 12, 1), KAFKA_NONE);
+    assert_int_equal(ack_range(&a, 2, 2, "A"), KAFKA_INVALID_RECORD_STATE);
+    assert_string_equal(take(&a), "1-3x1");
+    ack(&a, 1, "A");
+    assert_int_equal(set_state(s, SHARE_ACTION_RESET, 12, 1), KAFKA_NONE);
+    assert_int_equal(describe_state(s).start_offset, 2);
+    assert_int_equal(set_state(s, SHARE_ACTION_DELETE, 13, -1), KAFKA_NONE);
+    assert_int_equal(set_state(s, SHARE_ACTION_INITIALIZE, 10, -2), KAFKA_FENCED_STATE_EPOCH);
+    assert_int_equal(describe_state(s).start_offset, -1);
+    take(&a);
+    assert_int_equal(a.partition_error, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    assert_int_equal(set_state(s, SHARE_ACTION_INITIALIZE, 14, -1), KAFKA_NONE);
+    assert_int_equal(describe_state(s).start_offset, 4);
+}
+
+static void group_can_start_at_a_time(void **state)
+{
+    struct scene *s = *state;
+    struct share_reply reply;
+    append(s, "..");
+    flotilla_run(s->f, 1000);
+    struct share_call call = { .action = SHARE_ACTION_RESET,
+                               .group_id = slice_of_text("g"),
+                               .state_epoch = 11,
+                               .start_timestamp_ms = env_wall_ms(s->k->env) - 500 };
+    append(s, "...");
+    assert_int_equal(share_admin_call(s->k, "t", 0, &call, &reply), KAFKA_NONE);
+    assert_int_equal(reply.start_offset, 2);
+    call.state_epoch++;
+    call.start_timestamp_ms += 60000;
+    assert_int_equal(share_admin_call(s->k, "t", 0, &call, &reply), KAFKA_NONE);
+    assert_int_equal(reply.start_offset, 5);
+}
+
+static void replay_makes_finished_records_available_to_one_group(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), other = member_of(s, "o");
+    struct share_call call = { .action = SHARE_ACTION_INITIALIZE,
+                               .group_id = slice_of_text(other.group = "other"),
+                               .start_offset = -1,
+                               .start_timestamp_ms = -1 };
+    append(s, ".....");
+    assert_int_equal(share_admin_call(s->k, "t", 0, &call, NULL), KAFKA_NONE);
+    take(&a);
+    ack(&a, 0, "RRAR");
+    delete_below(s, 1);
+    int64_t offsets[] = { 3, 0, 1, 3, 4, 99 };
+    struct share_records_request q = { .replay_offsets = { .at = offsets, .n = 6 } };
+    struct share_reply reply;
+    char summary[SUMMARY_SIZE];
+    assert_int_equal(ask_records(s, q, &reply, summary), KAFKA_NONE);
+    assert_int_equal(reply.replayed, 2);
+    assert_int_equal(reply.expired, 1);
+    q = (struct share_records_request){ .from_offset = 2, .max_records = 1 };
+    assert_int_equal(ask_records(s, q, &reply, summary), KAFKA_NONE);
+    assert_string_equal(summary, "3:available:0");
+    assert_int_equal(reply.next_offset, 4);
+    q.group_id = slice_of_text("nobody");
+    assert_int_equal(ask_records(s, q, &reply, summary), KAFKA_GROUP_ID_NOT_FOUND);
+    fail_over(s);
+    assert_string_equal(take(&other), "");
+    assert_string_equal(take(&a), "1x1 3-4x1");
+}
+
+/* ---- replicas ---- */
+
+static const struct share_partition *state_at(struct scene *s, int broker, int32_t partition)
+{
+    return partition_extension(catalog_find(flotilla_broker(s->f, broker)->catalog, s->topic_id,
+                                            partition, CATALOG_ANY_RAFT_GROUP),
+                               EXTENSION_SHARE);
+}
+
+static void state_survives_checkpoints_restarts_and_a_snapshot_transfer(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    share_admin_configure_topic(s->k, "t", SETTINGS("segment.ms", "500"));
+    int absent = leader_of(s, "t", 0) % BROKERS + 1;
+    flotilla_kill(s->f, BROKER(absent), SIM_KILL);
+    append(s, "....");
+    flotilla_run(s->f, 1500);
+    append(s, "....");
+    take(&a);
+    ack(&a, 0, "AAAAALAL");
+    delete_below(s, 4);
+    flotilla_run(s->f, 5000);
+    flotilla_start(s->f, BROKER(absent));
+    flotilla_run(s->f, 5000);
+    for (int n = 1; n <= BROKERS; n++) flotilla_stop(s->f, BROKER(n));
+    flotilla_start_all(s->f);
+    flotilla_settle(s->f, SETTLE_MS);
+    flotilla_run(s->f, 1000);
+    for (int n = 1; n <= BROKERS; n++) {
+        const struct share_group_state *g =
+            share_state_find(&state_at(s, n, 0)->state, slice_of_text("g"));
+        assert_int_equal(g->frontier, 8);
+        assert_int_equal(g->ranges.n, 2);
+        assert_null(state_at(s, n, 1)); /* a partition without share groups has nothing */
+    }
+    a.broker = 0;
+    assert_string_equal(take(&a), "5x2 7x2");
+}
+
+static void broker_stops_cleanly_with_requests_and_reads_in_flight(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    configure(s, SETTINGS("share.ordering", "key"));
+    append(s, "abc");
+    take(&a);
+    a.max_wait_ms = 60000;
+    fetch_send_to(&a, a.broker);
+    flotilla_run(s->f, 50);
+    flotilla_stop(s->f, BROKER(a.broker));
+    fetch_receive(&a);
+    assert_int_equal(a.partition_error, KAFKA_NOT_LEADER_OR_FOLLOWER);
+    assert_string_equal(take(&a), "0-2x1");
+    assert_int_equal(kafka_delete_topic(s->k, "t", SETTLE_MS, NULL), 0);
+}
+
+#define SCENE(test) cmocka_unit_test_setup_teardown(test, share_setup, scene_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        SCENE(members_get_disjoint_records_and_accepted_ones_never_return),
+        SCENE(batch_optimized_mode_ends_at_a_batch_and_small_parts_are_trimmed),
+        SCENE(waiting_fetch_is_woken_by_a_produce_and_by_a_release),
+        SCENE(fetch_carries_acknowledgements_and_reports_their_error_apart),
+        SCENE(malformed_acknowledgements_change_nothing),
+        SCENE(follower_names_the_leader),
+        SCENE(lock_expires_unless_it_is_renewed),
+        SCENE(backoff_grows_and_survives_a_failover),
+        SCENE(slow_clock_of_a_new_leader_does_not_prolong_the_backoff),
+        SCENE(last_attempt_is_delivered_alone_and_then_archived),
+        SCENE(stuck_record_does_not_stall_the_partition),
+        SCENE(session_checks_its_epoch),
+        SCENE(closing_does_not_count_the_attempt_but_a_lost_connection_does),
+        SCENE(key_waits_for_its_predecessor_while_other_keys_proceed),
+        SCENE(new_records_stop_at_the_limit_of_unfinished_ones),
+        SCENE(read_committed_skips_aborted_records_and_markers),
+        SCENE(records_below_the_log_start_expire),
+        SCENE(holes_left_by_compaction_are_archived),
+        SCENE(state_epoch_fences_delayed_calls),
+        SCENE(group_can_start_at_a_time),
+        SCENE(replay_makes_finished_records_available_to_one_group),
+        SCENE(state_survives_checkpoints_restarts_and_a_snapshot_transfer),
+        SCENE(broker_stops_cleanly_with_requests_and_reads_in_flight),
+    };
+    cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests_name("share_fetch", tests, NULL, NULL);
+}

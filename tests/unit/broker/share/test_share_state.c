@@ -1,0 +1,153 @@
+/* links: broker_share */
+/* The replicated share state, compared with a table that has a row for every offset. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "broker/share/share_state.h"
+#include "common/base/rng.h"
+
+enum { OFFSETS = 200, HOUR_MS = 3600 * 1000 };
+
+static enum share_effect replace(struct share_state *s, enum share_change_kind kind,
+                                 const char *group, int64_t epoch, int64_t time_ms)
+{
+    struct share_change change = { .kind = kind, .group_id = slice_of_text(group), .epoch = epoch };
+    return share_state_apply(s, &change, time_ms);
+}
+
+static enum share_effect update(struct share_state *s, int64_t generation,
+                                struct share_range *ranges, uint32_t n)
+{
+    struct share_change change = { .kind = SHARE_CHANGE_KIND_UPDATE,
+                                   .group_id = slice_of_text("g"),
+                                   .epoch = generation,
+                                   .ranges = { .at = ranges, .n = n } };
+    assert_true(share_change_is_valid(&change));
+    return share_state_apply(s, &change, 0);
+}
+
+static bool is_same_state(const struct share_range *a, const struct share_range *b)
+{
+    return a->outcome == b->outcome && a->delivery_count == b->delivery_count;
+}
+
+static void assert_matches(const struct share_state *s, const struct share_range *model)
+{
+    const struct share_group_state *g = share_state_find(s, slice_of_text("g"));
+    for (int64_t offset = 0; offset < g->frontier; offset++) {
+        const struct share_range *range = share_group_range_at(g, offset);
+        if (model[offset].outcome == SHARE_OUTCOME_FINISHED)
+            assert_null(range);
+        else
+            assert_true(range != NULL && is_same_state(range, &model[offset]));
+    }
+    for (size_t i = 1; i < g->ranges.n; i++) {
+        const struct share_range *left = &g->ranges.at[i - 1], *right = &g->ranges.at[i];
+        assert_true(left->end_offset < right->first_offset ||
+                    (left->end_offset == right->first_offset && !is_same_state(left, right)));
+    }
+}
+
+static uint32_t draw_ranges(struct rng *dice, int64_t end_offset, struct share_range *out)
+{
+    uint32_t n = 0;
+    for (int64_t at = (int64_t)rng_below(dice, (uint64_t)end_offset); n < 5;) {
+        int64_t end = at + 1 + (int64_t)rng_below(dice, 8);
+        if (end > end_offset) break;
+        out[n++] = (struct share_range){ .first_offset = at,
+                                         .end_offset = end,
+                                         .outcome = (enum share_outcome)rng_below(dice, 3),
+                                         .delivery_count = (int16_t)rng_below(dice, 2) };
+        at = end + (int64_t)rng_below(dice, 3);
+    }
+    return n;
+}
+
+static void random_updates_match_the_model_also_after_a_reload(void **state)
+{
+    struct rng dice = { 1 };
+    struct share_state s = { 0 };
+    struct share_range model[OFFSETS], ranges[5];
+    for (int i = 0; i < OFFSETS; i++)
+        model[i] = (struct share_range){ .outcome = SHARE_OUTCOME_AVAILABLE };
+    replace(&s, SHARE_CHANGE_KIND_INITIALIZE, "g", 3, 0);
+    for (int64_t round = 0; round < 3000; round++) {
+        uint32_t n = draw_ranges(&dice, 10 + round * (OFFSETS - 10) / 3000, ranges);
+        assert_int_equal(update(&s, 3, ranges, n), SHARE_UPDATED);
+        for (uint32_t i = 0; i < n; i++) {
+            for (int64_t at = ranges[i].first_offset; at < ranges[i].end_offset; at++)
+                model[at] = ranges[i];
+        }
+        if (round % 10 == 0) {
+            struct buf *saved = share_state_save(&s);
+            assert_int_equal(share_state_load(&s, buf_slice(saved)), STATUS_OK);
+            buf_unref(saved);
+        }
+        assert_matches(&s, model);
+    }
+    share_state_close(&s);
+}
+
+static void update_from_before_a_reset_is_ignored(void **state)
+{
+    struct share_state s = { 0 };
+    struct share_range accepted = { .end_offset = 5 };
+    assert_int_equal(update(&s, 1, &accepted, 1), SHARE_IGNORED);
+    replace(&s, SHARE_CHANGE_KIND_INITIALIZE, "g", 1, 0);
+    assert_int_equal(replace(&s, SHARE_CHANGE_KIND_INITIALIZE, "g", 2, 0), SHARE_IGNORED);
+    assert_int_equal(update(&s, 1, &accepted, 1), SHARE_UPDATED);
+    assert_int_equal(replace(&s, SHARE_CHANGE_KIND_RESET, "g", 3, 0), SHARE_REPLACED);
+    assert_int_equal(update(&s, 1, &accepted, 1), SHARE_IGNORED);
+    assert_int_equal(share_state_find(&s, slice_of_text("g"))->frontier, 0);
+    share_state_close(&s);
+}
+
+static void deleted_groups_give_way_to_new_ones_at_the_limit_and_after_an_hour(void **state)
+{
+    struct share_state s = { 0 };
+    for (int i = 0; i < SHARE_GROUPS_MAX; i++) {
+        char id[16];
+        snprintf(id, sizeof id, "%d", i);
+        assert_int_equal(replace(&s, SHARE_CHANGE_KIND_INITIALIZE, id, 1, 0), SHARE_REPLACED);
+    }
+    assert_int_equal(replace(&s, SHARE_CHANGE_KIND_INITIALIZE, "new", 1, 0), SHARE_IGNORED);
+    assert_int_equal(share_state_epoch(&s, slice_of_text("new")), -1);
+    replace(&s, SHARE_CHANGE_KIND_DELETE, "0", 2, 0);
+    replace(&s, SHARE_CHANGE_KIND_DELETE, "1", 2, 0);
+    replace(&s, SHARE_CHANGE_KIND_DELETE, "2", 2, 0);
+    assert_int_equal(replace(&s, SHARE_CHANGE_KIND_INITIALIZE, "new", 1, 0), SHARE_REPLACED);
+    assert_int_equal(share_state_epoch(&s, slice_of_text("2")), 2);
+    replace(&s, SHARE_CHANGE_KIND_INITIALIZE, "later", 1, HOUR_MS + 1);
+    assert_int_equal(share_state_epoch(&s, slice_of_text("2")), -1);
+    share_state_close(&s);
+}
+
+static void truncated_section_is_malformed_and_leaves_the_state_empty(void **state)
+{
+    struct share_state s = { 0 };
+    struct share_range accepted = { .first_offset = 4, .end_offset = 5 };
+    replace(&s, SHARE_CHANGE_KIND_INITIALIZE, "g", 1, 0);
+    update(&s, 1, &accepted, 1);
+    struct buf *saved = share_state_save(&s);
+    for (size_t n = 1; n < saved->size_bytes; n++) {
+        assert_int_equal(share_state_load(&s, slice_of(saved->bytes, n)), STATUS_MALFORMED);
+        assert_null(share_state_next(&s, NULL));
+    }
+    buf_unref(saved);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(random_updates_match_the_model_also_after_a_reload),
+        cmocka_unit_test(update_from_before_a_reset_is_ignored),
+        cmocka_unit_test(deleted_groups_give_way_to_new_ones_at_the_limit_and_after_an_hour),
+        cmocka_unit_test(truncated_section_is_malformed_and_leaves_the_state_empty),
+    };
+    return cmocka_run_group_tests_name("share_state", tests, NULL, NULL);
+}
