@@ -26,6 +26,8 @@ def counted(pids: Sequence[int]) -> Iterator[Counter[str]]:
                 waiting = set(pids)
                 while waiting:
                     line = strace.stderr.readline()
+                    if "Operation not permitted" in line:
+                        raise PermissionError(f"strace needs root or CAP_SYS_PTRACE to attach: {line.strip()}")
                     if not (attached := re.search(r"Process (\d+) attached", line)):
                         raise ClusterError(f"strace cannot attach to the processes {sorted(waiting)}: {line}")
                     waiting.discard(int(attached[1]))

@@ -3,9 +3,10 @@
 from suite import internals, outages, partitions, traffic
 from suite.workload import Workload
 
-# Gap is last, because the Kafka brokers that it restarts are cold.
+# Small is first, because its many requests warm a JVM soonest. Gap is last, because the Kafka brokers that it
+# restarts are cold.
 COMPARED: tuple[type[Workload], ...] = (
-    traffic.Latency, traffic.Small, traffic.Write, traffic.Keyed, traffic.Backlog, traffic.Retention,
+    traffic.Small, traffic.Keyed, traffic.Latency, traffic.Write, traffic.Backlog, traffic.Retention,
     partitions.Wide, partitions.Rest, partitions.Large, outages.Gap,
 )
 OTHERS: tuple[type[Workload], ...] = (traffic.Tiny, outages.Start, internals.Sync, internals.Calls)

@@ -21,6 +21,7 @@ class Gap(Workload):
 
     name = "gap"
     runs_on = (systems.FLOTILLA, systems.RELEASE, systems.KAFKA)
+    needs_own_cluster = True
     needs_warm_jvm = False
     needs_quiet = False
     metrics = (

@@ -23,6 +23,7 @@ from suite import systems
 from suite.generators import Figures
 from suite.workload import Workload
 
+COLD_WARM_UP_FACTOR = 6  # The first workload has to compile the whole request path.
 STEADY_IMPROVEMENT = 1.05
 STEADY_COMPILER_CORES = 0.25
 
@@ -51,7 +52,9 @@ def _sample(workload: Workload) -> Figures:
 def _warm_up(workload: Workload, kafka: systems.Kafka, outcome: Outcome) -> None:
     """The JVMs are warm when the figure has stopped improving and their compilers have little left to do."""
     metric, began, previous = workload.metrics[0], time.monotonic(), None
-    while not outcome.is_steady and time.monotonic() - began < workload.options.warm_up:
+    limit_s = workload.options.warm_up * (COLD_WARM_UP_FACTOR if kafka.is_cold else 1)
+    kafka.is_cold = False
+    while not outcome.is_steady and time.monotonic() - began < limit_s:
         compiler_before_s, sample_began = kafka.compiler_cpu_s(), time.monotonic()
         value = _sample(workload)[metric.key]
         compiler_cores = (kafka.compiler_cpu_s() - compiler_before_s) / (time.monotonic() - sample_began)
@@ -65,7 +68,7 @@ def _warm_up(workload: Workload, kafka: systems.Kafka, outcome: Outcome) -> None
 
 def run(kind: type[Workload], candidates: Sequence[systems.System], options: Namespace) -> Outcome:
     outcome = Outcome()
-    workloads = [kind(system, options) for system in candidates if system.name in kind.runs_on]
+    workloads = [kind(system, options) for system in candidates if kind.supports(system)]
 
     @contextlib.contextmanager
     def attempt(workload: Workload) -> Iterator[None]:

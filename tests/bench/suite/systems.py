@@ -5,6 +5,7 @@ its JVMs would have to warm up again, and deletes its topics instead."""
 
 import contextlib
 import os
+import secrets
 import shutil
 import time
 from abc import ABC, abstractmethod
@@ -43,13 +44,13 @@ KAFKA_SETTINGS = {
 }
 QUIET_STEP_S = 0.1
 QUIET_CORES = 0.3
-QUIET_WAIT_S = 3
+QUIET_WAIT_S = 1.5
 
 
 class System(ABC):
     """Three brokers on this machine, and their controllers."""
 
-    directory: Path | None = None  # holds all its data; None if that is not known
+    directory: Path | None = None  # holds all its data; None if the benchmark did not start it
 
     def __init__(self, name: str) -> None:
         self.name = name
@@ -165,6 +166,7 @@ class Kafka(System):
         """`cluster` can be the bootstrap addresses of a Kafka that already runs on this machine."""
         super().__init__(name)
         self.topics: list[str] = []
+        self.is_cold = True
         self.compiler_threads: dict[int, list[Path]] = {}
         if isinstance(cluster, str):
             self.cluster, self.addresses, self.listeners = None, cluster, processes.listeners_of(cluster)
@@ -194,7 +196,7 @@ class Kafka(System):
         return super().cpu_s() - self.compiler_cpu_s()
 
     def request_topic(self, name: str, partitions: int, configs: dict[str, int] | None = None) -> str:
-        self.topics.append(f"bench-{os.getpid()}-{self.name}-{name}")
+        self.topics.append(f"bench-{name}-{secrets.token_hex(4)}")
         flush = {"flush.messages": 1} if self.name == KAFKA_SYNC else {}
         return super().request_topic(self.topics[-1], partitions, {**(configs or {}), **flush})
 
@@ -216,8 +218,7 @@ class Kafka(System):
         return not any(any((broker.folder / "data").glob(f"{topic}-*")) for broker in running)
 
     def _own_cluster(self) -> ApacheKafka:
-        if self.cluster is None:
-            raise ClusterError("the benchmark kills only brokers that it has started")
+        assert self.cluster, "the benchmark did not start this Kafka"
         return self.cluster
 
     def broker(self, node_id: int) -> Any:

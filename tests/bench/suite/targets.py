@@ -75,8 +75,8 @@ def _row(target: Target, results: Results) -> list[str]:
     if measured is None or base is None:
         return [target.title, "-" if measured is None else number(measured), "-", "not measured"]
     limit = target.factor * base
-    sign, is_met = ("≥", measured >= limit) if _metric(target.workload, target.key).higher_is_better else (
-        "≤", measured <= limit)
+    is_minimum = _metric(target.workload, target.key).higher_is_better
+    sign, is_met = ("≥", measured >= limit) if is_minimum else ("≤", measured <= limit)
     return [target.title, number(measured), f"{sign} {number(limit)}", "met" if is_met else "**missed**"]
 
 

@@ -122,6 +122,7 @@ class Retention(Paced):
     name = "retention"
     load = {"partitions": PARTITIONS, "rate": 30_000, "follow": True}
     metrics = (*END_TO_END_LATENCY, CPU, RATE)
+    needs_own_cluster = True
     settings = (f"brokers:log.retention.check.interval.ms={systems.RETENTION_CHECK_MS}",)
     SEGMENT_KIB, RETENTION_KIB = 4096, 8192
 

@@ -31,11 +31,16 @@ class Workload:
     runs_on: ClassVar[Sequence[str]] = systems.ALL
     settings: ClassVar[Sequence[str]] = ()  # for Flotilla's processes
     starts_empty: ClassVar[bool] = False  # True if the system is cleared after each sample
+    needs_own_cluster: ClassVar[bool] = False  # True if it kills brokers or depends on their settings
     needs_warm_jvm: ClassVar[bool] = True
     needs_quiet: ClassVar[bool] = True  # False if a sample leaves no work behind
 
     def __init__(self, system: System, options: Namespace) -> None:
         self.system, self.options = system, options
+
+    @classmethod
+    def supports(cls, system: System) -> bool:
+        return system.name in cls.runs_on and (system.directory is not None or not cls.needs_own_cluster)
 
     def rounds(self) -> int:
         return self.options.rounds
