@@ -165,6 +165,7 @@ static void on_prepare(uv_prepare_t *prepare)
         uv_idle_start(&u->busy, on_busy);
     set_alarm(u);
     u->now_is_known = false;
+    u->turn_writes = 0;
 }
 
 static void timers_changed(struct env *env)
@@ -221,6 +222,11 @@ static void raise_descriptor_limit(struct env_uv *u, uint64_t wanted)
             &u->trace,
             "file descriptor limit is low; raise it (ulimit -n, LimitNOFILE=), because partitions and connections need descriptors limit=%llu recommended=%llu",
             (unsigned long long)limit.rlim_cur, (unsigned long long)wanted);
+}
+
+struct env_uv_io_stats env_uv_io_stats(const struct env_uv *u)
+{
+    return io_threads_stats(u->io_threads);
 }
 
 uint64_t env_uv_descriptors_limit(void)
@@ -357,6 +363,7 @@ struct env_uv *env_uv_new(const struct env_uv_opts *opts)
     uv_prepare_start(&u->prepare, on_prepare); /* also keeps uv_run going while nothing is open */
     watch_signals(u, opts);
     raise_descriptor_limit(u, opts->descriptors_wanted);
+    u->io_threads = io_threads_new(&u->loop, opts->io_threads, &u->trace);
     return u;
 }
 
@@ -389,6 +396,7 @@ void env_uv_free(struct env_uv *u)
 {
     if (u == NULL) return;
     env_uv_call_writes_done(u);
+    io_threads_close(u->io_threads);
     uv_close((uv_handle_t *)&u->prepare, NULL);
     uv_close((uv_handle_t *)&u->busy, NULL);
     uv_close((uv_handle_t *)&u->alarm, NULL);

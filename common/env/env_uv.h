@@ -27,6 +27,7 @@ struct env_uv_opts {
     /* A loop that stands still for so long ends the process, and says so after a sixth of it: whatever else
      * looks after time stands still with it. 0 = never. */
     uint64_t stands_still_ms_max;
+    unsigned io_threads; /* 0 = the event loop makes all reads and writes of streams itself */
 };
 
 struct env_uv *env_uv_new(const struct env_uv_opts *opts);
@@ -42,7 +43,18 @@ void env_uv_stop(struct env_uv *u);
 /* The latest log lines, from malloc. */
 char *env_uv_recent_log(struct env_uv *u);
 
+/* The cores that this process may use, by its affinity mask and the CPU quota of its cgroups. */
+unsigned env_uv_cores(void);
+unsigned env_uv_default_io_threads(unsigned cores);
+
+struct env_uv_io_stats {
+    unsigned threads;
+    uint64_t transfers;
+    double threads_cpu_seconds, loop_cpu_seconds;
+};
+
 /* For metrics. */
+struct env_uv_io_stats env_uv_io_stats(const struct env_uv *u);
 uint64_t env_uv_descriptors_open(void); /* of this process */
 uint64_t env_uv_descriptors_limit(void);
 uint64_t env_uv_memory_bytes(void); /* resident */

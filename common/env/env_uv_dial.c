@@ -6,7 +6,8 @@
  * 4 on_connected   the stream                         refused, unreachable: 3
  * 5 on_finished    the caller is called back, at the end of the turn
  * Any time: on_late gives the next address its turn, or ends with TIMED_OUT; dial_cancel ends with
- * CANCELED. The op lives until uv has returned both of its requests. */
+ * CANCELED. */
+#include <errno.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
@@ -14,15 +15,13 @@
 
 struct dial {
     struct env_uv *u;
-    struct env_dial *asked; /* NULL once called back */
+    struct env_dial *asked;
     struct env_uv_lookup *lookup;
     struct env_ip ips[LOOKUP_IPS_MAX];
     size_t ip_count, ip_next;
     uint64_t end_us;
     struct env_timer late;
-    uv_connect_t request;
     struct env_uv_stream *stream; /* connecting or connected; NULL = none */
-    bool is_connecting;           /* uv has `request` */
     bool is_finished, was_refused;
     enum status result;
     struct env_deferred finished;
@@ -30,9 +29,10 @@ struct dial {
 
 static void try_next(struct dial *op);
 
-static void dial_release(struct dial *op)
+static void close_stream(struct dial *op)
 {
-    if (op->asked == NULL && !op->is_connecting) free(op);
+    if (op->stream != NULL) env_stream_close(&op->stream->stream);
+    op->stream = NULL;
 }
 
 static void on_finished(struct env_deferred *d)
@@ -41,9 +41,8 @@ static void on_finished(struct env_deferred *d)
     struct env_dial *asked = op->asked;
     enum status result = op->result;
     struct env_stream *stream = result == STATUS_OK ? &op->stream->stream : NULL;
-    op->asked = NULL;
     asked->backend = NULL;
-    dial_release(op);
+    free(op);
     asked->cb(asked, result, stream);
 }
 
@@ -55,11 +54,15 @@ static void dial_finish(struct dial *op, enum status result)
     env_timer_stop(&op->u->env, &op->late);
     if (op->lookup != NULL) env_uv_lookup_cancel(op->lookup);
     op->lookup = NULL;
-    if (result != STATUS_OK && op->stream != NULL) {
-        env_uv_stream_dispose(op->stream); /* uv returns the request with UV_ECANCELED */
-        op->stream = NULL;
-    }
+    if (result != STATUS_OK) close_stream(op);
     env_defer(&op->u->env, &op->finished, on_finished);
+}
+
+static void note_failure(struct dial *op, enum status result)
+{
+    op->result = result;
+    op->was_refused = op->was_refused || result == STATUS_REFUSED;
+    close_stream(op);
 }
 
 static void on_late(struct env_timer *t)
@@ -70,50 +73,44 @@ static void on_late(struct env_timer *t)
         dial_finish(op, STATUS_TIMED_OUT);
         return;
     }
-    env_uv_stream_dispose(op->stream); /* on_connected goes on with the next address */
-    op->stream = NULL;
+    note_failure(op, STATUS_TIMED_OUT);
+    try_next(op);
 }
 
-static void on_connected(uv_connect_t *request, int error)
+static void on_connected(uv_poll_t *poll, int poll_error, int events)
 {
-    struct dial *op = CONTAINER_OF(request, struct dial, request);
-    op->is_connecting = false;
-    if (op->is_finished) {
-        dial_release(op);
-        return;
-    }
-    if (error == 0 && op->stream != NULL) {
+    struct dial *op = poll->data;
+    int error = 0;
+    socklen_t size = sizeof error;
+    uv_poll_stop(poll);
+    if (getsockopt(op->stream->socket.fd, SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
+    if (error == 0) {
         env_uv_stream_connected(op->stream);
         dial_finish(op, STATUS_OK);
         return;
     }
-    if (op->stream != NULL) {
-        op->result = env_uv_status_of_dial(error);
-        op->was_refused = op->was_refused || op->result == STATUS_REFUSED;
-        env_uv_stream_dispose(op->stream);
-        op->stream = NULL;
-    } else {
-        op->result = STATUS_TIMED_OUT; /* on_late took it away */
-    }
+    note_failure(op, env_uv_status_of_dial(-error));
     try_next(op);
 }
 
-/* Starts connecting; false if uv says no at once (no route, no such family). */
+/* Starts connecting; false if the kernel says no at once (no route, no such family). */
 static bool connect_to(struct dial *op, const struct env_ip *ip)
 {
     struct sockaddr_storage to;
-    env_uv_sockaddr_of(ip, op->asked->to.port, &to);
-    op->stream = env_uv_stream_new(op->u);
-    int error =
-        uv_tcp_connect(&op->request, &op->stream->tcp, (struct sockaddr *)&to, on_connected);
-    if (error == 0) {
-        op->is_connecting = true;
-        return true;
+    socklen_t size = env_uv_sockaddr_of(ip, op->asked->to.port, &to);
+    int fd = socket(to.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    op->stream = fd >= 0 ? env_uv_stream_new(op->u, fd) : NULL;
+    if (op->stream == NULL) {
+        note_failure(op, STATUS_UNREACHABLE);
+        return false;
     }
-    op->result = env_uv_status_of_dial(error);
-    env_uv_stream_dispose(op->stream);
-    op->stream = NULL;
-    return false;
+    if (connect(fd, (struct sockaddr *)&to, size) != 0 && errno != EINPROGRESS) {
+        note_failure(op, env_uv_status_of_dial(-errno));
+        return false;
+    }
+    op->stream->poll.data = op;
+    ASSERT(uv_poll_start(&op->stream->poll, UV_WRITABLE, on_connected) == 0);
+    return true;
 }
 
 static void try_next(struct dial *op)

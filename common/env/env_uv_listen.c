@@ -48,12 +48,8 @@ static void pause_accepts(struct uv_listener *l, int error)
 
 static void hand_over(struct uv_listener *l, int fd)
 {
-    struct env_uv_stream *s = env_uv_stream_new(l->u);
-    if (uv_tcp_open(&s->tcp, fd) != 0) {
-        close(fd);
-        env_uv_stream_dispose(s);
-        return;
-    }
+    struct env_uv_stream *s = env_uv_stream_new(l->u, fd);
+    if (s == NULL) return;
     env_uv_stream_connected(s);
     l->op.on_accept(l->op.owner, &s->stream);
 }

@@ -14,6 +14,7 @@
 #include "common/base/log_history.h"
 #include "common/env/env.h"
 #include "common/env/env_uv.h"
+#include "common/env/env_uv_io_threads.h"
 
 /* How many jobs of a class run at once. One thread each, so that a class never waits for another. */
 enum {
@@ -86,7 +87,10 @@ struct env_uv {
     bool watch_ends;
 
     struct list
-        writes_done; /* of env_write.node: taken by the kernel at once, not yet called back */
+        writes_done;      /* of env_write.node: taken by the kernel at once, not yet called back */
+    unsigned turn_writes; /* that the event loop made itself in this turn */
+    struct io_threads *io_threads; /* may be NULL */
+    struct env_uv_scratch scratch;
 };
 
 static inline struct env_uv *env_uv_of(struct env *env)
@@ -105,6 +109,9 @@ enum status env_uv_status_of_dial(int error);   /* of a connection to be; uv's n
 /* env_uv_watch.c: while the loop runs */
 void env_uv_watch_begin(struct env_uv *u);
 void env_uv_watch_end(struct env_uv *u);
+
+/* env_uv_cores.c: whole cores, at least 1; UINT_MAX without a quota */
+unsigned env_uv_cgroup_cores(const char *membership_file, const char *mount);
 
 /* env_uv_job.c */
 void env_uv_jobs_init(struct env_uv *u);
@@ -148,19 +155,36 @@ void env_uv_resolve_start(struct env *env, struct env_resolve *r);
 void env_uv_resolve_cancel(struct env *env, struct env_resolve *r);
 
 /* env_uv_stream.c */
+struct env_uv_write;
 struct env_uv_stream {
     struct env_stream stream; /* first */
     struct env_uv *u;
-    uv_tcp_t tcp;
+    uv_poll_t poll;
+    int polled_events;
     const struct env_stream_events *events;
     void *owner;
-    bool has_ended;
+    bool is_reading, has_ended, is_aborted, is_closed;
+    struct env_deferred resume;
+    struct list writes; /* unfinished, the oldest first */
+    bool awaits_writable;
+    bool became_readable; /* while a transfer was writing */
+    size_t unsent_bytes, leftover_output_bytes;
+    struct account *account;
+    size_t charged_bytes;
     struct env_ip ip;
     char peer[ENV_PEER_TEXT_SIZE];
+
+    bool is_transferring; /* while it is set, the members below belong to an I/O thread */
+    struct io_transfer transfer;
+    struct env_uv_socket socket;
+    struct env_uv_write *writing; /* NULL if the transfer reads */
+    bool is_write_finished;
+    struct env_room lent_room;
+    size_t read_bytes; /* of the latest read */
 };
-struct env_uv_stream *env_uv_stream_new(struct env_uv *u);
+/* Returns NULL if the socket cannot be polled. Until it is connected, `poll` is the caller's. */
+struct env_uv_stream *env_uv_stream_new(struct env_uv *u, int take_fd);
 void env_uv_stream_connected(struct env_uv_stream *s); /* its socket has a peer now */
-void env_uv_stream_dispose(struct env_uv_stream *s);
 void env_uv_call_writes_done(struct env_uv *u);
 
 /* env_uv_listen.c, env_uv_dial.c */

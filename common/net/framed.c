@@ -33,11 +33,17 @@ static struct env_room on_room(void *owner)
     return inbox_room(&f->in);
 }
 
+static struct env_room on_lend_room(void *owner)
+{
+    struct framed *f = owner;
+    return inbox_lend_room(&f->in);
+}
+
 static void on_read(void *owner, size_t n)
 {
     struct framed *f = owner;
     inbox_filled(&f->in, n);
-    f->events->on_read(f->owner, n);
+    if (n > 0) f->events->on_read(f->owner, n);
 }
 
 static void framed_end(struct framed *f, enum status why)
@@ -172,6 +178,7 @@ struct framed *framed_new(struct env *env, struct env_stream *take_stream, const
     f->in = *in;
     outbox_init(&f->out);
     env_stream_own(f->stream, &stream_events, f);
+    env_stream_allow_lending(f->stream, on_lend_room);
     return f;
 }
 

@@ -4,7 +4,8 @@
 #include "proto/header.h"
 
 enum {
-    READ_BYTES = 64 << 10, /* asked from the socket at once while nothing is known */
+    READ_BYTES = 64 << 10,       /* asked from the socket at once while nothing is known */
+    STREAMING_BYTES = 256 << 10, /* see is_streaming */
     PROVEN_MAX = 16 << 20, /* a larger frame's buf grows as it arrives, whatever came before */
     SLACK_BYTES = 512, /* behind a large frame: a read that does not fill its room is the last */
     COPIED_BELOW = 8,  /* frames under 1/8 of their buf */
@@ -92,14 +93,38 @@ static bool is_room_enough(const struct inbox *in)
 
 struct env_room inbox_room(struct inbox *in)
 {
-    if (in->buf == NULL || !is_room_enough(in)) move_to_new_buf(in, bytes_allowed(in));
+    ASSERT(!in->is_lent);
+    if (in->buf == NULL || !is_room_enough(in)) {
+        size_t allowed = bytes_allowed(in), have = inbox_bytes(in); /* may be many whole frames */
+        move_to_new_buf(in, allowed > have ? allowed : have + in->read_bytes);
+    }
     return (struct env_room){ in->buf->bytes + in->end, in->buf->size_bytes - in->end };
+}
+
+/* Whether small frames have filled the whole buf, so that more are probably waiting. A lent room is
+ * filled only once per turn, and READ_BYTES per turn would limit a replication stream. */
+static bool is_streaming(const struct inbox *in)
+{
+    int32_t announced = inbox_announced(in);
+    return announced > 0 && announced <= READ_BYTES && in->end == in->buf->size_bytes &&
+           in->end >= READ_BYTES && inbox_bytes(in) <= READ_BYTES && in->read_bytes == READ_BYTES &&
+           (in->account == NULL || !account_is_short(in->account));
+}
+
+struct env_room inbox_lend_room(struct inbox *in)
+{
+    if (is_streaming(in)) move_to_new_buf(in, STREAMING_BYTES);
+    struct env_room room = inbox_room(in);
+    in->is_lent = true;
+    return room;
 }
 
 void inbox_filled(struct inbox *in, size_t n)
 {
     ASSERT(n <= in->buf->size_bytes - in->end);
     in->end += n;
+    in->is_lent = false;
+    if (inbox_bytes(in) == 0) inbox_close(in);
 }
 
 /* A frame at the front of what is there: by reference, or a copy if it is small in its buf. */
@@ -127,14 +152,14 @@ static void leave_large_buf(struct inbox *in)
 void inbox_shrink(struct inbox *in)
 {
     size_t needed_bytes = inbox_bytes(in) + SLACK_BYTES;
-    if (in->buf != NULL && in->buf->size_bytes > 2 * needed_bytes)
+    if (in->buf != NULL && !in->is_lent && in->buf->size_bytes > 2 * needed_bytes)
         move_to_new_buf(in, needed_bytes);
 }
 
 enum inbox_found inbox_take(struct inbox *in, struct piece *take_out)
 {
     if (inbox_bytes(in) < FRAME_LENGTH_BYTES) {
-        if (inbox_bytes(in) == 0) inbox_close(in);
+        if (inbox_bytes(in) == 0 && !in->is_lent) inbox_close(in);
         return INBOX_MORE;
     }
     int32_t announced = inbox_announced(in);
@@ -146,6 +171,6 @@ enum inbox_found inbox_take(struct inbox *in, struct piece *take_out)
     in->proven_bytes =
         max(in->proven_bytes, min(size_bytes + FRAME_LENGTH_BYTES + SLACK_BYTES, PROVEN_MAX));
     *take_out = cut_frame(in, size_bytes);
-    if (size_bytes + FRAME_LENGTH_BYTES > READ_BYTES) leave_large_buf(in);
+    if (size_bytes + FRAME_LENGTH_BYTES > READ_BYTES && !in->is_lent) leave_large_buf(in);
     return INBOX_FRAME;
 }

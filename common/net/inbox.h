@@ -20,6 +20,7 @@ struct inbox {
     struct buf *buf;   /* NULL = no bytes */
     size_t begin, end; /* bytes in it that are in no frame yet */
     size_t proven_bytes;
+    bool is_lent; /* another thread writes behind `end`, so `buf` must stay */
 };
 
 enum inbox_found {
@@ -33,6 +34,9 @@ void inbox_init(struct inbox *in, struct account *account, size_t frame_bytes_mi
 void inbox_close(struct inbox *in);
 /* Where the next bytes go; may be asked again without inbox_filled in between. */
 struct env_room inbox_room(struct inbox *in);
+/* Like inbox_room, but the room stays in place until inbox_filled, which may report 0 bytes. Frames
+ * can be taken meanwhile. */
+struct env_room inbox_lend_room(struct inbox *in);
 void inbox_filled(struct inbox *in, size_t n);
 /* The next whole frame, without its length; the reference is the caller's. */
 enum inbox_found inbox_take(struct inbox *in, struct piece *take_out);

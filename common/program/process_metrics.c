@@ -5,8 +5,6 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "common/env/env_uv.h"
-
 static double resident_bytes(void *arg)
 {
     return (double)env_uv_memory_bytes();
@@ -44,6 +42,31 @@ static void emit_cpu_seconds(void *arg, struct metrics_reading *into)
     metrics_emit(into, NULL,
                  (double)(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) +
                      (double)(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6);
+}
+
+static struct env_uv_io_stats io_stats(void *arg)
+{
+    return env_uv_io_stats(((const struct process_metrics *)arg)->uv);
+}
+
+static double io_threads(void *arg)
+{
+    return io_stats(arg).threads;
+}
+
+static void emit_loop_cpu_seconds(void *arg, struct metrics_reading *into)
+{
+    metrics_emit(into, NULL, io_stats(arg).loop_cpu_seconds);
+}
+
+static void emit_io_cpu_seconds(void *arg, struct metrics_reading *into)
+{
+    metrics_emit(into, NULL, io_stats(arg).threads_cpu_seconds);
+}
+
+static void emit_io_transfers(void *arg, struct metrics_reading *into)
+{
+    metrics_emit(into, NULL, (double)io_stats(arg).transfers);
 }
 
 static void emit_build_info(void *arg, struct metrics_reading *into)
@@ -84,6 +107,15 @@ void process_metrics_open(struct process_metrics *p, struct metrics *m)
     metrics_read(m, METRIC_COUNTER, "process_cpu_seconds_total",
                  "User and system CPU time of the process in seconds.", NULL, 0, emit_cpu_seconds,
                  NULL);
+    metrics_read(m, METRIC_COUNTER, "event_loop_cpu_seconds_total",
+                 "CPU time of the event loop's thread. A rate near 1 means that it is saturated.",
+                 NULL, 0, emit_loop_cpu_seconds, p);
+    metrics_gauge(m, "io_threads", "Number of I/O threads.", io_threads, p);
+    metrics_read(m, METRIC_COUNTER, "io_thread_cpu_seconds_total", "CPU time of all I/O threads.",
+                 NULL, 0, emit_io_cpu_seconds, p);
+    metrics_read(m, METRIC_COUNTER, "io_thread_transfers_total",
+                 "Socket reads and writes that were handed to an I/O thread.", NULL, 0,
+                 emit_io_transfers, p);
     metrics_read(m, METRIC_GAUGE, "flotilla_build_info",
                  "Always 1. The labels give the version and the role (broker or controller).",
                  (const char *[]){ "version", "role" }, 2, emit_build_info, p);

@@ -4,11 +4,12 @@
 #define FLOTILLA_PROGRAM_PROCESS_METRICS_H
 
 #include "common/base/metrics.h"
-#include "common/env/env.h"
+#include "common/env/env_uv.h"
 
 /* Stays in place as long as the metrics. */
 struct process_metrics {
     struct env *env;
+    struct env_uv *uv;
     const char *role; /* "broker" or "controller" */
     const char *data_folder;
     /* private */

@@ -131,6 +131,7 @@ static enum status http_begin(struct running *r, const struct config *config, st
     bool is_broker = r->program->which == CONFIG_BROKER;
     r->process_metrics = (struct process_metrics){
         .env = r->env,
+        .uv = r->uv,
         .role = is_broker ? "broker" : "controller",
         .data_folder = is_broker ? config_broker(config)->data : config_controller(config)->data,
     };
@@ -225,6 +226,13 @@ static int recover(struct running *r, const struct config *config)
     return x.is_done ? 0 : 1;
 }
 
+static unsigned io_threads_of(enum config_program which, const struct config *config)
+{
+    if (which != CONFIG_BROKER) return 0;
+    int32_t wanted = config_broker(config)->io_threads;
+    return wanted >= 0 ? (unsigned)wanted : env_uv_default_io_threads(env_uv_cores());
+}
+
 int program_main(const struct program *program, int argc, char *const *argv,
                  char *const *environment)
 {
@@ -259,6 +267,7 @@ int program_main(const struct program *program, int argc, char *const *argv,
                                              .on_signal = on_signal,
                                              .arg = &r,
                                              .on_hangup = on_hangup,
+                                             .io_threads = io_threads_of(program->which, config),
                                              .descriptors_wanted = DESCRIPTORS_WANTED,
                                              .stands_still_ms_max = STANDS_STILL_MS_MAX });
     r.env = env_uv_env(r.uv);

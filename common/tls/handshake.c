@@ -20,7 +20,6 @@
 enum {
     RECORD_HANDSHAKE = 0x16,
     RECORD_ALERT = 0x15,
-    READ_BYTES = 4 << 10,
     INPUT_BYTES_MAX = 64 << 10, /* twice the longest certificate chain */
 };
 
@@ -63,10 +62,9 @@ static void fail(struct handshake *h, enum secure_failure failure, const char *r
 static void succeed(struct handshake *h)
 {
     struct secure_handshake *request = h->request;
-    struct tls_stream *s = h->stream;
-    tls_stream_establish(s);
+    struct env_stream *stream = tls_stream_establish(h->stream);
     handshake_free(h);
-    request->cb(request, &s->stream);
+    request->cb(request, stream);
 }
 
 static void complete(struct handshake *h)
@@ -165,7 +163,7 @@ static void on_plaintext(struct handshake *h)
 static struct env_room on_room(void *owner)
 {
     struct handshake *h = owner;
-    return (struct env_room){ h->tls->streams.received, READ_BYTES };
+    return (struct env_room){ h->tls->streams.received, TLS_HANDSHAKE_READ_BYTES };
 }
 
 static void on_read(void *owner, size_t n)

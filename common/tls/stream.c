@@ -1,13 +1,4 @@
-/* Reading:
- *
- * 1. The transport reads ciphertext into the shared buffer, about as much as the owner has room for.
- * 2. OpenSSL takes it through the stream's BIO and decrypts it into the owner's room.
- * 3. If the owner stops reading first, the rest is kept, and delivered after its next read_start.
- *
- * Writing:
- *
- * 1. The pieces are packed into full records and encrypted into one buffer.
- * 2. The transport writes the buffer, which is charged to the memory account until then.
+/* OpenSSL never sees the socket. Its BIO reads from `input`, and writes to `sink` or `output`.
  *
  * A TLS error ends the stream with IO. The end of the transport ends it with the transport's status,
  * with or without close_notify: frames carry their length, so truncation cannot go unnoticed. */
@@ -20,47 +11,35 @@
 #include "common/base/assert.h"
 #include "common/tls/pem.h"
 
-enum {
-    RECORD_OVERHEAD_BYTES = 32,
-    /* Alerts that OpenSSL produces while reading leave with the next write. A peer that provokes
-     * more of them is disconnected. */
-    ALERT_BYTES_MAX = 1024,
+/* Alerts that OpenSSL produces while reading leave with the next write. A peer that provokes more of
+ * them is disconnected. */
+enum { ALERT_BYTES_MAX = 1024 };
+
+struct handshake_write {
+    struct env_write write;
+    uint8_t *bytes;
 };
 
-struct write_op {
-    struct env_write transport_write;
-    struct env_write *write; /* NULL for handshake messages and alerts, which nobody waits for */
-    struct account *account;
-    struct tls_bytes ciphertext;
-    struct env_deferred failed;
-};
-
-static size_t min(size_t a, size_t b)
+static struct tls_stream *stream_of(struct env_codec *c)
 {
-    return a < b ? a : b;
-}
-
-static struct slice skip(struct slice s, size_t n)
-{
-    return n == s.n ? SLICE_NULL : slice_of(s.at + n, s.n - n);
+    return (struct tls_stream *)c;
 }
 
 /* ---- buffers, and the BIO that connects OpenSSL to them ---- */
 
-static void bytes_reserve(struct tls_bytes *b, size_t more)
-{
-    if (b->capacity - b->n >= more) return;
-    b->capacity = b->n + more;
-    b->at = realloc(b->at, b->capacity);
-    ASSERT(b->at != NULL);
-}
-
 static void bytes_add(struct tls_bytes *b, struct slice more)
 {
     if (more.n == 0) return;
-    bytes_reserve(b, more.n);
+    b->at = realloc(b->at, b->n + more.n);
+    ASSERT(b->at != NULL);
     memcpy(b->at + b->n, more.at, more.n);
     b->n += more.n;
+}
+
+static void bytes_clear(struct tls_bytes *b)
+{
+    free(b->at);
+    *b = (struct tls_bytes){ 0 };
 }
 
 static void charge(struct tls_stream *s, size_t bytes)
@@ -78,7 +57,7 @@ void tls_stream_keep_input(struct tls_stream *s, struct slice more)
     free(s->kept.at);
     s->kept = kept;
     s->input = slice_of(kept.at, kept.n);
-    charge(s, kept.capacity);
+    charge(s, kept.n);
 }
 
 void tls_stream_add_output(struct tls_stream *s, struct slice bytes)
@@ -86,25 +65,31 @@ void tls_stream_add_output(struct tls_stream *s, struct slice bytes)
     bytes_add(&s->output, bytes);
 }
 
-static size_t take_input(struct tls_stream *s, void *out, size_t n)
+static bool sink_add(struct tls_stream *s, struct slice bytes)
 {
-    n = min(n, s->input.n);
-    if (n > 0) memcpy(out, s->input.at, n);
-    s->input = skip(s->input, n);
-    return n;
+    if (bytes.n > ENV_CODEC_OUTPUT_BYTES - s->sink.n) return false;
+    if (bytes.n > 0) memcpy(s->sink.at + s->sink.n, bytes.at, bytes.n);
+    s->sink.n += bytes.n;
+    return true;
 }
 
 static int bio_read(BIO *bio, char *out, size_t n, size_t *got)
 {
+    struct tls_stream *s = BIO_get_data(bio);
     BIO_clear_retry_flags(bio);
-    *got = take_input(BIO_get_data(bio), out, n);
+    *got = env_codec_decode(NULL, &s->input, (struct env_room){ (uint8_t *)out, n }, NULL);
     if (*got == 0) BIO_set_retry_read(bio);
     return *got > 0;
 }
 
 static int bio_write(BIO *bio, const char *bytes, size_t n, size_t *written)
 {
-    tls_stream_add_output(BIO_get_data(bio), slice_of(bytes, n));
+    struct tls_stream *s = BIO_get_data(bio);
+    *written = 0;
+    if (s->sink.at == NULL)
+        tls_stream_add_output(s, slice_of(bytes, n));
+    else if (!sink_add(s, slice_of(bytes, n)))
+        return 0;
     *written = n;
     return 1;
 }
@@ -140,239 +125,104 @@ void tls_take_problem(char out[SECURE_REASON_SIZE])
     snprintf(out, SECURE_REASON_SIZE, "%s", text);
 }
 
-/* ---- writing ---- */
+/* ---- the codec: any thread ---- */
 
-static void write_finish(struct write_op *op, enum status result)
+static void note_failure(struct tls_stream *s)
 {
-    struct env_write *w = op->write;
-    if (op->account != NULL) account_subtract(op->account, op->ciphertext.capacity);
-    free(op->ciphertext.at);
-    free(op);
-    if (w != NULL) w->cb(w, result);
-}
-
-static void on_written(struct env_write *w, enum status result)
-{
-    write_finish(CONTAINER_OF(w, struct write_op, transport_write), result);
-}
-
-static void on_write_failed(struct env_deferred *d)
-{
-    write_finish(CONTAINER_OF(d, struct write_op, failed), STATUS_IO);
-}
-
-static struct write_op *write_op_new(struct env_write *w)
-{
-    struct write_op *op = calloc(1, sizeof *op);
-    ASSERT(op != NULL);
-    op->write = w;
-    return op;
-}
-
-/* The transport may move the baseline of env_stream_moves, which the owner reads from this stream. */
-static void transport_write(struct tls_stream *s, struct write_op *op, const struct slice *pieces,
-                            size_t count)
-{
-    s->transport->untaken_bytes = s->stream.untaken_bytes;
-    env_stream_write(s->transport, &op->transport_write, pieces, count, on_written);
-    s->stream.untaken_bytes = s->transport->untaken_bytes;
-}
-
-static void send_output(struct tls_stream *s, struct write_op *op)
-{
-    struct slice piece = slice_of(s->output.at, s->output.n);
-    op->ciphertext = s->output;
-    s->output = (struct tls_bytes){ 0 };
-    /* A write that nobody waits for may outlive the account. */
-    op->account = op->write != NULL ? s->account : NULL;
-    if (op->account != NULL) account_add(op->account, op->ciphertext.capacity);
-    transport_write(s, op, &piece, 1);
-}
-
-void tls_stream_send_output(struct tls_stream *s)
-{
-    if (s->output.n > 0) send_output(s, write_op_new(NULL));
-}
-
-static bool encrypt_record(struct tls_stream *s, const uint8_t *bytes, size_t n)
-{
-    size_t written = 0;
-    return n == 0 || SSL_write_ex(s->ssl, bytes, n, &written) == 1;
-}
-
-static bool encrypt_pieces(struct tls_stream *s, const struct slice *pieces, size_t count)
-{
-    uint8_t *record = s->shared->record;
-    size_t total = 0, filled = 0;
-    for (size_t i = 0; i < count; i++) total += pieces[i].n;
-    bytes_reserve(&s->output, total + (total / TLS_RECORD_BYTES + 1) * RECORD_OVERHEAD_BYTES);
-    for (size_t i = 0; i < count; i++) {
-        for (struct slice rest = pieces[i]; rest.n > 0;) {
-            size_t n = min(rest.n, TLS_RECORD_BYTES - filled);
-            bool is_in_place = n == TLS_RECORD_BYTES;
-            if (!is_in_place) memcpy(record + filled, rest.at, n);
-            filled = (filled + n) % TLS_RECORD_BYTES;
-            if (filled == 0 && !encrypt_record(s, is_in_place ? rest.at : record, TLS_RECORD_BYTES))
-                return false;
-            rest = skip(rest, n);
-        }
-    }
-    return encrypt_record(s, record, filled);
-}
-
-static void stream_write(struct env_stream *stream, struct env_write *w, const struct slice *pieces,
-                         size_t count)
-{
-    struct tls_stream *s = (struct tls_stream *)stream;
-    struct write_op *op = write_op_new(w);
-    if (s->ssl == NULL) {
-        transport_write(s, op, pieces, count);
-    } else if (s->problem[0] == '\0' && encrypt_pieces(s, pieces, count)) {
-        send_output(s, op);
-    } else {
-        if (s->problem[0] == '\0') tls_take_problem(s->problem);
-        env_defer(s->shared->env, &op->failed, on_write_failed);
-    }
-}
-
-/* ---- reading ---- */
-
-static bool has_input(const struct tls_stream *s)
-{
-    return s->input.n > 0 || (s->ssl != NULL && SSL_pending(s->ssl) > 0);
-}
-
-/* Returns the number of plaintext bytes. Sets s->end if no more will come. */
-static size_t decrypt(struct tls_stream *s, struct env_room room)
-{
-    size_t filled = 0, n = 0;
-    if (s->ssl == NULL) return take_input(s, room.at, room.n);
+    if (!s->has_failed) tls_take_problem(s->problem);
+    s->has_failed = true;
     ERR_clear_error();
-    while (filled < room.n && has_input(s)) {
+}
+
+static bool has_decoded(const struct env_codec *c)
+{
+    return SSL_pending(((const struct tls_stream *)c)->ssl) > 0;
+}
+
+static size_t decode(struct env_codec *c, struct slice *input, struct env_room room,
+                     enum status *end)
+{
+    struct tls_stream *s = stream_of(c);
+    size_t filled = 0, n = 0;
+    s->input = *input;
+    if (ERR_peek_error() != 0) ERR_clear_error(); /* SSL_get_error would report it */
+    while (filled < room.n && (s->input.n > 0 || has_decoded(c))) {
         if (SSL_read_ex(s->ssl, room.at + filled, room.n - filled, &n) == 1) {
             filled += n;
             continue;
         }
         int error = SSL_get_error(s->ssl, 0);
         if (error == SSL_ERROR_WANT_READ) continue;
-        s->end = error == SSL_ERROR_ZERO_RETURN ? STATUS_CLOSED : STATUS_IO;
-        if (s->end == STATUS_IO) tls_take_problem(s->problem);
+        *end = error == SSL_ERROR_ZERO_RETURN ? STATUS_CLOSED : STATUS_IO;
+        if (*end == STATUS_IO) note_failure(s);
         break;
     }
-    if (s->output.n > ALERT_BYTES_MAX) s->end = STATUS_IO;
+    if (s->output.n > ALERT_BYTES_MAX) *end = STATUS_IO;
+    *input = s->input;
+    s->input = SLICE_NULL;
     return filled;
 }
 
-static bool is_open(const struct tls_stream *s)
+/* Waiting alerts go first. */
+static bool sink_open(struct tls_stream *s, uint8_t *out)
 {
-    return s->transport != NULL && !s->has_ended;
+    s->sink.at = out;
+    s->sink.n = 0;
+    if (!sink_add(s, slice_of(s->output.at, s->output.n))) return false;
+    bytes_clear(&s->output);
+    return true;
 }
 
-static void report_end(struct tls_stream *s)
+static size_t sink_close(struct tls_stream *s)
 {
-    s->has_ended = true;
-    s->input = SLICE_NULL;
-    env_stream_read_stop(s->transport);
-    s->events->on_end(s->owner, s->end);
+    s->sink.at = NULL;
+    return s->sink.n;
 }
 
-/* The owner may stop reading or close the stream in any callback. */
-static void deliver(struct tls_stream *s)
+static size_t encode(struct env_codec *c, struct slice record, uint8_t *out)
 {
-    s->refs++;
-    while (is_open(s) && s->is_reading && s->end == STATUS_OK && has_input(s)) {
-        size_t n = decrypt(s, s->events->on_room(s->owner));
-        if (n > 0) s->events->on_read(s->owner, n);
-    }
-    if (is_open(s) && s->end != STATUS_OK && (s->is_reading || s->problem[0] != '\0'))
-        report_end(s);
-    if (is_open(s)) {
-        tls_stream_keep_input(s, SLICE_NULL);
-        if (s->is_reading) env_stream_read_start(s->transport);
-    }
-    tls_stream_unref(s);
+    struct tls_stream *s = stream_of(c);
+    size_t written = 0;
+    if (s->has_failed) return 0;
+    bool ok = sink_open(s, out) && SSL_write_ex(s->ssl, record.at, record.n, &written) == 1;
+    size_t n = sink_close(s);
+    if (!ok) note_failure(s);
+    return ok ? n : 0;
 }
 
-static void on_resume(struct env_deferred *d)
+/* ---- life: on the event loop ---- */
+
+static void on_handshake_written(struct env_write *w, enum status result)
 {
-    deliver(CONTAINER_OF(d, struct tls_stream, resume));
+    struct handshake_write *op = CONTAINER_OF(w, struct handshake_write, write);
+    free(op->bytes);
+    free(op);
 }
 
-static struct env_room on_transport_room(void *owner)
+void tls_stream_send_output(struct tls_stream *s)
 {
-    struct tls_stream *s = owner;
-    struct env_room room = s->events->on_room(s->owner);
-    if (s->ssl == NULL) return room;
-    size_t n = room.n > TLS_RECORD_BYTES ? room.n : TLS_RECORD_BYTES;
-    return (struct env_room){ s->shared->received, min(n, TLS_READ_BYTES_MAX) };
+    if (s->output.n == 0) return;
+    struct slice piece = slice_of(s->output.at, s->output.n);
+    struct handshake_write *op = calloc(1, sizeof *op);
+    ASSERT(op != NULL);
+    op->bytes = s->output.at;
+    s->output = (struct tls_bytes){ 0 };
+    env_stream_write(s->transport, &op->write, &piece, 1, on_handshake_written);
 }
 
-static void on_transport_read(void *owner, size_t n)
-{
-    struct tls_stream *s = owner;
-    ASSERT(s->input.n == 0);
-    if (s->ssl == NULL) {
-        s->events->on_read(s->owner, n);
-        return;
-    }
-    s->input = slice_of(s->shared->received, n);
-    deliver(s);
-}
-
-static void on_transport_end(void *owner, enum status why)
-{
-    struct tls_stream *s = owner;
-    if (s->end == STATUS_OK) s->end = why;
-    if (!s->has_ended) report_end(s);
-}
-
-static void stream_own(struct env_stream *stream, const struct env_stream_events *events,
-                       void *owner)
-{
-    struct tls_stream *s = (struct tls_stream *)stream;
-    s->events = events;
-    s->owner = owner;
-}
-
-static void stream_read_start(struct env_stream *stream)
-{
-    struct tls_stream *s = (struct tls_stream *)stream;
-    if (s->is_reading || s->has_ended) return;
-    s->is_reading = true;
-    if (has_input(s) || s->end != STATUS_OK)
-        env_defer(s->shared->env, &s->resume, on_resume);
-    else
-        env_stream_read_start(s->transport);
-}
-
-static void stream_read_stop(struct env_stream *stream)
-{
-    struct tls_stream *s = (struct tls_stream *)stream;
-    s->is_reading = false;
-    env_stream_read_stop(s->transport);
-}
-
-void tls_stream_end(struct tls_stream *s, const char *problem)
+void tls_stream_end(struct tls_stream *s, const char *reason)
 {
     list_remove(&s->node);
-    snprintf(s->problem, sizeof s->problem, "%s", problem);
-    s->end = STATUS_CLOSED;
-    env_stream_read_stop(s->transport);
-    env_defer(s->shared->env, &s->resume, on_resume);
+    s->end_reason = reason;
+    env_stream_abort(s->transport);
 }
 
-/* ---- life ---- */
-
-static size_t stream_untaken(const struct env_stream *stream)
+const char *tls_stream_problem(const struct env_stream *stream)
 {
-    const struct env_stream *transport = ((const struct tls_stream *)stream)->transport;
-    return transport->ops->untaken(transport);
-}
-
-static void stream_peer(const struct env_stream *stream, char text[ENV_PEER_TEXT_SIZE],
-                        struct env_ip *ip)
-{
-    env_stream_peer(((const struct tls_stream *)stream)->transport, text, ip);
+    const struct tls_stream *s = (const struct tls_stream *)stream->codec;
+    if (s == NULL) return "";
+    if (s->end_reason != NULL) return s->end_reason;
+    return s->has_failed ? s->problem : "";
 }
 
 void tls_stream_unref(struct tls_stream *s)
@@ -384,43 +234,44 @@ void tls_stream_unref(struct tls_stream *s)
     free(s);
 }
 
-void tls_stream_abandon(struct tls_stream *s)
+static void release_transport(struct tls_stream *s)
 {
     charge(s, 0);
     list_remove(&s->node);
-    env_defer_cancel(&s->resume);
-    env_stream_close(s->transport);
     s->transport = NULL;
     tls_stream_unref(s);
 }
 
-static void stream_close(struct env_stream *stream)
+void tls_stream_abandon(struct tls_stream *s)
 {
-    struct tls_stream *s = (struct tls_stream *)stream;
-    if (s->ssl != NULL && s->end == STATUS_OK && s->problem[0] == '\0') {
+    env_stream_close(s->transport);
+    release_transport(s);
+}
+
+static size_t close_codec(struct env_codec *c, uint8_t *out)
+{
+    struct tls_stream *s = stream_of(c);
+    if (sink_open(s, out) && !s->has_failed && s->end_reason == NULL) {
         (void)SSL_shutdown(s->ssl);
         ERR_clear_error();
     }
-    tls_stream_send_output(s);
-    tls_stream_abandon(s);
+    size_t n = sink_close(s);
+    release_transport(s);
+    return n;
 }
-
-static const struct env_stream_ops stream_ops = {
-    .own = stream_own,
-    .read_start = stream_read_start,
-    .read_stop = stream_read_stop,
-    .write = stream_write,
-    .untaken = stream_untaken,
-    .close = stream_close,
-    .peer = stream_peer,
-};
 
 struct tls_stream *tls_stream_new(struct tls_streams *shared, struct env_stream *take_transport,
                                   struct account *account)
 {
+    static const struct env_codec_ops ops = {
+        .decode = decode,
+        .has_decoded = has_decoded,
+        .encode = encode,
+        .close = close_codec,
+    };
     struct tls_stream *s = calloc(1, sizeof *s);
     ASSERT(s != NULL);
-    s->stream.ops = &stream_ops;
+    s->codec.ops = &ops;
     s->shared = shared;
     s->transport = take_transport;
     s->account = account;
@@ -430,29 +281,25 @@ struct tls_stream *tls_stream_new(struct tls_streams *shared, struct env_stream 
     return s;
 }
 
-const struct tls_stream *tls_stream_of(const struct env_stream *stream)
+struct env_stream *tls_stream_establish(struct tls_stream *s)
 {
-    return stream->ops == &stream_ops ? (const struct tls_stream *)stream : NULL;
-}
-
-void tls_stream_establish(struct tls_stream *s)
-{
-    static const struct env_stream_events events = {
-        .on_room = on_transport_room,
-        .on_read = on_transport_read,
-        .on_end = on_transport_end,
-    };
-    env_stream_read_stop(s->transport);
-    env_stream_own(s->transport, &events, s);
+    struct env_codec *codec = s->ssl != NULL ? &s->codec : NULL;
+    struct env_stream *stream = env_stream_attach_codec(s->transport, codec, s->input, s->account);
+    s->transport = stream;
+    s->input = SLICE_NULL;
     tls_stream_keep_input(s, SLICE_NULL);
     s->verification.set = NULL;
-    if (s->ssl != NULL) s->stream.secure_peer = &s->verification.peer;
+    if (codec == NULL) {
+        release_transport(s);
+        return stream;
+    }
+    stream->secure_peer = &s->verification.peer;
     if (s->verification.expires_ms != 0) list_push_back(&s->shared->verified, &s->node);
+    return stream;
 }
 
-void tls_streams_init(struct tls_streams *shared, struct env *env)
+void tls_streams_init(struct tls_streams *shared)
 {
-    shared->env = env;
     list_init(&shared->verified);
     shared->bio_method = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "flotilla stream");
     ASSERT(shared->bio_method != NULL);

@@ -1,59 +1,56 @@
-/* A struct env_stream that carries TLS over another stream, the transport.
+/* The TLS state of one connection.
  *
- * handshake.c creates it and drives it until the handshake is complete. After that it belongs to
- * a connection or link, and records are encrypted and decrypted on the event loop. While a handshake
- * job runs, only the job touches `ssl`, `input`, `output` and `verification`. */
+ * handshake.c creates it and drives it until the handshake is complete. While a handshake job runs,
+ * only the job touches `ssl`, `input`, `output` and `verification`. After that it is the codec of the
+ * connection's stream (common/env/env_codec.h), which may use `ssl`, `input` and `output` on an I/O
+ * thread. */
 #ifndef FLOTILLA_TLS_STREAM_H
 #define FLOTILLA_TLS_STREAM_H
 
+#include <stdatomic.h>
+
+#include "common/env/env_codec.h"
 #include "common/tls/context.h"
 
-enum { TLS_RECORD_BYTES = 16 << 10, TLS_READ_BYTES_MAX = 256 << 10 };
+enum { TLS_HANDSHAKE_READ_BYTES = 4 << 10 };
 
-/* What the streams of one event loop share. The buffers hold nothing between callbacks, so that an
- * idle connection needs none of its own. */
+/* What the streams of one event loop share. */
 struct tls_streams {
-    struct env *env;
     BIO_METHOD *bio_method;
     struct list verified; /* established streams whose peer has a certificate */
-    uint8_t received[TLS_READ_BYTES_MAX];
-    uint8_t record[TLS_RECORD_BYTES];
+    uint8_t received[TLS_HANDSHAKE_READ_BYTES]; /* holds nothing between callbacks */
 };
 
 struct tls_bytes {
     uint8_t *at;
-    size_t n, capacity;
+    size_t n;
 };
 
 struct tls_stream {
-    struct env_stream stream; /* first */
+    struct env_codec codec; /* first */
     struct tls_streams *shared;
     struct env_stream *transport; /* NULL once closed */
-    /* NULL if the peer speaks plaintext on a listener that accepts both. The stream then only
-     * replays the bytes that were read to find that out. */
-    SSL *ssl;
+    SSL *ssl;                     /* NULL before the first handshake job */
     struct tls_verification verification;
-    struct slice input; /* received and not yet given to OpenSSL; in `received` or in `kept` */
-    struct tls_bytes kept, output;
+    struct slice input;      /* received and not yet given to OpenSSL */
+    struct tls_bytes kept;   /* holds `input` during the handshake */
+    struct tls_bytes output; /* handshake messages and alerts that have yet to be sent */
+    struct tls_bytes sink;   /* while a record is encrypted, OpenSSL writes here instead */
     struct account *account;
     size_t charged_bytes;
-    unsigned refs; /* the owner, a handshake job, and callbacks that are running */
+    unsigned refs; /* the transport and the handshake */
     struct list node;
-    const struct env_stream_events *events;
-    void *owner;
-    struct env_deferred resume;
-    bool is_reading, has_ended;
-    enum status end; /* to be reported; OK while the stream works */
+    /* Why OpenSSL failed. The event loop may read it once `has_failed` is set. */
     char problem[SECURE_REASON_SIZE];
+    atomic_bool has_failed;
+    const char *end_reason; /* of tls_stream_end; used only on the event loop */
 };
 
-void tls_streams_init(struct tls_streams *shared, struct env *env);
+void tls_streams_init(struct tls_streams *shared);
 void tls_streams_close(struct tls_streams *shared);
 
 struct tls_stream *tls_stream_new(struct tls_streams *shared, struct env_stream *take_transport,
                                   struct account *account);
-/* NULL if `stream` is of another kind. */
-const struct tls_stream *tls_stream_of(const struct env_stream *stream);
 void tls_stream_unref(struct tls_stream *s);
 
 /* For the handshake. Only tls_stream_set_ssl may be called by a job. */
@@ -61,12 +58,16 @@ void tls_stream_set_ssl(struct tls_stream *s, SSL *take_ssl);
 void tls_stream_keep_input(struct tls_stream *s, struct slice more);
 void tls_stream_add_output(struct tls_stream *s, struct slice bytes);
 void tls_stream_send_output(struct tls_stream *s);
-void tls_stream_establish(struct tls_stream *s);
-/* Closes the transport, and drops the owner's reference. */
+/* Returns the stream for the connection's owner. Without `ssl` it is a plaintext stream, which
+ * begins with the bytes that were read to find that out. */
+struct env_stream *tls_stream_establish(struct tls_stream *s);
+/* Closes the transport, and drops its reference. */
 void tls_stream_abandon(struct tls_stream *s);
 
-/* Ends an established stream. The owner is told at the end of the turn, even if it is not reading. */
-void tls_stream_end(struct tls_stream *s, const char *problem);
+/* Ends an established stream. The owner is told even if it is not reading. `reason` is a literal. */
+void tls_stream_end(struct tls_stream *s, const char *reason);
+/* Why TLS ended `stream`; empty if it did not. */
+const char *tls_stream_problem(const struct env_stream *stream);
 /* Describes this thread's OpenSSL error, and clears it. */
 void tls_take_problem(char out[SECURE_REASON_SIZE]);
 

@@ -180,7 +180,7 @@ static void disconnect(struct tls *t, struct tls_stream *s, const char *why)
     char address[ENV_PEER_TEXT_SIZE], name[SECURE_PEER_TEXT_SIZE], left_out[TRACE_LEFT_OUT_SIZE];
     char escaped[TRACE_ESCAPED_SIZE];
     struct env_ip ip;
-    env_stream_peer(&s->stream, address, &ip);
+    env_stream_peer(s->transport, address, &ip);
     if (trace_ration_take(&t->closings, env_now_us(t->opts.env), left_out))
         TRACE_WARN(t->opts.env->trace,
                    "TLS connection closed peer=%s identity=\"%s\" reason=\"%s\"%s", address,
@@ -253,12 +253,6 @@ static bool has_listener(const struct secure *s, const char *listener)
     return tls_contexts_listener(((const struct tls *)s)->contexts, listener) != NULL;
 }
 
-static const char *stream_problem(const struct env_stream *stream)
-{
-    const struct tls_stream *s = tls_stream_of(stream);
-    return s != NULL ? s->problem : "";
-}
-
 enum status tls_open(const struct tls_opts *opts, struct tls **out, struct err *err)
 {
     static const struct secure_ops ops = {
@@ -266,7 +260,7 @@ enum status tls_open(const struct tls_opts *opts, struct tls **out, struct err *
         .accept = tls_handshake_accept,
         .connect = tls_handshake_connect,
         .cancel = tls_handshake_cancel,
-        .stream_problem = stream_problem,
+        .stream_problem = tls_stream_problem,
     };
     /* Worker threads outlive main, and free their OpenSSL state only when they end. */
     OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
@@ -284,7 +278,7 @@ enum status tls_open(const struct tls_opts *opts, struct tls **out, struct err *
         return STATUS_INVALID;
     }
     install(t, contexts, t->settings.mode);
-    tls_streams_init(&t->streams, opts->env);
+    tls_streams_init(&t->streams);
     if (opts->on_reloaded != NULL) {
         env_timer_start(opts->env, &t->files_timer, FILES_CHECK_MS, on_files_timer);
         env_timer_start(opts->env, &t->sweep_timer, SWEEP_MS, on_sweep_timer);

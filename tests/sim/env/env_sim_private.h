@@ -233,6 +233,11 @@ void sim_streams_forget_listener(struct sim_env *e, const struct sim_listener *l
 void sim_streams_end(struct sim_env *e, bool silent);
 void sim_streams_free(struct sim_env *e);
 
+/* env_sim_codec.c */
+struct env_stream *sim_codec_attach(struct env *env, struct env_stream *take_transport,
+                                    struct env_codec *take_codec, struct slice input,
+                                    struct account *account);
+
 /* ---- disk ---- */
 
 enum sim_loss_mood { SIM_MOOD_DICE, SIM_MOOD_ALL, SIM_MOOD_NONE, SIM_MOOD_DATA };

@@ -313,6 +313,14 @@ static void stream_peer(const struct env_stream *base, char text[ENV_PEER_TEXT_S
                  ip->bytes[14], ip->bytes[15], s->peer_port);
 }
 
+static struct env_stream *stream_attach_codec(struct env_stream *take_stream,
+                                              struct env_codec *take_codec, struct slice input,
+                                              struct account *account)
+{
+    return sim_codec_attach(&stream_of(take_stream)->env->env, take_stream, take_codec, input,
+                            account);
+}
+
 static const struct env_stream_ops stream_ops = {
     .own = stream_own,
     .read_start = stream_read_start,
@@ -321,6 +329,7 @@ static const struct env_stream_ops stream_ops = {
     .untaken = stream_untaken,
     .close = stream_close,
     .peer = stream_peer,
+    .attach_codec = stream_attach_codec,
 };
 
 /* ---- birth, and the end of its process ---- */

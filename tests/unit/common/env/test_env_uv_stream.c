@@ -516,9 +516,8 @@ static void a_name_is_resolved_to_its_addresses_each_once(void **state)
 
 static int tcp_option(struct env_stream *stream, int option)
 {
-    int fd, value;
+    int fd = ((struct env_uv_stream *)stream)->socket.fd, value;
     socklen_t size = sizeof value;
-    assert_int_equal(uv_fileno((uv_handle_t *)&((struct env_uv_stream *)stream)->tcp, &fd), 0);
     assert_int_equal(getsockopt(fd, IPPROTO_TCP, option, &value, &size), 0);
     return value;
 }

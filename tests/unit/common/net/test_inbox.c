@@ -173,6 +173,53 @@ static void frames_of_any_size_survive_any_cutting(void **state)
     assert_int_equal(a.used_bytes, 0);
 }
 
+static void lent_room_stays_in_place_while_frames_are_taken(void **state)
+{
+    struct inbox in;
+    struct piece frame;
+    inbox_init(&in, NULL, 1, 1000);
+    feed(&in, "\0\0\0\1a", 5);
+    struct env_room room = inbox_lend_room(&in);
+    inbox_shrink(&in);
+    expect_frame(&in, "a", 1);
+    assert_int_equal(inbox_take(&in, &frame), INBOX_MORE);
+    memcpy(room.at, (const uint8_t[]){ 0, 0, 0, 1, 'b' }, 5);
+    inbox_filled(&in, 5);
+    expect_frame(&in, "b", 1);
+    inbox_lend_room(&in);
+    inbox_filled(&in, 0);
+    assert_null(in.buf);
+}
+
+static void stream_of_small_frames_is_lent_a_larger_room_unless_memory_is_short(void **state)
+{
+    enum { FRAME_BYTES = 10000, READ_BYTES = 64 << 10 };
+    static uint8_t bytes[READ_BYTES];
+    uint32_t length = htonl(FRAME_BYTES);
+    for (size_t at = 0; at < READ_BYTES; at += 4 + FRAME_BYTES) memcpy(bytes + at, &length, 4);
+    for (int is_short = 0; is_short <= 1; is_short++) {
+        struct account a;
+        struct inbox in;
+        account_init(&a, is_short ? READ_BYTES : MIB(16));
+        inbox_init(&in, &a, 1, FRAME_BYTES);
+        feed(&in, bytes, sizeof bytes);
+        for (size_t i = 0; i < READ_BYTES / (4 + FRAME_BYTES); i++)
+            expect_frame(&in, bytes + 4, FRAME_BYTES);
+        assert_int_equal(inbox_lend_room(&in).n > READ_BYTES, !is_short);
+        inbox_close(&in);
+    }
+}
+
+static void full_buf_of_frames_that_were_not_taken_still_gives_room(void **state)
+{
+    enum { FRAMES = 30000 };
+    struct inbox in;
+    inbox_init(&in, NULL, 1, 1000);
+    for (int i = 0; i < FRAMES; i++) feed(&in, "\0\0\0\1a", 5);
+    for (int i = 0; i < FRAMES; i++) expect_frame(&in, "a", 1);
+    inbox_close(&in);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -183,6 +230,9 @@ int main(void)
         cmocka_unit_test(the_second_large_frame_is_read_in_place),
         cmocka_unit_test(a_small_frame_does_not_pin_a_large_buf),
         cmocka_unit_test(frames_of_any_size_survive_any_cutting),
+        cmocka_unit_test(lent_room_stays_in_place_while_frames_are_taken),
+        cmocka_unit_test(stream_of_small_frames_is_lent_a_larger_room_unless_memory_is_short),
+        cmocka_unit_test(full_buf_of_frames_that_were_not_taken_still_gives_room),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
