@@ -10,7 +10,7 @@ travels into the C struct. `a-b`, `a+` and `a` are ranges of versions.
     versions 3-13               what is decoded and encoded
     advertised 0-13             what ApiVersions says, where that is more
     flexible 9+                 from here on compact forms and tagged fields; or: none
-    use control                 names from control.schema
+    use control                 names from control.schema, also as C has them: produce_request
 
     request                     the API's two messages: struct produce_request, produce_response
         acks int16
@@ -296,6 +296,7 @@ def resolve(schemas):
         scope = {}
         for used in schema.uses:
             scope.update(by_stem[used].scope)
+            scope.update({t.cname: t for t in by_stem[used].types})
         scope.update(schema.scope)
         for t in schema.types:
             if owner.setdefault(t.cname, schema) is not schema:

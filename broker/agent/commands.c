@@ -12,23 +12,38 @@
  *   on_deadline        answered TIMED_OUT: it goes on, and the next report tells. Answers of one
  *                      connection come in order, and behind this one waits the sign of life that
  *                      keeps it open
- * A caller that has gone changes nothing: what was begun is done, and answered into the void. */
+ * A caller that has gone changes nothing: what was begun is done, and answered into the void.
+ *
+ * The commands of a batch take these steps independently, and share only their response. */
+#include "broker/agent/commands.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "broker/agent/agent_impl.h"
 #include "common/base/assert.h"
-#include "proto/gen/start_partition_raft_group.h"
-#include "proto/gen/stop_partition_raft_group.h"
+#include "proto/gen/start_partition_raft_groups.h"
+#include "proto/gen/stop_partition_raft_groups.h"
 #include "proto/status_code.h"
 
 enum { ANSWER_MS = 1500 };
+
+/* The response to a batch of commands. It lives in the arena of its request. */
+struct batch {
+    struct request *request;
+    bool is_start;
+    size_t unanswered_n;
+    struct start_partition_raft_groups_response starts;
+    struct stop_partition_raft_groups_response stops;
+};
 
 /* Decoded slices live as long as the request: nothing of them is used behind the fence. */
 struct command {
     struct agent *agent;
     struct request *request; /* NULL: answered */
+    struct batch *batch;     /* NULL: the request has only this command */
+    uint32_t batch_position;
     struct env_timer deadline;
     struct list node;
     bool is_start;
@@ -36,10 +51,15 @@ struct command {
     struct stop_partition_raft_group_request stop;
     char topic[LIMIT_TOPIC_NAME + 1];
     struct fence_pass pass;
-    struct catalog_refound refounding;
+    struct recovery_command *recovery; /* only while another replica's log is copied */
     struct catalog_start starting;
     struct catalog_stop stopping;
     struct err err;
+};
+
+struct recovery_command {
+    struct command *command;
+    struct catalog_refound op;
 };
 
 static void on_passed(struct fence_pass *p, enum status result);
@@ -68,35 +88,57 @@ static void command_free(struct command *c)
     struct agent *a = c->agent;
     env_timer_stop(a->env, &c->deadline);
     list_remove(&c->node);
+    free(c->recovery);
     free(c);
     commands_look(a);
 }
 
-static void answer_start(struct command *c, enum status result, const char *text)
+static void batch_release(struct batch *b)
 {
-    struct start_partition_raft_group_response answer;
+    struct request *r = b->request;
     struct writer w;
-    start_partition_raft_group_response_init(&answer);
-    answer.is_success = result == STATUS_OK;
-    answer.error_code = status_code(result);
-    answer.error = result == STATUS_OK ? SLICE_NULL : slice_of_text(text);
-    answer.message = result == STATUS_OK ? slice_of_text(text) : SLICE_NULL;
-    request_count_error(c->request, answer.error_code);
+    if (--b->unanswered_n > 0) return;
+    request_begin_answer(r, &w);
+    if (b->is_start)
+        start_partition_raft_groups_response_encode(&w, 0, &b->starts);
+    else
+        stop_partition_raft_groups_response_encode(&w, 0, &b->stops);
+    request_answer(r, &w);
+}
+
+static void answer_start(struct command *c, enum status result, struct slice text)
+{
+    struct start_partition_raft_group_response answer = {
+        .is_success = result == STATUS_OK,
+        .error_code = status_code(result),
+        .error = result == STATUS_OK ? SLICE_NULL : text,
+        .message = result == STATUS_OK ? text : SLICE_NULL,
+    };
+    struct writer w;
+    if (c->batch != NULL) {
+        c->batch->starts.results.at[c->batch_position] = answer;
+        batch_release(c->batch);
+        return;
+    }
     request_begin_answer(c->request, &w);
     start_partition_raft_group_response_encode(&w, 0, &answer);
     request_answer(c->request, &w);
 }
 
-static void answer_stop(struct command *c, enum status result, const char *text)
+static void answer_stop(struct command *c, enum status result, struct slice text)
 {
-    struct stop_partition_raft_group_response answer;
+    struct stop_partition_raft_group_response answer = {
+        .is_success = result == STATUS_OK,
+        .error_code = status_code(result),
+        .error = result == STATUS_OK ? SLICE_NULL : text,
+        .message = result == STATUS_OK ? text : SLICE_NULL,
+    };
     struct writer w;
-    stop_partition_raft_group_response_init(&answer);
-    answer.is_success = result == STATUS_OK;
-    answer.error_code = status_code(result);
-    answer.error = result == STATUS_OK ? SLICE_NULL : slice_of_text(text);
-    answer.message = result == STATUS_OK ? slice_of_text(text) : SLICE_NULL;
-    request_count_error(c->request, answer.error_code);
+    if (c->batch != NULL) {
+        c->batch->stops.results.at[c->batch_position] = answer;
+        batch_release(c->batch);
+        return;
+    }
     request_begin_answer(c->request, &w);
     stop_partition_raft_group_response_encode(&w, 0, &answer);
     request_answer(c->request, &w);
@@ -115,10 +157,12 @@ static uint64_t raft_group_of(const struct command *c)
 static void answer(struct command *c, enum status result, const char *text)
 {
     if (c->request == NULL) return;
+    struct slice kept = arena_slice(&c->request->arena, slice_of_text(text));
+    request_count_error(c->request, status_code(result));
     if (c->is_start)
-        answer_start(c, result, text);
+        answer_start(c, result, kept);
     else
-        answer_stop(c, result, text);
+        answer_stop(c, result, kept);
     c->request = NULL;
 }
 
@@ -317,11 +361,16 @@ static enum status check_start(struct command *c, struct err *err)
 static void refound_go(struct command *c)
 {
     const struct start_partition_raft_group_request *q = &c->start;
-    c->refounding = (struct catalog_refound){ .id = c->starting.spec.id,
-                                              .from_replica_id = q->refound_from_replica_id,
-                                              .node_id = c->agent->opts.config->node_id,
-                                              .cb = on_refounded };
-    catalog_refound(c->agent->opts.catalog, &c->refounding);
+    c->recovery = malloc(sizeof *c->recovery);
+    ASSERT(c->recovery != NULL);
+    *c->recovery = (struct recovery_command){
+        .command = c,
+        .op = { .id = c->starting.spec.id,
+                .from_replica_id = q->refound_from_replica_id,
+                .node_id = c->agent->opts.config->node_id,
+                .cb = on_refounded },
+    };
+    catalog_refound(c->agent->opts.catalog, &c->recovery->op);
 }
 
 /* To copy a large log may take longer than a person waits. Who is given up is in no image any more, and
@@ -341,7 +390,7 @@ static bool is_superseded(const struct command *c)
 
 static void on_refounded(struct catalog_refound *op, enum status result)
 {
-    struct command *c = CONTAINER_OF(op, struct command, refounding);
+    struct command *c = CONTAINER_OF(op, struct recovery_command, op)->command;
     const struct start_partition_raft_group_request *q = &c->start;
     if (result == STATUS_OK && c->agent->is_closing) result = STATUS_CLOSED;
     if (result == STATUS_OK && is_superseded(c)) {
@@ -432,16 +481,9 @@ static void on_started(struct catalog_start *op, enum status result)
     finish(c, STATUS_OK, text);
 }
 
-void agent_handle_start(struct agent *a, struct request *take_r)
+static void start_begin(struct command *c, const struct start_partition_raft_group_request *q)
 {
-    struct command *c = command_new(a, take_r, true);
-    struct start_partition_raft_group_request *q = &c->start;
-    start_partition_raft_group_request_decode(&take_r->body, 0, &take_r->arena, q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "malformed StartPartitionRaftGroup request");
-        command_free(c);
-        return;
-    }
+    c->start = *q;
     take_topic(c, q->topic_name);
     tell_handling(c);
     TRACE_INFO(c->agent->env->trace,
@@ -524,16 +566,9 @@ static void on_stopped(struct catalog_stop *op, enum status result)
     finish(c, STATUS_OK, text);
 }
 
-void agent_handle_stop(struct agent *a, struct request *take_r)
+static void stop_begin(struct command *c, const struct stop_partition_raft_group_request *q)
 {
-    struct command *c = command_new(a, take_r, false);
-    struct stop_partition_raft_group_request *q = &c->stop;
-    stop_partition_raft_group_request_decode(&take_r->body, 0, &take_r->arena, q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "malformed StopPartitionRaftGroup request");
-        command_free(c);
-        return;
-    }
+    c->stop = *q;
     take_topic(c, q->topic_name);
     tell_handling(c);
     if (!q->is_erase)
@@ -559,6 +594,77 @@ void agent_handle_stop(struct agent *a, struct request *take_r)
         .cb = on_passed,
     };
     fence_pass_start(c->agent->fence, &c->pass);
+}
+
+/* ---- requests ---- */
+
+void agent_handle_start(struct agent *a, struct request *take_r)
+{
+    struct start_partition_raft_group_request q;
+    start_partition_raft_group_request_decode(&take_r->body, 0, &take_r->arena, &q);
+    if (reader_done(&take_r->body) != STATUS_OK)
+        request_hang_up(take_r, "malformed StartPartitionRaftGroup request");
+    else
+        start_begin(command_new(a, take_r, true), &q);
+}
+
+void agent_handle_stop(struct agent *a, struct request *take_r)
+{
+    struct stop_partition_raft_group_request q;
+    stop_partition_raft_group_request_decode(&take_r->body, 0, &take_r->arena, &q);
+    if (reader_done(&take_r->body) != STATUS_OK)
+        request_hang_up(take_r, "malformed StopPartitionRaftGroup request");
+    else
+        stop_begin(command_new(a, take_r, false), &q);
+}
+
+/* The caller holds one count, so that the request outlives its loop. NULL: the request is invalid. */
+static struct batch *batch_new(struct request *r, uint32_t n, bool is_start)
+{
+    if (reader_done(&r->body) != STATUS_OK || n > LIMIT_COMMAND_BATCH) return NULL;
+    struct batch *b = arena_array(&r->arena, 1, sizeof *b);
+    if (b == NULL) return NULL;
+    *b = (struct batch){ .request = r, .is_start = is_start, .unanswered_n = n + 1 };
+    bool fits =
+        is_start ? start_partition_raft_group_response_array_init(&b->starts.results, &r->arena, n)
+                 : stop_partition_raft_group_response_array_init(&b->stops.results, &r->arena, n);
+    return fits ? b : NULL;
+}
+
+static struct command *batch_command_new(struct agent *a, struct batch *b, uint32_t position)
+{
+    struct command *c = command_new(a, b->request, b->is_start);
+    c->batch = b;
+    c->batch_position = position;
+    return c;
+}
+
+void agent_handle_starts(struct agent *a, struct request *take_r)
+{
+    struct start_partition_raft_groups_request q;
+    start_partition_raft_groups_request_decode(&take_r->body, 0, &take_r->arena, &q);
+    struct batch *b = batch_new(take_r, q.commands.n, true);
+    if (b == NULL) {
+        request_hang_up(take_r, "malformed or oversized StartPartitionRaftGroups request");
+        return;
+    }
+    for (uint32_t i = 0; i < q.commands.n; i++)
+        start_begin(batch_command_new(a, b, i), &q.commands.at[i]);
+    batch_release(b);
+}
+
+void agent_handle_stops(struct agent *a, struct request *take_r)
+{
+    struct stop_partition_raft_groups_request q;
+    stop_partition_raft_groups_request_decode(&take_r->body, 0, &take_r->arena, &q);
+    struct batch *b = batch_new(take_r, q.commands.n, false);
+    if (b == NULL) {
+        request_hang_up(take_r, "malformed or oversized StopPartitionRaftGroups request");
+        return;
+    }
+    for (uint32_t i = 0; i < q.commands.n; i++)
+        stop_begin(batch_command_new(a, b, i), &q.commands.at[i]);
+    batch_release(b);
 }
 
 /* ---- 2: behind the fence ---- */
@@ -592,6 +698,7 @@ void commands_free(struct agent *a)
     for (struct list *node; (node = list_pop_front(&a->commands)) != NULL;) {
         struct command *c = LIST_ENTRY(node, struct command, node);
         env_timer_stop(a->env, &c->deadline);
+        free(c->recovery);
         free(c);
     }
 }

@@ -1,4 +1,5 @@
 /* Passes requests from controllers and other brokers to this broker's agent. */
+#include "broker/agent/commands.h"
 #include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
 
@@ -10,6 +11,16 @@ void handle_start_raft_group(struct request *take_r)
 void handle_stop_raft_group(struct request *take_r)
 {
     agent_handle_stop(broker_of(take_r)->agent, take_r);
+}
+
+void handle_start_raft_groups(struct request *take_r)
+{
+    agent_handle_starts(broker_of(take_r)->agent, take_r);
+}
+
+void handle_stop_raft_groups(struct request *take_r)
+{
+    agent_handle_stops(broker_of(take_r)->agent, take_r);
 }
 
 void handle_change_replica(struct request *take_r)

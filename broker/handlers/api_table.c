@@ -132,6 +132,10 @@ const struct api_row broker_api_table[] = {
       handle_get_cached_metadata, NULL, "A controller" },
     KAFKA(API_SHARE_RECORDS, API_DATA, handle_share_records,
           "Describe on Group; Describe on Topic; Read on both to replay"),
+    { API_START_PARTITION_RAFT_GROUPS, API_CONTROLLER, LISTENER_CONTROL, "start_raft_group",
+      handle_start_raft_groups, refuse_starts, "A controller" },
+    { API_STOP_PARTITION_RAFT_GROUPS, API_CONTROLLER, LISTENER_CONTROL, "stop_raft_group",
+      handle_stop_raft_groups, refuse_stops, "A controller" },
 };
 
 const size_t broker_api_table_n = sizeof broker_api_table / sizeof *broker_api_table;

@@ -63,6 +63,8 @@ void handle_alter_user_scram_credentials(struct request *take_r);
 /* Requests from controllers and other brokers, which the agent serves. */
 void handle_start_raft_group(struct request *take_r);
 void handle_stop_raft_group(struct request *take_r);
+void handle_start_raft_groups(struct request *take_r);
+void handle_stop_raft_groups(struct request *take_r);
 void handle_change_replica(struct request *take_r);
 void handle_announce_leaders(struct request *take_r);
 /* Calls from other brokers to the leaders of partitions. */
@@ -84,6 +86,8 @@ void refuse_topic_stats(struct request *take_r, enum status why, const char *tex
 /* How the controllers' commands are refused, in their own form. */
 void refuse_start(struct request *take_r, enum status why, const char *text);
 void refuse_stop(struct request *take_r, enum status why, const char *text);
+void refuse_starts(struct request *take_r, enum status why, const char *text);
+void refuse_stops(struct request *take_r, enum status why, const char *text);
 void refuse_change(struct request *take_r, enum status why, const char *text);
 
 /* A key or version that is not served: ApiVersions says what is; others are not answered. */

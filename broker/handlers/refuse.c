@@ -1,7 +1,7 @@
 #include "broker/handlers/handlers.h"
 #include "proto/gen/change_replica.h"
-#include "proto/gen/start_partition_raft_group.h"
-#include "proto/gen/stop_partition_raft_group.h"
+#include "proto/gen/start_partition_raft_groups.h"
+#include "proto/gen/stop_partition_raft_groups.h"
 #include "proto/status_code.h"
 
 void refuse_start(struct request *take_r, enum status why, const char *text)
@@ -27,6 +27,28 @@ void refuse_stop(struct request *take_r, enum status why, const char *text)
     request_count_error(take_r, a.error_code);
     request_begin_answer(take_r, &w);
     stop_partition_raft_group_response_encode(&w, 0, &a);
+    request_answer(take_r, &w);
+}
+
+void refuse_starts(struct request *take_r, enum status why, const char *text)
+{
+    struct start_partition_raft_groups_response a = { .error_code = status_code(why),
+                                                      .error = slice_of_text(text) };
+    struct writer w;
+    request_count_error(take_r, a.error_code);
+    request_begin_answer(take_r, &w);
+    start_partition_raft_groups_response_encode(&w, 0, &a);
+    request_answer(take_r, &w);
+}
+
+void refuse_stops(struct request *take_r, enum status why, const char *text)
+{
+    struct stop_partition_raft_groups_response a = { .error_code = status_code(why),
+                                                     .error = slice_of_text(text) };
+    struct writer w;
+    request_count_error(take_r, a.error_code);
+    request_begin_answer(take_r, &w);
+    stop_partition_raft_groups_response_encode(&w, 0, &a);
     request_answer(take_r, &w);
 }
 

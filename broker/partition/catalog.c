@@ -32,6 +32,8 @@ struct catalog *catalog_new(const struct catalog_opts *opts)
     snprintf(c->refound_folder, sizeof c->refound_folder, "%s/refound", c->data_folder);
     list_init(&c->trash);
     list_init(&c->refounds);
+    list_init(&c->creations);
+    list_init(&c->creation_batches);
     list_init(&c->starting);
     list_init(&c->woken);
     return c;
@@ -379,7 +381,7 @@ static bool hosted_of(const struct hosting *h, struct catalog_hosted *out)
     *out = (struct catalog_hosted){
         .id = h->id,
         .partition = h->partition,
-        .problem = h->state == HOSTING_DAMAGED ? h->problem.text : NULL,
+        .problem = h->problem,
         .is_closing_committed = h->is_closing_committed,
     };
     return h->state != HOSTING_CREATING || h->had_folder;
@@ -444,6 +446,7 @@ static void topics_free(struct catalog *c)
 void catalog_free(struct catalog *c)
 {
     if (c == NULL) return;
+    creations_free(c);
     struct hosting *h, *next;
     HASH_ITER(hh, c->hostings, h, next)
     {

@@ -1,5 +1,6 @@
 /* catalog_impl -- the inside of struct catalog, for the files of this noun alone: catalog.c (what
- * there is, look-ups), catalog_run.c (starting, stopping), catalog_starting.c (until a replica is open),
+ * there is, look-ups), catalog_run.c (starting, stopping), catalog_create.c (new directories),
+ * catalog_starting.c (until a replica is open),
  * catalog_open.c (what is on disk at start), catalog_trash.c (erasing), catalog_refound.c (a log goes on under a new id),
  * catalog_watch.c (disk, retention, ages).
  *
@@ -19,7 +20,15 @@
 #include "common/storage/durable.h"
 
 /* 22 characters of a uuid, two numbers. */
-enum { FOLDER_NAME_SIZE = 22 + 1 + 10 + 1 + 20 + 1 };
+enum { FOLDER_NAME_SIZE = 22 + 1 + 10 + 1 + 20 + 1, FOLDER_PATH_SIZE = 256 };
+
+/* Where the directory of a replica that is about to run comes from. */
+enum folder_origin {
+    FOLDER_FOUND,
+    FOLDER_FOUND_AND_SYNCED, /* at startup; a syncfs has made its entries durable since */
+    FOLDER_CREATED,
+    FOLDER_CREATED_IN_BATCH,
+};
 
 enum hosting_state {
     HOSTING_CREATING, /* a job makes or looks at its folder */
@@ -75,24 +84,18 @@ struct hosting {
     struct hosted_group *group;
     struct list in_group;
     enum hosting_state state;
-    char folder[256];
-    struct partition *partition;    /* while STARTING, RUNNING, STOPPING */
-    struct err problem;             /* DAMAGED */
-    bool is_closing_committed;      /* STOPPED */
-    struct list starts;             /* struct catalog_start that wait */
-    struct catalog_start *creating; /* the one whose words count, for the job */
+    struct partition *partition; /* while STARTING, RUNNING, STOPPING */
+    char *problem;               /* DAMAGED */
+    struct list starts;          /* struct catalog_start that wait */
+    struct creation *creation;   /* CREATING */
     struct catalog_stop *stop;
     struct replica_close closing;
-    struct list starting; /* catalog.starting */
-    struct list woken;    /* catalog.woken */
-    bool is_loading;      /* counted in catalog.loading_n */
-    /* the job */
-    struct env_job job;
-    bool is_first;   /* never heard of before this start: gone again if it fails */
-    bool had_folder; /* so a missing one is not made anew */
-    bool is_new;     /* made by the job */
-    enum status result;
-    struct err err;
+    struct list starting;      /* catalog.starting */
+    struct list woken;         /* catalog.woken */
+    bool is_closing_committed; /* STOPPED */
+    bool is_loading;           /* counted in catalog.loading_n */
+    bool is_first;             /* never heard of before this start: gone again if it fails */
+    bool had_folder;           /* so a missing one is not made anew */
 };
 
 /* A folder on its way out. */
@@ -133,6 +136,11 @@ struct catalog {
     size_t erased_n, erased_capacity;
     struct opening *opening;
     bool is_open, was_asked_to_open;
+    bool may_syncfs;              /* syncfs is allowed and reaches partitions_folder */
+    struct list creations;        /* struct creation: waiting for a batch */
+    struct list creation_batches; /* running */
+    size_t creations_n, creation_batches_n;
+    struct env_deferred creation_turn;
     struct list starting; /* struct hosting: STARTING, or still loading */
     struct list woken;    /* those of `starting` that had an event since they were checked */
     struct env_timer starting_poll, woken_timer;
@@ -170,14 +178,25 @@ bool folder_name_parse(const char *name, struct rlog_id *out);
 struct hosting *hosting_find(const struct catalog *c, uint64_t raft_group, uint64_t replica_id);
 struct hosting *hosting_new(struct catalog *c, const struct rlog_id *id);
 void hosting_free(struct hosting *h);
-/* Its folder is there and its own: the host opens it. */
-void hosting_run(struct hosting *h, const struct partition_spec *spec, const struct member *known,
-                 size_t known_n);
+void hosting_folder(const struct hosting *h, char out[FOLDER_PATH_SIZE]);
+bool is_same_partition(const struct rlog_id *a, const struct rlog_id *b);
+/* The end of creation_start: runs the replica, or answers the waiting starts with the error. */
+void hosting_created(struct hosting *h, const struct catalog_start *op, enum status result,
+                     enum folder_origin origin, const struct err *err);
+/* Its folder is there and its own: the host opens it. `op` is NULL at startup. */
+void hosting_run(struct hosting *h, const struct partition_spec *spec,
+                 const struct catalog_start *op, enum folder_origin origin);
 /* Its replica has opened, or failed to: the waiting starts get their response. */
 void hosting_opened(struct hosting *h);
 /* Kept, shown, never started: `what` is wrong. */
 void hosting_damage(struct hosting *h, const struct err *what);
 void stop_answer(struct catalog_stop *op, enum status result);
+
+/* catalog_create.c */
+/* Verifies or creates the replica's directory, and then calls hosting_created. */
+void creation_start(struct hosting *h, const struct catalog_start *op);
+/* When the env has ended: frees memory, no I/O. */
+void creations_free(struct catalog *c);
 
 /* catalog_starting.c */
 void starting_begin(struct hosting *h);

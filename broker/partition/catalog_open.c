@@ -13,6 +13,8 @@
 #include "common/base/assert.h"
 
 enum { IDENTIFY_JOBS = 8 };
+/* From this many directories on, one syncfs replaces recovery's sync of each. */
+enum { SYNCFS_FOLDERS_MIN = 16 };
 
 struct names {
     char **at;
@@ -38,6 +40,7 @@ struct opening {
     void *done_arg;
     struct env_job job;
     struct names folders, trash, half_made;
+    bool is_synced; /* all that the last process left in the page cache is durable */
     enum status result;
     struct folder *identified; /* one for each of `folders` */
     size_t next;
@@ -145,6 +148,26 @@ static void forget_half_made(struct opening *o)
     }
 }
 
+static bool syncfs_reaches_partitions(const struct catalog *c)
+{
+    struct env_disk disk;
+    return env_path_disk(c->env, c->partitions_folder, &disk) == STATUS_OK &&
+           group_commit_reaches(host_shard(c->opts.host)->group_commit, disk.id);
+}
+
+/* It opens a descriptor of its own, so that it does not consume an error that the group commit must
+ * see. Recovery syncs each directory if this fails. */
+static bool sync_file_system(const struct catalog *c)
+{
+    char path[STORAGE_PATH_SIZE];
+    struct env_file *anchor;
+    path_join(path, c->data_folder, "syncfs.anchor");
+    if (env_file_open(c->env, path, ENV_OPEN_READ, &anchor) != STATUS_OK) return false;
+    bool is_synced = env_file_syncfs(anchor) == STATUS_OK;
+    env_file_close(anchor);
+    return is_synced;
+}
+
 static void list_work(struct env_job *job)
 {
     struct opening *o = CONTAINER_OF(job, struct opening, job);
@@ -161,6 +184,9 @@ static void list_work(struct env_job *job)
     if (s == STATUS_OK) s = env_path_list(env, c->refound_folder, names_add, &o->half_made);
     if (s == STATUS_OK) forget_half_made(o);
     o->result = s;
+    if (s != STATUS_OK) return;
+    c->may_syncfs = syncfs_reaches_partitions(c);
+    o->is_synced = c->may_syncfs && o->folders.n >= SYNCFS_FOLDERS_MIN && sync_file_system(c);
     watch_first_look(c);
 }
 
@@ -256,7 +282,7 @@ static void run_found(struct catalog *c, const struct folder *f)
     struct hosting *h = hosting_new(c, &f->found);
     struct partition_spec spec = { .id = f->found, .config = h->place->topic->config };
     snprintf(spec.topic, sizeof spec.topic, "%s", h->place->topic->name);
-    hosting_run(h, &spec, NULL, 0);
+    hosting_run(h, &spec, NULL, c->opening->is_synced ? FOLDER_FOUND_AND_SYNCED : FOLDER_FOUND);
 }
 
 static void name_damaged(struct catalog *c, const struct folder *f)

@@ -1,8 +1,8 @@
 /* Starting a replica                                  and when it fails
  * 1 catalog_start      may it? a hosting is made      tombstone, wrong topic: refused
- * 2 create_work (job)  whose folder is it; or a new    another's: CONFLICT; no room: nothing is left
+ * 2 creation_start     whose folder is it; or a new    another's: CONFLICT; no room: nothing is left
  *                      one, durable                    behind; damaged: FAULTY
- * 3 on_created         the host opens it               -
+ * 3 hosting_created    the host opens it               -
  * 4 hosting_opened     it runs: whoever waited hears   faulty, full: they hear that; it stays and is
  *                                                      shown until somebody stops it
  * Stopping
@@ -17,8 +17,6 @@
 #include "common/base/assert.h"
 
 static void on_start_answer(struct env_deferred *d);
-static void create_work(struct env_job *job);
-static void on_created(struct env_job *job);
 static void on_stop_answer(struct env_deferred *d);
 static void on_replica_closed(struct replica_close *op);
 
@@ -35,15 +33,12 @@ struct hosting *hosting_find(const struct catalog *c, uint64_t raft_group, uint6
 
 struct hosting *hosting_new(struct catalog *c, const struct rlog_id *id)
 {
-    char name[FOLDER_NAME_SIZE];
     struct hosting *h = calloc(1, sizeof *h);
     ASSERT(h != NULL);
     h->catalog = c;
     h->id = *id;
     h->key = (struct hosting_key){ id->raft_group, id->replica_id };
     h->state = HOSTING_STOPPED;
-    folder_name(id, name);
-    snprintf(h->folder, sizeof h->folder, "%s/%s", c->partitions_folder, name);
     list_init(&h->starts);
     list_init(&h->starting);
     list_init(&h->woken);
@@ -67,7 +62,15 @@ void hosting_free(struct hosting *h)
     place_drop_if_unused(c, h->place);
     HASH_DEL(c->hostings, h);
     c->generation++;
+    free(h->problem);
     free(h);
+}
+
+void hosting_folder(const struct hosting *h, char out[FOLDER_PATH_SIZE])
+{
+    char name[FOLDER_NAME_SIZE];
+    folder_name(&h->id, name);
+    snprintf(out, FOLDER_PATH_SIZE, "%s/%s", h->catalog->partitions_folder, name);
 }
 
 static void hosting_enter(struct hosting *h, enum hosting_state to)
@@ -89,7 +92,8 @@ static void hosting_enter(struct hosting *h, enum hosting_state to)
 
 void hosting_damage(struct hosting *h, const struct err *what)
 {
-    h->problem = *what;
+    h->problem = strdup(what->text);
+    ASSERT(h->problem != NULL);
     hosting_enter(h, HOSTING_DAMAGED);
     TRACE_ERROR(h->catalog->env->trace,
                 "cannot start replica partition=%s-%d replica=%" PRIu64 " error=\"%s\"",
@@ -119,7 +123,7 @@ static void starts_answer(struct hosting *h, enum status result, const struct er
     }
 }
 
-static bool is_same_place(const struct rlog_id *a, const struct rlog_id *b)
+bool is_same_partition(const struct rlog_id *a, const struct rlog_id *b)
 {
     return uuid_equal(a->topic_id, b->topic_id) && a->partition == b->partition &&
            uuid_equal(a->cluster_id, b->cluster_id);
@@ -141,7 +145,7 @@ static enum status running_status(const struct hosting *h, struct err *err)
         return STATUS_IO;
     }
     if (f.state == REPLICA_FULL) {
-        err_set(err, "%s: %s", h->folder, status_text(STATUS_DISK_FULL));
+        err_set(err, "%s: %s", replica_spec_of(r)->folder, status_text(STATUS_DISK_FULL));
         return STATUS_DISK_FULL;
     }
     return STATUS_OK;
@@ -167,12 +171,14 @@ static enum status may_start(const struct catalog *c, const struct catalog_start
     }
     if (h == NULL) return STATUS_OK;
     if (h->state == HOSTING_DAMAGED) {
-        err_set(err, "%s", h->problem.text);
+        err_set(err, "%s", h->problem);
         return STATUS_FAULTY;
     }
-    if (!is_same_place(&h->id, id)) {
+    if (!is_same_partition(&h->id, id)) {
+        char folder[FOLDER_PATH_SIZE];
+        hosting_folder(h, folder);
         err_set(err, "replica %" PRIu64 " belongs to a different partition, in %s", id->replica_id,
-                h->folder);
+                folder);
         return STATUS_CONFLICT;
     }
     if (h->state == HOSTING_STOPPING) {
@@ -217,88 +223,28 @@ void catalog_start(struct catalog *c, struct catalog_start *op)
     list_push_back(&h->starts, &op->node);
     if (h->state != HOSTING_STOPPED) return; /* another start is under way: one end for both */
     if (!h->is_first) h->had_folder = true;
-    h->creating = op;
     hosting_enter(h, HOSTING_CREATING);
-    catalog_spawn(c, &h->job, create_work, on_created);
+    creation_start(h, op);
 }
 
-/* What catalog_refound made ready. */
-static enum status put_in_place(struct hosting *h)
+void hosting_created(struct hosting *h, const struct catalog_start *op, enum status result,
+                     enum folder_origin origin, const struct err *err)
 {
-    const struct catalog *c = h->catalog;
-    char name[FOLDER_NAME_SIZE], from[STORAGE_PATH_SIZE];
-    folder_name(&h->id, name);
-    path_join(from, c->refound_folder, name);
-    enum status s = env_path_rename(c->env, from, h->folder);
-    if (s == STATUS_OK) {
-        durable_sync_folder(c->env, c->partitions_folder);
-        durable_sync_folder(c->env, c->refound_folder);
-    } else {
-        env_failure_explain(c->env, s, from, &h->err);
-    }
-    return s;
-}
-
-/* One that was here must not begin empty: it may have voted. */
-static enum status create_folder(struct hosting *h, const struct catalog_start *op)
-{
-    if (op->is_refounded) return put_in_place(h);
-    if (h->had_folder) {
-        err_set(
-            &h->err,
-            "%s is missing. The replica may have voted, so it cannot start empty and must be replaced.",
-            h->folder);
-        return STATUS_FAULTY;
-    }
-    h->is_new = true;
-    return replica_create_folder(h->catalog->env, h->folder, &h->id, op->members,
-                                 op->is_join ? 0 : op->members_n, &h->err);
-}
-
-static void create_work(struct env_job *job)
-{
-    struct hosting *h = CONTAINER_OF(job, struct hosting, job);
-    const struct catalog_start *op = h->creating;
-    struct env *env = h->catalog->env;
-    struct rlog_id found;
-    h->err = (struct err){ { 0 } };
-    h->is_new = false;
-    h->result = rlog_identify(env, h->folder, &found);
-    if (h->result == STATUS_NOT_FOUND) {
-        h->result = create_folder(h, op);
-    } else if (h->result != STATUS_OK) {
-        env_failure_explain(env, h->result, h->folder, &h->err);
-    } else if (!is_same_place(&found, &h->id) || found.raft_group != h->id.raft_group ||
-               found.replica_id != h->id.replica_id) {
-        err_set(&h->err, "%s belongs to another replica", h->folder);
-        h->result = STATUS_CONFLICT;
-    } else if (!op->is_join) { /* the same birth, or it is refused */
-        h->result =
-            replica_create_folder(env, h->folder, &h->id, op->members, op->members_n, &h->err);
-    }
-}
-
-static void on_created(struct env_job *job)
-{
-    struct hosting *h = CONTAINER_OF(job, struct hosting, job);
     struct catalog *c = h->catalog;
-    const struct catalog_start *op = h->creating;
-    h->creating = NULL;
-    catalog_job_done(c);
-    if (h->result == STATUS_OK && !c->is_quiet) {
+    if (result == STATUS_OK && !c->is_quiet) {
         char name[FOLDER_NAME_SIZE];
         folder_name(&h->id, name);
         strangers_remove(c, name);
-        hosting_run(h, &op->spec, op->members, op->members_n);
+        hosting_run(h, &op->spec, op, origin);
         return;
     }
     hosting_enter(h, HOSTING_STOPPED);
-    starts_answer(h, c->is_quiet ? STATUS_CLOSED : h->result, &h->err);
+    starts_answer(h, c->is_quiet ? STATUS_CLOSED : result, err);
     if (h->is_first) hosting_free(h);
 }
 
-void hosting_run(struct hosting *h, const struct partition_spec *spec, const struct member *known,
-                 size_t known_n)
+void hosting_run(struct hosting *h, const struct partition_spec *spec,
+                 const struct catalog_start *op, enum folder_origin origin)
 {
     struct catalog *c = h->catalog;
     /* What the cluster says may have changed since the start was sent, and is not said again. */
@@ -308,12 +254,17 @@ void hosting_run(struct hosting *h, const struct partition_spec *spec, const str
         .id = h->id,
         .options = partition_log_options(config),
         .machine = &partition_machine,
-        .is_new = h->is_new,
-        .known_n = known_n,
+        .is_new = origin == FOLDER_CREATED || origin == FOLDER_CREATED_IN_BATCH,
+        .is_folder_synced = origin != FOLDER_FOUND,
+        .skips_recovery = origin == FOLDER_CREATED_IN_BATCH,
     };
-    ASSERT(known_n <= MEMBERS_MAX);
-    if (known_n > 0) memcpy(rs.known, known, known_n * sizeof *known);
-    snprintf(rs.folder, sizeof rs.folder, "%s", h->folder);
+    if (op != NULL) {
+        ASSERT(op->members_n <= MEMBERS_MAX);
+        rs.is_founder = !op->is_join;
+        rs.known_n = op->members_n;
+        memcpy(rs.known, op->members, op->members_n * sizeof *op->members);
+    }
+    hosting_folder(h, rs.folder);
     h->is_first = false;
     h->partition = partition_new(&c->shard, spec);
     partition_configure(h->partition, config);

@@ -61,6 +61,8 @@
 /* Names, as in Kafka: [a-zA-Z0-9._-]{1,249}, not "." or "..". */
 #define LIMIT_TOPIC_NAME 249
 #define LIMIT_REPLICATION 5
+/* Start or stop commands in one message of a controller. A broker closes the connection on more. */
+#define LIMIT_COMMAND_BATCH 256
 #define LIMIT_PARTITIONS_PER_TOPIC 10000
 /* Of all topics together; docs/internals/scaling.md has the evidence. Internal topics may exceed it.
  * More: POLICY_VIOLATION. */

@@ -50,11 +50,12 @@ static void turn_end(struct host *h)
 
 static bool read_begin(struct replica *r, uint64_t to)
 {
-    r->apply_read = (struct rlog_read){ .from_index = r->applied_index + 1,
-                                        .to_index = to,
-                                        .bytes_max = APPLY_CHUNK_BYTES,
-                                        .cb = on_read };
-    if (rlog_read_start(r->log, &r->apply_read)) return true;
+    struct rlog_read op = { .from_index = r->applied_index + 1,
+                            .to_index = to,
+                            .bytes_max = APPLY_CHUNK_BYTES,
+                            .cb = on_read };
+    r->apply_read = replica_read_new(r, &op);
+    if (rlog_read_start(r->log, &r->apply_read->op)) return true;
     r->apply_is_reading = true;
     r->host->appliers++;
     replica_child_begin(r);
@@ -63,23 +64,24 @@ static bool read_begin(struct replica *r, uint64_t to)
 
 static void apply_what_was_read(struct replica *r)
 {
-    for (size_t i = 0; i < r->apply_read.n; i++) apply_one(r, &r->apply_read.entries[i]);
-    rlog_read_close(&r->apply_read);
+    const struct rlog_read *op = &r->apply_read->op;
+    for (size_t i = 0; i < op->n; i++) apply_one(r, &op->entries[i]);
+    replica_read_free(&r->apply_read);
 }
 
 static void on_read(struct rlog_read *op, enum status result)
 {
-    struct replica *r = CONTAINER_OF(op, struct replica, apply_read);
+    struct replica *r = CONTAINER_OF(op, struct replica_read, op)->replica;
     r->apply_is_reading = false;
-    if (result == STATUS_OK && r->reopen == REOPEN_NOT)
-        apply_what_was_read(r);
-    else
-        rlog_read_close(op);
     if (result == STATUS_IO)
         r->apply_rests_until_ms = env_now_ms(r->host->env) + REST_MS; /* heartbeats bring us back */
     else if (result != STATUS_OK)
         replica_fail(r, STATUS_FAULTY, "%s",
                      op->err.text[0] != '\0' ? op->err.text : status_text(result));
+    if (result == STATUS_OK && r->reopen == REOPEN_NOT)
+        apply_what_was_read(r);
+    else
+        replica_read_free(&r->apply_read);
     turn_end(r->host);
     replica_child_end(r); /* and replica_run goes on from here */
 }
@@ -118,5 +120,5 @@ void apply_run(struct replica *r)
 
 void apply_dispose(struct replica *r)
 {
-    if (r->apply_is_reading) rlog_read_close(&r->apply_read);
+    if (r->apply_is_reading) rlog_read_close(&r->apply_read->op);
 }

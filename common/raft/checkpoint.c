@@ -26,6 +26,8 @@ enum { STARVES_MS = 7000 };
 enum { DUE_ENTRIES = 1 << 17 };
 /* And it reads them: after a kill of all that a process hosts, before it serves. No state is larger. */
 #define DUE_BYTES MIB(64)
+/* See is_worth_last_checkpoint. Replaying an entry costs about as much as reading 1 KiB. */
+enum { LAST_UNCONDITIONAL = 64, LAST_STEP_BYTES = 16 << 10, ENTRY_COST_BYTES = 1 << 10 };
 
 static void on_state(struct state_checkpoint *op, enum status result);
 static void on_read(struct rlog_read *op, enum status result);
@@ -191,13 +193,24 @@ bool checkpoint_starves(const struct replica *r)
            env_now_ms(r->host->env) >= r->checkpoint.starves_from_ms;
 }
 
+/* The last checkpoint only shortens the next start, and takes up to six syncs. When many replicas
+ * stop together, each further one must therefore have more to replay than the one before. With the
+ * host's bound on unsaved entries, fewer than 2,200 qualify however many there are. */
+static bool is_worth_last_checkpoint(const struct replica *r)
+{
+    uint64_t running = r->host->checkpoints;
+    uint64_t replay_bytes = r->unsaved.bytes + r->unsaved.entries * ENTRY_COST_BYTES;
+    return running < LAST_UNCONDITIONAL ||
+           replay_bytes > (running - LAST_UNCONDITIONAL + 1) * LAST_STEP_BYTES;
+}
+
 bool checkpoint_last(struct replica *r)
 {
     struct checkpoint *c = &r->checkpoint;
     if (c->is_running) return true;
     if (!r->raft_is_up || c->was_last) return false;
     c->was_last = true;
-    begin(r);
+    if (is_worth_last_checkpoint(r)) begin(r);
     return c->is_running;
 }
 
@@ -206,9 +219,9 @@ bool checkpoint_last(struct replica *r)
 static void read_begin(struct replica *r, uint64_t index)
 {
     struct checkpoint *c = &r->checkpoint;
-    c->read =
-        (struct rlog_read){ .from_index = index, .to_index = index, .bytes_max = 1, .cb = on_read };
-    if (rlog_read_start(r->log, &c->read)) on_read(&c->read, STATUS_OK);
+    struct rlog_read op = { .from_index = index, .to_index = index, .bytes_max = 1, .cb = on_read };
+    c->read = replica_read_new(r, &op);
+    if (rlog_read_start(r->log, &c->read->op)) on_read(&c->read->op, STATUS_OK);
 }
 
 static void on_state(struct state_checkpoint *op, enum status result)
@@ -240,12 +253,11 @@ static void on_state(struct state_checkpoint *op, enum status result)
 
 static void on_read(struct rlog_read *op, enum status result)
 {
-    struct checkpoint *c = CONTAINER_OF(op, struct checkpoint, read);
-    struct replica *r = CONTAINER_OF(c, struct replica, checkpoint);
+    struct replica *r = CONTAINER_OF(op, struct replica_read, op)->replica;
     bool is_there = result == STATUS_OK && op->n == 1;
     uint64_t index = op->from_index;
     uint64_t offset = is_there ? entry_offset_end(&op->entries[0]) : 0;
-    rlog_read_close(op);
+    replica_read_free(&r->checkpoint.read);
     if (is_there && r->log != NULL)
         log_begin(r, index, offset);
     else

@@ -11,12 +11,15 @@
  * Closing (stop, a full disk, libraft refused, a copied log): replica_reopen marks, the next
  * replica_run does it: libraft is closed, waiters are told, operations in flight end, the log is
  * closed; then as the reason says. An opening runs to its end before it is closed. */
+#include "common/raft/life.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
 #include "common/raft/replica_private.h"
+#include "common/storage/durable.h"
 
 /* A full disk is looked at again so often; two batches of any size must fit, else it would be full
  * again at once. */
@@ -24,6 +27,16 @@ enum { ROOM_POLL_MS = 1000 };
 /* A disk that refused a write once may take it now; one that goes on refusing costs this replica. */
 enum { REFUSALS_MAX = 3 };
 static const uint64_t room_bytes = LIMIT_DISK_HEADROOM_BYTES;
+
+/* Exists from replica_open until the replica runs or has failed to open. */
+struct replica_opening {
+    struct replica *replica;
+    struct rlog_birth birth; /* if log.birth points to it */
+    struct buf *birth_configuration;
+    struct rlog_open log;
+    struct state_import import;
+    char import_path[STORAGE_PATH_SIZE];
+};
 
 static void on_durable(void *owner, uint64_t index);
 static void on_disk_full(void *owner, uint64_t first);
@@ -40,6 +53,13 @@ static const struct rlog_events log_events = { .on_durable = on_durable,
                                                .on_damage = on_damage };
 
 /* ---- birth and end ---- */
+
+static void opening_free(struct replica *r)
+{
+    if (r->opening != NULL) buf_unref(r->opening->birth_configuration);
+    free(r->opening);
+    r->opening = NULL;
+}
 
 struct replica *replica_new(struct host *h, const struct replica_spec *spec)
 {
@@ -73,6 +93,7 @@ static void replica_free(struct replica *r)
     ASSERT(r->children == 0 && r->log == NULL && !r->raft_is_up);
     struct host *h = r->host;
     host_forget_replica(h, r);
+    replica_set_problem(r, NULL);
     if (h->is_closing)
         list_push_back(&h->closed, &r->dirty);
     else
@@ -102,10 +123,37 @@ void replica_dispose(struct replica *r)
     install_dispose(r);
     lease_dispose(r);
     mend_dispose(r);
-    rlog_open_dispose(&r->log_opening);
+    if (r->opening != NULL) rlog_open_dispose(&r->opening->log);
     rlog_dispose(r->log_is_closing ? r->log_closing.log : r->log);
     host_forget_replica(r->host, r);
+    opening_free(r);
+    free(r->apply_read);
+    free(r->checkpoint.read);
+    free(r->problem);
     free(r);
+}
+
+void replica_set_problem(struct replica *r, const char *text)
+{
+    char *copy = text != NULL ? strdup(text) : NULL;
+    ASSERT(copy != NULL || text == NULL);
+    free(r->problem);
+    r->problem = copy;
+}
+
+struct replica_read *replica_read_new(struct replica *r, const struct rlog_read *op)
+{
+    struct replica_read *read = malloc(sizeof *read);
+    ASSERT(read != NULL);
+    *read = (struct replica_read){ .replica = r, .op = *op };
+    return read;
+}
+
+void replica_read_free(struct replica_read **read)
+{
+    rlog_read_close(&(*read)->op);
+    free(*read);
+    *read = NULL;
 }
 
 void replica_child_begin(struct replica *r)
@@ -122,9 +170,38 @@ void replica_child_end(struct replica *r)
 
 /* ---- opening ---- */
 
+static void opening_end(struct replica *r)
+{
+    opening_free(r);
+    replica_child_end(r);
+}
+
+/* What the owner has said about the directory holds only for the first opening. */
+static void opening_new(struct replica *r)
+{
+    struct replica_spec *spec = &r->spec;
+    struct replica_opening *o = calloc(1, sizeof *o);
+    ASSERT(o != NULL && r->opening == NULL);
+    r->opening = o;
+    o->replica = r;
+    o->log = (struct rlog_open){ .shard = &r->host->shard,
+                                 .events = &log_events,
+                                 .owner = r,
+                                 .is_folder_synced = spec->is_folder_synced,
+                                 .cb = on_log_opened };
+    snprintf(o->log.folder, sizeof o->log.folder, "%s", spec->folder);
+    if (spec->skips_recovery) {
+        size_t founders_n = spec->is_founder ? spec->known_n : 0;
+        o->birth_configuration = replica_birth(&spec->id, spec->known, founders_n, &o->birth);
+        o->log.birth = &o->birth;
+    }
+    spec->is_folder_synced = spec->skips_recovery = false;
+}
+
 void replica_open(struct replica *r)
 {
     struct hard_state_value none = { .term = 0 };
+    opening_new(r);
     r->state = REPLICA_OPENING;
     replica_child_begin(r);
     if (r->spec.is_new && !r->machine_has_state &&
@@ -139,13 +216,8 @@ void replica_open(struct replica *r)
 static void on_first_term(struct hard_state_put *put)
 {
     struct replica *r = CONTAINER_OF(put, struct replica, promise);
-    r->log_opening = (struct rlog_open){ .shard = &r->host->shard,
-                                         .options = r->spec.options,
-                                         .events = &log_events,
-                                         .owner = r,
-                                         .cb = on_log_opened };
-    snprintf(r->log_opening.folder, sizeof r->log_opening.folder, "%s", r->spec.folder);
-    rlog_open_start(&r->log_opening);
+    r->opening->log.options = r->spec.options;
+    rlog_open_start(&r->opening->log);
 }
 
 static bool is_of_this_replica(const struct replica *r)
@@ -163,30 +235,31 @@ static void import_begin(struct replica *r)
     struct rlog_facts log;
     rlog_facts(r->log, &log);
     const char *name = rlog_state_name(r->log);
-    snprintf(r->import_path, sizeof r->import_path, "%s/%s", r->spec.folder, name);
-    r->import = (struct state_import){ .path = name[0] == '\0' ? NULL : r->import_path,
+    struct replica_opening *o = r->opening;
+    snprintf(o->import_path, sizeof o->import_path, "%s/%s", r->spec.folder, name);
+    o->import = (struct state_import){ .path = name[0] == '\0' ? NULL : o->import_path,
                                        .index = log.checkpoint.index,
                                        .cb = on_imported };
     if (r->machine_has_state || r->spec.machine->import_state == NULL)
-        on_imported(&r->import, STATUS_OK);
+        on_imported(&o->import, STATUS_OK);
     else
-        r->spec.machine->import_state(r->spec.machine_arg, &r->import);
+        r->spec.machine->import_state(r->spec.machine_arg, &o->import);
 }
 
 /* The log is opened again every second. `problem` is the cause, or NULL if the disk is full. */
 static void open_later(struct replica *r, const char *problem)
 {
-    if (problem != NULL && strcmp(r->problem.text, problem) != 0)
+    if (problem != NULL && (r->problem == NULL || strcmp(r->problem, problem) != 0))
         TRACE_WARN(r->host->env->trace,
                    "replica is offline until its files are accessible replica=%s error=\"%s\"",
                    r->name, problem);
-    err_set(&r->problem, "%s", problem != NULL ? problem : "");
+    replica_set_problem(r, problem);
     replica_reopen(r, REOPEN_WITH_ROOM);
 }
 
 static void on_log_opened(struct rlog_open *op, enum status result, struct rlog *take_log)
 {
-    struct replica *r = CONTAINER_OF(op, struct replica, log_opening);
+    struct replica *r = CONTAINER_OF(op, struct replica_opening, log)->replica;
     r->log = take_log;
     if (result == STATUS_OK && is_of_this_replica(r)) {
         rlog_set_options(r->log, r->spec.options); /* they may have changed meanwhile */
@@ -204,13 +277,13 @@ static void on_log_opened(struct rlog_open *op, enum status result, struct rlog 
     else
         replica_fail(r, result == STATUS_IO ? STATUS_FAULTY : result, "%s", text);
     if (result == STATUS_FAULTY) mend_note(r, op->damage);
-    replica_child_end(r);
+    opening_end(r);
 }
 
 static void opening_fails(struct replica *r, const char *text)
 {
     replica_fail(r, STATUS_FAULTY, "%s", text);
-    replica_child_end(r);
+    opening_end(r);
 }
 
 /* What was applied stays applied: also when a full disk cut the log below it. */
@@ -248,14 +321,15 @@ static bool is_lone_voter(const struct replica *r, uint64_t last_index)
 
 static void on_imported(struct state_import *op, enum status result)
 {
-    struct replica *r = CONTAINER_OF(op, struct replica, import);
+    struct replica_opening *o = CONTAINER_OF(op, struct replica_opening, import);
+    struct replica *r = o->replica;
     struct rlog_facts log;
     struct hard_state_value v = { .term = 0 };
     struct err cause;
-    if (result != STATUS_OK) env_failure_explain(r->host->env, result, r->import_path, &cause);
+    if (result != STATUS_OK) env_failure_explain(r->host->env, result, o->import_path, &cause);
     if (result == STATUS_DISK_FULL || result == STATUS_DENIED) {
         open_later(r, result == STATUS_DENIED ? cause.text : NULL);
-        replica_child_end(r);
+        opening_end(r);
         return;
     }
     if (result != STATUS_OK) {
@@ -402,7 +476,7 @@ static void on_term(struct hard_state_put *put)
         raft_begin(r);
         if (start(r) == GUARD_STEPPED) {
             r->state = REPLICA_RUNNING;
-            r->problem.text[0] = '\0';
+            replica_set_problem(r, NULL);
             r->refusals = 0;
             if (is_first_of_newborn(r)) host_elect_soon(r->host, r);
             replica_effects(r);
@@ -411,7 +485,7 @@ static void on_term(struct hard_state_put *put)
                          guard_rule_name(r->guard.last));
         }
     }
-    replica_child_end(r);
+    opening_end(r);
 }
 
 /* ---- what the log tells ---- */
@@ -455,7 +529,7 @@ static void tell_stopped(struct replica *r)
     enum status why = r->stopped_why;
     r->stopped_why = STATUS_OK;
     if (why == STATUS_OK) return;
-    const char *text = r->problem.text[0] != '\0' ? r->problem.text : status_text(why);
+    const char *text = r->problem != NULL ? r->problem : status_text(why);
     r->spec.machine->stopped(r->spec.machine_arg, why, text);
 }
 
@@ -513,7 +587,7 @@ static void wait_for_room(struct replica *r)
     if (env_timer_is_running(&r->room_timer)) return;
     bool is_polled = r->room_was_polled;
     r->room_was_polled = false;
-    if (is_polled && (r->problem.text[0] != '\0' || replica_has_room(r)))
+    if (is_polled && (r->problem != NULL || replica_has_room(r)))
         replica_open_again(r);
     else
         env_timer_start(r->host->env, &r->room_timer, ROOM_POLL_MS, on_room_poll);
@@ -581,37 +655,42 @@ static void on_log_closed(struct rlog_close *op)
 
 /* ---- a folder ---- */
 
-static enum status create_founded(struct env *env, const char *folder, const struct rlog_id *id,
-                                  const struct configuration *c, uint64_t base_index,
-                                  uint32_t base_term, struct err *err)
+struct buf *replica_birth(const struct rlog_id *id, const struct member *members, size_t members_n,
+                          struct rlog_birth *out)
 {
-    struct buf *bytes = configuration_encode(c, NULL);
-    struct rlog_birth birth = { .id = *id,
-                                .base_index = base_index,
-                                .base_term = base_term,
-                                .configuration = buf_slice(bytes) };
-    enum status s = rlog_create(env, folder, &birth, err);
-    buf_unref(bytes);
-    return s;
+    struct configuration c = { .n = members_n };
+    *out = (struct rlog_birth){ .id = *id };
+    if (members_n == 0) return NULL;
+    ASSERT(members_n <= MEMBERS_MAX);
+    memcpy(c.members, members, members_n * sizeof *members);
+    struct buf *bytes = configuration_encode(&c, NULL);
+    out->base_index = FOUNDING_INDEX;
+    out->base_term = FOUNDING_TERM;
+    out->configuration = buf_slice(bytes);
+    return bytes;
 }
 
 enum status replica_create_folder(struct env *env, const char *folder, const struct rlog_id *id,
                                   const struct member *members, size_t members_n, struct err *err)
 {
-    struct rlog_birth newcomer = { .id = *id };
-    struct configuration c = { .n = members_n };
-    if (members_n == 0) return rlog_create(env, folder, &newcomer, err);
-    ASSERT(members_n <= MEMBERS_MAX);
-    memcpy(c.members, members, members_n * sizeof *members);
-    return create_founded(env, folder, id, &c, FOUNDING_INDEX, FOUNDING_TERM, err);
+    struct rlog_birth birth;
+    struct buf *bytes = replica_birth(id, members, members_n, &birth);
+    enum status s = rlog_create(env, folder, &birth, err);
+    buf_unref(bytes);
+    return s;
 }
 
 enum status replica_refound_folder(struct env *env, const char *folder, const struct rlog_id *id,
                                    int32_t node_id, uint64_t base_index, uint32_t base_term,
                                    struct err *err)
 {
-    struct configuration alone = { .n = 1 };
+    struct rlog_birth birth;
+    struct member alone = { node_id, id->replica_id, MEMBER_VOTER };
     ASSERT(base_index >= FOUNDING_INDEX);
-    alone.members[0] = (struct member){ node_id, id->replica_id, MEMBER_VOTER };
-    return create_founded(env, folder, id, &alone, base_index, base_term, err);
+    struct buf *bytes = replica_birth(id, &alone, 1, &birth);
+    birth.base_index = base_index;
+    birth.base_term = base_term;
+    enum status s = rlog_create(env, folder, &birth, err);
+    buf_unref(bytes);
+    return s;
 }

@@ -428,11 +428,11 @@ static void nobody_has_it(struct mend *m)
     static const char nobody[] = "no other replica could supply";
     struct replica *r = m->replica;
     uint64_t index = m->log.wanted.index;
-    size_t n = strlen(r->problem.text);
     struct err why;
-    if (r->state == REPLICA_FAULTY && strstr(r->problem.text, nobody) == NULL)
-        snprintf(r->problem.text + n, sizeof r->problem.text - n, "; %s entry %" PRIu64, nobody,
-                 index);
+    if (r->state == REPLICA_FAULTY && r->problem != NULL && strstr(r->problem, nobody) == NULL) {
+        err_set(&why, "%s; %s entry %" PRIu64, r->problem, nobody, index);
+        replica_set_problem(r, why.text);
+    }
     err_set(&why,
             "entry %" PRIu64 " is corrupt, and %s it; consumers can continue from offset %" PRIu64,
             index, nobody, m->log.wanted.offset_end);

@@ -124,7 +124,7 @@ static void facts_of_members(const struct replica *r, struct replica_facts *out)
 
 static const char *problem_of(const struct replica *r)
 {
-    if (r->problem.text[0] != '\0') return r->problem.text;
+    if (r->problem != NULL) return r->problem;
     return mend_problem(r) != NULL ? mend_problem(r) : install_problem(r);
 }
 
@@ -268,12 +268,14 @@ bool replica_keeps_up(const struct replica *r)
 void replica_fail(struct replica *r, enum status why, const char *format, ...)
 {
     va_list args;
+    struct err problem;
     if (r->reopen == REOPEN_NEVER) return;
     va_start(args, format);
-    vsnprintf(r->problem.text, sizeof r->problem.text, format, args);
+    vsnprintf(problem.text, sizeof problem.text, format, args);
     va_end(args);
+    replica_set_problem(r, problem.text);
     TRACE_ERROR(r->host->env->trace, "replica stopped replica=%s detail=\"%s\" error=\"%s\"",
-                r->name, r->problem.text, status_text(why));
+                r->name, r->problem, status_text(why));
     r->stopped_why = r->problem_why = why;
     replica_reopen(r, REOPEN_NEVER);
 }

@@ -41,6 +41,11 @@ struct replica_spec {
     void *machine_arg;
     /* The folder was made just now by replica_create_folder: nothing was promised under this id. */
     bool is_new;
+    /* A sync of the host's file system has made the directory's entries durable. */
+    bool is_folder_synced;
+    /* The directory is on the host's file system and as rlog_create_all has just left it, so nothing is
+     * read from it. If is_founder, it was created with the members in `known`. */
+    bool skips_recovery, is_founder;
     /* P9: so little is written that it needs room at the leader alone. */
     bool writes_little;
     /* Whose replicas others are, besides the members of its configuration: NodeMembers of the newest

@@ -44,6 +44,12 @@ struct replica_key {
     uint64_t raft_group, replica_id;
 };
 
+/* A read of the replica's log, allocated while it runs. */
+struct replica_read {
+    struct replica *replica;
+    struct rlog_read op;
+};
+
 /* X moves: the machine makes its state independent of the log up to X, the log notes it. */
 struct checkpoint {
     bool is_wanted, is_running;
@@ -53,7 +59,7 @@ struct checkpoint {
     uint64_t starves_from_ms;  /* it is due, and what is applied is not durable here; else 0 */
     struct state_checkpoint state;
     struct rlog_checkpoint_op log;
-    struct rlog_read read; /* of the entry at X, for its offset */
+    struct replica_read *read; /* of the entry at X, for its offset */
     uint64_t asked_index, asked_offset;
     struct env_job forgetting;
 };
@@ -122,7 +128,7 @@ struct replica {
     /* Follows "replica=" in log lines: "1001/7", or "1001/7 partition=orders-0" once named. */
     char name[LIMIT_TOPIC_NAME + 72];
     enum replica_state state;
-    struct err problem;
+    char *problem;           /* NULL: none; see replica_set_problem */
     enum status problem_why; /* of what replica_fail said last */
     uint32_t children; /* operations in flight whose structs live here: the log waits for them */
 
@@ -141,7 +147,7 @@ struct replica {
 
     /* the log */
     struct rlog *log; /* NULL while it is closed */
-    struct rlog_open log_opening;
+    struct replica_opening *opening;
     struct rlog_close log_closing;
     bool log_is_closing;
     struct env_timer room_timer;
@@ -151,9 +157,7 @@ struct replica {
     enum reopen reopen;
     enum status stopped_why; /* not OK: the machine is to be told */
     bool machine_has_state;  /* imported once: a reopened log goes on where it was */
-    struct state_import import;
-    char import_path[512];
-    uint32_t start_term; /* what START begins with */
+    uint32_t start_term;     /* what START begins with */
     uint64_t start_vote;
     bool start_term_is_new;
 
@@ -177,7 +181,7 @@ struct replica {
     uint64_t unwritten_bytes; /* its share of the host's */
     struct unsaved unsaved;   /* applied since the last checkpoint */
     struct list hungry;       /* host->hungry */
-    struct rlog_read apply_read;
+    struct replica_read *apply_read;
     bool apply_is_reading;
     uint64_t apply_rests_until_ms; /* no descriptor to read it with */
 
@@ -288,6 +292,11 @@ uint64_t sleep_heard_ms(const struct replica *r, uint64_t replica_id);
 
 struct replica *replica_new(struct host *h, const struct replica_spec *spec);
 void replica_open(struct replica *r);
+/* Copies the text; NULL clears it. */
+void replica_set_problem(struct replica *r, const char *text);
+struct replica_read *replica_read_new(struct replica *r, const struct rlog_read *op);
+/* Releases the entries too, and sets *read to NULL. */
+void replica_read_free(struct replica_read **read);
 /* Closes log and libraft in this turn, then does as `why` says. The strongest reason wins. */
 void replica_reopen(struct replica *r, enum reopen why);
 /* What a replica that is closing does next. */

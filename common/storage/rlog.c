@@ -17,7 +17,8 @@ struct rlog *rlog_new(const struct rlog_open *op)
     l->options = op->options;
     l->events = op->events;
     l->owner = op->owner;
-    snprintf(l->folder, sizeof l->folder, "%s", op->folder);
+    l->folder = strdup(op->folder);
+    ASSERT(l->folder != NULL);
     list_init(&l->checkpoints);
     list_init(&l->reads);
     return l;
@@ -65,6 +66,8 @@ void rlog_free(struct rlog *l)
     segments_free(l->dropped, l->dropped_n);
     replica_meta_close(&l->meta);
     rlog_files_close(l);
+    free(l->problem);
+    free(l->folder);
     free(l);
 }
 
@@ -297,7 +300,7 @@ void rlog_append(struct rlog *l, const struct entry *e)
 
 const char *rlog_problem(const struct rlog *l)
 {
-    return l->problem.text[0] != '\0' ? l->problem.text : NULL;
+    return l->problem;
 }
 
 void rlog_stop_writing(struct rlog *l, uint64_t first, enum status why)
@@ -306,7 +309,7 @@ void rlog_stop_writing(struct rlog *l, uint64_t first, enum status why)
     if (l->is_full) return;
     l->is_full = true;
     env_failure_explain(l->env, why, l->folder, &cause);
-    if (why != STATUS_DISK_FULL) l->problem = cause;
+    if (why != STATUS_DISK_FULL) l->problem = strdup(cause.text);
     TRACE_WARN(l->env->trace, "log stopped writing directory=%s index=%llu error=\"%s\"", l->folder,
                (unsigned long long)first, cause.text);
     rlog_dirty(l);

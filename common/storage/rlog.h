@@ -154,6 +154,10 @@ struct rlog_open {
     struct rlog_options options;
     const struct rlog_events *events;
     void *owner;
+    /* The caller has synced the shard's file system since the folder last changed. */
+    bool is_folder_synced;
+    /* Not NULL: rlog_create_all has just created the folder with it, so recovery is skipped. */
+    const struct rlog_birth *birth;
     /* OK: *log is the owner's. FAULTY: err names file and position. DISK_FULL: later again.
      * IO: the disk does not take what is to be put right; once more, all of that is written anew.
      * NOT_FOUND: no folder. DENIED: no permission or descriptor; err says which, later again. */

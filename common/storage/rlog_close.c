@@ -27,12 +27,18 @@ static bool is_quiet(const struct rlog *l)
     return l->cut_index == 0 && l->durable_index == l->last_index && !rlog_roll_waits(l);
 }
 
+/* Records that are merely suspect do not count: the next recovery suspects them again. */
+static bool has_unsynced_records(struct rlog *l)
+{
+    return l->indexed_index != l->durable_index || !rlog_seal_is_synced(l);
+}
+
 /* Loop-side part of the last job; the run's memory is the log's. */
 void rlog_close_next(struct rlog *l)
 {
     if (l->closing == NULL || !is_quiet(l)) return;
     /* a cut that waits leaves index records of what it takes: complete them another time */
-    bool seals = l->cut_index == 0 && l->slot.state != SLOT_FAILED && rlog_seal_is_incomplete(l);
+    bool seals = l->cut_index == 0 && l->slot.state != SLOT_FAILED && has_unsynced_records(l);
     if (seals && !rlog_files_ready(l)) return;
     env_timer_stop(l->env, &l->index_timer);
     group_commit_remove(&l->member);

@@ -108,6 +108,7 @@ void rlog_files_begin(struct rlog *l)
 {
     struct file_slots *slots = slots_of(l->shard);
     list_init(&l->slot.node);
+    if (l->files.log == NULL) return;
     if (slots->waiting_n > 0 || slots->held_n >= rlog_open_logs_max(l->shard)) {
         segment_files_close(&l->files); /* Recovery has synced what it wrote. */
         return;

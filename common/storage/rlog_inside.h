@@ -65,7 +65,7 @@ struct seal_run;
 struct rlog {
     struct rlog_shard *shard;
     struct env *env;
-    char folder[STORAGE_PATH_SIZE];
+    char *folder;
     struct rlog_options options;
     const struct rlog_events *events;
     void *owner;
@@ -96,8 +96,8 @@ struct rlog {
     uint64_t indexed_index; /* record written */
     uint64_t sealed_index;  /* record synced */
 
-    bool is_full;       /* it has stopped writing */
-    struct err problem; /* why, unless the disk is full */
+    bool is_full;  /* it has stopped writing */
+    char *problem; /* why; NULL if the disk is full */
     struct rlog_close *closing;
     struct env_deferred turn;
 
@@ -203,8 +203,6 @@ void rlog_seal_queue(struct rlog *l, uint64_t bytes);
 /* Whether all records that were written are synced; and the note that a sync has made them so. */
 bool rlog_seal_is_synced(struct rlog *l);
 void rlog_seal_synced(struct rlog *l);
-/* Whether a log that closes has records to write or sync. */
-bool rlog_seal_is_incomplete(const struct rlog *l);
 /* Records (indexed, to] as bytes, from memory. */
 struct record_run rlog_seal_records(const struct rlog *l, uint64_t to);
 /* For jobs that make the index of the writing segment complete: what to do, copied on the loop. */
@@ -274,7 +272,8 @@ void rlog_close_next(struct rlog *l);
 
 /* What a start knows besides the folder. */
 struct recovery {
-    struct rlog *log; /* filled */
+    struct rlog *log;      /* filled */
+    bool is_folder_synced; /* as in struct rlog_open */
     enum status hard_state_status;
     struct hard_state_value hard_state;
     struct err *err;

@@ -8,9 +8,12 @@
  *                     durable: say so first
  * 4 recover_work      `adopt` is forgotten; the FAULTY, NOT_FOUND, DISK_FULL: the folder is as it was
  *                     log is looked at, mended
- * 5 on_opened         the owner's from here */
+ * 5 on_opened         the owner's from here
+ *
+ * A log that has just been created (rlog_open.birth) goes from 1 to 5. */
 #include <stdlib.h>
 
+#include "common/storage/rlog_create.h"
 #include "common/storage/rlog_inside.h"
 
 struct open_run {
@@ -19,6 +22,7 @@ struct open_run {
     struct recovery recovery;
     uint64_t adopted_index;
     struct hard_state_put put;
+    struct env_deferred created;
 };
 
 static void adopt_work(struct env_job *job);
@@ -26,6 +30,14 @@ static void adopt_done(struct env_job *job);
 static void on_lowered(struct hard_state_put *put);
 static void recover_work(struct env_job *job);
 static void on_opened(struct env_job *job);
+
+static void on_created(struct env_deferred *d)
+{
+    struct rlog_open *op = CONTAINER_OF(d, struct open_run, created)->op;
+    rlog_init_created(op->log, op->birth);
+    op->result = STATUS_OK;
+    on_opened(&op->job);
+}
 
 void rlog_open_start(struct rlog_open *op)
 {
@@ -35,13 +47,19 @@ void rlog_open_start(struct rlog_open *op)
     op->err.text[0] = '\0';
     op->log = rlog_new(op);
     op->run = run;
-    run->recovery = (struct recovery){ .log = op->log, .err = &op->err };
-    env_spawn(op->shard->env, &op->job, ENV_JOB_OTHER, adopt_work, adopt_done);
+    run->recovery = (struct recovery){ .log = op->log,
+                                       .err = &op->err,
+                                       .is_folder_synced = op->is_folder_synced };
+    if (op->birth != NULL)
+        env_defer(op->shard->env, &run->created, on_created);
+    else
+        env_spawn(op->shard->env, &op->job, ENV_JOB_OTHER, adopt_work, adopt_done);
 }
 
 void rlog_open_dispose(struct rlog_open *op)
 {
     if (op->run == NULL) return;
+    env_defer_cancel(&((struct open_run *)op->run)->created);
     rlog_free(op->log);
     free(op->run);
     op->log = NULL;

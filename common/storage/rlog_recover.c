@@ -431,7 +431,8 @@ static enum status remove_stale(struct look *k)
     k->recovery->found[LOG_FOUND_SEGMENT_BEGUN] = k->end < f->n;
     k->recovery->found[LOG_FOUND_FILE_LEFT] = strays > 0;
     if (k->first == 0 && k->end == f->n && strays == 0) {
-        durable_sync_folder(l->env, l->folder);
+        if (!k->recovery->is_folder_synced || l->is_elsewhere)
+            durable_sync_folder(l->env, l->folder);
         return STATUS_OK;
     }
 
@@ -453,12 +454,16 @@ static enum status remove_stale(struct look *k)
 
 /* ---- the log ---- */
 
-static void take_over(struct look *k)
+static void locate_disk(struct rlog *l)
 {
-    struct rlog *l = k->log;
     struct env_disk disk;
     l->is_elsewhere = env_path_disk(l->env, l->folder, &disk) != STATUS_OK ||
                       !group_commit_reaches(l->shard->group_commit, disk.id);
+}
+
+static void take_over(struct look *k)
+{
+    struct rlog *l = k->log;
     for (size_t i = 0; i < k->segments_n; i++) {
         struct segment_recovery *sr = &k->segments[i];
         struct segment *s = segment_new(&sr->view.head);
@@ -508,6 +513,7 @@ enum status rlog_recover(struct recovery *r)
     if ((s = look_at_all(&k)) != STATUS_OK) goto out;
     if ((s = judge(&k)) != STATUS_OK) goto out;
     if ((s = mend_all(&k)) != STATUS_OK) goto out;
+    locate_disk(r->log);
     if ((s = remove_stale(&k)) != STATUS_OK) goto out;
     take_over(&k);
 out:

@@ -218,11 +218,6 @@ void rlog_seal_next(struct rlog *l)
         seal_start(l, sync);
 }
 
-bool rlog_seal_is_incomplete(const struct rlog *l)
-{
-    return l->sealed_index != l->durable_index || l->index_suspect != 0;
-}
-
 struct seal_run *rlog_seal_last(struct rlog *l)
 {
     struct seal_run *run = calloc(1, sizeof *run);

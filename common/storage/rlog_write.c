@@ -131,7 +131,7 @@ void rlog_write_next(struct rlog *l)
 static void pieces_room(struct rlog *l, size_t n)
 {
     if (n <= l->pieces_capacity) return;
-    l->pieces_capacity = n < 16 ? 16 : 2 * n;
+    l->pieces_capacity = 2 * n;
     l->pieces = realloc(l->pieces, l->pieces_capacity * sizeof *l->pieces);
     l->piece_bufs = realloc(l->piece_bufs, l->pieces_capacity * sizeof(struct buf *));
     ASSERT(l->pieces != NULL);

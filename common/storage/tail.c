@@ -4,7 +4,7 @@
 
 #include "common/storage/rlog.h"
 
-enum { CAPACITY_FIRST = 16 };
+enum { CAPACITY_FIRST = 4 };
 
 void tail_init(struct tail *t, uint64_t next_index)
 {

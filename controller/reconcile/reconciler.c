@@ -308,6 +308,7 @@ static void act(struct reconciler *r, size_t n)
         errand_start(r, &actions[i]);
         i++;
     }
+    errands_send(r);
 }
 
 static size_t room(const struct reconciler *r)

@@ -1,11 +1,15 @@
 /* A request to a broker                               and when it fails
  * 1 errand_start   the attempt begins                  its deadline ends it, whatever happens
- * 2 errand_go      its link is up: encode, send        down: waits for on_peer_up
+ * 2 errands_send   its link is up: encode, send        down: waits for on_peer_up
  * 3 on_answer      obeyed: said so                     refused, link lost, too late: the attempt has
  *                                                      failed with that text, and backs off
  *                  a start that goes on over there:    its deadline
  *                  the attempt, too, till a report
- * The fence (term, applied index) is stamped when it is sent, so a retry carries the present one. */
+ * The fence (term, applied index) is stamped when it is sent, so a retry carries the present one.
+ *
+ * From feature level 2 on, the starts that are ready for one broker share a message, and so do the
+ * stops. A broker works on only 128 messages of a connection at once, and it shares syncs only among
+ * the commands that it has. Each command still has its own result, attempt and log lines. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -15,14 +19,31 @@
 #include "controller/reconcile/reconciler_private.h"
 #include "proto/gen/api.h"
 #include "proto/gen/change_replica.h"
-#include "proto/gen/start_partition_raft_group.h"
-#include "proto/gen/stop_partition_raft_group.h"
+#include "proto/gen/start_partition_raft_groups.h"
+#include "proto/gen/stop_partition_raft_groups.h"
 #include "proto/status_code.h"
+
+/* A message is sent once its commands take this much memory, which only large topic settings reach. */
+#define MESSAGE_FULL_BYTES KIB(512)
+#define MESSAGE_ARENA_BYTES MIB(4)
+
+/* One request on the wire. */
+struct errand_message {
+    struct call call;
+    int16_t api_key; /* of each of its commands */
+    uint32_t n;
+    struct list errands;
+    /* Until it is sent: */
+    struct arena arena;
+    struct start_partition_raft_group_request *starts;
+    struct stop_partition_raft_group_request *stops;
+};
 
 /* Exists while the broker has a request in flight. */
 struct broker_errands {
     int32_t broker;
     size_t n;
+    struct errand_message *filling; /* only during send_ready */
     UT_hash_handle hh;
 };
 
@@ -32,8 +53,10 @@ struct errand {
     char topic[LIMIT_TOPIC_NAME + 1]; /* action.topic */
     struct uuid
         folder_id; /* of the broker when this was decided: it may come back with a new one */
-    struct call call;
-    bool is_sent, is_forgotten;
+    struct errand_message *message; /* NULL until it is sent */
+    struct list in_message;
+    bool is_new; /* errands_send has not seen it yet */
+    bool is_forgotten;
     uint64_t sent_us, until_ms;
     struct env_timer deadline; /* while it waits for the link */
     struct list node;
@@ -128,6 +151,7 @@ static struct fence fence_now(const struct reconciler *r)
                            .applied_index = f->applied_index };
 }
 
+/* Its host points into the reconciler's cache, which does not change before the message is sent. */
 static struct node_member member_of(const struct reconciler *r, int32_t broker, uint64_t replica_id,
                                     bool voter)
 {
@@ -161,45 +185,42 @@ static bool topic_configs(const struct errand *e, struct arena *arena,
     return true;
 }
 
-static void encode_start(const struct errand *e, struct writer *w)
+static struct start_partition_raft_group_request start_of(const struct errand *e,
+                                                          struct arena *arena)
 {
-    struct start_partition_raft_group_request q;
-    struct node_member members[PLAN_REPLICAS_MAX];
     const struct action *a = &e->action;
-    struct arena arena;
-    arena_init(&arena, MIB(1));
-    start_partition_raft_group_request_init(&q);
-    q.fence = fence_now(e->reconciler);
-    q.raft_group = a->raft_group;
-    q.topic_name = slice_of_text(e->topic);
-    q.topic_id = a->topic_id;
-    q.partition = a->partition;
-    q.replica_id = a->replica_id;
-    q.folder_id = e->folder_id;
+    struct start_partition_raft_group_request q = {
+        .fence = fence_now(e->reconciler),
+        .raft_group = a->raft_group,
+        .topic_name = slice_of_text(e->topic),
+        .topic_id = a->topic_id,
+        .partition = a->partition,
+        .replica_id = a->replica_id,
+        .folder_id = e->folder_id,
+        .is_join = a->join,
+        .refound_from_replica_id = a->refound_from,
+    };
+    bool fits = node_member_array_init(&q.members, arena, (uint32_t)a->members_n) &&
+                topic_configs(e, arena, &q.configs);
+    ASSERT(fits);
     for (size_t i = 0; i < a->members_n; i++)
-        members[i] = member_of(e->reconciler, a->members[i].broker, a->members[i].replica_id,
-                               a->members[i].voter);
-    q.members = (struct node_member_array){ .at = members, .n = (uint32_t)a->members_n };
-    q.is_join = a->join;
-    q.refound_from_replica_id = a->refound_from;
-    if (!topic_configs(e, &arena, &q.configs)) writer_fail(w, STATUS_TOO_BIG);
-    start_partition_raft_group_request_encode(w, 0, &q);
-    arena_close(&arena);
+        q.members.at[i] = member_of(e->reconciler, a->members[i].broker, a->members[i].replica_id,
+                                    a->members[i].voter);
+    return q;
 }
 
-static void encode_stop(const struct errand *e, struct writer *w)
+static struct stop_partition_raft_group_request stop_of(const struct errand *e)
 {
-    struct stop_partition_raft_group_request q;
     const struct action *a = &e->action;
-    stop_partition_raft_group_request_init(&q);
-    q.fence = fence_now(e->reconciler);
-    q.raft_group = a->raft_group;
-    q.topic_name = slice_of_text(e->topic);
-    q.topic_id = a->topic_id;
-    q.partition = a->partition;
-    q.replica_id = a->replica_id;
-    q.is_erase = a->kind == ACTION_ERASE;
-    stop_partition_raft_group_request_encode(w, 0, &q);
+    return (struct stop_partition_raft_group_request){
+        .fence = fence_now(e->reconciler),
+        .raft_group = a->raft_group,
+        .topic_name = slice_of_text(e->topic),
+        .topic_id = a->topic_id,
+        .partition = a->partition,
+        .replica_id = a->replica_id,
+        .is_erase = a->kind == ACTION_ERASE,
+    };
 }
 
 static void encode_change(const struct errand *e, struct writer *w)
@@ -263,7 +284,7 @@ static void count(const struct errand *e, bool is_ok)
 {
     struct reconciler *r = e->reconciler;
     const char *metric = kinds[e->action.kind].metric;
-    uint64_t took_us = e->is_sent ? env_now_us(r->opts.env) - e->sent_us : 0;
+    uint64_t took_us = e->message != NULL ? env_now_us(r->opts.env) - e->sent_us : 0;
     histogram_add(metric_histogram(r->durations, &metric), took_us);
     ++*metric_counter(r->totals, (const char *const[]){ metric, is_ok ? "success" : "error" });
 }
@@ -301,24 +322,107 @@ static void leave(struct errand *e, const char *why)
     errand_free(e);
 }
 
-static void errand_go(struct errand *e)
+/* ---- sending ---- */
+
+static int16_t wire_api_key(const struct errand_message *m)
+{
+    if (m->n == 1) return m->api_key;
+    return m->api_key == API_START_PARTITION_RAFT_GROUP ? API_START_PARTITION_RAFT_GROUPS
+                                                        : API_STOP_PARTITION_RAFT_GROUPS;
+}
+
+static void message_send(struct reconciler *r, struct broker_errands *b)
+{
+    struct errand_message *m = b->filling;
+    if (m == NULL) return;
+    b->filling = NULL;
+    const struct errand *oldest = LIST_ENTRY(m->errands.next, struct errand, in_message);
+    struct process_id broker = { b->broker, PROCESS_BROKER };
+    struct start_partition_raft_groups_request starts = { .commands = { m->starts, m->n } };
+    struct stop_partition_raft_groups_request stops = { .commands = { m->stops, m->n } };
+    struct writer w;
+    call_begin(&m->call, mesh_link(r->opts.node->mesh, broker), wire_api_key(m), 0, &w);
+    switch (wire_api_key(m)) {
+    case API_START_PARTITION_RAFT_GROUP:
+        start_partition_raft_group_request_encode(&w, 0, m->starts);
+        break;
+    case API_START_PARTITION_RAFT_GROUPS:
+        start_partition_raft_groups_request_encode(&w, 0, &starts);
+        break;
+    case API_STOP_PARTITION_RAFT_GROUP:
+        stop_partition_raft_group_request_encode(&w, 0, m->stops);
+        break;
+    case API_STOP_PARTITION_RAFT_GROUPS:
+        stop_partition_raft_groups_request_encode(&w, 0, &stops);
+        break;
+    default: encode_change(oldest, &w); break;
+    }
+    arena_close(&m->arena);
+    uint64_t now_ms = reconciler_now_ms(r);
+    call_send(&m->call, &w, oldest->until_ms > now_ms ? oldest->until_ms - now_ms : 1, on_answer);
+}
+
+static size_t commands_max(const struct reconciler *r, int16_t api_key)
+{
+    bool may_batch = api_key != API_CHANGE_REPLICA &&
+                     store_feature_level(metadata_group_store(r->opts.metadata)) >= FEATURE_LEVEL_2;
+    return may_batch ? LIMIT_COMMAND_BATCH : 1;
+}
+
+static struct errand_message *message_new(int16_t api_key, size_t capacity)
+{
+    struct errand_message *m = calloc(1, sizeof *m);
+    ASSERT(m != NULL);
+    m->api_key = api_key;
+    list_init(&m->errands);
+    arena_init(&m->arena, MESSAGE_ARENA_BYTES);
+    if (api_key == API_START_PARTITION_RAFT_GROUP)
+        m->starts = arena_array(&m->arena, capacity, sizeof *m->starts);
+    if (api_key == API_STOP_PARTITION_RAFT_GROUP)
+        m->stops = arena_array(&m->arena, capacity, sizeof *m->stops);
+    ASSERT(m->starts != NULL || m->stops != NULL || api_key == API_CHANGE_REPLICA);
+    return m;
+}
+
+static void message_add(struct errand *e)
 {
     struct reconciler *r = e->reconciler;
-    struct process_id broker = { e->action.broker, PROCESS_BROKER };
-    struct writer w;
+    struct broker_errands *b = errands_of(r, e->action.broker);
+    int16_t api_key = kinds[e->action.kind].api_key;
+    size_t capacity = commands_max(r, api_key);
+    if (b->filling != NULL && b->filling->api_key != api_key) message_send(r, b);
+    if (b->filling == NULL) b->filling = message_new(api_key, capacity);
+    struct errand_message *m = b->filling;
     tell_connected(e);
     env_timer_stop(r->opts.env, &e->deadline);
-    call_begin(&e->call, mesh_link(r->opts.node->mesh, broker), kinds[e->action.kind].api_key, 0,
-               &w);
-    switch (kinds[e->action.kind].api_key) {
-    case API_START_PARTITION_RAFT_GROUP: encode_start(e, &w); break;
-    case API_STOP_PARTITION_RAFT_GROUP: encode_stop(e, &w); break;
-    default: encode_change(e, &w); break;
-    }
-    uint64_t now_ms = reconciler_now_ms(r);
-    e->is_sent = true;
+    if (m->starts != NULL) m->starts[m->n] = start_of(e, &m->arena);
+    if (m->stops != NULL) m->stops[m->n] = stop_of(e);
+    e->message = m;
     e->sent_us = env_now_us(r->opts.env);
-    call_send(&e->call, &w, e->until_ms > now_ms ? e->until_ms - now_ms : 1, on_answer);
+    list_init(&e->in_message);
+    list_push_back(&m->errands, &e->in_message);
+    if (++m->n == capacity || m->arena.used_bytes >= MESSAGE_FULL_BYTES) message_send(r, b);
+}
+
+/* Sends the errands from `first` to the end of the list, as far as their links are up. */
+static void send_ready(struct reconciler *r, struct list *first)
+{
+    for (struct list *it = first; it != &r->errands; it = it->next) {
+        struct errand *e = LIST_ENTRY(it, struct errand, node);
+        struct process_id broker = { e->action.broker, PROCESS_BROKER };
+        e->is_new = false;
+        if (e->message == NULL && mesh_is_up(r->opts.node->mesh, broker)) message_add(e);
+    }
+    for (struct broker_errands *b = r->errands_by_broker; b != NULL; b = b->hh.next)
+        message_send(r, b);
+}
+
+void errands_send(struct reconciler *r)
+{
+    struct list *first = &r->errands;
+    while (first->prev != &r->errands && LIST_ENTRY(first->prev, struct errand, node)->is_new)
+        first = first->prev;
+    send_ready(r, first);
 }
 
 void errand_start(struct reconciler *r, const struct action *action)
@@ -336,9 +440,9 @@ void errand_start(struct reconciler *r, const struct action *action)
     e->until_ms = reconciler_now_ms(r) + r->opts.request_timeout_ms;
     attempts_started(&r->attempts, action->key, action->basis, reconciler_now_ms(r));
     tell_sending(e);
-    if (mesh_is_up(r->opts.node->mesh, (struct process_id){ action->broker, PROCESS_BROKER }))
-        errand_go(e);
-    else /* a little sooner than the attempt's own end, which knows no reason */
+    e->is_new = true;
+    /* a little sooner than the attempt's own end, which knows no reason */
+    if (!mesh_is_up(r->opts.node->mesh, (struct process_id){ action->broker, PROCESS_BROKER }))
         env_timer_start(r->opts.env, &e->deadline, r->opts.request_timeout_ms * 9 / 10, on_waited);
 }
 
@@ -353,11 +457,8 @@ static void on_waited(struct env_timer *t)
 
 void errands_on_peer_up(struct reconciler *r, struct process_id p)
 {
-    LIST_FOR_EACH(it, &r->errands)
-    {
-        struct errand *e = LIST_ENTRY(it, struct errand, node);
-        if (!e->is_sent && p.role == PROCESS_BROKER && e->action.broker == p.node_id) errand_go(e);
-    }
+    if (p.role == PROCESS_BROKER && errands_of(r, p.node_id) != NULL)
+        send_ready(r, r->errands.next);
 }
 
 /* Calls in flight still come back, each to its own errand, which then goes without a word. */
@@ -368,8 +469,8 @@ void errands_forget(struct reconciler *r)
         struct errand *e = LIST_ENTRY(it, struct errand, node);
         if (e->is_forgotten) continue;
         e->is_forgotten = true;
-        if (e->is_sent)
-            call_cancel(&e->call);
+        if (e->message != NULL)
+            call_cancel(&e->message->call);
         else
             errand_free(e);
     }
@@ -389,56 +490,99 @@ void errands_count(struct reconciler *r)
 
 /* ---- answers ---- */
 
-static void refused(int16_t code, struct slice text, char out[160])
+/* What a broker said to one command. */
+struct outcome {
+    bool is_success;
+    int16_t error_code;
+    struct slice error;
+};
+
+/* Fills one outcome for each command. */
+static void read_starts(const struct errand_message *m, struct reader *body, struct arena *arena,
+                        struct outcome *out)
 {
-    char escaped[TRACE_ESCAPED_SIZE];
-    snprintf(out, 160, "%s%s%.*s", status_name(status_of_code(code)),
-             slice_is_null(text) ? "" : ": ", 120,
-             slice_is_null(text) ? "" : trace_escape(text, escaped));
+    struct start_partition_raft_group_response single;
+    struct start_partition_raft_groups_response all = { .results = { &single, 1 } };
+    if (m->n == 1)
+        start_partition_raft_group_response_decode(body, 0, arena, &single);
+    else
+        start_partition_raft_groups_response_decode(body, 0, arena, &all);
+    if (all.error_code == 0 && all.results.n != m->n) reader_fail(body, STATUS_MALFORMED);
+    for (uint32_t i = 0; i < m->n && reader_ok(body); i++) {
+        out[i] = (struct outcome){ .error_code = all.error_code, .error = all.error };
+        if (all.error_code != 0) continue;
+        const struct start_partition_raft_group_response *x = &all.results.at[i];
+        out[i] = (struct outcome){ x->is_success, x->error_code, x->error };
+    }
 }
 
-/* "" = obeyed. *goes_on: not done yet, and the next report tells. */
-static enum status read_answer(const struct errand *e, struct reader *body, struct arena *arena,
-                               char error[160], bool *goes_on)
+static void read_stops(const struct errand_message *m, struct reader *body, struct arena *arena,
+                       struct outcome *out)
 {
-    struct start_partition_raft_group_response start;
-    struct stop_partition_raft_group_response stop;
+    struct stop_partition_raft_group_response single;
+    struct stop_partition_raft_groups_response all = { .results = { &single, 1 } };
+    if (m->n == 1)
+        stop_partition_raft_group_response_decode(body, 0, arena, &single);
+    else
+        stop_partition_raft_groups_response_decode(body, 0, arena, &all);
+    if (all.error_code == 0 && all.results.n != m->n) reader_fail(body, STATUS_MALFORMED);
+    for (uint32_t i = 0; i < m->n && reader_ok(body); i++) {
+        out[i] = (struct outcome){ .error_code = all.error_code, .error = all.error };
+        if (all.error_code != 0) continue;
+        const struct stop_partition_raft_group_response *x = &all.results.at[i];
+        out[i] = (struct outcome){ x->is_success, x->error_code, x->error };
+    }
+}
+
+static enum status read_outcomes(const struct errand_message *m, struct reader *body,
+                                 struct arena *arena, struct outcome *out)
+{
     struct change_replica_response change;
-    error[0] = '\0';
-    switch (kinds[e->action.kind].api_key) {
-    case API_START_PARTITION_RAFT_GROUP:
-        start_partition_raft_group_response_decode(body, 0, arena, &start);
-        if (!start.is_success) refused(start.error_code, start.error, error);
-        *goes_on = !start.is_success && status_of_code(start.error_code) == STATUS_TIMED_OUT;
-        break;
-    case API_STOP_PARTITION_RAFT_GROUP:
-        stop_partition_raft_group_response_decode(body, 0, arena, &stop);
-        if (!stop.is_success) refused(stop.error_code, stop.error, error);
-        break;
+    switch (m->api_key) {
+    case API_START_PARTITION_RAFT_GROUP: read_starts(m, body, arena, out); break;
+    case API_STOP_PARTITION_RAFT_GROUP: read_stops(m, body, arena, out); break;
     default:
         change_replica_response_decode(body, 0, arena, &change);
-        if (change.error_code != 0) refused(change.error_code, change.error_message, error);
+        *out = (struct outcome){ change.error_code == 0, change.error_code, change.error_message };
         break;
     }
     return reader_done(body);
 }
 
-static void on_answer(struct call *c, enum status result, struct reader *body)
+static void take_outcome(struct errand *e, const struct outcome *o)
 {
-    struct errand *e = CONTAINER_OF(c, struct errand, call);
-    char error[160];
-    bool goes_on = false;
-    struct arena arena;
-    if (e->is_forgotten) {
-        errand_free(e);
+    char escaped[TRACE_ESCAPED_SIZE], error[160];
+    if (o->is_success) {
+        end(e, NULL);
         return;
     }
-    arena_init(&arena, KIB(64));
-    if (result == STATUS_OK) result = read_answer(e, body, &arena, error, &goes_on);
-    if (result != STATUS_OK) snprintf(error, sizeof error, "%s", status_text(result));
-    if (result == STATUS_OK && goes_on)
+    enum status why = status_of_code(o->error_code);
+    bool has_text = !slice_is_null(o->error);
+    snprintf(error, sizeof error, "%s%s%.120s", status_name(why), has_text ? ": " : "",
+             has_text ? trace_escape(o->error, escaped) : "");
+    /* A start that has timed out goes on at the broker, and the next heartbeat reports it. */
+    if (why == STATUS_TIMED_OUT && kinds[e->action.kind].api_key == API_START_PARTITION_RAFT_GROUP)
         leave(e, error);
     else
-        end(e, error[0] == '\0' ? NULL : error);
+        end(e, error);
+}
+
+static void on_answer(struct call *c, enum status result, struct reader *body)
+{
+    struct errand_message *m = CONTAINER_OF(c, struct errand_message, call);
+    struct outcome outcomes[LIMIT_COMMAND_BATCH] = { 0 };
+    struct arena arena;
+    arena_init(&arena, MESSAGE_ARENA_BYTES);
+    if (result == STATUS_OK) result = read_outcomes(m, body, &arena, outcomes);
+    for (uint32_t i = 0; i < m->n; i++) {
+        struct errand *e = LIST_ENTRY(list_pop_front(&m->errands), struct errand, in_message);
+        if (e->is_forgotten)
+            errand_free(e);
+        else if (result != STATUS_OK)
+            end(e, status_text(result));
+        else
+            take_outcome(e, &outcomes[i]);
+    }
     arena_close(&arena);
+    free(m);
 }

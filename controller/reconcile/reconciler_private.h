@@ -73,8 +73,9 @@ void reconciler_put_wishes(const struct reconciler *r, const struct wanted *w);
 
 /* ---- reconciler_errand.c ---- */
 
-/* Begins a request to a broker. */
+/* Begins a request to a broker. errands_send must follow before the metadata can change. */
 void errand_start(struct reconciler *r, const struct action *action);
+void errands_send(struct reconciler *r);
 void errands_on_peer_up(struct reconciler *r, struct process_id p);
 void errands_forget(struct reconciler *r);
 /* Into the planner's copy of the brokers, which is ours. */

@@ -141,7 +141,9 @@ static void ask_this(struct world *w, struct wire *wire, int16_t key, int16_t ve
 static struct wire *wire_of_liar(struct world *w, int16_t key)
 {
     bool is_command = key == API_START_PARTITION_RAFT_GROUP ||
-                      key == API_STOP_PARTITION_RAFT_GROUP || key == API_CHANGE_REPLICA;
+                      key == API_STOP_PARTITION_RAFT_GROUP || key == API_CHANGE_REPLICA ||
+                      key == API_START_PARTITION_RAFT_GROUPS ||
+                      key == API_STOP_PARTITION_RAFT_GROUPS;
     bool is_among_brokers = key == API_ANNOUNCE_LEADERS || key == API_READ_ENTRIES;
     struct wire *wire = &w->wires[is_command || is_among_brokers][LIARS_LINK];
     const struct node *as = flotilla_node(w->f, nth_node(is_command         ? 0

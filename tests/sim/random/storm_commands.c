@@ -13,8 +13,8 @@
 #include "controller/reconcile/reconciler_private.h"
 #include "proto/gen/api.h"
 #include "proto/gen/change_replica.h"
-#include "proto/gen/start_partition_raft_group.h"
-#include "proto/gen/stop_partition_raft_group.h"
+#include "proto/gen/start_partition_raft_groups.h"
+#include "proto/gen/stop_partition_raft_groups.h"
 #include "proto/header.h"
 #include "tests/sim/random/storm.h"
 #include "tests/sim/random/storm_disks.h"
@@ -140,49 +140,65 @@ static void no_erasure_is_forgotten(struct storm *s, int node, const struct brok
 
 /* ---- commands ---- */
 
-/* False: it is none. */
-static bool command_read(struct storm *s, struct reader *r, struct arena *a, struct command *c)
+static struct command *command_add(struct storm *s, struct talk *t,
+                                   const struct request_header *header, const struct fence *fence,
+                                   uint64_t raft_group)
 {
-    struct start_partition_raft_group_request start = { .is_join = true };
-    struct stop_partition_raft_group_request stop;
-    struct change_replica_request change;
-    const struct fence *fence;
-    if (c->header.api_key == API_START_PARTITION_RAFT_GROUP) {
-        start_partition_raft_group_request_decode(r, 0, a, &start);
-        fence = &start.fence;
-        c->raft_group = start.raft_group;
-    } else if (c->header.api_key == API_STOP_PARTITION_RAFT_GROUP) {
-        stop_partition_raft_group_request_decode(r, 0, a, &stop);
-        fence = &stop.fence;
-        c->raft_group = stop.raft_group;
-        c->erases = stop.is_erase ? stop.replica_id : 0;
-    } else if (c->header.api_key == API_CHANGE_REPLICA) {
-        change_replica_request_decode(r, 0, a, &change);
-        fence = &change.fence;
-        c->raft_group = change.raft_group;
-    } else {
-        return false;
-    }
-    ASSERT(reader_done(r) == STATUS_OK);
-    c->place = (struct place){ fence->term, fence->applied_index };
-    if (!start.is_join) nobody_founds_what_is_founded(s, c);
-    return true;
+    struct command *c = malloc(sizeof *c);
+    ASSERT(c != NULL);
+    *c = (struct command){ .header = *header,
+                           .place = { fence->term, fence->applied_index },
+                           .has_waited = t->up_ms == sim_now_ms(s->sim),
+                           .raft_group = raft_group };
+    memcpy(c->before, s->commands->obeyed, sizeof c->before);
+    list_init(&c->node);
+    list_push_back(&t->commands, &c->node);
+    return c;
 }
 
 static void on_request(struct storm *s, struct talk *t, int from, struct reader *r, struct arena *a)
 {
+    struct request_header header;
+    struct start_partition_raft_group_request start;
+    struct stop_partition_raft_group_request stop;
+    struct change_replica_request change;
+    struct start_partition_raft_groups_request starts = { .commands = { &start, 0 } };
+    struct stop_partition_raft_groups_request stops = { .commands = { &stop, 0 } };
     if (++t->requests == 2) t->up_ms = sim_now_ms(s->sim);
-    struct command heard = { .has_waited = t->up_ms == sim_now_ms(s->sim) };
-    ASSERT(request_header_decode(r, &heard.header) == STATUS_OK);
-    if (!command_read(s, r, a, &heard)) return;
-    if (heard.erases != 0)
-        nobody_erases_what_has_no_tombstone(s, from, heard.raft_group, heard.erases);
-    struct command *c = malloc(sizeof *c);
-    ASSERT(c != NULL);
-    *c = heard;
-    memcpy(c->before, s->commands->obeyed, sizeof c->before);
-    list_init(&c->node);
-    list_push_back(&t->commands, &c->node);
+    ASSERT(request_header_decode(r, &header) == STATUS_OK);
+    switch (header.api_key) {
+    case API_START_PARTITION_RAFT_GROUP:
+        start_partition_raft_group_request_decode(r, 0, a, &start);
+        starts.commands.n = 1;
+        break;
+    case API_STOP_PARTITION_RAFT_GROUP:
+        stop_partition_raft_group_request_decode(r, 0, a, &stop);
+        stops.commands.n = 1;
+        break;
+    case API_START_PARTITION_RAFT_GROUPS:
+        start_partition_raft_groups_request_decode(r, 0, a, &starts);
+        break;
+    case API_STOP_PARTITION_RAFT_GROUPS:
+        stop_partition_raft_groups_request_decode(r, 0, a, &stops);
+        break;
+    case API_CHANGE_REPLICA:
+        change_replica_request_decode(r, 0, a, &change);
+        command_add(s, t, &header, &change.fence, change.raft_group);
+        break;
+    default: return;
+    }
+    ASSERT(reader_done(r) == STATUS_OK);
+    for (uint32_t i = 0; i < starts.commands.n; i++) {
+        const struct start_partition_raft_group_request *q = &starts.commands.at[i];
+        const struct command *c = command_add(s, t, &header, &q->fence, q->raft_group);
+        if (!q->is_join) nobody_founds_what_is_founded(s, c);
+    }
+    for (uint32_t i = 0; i < stops.commands.n; i++) {
+        const struct stop_partition_raft_group_request *q = &stops.commands.at[i];
+        struct command *c = command_add(s, t, &header, &q->fence, q->raft_group);
+        c->erases = q->is_erase ? q->replica_id : 0;
+        if (q->is_erase) nobody_erases_what_has_no_tombstone(s, from, q->raft_group, q->replica_id);
+    }
 }
 
 /* ---- answers ---- */
@@ -204,16 +220,39 @@ static void was_obeyed(struct storm *s, int node, const struct command *c)
     e->at[e->n++].replica_id = c->erases;
 }
 
-/* They come in order; Start and Stop say first whether it went well, Change why not. */
-static void on_answer(struct storm *s, struct talk *t, int from, struct reader *r)
+/* Sets an element for each command of the message that succeeded. */
+static void read_results(int16_t api_key, struct reader *r, struct arena *a,
+                         bool is_obeyed[LIMIT_COMMAND_BATCH])
 {
+    struct start_partition_raft_groups_response starts = { 0 };
+    struct stop_partition_raft_groups_response stops = { 0 };
+    if (api_key == API_START_PARTITION_RAFT_GROUPS)
+        start_partition_raft_groups_response_decode(r, 0, a, &starts);
+    else if (api_key == API_STOP_PARTITION_RAFT_GROUPS)
+        stop_partition_raft_groups_response_decode(r, 0, a, &stops);
+    else
+        is_obeyed[0] = api_key == API_CHANGE_REPLICA ? read_int16(r) == 0 : read_bool(r);
+    for (uint32_t i = 0; i < starts.results.n; i++) is_obeyed[i] = starts.results.at[i].is_success;
+    for (uint32_t i = 0; i < stops.results.n; i++) is_obeyed[i] = stops.results.at[i].is_success;
+}
+
+/* Responses come in the order of their requests. */
+static void on_answer(struct storm *s, struct talk *t, int from, struct reader *r, struct arena *a)
+{
+    bool is_obeyed[LIMIT_COMMAND_BATCH] = { false };
+    size_t position = 0;
     if (list_is_empty(&t->commands)) return;
-    struct command *c = LIST_ENTRY(t->commands.next, struct command, node);
-    if (response_header_decode(r, c->header.api_key, 0) != c->header.correlation_id) return;
-    bool is_obeyed = c->header.api_key == API_CHANGE_REPLICA ? read_int16(r) == 0 : read_bool(r);
-    if (is_obeyed && from != s->revenant) was_obeyed(s, from, c);
-    list_remove(&c->node);
-    free(c);
+    struct request_header header = LIST_ENTRY(t->commands.next, struct command, node)->header;
+    if (response_header_decode(r, header.api_key, 0) != header.correlation_id) return;
+    read_results(header.api_key, r, a, is_obeyed);
+    LIST_FOR_EACH_SAFE(node, &t->commands)
+    {
+        struct command *c = LIST_ENTRY(node, struct command, node);
+        if (c->header.correlation_id != header.correlation_id) break;
+        if (is_obeyed[position++] && from != s->revenant) was_obeyed(s, from, c);
+        list_remove(&c->node);
+        free(c);
+    }
 }
 
 /* ---- listening ---- */
@@ -247,11 +286,11 @@ static void hears(struct storm *s, const struct sim_sent *x)
         if (rest->n < FRAME_LENGTH_BYTES + n) return;
         struct reader r = reader_of(slice_of(rest->at + FRAME_LENGTH_BYTES, n));
         struct arena a;
-        arena_init(&a, KIB(64));
+        arena_init(&a, MIB(1));
         if (rest == &t->asked)
             on_request(s, t, from, &r, &a);
         else
-            on_answer(s, t, from, &r);
+            on_answer(s, t, from, &r, &a);
         arena_close(&a);
         rest->n -= FRAME_LENGTH_BYTES + n;
         memmove(rest->at, rest->at + FRAME_LENGTH_BYTES + n, rest->n);
