@@ -31,6 +31,8 @@ struct catalog *catalog_new(const struct catalog_opts *opts)
     snprintf(c->trash_folder, sizeof c->trash_folder, "%s/trash", c->data_folder);
     snprintf(c->refound_folder, sizeof c->refound_folder, "%s/refound", c->data_folder);
     list_init(&c->trash);
+    list_init(&c->to_rename);
+    list_init(&c->renaming);
     list_init(&c->refounds);
     list_init(&c->creations);
     list_init(&c->creation_batches);

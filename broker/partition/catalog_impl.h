@@ -109,6 +109,8 @@ struct trash {
     bool is_in_trash;
     struct err
         problem; /* why it is not erased yet, as listed among the strangers; "" = no failure */
+    struct list renaming; /* catalog.to_rename or catalog.renaming */
+    char rename_error[64];
     struct env_job job;
     struct env_timer grace;
     enum status result;
@@ -131,6 +133,8 @@ struct catalog {
     size_t strangers_n;
     struct list trash; /* struct trash */
     struct trash *trash_by_name;
+    struct list to_rename, renaming; /* struct trash: waiting for rename_job, and in it */
+    struct env_job rename_job;
     struct list refounds; /* struct catalog_refound: under way */
     struct catalog_erased *erased;
     size_t erased_n, erased_capacity;

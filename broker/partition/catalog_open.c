@@ -12,7 +12,7 @@
 #include "broker/partition/catalog_impl.h"
 #include "common/base/assert.h"
 
-enum { IDENTIFY_JOBS = 8 };
+enum { IDENTIFY_JOBS = 8, IDENTIFIED_PER_JOB = 32 };
 /* From this many directories on, one syncfs replaces recovery's sync of each. */
 enum { SYNCFS_FOLDERS_MIN = 16 };
 
@@ -31,7 +31,8 @@ struct folder {
 struct identify {
     struct env_job job;
     struct opening *opening;
-    struct folder *of; /* NULL: idle */
+    struct folder *of[IDENTIFIED_PER_JOB];
+    size_t n; /* 0: idle */
 };
 
 struct opening {
@@ -226,42 +227,51 @@ static void on_listed(struct env_job *job)
 static struct identify *idle(struct opening *o)
 {
     for (size_t i = 0; i < IDENTIFY_JOBS; i++)
-        if (o->identify[i].of == NULL) return &o->identify[i];
+        if (o->identify[i].n == 0) return &o->identify[i];
     return NULL;
+}
+
+static void take_next_folder(struct opening *o, struct identify *i)
+{
+    struct folder *f = &o->identified[o->next];
+    const char *name = o->folders.at[o->next++];
+    if (!folder_name_parse(name, &f->named)) {
+        quarantine(o->catalog, name, "its name is not that of a replica directory");
+        return;
+    }
+    f->name = name;
+    i->of[i->n++] = f;
 }
 
 static void identify_next(struct opening *o)
 {
-    struct catalog *c = o->catalog;
     struct identify *i;
     while (o->next < o->folders.n && (i = idle(o)) != NULL) {
-        struct folder *f = &o->identified[o->next];
-        const char *name = o->folders.at[o->next++];
-        if (!folder_name_parse(name, &f->named)) {
-            quarantine(c, name, "its name is not that of a replica directory");
-            continue;
-        }
-        f->name = name;
-        i->of = f;
+        while (o->next < o->folders.n && i->n < IDENTIFIED_PER_JOB) take_next_folder(o, i);
+        if (i->n == 0) break;
         i->opening = o;
         o->running++;
-        catalog_spawn(c, &i->job, identify_work, on_identified);
+        catalog_spawn(o->catalog, &i->job, identify_work, on_identified);
     }
     if (o->running == 0 && o->next == o->folders.n) judge_all(o);
+}
+
+static void identify_folder(const struct catalog *c, struct folder *f)
+{
+    char path[STORAGE_PATH_SIZE];
+    path_join(path, c->partitions_folder, f->name);
+    f->result = rlog_identify(c->env, path, &f->found);
+    if (f->result != STATUS_DENIED) return;
+    struct err cause;
+    env_failure_explain(c->env, STATUS_DENIED, path, &cause);
+    f->access_error = strdup(cause.text);
+    ASSERT(f->access_error != NULL);
 }
 
 static void identify_work(struct env_job *job)
 {
     struct identify *i = CONTAINER_OF(job, struct identify, job);
-    const struct catalog *c = i->opening->catalog;
-    char path[STORAGE_PATH_SIZE];
-    path_join(path, c->partitions_folder, i->of->name);
-    i->of->result = rlog_identify(c->env, path, &i->of->found);
-    if (i->of->result != STATUS_DENIED) return;
-    struct err cause;
-    env_failure_explain(c->env, STATUS_DENIED, path, &cause);
-    i->of->access_error = strdup(cause.text);
-    ASSERT(i->of->access_error != NULL);
+    for (size_t k = 0; k < i->n; k++) identify_folder(i->opening->catalog, i->of[k]);
 }
 
 static void on_identified(struct env_job *job)
@@ -270,7 +280,7 @@ static void on_identified(struct env_job *job)
     struct opening *o = i->opening;
     struct catalog *c = o->catalog;
     o->running--;
-    i->of = NULL;
+    i->n = 0;
     catalog_job_done(c);
     if (!c->is_quiet) identify_next(o);
 }

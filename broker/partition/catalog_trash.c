@@ -2,7 +2,8 @@
  * 1 trash_start         one that is on its way already -
  *                       is not begun again
  * 2 rename_work (job)   into <data>/trash, both        not there: already gone, which is fine;
- *                       folders synced                 another's folder: CONFLICT, nothing is moved
+ *                       folders synced, once for all   another's folder: CONFLICT, nothing is moved
+ *                       that wait
  * 3 on_renamed          who told us hears OK; the      -
  *                       grace begins
  * 4 remove_work (job)   files, then the folder         some are left: again after the grace
@@ -22,7 +23,7 @@
 #include "broker/partition/catalog_impl.h"
 #include "common/base/assert.h"
 
-enum { FILES_AT_ONCE = 8, RETRY_MS = 10000 };
+enum { FILES_AT_ONCE = 8, RENAMES_AT_ONCE = 256, RETRY_MS = 10000 };
 
 static void rename_work(struct env_job *job);
 static void on_renamed(struct env_job *job);
@@ -65,6 +66,19 @@ static struct trash *trash_find(struct catalog *c, const char *name)
 
 /* ---- into the trash ---- */
 
+static struct trash *pop_trash(struct list *list)
+{
+    return LIST_ENTRY(list_pop_front(list), struct trash, renaming);
+}
+
+static void rename_next(struct catalog *c)
+{
+    if (!list_is_empty(&c->renaming) || list_is_empty(&c->to_rename)) return;
+    for (size_t n = 0; n < RENAMES_AT_ONCE && !list_is_empty(&c->to_rename); n++)
+        list_push_back(&c->renaming, list_pop_front(&c->to_rename));
+    catalog_spawn(c, &c->rename_job, rename_work, on_renamed);
+}
+
 void trash_start(struct catalog *c, const struct rlog_id *id, struct catalog_stop *stop)
 {
     char name[FOLDER_NAME_SIZE];
@@ -77,7 +91,9 @@ void trash_start(struct catalog *c, const struct rlog_id *id, struct catalog_sto
     t = trash_new(c, name);
     t->id = *id;
     t->stop = stop;
-    catalog_spawn(c, &t->job, rename_work, on_renamed);
+    list_init(&t->renaming);
+    list_push_back(&c->to_rename, &t->renaming);
+    rename_next(c);
 }
 
 /* The name says topic, partition and replica; the folder, if it still can, must agree. */
@@ -90,21 +106,31 @@ static bool is_folder_of(const struct trash *t, const char *folder)
            uuid_equal(found.cluster_id, t->id.cluster_id);
 }
 
-static void rename_work(struct env_job *job)
+static enum status move_to_trash(const struct trash *t)
 {
-    struct trash *t = CONTAINER_OF(job, struct trash, job);
-    struct catalog *c = t->catalog;
+    const struct catalog *c = t->catalog;
     char from[STORAGE_PATH_SIZE], to[STORAGE_PATH_SIZE];
     path_join(from, c->partitions_folder, t->name);
     path_join(to, c->trash_folder, t->name);
-    t->result = env_path_exists(c->env, from);
-    if (t->result != STATUS_OK) return;
-    if (!is_folder_of(t, from)) {
-        t->result = STATUS_CONFLICT;
-        return;
+    enum status s = env_path_exists(c->env, from);
+    if (s != STATUS_OK) return s;
+    return is_folder_of(t, from) ? env_path_rename(c->env, from, to) : STATUS_CONFLICT;
+}
+
+static void rename_work(struct env_job *job)
+{
+    struct catalog *c = CONTAINER_OF(job, struct catalog, rename_job);
+    bool has_moved = false;
+    LIST_FOR_EACH(node, &c->renaming)
+    {
+        struct trash *t = LIST_ENTRY(node, struct trash, renaming);
+        t->result = move_to_trash(t);
+        has_moved |= t->result == STATUS_OK;
+        if (t->result != STATUS_OK)
+            snprintf(t->rename_error, sizeof t->rename_error, "%s",
+                     env_failure_reason(c->env, t->result));
     }
-    t->result = env_path_rename(c->env, from, to);
-    if (t->result != STATUS_OK) return;
+    if (!has_moved) return;
     durable_sync_folder(c->env, c->trash_folder);
     durable_sync_folder(c->env, c->partitions_folder);
 }
@@ -148,13 +174,11 @@ static const char *parent_of(const struct trash *t)
     return t->is_in_trash ? t->catalog->trash_folder : t->catalog->partitions_folder;
 }
 
-static void on_renamed(struct env_job *job)
+static void finish_rename(struct trash *t)
 {
-    struct trash *t = CONTAINER_OF(job, struct trash, job);
     struct catalog *c = t->catalog;
     struct catalog_stop *stop = t->stop;
     enum status s = t->result;
-    catalog_job_done(c);
     t->stop = NULL;
     if (s == STATUS_OK) {
         forget_hosting(t);
@@ -173,11 +197,24 @@ static void on_renamed(struct env_job *job)
         TRACE_INFO(c->env->trace,
                    "replica directory cannot move to the trash and will be erased in place "
                    "directory=%s/%s error=\"%s\"",
-                   c->partitions_folder, t->name, env_failure_reason(c->env, s));
+                   c->partitions_folder, t->name, t->rename_error);
         grace_start(t);
         s = STATUS_BUSY;
     }
     stop_answer(stop, s);
+}
+
+static void on_renamed(struct env_job *job)
+{
+    struct catalog *c = CONTAINER_OF(job, struct catalog, rename_job);
+    while (!list_is_empty(&c->renaming)) finish_rename(pop_trash(&c->renaming));
+    while (c->is_quiet && !list_is_empty(&c->to_rename)) {
+        struct trash *t = pop_trash(&c->to_rename);
+        stop_answer(t->stop, STATUS_CLOSED);
+        trash_free(t);
+    }
+    rename_next(c);
+    catalog_job_done(c);
 }
 
 void trash_found(struct catalog *c, const char *name)

@@ -93,6 +93,7 @@ static void many_replicas_share_messages_and_syncs_and_keep_their_log_lines(void
 
     delete_all(&s);
     assert_in_range(requests_of(&s, "StopPartitionRaftGroups"), 2, MANY / 4);
+    assert_int_equal(lines(&s, BROKER(1), "replica directory moved to the trash"), MANY);
     assert_int_equal(lines(&s, BROKER(1), "Successfully stopped Raft group"), MANY);
     assert_int_equal(lines(&s, CONTROLLER(1), "Successfully stopped Raft group"), MANY);
     end(s.f, s.k);
