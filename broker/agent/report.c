@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/base/hash_table.h"
+#include "common/base/siphash.h"
 #include "common/raft/install.h"
 
 enum { PROGRESS_MS = 5000, LAG_ENTRIES = 64, STRANGERS_MAX = 256 };
@@ -39,7 +40,7 @@ struct progress {
 struct noted {
     struct noted_key key;
     UT_hash_handle hh;
-    struct standing standing, standing_filled;
+    uint64_t standing, standing_filled; /* see standing_of */
     struct progress progress, progress_filled;
     uint64_t told_ms;
     bool is_told, is_filled, is_seen;
@@ -229,8 +230,10 @@ static void put_stopped(const struct filling *f, const struct catalog_hosted *h,
 
 /* ---- is it news? ---- */
 
-static struct standing standing_of(const struct broker_heartbeat_replica *x)
+/* A hash of struct standing, which would otherwise take 650 bytes for each replica. */
+static uint64_t standing_of(const struct broker_heartbeat_replica *x)
 {
+    static const struct siphash_secret no_secret = { 0, 0 };
     struct standing s;
     memset(&s, 0, sizeof s);
     s.state = (int32_t)x->state;
@@ -253,7 +256,8 @@ static struct standing standing_of(const struct broker_heartbeat_replica *x)
         s.members[i].role = (int32_t)x->members.at[i].role;
         s.members[i].sync = (int64_t)x->members.at[i].sync;
     }
-    return s;
+    size_t used_bytes = offsetof(struct standing, members) + x->members.n * sizeof *s.members;
+    return siphash13(&no_secret, slice_of(&s, used_bytes));
 }
 
 static struct progress progress_of(const struct broker_heartbeat_replica *x)
@@ -280,7 +284,7 @@ static bool is_due(const struct filling *f, const struct noted *n,
                    const struct broker_heartbeat_replica *x)
 {
     if (f->is_full || !n->is_told) return true;
-    if (memcmp(&n->standing, &n->standing_filled, sizeof n->standing) != 0) return true;
+    if (n->standing != n->standing_filled) return true;
     if (memcmp(&n->progress, &n->progress_filled, sizeof n->progress) == 0) return false;
     return somebody_waits(x) || x->transferred_bytes > 0 || f->now_ms - n->told_ms >= PROGRESS_MS;
 }

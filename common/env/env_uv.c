@@ -352,7 +352,6 @@ struct env_uv *env_uv_new(const struct env_uv_opts *opts)
     list_init(&u->writes_done);
     list_init(&u->lookups_waiting);
     list_init(&u->names);
-    env_uv_jobs_init(u);
 
     ASSERT(uv_loop_init(&u->loop) == 0);
     uv_prepare_init(&u->loop, &u->prepare);
@@ -364,6 +363,7 @@ struct env_uv *env_uv_new(const struct env_uv_opts *opts)
     watch_signals(u, opts);
     raise_descriptor_limit(u, opts->descriptors_wanted);
     u->io_threads = io_threads_new(&u->loop, opts->io_threads, &u->trace);
+    env_uv_jobs_init(u);
     return u;
 }
 
@@ -404,11 +404,13 @@ void env_uv_free(struct env_uv *u)
     uv_close((uv_handle_t *)&u->on_term, NULL);
     uv_close((uv_handle_t *)&u->on_int, NULL);
     uv_close((uv_handle_t *)&u->on_hangup, NULL);
+    env_uv_jobs_close(u);
     uv_walk(&u->loop, check_closed, &u->trace);
     uv_run(&u->loop, UV_RUN_DEFAULT);
     ASSERT(uv_loop_close(&u->loop) == 0);
     env_uv_names_forget(u);
     env_close(&u->env);
+    uv_mutex_destroy(&u->jobs_mutex);
     uv_mutex_destroy(&u->trace_mutex);
     log_history_close(&u->history);
     free(u);

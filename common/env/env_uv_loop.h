@@ -34,14 +34,18 @@ enum {
 
 struct env_uv_worker {
     uv_work_t work;
-    struct env_job *job;        /* NULL = free */
+    bool is_busy;
+    struct env_job *job;        /* its thread may replace it while it is busy */
     struct env_failure failure; /* the job's latest, on its way to the loop thread */
 };
 
 struct env_uv_class {
     struct env_uv_worker *workers;
     unsigned width, running;
-    struct list queue; /* of env_job.node */
+    /* The rest is guarded by env_uv.jobs_mutex. */
+    struct list queue;    /* of env_job.node */
+    struct list finished; /* jobs whose worker has gone on; their callbacks are still to come */
+    size_t finished_n, finished_max;
 };
 
 struct env_uv {
@@ -67,6 +71,8 @@ struct env_uv {
     void *on_signal_arg;
     unsigned signals;
 
+    uv_mutex_t jobs_mutex;
+    uv_async_t jobs_finished;
     struct env_uv_class classes[ENV_JOB_CLASSES];
     struct env_uv_worker workers[WIDTH_ALL - WIDTH_LOOKUP];
 
@@ -115,6 +121,7 @@ unsigned env_uv_cgroup_cores(const char *membership_file, const char *mount);
 
 /* env_uv_job.c */
 void env_uv_jobs_init(struct env_uv *u);
+void env_uv_jobs_close(struct env_uv *u);
 void env_uv_spawn(struct env *env, struct env_job *job);
 
 /* env_uv_file.c */

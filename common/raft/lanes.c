@@ -10,6 +10,11 @@
 
 enum { BEAT_MS = 50 /* less than a leader's tick */, REPEAT_MAX_MS = 5000, REPEAT_HEARD_MS = 400 };
 
+struct lane_read {
+    struct lane *lane;
+    struct rlog_read op;
+};
+
 static void lane_on_read(struct rlog_read *op, enum status result);
 
 /* ---- queue ---- */
@@ -266,8 +271,9 @@ static void turn_end(struct lane *l)
 static void read_forget(struct lane *l)
 {
     if (l->is_reading) return;
-    if (l->has_read) rlog_read_close(&l->read);
-    l->has_read = false;
+    if (l->read != NULL) rlog_read_close(&l->read->op);
+    free(l->read);
+    l->read = NULL;
     turn_end(l);
 }
 
@@ -315,7 +321,6 @@ void lanes_dispose(struct replica *r)
     LIST_FOR_EACH_SAFE(it, &r->lanes)
     {
         struct lane *l = LIST_ENTRY(it, struct lane, of_replica);
-        l->has_read = l->has_read || l->is_reading;
         l->is_reading = l->has_turn = false; /* nobody else is woken */
         lane_drop_all(l);
         lane_free(l);
@@ -333,11 +338,14 @@ static bool append_is_current(const struct lane *l, const struct raft_append_ent
 
 static bool read_begin(struct lane *l, uint64_t from, uint64_t to)
 {
-    l->read = (struct rlog_read){
+    ASSERT(l->read == NULL);
+    l->read = malloc(sizeof *l->read);
+    ASSERT(l->read != NULL);
+    l->read->lane = l;
+    l->read->op = (struct rlog_read){
         .from_index = from, .to_index = to, .bytes_max = LIMIT_APPEND_BYTES, .cb = lane_on_read
     };
-    l->has_read = rlog_read_start(l->replica->log, &l->read);
-    if (l->has_read) return true;
+    if (rlog_read_start(l->replica->log, &l->read->op)) return true;
     l->is_reading = true;
     list_remove(&l->ready);
     replica_child_begin(l->replica);
@@ -346,14 +354,13 @@ static bool read_begin(struct lane *l, uint64_t from, uint64_t to)
 
 static void lane_on_read(struct rlog_read *op, enum status result)
 {
-    struct lane *l = CONTAINER_OF(op, struct lane, read);
+    struct lane *l = CONTAINER_OF(op, struct lane_read, op)->lane;
     struct replica *r = l->replica;
     l->is_reading = false;
-    l->has_read = true;
-    if (result != STATUS_OK || r->closing != NULL || r->reopen != REOPEN_NOT || l->n == 0)
-        read_forget(l);
     if (result == STATUS_FAULTY && !mend_may_help(r))
         replica_fail(r, STATUS_FAULTY, "%s", op->err.text);
+    if (result != STATUS_OK || r->closing != NULL || r->reopen != REOPEN_NOT || l->n == 0)
+        read_forget(l);
     if (result != STATUS_OK || !l->peer->is_up)
         lane_drop_all(l); /* below the base by now: the next reject brings a snapshot pointer; or
                              damaged: raft sends it again, and by then it is mended or we fail; or
@@ -364,9 +371,10 @@ static void lane_on_read(struct rlog_read *op, enum status result)
 
 static bool read_entry(const struct lane *l, uint64_t index, struct entry *out)
 {
-    if (!l->has_read || index < l->read.from_index || index - l->read.from_index >= l->read.n)
-        return false;
-    *out = l->read.entries[index - l->read.from_index];
+    if (l->read == NULL || l->is_reading) return false;
+    const struct rlog_read *op = &l->read->op;
+    if (index < op->from_index || index - op->from_index >= op->n) return false;
+    *out = op->entries[index - op->from_index];
     return true;
 }
 
@@ -429,7 +437,7 @@ static enum take take_append(struct lane *l, struct outgoing *o, struct frame *f
     uint32_t n = 0;
     enum status s = a->n_entries == 0 ? STATUS_OK : gather(l, a, f, &n);
     if (s == STATUS_BUSY) {
-        if (l->has_read) read_forget(l); /* and whoever waits is first */
+        if (l->read != NULL) read_forget(l); /* and whoever waits is first */
         if (!turn_take(l) || !read_begin(l, a->prev_log_index + 1, append_end(a)))
             return take_beat(l, o, f);
         s = gather(l, a, f, &n);

@@ -55,8 +55,8 @@ struct lane {
      * once more, and how long after that. */
     uint64_t unheard_index, repeat_at_ms, repeat_ms;
     uint64_t heard_index; /* up to which it said last that it has stored */
-    bool has_read;        /* read.entries are entries read.from_index .. */
-    struct rlog_read read;
+    /* NULL unless entries are being read, or have been read and not all been sent. */
+    struct lane_read *read;
 };
 
 /* Queues a copy of what libraft wants sent; the peer is marked for this turn's last phase. */

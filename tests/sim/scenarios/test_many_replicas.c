@@ -23,7 +23,12 @@ struct scene {
 
 static struct scene scene_new(uint64_t seed, size_t partitions)
 {
-    struct flotilla *f = begin(seed, 1, 1);
+    struct sim_opts sim = sim_opts_default();
+    sim.trace_lines = 20 * partitions;
+    struct flotilla_opts opts = { .controllers = 1, .brokers = 1, .sim = &sim, .may_die = true };
+    struct flotilla *f = flotilla_new(seed, &opts);
+    flotilla_start_all(f);
+    flotilla_settle(f, 20000);
     flotilla_run(f, 2000);
     return (struct scene){ f, kafka_new(f, "client", (int[]){ 1, 0 }), partitions };
 }
@@ -101,10 +106,9 @@ static void many_replicas_share_messages_and_syncs_and_keep_their_log_lines(void
 
 static void below_feature_level_2_each_command_travels_alone(void **state)
 {
-    struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 1, .brokers = 1 });
-    flotilla_start(f, CONTROLLER(1));
-    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_1;
-    flotilla_start(f, BROKER(1));
+    struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
+    flotilla_start_all(f);
+    flotilla_controller(f, 3)->node.identity.feature_level_max = FEATURE_LEVEL_1;
     flotilla_settle(f, 20000);
     struct scene s = { f, kafka_new(f, "client", (int[]){ 1, 0 }), FEW };
     create(s.k, "t", FEW, 1);
