@@ -319,6 +319,7 @@ static void open_shares(struct broker *b)
         .catalog = b->catalog,
         .cluster = b->cluster,
         .channel = b->leader_channel,
+        .forwarder = b->forwarder,
         .auto_create = b->auto_create,
     });
 }

@@ -84,6 +84,7 @@ void share_delivery_archive(struct share_delivery *d, struct share_record *r,
         return;
     }
     share_delivery_finish(d, r);
+    share_count(d, SHARE_COUNT_DISCARDED, 1);
 }
 
 /* The clocks are read once for all records that fail together, so that they form one range. */
@@ -185,6 +186,7 @@ struct share_delivery *share_delivery_new(struct share_partition *sp,
     ASSERT(d != NULL);
     d->owner = sp;
     d->state = state;
+    d->window.total_unfinished = &sp->unfinished;
     d->reader = (struct share_reader){ .jobs = &sp->service->jobs,
                                        .partition = sp->partition,
                                        .on_loaded = on_loaded };

@@ -15,6 +15,7 @@
 enum share_counter {
     SHARE_COUNT_LOCK_TIMEOUTS = SHARE_ACK_TYPES,
     SHARE_COUNT_EXPIRED,
+    SHARE_COUNT_DISCARDED,
     SHARE_COUNT_DEAD_REJECTED,
     SHARE_COUNT_DEAD_EXHAUSTED,
     SHARE_COUNTERS
@@ -39,6 +40,7 @@ struct share_partition {
     /* The rest is used only while the replica leads. */
     struct list led_node;
     struct share_delivery *deliveries; /* a hash table by group id, with every group of `state` */
+    size_t unfinished;                 /* records of all deliveries */
     struct share_writer writer;
     struct env_timer dead_letter_timer;
 };
@@ -108,6 +110,10 @@ int64_t share_delivery_lag(const struct share_delivery *d);
 
 /* share_acquire.c: false if share_acquire would certainly find nothing */
 bool share_delivery_has_work(const struct share_delivery *d);
+
+/* share_dead_letters.c */
+extern const struct forward_source share_dead_letter_source;
+void share_dead_letters_submit(struct share_partition *sp);
 
 /* share_calls.c: the handler of LEADER_CALL_SHARE */
 void share_serve_call(void *service, struct partition *p, struct slice body,

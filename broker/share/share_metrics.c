@@ -4,7 +4,7 @@
 #include "broker/share/share_impl.h"
 #include "common/base/metrics.h"
 
-enum family { ACKNOWLEDGEMENTS, LOCK_TIMEOUTS, EXPIRED, DEAD_LETTERS, FAMILIES };
+enum family { ACKNOWLEDGEMENTS, LOCK_TIMEOUTS, EXPIRED, DISCARDED, DEAD_LETTERS, FAMILIES };
 
 static const struct {
     const char *name, *help;
@@ -21,6 +21,10 @@ static const struct {
                   "Records that retention or DeleteRecords removed before a share group had "
                   "finished them.",
                   { "group", "topic" } },
+    [DISCARDED] = { "share_records_discarded_total",
+                    "Records that were rejected or reached the delivery limit in a share group "
+                    "without a dead-letter topic.",
+                    { "group", "topic" } },
     [DEAD_LETTERS] = { "dead_letters_total",
                        "Records that a share group sent to its dead-letter topic, by reason: "
                        "rejected or delivery_limit.",
@@ -38,6 +42,7 @@ static const struct {
     [SHARE_ACK_RENEW] = { ACKNOWLEDGEMENTS, "renew" },
     [SHARE_COUNT_LOCK_TIMEOUTS] = { LOCK_TIMEOUTS, NULL },
     [SHARE_COUNT_EXPIRED] = { EXPIRED, NULL },
+    [SHARE_COUNT_DISCARDED] = { DISCARDED, NULL },
     [SHARE_COUNT_DEAD_REJECTED] = { DEAD_LETTERS, "rejected" },
     [SHARE_COUNT_DEAD_EXHAUSTED] = { DEAD_LETTERS, "delivery_limit" },
 };

@@ -22,10 +22,7 @@ struct share_delivery *share_delivery_find(const struct partition *p, struct sli
 
 size_t share_delivery_room(const struct share_delivery *d)
 {
-    size_t all = 0, own = share_window_unfinished(&d->window);
-    for (const struct share_delivery *each = d->owner->deliveries; each != NULL;
-         each = each->hh.next)
-        all += share_window_unfinished(&each->window);
+    size_t all = d->owner->unfinished, own = share_window_unfinished(&d->window);
     if (own >= SHARE_UNFINISHED_MAX || all >= SHARE_PARTITION_UNFINISHED_MAX) return 0;
     size_t own_room = SHARE_UNFINISHED_MAX - own, room = SHARE_PARTITION_UNFINISHED_MAX - all;
     return own_room < room ? own_room : room;
@@ -48,6 +45,7 @@ static void on_applied(void *state)
     struct share_partition *sp = state;
     for (struct share_delivery *d = sp->deliveries; d != NULL; d = d->hh.next)
         share_delivery_settle(d);
+    share_dead_letters_submit(sp);
 }
 
 static void on_lead(void *state)
@@ -102,15 +100,18 @@ void share_partition_apply(struct share_partition *sp, const struct share_change
 
 static enum status apply_entry(void *state, const struct internal_batch *b, uint64_t index)
 {
+    struct share_partition *sp = state;
     struct arena arena;
     arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
     struct reader r = reader_of(b->payload);
     struct share_entry entry;
     share_entry_decode(&r, 0, &arena, &entry);
     enum status s = reader_done(&r);
+    if (s == STATUS_OK && entry.metadata_version > sp->state.metadata_version)
+        sp->state.metadata_version = entry.metadata_version;
     for (uint32_t i = 0; s == STATUS_OK && i < entry.changes.n; i++) {
         if (share_change_is_valid(&entry.changes.at[i]))
-            share_partition_apply(state, &entry.changes.at[i], b->timestamp_ms);
+            share_partition_apply(sp, &entry.changes.at[i], b->timestamp_ms);
         else
             s = STATUS_MALFORMED;
     }
@@ -125,7 +126,7 @@ static void *create(void *owner, struct partition *p)
     sp->service = owner;
     sp->partition = p;
     list_init(&sp->led_node);
-    share_writer_init(&sp->writer, sp->service->opts.env, p);
+    share_writer_init(&sp->writer, sp->service->opts.env, sp->service->opts.cluster, p);
     return sp;
 }
 

@@ -5,9 +5,8 @@
 #ifndef FLOTILLA_BROKER_SHARE_SHARE_SERVICE_H
 #define FLOTILLA_BROKER_SHARE_SHARE_SERVICE_H
 
-#include "broker/coordinator/leader_channel.h"
+#include "broker/forwarding/forwarder.h"
 #include "broker/metadata/auto_create.h"
-#include "broker/partition/partition_extension.h"
 
 struct share_jobs;
 struct share_service;
@@ -20,6 +19,7 @@ struct share_service_opts {
     struct catalog *catalog;
     const struct cluster *cluster;
     struct leader_channel *channel;
+    struct forwarder *forwarder;
     struct auto_create *auto_create;
 };
 

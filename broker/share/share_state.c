@@ -68,6 +68,7 @@ static void group_remove(struct share_state *s, struct share_group_state *g)
 void share_state_close(struct share_state *s)
 {
     while (s->groups != NULL) group_remove(s, s->groups);
+    s->metadata_version = 0;
 }
 
 /* Forgets the deleted groups that are old, and younger ones if `newcomer` needs their room. */
@@ -221,6 +222,7 @@ struct buf *share_state_save(const struct share_state *s)
 {
     struct share_snapshot snapshot;
     share_snapshot_init(&snapshot);
+    snapshot.metadata_version = s->metadata_version;
     snapshot.groups.at = calloc(HASH_COUNT(s->groups) + 1, sizeof *snapshot.groups.at);
     ASSERT(snapshot.groups.at != NULL);
     for (const struct share_group_state *g = s->groups; g != NULL; g = g->hh.next)
@@ -280,6 +282,7 @@ enum status share_state_load(struct share_state *s, struct slice bytes)
     struct share_snapshot snapshot;
     share_snapshot_decode(&r, 0, &arena, &snapshot);
     bool is_valid = reader_done(&r) == STATUS_OK;
+    s->metadata_version = snapshot.metadata_version;
     for (uint32_t i = 0; is_valid && i < snapshot.groups.n; i++)
         is_valid = load_group(s, &snapshot.groups.at[i]);
     arena_close(&arena);

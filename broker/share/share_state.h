@@ -32,6 +32,9 @@ struct share_group_state {
 struct share_state {
     struct share_group_state *groups; /* a hash table by id, in order of creation */
     size_t group_ids_bytes;
+    /* The newest metadata that a leader has acted on. A leader with older metadata may have outdated
+     * group settings. */
+    uint64_t metadata_version;
 };
 
 void share_state_close(struct share_state *s);

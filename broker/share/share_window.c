@@ -34,6 +34,7 @@ static void keys_free(struct share_window *w)
 
 void share_window_close(struct share_window *w)
 {
+    *w->total_unfinished -= share_window_unfinished(w);
     keys_free(w);
     free(w->records);
 }
@@ -178,6 +179,7 @@ struct share_record *share_window_append(struct share_window *w, int64_t offset)
     struct share_record *r = &w->records[w->n++];
     *r = record_new(offset, SHARE_AVAILABLE);
     count(w, r);
+    ++*w->total_unfinished;
     w->end_offset = offset + 1;
     return r;
 }
@@ -200,6 +202,7 @@ void share_window_insert(struct share_window *w, const int64_t *offsets, size_t 
     size_t old = w->n;
     w->n += n;
     w->counts[SHARE_WRITING] += n;
+    *w->total_unfinished += n;
     w->records = share_array_fit(w->records, &w->capacity, w->n, sizeof *w->records);
     /* Merges from the back, so that no row is overwritten before it has moved. */
     for (size_t to = w->n; n > 0;) {
@@ -217,7 +220,9 @@ void share_window_move(struct share_window *w, struct share_record *r, enum shar
     uncount(w, r);
     r->phase = phase;
     count(w, r);
-    if (phase == SHARE_FINISHED) unlink_key(w, r);
+    if (phase != SHARE_FINISHED) return;
+    --*w->total_unfinished;
+    unlink_key(w, r);
 }
 
 void share_window_tidy(struct share_window *w)

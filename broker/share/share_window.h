@@ -39,8 +39,9 @@ struct share_record {
 
 struct share_key;
 
-/* All zeros is empty. */
+/* The owner sets `total_unfinished`, and zeroes the rest. */
 struct share_window {
+    size_t *total_unfinished;     /* the sum over all windows of the partition */
     struct share_record *records; /* ascending */
     size_t n;
     size_t counts[SHARE_PHASES];

@@ -37,9 +37,10 @@ struct share_write {
 
 static void on_flush(struct env_deferred *d);
 
-void share_writer_init(struct share_writer *w, struct env *env, struct partition *p)
+void share_writer_init(struct share_writer *w, struct env *env, const struct cluster *cluster,
+                       struct partition *p)
 {
-    *w = (struct share_writer){ .env = env, .partition = p };
+    *w = (struct share_writer){ .env = env, .cluster = cluster, .partition = p };
     list_init(&w->queued);
     list_init(&w->proposed);
 }
@@ -145,10 +146,11 @@ void share_writer_wait(struct share_writer *w, struct share_commit *c)
 
 /* ---- proposing ---- */
 
-static struct buf *encode(const struct share_write *write)
+static struct buf *encode(const struct share_write *write, uint64_t metadata_version)
 {
     struct share_entry entry;
     share_entry_init(&entry);
+    entry.metadata_version = metadata_version;
     entry.changes.at = calloc(write->changes_n + 1, sizeof *entry.changes.at);
     ASSERT(entry.changes.at != NULL);
     for (size_t i = 0; i < write->changes_n; i++) {
@@ -188,13 +190,11 @@ static void on_flush(struct env_deferred *d)
             write_end(write, STATUS_OK);
             continue;
         }
-        struct buf *payload = encode(write);
+        struct buf *payload = encode(write, cluster_version(w->cluster));
         write->proposal.cb = on_proposal_ended;
         enum status s =
             partition_propose(w->partition, EXTENSION_SHARE, buf_slice(payload), &write->proposal);
         buf_unref(payload);
-        /* A proposal can end the leadership, which empties the queue. */
-        if (list_is_empty(&w->queued)) return;
         if (s == STATUS_OK)
             list_push_back(&w->proposed, list_pop_front(&w->queued));
         else if (s == STATUS_DELETED)

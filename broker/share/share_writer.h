@@ -5,12 +5,14 @@
 #ifndef FLOTILLA_BROKER_SHARE_SHARE_WRITER_H
 #define FLOTILLA_BROKER_SHARE_SHARE_WRITER_H
 
+#include "broker/metadata/cluster.h"
 #include "broker/partition/partition.h"
 #include "proto/gen/share_log.h"
 
 struct share_writer {
     /* private */
     struct env *env;
+    const struct cluster *cluster;
     struct partition *partition;
     struct list queued, proposed; /* struct share_write, oldest first */
     struct env_deferred flush;
@@ -26,7 +28,8 @@ struct share_commit {
     struct list node;
 };
 
-void share_writer_init(struct share_writer *w, struct env *env, struct partition *p);
+void share_writer_init(struct share_writer *w, struct env *env, const struct cluster *cluster,
+                       struct partition *p);
 /* Leadership has ended: drops every change, and fails every commit with NOT_LEADER. */
 void share_writer_abandon(struct share_writer *w);
 

@@ -76,6 +76,7 @@ struct verbs {
     X(keys, 0, 3, 60, 15)                 /* of a compacted topic; 0: there is none */             \
     X(modern, 0, 1, 2, 60) /* they speak the protocol consumer (KIP-848); 2: half of them */       \
     X(staging, 0, 1, 1, 0) /* delayed and half messages; test_storm_staging.c sets it */           \
+    X(shares, 0, 1, 1, 0)  /* share groups; test_storm_shares.c sets it */                         \
     X(whims, 0, 1, 1, 75)  /* they do all that clients may (crew_allow_whims) */                   \
     X(pace_ms, 100, 200, 1500, 80) /* the longest that a writer pauses between two batches */      \
     X(transactions, 0, 1, 1, 0)    /* see TRANSACTIONS_EVERY in scenario.c */

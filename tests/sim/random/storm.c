@@ -20,7 +20,7 @@ enum { ORDER_MS = 20000, WARM_MS = 500, READERS_MS = 1000 };
 static const struct storm_part *const parts[] = {
     &weather_part, &people_part, &rot_part,          &strangers_part, &crew_part,    &keys_part,
     &ends_part,    &ghost_part,  &echo_part,         &commands_part,  &orphans_part, &liar_part,
-    &wanted_part,  &votes_part,  &transactions_part, &staging_part
+    &wanted_part,  &votes_part,  &transactions_part, &staging_part,   &shares_part
 };
 enum { PARTS = sizeof parts / sizeof *parts };
 
@@ -119,7 +119,8 @@ static struct flotilla_opts options_of(const struct scenario *sc, struct option_
         o.broker_sets[n++] = option(texts->keep, "log.retention.bytes", keep_kib, "KiB");
     bool has_transactions = scenario_setting(sc, SETTING_transactions) != 0;
     if (has_transactions) o.broker_sets[n++] = "transaction.state.log.num.partitions=2";
-    if (scenario_setting(sc, SETTING_keys) != 0 || has_transactions)
+    if (scenario_setting(sc, SETTING_keys) != 0 || scenario_setting(sc, SETTING_shares) != 0 ||
+        has_transactions)
         o.broker_sets[n++] = "log.cleaner.backoff.ms=300ms";
     if (scenario_setting(sc, SETTING_consumers) != 0 || has_transactions) {
         o.broker_sets[n++] = "offsets.topic.num.partitions=2";

@@ -31,6 +31,7 @@ struct liar;
 struct wishes;
 struct votes;
 struct txn_workload;
+struct share_workload;
 struct staging_workload;
 
 enum { STORM_PARTITIONS = 3, STORM_WRITERS = 4, STORM_CALM_MS = 120000 };
@@ -67,6 +68,7 @@ struct storm {
     struct votes *votes;
     struct txn_workload *transactions; /* NULL: this run has none */
     struct staging_workload *staging;  /* likewise */
+    struct share_workload *shares;     /* likewise */
 };
 
 struct storm_part {
@@ -82,7 +84,7 @@ struct storm_part {
 };
 extern const struct storm_part weather_part, people_part, rot_part, strangers_part, crew_part,
     keys_part, ends_part, ghost_part, echo_part, commands_part, orphans_part, liar_part,
-    wanted_part, votes_part, transactions_part, staging_part;
+    wanted_part, votes_part, transactions_part, staging_part, shares_part;
 
 /* What can happen in a storm. */
 const struct verbs *storm_verbs(size_t *n);

@@ -72,6 +72,7 @@ static inline int share_setup(void **state)
                      &(struct flotilla_opts){
                          .controllers = 1,
                          .brokers = BROKERS,
+                         .controller_sets = { "auto.leader.rebalance.enable=false" },
                          .broker_sets = { "transaction.state.log.num.partitions=1",
                                           "errors.deadletterqueue.auto.create.topics.enable=true",
                                           "log.retention.check.interval.ms=500ms",

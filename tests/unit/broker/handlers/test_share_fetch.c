@@ -205,6 +205,7 @@ static void last_attempt_is_delivered_alone_and_then_archived(void **state)
     assert_string_equal(take(&a), "3x1");
     ack(&a, 0, "LA");
     assert_pending(s, "3:acquired:1:a");
+    assert_metric(s, "share_records_discarded_total", "} 1\n");
 }
 
 static void stuck_record_does_not_stall_the_partition(void **state)
@@ -297,6 +298,25 @@ static void new_records_stop_at_the_limit_of_unfinished_ones(void **state)
     assert_int_equal(describe_state(s).unfinished, SHARE_UNFINISHED_MAX);
     ack(&a, 0, "A");
     assert_string_equal(take(&a), "1x1 65536x1");
+}
+
+static void groups_of_a_partition_share_one_limit_of_unfinished_records(void **state)
+{
+    static const char *const groups[] = { "g", "1", "2", "3", "4", "5", "6" };
+    enum { FULL_GROUPS = SHARE_PARTITION_UNFINISHED_MAX / SHARE_UNFINISHED_MAX };
+    struct scene *s = *state;
+    append_many(s, 'a', SHARE_UNFINISHED_MAX / 2);
+    append_many(s, 'a', SHARE_UNFINISHED_MAX / 2);
+    for (int i = 0; i <= FULL_GROUPS; i++) {
+        struct share_member a = member_of(s, "a");
+        struct share_call call = { .group_id = slice_of_text(a.group = groups[i]),
+                                   .state_epoch = 10,
+                                   .start_timestamp_ms = -1 };
+        share_admin_configure_group(s->k, a.group, SETTINGS("share.ordering", "key"));
+        assert_int_equal(share_admin_call(s->k, "t", 0, &call, NULL), KAFKA_NONE);
+        assert_string_equal(take(&a), i < FULL_GROUPS ? "0x1" : "");
+        assert_string_equal(take(&a), "");
+    }
 }
 
 /* ---- what the broker archives ---- */
@@ -515,6 +535,7 @@ int main(void)
         SCENE(closing_does_not_count_the_attempt_but_a_lost_connection_does),
         SCENE(key_waits_for_its_predecessor_while_other_keys_proceed),
         SCENE(new_records_stop_at_the_limit_of_unfinished_ones),
+        SCENE(groups_of_a_partition_share_one_limit_of_unfinished_records),
         SCENE(read_committed_skips_aborted_records_and_markers),
         SCENE(records_below_the_log_start_expire),
         SCENE(holes_left_by_compaction_are_archived),

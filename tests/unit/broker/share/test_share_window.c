@@ -59,7 +59,8 @@ static void advance_one(struct share_window *w, struct rng *dice)
 static void first_ready_record_is_the_lowest_without_an_unfinished_predecessor(void **state)
 {
     struct rng dice = { 1 };
-    struct share_window w = { 0 };
+    size_t total = 0;
+    struct share_window w = { .total_unfinished = &total };
     for (int round = 0; round < 20000; round++) {
         uint64_t choice = rng_below(&dice, 100);
         if (choice < 15 || w.n == 0)
@@ -71,7 +72,8 @@ static void first_ready_record_is_the_lowest_without_an_unfinished_predecessor(v
         for (struct share_record *r; (r = share_window_from(&w, w.keyed_offset)) != NULL;)
             share_window_link_key(&w, r, key_of(r->offset));
         assert_ptr_equal(share_window_first_ready(&w), search_first_ready(&w));
-        assert_true(w.n <= 2 * share_window_unfinished(&w));
+        assert_int_equal(total, share_window_unfinished(&w));
+        assert_true(w.n <= 2 * total);
     }
     share_window_close(&w);
 }

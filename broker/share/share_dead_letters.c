@@ -1,0 +1,237 @@
+/* Writes the records that a share group gives up on to its dead-letter topic (KIP-1191).
+ *
+ * 1. A record that is rejected, or has used up its deliveries, commits as archiving.
+ * 2. The leader submits the group's archiving records to the forwarder.
+ * 3. When the forwarder's intent is applied, every replica marks those records finished. From then
+ *    on the forwarder owns them, and writes each exactly once.
+ *
+ * A leader that takes over before step 3 repeats step 2. While the topic is missing or does not take
+ * dead letters, the records stay archiving. If the group no longer names a topic, they finish. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "broker/share/share_impl.h"
+
+/* Changed settings send no signal, so the leader looks again while records wait. */
+enum { RECHECK_MS = 500 };
+
+static enum status decode_context(struct slice context, struct share_dead_letters *out)
+{
+    struct reader r = reader_of(context);
+    share_dead_letters_decode(&r, 0, NULL, out);
+    return reader_done(&r);
+}
+
+/* ---- step 2 ---- */
+
+static bool has_required_prefix(struct share_delivery *d, const char *topic)
+{
+    struct share_service *s = d->owner->service;
+    const char *prefix = s->opts.config->dead_letter_prefix;
+    char group[GROUP_ID_LABEL_SIZE], left_out[TRACE_LEFT_OUT_SIZE];
+    if (strncmp(topic, prefix, strlen(prefix)) == 0) return true;
+    if (trace_ration_take(&s->dead_letter_warnings, env_now_us(s->opts.env), left_out))
+        TRACE_WARN(s->opts.env->trace,
+                   "dead letters wait: their topic's name does not start with "
+                   "errors.deadletterqueue.topic.name.prefix group=\"%s\" topic=%s prefix=\"%s\"%s",
+                   share_group_text(d, group), topic, prefix, left_out);
+    return false;
+}
+
+static bool is_target_ready(struct share_delivery *d, const char *topic)
+{
+    const struct share_service_opts *opts = &d->owner->service->opts;
+    if (!has_required_prefix(d, topic)) return false;
+    struct slice name = slice_of_text(topic);
+    if (opts->config->auto_create_dead_letter_topics &&
+        !env_timer_is_running(&d->owner->dead_letter_timer) &&
+        cluster_topic_by_name(opts->cluster, name) == NULL)
+        auto_create_dead_letter_topic(opts->auto_create, name);
+    return forwarder_is_ready(d->owner->partition, EXTENSION_SHARE, name);
+}
+
+static struct buf *encode_context(const struct share_delivery *d, const struct group_config *config)
+{
+    struct share_dead_letters context;
+    share_dead_letters_init(&context);
+    context.group_id = d->state->group_id;
+    context.generation = d->state->generation;
+    context.is_copied = config->copies_dead_letters;
+    struct writer w;
+    writer_init(&w, NULL);
+    share_dead_letters_encode(&w, 0, &context);
+    return writer_finish_buf(&w);
+}
+
+/* Returns false if the forwarder cannot take an intent now. */
+static bool submit(struct share_delivery *d, const struct group_config *config)
+{
+    struct share_window *w = &d->window;
+    struct buf *context = encode_context(d, config);
+    struct forward_intent intent = {
+        .source = EXTENSION_SHARE,
+        .target = slice_of_text(config->dead_letter_topic),
+        .context = buf_slice(context),
+        .items = calloc(w->counts[SHARE_ARCHIVING], sizeof *intent.items),
+    };
+    ASSERT(intent.items != NULL);
+    for (size_t i = 0; i < w->n && intent.n < FORWARD_ITEMS_MAX; i++) {
+        const struct share_record *r = &w->records[i];
+        if (r->phase != SHARE_ARCHIVING) continue;
+        intent.items[intent.n++] = (struct forward_item){
+            .offset = (uint64_t)r->offset,
+            .count = (uint32_t)r->failed_deliveries,
+            .kind = r->is_rejected ? SHARE_OUTCOME_REJECTED : SHARE_OUTCOME_EXHAUSTED,
+        };
+    }
+    bool is_submitted = forwarder_submit(d->owner->partition, &intent);
+    for (uint32_t i = 0; is_submitted && i < intent.n; i++)
+        share_window_move(w, share_window_from(w, (int64_t)intent.items[i].offset), SHARE_WRITING);
+    free(intent.items);
+    buf_unref(context);
+    return is_submitted;
+}
+
+/* A broker that has just restarted may not know yet that the group has a dead-letter topic. */
+static void finish_without_dead_letters(struct share_delivery *d)
+{
+    if (cluster_version(d->owner->service->opts.cluster) < d->owner->state.metadata_version) return;
+    share_count(d, SHARE_COUNT_DISCARDED, d->window.counts[SHARE_ARCHIVING]);
+    for (size_t i = 0; i < d->window.n; i++)
+        if (d->window.records[i].phase == SHARE_ARCHIVING)
+            share_delivery_finish(d, &d->window.records[i]);
+}
+
+static void on_recheck(struct env_timer *t)
+{
+    share_dead_letters_submit(CONTAINER_OF(t, struct share_partition, dead_letter_timer));
+}
+
+/* Groups with one dead-letter topic share one intent at a time, so they take turns. */
+static void move_to_back(struct share_partition *sp, struct share_delivery *d)
+{
+    HASH_DEL(sp->deliveries, d);
+    HASH_ADD_KEYPTR(hh, sp->deliveries, d->state->group_id.at, d->state->group_id.n, d);
+}
+
+void share_dead_letters_submit(struct share_partition *sp)
+{
+    bool are_waiting = false;
+    struct share_delivery *next = sp->deliveries;
+    for (unsigned left = HASH_COUNT(sp->deliveries); left > 0 && next != NULL; left--) {
+        struct share_delivery *d = next;
+        next = d->hh.next;
+        if (d->window.counts[SHARE_ARCHIVING] == 0) continue;
+        const struct group_config *config = share_config(d);
+        if (config->dead_letter_topic[0] == '\0')
+            finish_without_dead_letters(d);
+        else if (is_target_ready(d, config->dead_letter_topic) && submit(d, config))
+            move_to_back(sp, d);
+        are_waiting |= d->window.counts[SHARE_ARCHIVING] > 0;
+    }
+    if (are_waiting && !env_timer_is_running(&sp->dead_letter_timer))
+        env_timer_start(sp->service->opts.env, &sp->dead_letter_timer, RECHECK_MS, on_recheck);
+}
+
+static void on_ready(void *state)
+{
+    share_dead_letters_submit(state);
+}
+
+static bool accepts_target(const struct cluster_topic *target)
+{
+    return target->config.is_dead_letter_topic;
+}
+
+/* ---- step 3 ---- */
+
+static void count_dead_letters(struct share_delivery *d, const struct forward_intent *intent)
+{
+    for (uint32_t i = 0; i < intent->n; i++) {
+        bool is_rejected = intent->items[i].kind == SHARE_OUTCOME_REJECTED;
+        share_count(d, is_rejected ? SHARE_COUNT_DEAD_REJECTED : SHARE_COUNT_DEAD_EXHAUSTED, 1);
+    }
+}
+
+/* The records did fail, so their dead letters are written even if the group was reset meanwhile. */
+static enum status take(void *state, struct forward_intent *intent, int64_t time_ms)
+{
+    struct share_partition *sp = state;
+    struct share_dead_letters context;
+    enum status s = decode_context(intent->context, &context);
+    if (s != STATUS_OK) return s;
+    struct share_ranges ranges = { 0 };
+    for (uint32_t i = 0; i < intent->n; i++)
+        share_ranges_append(&ranges, (struct share_range){
+                                         .first_offset = (int64_t)intent->items[i].offset,
+                                         .end_offset = (int64_t)(intent->items[i].offset + 1),
+                                         .outcome = SHARE_OUTCOME_FINISHED,
+                                     });
+    struct share_change change = { .kind = SHARE_CHANGE_KIND_UPDATE,
+                                   .group_id = context.group_id,
+                                   .epoch = context.generation,
+                                   .ranges = { .at = ranges.at, .n = (uint32_t)ranges.n } };
+    if (share_change_is_valid(&change))
+        share_partition_apply(sp, &change, time_ms);
+    else
+        s = STATUS_MALFORMED;
+    free(ranges.at);
+    struct share_delivery *d = share_partition_delivery(sp, context.group_id);
+    if (d != NULL) count_dead_letters(d, intent);
+    return s;
+}
+
+/* ---- the dead letter ---- */
+
+#define ERROR_HEADER_PREFIX "__dlq.errors."
+
+static void add_text(struct forward_copy *copy, const char *key, const char *text)
+{
+    forward_copy_add_header(copy, slice_of_text(key), slice_of_text(text));
+}
+
+static void add_number(struct forward_copy *copy, const char *key, uint64_t number)
+{
+    char text[24];
+    snprintf(text, sizeof text, "%" PRIu64, number);
+    add_text(copy, key, text);
+}
+
+/* A record that was a dead letter before keeps only the new error headers, so that a producer cannot
+ * choose what `flotilla dlq replay` replays. */
+static void copy_original(struct forward_copy *copy)
+{
+    struct slice prefix = slice_of_text(ERROR_HEADER_PREFIX);
+    struct reader headers = reader_of(copy->original->headers);
+    copy->key = copy->original->key;
+    copy->value = copy->original->value;
+    for (struct record_header h; record_header_next(&headers, &h);)
+        if (h.key.n < prefix.n || !slice_equal(slice_of(h.key.at, prefix.n), prefix))
+            forward_copy_add_header(copy, h.key, h.value);
+}
+
+static bool compose(struct forward_copy *copy)
+{
+    struct share_dead_letters context;
+    enum status s = decode_context(copy->context, &context);
+    ASSERT(s == STATUS_OK); /* `take` has checked it */
+    if (context.is_copied && copy->original != NULL) copy_original(copy);
+    add_text(copy, ERROR_HEADER_PREFIX "topic", copy->topic);
+    add_number(copy, ERROR_HEADER_PREFIX "partition", (uint64_t)copy->partition);
+    add_number(copy, ERROR_HEADER_PREFIX "offset", copy->item.offset);
+    forward_copy_add_header(copy, slice_of_text(ERROR_HEADER_PREFIX "group"), context.group_id);
+    add_number(copy, ERROR_HEADER_PREFIX "delivery.count", copy->item.count);
+    add_text(copy, ERROR_HEADER_PREFIX "message",
+             copy->item.kind == SHARE_OUTCOME_REJECTED
+                 ? "Offset rejected by client."
+                 : "Offset delivery count exceeded the threshold.");
+    return true;
+}
+
+const struct forward_source share_dead_letter_source = {
+    .take = take,
+    .compose = compose,
+    .on_ready = on_ready,
+    .accepts_target = accepts_target,
+};

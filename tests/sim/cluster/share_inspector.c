@@ -1,0 +1,165 @@
+/* Looks into every broker every few milliseconds, and checks the invariants of the replicated share
+ * state: Q4 for committed delivery counts, and Q9. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "broker/broker.h"
+#include "common/base/crc32c.h"
+#include "tests/sim/cluster/share_workload_private.h"
+
+enum { LOOK_MS = 20 };
+
+/* The checksum of the state that a partition had at a Raft index. */
+struct seen_state {
+    uint64_t key[2];
+    uint32_t checksum;
+    UT_hash_handle hh;
+};
+
+struct share_inspector {
+    struct share_workload *w;
+    struct env_timer timer;
+    struct seen_state *states;
+};
+
+static void note_clock(struct share_workload *w, struct env *broker_env)
+{
+    w->clocks_differ |= env_wall_ms(broker_env) != env_wall_ms(w->client->env);
+}
+
+struct share_view share_view_of(const struct share_queue *q, int broker)
+{
+    struct share_workload *w = q->workload;
+    const struct broker *b = flotilla_broker(w->f, broker);
+    struct share_view view = { 0 };
+    if (b == NULL) return view;
+    note_clock(w, b->env);
+    if (w->ignored_node != NULL && *w->ignored_node == BROKER(broker)) return view;
+    const struct partition *p = catalog_find(b->catalog, q->topic_id, 0, CATALOG_ANY_RAFT_GROUP);
+    if (p == NULL || partition_replica(p) == NULL) return view;
+    const struct share_partition *sp = partition_extension(p, EXTENSION_SHARE);
+    struct partition_facts facts;
+    partition_facts(p, &facts);
+    view.partition = p;
+    view.incarnation = 1 + sim_process_incarnation(flotilla_process(w->f, BROKER(broker)));
+    view.term = facts.term;
+    view.state = sp != NULL ? share_state_find(&sp->state, slice_of_text(q->group)) : NULL;
+    return view;
+}
+
+/* Q9 */
+static void check_equal_state(struct share_inspector *in, const struct share_queue *q,
+                              const struct partition *p, const struct replica_facts *facts)
+{
+    const struct share_partition *sp = partition_extension(p, EXTENSION_SHARE);
+    struct seen_state now = { .key = { facts->id.raft_group, facts->applied_index } }, *before;
+    if (sp != NULL && sp->state.groups != NULL) {
+        struct buf *bytes = share_state_save(&sp->state);
+        now.checksum = crc32c(0, bytes->bytes, bytes->size_bytes);
+        buf_unref(bytes);
+    }
+    HASH_FIND(hh, in->states, now.key, sizeof now.key, before);
+    if (before == NULL) {
+        before = malloc(sizeof *before);
+        ASSERT(before != NULL);
+        *before = now;
+        HASH_ADD(hh, in->states, key, sizeof before->key, before);
+    }
+    if (before->checksum != now.checksum)
+        SHARE_FAIL(in->w, "Q9: the share states of %s differ at index %" PRIu64, q->topic,
+                   facts->applied_index);
+}
+
+static void check_count(struct share_queue *q, int64_t offset, const struct share_range *range,
+                        uint64_t index)
+{
+    struct share_fate *fate = share_fate_of(q, offset);
+    int limit = SHARE_DELIVERY_LIMIT - (range->outcome == SHARE_OUTCOME_AVAILABLE);
+    bool has_fallen = index >= fate->committed_index && !fate->may_be_replayed &&
+                      range->delivery_count < fate->committed_count;
+    if (range->delivery_count > limit || has_fallen)
+        SHARE_FAIL(q->workload,
+                   "Q4: the committed delivery count is %d after %d group=%s topic=%s "
+                   "offset=%" PRId64,
+                   range->delivery_count, fate->committed_count, q->group, q->topic, offset);
+    if (index < fate->committed_index) return;
+    fate->committed_count = range->delivery_count;
+    fate->committed_index = index;
+}
+
+static void check_ranges(struct share_queue *q, const struct share_group_state *g, uint64_t index)
+{
+    int64_t unfinished = 0;
+    for (size_t i = 0; i < g->ranges.n; i++) {
+        const struct share_range *range = &g->ranges.at[i];
+        unfinished += range->end_offset - range->first_offset;
+        if (unfinished > SHARE_UNFINISHED_MAX)
+            SHARE_FAIL(q->workload, "Q9: %s has too many unfinished records", q->group);
+        for (int64_t offset = range->first_offset; offset < range->end_offset; offset++)
+            check_count(q, offset, range, index);
+    }
+}
+
+/* For Q3 */
+static void note_finished(struct share_queue *q, const struct share_group_state *g)
+{
+    for (int64_t offset = q->finished_offset; offset < g->frontier; offset++) {
+        if (share_group_range_at(g, offset) != NULL) continue;
+        share_fate_of(q, offset)->was_finished_in_log |= offset >= q->log_start_offset;
+        q->finished_offset += offset == q->finished_offset;
+    }
+}
+
+static void look_at(struct share_inspector *in, struct share_queue *q, int broker)
+{
+    struct share_view view = share_view_of(q, broker);
+    struct replica_facts facts;
+    if (view.partition == NULL) return;
+    replica_facts(partition_replica(view.partition), &facts);
+    if (facts.state != REPLICA_RUNNING) return;
+    share_queue_note_log_start(q, view.partition);
+    check_equal_state(in, q, view.partition, &facts);
+    if (view.state == NULL) return;
+    check_ranges(q, view.state, facts.applied_index);
+    note_finished(q, view.state);
+}
+
+void share_queue_note_log_start(struct share_queue *q, const struct partition *p)
+{
+    struct partition_facts facts;
+    partition_facts(p, &facts);
+    if ((int64_t)facts.log_start_offset > q->log_start_offset)
+        q->log_start_offset = (int64_t)facts.log_start_offset;
+}
+
+static void on_look(struct env_timer *t)
+{
+    struct share_inspector *in = CONTAINER_OF(t, struct share_inspector, timer);
+    for (int i = 0; i < SHARE_QUEUES; i++) {
+        for (int broker = 1; broker <= flotilla_brokers(in->w->f); broker++)
+            look_at(in, &in->w->queues[i], broker);
+    }
+    env_timer_start(in->w->client->env, t, LOOK_MS, on_look);
+}
+
+struct share_inspector *share_inspector_new(struct share_workload *w)
+{
+    struct share_inspector *in = calloc(1, sizeof *in);
+    ASSERT(in != NULL);
+    in->w = w;
+    env_timer_start(w->client->env, &in->timer, 0, on_look);
+    return in;
+}
+
+void share_inspector_free(struct share_inspector *in)
+{
+    env_timer_stop(in->w->client->env, &in->timer);
+    struct seen_state *state = in->states;
+    HASH_CLEAR(hh, in->states);
+    while (state != NULL) {
+        struct seen_state *next = state->hh.next;
+        free(state);
+        state = next;
+    }
+    free(in);
+}

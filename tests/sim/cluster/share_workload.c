@@ -1,0 +1,191 @@
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "proto/record.h"
+#include "tests/sim/cluster/share_workload_private.h"
+
+enum { CREATE_MS = 20000, PATIENCE_MS = 120000, QUIET_MS = 3000 };
+
+static const struct share_queue queue_table[SHARE_QUEUES] = {
+    { .group = "retrying", .topic = SHARE_JOBS_TOPIC },
+    { .group = "ordered", .topic = SHARE_JOBS_TOPIC, .is_ordered = true },
+    { .group = "retrying", .topic = SHARE_STATES_TOPIC, .is_compacted = true },
+};
+
+struct kafka *share_client_new(struct share_workload *w, const char *host)
+{
+    int brokers[FLOTILLA_BROKERS + 1] = { 0 };
+    for (int i = 0; i < flotilla_brokers(w->f); i++) brokers[i] = i + 1;
+    return kafka_new(w->f, host, brokers);
+}
+
+int64_t share_number_of_value(const char *value)
+{
+    const char *slash = strchr(value, '/');
+    return slash != NULL ? strtoll(slash + 1, NULL, 10) : -1;
+}
+
+/* ---- setting up ---- */
+
+static void create_topics(struct share_workload *w)
+{
+    char why[256] = "";
+    if (kafka_create_topic(w->client, SHARE_JOBS_TOPIC, 1, -1, CREATE_MS, why) != 0 ||
+        kafka_create_topic(w->client, SHARE_DEAD_TOPIC, 1, -1, CREATE_MS, why) != 0 ||
+        kafka_create_compacted(w->client, SHARE_STATES_TOPIC, CREATE_MS, why) != 0)
+        SHARE_FAIL(w, "a topic of the share workload is not created: %s", why);
+    share_admin_configure_topic(w->client, SHARE_DEAD_TOPIC,
+                                (const char *const[]){ "errors.deadletterqueue.group.enable",
+                                                       "true", "retention.bytes", "-1", NULL });
+}
+
+static void configure_group(struct share_workload *w, const struct share_queue *q)
+{
+    char limit[16], backoff[16], lock[16];
+    snprintf(limit, sizeof limit, "%d", SHARE_DELIVERY_LIMIT);
+    snprintf(backoff, sizeof backoff, "%d", SHARE_BACKOFF_MS);
+    snprintf(lock, sizeof lock, "%d", SHARE_LOCK_MS);
+    const char *const settings[][2] = {
+        { "share.delivery.count.limit", limit },
+        { "share.retry.backoff.ms", backoff },
+        { "share.record.lock.duration.ms", lock },
+        { "share.ordering", q->is_ordered ? "key" : "none" },
+        { "errors.deadletterqueue.topic.name", SHARE_DEAD_TOPIC },
+        { "errors.deadletterqueue.copy.record.enable", "true" },
+    };
+    enum { N = sizeof settings / sizeof *settings };
+    const char *flat[2 * N + 1] = { NULL };
+    memcpy((void *)flat, (const void *)settings, sizeof settings);
+    share_admin_configure_group(w->client, q->group, flat);
+}
+
+static void start_queue(struct share_workload *w, int i)
+{
+    struct share_queue *q = &w->queues[i];
+    struct share_call call = { .action = SHARE_ACTION_INITIALIZE,
+                               .group_id = slice_of_text(q->group),
+                               .start_timestamp_ms = -1 };
+    if (share_admin_call(w->client, q->topic, 0, &call, NULL) != KAFKA_NONE)
+        SHARE_FAIL(w, "%s is not initialised in %s", q->group, q->topic);
+    for (int j = 0; j < SHARE_WORKERS_PER_QUEUE; j++) {
+        char host[32];
+        snprintf(host, sizeof host, "worker%d%c", i, 'a' + j);
+        q->workers[j] = share_worker_new(q, host);
+    }
+}
+
+struct share_workload *share_workload_new(struct flotilla *f)
+{
+    struct share_workload *w = calloc(1, sizeof *w);
+    ASSERT(w != NULL);
+    w->f = f;
+    w->sim = flotilla_sim(f);
+    w->client = share_client_new(w, "share-producers");
+    create_topics(w);
+    for (int i = 0; i < SHARE_QUEUES; i++) {
+        w->queues[i] = queue_table[i];
+        w->queues[i].workload = w;
+        w->queues[i].topic_id = share_admin_topic_id(w->client, queue_table[i].topic);
+        if (!queue_table[i].is_compacted) configure_group(w, &queue_table[i]);
+    }
+    for (int i = 0; i < SHARE_QUEUES; i++) start_queue(w, i);
+    w->writers[0] =
+        kafka_writer_new(w->client, "job", SHARE_JOBS_TOPIC, 0, (struct sim_range){ 20, 300 });
+    w->writers[1] =
+        kafka_writer_new(w->client, "state", SHARE_STATES_TOPIC, 0, (struct sim_range){ 20, 400 });
+    kafka_writer_keys(w->writers[0], SHARE_KEYS);
+    kafka_writer_keys(w->writers[1], SHARE_KEYS);
+    w->inspector = share_inspector_new(w);
+    return w;
+}
+
+void share_workload_free(struct share_workload *w)
+{
+    ASSERT(w->inspector == NULL);
+    for (int i = 0; i < SHARE_QUEUES; i++) free(w->queues[i].fates);
+    kafka_free(w->client);
+    free(w);
+}
+
+struct share_tally share_workload_tally(const struct share_workload *w)
+{
+    return w->tally;
+}
+
+void share_workload_ignore_node(struct share_workload *w, const int *node)
+{
+    w->ignored_node = node;
+}
+
+/* ---- judging ---- */
+
+static int64_t end_offset_of(const struct share_queue *q)
+{
+    return kafka_writer_end(q->workload->writers[q->is_compacted]);
+}
+
+static bool is_drained(const struct share_queue *q)
+{
+    int leader = flotilla_partition_leader(q->workload->f, q->topic, 0);
+    const struct share_group_state *g = leader != 0 ? share_view_of(q, leader).state : NULL;
+    return g != NULL && g->ranges.n == 0 && g->frontier == end_offset_of(q);
+}
+
+static bool all_are_drained(void *arg)
+{
+    const struct share_workload *w = arg;
+    for (int i = 0; i < SHARE_QUEUES; i++)
+        if (!is_drained(&w->queues[i])) return false;
+    return kafka_writer_is_idle(w->writers[0]) && kafka_writer_is_idle(w->writers[1]);
+}
+
+static void take_dead_letter(void *arg, const struct record *r)
+{
+    struct share_workload *w = arg;
+    char group[64], topic[64], text[64];
+    share_admin_header(r, "__dlq.errors.group", group);
+    share_admin_header(r, "__dlq.errors.topic", topic);
+    struct share_queue *q = w->queues;
+    while (strcmp(q->group, group) != 0 || strcmp(q->topic, topic) != 0)
+        if (++q == w->queues + SHARE_QUEUES) SHARE_FAIL(w, "Q6: a dead letter names no queue");
+    int64_t offset = strtoll(share_admin_header(r, "__dlq.errors.offset", text), NULL, 10);
+    int64_t count = strtoll(share_admin_header(r, "__dlq.errors.delivery.count", text), NULL, 10);
+    bool is_rejected =
+        strstr(share_admin_header(r, "__dlq.errors.message", text), "rejected") != NULL;
+    bool may_be_gone = offset < q->log_start_offset || q->is_compacted;
+    slice_to_text(r->value, text, sizeof text);
+    bool has_value = share_number_of_value(text) == offset || (may_be_gone && r->value.n == 0);
+    if (!has_value || count > SHARE_DELIVERY_LIMIT ||
+        count < (is_rejected ? 1 : SHARE_DELIVERY_LIMIT))
+        SHARE_FAIL(w, "Q6: the dead letter of %s at offset %" PRId64 " is wrong", topic, offset);
+    share_fate_of(q, offset)->dead_letters++;
+    w->tally.dead_letters++;
+}
+
+/* A replay may still be under way when the queues first look empty, and so may dead letters. */
+static void drain(struct share_workload *w)
+{
+    do {
+        if (!flotilla_run_until(w->f, all_are_drained, w, PATIENCE_MS))
+            SHARE_FAIL(w, "Q3: records stay unfinished after the faults have ended");
+        flotilla_run(w->f, QUIET_MS);
+    } while (!all_are_drained(w));
+}
+
+void share_workload_judge(struct share_workload *w)
+{
+    w->is_ending = true;
+    kafka_writer_stop(w->writers[0]);
+    kafka_writer_stop(w->writers[1]);
+    drain(w);
+    for (int i = 0; i < SHARE_QUEUES; i++) {
+        for (int j = 0; j < SHARE_WORKERS_PER_QUEUE; j++)
+            share_worker_free(w->queues[i].workers[j]);
+    }
+    share_admin_read(w->client, SHARE_DEAD_TOPIC, 0, take_dead_letter, w);
+    share_inspector_free(w->inspector);
+    w->inspector = NULL;
+    for (int i = 0; i < SHARE_QUEUES; i++)
+        share_history_judge(&w->queues[i], end_offset_of(&w->queues[i]));
+}

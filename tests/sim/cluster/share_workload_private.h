@@ -1,0 +1,118 @@
+/* What the files of the share workload have in common. */
+#ifndef FLOTILLA_TESTS_SIM_CLUSTER_SHARE_WORKLOAD_PRIVATE_H
+#define FLOTILLA_TESTS_SIM_CLUSTER_SHARE_WORKLOAD_PRIVATE_H
+
+#include "broker/share/share_impl.h"
+#include "tests/sim/cluster/share_admin.h"
+#include "tests/sim/cluster/share_workload.h"
+
+enum {
+    SHARE_QUEUES = 3,
+    SHARE_WORKERS_PER_QUEUE = 2,
+    SHARE_KEYS = 7,
+    SHARE_DELIVERY_LIMIT = 4,
+    SHARE_BACKOFF_MS = 80, /* it doubles */
+    SHARE_LOCK_MS = 1000,
+};
+
+#define SHARE_FAIL(w, ...) kafka_fail((w)->client, __VA_ARGS__)
+
+/* What the workers know about one record. Terms are 0 where they are not known. */
+struct share_fate {
+    struct {
+        uint32_t term;     /* of the last such delivery */
+        bool was_returned; /* that delivery's session may have been closed in order */
+        uint64_t first_received_ms;
+        uint64_t released_ms;               /* when a release was sent that then succeeded */
+    } deliveries[SHARE_DELIVERY_LIMIT + 1]; /* by delivery count */
+    uint32_t delivered_term;                /* some delivery was made in this term or a later one */
+    uint32_t finished_term; /* an accept or a reject succeeded in this term or an earlier one */
+    uint64_t finished_ms;
+    bool may_be_accepted, is_accepted, is_rejected;
+    bool may_be_replayed;     /* only Q3 applies to it then */
+    bool was_finished_in_log; /* so retention is not the reason */
+    int dead_letters;
+    /* The highest committed count that the inspector has seen, and at which Raft index. */
+    int16_t committed_count;
+    uint64_t committed_index;
+};
+
+/* One group in one partition. A single idempotent producer writes the partition, so the value at
+ * offset n ends in n, and its key is n modulo SHARE_KEYS. */
+struct share_queue {
+    struct share_workload *workload;
+    const char *group, *topic;
+    bool is_ordered, is_compacted;
+    struct uuid topic_id;
+    struct share_fate *fates; /* by offset */
+    size_t fates_n;
+    int64_t log_start_offset; /* the highest that was seen */
+    int64_t finished_offset;  /* the inspector has seen every record below it finished */
+    struct share_worker *workers[SHARE_WORKERS_PER_QUEUE];
+};
+
+struct share_workload {
+    struct flotilla *f;
+    struct sim *sim;
+    struct kafka *client; /* of the producers and the operator */
+    struct kafka_writer *writers[2];
+    struct share_queue queues[SHARE_QUEUES];
+    struct share_inspector *inspector;
+    const int *ignored_node;
+    bool is_ending;     /* the workers have stopped misbehaving */
+    bool clocks_differ; /* some wall clock has jumped */
+    struct share_tally tally;
+};
+
+struct kafka *share_client_new(struct share_workload *w, const char *host);
+/* The n of a value "name/n"; -1 if it has none. */
+int64_t share_number_of_value(const char *value);
+
+/* ---- share_inspector.c ---- */
+
+/* A broker's replica of the queue's partition, at this moment. */
+struct share_view {
+    uint32_t incarnation, term; /* 0 if the broker has no replica */
+    const struct partition *partition;
+    const struct share_group_state *state; /* may be NULL */
+};
+struct share_view share_view_of(const struct share_queue *q, int broker);
+void share_queue_note_log_start(struct share_queue *q, const struct partition *p);
+
+struct share_inspector *share_inspector_new(struct share_workload *w);
+void share_inspector_free(struct share_inspector *in);
+
+/* ---- share_history.c ---- */
+
+/* What a worker saw of the broker around one request. The request was served in a term from
+ * `before.term` to `after.term`. */
+struct share_exchange {
+    uint64_t sent_ms;
+    struct share_view before, after; /* only the pointers of `after` are still valid */
+};
+
+struct share_held {
+    int64_t offset;
+    int16_t count;
+    enum share_ack_type decision;
+    bool was_superseded; /* when its acknowledgement was sent */
+};
+
+struct share_fate *share_fate_of(struct share_queue *q, int64_t offset);
+void share_history_delivered(struct share_queue *q, const struct share_exchange *x,
+                             const struct share_held *record);
+void share_history_sending(struct share_queue *q, const struct share_view *view,
+                           struct share_held *record);
+void share_history_acknowledged(struct share_queue *q, const struct share_exchange *x,
+                                const struct share_held *record);
+void share_history_closing(struct share_queue *q, const struct share_held *record);
+/* Everything is finished, and the log of the queue ends at end_offset. */
+void share_history_judge(struct share_queue *q, int64_t end_offset);
+
+/* ---- share_worker.c ---- */
+
+struct share_worker *share_worker_new(struct share_queue *q, const char *host);
+/* Runs the world until its request has ended. */
+void share_worker_free(struct share_worker *worker);
+
+#endif

@@ -1,0 +1,74 @@
+/* Share groups in randomized runs, and without controllers. For more seeds:
+ *
+ *     SIM_SEEDS=500 build/release/tests/sim_storm_shares */
+/* links: random_harness */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "tests/sim/cluster/share_workload.h"
+#include "tests/sim/random/storm.h"
+
+enum { SETTLE_MS = 30000 };
+
+static void one_storm(void *arg, uint64_t seed)
+{
+    struct scenario s;
+    size_t n;
+    const struct verbs *verbs = storm_verbs(&n);
+    scenario_draw_with(&s, seed, verbs, n, SETTING_shares, 1);
+    storm_run(&s);
+    scenario_free(&s);
+}
+
+static void every_record_is_finished_or_dead_lettered_once_under_all_faults(void **state)
+{
+    sim_for_seeds(1, 1, one_storm, NULL);
+}
+
+/* Each broker crashes once and restores its state, with its log cut short by retention. */
+static void crash_without_controllers(void *arg, uint64_t seed)
+{
+    struct flotilla *f =
+        flotilla_new(seed, &(struct flotilla_opts){
+                               .controllers = 1,
+                               .brokers = 3,
+                               .broker_sets = { "log.cleaner.backoff.ms=300ms", "log.roll.ms=500ms",
+                                                "log.retention.bytes=8KiB",
+                                                "log.retention.check.interval.ms=500ms" } });
+    flotilla_start_all(f);
+    flotilla_settle(f, SETTLE_MS);
+    struct share_workload *w = share_workload_new(f);
+    flotilla_run(f, 3000);
+    flotilla_kill(f, CONTROLLER(1), SIM_KILL);
+    for (int n = 1; n <= 3; n++) {
+        flotilla_kill(f, BROKER(n), SIM_KILL);
+        flotilla_run(f, 2000);
+        flotilla_start(f, BROKER(n));
+        flotilla_run(f, 2000);
+    }
+    share_workload_judge(w);
+    struct share_tally tally = share_workload_tally(w);
+    assert_true(tally.accepted > 0 && tally.retried > 0 && tally.dead_letters > 0);
+    share_workload_free(w);
+    flotilla_free(f);
+}
+
+static void share_groups_survive_crashes_without_controllers(void **state)
+{
+    sim_for_seeds(1, 1, crash_without_controllers, NULL);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(share_groups_survive_crashes_without_controllers),
+        cmocka_unit_test(every_record_is_finished_or_dead_lettered_once_under_all_faults),
+    };
+    cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests_name("storm_shares", tests, NULL, NULL);
+}

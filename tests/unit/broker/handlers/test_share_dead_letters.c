@@ -1,0 +1,176 @@
+/* links: cluster_harness */
+/* The dead letters of share groups as clients see them, on virtual time. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "tests/unit/broker/handlers/share_fixture.h"
+
+#define TOPIC_NAME "errors.deadletterqueue.topic.name"
+#define COPIES "errors.deadletterqueue.copy.record.enable"
+#define ENABLED "errors.deadletterqueue.group.enable"
+#define REJECTED "Offset rejected by client."
+
+/* One line for each record: its key, its value, and the values of its headers. */
+static void print_record(void *arg, const struct record *r)
+{
+    struct reader headers = reader_of(r->headers);
+    char key[16], value[64];
+    slice_to_text(r->key, key, sizeof key);
+    slice_to_text(r->value, value, sizeof value);
+    fprintf(arg, "%s=%s", key, value);
+    for (struct record_header h; record_header_next(&headers, &h);) {
+        slice_to_text(h.value, value, sizeof value);
+        fprintf(arg, "|%s", value);
+    }
+    fprintf(arg, "\n");
+}
+
+static void assert_dead_letters(struct scene *s, const char *topic, const char *expected)
+{
+    char text[1024] = "";
+    FILE *out = fmemopen(text, sizeof text, "w");
+    flotilla_run(s->f, 3000);
+    share_admin_read(s->k, topic, 0, print_record, out);
+    fclose(out);
+    assert_string_equal(text, expected);
+}
+
+static void create_topic(struct scene *s, const char *topic)
+{
+    assert_int_equal(kafka_create_topic(s->k, topic, 1, 3, SETTLE_MS, NULL), 0);
+}
+
+static void rejected_and_exhausted_records_are_copied_with_error_headers(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    configure(s, SETTINGS(TOPIC_NAME, "dlq.t", COPIES, "true", "share.delivery.count.limit", "2"));
+    append_batch(s, 0, batch_of(s, "abc", CODEC_GZIP));
+    take(&a);
+    ack(&a, 0, "ARL");
+    assert_string_equal(take(&a), "2x2");
+    ack(&a, 2, "L");
+    /* The broker has created the topic. */
+    assert_dead_letters(s, "dlq.t",
+                        "b=b|test|t|0|1|g|1|" REJECTED "\n"
+                        "c=c|test|t|0|2|g|2|Offset delivery count exceeded the threshold.\n");
+    assert_int_equal(describe_state(s).start_offset, 3);
+    assert_metric(s, "dead_letters_total", "reason=\"rejected\"} 1\n");
+    assert_metric(s, "dead_letters_total", "reason=\"delivery_limit\"} 1\n");
+}
+
+static void dead_letter_has_only_error_headers_by_default(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    configure(s, SETTINGS(TOPIC_NAME, "dlq.t"));
+    append(s, "a");
+    take(&a);
+    ack(&a, 0, "R");
+    assert_dead_letters(s, "dlq.t", "=|t|0|0|g|1|" REJECTED "\n");
+}
+
+static void records_wait_for_their_topic_across_a_failover_and_retention(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    create_topic(s, "dlq.t");
+    configure(s, SETTINGS(TOPIC_NAME, "dlq.t", COPIES, "true", "share.ordering", "key"));
+    append(s, "aba");
+    take(&a);
+    ack(&a, 0, "RR");
+    assert_dead_letters(s, "dlq.t", "");
+    assert_pending(s, "0:archiving:1 1:archiving:1 2:blocked:0");
+    delete_below(s, 1);
+    flotilla_start(s->f, BROKER(fail_over(s)));
+    flotilla_settle(s->f, SETTLE_MS);
+    share_admin_configure_topic(s->k, "dlq.t", SETTINGS(ENABLED, "true"));
+    assert_dead_letters(s, "dlq.t", "=|t|0|0|g|1|" REJECTED "\nb=b|test|t|0|1|g|1|" REJECTED "\n");
+    a = member_of(s, "b");
+    assert_string_equal(take(&a), "2x1");
+}
+
+static void topic_without_the_prefix_gets_nothing(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    create_topic(s, "other");
+    share_admin_configure_topic(s->k, "other", SETTINGS(ENABLED, "true"));
+    configure(s, SETTINGS(TOPIC_NAME, "other"));
+    append(s, "a");
+    take(&a);
+    ack(&a, 0, "R");
+    assert_dead_letters(s, "other", "");
+    assert_pending(s, "0:archiving:1");
+    configure(s, SETTINGS(TOPIC_NAME, ""));
+    flotilla_run(s->f, 1000);
+    assert_pending(s, "");
+}
+
+static void leader_with_outdated_settings_keeps_archiving_records(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    int stale = leader_of(s, "t", 0) % BROKERS + 1;
+    flotilla_run(s->f, 2000);
+    flotilla_kill(s->f, BROKER(stale), SIM_KILL);
+    configure(s, SETTINGS(TOPIC_NAME, "other"));
+    append(s, "a");
+    take(&a);
+    ack(&a, 0, "R");
+    flotilla_kill(s->f, CONTROLLER(1), SIM_KILL);
+    flotilla_start(s->f, BROKER(stale));
+    for (int round = 0; leader_of(s, "t", 0) != stale; round++) {
+        assert_true(round < 30);
+        flotilla_run(s->f, 3000);
+        flotilla_start(s->f, BROKER(fail_over(s)));
+    }
+    const struct cluster *known = flotilla_broker(s->f, stale)->cluster;
+    assert_string_equal(cluster_group_config(known, slice_of_text("g"))->dead_letter_topic, "");
+    flotilla_run(s->f, 2000);
+    assert_int_equal(describe_state(s).unfinished, 1);
+}
+
+/* The leader dies at each moment between the reject and the closing of its intent. */
+static void dead_letter_is_written_once_whenever_the_leader_dies(void **state)
+{
+    struct scene *s = *state;
+    char expected[1024] = "";
+    create_topic(s, "dlq.t");
+    share_admin_configure_topic(s->k, "dlq.t", SETTINGS(ENABLED, "true"));
+    configure(s, SETTINGS(TOPIC_NAME, "dlq.t"));
+    for (int round = 0; round < 10; round++) {
+        struct share_member a = member_of(s, "a");
+        append(s, ".");
+        take(&a);
+        ack(&a, round, "R");
+        sim_run_for(s->k->sim, 2 * (uint64_t)round);
+        flotilla_start(s->f, BROKER(fail_over(s)));
+        flotilla_settle(s->f, SETTLE_MS);
+        flotilla_run(s->f, 1000);
+        size_t used = strlen(expected);
+        snprintf(expected + used, sizeof expected - used, "=|t|0|%d|g|1|" REJECTED "\n", round);
+    }
+    assert_dead_letters(s, "dlq.t", expected);
+}
+
+#define SCENE(test) cmocka_unit_test_setup_teardown(test, share_setup, scene_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        SCENE(rejected_and_exhausted_records_are_copied_with_error_headers),
+        SCENE(dead_letter_has_only_error_headers_by_default),
+        SCENE(records_wait_for_their_topic_across_a_failover_and_retention),
+        SCENE(topic_without_the_prefix_gets_nothing),
+        SCENE(leader_with_outdated_settings_keeps_archiving_records),
+        SCENE(dead_letter_is_written_once_whenever_the_leader_dies),
+    };
+    cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests_name("share_dead_letters", tests, NULL, NULL);
+}
