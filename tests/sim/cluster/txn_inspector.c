@@ -174,7 +174,12 @@ static void check_equal_state(struct txn_inspector *in, const struct seen_replic
     const struct partition *p = x->partition;
     if (x->facts.state != REPLICA_RUNNING) return;
     uint32_t hash = add_to_hash((uint32_t)p->level, producers_save(p->producers));
-    hash = add_to_hash(hash, aborted_index_save(p->aborted));
+    /* Each replica forgets the parts that it has compacted, so only the recent rows must agree. */
+    size_t recent_n = aborted_index_recent_count(p->aborted);
+    if (!p->spec.config.is_compacted)
+        hash = add_to_hash(hash, aborted_index_save(p->aborted));
+    else if (recent_n > 0)
+        hash = add_to_hash(hash, aborted_index_encode_part(p->aborted, recent_n));
     if (p->content_type != NULL)
         hash = add_to_hash(hash, p->content_type->save(p->content_type->freeze(p->content)));
     uint64_t *first = memo_at(in, MEMO_STATE, x->facts.id.raft_group, x->facts.applied_index, 0);
