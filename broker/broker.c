@@ -148,6 +148,7 @@ static enum status open_node(struct broker *b, struct err *err)
                          .tail_bytes = (size_t)c->memory_bytes / 4,
                          .sync_mode = (enum sync_mode)c->sync,
                          .segment_bytes = (uint64_t)c->segment_bytes,
+                         .journal_bytes = (uint64_t)c->journal_bytes,
                          .election_timeout_ms = (uint32_t)c->election_timeout_ms,
                          .tick_ms = TICK_MS,
                          .scrub_every_ms = (uint64_t)c->scrub_every_ms,

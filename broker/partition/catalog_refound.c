@@ -202,6 +202,7 @@ static void on_prepared(struct env_job *job)
     }
     op->opening = (struct rlog_open){ .shard = host_shard(op->catalog->opts.host),
                                       .events = &refound_log_events,
+                                      .accepts_lost_journal = true,
                                       .owner = op,
                                       .cb = on_log_opened };
     snprintf(op->opening.folder, sizeof op->opening.folder, "%s", op->from_folder);

@@ -100,6 +100,7 @@ struct config_broker {
     int32_t default_replication; /* -1 = the largest odd number up to min(3, brokers) */
     int64_t message_max_bytes;
     int64_t segment_bytes;
+    int64_t journal_bytes;
     int64_t segment_ms;
     int64_t retention_ms;    /* or CONFIG_UNLIMITED */
     int64_t retention_bytes; /* or CONFIG_UNLIMITED */

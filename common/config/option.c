@@ -308,6 +308,10 @@ const struct config_option config_options[] = {
       OF_BROKER(segment_bytes),
       .help = "Size at which a partition starts a new segment file. "
               "The topic setting segment.bytes overrides it." },
+    { "journal_size", CONFIG_BYTES, 0, MIB(256), .preset = "32MiB", OF_BROKER(journal_bytes),
+      .help = "Size at which the journal starts its next file. The journal makes the small "
+              "appends of all partitions durable with one sync, and takes up to twice this space. "
+              "0 turns it off, so that every append is synced in its own segment." },
     { "log.roll.ms", CONFIG_DURATION, 1, DAYS(36500), .plain_ms = true, .preset = "7d",
       OF_BROKER(segment_ms),
       .help = "Age at which a partition starts a new segment file. The "

@@ -156,6 +156,14 @@ enum status env_file_writev(struct env_file *file, const struct slice *pieces, s
     return file->ops->writev(file, pieces, count, position);
 }
 
+enum status env_file_write_direct(struct env_file *file, const void *at, size_t n,
+                                  uint64_t position)
+{
+    ASSERT(((uintptr_t)at | n | position) % ENV_DIRECT_ALIGNMENT == 0);
+    if (file->ops->write_direct == NULL) return env_file_write(file, at, n, position);
+    return file->ops->write_direct(file, at, n, position);
+}
+
 enum status env_file_size(struct env_file *file, uint64_t *out)
 {
     return file->ops->size(file, out);

@@ -178,6 +178,12 @@ enum status env_file_read(struct env_file *file, void *at, size_t n, uint64_t po
 enum status env_file_write(struct env_file *file, const void *at, size_t n, uint64_t position);
 enum status env_file_writev(struct env_file *file, const struct slice *pieces, size_t count,
                             uint64_t position);
+/* Like env_file_write, but bypasses the page cache (O_DIRECT) where the file system allows it. `at`,
+ * `n` and `position` are multiples of ENV_DIRECT_ALIGNMENT. The write still needs a sync. No other
+ * thread may use `file` meanwhile. */
+enum { ENV_DIRECT_ALIGNMENT = 4096 };
+enum status env_file_write_direct(struct env_file *file, const void *at, size_t n,
+                                  uint64_t position);
 enum status env_file_size(struct env_file *file, uint64_t *out);
 enum status env_file_truncate(struct env_file *file, uint64_t size_bytes);
 enum status env_file_datasync(struct env_file *file);
@@ -354,6 +360,8 @@ struct env_file_ops {
     enum status (*read)(struct env_file *file, void *at, size_t n, uint64_t position, size_t *got);
     enum status (*writev)(struct env_file *file, const struct slice *pieces, size_t count,
                           uint64_t position);
+    /* may be NULL */
+    enum status (*write_direct)(struct env_file *file, const void *at, size_t n, uint64_t position);
     enum status (*size)(struct env_file *file, uint64_t *out);
     enum status (*truncate)(struct env_file *file, uint64_t size_bytes);
     enum status (*datasync)(struct env_file *file);

@@ -16,7 +16,9 @@
 struct uv_file {
     struct env_file file; /* first */
     int fd;
-    char path[]; /* as it was opened; for error messages */
+    bool is_direct;      /* the descriptor has O_DIRECT now */
+    bool refuses_direct; /* the file system does not support it, or needs a larger alignment */
+    char path[];         /* as it was opened; for error messages */
 };
 
 enum { PIECES_AT_ONCE = 128, FOR_FOLDERS = 16 };
@@ -32,6 +34,16 @@ static enum status fail(struct env_file *file, const char *operation)
     return env_uv_fail(errno, operation, ((struct uv_file *)file)->path);
 }
 
+/* Switching the flag is cheap, and saves a second descriptor. */
+static bool set_direct(struct env_file *file, bool is_direct)
+{
+    struct uv_file *f = (struct uv_file *)file;
+    if (f->is_direct == is_direct) return true;
+    if (fcntl(f->fd, F_SETFL, is_direct ? O_DIRECT : 0) != 0) return false;
+    f->is_direct = is_direct;
+    return true;
+}
+
 static void file_close(struct env_file *file)
 {
     close(fd_of(file)); /* its error says nothing that a sync has not said */
@@ -42,6 +54,7 @@ static enum status file_read(struct env_file *file, void *at, size_t n, uint64_t
                              size_t *got)
 {
     *got = 0;
+    if (!set_direct(file, false)) return fail(file, "read");
     while (*got < n) {
         ssize_t result =
             pread(fd_of(file), (uint8_t *)at + *got, n - *got, (off_t)(position + *got));
@@ -70,6 +83,7 @@ static enum status file_writev(struct env_file *file, const struct slice *pieces
                                uint64_t position)
 {
     size_t skip = 0; /* bytes of pieces[0] that are written */
+    if (!set_direct(file, false)) return fail(file, "write");
     for (;;) {
         while (count > 0 && skip >= pieces[0].n) {
             skip -= pieces[0].n;
@@ -86,6 +100,20 @@ static enum status file_writev(struct env_file *file, const struct slice *pieces
             skip += (size_t)result;
         }
     }
+}
+
+/* What a direct write refuses or leaves over goes through the page cache. */
+static enum status file_write_direct(struct env_file *file, const void *at, size_t n,
+                                     uint64_t position)
+{
+    struct uv_file *f = (struct uv_file *)file;
+    if (!f->refuses_direct) f->refuses_direct = !set_direct(file, true);
+    ssize_t result = f->refuses_direct ? 0 : pwrite(f->fd, at, n, (off_t)position);
+    if (result < 0 && errno != EINVAL && errno != EINTR) return fail(file, "write");
+    if (result < 0 && errno == EINVAL) f->refuses_direct = true;
+    size_t written = result > 0 ? (size_t)result : 0;
+    struct slice rest = slice_of((const uint8_t *)at + written, n - written);
+    return rest.n == 0 ? STATUS_OK : file_writev(file, &rest, 1, position + written);
 }
 
 static enum status file_size(struct env_file *file, uint64_t *out)
@@ -132,6 +160,7 @@ static const struct env_file_ops file_ops = {
     .close = file_close,
     .read = file_read,
     .writev = file_writev,
+    .write_direct = file_write_direct,
     .size = file_size,
     .truncate = file_truncate,
     .datasync = file_datasync,

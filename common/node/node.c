@@ -1,7 +1,7 @@
 /* Birth, in the order in which things depend on each other     and when it fails
  * 1 identity_open      lock, boot + 1, durable                 another process, another node: refused
  * 2 hard_state_open    before the first step of any replica    damaged blocks: their replicas only
- * 3 host, mesh, service                                        out of descriptors: said
+ * 3 host, journal, links                                       out of descriptors: said
  * The end, in reverse
  * 1 on_host_closed     leaderships moved, logs closed clean; what waits is answered
  * 2 on_drained         answers had DRAIN_MS to leave
@@ -15,6 +15,7 @@
 #include "common/node/node_checks.h"
 #include "common/node/node_copies.h"
 #include "common/node/node_metrics.h"
+#include "common/storage/journal.h"
 #include "proto/gen/api.h"
 #include "proto/gen/peer_frame.h"
 
@@ -139,6 +140,26 @@ static enum status host_begin(struct node *n, const struct node_opts *o, struct 
     return s;
 }
 
+/* A controller has one log, so it would gain nothing. The level is that of the identity file, which
+ * keeps older programs out of the data directory. */
+static enum status journal_begin(struct node *n, const struct node_opts *o, struct err *err)
+{
+    struct rlog_shard *shard = host_shard(n->host);
+    if (o->self.role != PROCESS_BROKER) return STATUS_OK;
+    enum status s = journal_open(
+        &(struct journal_options){
+            .env = n->env,
+            .hard_state = shard->hard_state,
+            .folder = o->data_folder,
+            .file_bytes = o->journal_bytes,
+            .entries_bytes = o->tail_bytes / 4,
+            .feature_level = &n->identity.feature_level,
+        },
+        &n->journal, err);
+    shard->journal = n->journal;
+    return s;
+}
+
 /* Logs count on the order in which ext4 writes data and sizes. */
 static void warn_of_writeback(struct node *n, const char *folder)
 {
@@ -171,6 +192,7 @@ enum status node_open(struct node *n, const struct node_opts *opts, struct err *
     n->known = acquaintances_new(n->env);
     warn_of_writeback(n, opts->data_folder);
     s = host_begin(n, opts, err);
+    if (s == STATUS_OK) s = journal_begin(n, opts, err);
     if (s != STATUS_OK) {
         node_free(n);
         return s;
@@ -314,6 +336,7 @@ void node_free(struct node *n)
     service_free(n->service);
     mesh_free(n->mesh);
     if (n->host != NULL) host_free(n->host);
+    journal_free(n->journal);
     acquaintances_free(n->known);
     metrics_free(n->metrics);
     identity_close(&n->identity);

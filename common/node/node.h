@@ -51,6 +51,7 @@ struct node_opts {
     size_t tail_bytes;
     enum sync_mode sync_mode;
     uint64_t segment_bytes;
+    uint64_t journal_bytes; /* of one file; 0 = no journal is written */
     uint32_t election_timeout_ms, tick_ms;
     uint64_t scrub_every_ms; /* 0 = never */
     const char *host;        /* where others reach the control listener */
@@ -76,6 +77,7 @@ struct node {
     void *owner;
     uint64_t failed_checks[NODE_CHECKS]; /* of Hello requests */
     char refusal[128];
+    struct journal *journal; /* NULL on a controller */
     struct reserve reserve;
     struct host_close host_closing;
     struct env_timer draining, aging;

@@ -2,12 +2,30 @@
 #include "common/node/node_metrics.h"
 
 #include "common/storage/group_commit.h"
+#include "common/storage/journal.h"
 
+/* A frame of the journal counts as a round with one sync. */
 static struct group_commit_stats commit_stats(const struct node *n)
 {
     struct group_commit_stats s;
     group_commit_stats(host_shard(n->host)->group_commit, &s);
+    if (n->journal == NULL) return s;
+    struct journal_stats journal = journal_stats(n->journal);
+    s.rounds += journal.frames;
+    s.syncs += journal.frames;
+    s.members += journal.members;
+    if (journal.last_us > s.last_us) s.duration_last_us = journal.duration_last_us;
     return s;
+}
+
+static void emit_journal_bytes(void *arg, struct metrics_reading *into)
+{
+    metrics_emit(into, NULL, (double)journal_stats(((struct node *)arg)->journal).frames_bytes);
+}
+
+static double journal_backlog_bytes(void *arg)
+{
+    return (double)journal_stats(((struct node *)arg)->journal).backlog_bytes;
 }
 
 static void emit_syncs(void *arg, struct metrics_reading *into)
@@ -27,12 +45,12 @@ static void emit_members(void *arg, struct metrics_reading *into)
 
 static void emit_entries(void *arg, struct metrics_reading *into)
 {
-    metrics_emit(into, NULL, (double)commit_stats(arg).entries);
+    metrics_emit(into, NULL, (double)host_shard(((struct node *)arg)->host)->durable_entries);
 }
 
 static void emit_written(void *arg, struct metrics_reading *into)
 {
-    metrics_emit(into, NULL, (double)commit_stats(arg).entries_bytes);
+    metrics_emit(into, NULL, (double)host_shard(((struct node *)arg)->host)->durable_bytes);
 }
 
 static double last_round_seconds(void *arg)
@@ -134,6 +152,14 @@ void node_metrics_open(struct node *n)
     metrics_gauge(m, "log_sync_uses_syncfs",
                   "1 if the group commit syncs many logs with one syncfs call, otherwise 0.",
                   uses_syncfs, n);
+    if (n->journal != NULL) {
+        metrics_read(m, METRIC_COUNTER, "journal_written_bytes_total",
+                     "Bytes written to the journal, including the padding of its frames.", NULL, 0,
+                     emit_journal_bytes, n);
+        metrics_gauge(m, "journal_backlog_bytes",
+                      "Bytes that the journal keeps for replicas that are not running.",
+                      journal_backlog_bytes, n);
+    }
     metrics_read(m, METRIC_COUNTER, "listener_received_bytes_total", "Bytes received, by listener.",
                  listener, 1, emit_bytes_in, n);
     metrics_read(m, METRIC_COUNTER, "listener_sent_bytes_total", "Bytes sent, by listener.",

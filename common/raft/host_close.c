@@ -8,10 +8,12 @@
 #include "common/raft/host_private.h"
 #include "common/raft/replica_private.h"
 #include "common/raft/scrub.h"
+#include "common/storage/journal.h"
 
 static void on_transferred(struct replica_transfer *t, enum status result);
 static void on_begin(struct env_timer *t);
 static void on_stopped(struct replica_close *op);
+static void on_journal_ended(void *owner);
 static void on_hard_state_ended(void *owner);
 
 void host_decline_leadership(struct host *h)
@@ -54,6 +56,15 @@ static void finish(struct host *h)
     env_timer_stop(h->env, &h->hint_timer);
     env_timer_stop(h->env, &h->stall_timer);
     env_defer_cancel(&h->turn);
+    if (h->shard.journal != NULL)
+        journal_end(h->shard.journal, on_journal_ended, h);
+    else
+        on_journal_ended(h);
+}
+
+static void on_journal_ended(void *owner)
+{
+    struct host *h = owner;
     hard_state_end(h->shard.hard_state, on_hard_state_ended, h);
 }
 

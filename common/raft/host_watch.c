@@ -34,7 +34,7 @@ static void move_all_away(struct host *h)
  * record is durable here meanwhile, and nobody else would say why. */
 static void look_at_records(struct host *h)
 {
-    uint64_t age_ms = group_commit_age_us(h->shard.group_commit) / 1000;
+    uint64_t age_ms = rlog_sync_age_us(&h->shard) / 1000;
     if (age_ms > MOVE_AWAY_MS && !h->is_sync_late)
         TRACE_WARN(h->env->trace,
                    "log sync is slow, replicas on this node are falling behind directory=%s "

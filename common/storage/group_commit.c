@@ -304,12 +304,7 @@ static void round_count(struct group_commit *gc)
     gc->stats.rounds++;
     gc->stats.syncs += gc->syncs;
     gc->stats.members += gc->n;
-    for (size_t i = 0; i < gc->n; i++) {
-        const struct commit_member *m = gc->members[i];
-        if (m->result != STATUS_OK) continue;
-        gc->stats.entries += m->count;
-        for (size_t k = 0; k < m->count; k++) gc->stats.entries_bytes += m->pieces[k].n;
-    }
+    gc->stats.last_us = gc->began_us;
 }
 
 static void round_done(struct group_commit *gc)

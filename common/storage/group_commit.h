@@ -42,7 +42,7 @@ struct commit_member {
 
 struct group_commit_stats {
     uint64_t rounds, syncs, members; /* members / rounds = logs per sync */
-    uint64_t entries, entries_bytes; /* a piece is an entry */
+    uint64_t last_us;                /* when the latest round began */
     uint64_t duration_last_us, duration_usual_us;
     bool using_syncfs;
 };

@@ -397,6 +397,21 @@ enum status hard_state_open(struct env *env, const char *path, bool may_create,
     return STATUS_OK;
 }
 
+enum status hard_state_forget_ends(struct hard_state *hs, uint64_t id,
+                                   struct hard_state_value value, struct err *err)
+{
+    ASSERT(!hs->runs && list_is_empty(&hs->waiting));
+    size_t slot = slot_take(hs, 0, id);
+    hs->slots[slot].value = value;
+    for (size_t i = 0; i < hs->slots_n; i++)
+        if (hs->slots[i].raft_group != 0) hs->slots[i].value.durable_end = HARD_STATE_END_UNKNOWN;
+    env_file_close(hs->file);
+    hs->file = NULL;
+    enum status s = write_anew(hs, err);
+    if (s != STATUS_OK) err_wrap(err, "%s", hs->path);
+    return s;
+}
+
 void hard_state_end(struct hard_state *hs, void (*on_ended)(void *owner), void *owner)
 {
     hs->on_ended = on_ended;

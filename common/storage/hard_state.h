@@ -12,7 +12,8 @@
  *         creates a replica puts its first value before the log is opened.
  * room    a file holds at least twice the replicas found at open; beyond it is written anew, larger
  *         (no room for that: those puts wait, the others go on).
- * age     the folder's stands here too, under raft group 0: no replica may be put or forgotten there.
+ * age     the folder's stands here too, under raft group 0, and so does the journal's anchor:
+ *         no replica may be put or forgotten there.
  * watch   the duration of its own fdatasync is the watchdog of a hung disk (hard_state_sync_age_us).
  * owner   struct host; loop thread, but hard_state_open which may run in a job */
 #ifndef FLOTILLA_STORAGE_HARD_STATE_H
@@ -29,6 +30,9 @@ struct hard_state_value {
     uint64_t durable_end; /* last index known durable when this was written: a log that ends before
                              it has lost data (a cut lowers it first) */
 };
+
+/* The durable end of a replica that may have lost entries. No log reaches it. */
+#define HARD_STATE_END_UNKNOWN UINT64_MAX
 
 struct hard_state_put {
     void (*cb)(struct hard_state_put *put);
@@ -66,6 +70,10 @@ void hard_state_put(struct hard_state *hs, uint64_t raft_group, uint64_t replica
                     void (*cb)(struct hard_state_put *put));
 /* Forgets a replica that was erased; its room is used again after the next round. */
 void hard_state_forget(struct hard_state *hs, uint64_t raft_group, uint64_t replica_id);
+/* Blocking, before the first put. Sets every replica's durable end to HARD_STATE_END_UNKNOWN, and
+ * slot `id` of raft group 0 to `value`, in one atomic write. */
+enum status hard_state_forget_ends(struct hard_state *hs, uint64_t id,
+                                   struct hard_state_value value, struct err *err);
 /* A write and a sync for nothing but their duration, unless some run already: the watchdog's pulse. */
 void hard_state_probe(struct hard_state *hs, bool ages);
 /* A number that the file holds durably. It grows with each pulse that `ages`, and in no other way: a file that says

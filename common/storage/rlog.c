@@ -31,6 +31,7 @@ void rlog_begin(struct rlog *l)
 {
     tail_member_init(&l->tail_member, drop_one);
     rlog_write_init(l);
+    rlog_journal_begin(l);
     rlog_files_begin(l);
     rlog_count_size(l);
     rlog_tail_changed(l);
@@ -51,6 +52,7 @@ void rlog_free(struct rlog *l)
 {
     env_defer_cancel(&l->turn);
     env_timer_stop(l->env, &l->index_timer);
+    rlog_journal_close(l);
     rlog_write_close(l);
     rlog_cut_close(l);
     rlog_seal_close(l);
@@ -413,15 +415,16 @@ static void check_state(const struct rlog *l)
 {
     check_ends(l);
     ASSERT(l->last_index >= l->durable_index);
-    ASSERT(l->durable_index >= l->indexed_index);
+    ASSERT(l->durable_index >= l->stored_index);
+    ASSERT(l->stored_index >= l->indexed_index);
     ASSERT(l->indexed_index >= l->sealed_index);
     ASSERT(l->handed_index >= l->durable_index);
     ASSERT(l->last_index >= l->released_index);
     ASSERT(l->meta.checkpoint.index >= l->meta.base_index);
-    ASSERT(l->durable_index >= l->meta.checkpoint.index);
+    ASSERT(l->stored_index >= l->meta.checkpoint.index);
     ASSERT(tail_end(&l->tail) == l->last_index + 1);
     ASSERT(l->tail.first_index <= l->indexed_index + 1); /* what is on disk only has its record */
-    ASSERT(l->tail.piece_first <= l->durable_index + 1); /* what is not durable has its bytes */
+    ASSERT(l->tail.piece_first <= l->stored_index + 1);  /* what is not stored has its bytes */
     ASSERT(rlog_term(l, l->last_index) == l->last_term);
     ASSERT(l->writing != NULL || l->cut_index != 0 || l->data == DATA_CUT || l->data == DATA_CLOSE);
 }

@@ -3,11 +3,12 @@
  * life    rlog_create (blocking: a new, durable, empty folder) -> rlog_open (job: recovery) ->
  *         append / cut / read / checkpoint -> rlog_close (clean: index complete) or _dispose
  * owner   struct replica; loop thread; blocking work in jobs, at most one writing job at a time
- * order   last >= written >= durable >= indexed, always; an index record exists only for durable
+ * order   last >= durable >= stored >= indexed, always. A durable entry is synced in the journal or
+ *         in its segment, a stored one in its segment. An index record exists only for stored
  *         bytes: the index is the seal (Alagappan et al., "Protocol-Aware Recovery", FAST 2018)
  * time    appends and cuts take effect in memory at once, and on disk in the order of the calls:
  *         bytes appended after a cut are written after the cut's own syncs.
- * memory  the last entries keep their pieces: until durable, and released by the owner
+ * memory  the last entries keep their pieces: until indexed, and released by the owner
  *         (rlog_release_to) or in the way of what peers send, after that as long as the shard's tail budget lasts. Runs of terms,
  *         segment facts and configurations are in memory; index records of old segments on disk. */
 #ifndef FLOTILLA_STORAGE_RLOG_H
@@ -21,6 +22,7 @@
 #include "common/storage/group_commit.h"
 #include "common/storage/hard_state.h"
 
+struct journal;
 struct rlog;
 struct tail_budget; /* one per shard: bytes that logs keep only to serve readers from memory */
 
@@ -90,6 +92,7 @@ struct rlog_events {
     X(SEGMENT_LEFT, "segment_left")   /* below the base: removed */                                \
     X(FILE_LEFT, "file_left")         /* of a checkpoint or a copy that came to nothing */         \
     X(COPY_ADOPTED, "copy_adopted")   /* a crash had come in between */                            \
+    X(JOURNAL, "journal_replayed")    /* entries that only the journal had: appended */            \
     X(DAMAGE, "damage")                                                                            \
     X(LOST_END, "lost_end") /* shorter than was promised */                                        \
     X(LOST_VOTE, "lost_vote")
@@ -113,13 +116,18 @@ struct file_slots {
 struct rlog_shard { /* what the logs of one loop share */
     struct env *env;
     struct group_commit *group_commit;
+    struct journal *journal; /* NULL: every append is synced in its segment */
     struct hard_state *hard_state;
     struct tail_budget *tail;
     struct account *account;     /* of bytes read from disk for readers; NULL = not counted */
     uint64_t segment_bytes;      /* of logs whose options say nothing */
     uint64_t finds[LOG_FINDS_N]; /* how many starts found it */
+    uint64_t durable_entries, durable_bytes; /* counted once, however often they were written */
     struct file_slots file_slots;
 };
+
+/* How long the oldest running write of entries has been waiting for the disk; 0: none runs. */
+uint64_t rlog_sync_age_us(const struct rlog_shard *shard);
 
 /* How many logs may have their files open at once. It follows the descriptor limit. */
 size_t rlog_open_logs_max(struct rlog_shard *shard);
@@ -152,6 +160,8 @@ struct rlog_open {
     struct rlog_shard *shard;
     char folder[256];
     struct rlog_options options;
+    /* For a forced recovery: also open a log whose last entries were lost with the journal. */
+    bool accepts_lost_journal;
     const struct rlog_events *events;
     void *owner;
     /* The caller has synced the shard's file system since the folder last changed. */

@@ -188,8 +188,8 @@ static void prepare(struct checkpoint_run *run)
     run->seals = run->result == STATUS_OK && op->compaction == NULL &&
                  op->to.index >= segment_first(l->writing) &&
                  (l->sealed_index < op->to.index || l->index_suspect != 0);
-    if (run->seals) run->seal = rlog_seal_plan(l, l->durable_index, true);
-    l->seal_target = l->durable_index;
+    if (run->seals) run->seal = rlog_seal_plan(l, l->stored_index, true);
+    l->seal_target = l->stored_index;
 }
 
 void rlog_checkpoint_next(struct rlog *l)
@@ -199,9 +199,12 @@ void rlog_checkpoint_next(struct rlog *l)
     if (l->data == DATA_CUT || l->data == DATA_ROLL || l->data == DATA_CLOSE) return;
     bool has_failed = l->slot.state == SLOT_FAILED; /* its callback must come all the same */
     if (!has_failed && (l->cut_index != 0 || rlog_roll_waits(l) || !rlog_files_ready(l))) return;
-    struct list *node = list_pop_front(&l->checkpoints);
-    l->checkpoint = LIST_ENTRY(node, struct checkpoint_run, node);
-    if (has_failed) l->checkpoint->result = l->slot.result;
+    struct checkpoint_run *run = LIST_ENTRY(l->checkpoints.next, struct checkpoint_run, node);
+    enum status stored = has_failed ? l->slot.result : rlog_journal_flush_to(l, run->op->to.index);
+    if (stored == STATUS_BUSY) return;
+    list_remove(&run->node);
+    l->checkpoint = run;
+    run->result = stored;
     prepare(l->checkpoint);
     l->index = INDEX_CHECKPOINT;
     env_spawn(l->env, &l->checkpoint->job, ENV_JOB_OTHER, checkpoint_work, checkpoint_done);

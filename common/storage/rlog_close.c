@@ -23,6 +23,7 @@ static bool is_quiet(const struct rlog *l)
     enum slot_state slot = l->slot.state;
     if (slot == SLOT_WAITING || slot == SLOT_GRANTED || slot == SLOT_OPENING) return false;
     if (!list_is_empty(&l->reads) || !list_is_empty(&l->checkpoints)) return false;
+    if (!rlog_journal_is_settled(l)) return false;
     if (l->is_full) return true;
     return l->cut_index == 0 && l->durable_index == l->last_index && !rlog_roll_waits(l);
 }

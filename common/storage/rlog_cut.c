@@ -116,6 +116,7 @@ void rlog_cut(struct rlog *l, uint64_t index)
     ASSERT(index > l->meta.checkpoint.index);
     ASSERT(index > l->released_index);
     struct index_record first = record_at(l, index);
+    if (index <= l->durable_index) rlog_journal_before_cut(l);
     doom_segments(l, index);
     struct segment *s = rlog_segment_last(l);
     s->n = index - segment_first(s);
@@ -130,13 +131,15 @@ void rlog_cut(struct rlog *l, uint64_t index)
     l->last_term = rlog_term(l, l->last_index);
     l->offset_end = first.offset;
     shorten(&l->durable_index, l->last_index);
+    shorten(&l->stored_index, l->last_index);
+    shorten(&l->journal.frame_last, l->last_index);
     shorten(&l->indexed_index, l->last_index);
     shorten(&l->sealed_index, l->last_index);
     shorten(&l->round_last, l->last_index);
     shorten(&l->seal_target, l->last_index);
     /* no record is waited for any more: else its timer would ring in every turn */
-    if (l->indexed_index == l->durable_index) l->queued_since_us = 0;
-    if (l->sealed_index == l->durable_index) l->unsealed_since_us = 0;
+    if (l->indexed_index == l->stored_index) l->queued_since_us = 0;
+    if (l->sealed_index == l->stored_index) l->unsealed_since_us = 0;
     mark_for_disk(l, index, first.position);
     rlog_tail_changed(l);
     rlog_dirty(l);
@@ -147,6 +150,7 @@ void rlog_cut(struct rlog *l, uint64_t index)
 void rlog_cut_next(struct rlog *l)
 {
     if (l->cut_index == 0 || l->data != DATA_IDLE || l->index != INDEX_IDLE) return;
+    if (l->journal.member.is_in_frame) return;
     if (rlog_reads_older_than_cut(l) || !rlog_files_ready(l)) return;
     cut_start(l);
 }
@@ -245,6 +249,7 @@ static void cut_done(struct env_job *job)
     l->data = DATA_IDLE;
     l->index_suspect = l->index_suspect >= run->index ? 0 : l->index_suspect;
     l->cut = NULL;
+    rlog_journal_after_cut(l);
     if (run->result != STATUS_OK) rlog_files_fail(l, run->result);
     for (size_t i = 0; i < run->doomed_n; i++) segment_free(run->doomed[i]);
     free(run->doomed);

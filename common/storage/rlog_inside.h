@@ -1,6 +1,7 @@
 /* rlog_inside -- the body of struct rlog, for the files rlog*.c alone. One noun a file:
  *   rlog            facts, append, release, the turn; what is true in memory
  *   rlog_write      the data lane: rounds of the group commit, and the roll
+ *   rlog_journal    small appends become durable in the journal, beside the data lane
  *   rlog_cut        the data lane: the cut
  *   rlog_seal       the index lane: records written and synced behind the data
  *   rlog_checkpoint the index lane: X moves; segments are dropped and unlinked
@@ -20,6 +21,7 @@
 #ifndef FLOTILLA_STORAGE_RLOG_INSIDE_H
 #define FLOTILLA_STORAGE_RLOG_INSIDE_H
 
+#include "common/storage/journal.h"
 #include "common/storage/replica_meta.h"
 #include "common/storage/rlog.h"
 #include "common/storage/segment.h"
@@ -58,6 +60,15 @@ struct file_slot {
     unsigned retries;
 };
 
+struct rlog_journal {
+    struct journal_member member;
+    uint64_t frame_last;    /* what the running frame makes durable; a cut lowers it */
+    uint64_t flush_index;   /* the segment is wanted up to here */
+    struct env_timer retry; /* runs after a flush that found the disk full */
+    /* While the log opens, the records to replay. During a cut, those from before it. Else NULL. */
+    struct buf *backlog;
+};
+
 struct cut_run;
 struct roll_run;
 struct seal_run;
@@ -90,9 +101,10 @@ struct rlog {
     uint64_t cut_generation;
     bool is_elsewhere; /* a mount or a link leads its folder to a disk that syncfs does not reach */
 
-    /* how far the disk is: last_index >= handed >= durable >= indexed >= sealed */
-    uint64_t handed_index;  /* bytes up to here may be in the file */
-    uint64_t durable_index; /* synced */
+    /* how far the disk is: last_index >= handed >= durable >= stored >= indexed >= sealed */
+    uint64_t handed_index;  /* bytes up to here may be in the file or the journal */
+    uint64_t durable_index; /* synced in the segment or the journal */
+    uint64_t stored_index;  /* synced in the segment */
     uint64_t indexed_index; /* record written */
     uint64_t sealed_index;  /* record synced */
 
@@ -107,7 +119,8 @@ struct rlog {
     struct segment_files files; /* open only while the log has a slot */
     struct file_slot slot;
     struct commit_member member;
-    uint64_t round_last; /* what the running round makes durable; a cut lowers it */
+    struct rlog_journal journal;
+    uint64_t round_last; /* what the running round stores; a cut lowers it */
     struct slice *pieces;
     struct buf **piece_bufs; /* references that the round holds */
     size_t pieces_n, pieces_capacity;
@@ -191,6 +204,30 @@ uint64_t rlog_segment_bytes(const struct rlog *l);
 /* The running roll makes the segment that begins there. */
 bool rlog_roll_makes(const struct rlog *l, uint64_t first_index);
 
+/* Raises durable_index to `index`, unless it is there already, and tells the owner. */
+void rlog_made_durable(struct rlog *l, uint64_t index);
+
+/* ---- rlog_journal.c ---- */
+/* Before recovery: takes the log's backlog along. */
+void rlog_journal_recall(struct rlog *l, const struct rlog_id *id);
+/* In recovery's job: the batches of that backlog that continue a log with this last entry. */
+struct buf *rlog_journal_replay(const struct rlog *l, uint64_t last_index, uint32_t last_term);
+void rlog_journal_begin(struct rlog *l);
+void rlog_journal_close(struct rlog *l);
+/* Offers the waiting entries to the journal. False: they must be written to the segment. */
+bool rlog_journal_next(struct rlog *l);
+bool rlog_journal_flush_is_due(const struct rlog *l);
+/* OK: the segment has the entry. BUSY: it will, and a turn follows. DISK_FULL. */
+enum status rlog_journal_flush_to(struct rlog *l, uint64_t index);
+/* After a round that found the disk full. False: the log cannot go on without that round. */
+bool rlog_journal_postpone_flush(struct rlog *l);
+void rlog_journal_stored(struct rlog *l);
+/* Before the entries leave memory, and after they have left the disk. */
+void rlog_journal_before_cut(struct rlog *l);
+void rlog_journal_after_cut(struct rlog *l);
+/* Whether a closing log has nothing more to wait for. */
+bool rlog_journal_is_settled(const struct rlog *l);
+
 /* ---- rlog_cut.c ---- */
 void rlog_cut_next(struct rlog *l);
 void rlog_cut_close(struct rlog *l);
@@ -198,7 +235,7 @@ void rlog_cut_close(struct rlog *l);
 /* ---- rlog_seal.c ---- */
 void rlog_seal_next(struct rlog *l);
 void rlog_seal_close(struct rlog *l);
-/* After the durable end rose by entries of so many bytes. */
+/* After the stored end rose by entries of so many bytes. */
 void rlog_seal_queue(struct rlog *l, uint64_t bytes);
 /* Whether all records that were written are synced; and the note that a sync has made them so. */
 bool rlog_seal_is_synced(struct rlog *l);
@@ -276,6 +313,7 @@ struct recovery {
     bool is_folder_synced; /* as in struct rlog_open */
     enum status hard_state_status;
     struct hard_state_value hard_state;
+    bool accepts_lost_journal;
     struct err *err;
     struct rlog_range damage; /* FAULTY: the entries whose bytes were read in vain */
     uint64_t marked_index;

@@ -88,6 +88,8 @@ static void adopt_done(struct env_job *job)
     }
     struct hard_state *hs = op->shard->hard_state;
     struct recovery *r = &run->recovery;
+    rlog_journal_recall(op->log, &run->id);
+    r->accepts_lost_journal = op->accepts_lost_journal;
     if (run->adopted_index != 0)
         TRACE_INFO(op->shard->env->trace, "snapshot installed directory=%s checkpoint=%llu",
                    op->folder, (unsigned long long)run->adopted_index);

@@ -5,6 +5,8 @@
  *   look_at_compacted  what meta names is there, as long as it says; the rest is stale
  * 3 look_at_all     the rest must begin at base + 1 and chain by index; all but the last are sealed
  *                   to their last byte; entries above X give runs, configurations, records
+ *   replay_journal  entries that only the journal has are appended to the last segment, as an
+ *                   unsealed tail. This is the one change before the verdict, and it loses nothing
  * 4 judge           the end is not below X nor below the hard state's durable end: else this replica
  *                   has lost what it once promised to hold
  * 5 mend            segments (segment_mend)
@@ -344,6 +346,19 @@ static enum status look_at_all(struct look *k)
     return STATUS_OK;
 }
 
+static enum status replay_journal(struct look *k)
+{
+    struct segment_recovery *last = &k->segments[k->segments_n - 1];
+    if (k->log->journal.backlog == NULL) return STATUS_OK;
+    uint64_t n = last->n;
+    struct buf *batches =
+        rlog_journal_replay(k->log, last->view.head.first_index + n - 1, last->term_last);
+    enum status s = segment_extend_tail(last, buf_slice(batches), k->recovery->err);
+    buf_unref(batches);
+    k->recovery->found[LOG_FOUND_JOURNAL] = last->n > n;
+    return s;
+}
+
 /* ---- 4 judge ---- */
 
 static enum status judge(struct look *k)
@@ -374,6 +389,15 @@ static enum status judge(struct look *k)
             r->err,
             "%s: the log has entries, but hard-state has no Raft term and vote for this replica",
             l->folder);
+        return STATUS_FAULTY;
+    }
+    if (r->hard_state_status == STATUS_OK && r->hard_state.durable_end == HARD_STATE_END_UNKNOWN) {
+        if (r->accepts_lost_journal) return STATUS_OK;
+        k->recovery->found[LOG_FOUND_LOST_END] = true;
+        err_set(r->err,
+                "%s: the journal was corrupt or missing, so entries after index %" PRIu64
+                " may be lost",
+                l->folder, last_index);
         return STATUS_FAULTY;
     }
     if (r->hard_state_status == STATUS_OK && last_index < r->hard_state.durable_end) {
@@ -511,6 +535,7 @@ enum status rlog_recover(struct recovery *r)
     if ((s = bound_segments(&k)) != STATUS_OK) goto out;
     if ((s = look_at_compacted(&k)) != STATUS_OK) goto out;
     if ((s = look_at_all(&k)) != STATUS_OK) goto out;
+    if ((s = replay_journal(&k)) != STATUS_OK) goto out;
     if ((s = judge(&k)) != STATUS_OK) goto out;
     if ((s = mend_all(&k)) != STATUS_OK) goto out;
     locate_disk(r->log);

@@ -1,6 +1,6 @@
-/* Index records follow the data: a record is queued when its bytes are durable, so whatever the index
+/* Index records follow the data: a record is queued when its bytes are stored, so whatever the index
  * says can be relied on.
- * 1 rlog_seal_queue   the durable end rose         -
+ * 1 rlog_seal_queue   the stored end rose          -
  * 2 rlog_seal_next    4 KiB of records, a second,  a cut or a roll waits: they come first
  *                     or memory is short: write
  * 3                   8 MiB of data or 10 s: sync  a syncfs of the group commit came by since they
@@ -113,11 +113,11 @@ void rlog_sealed(struct rlog *l, uint64_t target, bool synced)
 {
     if (target > l->indexed_index) l->indexed_index = target;
     l->index_stamp = group_commit_stamp(l->shard->group_commit);
-    l->queued_since_us = l->indexed_index < l->durable_index ? env_now_us(l->env) : 0;
+    l->queued_since_us = l->indexed_index < l->stored_index ? env_now_us(l->env) : 0;
     if (synced) {
         if (target > l->sealed_index) l->sealed_index = target;
         l->index_suspect = 0;
-        l->unsealed_since_us = l->sealed_index < l->durable_index ? env_now_us(l->env) : 0;
+        l->unsealed_since_us = l->sealed_index < l->stored_index ? env_now_us(l->env) : 0;
     }
     rlog_tail_changed(l);
 }
@@ -131,7 +131,7 @@ static bool due(uint64_t since_us, uint64_t wait_us, uint64_t now_us)
 
 static bool write_is_due(const struct rlog *l, uint64_t now_us)
 {
-    uint64_t queued = l->durable_index - l->indexed_index;
+    uint64_t queued = l->stored_index - l->indexed_index;
     if (queued == 0) return false;
     return l->index_pressed || queued * INDEX_RECORD_BYTES >= INDEX_QUEUE_BYTES ||
            due(l->queued_since_us, INDEX_QUEUE_US, now_us);
@@ -139,7 +139,7 @@ static bool write_is_due(const struct rlog *l, uint64_t now_us)
 
 static bool sync_is_due(const struct rlog *l, uint64_t now_us)
 {
-    if (l->sealed_index == l->durable_index) return false;
+    if (l->sealed_index == l->stored_index) return false;
     return l->durable_bytes - l->sealed_bytes >= INDEX_SYNC_BYTES ||
            due(l->unsealed_since_us, INDEX_SYNC_US, now_us);
 }
@@ -148,7 +148,7 @@ void rlog_seal_synced(struct rlog *l)
 {
     l->sealed_index = l->indexed_index;
     l->sealed_bytes = l->durable_bytes;
-    l->unsealed_since_us = l->sealed_index < l->durable_index ? env_now_us(l->env) : 0;
+    l->unsealed_since_us = l->sealed_index < l->stored_index ? env_now_us(l->env) : 0;
 }
 
 /* Records that are all written and that somebody's syncfs has made durable need no sync of ours. */
@@ -189,9 +189,9 @@ static void seal_start(struct rlog *l, bool sync)
     struct seal_run *run = calloc(1, sizeof *run);
     ASSERT(run != NULL);
     run->log = l;
-    run->plan = rlog_seal_plan(l, l->durable_index, sync);
+    run->plan = rlog_seal_plan(l, l->stored_index, sync);
     run->durable_bytes = l->durable_bytes;
-    l->seal_target = l->durable_index;
+    l->seal_target = l->stored_index;
     l->index_pressed = false;
     l->seal = run;
     l->index = INDEX_WRITE;
@@ -211,7 +211,8 @@ void rlog_seal_next(struct rlog *l)
         return;
     }
     bool sync = sync_is_due(l, now_us);
-    if (sync && rode_along(l)) sync = sync_is_due(l, now_us);
+    /* Also before a write, which would hide that the earlier records are synced. */
+    if ((sync || write_is_due(l, now_us)) && rode_along(l)) sync = sync_is_due(l, now_us);
     if (!sync && !write_is_due(l, now_us))
         arm(l, now_us);
     else if (rlog_files_ready(l))
@@ -223,7 +224,7 @@ struct seal_run *rlog_seal_last(struct rlog *l)
     struct seal_run *run = calloc(1, sizeof *run);
     ASSERT(run != NULL);
     run->log = l;
-    run->plan = rlog_seal_plan(l, l->durable_index, true);
+    run->plan = rlog_seal_plan(l, l->stored_index, true);
     return run;
 }
 

@@ -1,9 +1,11 @@
 /* Append and roll                             and when it fails
  * 1 rlog_append       in memory                -
  * 2 rlog_write_next   into the group commit,   held, cut pending: later
- *                     at the end of the turn
+ *                     at the end of the turn,
+ *                     unless the journal takes
+ *                     it (rlog_journal.c)
  * 3 take              what stands behind the   cut meanwhile: less, or nothing
- *                     durable end, of one
+ *                     stored end, of one
  *                     segment only
  * 4 done              durable; index records   no room: the log is full, its owner closes it. What a
  *                     queued; owner hears      cut took away meanwhile is not told
@@ -37,6 +39,7 @@ static void roll_done(struct env_job *job);
 
 void rlog_write_init(struct rlog *l)
 {
+    l->stored_index = l->durable_index;
     l->member =
         (struct commit_member){ .take = take, .done = done, .is_elsewhere = l->is_elsewhere };
 }
@@ -101,29 +104,31 @@ void rlog_roll(struct rlog *l)
 
 /* ---- 2 what the data lane does next ---- */
 
-/* The segment that is written has its last byte, and all of it is durable. */
+/* The segment that is written has its last byte, and all of it is stored. */
 bool rlog_roll_waits(const struct rlog *l)
 {
     return !l->is_full && l->writing != NULL && l->writing != rlog_segment_last(l) &&
-           l->durable_index + 1 >= segment_end(l->writing);
+           l->stored_index + 1 >= segment_end(l->writing);
 }
 
 static bool can_write(const struct rlog *l)
 {
     return l->data == DATA_IDLE && !l->is_full && l->cut_index == 0 && l->writing != NULL &&
-           l->durable_index + 1 < segment_end(l->writing);
+           l->stored_index + 1 < segment_end(l->writing);
 }
 
 static void roll_start(struct rlog *l);
 
 void rlog_write_next(struct rlog *l)
 {
+    bool is_journaled = rlog_journal_next(l);
     if (l->data != DATA_IDLE || l->is_full || l->cut_index != 0) return;
     if (rlog_roll_waits(l)) {
         if (l->index == INDEX_IDLE && rlog_files_ready(l)) roll_start(l);
         return;
     }
-    if (can_write(l) && rlog_files_ready(l)) group_commit_add(l->shard->group_commit, &l->member);
+    if (!can_write(l) || (is_journaled && !rlog_journal_flush_is_due(l))) return;
+    if (rlog_files_ready(l)) group_commit_add(l->shard->group_commit, &l->member);
 }
 
 /* ---- 3 a round begins ---- */
@@ -146,7 +151,7 @@ static size_t take(struct commit_member *m, struct env_file **file, uint64_t *po
         rlog_dirty(l); /* A log that yields its files waits for this round, and gets no done(). */
         return 0;
     }
-    uint64_t first = l->durable_index + 1, end = segment_end(l->writing);
+    uint64_t first = l->stored_index + 1, end = segment_end(l->writing);
     pieces_room(l, end - first);
     for (uint64_t index = first; index < end; index++) {
         const struct tail_slot *slot = tail_at(&l->tail, index);
@@ -164,6 +169,17 @@ static size_t take(struct commit_member *m, struct env_file **file, uint64_t *po
 
 /* ---- 4 it is over ---- */
 
+void rlog_made_durable(struct rlog *l, uint64_t index)
+{
+    if (index <= l->durable_index) return;
+    for (uint64_t i = l->durable_index + 1; i <= index; i++)
+        l->shard->durable_bytes += tail_at(&l->tail, i)->entry.length_bytes;
+    l->shard->durable_entries += index - l->durable_index;
+    l->durable_index = index;
+    rlog_tail_changed(l);
+    if (l->closing == NULL) l->events->on_durable(l->owner, index);
+}
+
 static void done(struct commit_member *m, enum status result)
 {
     struct rlog *l = CONTAINER_OF(m, struct rlog, member);
@@ -172,18 +188,18 @@ static void done(struct commit_member *m, enum status result)
     round_release(l);
     rlog_dirty(l);
     if (result == STATUS_DISK_FULL) {
-        rlog_stop_writing(l, l->durable_index + 1, result);
+        if (!rlog_journal_postpone_flush(l)) rlog_stop_writing(l, l->durable_index + 1, result);
         return;
     }
     ASSERT(result == STATUS_OK);
-    if (l->round_last <= l->durable_index) return; /* all of it was cut off meanwhile */
+    if (l->round_last <= l->stored_index) return; /* all of it was cut off meanwhile */
     uint64_t bytes = 0;
-    for (uint64_t index = l->durable_index + 1; index <= l->round_last; index++)
+    for (uint64_t index = l->stored_index + 1; index <= l->round_last; index++)
         bytes += tail_at(&l->tail, index)->entry.length_bytes;
-    l->durable_index = l->round_last;
+    l->stored_index = l->round_last;
     rlog_seal_queue(l, bytes);
-    rlog_tail_changed(l);
-    if (l->closing == NULL) l->events->on_durable(l->owner, l->durable_index);
+    rlog_journal_stored(l);
+    rlog_made_durable(l, l->stored_index);
 }
 
 /* ---- 5 roll ---- */
@@ -192,12 +208,12 @@ static void roll_start(struct rlog *l)
 {
     struct roll_run *run = calloc(1, sizeof *run);
     ASSERT(run != NULL);
-    ASSERT(segment_end(l->writing) == l->durable_index + 1);
-    const struct segment *next = rlog_segment_at(l, l->durable_index + 1);
+    ASSERT(segment_end(l->writing) == l->stored_index + 1);
+    const struct segment *next = rlog_segment_at(l, l->stored_index + 1);
     ASSERT(!next->is_made);
     run->log = l;
-    run->seal_target = l->durable_index;
-    run->seal = rlog_seal_plan(l, l->durable_index, true);
+    run->seal_target = l->stored_index;
+    run->seal = rlog_seal_plan(l, l->stored_index, true);
     run->full = l->files;
     run->next = next->head;
     l->files = (struct segment_files){ 0 };
@@ -244,7 +260,7 @@ static void roll_done(struct env_job *job)
         made->is_made = true;
         l->files = run->files;
         l->writing = made;
-        uint64_t target = run->seal_target < l->durable_index ? run->seal_target : l->durable_index;
+        uint64_t target = run->seal_target < l->stored_index ? run->seal_target : l->stored_index;
         rlog_sealed(l, target, true);
     } else {
         l->files = run->full;

@@ -325,6 +325,14 @@ static enum status look_at_last_page(struct segment_recovery *sr, struct err *er
     return io_fault(sr, SEGMENT_LOG, from, "cannot be read", err);
 }
 
+static void end_at(struct segment_recovery *sr, const struct cursor *c)
+{
+    sr->n = c->index - sr->view.head.first_index;
+    sr->size_bytes = c->position;
+    sr->offset_end = c->offset;
+    sr->term_last = c->term;
+}
+
 static enum status look_whole(struct segment_recovery *sr, struct window *w, struct err *err)
 {
     enum status s = find_seal(sr, err);
@@ -342,10 +350,7 @@ static enum status look_whole(struct segment_recovery *sr, struct window *w, str
     if (s == STATUS_OK && sr->end == 0) s = look_tail(sr, w, &c, err);
     if (s == STATUS_OK && sr->end != 0 && !log_ends_at(sr, c.position))
         return fault(sr, SEGMENT_LOG, c.position, "unexpected bytes after the last entry", err);
-    sr->n = c.index - head->first_index;
-    sr->size_bytes = c.position;
-    sr->offset_end = c.offset;
-    sr->term_last = c.term;
+    end_at(sr, &c);
     return s == STATUS_OK && sr->end == 0 ? look_at_last_page(sr, err) : s;
 }
 
@@ -546,6 +551,34 @@ static enum status written(const struct segment_recovery *sr, enum segment_part 
     if (s == STATUS_OK || s == STATUS_DISK_FULL || s == STATUS_DENIED) return s;
     io_fault(sr, part, 0, "cannot be written", err);
     return STATUS_IO;
+}
+
+/* The truncation is synced first, so that no crash puts a new header on an old body. */
+static enum status write_after_tail(struct segment_recovery *sr, struct slice batches)
+{
+    enum status s = STATUS_OK;
+    if (segment_has_torn_tail(sr)) {
+        s = env_file_truncate(sr->files.log, sr->size_bytes);
+        if (s == STATUS_OK) s = env_file_datasync(sr->files.log);
+    }
+    return s == STATUS_OK ? env_file_write(sr->files.log, batches.at, batches.n, sr->size_bytes)
+                          : s;
+}
+
+enum status segment_extend_tail(struct segment_recovery *sr, struct slice batches, struct err *err)
+{
+    ASSERT(sr->end == 0);
+    if (batches.n == 0) return STATUS_OK;
+    enum status s = written(sr, SEGMENT_LOG, write_after_tail(sr, batches), err);
+    if (s != STATUS_OK) return s;
+    sr->log_bytes = sr->size_bytes + batches.n;
+    struct window w = { 0 };
+    struct cursor c = { sr->view.head.first_index + sr->n, sr->size_bytes, sr->offset_end,
+                        sr->term_last };
+    s = look_tail(sr, &w, &c, err);
+    free(w.bytes);
+    end_at(sr, &c);
+    return s;
 }
 
 enum status segment_mend(struct segment_recovery *sr, struct err *err)

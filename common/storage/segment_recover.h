@@ -51,6 +51,9 @@ struct segment_recovery {
 /* OK, FAULTY (file and position in err), NOT_FOUND (no log file and no valid record: what a crash left
  * of a segment in the making), DENIED. */
 enum status segment_look(struct segment_recovery *sr, struct err *err);
+/* After a look at the last segment: replaces its torn tail with these batches, and looks at them.
+ * segment_mend syncs them. Results as of both. */
+enum status segment_extend_tail(struct segment_recovery *sr, struct slice batches, struct err *err);
 bool segment_needs_mending(const struct segment_recovery *sr);
 bool segment_has_torn_tail(const struct segment_recovery *sr);
 /* OK, DISK_FULL, DENIED; IO: the disk does not take it (the file in err), or did not keep it. */

@@ -159,6 +159,7 @@ def rot(trial):
     flipped = []
     for node in running, stopped:
         path, position = min(node.data.glob(f"partitions/{prefix}*/*.log")), trial.dice.randrange(8192)
+        eventually(f"{path} has its records from the journal", lambda path=path: path.stat().st_size >= 8192, 90)
         flipped.append((path, position, byte_at(path, position, flip=1 << trial.dice.randrange(8))))
     stopped.start()
     for path, position, was in flipped:

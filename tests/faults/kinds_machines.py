@@ -80,7 +80,9 @@ def cut_bridge(trial):
 # ---- disks --------------------------------------------------------------------------------------------
 
 # Each way to sync has a broker; the third chooses by itself. On an ext4 of their own, where syncfs may be used.
-SYNCS = {"machines": True, "disk_mib": 4096, "settings": ("broker1:sync=file", "broker2:sync=filesystem")}
+# Without its journal, broker 2 calls syncfs in nearly every round.
+SYNCS = {"machines": True, "disk_mib": 4096,
+         "settings": ("broker1:sync=file", "broker2:sync=filesystem", "broker2:journal_size=0")}
 
 
 def slow(trial):

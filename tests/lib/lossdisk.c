@@ -51,12 +51,13 @@ static void track(int fd, int flags)
 
 /* ---- what is about to be overwritten ---- */
 
-/* Reading needs a descriptor that may read. */
+/* Reading needs a descriptor that may read, and that takes unaligned buffers. */
 static void read_old(int fd, void *at, size_t n, uint64_t position)
 {
     size_t got = 0;
     int reader = fd;
-    if ((fcntl(fd, F_GETFL) & O_ACCMODE) == O_WRONLY) {
+    int flags = fcntl(fd, F_GETFL);
+    if ((flags & O_ACCMODE) == O_WRONLY || (flags & O_DIRECT) != 0) {
         char link[64];
         snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
         reader = (int)syscall(SYS_openat, AT_FDCWD, link, O_RDONLY | O_CLOEXEC);

@@ -89,6 +89,7 @@ static void config_text(const struct flotilla *f, int node, char out[CONFIG_TEXT
         snprintf(
             out, CONFIG_TEXT,
             "%s%d\nnode_id: %d\ndata: data\ninsecure: true\nallow: [10.0.0.0/24]\nmemory: 32MiB\nlow_disk: 1MiB\n"
+            "journal_size: 256KiB\n" /* Small, so that short runs recycle its files. */
             "listeners:\n  kafka:\n    kind: kafka\n    bind: 0.0.0.0:%d\n"
             "    advertised: broker%d:%d\n  control:\n    kind: control\n"
             "    bind: 0.0.0.0:%d\n    advertised: broker%d:%d\ncontrollers: [%s]\n",

@@ -69,11 +69,19 @@ static inline void end(struct flotilla *f, struct kafka *k)
     flotilla_free(f);
 }
 
-/* Less than low_disk, and more than is written here. */
+static inline void add_journal_bytes(void *arg, const char *path, size_t n)
+{
+    if (strstr(path, "/journal.") != NULL) *(uint64_t *)arg += n;
+}
+
+/* Less than low_disk, also when the journal returns its space, and more than is written here. */
 static inline void leave_little_room(struct flotilla *f, int broker)
 {
     struct sim_disk *d = flotilla_disk(f, BROKER(broker));
-    sim_disk_set_others(d, sim_disk_options(d)->size_bytes - sim_disk_used(d) - (900 << 10));
+    uint64_t journal_bytes = 0;
+    sim_disk_walk(d, add_journal_bytes, &journal_bytes);
+    sim_disk_set_others(d, sim_disk_options(d)->size_bytes - (sim_disk_used(d) - journal_bytes) -
+                               (900 << 10));
 }
 
 #endif

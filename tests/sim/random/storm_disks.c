@@ -10,6 +10,7 @@
 #include "common/base/crc32c.h"
 #include "common/storage/durable.h"
 #include "common/storage/index.h"
+#include "common/storage/journal_inside.h"
 #include "proto/gen/disk.h"
 #include "proto/record_batch.h"
 
@@ -103,6 +104,54 @@ struct disk_fence disks_fence(struct flotilla *f, int node, uint64_t raft_group,
     return found;
 }
 
+/* ---- the journal ---- */
+
+/* Calls `has` with the body of each durable frame that a recovery would read, until it says yes. */
+static bool journal_has(struct flotilla *f, int node,
+                        bool (*has)(struct slice body, const void *arg), const void *arg)
+{
+    struct disk_promise slot;
+    if (!disks_promise(f, node, 0, JOURNAL_SLOT, &slot) || slot.term == 0) return false;
+    struct journal_anchor anchor =
+        journal_anchor_of((struct hard_state_value){ slot.term, slot.vote, slot.durable_end });
+    for (int file = 0; file < JOURNAL_FILES; file++) {
+        char path[STORAGE_PATH_SIZE];
+        size_t n = 0;
+        journal_path(path, "data", file);
+        const uint8_t *at = sim_disk_peek_durable(flotilla_disk(f, node), path, &n);
+        for (size_t i = 0; at != NULL && i + JOURNAL_BLOCK_BYTES <= n; i += JOURNAL_BLOCK_BYTES) {
+            struct journal_frame frame;
+            if (at[i] != 0 && journal_frame_decode(at + i, anchor.salt, &frame) == STATUS_OK &&
+                frame.sequence >= anchor.first_sequence &&
+                i + journal_frame_bytes(frame.body_bytes) <= n &&
+                has(slice_of(at + i + JOURNAL_HEAD_BYTES, frame.body_bytes), arg))
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool frame_has_entry(struct slice body, const void *arg)
+{
+    const struct journal_record *wanted = arg;
+    struct journal_record record;
+    for (struct reader r = reader_of(body); journal_record_next(&r, &record);)
+        if (record.raft_group == wanted->raft_group && record.replica_id == wanted->replica_id &&
+            record.index == wanted->index && slice_equal(record.batch, wanted->batch))
+            return true;
+    return false;
+}
+
+bool disks_have_journaled(struct flotilla *f, int node, const struct rlog_id *id,
+                          const struct entry *e)
+{
+    return journal_has(f, node, frame_has_entry,
+                       &(struct journal_record){ .raft_group = id->raft_group,
+                                                 .replica_id = id->replica_id,
+                                                 .index = e->index,
+                                                 .batch = e->piece.slice });
+}
+
 /* ---- records ---- */
 
 struct search {
@@ -146,11 +195,16 @@ static void look_in_file(void *arg, const char *path, size_t bytes)
     s->found = has_value(at + skipped, n - skipped, s->value);
 }
 
+static bool frame_has_value(struct slice body, const void *value)
+{
+    return has_value(body.at, body.n, value);
+}
+
 bool disks_have_value(struct flotilla *f, int node, const char *value)
 {
     struct search s = { .disk = flotilla_disk(f, node), .value = value };
     sim_disk_walk(s.disk, look_in_file, &s);
-    return s.found;
+    return s.found || journal_has(f, node, frame_has_value, value);
 }
 
 /* Where its checksum stands there is its batch around it. */

@@ -5,6 +5,7 @@
 #ifndef FLOTILLA_TESTS_SIM_RANDOM_STORM_DISKS_H
 #define FLOTILLA_TESTS_SIM_RANDOM_STORM_DISKS_H
 
+#include "common/storage/rlog.h"
 #include "tests/sim/random/storm.h"
 
 struct disk_promise {
@@ -32,6 +33,9 @@ struct disk_fence disks_fence(struct flotilla *f, int node, uint64_t raft_group,
 /* Whether the batch of an entry stands in a file of a log, whole. */
 bool disks_have_batch(struct flotilla *f, int node, const char *folder, uint64_t segment_first,
                       uint32_t crc);
+/* Whether the entry is in a frame of the journal that a recovery would read. */
+bool disks_have_journaled(struct flotilla *f, int node, const struct rlog_id *id,
+                          const struct entry *e);
 /* Whether nothing in that file waits to be synced. */
 bool disks_have_file(struct flotilla *f, int node, const char *folder, uint64_t segment_first);
 /* The same of the segment's index, up to and with the record of that entry. */
@@ -43,7 +47,7 @@ struct disk_segment {
 };
 struct disk_segment disks_segment(struct flotilla *f, int node, const char *folder,
                                   uint64_t raft_group, uint64_t segment_first);
-/* Whether a record with this value stands near the end of some log file. */
+/* Whether a record with this value stands near the end of some log file, or in the journal. */
 bool disks_have_value(struct flotilla *f, int node, const char *value);
 
 /* One of the files that match, by the world's dice; false: there is none. */

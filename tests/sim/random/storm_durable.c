@@ -7,6 +7,7 @@
 
 #include "common/base/assert.h"
 #include "common/raft/replica_private.h"
+#include "common/storage/journal_inside.h"
 #include "common/storage/rlog_inside.h"
 #include "tests/sim/random/storm_disks.h"
 
@@ -18,7 +19,8 @@ struct history {
     uint64_t kept_index; /* it has had that on its disk, and known it to be committed */
     struct life {
         uint64_t incarnation; /* of its process */
-        uint64_t durable_index, sealed_index, cut_generation;
+        uint64_t stored_index, sealed_index, cut_generation;
+        uint64_t journaled_first, journaled_last, journal_first_sequence;
         bool has_log, has_raft;
     } life;
     UT_hash_handle hh;
@@ -89,21 +91,45 @@ static void no_torn_tail_is_left(const struct look *x)
 
 /* I9, P1. Asked of the last entry, and of the last file when it begins: it may have found there what stands in
  * the cache alone. */
-static void what_is_called_durable_is(const struct look *x)
+static void what_is_called_stored_is(const struct look *x)
 {
     struct entry e;
-    uint64_t index = x->facts->durable_index;
-    bool begins = x->h->life.durable_index == 0 && index == x->facts->last_index;
-    if (index == x->h->life.durable_index) return;
+    uint64_t index = x->log->stored_index;
+    bool begins = x->h->life.stored_index == 0 && index == x->facts->last_index;
+    if (index == x->h->life.stored_index) return;
     const struct segment *in = rlog_segment_at(x->log, index);
     if (in == NULL) return;
-    x->h->life.durable_index = index;
+    x->h->life.stored_index = index;
     if (storm_log_is_rotten(x->s, x->node, x->folder)) return; /* it was there */
     if (begins ? !disks_have_file(x->s->f, x->node, x->folder, segment_first(in))
                : rlog_entry(x->log, index, &e) == STATUS_OK &&
                      !disks_have_batch(x->s->f, x->node, x->folder, segment_first(in), e.batch_crc))
         storm_fail(x->s, "what is called durable is not on disk: %s, index %" PRIu64, x->folder,
                    index);
+}
+
+/* I9, P1. Asked of the first and the last entry that the segment lacks, and again whenever the journal
+ * gives up frames. */
+static void what_only_the_journal_has_is_in_it(const struct look *x)
+{
+    struct life *life = &x->h->life;
+    uint64_t ends[] = { x->log->stored_index + 1, x->facts->durable_index };
+    if (ends[0] > ends[1]) return;
+    const struct journal *j = x->log->shard->journal;
+    bool has_moved =
+        j->phase != JOURNAL_ANCHORING && j->anchor.first_sequence != life->journal_first_sequence;
+    uint64_t known[] = { life->journaled_first, life->journaled_last };
+    for (size_t i = 0; i < 2; i++) {
+        struct entry e;
+        if (ends[i] == known[i] && !has_moved) continue;
+        ASSERT(rlog_entry(x->log, ends[i], &e) == STATUS_OK);
+        if (!disks_have_journaled(x->s->f, x->node, &x->facts->id, &e))
+            storm_fail(x->s, "what is called durable is not in the journal: %s, index %" PRIu64,
+                       x->folder, ends[i]);
+    }
+    life->journaled_first = ends[0];
+    life->journaled_last = ends[1];
+    if (has_moved) life->journal_first_sequence = j->anchor.first_sequence;
 }
 
 /* P7: damage in what is sealed is told from a torn tail. Records that a start has read count when it has written
@@ -174,7 +200,8 @@ void durable_judge(struct durable *d, int node, struct replica *r,
     who_has_voted_knows_it(&x);
     who_goes_on_has_lost_nothing(&x);
     no_torn_tail_is_left(&x);
-    what_is_called_durable_is(&x);
+    what_is_called_stored_is(&x);
+    what_only_the_journal_has_is_in_it(&x);
     what_is_called_sealed_is(&x);
     nothing_vouches_for_what_was_cut(&x);
     x.h->life.has_log = true;

@@ -262,6 +262,15 @@ static bool end_gone(struct storm *s, struct sim_disk *d)
     return true;
 }
 
+/* Every replica that had a hard state must then be replaced. */
+static bool journal_gone(struct storm *s, struct sim_disk *d)
+{
+    struct some_file c;
+    bool was_there = false;
+    for (; some_file(s, "data/journal.*", &c); was_there = true) sim_disk_remove(d, c.path);
+    return was_there;
+}
+
 static bool index_gone(struct storm *s, struct sim_disk *d)
 {
     struct some_file c;
@@ -295,6 +304,12 @@ static bool lose_end(struct storm *s, const int32_t *a)
 {
     (void)a;
     return while_away(s, end_gone);
+}
+
+static bool lose_journal(struct storm *s, const int32_t *a)
+{
+    (void)a;
+    return while_away(s, journal_gone);
 }
 
 static bool lose_index(struct storm *s, const int32_t *a)
@@ -412,6 +427,7 @@ static const struct verb verbs[] = {
     { "unreadable", 5, { { ARGUMENT_NUMBER, 0, 2 } }, unreadable, false },
     { "lose-votes", 2, { { ARGUMENT_NONE, 0, 0 } }, lose_votes, true },
     { "lose-end", 9, { { ARGUMENT_NONE, 0, 0 } }, lose_end, true },
+    { "lose-journal", 4, { { ARGUMENT_NONE, 0, 0 } }, lose_journal, true },
     { "lose-index", 2, { { ARGUMENT_NONE, 0, 0 } }, lose_index, true },
     { "lose-folder", 2, { { ARGUMENT_NONE, 0, 0 } }, lose_folder, true },
     { "old-copy", 9, { { ARGUMENT_MS, 200, 2000 }, { ARGUMENT_NUMBER, 0, 1 } }, old_copy, true },

@@ -16,7 +16,7 @@
 #include "tests/sim/cluster/flotilla_kafka_private.h"
 #include "tests/sim/cluster/flotilla_story.h"
 
-enum { BROKERS = 3, SOON_MS = 12000, CONFIGS_MAX = 6 };
+enum { BROKERS = 3, SOON_MS = 12000, JOURNAL_MS = 25000, CONFIGS_MAX = 6 };
 
 #define TOPIC "people"
 #define SECRET "card-number"
@@ -180,6 +180,7 @@ static void delete_records(struct world *w, uint64_t below_offset)
 struct search {
     const struct sim_disk *disk;
     const char *text;
+    bool skips_journal;
     bool is_found;
 };
 
@@ -187,26 +188,38 @@ static void search_file(void *arg, const char *path, size_t size_bytes)
 {
     struct search *s = arg;
     size_t n;
+    if (s->skips_journal && strstr(path, "/journal.") != NULL) return;
     uint8_t *bytes = sim_disk_read(s->disk, path, &n);
     s->is_found |= memmem(bytes, n, s->text, strlen(s->text)) != NULL;
     free(bytes);
 }
 
-/* The number of running brokers that have the text in some file. */
-static int copies_of(struct world *w, const char *text)
+static int count_brokers(struct world *w, struct search wanted)
 {
     int n = 0;
     for (int i = 1; i <= BROKERS; i++) {
-        struct search s = { .disk = flotilla_disk(w->f, BROKER(i)), .text = text };
+        struct search s = wanted;
+        s.disk = flotilla_disk(w->f, BROKER(i));
         if (flotilla_is_alive(w->f, BROKER(i))) sim_disk_walk(s.disk, search_file, &s);
         n += s.is_found;
     }
     return n;
 }
 
+/* The number of running brokers that have the text in some file. */
+static int copies_of(struct world *w, const char *text)
+{
+    return count_brokers(w, (struct search){ .text = text });
+}
+
+/* The journal gets JOURNAL_MS longer, but by then no other file may have the text. */
 static bool vanishes_within(struct world *w, const char *text, int ms)
 {
-    for (; ms > 0 && copies_of(w, text) > 0; ms -= 250) flotilla_run(w->f, 250);
+    struct search in_replicas = { .text = text, .skips_journal = true };
+    for (ms += JOURNAL_MS; ms > 0 && copies_of(w, text) > 0; ms -= 250) {
+        if (ms <= JOURNAL_MS && count_brokers(w, in_replicas) > 0) return false;
+        flotilla_run(w->f, 250);
+    }
     return copies_of(w, text) == 0;
 }
 

@@ -67,7 +67,8 @@ static void write_with_few_descriptors(void *arg, uint64_t seed)
         flotilla_start(f, BROKER(round));
     }
     for (int i = 0; i < WRITERS; i++) kafka_writer_stop(writers[i]);
-    flotilla_run(f, 15000);
+    flotilla_run(
+        f, 25000); /* until the journal's entries are in segments, and their index is synced */
     for (int i = 1; i <= 3; i++) {
         struct sim_disk *disk = flotilla_disk(f, BROKER(i));
         sim_disk_walk(disk, assert_file_is_durable, disk);

@@ -28,7 +28,7 @@ static struct flotilla *at_rest_with(const struct flotilla_opts *o)
     struct kafka_writer *w = kafka_writer_new(k, "w", "orders", 0, brisk);
     assert_true(kafka_writer_run(w, 100, 20000));
     kafka_writer_stop(w);
-    flotilla_run(f, 3000);
+    flotilla_run(f, 11000); /* until the entries have left the journal and are indexed */
     kafka_free(k);
     return f;
 }

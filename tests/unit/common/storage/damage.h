@@ -14,6 +14,7 @@ static inline struct world *copy_of(struct world *from)
     world_init(w, 1, NULL);
     w->segment_bytes = from->segment_bytes;
     w->tail_bytes = from->tail_bytes;
+    w->journal_bytes = from->journal_bytes;
     w->term = from->term;
     w->durable = from->durable;
     version_free(w->versions[0]);

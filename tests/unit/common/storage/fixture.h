@@ -14,8 +14,10 @@
 #include <cmocka.h>
 
 #include "common/base/crc32c.h"
+#include "common/base/feature_level.h"
 #include "common/base/rng.h"
 #include "common/compress/recompress.h"
+#include "common/storage/journal.h"
 #include "common/storage/rlog.h"
 #include "proto/internal_batch.h"
 #include "proto/record.h"
@@ -36,7 +38,10 @@ struct world {
     struct rlog *log;
     enum sync_mode sync_mode;
     uint64_t segment_bytes;
-    size_t tail_bytes; /* budget */
+    size_t tail_bytes;      /* budget */
+    uint64_t journal_bytes; /* 0: there is no journal */
+    int32_t feature_level;
+    bool accepts_lost_journal;
 
     struct version *versions[VERSIONS_MAX];
     size_t versions_n;
@@ -186,6 +191,7 @@ static inline void world_open_call(void *arg)
     w->open = (struct rlog_open){ .shard = &w->shard,
                                   .folder = FOLDER,
                                   .options = { .segment_bytes = w->segment_bytes },
+                                  .accepts_lost_journal = w->accepts_lost_journal,
                                   .events = &world_events,
                                   .owner = w,
                                   .cb = world_on_open };
@@ -207,6 +213,14 @@ static inline void world_start_call(void *arg)
         w->opened = group_commit_new(w->s.env, "data", w->sync_mode, &w->shard.group_commit);
     if (w->opened == STATUS_OK)
         w->opened = hard_state_open(w->s.env, "data/hard-states", true, &w->shard.hard_state, &err);
+    struct journal_options journal = { .env = w->s.env,
+                                       .hard_state = w->shard.hard_state,
+                                       .folder = "data",
+                                       .file_bytes = w->journal_bytes,
+                                       .entries_bytes = w->journal_bytes,
+                                       .feature_level = &w->feature_level };
+    if (w->opened == STATUS_OK && w->journal_bytes > 0)
+        w->opened = journal_open(&journal, &w->shard.journal, &err);
     struct rlog_birth birth = world_birth();
     if (w->opened == STATUS_OK) w->opened = rlog_create(w->s.env, FOLDER, &birth, &err);
     snprintf(w->why, sizeof w->why, "%s", err.text);
@@ -238,6 +252,7 @@ static inline void world_init(struct world *w, uint64_t seed, const struct sim_d
     *w = (struct world){ .s = sim_single_new(seed, NULL, opts),
                          .segment_bytes = 1 << 20,
                          .tail_bytes = 1 << 20,
+                         .feature_level = FEATURE_LEVEL_2,
                          .term = 1,
                          .durable = BASE };
     w->versions[w->versions_n++] = calloc(1, sizeof(struct version));
@@ -279,13 +294,35 @@ static inline void world_end_call(void *arg)
     struct world *w = arg;
     group_commit_free(w->shard.group_commit);
     hard_state_close(w->shard.hard_state);
+    journal_free(w->shard.journal);
     tail_budget_free(w->shard.tail);
+}
+
+static inline void world_on_hard_state_ended(void *arg)
+{
+    ((struct world *)arg)->is_closed = true;
+}
+
+static inline void world_on_journal_ended(void *arg)
+{
+    hard_state_end(((struct world *)arg)->shard.hard_state, world_on_hard_state_ended, arg);
+}
+
+static inline void world_end_journal_call(void *arg)
+{
+    struct world *w = arg;
+    w->is_closed = false;
+    journal_end(w->shard.journal, world_on_journal_ended, w);
 }
 
 /* A clean stop of the process: nothing may be left. */
 static inline void world_stop(struct world *w)
 {
     if (w->log != NULL) assert_true(world_close(w));
+    if (w->shard.journal != NULL) {
+        assert_true(sim_process_call(w->s.process, world_end_journal_call, w));
+        assert_true(sim_run_until(w->s.sim, is_true, &w->is_closed, 60000));
+    }
     assert_true(sim_process_call(w->s.process, world_end_call, w));
     assert_int_equal(sim_process_exit(w->s.process), 0);
 }
@@ -383,6 +420,12 @@ static inline void append_records(struct world *w, uint32_t records, size_t valu
                        (unsigned)(model_last(w) * 7 + w->term)));
 }
 
+/* Too large for the journal. */
+static inline void append_large(struct world *w)
+{
+    append_records(w, 1, KIB(9));
+}
+
 /* Records with one of few keys, every sixth a tombstone, compressed as it comes. */
 static inline struct buf *keyed_batch(uint32_t records, size_t value_bytes, int64_t timestamp_ms,
                                       struct rng *dice)
@@ -461,6 +504,18 @@ static inline void settle(struct world *w)
 static inline void run_ms(struct world *w, uint64_t ms)
 {
     if (alive(w)) sim_run_for(w->s.sim, ms);
+}
+
+static inline void start_journal_call(void *arg)
+{
+    (void)journal_is_ready(((struct world *)arg)->shard.journal);
+}
+
+/* Otherwise the first appends start it, and go to the segment meanwhile. */
+static inline void world_start_journal(struct world *w)
+{
+    assert_true(sim_process_call(w->s.process, start_journal_call, w));
+    settle(w);
 }
 
 /* A new term, promised. */

@@ -11,6 +11,9 @@ struct story {
     void (*then)(struct world *w);  /* with a crash somewhere */
 };
 
+/* From this seed on, a story writes through a journal that rotates every few frames. */
+enum { JOURNAL_SEED = 3000 };
+
 static inline struct world *world_before(const struct story *story, uint64_t seed)
 {
     struct world *w = malloc(sizeof *w);
@@ -19,8 +22,13 @@ static inline struct world *world_before(const struct story *story, uint64_t see
     w->segment_bytes = 1500;
     w->tail_bytes = seed % 2 == 0 ? 0 : 1 << 20;
     w->sync_mode = seed % 3 == 0 ? SYNC_FILE : SYNC_AUTO;
+    if (seed >= JOURNAL_SEED) {
+        w->journal_bytes = KIB(8) << seed % 2 * 3;
+        w->tail_bytes = MIB(1);
+    }
     assert_int_equal(world_start(w), STATUS_OK);
     assert_true(world_promise(w));
+    if (seed >= JOURNAL_SEED) world_start_journal(w);
     story->given(w);
     return w;
 }

@@ -147,8 +147,6 @@ static void members_of_one_turn_share_a_round_and_hear_in_order(void **state)
     struct group_commit_stats stats = stats_of(f);
     assert_int_equal(stats.rounds, 2);
     assert_int_equal(stats.members, 24);
-    assert_int_equal(stats.entries, 24);
-    assert_int_equal(stats.entries_bytes, 240);
     assert_int_equal(f->done_n, 24);
     assert_int_equal(f->done_order[0], 3);
     for (size_t i = 0; i < 20; i++) assert_int_equal(f->done_order[1 + i], 10 + i);

@@ -5,7 +5,7 @@
 #include "common/storage/index.h"
 #include "tests/unit/common/storage/stories.h"
 
-enum { OUTCOMES = 6 };
+enum { OUTCOMES = 6, JOURNAL_OUTCOMES = 2 };
 
 static uint64_t operations_of(const struct story *story, uint64_t seed)
 {
@@ -48,7 +48,11 @@ static void crash_once(const struct story *story, uint64_t seed, uint64_t n)
 
 static void crash_everywhere(const struct story *story)
 {
-    for (uint64_t outcome = 0; outcome < OUTCOMES; outcome++) {
+    /* A kill; a power loss, and another one during the start. */
+    static const uint64_t journal_outcomes[JOURNAL_OUTCOMES] = { JOURNAL_SEED + 14,
+                                                                 JOURNAL_SEED + 1 };
+    for (uint64_t k = 0; k < OUTCOMES + JOURNAL_OUTCOMES; k++) {
+        uint64_t outcome = k < OUTCOMES ? k : journal_outcomes[k - OUTCOMES];
         uint64_t n = operations_of(story, outcome);
         assert_true(n > 0);
         for (uint64_t i = 1; i <= n; i++) crash_once(story, outcome, i);

@@ -8,6 +8,7 @@
  *          one thing, one thing alone, then dice. A state of the disk that was looked at is not looked
  *          at again. A sector that was being written is old or new, as ARCHITECTURE's disk model has it,
  *          never torn.
+ * journal  seeds 5 to 8, 13 to 16 and so on write through a journal with very small files
  * size     CRASH_STEPS, CRASH_OUTCOMES and SEED in the environment; tests/crashes/run does all of it */
 #include <uthash.h>
 
@@ -36,7 +37,8 @@ struct life {
     struct moment *first, **last;
     struct seen *seen;
     uint64_t released;
-    uint64_t era; /* another one after each cut: then other logs are right */
+    uint64_t cut_ms; /* of the last cut */
+    uint64_t era;    /* another one after each cut: then other logs are right */
     size_t outcomes_max;
     bool compacts; /* old segments, before it drops them */
     uint64_t moments_n, outcomes_n, states_n;
@@ -105,6 +107,8 @@ static void expect_it_starts(struct life *l, struct sim_disk *left, uint64_t dur
     x->s.env = sim_process_env(x->s.process);
     x->sync_mode = l->w->sync_mode;
     x->segment_bytes = l->w->segment_bytes;
+    x->journal_bytes = l->w->journal_bytes;
+    x->feature_level = l->w->feature_level;
     memcpy(x->versions, l->w->versions, sizeof x->versions); /* borrowed */
     x->versions_n = l->w->versions_n;
     x->durable = durable;
@@ -200,6 +204,7 @@ static void some_cut(struct life *l)
     new_term(w);
     look_back(l);
     l->era++;
+    l->cut_ms = sim_now_ms(w->s.sim);
     cut(w, last - draw(l, most));
 }
 
@@ -251,6 +256,7 @@ static void some_restart(struct life *l)
     enum status s = world_restart(w, how == 2 && alive(w) ? SIM_POWER_LOSS : SIM_KILL);
     if (s != STATUS_OK) print_error("start: %s: %s\n", status_name(s), w->why);
     assert_int_equal(s, STATUS_OK);
+    if (w->journal_bytes > 0) settle(w); /* The journal drops the versions that are forgotten. */
     look_back(l);
     expect_found(w);
     l->era++;
@@ -269,12 +275,21 @@ static void append_around_a_second(struct life *l)
     run_ms(l->w, 8);
 }
 
+/* Until a later entry is durable, replay may bring back entries that were cut. */
+static bool journal_may_have_old_versions(const struct life *l)
+{
+    enum { TWO_ROTATIONS_MS = 20000 };
+    return l->w->journal_bytes > 0 && sim_now_ms(l->w->s.sim) < l->cut_ms + TWO_ROTATIONS_MS;
+}
+
 static void some_step(struct life *l)
 {
     struct world *w = l->w;
     uint64_t dice = draw(l, 100);
     if (dice < 45) {
-        if (l->compacts)
+        if (w->journal_bytes > 0 && dice % 22 == 0)
+            append_large(w);
+        else if (l->compacts)
             append_keyed(w, 1 + (uint32_t)draw(l, 6), draw(l, 60));
         else
             append_records(w, 1 + (uint32_t)draw(l, 3), draw(l, 600));
@@ -303,7 +318,7 @@ static void some_step(struct life *l)
         settle(w);
     }
     look_back(l);
-    if (w->versions_n > 1 && w->durable == model_last(w)) {
+    if (w->versions_n > 1 && w->durable == model_last(w) && !journal_may_have_old_versions(l)) {
         settle(w); /* the cuts have reached the disk */
         look_back(l);
         forget_versions_but(w, w->versions_n - 1);
@@ -331,6 +346,10 @@ static void live(uint64_t seed, uint64_t steps, size_t outcomes)
     opts.garbage_percent = 0;
     world_init(l->w, seed, &opts);
     l->w->segment_bytes = 900 + seed % 3 * 500;
+    if ((seed - 1) / 4 % 2 == 1) {
+        l->w->journal_bytes = KIB(12) << seed % 2;
+        l->w->segment_bytes *= 6;
+    }
     l->compacts = seed % 4 == 3;
     l->w->sync_mode = seed % 2 == 0 ? SYNC_FILE : SYNC_AUTO;
     /* records and their data meet on the way to the disk */
@@ -361,7 +380,7 @@ static void whatever_a_power_loss_leaves_starts_with_all_that_was_durable(void *
         live(seed, steps, outcomes);
         return;
     }
-    for (seed = 1; seed <= 4; seed++) live(seed, steps, outcomes);
+    for (seed = 1; seed <= 5; seed++) live(seed, steps, outcomes);
 }
 
 int main(void)

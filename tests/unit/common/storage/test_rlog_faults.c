@@ -38,7 +38,8 @@ static void after_any_failed_sync_nothing_that_is_acknowledged_later_is_lost(voi
 {
     uint64_t died = 0, all = 0;
     for (size_t s = 0; s < STORIES; s++) {
-        for (uint64_t seed = 1; seed < 5; seed++) {
+        for (uint64_t k = 1; k <= 5; k++) {
+            uint64_t seed = k < 5 ? k : JOURNAL_SEED + s % 2;
             uint64_t n = operations_of(&stories[s], seed, ANY_SYNC);
             for (uint64_t i = 1; i <= n; i++, all++)
                 died += fail_sync(&stories[s], seed, i, seed % 3);
@@ -175,7 +176,8 @@ static void fill_at(const struct story *story, uint64_t seed, uint64_t n)
 static void no_room_at_any_write_stops_the_replica_and_loses_nothing(void **state)
 {
     for (size_t s = 0; s < STORIES; s++) {
-        for (uint64_t seed = 1; seed < 4; seed++) {
+        for (uint64_t k = 1; k <= 4; k++) {
+            uint64_t seed = k < 4 ? k : JOURNAL_SEED + s % 2;
             uint64_t n = operations_of(&stories[s], seed, NEEDS_ROOM);
             for (uint64_t i = 1; i <= n; i++) fill_at(&stories[s], seed, i);
         }

@@ -4,7 +4,7 @@
  * again. */
 #include "tests/unit/common/storage/fixture.h"
 
-enum { SEEDS = 150, STEPS = 60 };
+enum { SEEDS_WITHOUT_JOURNAL = 150, SEEDS = 250, STEPS = 60 };
 
 static uint64_t dice(struct world *w, uint64_t below)
 {
@@ -86,7 +86,9 @@ static void some_compaction(struct world *w)
 static void some_step(struct world *w, uint64_t *released)
 {
     uint64_t throw = dice(w, 100);
-    if (throw < 20) {
+    if (throw < 3 && w->journal_bytes > 0) {
+        append_large(w);
+    } else if (throw < 20) {
         append_records(w, 1 + (uint32_t)dice(w, 3), dice(w, 400));
     } else if (throw < 40) {
         append_keyed(w, 1 + (uint32_t)dice(w, 8), dice(w, 100));
@@ -124,6 +126,7 @@ static void restart(struct world *w, uint64_t *released)
     expect_found(w);
     *released = BASE;
     assert_true(world_promise(w));
+    if (w->journal_bytes > 0) settle(w); /* The journal drops the forgotten versions. */
 }
 
 static void live(uint64_t seed)
@@ -134,6 +137,11 @@ static void live(uint64_t seed)
     w->segment_bytes = 500 + seed % 7 * 500;
     w->tail_bytes = seed % 3 * 1000;
     w->sync_mode = seed % 4 == 0 ? SYNC_FILE : SYNC_AUTO;
+    if (seed > SEEDS_WITHOUT_JOURNAL) {
+        w->journal_bytes = KIB(8) << seed % 5;
+        w->segment_bytes *= 4;
+        w->tail_bytes = seed % 3 == 0 ? 3000 : MIB(1);
+    }
     assert_int_equal(world_start(w), STATUS_OK);
     assert_true(world_promise(w));
     for (int life = 0; life < 4; life++) {
