@@ -395,9 +395,8 @@ static enum status judge(struct look *k)
         if (r->accepts_lost_journal) return STATUS_OK;
         k->recovery->found[LOG_FOUND_LOST_END] = true;
         err_set(r->err,
-                "%s: the journal was corrupt or missing, so entries after index %" PRIu64
-                " may be lost",
-                l->folder, last_index);
+                JOURNAL_LOST_PROBLEM ", so entries after index %" PRIu64 " of %s may be lost",
+                last_index, l->folder);
         return STATUS_FAULTY;
     }
     if (r->hard_state_status == STATUS_OK && last_index < r->hard_state.durable_end) {

@@ -2,7 +2,9 @@
 #include "controller/api/admin_command.h"
 
 #include <stdio.h>
+#include <string.h>
 
+#include "common/storage/journal.h"
 #include "controller/api/reassignment.h"
 #include "controller/plan/seen.h"
 #include "controller/state/query_wanted.h"
@@ -239,6 +241,11 @@ static bool is_ripe(struct admin_command *c, const struct target *t)
     return false;
 }
 
+static bool has_only_lost_its_journal(const struct replica_report *report)
+{
+    return strncmp(report->problem, JOURNAL_LOST_PROBLEM, strlen(JOURNAL_LOST_PROBLEM)) == 0;
+}
+
 static bool is_survivor(struct admin_command *c, const struct target *t, uint64_t replica_id)
 {
     struct replica_report report;
@@ -251,7 +258,7 @@ static bool is_survivor(struct admin_command *c, const struct target *t, uint64_
              !sessions_report(sessions, broker, t->partition->raft_group, replica_id, &report))
         admin_command_refuse(c, STATUS_UNREACHABLE,
                              "Broker %d is not connected, or does not have the replica.", broker);
-    else if (report.state == SEEN_FAULTY)
+    else if (report.state == SEEN_FAULTY && !has_only_lost_its_journal(&report))
         admin_command_refuse(
             c, STATUS_FAULTY,
             "Cannot recover from the replica on broker %d because it is corrupt: %s", broker,

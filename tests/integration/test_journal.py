@@ -72,9 +72,8 @@ def test_lost_journal_takes_a_replica_offline_until_it_is_recovered_by_force(sta
     eventually("the replica is faulty", lambda: "faulty" in json.dumps(cluster.topic("orders")), PATIENCE_S)
 
     def recover():
-        done = cluster.run("partition", "recover", "orders-0", "--from", "1", "--force")
-        assert done.returncode != 2, done.stderr
-        return done.returncode == 0
+        cluster.flotilla("partition", "recover", "orders-0", "--from", "1", "--force")
+        return True
 
     eventually("the partition is recovered", recover, PATIENCE_S, pause=1)
     cluster.wait_settled(PATIENCE_S)

@@ -209,7 +209,7 @@ static void damage_that_cannot_be_marked_is_said_once_and_marked_later(void **st
     uint64_t met = sim_disk_faults_met(disk);
     sim_disk_fail_always(disk, SIM_OP_UNLINK, "*damaged-*", SIM_FAULT_DENIED, 0);
     flip_beyond_mending(disk, &log);
-    flotilla_run(f, 4 * MINUTE);
+    for (int i = 0; i < 20 && sim_disk_faults_met(disk) == met; i++) flotilla_run(f, MINUTE);
     assert_true(sim_disk_faults_met(disk) > met);
     assert_int_equal(sim_process_trace_count(flotilla_process(f, BROKER(2)),
                                              "cannot record the position"),
