@@ -353,6 +353,7 @@ static bool append_one(struct replica *r, const struct entry *e)
                      e->index, e->offset, log.last_index + 1, log.offset_end);
         return false;
     }
+    rlog_set_cold(r->log, !replica_is_leader(r));
     rlog_append(r->log, e);
     r->members_are_old = r->members_are_old || e->type == ENTRY_CONFIGURATION;
     if (e->type == ENTRY_CLOSING && r->closing_index == 0) r->closing_index = e->index;

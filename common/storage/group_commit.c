@@ -21,6 +21,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/storage/direct_append.h"
 #include "common/storage/durable.h"
 
 enum {
@@ -58,6 +59,7 @@ struct group_commit {
     struct env_job job;
     struct sync_job jobs[SYNC_JOBS];
     size_t jobs_running;
+    struct direct_buffer direct;
 
     /* stamps are numbers of rounds */
     uint64_t rounds_started;
@@ -118,6 +120,7 @@ void group_commit_free(struct group_commit *gc)
     if (gc == NULL) return;
     env_defer_cancel(&gc->start);
     env_file_close(gc->anchor);
+    direct_buffer_close(&gc->direct);
     free(gc->members);
     free(gc);
 }
@@ -149,6 +152,7 @@ static void round_join(struct group_commit *gc, struct commit_member *m)
     m->count = m->take(m, &m->file, &m->position, &m->pieces);
     if (m->count == 0) return;
     m->result = STATUS_OK;
+    m->was_cold = m->is_cold;
     if (gc->n == gc->capacity) {
         gc->capacity = gc->capacity == 0 ? 64 : 2 * gc->capacity;
         gc->members = realloc(gc->members, gc->capacity * sizeof(struct commit_member *));
@@ -191,7 +195,8 @@ static _Noreturn void member_fatal(struct group_commit *gc, enum status why, con
 
 static void member_write(struct group_commit *gc, struct commit_member *m)
 {
-    m->result = env_file_writev(m->file, m->pieces, m->count, m->position);
+    m->result = m->was_cold ? direct_append(&gc->direct, m->file, m->pieces, m->count, m->position)
+                            : env_file_writev(m->file, m->pieces, m->count, m->position);
     if (m->result != STATUS_OK && m->result != STATUS_DISK_FULL)
         member_fatal(gc, m->result, "write");
 }

@@ -31,7 +31,10 @@ struct commit_member {
     void (*done)(struct commit_member *m, enum status result);
     /* Its file lies on another disk than the shard's folder: syncfs there does not reach it. */
     bool is_elsewhere;
+    /* Its bytes are unlikely to be read soon, so bulk data bypasses the page cache. */
+    bool is_cold;
     /* private */
+    bool was_cold; /* when the round began */
     struct list node;
     struct env_file *file;
     uint64_t position;

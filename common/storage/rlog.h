@@ -241,6 +241,8 @@ void rlog_append(struct rlog *l, const struct entry *e);
 /* Entries from `index` on leave the log (index > base; the owner knows that they are not committed).
  * In memory at once; on disk by the cut's own order of syncs, before anything appended later. */
 void rlog_cut(struct rlog *l, uint64_t index);
+/* A cold log is rarely read, as on a follower. Its large appends bypass the page cache. */
+void rlog_set_cold(struct rlog *l, bool is_cold);
 /* Entries up to index were applied: their pieces may leave memory. */
 void rlog_release_to(struct rlog *l, uint64_t index);
 

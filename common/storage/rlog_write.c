@@ -63,6 +63,11 @@ void rlog_write_close(struct rlog *l)
     free(l->roll);
 }
 
+void rlog_set_cold(struct rlog *l, bool is_cold)
+{
+    l->member.is_cold = is_cold;
+}
+
 /* ---- full segments, in memory ---- */
 
 uint64_t rlog_segment_bytes(const struct rlog *l)

@@ -62,6 +62,24 @@ static void any_number_of_pieces_is_written_in_order(void **state)
     env_file_close(file);
 }
 
+static void direct_writes_mix_with_cached_writes_and_reads(void **state)
+{
+    enum { BLOCK = ENV_DIRECT_ALIGNMENT, SIZE = 3 * BLOCK + 10 };
+    static _Alignas(BLOCK) uint8_t bytes[SIZE];
+    static uint8_t got[SIZE + 2];
+    struct env_file *file = create(*state, "a");
+    size_t n;
+    for (size_t i = 0; i < SIZE; i++) bytes[i] = (uint8_t)(i * 7 + i / 256);
+    assert_int_equal(env_file_write(file, got, BLOCK + 5, 0), STATUS_OK);
+    assert_int_equal(env_file_write_direct(file, bytes, (size_t)3 * BLOCK, 0), STATUS_OK);
+    assert_int_equal(env_file_write(file, bytes + SIZE - 10, 10, SIZE - 10), STATUS_OK);
+    assert_int_equal(env_file_write_direct(file, bytes, BLOCK, 0), STATUS_OK);
+    assert_int_equal(env_file_read(file, got + 1, SIZE + 1, 0, &n), STATUS_OK);
+    assert_int_equal(n, SIZE);
+    assert_memory_equal(got + 1, bytes, SIZE);
+    env_file_close(file);
+}
+
 static void open_tells_what_is_there_from_what_is_not(void **state)
 {
     struct fixture *f = *state;
@@ -330,6 +348,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(what_is_written_is_read_back_and_the_end_is_short),
         TEST(any_number_of_pieces_is_written_in_order),
+        TEST(direct_writes_mix_with_cached_writes_and_reads),
         TEST(open_tells_what_is_there_from_what_is_not),
         TEST(truncate_cuts_and_lengthens),
         TEST(syncs_of_file_file_system_and_folder_reach_the_kernel),
