@@ -11,6 +11,7 @@
 #include "broker/partition/partition_impl.h"
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
+#include "common/config/staging_topic.h"
 #include "common/raft/configuration.h"
 #include "common/raft/replica_private.h"
 #include "controller/controller.h"
@@ -217,6 +218,7 @@ static void retention_takes_only_what_is_due(struct promises *p, const struct se
     if (!has_moved || !x->facts.serving) return;
     if (x->facts.applied_index == k->applied_index)
         BROKEN(p, "a log start moves, and nothing was committed: %s", x->folder);
+    if (is_staging_topic(x->facts.id.topic_id)) return; /* it keeps only what is pending: see Q7 */
     size_t n;
     uint64_t left_bytes = 0;
     struct rlog_segment_facts *all = rlog_all_segments(x->log, &n);

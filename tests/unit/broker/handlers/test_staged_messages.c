@@ -1,0 +1,226 @@
+/* links: cluster_harness */
+/* A staging topic in a simulated cluster whose target is on another broker, which fails. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#include "broker/broker.h"
+#include "common/base/feature_level.h"
+#include "controller/controller.h"
+#include "proto/gen/api.h"
+#include "proto/gen/delete_records.h"
+#include "proto/gen/produce.h"
+#include "proto/gen/staged_messages.h"
+#include "proto/kafka_error.h"
+#include "tests/sim/cluster/flotilla_story.h"
+#include "tests/sim/cluster/staging_client.h"
+#include "tests/unit/broker/handlers/question.h"
+
+enum { SETTLE_MS = 20000 };
+
+static const char *const staging_settings[] = { STAGING_DELIVER_TO, "t", "retention.ms", "1",
+                                                NULL };
+
+struct scene {
+    struct flotilla *f;
+    struct kafka *k;
+    int source, target; /* the brokers of "later" and of "t" */
+};
+
+static int setup(void **state)
+{
+    struct scene *s = *state = calloc(1, sizeof *s);
+    s->f = flotilla_new(1, &(struct flotilla_opts){
+                               .controllers = 1,
+                               .brokers = 2,
+                               .broker_sets = { "log.retention.check.interval.ms=200ms" } });
+    flotilla_start_all(s->f);
+    flotilla_settle(s->f, SETTLE_MS);
+    s->k = kafka_new(s->f, "client", (int[]){ 1, 2, 0 });
+    create(s->k, "t", 1, 1);
+    assert_int_equal(kafka_create_configured(s->k, "later", -1, staging_settings, SETTLE_MS, NULL),
+                     0);
+    flotilla_run(s->f, 500);
+    s->source = flotilla_partition_leader(s->f, "later", 0);
+    s->target = flotilla_partition_leader(s->f, "t", 0);
+    assert_int_equal(s->source * s->target, 2);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    struct scene *s = *state;
+    end(s->f, s->k);
+    free(s);
+    return 0;
+}
+
+static struct partition *source_partition(const struct scene *s)
+{
+    const struct broker *b = flotilla_broker(s->f, s->source);
+    const struct cluster_topic *t = cluster_topic_by_name(b->cluster, slice_of_text("later"));
+    return catalog_leader(b->catalog, t->partitions[0].raft_group);
+}
+
+static uint64_t log_start(const struct scene *s)
+{
+    struct partition_facts facts;
+    partition_facts(source_partition(s), &facts);
+    return facts.log_start_offset;
+}
+
+static void stage(const struct scene *s, const char *value, const char *delay_ms)
+{
+    struct question x;
+    struct staged_record r = { .value = value, .headers = { { HEADER_DELAY_MS, delay_ms } } };
+    struct buf *batch = staged_batch_new(&r, 1, RECORD_BATCH_PLAIN);
+    struct piece piece = { batch, buf_slice(batch) };
+    struct produce_partition place = { .records = records_of(&piece) };
+    struct produce_topic t = { .name = slice_of_text("later"),
+                               .partitions = { .at = &place, .n = 1 } };
+    struct produce_request q = { SLICE_NULL, -1, 10000, { .at = &t, .n = 1 } };
+    struct produce_response a;
+    question_begin(&x, s->k, (size_t)s->source - 1, API_PRODUCE, 9);
+    produce_request_encode(&x.w, 9, &q);
+    buf_unref(batch);
+    question_ask(&x);
+    produce_response_decode(&x.body, 9, &x.arena, &a);
+    assert_int_equal(a.topics.at[0].partitions.at[0].error_code, 0);
+    question_end(&x);
+}
+
+static void delete_records(const struct scene *s, int64_t offset)
+{
+    struct question x;
+    struct delete_records_partition place = { .offset = offset };
+    struct delete_records_topic t = { slice_of_text("later"), { .at = &place, .n = 1 } };
+    struct delete_records_response a;
+    question_begin(&x, s->k, (size_t)s->source - 1, API_DELETE_RECORDS, 2);
+    delete_records_request_encode(&x.w, 2,
+                                  &(struct delete_records_request){ { .at = &t, .n = 1 }, 10000 });
+    question_ask(&x);
+    delete_records_response_decode(&x.body, 2, &x.arena, &a);
+    assert_int_equal(a.topics.at[0].partitions.at[0].error_code, 0);
+    question_end(&x);
+}
+
+static int16_t ask(const struct scene *s, int broker, const struct staged_messages_request *q)
+{
+    struct question x;
+    struct staged_messages_response a;
+    question_begin(&x, s->k, (size_t)broker - 1, API_STAGED_MESSAGES, 0);
+    staged_messages_request_encode(&x.w, 0, q);
+    question_ask(&x);
+    staged_messages_response_decode(&x.body, 0, &x.arena, &a);
+    question_end(&x);
+    return a.error_code;
+}
+
+/* Each value is one character. */
+static void expect_delivered(const struct scene *s, const char *values)
+{
+    size_t n;
+    struct staged_copy *copies = staged_copies_read(s->k, "t", 0, &n);
+    assert_int_equal(n, strlen(values));
+    for (size_t i = 0; i < n; i++) assert_int_equal(copies[i].value[0], values[i]);
+    free(copies);
+}
+
+static void the_log_start_follows_the_oldest_pending_message_whatever_the_retention(void **state)
+{
+    struct scene *s = *state;
+    stage(s, "a", "0");
+    stage(s, "b", "3000");
+    stage(s, "c", "0");
+    flotilla_run(s->f, 1500);
+    assert_int_equal(log_start(s), 1);
+    expect_delivered(s, "ac");
+    flotilla_run(s->f, 2500);
+    assert_int_equal(log_start(s), 3);
+    expect_delivered(s, "acb");
+}
+
+static void records_wait_for_a_full_target_and_the_source_says_why(void **state)
+{
+    struct scene *s = *state;
+    leave_little_room(s->f, s->target);
+    flotilla_run(s->f, 5500);
+    stage(s, "a", "0");
+    flotilla_run(s->f, 3000);
+    assert_int_equal(partition_forward_wait(source_partition(s)), FORWARD_WAIT_TARGET_FULL);
+    assert_int_equal(log_start(s), 0);
+    sim_disk_set_others(flotilla_disk(s->f, BROKER(s->target)), 0);
+    flotilla_run(s->f, 3000);
+    assert_int_equal(partition_forward_wait(source_partition(s)), FORWARD_WAIT_NONE);
+    expect_delivered(s, "a");
+}
+
+static void an_open_intent_survives_a_clean_stop_and_skips_purged_messages(void **state)
+{
+    struct scene *s = *state;
+    flotilla_kill(s->f, BROKER(s->target), SIM_KILL);
+    stage(s, "x", "0"); /* only this one gets an intent */
+    stage(s, "a", "0");
+    stage(s, "b", "0");
+    flotilla_run(s->f, 3000);
+    assert_int_equal(partition_forward_wait(source_partition(s)), FORWARD_WAIT_TARGET_UNAVAILABLE);
+    delete_records(s, 2);
+    flotilla_stop(s->f, BROKER(s->source));
+    flotilla_start_all(s->f);
+    flotilla_settle(s->f, SETTLE_MS);
+    flotilla_run(s->f, 2000);
+    expect_delivered(s, "b");
+}
+
+static void a_bad_staged_messages_request_gets_an_error(void **state)
+{
+    struct scene *s = *state;
+    int64_t offset = 0;
+    struct staged_messages_request q = { .topic = slice_of_text("later"),
+                                         .action = STAGED_MESSAGES_STAGED_ACTION_COMMIT };
+    assert_int_equal(ask(s, s->source, &q), KAFKA_INVALID_REQUEST);
+    q.offsets = (struct int64_array){ .at = &offset, .n = 1 };
+    assert_int_equal(ask(s, s->source, &q), KAFKA_NONE);
+    assert_int_equal(ask(s, s->target, &q), KAFKA_NOT_LEADER_OR_FOLLOWER);
+    q.delay_ms = INT64_MAX;
+    assert_int_equal(ask(s, s->source, &q), KAFKA_INVALID_REQUEST);
+    q.delay_ms = 0;
+    offset = -1;
+    assert_int_equal(ask(s, s->source, &q), KAFKA_INVALID_REQUEST);
+    q.topic = slice_of_text("t");
+    assert_int_equal(ask(s, s->target, &q), KAFKA_INVALID_TOPIC);
+}
+
+static void a_staging_topic_is_refused_below_feature_level_2(void **state)
+{
+    char why[256] = "";
+    struct flotilla *f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
+    flotilla_start(f, CONTROLLER(1));
+    flotilla_controller(f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_1;
+    flotilla_start_all(f);
+    flotilla_settle(f, SETTLE_MS);
+    struct kafka *k = kafka_new(f, "client", (int[]){ 1, 0 });
+    create(k, "t", 1, 1);
+    assert_int_equal(kafka_create_configured(k, "later", -1, staging_settings, SETTLE_MS, why),
+                     KAFKA_INVALID_CONFIG);
+    assert_non_null(strstr(why, "flotilla cluster upgrade --finalize"));
+    end(f, k);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(the_log_start_follows_the_oldest_pending_message_whatever_the_retention),
+        TEST(records_wait_for_a_full_target_and_the_source_says_why),
+        TEST(an_open_intent_survives_a_clean_stop_and_skips_purged_messages),
+        TEST(a_bad_staged_messages_request_gets_an_error),
+        cmocka_unit_test(a_staging_topic_is_refused_below_feature_level_2),
+    };
+    return cmocka_run_group_tests_name("staged_messages", tests, NULL, NULL);
+}
