@@ -332,7 +332,7 @@ def forget(trial):
 # name: what is done, on what. chief: three rounds in tests/run. Kinds with equal stages share a cluster.
 # strikes: within so many rounds each of these must have been counted (Trial.strikes).
 BUSY = {"settings": ("brokers:scrub_every=1s", "brokers:log.retention.check.interval.ms=300ms", "brokers:log.cleaner.backoff.ms=300ms",
-                     "brokers:erase_grace=1s")}
+                     "brokers:erase_grace=1s", "brokers:io_threads=2")}
 KINDS = {
     "leader": {"act": leader, "chief": True},
     "follower": {"act": follower, "chief": True},

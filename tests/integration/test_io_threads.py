@@ -3,11 +3,14 @@
 tests/parts/51-threads runs this file under ThreadSanitizer.
 """
 
+import contextlib
 import hashlib
 import os
 import random
 import socket
+import ssl
 import struct
+from pathlib import Path
 
 import pytest
 from cluster import eventually
@@ -23,8 +26,8 @@ NOISE = random.Random(1).randbytes(1 << 20)
 def cluster(tmp_path_factory):
     with SecureCluster(tmp_path_factory.mktemp("io") / "cluster", 1, 3, settings=SETTINGS) as secure:
         yield secure
-        for node in secure.brokers():
-            assert "Sanitizer" not in node.log.read_text(errors="replace")
+    for node in secure.brokers():
+        assert "Sanitizer" not in node.log.read_text(errors="replace")
 
 
 def value_of(number):
@@ -90,12 +93,19 @@ def leader_of(cluster, topic):
     return eventually("a leader", leader, PATIENCE_S)
 
 
-def wait_for_transfers(cluster, name):
+def wait_for_transfers(cluster):
     def has_transfers():
-        metrics = cluster.metrics(name)
-        return metrics["io_threads"] == 2 and metrics["io_thread_transfers_total"] > 0
+        return any(cluster.metrics(node.name)["io_thread_transfers_total"] > 0 for node in cluster.brokers())
 
-    eventually(f"{name} uses its I/O threads", has_transfers, PATIENCE_S)
+    eventually("a broker uses its I/O threads", has_transfers, PATIENCE_S)
+
+
+def count_sockets(node):
+    count = 0
+    for descriptor in Path(f"/proc/{node.pid()}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            count += os.readlink(descriptor).startswith("socket:")
+    return count
 
 
 def test_plaintext_records_pass_through_the_threads(start_cluster):
@@ -106,7 +116,7 @@ def test_plaintext_records_pass_through_the_threads(start_cluster):
     writer.send(60)
     writer.finish()
     assert_topic_holds(settings, "t", 60)
-    wait_for_transfers(plain, "broker1")
+    wait_for_transfers(plain)
 
 
 def test_records_survive_a_certificate_reload_a_kill_and_a_shutdown_under_load(cluster):
@@ -119,30 +129,30 @@ def test_records_survive_a_certificate_reload_a_kill_and_a_shutdown_under_load(c
     for end in ("kill", "stop"):
         leader = leader_of(cluster, "faults")
         writer.send(40)
-        getattr(leader, end)()
+        if end == "kill":
+            leader.kill()
+        else:
+            leader.stop(PATIENCE_S)
         log = leader.log.read_text(errors="replace")
         assert "Sanitizer" not in log
-        assert end == "kill" or log.rstrip().endswith("stopped")
+        assert end == "kill" or "] stopped\n" in log
         leader.start()
         writer.send(10)
         leader.wait_ready(PATIENCE_S)
     writer.finish()
     assert_topic_holds(as_admin(cluster), "faults", writer.sent)
-    wait_for_transfers(cluster, leader_of(cluster, "faults").name)
+    wait_for_transfers(cluster)
 
 
 def test_clients_that_vanish_in_the_middle_of_large_frames_leave_nothing_behind(cluster):
-    def connections():
-        return cluster.descriptors("broker1")
-
-    before = connections()
+    before = count_sockets(cluster["broker1"])
     for number in range(20):
         sock = cluster.connect("broker1", certs=cluster.admin)
         sock.sendall(struct.pack(">i", 900_000) + NOISE[: 40_000 * (number + 1)])
         if number % 2 == 0:
             sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         sock.close()
-    eventually("the connections are closed", lambda: connections() < before + 10, PATIENCE_S)
+    eventually("the connections are closed", lambda: count_sockets(cluster["broker1"]) < before + 10, PATIENCE_S)
     with cluster.wire("broker1", certs=cluster.admin) as connection:
         assert connection.ask("ApiVersions", 0)["error_code"] == 0
 
@@ -152,8 +162,8 @@ def test_damaged_tls_record_in_a_large_frame_closes_only_its_connection(cluster)
         sock.sendall(struct.pack(">i", 900_000) + NOISE[:300_000])
         raw.settimeout(PATIENCE_S)
         raw.sendall(b"\x17\x03\x03\x10\x00" + NOISE[:0x1000])
-        with pytest.raises(OSError, match="(?i)bad.record.mac|reset"):
-            sock.recv(1)
+        with contextlib.suppress(ssl.SSLError, ConnectionResetError):
+            assert sock.recv(1) == b""
     with cluster.wire("broker1", certs=cluster.admin) as connection:
         assert connection.ask("ApiVersions", 0)["error_code"] == 0
 

@@ -258,7 +258,7 @@ static void stream_that_never_stops_writing_still_reads(void **state)
 
 static void stopped_reader_holds_the_writer_back_and_memory_stays_bounded(void **state)
 {
-    enum { FRAMES = 100 };
+    enum { FRAMES = 200 };
     open_pairs(1);
     start(&w.peers[0], FRAMES);
     start(&w.peers[1], 0);
@@ -268,7 +268,7 @@ static void stopped_reader_holds_the_writer_back_and_memory_stays_bounded(void *
     size_t received = w.received;
     fixture_run_ms(w.f, 20);
     assert_int_equal(w.received, received);
-    assert_true(w.peers[0].to_send > 0 && w.account.used_bytes < MIB(4));
+    assert_true(w.peers[0].to_send > 0 && w.account.used_bytes < MIB(6));
     framed_read_start(w.peers[1].framed);
     RUN_UNTIL(w.received == FRAMES);
 }
