@@ -237,8 +237,16 @@ static enum status open_agent(struct broker *b, struct err *err)
     });
     b->compactor = compactor_new(b->env, b->catalog, (uint64_t)c->compaction_look_ms);
     b->auto_create = auto_create_new(b->env, b->config, b->forward_client);
+    b->leader_channel = leader_channel_new(&(struct leader_channel_opts){
+        .env = b->env,
+        .mesh = b->node.mesh,
+        .cluster = b->cluster,
+        .catalog = b->catalog,
+        .self = b->config->node_id,
+    });
     b->coordinator = coordinator_new(&(struct coordinator_opts){
         .env = b->env,
+        .channel = b->leader_channel,
         .account = &b->node.account,
         .catalog = b->catalog,
         .cluster = b->cluster,
@@ -270,13 +278,6 @@ static enum status open_agent(struct broker *b, struct err *err)
 
 static void open_transactions(struct broker *b)
 {
-    b->leader_channel = leader_channel_new(&(struct leader_channel_opts){
-        .env = b->env,
-        .mesh = b->node.mesh,
-        .cluster = b->cluster,
-        .catalog = b->catalog,
-        .self = b->config->node_id,
-    });
     b->transactions = transaction_coordinator_new(&(struct transaction_coordinator_opts){
         .env = b->env,
         .account = &b->node.account,

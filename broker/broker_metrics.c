@@ -131,6 +131,11 @@ static void rebalances(void *arg, struct metrics_reading *into)
         metrics_emit(into,
                      (const char *[]){ "consumer", modern_reason_word((enum modern_reason)i) },
                      (double)coordinator_modern_groups(c)->rebalances[i]);
+    for (int i = 0; i < MODERN_REASONS; i++)
+        if (i != MODERN_PARTITIONS_NOT_REVOKED)
+            metrics_emit(into,
+                         (const char *[]){ "share", modern_reason_word((enum modern_reason)i) },
+                         (double)coordinator_share_rebalances(c)[i]);
 }
 
 static struct coordinator_facts coordinated(void *arg)

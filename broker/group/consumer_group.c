@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/group/coordinator_impl.h"
+#include "broker/group/share_group.h"
 #include "common/base/assert.h"
 
 struct consumer_group {
@@ -426,6 +427,7 @@ enum kafka_error consumer_group_beat(struct desk *d, struct modern_heartbeat *h)
 {
     struct slice id = h->q->group_id;
     bool joins = h->q->member_epoch == 0;
+    if (share_group_has_id(d, id)) return KAFKA_GROUP_ID_NOT_FOUND;
     if (!joins && find(d, id) == NULL && ledger_group(d->ledger, id) == NULL)
         return KAFKA_GROUP_ID_NOT_FOUND;
     struct consumer_group *cg = wake(d, id);

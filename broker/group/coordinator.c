@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/group/consumer_group.h"
+#include "broker/group/share_group.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 
@@ -72,6 +73,11 @@ const struct modern_groups *coordinator_modern_groups(const struct coordinator *
     return &c->modern;
 }
 
+const uint64_t *coordinator_share_rebalances(const struct coordinator *c)
+{
+    return c->share_rebalances;
+}
+
 int32_t coordinator_heartbeat_interval_ms(const struct coordinator *c)
 {
     return c->modern.heartbeat_interval_ms;
@@ -91,12 +97,14 @@ static void desk_open(struct coordinator_topic *t, struct partition *p)
                 " partition=%d groups=%zu offsets=%zu",
                 d->shard.number, ledger_groups(d->ledger), ledger_offsets(d->ledger));
     consumer_groups_open(d);
+    share_groups_open(d);
 }
 
 static void desk_close(struct coordinator_shard *s)
 {
     struct desk *d = CONTAINER_OF(s, struct desk, shard);
     consumer_groups_close(d);
+    share_groups_close(d);
     coordinator_shard_remove(s);
     TRACE_DEBUG(s->topic->env->trace,
                 "resigned as group coordinator topic=" CONSUMER_OFFSETS_TOPIC " partition=%d",

@@ -21,6 +21,8 @@ struct classic_groups;
 struct authorizer;
 struct modern_groups;
 struct consumer_group;
+struct leader_channel;
+struct share_group;
 
 struct coordinator_opts {
     struct env *env;
@@ -28,6 +30,7 @@ struct coordinator_opts {
     const struct catalog *catalog;
     const struct cluster *cluster;
     const struct authorizer *authorizer; /* filters the topics that subscription patterns match */
+    struct leader_channel *channel;      /* to the partitions of share groups */
     int64_t offsets_retention_ms;
     /* Of members of the classic protocol. */
     int32_t session_timeout_min_ms, session_timeout_max_ms;
@@ -45,6 +48,8 @@ void coordinator_free(struct coordinator *c);
 /* How often its consumer groups rebalanced, and why. */
 const struct classic_groups *coordinator_classic_groups(const struct coordinator *c);
 const struct modern_groups *coordinator_modern_groups(const struct coordinator *c);
+/* The same for its share groups, by enum modern_reason. */
+const uint64_t *coordinator_share_rebalances(const struct coordinator *c);
 
 /* ---- desks ---- */
 
@@ -53,7 +58,8 @@ struct desk {
     struct coordinator *coordinator;
     const struct ledger *ledger; /* of the partition */
     /* private */
-    struct consumer_group *groups; /* that live, by id (consumer_group.h) */
+    struct consumer_group *groups;    /* that live, by id (consumer_group.h) */
+    struct share_group *share_groups; /* in memory, by id (share_group.h) */
 };
 
 /* Where this consumer group is coordinated. NONE: at *out, valid in this turn. NOT_COORDINATOR: not

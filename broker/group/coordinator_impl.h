@@ -12,6 +12,7 @@ struct coordinator {
     struct coordinator_topic topic;
     struct classic_groups classic; /* what they have in common */
     struct modern_groups modern;
+    uint64_t share_rebalances[MODERN_REASONS];
     struct account members; /* bytes that members of consumer groups have said and hold */
     struct list waits;      /* struct coordinator_wait */
     struct env_timer wait_timer;

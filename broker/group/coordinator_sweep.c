@@ -9,6 +9,7 @@
 #include "broker/group/core/subscription.h"
 #include "broker/group/erasure.h"
 #include "broker/group/group_topics.h"
+#include "broker/group/share_group.h"
 #include "common/base/assert.h"
 #include "proto/gen/consumer_value.h"
 #include "proto/gen/coordinator_value.h"
@@ -173,8 +174,12 @@ static void sweep_desk(struct coordinator *c, struct desk *d)
     ASSERT(s != NULL);
     s->coordinator = c;
     s->erasure.cb = on_erased;
-    for (const struct ledger_group *g = NULL; (g = ledger_next_group(d->ledger, g)) != NULL;)
-        sweep_group(s, d, g);
+    for (const struct ledger_group *g = NULL; (g = ledger_next_group(d->ledger, g)) != NULL;) {
+        if (share_group_has_id(d, g->id))
+            share_group_sweep(d, g->id);
+        else
+            sweep_group(s, d, g);
+    }
     if (s->n > 0)
         erasure_start(&s->erasure, d, s->keys, s->n);
     else

@@ -49,8 +49,11 @@ static bool is_larger(const struct ledger *l, const struct stored *s)
             ledger_offset(g, s->key.offset_commit.topic, s->key.offset_commit.partition);
         return before == NULL || value->metadata.n > before->metadata.n;
     }
-    if (s->key.kind ==
-        COORDINATOR_KEY_CONSUMER_GROUP) /* it grows by a date when the last member leaves */
+    /* These grow by a few bytes when the last member leaves, or when state is deleted. */
+    if (s->key.kind == COORDINATOR_KEY_CONSUMER_GROUP ||
+        s->key.kind == COORDINATOR_KEY_SHARE_GROUP ||
+        (s->key.kind == COORDINATOR_KEY_SHARE_TOPICS &&
+         ((const struct share_topics_value *)s->value)->initializing.n == 0))
         return slice_is_null(ledger_value(g, &s->key));
     struct writer measure = writer_counting();
     stored_value_encode(&measure, s);

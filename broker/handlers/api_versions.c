@@ -10,13 +10,15 @@
 
 enum { APIS_MAX = 128 };
 
-/* With this feature, clients that know KIP-890 use its protocol. */
-#define TRANSACTION_VERSION_FEATURE "transaction.version"
-enum { TRANSACTION_VERSION = 2 };
+static const struct {
+    const char *name;
+    int16_t version;
+} features_of_level_2[] = {
+    { "share.version", 2 },       /* share groups with dead letters (KIP-1191) */
+    { "transaction.version", 2 }, /* clients that know KIP-890 use its protocol */
+};
 
 static const int16_t apis_of_level_2[] = {
-    API_SHARE_FETCH,
-    API_SHARE_ACKNOWLEDGE,
     API_ADD_PARTITIONS_TO_TXN,
     API_ADD_OFFSETS_TO_TXN,
     API_END_TXN,
@@ -25,6 +27,13 @@ static const int16_t apis_of_level_2[] = {
     API_DESCRIBE_PRODUCERS,
     API_DESCRIBE_TRANSACTIONS,
     API_LIST_TRANSACTIONS,
+    API_SHARE_GROUP_HEARTBEAT,
+    API_SHARE_GROUP_DESCRIBE,
+    API_SHARE_FETCH,
+    API_SHARE_ACKNOWLEDGE,
+    API_DESCRIBE_SHARE_GROUP_OFFSETS,
+    API_ALTER_SHARE_GROUP_OFFSETS,
+    API_DELETE_SHARE_GROUP_OFFSETS,
 };
 
 /* A broker that knows no level yet advertises everything. A client keeps the list for as long as
@@ -40,14 +49,16 @@ static bool is_advertised(const struct api *api, int32_t level)
 static bool add_features(struct request *r, int32_t level, struct api_versions_response *a)
 {
     if (level < FEATURE_LEVEL_2) return true;
-    if (!api_versions_supported_feature_array_init(&a->supported_features, &r->arena, 1) ||
-        !api_versions_finalized_feature_array_init(&a->finalized_features, &r->arena, 1))
+    uint32_t n = sizeof features_of_level_2 / sizeof *features_of_level_2;
+    if (!api_versions_supported_feature_array_init(&a->supported_features, &r->arena, n) ||
+        !api_versions_finalized_feature_array_init(&a->finalized_features, &r->arena, n))
         return false;
-    struct slice name = slice_of_text(TRANSACTION_VERSION_FEATURE);
-    a->supported_features.at[0] =
-        (struct api_versions_supported_feature){ name, TRANSACTION_VERSION, TRANSACTION_VERSION };
-    a->finalized_features.at[0] =
-        (struct api_versions_finalized_feature){ name, TRANSACTION_VERSION, TRANSACTION_VERSION };
+    for (uint32_t i = 0; i < n; i++) {
+        struct slice name = slice_of_text(features_of_level_2[i].name);
+        int16_t v = features_of_level_2[i].version;
+        a->supported_features.at[i] = (struct api_versions_supported_feature){ name, v, v };
+        a->finalized_features.at[i] = (struct api_versions_finalized_feature){ name, v, v };
+    }
     a->finalized_features_epoch = level;
     return true;
 }

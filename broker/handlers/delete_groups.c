@@ -1,12 +1,15 @@
 /* DeleteGroups, each consumer group                  and when it fails
  * 1 group_start   all that is stored of it is erased    not here, none of that name, members: for this one
  * 2 on_erased     the ledger has forgotten it           led elsewhere meanwhile: the client asks there
- * 3 group_done    the last one: answer */
+ * 3 group_done    the last one: answer
+ *
+ * A share group deletes itself, because it must first delete its state in the partitions. */
 #include "proto/gen/delete_groups.h"
 #include "broker/context/context.h"
 #include "broker/group/erasure.h"
 #include "broker/handlers/group_view.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/share_requests.h"
 
 struct delete_groups;
 
@@ -14,6 +17,7 @@ struct deletion {
     struct delete_groups *all;
     struct delete_groups_result *result;
     struct erasure erasure;
+    struct share_wait share;
 };
 
 struct delete_groups {
@@ -25,6 +29,7 @@ struct delete_groups {
 };
 
 static void on_erased(struct erasure *e, enum kafka_error result);
+static void on_share_deleted(struct share_wait *w, enum kafka_error result);
 
 static void group_done(struct delete_groups *d)
 {
@@ -47,6 +52,12 @@ static enum kafka_error group_start(struct deletion *x)
     enum kafka_error error =
         coordinator_desk(broker_of(r)->coordinator, x->result->group_id, &desk);
     if (error != KAFKA_NONE) return error;
+    if (share_group_has_id(desk, x->result->group_id)) {
+        x->share.cb = on_share_deleted;
+        error = share_group_delete(desk, x->result->group_id, &x->share);
+        x->all->waiting += error == KAFKA_NONE;
+        return error;
+    }
     struct group_view view;
     if (!group_view(desk, x->result->group_id, &view)) return KAFKA_GROUP_ID_NOT_FOUND;
     if (view.members > 0) return KAFKA_NON_EMPTY_GROUP;
@@ -61,13 +72,22 @@ static enum kafka_error group_start(struct deletion *x)
     return KAFKA_NONE;
 }
 
-static void on_erased(struct erasure *e, enum kafka_error result)
+static void finish(struct deletion *x, int16_t error_code)
 {
-    struct deletion *x = CONTAINER_OF(e, struct deletion, erasure);
-    x->result->error_code = (int16_t)result;
+    x->result->error_code = error_code;
     request_audit_change(x->all->request, ACL_RESOURCE_GROUP, x->result->group_id, NULL,
                          x->result->error_code);
     group_done(x->all);
+}
+
+static void on_erased(struct erasure *e, enum kafka_error result)
+{
+    finish(CONTAINER_OF(e, struct deletion, erasure), (int16_t)result);
+}
+
+static void on_share_deleted(struct share_wait *w, enum kafka_error result)
+{
+    finish(CONTAINER_OF(w, struct deletion, share), share_requests_code(result));
 }
 
 void handle_delete_groups(struct request *take_r)

@@ -1,6 +1,7 @@
 #include "broker/handlers/group_view.h"
 
 #include "broker/group/core/subscription.h"
+#include "broker/group/share_group.h"
 #include "proto/gen/coordinator_value.h"
 
 static struct slice stored_protocol_type(const struct ledger_group *g)
@@ -49,6 +50,13 @@ bool group_view(const struct desk *d, struct slice id, struct group_view *out)
                                 .protocol_type = slice_of("", 0),
                                 .protocol = slice_of("", 0),
                                 .last_rebalance = "" };
+    if (share_group_has_id(d, id)) {
+        out->type = GROUP_TYPE_SHARE;
+        out->protocol_type = slice_of_text(SHARE_PROTOCOL_TYPE);
+        out->members = share_group_size(d, id);
+        if (out->members > 0) out->state = "Stable";
+        return stored != NULL || out->members > 0;
+    }
     if (stored != NULL) out->protocol_type = stored_protocol_type(stored);
     if (modern_group_is_stored(stored)) {
         out->type = GROUP_TYPE_CONSUMER;

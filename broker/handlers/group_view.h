@@ -7,6 +7,7 @@
 
 #define GROUP_TYPE_CLASSIC "classic"
 #define GROUP_TYPE_CONSUMER "consumer" /* KIP-848 */
+#define GROUP_TYPE_SHARE "share"       /* KIP-932 */
 
 struct group_view {
     const char *state, *type;             /* "Empty", one of GROUP_TYPE */

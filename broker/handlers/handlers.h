@@ -41,6 +41,11 @@ void handle_write_txn_markers(struct request *take_r);
 void handle_list_config_resources(struct request *take_r);
 void handle_consumer_group_heartbeat(struct request *take_r);
 void handle_consumer_group_describe(struct request *take_r);
+void handle_share_group_heartbeat(struct request *take_r);
+void handle_share_group_describe(struct request *take_r);
+void handle_describe_share_group_offsets(struct request *take_r);
+void handle_alter_share_group_offsets(struct request *take_r);
+void handle_delete_share_group_offsets(struct request *take_r);
 /* Go on to the controllers (forward.h). */
 void handle_create_topics(struct request *take_r);
 void handle_delete_topics(struct request *take_r);

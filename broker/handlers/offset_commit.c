@@ -8,6 +8,7 @@
 #include "broker/context/context.h"
 #include "broker/group/consumer/modern_group.h"
 #include "broker/group/consumer_group.h"
+#include "broker/group/share_group.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 #include "proto/gen/coordinator_value.h"
@@ -156,6 +157,7 @@ static bool is_anonymous_producer(const struct commit *c)
 
 static enum kafka_error check_member(const struct commit *c, struct desk *desk)
 {
+    if (share_group_has_id(desk, c->q.group_id)) return KAFKA_GROUP_ID_NOT_FOUND;
     if (is_anonymous_producer(c)) return KAFKA_NONE;
     enum kafka_error error =
         consumer_group_commit(desk, c->q.group_id, c->q.member_id, c->q.group_instance_id,

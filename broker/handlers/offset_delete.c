@@ -97,7 +97,8 @@ static bool lay_out(struct offset_delete *d)
 static enum kafka_error look(struct offset_delete *d, const struct desk *desk)
 {
     struct group_view view;
-    if (!group_view(desk, d->q.group_id, &view)) return KAFKA_GROUP_ID_NOT_FOUND;
+    if (!group_view(desk, d->q.group_id, &view) || strcmp(view.type, GROUP_TYPE_SHARE) == 0)
+        return KAFKA_GROUP_ID_NOT_FOUND;
     d->group = ledger_group(desk->ledger, d->q.group_id);
     if (d->group == NULL) return KAFKA_GROUP_ID_NOT_FOUND; /* its first generation is on its way */
     if (view.members == 0) return KAFKA_NONE;

@@ -201,7 +201,7 @@ static void translate(const struct classic_join *j, const struct consumer_subscr
     out->subscribed_topic_regex = out->server_assignor = SLICE_NULL;
     out->client_id = slice_is_null(j->client_id) ? slice_of("", 0) : j->client_id;
     out->client_host = j->client_host;
-    out->subscribed_topic_names = modern_in_order(said->topics);
+    out->subscribed_topic_names = subscription_in_order(said->topics);
     out->rebalance_timeout_ms =
         q->rebalance_timeout_ms > 0 ? q->rebalance_timeout_ms : q->session_timeout_ms;
     classic->session_timeout_ms = q->session_timeout_ms;

@@ -91,8 +91,6 @@ bool modern_advance(struct modern_group *g, struct modern_member *m, bool is_new
                     const modern_owned *owned, uint64_t now_ms);
 /* What names take in memory. */
 size_t modern_names_bytes(const struct string_array *names);
-/* In order and each once: clients list them as they come. */
-struct string_array modern_in_order(struct string_array names);
 
 /* modern_target.c: looks at the topics if the metadata is newer; makes the target of this epoch, if there is none.
  * A large group pauses between two targets; the first heartbeat after the pause computes the next one. */

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 
 #include "broker/group/consumer/modern_group_impl.h"
+#include "broker/group/core/subscription.h"
 #include "broker/group/core/assignor.h"
 #include "broker/group/core/topic_pattern.h"
 
@@ -265,22 +266,6 @@ static struct modern_member *find(struct modern_group *g, struct modern_heartbea
 
 /* ---- 2 what does it say ------------------------------------------------------------------------ */
 
-static int compare_texts(const void *x, const void *y)
-{
-    return slice_compare(*(const struct slice *)x, *(const struct slice *)y);
-}
-
-struct string_array modern_in_order(struct string_array names)
-{
-    uint32_t kept = 0;
-    if (names.n == 0) return (struct string_array){ .at = names.at };
-    qsort(names.at, names.n, sizeof *names.at, compare_texts);
-    for (uint32_t i = 1; i < names.n; i++)
-        if (!slice_equal(names.at[kept], names.at[i])) names.at[++kept] = names.at[i];
-    names.n = kept + 1;
-    return names;
-}
-
 static bool is_same_text(struct slice a, struct slice b)
 {
     return slice_is_null(a) == slice_is_null(b) && slice_equal(a, b);
@@ -330,7 +315,7 @@ static bool listen_to(struct modern_group *g, struct modern_heartbeat *h, struct
     if (q->rebalance_timeout_ms != -1) now.rebalance_timeout_ms = q->rebalance_timeout_ms;
     if (!slice_is_null(q->server_assignor)) now.server_assignor = q->server_assignor;
     if (!q->subscribed_topic_names.is_null)
-        now.subscribed_topic_names = modern_in_order(q->subscribed_topic_names);
+        now.subscribed_topic_names = subscription_in_order(q->subscribed_topic_names);
     if (!slice_is_null(q->subscribed_topic_regex))
         now.subscribed_topic_regex =
             q->subscribed_topic_regex.n > 0 ? q->subscribed_topic_regex : SLICE_NULL; /* no more */

@@ -49,6 +49,20 @@ bool partition_set_has(const struct partition_set *s, struct topic_partition p)
     return partition_set_find(s, p) != NULL;
 }
 
+uint32_t partition_set_seek(const struct partition_set *s, struct uuid topic_id)
+{
+    struct topic_partition first = topic_partition_of(topic_id, 0);
+    uint32_t low = 0, high = s->n;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        if (compare(&s->at[middle], &first) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
 bool partition_set_equal(const struct partition_set *a, const struct partition_set *b)
 {
     if (a->n != b->n) return false;

@@ -36,6 +36,8 @@ void partition_set_sort(struct partition_set *s);
 const struct topic_partition *partition_set_find(const struct partition_set *s,
                                                  struct topic_partition p);
 bool partition_set_has(const struct partition_set *s, struct topic_partition p);
+/* The position of the topic's first partition, or of where it would be. */
+uint32_t partition_set_seek(const struct partition_set *s, struct uuid topic_id);
 bool partition_set_equal(const struct partition_set *a, const struct partition_set *b);
 /* `to` becomes what `from` was; `from` is empty. */
 void partition_set_move(struct partition_set *to, struct partition_set *from);

@@ -50,3 +50,14 @@ bool subscription_is_same(struct slice subscription, struct slice other)
     arena_close(&a);
     return is_same;
 }
+
+struct string_array subscription_in_order(struct string_array names)
+{
+    uint32_t kept = 0;
+    if (names.n == 0) return (struct string_array){ .at = names.at };
+    qsort(names.at, names.n, sizeof *names.at, compare_texts);
+    for (uint32_t i = 1; i < names.n; i++)
+        if (!slice_equal(names.at[kept], names.at[i])) names.at[++kept] = names.at[i];
+    names.n = kept + 1;
+    return names;
+}

@@ -15,5 +15,7 @@
 bool subscription_add_topics(struct slice subscription, struct name_counts *names);
 /* The same topics, in whatever order. False, too, if either cannot be read. */
 bool subscription_is_same(struct slice subscription, struct slice other);
+/* Sorts topic names in place and drops repeats. Clients list them in any order. */
+struct string_array subscription_in_order(struct string_array names);
 
 #endif

@@ -1,0 +1,77 @@
+/* The partitions in which one share group has delivery state, and the changes to that state which
+ * the partitions' leaders have not confirmed yet. Only a READY partition is assigned to members.
+ *
+ * This is plain bookkeeping without effects. The group's coordinator owns it, stores it as one
+ * record, and makes the calls that it lists as pending (broker/group/share_calls.h). */
+#ifndef FLOTILLA_BROKER_GROUP_SHARE_SHARE_TOPICS_H
+#define FLOTILLA_BROKER_GROUP_SHARE_SHARE_TOPICS_H
+
+#include "broker/metadata/cluster.h"
+#include "proto/gen/share_group_value.h"
+
+/* The values of start_offset that are not offsets. They are stored. */
+enum {
+    SHARE_START_UNLESS_KNOWN = -1, /* by share.auto.offset.reset, unless the partition has state */
+    SHARE_START_DEFAULT = -2,      /* by share.auto.offset.reset, replacing any state */
+};
+
+enum share_slot_state {
+    SHARE_SLOT_ABSENT,  /* the leader has confirmed the deletion */
+    SHARE_SLOT_PENDING, /* a change awaits the leader's confirmation */
+    SHARE_SLOT_READY,
+};
+
+/* One partition. */
+struct share_slot {
+    enum share_slot_state state;
+    int64_t start_offset; /* while it is PENDING, unless the topic's state is being deleted */
+};
+
+struct share_topic {
+    struct uuid topic_id;
+    struct slice name;
+    bool is_deleting;         /* the group's state, not the topic; no slot is READY */
+    struct share_slot *slots; /* by partition number */
+    uint32_t slots_n, pending_n;
+    /* private */
+    UT_hash_handle by_name, by_id;
+};
+
+/* A zeroed struct is empty. Its owner reads all fields, and clears the two flags. */
+struct share_topics {
+    int64_t state_epoch;       /* which the calls for all pending slots carry */
+    uint64_t metadata_version; /* every topic here was created by this version of the metadata */
+    uint64_t ready_version;    /* changes whenever the set of READY slots does */
+    size_t pending_n, bytes;
+    bool is_dirty;    /* it differs from the last record */
+    bool needs_epoch; /* something new is pending, which the current epoch must not carry */
+    /* private */
+    struct share_topic *by_name, *by_id;
+};
+
+void share_topics_close(struct share_topics *all);
+/* Into an empty struct. Entries that make no sense are skipped. */
+void share_topics_load(struct share_topics *all, const struct share_topics_value *stored);
+/* The arena must have no limit. The names stay owned by `all`. */
+void share_topics_store(const struct share_topics *all, struct arena *a,
+                        struct share_topics_value *out);
+
+const struct share_topic *share_topics_find(const struct share_topics *all, struct slice name);
+/* NULL begins and ends. */
+const struct share_topic *share_topics_next(const struct share_topics *all,
+                                            const struct share_topic *after);
+
+/* Forgets the topics that were deleted. Returns false if this broker's metadata is older than that
+ * of an earlier coordinator. Only after it has returned true may a topic of `c` be passed below. */
+bool share_topics_check(struct share_topics *all, const struct cluster *c);
+/* Makes the partitions pending that have no slot yet, unless the topic's state is being deleted. */
+void share_topics_initialize(struct share_topics *all, const struct cluster *c,
+                             const struct cluster_topic *topic);
+/* Also initializes the topic's other partitions. Its state must not be being deleted. */
+void share_topics_reset(struct share_topics *all, const struct cluster *c,
+                        const struct cluster_topic *topic, int32_t partition, int64_t start_offset);
+void share_topics_delete(struct share_topics *all, const struct share_topic *topic);
+/* The leader has carried out what is pending for the partition. */
+void share_topics_confirm(struct share_topics *all, struct uuid topic_id, int32_t partition);
+
+#endif

@@ -1,0 +1,155 @@
+/* Resets and deletes the delivery state of share groups, and deletes and expires the groups. */
+#include "broker/group/share_group_impl.h"
+
+/* How long a request waits for the partitions. It is below the request timeout of Kafka's clients. */
+enum { CONFIRMATION_WAIT_MS = 10000 };
+
+static const struct cluster *cluster_of(const struct share_group *g)
+{
+    return share_coordinator(g)->opts.cluster;
+}
+
+static enum kafka_error check_empty(const struct share_group *g)
+{
+    if (g->members.n > 0) return KAFKA_NON_EMPTY_GROUP;
+    return g->deletions > 0 ? KAFKA_COORDINATOR_LOAD_IN_PROGRESS : KAFKA_NONE;
+}
+
+/* ---- offsets ---- */
+
+static bool is_pending(const struct share_group *g, const struct share_offsets_item *item)
+{
+    const struct share_topic *t = share_topics_find(&g->topics, item->topic);
+    if (item->error != KAFKA_NONE || t == NULL) return false;
+    if (item->partition < 0) return t->is_deleting;
+    return (uint32_t)item->partition < t->slots_n &&
+           t->slots[item->partition].state == SHARE_SLOT_PENDING;
+}
+
+static bool are_items_confirmed(const struct share_group *g, const struct share_wait *w)
+{
+    const struct share_offsets_change *c = CONTAINER_OF(w, const struct share_offsets_change, wait);
+    for (uint32_t i = 0; i < c->n; i++)
+        if (is_pending(g, &c->items[i])) return false;
+    return true;
+}
+
+/* The confirmations are written before the response. Otherwise a new coordinator could repeat a
+ * change under a higher epoch, after its client has moved on. */
+static enum kafka_error finish_items(struct share_group *g, struct share_wait *w)
+{
+    struct share_offsets_change *c = CONTAINER_OF(w, struct share_offsets_change, wait);
+    for (uint32_t i = 0; i < c->n; i++)
+        if (is_pending(g, &c->items[i])) c->items[i].error = KAFKA_REQUEST_TIMED_OUT;
+    if (g->topics.is_dirty) share_group_write(g, SHARE_WRITE_GROUP, NULL);
+    return KAFKA_NONE;
+}
+
+static void store_and_await(struct share_group *g, struct share_offsets_change *c)
+{
+    share_group_write(g, SHARE_WRITE_GROUP, NULL);
+    c->wait.own_write = g->writes_started;
+    c->wait.is_ready = are_items_confirmed;
+    c->wait.proceed = finish_items;
+    share_group_await(g, &c->wait, CONFIRMATION_WAIT_MS);
+}
+
+static bool names_deleting_topic(const struct share_group *g, const struct share_offsets_change *c)
+{
+    for (uint32_t i = 0; i < c->n; i++) {
+        const struct share_topic *t = share_topics_find(&g->topics, c->items[i].topic);
+        if (c->items[i].error == KAFKA_NONE && t != NULL && t->is_deleting) return true;
+    }
+    return false;
+}
+
+static enum kafka_error reset_item(struct share_group *g, const struct share_offsets_item *item)
+{
+    const struct cluster_topic *t = cluster_topic_by_name(cluster_of(g), item->topic);
+    if (t == NULL || t->is_internal || cluster_partition(t, item->partition) == NULL)
+        return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    share_topics_reset(&g->topics, cluster_of(g), t, item->partition,
+                       item->start_offset >= 0 ? item->start_offset : SHARE_START_DEFAULT);
+    return KAFKA_NONE;
+}
+
+enum kafka_error share_group_reset_offsets(struct desk *d, struct share_offsets_change *c)
+{
+    struct share_group *g = NULL;
+    enum kafka_error error = share_group_open_or_make(d, c->group_id, &g);
+    if (error == KAFKA_NONE) error = check_empty(g);
+    if (error != KAFKA_NONE) return error;
+    if (!share_topics_check(&g->topics, cluster_of(g)) || names_deleting_topic(g, c) ||
+        account_is_flooded(&d->coordinator->members))
+        return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+    for (uint32_t i = 0; i < c->n; i++)
+        if (c->items[i].error == KAFKA_NONE) c->items[i].error = reset_item(g, &c->items[i]);
+    store_and_await(g, c);
+    return KAFKA_NONE;
+}
+
+enum kafka_error share_group_delete_offsets(struct desk *d, struct share_offsets_change *c)
+{
+    struct share_group *g = NULL;
+    enum kafka_error error = share_group_open(d, c->group_id, &g);
+    if (error == KAFKA_NONE) error = check_empty(g);
+    if (error != KAFKA_NONE) return error;
+    share_topics_check(&g->topics, cluster_of(g));
+    for (uint32_t i = 0; i < c->n; i++) {
+        struct share_offsets_item *item = &c->items[i];
+        const struct share_topic *t = share_topics_find(&g->topics, item->topic);
+        item->partition = -1;
+        if (item->error == KAFKA_NONE && t == NULL) item->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+        if (item->error == KAFKA_NONE) share_topics_delete(&g->topics, t);
+    }
+    store_and_await(g, c);
+    return KAFKA_NONE;
+}
+
+/* ---- the group ---- */
+
+static bool has_no_state(const struct share_group *g, const struct share_wait *w)
+{
+    return share_topics_next(&g->topics, NULL) == NULL;
+}
+
+static enum kafka_error finish_deletion(struct share_group *g, struct share_wait *w)
+{
+    g->deletions--;
+    if (!has_no_state(g, w)) return KAFKA_COORDINATOR_NOT_AVAILABLE;
+    if (g->exists) share_group_erase(g);
+    return KAFKA_NONE;
+}
+
+enum kafka_error share_group_delete(struct desk *d, struct slice group_id, struct share_wait *w)
+{
+    struct share_group *g = NULL;
+    enum kafka_error error = share_group_open(d, group_id, &g);
+    if (error != KAFKA_NONE) return error;
+    if (g->members.n > 0) return KAFKA_NON_EMPTY_GROUP;
+    for (const struct share_topic *t = NULL; (t = share_topics_next(&g->topics, t)) != NULL;)
+        share_topics_delete(&g->topics, t);
+    if (g->topics.needs_epoch) share_group_write(g, SHARE_WRITE_GROUP, NULL);
+    g->deletions++;
+    w->is_ready = has_no_state;
+    w->proceed = finish_deletion;
+    share_group_await(g, w, CONFIRMATION_WAIT_MS);
+    return KAFKA_NONE;
+}
+
+void share_group_sweep(struct desk *d, struct slice group_id)
+{
+    const struct coordinator_opts *opts = &d->coordinator->opts;
+    struct share_group *g = NULL;
+    char name[TRACE_ESCAPED_SIZE];
+    if (share_group_open(d, group_id, &g) != KAFKA_NONE || g->members.n > 0) return;
+    share_topics_check(&g->topics, opts->cluster);
+    if (has_no_state(g, NULL) && list_is_empty(&g->awaiting_topics) &&
+        g->empty_since_ms <= env_wall_ms(opts->env) - opts->offsets_retention_ms) {
+        TRACE_INFO(opts->env->trace, "unused share group expired share_group=%s",
+                   trace_escape(group_id, name));
+        share_group_erase(g);
+    } else if (g->topics.is_dirty) {
+        share_group_write(g, SHARE_WRITE_GROUP, NULL);
+    }
+}

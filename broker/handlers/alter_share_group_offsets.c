@@ -1,0 +1,98 @@
+/* AlterShareGroupOffsets (KIP-932): restarts an empty share group at the given offsets. */
+#include "proto/gen/alter_share_group_offsets.h"
+#include "broker/handlers/handlers.h"
+#include "broker/handlers/share_requests.h"
+
+struct alter {
+    struct request *request;
+    struct alter_share_group_offsets_request q;
+    struct alter_share_group_offsets_response a;
+    struct share_offsets_change change; /* one item for each partition, in the request's order */
+};
+
+static void on_done(struct share_wait *wait, enum kafka_error result)
+{
+    struct alter *x = CONTAINER_OF(wait, struct alter, change.wait);
+    struct request *r = x->request;
+    const struct share_offsets_item *item = x->change.items;
+    struct writer w;
+    x->a.error_code = share_requests_code(result);
+    x->a.error_message = share_requests_message(r, result);
+    request_count_error(r, x->a.error_code);
+    if (result != KAFKA_NONE) x->a.topics.n = 0;
+    for (uint32_t i = 0; i < x->a.topics.n; i++) {
+        for (uint32_t j = 0; j < x->a.topics.at[i].partitions.n; j++, item++) {
+            struct alter_share_group_offsets_partition_result *p =
+                &x->a.topics.at[i].partitions.at[j];
+            p->index = item->partition;
+            p->error_code = (int16_t)item->error;
+            p->error_message = share_requests_message(r, item->error);
+            request_count_error(r, p->error_code);
+        }
+    }
+    if (result != KAFKA_GROUP_AUTHORIZATION_FAILED)
+        request_audit_change(r, ACL_RESOURCE_GROUP, x->q.group_id, NULL, x->a.error_code);
+    request_begin_answer(r, &w);
+    alter_share_group_offsets_response_encode(&w, request_version(r), &x->a);
+    request_answer(r, &w);
+}
+
+static bool add_topic(struct alter *x, const struct alter_share_group_offsets_topic *q,
+                      struct alter_share_group_offsets_topic_result *out)
+{
+    struct request *r = x->request;
+    bool may = request_may_topic(r, ACL_OP_READ, q->name);
+    const struct cluster_topic *t = cluster_topic_by_name(broker_of(r)->cluster, q->name);
+    out->name = q->name;
+    if (may && t != NULL) out->topic_id = t->topic_id;
+    for (uint32_t i = 0; i < q->partitions.n; i++)
+        x->change.items[x->change.n++] = (struct share_offsets_item){
+            .topic = q->name,
+            .partition = q->partitions.at[i].index,
+            .start_offset = q->partitions.at[i].start_offset,
+            .error = may ? KAFKA_NONE : KAFKA_TOPIC_AUTHORIZATION_FAILED,
+        };
+    return alter_share_group_offsets_partition_result_array_init(&out->partitions, &r->arena,
+                                                                 q->partitions.n);
+}
+
+static bool lay_out(struct alter *x)
+{
+    struct arena *a = &x->request->arena;
+    size_t n = 0;
+    for (uint32_t i = 0; i < x->q.topics.n; i++) n += x->q.topics.at[i].partitions.n;
+    x->change.items = arena_array(a, n, sizeof *x->change.items);
+    if (x->change.items == NULL ||
+        !alter_share_group_offsets_topic_result_array_init(&x->a.topics, a, x->q.topics.n))
+        return false;
+    for (uint32_t i = 0; i < x->q.topics.n; i++)
+        if (!add_topic(x, &x->q.topics.at[i], &x->a.topics.at[i])) return false;
+    return true;
+}
+
+void handle_alter_share_group_offsets(struct request *take_r)
+{
+    struct alter *x = arena_alloc(&take_r->arena, sizeof *x);
+    struct desk *desk = NULL;
+    x->request = take_r;
+    alter_share_group_offsets_request_decode(&take_r->body, request_version(take_r), &take_r->arena,
+                                             &x->q);
+    alter_share_group_offsets_response_init(&x->a);
+    if (!reader_ok(&take_r->body)) {
+        request_hang_up(take_r, "malformed AlterShareGroupOffsets request");
+        return;
+    }
+    x->change = (struct share_offsets_change){ .wait.cb = on_done, .group_id = x->q.group_id };
+    if (!request_may_group(take_r, ACL_OP_READ, x->q.group_id)) {
+        on_done(&x->change.wait, KAFKA_GROUP_AUTHORIZATION_FAILED);
+        return;
+    }
+    if (!lay_out(x)) {
+        request_hang_up(take_r, "AlterShareGroupOffsets exceeds the memory limit of one request");
+        return;
+    }
+    enum kafka_error error = x->q.group_id.n > 0 ? share_requests_desk(take_r, x->q.group_id, &desk)
+                                                 : KAFKA_INVALID_GROUP_ID;
+    if (error == KAFKA_NONE) error = share_group_reset_offsets(desk, &x->change);
+    if (error != KAFKA_NONE) on_done(&x->change.wait, error);
+}

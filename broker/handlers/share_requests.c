@@ -1,0 +1,54 @@
+#include "broker/handlers/share_requests.h"
+
+#include "common/base/feature_level.h"
+
+enum kafka_error share_requests_check_level(const struct request *r)
+{
+    int32_t level = cluster_feature_level(broker_of(r)->cluster);
+    if (level >= FEATURE_LEVEL_2) return KAFKA_NONE;
+    return level == FEATURE_LEVEL_UNKNOWN ? KAFKA_COORDINATOR_NOT_AVAILABLE
+                                          : KAFKA_UNSUPPORTED_VERSION;
+}
+
+enum kafka_error share_requests_desk(const struct request *r, struct slice group_id,
+                                     struct desk **out)
+{
+    enum kafka_error error = share_requests_check_level(r);
+    return error != KAFKA_NONE ? error : coordinator_desk(broker_of(r)->coordinator, group_id, out);
+}
+
+int16_t share_requests_code(enum kafka_error result)
+{
+    return (int16_t)(result == KAFKA_MESSAGE_TOO_LARGE ? KAFKA_UNKNOWN_SERVER_ERROR : result);
+}
+
+static const struct {
+    enum kafka_error result;
+    const char *text;
+} messages[] = {
+    { KAFKA_GROUP_ID_NOT_FOUND, "The group does not exist, or is not a share group." },
+    { KAFKA_INVALID_GROUP_ID, "The group id is empty." },
+    { KAFKA_NON_EMPTY_GROUP, "The share group has members. Stop its consumers first." },
+    { KAFKA_UNKNOWN_MEMBER_ID, "The share group has no such member. Join it with epoch 0." },
+    { KAFKA_FENCED_MEMBER_EPOCH, "The member epoch is not the current one. Join with epoch 0." },
+    { KAFKA_GROUP_MAX_SIZE_REACHED,
+      "The group has reached group.max.size, or its coordinator's memory limit for group members." },
+    { KAFKA_MESSAGE_TOO_LARGE,
+      "The change is too large for the group's partition of __consumer_offsets. Delete unused "
+      "groups, or use fewer topics." },
+    { KAFKA_REQUEST_TIMED_OUT,
+      "The partition's leader has not responded. The change is stored, and takes effect when the "
+      "partition is available." },
+};
+
+struct slice share_requests_message(struct request *r, enum kafka_error result)
+{
+    struct err err;
+    if (result == KAFKA_UNSUPPORTED_VERSION &&
+        feature_level_require(cluster_feature_level(broker_of(r)->cluster), FEATURE_LEVEL_2,
+                              "A share group", &err) != STATUS_OK)
+        return arena_slice(&r->arena, slice_of_text(err.text));
+    for (size_t i = 0; i < sizeof messages / sizeof *messages; i++)
+        if (messages[i].result == result) return slice_of_text(messages[i].text);
+    return SLICE_NULL;
+}

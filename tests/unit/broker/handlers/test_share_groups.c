@@ -1,0 +1,554 @@
+/* links: cluster_harness */
+/* The coordinator of share groups and the settings of groups as clients see them, on virtual time. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "controller/controller.h"
+#include "proto/gen/api_versions.h"
+#include "proto/gen/consumer_group_heartbeat.h"
+#include "proto/gen/describe_configs.h"
+#include "proto/gen/describe_share_group_offsets.h"
+#include "proto/gen/incremental_alter_configs.h"
+#include "proto/gen/join_group.h"
+#include "proto/gen/list_groups.h"
+#include "proto/gen/offset_commit.h"
+#include "proto/gen/share_group_describe.h"
+#include "tests/unit/broker/handlers/share_group_fixture.h"
+
+#define SETTINGS(...) ((const char *const[]){ __VA_ARGS__, NULL })
+
+enum { ALL = (1 << PARTITIONS) - 1, RESOURCE_GROUP = 32, SOURCE_DEFAULT = 5, SOURCE_GROUP = 8 };
+
+static int setup(void **state)
+{
+    *state = calloc(1, sizeof(struct scene));
+    scene_begin(*state, 1);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    scene_end(*state);
+    free(*state);
+    return 0;
+}
+
+static struct consumer join(struct scene *s, const char *id, const char *topic)
+{
+    struct consumer m = { .id = id };
+    assert_int_equal(heartbeat(s, &m, topic), 0);
+    return m;
+}
+
+static void beat(struct scene *s, struct consumer *m)
+{
+    assert_int_equal(heartbeat(s, m, NULL), 0);
+}
+
+static struct share_group_describe_group describe(struct scene *s)
+{
+    struct slice id = slice_of_text("g");
+    struct share_group_describe_request q = { .group_ids = { .at = &id, .n = 1 } };
+    struct share_group_describe_response a;
+    assert_true(ask(s, "share_group_describe", 1, &q, &a));
+    return a.groups.at[0];
+}
+
+static struct describe_share_group_offsets_topic_result_array all_offsets(struct scene *s)
+{
+    struct describe_share_group_offsets_group g = { slice_of_text("g"), { .is_null = true } };
+    struct describe_share_group_offsets_request q = { { .at = &g, .n = 1 } };
+    struct describe_share_group_offsets_response a;
+    assert_true(ask(s, "describe_share_group_offsets", 1, &q, &a));
+    assert_int_equal(a.groups.at->error_code, 0);
+    return a.groups.at->topics;
+}
+
+static void kill_coordinator(struct scene *s)
+{
+    int old = s->coordinator;
+    flotilla_kill(s->f, BROKER(old), SIM_KILL);
+    flotilla_run(s->f, 3000);
+    flotilla_start(s->f, BROKER(old));
+    flotilla_run(s->f, 1000);
+}
+
+/* Returns the broker of the topic's only replica, which is not the group's coordinator. */
+static int create_unreplicated(struct scene *s, char name[8])
+{
+    for (int i = 0;; i++) {
+        snprintf(name, 8, "u%d", i % 100);
+        assert_int_equal(kafka_create_topic(s->k, name, 1, 1, SETTLE_MS, NULL), 0);
+        fill_partition(s, name, 0);
+        int leader = flotilla_partition_leader(s->f, name, 0);
+        if (leader != flotilla_partition_leader(s->f, CONSUMER_OFFSETS_TOPIC, 0)) return leader;
+    }
+}
+
+/* ---- members ---- */
+
+static void members_divide_the_partitions_and_surplus_members_share_them(void **state)
+{
+    struct scene *s = *state;
+    struct consumer m[6] = { join(s, "a", "t") };
+    assert_int_equal(m[0].partitions, ALL);
+    assert_int_equal(m[0].interval_ms, 5000);
+    assert_true(start_offset(s, "t", 2) >= RECORDS);
+    beat(s, &m[0]);
+    assert_false(m[0].was_told);
+
+    m[1] = join(s, "b", "t");
+    beat(s, &m[0]);
+    assert_int_equal(m[0].partitions ^ m[1].partitions, ALL);
+    const char *ids[] = { "a", "b", "c", "d", "e", "f" };
+    int sharing[PARTITIONS] = { 0 };
+    for (int i = 2; i < 6; i++) m[i] = join(s, ids[i], "t");
+    for (int i = 0; i < 6; i++) {
+        beat(s, &m[i]);
+        assert_int_equal(__builtin_popcount(m[i].partitions), 1);
+        sharing[__builtin_ctz(m[i].partitions)]++;
+    }
+    for (int i = 0; i < PARTITIONS; i++) assert_int_equal(sharing[i], 2);
+
+    for (int i = 1; i < 6; i++) assert_int_equal(leave(s, &m[i]), 0);
+    beat(s, &m[0]);
+    assert_int_equal(m[0].partitions, ALL);
+    struct share_group_describe_group g = describe(s);
+    assert_true(slice_equal_text(g.state, "Stable"));
+    assert_int_equal(g.members.n, 1);
+    assert_int_equal(g.members.at->member_epoch, m[0].epoch);
+    assert_true(slice_equal_text(g.members.at->subscribed_topic_names.at[0], "t"));
+    assert_int_equal(g.members.at->assignment.topic_partitions.at->partitions.n, PARTITIONS);
+}
+
+static void invalid_heartbeats_get_kafkas_errors_and_a_lost_response_is_repeated(void **state)
+{
+    struct scene *s = *state;
+    assert_int_equal(heartbeat(s, &(struct consumer){ .id = "a", .epoch = 1 }, NULL),
+                     KAFKA_GROUP_ID_NOT_FOUND);
+    assert_int_equal(heartbeat(s, &(struct consumer){ .id = "a" }, NULL), KAFKA_INVALID_REQUEST);
+    assert_int_equal(heartbeat(s, &(struct consumer){ .id = "" }, "t"), KAFKA_INVALID_REQUEST);
+    assert_int_equal(describe(s).error_code, KAFKA_GROUP_ID_NOT_FOUND);
+    struct consumer a = join(s, "a", "t");
+    assert_int_equal(heartbeat(s, &(struct consumer){ .id = "b", .epoch = 1 }, NULL),
+                     KAFKA_UNKNOWN_MEMBER_ID);
+    assert_int_equal(heartbeat(s, &(struct consumer){ .id = "a", .epoch = a.epoch + 1 }, NULL),
+                     KAFKA_FENCED_MEMBER_EPOCH);
+
+    const char *others[] = { "b", "c" };
+    for (int i = 0; i < 2; i++) {
+        struct consumer response_is_lost = a;
+        join(s, others[i], "t");
+        beat(s, &response_is_lost);
+    }
+    beat(s, &a);
+    assert_true(a.was_told);
+    assert_int_equal(__builtin_popcount(a.partitions), 1);
+}
+
+static void a_large_group_assigns_once_a_second_and_ends_at_group_max_size(void **state)
+{
+    struct scene *s = *state;
+    char ids[40][8];
+    struct consumer last;
+    for (int i = 0; i < 40; i++) {
+        snprintf(ids[i], sizeof ids[i], "m%d", i);
+        last = join(s, ids[i], "t");
+    }
+    assert_int_equal(last.partitions, 0);
+    assert_int_equal(last.interval_ms, 500);
+    assert_int_equal(heartbeat(s, &(struct consumer){ .id = "one more" }, "t"),
+                     KAFKA_GROUP_MAX_SIZE_REACHED);
+    flotilla_run(s->f, 1000);
+    beat(s, &last);
+    assert_int_equal(__builtin_popcount(last.partitions), 1);
+}
+
+static void a_new_coordinator_keeps_members_and_expires_the_silent_one(void **state)
+{
+    struct scene *s = *state;
+    share_admin_configure_group(s->k, "g",
+                                SETTINGS("share.session.timeout.ms", "8000",
+                                         "share.heartbeat.interval.ms", "1000"));
+    struct consumer a = join(s, "a", "t"), b = join(s, "b", "t");
+    beat(s, &a);
+    struct consumer before = a;
+    kill_coordinator(s);
+    beat(s, &a);
+    assert_int_equal(a.epoch, before.epoch);
+    assert_false(a.was_told);
+    assert_int_equal(a.interval_ms, 1000);
+    for (int i = 0; i < 9; i++) {
+        flotilla_run(s->f, 1000);
+        beat(s, &a);
+    }
+    assert_int_equal(a.partitions, ALL);
+    assert_int_equal(heartbeat(s, &b, NULL), KAFKA_UNKNOWN_MEMBER_ID);
+}
+
+static void added_partitions_start_at_their_beginning_and_deleted_topics_are_dropped(void **state)
+{
+    struct scene *s = *state;
+    struct consumer m = join(s, "a", "later");
+    assert_int_equal(m.topics_n, 0);
+    assert_int_equal(kafka_create_topic(s->k, "later", 1, 3, SETTLE_MS, NULL), 0);
+    for (int i = 0; i < 2; i++, flotilla_run(s->f, 500)) beat(s, &m);
+    assert_int_equal(m.partitions, 1);
+
+    assert_int_equal(kafka_grow_topic(s->k, "later", 2, SETTLE_MS, NULL), 0);
+    fill_partition(s, "later", 1);
+    for (int i = 0; i < 2; i++, flotilla_run(s->f, 500)) beat(s, &m);
+    assert_int_equal(m.partitions, 3);
+    assert_int_equal(start_offset(s, "later", 1), 0);
+
+    assert_int_equal(kafka_delete_topic(s->k, "later", SETTLE_MS, NULL), 0);
+    flotilla_run(s->f, 500);
+    beat(s, &m);
+    assert_int_equal(m.topics_n, 0);
+    assert_int_equal(all_offsets(s).n, 0);
+    assert_int_equal(heartbeat(s, &m, "t"), 0);
+    assert_int_equal(m.partitions, ALL);
+}
+
+static void a_partition_without_a_leader_is_assigned_once_it_has_its_state(void **state)
+{
+    struct scene *s = *state;
+    char topic[8];
+    int leader = create_unreplicated(s, topic);
+    flotilla_kill(s->f, BROKER(leader), SIM_KILL);
+    struct consumer m = join(s, "a", topic);
+    assert_int_equal(m.topics_n, 0);
+    assert_int_equal(m.interval_ms, 500);
+    flotilla_start(s->f, BROKER(leader));
+    flotilla_run(s->f, 5000);
+    beat(s, &m);
+    assert_int_equal(m.partitions, 1);
+}
+
+/* ---- offsets and deletion ---- */
+
+static void the_start_follows_share_auto_offset_reset(void **state)
+{
+    struct scene *s = *state;
+    share_admin_configure_group(s->k, "g", SETTINGS("share.auto.offset.reset", "earliest"));
+    struct consumer m = join(s, "a", "t");
+    assert_int_equal(start_offset(s, "t", 0), 0);
+    assert_int_equal(leave(s, &m), 0);
+    assert_int_equal(delete_group(s), 0);
+
+    assert_int_equal(reset(s, "t", 0, INT64_MAX), 0); /* it is limited to the end */
+    int64_t old_end = start_offset(s, "t", 0);
+    share_admin_configure_group(s->k, "g", SETTINGS("share.auto.offset.reset", "by_duration:PT3S"));
+    flotilla_run(s->f, 4000);
+    fill_partition(s, "t", 0);
+    assert_int_equal(reset(s, "t", 0, -1), 0);
+    assert_int_equal(start_offset(s, "t", 0), old_end);
+}
+
+static void offsets_of_an_empty_group_are_reset_described_and_deleted(void **state)
+{
+    struct scene *s = *state;
+    assert_int_equal(delete_offsets(s, "t"), KAFKA_GROUP_ID_NOT_FOUND);
+    assert_int_equal(reset(s, "t", 1, 7), 0);
+    assert_true(slice_equal_text(describe(s).state, "Empty"));
+    assert_int_equal(reset(s, "t", PARTITIONS, 0), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    assert_int_equal(reset(s, "missing", 0, 0), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+    struct describe_share_group_offsets_partition_result p = all_offsets(s).at->partitions.at[1];
+    assert_int_equal(p.start_offset, 7);
+    assert_true(p.lag >= RECORDS - 7);
+
+    struct consumer m = join(s, "a", "t");
+    assert_int_equal(start_offset(s, "t", 1), 7);
+    assert_int_equal(reset(s, "t", 1, 0), KAFKA_NON_EMPTY_GROUP);
+    assert_int_equal(delete_offsets(s, "t"), KAFKA_NON_EMPTY_GROUP);
+    assert_int_equal(delete_group(s), KAFKA_NON_EMPTY_GROUP);
+    assert_int_equal(leave(s, &m), 0);
+
+    assert_int_equal(delete_offsets(s, "t"), 0);
+    assert_int_equal(start_offset(s, "t", 1), -1);
+    assert_int_equal(all_offsets(s).n, 0);
+    assert_int_equal(delete_offsets(s, "t"), KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
+}
+
+static void a_deleted_group_leaves_no_state_and_its_successor_starts_afresh(void **state)
+{
+    struct scene *s = *state;
+    assert_int_equal(reset(s, "t", 0, 3), 0);
+    assert_int_equal(delete_group(s), 0);
+    for (int32_t i = 0; i < PARTITIONS; i++) assert_int_equal(start_offset(s, "t", i), -1);
+    assert_int_equal(describe(s).error_code, KAFKA_GROUP_ID_NOT_FOUND);
+    assert_int_equal(delete_group(s), KAFKA_GROUP_ID_NOT_FOUND);
+    assert_int_equal(join(s, "a", "t").partitions, ALL);
+    assert_true(start_offset(s, "t", 0) >= RECORDS);
+}
+
+static void unconfirmed_changes_are_finished_by_the_next_coordinator(void **state)
+{
+    struct scene *s = *state;
+    char topic[8];
+    int leader = create_unreplicated(s, topic);
+    flotilla_kill(s->f, BROKER(leader), SIM_KILL);
+    assert_int_equal(reset(s, topic, 0, 5), KAFKA_REQUEST_TIMED_OUT);
+    assert_int_equal(all_offsets(s).at->partitions.at->error_code, KAFKA_LEADER_NOT_AVAILABLE);
+    flotilla_kill(s->f, BROKER(s->coordinator), SIM_KILL);
+    flotilla_start(s->f, BROKER(leader));
+    flotilla_start(s->f, BROKER(s->coordinator));
+    flotilla_run(s->f, 8000);
+    assert_int_equal(start_offset(s, topic, 0), 5);
+}
+
+static void a_group_stays_until_every_partition_has_deleted_its_state(void **state)
+{
+    struct scene *s = *state;
+    char topic[8];
+    int leader = create_unreplicated(s, topic);
+    assert_int_equal(reset(s, topic, 0, 5), 0);
+    flotilla_kill(s->f, BROKER(leader), SIM_KILL);
+    assert_int_equal(delete_group(s), KAFKA_COORDINATOR_NOT_AVAILABLE);
+    assert_int_equal(describe(s).error_code, 0);
+    flotilla_start(s->f, BROKER(leader));
+    assert_int_equal(delete_group(s), 0);
+    assert_int_equal(start_offset(s, topic, 0), -1);
+}
+
+/* A forced recovery of __consumer_offsets leaves partitions with epochs above the coordinator's. */
+static void a_reset_takes_effect_in_a_partition_with_a_higher_state_epoch(void **state)
+{
+    struct scene *s = *state;
+    struct share_call call = { .action = SHARE_ACTION_RESET,
+                               .group_id = slice_of_text("g"),
+                               .state_epoch = 1000000,
+                               .start_offset = 9,
+                               .start_timestamp_ms = -1 };
+    assert_int_equal(share_admin_call(s->k, "t", 0, &call, NULL), 0);
+    assert_int_equal(reset(s, "t", 0, 2), 0);
+    assert_int_equal(start_offset(s, "t", 0), 2);
+}
+
+static void a_group_expires_only_when_it_has_neither_members_nor_state(void **state)
+{
+    struct scene *s = *state;
+    assert_int_equal(reset(s, "t", 0, 3), 0);
+    flotilla_run(s->f, 75000);
+    assert_int_equal(start_offset(s, "t", 0), 3);
+    assert_int_equal(describe(s).error_code, 0);
+    assert_int_equal(kafka_delete_topic(s->k, "t", SETTLE_MS, NULL), 0);
+    flotilla_run(s->f, 11000);
+    assert_int_equal(describe(s).error_code, KAFKA_GROUP_ID_NOT_FOUND);
+}
+
+static void a_change_that_exceeds_a_batch_fails_and_leaves_the_group_working(void **state)
+{
+    enum { NAMES = 5000, NAME_BYTES = 240 };
+    struct scene *s = *state;
+    struct consumer a = join(s, "a", "t");
+    char *text = calloc(NAMES, NAME_BYTES);
+    struct slice *names = calloc(NAMES, sizeof *names);
+    for (size_t i = 0; i < NAMES; i++) {
+        snprintf(text + i * NAME_BYTES, NAME_BYTES, "%zu", i);
+        names[i] = slice_of(text + i * NAME_BYTES, NAME_BYTES);
+    }
+    struct share_group_heartbeat_request q = { .group_id = slice_of_text("g"),
+                                               .member_id = slice_of_text("b"),
+                                               .subscribed_topic_names = { .at = names,
+                                                                           .n = NAMES } };
+    struct share_group_heartbeat_response response;
+    assert_true(ask(s, "share_group_heartbeat", 1, &q, &response));
+    assert_int_equal(response.error_code, KAFKA_UNKNOWN_SERVER_ERROR);
+    free(names);
+    free(text);
+    flotilla_run(s->f, 200);
+    beat(s, &a);
+    assert_int_equal(a.partitions, ALL);
+    assert_int_equal(describe(s).members.n, 1);
+}
+
+/* ---- other kinds of group ---- */
+
+static int16_t commit_offset(struct scene *s)
+{
+    struct offset_commit_partition p = { .committed_offset = 1 };
+    struct offset_commit_topic t = { .name = slice_of_text("t"),
+                                     .partitions = { .at = &p, .n = 1 } };
+    struct offset_commit_request q;
+    struct offset_commit_response a;
+    offset_commit_request_init(&q);
+    q.group_id = slice_of_text("g");
+    q.topics = (struct offset_commit_topic_array){ .at = &t, .n = 1 };
+    assert_true(ask(s, "offset_commit", 9, &q, &a));
+    return a.topics.at->partitions.at->error_code;
+}
+
+static struct consumer_group_heartbeat_response join_as_consumer(struct scene *s)
+{
+    struct slice topic = slice_of_text("t");
+    struct consumer_group_heartbeat_request q = { .group_id = slice_of_text("g"),
+                                                  .member_id = slice_of_text("c"),
+                                                  .rebalance_timeout_ms = 1000,
+                                                  .subscribed_topic_names = { .at = &topic,
+                                                                              .n = 1 } };
+    struct consumer_group_heartbeat_response a;
+    assert_true(ask(s, "consumer_group_heartbeat", 1, &q, &a));
+    return a;
+}
+
+static int16_t join_as_classic(struct scene *s)
+{
+    struct join_group_protocol protocol = { slice_of_text("range"), slice_of_text("") };
+    struct join_group_request q;
+    struct join_group_response a;
+    join_group_request_init(&q);
+    q.group_id = slice_of_text("g");
+    q.session_timeout_ms = 10000;
+    q.protocol_type = slice_of_text("consumer");
+    q.protocols = (struct join_group_protocol_array){ .at = &protocol, .n = 1 };
+    assert_true(ask(s, "join_group", 9, &q, &a));
+    return a.error_code;
+}
+
+static void an_id_belongs_either_to_a_share_group_or_to_a_consumer_group(void **state)
+{
+    struct scene *s = *state;
+    struct list_groups_response listed;
+    assert_int_equal(reset(s, "t", 0, 0), 0);
+    assert_int_equal(commit_offset(s), KAFKA_GROUP_ID_NOT_FOUND);
+    assert_int_equal(join_as_consumer(s).error_code, KAFKA_GROUP_ID_NOT_FOUND);
+    assert_int_equal(join_as_classic(s), KAFKA_INCONSISTENT_GROUP_PROTOCOL);
+    assert_true(ask(s, "list_groups", 5, &(struct list_groups_request){ 0 }, &listed));
+    assert_int_equal(listed.groups.n, 1);
+    assert_true(slice_equal_text(listed.groups.at->group_type, "share"));
+    assert_true(slice_equal_text(listed.groups.at->group_state, "Empty"));
+
+    assert_int_equal(delete_group(s), 0);
+    assert_int_equal(commit_offset(s), 0);
+    assert_int_equal(heartbeat(s, &(struct consumer){ .id = "a" }, "t"), KAFKA_GROUP_ID_NOT_FOUND);
+    assert_int_equal(reset(s, "t", 0, 0), KAFKA_GROUP_ID_NOT_FOUND);
+}
+
+/* ---- settings ---- */
+
+/* A null value deletes the setting. */
+static struct incremental_alter_configs_resource_result set(struct scene *s, const char *name,
+                                                            const char *value)
+{
+    struct incremental_alter_configs_config config = { .name = slice_of_text(name),
+                                                       .operation = (int8_t)(value == NULL),
+                                                       .value = slice_of_text(value) };
+    struct incremental_alter_configs_resource resource = { RESOURCE_GROUP,
+                                                           slice_of_text("g"),
+                                                           { .at = &config, .n = 1 } };
+    struct incremental_alter_configs_request q = { .resources = { .at = &resource, .n = 1 } };
+    struct incremental_alter_configs_response a;
+    assert_true(ask(s, "incremental_alter_configs", 1, &q, &a));
+    return a.responses.at[0];
+}
+
+static void assert_setting(struct scene *s, const char *name, const char *value, int8_t source)
+{
+    struct slice key = slice_of_text(name);
+    struct describe_configs_resource resource = { RESOURCE_GROUP,
+                                                  slice_of_text("g"),
+                                                  { .at = &key, .n = 1 } };
+    struct describe_configs_request q = { .resources = { .at = &resource, .n = 1 } };
+    struct describe_configs_response a;
+    assert_true(ask(s, "describe_configs", 4, &q, &a));
+    assert_true(slice_equal_text(a.results.at->configs.at->value, value));
+    assert_int_equal(a.results.at->configs.at->source, source);
+}
+
+static void settings_are_checked_and_outlive_a_restart_without_controllers(void **state)
+{
+    struct scene *s = *state;
+    assert_int_equal(set(s, "share.nonsense", "1").error_code, KAFKA_INVALID_CONFIG);
+    assert_int_equal(set(s, "share.ordering", "random").error_code, KAFKA_INVALID_CONFIG);
+    assert_int_equal(set(s, "share.session.timeout.ms", "2000").error_code, KAFKA_INVALID_CONFIG);
+    assert_int_equal(set(s, "share.ordering", "key").error_code, 0);
+    assert_int_equal(set(s, "share.delivery.count.limit", " 9").error_code, 0);
+    assert_int_equal(set(s, "share.ordering", NULL).error_code, 0);
+    assert_setting(s, "share.ordering", "none", SOURCE_DEFAULT);
+    assert_setting(s, "share.delivery.count.limit", "9", SOURCE_GROUP);
+
+    flotilla_run(s->f, 6000);
+    flotilla_kill(s->f, CONTROLLER(1), SIM_KILL);
+    flotilla_kill(s->f, BROKER(1), SIM_KILL);
+    flotilla_start(s->f, BROKER(1));
+    flotilla_run(s->f, 1000);
+    const struct cluster *cached = flotilla_broker(s->f, 1)->cluster;
+    assert_int_equal(cluster_group_config(cached, slice_of_text("g"))->delivery_count_limit, 9);
+    assert_int_equal(cluster_group_config(cached, slice_of_text("h"))->delivery_count_limit, 5);
+}
+
+static void a_consumer_protocol_group_uses_its_own_timeouts(void **state)
+{
+    struct scene *s = *state;
+    assert_int_equal(set(s, "consumer.session.timeout.ms", "3000").error_code, 0);
+    assert_int_equal(join_as_consumer(s).heartbeat_interval_ms, 1000);
+    assert_int_equal(set(s, "consumer.heartbeat.interval.ms", "2000").error_code, 0);
+    assert_int_equal(join_as_consumer(s).heartbeat_interval_ms, 2000);
+    assert_int_equal(delete_group(s), KAFKA_NON_EMPTY_GROUP);
+    flotilla_run(s->f, 3500);
+    assert_int_equal(delete_group(s), 0);
+}
+
+/* ---- feature level 1 ---- */
+
+static bool names_the_upgrade(struct slice message)
+{
+    char text[512];
+    return slice_to_text(message, text, sizeof text) &&
+           strstr(text, "flotilla cluster upgrade --finalize") != NULL;
+}
+
+static void share_groups_and_settings_are_refused_below_feature_level_2(void **state)
+{
+    struct scene s = { .coordinator = 1 };
+    s.f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 1, .brokers = 1 });
+    flotilla_start_all(s.f);
+    flotilla_controller(s.f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_1;
+    flotilla_settle(s.f, SETTLE_MS);
+    s.k = kafka_new(s.f, "client", (int[]){ 1, 0 });
+    assert_int_equal(heartbeat(&s, &(struct consumer){ .id = "a" }, "t"),
+                     KAFKA_UNSUPPORTED_VERSION);
+    assert_int_equal(reset(&s, "t", 0, 0), KAFKA_UNSUPPORTED_VERSION);
+    assert_true(names_the_upgrade(describe(&s).error_message));
+    assert_true(names_the_upgrade(set(&s, "share.ordering", "key").error_message));
+    struct api_versions_response versions;
+    assert_true(
+        ask(&s, "api_versions", 0, &(struct api_versions_request){ .node_id = -1 }, &versions));
+    for (uint32_t i = 0; i < versions.api_keys.n; i++)
+        assert_true(versions.api_keys.at[i].key < API_SHARE_GROUP_HEARTBEAT);
+    scene_end(&s);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(members_divide_the_partitions_and_surplus_members_share_them),
+        TEST(invalid_heartbeats_get_kafkas_errors_and_a_lost_response_is_repeated),
+        TEST(a_large_group_assigns_once_a_second_and_ends_at_group_max_size),
+        TEST(a_new_coordinator_keeps_members_and_expires_the_silent_one),
+        TEST(added_partitions_start_at_their_beginning_and_deleted_topics_are_dropped),
+        TEST(a_partition_without_a_leader_is_assigned_once_it_has_its_state),
+        TEST(the_start_follows_share_auto_offset_reset),
+        TEST(offsets_of_an_empty_group_are_reset_described_and_deleted),
+        TEST(a_deleted_group_leaves_no_state_and_its_successor_starts_afresh),
+        TEST(unconfirmed_changes_are_finished_by_the_next_coordinator),
+        TEST(a_group_stays_until_every_partition_has_deleted_its_state),
+        TEST(a_reset_takes_effect_in_a_partition_with_a_higher_state_epoch),
+        TEST(a_group_expires_only_when_it_has_neither_members_nor_state),
+        TEST(a_change_that_exceeds_a_batch_fails_and_leaves_the_group_working),
+        TEST(an_id_belongs_either_to_a_share_group_or_to_a_consumer_group),
+        TEST(settings_are_checked_and_outlive_a_restart_without_controllers),
+        TEST(a_consumer_protocol_group_uses_its_own_timeouts),
+        cmocka_unit_test(share_groups_and_settings_are_refused_below_feature_level_2),
+    };
+    if (getenv("SIM_TEST") != NULL) cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
