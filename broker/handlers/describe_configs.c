@@ -292,6 +292,10 @@ static void describe_broker(struct describe *d)
                 c->auto_create_topics ? "true" : "false");
     show_static(d, "broker.rack", TOPIC_OPTION_STRING, c->rack[0] != '\0' ? c->rack : NULL);
     show_static(d, "delete.topic.enable", TOPIC_OPTION_BOOLEAN, "true");
+    show_static(d, "errors.deadletterqueue.auto.create.topics.enable", TOPIC_OPTION_BOOLEAN,
+                c->auto_create_dead_letter_topics ? "true" : "false");
+    show_static(d, "errors.deadletterqueue.topic.name.prefix", TOPIC_OPTION_STRING,
+                c->dead_letter_prefix);
     show_static(d, "listener.security.protocol.map", TOPIC_OPTION_STRING,
                 listeners_text(d, LISTENERS_PROTOCOLS));
     show_static(d, "listeners", TOPIC_OPTION_LIST, listeners_text(d, LISTENERS_BOUND));

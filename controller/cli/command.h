@@ -57,6 +57,7 @@ extern const struct command cert_commands[];
 extern const struct command broker_commands[];
 extern const struct command controller_commands[];
 extern const struct command partition_commands[];
+extern const struct command dlq_commands[];
 extern const struct command group_commands[];
 extern const struct command transaction_commands[];
 extern const struct command staged_commands[];

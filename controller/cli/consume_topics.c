@@ -1,4 +1,5 @@
-/* flotilla consume: chooses what to read, and prints it. consume_command.c does the fetching.
+/* flotilla consume: chooses what to read, and prints it. consume_command.c does the fetching, and
+ * consume_share.c all of the following for --share.
  *
  * 1. Find the topics. Read all of their partitions, or with --group those that the group assigns.
  * 2. Fetch one round, and print its records.
@@ -12,6 +13,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "controller/cli/consume_share.h"
 #include "controller/cli/membership.h"
 #include "controller/cli/record_commands.h"
 #include "controller/cli/record_format.h"
@@ -54,22 +56,27 @@ static void print_plain(const struct consumer *c, const struct record *r, FILE *
     fputc('\n', out);
 }
 
-static bool print_record(void *arg, struct consume_range *range, const struct record *r)
+static void print(void *arg, const char *topic, int32_t partition, const struct record *r)
 {
-    const struct source *s = arg;
-    struct consumer *c = s->consumer;
+    const struct consumer *c = arg;
     FILE *out = c->cli->opts->out;
     if (c->cli->is_json) {
-        json_t *tree = record_tree(s->at.topic, range->partition, r);
+        json_t *tree = record_tree(topic, partition, r);
         json_dumpf(tree, out, JSON_COMPACT);
         json_decref(tree);
         fputc('\n', out);
     } else if (c->format.parts != NULL) {
-        record_format_print(&c->format, s->at.topic, range->partition, r, out);
+        record_format_print(&c->format, topic, partition, r, out);
     } else {
         print_plain(c, r, out);
     }
-    return --c->left > 0;
+}
+
+static bool print_record(void *arg, struct consume_range *range, const struct record *r)
+{
+    const struct source *s = arg;
+    print(s->consumer, s->at.topic, range->partition, r);
+    return --s->consumer->left > 0;
 }
 
 /* ---- what to read ---- */
@@ -276,7 +283,36 @@ static int read_in_group(struct consumer *c, struct brokers *b, const struct top
     return failed;
 }
 
+static int read_in_share_group(struct consumer *c, struct brokers *b, struct topic_set topics)
+{
+    return consume_share(&(struct consume_share_opts){
+        .cli = c->cli,
+        .brokers = b,
+        .group = args_text(c->cli->args, "share", NULL),
+        .topics = topics,
+        .count = c->left,
+        .is_following = c->is_following,
+        .print = print,
+        .is_interrupted = is_interrupted,
+        .arg = c,
+    });
+}
+
 /* ---- the command ---- */
+
+/* Why the options do not go together with --share or its absence, or NULL. */
+static const char *share_conflict(const struct args *args)
+{
+    if (!args_has(args, "share")) return args_has(args, "ack") ? "--ack needs --share" : NULL;
+    if (args_has(args, "group") || args_has(args, "partition"))
+        return "--share cannot be combined with --group or --partition";
+    if (args_has(args, "from"))
+        return "a share group keeps its own position; instead of --from, run flotilla group reset "
+               "GROUP TOPIC --share --to WHERE";
+    if (args_has(args, "isolation"))
+        return "instead of --isolation, set share.isolation.level with flotilla group config";
+    return NULL;
+}
 
 static int parse_options(struct consumer *c)
 {
@@ -290,6 +326,8 @@ static int parse_options(struct consumer *c)
         return cli_fail(cli, CLI_USAGE, "invalid --format '%s': %s", format, err.text);
     if (args_has(cli->args, "group") && args_has(cli->args, "partition"))
         return cli_fail(cli, CLI_USAGE, "the group assigns the partitions; remove --partition");
+    if (share_conflict(cli->args) != NULL)
+        return cli_fail(cli, CLI_USAGE, "%s", share_conflict(cli->args));
     return offsets_option(cli, "from", &c->from);
 }
 
@@ -300,6 +338,8 @@ static int consume(struct consumer *c)
     struct brokers *b = cli_brokers(c->cli, &exit);
     if (b == NULL) return exit;
     int failed = topic_set_of_brokers(c->cli, &topics);
+    if (failed == CLI_DONE && args_has(c->cli->args, "share"))
+        return read_in_share_group(c, b, topics);
     if (failed == CLI_DONE) failed = open_sources(c, b, &topics);
     if (failed != CLI_DONE) return failed;
     c->progress_ms = loop_now_ms(&c->cli->loop);
@@ -316,7 +356,7 @@ int consume_command_run(struct cli *cli, const struct args *args)
     /* A member that died would keep its partitions until its session expired. So these signals are
      * held until it has left, from before the first thread starts. */
     sigemptyset(&held);
-    if (args_has(args, "group")) {
+    if (args_has(args, "group") || args_has(args, "share")) {
         sigaddset(&held, SIGINT);
         sigaddset(&held, SIGTERM);
     }

@@ -22,6 +22,10 @@ struct exchange {
     bool (*is_not_leading)(const void *response);
 };
 
+/* An initializer. `name` is that of the API's schema, as a literal. */
+#define EXCHANGE(key, v, name)                                                                     \
+    { .api_key = (key), .version = (v), .request = name "_request", .response = name "_response" }
+
 /* The request's body, in the arena. */
 struct slice exchange_encode(const struct exchange *x, const void *request, struct arena *a);
 /* MALFORMED, TOO_BIG, ...; slices of *response point into the body. */

@@ -1,4 +1,5 @@
-/* flotilla group ...: each asks the broker that coordinates the consumer group, as any Kafka client does. */
+/* flotilla group ...: each asks the broker that coordinates the group, as any Kafka client does. A
+ * group without committed offsets or consumers may be a share group, and is then asked about as one. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -7,11 +8,14 @@
 #include "common/config/text.h"
 #include "controller/cli/confirm.h"
 #include "controller/cli/escape.h"
+#include "controller/cli/group_config.h"
+#include "controller/cli/group_pending.h"
 #include "controller/cli/group_view.h"
 #include "controller/cli/groups.h"
 #include "controller/cli/membership.h"
 #include "controller/cli/offsets.h"
 #include "controller/cli/scratch.h"
+#include "controller/cli/share_groups.h"
 #include "controller/cli/undo.h"
 #include "proto/gen/api.h"
 #include "proto/gen/consumer_group_describe.h"
@@ -21,9 +25,6 @@
 #include "proto/kafka_error.h"
 
 enum { REQUEST_MS = 10000, PAUSE_MS = 100, ENDS_MS = 3000, OFFSETS_PER_COMMAND = 1000 };
-
-#define EXCHANGE(key, v, name)                                                                     \
-    { .api_key = (key), .version = (v), .request = name "_request", .response = name "_response" }
 
 static const struct exchange list_groups = EXCHANGE(API_LIST_GROUPS, 5, "list_groups");
 static const struct exchange describe_groups = EXCHANGE(API_DESCRIBE_GROUPS, 5, "describe_groups");
@@ -65,6 +66,24 @@ static int ask_for_list(struct cli *cli, struct brokers *b, int32_t broker, uint
 
 static json_t *lag_for_list(struct cli *cli, struct brokers *b, struct slice group, json_t *ends);
 
+static json_t *share_lag_for_list(struct cli *cli, struct brokers *b, struct slice group)
+{
+    struct describe_share_group_offsets_topic_result_array topics;
+    struct arena outer = scratch_begin(cli);
+    bool is_known =
+        share_groups_offsets(cli, b, arena_text(&cli->arena, group), &topics) == CLI_DONE &&
+        topics.n > 0;
+    int64_t lag = 0;
+    for (uint32_t t = 0; is_known && t < topics.n; t++) {
+        for (uint32_t i = 0; is_known && i < topics.at[t].partitions.n; i++) {
+            is_known = topics.at[t].partitions.at[i].lag >= 0;
+            lag += topics.at[t].partitions.at[i].lag;
+        }
+    }
+    scratch_end(cli, outer);
+    return is_known ? json_integer(lag) : json_null();
+}
+
 static int list_of(struct cli *cli, struct brokers *b, int32_t broker, uint64_t until_ms,
                    json_t *ends, json_t *rows)
 {
@@ -82,7 +101,9 @@ static int list_of(struct cli *cli, struct brokers *b, int32_t broker, uint64_t 
                                         "coordinator", broker));
         if (!args_has(cli->args, "no-lag"))
             json_object_set_new(json_array_get(rows, json_array_size(rows) - 1), "lag",
-                                lag_for_list(cli, b, g->group_id, ends));
+                                slice_equal_text(g->group_type, "share")
+                                    ? share_lag_for_list(cli, b, g->group_id)
+                                    : lag_for_list(cli, b, g->group_id, ends));
     }
     return CLI_DONE;
 }
@@ -120,7 +141,9 @@ static int16_t described_code(const void *response)
 static int16_t modern_code(const void *response)
 {
     const struct consumer_group_describe_response *r = response;
-    return r->groups.n == 1 ? r->groups.at[0].error_code : KAFKA_INVALID_REQUEST;
+    if (r->groups.n != 1) return KAFKA_INVALID_REQUEST;
+    if (r->groups.at[0].error_code == KAFKA_GROUP_ID_NOT_FOUND) return 0; /* see describe_modern */
+    return r->groups.at[0].error_code;
 }
 
 static int16_t fetched_code(const void *response)
@@ -134,6 +157,7 @@ struct described {
     struct group_facts group;
     struct group_lines lines;
     int32_t coordinator;
+    bool is_share;
 };
 
 static int too_large(struct cli *cli, const char *name)
@@ -142,6 +166,24 @@ static int too_large(struct cli *cli, const char *name)
                     "consumer group %s is too large to describe within this "
                     "command's memory limit",
                     name);
+}
+
+static int describe_share(struct cli *cli, struct brokers *b, const char *name,
+                          struct described *out)
+{
+    struct share_group_describe_group group;
+    struct describe_share_group_offsets_topic_result_array offsets;
+    int failed = share_groups_has(cli, b, name, &out->is_share);
+    if (failed == CLI_DONE && !out->is_share)
+        return cli_fail(cli, CLI_NOT_FOUND, "consumer group %s: %s", name,
+                        failure_of_kafka(KAFKA_GROUP_ID_NOT_FOUND).text);
+    if (failed == CLI_DONE) failed = share_groups_describe(cli, b, name, &group);
+    if (failed == CLI_DONE) failed = share_groups_offsets(cli, b, name, &offsets);
+    if (failed != CLI_DONE) return failed;
+    return group_facts_of_share(&group, &cli->arena, &out->group) &&
+                   group_lines_of_share(&out->group, &offsets, &cli->arena, &out->lines)
+               ? CLI_DONE
+               : too_large(cli, name);
 }
 
 static int describe_modern(struct cli *cli, struct brokers *b, const char *name,
@@ -155,6 +197,8 @@ static int describe_modern(struct cli *cli, struct brokers *b, const char *name,
     struct group_question ask = { name, &consumer_group_describe, &q, modern_code };
     int failed = groups_ask(cli, b, &ask, &r, &out->coordinator);
     if (failed != CLI_DONE) return failed;
+    if (r.groups.at[0].error_code == KAFKA_GROUP_ID_NOT_FOUND)
+        return describe_share(cli, b, name, out);
     return group_facts_of_modern(&r.groups.at[0], &cli->arena, &out->group) ? CLI_DONE
                                                                             : too_large(cli, name);
 }
@@ -202,12 +246,28 @@ static int16_t fetched_code_if_passing(const void *response)
     return failure_is_passing(fetched_code(response)) ? fetched_code(response) : 0;
 }
 
+/* A group's committed offsets, or the start offsets if it turns out to be a share group. */
+static int fetch_positions(struct cli *cli, struct brokers *b, const char *name,
+                           struct offset_fetch_topic_result_array *out, bool *is_share)
+{
+    int failed = fetch_offsets(cli, b, slice_of_text(name), fetched_code_if_passing, out);
+    *is_share = false;
+    if (failed == CLI_DONE && out->n == 0) failed = share_groups_has(cli, b, name, is_share);
+    if (failed == CLI_DONE && *is_share) failed = share_groups_start_offsets(cli, b, name, out);
+    return failed;
+}
+
+static const char *kind_of(bool is_share)
+{
+    return is_share ? "share group" : "consumer group";
+}
+
 static int describe(struct cli *cli, struct brokers *b, const char *name, struct described *out)
 {
     struct offset_fetch_topic_result_array offsets;
     int failed = describe_members(cli, b, name, out);
-    if (failed == CLI_DONE)
-        failed = fetch_offsets(cli, b, slice_of_text(name), fetched_code, &offsets);
+    if (failed != CLI_DONE || out->is_share) return failed;
+    failed = fetch_offsets(cli, b, slice_of_text(name), fetched_code, &offsets);
     if (failed != CLI_DONE) return failed;
     return group_lines_collect(&out->group, &offsets, &cli->arena, &out->lines)
                ? CLI_DONE
@@ -276,7 +336,7 @@ static void find_ends(struct cli *cli, struct brokers *b, struct group_lines *li
 static bool knows_all(const struct group_lines *lines)
 {
     for (uint32_t i = 0; i < lines->n; i++)
-        if (lines->at[i].end < 0) return false;
+        if (!group_knows_lag(&lines->at[i])) return false;
     return true;
 }
 
@@ -302,18 +362,18 @@ static char *described_words(struct cli *cli, const char *name, const struct des
     const struct group_facts *g = &d->group;
     struct config_text text = { 0 };
     config_text_add(&text,
-                    "consumer group %s: %.*s, %u member%s, lag %" PRId64
-                    "%s, coordinated by broker %d\n",
-                    cli_name(cli, name), (int)g->state.n, (const char *)g->state.at, g->members_n,
-                    g->members_n == 1 ? "" : "s", lag_of(&d->lines),
-                    knows_all(&d->lines) ? "" : " or more", d->coordinator);
+                    "%s %s: %.*s, %u member%s, lag %" PRId64 "%s, coordinated by broker %d\n",
+                    kind_of(d->is_share), cli_name(cli, name), (int)g->state.n,
+                    (const char *)g->state.at, g->members_n, g->members_n == 1 ? "" : "s",
+                    lag_of(&d->lines), knows_all(&d->lines) ? "" : " or more", d->coordinator);
     if (g->last_rebalance.n > 0) {
         char *reason = escape_line(g->last_rebalance);
         config_text_add(&text, "last rebalance: %s\n", reason);
         free(reason);
     }
-    add_table(&text, group_member_rows(g, &d->lines), group_member_columns);
-    add_table(&text, group_line_rows(&d->lines), group_line_columns);
+    add_table(&text, group_member_rows(g), group_member_columns);
+    add_table(&text, group_line_rows(&d->lines),
+              d->is_share ? group_share_line_columns : group_line_columns);
     return config_text_take(&text);
 }
 
@@ -325,14 +385,14 @@ static json_t *described_tree(const char *name, const struct described *d)
                      "protocol_type", show_text(g->protocol_type), "protocol",
                      show_text(g->protocol), "last_rebalance", show_text(g->last_rebalance),
                      "coordinator", d->coordinator, "lag", (json_int_t)lag_of(&d->lines), "members",
-                     group_member_rows(g, &d->lines), "partitions", group_line_rows(&d->lines));
+                     group_member_rows(g), "partitions", group_line_rows(&d->lines));
 }
 
 static int run_describe(struct cli *cli, const struct args *args)
 {
     const char *name = args_positional(args, 0);
     enum cli_exit exit;
-    struct described d;
+    struct described d = { 0 };
     struct brokers *b = cli_brokers(cli, &exit);
     if (b == NULL) return exit;
     int failed = describe(cli, b, name, &d);
@@ -363,6 +423,9 @@ static const struct option reset_options[] = {
       .kind = OPTION_TEXT,
       .value = "LIST",
       .help = "exact offsets as PARTITION=OFFSET,..., instead of --to and --partition" },
+    { .name = "share",
+      .kind = OPTION_FLAG,
+      .help = "if the group does not exist, create it as a share group" },
     CONFIRM_OPTION,
     BROKERS_OPTIONS,
     { 0 },
@@ -458,7 +521,7 @@ static int find_listed_offsets(struct offsets *o, struct offset_commit_topic *to
 }
 
 /* Adds the commands that commit these offsets again, few enough in each to fit an argument. */
-static void note_offsets(struct undo *undo, const char *group,
+static void note_offsets(struct undo *undo, const char *group, bool is_share,
                          const struct offset_fetch_topic_result *t)
 {
     for (uint32_t i = 0; i < t->partitions.n;) {
@@ -471,7 +534,7 @@ static void note_offsets(struct undo *undo, const char *group,
                                 t->partitions.at[i].committed_offset);
         char *text = config_text_take(&list);
         if (n > 0) {
-            undo_command(undo, "group reset");
+            undo_command(undo, is_share ? "group reset --share" : "group reset");
             undo_option(undo, "offsets", slice_of_text(text));
             undo_word(undo, slice_of_text(group));
             undo_word(undo, t->name);
@@ -512,21 +575,23 @@ static int reset(struct cli *cli, struct brokers *b, struct offset_commit_topic 
     const char *group = args_positional(cli->args, 0), *name = args_positional(cli->args, 1);
     struct offset_fetch_topic_result_array all;
     struct undo undo = { .cli = cli };
-    bool is_dry_run = args_has(cli->args, "dry-run");
+    bool is_dry_run = args_has(cli->args, "dry-run"), is_share;
+    int failed = fetch_positions(cli, b, group, &all, &is_share);
+    if (failed != CLI_DONE) return failed;
+    is_share |= args_has(cli->args, "share");
     if (!is_dry_run &&
-        !confirm(cli, "Reset %u offset%s of consumer group %s in topic %s to %s?",
-                 topic->partitions.n, topic->partitions.n == 1 ? "" : "s", group, name,
+        !confirm(cli, "Reset %u offset%s of %s %s in topic %s to %s?", topic->partitions.n,
+                 topic->partitions.n == 1 ? "" : "s", kind_of(is_share), group, name,
                  args_text(cli->args, "offsets", args_text(cli->args, "to", "the beginning"))))
         return CLI_FAILED;
-    int failed = fetch_offsets(cli, b, slice_of_text(group), fetched_code_if_passing, &all);
-    if (failed != CLI_DONE) return failed;
     struct offset_fetch_topic_result previous = add_previous(all, name, rows);
     if (is_dry_run) {
         cli_warn(cli, "dry run: no offsets were changed");
         return CLI_DONE;
     }
-    note_offsets(&undo, group, &previous);
-    return undo_finish(&undo, commit(cli, b, group, topic), "To restore the previous offsets:");
+    note_offsets(&undo, group, is_share, &previous);
+    failed = is_share ? share_groups_reset(cli, b, group, topic) : commit(cli, b, group, topic);
+    return undo_finish(&undo, failed, "To restore the previous offsets:");
 }
 
 static int run_reset(struct cli *cli, const struct args *args)
@@ -576,17 +641,18 @@ static int run_delete(struct cli *cli, const struct args *args)
     struct undo undo = { .cli = cli };
     struct brokers *b = cli_brokers(cli, &exit);
     if (b == NULL) return exit;
-    if (!confirm(cli, "Delete consumer group %s and its offsets?", name)) return CLI_FAILED;
-    int failed = fetch_offsets(cli, b, id, fetched_code_if_passing, &offsets);
+    bool is_share;
+    int failed = fetch_positions(cli, b, name, &offsets, &is_share);
     if (failed != CLI_DONE) return failed;
-    for (uint32_t i = 0; i < offsets.n; i++) note_offsets(&undo, name, &offsets.at[i]);
+    if (!confirm(cli, "Delete %s %s and its offsets?", kind_of(is_share), name)) return CLI_FAILED;
+    for (uint32_t i = 0; i < offsets.n; i++) note_offsets(&undo, name, is_share, &offsets.at[i]);
     delete_groups_request_init(&q);
     q.groups_names = (struct string_array){ .at = &id, .n = 1 };
     struct group_question ask = { name, &delete_groups, &q, deleted_code };
     failed = undo_finish(&undo, groups_ask(cli, b, &ask, &r, NULL), "To restore the offsets:");
     if (failed != CLI_DONE) return failed;
     return cli_done(cli, json_pack("{s:o}", "group", show_text(id)),
-                    "consumer group %s and its offsets deleted\n", cli_name(cli, name));
+                    "%s %s and its offsets deleted\n", kind_of(is_share), cli_name(cli, name));
 }
 
 /* ---- the table ---- */
@@ -604,13 +670,14 @@ static const struct option list_options[] = {
 const struct command group_commands[] = {
     { .group = "group",
       .name = "list",
-      .summary = "List consumer groups",
+      .summary = "List consumer groups and share groups",
       .help =
           "STATE is Stable (every member has its assignment), PreparingRebalance, CompletingRebalance or\n"
           "Reconciling (partitions are being assigned), or Empty (committed offsets but no members).\n"
           "TYPE is the group protocol: with classic a member assigns the partitions, and with consumer\n"
-          "the coordinator does. COORDINATOR is the broker that coordinates the group.\n"
-          "LAG is the number of records after the committed offsets, or - if it is not known.\n"
+          "the coordinator does. With share, the members share the partitions and acknowledge each record.\n"
+          "COORDINATOR is the broker that coordinates the group. LAG is the number of records after the\n"
+          "committed offsets, or that a share group has not finished. It is - if it is not known.\n"
           "A name with unprintable characters is shown as $'a\\x0ab', which bash accepts as an argument.\n",
       .examples = "flotilla group list\n"
                   "flotilla group list -o json | jq -r '.[] | select(.state == \"Empty\").group'\n",
@@ -619,10 +686,12 @@ const struct command group_commands[] = {
     { .group = "group",
       .name = "describe",
       .positionals = "GROUP",
-      .summary = "Show a consumer group's members, offsets and lag",
+      .summary = "Show a group's members, offsets and lag",
       .help =
           "COMMITTED is the offset at which the group resumes, END is the partition's end offset, and LAG\n"
-          "is their difference. MEMBER is the consumer to which the partition is assigned.\n",
+          "is their difference. MEMBER is the consumer to which the partition is assigned.\n"
+          "For a share group, START is the offset of the first unfinished record, LAG counts the unfinished\n"
+          "records, and MEMBERS the consumers that share the partition.\n",
       .examples = "flotilla group describe billing\n"
                   "flotilla group describe billing -o json | jq .lag\n",
       .options = brokers_options,
@@ -630,29 +699,59 @@ const struct command group_commands[] = {
     { .group = "group",
       .name = "reset",
       .positionals = "GROUP TOPIC",
-      .summary = "Reset a consumer group's offsets for a topic",
+      .summary = "Reset a group's offsets for a topic",
       .help =
           "Stop the group's consumers first: the reset is rejected while the group has members. A group\n"
           "that does not exist is created, and its consumers start at these offsets. Without --to, the\n"
           "group is reset to the beginning. The command that restores the old offsets is printed to\n"
-          "standard error.\n",
+          "standard error. A share group forgets which records it has finished, and how often it has tried\n"
+          "the others; that command does not restore this.\n",
       .examples = "flotilla group reset billing orders --to beginning --dry-run\n"
                   "flotilla group reset billing orders --to end\n"
                   "# Read the last 100 records of one partition again.\n"
                   "flotilla group reset billing orders --partition 3 --to -100\n"
                   "flotilla group reset billing orders --to -1h\n"
+                  "flotilla group reset workers orders --share --to beginning\n"
                   "flotilla group reset billing orders --to 2026-01-01T00:00:00Z\n",
       .options = reset_options,
       .run = run_reset },
     { .group = "group",
       .name = "delete",
       .positionals = "GROUP",
-      .summary = "Delete a consumer group and its offsets",
+      .summary = "Delete a group and its offsets",
       .help =
           "The group must have no members. Consumers that use its name afterwards start where their\n"
-          "auto.offset.reset says.\n",
+          "auto.offset.reset says, or for a share group its share.auto.offset.reset. The settings of\n"
+          "flotilla group config stay.\n",
       .examples = "flotilla group delete billing\n",
       .options = delete_options,
       .run = run_delete },
+    { .group = "group",
+      .name = "config",
+      .positionals = "GROUP",
+      .summary = "Show or change a group's settings",
+      .help =
+          "The group need not exist. Settings that begin with consumer. apply to a group of the consumer\n"
+          "protocol (KIP-848), and all others to a share group. Running consumers follow a change.\n",
+      .examples =
+          "flotilla group config workers\n"
+          "flotilla group config workers --set share.auto.offset.reset=earliest\n"
+          "flotilla group config workers --set share.retry.backoff.ms=1s --dead-letters dlq.workers\n"
+          "flotilla group config workers --unset share.ordering\n",
+      .options = group_config_options,
+      .run = group_config_run },
+    { .group = "group",
+      .name = "pending",
+      .positionals = "GROUP [TOPIC]",
+      .summary = "List the unfinished records of a share group",
+      .help =
+          "STATUS is acquired (MEMBER holds the record, and its lock expires in DUE-MS), backing_off (it is\n"
+          "retried in DUE-MS), available, blocked (behind an unfinished record with the same key) or\n"
+          "archiving (on its way to the dead-letter topic). ATTEMPTS includes a delivery in progress.\n"
+          "Records that the group has not reached yet are not listed; flotilla group describe counts them.\n",
+      .examples = "flotilla group pending workers\n"
+                  "flotilla group pending workers orders --partition 0 -o json\n",
+      .options = group_pending_options,
+      .run = group_pending_run },
     { 0 },
 };

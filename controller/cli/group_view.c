@@ -21,7 +21,17 @@ const struct column group_line_columns[] = {
     { 0 },
 };
 
-/* ---- two protocols, one view ---- */
+const struct column group_share_line_columns[] = {
+    { "TOPIC", "topic", COLUMN_TEXT },
+    { "PARTITION", "partition", COLUMN_NUMBER },
+    { "START", "committed", COLUMN_NUMBER },
+    { "END", "end", COLUMN_NUMBER },
+    { "LAG", "lag", COLUMN_NUMBER },
+    { "MEMBERS", "members", COLUMN_NUMBER },
+    { 0 },
+};
+
+/* ---- three protocols, one view ---- */
 
 /* Assignments of other protocol types than "consumer" are their clients' own. */
 static void read_assignment(const struct describe_groups_group *g, struct slice bytes,
@@ -86,6 +96,32 @@ bool group_facts_of_modern(const struct consumer_group_describe_group *g, struct
     return true;
 }
 
+bool group_facts_of_share(const struct share_group_describe_group *g, struct arena *a,
+                          struct group_facts *out)
+{
+    *out = (struct group_facts){ .type = "share",
+                                 .state = g->state,
+                                 .protocol_type = slice_of_text("share"),
+                                 .protocol = g->assignor,
+                                 .last_rebalance = slice_of_text("") };
+    if (!members_init(out, a, g->members.n)) return false;
+    for (uint32_t i = 0; i < g->members.n; i++) {
+        const struct share_group_describe_member *m = &g->members.at[i];
+        const struct share_group_describe_topic_partitions_array *topics =
+            &m->assignment.topic_partitions;
+        struct group_member *to = &out->members[i];
+        *to = (struct group_member){ .id = m->member_id,
+                                     .client_id = m->client_id,
+                                     .host = m->client_host };
+        if (!consumer_assignment_topic_array_init(&to->reads, a, topics->n)) return false;
+        for (uint32_t j = 0; j < topics->n; j++) {
+            to->reads.at[j].name = topics->at[j].topic_name;
+            to->reads.at[j].partitions = topics->at[j].partitions;
+        }
+    }
+    return true;
+}
+
 /* ---- lines ---- */
 
 static int compare(const void *a, const void *b)
@@ -111,6 +147,8 @@ static void merge(struct group_lines *lines)
         struct group_line *first = &lines->at[n - 1];
         if (l->committed >= 0) first->committed = l->committed;
         if (l->member_id.n > 0) first->member_id = l->member_id;
+        if (l->lag >= 0) first->lag = l->lag;
+        first->members_n += l->members_n;
     }
     lines->n = n;
 }
@@ -137,9 +175,19 @@ static bool collect_read(const struct group_member *m, struct arena *a, struct g
                      (struct group_line){ .topic = t->name,
                                           .partition = t->partitions.at[j],
                                           .committed = -1,
-                                          .member_id = m->id }))
+                                          .member_id = m->id,
+                                          .members_n = 1,
+                                          .lag = -1 }))
                 return false;
     }
+    return true;
+}
+
+static bool add_assignments(const struct group_facts *g, struct arena *a, struct group_lines *out)
+{
+    for (uint32_t i = 0; i < g->members_n; i++)
+        if (!collect_read(&g->members[i], a, out)) return false;
+    merge(out);
     return true;
 }
 
@@ -157,14 +205,37 @@ bool group_lines_collect(const struct group_facts *g,
                                           .committed = t->partitions.at[j].committed_offset }))
                 return false;
     }
-    for (uint32_t i = 0; i < g->members_n; i++)
-        if (!collect_read(&g->members[i], a, out)) return false;
-    merge(out);
+    return add_assignments(g, a, out);
+}
+
+bool group_lines_of_share(const struct group_facts *g,
+                          const struct describe_share_group_offsets_topic_result_array *offsets,
+                          struct arena *a, struct group_lines *out)
+{
+    *out = (struct group_lines){ 0 };
+    for (uint32_t i = 0; i < offsets->n; i++) {
+        const struct describe_share_group_offsets_topic_result *t = &offsets->at[i];
+        for (uint32_t j = 0; j < t->partitions.n; j++)
+            if (!add(out, a,
+                     (struct group_line){ .topic = t->name,
+                                          .partition = t->partitions.at[j].index,
+                                          .committed = t->partitions.at[j].start_offset,
+                                          .lag = t->partitions.at[j].lag }))
+                return false;
+    }
+    if (!add_assignments(g, a, out)) return false;
+    for (uint32_t i = 0; i < out->n; i++) out->at[i].is_shared = true;
     return true;
+}
+
+bool group_knows_lag(const struct group_line *l)
+{
+    return l->is_shared ? l->lag >= 0 : l->end >= 0;
 }
 
 int64_t group_lag(const struct group_line *l)
 {
+    if (l->is_shared) return l->lag > 0 ? l->lag : 0;
     int64_t from = l->committed >= 0 ? l->committed : l->first;
     return l->end > from ? l->end - from : 0;
 }
@@ -174,14 +245,13 @@ static json_t *text_or_null(struct slice text)
     return text.n > 0 ? show_text(text) : json_null();
 }
 
-json_t *group_member_rows(const struct group_facts *g, const struct group_lines *lines)
+json_t *group_member_rows(const struct group_facts *g)
 {
     json_t *rows = json_array();
     for (uint32_t i = 0; i < g->members_n; i++) {
         const struct group_member *m = &g->members[i];
         int partitions = 0;
-        for (uint32_t j = 0; j < lines->n; j++)
-            partitions += slice_equal(lines->at[j].member_id, m->id);
+        for (uint32_t j = 0; j < m->reads.n; j++) partitions += (int)m->reads.at[j].partitions.n;
         json_array_append_new(rows,
                               json_pack("{s:o, s:o, s:o, s:o, s:i}", "member_id", show_text(m->id),
                                         "instance_id", text_or_null(m->instance_id), "client_id",
@@ -200,8 +270,11 @@ json_t *group_line_rows(const struct group_lines *lines)
                               json_pack("{s:o, s:i, s:o, s:o, s:o, s:o}", "topic",
                                         show_text(l->topic), "partition", l->partition, "committed",
                                         show_id(l->committed), "end", show_id(l->end), "lag",
-                                        l->end < 0 ? json_null() : json_integer(group_lag(l)),
+                                        group_knows_lag(l) ? json_integer(group_lag(l))
+                                                           : json_null(),
                                         "member_id", text_or_null(l->member_id)));
+        if (l->is_shared)
+            json_object_set_new(json_array_get(rows, i), "members", json_integer(l->members_n));
     }
     return rows;
 }

@@ -4,7 +4,8 @@
 #include "proto/gen/find_coordinator.h"
 #include "proto/kafka_error.h"
 
-enum { REQUEST_MS = 10000, PAUSE_MS = 100 };
+/* REQUEST_MS is above the time for which the coordinator of a share group waits for partitions. */
+enum { REQUEST_MS = 15000, PAUSE_MS = 100 };
 enum key_type { KEY_GROUP, KEY_TRANSACTIONAL_ID };
 
 static const struct exchange find_coordinator = {

@@ -373,6 +373,14 @@ static int report(struct producing *p)
     return result;
 }
 
+static void producing_close(struct producing *p)
+{
+    for (uint32_t i = 0; i < p->lanes_n && p->lanes != NULL; i++) free(p->lanes[i].records);
+    free(p->lanes);
+    arena_close(&p->arena);
+    arena_close(&p->step_arena);
+}
+
 static int begin(struct producing *p)
 {
     uint32_t random;
@@ -396,6 +404,24 @@ static int begin(struct producing *p)
     return find_producer_id(p);
 }
 
+int produce_records(struct cli *cli, const char *topic, const struct record *records, size_t n)
+{
+    struct producing p = {
+        .cli = cli, .topic = topic, .partition = -1, .batch_bytes = BATCH_BYTES
+    };
+    arena_init(&p.arena, LIMIT_REQUEST_ARENA_BYTES);
+    arena_init(&p.step_arena, STEP_ARENA_LIMIT);
+    int result = begin(&p);
+    for (size_t i = 0; result == CLI_DONE && i < n; i++) {
+        struct slice key = records[i].key;
+        lane_add(&p.lanes[slice_is_null(key) ? p.turn : (uint32_t)partition_of_key(key, p.lanes_n)],
+                 &records[i]);
+    }
+    if (result == CLI_DONE) result = flush_all(&p);
+    producing_close(&p);
+    return result;
+}
+
 int produce_command_run(struct cli *cli, const struct args *args)
 {
     struct producing p = { .cli = cli,
@@ -410,9 +436,6 @@ int produce_command_run(struct cli *cli, const struct args *args)
     if (result == CLI_DONE) result = begin(&p);
     if (result == CLI_DONE) result = produce_all(&p);
     if (result == CLI_DONE) result = report(&p);
-    for (uint32_t i = 0; i < p.lanes_n && p.lanes != NULL; i++) free(p.lanes[i].records);
-    free(p.lanes);
-    arena_close(&p.arena);
-    arena_close(&p.step_arena);
+    producing_close(&p);
     return result;
 }

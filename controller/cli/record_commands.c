@@ -126,6 +126,18 @@ static const struct option consume_options[] = {
       .value = "GROUP",
       .help = "join this consumer group, read the partitions that it assigns from its offsets, "
               "and commit what was printed. --from applies where the group has no offset" },
+    { .name = "share",
+      .kind = OPTION_TEXT,
+      .value = "GROUP",
+      .help = "join this share group, and acknowledge each record after it was printed. A new "
+              "group starts at the end, unless its share.auto.offset.reset says otherwise. Without "
+              "--follow, exit when no record is available" },
+    { .name = "ack",
+      .kind = OPTION_CHOICE,
+      .value = "TYPE",
+      .choices = "accept|release|reject",
+      .help = "with --share: accept finishes a record, release has it delivered again, and reject "
+              "makes it a dead letter. Default: accept" },
     TOPIC_SET_REGEX_OPTION,
     BROKERS_OPTIONS,
     { 0 },
@@ -160,6 +172,7 @@ const struct command record_commands[] = {
                   "flotilla consume orders --follow --from end -o json | jq -r .value\n"
                   "flotilla consume orders --from -15m\n"
                   "flotilla consume orders payments --group audit --follow\n"
+                  "flotilla consume orders --share workers --follow\n"
                   "flotilla consume --regex 'orders-.*' --format '%t %o %v\\n'\n"
                   "flotilla consume orders --from @1767225600000 --count 1 -o json\n",
       .options = consume_options,

@@ -8,6 +8,9 @@
 int produce_command_run(struct cli *cli, const struct args *args);
 int consume_command_run(struct cli *cli, const struct args *args);
 
+/* Writes records as produce does: exactly once, and to the partitions of their keys. */
+int produce_records(struct cli *cli, const char *topic, const struct record *records, size_t n);
+
 /* What is read of one partition. */
 struct consume_range {
     int32_t partition;

@@ -4,6 +4,7 @@
 #include <libsmartcols/libsmartcols.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "common/base/assert.h"
 #include "common/config/text.h"
@@ -165,6 +166,17 @@ json_t *show_uuid(struct uuid id)
     char text[UUID_TEXT_SIZE];
     if (uuid_is_zero(id)) return json_null();
     uuid_to_text(id, text);
+    return json_string(text);
+}
+
+json_t *show_time(int64_t time_ms)
+{
+    time_t seconds = (time_t)(time_ms / 1000);
+    struct tm utc;
+    char text[64];
+    if (time_ms <= 0 || gmtime_r(&seconds, &utc) == NULL ||
+        strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &utc) == 0)
+        return json_null();
     return json_string(text);
 }
 

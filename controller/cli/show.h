@@ -34,6 +34,7 @@ char *show_json(const json_t *tree);
 json_t *show_text(struct slice text); /* a null slice becomes null */
 json_t *show_uuid(struct uuid id);    /* a zero one becomes null */
 json_t *show_id(int64_t id);          /* negative becomes null */
+json_t *show_time(int64_t time_ms);   /* as 2026-01-31T12:00:00Z; null unless it is positive */
 /* The bytes of a JSON string, which may contain NUL. */
 struct slice show_string(const json_t *string);
 /* The rows in the byte order of their strings under `key`. */

@@ -15,7 +15,8 @@ enum source {
     SOURCE_BROKER_CHANGED = 2,
     SOURCE_CLUSTER = 3,
     SOURCE_BROKER = 4,
-    SOURCE_DEFAULT = 5
+    SOURCE_DEFAULT = 5,
+    SOURCE_GROUP = 8
 };
 /* The settings are shown even if brokers are down, so the wait for each is short. */
 enum { BROKER_TIMEOUT_MS = 3000 };
@@ -174,11 +175,12 @@ const char *topic_config_source_text(int8_t source)
     case SOURCE_CLUSTER: return "cluster";
     case SOURCE_BROKER: return "broker";
     case SOURCE_DEFAULT: return "default";
+    case SOURCE_GROUP: return "group";
     default: return "unknown";
     }
 }
 
-static int show_configs(struct cli *cli, const struct describe_configs_result *r)
+int topic_config_show(struct cli *cli, const struct describe_configs_result *r)
 {
     json_t *rows = json_array();
     for (uint32_t i = 0; i < r->configs.n; i++) {
@@ -232,12 +234,12 @@ static int describe(struct cli *cli, const char *name)
         cli_fail(cli, CLI_DONE,
                  "warning: no broker was reached, so the brokers' files may override the values "
                  "shown as default");
-    return show_configs(cli, &r.results.at[0]);
+    return topic_config_show(cli, &r.results.at[0]);
 }
 
 /* ---- change ---- */
 
-static bool changes_parse(struct cli *cli, struct incremental_alter_configs_resource *to)
+bool topic_config_parse_changes(struct cli *cli, struct incremental_alter_configs_resource *to)
 {
     uint32_t sets = 0, unsets = 0;
     while (args_repeated(cli->args, "set", sets) != NULL) sets++;
@@ -270,7 +272,7 @@ int topic_config_alter(struct cli *cli, const char *topic)
     incremental_alter_configs_resource_array_init(&q.resources, &cli->arena, 1);
     q.resources.at[0].type = topic != NULL ? RESOURCE_TOPIC : RESOURCE_BROKER;
     q.resources.at[0].name = slice_of_text(topic != NULL ? topic : "");
-    if (!changes_parse(cli, &q.resources.at[0])) return CLI_USAGE;
+    if (!topic_config_parse_changes(cli, &q.resources.at[0])) return CLI_USAGE;
     enum status s =
         admin_alter_configs(cli_controllers(cli), &q, cli->timeout_ms, &cli->arena, &r, &err);
     if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);

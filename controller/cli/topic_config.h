@@ -4,6 +4,7 @@
 
 #include "controller/cli/brokers.h"
 #include "proto/gen/describe_configs.h"
+#include "proto/gen/incremental_alter_configs.h"
 
 #define TOPIC_CONFIG_CHANGE_OPTIONS                                                                \
     { .name = "set",                                                                               \
@@ -30,6 +31,10 @@ int topic_config_own(struct cli *cli, const char *topic, struct describe_configs
 const struct describe_configs_result *
 topic_config_of_broker(struct cli *cli, struct brokers *brokers, int32_t node_id);
 const char *topic_config_source_text(int8_t source);
+/* Prints the settings of any resource. */
+int topic_config_show(struct cli *cli, const struct describe_configs_result *r);
+/* Turns --set and --unset into the resource's changes. False after a usage error. */
+bool topic_config_parse_changes(struct cli *cli, struct incremental_alter_configs_resource *to);
 
 /* "name=value"; both point into the text. False: there is no name or no '='. */
 bool topic_config_split(const char *text, struct slice *name, struct slice *value);

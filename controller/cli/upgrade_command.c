@@ -1,7 +1,6 @@
 #include "controller/cli/upgrade_command.h"
 
 #include <stdlib.h>
-#include <time.h>
 
 #include "common/base/feature_level.h"
 #include "common/config/text.h"
@@ -161,17 +160,6 @@ static json_t *process_rows(const struct upgrade_status *u)
     return rows;
 }
 
-static json_t *utc_time_or_null(int64_t time_ms)
-{
-    time_t seconds = (time_t)(time_ms / 1000);
-    struct tm utc;
-    char text[64];
-    if (time_ms <= 0 || gmtime_r(&seconds, &utc) == NULL ||
-        strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%SZ", &utc) == 0)
-        return json_null();
-    return json_string(text);
-}
-
 static json_t *history_rows(const struct upgrade_status *u)
 {
     json_t *rows = json_array();
@@ -179,7 +167,7 @@ static json_t *history_rows(const struct upgrade_status *u)
         const struct cluster_status_level_change *change = &u->upgrade.history.at[i];
         json_array_append_new(rows, json_pack("{s:i, s:o, s:o}", "level", change->level, "since_ms",
                                               positive_or_null(change->since_ms), "since",
-                                              utc_time_or_null(change->since_ms)));
+                                              show_time(change->since_ms)));
     }
     return rows;
 }

@@ -106,7 +106,7 @@ static void assignment(uint8_t unused, struct slice bytes)
     struct arena a;
     arena_init(&a, MIB(1));
     if (group_facts_of_classic(&g, &a, &facts) && group_lines_collect(&facts, &none, &a, &lines)) {
-        json_decref(group_member_rows(&facts, &lines));
+        json_decref(group_member_rows(&facts));
         json_decref(group_line_rows(&lines));
     }
     arena_close(&a);

@@ -177,6 +177,30 @@ def join_group(admin: Connection, s: Scene) -> Fields:
     return {"group_id": s.new, "member_id": response["member_id"], "generation_id": response["generation_id"]}
 
 
+def share_subscription(s: Scene) -> Fields:
+    return {"group_id": s.new, "member_id": "A" * 22, "subscribed_topic_names": [s.topic]}
+
+
+def join_share_group(admin: Connection, s: Scene) -> None:
+    lasting = configs(GROUP_CONFIG, s.new, "share.session.timeout.ms", LONG_MS)
+    succeed(admin, "IncrementalAlterConfigs", 1, **lasting)
+
+    def assigned() -> Any:
+        return (succeed(admin, "ShareGroupHeartbeat", 1, **share_subscription(s))["assignment"] or {})[
+            "topic_partitions"
+        ]
+
+    eventually("the share consumer gets its partition", assigned, seconds=120)
+
+
+def share_reset(s: Scene) -> Fields:
+    return {"group_id": s.new, "topics": named_topics(s, {"index": 0, "start_offset": 0})}
+
+
+def create_share_group(admin: Connection, s: Scene) -> None:
+    succeed(admin, "AlterShareGroupOffsets", 0, **share_reset(s))
+
+
 def init_producer(admin: Connection, s: Scene) -> Fields:
     succeed(admin, "FindCoordinator", 3, key=s.new, key_type=1)
     response = succeed(admin, "InitProducerId", 4, transactional_id=s.new, transaction_timeout_ms=LONG_MS)
@@ -382,6 +406,32 @@ CASES = [
         "ConsumerGroupDescribe",
         on(GROUP, "Describe") + on(TOPIC, "Describe"),
         lambda s: {"group_ids": [THE_CONSUMER_GROUP], "include_authorized_operations": True},
+    ),
+    Case("ShareGroupHeartbeat", on(GROUP, "Read") + on(TOPIC, "Describe"), share_subscription),
+    Case(
+        "ShareGroupDescribe",
+        on(GROUP, "Describe") + on(TOPIC, "Describe"),
+        lambda s: {"group_ids": [s.new], "include_authorized_operations": True},
+        prepare=join_share_group,
+    ),
+    Case(
+        "DescribeShareGroupOffsets",
+        on(GROUP, "Describe") + on(TOPIC, "Describe"),
+        lambda s: {"groups": [{"group_id": s.new, "topics": named_topics(s, 0)}]},
+    ),
+    Case(
+        "DescribeShareGroupOffsets",
+        on(GROUP, "Describe") + on(TOPIC, "Describe", error=FILTERED),
+        lambda s: {"groups": [{"group_id": s.new, "topics": None}]},
+        "all",
+        prepare=create_share_group,
+    ),
+    Case("AlterShareGroupOffsets", on(GROUP, "Read") + on(TOPIC, "Read"), share_reset),
+    Case(
+        "DeleteShareGroupOffsets",
+        on(GROUP, "Delete") + on(TOPIC, "Read"),
+        lambda s: {"group_id": s.new, "topics": [{"name": s.topic}]},
+        prepare=create_share_group,
     ),
     Case("ListGroups", on(GROUP, "Describe", error=FILTERED), lambda s: {}),
     Case("ListGroups", on(CLUSTER, "Describe", error=FILTERED), lambda s: {}, "by-cluster"),
