@@ -23,6 +23,7 @@ static void on_done(struct share_wait *wait, enum kafka_error result)
         struct delete_share_group_offsets_topic_result *t = &x->a.topics.at[i];
         enum kafka_error error = x->change.items[i].error;
         t->error_code = (int16_t)error;
+        if (error != KAFKA_NONE) t->topic_id = (struct uuid){ 0 }; /* as in Kafka */
         t->error_message =
             error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION
                 ? slice_of_text("The topic does not exist, or the group has no state in it.")

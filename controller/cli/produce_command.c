@@ -60,7 +60,7 @@ struct producing {
     const char *topic;
     struct record_input input;
     struct arena step_arena; /* what the records of one step need besides their lines */
-    bool is_raw;
+    bool is_raw, needs_staging_topic;
     uint64_t lines_count, keyless_count; /* read so far; those that lack the separator */
     int32_t partition;                   /* -1: by key, else in turn */
     struct arena arena;                  /* of place */
@@ -389,7 +389,7 @@ static int begin(struct producing *p)
     if (p->brokers == NULL) return exit;
     int failed = find_topic(p, deadline(p));
     /* Any other topic would pass the records on to its consumers at once. */
-    if (failed == CLI_DONE && staged_options_are_given(p->cli->args))
+    if (failed == CLI_DONE && p->needs_staging_topic)
         failed = staged_require_topic(p->cli, p->topic, p->place.id);
     if (failed != CLI_DONE) return failed;
     p->lanes_n = p->place.partitions_n;
@@ -427,6 +427,7 @@ int produce_command_run(struct cli *cli, const struct args *args)
     struct producing p = { .cli = cli,
                            .topic = args_positional(args, 0),
                            .is_raw = args_has(args, "raw"),
+                           .needs_staging_topic = staged_options_are_given(args),
                            .partition = (int32_t)args_number(args, "partition", -1),
                            .batch_bytes = BATCH_BYTES };
     arena_init(&p.arena, LIMIT_REQUEST_ARENA_BYTES);

@@ -45,6 +45,7 @@ def settings(anonymous: str, sasl: str, controller: str) -> dict[str, object]:
         "transaction.state.log.num.partitions": 1,
         "group.consumer.session.timeout.ms": LONG_MS,
         "group.consumer.max.session.timeout.ms": LONG_MS,
+        "group.share.max.session.timeout.ms": LONG_MS,
         "log.cleaner.enable": "false",
     }
 

@@ -22,6 +22,7 @@ import member_questions  # noqa: E402, F401
 import pipeline_questions  # noqa: E402, F401
 import record_questions  # noqa: E402, F401
 import setting_questions  # noqa: E402, F401
+import share_questions  # noqa: E402, F401
 import transaction_questions  # noqa: E402, F401
 from questions import T0, ask_all  # noqa: E402
 

@@ -21,6 +21,8 @@ LEFT_OUT = {
     "UnregisterBroker": "the compared clusters have one broker",
     **dict.fromkeys(("AddPartitionsToTxn", "AddOffsetsToTxn", "EndTxn", "TxnOffsetCommit", "WriteTxnMarkers", "DescribeProducers",
                      "DescribeTransactions", "ListTransactions"), "needs a live producer, so the scripted transactions compare it"),
+    **dict.fromkeys(("ShareGroupHeartbeat", "ShareGroupDescribe", "ShareFetch", "ShareAcknowledge", "DescribeShareGroupOffsets",
+                     "AlterShareGroupOffsets", "DeleteShareGroupOffsets"), "needs a live member, so the scripted share groups compare it"),
     **dict.fromkeys(("SaslHandshake", "SaslAuthenticate", "DescribeAcls", "CreateAcls", "DeleteAcls", "DescribeClientQuotas", "AlterClientQuotas",
                      "DescribeUserScramCredentials", "AlterUserScramCredentials"), "the compared clusters have no users or ACLs"),
 }
@@ -57,7 +59,7 @@ DECIDED = [
     ("JoinGroup|SyncGroup", "/error_code", pairs((25, 23), (23, 24)), TWO),
     ("ListOffsets", ".*/error_code", pairs((35, 75), (35, 3)), TWO),
     ("Produce", ".*/error_code", pairs((3, 21), (87, 21), (100, 21)), TWO),
-    ("ApiVersions", "/.*features.*", always, "Flotilla reports only `transaction.version`"),
+    ("ApiVersions", "/.*features.*", always, "Flotilla reports only `transaction.version` and `share.version`"),
     ("CreateTopics|DescribeConfigs", ".*/synonyms.*", always, CONFIGS),
     ("CreateTopics|DescribeConfigs", ".*/source", pairs((3, 5)), CONFIGS),
     ("DescribeConfigs", ".*/error_code", pairs((42, 3), (42, 0), (42, 17)), "a kind of resource that no client asks for fails Kafka's whole response"),

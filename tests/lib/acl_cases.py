@@ -153,15 +153,20 @@ def create_topic(admin: Connection, s: Scene) -> uuid.UUID:
     return succeed(admin, "CreateTopics", 7, **creation(s.new))["topics"][0]["topic_id"]
 
 
+def share_partition(s: Scene, **partition: Any) -> Fields:
+    wanted = [{"topic_id": s.topic_id, "partitions": [{"index": 0, **partition}]}]
+    return {"group_id": "app-shares", "member_id": f"{s.number:021}A", "topics": wanted}
+
+
 def share_fetch(s: Scene) -> Fields:
-    return {"group_id": "app-shares", "member_id": f"{s.number:021}A", "max_records": 1, "topics": topics(s, index=0)}
+    return share_partition(s) | {"max_records": 1}
 
 
 def share_acknowledgement(s: Scene) -> Fields:
     """Opens the member's session again, because a request with a denied topic also uses up an epoch."""
     s.prepared.ask("ShareFetch", 1, **share_fetch(s))
     accepted = [{"first_offset": 0, "last_offset": 0, "types": [1]}]
-    return share_fetch(s) | {"session_epoch": 1, "topics": topics(s, index=0, acknowledgements=accepted)}
+    return share_partition(s, acknowledgements=accepted) | {"session_epoch": 1}
 
 
 def share_records(s: Scene, **what: Any) -> Fields:

@@ -60,6 +60,7 @@ class Broker:
             "controller.quorum.voters": voters, "log.dirs": self.folder / "data", "auto.create.topics.enable": "false",
             "default.replication.factor": replicas,
             "offsets.topic.replication.factor": replicas, "transaction.state.log.replication.factor": replicas,
+            "share.coordinator.state.topic.replication.factor": replicas, "share.coordinator.state.topic.min.isr": majority,
             "transaction.state.log.min.isr": majority, "group.initial.rebalance.delay.ms": 0,
             "log.retention.check.interval.ms": 3600000, **self.kafka.settings}
 

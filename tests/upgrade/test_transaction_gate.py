@@ -56,7 +56,7 @@ def test_transactions_are_rejected_at_level_1_and_work_after_finalization(start_
     restart_all(cluster, build_bin())
 
     finalize(cluster)
-    everything = (TRANSACTION_APIS, {"transaction.version": 2})
+    everything = (TRANSACTION_APIS, {"share.version": 2, "transaction.version": 2})
     eventually("the broker advertises transactions", lambda: advertised(cluster) == everything, PATIENCE_S)
     producer = RawProducer(find_coordinator(cluster.bootstrap, "a"), "a")
     assert (producer.init(), producer.produce("orders", b"committed"), producer.end(True)) == (0, 0, 0)

@@ -12,8 +12,8 @@
 #include <stdlib.h>
 
 #include "broker/group/consumer/modern_group_impl.h"
-#include "broker/group/core/subscription.h"
 #include "broker/group/core/assignor.h"
+#include "broker/group/core/subscription.h"
 #include "broker/group/core/topic_pattern.h"
 
 enum { JOINS = 0, LEAVES = -1 };

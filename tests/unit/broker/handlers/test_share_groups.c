@@ -183,7 +183,7 @@ static void a_new_coordinator_keeps_members_and_expires_the_silent_one(void **st
     assert_int_equal(a.epoch, before.epoch);
     assert_false(a.was_told);
     assert_int_equal(a.interval_ms, 1000);
-    for (int i = 0; i < 9; i++) {
+    for (int i = 0; i < 20 && a.partitions != ALL; i++) {
         flotilla_run(s->f, 1000);
         beat(s, &a);
     }
@@ -344,9 +344,11 @@ static void a_group_expires_only_when_it_has_neither_members_nor_state(void **st
 
 static void a_change_that_exceeds_a_batch_fails_and_leaves_the_group_working(void **state)
 {
-    enum { NAMES = 5000, NAME_BYTES = 240 };
+    enum { NAMES = 100, NAME_BYTES = 240 };
     struct scene *s = *state;
     struct consumer a = join(s, "a", "t");
+    share_admin_configure_topic(s->k, CONSUMER_OFFSETS_TOPIC,
+                                SETTINGS("max.message.bytes", "10000"));
     char *text = calloc(NAMES, NAME_BYTES);
     struct slice *names = calloc(NAMES, sizeof *names);
     for (size_t i = 0; i < NAMES; i++) {
@@ -507,7 +509,7 @@ static bool names_the_upgrade(struct slice message)
 static void share_groups_and_settings_are_refused_below_feature_level_2(void **state)
 {
     struct scene s = { .coordinator = 1 };
-    s.f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 1, .brokers = 1 });
+    s.f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
     flotilla_start_all(s.f);
     flotilla_controller(s.f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_1;
     flotilla_settle(s.f, SETTLE_MS);
