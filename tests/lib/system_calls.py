@@ -6,9 +6,23 @@ import signal
 import subprocess
 import tempfile
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from cluster import ClusterError
+
+
+def _wait_until_attached(messages: Iterable[str], waiting: set[int]) -> None:
+    """strace also reports threads that start or exit meanwhile."""
+    line = ""
+    for line in messages:
+        if denied := re.search(r"(\d+)\): Operation not permitted", line):
+            if int(denied[1]) in waiting:
+                raise PermissionError(f"strace needs root or CAP_SYS_PTRACE to attach: {line.strip()}")
+        elif attached := re.search(r"Process (\d+) attached", line):
+            waiting.discard(int(attached[1]))
+            if not waiting:
+                return
+    raise ClusterError(f"strace cannot attach to the processes {sorted(waiting)}: {line}")
 
 
 @contextlib.contextmanager
@@ -23,14 +37,7 @@ def counted(pids: Sequence[int]) -> Iterator[Counter[str]]:
         with subprocess.Popen(command, stderr=subprocess.PIPE, text=True) as strace:
             assert strace.stderr
             try:
-                waiting = set(pids)
-                while waiting:
-                    line = strace.stderr.readline()
-                    if "Operation not permitted" in line:
-                        raise PermissionError(f"strace needs root or CAP_SYS_PTRACE to attach: {line.strip()}")
-                    if not (attached := re.search(r"Process (\d+) attached", line)):
-                        raise ClusterError(f"strace cannot attach to the processes {sorted(waiting)}: {line}")
-                    waiting.discard(int(attached[1]))
+                _wait_until_attached(strace.stderr, set(pids))
                 yield calls
             finally:
                 strace.send_signal(signal.SIGINT)
