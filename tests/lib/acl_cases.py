@@ -412,7 +412,12 @@ CASES = [
         on(GROUP, "Describe") + on(TOPIC, "Describe"),
         lambda s: {"group_ids": [THE_CONSUMER_GROUP], "include_authorized_operations": True},
     ),
-    Case("ShareGroupHeartbeat", on(GROUP, "Read") + on(TOPIC, "Describe"), share_subscription),
+    # The topic does not exist, because it depends on timing whether the first response has an assignment.
+    Case(
+        "ShareGroupHeartbeat",
+        on(GROUP, "Read") + on(TOPIC, "Describe"),
+        lambda s: share_subscription(replace(s, topic=s.new)),
+    ),
     Case(
         "ShareGroupDescribe",
         on(GROUP, "Describe") + on(TOPIC, "Describe"),
