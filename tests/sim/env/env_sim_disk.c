@@ -75,7 +75,8 @@ static bool are_zeros(const uint8_t *at, size_t n)
 
 static void image_grow(struct sim_image *m, size_t n)
 {
-    size_t capacity = m->capacity < SIM_PAGE ? SIM_PAGE : m->capacity;
+    size_t capacity =
+        m->capacity < 64 ? 64 : m->capacity; /* a large cluster has millions of files */
     while (capacity < n) capacity *= 2;
     uint8_t *at = sim_alloc(capacity);
     if (m->touched > 0) memcpy(at, m->at, m->touched);

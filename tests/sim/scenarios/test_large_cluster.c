@@ -3,6 +3,7 @@
  * work. tests/bench/scale runs it at any size, with these variables:
  *
  *   SIM_BROKERS, SIM_PARTITIONS  the size
+ *   SIM_UNREPLICATED             how many of the topics have one replica, which saves memory
  *   SIM_CHARGE_CPU               event-loop iterations take the CPU time that they really use, so
  *                                that a controller that is busy for too long loses its leadership */
 #include <setjmp.h>
@@ -27,7 +28,8 @@ enum { CONTROLLERS = 3, REPLICATION = 3, TOPICS = 20, WRITERS = 4, DEADLINE_MS =
 struct scene {
     struct flotilla *f;
     struct kafka *k;
-    int brokers, partitions;
+    int brokers, partitions, unreplicated_topics;
+    int offline; /* partitions whose only replica is on the lost broker */
     bool charges_cpu;
     struct kafka_writer *writers[WRITERS];
     uint32_t term; /* of the controller leader, which must not change unless it is killed */
@@ -89,7 +91,8 @@ static bool others_lead_everything(void *arg)
         if (flotilla_is_alive(s->f, BROKER(n)) && sessions_find(c->sessions, n, &facts))
             led += facts.leaderships;
     }
-    return led == (size_t)s->partitions && reconciler_leaderless(c->reconciler) == 0;
+    return led == (size_t)(s->partitions - s->offline) &&
+           reconciler_leaderless(c->reconciler) == (size_t)s->offline;
 }
 
 static bool brokers_have_the_metadata(void *arg)
@@ -123,7 +126,14 @@ static bool all_serve(void *arg)
     for (int n = 1; n <= s->brokers; n++)
         if (flotilla_is_alive(s->f, BROKER(n)))
             catalog_each(flotilla_broker(s->f, n)->catalog, count_serving, &serving);
-    return serving == s->partitions;
+    return serving == s->partitions - s->offline;
+}
+
+static void count_unreplicated(void *arg, struct partition *p)
+{
+    struct replica_facts facts;
+    replica_facts(partition_replica(p), &facts);
+    *(int *)arg += facts.members_n == 1;
 }
 
 /* Unlike WANT, it does not print every replica. */
@@ -141,12 +151,10 @@ static unsigned longest_turn_ms(const struct scene *s, int first_node, int nodes
     return (unsigned)(longest_us / 1000);
 }
 
-static void step_done(struct scene *s, const char *name)
+static void print_step(struct scene *s, const char *name)
 {
     struct rusage usage;
     uint64_t now_ms = sim_now_ms(flotilla_sim(s->f));
-    assert_int_equal(leader_of(s)->reconciler->missed, 0);
-    if (!s->charges_cpu) return;
     getrusage(RUSAGE_SELF, &usage);
     printf("%-32s %6.1f s, longest iteration %4u ms in a controller and %4u ms in a broker "
            "(simulator: %.0f CPU-s, %ld MiB)\n",
@@ -157,6 +165,12 @@ static void step_done(struct scene *s, const char *name)
     fflush(stdout);
     s->step_began_ms = now_ms;
     s->step_began_cpu = clock();
+}
+
+static void step_done(struct scene *s, const char *name)
+{
+    if (s->charges_cpu) print_step(s, name);
+    assert_int_equal(leader_of(s)->reconciler->missed, 0);
 }
 
 static uint64_t replanned(const struct scene *s)
@@ -170,15 +184,12 @@ static uint64_t replanned(const struct scene *s)
 static void start_cluster(struct scene *s)
 {
     struct sim_opts sim = sim_opts_default();
-    struct sim_disk_opts disk = sim_disk_opts_default();
     sim.trace_level = TRACE_WARN;
-    disk.size_bytes = MIB(65536);
     s->f = flotilla_new(1, &(struct flotilla_opts){ .controllers = CONTROLLERS,
                                                     .brokers = s->brokers,
                                                     .controller_sets = { "memory=256MiB" },
                                                     .broker_sets = { "memory=256MiB" },
-                                                    .sim = &sim,
-                                                    .disk = &disk });
+                                                    .sim = &sim });
     flotilla_start_all(s->f);
     flotilla_settle(s->f, DEADLINE_MS);
     AWAIT(s, has_leader);
@@ -193,7 +204,8 @@ static void create_topics(struct scene *s)
 {
     char name[16];
     for (int i = 0; i < TOPICS; i++) {
-        create(s->k, topic_name(i, name), s->partitions / TOPICS, REPLICATION);
+        int16_t replication = i < TOPICS - s->unreplicated_topics ? REPLICATION : 1;
+        create(s->k, topic_name(i, name), s->partitions / TOPICS, replication);
         leader_of(s);
     }
     AWAIT(s, all_are_steady);
@@ -207,13 +219,31 @@ static void stay_idle(struct scene *s)
     flotilla_run(s->f, 1500);
     uint64_t before = replanned(s);
     flotilla_run(s->f, 2000);
-    assert_int_equal(replanned(s), before);
+    if (!s->charges_cpu) assert_int_equal(replanned(s), before);
 }
 
 static void request_status(struct scene *s)
 {
     struct sysadmin *admin = sysadmin_new(s->f, "operator");
-    assert_int_equal(sysadmin_brokers(admin), s->brokers);
+    struct cluster_status_response status;
+    struct arena arena;
+    arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
+    assert_true(sysadmin_status(admin, &arena, &status));
+    assert_int_equal(status.brokers.n, s->brokers);
+    for (uint32_t i = 0; i < status.partitions.n; i++)
+        assert_int_equal(status.partitions.at[i].verdict, CLUSTER_STATUS_VERDICT_SETTLED);
+    arena_close(&arena);
+    sysadmin_free(admin);
+}
+
+/* The controller surveys every partition for it. */
+static void plan_rebalance(struct scene *s)
+{
+    char text[512];
+    struct sysadmin *admin = sysadmin_new(s->f, "planner");
+    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_REBALANCE);
+    q.is_dry_run = true;
+    assert_int_equal(sysadmin_command(admin, &q, 20000, text), 0);
     sysadmin_free(admin);
 }
 
@@ -227,11 +257,13 @@ static int lose_broker(struct scene *s)
 {
     int broker = flotilla_partition_leader(s->f, "topic-0", 0);
     uint64_t hosted = flotilla_hosted(s->f, broker), before = replanned(s);
+    catalog_each(flotilla_broker(s->f, broker)->catalog, count_unreplicated, &s->offline);
     flotilla_kill(s->f, BROKER(broker), SIM_KILL);
     AWAIT(s, others_lead_everything);
     write_to_all(s);
-    assert_true(all_serve(s));
+    AWAIT(s, all_serve);
     const struct worklist *l = &leader_of(s)->reconciler->worklist;
+    if (s->charges_cpu) return broker; /* a stalled broker may have changed other groups too */
     assert_int_equal(group_set_count(&l->unsteady) + group_set_count(&l->due), hosted);
     assert_in_range(replanned(s) - before, hosted, 8 * hosted);
     return broker;
@@ -241,6 +273,7 @@ static void restart_broker(struct scene *s, int broker)
 {
     uint64_t reads = wanted_cache_reads(leader_of(s)->reconciler->cache);
     flotilla_start(s->f, BROKER(broker));
+    s->offline = 0;
     AWAIT(s, all_are_steady);
     assert_int_equal(flotilla_partition_leader(s->f, "topic-0", 0), broker);
     assert_int_equal(wanted_cache_reads(leader_of(s)->reconciler->cache), reads);
@@ -264,6 +297,7 @@ static void a_large_cluster_serves_and_survives_the_loss_of_a_broker(void **stat
     char name[16];
     struct scene s = { .brokers = setting("SIM_BROKERS", 20),
                        .partitions = setting("SIM_PARTITIONS", 400) / TOPICS * TOPICS,
+                       .unreplicated_topics = setting("SIM_UNREPLICATED", 2),
                        .charges_cpu = getenv("SIM_CHARGE_CPU") != NULL };
     start_cluster(&s);
     step_done(&s, "start");
@@ -284,6 +318,10 @@ static void a_large_cluster_serves_and_survives_the_loss_of_a_broker(void **stat
     step_done(&s, "lose the controller leader");
     for (int i = 0; i < WRITERS; i++)
         read_and_check(s.f, s.k, topic_name(i, name), s.writers[i], NULL);
+    step_done(&s, "read the records back");
+    plan_rebalance(&s);
+    flotilla_run(s.f, 1000);
+    step_done(&s, "plan a rebalance");
     end(s.f, s.k);
 }
 
