@@ -610,7 +610,7 @@ void host_elect_now(struct host *h, struct replica *r)
 /* libraft grants no pre-vote while it follows a leader, so an election succeeds only when the timers
  * of a majority have expired. If they expire together, the vote is split. So all but one of a majority
  * give up the leader at once, and the other survivors follow one by one. The order differs between
- * groups, which spreads the new leaders. */
+ * groups and terms, which spreads the new leaders. */
 static unsigned candidacy_delay_ms(const struct replica *r)
 {
     const struct configuration *c = replica_configuration(r);
@@ -621,8 +621,8 @@ static unsigned candidacy_delay_ms(const struct replica *r)
         place += m->replica_id < r->key.replica_id;
     }
     if (survivors == 0) return 0;
-    struct rng of_group = { r->key.raft_group };
-    unsigned rank = (place + (unsigned)rng_below(&of_group, survivors)) % survivors;
+    struct rng shared = { r->key.raft_group + ((uint64_t)r->term << 32) }; /* by all survivors */
+    unsigned rank = (place + (unsigned)rng_below(&shared, survivors)) % survivors;
     unsigned at_once = (survivors + 1) / 2;
     return rank < at_once ? 0 : (rank - at_once + 1) * HINT_STAGGER_MS;
 }
