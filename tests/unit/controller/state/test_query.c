@@ -118,7 +118,7 @@ static bool is_silent(void *owner, int32_t node_id)
 
 static struct cluster_image image_since(struct fixture *f, int64_t since)
 {
-    struct image_live live = { NULL, 12, leader_of, is_silent };
+    struct image_live live = { .term = 12, .leader_of = leader_of, .is_silent = is_silent };
     struct cluster_image image;
     assert_int_equal(image_build(f->store, &f->arena, since, NULL, &live, &image), STATUS_OK);
     assert_int_equal(image.version, store_facts(f->store)->version);
@@ -289,7 +289,7 @@ static void who_is_there_is_told_without_a_look_at_all_replicas(void **state)
     command_placement_array_init(&c.create_topic.partitions, &f.arena, LIMIT_PARTITIONS_PER_TOPIC);
     for (uint32_t i = 0; i < LIMIT_PARTITIONS_PER_TOPIC; i++) c.create_topic.partitions.at[i] = one;
     assert_int_equal(apply(&f, &c), STATUS_OK);
-    struct image_live live = { NULL, 12, leader_of, is_silent };
+    struct image_live live = { .term = 12, .leader_of = leader_of, .is_silent = is_silent };
     struct cluster_image image;
     clock_t begun = clock();
     for (int i = 0; i < TIMES; i++) {
