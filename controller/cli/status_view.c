@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
 #include "common/base/limits.h"
+#include "common/config/staging_topic.h"
 #include "controller/cli/operation_view.h"
 #include "controller/cli/security_view.h"
 #include "proto/forward_wait.h"
@@ -473,6 +474,7 @@ json_t *status_topic_rows(const struct cluster_status_response *s)
         put(o, "working", json_integer((json_int_t)c.working));
         put(o, "blocked", json_integer((json_int_t)c.blocked));
         put(o, "state", json_string(c.deleting > 0 ? "deleting" : "active"));
+        put(o, "is_staging", json_boolean(is_staging_topic(p->topic_id)));
         append(rows, o);
     }
     return rows;

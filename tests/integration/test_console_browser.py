@@ -168,6 +168,47 @@ def test_records_are_browsed_by_offset_and_followed_live(cluster, browser):
                  and browser.text(".legend strong")[:1] in tuple("123456789"))
 
 
+def test_staged_messages_are_listed_and_decided_by_clicking(cluster, browser):
+    cluster.flotilla("topic", "create", "due", "checks", "--partitions", 1, "--wait")
+    cluster.flotilla("topic", "create", "held", "--deliver-to", "due", "--check-topic", "checks", "--wait")
+    cluster.flotilla("produce", "held", "--delay", "1d", stdin="tomorrow\n")
+    cluster.flotilla("produce", "held", "--half", "shop", stdin=MARKUP + "\n")
+    browser.go("queues")
+    wait_row(browser, Topic="held", Delayed="1", Half="1")
+    browser.go("queues", "held")
+    wait_row(browser, Id="0-1", State="Half")
+    browser.click("Commit")
+    browser.wait("the message", lambda: MARKUP in browser.text("dialog"))
+    browser.submit("Commit")
+    assert cluster.flotilla("consume", "due", "--follow", "--count", 1, "--timeout", "2m") == MARKUP + "\n"
+    wait_column(browser, "Id", ["0-0"])
+    browser.click("Discard")
+    browser.wait("the message", lambda: "tomorrow" in browser.text("dialog"))
+    browser.submit("Discard")
+    assert cluster.ask("staged", "list", "held")["messages"] == []
+
+
+def test_pending_and_dead_records_are_listed_and_replayed_by_clicking(cluster, browser):
+    def work(outcome):
+        words = ["--share", "workers", "--follow", "--count", 1, "--ack", outcome, "--timeout", "2m"]
+        return cluster.flotilla("consume", "jobs", *words)
+
+    cluster.flotilla("topic", "create", "jobs", "--partitions", 1, "--wait")
+    cluster.flotilla("produce", "jobs", stdin="<b class=injected>\nslow\n")
+    settings = ["share.auto.offset.reset=earliest", "share.retry.backoff.ms=1h", "share.retry.backoff.max.ms=1h"]
+    cluster.flotilla("group", "config", "workers", "--dead-letters", "dlq.jobs", *(f"--set={s}" for s in settings))
+    work("reject")
+    work("release")
+    browser.go("queues")
+    wait_row(browser, Group="workers", Lag="1")
+    browser.go("groups", "workers")
+    wait_row(browser, Offset="1", Attempts="1", Status="Backing off")
+    wait_row(browser, Offset="0", Reason="Rejected", Value="<b class=injected>")
+    browser.click("Replay")
+    browser.submit("Replay")
+    assert work("accept") == "<b class=injected>\n"
+
+
 @pytest.mark.full
 def test_offsets_are_previewed_and_reset_by_clicking(cluster, browser):
     cluster.flotilla("topic", "create", "replayed", "--wait")

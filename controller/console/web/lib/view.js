@@ -50,8 +50,8 @@ export class View {
   async load(load, isRefresh = false) {
     const { signal } = this.#abort;
     try {
-      await load((name, parameters) => call(name, parameters, {
-        signal, isRefresh, onWarning: (warning) => this.say(name, warning, "warn"),
+      await load((name, parameters, { isWarningShown = true } = {}) => call(name, parameters, {
+        signal, isRefresh, onWarning: (warning) => isWarningShown && this.say(name, warning, "warn"),
       }));
       this.say(load, null);
       return true;

@@ -1,3 +1,4 @@
+import { shareCards } from "../group/share.js";
 import { call } from "../lib/api.js";
 import { chart, remember } from "../lib/chart.js";
 import { address, fill, h, link, patch } from "../lib/dom.js";
@@ -83,6 +84,20 @@ function deleteGroup(name) {
   });
 }
 
+function offsetsTable(isShareGroup) {
+  return table({
+    empty: "The group has committed no offsets.",
+    columns: [
+      { ...textColumn("Topic", "topic"), cell: (row) => link(row.topic, "topics", row.topic) },
+      numberColumn("Partition", "partition"),
+      numberColumn(isShareGroup ? "First unfinished" : "Committed", "committed"),
+      numberColumn("End offset", "end"),
+      numberColumn("Lag", "lag"),
+      isShareGroup ? numberColumn("Members", "members") : textColumn("Member", "member_id"),
+    ],
+  });
+}
+
 function render(view, { group: name }) {
   let group = null;
   const points = [];
@@ -101,17 +116,7 @@ function render(view, { group: name }) {
       numberColumn("Partitions", "partitions"),
     ],
   });
-  const offsets = table({
-    empty: "The group has committed no offsets.",
-    columns: [
-      { ...textColumn("Topic", "topic"), cell: (row) => link(row.topic, "topics", row.topic) },
-      numberColumn("Partition", "partition"),
-      numberColumn("Committed", "committed"),
-      numberColumn("End offset", "end"),
-      numberColumn("Lag", "lag"),
-      textColumn("Member", "member_id"),
-    ],
-  });
+  let offsets = null;
   view.heading(name, {
     parent: ["Consumer groups", "groups"],
     beside: state,
@@ -120,11 +125,14 @@ function render(view, { group: name }) {
       button("Reset offsets", () => group && resetOffsets(group, refresh), { kind: "primary" }),
     ],
   });
-  view.append(summary.node, lag.node, card("Members", members.node, rebalance),
-    card("Offsets", offsets.node));
+  view.append(summary.node, lag.node, card("Members", members.node, rebalance));
 
   const refresh = view.poll(async (load) => {
     group = await load("group/describe", { args: [name] });
+    if (!offsets) {
+      offsets = offsetsTable(group.type === "share");
+      view.append(card("Offsets", offsets.node), ...(group.type === "share" ? shareCards(view, name) : []));
+    }
     patch(state, [groupBadge(group)]);
     summary.update({
       Lag: [number(group.lag), group.partitions.some((p) => p.lag === null) ? "or more" : "records"],

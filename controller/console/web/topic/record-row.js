@@ -34,11 +34,11 @@ function hexDump(data) {
   return lines.join("\n");
 }
 
-function preview(holder, name) {
+export function preview(holder, name, characters = PREVIEW_CHARACTERS) {
   const data = binary(holder, name);
-  if (data) return [badge("Binary"), " ", h("code", hex(data.subarray(0, PREVIEW_CHARACTERS / 3)))];
+  if (data) return [badge("Binary"), " ", h("code", hex(data.subarray(0, characters / 3)))];
   if (holder[name] === null) return h("span.remark", "null");
-  return h("code", holder[name].slice(0, PREVIEW_CHARACTERS));
+  return h("code", holder[name].slice(0, characters));
 }
 
 function payload(holder, name) {
@@ -49,15 +49,19 @@ function payload(holder, name) {
   return isJsonDocument(text) ? prettyJson(text) : h("pre.payload", text);
 }
 
+export function recordContent(record) {
+  return h("dl.record-content",
+    h("dt", "Key"), h("dd", payload(record, "key")),
+    h("dt", "Value"), h("dd", payload(record, "value")),
+    record.headers.length > 0 && [h("dt", "Headers"), h("dd.headers",
+      record.headers.map((header) => [h("div", preview(header, "key")), payload(header, "value")]))]);
+}
+
 function details(record) {
   return h("tr.details", h("td", { colspan: 7 },
     record.is_shortened &&
       notice("Only the first 32 KiB are shown. Use flotilla consume to read all of it.", "warn"),
-    h("dl",
-      h("dt", "Key"), h("dd", payload(record, "key")),
-      h("dt", "Value"), h("dd", payload(record, "value")),
-      record.headers.length > 0 && [h("dt", "Headers"), h("dd.headers",
-        record.headers.map((header) => [h("div", preview(header, "key")), payload(header, "value")]))])));
+    recordContent(record)));
 }
 
 // Returns {elements}: the row, followed by its details while they are open.

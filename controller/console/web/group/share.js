@@ -1,0 +1,92 @@
+// The cards that only a share group has: its unfinished records and its dead letters.
+import { call } from "../lib/api.js";
+import { h, link } from "../lib/dom.js";
+import { dateTime, duration, number, plural, sentence } from "../lib/format.js";
+import { openDialog } from "../lib/forms.js";
+import { numberColumn, table, textColumn } from "../lib/table.js";
+import { badge, button, card, toast } from "../lib/widgets.js";
+import { preview, recordContent } from "../topic/record-row.js";
+
+const PENDING_MAX = 500;
+const DEAD_LETTERS_MAX = 100;
+const DEAD_LETTERS_EVERY_MS = 10000; // a listing reads the whole dead-letter topic
+const TONES = { acquired: "info", backing_off: "warn", archiving: "bad" };
+
+const words = (name) => sentence(name.replaceAll("_", " "));
+
+const placeColumns = () => [
+  { ...textColumn("Topic", "topic"), cell: (row) => link(row.topic, "topics", row.topic) },
+  numberColumn("Partition", "partition"),
+  numberColumn("Offset", "offset"),
+  numberColumn("Attempts", "attempts"),
+];
+
+function pendingCard(view, group) {
+  const remark = h("span.remark");
+  const records = table({
+    empty: "No record is unfinished.",
+    pageSize: 10,
+    columns: [
+      ...placeColumns(),
+      { ...textColumn("Status", "status"), cell: (row) => badge(words(row.status), TONES[row.status]) },
+      numberColumn("Lock or retry in", "due_in_ms", duration),
+      textColumn("Holder", "member_id"),
+    ],
+  });
+  view.poll(async (load) => {
+    const rows = await load("group/pending", { args: [group], options: { count: PENDING_MAX } },
+      { isWarningShown: false });
+    remark.textContent = rows.length === PENDING_MAX ? `The first ${number(PENDING_MAX)}` : "";
+    records.update(rows);
+  });
+  return card("Pending records", records.node, remark);
+}
+
+function replay(group, letter) {
+  const { topic, partition, offset } = letter;
+  openDialog({
+    title: `Replay offset ${offset} of ${topic}-${partition}`,
+    action: "Replay",
+    content: [
+      h("p", "Only this group gets the record again. The dead letter stays in its topic."),
+      recordContent(letter),
+    ],
+    async submit() {
+      const result = await call("dlq/replay", { args: [group], options: { topic, partition, offset } });
+      if (result.expired > 0) throw new Error("Retention has removed the original record.");
+      toast(result.replayed > 0 ? "Replayed the record." : "The record is already pending.");
+    },
+  });
+}
+
+function deadLettersCard(view, group) {
+  const remark = h("span.remark");
+  const letters = table({
+    empty: "There are no dead letters.",
+    pageSize: 10,
+    columns: [
+      ...placeColumns(),
+      { ...textColumn("Reason", "reason"), format: words },
+      { ...textColumn("Failed at", "timestamp_ms"), format: (ms) => dateTime(ms).slice(0, 19) },
+      { title: "Value", cell: (row) => preview(row, "value", 40) },
+      { title: "", cell: (row) => button("Replay", () => replay(group, row), { kind: "quiet" }) },
+    ],
+  });
+  view.poll(async (load) => {
+    try {
+      const list = await load("dlq/list", { args: [group], options: { count: DEAD_LETTERS_MAX } });
+      remark.textContent = `${plural(list.total, "dead letter")} in ${list.dead_letter_topic}` +
+        (list.total > list.records.length ? `; the oldest ${list.records.length} are shown` : "");
+      letters.update(list.records);
+    } catch (error) {
+      if (error.status !== 404 && error.status !== 422) throw error; // no topic, or not allowed
+      remark.textContent = sentence(error.message);
+      letters.update([]);
+    }
+  }, DEAD_LETTERS_EVERY_MS);
+  return card("Dead letters", letters.node, remark);
+}
+
+export function shareCards(view, group) {
+  return [pendingCard(view, group), deadLettersCard(view, group)];
+}

@@ -1,0 +1,73 @@
+// The pending delayed and half messages of one staging topic.
+import { call } from "../lib/api.js";
+import { address, h } from "../lib/dom.js";
+import { dateTime, number, sentence } from "../lib/format.js";
+import { openDialog } from "../lib/forms.js";
+import { numberColumn, table, textColumn } from "../lib/table.js";
+import { badge, button, card, figures, toast } from "../lib/widgets.js";
+import { recordContent } from "../topic/record-row.js";
+
+const LISTED_MAX = 500;
+const TONES = { delayed: "info", half: "warn", committed: "good" };
+const DECISIONS = {
+  commit: { label: "Commit", kind: "primary", done: "Committed", effect: "It will be delivered." },
+  cancel: { label: "Discard", kind: "danger", done: "Discarded", effect: "It will never be delivered." },
+};
+
+async function decide(topic, id, name, onDecided) {
+  const decision = DECISIONS[name];
+  const { record } = await call("staged/show", { args: [topic, id] });
+  openDialog({
+    title: `${decision.label} message ${id}`,
+    action: decision.label,
+    kind: decision.kind,
+    content: [h("p", `${decision.effect} This cannot be undone.`), record && recordContent(record)],
+    async submit() {
+      await call(`staged/${name}`, { args: [topic, id] });
+      toast(`${decision.done} the message.`);
+      onDecided();
+    },
+  });
+}
+
+function render(view, { topic }) {
+  const summary = figures("Delayed", "Half", "Next due");
+  const remark = h("span.remark");
+  const action = (row, name) => button(DECISIONS[name].label,
+    () => decide(topic, row.id, name, refresh).catch((error) => toast(error.message, "bad")),
+    { kind: "quiet" });
+  const messages = table({
+    empty: "No message is pending.",
+    search: { label: "Filter by id", text: (row) => row.id },
+    columns: [
+      textColumn("Id", "id"),
+      { ...textColumn("State", "state"), cell: (row) => badge(sentence(row.state), TONES[row.state]) },
+      { ...textColumn("Delivery or next check", "due_ms"), format: dateTime },
+      numberColumn("Checks", "checks"),
+      {
+        title: "Decide",
+        isNumber: true,
+        cell: (row) =>
+          [row.state === "half" && action(row, "commit"), row.state !== "committed" && action(row, "cancel")],
+      },
+    ],
+  });
+  view.heading(topic, {
+    parent: ["Queues", "queues"],
+    actions: button("Records and settings", () => (location.hash = address("topics", topic))),
+  });
+  view.append(summary.node, card("Pending messages", messages.node, remark));
+
+  const refresh = view.poll(async (load) => {
+    const page = await load("staged/list", { args: [topic], options: { count: LISTED_MAX } });
+    summary.update({
+      Delayed: [number(page.delayed), "wait for their time"],
+      Half: [number(page.half), "wait for a decision"],
+      "Next due": dateTime(page.messages[0]?.due_ms).slice(0, 19),
+    });
+    remark.textContent = page.next ? `The ${number(LISTED_MAX)} that are due first` : "";
+    messages.update(page.messages);
+  });
+}
+
+export default { path: "queues/:topic", render };
