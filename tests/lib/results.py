@@ -32,7 +32,7 @@ CHARTS = ROOT / "docs/charts"
 BENCHMARKS = "docs/benchmarks.md"
 BENCHMARK_SECTIONS = ROOT / "tests/bench/sections.md"
 SHOWN = {  # in this order
-    "docs/development/test-results.md": ("faults", "churn", "soak", "sim", "mutations", "crashes", "fuzz"),
+    "docs/development/test-results.md": ("faults", "pipeline", "queue-faults", "churn", "soak", "sim", "mutations", "crashes", "fuzz"),
     "docs/reference/clients.md": ("clients", "client-security", "kafka-tools", "apps", "compaction", "differ"),
 }
 SERVES = ("proto", "broker/handlers")  # what clients talk to
@@ -89,10 +89,12 @@ def load(name):
 
 
 def table_of(title, columns):
-    """A table from {column: {row: number}}."""
+    """A table from {column: {row: number}}. The first column has all rows."""
+    def cell(number):
+        return "" if number is None else f"{number:,.{0 if number >= 100 else 2}f}"
+
     rows = next(iter(columns.values()))
-    return [[title, *columns], *([row, *(f"{figures[row]:,.{0 if figures[row] >= 100 else 2}f}"
-                                         for figures in columns.values())] for row in rows)]
+    return [[title, *columns], *([row, *(cell(figures.get(row)) for figures in columns.values())] for row in rows)]
 
 
 def show(table):

@@ -1,0 +1,135 @@
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.Random;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.IntToLongFunction;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.serialization.ByteArrayDeserializer;
+import org.apache.kafka.common.serialization.ByteArraySerializer;
+
+/**
+ * The load of tests/bench/queues. Arguments: BOOTSTRAP TOPIC RECORDS, and one of
+ *
+ * <pre>
+ * share GROUP...        writes the records, lets each group finish them, and prints the last group's records per second
+ * paced TARGET          stages 1,000 messages a second, and prints the 99th percentile of their lateness in ms
+ * backlog TARGET SPREAD stages messages that become due within SPREAD ms, and prints the deliveries per second
+ * pending               stages small messages that are due in a day
+ * </pre>
+ */
+public final class QueueLoad {
+    private static final int MEMBERS = 8, KEYS = 10_000, RECORD_BYTES = 1024;
+    private static final Duration POLL = Duration.ofMillis(100);
+    private static String bootstrap, topic;
+    private static int records;
+
+    private static KafkaProducer<byte[], byte[]> producer(int batchBytes) {
+        Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "batch.size", batchBytes);
+        return new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
+    }
+
+    /** The first quarter is not timed, because the members are still joining. */
+    private static double shareRate(String group) throws InterruptedException {
+        AtomicLong count = new AtomicLong(), begun = new AtomicLong(), ended = new AtomicLong();
+        Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "group.id", group);
+        Thread[] members = new Thread[MEMBERS];
+        Arrays.setAll(members, i -> new Thread(() -> {
+            try (var member = new KafkaShareConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+                member.subscribe(List.of(topic));
+                while (ended.get() == 0) {
+                    long total = count.addAndGet(member.poll(POLL).count());
+                    if (total >= records / 4) begun.compareAndSet(0, System.nanoTime());
+                    if (total >= records) ended.compareAndSet(0, System.nanoTime());
+                }
+            }
+        }));
+        for (Thread member : members) member.start();
+        for (Thread member : members) member.join();
+        return 0.75 * records * 1e9 / (ended.get() - begun.get());
+    }
+
+    private static double share(List<String> groups) throws InterruptedException {
+        try (var producer = producer(128 << 10)) {
+            byte[] value = new byte[RECORD_BYTES];
+            for (int i = 0; i < records; i++) producer.send(new ProducerRecord<>(topic, ("k" + i % KEYS).getBytes(), value));
+        }
+        double rate = 0;
+        for (String group : groups) rate = shareRate(group);
+        return rate;
+    }
+
+    /** A message's value begins with its due time. */
+    private static void stage(int valueBytes, int batchBytes, IntToLongFunction dueMs) {
+        try (var producer = producer(batchBytes)) {
+            for (int i = 0; i < records; i++) {
+                long due = dueMs.applyAsLong(i);
+                var record = new ProducerRecord<byte[], byte[]>(topic, ByteBuffer.allocate(valueBytes).putLong(due).array());
+                record.headers().add("flotilla-deliver-at", Long.toString(due).getBytes());
+                producer.send(record);
+            }
+        }
+    }
+
+    /** Returns each message's lateness in ms, in the order of arrival. */
+    private static long[] receive(String target) {
+        long[] lateness = new long[records];
+        Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "auto.offset.reset", "earliest");
+        try (var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+            consumer.assign(List.of(new TopicPartition(target, 0)));
+            for (int n = 0; n < records;)
+                for (var record : consumer.poll(POLL))
+                    lateness[n++] = System.currentTimeMillis() - ByteBuffer.wrap(record.value()).getLong();
+        }
+        return lateness;
+    }
+
+    /** The first half warms the clients up. */
+    private static double paced(String target) {
+        long begun = System.currentTimeMillis();
+        var sent = CompletableFuture.runAsync(() -> stage(RECORD_BYTES, 16 << 10, i -> {
+            while (System.currentTimeMillis() < begun + i) java.util.concurrent.locks.LockSupport.parkNanos(500_000);
+            return System.currentTimeMillis() + 1000;
+        }));
+        long[] lateness = Arrays.copyOfRange(receive(target), records / 2, records);
+        sent.join();
+        Arrays.sort(lateness);
+        return lateness[(int) (0.99 * lateness.length)];
+    }
+
+    private static double backlog(String target, int spreadMs) {
+        long firstDue = System.currentTimeMillis() + 3000 + records / 25;
+        Random random = new Random(1);
+        stage(RECORD_BYTES, 16 << 10, i -> firstDue + random.nextInt(spreadMs + 1));
+        if (System.currentTimeMillis() > firstDue) throw new IllegalStateException("staging took longer than the delay");
+        receive(target);
+        return records * 1000.0 / (System.currentTimeMillis() - firstDue);
+    }
+
+    private static double pending() {
+        long due = System.currentTimeMillis() + Duration.ofDays(1).toMillis();
+        Random random = new Random(1);
+        stage(Long.BYTES, 256 << 10, i -> due + random.nextInt(3_600_000));
+        return records;
+    }
+
+    public static void main(String[] args) throws InterruptedException {
+        bootstrap = args[0];
+        topic = args[1];
+        records = Integer.parseInt(args[2]);
+        System.out.println(switch (args[3]) {
+            case "share" -> share(List.of(args).subList(4, args.length));
+            case "paced" -> paced(args[4]);
+            case "backlog" -> backlog(args[4], Integer.parseInt(args[5]));
+            case "pending" -> pending();
+            default -> throw new IllegalArgumentException(args[3]);
+        });
+    }
+}
