@@ -6,6 +6,9 @@
  * 3. The loop sends the reply, and continues at step 1 until the handshake is complete.
  * 4. The loop checks the certificate against the revocation list and hands over the stream.
  *
+ * A client's first job is the expensive one, and only a few of those are queued at a time. In a storm,
+ * the later steps of a handshake therefore do not wait behind all newcomers.
+ *
  * After a failure, OpenSSL's alert is sent and the transport is closed. A handshake that is canceled
  * while its job is queued or running is freed when the job ends. */
 #include <openssl/err.h>
@@ -15,12 +18,14 @@
 
 #include "common/base/assert.h"
 #include "common/net/bad_input.h"
+#include "common/net/handshakes.h"
 #include "common/tls/state.h"
 
 enum {
     RECORD_HANDSHAKE = 0x16,
     RECORD_ALERT = 0x15,
     INPUT_BYTES_MAX = 64 << 10, /* twice the longest certificate chain */
+    OPENING_JOBS_MAX = 8,
 };
 
 enum step { STEP_NEEDS_INPUT, STEP_COMPLETE, STEP_FAILED };
@@ -35,14 +40,20 @@ struct handshake {
     enum env_job_class job_class;
     struct env_job job;
     bool is_working;
+    bool is_opening;  /* the job counts in tls.opening_jobs */
+    struct list node; /* in tls.openings */
+    uint64_t queued_ms;
     atomic_bool is_canceled;
     /* results of the job */
     enum step step;
     bool lacks_certificate;
 };
 
+static void start_openings(struct tls *t);
+
 static void handshake_free(struct handshake *h)
 {
+    list_remove(&h->node);
     tls_stream_unref(h->stream);
     tls_contexts_unref(h->contexts);
     free(h);
@@ -125,6 +136,9 @@ static void step_done(struct env_job *job)
     struct handshake *h = CONTAINER_OF(job, struct handshake, job);
     struct tls *t = h->tls;
     h->is_working = false;
+    t->opening_jobs -= h->is_opening;
+    h->is_opening = false;
+    start_openings(t);
     if (h->is_canceled)
         handshake_free(h);
     else
@@ -138,6 +152,34 @@ static void step_start(struct handshake *h)
     h->is_working = true;
     h->tls->jobs++;
     env_spawn(h->tls->opts.env, &h->job, h->job_class, step_work, step_done);
+}
+
+/* The oldest goes first, until it has used half of its time. The queue is then too long, and every
+ * client would be served just before its deadline, in vain. The newest can still finish. */
+static struct handshake *next_opening(struct tls *t)
+{
+    struct handshake *oldest = LIST_ENTRY(t->openings.next, struct handshake, node);
+    if (env_now_ms(t->opts.env) - oldest->queued_ms < HANDSHAKE_DEADLINE_MS / 2) return oldest;
+    return LIST_ENTRY(t->openings.prev, struct handshake, node);
+}
+
+static void start_openings(struct tls *t)
+{
+    while (t->opening_jobs < OPENING_JOBS_MAX && !list_is_empty(&t->openings)) {
+        struct handshake *h = next_opening(t);
+        list_remove(&h->node);
+        h->is_opening = true;
+        t->opening_jobs++;
+        step_start(h);
+    }
+}
+
+static void queue_opening(struct handshake *h)
+{
+    env_stream_read_stop(h->stream->transport);
+    h->queued_ms = env_now_ms(h->tls->opts.env);
+    list_push_back(&h->tls->openings, &h->node);
+    start_openings(h->tls);
 }
 
 /* No legal frame begins with the byte of a handshake record: it would announce 352 MiB. */
@@ -179,6 +221,8 @@ static void on_read(void *owner, size_t n)
         on_plaintext(h);
     else if (h->input_bytes > INPUT_BYTES_MAX)
         fail(h, SECURE_FAILED_PROTOCOL, "the handshake is longer than 64 KiB");
+    else if (is_first && h->is_server && h->job_class == ENV_JOB_CRYPTO)
+        queue_opening(h);
     else
         step_start(h);
 }
@@ -202,6 +246,7 @@ static struct handshake *handshake_new(struct tls *t, struct secure_handshake *r
     struct handshake *h = calloc(1, sizeof *h);
     ASSERT(h != NULL);
     h->tls = t;
+    list_init(&h->node);
     h->request = request;
     h->contexts = t->contexts;
     h->contexts->refs++;

@@ -19,6 +19,8 @@ struct tls {
     struct env_timer files_timer, sweep_timer;
     struct trace_ration closings;
     size_t jobs;
+    struct list openings; /* clients' handshakes that wait for their first job, the oldest first */
+    size_t opening_jobs;
     void (*on_closed)(void *arg); /* set by tls_close */
     void *on_closed_arg;
     struct env_deferred closed;

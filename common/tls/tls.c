@@ -268,6 +268,7 @@ enum status tls_open(const struct tls_opts *opts, struct tls **out, struct err *
     ASSERT(t != NULL);
     t->secure.ops = &ops;
     t->opts = *opts;
+    list_init(&t->openings);
     t->settings = *opts->settings;
     t->opts.settings = &t->settings;
     digest_files(opts->env, &t->settings, t->files_digest);

@@ -11,7 +11,7 @@
 
 #include "common/net/handshakes.h"
 #include "common/tls/issue.h"
-#include "common/tls/tls.h"
+#include "common/tls/state.h"
 #include "tests/sim/env/env_sim.h"
 
 #define DAY_MS INT64_C(86400000)
@@ -417,6 +417,35 @@ at_the_limit_a_client_is_evicted_for_another_address_or_after_a_silent_second(vo
     for (size_t i = 0; i < HANDSHAKES_MAX; i++) env_stream_close(clients[i].stream);
 }
 
+static void on_written_by_crowd(struct env_write *write, enum status result)
+{
+}
+
+static bool has_waiting_openings(void *arg)
+{
+    return !list_is_empty(&w.server.tls->openings);
+}
+
+static void first_flights_of_a_crowd_wait_their_turn_or_are_canceled(void **state)
+{
+    enum { CROWD = 100 };
+    static struct silent_client clients[2 * CROWD];
+    static struct env_write writes[2 * CROWD];
+    struct slice malformed = slice_of("\x16\x03\x01\x00\x04\xff\0\0\0", 9);
+    start_connecting(NULL);
+    for (size_t i = 0; i < 2 * (size_t)CROWD; i++) dial_silently(&clients[i]);
+    sim_run_for(w.sim, 200);
+    for (size_t i = 0; i < 2 * (size_t)CROWD; i++) {
+        if (i == CROWD) sim_run_for(w.sim, 5000);
+        env_stream_write(clients[i].stream, &writes[i], &malformed, 1, on_written_by_crowd);
+    }
+    assert_int_equal(w.handshakes.stats.failed[SECURE_FAILED_PROTOCOL], CROWD);
+    assert_true(sim_run_until(w.sim, has_waiting_openings, NULL, 1000));
+    handshakes_cancel_all(&w.handshakes);
+    assert_false(has_waiting_openings(NULL));
+    for (size_t i = 0; i < 2 * (size_t)CROWD; i++) env_stream_close(clients[i].stream);
+}
+
 static bool has_server_input(void *arg)
 {
     return w.server.account.used_bytes > 0;
@@ -540,6 +569,7 @@ int main(void)
         TEST(revoked_certificate_is_rejected),
         TEST(silent_client_is_disconnected_at_the_deadline),
         TEST(at_the_limit_a_client_is_evicted_for_another_address_or_after_a_silent_second),
+        TEST(first_flights_of_a_crowd_wait_their_turn_or_are_canceled),
         TEST(handshake_canceled_during_its_job_leaves_nothing),
         TEST(connection_ends_when_its_certificate_expires_even_if_it_is_paused),
         TEST(connection_ends_when_its_certificate_is_revoked),
