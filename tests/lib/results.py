@@ -32,7 +32,8 @@ CHARTS = ROOT / "docs/charts"
 BENCHMARKS = "docs/benchmarks.md"
 BENCHMARK_SECTIONS = ROOT / "tests/bench/sections.md"
 SHOWN = {  # in this order
-    "docs/development/test-results.md": ("faults", "pipeline", "queue-faults", "churn", "soak", "sim", "mutations", "crashes", "fuzz"),
+    "docs/development/test-results.md": ("faults", "pipeline", "queue-faults", "churn", "soak", "sim", "mutations",
+                                         "crashes", "fuzz"),
     "docs/reference/clients.md": ("clients", "client-security", "kafka-tools", "apps", "compaction", "differ"),
 }
 SERVES = ("proto", "broker/handlers")  # what clients talk to
