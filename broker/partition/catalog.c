@@ -36,6 +36,7 @@ struct catalog *catalog_new(const struct catalog_opts *opts)
     list_init(&c->refounds);
     list_init(&c->creations);
     list_init(&c->creation_batches);
+    list_init(&c->settling);
     list_init(&c->starting);
     list_init(&c->woken);
     return c;
@@ -78,6 +79,7 @@ void catalog_quiet(struct catalog *c, void (*on_quiet_cb)(void *arg), void *arg)
     c->is_quiet = true;
     c->on_quiet = on_quiet_cb;
     c->on_quiet_arg = arg;
+    creations_cancel(c);
     watch_stop(c);
     LIST_FOR_EACH(node, &c->trash)
     {

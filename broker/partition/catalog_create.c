@@ -5,12 +5,18 @@
  *    job creates all its directories and shares the syncs among them (rlog_create_all).
  * 3. A replica that the batch did not create, or that had too few companions, gets a job of its
  *    own. That job verifies an existing directory or creates one, and explains every failure.
- * 4. hosting_created opens the replica or reports the failure. */
+ * 4. hosting_created opens the replica or reports the failure.
+ *
+ * A new Raft group costs an election and then heartbeats until it sleeps. Thousands at once would
+ * saturate the event loop, miss their election timeouts and never get to sleep. The queue therefore
+ * waits while SETTLING_MAX new replicas are awake. A group sleeps only when all its replicas run, so
+ * this also keeps the brokers in step, and the preferred replicas win their elections. */
 #include <stdlib.h>
 
 #include "broker/partition/catalog_impl.h"
 #include "common/base/assert.h"
 #include "common/raft/life.h"
+#include "common/raft/sleep.h"
 #include "common/storage/rlog_create.h"
 
 enum {
@@ -19,6 +25,10 @@ enum {
     BATCH_MAX = 256,
     /* One batch writes while the other syncs. The other job threads stay free for running logs. */
     BATCHES_MAX = 2,
+    SETTLING_MAX = 1024,
+    /* A replica that gets writes, or that lacks its peers, counts for only this long. */
+    SETTLING_MS = 3000,
+    SETTLING_POLL_MS = 20,
 };
 
 struct creation {
@@ -48,6 +58,7 @@ static void start_batches(struct catalog *c);
 static void finish(struct creation *x, enum folder_origin origin)
 {
     x->hosting->creation = NULL;
+    x->hosting->settles_by_ms = env_now_ms(x->hosting->catalog->env) + SETTLING_MS;
     hosting_created(x->hosting, x->start, x->result, origin, &x->err);
     free(x);
 }
@@ -167,8 +178,38 @@ static void on_batch_done(struct env_job *job)
 
 static struct creation *dequeue(struct catalog *c)
 {
+    struct creation *x = LIST_ENTRY(list_pop_front(&c->creations), struct creation, queued);
     c->creations_n--;
-    return LIST_ENTRY(list_pop_front(&c->creations), struct creation, queued);
+    ASSERT(!list_is_linked(&x->hosting->settling));
+    list_push_back(&c->settling, &x->hosting->settling);
+    c->settling_n++;
+    return x;
+}
+
+void creation_forget(struct hosting *h)
+{
+    h->catalog->settling_n -= list_is_linked(&h->settling);
+    list_remove(&h->settling);
+}
+
+static bool has_settled(const struct hosting *h)
+{
+    if (h->creation != NULL) return false;
+    const struct replica *r = h->partition != NULL ? partition_replica(h->partition) : NULL;
+    return r == NULL || replica_is_asleep(r) || env_now_ms(h->catalog->env) >= h->settles_by_ms;
+}
+
+/* Whether the next batch fits beside the replicas that are still settling. */
+static bool has_room(struct catalog *c)
+{
+    size_t next_n = c->creations_n < BATCH_MAX ? c->creations_n : BATCH_MAX;
+    if (c->settling_n + next_n <= SETTLING_MAX) return true;
+    LIST_FOR_EACH_SAFE(node, &c->settling)
+    {
+        struct hosting *h = LIST_ENTRY(node, struct hosting, settling);
+        if (has_settled(h)) creation_forget(h);
+    }
+    return c->settling_n + next_n <= SETTLING_MAX;
 }
 
 static void start_batch(struct catalog *c)
@@ -183,14 +224,30 @@ static void start_batch(struct catalog *c)
     catalog_spawn(c, &b->job, batch_work, on_batch_done);
 }
 
+static void on_settling_poll(struct env_timer *t)
+{
+    start_batches(CONTAINER_OF(t, struct catalog, settling_poll));
+}
+
 static void start_batches(struct catalog *c)
 {
-    while (c->creations_n > 0 && (c->is_quiet || c->creation_batches_n < BATCHES_MAX)) {
-        if (c->is_quiet || c->creations_n < BATCH_MIN)
-            start_single(dequeue(c));
-        else
+    while (c->creations_n > 0 && c->creation_batches_n < BATCHES_MAX) {
+        if (!has_room(c)) {
+            env_timer_start(c->env, &c->settling_poll, SETTLING_POLL_MS, on_settling_poll);
+            return;
+        }
+        if (c->may_syncfs && c->creations_n >= BATCH_MIN)
             start_batch(c);
+        else
+            start_single(dequeue(c));
     }
+}
+
+void creations_cancel(struct catalog *c)
+{
+    ASSERT(c->is_quiet);
+    env_timer_stop(c->env, &c->settling_poll);
+    while (c->creations_n > 0) start_single(dequeue(c));
 }
 
 static void on_turn(struct env_deferred *d)
@@ -209,7 +266,7 @@ void creation_start(struct hosting *h, const struct catalog_start *op)
     x->hosting = h;
     x->start = op;
     hosting_folder(h, x->folder);
-    if (!c->may_syncfs || h->had_folder || op->is_refounded) {
+    if (h->had_folder || op->is_refounded) {
         start_single(x);
         return;
     }
@@ -222,6 +279,7 @@ void creation_start(struct hosting *h, const struct catalog_start *op)
 void creations_free(struct catalog *c)
 {
     env_defer_cancel(&c->creation_turn);
+    env_timer_stop(c->env, &c->settling_poll);
     for (struct list *node; (node = list_pop_front(&c->creation_batches)) != NULL;)
         free(LIST_ENTRY(node, struct creation_batch, node));
     for (struct hosting *h = c->hostings; h != NULL; h = h->hh.next) {

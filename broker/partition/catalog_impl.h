@@ -90,8 +90,10 @@ struct hosting {
     struct creation *creation;   /* CREATING */
     struct catalog_stop *stop;
     struct replica_close closing;
-    struct list starting;      /* catalog.starting */
-    struct list woken;         /* catalog.woken */
+    struct list starting; /* catalog.starting */
+    struct list woken;    /* catalog.woken */
+    struct list settling; /* catalog.settling */
+    uint64_t settles_by_ms;
     bool is_closing_committed; /* STOPPED */
     bool is_loading;           /* counted in catalog.loading_n */
     bool is_first;             /* never heard of before this start: gone again if it fails */
@@ -143,7 +145,9 @@ struct catalog {
     bool may_syncfs;              /* syncfs is allowed and reaches partitions_folder */
     struct list creations;        /* struct creation: waiting for a batch */
     struct list creation_batches; /* running */
-    size_t creations_n, creation_batches_n;
+    struct list settling;         /* struct hosting: new, and not seen asleep yet */
+    size_t creations_n, creation_batches_n, settling_n;
+    struct env_timer settling_poll;
     struct env_deferred creation_turn;
     struct list starting; /* struct hosting: STARTING, or still loading */
     struct list woken;    /* those of `starting` that had an event since they were checked */
@@ -199,6 +203,10 @@ void stop_answer(struct catalog_stop *op, enum status result);
 /* catalog_create.c */
 /* Verifies or creates the replica's directory, and then calls hosting_created. */
 void creation_start(struct hosting *h, const struct catalog_start *op);
+/* The replica no longer holds back the creation of others. Idempotent. */
+void creation_forget(struct hosting *h);
+/* For catalog_quiet: the starts that are still queued get CLOSED. */
+void creations_cancel(struct catalog *c);
 /* When the env has ended: frees memory, no I/O. */
 void creations_free(struct catalog *c);
 

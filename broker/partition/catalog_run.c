@@ -42,6 +42,7 @@ struct hosting *hosting_new(struct catalog *c, const struct rlog_id *id)
     list_init(&h->starts);
     list_init(&h->starting);
     list_init(&h->woken);
+    list_init(&h->settling);
     list_init(&h->in_place);
     hosted_group_join(h);
     h->place = place_of(c, id);
@@ -57,6 +58,7 @@ void hosting_free(struct hosting *h)
     ASSERT(h->partition == NULL);
     ASSERT(list_is_empty(&h->starts));
     starting_end(h);
+    creation_forget(h);
     hosted_group_leave(h);
     list_remove(&h->in_place);
     place_drop_if_unused(c, h->place);

@@ -8,11 +8,12 @@
 #include <cmocka.h>
 
 #include "broker/broker.h"
+#include "common/raft/host_private.h"
 #include "common/storage/durable.h"
 #include "controller/controller.h"
 #include "tests/sim/cluster/flotilla_story.h"
 
-enum { FEW = 20, MANY = 400, LAST_CHECKPOINTS = 64 };
+enum { FEW = 20, MANY = 400, LAST_CHECKPOINTS = 64, AWAKE_MAX = 1024, SETTLING_MS = 3000 };
 enum { SYNCS = SIM_OP_SYNC | SIM_OP_SYNCFS | SIM_OP_SYNC_FOLDER };
 
 struct scene {
@@ -119,6 +120,32 @@ static void below_feature_level_2_each_command_travels_alone(void **state)
     end(s.f, s.k);
 }
 
+static size_t awake_replicas(const struct scene *s)
+{
+    const struct host *h = flotilla_broker(s->f, 1)->node.host;
+    return h->replicas_n - h->asleep_n;
+}
+
+static bool all_serve_with_few_awake(void *arg)
+{
+    assert_in_range(awake_replicas(arg), 0, AWAKE_MAX);
+    return all_serve(arg);
+}
+
+static void a_huge_topic_starts_in_portions_and_a_stop_ends_the_wait(void **state)
+{
+    char why[256];
+    struct scene s = scene_new(1, AWAKE_MAX + 300);
+    (void)kafka_create_topic(s.k, "t", (int32_t)s.partitions, 1, 1, why);
+    WANT(s.f, flotilla_run_until(s.f, all_serve_with_few_awake, &s, SETTLING_MS));
+
+    (void)kafka_create_topic(s.k, "u", (int32_t)s.partitions, 1, 1, why);
+    flotilla_run(s.f, 100);
+    flotilla_stop(s.f, BROKER(1));
+    assert_in_range(flotilla_folders(s.f, 1), s.partitions, 2 * s.partitions - 1);
+    end(s.f, s.k);
+}
+
 static void assert_durable_if_open(void *arg, struct partition *p)
 {
     char path[STORAGE_PATH_SIZE];
@@ -210,6 +237,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(many_replicas_share_messages_and_syncs_and_keep_their_log_lines),
         cmocka_unit_test(below_feature_level_2_each_command_travels_alone),
+        cmocka_unit_test(a_huge_topic_starts_in_portions_and_a_stop_ends_the_wait),
         cmocka_unit_test(
             a_crash_during_a_batch_is_repaired_and_no_replica_runs_before_it_is_durable),
         cmocka_unit_test(a_stop_checkpoints_busy_replicas_and_only_some_idle_ones),
