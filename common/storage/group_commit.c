@@ -30,6 +30,7 @@ enum {
     SLOW_FACTOR = 4,
     SLOW_US_MIN = 50000, /* below this nothing is slow, whatever is usual */
     SLOW_REST_US = 60 * 1000 * 1000,
+    ALWAYS_SYNCFS_FILES = 128, /* syncing so many one by one is slower than a slow syncfs */
 };
 
 struct sync_job {
@@ -164,6 +165,7 @@ static void round_join(struct group_commit *gc, struct commit_member *m)
 static bool may_syncfs(const struct group_commit *gc)
 {
     if (gc->anchor == NULL || gc->n < 2) return false;
+    if (gc->n >= ALWAYS_SYNCFS_FILES) return true;
     return gc->mode == SYNC_FILESYSTEM || env_now_us(gc->env) >= gc->file_mode_until_us;
 }
 
