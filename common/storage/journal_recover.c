@@ -14,7 +14,6 @@
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
-#include "common/base/feature_level.h"
 #include "common/storage/journal_inside.h"
 
 #define FILE_BYTES_MAX MIB(2048)
@@ -195,8 +194,6 @@ static bool has_files(const struct journal *j)
 enum status journal_recover(struct journal *j, struct err *err)
 {
     struct hard_state_value value = { .term = 0 };
-    /* Below level 2 there never was a journal, and the hard state must not get its slot. */
-    if (*j->options.feature_level < FEATURE_LEVEL_2) return STATUS_OK;
     enum status s = hard_state_get(j->options.hard_state, 0, JOURNAL_SLOT, &value);
     j->anchor = journal_anchor_of(value);
     j->has_files = j->anchor.salt != 0 || has_files(j);

@@ -67,6 +67,7 @@ struct rlog_journal {
     struct env_timer retry; /* runs after a flush that found the disk full */
     /* While the log opens, the records to replay. During a cut, those from before it. Else NULL. */
     struct buf *backlog;
+    uint64_t recalled_replica_id; /* whose backlog was looked up */
 };
 
 struct cut_run;

@@ -169,6 +169,7 @@ void rlog_journal_recall(struct rlog *l, const struct rlog_id *id)
 {
     struct journal *j = l->shard->journal;
     struct buf *backlog = j != NULL ? journal_backlog(j, id->raft_group, id->replica_id) : NULL;
+    l->journal.recalled_replica_id = id->replica_id;
     l->journal.backlog = backlog != NULL ? buf_ref(backlog) : NULL;
 }
 

@@ -74,6 +74,11 @@ static enum status read_meta(struct look *k)
             return STATUS_FAULTY;
         }
     }
+    if (s == STATUS_OK && l->meta.id.replica_id != l->journal.recalled_replica_id) {
+        /* The first read failed, so the hard state and the backlog are not this replica's. */
+        err_set(err, "%s/%s: the file cannot be read reliably", l->folder, META_NAME);
+        return STATUS_IO;
+    }
     return s == STATUS_OK ? state_is_sound(l, err) : s;
 }
 

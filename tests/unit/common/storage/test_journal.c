@@ -411,6 +411,17 @@ static void backlog_survives_a_crash_at_every_operation_of_rotations_and_restart
     }
 }
 
+static void backlog_survives_one_failed_read_of_the_replica_id(void **state)
+{
+    struct world *w = world_with_backlog();
+    sim_disk_heal(w->s.disk);
+    sim_disk_fail_next(w->s.disk, SIM_OP_READ, "*/partition.meta", 1, SIM_FAULT_IO, 0);
+    assert_int_equal(world_reopen(w), STATUS_IO);
+    assert_int_equal(world_reopen(w), STATUS_OK);
+    expect_version(w);
+    world_free(w);
+}
+
 static void backlog_survives_a_clean_stop(void **state)
 {
     struct world *w = world_with_backlog();
@@ -484,6 +495,7 @@ int main(void)
         cmocka_unit_test(journal_is_not_recycled_before_the_segment_has_its_entries),
         cmocka_unit_test(backlog_returns_when_the_log_is_opened_again),
         cmocka_unit_test(backlog_survives_a_crash_at_every_operation_of_rotations_and_restarts),
+        cmocka_unit_test(backlog_survives_one_failed_read_of_the_replica_id),
         cmocka_unit_test(backlog_survives_a_clean_stop),
         cmocka_unit_test(backlog_of_an_erased_replica_is_dropped),
         cmocka_unit_test(full_journal_falls_back_to_the_segment_and_resumes),
