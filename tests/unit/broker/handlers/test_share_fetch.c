@@ -8,6 +8,8 @@
 
 #include <cmocka.h>
 
+#include "controller/controller.h"
+#include "proto/gen/alter_client_quotas.h"
 #include "tests/unit/broker/handlers/share_fixture.h"
 
 /* ---- acquiring and acknowledging ---- */
@@ -130,6 +132,61 @@ static void follower_names_the_leader(void **state)
     fetch_receive(&a);
     assert_int_equal(a.partition_error, KAFKA_NOT_LEADER_OR_FOLLOWER);
     assert_int_equal(a.leader_id, leader);
+}
+
+static void set_consumer_byte_rate(struct scene *s, double rate)
+{
+    struct alter_client_quotas_entity any_client = { .type = slice_of_text("client-id") };
+    struct alter_client_quotas_op op = { .key = slice_of_text("consumer_byte_rate"),
+                                         .value = rate };
+    struct alter_client_quotas_entry entry = { .entity = { .at = &any_client, .n = 1 },
+                                               .ops = { .at = &op, .n = 1 } };
+    struct alter_client_quotas_request q = { .entries = { .at = &entry, .n = 1 } };
+    struct alter_client_quotas_response a;
+    struct question x;
+    question_begin(&x, s->k, 0, API_ALTER_CLIENT_QUOTAS, 1);
+    alter_client_quotas_request_encode(&x.w, 1, &q);
+    question_ask(&x);
+    alter_client_quotas_response_decode(&x.body, 1, &x.arena, &a);
+    assert_int_equal(a.entries.at->error_code, KAFKA_NONE);
+    question_end(&x);
+    flotilla_run(s->f, 500);
+}
+
+static void member_over_its_quota_acquires_nothing(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    append_many(s, '.', 400);
+    append(s, ".");
+    set_consumer_byte_rate(s, 100);
+    assert_string_equal(take(&a), "0-399x1");
+    b.k = kafka_new(s->f, "other", (int[]){ 1, 2, 3, 0 });
+    assert_string_equal(take(&b), "");
+    assert_int_equal(describe_state(s).unfinished, 400);
+    kafka_free(b.k);
+}
+
+static void requests_are_refused_at_feature_level_1(void **state)
+{
+    struct scene s = { .f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3,
+                                                                     .brokers = 1 }) };
+    flotilla_start(s.f, CONTROLLER(1));
+    flotilla_controller(s.f, 1)->node.identity.feature_level_max = FEATURE_LEVEL_1;
+    flotilla_start_all(s.f);
+    flotilla_settle(s.f, SETTLE_MS);
+    s.k = kafka_new(s.f, "client", (int[]){ 1, 0 });
+    struct share_member a = member_of(&s, "a");
+    struct share_reply reply;
+    char summary[SUMMARY_SIZE];
+    fetch_send_to(&a, 1);
+    fetch_receive(&a);
+    assert_int_equal(a.error, KAFKA_UNSUPPORTED_VERSION);
+    assert_int_equal(ack_range(&a, 0, 0, "A"), KAFKA_UNSUPPORTED_VERSION);
+    assert_int_equal(ask_records(&s, (struct share_records_request){ 0 }, &reply, summary),
+                     KAFKA_UNSUPPORTED_VERSION);
+    kafka_free(s.k);
+    flotilla_free(s.f);
 }
 
 /* ---- locks and retries ---- */
@@ -526,6 +583,8 @@ int main(void)
         SCENE(fetch_carries_acknowledgements_and_reports_their_error_apart),
         SCENE(malformed_acknowledgements_change_nothing),
         SCENE(follower_names_the_leader),
+        SCENE(member_over_its_quota_acquires_nothing),
+        cmocka_unit_test(requests_are_refused_at_feature_level_1),
         SCENE(lock_expires_unless_it_is_renewed),
         SCENE(backoff_grows_and_survives_a_failover),
         SCENE(slow_clock_of_a_new_leader_does_not_prolong_the_backoff),
