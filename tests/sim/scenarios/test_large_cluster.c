@@ -43,9 +43,9 @@ static int setting(const char *name, int preset)
     return text != NULL ? (int)strtol(text, NULL, 10) : preset;
 }
 
-static const char *topic_name(int i, char out[16])
+static const char *topic_name(int i, char out[32])
 {
-    snprintf(out, 16, "topic-%d", i);
+    snprintf(out, 32, "topic-%d", i);
     return out;
 }
 
@@ -202,7 +202,7 @@ static void start_cluster(struct scene *s)
 
 static void create_topics(struct scene *s)
 {
-    char name[16];
+    char name[32];
     for (int i = 0; i < TOPICS; i++) {
         int16_t replication = i < TOPICS - s->unreplicated_topics ? REPLICATION : 1;
         create(s->k, topic_name(i, name), s->partitions / TOPICS, replication);
@@ -294,7 +294,7 @@ static void lose_controller(struct scene *s)
 
 static void a_large_cluster_serves_and_survives_the_loss_of_a_broker(void **state)
 {
-    char name[16];
+    char name[32];
     struct scene s = { .brokers = setting("SIM_BROKERS", 20),
                        .partitions = setting("SIM_PARTITIONS", 400) / TOPICS * TOPICS,
                        .unreplicated_topics = setting("SIM_UNREPLICATED", 2),
