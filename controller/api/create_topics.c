@@ -531,6 +531,8 @@ static struct uuid topic_id_of(const struct create *x, uint32_t i)
         return uuid_from_random(random);
     }
     for (int byte = 0; byte < 4; byte++) id.bytes[15 - byte] ^= (uint8_t)(i >> (8 * byte));
+    /* The client chooses these bytes, and five zeros begin the marks of internal and staging topics. */
+    if (memcmp(id.bytes, (const uint8_t[5]){ 0 }, 5) == 0) id.bytes[0] = 1;
     return id;
 }
 

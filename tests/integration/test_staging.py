@@ -3,6 +3,7 @@
 import json
 import subprocess
 import time
+import uuid
 
 import pytest
 from acl_cases import codes
@@ -41,6 +42,20 @@ def refusal(cluster, *words, **more):
     done = cluster.run(*words, **more)
     assert done.returncode != 0
     return done.stderr
+
+
+@pytest.mark.parametrize("mark", [1, 2, 3])
+def test_a_request_id_cannot_mark_a_topic_as_internal_or_staging(shared_cluster, mark):
+    chosen = uuid.UUID(bytes=bytes([0, 0, 0, 0, 0, mark]) + uuid.uuid4().bytes[6:])
+    topics = [{"name": f"marked-{mark}", "num_partitions": 1, "replication_factor": 1}]
+    with Connection(shared_cluster["broker1"].address("kafka"), 120) as c:
+        (through_broker,) = c.ask("CreateTopics", 7, topics=topics, request_id=chosen, timeout_ms=60000)["topics"]
+    topics[0]["name"] += "-direct"
+    with Connection(shared_cluster["controller1"].address("control"), 120) as c:
+        (direct,) = c.ask("CreateTopics", 7, topics=topics, request_id=chosen, timeout_ms=60000)["topics"]
+    for created in (through_broker, direct):
+        assert created["error_code"] == 0
+        assert created["topic_id"].bytes[:5] != bytes(5)
 
 
 def test_kcat_delays_a_compressed_message_with_a_header(shared_cluster):
