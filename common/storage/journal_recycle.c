@@ -282,7 +282,15 @@ static bool may_end(const struct journal *j)
 void journal_recycle_next(struct journal *j)
 {
     if (j->phase == JOURNAL_STEADY && stop_is_due(j)) stop(j);
-    if (j->phase == JOURNAL_STEADY && rotation_is_due(j)) rotate(j);
+    if (j->phase == JOURNAL_STEADY && rotation_is_due(j)) {
+        /* After the loss of a block, recovery takes files without an anchor for a lost journal. An
+         * empty anchor must then be stored before the first file exists. */
+        struct hard_state_value value;
+        if (hard_state_get(j->options.hard_state, 0, JOURNAL_SLOT, &value) == STATUS_FAULTY)
+            stop(j);
+        else
+            rotate(j);
+    }
     if (j->phase == JOURNAL_DRAINING && j->retired_n == 0) {
         j->phase = JOURNAL_CARRYING;
         journal_write_backlogs(j);

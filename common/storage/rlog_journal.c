@@ -121,8 +121,8 @@ static void on_retry(struct env_timer *t)
 
 bool rlog_journal_postpone_flush(struct rlog *l)
 {
-    if (l->stored_index == l->durable_index || l->durable_index < l->last_index ||
-        l->closing != NULL)
+    if (l->stored_index == l->durable_index || l->closing != NULL) return false;
+    if (l->durable_index < l->last_index && !l->journal.member.is_in_frame && !may_journal(l))
         return false;
     env_timer_start(l->env, &l->journal.retry, FLUSH_RETRY_MS, on_retry);
     return true;
