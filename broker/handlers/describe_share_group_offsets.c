@@ -21,7 +21,8 @@ struct describe {
     struct describe_share_group_offsets_response a;
     struct assent assent;
     size_t waiting;
-    bool fits; /* into the request's arena */
+    size_t call_bytes; /* every call carries the group id */
+    bool fits;         /* into the request's arena */
 };
 
 struct lookup {
@@ -75,7 +76,8 @@ static void look_up(struct describe *d, const struct group_scope *scope,
 {
     if (t == NULL || t->is_deleting || out->index < 0 || (uint32_t)out->index >= t->slots_n) return;
     struct lookup *l = arena_alloc(&d->request->arena, sizeof *l);
-    d->fits = d->fits && l != NULL;
+    d->call_bytes += scope->call_body->size_bytes;
+    d->fits = d->fits && l != NULL && d->call_bytes <= LIMIT_REQUEST_ARENA_BYTES;
     if (!d->fits) return;
     *l = (struct lookup){ .call = { .kind = LEADER_CALL_SHARE,
                                     .topic_id = t->topic_id,

@@ -209,9 +209,24 @@ static void select_replayable(struct served_call *c, const struct share_delivery
     offsets->n = kept;
 }
 
+/* A row that the replicated state calls finished belongs to a replay that has not committed. */
+static bool is_being_replayed(const struct share_delivery *d, int64_t offset)
+{
+    size_t at = share_window_search(&d->window, offset);
+    return at < d->window.n && d->window.records[at].offset == offset &&
+           d->window.records[at].phase == SHARE_WRITING && offset < d->state->frontier &&
+           share_group_range_at(d->state, offset) == NULL;
+}
+
 static void serve_replay(struct served_call *c, struct share_delivery *d, int64_t log_start_offset)
 {
     const struct int64_array *offsets = &c->request.offsets;
+    for (uint32_t i = 0; i < offsets->n; i++) {
+        if (!is_being_replayed(d, offsets->at[i])) continue;
+        call_end(c,
+                 LEADER_REPLY_RETRY); /* a repeated call must not report success before the first */
+        return;
+    }
     select_replayable(c, d, log_start_offset);
     if (offsets->n == 0 || offsets->n > share_delivery_room(d)) {
         describe(c, d);

@@ -78,7 +78,10 @@ void share_delivery_archive(struct share_delivery *d, struct share_record *r,
                             enum share_outcome why, int16_t delivery_count)
 {
     ASSERT(share_outcome_is_archiving(why));
-    if (share_config(d)->dead_letter_topic[0] != '\0') {
+    /* A leader with outdated metadata may not know yet that the group has a dead-letter topic. */
+    bool is_outdated =
+        cluster_version(d->owner->service->opts.cluster) < d->owner->state.metadata_version;
+    if (is_outdated || share_config(d)->dead_letter_topic[0] != '\0') {
         write_record(d, r,
                      (struct share_range){ .outcome = why, .delivery_count = delivery_count });
         return;

@@ -134,6 +134,13 @@ static void leader_with_outdated_settings_keeps_archiving_records(void **state)
     assert_string_equal(cluster_group_config(known, slice_of_text("g"))->dead_letter_topic, "");
     flotilla_run(s->f, 2000);
     assert_int_equal(describe_state(s).unfinished, 1);
+
+    struct share_member b = member_of(s, "b");
+    append(s, "b");
+    take(&b);
+    ack(&b, 1, "R");
+    flotilla_run(s->f, 2000);
+    assert_int_equal(describe_state(s).unfinished, 2);
 }
 
 /* The leader dies at each moment between the reject and the closing of its intent. */
