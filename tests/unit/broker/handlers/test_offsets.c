@@ -767,9 +767,12 @@ static void so_does_what_was_committed_after_its_client_gave_up(void **state)
     struct commit old = a_commit(s, "g", 0, 1);
     old.retention_ms = 1000;
     assert_int_equal(commit(s, at, 3, old), 0);
-    for (int i = 1; i <= BROKERS; i++)
-        sim_disk_fail_always(flotilla_disk(s->f, BROKER(i)), SIM_OP_WRITE, "*.log", SIM_FAULT_STUCK,
-                             sim_now_ms(flotilla_sim(s->f)) + 40000);
+    for (int i = 1; i <= BROKERS; i++) {
+        struct sim_disk *disk = flotilla_disk(s->f, BROKER(i));
+        uint64_t until_ms = sim_now_ms(flotilla_sim(s->f)) + 40000;
+        sim_disk_fail_always(disk, SIM_OP_WRITE, "*.log", SIM_FAULT_STUCK, until_ms);
+        sim_disk_fail_always(disk, SIM_OP_WRITE, "*journal.*", SIM_FAULT_STUCK, until_ms);
+    }
     assert_int_not_equal(commit(s, at, 8, a_commit(s, "g", 0, 2)), 0);
     flotilla_run(s->f, 40000);
     assert_int_equal(fetch_t(s, find(s, "g", 4, 0), "g", 0).offset, 2);
