@@ -143,7 +143,7 @@ static void who_leads_no_more_sends_away_who_waits(void **state)
 /* Each step of a large topic is news for every broker: the leader must be able to do something else. */
 static void after_a_large_answer_the_next_waits_a_little(void **state)
 {
-    enum { PARTITIONS = 5000, REST_MS = 50, TIMES = 4 };
+    enum { PARTITIONS = 10000, REST_MS = 20, TIMES = 4 };
     struct scene s;
     begin(&s);
     know_all(&s);
