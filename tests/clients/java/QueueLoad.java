@@ -105,7 +105,7 @@ public final class QueueLoad {
     }
 
     private static double backlog(String target, int spreadMs) {
-        long firstDue = System.currentTimeMillis() + 3000 + records / 25;
+        long firstDue = System.currentTimeMillis() + 4000 + records / 8;
         Random random = new Random(1);
         stage(RECORD_BYTES, 16 << 10, i -> firstDue + random.nextInt(spreadMs + 1));
         if (System.currentTimeMillis() > firstDue) throw new IllegalStateException("staging took longer than the delay");
