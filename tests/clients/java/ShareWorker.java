@@ -21,9 +21,10 @@ public final class ShareWorker {
         try (var consumer = new KafkaShareConsumer<>(settings, new StringDeserializer(), new StringDeserializer())) {
             consumer.subscribe(List.of(args[1]));
             for (int left = Integer.parseInt(args[2]); left > 0; ) {
+                boolean renews = false;
                 for (ConsumerRecord<String, String> record : consumer.poll(Duration.ofMillis(500))) {
                     if (record.value().equals("slow") && !hasRenewed) {
-                        hasRenewed = true; // a later poll returns the record again, in the same attempt
+                        hasRenewed = renews = true; // a later poll returns the record again, in the same attempt
                         consumer.acknowledge(record, AcknowledgeType.RENEW);
                         continue;
                     }
@@ -31,6 +32,12 @@ public final class ShareWorker {
                     System.out.println("got " + record.value() + " " + attempt);
                     consumer.acknowledge(record, outcome(record.value(), attempt));
                     left--;
+                }
+                // With several leaders, commitSync of kafka-clients 4.4.0 notices a renewal only if its
+                // response is the last to arrive. Otherwise poll never returns a record again.
+                if (renews) {
+                    consumer.commitAsync();
+                    continue;
                 }
                 consumer.commitSync().values().forEach(error -> error.ifPresent(e -> {
                     throw e;
