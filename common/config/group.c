@@ -35,7 +35,8 @@ static bool take_duration_part(const char **text, char unit, int64_t unit_ms, in
 static bool parse_duration(const char *text, int64_t *out_ms)
 {
     *out_ms = 0;
-    if (toupper((unsigned char)*text++) != 'P') return false;
+    if (toupper((unsigned char)*text) != 'P') return false;
+    text++;
     bool has_days = take_duration_part(&text, 'D', DAY_MS, out_ms);
     if (toupper((unsigned char)*text) != 'T') return has_days && *text == '\0';
     const char *time = ++text;

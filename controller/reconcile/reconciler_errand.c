@@ -338,8 +338,9 @@ static void message_send(struct reconciler *r, struct broker_errands *b)
     b->filling = NULL;
     const struct errand *oldest = LIST_ENTRY(m->errands.next, struct errand, in_message);
     struct process_id broker = { b->broker, PROCESS_BROKER };
-    struct start_partition_raft_groups_request starts = { .commands = { m->starts, m->n } };
-    struct stop_partition_raft_groups_request stops = { .commands = { m->stops, m->n } };
+    struct start_partition_raft_groups_request starts = { .commands = { .at = m->starts,
+                                                                        .n = m->n } };
+    struct stop_partition_raft_groups_request stops = { .commands = { .at = m->stops, .n = m->n } };
     struct writer w;
     call_begin(&m->call, mesh_link(r->opts.node->mesh, broker), wire_api_key(m), 0, &w);
     switch (wire_api_key(m)) {
@@ -502,7 +503,7 @@ static void read_starts(const struct errand_message *m, struct reader *body, str
                         struct outcome *out)
 {
     struct start_partition_raft_group_response single;
-    struct start_partition_raft_groups_response all = { .results = { &single, 1 } };
+    struct start_partition_raft_groups_response all = { .results = { .at = &single, .n = 1 } };
     if (m->n == 1)
         start_partition_raft_group_response_decode(body, 0, arena, &single);
     else
@@ -520,7 +521,7 @@ static void read_stops(const struct errand_message *m, struct reader *body, stru
                        struct outcome *out)
 {
     struct stop_partition_raft_group_response single;
-    struct stop_partition_raft_groups_response all = { .results = { &single, 1 } };
+    struct stop_partition_raft_groups_response all = { .results = { .at = &single, .n = 1 } };
     if (m->n == 1)
         stop_partition_raft_group_response_decode(body, 0, arena, &single);
     else

@@ -75,7 +75,7 @@ static void fill_starts(struct world *x, struct start_partition_raft_group_reque
 static void send_starts(struct world *x, struct exchange *e,
                         struct start_partition_raft_group_request *all, uint32_t n)
 {
-    struct start_partition_raft_groups_request q = { .commands = { all, n } };
+    struct start_partition_raft_groups_request q = { .commands = { .at = all, .n = n } };
     struct writer w;
     *e = (struct exchange){ .result = STATUS_BUSY };
     send_begin(x, 1, &e->sending, API_START_PARTITION_RAFT_GROUPS, &w);
@@ -101,7 +101,7 @@ static void each_command_of_a_batch_has_its_own_result(void **state)
     struct stop_partition_raft_group_request stops[2];
     stops[0] = stop_request(x, 99, false);
     stops[1] = stop_request(x, 7, false);
-    struct stop_partition_raft_groups_request q = { .commands = { stops, 2 } };
+    struct stop_partition_raft_groups_request q = { .commands = { .at = stops, .n = 2 } };
     struct writer w;
     e = (struct exchange){ .result = STATUS_BUSY };
     send_begin(x, 1, &e.sending, API_STOP_PARTITION_RAFT_GROUPS, &w);
