@@ -27,7 +27,7 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  */
 public final class QueueLoad {
     private static final int MEMBERS = 8, KEYS = 10_000, RECORD_BYTES = 1024;
-    private static final Duration POLL = Duration.ofMillis(100);
+    private static final Duration POLL = Duration.ofMillis(100), PASS_MAX = Duration.ofSeconds(6);
     private static String bootstrap, topic;
     private static int records;
 
@@ -36,9 +36,10 @@ public final class QueueLoad {
         return new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
     }
 
-    /** The first quarter is not timed, because the members are still joining. */
+    /** The first records are not timed, because the members are still joining. A slow group stops early. */
     private static double shareRate(String group) throws InterruptedException {
         AtomicLong count = new AtomicLong(), begun = new AtomicLong(), ended = new AtomicLong();
+        int untimed = records / 10;
         Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap, "group.id", group);
         Thread[] members = new Thread[MEMBERS];
         Arrays.setAll(members, i -> new Thread(() -> {
@@ -46,14 +47,16 @@ public final class QueueLoad {
                 member.subscribe(List.of(topic));
                 while (ended.get() == 0) {
                     long total = count.addAndGet(member.poll(POLL).count());
-                    if (total >= records / 4) begun.compareAndSet(0, System.nanoTime());
-                    if (total >= records) ended.compareAndSet(0, System.nanoTime());
+                    long now = System.nanoTime();
+                    if (total >= untimed) begun.compareAndSet(0, now);
+                    if (total >= records || (total >= untimed && now - begun.get() > PASS_MAX.toNanos()))
+                        ended.compareAndSet(0, now);
                 }
             }
         }));
         for (Thread member : members) member.start();
         for (Thread member : members) member.join();
-        return 0.75 * records * 1e9 / (ended.get() - begun.get());
+        return (count.get() - untimed) * 1e9 / (ended.get() - begun.get());
     }
 
     private static double share(List<String> groups) throws InterruptedException {
