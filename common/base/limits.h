@@ -64,10 +64,10 @@
 /* Start or stop commands in one message of a controller. A broker closes the connection on more. */
 #define LIMIT_COMMAND_BATCH 256
 #define LIMIT_PARTITIONS_PER_TOPIC 10000
-/* Of all topics together; docs/internals/scaling.md has the evidence. Internal topics may exceed it.
+/* Of all topics together; docs/internals/scaling.md says what bounds it. Internal topics may exceed it.
  * More: POLICY_VIOLATION. */
-#define LIMIT_PARTITIONS 200000
-/* The same below feature level 2, because controllers of level 1 reject more. */
+#define LIMIT_PARTITIONS 50000
+/* The same below feature level 2. It cannot rise, because controllers of level 1 reject more. */
 #define LIMIT_PARTITIONS_LEVEL_1 50000
 /* The metadata of all topics must fit the arena of one request. More: POLICY_VIOLATION. */
 #define LIMIT_TOPICS 50000

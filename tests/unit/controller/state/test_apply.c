@@ -232,10 +232,6 @@ static void more_partitions_than_controllers_can_watch_are_refused(void **state)
     placements_of(&f.arena, "1", &c.create_partitions.partitions);
     assert_int_equal(apply(&f, &c), STATUS_BUSY);
     assert_int_equal(create_many(&f, 7, 50, true), STATUS_OK); /* consumer groups go on */
-    c = command_of(METADATA_COMMAND_SET_FEATURE_LEVEL);
-    c.set_feature_level.level = FEATURE_LEVEL_2;
-    assert_int_equal(apply(&f, &c), STATUS_OK);
-    assert_int_equal(create_many(&f, 8, 1, false), STATUS_OK);
     fixture_close(&f);
 }
 
