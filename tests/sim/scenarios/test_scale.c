@@ -57,7 +57,8 @@ static void assert_work_is_linear(const struct scene *s, struct work before, uin
     uint64_t periods = (now.at_ms - before.at_ms) / HEARTBEAT_MS + 1;
     assert_in_range(now.read - before.read, 0, 4 * changed);
     assert_in_range(now.compared - before.compared, 0, 30 * changed);
-    assert_in_range(now.rounds - before.rounds, 0, periods);
+    /* An action that is due again brings a round forward. */
+    assert_in_range(now.rounds - before.rounds, 0, periods + 1);
     assert_in_range(now.reported - before.reported, 0, periods * hosted + 6 * changed);
 }
 
