@@ -313,12 +313,12 @@ static const struct env_ops ops = {
     .descriptor_limit = descriptor_limit,
 };
 
-/* Before uv's first job: its pool has one size for life. Malloc's arena per thread would cost more
- * memory than the short work of our threads is worth. */
+/* libuv's pool serves only name lookups, which may take half of it. Its size is fixed at the first one.
+ * Malloc's arena per thread would cost more memory than the short work of our threads is worth. */
 static void size_thread_pool(void)
 {
     char width[16];
-    snprintf(width, sizeof width, "%d", WIDTH_ALL);
+    snprintf(width, sizeof width, "%d", 2 * WIDTH_LOOKUP - 1);
     setenv("UV_THREADPOOL_SIZE", width, 1);
     mallopt(M_ARENA_MAX, 2);
 }
@@ -362,7 +362,7 @@ struct env_uv *env_uv_new(const struct env_uv_opts *opts)
     uv_prepare_start(&u->prepare, on_prepare); /* also keeps uv_run going while nothing is open */
     watch_signals(u, opts);
     raise_descriptor_limit(u, opts->descriptors_wanted);
-    u->io_threads = io_threads_new(&u->loop, opts->io_threads, &u->trace);
+    u->io_threads = io_threads_new(&u->env, opts->io_threads);
     env_uv_jobs_init(u);
     return u;
 }
@@ -410,7 +410,6 @@ void env_uv_free(struct env_uv *u)
     ASSERT(uv_loop_close(&u->loop) == 0);
     env_uv_names_forget(u);
     env_close(&u->env);
-    uv_mutex_destroy(&u->jobs_mutex);
     uv_mutex_destroy(&u->trace_mutex);
     log_history_close(&u->history);
     free(u);

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "common/base/assert.h"
+#include "common/env/env_uv_wakeup.h"
 
 /* Bounds the time that a Raft message can wait in the queue, and the memory that is lent. */
 enum { IN_FLIGHT_PER_THREAD = 16 };
@@ -21,7 +22,7 @@ struct io_threads {
     bool is_closing;
     bool is_awaited; /* the event loop waits in io_threads_recall */
     pthread_cond_t has_work, has_finished;
-    uv_async_t wakeup;
+    struct env_uv_wakeup *wakeup;
     /* Used only by the event loop. */
     size_t in_flight;
     uint64_t transfers;
@@ -51,7 +52,7 @@ static void hand_back(struct io_threads *all, struct io_transfer *t)
     list_push_back(&all->finished, &t->node);
     if (all->is_awaited) pthread_cond_signal(&all->has_finished);
     pthread_mutex_unlock(&all->mutex);
-    uv_async_send(&all->wakeup);
+    env_uv_wakeup_send(all->wakeup);
 }
 
 static void *thread_main(void *arg)
@@ -69,9 +70,9 @@ static void *thread_main(void *arg)
 
 /* Transfers that these callbacks start are reported in a later turn, so that timers are not starved.
  * A callback may recall a transfer that is still in the batch. */
-static void on_wakeup(uv_async_t *wakeup)
+static void on_wakeup(void *arg)
 {
-    struct io_threads *all = wakeup->data;
+    struct io_threads *all = arg;
     struct list batch;
     list_init(&batch);
     pthread_mutex_lock(&all->mutex);
@@ -146,7 +147,7 @@ static void start_threads(struct io_threads *all, unsigned count, struct trace *
     }
 }
 
-struct io_threads *io_threads_new(uv_loop_t *loop, unsigned count, struct trace *trace)
+struct io_threads *io_threads_new(struct env *env, unsigned count)
 {
     if (count == 0) return NULL;
     struct io_threads *all = calloc(1, sizeof *all + count * sizeof *all->threads);
@@ -156,15 +157,9 @@ struct io_threads *io_threads_new(uv_loop_t *loop, unsigned count, struct trace 
     pthread_cond_init(&all->has_finished, NULL);
     list_init(&all->queued);
     list_init(&all->finished);
-    ASSERT(uv_async_init(loop, &all->wakeup, on_wakeup) == 0);
-    all->wakeup.data = all;
-    start_threads(all, count, trace);
+    all->wakeup = env_uv_wakeup_new(env, on_wakeup, all);
+    start_threads(all, count, env->trace);
     return all;
-}
-
-static void on_closed(uv_handle_t *wakeup)
-{
-    free(wakeup->data);
 }
 
 void io_threads_close(struct io_threads *all)
@@ -179,5 +174,6 @@ void io_threads_close(struct io_threads *all)
     pthread_cond_destroy(&all->has_work);
     pthread_cond_destroy(&all->has_finished);
     pthread_mutex_destroy(&all->mutex);
-    uv_close((uv_handle_t *)&all->wakeup, on_closed);
+    env_uv_wakeup_free(all->wakeup);
+    free(all);
 }

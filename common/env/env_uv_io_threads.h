@@ -5,8 +5,6 @@
 #ifndef FLOTILLA_ENV_ENV_UV_IO_THREADS_H
 #define FLOTILLA_ENV_ENV_UV_IO_THREADS_H
 
-#include <uv.h>
-
 #include "common/env/env_uv.h"
 #include "common/env/env_uv_socket.h"
 
@@ -23,7 +21,7 @@ struct io_transfer {
 struct io_threads;
 
 /* Returns NULL if `count` is 0. If the system refuses a thread, it logs that and uses fewer. */
-struct io_threads *io_threads_new(uv_loop_t *loop, unsigned count, struct trace *trace);
+struct io_threads *io_threads_new(struct env *env, unsigned count);
 /* No transfer may be in flight. The loop must run once more to free the memory. */
 void io_threads_close(struct io_threads *all);
 /* False if `all` is NULL, or so many transfers are in flight that the caller should do the work. */

@@ -1,8 +1,12 @@
-/* Jobs: each class has as many workers as its width, each worker a thread of uv's pool to itself.
- * A job beyond the width waits in its class's queue and nowhere else.
+/* Jobs: each class has as many worker threads as its width. A job beyond the width waits in its
+ * class's queue and nowhere else.
  *
- * Thousands of replicas may queue a short job each. Their workers take the next job without waiting
- * for the event loop, which would otherwise finish only one job per worker and iteration. */
+ * 1. The event loop gives a job to the first idle worker of its class. That is usually the same
+ *    thread, whose stack is still in the cache. libuv's pool would wake all its threads in turn.
+ * 2. Thousands of replicas may queue a short job each. Their workers take the next job without
+ *    waiting for the event loop, which would otherwise finish only one job per worker and iteration.
+ * 3. The worker returns to the event loop, which makes the callbacks and may give it another job. */
+#include <errno.h>
 #include <linux/ioprio.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -12,8 +16,129 @@
 
 enum { FINISHED_MAX = 1024, DESCRIPTORS_RESERVED = 256, DESCRIPTORS_PER_FINISHED = 16 };
 
-static void worker_start(struct env_uv *u, struct env_uv_worker *worker, struct env_job *job);
-static void on_finished(uv_async_t *async);
+/* ---- on a worker's thread ---- */
+
+/* This thread's reads come after all others where the disk's scheduler knows priorities. Not the idle
+ * class, which may starve: whoever cuts or closes the file's log waits for its readers. */
+static void lower_disk_priority(void)
+{
+    enum { LOWEST = 7 };
+    (void)syscall(SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0,
+                  IOPRIO_PRIO_VALUE(IOPRIO_CLASS_BE, LOWEST));
+}
+
+/* Hands the worker's job to the event loop, and takes the next one if it may. A job that has recorded
+ * a failure ends the run, because only the worker can carry that record. */
+static bool hand_back(struct env_uv_worker *worker)
+{
+    struct env_uv *u = worker->u;
+    struct env_uv_class *class = &u->classes[worker->job_class];
+    const struct env_failure *failure = env_uv_thread_failure();
+    uv_mutex_lock(&u->jobs_mutex);
+    bool goes_on = failure->status == STATUS_OK && class->finished_n < class->finished_max &&
+                   !list_is_empty(&class->queue);
+    if (goes_on) {
+        list_push_back(&class->finished, &worker->job->node);
+        class->finished_n++;
+        worker->job = LIST_ENTRY(list_pop_front(&class->queue), struct env_job, node);
+    } else {
+        worker->failure = failure->status == STATUS_OK ? NULL : failure;
+        list_push_back(&u->workers_returned, &worker->returned);
+    }
+    uv_mutex_unlock(&u->jobs_mutex);
+    env_uv_wakeup_send(u->jobs_finished);
+    return goes_on;
+}
+
+static void *worker_main(void *arg)
+{
+    struct env_uv_worker *worker = arg;
+    if (worker->job_class == ENV_JOB_IDLE) lower_disk_priority();
+    for (;;) {
+        while (sem_wait(&worker->has_job) != 0) ASSERT(errno == EINTR);
+        if (worker->job == NULL) return NULL;
+        env_uv_thread_failure()->status = STATUS_OK;
+        do worker->job->work(worker->job);
+        while (hand_back(worker));
+    }
+}
+
+/* ---- on the event loop ---- */
+
+static void worker_give(struct env_uv_worker *worker, struct env_job *job)
+{
+    worker->is_busy = true;
+    worker->job = job;
+    worker->u->jobs_running++;
+    ASSERT(sem_post(&worker->has_job) == 0);
+}
+
+/* All threads start with the first job, so that a limit on threads shows at start-up. */
+static void start_workers(struct env_uv *u)
+{
+    u->has_workers = true;
+    for (struct env_uv_worker *worker = u->workers; worker < u->workers + WIDTH_ALL; worker++) {
+        ASSERT(sem_init(&worker->has_job, 0, 0) == 0);
+        int error = pthread_create(&worker->thread, NULL, worker_main, worker);
+        if (error != 0)
+            env_fatal(&u->env,
+                      "cannot start worker threads; raise the limit (ulimit -u, TasksMax=) "
+                      "threads=%d error=\"%s\"",
+                      WIDTH_ALL, strerror(error));
+    }
+}
+
+void env_uv_spawn(struct env *env, struct env_job *job)
+{
+    struct env_uv *u = env_uv_of(env);
+    struct env_uv_class *class = &u->classes[job->job_class];
+    if (!u->has_workers) start_workers(u);
+    for (unsigned i = 0; i < class->width; i++) {
+        if (class->workers[i].is_busy) continue;
+        worker_give(&class->workers[i], job);
+        return;
+    }
+    uv_mutex_lock(&u->jobs_mutex);
+    list_push_back(&class->queue, &job->node);
+    uv_mutex_unlock(&u->jobs_mutex);
+}
+
+static void worker_returned(struct env_uv *u, struct env_uv_worker *worker)
+{
+    struct env_job *job = worker->job;
+    if (worker->failure != NULL) *env_uv_thread_failure() = *worker->failure;
+    worker->is_busy = false;
+    u->jobs_running--;
+    uv_mutex_lock(&u->jobs_mutex);
+    struct list *next = list_pop_front(&u->classes[worker->job_class].queue);
+    uv_mutex_unlock(&u->jobs_mutex);
+    if (next != NULL) worker_give(worker, LIST_ENTRY(next, struct env_job, node));
+    job->done(job); /* last: it may free the job */
+}
+
+/* A worker's earlier jobs are called back before its last one. */
+static void on_finished(void *arg)
+{
+    struct env_uv *u = arg;
+    struct list jobs, workers;
+    list_init(&jobs);
+    list_init(&workers);
+    uv_mutex_lock(&u->jobs_mutex);
+    for (size_t i = 0; i < ENV_JOB_CLASSES; i++) {
+        list_splice_back(&jobs, &u->classes[i].finished);
+        u->classes[i].finished_n = 0;
+    }
+    list_splice_back(&workers, &u->workers_returned);
+    uv_mutex_unlock(&u->jobs_mutex);
+    for (struct list *node; (node = list_pop_front(&jobs)) != NULL;) {
+        struct env_job *job = LIST_ENTRY(node, struct env_job, node);
+        job->done(job);
+    }
+    for (struct list *node; (node = list_pop_front(&workers)) != NULL;)
+        worker_returned(u, LIST_ENTRY(node, struct env_uv_worker, returned));
+}
+
+/* ---- life ---- */
 
 /* A finished job may hold two descriptors until its callback. */
 static size_t finished_max(void)
@@ -40,127 +165,29 @@ void env_uv_jobs_init(struct env_uv *u)
         u->classes[i] = (struct env_uv_class){ .workers = next, .width = widths[i] };
         list_init(&u->classes[i].queue);
         list_init(&u->classes[i].finished);
-        next += widths[i];
+        for (unsigned k = 0; k < widths[i]; k++, next++) {
+            *next = (struct env_uv_worker){ .u = u, .job_class = (enum env_job_class)i };
+            list_init(&next->returned);
+        }
     }
-    ASSERT(next == u->workers + sizeof u->workers / sizeof u->workers[0]);
+    ASSERT(next == u->workers + WIDTH_ALL);
     u->classes[ENV_JOB_OTHER].finished_max = u->classes[ENV_JOB_READ].finished_max = finished_max();
+    list_init(&u->workers_returned);
     ASSERT(uv_mutex_init(&u->jobs_mutex) == 0);
-    ASSERT(uv_async_init(&u->loop, &u->jobs_finished, on_finished) == 0);
-    u->jobs_finished.data = u;
+    u->jobs_finished = env_uv_wakeup_new(&u->env, on_finished, u);
 }
 
 void env_uv_jobs_close(struct env_uv *u)
 {
-    uv_mutex_lock(&u->jobs_mutex);
-    for (size_t i = 0; i < ENV_JOB_CLASSES; i++) u->classes[i].finished_max = 0;
-    uv_mutex_unlock(&u->jobs_mutex);
-    uv_close((uv_handle_t *)&u->jobs_finished, NULL);
-}
-
-static struct env_uv_worker *worker_free(struct env_uv_class *class)
-{
-    for (unsigned i = 0; i < class->width; i++) {
-        if (!class->workers[i].is_busy) return &class->workers[i];
+    while (u->jobs_running > 0) uv_run(&u->loop, UV_RUN_ONCE);
+    for (size_t i = 0; u->has_workers && i < WIDTH_ALL; i++) {
+        u->workers[i].job = NULL;
+        ASSERT(sem_post(&u->workers[i].has_job) == 0);
     }
-    return NULL;
-}
-
-/* This thread's reads come after all others where the disk's scheduler knows priorities. Not the idle
- * class, which may starve: whoever cuts or closes the file's log waits for its readers. */
-static void set_disk_priority(bool is_last)
-{
-    enum { LOWEST = 7 };
-    int priority = is_last ? IOPRIO_PRIO_VALUE(IOPRIO_CLASS_BE, LOWEST) : 0;
-    (void)syscall(SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, priority);
-}
-
-/* On the worker's thread: hands its job to the event loop if there is another one to take. */
-static bool take_next_job(struct env_uv_worker *worker)
-{
-    struct env_uv *u = env_uv_of(worker->job->env);
-    struct env_uv_class *class = &u->classes[worker->job->job_class];
-    uv_mutex_lock(&u->jobs_mutex);
-    bool goes_on = class->finished_n < class->finished_max && !list_is_empty(&class->queue);
-    if (goes_on) {
-        list_push_back(&class->finished, &worker->job->node);
-        if (class->finished_n++ == 0) uv_async_send(&u->jobs_finished);
-        worker->job = LIST_ENTRY(list_pop_front(&class->queue), struct env_job, node);
+    for (size_t i = 0; u->has_workers && i < WIDTH_ALL; i++) {
+        pthread_join(u->workers[i].thread, NULL);
+        sem_destroy(&u->workers[i].has_job);
     }
-    uv_mutex_unlock(&u->jobs_mutex);
-    return goes_on;
-}
-
-static void call_finished(struct env_uv *u, struct env_uv_class *class)
-{
-    struct list finished;
-    list_init(&finished);
-    uv_mutex_lock(&u->jobs_mutex);
-    list_splice_back(&finished, &class->finished);
-    class->finished_n = 0;
-    uv_mutex_unlock(&u->jobs_mutex);
-    for (struct list *node; (node = list_pop_front(&finished)) != NULL;) {
-        struct env_job *job = LIST_ENTRY(node, struct env_job, node);
-        job->done(job);
-    }
-}
-
-static void on_finished(uv_async_t *async)
-{
-    struct env_uv *u = async->data;
-    for (size_t i = 0; i < ENV_JOB_CLASSES; i++) call_finished(u, &u->classes[i]);
-}
-
-/* A job that has recorded a failure ends the run, because only the worker can carry that record. */
-static void on_work(uv_work_t *work)
-{
-    struct env_uv_worker *worker = CONTAINER_OF(work, struct env_uv_worker, work);
-    bool is_idle = worker->job->job_class == ENV_JOB_IDLE;
-    if (is_idle) set_disk_priority(true);
-    struct env_failure *failure = env_uv_thread_failure();
-    failure->status = STATUS_OK;
-    do worker->job->work(worker->job);
-    while (failure->status == STATUS_OK && take_next_job(worker));
-    worker->failure = *failure;
-    if (is_idle) set_disk_priority(false);
-}
-
-static void on_done(uv_work_t *work, int canceled)
-{
-    struct env_uv_worker *worker = CONTAINER_OF(work, struct env_uv_worker, work);
-    struct env_job *job = worker->job;
-    struct env_uv *u = env_uv_of(job->env);
-    struct env_uv_class *class = &u->classes[job->job_class];
-    ASSERT(canceled == 0); /* nobody cancels jobs */
-    call_finished(u, class);
-    if (worker->failure.status != STATUS_OK) *env_uv_thread_failure() = worker->failure;
-    worker->is_busy = false;
-    class->running--;
-    uv_mutex_lock(&u->jobs_mutex);
-    struct list *next = list_pop_front(&class->queue);
-    uv_mutex_unlock(&u->jobs_mutex);
-    if (next != NULL) worker_start(u, worker, LIST_ENTRY(next, struct env_job, node));
-    job->done(job); /* last: it may free the job */
-}
-
-static void worker_start(struct env_uv *u, struct env_uv_worker *worker, struct env_job *job)
-{
-    worker->is_busy = true;
-    worker->job = job;
-    u->classes[job->job_class].running++;
-    ASSERT(uv_queue_work(&u->loop, &worker->work, on_work, on_done) == 0);
-}
-
-void env_uv_spawn(struct env *env, struct env_job *job)
-{
-    struct env_uv *u = env_uv_of(env);
-    struct env_uv_class *class = &u->classes[job->job_class];
-    struct env_uv_worker *worker = worker_free(class);
-    ASSERT((worker == NULL) == (class->running == class->width));
-    if (worker != NULL) {
-        worker_start(u, worker, job);
-        return;
-    }
-    uv_mutex_lock(&u->jobs_mutex);
-    list_push_back(&class->queue, &job->node);
-    uv_mutex_unlock(&u->jobs_mutex);
+    env_uv_wakeup_free(u->jobs_finished);
+    uv_mutex_destroy(&u->jobs_mutex);
 }

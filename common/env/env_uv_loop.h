@@ -7,6 +7,8 @@
 #define FLOTILLA_ENV_ENV_UV_LOOP_H
 
 #include <netinet/in.h>
+#include <pthread.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 #include <sys/socket.h>
 #include <uv.h>
@@ -15,6 +17,7 @@
 #include "common/env/env.h"
 #include "common/env/env_uv.h"
 #include "common/env/env_uv_io_threads.h"
+#include "common/env/env_uv_wakeup.h"
 
 /* How many jobs of a class run at once. One thread each, so that a class never waits for another. */
 enum {
@@ -25,23 +28,27 @@ enum {
     WIDTH_IDLE = 1,
     WIDTH_CRYPTO = 1,
     WIDTH_CLUSTER_CRYPTO = 1,
+    WIDTH_ALL = WIDTH_HARD_STATE + WIDTH_SYNC + WIDTH_READ + WIDTH_OTHER + WIDTH_IDLE +
+                WIDTH_CRYPTO + WIDTH_CLUSTER_CRYPTO,
     /* getaddrinfo, in uv's own slow class. Each name that nobody answers for holds one for many seconds, and
      * several machines may be gone at once. */
     WIDTH_LOOKUP = 8,
-    WIDTH_ALL = WIDTH_HARD_STATE + WIDTH_SYNC + WIDTH_READ + WIDTH_OTHER + WIDTH_IDLE +
-                WIDTH_CRYPTO + WIDTH_CLUSTER_CRYPTO + WIDTH_LOOKUP
 };
 
 struct env_uv_worker {
-    uv_work_t work;
-    bool is_busy;
-    struct env_job *job;        /* its thread may replace it while it is busy */
-    struct env_failure failure; /* the job's latest, on its way to the loop thread */
+    struct env_uv *u;
+    enum env_job_class job_class;
+    pthread_t thread;
+    sem_t has_job;
+    bool is_busy;                      /* used only by the event loop */
+    struct env_job *job;               /* its thread may replace it while it is busy */
+    const struct env_failure *failure; /* of the job with which it returned, or NULL */
+    struct list returned;              /* in env_uv.workers_returned */
 };
 
 struct env_uv_class {
     struct env_uv_worker *workers;
-    unsigned width, running;
+    unsigned width;
     /* The rest is guarded by env_uv.jobs_mutex. */
     struct list queue;    /* of env_job.node */
     struct list finished; /* jobs whose worker has gone on; their callbacks are still to come */
@@ -72,9 +79,12 @@ struct env_uv {
     unsigned signals;
 
     uv_mutex_t jobs_mutex;
-    uv_async_t jobs_finished;
+    struct list workers_returned; /* guarded by jobs_mutex */
+    struct env_uv_wakeup *jobs_finished;
+    unsigned jobs_running;
+    bool has_workers;
     struct env_uv_class classes[ENV_JOB_CLASSES];
-    struct env_uv_worker workers[WIDTH_ALL - WIDTH_LOOKUP];
+    struct env_uv_worker workers[WIDTH_ALL];
 
     uint64_t memory_overhead; /* least resident bytes beyond those in use since the last trim */
 
@@ -121,7 +131,7 @@ unsigned env_uv_cgroup_cores(const char *membership_file, const char *mount);
 
 /* env_uv_job.c */
 void env_uv_jobs_init(struct env_uv *u);
-void env_uv_jobs_close(struct env_uv *u);
+void env_uv_jobs_close(struct env_uv *u); /* runs the loop until all jobs are called back */
 void env_uv_spawn(struct env *env, struct env_job *job);
 
 /* env_uv_file.c */
