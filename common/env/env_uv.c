@@ -321,6 +321,7 @@ static void size_thread_pool(void)
     snprintf(width, sizeof width, "%d", 2 * WIDTH_LOOKUP - 1);
     setenv("UV_THREADPOOL_SIZE", width, 1);
     mallopt(M_ARENA_MAX, 2);
+    mallopt(M_MXFAST, 0); /* every frame's arena would consolidate the fast bins */
 }
 
 /* Whoever starts a process may have closed them. Then a data file, or what uv wakes itself with, gets the

@@ -26,6 +26,12 @@ enum { HINT_STAGGER_MS = 25 };
  * socket holds more than one read. */
 enum { STALL_TURNS = 3 };
 enum { LAG_MAX_DEFAULT_MS = 30000 };
+/* Their heartbeats and the responses take about a tenth of a tick. */
+enum { LEADERS_PER_TICK = 500 };
+
+/* Every message looks up its replica, and each step along a chain misses the cache. */
+#undef HASH_BKT_CAPACITY_THRESH
+#define HASH_BKT_CAPACITY_THRESH 5U
 
 /* So much is read and applied again after a kill, before all that is hosted here serves: 5 s of the loop's
  * time, and 16 of a fast disk's. Of thousands of replicas each is far below what makes its own due. */
@@ -169,6 +175,7 @@ enum status host_new(const struct host_options *o, struct host **out, struct err
     deadlines_init(&h->deadlines);
     frame_init(&h->frame);
     h->unsaved_max = unsaved_max;
+    h->leaders_per_tick = LEADERS_PER_TICK;
     h->lag_max_ms = LAG_MAX_DEFAULT_MS;
     env_random(h->env, &h->rng, sizeof h->rng);
     struct rng pulse_rng = h->rng;
@@ -359,7 +366,10 @@ void host_rearm(struct host *h, struct replica *r)
         deadlines_disarm(&h->deadlines, &r->deadline);
     } else {
         uint64_t at = timeout_at(r), soon = now_ms(h) + 1;
-        deadlines_arm(&h->deadlines, &r->deadline, at > soon ? at : soon);
+        r->timeout_ms = at > soon ? at : soon;
+        /* Every append postpones the timeout, so the heap is updated only when the old one expires. */
+        if (!deadline_is_armed(&r->deadline) || r->timeout_ms < r->deadline.at)
+            deadlines_arm(&h->deadlines, &r->deadline, r->timeout_ms);
     }
     const struct deadline *first = deadlines_first(&h->deadlines);
     if (first != before || (first != NULL && first->at != before_at)) arm_deadline_timer(h);
@@ -373,11 +383,33 @@ static void on_deadline(struct env_timer *t)
     uint64_t now = now_ms(h);
     for (struct deadline *d; (d = deadlines_first(&h->deadlines)) != NULL && d->at <= now;) {
         struct replica *r = CONTAINER_OF(d, struct replica, deadline);
+        if (r->timeout_ms > now) {
+            deadlines_arm(&h->deadlines, d, r->timeout_ms);
+            continue;
+        }
         deadlines_disarm(&h->deadlines, d);
         r->timeout_is_due = true;
         replica_wake(r);
     }
     arm_deadline_timer(h);
+}
+
+/* When thousands of groups wake together, a heartbeat for each in every tick saturates the event
+ * loops, and then no group can fall asleep again. Beyond leaders_per_tick, leaders therefore take
+ * turns. Each still sends a heartbeat about twice per election timeout. */
+static void tick_leaders(struct host *h)
+{
+    uint32_t wait_max = (h->options.election_timeout_ms / h->options.tick_ms + 1) / 2;
+    h->ticks++;
+    for (size_t n = 0; !list_is_empty(&h->ticking); n++) {
+        struct replica *r = LIST_ENTRY(h->ticking.next, struct replica, ticking);
+        uint32_t waited = h->ticks - r->ticked;
+        if (waited == 0 || (n >= h->leaders_per_tick && waited < wait_max)) return;
+        host_tick_for(h, r, false);
+        host_tick_for(h, r, true);
+        r->tick_is_due = r->confirms.tick_is_due = true;
+        replica_wake(r);
+    }
 }
 
 static void on_tick(struct env_timer *t)
@@ -387,12 +419,7 @@ static void on_tick(struct env_timer *t)
     note_alive(h);
     if (h->stall_turns > 0) return;
     sleep_on_tick(h);
-    LIST_FOR_EACH(it, &h->ticking)
-    {
-        struct replica *r = LIST_ENTRY(it, struct replica, ticking);
-        r->tick_is_due = r->confirms.tick_is_due = true;
-        replica_wake(r);
-    }
+    tick_leaders(h);
 }
 
 void host_lead(struct host *h, struct replica *r, bool leads)
@@ -404,10 +431,12 @@ void host_lead(struct host *h, struct replica *r, bool leads)
 
 void host_tick_for(struct host *h, struct replica *r, bool ticks)
 {
-    if (!ticks)
+    if (!ticks) {
         list_remove(&r->ticking);
-    else if (!list_is_linked(&r->ticking))
+    } else if (!list_is_linked(&r->ticking)) {
+        r->ticked = h->ticks;
         list_push_back(&h->ticking, &r->ticking);
+    }
 }
 
 void host_count_leaderships(struct host *h)

@@ -22,7 +22,9 @@ struct host {
 
     struct list dirty;          /* replicas with events to step */
     struct list leaders;        /* asleep or not */
-    struct list ticking;        /* leaders that the tick drives */
+    struct list ticking;        /* leaders that the tick drives, the longest waiting first */
+    uint32_t ticks;             /* so far; it may wrap around */
+    size_t leaders_per_tick;    /* see tick_leaders */
     struct deadlines deadlines; /* of followers and candidates, milliseconds */
     struct env_timer deadline_timer, tick_timer, room_timer, hint_timer;
     struct env_deferred turn;

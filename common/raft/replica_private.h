@@ -124,7 +124,9 @@ struct replica {
     struct list leading;      /* host->leaders */
     struct list ticking;      /* host->ticking */
     struct list active;       /* host->active */
-    struct deadline deadline; /* host->deadlines, milliseconds */
+    struct deadline deadline; /* host->deadlines, milliseconds; never later than timeout_ms */
+    uint64_t timeout_ms;
+    uint32_t ticked; /* host->ticks when it last went to the end of host->ticking */
     /* Follows "replica=" in log lines: "1001/7", or "1001/7 partition=orders-0" once named. */
     char name[LIMIT_TOPIC_NAME + 72];
     enum replica_state state;
