@@ -34,6 +34,7 @@ static void partition_end_of_life(struct partition *p)
     env_timer_stop(p->shard->env, &p->insync_timer);
     if (p->content_type != NULL) p->content_type->end(p->content);
     aborted_index_free(p->aborted);
+    free(p->stopped_why);
     free(p);
 }
 
@@ -161,7 +162,7 @@ void partition_facts(const struct partition *p, struct partition_facts *out)
         .high_watermark = p->high_watermark,
         .offset_end = p->high_watermark,
         .is_closing_committed = p->is_closing_committed,
-        .stopped_why = p->stopped_why[0] != '\0' ? p->stopped_why : NULL,
+        .stopped_why = p->stopped_why,
     };
     if (p->replica == NULL) return;
     struct replica_facts rf;
@@ -343,7 +344,8 @@ static void on_role_changed(void *machine, enum replica_role role, uint32_t term
 {
     struct partition *p = machine;
     bool was_leader = p->role == REPLICA_LEADER;
-    p->stopped_why[0] = '\0'; /* it runs again: there was no room, and now there is */
+    free(p->stopped_why); /* it runs again: there was no room, and now there is */
+    p->stopped_why = NULL;
     p->role = role;
     p->term = term;
     p->is_serving = false;
@@ -375,7 +377,9 @@ static void on_serving(void *machine, uint32_t term)
 static void on_stopped(void *machine, enum status why, const char *text)
 {
     struct partition *p = machine;
-    snprintf(p->stopped_why, sizeof p->stopped_why, "%s", text != NULL ? text : status_text(why));
+    free(p->stopped_why);
+    p->stopped_why = strndup(text != NULL ? text : status_text(why), 255);
+    ASSERT(p->stopped_why != NULL);
     TRACE_ERROR(p->shard->env->trace, "partition stopped topic=%s partition=%d error=\"%s\"",
                 p->spec.topic, p->spec.id.partition, p->stopped_why);
     p->role = REPLICA_FOLLOWER;

@@ -64,7 +64,7 @@ struct partition {
     struct cleaning_state cleaning;
     size_t holds; /* operations that will still look at it; freed with the last */
     bool is_freed;
-    char stopped_why[256];
+    char *stopped_why; /* NULL while it runs */
 };
 
 /* partition.c */

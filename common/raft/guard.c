@@ -81,6 +81,11 @@ void guard_init(struct guard *g, struct raft *raft, const struct guard_options *
     int rv = raft_init(raft, NULL, NULL, o->replica_id, o->address);
     ASSERT(rv == 0);     /* without an io only memory can fail */
     raft->tracer = NULL; /* the default one formats every message into static buffers */
+    /* libraft would begin with room for 16 messages, a tenth of an idle replica's memory. It doubles
+     * the room when a step needs more. */
+    raft->n_messages_cap = 2;
+    raft->messages = raft_malloc(raft->n_messages_cap * sizeof *raft->messages);
+    ASSERT(raft->messages != NULL);
     raft_seed(raft, o->seed);
     raft_set_pre_vote(raft, true);
     raft_set_election_timeout(raft, o->election_timeout_ms);

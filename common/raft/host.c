@@ -207,7 +207,7 @@ void host_free(struct host *h)
     HASH_ITER(hh, h->replicas, r, next)
     replica_dispose(r);
     for (struct list *node; (node = list_pop_front(&h->closed)) != NULL;)
-        free(LIST_ENTRY(node, struct replica, dirty));
+        replica_free_memory(LIST_ENTRY(node, struct replica, dirty));
     scrub_free(h->scrub);
     peers_free(h);
     frame_close(&h->frame);

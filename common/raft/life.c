@@ -69,7 +69,7 @@ struct replica *replica_new(struct host *h, const struct replica_spec *spec)
     r->spec = *spec;
     r->key = (struct replica_key){ spec->id.raft_group, spec->id.replica_id };
     r->leader_node = -1;
-    snprintf(r->name, sizeof r->name, "%" PRIu64 "/%" PRIu64, r->key.raft_group, r->key.replica_id);
+    ASSERT(asprintf(&r->name, "%" PRIu64 "/%" PRIu64, r->key.raft_group, r->key.replica_id) > 0);
     list_init(&r->dirty);
     list_init(&r->leading);
     list_init(&r->ticking);
@@ -97,7 +97,7 @@ static void replica_free(struct replica *r)
     if (h->is_closing)
         list_push_back(&h->closed, &r->dirty);
     else
-        free(r);
+        replica_free_memory(r);
 }
 
 static void raft_stop(struct replica *r)
@@ -130,6 +130,12 @@ void replica_dispose(struct replica *r)
     free(r->apply_read);
     free(r->checkpoint.read);
     free(r->problem);
+    replica_free_memory(r);
+}
+
+void replica_free_memory(struct replica *r)
+{
+    free(r->name);
     free(r);
 }
 

@@ -99,8 +99,10 @@ void replica_set_options(struct replica *r, struct rlog_options options)
 
 void replica_set_topic(struct replica *r, const char *topic)
 {
-    snprintf(r->name, sizeof r->name, "%" PRIu64 "/%" PRIu64 " partition=%s-%" PRId32,
-             r->key.raft_group, r->key.replica_id, topic, r->spec.id.partition);
+    free(r->name);
+    ASSERT(asprintf(&r->name, "%" PRIu64 "/%" PRIu64 " partition=%s-%" PRId32, r->key.raft_group,
+                    r->key.replica_id, topic, r->spec.id.partition) > 0);
+    r->guard.name = r->name;
 }
 
 void replica_set_known(struct replica *r, const struct member *members, size_t n)

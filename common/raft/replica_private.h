@@ -128,7 +128,7 @@ struct replica {
     uint64_t timeout_ms;
     uint32_t ticked; /* host->ticks when it last went to the end of host->ticking */
     /* Follows "replica=" in log lines: "1001/7", or "1001/7 partition=orders-0" once named. */
-    char name[LIMIT_TOPIC_NAME + 72];
+    char *name; /* for log lines */
     enum replica_state state;
     char *problem;           /* NULL: none; see replica_set_problem */
     enum status problem_why; /* of what replica_fail said last */
@@ -314,6 +314,7 @@ void replica_child_begin(struct replica *r);
 void replica_child_end(struct replica *r);
 /* Frees it without callbacks: the env has ended. */
 void replica_dispose(struct replica *r);
+void replica_free_memory(struct replica *r); /* the last step of both ends */
 
 /* ---- proposals.c, apply.c, changes.c, transfer.c, confirm.c, checkpoint.c ---- */
 
