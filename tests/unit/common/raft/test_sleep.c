@@ -1,5 +1,6 @@
 /* Idle groups sleep, and notice every failure that a group with heartbeats would. */
 /* links: raft_harness */
+#include "common/raft/replica_private.h"
 #include "common/raft/sleep.h"
 #include "proto/peer_frame.h"
 #include "tests/unit/common/raft/cluster_fixture.h"
@@ -242,6 +243,44 @@ static void a_sleeping_leader_hands_over_at_once(void **state)
     raft_cluster_free(c);
 }
 
+static void crowd_hosts(struct cluster *c)
+{
+    for (int node = 1; node <= 3; node++) cluster_host(c, node)->leaders_per_tick = 0;
+}
+
+static void a_crowded_host_sends_fewer_heartbeats_and_keeps_its_leaders(void **state)
+{
+    enum { RUN_MS = 20000, FOLLOWERS = 2 };
+    uint64_t leader;
+    struct cluster *c = given_a_group(false, 1, &leader);
+    struct wire w = { .deaf = 0 };
+    crowd_hosts(c);
+    cluster_on_frame(c, on_frame, &w);
+    for (int ms = 0; ms < RUN_MS; ms += 10) {
+        cluster_run(c, 10);
+        assert_true(cluster_may_answer(c, leader));
+        assert_int_equal(in_sync(c, leader), 3);
+    }
+    assert_int_equal(w.seen[PEER_RPC_REQUEST_VOTE], 0);
+    assert_in_range(w.seen[PEER_RPC_APPEND_ENTRIES], FOLLOWERS * RUN_MS / T,
+                    FOLLOWERS * RUN_MS / (3 * CLUSTER_TICK_MS));
+    raft_cluster_free(c);
+}
+
+static void a_group_on_crowded_hosts_wakes_and_sleeps_without_an_election(void **state)
+{
+    uint64_t leader;
+    struct cluster *c = given_a_group(true, 1, &leader);
+    uint32_t term = cluster_facts(c, leader).term;
+    crowd_hosts(c);
+    cluster_reset_link(c, 1, 2);
+    assert_true(cluster_write(c, leader, 1, 10));
+    cluster_run(c, SETTLE_MS);
+    assert_int_equal(sleepers(c), 3);
+    assert_int_equal(cluster_facts(c, leader).term, term);
+    raft_cluster_free(c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -255,6 +294,8 @@ int main(void)
         cmocka_unit_test(a_majority_sleeps_without_an_offline_follower_until_it_returns),
         cmocka_unit_test(a_follower_with_a_low_disk_wakes_its_group_to_report_it),
         cmocka_unit_test(a_sleeping_leader_hands_over_at_once),
+        cmocka_unit_test(a_crowded_host_sends_fewer_heartbeats_and_keeps_its_leaders),
+        cmocka_unit_test(a_group_on_crowded_hosts_wakes_and_sleeps_without_an_election),
     };
     return cmocka_run_group_tests_name("sleep", tests, NULL, NULL);
 }
