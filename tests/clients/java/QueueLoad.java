@@ -108,12 +108,21 @@ public final class QueueLoad {
     }
 
     private static double backlog(String target, int spreadMs) {
-        long firstDue = System.currentTimeMillis() + 4000 + records / 8;
+        long firstDue = System.currentTimeMillis() + 4000 + records / 5;
         Random random = new Random(1);
         stage(RECORD_BYTES, 16 << 10, i -> firstDue + random.nextInt(spreadMs + 1));
         if (System.currentTimeMillis() > firstDue) throw new IllegalStateException("staging took longer than the delay");
-        receive(target);
+        awaitDelivery(new TopicPartition(target, 0));
         return records * 1000.0 / (System.currentTimeMillis() - firstDue);
+    }
+
+    /** Watches the end offset, because a cold JVM consumes more slowly than the brokers deliver. */
+    private static void awaitDelivery(TopicPartition target) {
+        Map<String, Object> settings = Map.of("bootstrap.servers", bootstrap);
+        try (var consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer())) {
+            while (consumer.endOffsets(List.of(target)).get(target) < records)
+                java.util.concurrent.locks.LockSupport.parkNanos(10_000_000);
+        }
     }
 
     private static double pending() {
