@@ -173,6 +173,17 @@ int16_t share_admin_call(struct kafka *k, const char *topic, int32_t partition,
     return (int16_t)p.error;
 }
 
+void share_admin_delay_commits(struct kafka *k, uint64_t delay_ms)
+{
+    for (int n = 1; n <= flotilla_brokers(k->f); n++) {
+        struct sim_disk *d = flotilla_disk(k->f, BROKER(n));
+        if (delay_ms > 0)
+            sim_disk_fail_always(d, SIM_OP_SYNC | SIM_OP_SYNCFS, NULL, SIM_FAULT_HANG, delay_ms);
+        else
+            sim_disk_heal(d);
+    }
+}
+
 /* ---- reading ---- */
 
 struct reading {

@@ -18,6 +18,9 @@ struct uuid share_admin_topic_id(struct kafka *k, const char *topic);
 int16_t share_admin_call(struct kafka *k, const char *topic, int32_t partition,
                          const struct share_call *call, struct share_reply *reply);
 
+/* Every sync of every broker takes so much longer, so nothing commits sooner. 0 ends that. */
+void share_admin_delay_commits(struct kafka *k, uint64_t delay_ms);
+
 /* Calls `each` for the records of a partition from offset 0 to its end. */
 struct record;
 void share_admin_read(struct kafka *k, const char *topic, int32_t partition,

@@ -230,6 +230,24 @@ static void a_partition_without_a_leader_is_assigned_once_it_has_its_state(void 
     assert_int_equal(m.partitions, 1);
 }
 
+enum { COMMIT_DELAY_MS = 400 };
+
+static void expect_no_response_before_the_commit(struct scene *s)
+{
+    flotilla_run(s->f, COMMIT_DELAY_MS / 2);
+    assert_false(s->question.is_done);
+    share_admin_delay_commits(s->k, 0);
+}
+
+static void a_member_gets_its_epoch_only_after_its_record_has_committed(void **state)
+{
+    struct scene *s = *state;
+    join(s, "a", "t"); /* so that the next member waits for no partition */
+    share_admin_delay_commits(s->k, COMMIT_DELAY_MS);
+    s->during_request = expect_no_response_before_the_commit;
+    join(s, "b", "t");
+}
+
 /* ---- offsets and deletion ---- */
 
 static void the_start_follows_share_auto_offset_reset(void **state)
@@ -287,7 +305,37 @@ static void a_deleted_group_leaves_no_state_and_its_successor_starts_afresh(void
     assert_true(start_offset(s, "t", 0) >= RECORDS);
 }
 
-static void unconfirmed_changes_are_finished_by_the_next_coordinator(void **state)
+static void each_reset_replaces_the_one_before(void **state)
+{
+    struct scene *s = *state;
+    for (int64_t offset = 3; offset > 0; offset--) {
+        assert_int_equal(reset(s, "t", 0, offset), 0);
+        assert_int_equal(start_offset(s, "t", 0), offset);
+    }
+}
+
+/* The coordinator has to load the group again before the partition's leader can confirm anything. */
+static void restart_coordinator_and_leader(struct scene *s, int leader)
+{
+    flotilla_kill(s->f, BROKER(s->coordinator), SIM_KILL);
+    flotilla_start(s->f, BROKER(leader));
+    flotilla_start(s->f, BROKER(s->coordinator));
+    flotilla_run(s->f, 8000);
+}
+
+static void an_unconfirmed_deletion_is_finished_by_the_next_coordinator(void **state)
+{
+    struct scene *s = *state;
+    char topic[8];
+    int leader = create_unreplicated(s, topic);
+    assert_int_equal(reset(s, topic, 0, 5), 0);
+    flotilla_kill(s->f, BROKER(leader), SIM_KILL);
+    assert_int_equal(delete_offsets(s, topic), KAFKA_REQUEST_TIMED_OUT);
+    restart_coordinator_and_leader(s, leader);
+    assert_int_equal(start_offset(s, topic, 0), -1);
+}
+
+static void an_unconfirmed_reset_is_finished_by_the_next_coordinator(void **state)
 {
     struct scene *s = *state;
     char topic[8];
@@ -295,11 +343,36 @@ static void unconfirmed_changes_are_finished_by_the_next_coordinator(void **stat
     flotilla_kill(s->f, BROKER(leader), SIM_KILL);
     assert_int_equal(reset(s, topic, 0, 5), KAFKA_REQUEST_TIMED_OUT);
     assert_int_equal(all_offsets(s).at->partitions.at->error_code, KAFKA_LEADER_NOT_AVAILABLE);
-    flotilla_kill(s->f, BROKER(s->coordinator), SIM_KILL);
-    flotilla_start(s->f, BROKER(leader));
-    flotilla_start(s->f, BROKER(s->coordinator));
-    flotilla_run(s->f, 8000);
+    restart_coordinator_and_leader(s, leader);
     assert_int_equal(start_offset(s, topic, 0), 5);
+}
+
+/* Each partition that a request names costs a call to its leader, with a copy of the group id. */
+static void describing_offsets_stops_at_the_memory_limit_of_a_request(void **state)
+{
+    enum { ID_BYTES = 32000, PARTITIONS_MAX = LIMIT_REQUEST_ARENA_BYTES / ID_BYTES };
+    struct scene *s = *state;
+    char *text = malloc(ID_BYTES);
+    struct slice id = slice_of(memset(text, 'g', ID_BYTES), ID_BYTES), name = slice_of_text("t");
+    struct alter_share_group_offsets_partition start = { 0, 5 };
+    struct alter_share_group_offsets_topic altered = { name, { .at = &start, .n = 1 } };
+    struct alter_share_group_offsets_request alter = { id, { .at = &altered, .n = 1 } };
+    struct alter_share_group_offsets_response alter_response;
+    assert_true(ask(s, "alter_share_group_offsets", 0, &alter, &alter_response));
+
+    int32_t *zeros = calloc(PARTITIONS_MAX + 1, sizeof *zeros);
+    struct describe_share_group_offsets_topic topic = { name, { .at = zeros, .n = 2 } };
+    struct describe_share_group_offsets_group group = { id, { .at = &topic, .n = 1 } };
+    struct describe_share_group_offsets_request q = { { .at = &group, .n = 1 } };
+    struct describe_share_group_offsets_response a;
+    assert_true(ask(s, "describe_share_group_offsets", 1, &q, &a));
+    assert_int_equal(a.groups.at->topics.at->partitions.at[1].start_offset, 5);
+    topic.partitions.n = PARTITIONS_MAX + 1;
+    assert_false(ask(s, "describe_share_group_offsets", 1, &q, &a));
+    assert_non_null(sim_process_trace_find(flotilla_process(s->f, BROKER(s->coordinator)),
+                                           "exceeds the memory limit of one request"));
+    free(zeros);
+    free(text);
 }
 
 static void a_group_stays_until_every_partition_has_deleted_its_state(void **state)
@@ -538,10 +611,14 @@ int main(void)
         TEST(a_new_coordinator_keeps_members_and_expires_the_silent_one),
         TEST(added_partitions_start_at_their_beginning_and_deleted_topics_are_dropped),
         TEST(a_partition_without_a_leader_is_assigned_once_it_has_its_state),
+        TEST(a_member_gets_its_epoch_only_after_its_record_has_committed),
         TEST(the_start_follows_share_auto_offset_reset),
         TEST(offsets_of_an_empty_group_are_reset_described_and_deleted),
         TEST(a_deleted_group_leaves_no_state_and_its_successor_starts_afresh),
-        TEST(unconfirmed_changes_are_finished_by_the_next_coordinator),
+        TEST(each_reset_replaces_the_one_before),
+        TEST(an_unconfirmed_deletion_is_finished_by_the_next_coordinator),
+        TEST(an_unconfirmed_reset_is_finished_by_the_next_coordinator),
+        TEST(describing_offsets_stops_at_the_memory_limit_of_a_request),
         TEST(a_group_stays_until_every_partition_has_deleted_its_state),
         TEST(a_reset_takes_effect_in_a_partition_with_a_higher_state_epoch),
         TEST(a_group_expires_only_when_it_has_neither_members_nor_state),

@@ -177,6 +177,9 @@ static void leadership_does_not_return_to_a_replica_that_is_unfit(void **state)
     s->seen_brokers[0].is_disk_low = true;
     assert_int_equal(seconds_until_transfer(f), -1);
     s->seen_brokers[0].is_disk_low = false;
+    s->partitions[0].replicas[0].is_in_maintenance = true;
+    assert_int_equal(seconds_until_transfer(f), -1);
+    s->partitions[0].replicas[0].is_in_maintenance = false;
     s->seen_brokers[0].connected = false;
     assert_int_equal(seconds_until_transfer(f), -1);
 }
