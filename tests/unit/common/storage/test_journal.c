@@ -345,6 +345,30 @@ static void unreadable_journal_fails_the_start_and_marks_nothing(void **state)
     world_free(w);
 }
 
+/* After the loss of a block, the hard state cannot tell whether it ever had an anchor. */
+static void crash_during_the_first_start_after_a_lost_hard_state_block_marks_nothing(void **state)
+{
+    bool has_crashed = true;
+    for (uint64_t n = 1; has_crashed; n++) {
+        struct hard_state_value value;
+        struct world *w = world_at_level(FEATURE_LEVEL_2);
+        run_ms(w, 3000); /* until both copies of the replica's block are current */
+        sim_process_crash(w->s.process, SIM_KILL);
+        sim_disk_cut(w->s.disk, "data/hard-states", 5000);
+        assert_int_equal(world_restart(w, SIM_KILL), STATUS_OK);
+        assert_int_equal(hard_state_get(w->shard.hard_state, 0, JOURNAL_SLOT, &value),
+                         STATUS_FAULTY);
+        sim_disk_crash_at(w->s.disk, n, SIM_KILL);
+        sim_process_call(w->s.process, start_journal_call, w);
+        run_ms(w, 1000);
+        has_crashed = !alive(w);
+        if (!has_crashed) assert_true(journal_bytes(w) > 0);
+        sim_disk_crash_at(w->s.disk, 0, SIM_KILL);
+        assert_int_equal(world_restart(w, SIM_KILL), STATUS_OK);
+        world_free(w);
+    }
+}
+
 /* ---- a full disk ---- */
 
 static void log_stays_open_while_its_flush_finds_no_space(void **state)
@@ -359,6 +383,23 @@ static void log_stays_open_while_its_flush_finds_no_space(void **state)
     run_ms(w, IDLE_MS);
     assert_int_equal(entries_in_segment(w), 4);
     assert_int_equal(journal_bytes(w), 0);
+    world_free(w);
+}
+
+static void log_stays_open_if_its_flush_finds_no_space_while_a_frame_is_synced(void **state)
+{
+    struct world *w = journaled_world(3);
+    fill_segment_disk(w);
+    sim_disk_fail_next(w->s.disk, SIM_OP_SYNC, JOURNAL_FILES_PATTERN, 1, SIM_FAULT_HANG, 500);
+    append_records(w, 1, 20);
+    run_ms(w, 10);
+    assert_int_equal(checkpoint(w, w->durable, 0, ""), STATUS_DISK_FULL);
+    assert_int_equal(w->durable, model_last(w) - 1);
+    run_ms(w, 1000);
+    assert_int_equal(w->full_first, 0);
+    assert_int_equal(w->durable, model_last(w));
+    sim_disk_heal(w->s.disk);
+    expect_all_after_power_loss(w);
     world_free(w);
 }
 
@@ -491,7 +532,9 @@ int main(void)
         cmocka_unit_test(corrupt_last_frame_is_a_torn_write_only_within_a_second),
         cmocka_unit_test(missing_journal_marks_the_replica_for_good_except_for_forced_recovery),
         cmocka_unit_test(unreadable_journal_fails_the_start_and_marks_nothing),
+        cmocka_unit_test(crash_during_the_first_start_after_a_lost_hard_state_block_marks_nothing),
         cmocka_unit_test(log_stays_open_while_its_flush_finds_no_space),
+        cmocka_unit_test(log_stays_open_if_its_flush_finds_no_space_while_a_frame_is_synced),
         cmocka_unit_test(journal_is_not_recycled_before_the_segment_has_its_entries),
         cmocka_unit_test(backlog_returns_when_the_log_is_opened_again),
         cmocka_unit_test(backlog_survives_a_crash_at_every_operation_of_rotations_and_restarts),
