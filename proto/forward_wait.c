@@ -18,6 +18,9 @@ static const struct {
                                           "the target partition has no reachable leader" },
     [FORWARD_WAIT_SOURCE_UNREADABLE] = { "source_unreadable",
                                          "the leader cannot read them from its log" },
+    [FORWARD_WAIT_TARGET_MISNAMED] = { "target_misnamed",
+                                       "the name of the dead-letter topic does not begin with "
+                                       "errors.deadletterqueue.topic.name.prefix" },
 };
 enum { ROWS = sizeof rows / sizeof *rows };
 

@@ -12,6 +12,7 @@ enum forward_wait {
     FORWARD_WAIT_TARGET_UNDER_REPLICATED = 5,
     FORWARD_WAIT_TARGET_UNAVAILABLE = 6,
     FORWARD_WAIT_SOURCE_UNREADABLE = 7,
+    FORWARD_WAIT_TARGET_MISNAMED = 8,
 };
 
 /* A word for JSON and logs, and a clause for people. Both accept the numbers of newer versions. */

@@ -209,6 +209,15 @@ bool forwarder_is_ready(struct partition *p, enum extension_kind source, struct 
     return claim_lane(p, source, target, &topic) != NULL;
 }
 
+void forwarder_report_wait(struct partition *p, struct slice target, enum forward_wait reason)
+{
+    struct forwarding *x = partition_extension_attach(p, EXTENSION_FORWARD);
+    if (!x->is_leading) return;
+    struct lane *lane = lane_of(x, target);
+    lane->is_wanted = true;
+    lane->refusal = reason;
+}
+
 bool forwarder_submit(struct partition *p, const struct forward_intent *intent)
 {
     const struct cluster_topic *topic;

@@ -92,6 +92,10 @@ void forwarder_add_source(struct forwarder *f, enum extension_kind kind,
 /* Whether the leader `p` can submit to this topic now. Ask only when records are waiting: if the
  * topic is missing, that is reported as the reason why they wait. After false, `on_ready` follows. */
 bool forwarder_is_ready(struct partition *p, enum extension_kind source, struct slice target);
+/* Instead of forwarder_is_ready, if the source itself rules out the topic: reports `reason` in the
+ * log and in `flotilla cluster status`. `on_ready` follows, and the report ends unless it is repeated
+ * from there. */
+void forwarder_report_wait(struct partition *p, struct slice target, enum forward_wait reason);
 /* Step 1. The intent is copied, and has 1 to FORWARD_ITEMS_MAX items. True: `take` follows unless
  * leadership is lost. False: nothing happened, and `on_ready` follows. Not from `apply_*`. */
 bool forwarder_submit(struct partition *p, const struct forward_intent *intent);

@@ -25,25 +25,15 @@ static enum status decode_context(struct slice context, struct share_dead_letter
 
 /* ---- step 2 ---- */
 
-static bool has_required_prefix(struct share_delivery *d, const char *topic)
-{
-    struct share_service *s = d->owner->service;
-    const char *prefix = s->opts.config->dead_letter_prefix;
-    char group[GROUP_ID_LABEL_SIZE], left_out[TRACE_LEFT_OUT_SIZE];
-    if (strncmp(topic, prefix, strlen(prefix)) == 0) return true;
-    if (trace_ration_take(&s->dead_letter_warnings, env_now_us(s->opts.env), left_out))
-        TRACE_WARN(s->opts.env->trace,
-                   "dead letters wait: their topic's name does not start with "
-                   "errors.deadletterqueue.topic.name.prefix group=\"%s\" topic=%s prefix=\"%s\"%s",
-                   share_group_text(d, group), topic, prefix, left_out);
-    return false;
-}
-
 static bool is_target_ready(struct share_delivery *d, const char *topic)
 {
     const struct share_service_opts *opts = &d->owner->service->opts;
-    if (!has_required_prefix(d, topic)) return false;
+    const char *prefix = opts->config->dead_letter_prefix;
     struct slice name = slice_of_text(topic);
+    if (strncmp(topic, prefix, strlen(prefix)) != 0) {
+        forwarder_report_wait(d->owner->partition, name, FORWARD_WAIT_TARGET_MISNAMED);
+        return false;
+    }
     if (opts->config->auto_create_dead_letter_topics &&
         !env_timer_is_running(&d->owner->dead_letter_timer) &&
         cluster_topic_by_name(opts->cluster, name) == NULL)

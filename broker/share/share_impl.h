@@ -27,7 +27,6 @@ struct share_service {
     struct list led; /* struct share_partition */
     struct share_jobs jobs;
     struct metric_family *counter_families[SHARE_COUNTERS];
-    struct trace_ration dead_letter_warnings;
     void (*on_closed)(void *arg);
     void *on_closed_arg;
 };

@@ -95,7 +95,13 @@ static void records_wait_for_their_topic_across_a_failover_and_retention(void **
     assert_string_equal(take(&a), "2x1");
 }
 
-static void topic_without_the_prefix_gets_nothing(void **state)
+static enum forward_wait reported_wait(struct scene *s)
+{
+    const struct broker *b = flotilla_broker(s->f, leader_of(s, "t", 0));
+    return partition_forward_wait(catalog_find(b->catalog, s->topic_id, 0, CATALOG_ANY_RAFT_GROUP));
+}
+
+static void topic_without_the_prefix_gets_nothing_and_the_leader_says_why(void **state)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a");
@@ -107,9 +113,13 @@ static void topic_without_the_prefix_gets_nothing(void **state)
     ack(&a, 0, "R");
     assert_dead_letters(s, "other", "");
     assert_pending(s, "0:archiving:1");
+    assert_int_equal(reported_wait(s), FORWARD_WAIT_TARGET_MISNAMED);
+    struct sim_process *leader = flotilla_process(s->f, BROKER(leader_of(s, "t", 0)));
+    assert_int_equal(sim_process_trace_count(leader, "target=other reason=target_misnamed"), 1);
     configure(s, SETTINGS(TOPIC_NAME, ""));
-    flotilla_run(s->f, 1000);
+    flotilla_run(s->f, 3000);
     assert_pending(s, "");
+    assert_int_equal(reported_wait(s), FORWARD_WAIT_NONE);
 }
 
 static void leader_with_outdated_settings_keeps_archiving_records(void **state)
@@ -174,7 +184,7 @@ int main(void)
         SCENE(rejected_and_exhausted_records_are_copied_with_error_headers),
         SCENE(dead_letter_has_only_error_headers_by_default),
         SCENE(records_wait_for_their_topic_across_a_failover_and_retention),
-        SCENE(topic_without_the_prefix_gets_nothing),
+        SCENE(topic_without_the_prefix_gets_nothing_and_the_leader_says_why),
         SCENE(leader_with_outdated_settings_keeps_archiving_records),
         SCENE(dead_letter_is_written_once_whenever_the_leader_dies),
     };
