@@ -56,6 +56,7 @@ static void describe(struct served_call *c, const struct share_delivery *d)
     c->reply.leader_epoch = (int32_t)facts.term;
     c->reply.lag = share_delivery_lag(d);
     c->reply.unfinished = (int32_t)share_window_unfinished(&d->window);
+    c->reply.has_work = share_delivery_has_work(d);
 }
 
 static enum share_record_status status_of(const struct share_record *r)

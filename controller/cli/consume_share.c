@@ -1,7 +1,9 @@
 /* 1. A heartbeat gives the assignment, and Metadata the leaders of its partitions.
  * 2. A round sends one ShareFetch to each of those leaders, prints the acquired records, and sends
  *    a ShareAcknowledge for them.
- * 3. At the end the sessions are closed, which releases what was not printed, and the member leaves.
+ * 3. Without --follow, a round without records is the last one if the coordinator and the leaders
+ *    confirm that nothing is available.
+ * 4. At the end the sessions are closed, which releases what was not printed, and the member leaves.
  *
  * After a retriable error or a new assignment, all sessions are closed and the leaders are looked up
  * again. A record whose acknowledgement fails is delivered again, so none is skipped. */
@@ -15,6 +17,7 @@
 #include "controller/cli/groups.h"
 #include "controller/cli/offsets.h"
 #include "controller/cli/scratch.h"
+#include "controller/cli/share_groups.h"
 #include "proto/gen/api.h"
 #include "proto/gen/share_acknowledge.h"
 #include "proto/gen/share_fetch.h"
@@ -391,9 +394,82 @@ static int fetch_from(struct member *m, struct session *s)
     return failed;
 }
 
+/* ---- the end ---- */
+
+enum holder { HELD_BY_NO_MEMBER, HELD_BY_OTHERS, HELD_BY_THIS_MEMBER };
+
+static void mark_holder(const struct int32_array *partitions, enum holder holder,
+                        enum holder *holders, uint32_t holders_n)
+{
+    for (uint32_t i = 0; i < partitions->n; i++)
+        if ((uint32_t)partitions->at[i] < holders_n) holders[partitions->at[i]] = holder;
+}
+
+/* By partition number, in the command's arena. */
+static enum holder *holders_of(struct member *m, const struct source *s,
+                               const struct share_group_describe_group *group)
+{
+    uint32_t n = s->at.place.partitions_n;
+    enum holder *holders = arena_array(&m->cli->arena, n, sizeof *holders);
+    ASSERT(holders != NULL);
+    for (uint32_t i = 0; i < group->members.n; i++) {
+        const struct share_group_describe_member *other = &group->members.at[i];
+        const struct share_group_describe_topic_partitions_array *topics =
+            &other->assignment.topic_partitions;
+        if (slice_equal_text(other->member_id, m->id)) continue;
+        for (uint32_t j = 0; j < topics->n; j++)
+            if (uuid_equal(topics->at[j].topic_id, s->at.place.id))
+                mark_holder(&topics->at[j].partitions, HELD_BY_OTHERS, holders, n);
+    }
+    mark_holder(&(struct int32_array){ .at = s->assigned, .n = s->assigned_n }, HELD_BY_THIS_MEMBER,
+                holders, n);
+    return holders;
+}
+
+static int ask_for_work(struct member *m, const struct source *s, uint32_t partition,
+                        bool *has_work)
+{
+    struct share_records_request q = { .group_id = slice_of_text(m->opts->group),
+                                       .topic = slice_of_text(s->at.topic),
+                                       .partition = (int32_t)partition };
+    struct share_reply reply = { 0 };
+    struct arena outer = scratch_begin(m->cli);
+    int failed = share_groups_records(m->cli, m->opts->brokers, &q, &reply);
+    scratch_end(m->cli, outer);
+    *has_work = reply.has_work;
+    return failed;
+}
+
+/* Empty responses do not prove that no record is available. The coordinator assigns a partition only
+ * once its state exists, and a leader also responds without records if it has just been elected, is
+ * still reading, or enforces a quota. */
+static int confirm_drained(struct member *m, bool *is_drained)
+{
+    struct share_group_describe_group group;
+    uint32_t elsewhere = 0;
+    int failed = share_groups_describe(m->cli, m->opts->brokers, m->opts->group, &group);
+    *is_drained = false;
+    if (failed != CLI_DONE) return failed;
+    for (const struct source *s = m->sources; s < m->sources + m->sources_n; s++) {
+        const enum holder *holders = holders_of(m, s, &group);
+        for (uint32_t i = 0; i < s->at.place.partitions_n; i++) {
+            bool may_have_work = holders[i] == HELD_BY_NO_MEMBER;
+            if (holders[i] == HELD_BY_THIS_MEMBER) failed = ask_for_work(m, s, i, &may_have_work);
+            if (failed != CLI_DONE || may_have_work) return failed;
+            elsewhere += holders[i] == HELD_BY_OTHERS;
+        }
+    }
+    if (elsewhere > 0)
+        cli_warn(m->cli,
+                 "share group %s assigns %" PRIu32 " of the partitions only to other members, so "
+                 "records may remain there",
+                 m->opts->group, elsewhere);
+    *is_drained = true;
+    return CLI_DONE;
+}
+
 /* ---- the command ---- */
 
-/* *is_drained: every assigned partition was asked, and none had a record. */
 static int step(struct member *m, bool *is_drained)
 {
     struct cli *cli = m->cli;
@@ -404,7 +480,11 @@ static int step(struct member *m, bool *is_drained)
         failed = fetch_from(m, &m->sessions[i]);
     if (failed != CLI_DONE) return failed;
     bool is_working = m->sessions_n > 0 && !m->is_outdated;
-    *is_drained = is_working && m->left == left_before;
+    if (is_working && m->left == left_before && !m->opts->is_following) {
+        failed = confirm_drained(m, is_drained);
+        if (failed != CLI_DONE || *is_drained) return failed;
+        is_working = false;
+    }
     if (is_working || m->left != left_before) m->progress_ms = loop_now_ms(&cli->loop);
     if (!is_working) loop_sleep(&cli->loop, PAUSE_MS);
     if (m->opts->is_following || loop_now_ms(&cli->loop) - m->progress_ms <= cli->timeout_ms)

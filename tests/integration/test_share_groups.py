@@ -39,7 +39,8 @@ def test_each_record_goes_to_one_consumer_and_the_group_commands_follow(cluster)
     first = work(cluster, "jobs", 11)
     (listed,) = (row for row in cluster.ask("group", "list", *PATIENCE) if row["group"] == "jobs")
     assert (listed["type"], listed["lag"]) == ("share", 19)
-    assert sorted(first + work(cluster, "jobs", 19)) == sorted(values)
+    rest = cluster.flotilla("consume", "jobs", "--share", "jobs", *PATIENCE).split()
+    assert sorted(first + rest) == sorted(values)
     assert cluster.flotilla("consume", "jobs", "--share", "jobs", *PATIENCE) == ""
     described = describe(cluster, "jobs")
     assert (described["type"], described["lag"]) == ("share", 0)
@@ -88,6 +89,7 @@ def test_dead_letters_are_listed_replayed_and_republished(cluster):
     assert [(r["offset"], r["value"], r["attempts"]) for r in listed["records"]] == [(0, "bad", 1), (1, "stuck", 2)]
     assert "1 dead letter in dlq.mail" in cluster.flotilla("dlq", "list", "mail", "--reason", "rejected", *PATIENCE)
     assert cluster.ask("dlq", "list", "mail", "--until", "-1h", *PATIENCE)["total"] == 0
+    assert cluster.ask("dlq", "list", "mail", "--from", "-1h", *PATIENCE)["total"] == 2
 
     assert cluster.ask("dlq", "replay", "mail", "--topic", "other", "--dry-run", *PATIENCE)["matched"] == 0
     assert cluster.ask("dlq", "replay", "mail", "--offset", 1, *PATIENCE)["replayed"] == 1

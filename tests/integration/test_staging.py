@@ -83,6 +83,7 @@ def test_staged_lists_shows_and_cancels_messages(shared_cluster):
     second = shared_cluster.ask("staged", "list", later, "--after", first["next"])
     assert [m["id"] for m in first["messages"] + second["messages"]] == ["1-0", "0-0", "0-1", "0-2"]
     assert (first["delayed"], first["messages"][0]["due_ms"], second["next"]) == (4, soon_ms, None)
+    assert shared_cluster.metrics("broker1")[f'staged_pending{{topic="{later}",kind="delayed"}}'] == 4
     assert 'value: "2"' in shared_cluster.flotilla("staged", "show", later, "0-1")
 
     assert [row["id"] for row in shared_cluster.ask("staged", "cancel", later, "--key", "a")] == ["0-0", "0-2"]
@@ -116,6 +117,9 @@ def test_a_half_message_is_checked_until_it_is_decided_or_expires(shared_cluster
         ("forgotten", common | {"flotilla-check-count": "2", "flotilla-outcome": "expired"}),
     ]
     assert len(records(shared_cluster, "orders", 1)) == 1
+    assert shared_cluster.metrics("broker1")['staged_checks_total{topic="orders.hasty"}'] == 2
+    lateness = f'staged_lateness_seconds_count{{topic="{later}"}}'
+    eventually("the delivery is timed", lambda: shared_cluster.metrics("broker1").get(lateness) == 1, 120)
 
 
 def test_only_committed_transactions_are_delivered(start_cluster):

@@ -465,6 +465,19 @@ static void state_epoch_fences_delayed_calls(void **state)
     assert_int_equal(describe_state(s).start_offset, 4);
 }
 
+static void leader_reports_work_only_while_a_record_can_be_acquired(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    assert_false(describe_state(s).has_work);
+    append(s, "..");
+    assert_true(describe_state(s).has_work);
+    take(&a);
+    assert_false(describe_state(s).has_work);
+    ack(&a, 0, "L");
+    assert_true(describe_state(s).has_work);
+}
+
 static void group_can_start_at_a_time(void **state)
 {
     struct scene *s = *state;
@@ -513,6 +526,42 @@ static void replay_makes_finished_records_available_to_one_group(void **state)
     fail_over(s);
     assert_string_equal(take(&other), "");
     assert_string_equal(take(&a), "1x1 3-4x1");
+}
+
+static void repeated_replay_is_not_answered_before_the_first_has_committed(void **state)
+{
+    enum { COMMIT_DELAY_MS = 400, ATTEMPTS = 2 };
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    struct question attempts[ATTEMPTS];
+    int64_t offset = 0;
+    struct share_records_request q = { .group_id = slice_of_text("g"),
+                                       .topic = slice_of_text("t"),
+                                       .replay_offsets = { .at = &offset, .n = 1 } };
+    append(s, ".");
+    take(&a);
+    ack(&a, 0, "A");
+    share_admin_delay_commits(s->k, COMMIT_DELAY_MS);
+    for (size_t i = 0; i < ATTEMPTS; i++) {
+        question_begin(&attempts[i], s->k, i, API_SHARE_RECORDS, 0);
+        share_records_request_encode(&attempts[i].w, 0, &q);
+        question_send(&attempts[i], SETTLE_MS);
+    }
+    flotilla_run(s->f, COMMIT_DELAY_MS / 2);
+    for (size_t i = 0; i < ATTEMPTS; i++) assert_false(attempts[i].is_done);
+    share_admin_delay_commits(s->k, 0);
+
+    int32_t replayed = 0;
+    for (struct question *x = attempts; x < attempts + ATTEMPTS; x++) {
+        struct share_records_response response;
+        question_wait(x);
+        share_records_response_decode(&x->body, 0, &x->arena, &response);
+        assert_int_equal(response.error_code, KAFKA_NONE);
+        replayed += response.result.replayed;
+        question_end(x);
+    }
+    assert_int_equal(replayed, 1);
+    assert_string_equal(take(&a), "0x1");
 }
 
 /* ---- replicas ---- */
@@ -599,8 +648,10 @@ int main(void)
         SCENE(records_below_the_log_start_expire),
         SCENE(holes_left_by_compaction_are_archived),
         SCENE(state_epoch_fences_delayed_calls),
+        SCENE(leader_reports_work_only_while_a_record_can_be_acquired),
         SCENE(group_can_start_at_a_time),
         SCENE(replay_makes_finished_records_available_to_one_group),
+        SCENE(repeated_replay_is_not_answered_before_the_first_has_committed),
         SCENE(state_survives_checkpoints_restarts_and_a_snapshot_transfer),
         SCENE(broker_stops_cleanly_with_requests_and_reads_in_flight),
     };
