@@ -17,6 +17,7 @@
 #include "proto/gen/init_producer_id.h"
 #include "proto/gen/list_offsets.h"
 #include "proto/gen/metadata.h"
+#include "proto/kafka_error.h"
 #include "tests/sim/cluster/flotilla_kafka_private.h"
 
 static const struct link_events link_events = { 0 }; /* up as soon as it is connected */
@@ -273,6 +274,13 @@ bool kafka_may_repeat(int16_t error)
     for (size_t i = 0; i < sizeof codes / sizeof *codes; i++)
         if (codes[i] == error) return true;
     return false;
+}
+
+bool kafka_may_repeat_at_coordinator(int16_t error)
+{
+    return kafka_may_repeat(error) || error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ||
+           error == KAFKA_COORDINATOR_NOT_AVAILABLE || error == KAFKA_NOT_COORDINATOR ||
+           error == KAFKA_CONCURRENT_TRANSACTIONS;
 }
 
 void kafka_finder_init(struct kafka_finder *f, struct kafka *k, const char *topic,

@@ -80,6 +80,8 @@ int16_t kafka_init_producer_read(struct kafka *k, struct reader *body, int16_t v
 
 /* The error says that the same may be asked again. */
 bool kafka_may_repeat(int16_t error);
+/* The same, for a request that involves a group or transaction coordinator. */
+bool kafka_may_repeat_at_coordinator(int16_t error);
 
 /* Who finds where a partition is led: a writer's, a reader's. */
 struct kafka_finder {

@@ -70,6 +70,7 @@ void share_history_delivered(struct share_queue *q, const struct share_exchange 
     if (record->count < 1 || record->count > SHARE_DELIVERY_LIMIT)
         BROKEN(q, offset, "Q4: a delivery count exceeds the limit");
     q->workload->tally.retried += record->count > 1;
+    share_fate_of(q, offset)->awaits_redelivery = false;
     if (share_fate_of(q, offset)->may_be_replayed) return;
     if (q->is_ordered) check_key_order(q, x, offset);
     struct share_fate *fate = share_fate_of(q, offset);
@@ -145,8 +146,13 @@ void share_history_judge(struct share_queue *q, int64_t end_offset)
         const struct share_fate *fate = share_fate_of(q, offset);
         bool is_expired = offset < q->log_start_offset && !fate->was_finished_in_log;
         bool is_replaced = q->is_compacted && offset + SHARE_KEYS < end_offset;
-        if (!fate->may_be_accepted && fate->dead_letters == 0) {
-            if (fate->is_rejected) BROKEN(q, offset, "Q6: a rejected record has no dead letter");
+        if (fate->awaits_redelivery && q->reset.is_acknowledged && fate->dead_letters == 0 &&
+            offset >= q->log_start_offset && !is_replaced)
+            BROKEN(q, offset, "Q3: a record is not delivered again after a reset");
+        bool is_skipped = fate->may_be_reset && offset < q->reset.offset;
+        if (!fate->may_be_accepted && fate->dead_letters == 0 && !is_skipped) {
+            if (fate->is_rejected && !fate->may_be_reset)
+                BROKEN(q, offset, "Q6: a rejected record has no dead letter");
             if (!is_expired && !is_replaced)
                 BROKEN(q, offset, "Q3: a record is finished without a reason");
             q->workload->tally.expired += is_expired;

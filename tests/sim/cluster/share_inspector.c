@@ -27,7 +27,7 @@ static void note_clock(struct share_workload *w, struct env *broker_env)
     w->clocks_differ |= env_wall_ms(broker_env) != env_wall_ms(w->client->env);
 }
 
-struct share_view share_view_of(const struct share_queue *q, int broker)
+struct share_view share_view_of(struct share_queue *q, int broker)
 {
     struct share_workload *w = q->workload;
     const struct broker *b = flotilla_broker(w->f, broker);
@@ -44,6 +44,7 @@ struct share_view share_view_of(const struct share_queue *q, int broker)
     view.incarnation = 1 + sim_process_incarnation(flotilla_process(w->f, BROKER(broker)));
     view.term = facts.term;
     view.state = sp != NULL ? share_state_find(&sp->state, slice_of_text(q->group)) : NULL;
+    share_reset_observe(q, &view);
     return view;
 }
 

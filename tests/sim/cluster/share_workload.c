@@ -75,7 +75,7 @@ static void start_queue(struct share_workload *w, int i)
     }
 }
 
-struct share_workload *share_workload_new(struct flotilla *f)
+struct share_workload *share_workload_new(struct flotilla *f, uint64_t length_ms)
 {
     struct share_workload *w = calloc(1, sizeof *w);
     ASSERT(w != NULL);
@@ -86,6 +86,7 @@ struct share_workload *share_workload_new(struct flotilla *f)
     for (int i = 0; i < SHARE_QUEUES; i++) {
         w->queues[i] = queue_table[i];
         w->queues[i].workload = w;
+        w->queues[i].reset.offset = -1;
         w->queues[i].topic_id = share_admin_topic_id(w->client, queue_table[i].topic);
         if (!queue_table[i].is_compacted) configure_group(w, &queue_table[i]);
     }
@@ -97,6 +98,11 @@ struct share_workload *share_workload_new(struct flotilla *f)
     kafka_writer_keys(w->writers[0], SHARE_KEYS);
     kafka_writer_keys(w->writers[1], SHARE_KEYS);
     w->inspector = share_inspector_new(w);
+    for (int i = 0; i < SHARE_QUEUES; i++) {
+        char host[32];
+        snprintf(host, sizeof host, "operator%d", i);
+        share_reset_start(&w->queues[i], host, sim_random(w->sim, length_ms));
+    }
     return w;
 }
 
@@ -125,7 +131,7 @@ static int64_t end_offset_of(const struct share_queue *q)
     return kafka_writer_end(q->workload->writers[q->is_compacted]);
 }
 
-static bool is_drained(const struct share_queue *q)
+static bool is_drained(struct share_queue *q)
 {
     int leader = flotilla_partition_leader(q->workload->f, q->topic, 0);
     const struct share_group_state *g = leader != 0 ? share_view_of(q, leader).state : NULL;
@@ -134,7 +140,7 @@ static bool is_drained(const struct share_queue *q)
 
 static bool all_are_drained(void *arg)
 {
-    const struct share_workload *w = arg;
+    struct share_workload *w = arg;
     for (int i = 0; i < SHARE_QUEUES; i++)
         if (!is_drained(&w->queues[i])) return false;
     return kafka_writer_is_idle(w->writers[0]) && kafka_writer_is_idle(w->writers[1]);
@@ -163,7 +169,8 @@ static void take_dead_letter(void *arg, const struct record *r)
     w->tally.dead_letters++;
 }
 
-/* A replay may still be under way when the queues first look empty, and so may dead letters. */
+/* A replay or a reset may still be under way when the queues first look empty, and so may dead
+ * letters. */
 static void drain(struct share_workload *w)
 {
     do {
@@ -178,6 +185,7 @@ void share_workload_judge(struct share_workload *w)
     w->is_ending = true;
     kafka_writer_stop(w->writers[0]);
     kafka_writer_stop(w->writers[1]);
+    for (int i = 0; i < SHARE_QUEUES; i++) share_reset_stop(&w->queues[i]);
     drain(w);
     for (int i = 0; i < SHARE_QUEUES; i++) {
         for (int j = 0; j < SHARE_WORKERS_PER_QUEUE; j++)

@@ -3,7 +3,8 @@
  *
  * Two groups, one of them ordered by key, consume what idempotent producers write. Their workers
  * accept, release, reject and renew records, let locks expire, crash and close their sessions. An
- * operator replays dead letters. A broken invariant ends the test.
+ * operator replays dead letters, and resets each group's offset in each topic once. A broken
+ * invariant ends the test.
  *
  * Brokers need a short log.cleaner.backoff.ms. */
 #ifndef FLOTILLA_TESTS_SIM_CLUSTER_SHARE_WORKLOAD_H
@@ -18,12 +19,13 @@
 struct share_workload;
 
 struct share_tally {
-    uint64_t accepted, retried, dead_letters, replayed;
+    uint64_t accepted, retried, dead_letters, replayed, resets;
     uint64_t expired, compacted; /* records that left the log before they were finished */
 };
 
-/* Creates the topics, configures and initialises the groups, and starts the clients. */
-struct share_workload *share_workload_new(struct flotilla *f);
+/* Creates the topics, configures and initialises the groups, and starts the clients. The resets
+ * begin at random times within `length_ms`. */
+struct share_workload *share_workload_new(struct flotilla *f, uint64_t length_ms);
 void share_workload_free(struct share_workload *w);
 struct share_tally share_workload_tally(const struct share_workload *w);
 /* The checkers skip the node that *node names at the time. */

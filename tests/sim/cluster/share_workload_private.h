@@ -29,12 +29,26 @@ struct share_fate {
     uint32_t finished_term; /* an accept or a reject succeeded in this term or an earlier one */
     uint64_t finished_ms;
     bool may_be_accepted, is_accepted, is_rejected;
-    bool may_be_replayed;     /* only Q3 applies to it then */
+    bool may_be_replayed;     /* or be affected by a reset; only Q3 applies to it then */
+    bool may_be_reset;        /* which drops a dead letter that has no intent yet */
+    bool awaits_redelivery;   /* it was accepted before a reset to its offset or an earlier one */
     bool was_finished_in_log; /* so retention is not the reason */
     int dead_letters;
     /* The highest committed count that the inspector has seen, and at which Raft index. */
     int16_t committed_count;
     uint64_t committed_index;
+};
+
+/* The reset of one queue. Its request may be repeated, so it may take effect more than once. */
+struct share_reset {
+    struct kafka *k;
+    struct kafka_request request;
+    struct env_timer timer;
+    size_t coordinator; /* the broker to try next */
+    int64_t offset;     /* -1 until the first request is sent */
+    int64_t first_affected_offset;
+    int64_t generation; /* the highest that a replica has shown */
+    bool is_acknowledged;
 };
 
 /* One group in one partition. A single idempotent producer writes the partition, so the value at
@@ -49,6 +63,7 @@ struct share_queue {
     int64_t log_start_offset; /* the highest that was seen */
     int64_t finished_offset;  /* the inspector has seen every record below it finished */
     struct share_worker *workers[SHARE_WORKERS_PER_QUEUE];
+    struct share_reset reset;
 };
 
 struct share_workload {
@@ -76,7 +91,7 @@ struct share_view {
     const struct partition *partition;
     const struct share_group_state *state; /* may be NULL */
 };
-struct share_view share_view_of(const struct share_queue *q, int broker);
+struct share_view share_view_of(struct share_queue *q, int broker);
 void share_queue_note_log_start(struct share_queue *q, const struct partition *p);
 
 struct share_inspector *share_inspector_new(struct share_workload *w);
@@ -108,6 +123,14 @@ void share_history_acknowledged(struct share_queue *q, const struct share_exchan
 void share_history_closing(struct share_queue *q, const struct share_held *record);
 /* Everything is finished, and the log of the queue ends at end_offset. */
 void share_history_judge(struct share_queue *q, int64_t end_offset);
+
+/* ---- share_reset.c ---- */
+
+void share_reset_start(struct share_queue *q, const char *host, uint64_t delay_ms);
+/* Marks the records that the reset may have affected, as far as this view shows. */
+void share_reset_observe(struct share_queue *q, const struct share_view *view);
+/* Gives up, and runs the world until its request has ended. */
+void share_reset_stop(struct share_queue *q);
 
 /* ---- share_worker.c ---- */
 

@@ -196,6 +196,7 @@ static void read_checks(struct staging_workload *w, int32_t partition, struct ev
 
 static bool is_right(const struct staged_message *m, const struct evidence *e)
 {
+    if (m->fate == FATE_ABORTED) return e->deliveries + e->checks + e->expiries == 0;
     if (!m->is_half) {
         if (e->checks + e->expiries > 0) return false;
         return m->fate == FATE_UNKNOWN ? e->deliveries <= 1
@@ -226,6 +227,7 @@ static void judge_partition(struct staging_workload *w, int32_t partition)
         w->tally.checks += e->checks;
         w->tally.expired += e->expiries;
         w->tally.canceled += m->fate == FATE_CANCELED;
+        w->tally.aborted += m->fate == FATE_ABORTED;
         w->tally.late_cancellations += m->fate == FATE_TOO_LATE;
     }
     free(evidence);

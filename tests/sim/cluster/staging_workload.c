@@ -1,6 +1,7 @@
 /* A producer has one request in flight. It repeats a batch until that is acknowledged, so the order
  * of its steps is their order in the log. It cancels delayed messages through StagedMessages shortly
- * before they are due, because that API says which side has won. */
+ * before they are due, because that API says which side has won. After a transactional batch it waits
+ * for the marker, which is where those steps take effect. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -55,6 +56,8 @@ static struct staged_step draw_message(struct staging_producer *p, uint32_t numb
 static void draw_batch(struct staging_producer *p)
 {
     uint32_t number = p->messages_n;
+    p->transaction.is_active = dice(p, 4) == 0;
+    p->transaction.is_commit = dice(p, 2) == 0;
     for (uint64_t left = 1 + dice(p, STAGING_BATCH_MAX); left > 0; left--) {
         uint32_t old = p->messages_n > 0 ? recent_message(p) : 0;
         struct staged_step decision = { old, FATE_CANCELED, -1, -1 };
@@ -91,22 +94,39 @@ static struct staged_record record_of(const struct staging_producer *p,
     return r;
 }
 
-static void acknowledge(struct staging_producer *p, const struct produce_partition_result *result)
+static void take_effect(struct staging_producer *p, const struct staged_step *step)
+{
+    struct staged_message *m = &p->messages[step->message];
+    if (m->fate != FATE_UNDECIDED) return;
+    m->fate = step->decides;
+    if (step->at_ms >= 0) m->due_ms = step->at_ms;
+    if (step->delay_ms >= 0 && p->append_time_ms >= 0)
+        m->due_ms = p->append_time_ms + step->delay_ms;
+}
+
+static void finish_batch(struct staging_producer *p, bool is_aborted)
 {
     for (uint32_t i = 0; i < p->steps_n; i++) {
         const struct staged_step *step = &p->steps[i];
-        struct staged_message *m = &p->messages[step->message];
-        if (m->fate != FATE_UNDECIDED) continue;
-        m->fate = step->decides;
-        if (step->at_ms >= 0) m->due_ms = step->at_ms;
-        if (step->delay_ms >= 0 && result->log_append_time_ms >= 0)
-            m->due_ms = result->log_append_time_ms + step->delay_ms;
+        if (!is_aborted) take_effect(p, step);
         if (step->decides != FATE_UNDECIDED) continue;
-        m->offset = result->base_offset + i;
+        if (is_aborted) p->messages[step->message].fate = FATE_ABORTED;
+        p->messages[step->message].offset = p->base_offset + i;
         p->messages_n++;
     }
-    p->sequence += (int32_t)p->steps_n;
     p->steps_n = 0;
+}
+
+static void acknowledge(struct staging_producer *p, const struct produce_partition_result *result)
+{
+    p->base_offset = result->base_offset;
+    p->append_time_ms = result->log_append_time_ms;
+    if (p->transaction.is_active) {
+        p->transaction.phase = PHASE_END;
+        return;
+    }
+    p->sequence += (int32_t)p->steps_n;
+    finish_batch(p, false);
 }
 
 static void on_produced(struct kafka_request *r, enum status result, struct reader *body)
@@ -125,7 +145,8 @@ static void on_produced(struct kafka_request *r, enum status result, struct read
     if (outcome->error_code == 0) {
         acknowledge(p, outcome);
         step_in(p, 10 + dice(p, 150));
-    } else if (kafka_may_repeat(outcome->error_code)) {
+    } else if (p->transaction.is_active ? kafka_may_repeat_at_coordinator(outcome->error_code)
+                                        : kafka_may_repeat(outcome->error_code)) {
         retry(p);
     } else {
         kafka_fail(r->kafka, "a staged batch gets error %d: %.*s", outcome->error_code,
@@ -139,20 +160,43 @@ static void send_batch(struct staging_producer *p)
     struct staged_record records[STAGING_BATCH_MAX];
     struct record_texts texts[STAGING_BATCH_MAX];
     for (uint32_t i = 0; i < p->steps_n; i++) records[i] = record_of(p, &p->steps[i], &texts[i]);
-    struct buf *batch =
-        staged_batch_new(records, p->steps_n,
-                         (struct record_batch_options){ .producer_id = p->producer_id,
-                                                        .base_sequence = p->sequence });
+    const struct staged_transaction *txn = &p->transaction;
+    struct record_batch_options options = { .producer_id = p->producer_id,
+                                            .base_sequence = p->sequence };
+    if (txn->is_active)
+        options = (struct record_batch_options){ .producer_id = txn->producer_id,
+                                                 .producer_epoch = txn->epoch,
+                                                 .attributes = BATCH_TRANSACTIONAL };
+    struct buf *batch = staged_batch_new(records, p->steps_n, options);
     struct piece piece = { batch, buf_slice(batch) };
     struct produce_partition place = { .index = p->at.partition, .records = records_of(&piece) };
     struct produce_topic t = { .topic_id = p->at.place.topic_id,
                                .partitions = { .at = &place, .n = 1 } };
     struct produce_request q = { SLICE_NULL, -1, 3000, { .at = &t, .n = 1 } };
+    if (txn->is_active) q.transactional_id = slice_of_text(txn->id);
     struct writer w;
     kafka_begin(p->w->k, &p->request, kafka_at(p->w->k, p->at.place.leader), API_PRODUCE, &w);
     produce_request_encode(&w, p->request.version, &q);
     buf_unref(batch);
     kafka_send(&p->request, &w, KAFKA_ANSWER_MS, on_produced);
+}
+
+static void on_coordinator_response(struct kafka_request *r, enum status result,
+                                    struct reader *body)
+{
+    struct staging_producer *p = CONTAINER_OF(r, struct staging_producer, request);
+    struct staged_transaction *t = &p->transaction;
+    step_in(p, staged_transaction_take_response(t, r, result, body) ? 0 : KAFKA_RETRY_MS);
+    if (t->is_active) return;
+    p->w->tally.transactions_committed += t->is_commit;
+    finish_batch(p, !t->is_commit);
+}
+
+static void send_to_coordinator(struct staging_producer *p)
+{
+    struct writer w;
+    staged_transaction_begin_request(&p->transaction, p->w->k, &p->request, &w);
+    kafka_send(&p->request, &w, KAFKA_ANSWER_MS, on_coordinator_response);
 }
 
 /* ---- cancellations that race with the delivery ---- */
@@ -217,7 +261,10 @@ static void on_step(struct env_timer *t)
     }
     if (p->steps_n == 0 && p->messages_n > 0 && dice(p, 2) == 0 && send_cancellation(p)) return;
     if (p->steps_n == 0) draw_batch(p);
-    send_batch(p);
+    if (p->transaction.is_active && p->transaction.phase != PHASE_PRODUCE)
+        send_to_coordinator(p);
+    else
+        send_batch(p);
 }
 
 static void on_clock_timer(struct env_timer *t)
@@ -239,6 +286,29 @@ static void create(struct kafka *k, const char *topic, int32_t partitions,
     char why[256] = "";
     if (kafka_create_configured(k, topic, partitions, settings, ORDER_MS, why) != 0)
         kafka_fail(k, "%s is not created: %s", topic, why);
+}
+
+static void on_initialized(struct kafka_request *r, enum status result, struct reader *body)
+{
+    struct staging_producer *p = CONTAINER_OF(r, struct staging_producer, request);
+    staged_transaction_take_response(&p->transaction, r, result, body);
+}
+
+/* Before the faults begin, because a delayed duplicate of the first InitProducerId would fence it. */
+static void start_transactional_id(struct staging_producer *p, int32_t partition)
+{
+    struct staged_transaction *t = &p->transaction;
+    struct kafka *k = p->w->k;
+    uint64_t end_ms = sim_now_ms(k->sim) + ORDER_MS;
+    *t = (struct staged_transaction){ .producer_id = -1, .epoch = -1 };
+    snprintf(t->id, sizeof t->id, "stager-%d", partition);
+    while (t->phase != PHASE_PRODUCE) {
+        struct writer w;
+        if (sim_now_ms(k->sim) > end_ms) kafka_fail(k, "%s gets no producer id", t->id);
+        staged_transaction_begin_request(t, k, &p->request, &w);
+        kafka_send(&p->request, &w, ORDER_MS, on_initialized);
+        while (p->request.is_running) flotilla_run(p->w->f, KAFKA_RETRY_MS);
+    }
 }
 
 struct staging_workload *staging_workload_new(struct flotilla *f, const int *ignored_node)
@@ -273,6 +343,7 @@ struct staging_workload *staging_workload_new(struct flotilla *f, const int *ign
         p->w = w;
         p->producer_id = kafka_init_producer(w->k, ORDER_MS);
         ASSERT(p->producer_id >= 0);
+        start_transactional_id(p, i);
         kafka_finder_init(&p->at, w->k, STAGING_TOPIC, i);
         step_in(p, 0);
     }

@@ -1,6 +1,7 @@
 /* Delayed and half messages in a simulated cluster, with the invariants Q7 to Q10 of
  * docs/development/simulation.md. One producer per partition stages messages, decides or cancels
- * some, and remembers what it was told. The workload also makes the brokers' clocks jump. */
+ * some, and remembers what it was told. It sends some batches in transactions, and aborts half of
+ * those. The workload also makes the brokers' clocks jump. */
 #ifndef FLOTILLA_TESTS_SIM_CLUSTER_STAGING_WORKLOAD_H
 #define FLOTILLA_TESTS_SIM_CLUSTER_STAGING_WORKLOAD_H
 
@@ -14,6 +15,7 @@ struct staging_workload;
 
 struct staging_tally {
     uint64_t delivered, canceled, late_cancellations, expired, checks;
+    uint64_t transactions_committed, aborted; /* `aborted` counts messages */
     uint64_t runs_seen; /* how often the inspection met a replica with a run of timers */
 };
 

@@ -1,4 +1,4 @@
-/* What the producers (staging_workload.c) share with the checks (staging_judge.c). */
+/* What the files of the staging workload have in common. */
 #ifndef FLOTILLA_TESTS_SIM_CLUSTER_STAGING_WORKLOAD_PRIVATE_H
 #define FLOTILLA_TESTS_SIM_CLUSTER_STAGING_WORKLOAD_PRIVATE_H
 
@@ -19,6 +19,7 @@ enum staged_fate {
     FATE_UNDECIDED,
     FATE_COMMITTED,
     FATE_CANCELED,
+    FATE_ABORTED,  /* with its transaction */
     FATE_TOO_LATE, /* a cancellation was reported as unchanged */
     FATE_UNKNOWN,  /* the response to a cancellation was lost */
 };
@@ -38,6 +39,25 @@ struct staged_step {
     int64_t delay_ms, at_ms;  /* -1: no such header */
 };
 
+/* The phases of a transactional batch, in order. */
+enum staged_phase {
+    PHASE_FIND_COORDINATOR, /* only creates the coordinator's topic */
+    PHASE_INIT,
+    PHASE_PRODUCE,
+    PHASE_END,
+    PHASE_AWAIT_MARKER, /* InitProducerId succeeds only when the marker is in the log */
+};
+
+struct staged_transaction {
+    bool is_active; /* the batch in flight belongs to it */
+    bool is_commit;
+    enum staged_phase phase;
+    char id[16];
+    int64_t producer_id;
+    int16_t epoch;
+    size_t coordinator; /* the broker to try next */
+};
+
 struct staging_producer {
     struct staging_workload *w;
     struct kafka_finder at;
@@ -49,6 +69,8 @@ struct staging_producer {
     uint32_t messages_n; /* acknowledged */
     struct staged_step steps[STAGING_BATCH_MAX];
     uint32_t steps_n;
+    int64_t base_offset, append_time_ms; /* of those steps, once Produce has succeeded */
+    struct staged_transaction transaction;
     uint32_t canceling; /* the message of the StagedMessages request in flight */
 };
 
@@ -64,6 +86,13 @@ struct staging_workload {
     struct state_memo *memos;
     struct staging_tally tally;
 };
+
+/* The request to the transaction coordinator for the present phase, which is not PHASE_PRODUCE. */
+void staged_transaction_begin_request(const struct staged_transaction *t, struct kafka *k,
+                                      struct kafka_request *r, struct writer *w);
+/* Moves to the next phase, or returns false if the request has to be repeated. */
+bool staged_transaction_take_response(struct staged_transaction *t, struct kafka_request *r,
+                                      enum status result, struct reader *body);
 
 /* Q9, from now on. */
 void staging_inspection_start(struct staging_workload *w);

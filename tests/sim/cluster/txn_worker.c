@@ -477,9 +477,7 @@ static void session_end(struct session *s)
 
 static bool is_retriable(int16_t error)
 {
-    return kafka_may_repeat(error) || error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ||
-           error == KAFKA_COORDINATOR_NOT_AVAILABLE || error == KAFKA_NOT_COORDINATOR ||
-           error == KAFKA_CONCURRENT_TRANSACTIONS || error == KAFKA_UNSTABLE_OFFSET_COMMIT;
+    return kafka_may_repeat_at_coordinator(error) || error == KAFKA_UNSTABLE_OFFSET_COMMIT;
 }
 
 /* A passing fault must never cause an error that ends a transaction or a producer. */

@@ -118,11 +118,12 @@ static struct flotilla_opts options_of(const struct scenario *sc, struct option_
     if (keep_kib != 0)
         o.broker_sets[n++] = option(texts->keep, "log.retention.bytes", keep_kib, "KiB");
     bool has_transactions = scenario_setting(sc, SETTING_transactions) != 0;
-    if (has_transactions) o.broker_sets[n++] = "transaction.state.log.num.partitions=2";
-    if (scenario_setting(sc, SETTING_keys) != 0 || scenario_setting(sc, SETTING_shares) != 0 ||
-        has_transactions)
+    bool has_shares = scenario_setting(sc, SETTING_shares) != 0;
+    if (has_transactions || scenario_setting(sc, SETTING_staging) != 0)
+        o.broker_sets[n++] = "transaction.state.log.num.partitions=2";
+    if (scenario_setting(sc, SETTING_keys) != 0 || has_shares || has_transactions)
         o.broker_sets[n++] = "log.cleaner.backoff.ms=300ms";
-    if (scenario_setting(sc, SETTING_consumers) != 0 || has_transactions) {
+    if (scenario_setting(sc, SETTING_consumers) != 0 || has_shares || has_transactions) {
         o.broker_sets[n++] = "offsets.topic.num.partitions=2";
         o.broker_sets[n++] = "group.min.session.timeout.ms=1s";
         o.broker_sets[n++] = "group.consumer.session.timeout.ms=4s";

@@ -1,5 +1,6 @@
 /* The share workload (share_workload.h) in a randomized run. Its clients choose their own faults, and
  * it adds frequent jumps of the brokers' clocks to every second run. */
+#include "common/config/internal_topic.h"
 #include "tests/sim/cluster/share_workload.h"
 #include "tests/sim/random/storm.h"
 #include "tests/sim/random/storm_tally.h"
@@ -17,9 +18,9 @@ static void jump_a_clock(void *arg)
 static void begin(struct storm *s)
 {
     if (scenario_setting(s->scenario, SETTING_shares) == 0) return;
-    s->shares = share_workload_new(s->f);
-    share_workload_ignore_node(s->shares, &s->revenant);
     uint64_t length_ms = (uint64_t)scenario_setting(s->scenario, SETTING_length_ms);
+    s->shares = share_workload_new(s->f, length_ms);
+    share_workload_ignore_node(s->shares, &s->revenant);
     for (int i = 0; i < JUMPS && s->scenario->world % 2 == 0; i++)
         sim_at(s->sim, storm_dice(s, length_ms), jump_a_clock, s);
 }
@@ -33,6 +34,7 @@ static void judge(struct storm *s)
     tally_corner(s->tally, "share records retried", tally.retried);
     tally_corner(s->tally, "dead letters", tally.dead_letters);
     tally_corner(s->tally, "share records replayed", tally.replayed);
+    tally_corner(s->tally, "share groups reset", tally.resets);
     tally_corner(s->tally, "share records expired", tally.expired);
     tally_corner(s->tally, "share records compacted", tally.compacted);
 }
@@ -43,6 +45,7 @@ static void clear_away(struct storm *s)
     storm_drop(s, SHARE_JOBS_TOPIC);
     storm_drop(s, SHARE_STATES_TOPIC);
     storm_drop(s, SHARE_DEAD_TOPIC);
+    storm_drop(s, CONSUMER_OFFSETS_TOPIC);
 }
 
 static void end(struct storm *s)

@@ -1,4 +1,5 @@
 /* The workload of delayed and half messages (staging_workload.h) in a randomized run. */
+#include "common/config/internal_topic.h"
 #include "tests/sim/cluster/staging_workload.h"
 #include "tests/sim/random/storm.h"
 #include "tests/sim/random/storm_tally.h"
@@ -24,6 +25,8 @@ static void judge(struct storm *s)
     tally_corner(s->tally, "staged messages canceled", tally.canceled);
     tally_corner(s->tally, "cancellations that came too late", tally.late_cancellations);
     tally_corner(s->tally, "half messages expired", tally.expired);
+    tally_corner(s->tally, "staged transactions committed", tally.transactions_committed);
+    tally_corner(s->tally, "staged messages aborted", tally.aborted);
     tally_corner(s->tally, "timer runs seen", tally.runs_seen);
 }
 
@@ -33,6 +36,7 @@ static void clear_away(struct storm *s)
     storm_drop(s, STAGING_TARGET_TOPIC);
     storm_drop(s, STAGING_TOPIC);
     storm_drop(s, STAGING_CHECKS_TOPIC);
+    storm_drop(s, TRANSACTION_STATE_TOPIC);
 }
 
 static void end(struct storm *s)

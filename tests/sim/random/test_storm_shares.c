@@ -39,10 +39,11 @@ static void crash_without_controllers(void *arg, uint64_t seed)
                                .brokers = 3,
                                .broker_sets = { "log.cleaner.backoff.ms=300ms", "log.roll.ms=500ms",
                                                 "log.retention.bytes=8KiB",
+                                                "offsets.topic.num.partitions=1",
                                                 "log.retention.check.interval.ms=500ms" } });
     flotilla_start_all(f);
     flotilla_settle(f, SETTLE_MS);
-    struct share_workload *w = share_workload_new(f);
+    struct share_workload *w = share_workload_new(f, 12000);
     flotilla_run(f, 3000);
     flotilla_kill(f, CONTROLLER(1), SIM_KILL);
     for (int n = 1; n <= 3; n++) {
@@ -54,6 +55,7 @@ static void crash_without_controllers(void *arg, uint64_t seed)
     share_workload_judge(w);
     struct share_tally tally = share_workload_tally(w);
     assert_true(tally.accepted > 0 && tally.retried > 0 && tally.dead_letters > 0);
+    assert_true(tally.resets > 0);
     share_workload_free(w);
     flotilla_free(f);
 }

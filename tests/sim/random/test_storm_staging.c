@@ -59,7 +59,8 @@ static void failovers(void *arg, uint64_t seed)
                                .controllers = 1,
                                .brokers = 3,
                                .broker_sets = { "log.retention.check.interval.ms=200ms",
-                                                "log.roll.ms=700ms" } });
+                                                "log.roll.ms=700ms",
+                                                "transaction.state.log.num.partitions=1" } });
     flotilla_start_all(f);
     flotilla_settle(f, SETTLE_MS);
     struct staging_workload *w = staging_workload_new(f, NULL);
@@ -82,6 +83,7 @@ static void failovers(void *arg, uint64_t seed)
     struct staging_tally tally = staging_workload_judge(w);
     assert_true(tally.delivered > 0 && tally.canceled > 0 && tally.late_cancellations > 0);
     assert_true(tally.expired > 0 && tally.runs_seen > 0);
+    assert_true(tally.transactions_committed > 0 && tally.aborted > 0);
     staging_workload_free(w);
     flotilla_free(f);
 }
