@@ -38,6 +38,10 @@ def records(cluster, topic, count):
     return [record | {"headers": {h["key"]: h["value"] for h in record["headers"]}} for record in found]
 
 
+def await_metric(cluster, series, value):
+    eventually(f"{series} is {value}", lambda: cluster.metrics("broker1").get(series) == value, 120)
+
+
 def refusal(cluster, *words, **more):
     done = cluster.run(*words, **more)
     assert done.returncode != 0
@@ -69,8 +73,7 @@ def test_kcat_delays_a_compressed_message_with_a_header(shared_cluster):
     assert (record["key"], record["value"]) == ("ada", "remind " * 50)
     assert record["headers"] == {"trace": "7", "flotilla-id": "0-0"}
     assert record["timestamp_ms"] >= before_ms + 800
-    series = f'staged_finished_total{{topic="{later}",outcome="delivered"}}'
-    eventually("the delivery is counted", lambda: shared_cluster.metrics("broker1").get(series) == 1)
+    await_metric(shared_cluster, f'staged_finished_total{{topic="{later}",outcome="delivered"}}', 1)
 
 
 def test_staged_lists_shows_and_cancels_messages(shared_cluster):
@@ -83,7 +86,7 @@ def test_staged_lists_shows_and_cancels_messages(shared_cluster):
     second = shared_cluster.ask("staged", "list", later, "--after", first["next"])
     assert [m["id"] for m in first["messages"] + second["messages"]] == ["1-0", "0-0", "0-1", "0-2"]
     assert (first["delayed"], first["messages"][0]["due_ms"], second["next"]) == (4, soon_ms, None)
-    assert shared_cluster.metrics("broker1")[f'staged_pending{{topic="{later}",kind="delayed"}}'] == 4
+    await_metric(shared_cluster, f'staged_pending{{topic="{later}",kind="delayed"}}', 4)
     assert 'value: "2"' in shared_cluster.flotilla("staged", "show", later, "0-1")
 
     assert [row["id"] for row in shared_cluster.ask("staged", "cancel", later, "--key", "a")] == ["0-0", "0-2"]
@@ -117,9 +120,8 @@ def test_a_half_message_is_checked_until_it_is_decided_or_expires(shared_cluster
         ("forgotten", common | {"flotilla-check-count": "2", "flotilla-outcome": "expired"}),
     ]
     assert len(records(shared_cluster, "orders", 1)) == 1
-    assert shared_cluster.metrics("broker1")['staged_checks_total{topic="orders.hasty"}'] == 2
-    lateness = f'staged_lateness_seconds_count{{topic="{later}"}}'
-    eventually("the delivery is timed", lambda: shared_cluster.metrics("broker1").get(lateness) == 1, 120)
+    await_metric(shared_cluster, 'staged_checks_total{topic="orders.hasty"}', 2)
+    await_metric(shared_cluster, f'staged_lateness_seconds_count{{topic="{later}"}}', 1)
 
 
 def test_only_committed_transactions_are_delivered(start_cluster):
@@ -195,7 +197,8 @@ def test_messages_wait_for_a_missing_target_and_status_says_so(shared_cluster):
 
     line = f"{later}-0: records wait to be forwarded, because the target topic does not exist"
     eventually("cluster status says why", lambda: line in shared_cluster.flotilla("cluster", "status"), 120, 0.5)
-    assert shared_cluster.metrics("broker1")[f'forward_oldest_seconds{{topic="{later}"}}'] > 0
+    oldest = f'forward_oldest_seconds{{topic="{later}"}}'
+    eventually("the wait is measured", lambda: shared_cluster.metrics("broker1").get(oldest, 0) > 0, 120)
     shared_cluster.flotilla("topic", "create", "moved")
 
     assert [record["value"] for record in records(shared_cluster, "moved", 1)] == ["kept"]
