@@ -165,10 +165,9 @@ void partition_facts(const struct partition *p, struct partition_facts *out)
         .stopped_why = p->stopped_why,
     };
     if (p->replica == NULL) return;
-    struct replica_facts rf;
-    replica_facts(p->replica, &rf);
-    out->leader_node = rf.leader_node;
-    if (rf.offset_end > out->offset_end) out->offset_end = rf.offset_end;
+    uint64_t offset_end = replica_offset_end(p->replica);
+    out->leader_node = replica_leader_node(p->replica);
+    if (offset_end > out->offset_end) out->offset_end = offset_end;
 }
 
 uint64_t partition_high_watermark(const struct partition *p)

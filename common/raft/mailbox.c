@@ -17,14 +17,14 @@ void mailbox_clear(struct mailbox *in)
 
 struct mailbox_message *mailbox_message_new(uint32_t n)
 {
-    struct mailbox_message *m = calloc(1, sizeof *m);
+    struct mailbox_message *m =
+        calloc(1, sizeof *m + n * (sizeof *m->entries + sizeof *m->raft_entries));
     ASSERT(m != NULL);
     list_init(&m->node);
     m->n = n;
     if (n > 0) {
-        m->entries = calloc(n, sizeof *m->entries);
-        m->raft_entries = calloc(n, sizeof *m->raft_entries);
-        ASSERT(m->entries != NULL && m->raft_entries != NULL);
+        m->entries = (struct entry *)(m + 1);
+        m->raft_entries = (struct raft_entry *)(m->entries + n);
     }
     return m;
 }
@@ -32,8 +32,6 @@ struct mailbox_message *mailbox_message_new(uint32_t n)
 void mailbox_message_free(struct mailbox_message *m)
 {
     for (uint32_t i = 0; i < m->n; i++) buf_unref(m->entries[i].piece.buf);
-    free(m->entries);
-    free(m->raft_entries);
     free(m);
 }
 

@@ -130,6 +130,16 @@ static const char *problem_of(const struct replica *r)
     return mend_problem(r) != NULL ? mend_problem(r) : install_problem(r);
 }
 
+int32_t replica_leader_node(const struct replica *r)
+{
+    return r->leader_node;
+}
+
+uint64_t replica_offset_end(const struct replica *r)
+{
+    return r->log != NULL ? rlog_offset_end(r->log) : 0;
+}
+
 void replica_facts(const struct replica *r, struct replica_facts *out)
 {
     struct rlog_facts log = { .base_index = 0 };

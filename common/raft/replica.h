@@ -145,6 +145,9 @@ struct replica_facts {
     const char *problem;
 };
 void replica_facts(const struct replica *r, struct replica_facts *out);
+/* Two of those facts, for the paths that every Fetch takes for every partition. */
+int32_t replica_leader_node(const struct replica *r);
+uint64_t replica_offset_end(const struct replica *r);
 /* A leader answers only while a majority of voters was heard within the election timeout (a voter
  * counts if its process was heard, hosts that replica and has not reported it stopped). */
 bool replica_may_answer(const struct replica *r);

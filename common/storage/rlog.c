@@ -163,6 +163,11 @@ uint64_t rlog_last_index(const struct rlog *l)
     return l->last_index;
 }
 
+uint64_t rlog_offset_end(const struct rlog *l)
+{
+    return l->offset_end;
+}
+
 uint64_t rlog_durable_index(const struct rlog *l)
 {
     return l->durable_index;

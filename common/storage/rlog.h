@@ -218,6 +218,7 @@ void rlog_facts(const struct rlog *l, struct rlog_facts *out);
 /* After on_disk_full: the cause, naming the file, unless it is a full disk. Otherwise NULL. */
 const char *rlog_problem(const struct rlog *l);
 /* Two of them, for who asks after each message. */
+uint64_t rlog_offset_end(const struct rlog *l);
 uint64_t rlog_last_index(const struct rlog *l);
 uint64_t rlog_durable_index(const struct rlog *l);
 /* Of the entries between the two. */
