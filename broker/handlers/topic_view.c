@@ -125,9 +125,9 @@ static bool is_announced_in_sync(const struct broker *b, const struct cluster_pa
 {
     if (!is_available_voter(b, r)) return false;
     if (r->broker == leader) return true;
-    if (!p->out_of_sync.is_known) return r->broker != b->config->node_id || leader < 0;
-    for (uint32_t i = 0; i < p->out_of_sync.n; i++)
-        if (p->out_of_sync.replica_ids[i] == r->replica_id) return false;
+    if (!p->is_sync_known) return r->broker != b->config->node_id || leader < 0;
+    for (uint32_t i = 0; p->out_of_sync != NULL && i < p->out_of_sync->n; i++)
+        if (p->out_of_sync->replica_ids[i] == r->replica_id) return false;
     return true;
 }
 
@@ -173,7 +173,7 @@ bool partition_view(const struct broker *b, const struct cluster_topic *t,
 {
     struct target target;
     struct replica_facts rf, *leading = NULL;
-    int32_t *at = arena_array(a, 3 * p->replicas_n + 1, sizeof *at);
+    int32_t *at = arena_array(a, 3 * (size_t)p->replicas_n + 1, sizeof *at);
     *out = (struct partition_view){ .error = KAFKA_NONE };
     if (at == NULL) return false;
     target_find(b, SLICE_NULL, t->topic_id, p->partition, -1, &target);
@@ -184,7 +184,7 @@ bool partition_view(const struct broker *b, const struct cluster_topic *t,
     }
     out->replicas.at = at;
     out->isr.at = at + p->replicas_n;
-    out->offline.at = at + 2 * p->replicas_n;
+    out->offline.at = at + 2 * (size_t)p->replicas_n;
     for (size_t i = 0; i < p->replicas_n; i++) {
         const struct cluster_replica *r = &p->replicas[i];
         if (r->is_leaving && (r->is_lost || !r->is_voter)) continue; /* else it may even lead */

@@ -29,7 +29,8 @@ void cluster_topic_free(struct cluster_topic *t)
     if (t == NULL) return;
     struct config_texts configs = { t->configs, t->configs_n };
     config_texts_free(&configs);
-    for (size_t i = 0; i < t->partitions_n; i++) free(t->partitions[i].replicas);
+    for (size_t i = 0; i < t->partitions_n; i++) free(t->partitions[i].out_of_sync);
+    free(t->replicas);
     free(t->partitions);
     free(t->name);
     free(t);
@@ -81,7 +82,7 @@ static void early_free(struct cluster *c)
 void cluster_free(struct cluster *c)
 {
     if (c == NULL) return;
-    HASH_CLEAR(by_group, c->partitions);
+    partition_index_clear(&c->partitions);
     HASH_CLEAR(by_name, c->topics_by_name);
     struct cluster_topic *t, *next;
     HASH_ITER(by_id, c->topics_by_id, t, next)
@@ -151,13 +152,24 @@ bool cluster_announce(struct cluster *c, uint64_t raft_group, uint32_t term, int
     return news;
 }
 
+void cluster_partition_set_sync(struct cluster_partition *p, const struct cluster_out_of_sync *from)
+{
+    p->is_sync_known = from->is_known;
+    free(p->out_of_sync);
+    p->out_of_sync = NULL;
+    if (from->n == 0) return;
+    p->out_of_sync = malloc(sizeof *from);
+    ASSERT(p->out_of_sync != NULL);
+    *p->out_of_sync = *from;
+}
+
 void cluster_announce_sync(struct cluster *c, uint64_t raft_group, uint32_t term,
                            const struct cluster_out_of_sync *out_of_sync)
 {
     struct cluster_partition *p = cluster_group_find(c, raft_group);
     struct early_leader *e;
     HASH_FIND(hh, c->early, &raft_group, sizeof raft_group, e);
-    if (p != NULL && term >= p->leader_term) p->out_of_sync = *out_of_sync;
+    if (p != NULL && term >= p->leader_term) cluster_partition_set_sync(p, out_of_sync);
     if (e != NULL && term >= e->term) e->out_of_sync = *out_of_sync;
 }
 
@@ -191,8 +203,9 @@ void cluster_witness(struct cluster *c, uint64_t raft_group, int32_t witness, ui
 
 void cluster_forget_witness(struct cluster *c, int32_t witness)
 {
-    for (struct cluster_partition *p = c->partitions; p != NULL; p = p->by_group.next)
-        witness_remove(&p->hearsay, witness);
+    for (const struct cluster_topic *t = c->topics_by_id; t != NULL; t = t->by_id.next)
+        for (size_t i = 0; i < t->partitions_n; i++)
+            witness_remove(&t->partitions[i].hearsay, witness);
 }
 
 bool cluster_is_followed(struct cluster *c, int32_t leader,
@@ -202,10 +215,13 @@ bool cluster_is_followed(struct cluster *c, int32_t leader,
     struct cluster_broker *b = broker_find(c, leader);
     if (b == NULL || b->has_no_followers) return false;
     b->has_no_followers = true;
-    for (const struct cluster_partition *p = c->partitions; p != NULL; p = p->by_group.next) {
-        if (p->hearsay.leader != leader || p->hearsay.witnesses_n == 0) continue;
-        b->has_no_followers = false;
-        if (counts(arg, &p->hearsay)) return true;
+    for (const struct cluster_topic *t = c->topics_by_id; t != NULL; t = t->by_id.next) {
+        for (size_t i = 0; i < t->partitions_n; i++) {
+            const struct cluster_hearsay *h = &t->partitions[i].hearsay;
+            if (h->leader != leader || h->witnesses_n == 0) continue;
+            b->has_no_followers = false;
+            if (counts(arg, h)) return true;
+        }
     }
     return false;
 }
@@ -303,9 +319,7 @@ const struct cluster_partition *cluster_partition(const struct cluster_topic *t,
 
 struct cluster_partition *cluster_group_find(const struct cluster *c, uint64_t raft_group)
 {
-    struct cluster_partition *p;
-    HASH_FIND(by_group, c->partitions, &raft_group, sizeof raft_group, p);
-    return p;
+    return partition_index_find(&c->partitions, raft_group);
 }
 
 const struct cluster_partition *cluster_raft_group(const struct cluster *c, uint64_t raft_group,

@@ -51,8 +51,8 @@ struct cluster_controller {
 };
 
 struct cluster_replica {
-    int32_t broker;
     uint64_t replica_id;
+    int32_t broker;
     bool is_voter, is_leaving, is_lost;
 };
 
@@ -70,21 +70,23 @@ struct cluster_out_of_sync {
     uint64_t replica_ids[2 * LIMIT_REPLICATION];
 };
 
+/* Every broker keeps one for each partition of the cluster, so it is laid out to be small. */
 struct cluster_partition {
-    int32_t partition;
     uint64_t raft_group;
-    bool is_founded;
+    int32_t partition;
     int32_t preferred_broker;         /* -1 = none */
     int32_t leader_broker;            /* -1 = unknown */
     uint32_t leader_term;             /* leader epoch; 0 = never heard of one */
     struct cluster_replica *replicas; /* in order of preference */
-    size_t replicas_n;
+    uint32_t replicas_n;
+    bool is_founded;
+    bool is_sync_known;                      /* a leader has announced its ISR since the start */
+    struct cluster_out_of_sync *out_of_sync; /* NULL if no member is */
     struct cluster_hearsay hearsay;
-    struct cluster_out_of_sync out_of_sync;
     /* private */
     bool is_announced; /* the leader's own word, not the controllers' */
     struct cluster_topic *topic;
-    UT_hash_handle by_group;
+    struct cluster_partition *next_in_bucket;
 };
 
 struct cluster_topic {
@@ -99,7 +101,8 @@ struct cluster_topic {
     struct cluster_partition *partitions; /* by partition number: partitions[i].partition == i */
     size_t partitions_n;
     /* private */
-    size_t initial_partitions_n; /* it was created with so many; 0 if first seen after that */
+    struct cluster_replica *replicas; /* of all its partitions */
+    size_t initial_partitions_n;      /* it was created with so many; 0 if first seen after that */
     UT_hash_handle by_name, by_id;
 };
 

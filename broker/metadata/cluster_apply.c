@@ -15,7 +15,7 @@ struct draft {
     const struct cluster_image *image;
     struct cluster_topic *topics; /* by id */
     struct cluster_topic *names;  /* the active ones among them */
-    struct cluster_partition *groups;
+    struct partition_index groups;
     struct cluster_broker *brokers;
     struct cluster_controller *controllers;
     size_t controllers_n;
@@ -128,7 +128,6 @@ static enum status check_place(const struct cluster *c, const struct cluster_ima
 static bool draft_replicas(struct draft *d, const struct cluster_image_partition *from,
                            struct cluster_partition *p)
 {
-    p->replicas = array_of(from->replicas.n, sizeof *p->replicas);
     p->replicas_n = from->replicas.n;
     for (uint32_t i = 0; i < from->replicas.n; i++) {
         const struct cluster_image_replica *r = &from->replicas.at[i];
@@ -151,15 +150,15 @@ static bool draft_replicas(struct draft *d, const struct cluster_image_partition
 }
 
 static bool draft_partition(struct draft *d, const struct cluster_image_partition *from,
-                            struct cluster_topic *t)
+                            struct cluster_topic *t, struct cluster_replica *replicas)
 {
     if (from->partition < 0 || (size_t)from->partition >= t->partitions_n) {
         err_set(d->err, "invalid or repeated partition %d of %zu", from->partition,
                 t->partitions_n);
         return false;
     }
-    struct cluster_partition *p = &t->partitions[from->partition], *same;
-    HASH_FIND(by_group, d->groups, &from->raft_group, sizeof from->raft_group, same);
+    struct cluster_partition *p = &t->partitions[from->partition];
+    const struct cluster_partition *same = partition_index_find(&d->groups, from->raft_group);
     if (from->raft_group == 0 || same != NULL || p->raft_group != 0) {
         err_set(d->err, "partition %d has an invalid or repeated Raft group %llu", from->partition,
                 (unsigned long long)from->raft_group);
@@ -172,7 +171,8 @@ static bool draft_partition(struct draft *d, const struct cluster_image_partitio
     p->leader_broker = from->leader_broker_id;
     p->leader_term = from->leader_term;
     p->topic = t;
-    HASH_ADD(by_group, d->groups, raft_group, sizeof p->raft_group, p);
+    p->replicas = replicas;
+    partition_index_add(&d->groups, p);
     return draft_replicas(d, from, p);
 }
 
@@ -181,11 +181,17 @@ static bool draft_partitions(struct draft *d, const struct cluster_image_topic *
 {
     t->partitions = array_of(from->partitions.n, sizeof *t->partitions);
     t->partitions_n = from->partitions.n;
+    size_t replicas_n = 0;
     for (uint32_t i = 0; i < from->partitions.n; i++)
-        if (!draft_partition(d, &from->partitions.at[i], t)) {
+        replicas_n += from->partitions.at[i].replicas.n;
+    struct cluster_replica *replicas = t->replicas = array_of(replicas_n, sizeof *replicas);
+    for (uint32_t i = 0; i < from->partitions.n; i++) {
+        if (!draft_partition(d, &from->partitions.at[i], t, replicas)) {
             err_wrap(d->err, "topic %s", t->name);
             return false;
         }
+        replicas += from->partitions.at[i].replicas.n;
+    }
     return true;
 }
 
@@ -275,7 +281,7 @@ static bool draft_all(struct draft *d)
 /* What was not taken over. */
 static void draft_close(struct draft *d)
 {
-    HASH_CLEAR(by_group, d->groups);
+    partition_index_clear(&d->groups);
     HASH_CLEAR(by_name, d->names);
     struct cluster_topic *t, *next;
     HASH_ITER(by_id, d->topics, t, next)
@@ -343,10 +349,14 @@ static bool check_against(const struct cluster *c, struct draft *d)
 static void carry_leader(struct cluster *c, struct cluster_partition *p)
 {
     struct early_leader *e;
-    const struct cluster_partition *known = cluster_group_find(c, p->raft_group);
+    struct cluster_partition *known = cluster_group_find(c, p->raft_group);
     HASH_FIND(hh, c->early, &p->raft_group, sizeof p->raft_group, e);
-    if (known != NULL) p->hearsay = known->hearsay;
-    if (known != NULL) p->out_of_sync = known->out_of_sync;
+    if (known != NULL) { /* it is dropped next */
+        p->hearsay = known->hearsay;
+        p->is_sync_known = known->is_sync_known;
+        p->out_of_sync = known->out_of_sync;
+        known->out_of_sync = NULL;
+    }
     if (known != NULL && (known->leader_term > p->leader_term ||
                           (known->leader_term == p->leader_term && known->is_announced))) {
         p->leader_term = known->leader_term;
@@ -356,7 +366,7 @@ static void carry_leader(struct cluster *c, struct cluster_partition *p)
     if (e != NULL && e->term >= p->leader_term) {
         p->leader_term = e->term;
         p->leader_broker = e->broker;
-        p->out_of_sync = e->out_of_sync;
+        cluster_partition_set_sync(p, &e->out_of_sync);
         p->is_announced = true;
     }
     if (e != NULL) {
@@ -378,7 +388,7 @@ static void topic_drop(struct cluster *c, struct cluster_topic *t)
 {
     if (!t->is_deleting) HASH_DELETE(by_name, c->topics_by_name, t);
     for (size_t i = 0; i < t->partitions_n; i++)
-        HASH_DELETE(by_group, c->partitions, &t->partitions[i]);
+        partition_index_remove(&c->partitions, &t->partitions[i]);
     HASH_DELETE(by_id, c->topics_by_id, t);
     cluster_topic_free(t);
 }
@@ -438,7 +448,7 @@ static void take_topics(struct cluster *c, struct draft *d)
         for (size_t i = 0; i < t->partitions_n; i++) carry_leader(c, &t->partitions[i]);
     }
     drop_old_topics(c, d);
-    HASH_CLEAR(by_group, d->groups);
+    partition_index_clear(&d->groups);
     HASH_CLEAR(by_name, d->names);
     HASH_ITER(by_id, d->topics, t, next)
     {
@@ -447,10 +457,8 @@ static void take_topics(struct cluster *c, struct draft *d)
         HASH_ADD(by_id, c->topics_by_id, topic_id, sizeof t->topic_id, t);
         if (!t->is_deleting)
             HASH_ADD_KEYPTR(by_name, c->topics_by_name, t->name, strlen(t->name), t);
-        for (size_t i = 0; i < t->partitions_n; i++) {
-            struct cluster_partition *p = &t->partitions[i];
-            HASH_ADD(by_group, c->partitions, raft_group, sizeof p->raft_group, p);
-        }
+        for (size_t i = 0; i < t->partitions_n; i++)
+            partition_index_add(&c->partitions, &t->partitions[i]);
         topic_configure(c, t);
         c->are_names_sorted = false;
     }

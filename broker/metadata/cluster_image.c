@@ -65,8 +65,7 @@ static bool put_partition(struct arena *a, const struct cluster_partition *from,
     out->preferred_broker_id = from->preferred_broker;
     out->leader_broker_id = from->leader_broker;
     out->leader_term = from->leader_term;
-    if (!cluster_image_replica_array_init(&out->replicas, a, (uint32_t)from->replicas_n))
-        return false;
+    if (!cluster_image_replica_array_init(&out->replicas, a, from->replicas_n)) return false;
     for (size_t i = 0; i < from->replicas_n; i++) {
         const struct cluster_replica *r = &from->replicas[i];
         out->replicas.at[i] = (struct cluster_image_replica){

@@ -5,6 +5,7 @@
 #define FLOTILLA_BROKER_METADATA_CLUSTER_IMPL_H
 
 #include "broker/metadata/cluster.h"
+#include "broker/metadata/partition_index.h"
 #include "common/security/access.h"
 
 /* A leader of a raft group that no image named yet: announcements overtake images. */
@@ -43,7 +44,7 @@ struct cluster {
     struct cluster_topic *topics_by_id;
     struct cluster_topic *topics_by_name; /* active ones */
     bool are_names_sorted;                /* sorted when they are listed, not with each image */
-    struct cluster_partition *partitions; /* by raft group, of all topics */
+    struct partition_index partitions;    /* of all topics */
     struct cluster_broker *brokers;       /* in order of id */
     struct cluster_controller *controllers;
     size_t controllers_n;
@@ -56,6 +57,8 @@ struct cluster {
 };
 
 void cluster_topic_free(struct cluster_topic *t);
+void cluster_partition_set_sync(struct cluster_partition *p,
+                                const struct cluster_out_of_sync *from);
 void cluster_brokers_free(struct cluster_broker *brokers);
 void cluster_controllers_free(struct cluster_controller *controllers, size_t n);
 struct config_texts config_texts_of(const struct config_entry_array *entries);

@@ -179,6 +179,37 @@ static void hearsay_lasts_while_somebody_says_it(void **state)
     assert_int_equal(p->hearsay.witnesses_n, LIMIT_REPLICATION);
 }
 
+static void an_announced_isr_survives_a_new_image_of_its_topic(void **state)
+{
+    struct fixture *f = *state;
+    const struct cluster_out_of_sync one = { .is_known = true, .n = 1, .replica_ids = { 77 } };
+    begin(f);
+    assert_false(group(f, 1001)->is_sync_known);
+    cluster_announce_sync(f->c, 1001, 9, &one);
+    begin(f);
+    assert_true(group(f, 1001)->is_sync_known);
+    assert_int_equal(group(f, 1001)->out_of_sync->replica_ids[0], 77);
+    cluster_announce_sync(f->c, 1001, 9, &(struct cluster_out_of_sync){ .is_known = true });
+    assert_true(group(f, 1001)->is_sync_known);
+    assert_null(group(f, 1001)->out_of_sync);
+}
+
+static void raft_groups_that_share_a_bucket_are_found_and_removed(void **state)
+{
+    enum { N = 40, STRIDE = 1024 };
+    struct cluster_partition all[N];
+    struct partition_index x = { 0 };
+    for (uint64_t i = 0; i < N; i++) {
+        all[i] = (struct cluster_partition){ .raft_group = 1 + i * STRIDE };
+        partition_index_add(&x, &all[i]);
+    }
+    for (size_t i = 0; i < N; i += 3) partition_index_remove(&x, &all[i]);
+    for (size_t i = 0; i < N; i++)
+        assert_ptr_equal(partition_index_find(&x, all[i].raft_group), i % 3 == 0 ? NULL : &all[i]);
+    partition_index_clear(&x);
+    assert_null(partition_index_find(&x, all[1].raft_group));
+}
+
 static void an_older_image_is_refused_and_changes_nothing(void **state)
 {
     struct fixture *f = *state;
@@ -565,6 +596,8 @@ int main(void)
         TEST(brokers_are_replaced_only_when_the_image_has_all_of_them),
         TEST(a_held_broker_is_not_active),
         TEST(hearsay_lasts_while_somebody_says_it),
+        TEST(an_announced_isr_survives_a_new_image_of_its_topic),
+        TEST(raft_groups_that_share_a_bucket_are_found_and_removed),
         TEST(an_older_image_is_refused_and_changes_nothing),
         TEST(an_image_of_another_cluster_is_refused),
         TEST(changes_to_nothing_are_refused),
