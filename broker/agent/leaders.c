@@ -4,7 +4,10 @@
  *                       without a request in flight
  *                       is told what it lacks
  * 3 on_told             its number moves; more: 2     link gone: the next one begins at 0; refused
- *                                                     (it does not know us yet): again in a moment */
+ *                                                     (it does not know us yet): again in a moment
+ *
+ * Every broker tells every other, so a wave of elections costs requests in proportion to the square of
+ * the number of brokers. A broker that has just sent many therefore pauses and gathers changes. */
 #include "broker/agent/leaders.h"
 
 #include <stdlib.h>
@@ -16,6 +19,7 @@
 #include "proto/gen/api.h"
 
 enum { TOLD_AT_ONCE = 5000, TELL_TIMEOUT_MS = 5000, TELL_AGAIN_MS = 500 };
+enum { UNPAUSED_REQUESTS = 16, PAUSE_MS_PER_REQUEST = 2 };
 /* The number of the first change, a request without rows: "I follow nobody but whom I name from now on".
  * What was taken back while there was no link, or said by an earlier process, is known here no more. */
 enum { ANEW = 1 };
@@ -56,6 +60,7 @@ struct leaders {
     uint64_t pruned; /* no step-down up to this number is left in `changes` */
     struct hearer *brokers;
     struct env_deferred turn;
+    struct env_timer pause;
     bool is_closing;
     void (*on_closed)(void *arg);
     void *on_closed_arg;
@@ -64,6 +69,7 @@ struct leaders {
 static void on_turn(struct env_deferred *d);
 static void on_told(struct call *c, enum status result, struct reader *body);
 static void on_again(struct env_timer *t);
+static void on_pause_over(struct env_timer *t);
 
 struct leaders *leaders_new(const struct leaders_opts *opts)
 {
@@ -92,6 +98,7 @@ void leaders_free(struct leaders *l)
         env_timer_stop(l->env, &b->again);
         free(b);
     }
+    env_timer_stop(l->env, &l->pause);
     env_defer_cancel(&l->turn);
     free(l);
 }
@@ -265,18 +272,31 @@ static void on_turn(struct env_deferred *d)
 {
     struct leaders *l = CONTAINER_OF(d, struct leaders, turn);
     bool is_telling = false;
+    uint64_t requests = 0;
+    if (env_timer_is_running(&l->pause)) return;
     for (struct hearer *b = l->brokers; b != NULL; b = b->hh.next) {
         struct link *k = link_of(b);
         bool is_waiting = b->is_telling || env_timer_is_running(&b->again);
-        if (k != NULL && !is_waiting && b->told < l->number && !l->is_closing) tell(b, k);
+        if (k != NULL && !is_waiting && b->told < l->number && !l->is_closing) {
+            tell(b, k);
+            requests += b->is_telling;
+        }
         is_telling |= b->is_telling;
     }
+    if (requests > UNPAUSED_REQUESTS)
+        env_timer_start(l->env, &l->pause, requests * PAUSE_MS_PER_REQUEST, on_pause_over);
     if (!is_telling) forget_stepped_down(l);
     if (l->is_closing && !is_telling && l->on_closed != NULL) {
         void (*on_closed)(void *) = l->on_closed;
         l->on_closed = NULL;
         on_closed(l->on_closed_arg);
     }
+}
+
+static void on_pause_over(struct env_timer *t)
+{
+    struct leaders *l = CONTAINER_OF(t, struct leaders, pause);
+    env_defer(l->env, &l->turn, on_turn);
 }
 
 /* ---- 3 ---- */
@@ -365,6 +385,7 @@ void leaders_close(struct leaders *l, void (*on_closed)(void *arg), void *arg)
     l->is_closing = true;
     l->on_closed = on_closed;
     l->on_closed_arg = arg;
+    env_timer_stop(l->env, &l->pause);
     for (struct hearer *b = l->brokers; b != NULL; b = b->hh.next) {
         env_timer_stop(l->env, &b->again);
         if (b->is_telling) call_cancel(&b->call);

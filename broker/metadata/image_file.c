@@ -20,7 +20,7 @@ enum { IMAGE_MAGIC = 0x464c494d /* "FLIM" */, AGAIN_MS = 5000 };
 enum { IMAGE_FORMAT_1 = 1, IMAGE_FORMAT_2 = 2 };
 
 /* The file is rewritten as a whole, so a large one is rewritten less often. */
-enum { BYTES_PER_DELAY_MS = 200, DELAY_MAX_MS = 5000 };
+enum { BYTES_PER_DELAY_MS = 200, DELAY_MAX_MS = 60000 };
 
 /* A million partitions are about 100 MiB; decoded they take up to eight times that. */
 #define IMAGE_FILE_BYTES MIB(256)
