@@ -106,7 +106,7 @@ bool need_brokers(struct applying *a, const struct int32_array *brokers)
 
 uint64_t insert_replica(struct applying *a, const struct new_replica *r)
 {
-    uint64_t replica_id = store_draw(a->s, "replica", 1);
+    uint64_t replica_id = r->replica_id != 0 ? r->replica_id : store_draw(a->s, "replica", 1);
     struct sql q = sql_begin(a->s, "INSERT INTO replicas (raft_group, replica_id, broker, position,"
                                    " fate, founder, created, voter, refound_from)"
                                    " VALUES (?, ?, ?, ?, 0, ?, 0, ?, ?)");

@@ -100,8 +100,9 @@ void assign_brokers(struct applying *a, uint64_t raft_group, const struct int32_
         if (staying[i].is_used)
             let_stay(a, raft_group, &staying[i]);
         else
-            a->out->replica_id =
-                insert_replica(a, &(struct new_replica){ raft_group, brokers->at[i], i, false, 0 });
+            a->out->replica_id = insert_replica(a, &(struct new_replica){ .raft_group = raft_group,
+                                                                          .broker = brokers->at[i],
+                                                                          .position = i });
     }
 }
 
@@ -305,7 +306,9 @@ static void recover(struct applying *a, uint64_t raft_group, uint64_t survivor, 
         bury_replica(a, raft_group, m->replica_id);
         /* a survivor that was to leave is one more than there should be */
         if (m->fate == FATE_STAYS && m->broker != broker && position < LIMIT_REPLICATION)
-            insert_replica(a, &(struct new_replica){ raft_group, m->broker, position++, false, 0 });
+            insert_replica(a, &(struct new_replica){ .raft_group = raft_group,
+                                                     .broker = m->broker,
+                                                     .position = position++ });
     }
 }
 

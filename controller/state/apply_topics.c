@@ -101,7 +101,8 @@ static void insert_topic(struct applying *a, const struct metadata_command_creat
 }
 
 static void insert_partition(struct applying *a, struct uuid topic_id, int32_t partition,
-                             uint64_t raft_group, const struct int32_array *brokers)
+                             uint64_t raft_group, uint64_t first_replica_id,
+                             const struct int32_array *brokers)
 {
     struct sql q = sql_begin(a->s, "INSERT INTO partitions (raft_group, topic_id, partition,"
                                    " founded) VALUES (?, ?, ?, 0)");
@@ -113,16 +114,24 @@ static void insert_partition(struct applying *a, struct uuid topic_id, int32_t p
         insert_replica(a, &(struct new_replica){ .raft_group = raft_group,
                                                  .broker = brokers->at[i],
                                                  .position = i,
-                                                 .founder = true });
+                                                 .founder = true,
+                                                 .replica_id = first_replica_id + i });
 }
 
+/* The replica ids are drawn together. Each draw opens a statement journal, and closing it takes SQLite
+ * time in proportion to the pages that the command has changed so far. */
 static void insert_partitions(struct applying *a, struct uuid topic_id, int32_t first,
                               const struct command_placement_array *places)
 {
     uint64_t raft_group = store_draw(a->s, "raft_group", places->n);
+    uint64_t replicas = 0;
+    for (uint32_t i = 0; i < places->n; i++) replicas += places->at[i].brokers.n;
+    uint64_t replica_id = store_draw(a->s, "replica", replicas);
     for (uint32_t i = 0; i < places->n; i++) {
         if (!need_brokers(a, &places->at[i].brokers)) return;
-        insert_partition(a, topic_id, first + (int32_t)i, raft_group + i, &places->at[i].brokers);
+        insert_partition(a, topic_id, first + (int32_t)i, raft_group + i, replica_id,
+                         &places->at[i].brokers);
+        replica_id += places->at[i].brokers.n;
     }
     a->out->topic_id = topic_id;
     a->out->raft_group_first = raft_group;

@@ -51,8 +51,9 @@ struct new_replica {
     int64_t position;
     bool founder;
     uint64_t refound_from;
+    uint64_t replica_id; /* 0: it is drawn */
 };
-/* Draws its id. */
+/* Returns its id. */
 uint64_t insert_replica(struct applying *a, const struct new_replica *r);
 void set_fate(struct applying *a, uint64_t raft_group, uint64_t replica_id, enum replica_fate fate);
 /* The row becomes a tombstone. */
