@@ -345,6 +345,7 @@ enum status controller_open(struct env *env, const struct config_controller *con
     c->config = config;
     c->alive_version = 1;
     list_init(&c->watches);
+    list_init(&c->heartbeats);
     list_init(&c->waits);
     list_init(&c->candidates);
     *out = c;
@@ -425,6 +426,7 @@ static void on_replicas_closed(void *owner)
     quorum_follow(c->quorum);
     waits_end(c);
     watches_close(c);
+    heartbeats_close(c);
     controller_end_candidates(c);
 }
 
@@ -446,6 +448,7 @@ void controller_free(struct controller *c)
 {
     ASSERT(list_is_empty(&c->waits));
     ASSERT(list_is_empty(&c->watches));
+    ASSERT(list_is_empty(&c->heartbeats));
     env_defer_cancel(&c->peers);
     page_scrub_free(c->page_scrub);
     reconciler_free(c->reconciler);

@@ -15,6 +15,7 @@
 #include "proto/status_code.h"
 
 enum { HEARTBEAT_MIN_MS = 100, HEARTBEAT_MAX_MS = 1000, HEARTBEATS_PER_TIMEOUT = 9 };
+enum { REST_US_PER_REPLICA = 1, REST_US_MIN = 1000 };
 
 /* ---- BrokerRegister ---- */
 
@@ -225,7 +226,7 @@ void refuse_broker_heartbeat(struct request *take_r, enum status why, const char
     answer_heartbeat(take_r, why, text, false);
 }
 
-void serve_broker_heartbeat(struct request *take_r)
+static void take_heartbeat(struct request *take_r)
 {
     struct controller *c = controller_of(take_r);
     struct broker_heartbeat_request q;
@@ -246,11 +247,60 @@ void serve_broker_heartbeat(struct request *take_r)
                          false);
         return;
     }
+    uint64_t rest_us = (uint64_t)q.replicas.n * REST_US_PER_REPLICA;
+    if (rest_us >= REST_US_MIN) c->heartbeats_rest_until_us = env_now_us(c->env) + rest_us;
     enum status s = sessions_heartbeat(c->sessions, &q, &wants_full);
     answer_heartbeat(take_r, s,
                      s == STATUS_NOT_FOUND ? "the broker has no session and must register again"
                                            : status_text(s),
                      wants_full);
+}
+
+struct queued_heartbeat {
+    struct request *request;
+    struct list node;
+};
+
+static struct request *dequeue_heartbeat(struct controller *c)
+{
+    return LIST_ENTRY(list_pop_front(&c->heartbeats), struct queued_heartbeat, node)->request;
+}
+
+static void on_rested(struct env_timer *t);
+
+static void take_heartbeats(struct controller *c)
+{
+    uint64_t now_us = env_now_us(c->env);
+    while (!list_is_empty(&c->heartbeats) &&
+           (now_us >= c->heartbeats_rest_until_us || c->is_stopping))
+        take_heartbeat(dequeue_heartbeat(c));
+    if (!list_is_empty(&c->heartbeats) && !env_timer_is_running(&c->heartbeats_rested))
+        env_timer_start_us(c->env, &c->heartbeats_rested, c->heartbeats_rest_until_us - now_us,
+                           on_rested);
+}
+
+static void on_rested(struct env_timer *t)
+{
+    take_heartbeats(CONTAINER_OF(t, struct controller, heartbeats_rested));
+}
+
+/* Every broker reports all its replicas to a new leader. Taking those reports in one event-loop
+ * iteration could outlast the election timeout, so heartbeats queue for a moment after a large one. */
+void serve_broker_heartbeat(struct request *take_r)
+{
+    struct controller *c = controller_of(take_r);
+    struct queued_heartbeat *x = arena_alloc(&take_r->arena, sizeof *x);
+    x->request = take_r;
+    list_init(&x->node);
+    list_push_back(&c->heartbeats, &x->node);
+    take_heartbeats(c);
+}
+
+void heartbeats_close(struct controller *c)
+{
+    ASSERT(c->is_stopping);
+    take_heartbeats(c);
+    env_timer_stop(c->env, &c->heartbeats_rested);
 }
 
 /* ---- AllocateProducerIds ---- */

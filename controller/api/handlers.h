@@ -89,6 +89,8 @@ void watches_look(struct controller *c);
 void watches_close(struct controller *c);
 /* A connection's `user`, made by get_topic_metadata. */
 void watches_forget_caller(struct caller *caller);
+/* It stops: the queued broker heartbeats are answered. */
+void heartbeats_close(struct controller *c);
 /* A comparison was made, or a topic's name may be free. */
 void waits_look(struct controller *c);
 /* It leads no more, or stops: everybody who waits is answered. */

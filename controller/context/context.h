@@ -41,6 +41,10 @@ struct controller {
     struct list watches, waits;
     struct env_timer watches_again; /* news that could not be told at once */
     uint64_t watches_rest_until_us;
+    /* Broker heartbeats that wait behind a large one (api/brokers), oldest first. */
+    struct list heartbeats;
+    struct env_timer heartbeats_rested;
+    uint64_t heartbeats_rest_until_us;
     /* A newcomer that `controller add` asks to be linked to before it is a member. */
     struct list candidates;
     /* private */

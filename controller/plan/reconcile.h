@@ -117,6 +117,7 @@ struct seen_replica {
     const char *problem;    /* FAULTY, DAMAGED, FULL: file and position; else "" */
     struct uuid topic_id;   /* as its folder says */
     int32_t partition;
+    uint64_t size_bytes;
 };
 
 struct seen_group {

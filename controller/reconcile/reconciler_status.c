@@ -71,9 +71,27 @@ void reconciler_explain(struct reconciler *r, const struct wanted_partition *p,
     reconcile_explain(&r->all, p, &with_history, &r->attempts, reconciler_now_ms(r), out);
 }
 
-static bool is_not_a_member(void *reconciler, uint64_t raft_group, uint64_t replica_id)
+struct partition_search {
+    const struct wanted_cache *cache;
+    const struct cached_topic *topic; /* of the partition that was found last */
+};
+
+/* A topic's Raft groups are mostly consecutive, which spares most of the hash lookups. */
+static const struct wanted_partition *search_partition(struct partition_search *s,
+                                                       uint64_t raft_group)
 {
-    const struct wanted_partition *p = reconciler_partition(reconciler, raft_group);
+    const struct cached_topic *t = s->topic;
+    uint64_t i = t != NULL ? raft_group - t->partitions[0].raft_group : 0;
+    if (t != NULL && i < t->partitions_n && t->partitions[i].raft_group == raft_group)
+        return &t->partitions[i];
+    const struct wanted_partition *p = wanted_cache_partition(s->cache, raft_group);
+    if (p != NULL) s->topic = wanted_cache_topic(s->cache, p->topic_id);
+    return p;
+}
+
+static bool is_not_a_member(void *search, uint64_t raft_group, uint64_t replica_id)
+{
+    const struct wanted_partition *p = search_partition(search, raft_group);
     return p == NULL || wanted_replica_find(p, replica_id) == NULL;
 }
 
@@ -83,11 +101,12 @@ size_t reconciler_strangers(struct reconciler *r, struct stranger out[], size_t 
     struct arena arena;
     struct wanted tombstones = { 0 };
     struct seen suspects;
+    struct partition_search search = { .cache = r->cache };
     size_t n = 0;
     arena_init(&arena, RECONCILER_ARENA_BYTES);
     if (reconciler_refresh(r) &&
         query_wanted_tombstones(store, &arena, 0, &tombstones) == STATUS_OK &&
-        sessions_seen_where(r->opts.sessions, &arena, is_not_a_member, r, &suspects))
+        sessions_seen_where(r->opts.sessions, &arena, is_not_a_member, &search, &suspects))
         n = reconcile_strangers(&tombstones, &suspects, out, out_max);
     arena_close(&arena);
     return n;

@@ -20,7 +20,7 @@ struct report {
     struct report_key key;
     struct seen_replica seen;
     struct seen_group *group; /* NULL unless it leads */
-    uint64_t offset_end, size_bytes, transferred_bytes;
+    uint64_t offset_end, transferred_bytes;
     uint32_t overdue_transaction_minutes;
     int8_t forward_wait;
     char *problem;     /* NULL: none */
@@ -38,7 +38,8 @@ struct session {
     struct report *reports;
     struct session_facts facts;
     struct seen_broker planned; /* as sessions_take_changes last found it */
-    /* for the planner, made anew when is_dirty */
+    /* Sorted copies of `reports` for the planner. They are updated in place while the order stays,
+     * and otherwise made again when they are needed or by on_watch. */
     struct seen_replica *seen;
     struct seen_group *led;
     size_t seen_n, led_n;
@@ -66,6 +67,8 @@ struct sessions {
 
 static void on_watch(struct env_timer *t);
 static void take_gone(struct sessions *s, struct session *x, struct report *r);
+static void make_seen(struct session *x);
+static bool update_seen(struct session *x, const struct report *r);
 
 /* ---- life ---- */
 
@@ -152,11 +155,24 @@ static void set_alive(struct sessions *s, struct session *x, bool is_alive)
     s->opts.on_changed(s->opts.owner);
 }
 
+/* So that sessions_seen does not have to sort the replicas of a large cluster all at once. */
+static void make_some_seen(struct sessions *s)
+{
+    enum { REPLICAS_AT_ONCE = 100000 };
+    size_t replicas = 0;
+    for (struct session *x = s->by_node; x != NULL && replicas < REPLICAS_AT_ONCE; x = x->hh.next) {
+        if (!x->is_dirty) continue;
+        make_seen(x);
+        replicas += x->seen_n;
+    }
+}
+
 static void on_watch(struct env_timer *t)
 {
     struct sessions *s = CONTAINER_OF(t, struct sessions, watch);
     uint64_t now_ms = env_now_ms(s->opts.env);
     env_timer_start(s->opts.env, t, s->opts.timeout_ms / 8, on_watch);
+    make_some_seen(s);
     for (struct session *x = s->by_node; x != NULL; x = x->hh.next) {
         if (!x->is_alive || now_ms - x->heard_ms < s->opts.timeout_ms) continue;
         TRACE_WARN(s->opts.env->trace,
@@ -359,18 +375,19 @@ static bool take_replica(struct sessions *s, struct session *x,
         .problem = r->problem != NULL ? r->problem : "",
         .topic_id = q->topic_id,
         .partition = q->partition,
+        .size_bytes = q->size_bytes,
     };
     r->group = group_new(x, q);
     x->facts.leaderships = x->facts.leaderships + (r->group != NULL) - (before.group != NULL);
     r->offset_end = q->offset_end;
-    x->facts.size_bytes = x->facts.size_bytes - r->size_bytes + q->size_bytes;
-    r->size_bytes = q->size_bytes;
+    x->facts.size_bytes = x->facts.size_bytes - before.seen.size_bytes + q->size_bytes;
     r->transferred_bytes = q->transferred_bytes;
     r->overdue_transaction_minutes = q->overdue_transaction_minutes;
     r->forward_wait = q->forward_wait;
     r->is_mentioned = true;
     note_leader(s, x, r);
-    x->is_dirty = true;
+    if (is_new || (before.group == NULL) != (r->group == NULL)) x->is_dirty = true;
+    if (!x->is_dirty) x->is_dirty = !update_seen(x, r);
     bool is_news = is_new || !is_same_to_a_plan(&before, r);
     if (is_news) group_set_add(&s->changed_groups, q->raft_group);
     free(before.group);
@@ -382,7 +399,7 @@ static void take_gone(struct sessions *s, struct session *x, struct report *r)
     x->facts.leaderships -= r->group != NULL;
     free(r->group);
     r->group = NULL;
-    x->facts.size_bytes -= r->size_bytes;
+    x->facts.size_bytes -= r->seen.size_bytes;
     group_set_add(&s->changed_groups, r->key.raft_group);
     note_leader(s, x, r);
     report_free(x, r);
@@ -519,7 +536,7 @@ bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_gr
     *out = (struct replica_report){ .state = r->seen.state,
                                     .offset_end = r->offset_end,
                                     .last_index = r->seen.last_index,
-                                    .size_bytes = r->size_bytes,
+                                    .size_bytes = r->seen.size_bytes,
                                     .transferred_bytes = r->transferred_bytes,
                                     .overdue_transaction_minutes = r->overdue_transaction_minutes,
                                     .forward_wait = r->forward_wait,
@@ -563,6 +580,21 @@ static void make_seen(struct session *x)
     if (x->seen_n > 1) qsort(x->seen, x->seen_n, sizeof *x->seen, by_replica);
     if (x->led_n > 1) qsort(x->led, x->led_n, sizeof *x->led, by_group);
     x->is_dirty = false;
+}
+
+/* False if two replicas of the Raft group lead on this broker, and the search found the other. */
+static bool update_seen(struct session *x, const struct report *r)
+{
+    struct seen_replica *replica =
+        bsearch(&r->seen, x->seen, x->seen_n, sizeof *x->seen, by_replica);
+    ASSERT(replica != NULL);
+    *replica = r->seen;
+    if (r->group == NULL) return true;
+    struct seen_group *group = bsearch(r->group, x->led, x->led_n, sizeof *x->led, by_group);
+    ASSERT(group != NULL);
+    if (group->leader.replica_id != r->key.replica_id) return false;
+    *group = *r->group;
+    return true;
 }
 
 /* A broker without its replicas. */

@@ -22,6 +22,18 @@ static uint64_t size_of(const struct sessions *sessions, const struct wanted_par
     return size;
 }
 
+/* The same as size_of, and several times faster for all partitions in order. */
+static uint64_t seen_size_of(const struct seen *seen, const struct wanted_partition *p)
+{
+    uint64_t size = 0;
+    for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++) {
+        const struct seen_replica *x =
+            seen_replica_find(seen_broker_find(seen, r->broker), p->raft_group, r->replica_id);
+        if (x != NULL && x->size_bytes > size) size = x->size_bytes;
+    }
+    return size;
+}
+
 static bool is_joining(const struct wanted_replica *r)
 {
     return r->fate == FATE_STAYS && !r->voter;
@@ -129,7 +141,7 @@ static void add_partition(struct survey *s, const struct wanted_partition *p, ui
     x->leader = p->founded && group != NULL && group->leader.serving ? &group->leader : NULL;
     x->operation = replication;
     b->topic = topic;
-    b->size_bytes = size_of(s->reconciler->opts.sessions, p);
+    b->size_bytes = seen_size_of(&s->seen, p);
     b->replication = replication != NULL ? (uint8_t)replication->replication : 0;
     b->from = wanted_assignment(p);
     for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++)

@@ -58,20 +58,31 @@ static inline void register_broker(struct scene *s, int32_t node_id)
     assert_int_equal(a.error_code, 0);
 }
 
-static inline void beat(struct scene *s, int32_t node_id)
+/* A full heartbeat with replicas that no table knows. */
+static inline void report_replicas(struct scene *s, int32_t node_id, uint64_t sequence,
+                                   uint32_t replicas)
 {
     struct broker_heartbeat_request q;
     struct broker_heartbeat_response a;
     struct writer w;
     broker_heartbeat_request_init(&q);
     q.node_id = node_id;
-    q.boot = q.draw = q.sequence = 1;
+    q.boot = q.draw = 1;
+    q.sequence = sequence;
+    assert_true(broker_heartbeat_replica_array_init(&q.replicas, &s->c.arena, replicas));
+    for (uint32_t i = 0; i < replicas; i++)
+        q.replicas.at[i].raft_group = q.replicas.at[i].replica_id = 1001 + i;
     q.is_full = true;
     writer_init(&w, NULL);
     broker_heartbeat_request_encode(&w, 0, &q);
     struct reader r = council_send(&s->c, API_BROKER_HEARTBEAT, 0, &w);
     broker_heartbeat_response_decode(&r, 0, &s->c.arena, &a);
     assert_int_equal(a.error_code, 0);
+}
+
+static inline void beat(struct scene *s, int32_t node_id)
+{
+    report_replicas(s, node_id, 1, 0);
 }
 
 static inline void begin_with(struct scene *s, int seats)

@@ -191,10 +191,26 @@ static void the_quorum_is_described_once_in_a_request(void **state)
     end(&s);
 }
 
+static void a_heartbeat_waits_for_the_rest_after_a_large_one(void **state)
+{
+    enum { REPLICAS = 30000, REST_MS = 30 };
+    struct scene s;
+    struct session_facts large, next;
+    begin(&s);
+    struct sessions *sessions = s.c.seats[1].controller->sessions;
+    report_replicas(&s, 3, 2, REPLICAS);
+    assert_true(sessions_find(sessions, 3, &large));
+    report_replicas(&s, 3, 3, 0);
+    assert_true(sessions_find(sessions, 3, &next));
+    assert_in_range(next.heard_ms - large.heard_ms, REST_MS, 2 * REST_MS);
+    end(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(topics_beyond_the_limit_are_not_valid_either),
+        cmocka_unit_test(a_heartbeat_waits_for_the_rest_after_a_large_one),
         cmocka_unit_test(partitions_beyond_the_limit_are_not_valid_either),
         cmocka_unit_test(all_partitions_of_a_large_topic_are_reassigned_at_once),
         cmocka_unit_test(more_partitions_than_commands_in_flight_are_reassigned_at_once),
