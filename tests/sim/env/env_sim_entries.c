@@ -55,7 +55,7 @@ void sim_entries_put(struct sim_entries *e, const char *name, struct sim_inode *
         return;
     }
     if (e->n == e->capacity) {
-        e->capacity = e->capacity == 0 ? 8 : 2 * e->capacity;
+        e->capacity = e->capacity == 0 ? 4 : 2 * e->capacity;
         e->at = realloc(e->at, e->capacity * sizeof *e->at);
         ASSERT(e->at != NULL);
     }

@@ -1,6 +1,6 @@
 /* A cluster of many brokers and partitions elects, serves, and survives the loss of a broker and of
  * the controller leader. By default it is small, repeats from its seed, and counts the controller's
- * work. tests/bench/scale runs it at any size, with these variables:
+ * work. tests/bench/large-cluster runs it at any size, with these variables:
  *
  *   SIM_BROKERS, SIM_PARTITIONS  the size
  *   SIM_UNREPLICATED             how many of the topics have one replica, which saves memory
@@ -160,7 +160,7 @@ static void print_step(struct scene *s, const char *name)
            "(simulator: %.0f CPU-s, %ld MiB)\n",
            name, (double)(now_ms - s->step_began_ms) / 1000,
            longest_turn_ms(s, CONTROLLER(1), CONTROLLERS),
-           longest_turn_ms(s, BROKER(1), s->brokers),
+           longest_turn_ms(s, BROKER(1), flotilla_brokers(s->f)),
            (double)(clock() - s->step_began_cpu) / CLOCKS_PER_SEC, usage.ru_maxrss / 1024);
     fflush(stdout);
     s->step_began_ms = now_ms;
@@ -181,6 +181,13 @@ static uint64_t replanned(const struct scene *s)
 
 /* ---- the steps ---- */
 
+/* The simulated disks would hold two copies of the whole cluster's metadata for each broker. The
+ * brokers still encode and write the file, and one that restarts fetches everything instead. */
+static void discard_metadata_cache(void *disk)
+{
+    sim_disk_remove(disk, "data/image");
+}
+
 static void start_cluster(struct scene *s)
 {
     struct sim_opts sim = sim_opts_default();
@@ -197,7 +204,11 @@ static void start_cluster(struct scene *s)
     s->k = kafka_new(s->f, "client", (const int[]){ 1, 2, 3, 0 });
     if (!s->charges_cpu) return;
     for (int n = 1; n <= CONTROLLERS; n++) sim_process_charge_cpu(flotilla_process(s->f, n));
-    for (int n = 1; n <= s->brokers; n++) sim_process_charge_cpu(flotilla_process(s->f, BROKER(n)));
+    for (int n = 1; n <= s->brokers; n++) {
+        struct sim_disk *disk = flotilla_disk(s->f, BROKER(n));
+        sim_disk_watch(disk, discard_metadata_cache, disk);
+        sim_process_charge_cpu(flotilla_process(s->f, BROKER(n)));
+    }
 }
 
 static void create_topics(struct scene *s)
@@ -207,6 +218,7 @@ static void create_topics(struct scene *s)
         int16_t replication = i < TOPICS - s->unreplicated_topics ? REPLICATION : 1;
         create(s->k, topic_name(i, name), s->partitions / TOPICS, replication);
         leader_of(s);
+        step_done(s, name);
     }
     AWAIT(s, all_are_steady);
     AWAIT(s, brokers_have_the_metadata);
@@ -325,10 +337,247 @@ static void a_large_cluster_serves_and_survives_the_loss_of_a_broker(void **stat
     end(s.f, s.k);
 }
 
+/* ---- the controllers alone ---- */
+
+/* Here no broker runs, which takes a fraction of the memory and CPU time: the test registers them and hands their
+ * heartbeats to the controller leader, spread over each second. */
+struct stand_ins {
+    struct scene *scene;
+    uint64_t sequence;
+    int lost; /* broker; 0: none */
+    struct metadata_command command;
+    struct command_op op;
+    bool is_applied, are_elected;
+    struct broker_heartbeat_request heartbeat;
+};
+
+/* Topics `first` up to `end`. */
+struct topic_range {
+    int first, end;
+};
+
+static struct uuid numbered_uuid(int n)
+{
+    return (struct uuid){ { 1, (uint8_t)n } };
+}
+
+static void call_leader(struct stand_ins *x, void (*fn)(void *arg))
+{
+    struct flotilla *f = x->scene->f;
+    leader_of(x->scene);
+    struct sim_process *process = flotilla_process(f, CONTROLLER(flotilla_leader(f)));
+    while (sim_process_stalled_ms(process) > 0) flotilla_run(f, 1);
+    leader_of(x->scene);
+    sim_process_call(process, fn, x);
+}
+
+static void on_applied(struct command_op *op, enum status result)
+{
+    assert_int_equal(result, STATUS_OK);
+    assert_int_equal(op->applied.status, STATUS_OK);
+    CONTAINER_OF(op, struct stand_ins, op)->is_applied = true;
+}
+
+static void start_command(void *arg)
+{
+    struct stand_ins *x = arg;
+    x->op = (struct command_op){ .cb = on_applied };
+    command_start(leader_of(x->scene)->metadata, &x->op, &x->command);
+}
+
+static void commit(struct stand_ins *x)
+{
+    x->is_applied = false;
+    call_leader(x, start_command);
+    while (!x->is_applied) flotilla_run(x->scene->f, 1);
+}
+
+static void register_stand_in(struct stand_ins *x, int broker)
+{
+    struct listener_address listener = { slice_of_text("kafka"), slice_of_text("host"), 9092 };
+    x->command = (struct metadata_command){ .kind = METADATA_COMMAND_REGISTER_BROKER };
+    x->command.register_broker = (struct metadata_command_register_broker){
+        .node_id = broker,
+        .folder_id = numbered_uuid(broker),
+        .boot = 1,
+        .rack = slice_of_text(""),
+        .software_version = slice_of_text("test"),
+        .listeners = { .at = &listener, .n = 1 },
+        .feature_level_max = FEATURE_LEVEL_NEWEST,
+    };
+    commit(x);
+}
+
+static void create_on_stand_ins(struct stand_ins *x, int topic)
+{
+    char name[32];
+    struct arena arena;
+    int brokers = x->scene->brokers, n = x->scene->partitions / TOPICS;
+    struct metadata_command_create_topic *c = &x->command.create_topic;
+    arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
+    x->command.kind = METADATA_COMMAND_CREATE_TOPIC;
+    *c = (struct metadata_command_create_topic){ .topic_id = numbered_uuid(topic),
+                                                 .name = slice_of_text(topic_name(topic, name)),
+                                                 .replication_wish = REPLICATION };
+    assert_true(command_placement_array_init(&c->partitions, &arena, (uint32_t)n));
+    for (int i = 0; i < n; i++) {
+        int32_t *ids = arena_array(&arena, REPLICATION, sizeof *ids);
+        int first = topic * n + i, step = first / brokers % (brokers - REPLICATION);
+        for (int j = 0; j < REPLICATION; j++) ids[j] = (first + j + (j > 0) * step) % brokers + 1;
+        c->partitions.at[i].brokers = (struct int32_array){ .at = ids, .n = REPLICATION };
+    }
+    commit(x);
+    arena_close(&arena);
+}
+
+static void report_replica(const struct stand_ins *x, const struct wanted_partition *p, size_t at,
+                           struct arena *arena, struct broker_heartbeat_replica *out)
+{
+    size_t leader = p->replicas[0].broker == x->lost;
+    broker_heartbeat_replica_init(out);
+    out->raft_group = p->raft_group;
+    out->replica_id = p->replicas[at].replica_id;
+    out->state = BROKER_HEARTBEAT_REPLICA_STATE_RUNNING;
+    out->is_leader = out->is_serving = x->are_elected && at == leader;
+    out->is_configuration_committed = true;
+    out->term = 2 + (uint32_t)leader;
+    out->last_index = 3;
+    assert_true(broker_heartbeat_member_array_init(&out->members, arena, REPLICATION));
+    for (size_t i = 0; i < REPLICATION; i++)
+        out->members.at[i] = (struct broker_heartbeat_member){
+            .replica_id = p->replicas[i].replica_id,
+            .broker_id = p->replicas[i].broker,
+            .role = GROUP_ROLE_VOTER,
+            .sync = BROKER_HEARTBEAT_MEMBER_SYNC_CAUGHT_UP,
+        };
+}
+
+static void report_topics(struct stand_ins *x, struct topic_range topics, struct arena *arena)
+{
+    struct broker_heartbeat_replica_array *out = &x->heartbeat.replicas;
+    const struct scene *s = x->scene;
+    size_t max = (size_t)(s->partitions / s->brokers) * 2 * REPLICATION;
+    out->at = arena_array(arena, topics.end > 0 ? max : 0, sizeof *out->at);
+    for (int topic = topics.first; topic < topics.end; topic++) {
+        const struct cached_topic *t =
+            wanted_cache_topic(leader_of(s)->reconciler->cache, numbered_uuid(topic));
+        for (size_t i = 0; i < t->partitions_n * REPLICATION; i++) {
+            const struct wanted_partition *p = &t->partitions[i / REPLICATION];
+            if (p->replicas[i % REPLICATION].broker != x->heartbeat.node_id) continue;
+            assert_true(out->n < max);
+            report_replica(x, p, i % REPLICATION, arena, &out->at[out->n++]);
+        }
+    }
+}
+
+static void take_heartbeat(void *arg)
+{
+    struct stand_ins *x = arg;
+    struct sessions *sessions = leader_of(x->scene)->sessions;
+    struct greeting greeting = { .process = { x->heartbeat.node_id, PROCESS_BROKER },
+                                 .folder_id = numbered_uuid(x->heartbeat.node_id),
+                                 .boot = 1 };
+    bool wants_full;
+    if (x->heartbeat.is_full) sessions_register(sessions, &greeting, FEATURE_LEVEL_NEWEST);
+    assert_int_equal(sessions_heartbeat(sessions, &x->heartbeat, &wants_full), STATUS_OK);
+    assert_false(wants_full);
+}
+
+/* One heartbeat of each broker. The first since `sequence` was reset begins a session. */
+static void send_heartbeats(struct stand_ins *x, struct topic_range topics)
+{
+    x->sequence++;
+    for (int broker = 1; broker <= x->scene->brokers; broker++) {
+        struct arena arena;
+        if (broker == x->lost) continue;
+        arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
+        broker_heartbeat_request_init(&x->heartbeat);
+        x->heartbeat.node_id = broker;
+        x->heartbeat.boot = 1;
+        x->heartbeat.sequence = x->sequence;
+        x->heartbeat.is_full = x->sequence == 1;
+        report_topics(x, topics, &arena);
+        call_leader(x, take_heartbeat);
+        arena_close(&arena);
+        flotilla_run(x->scene->f, 1000 / (uint64_t)x->scene->brokers);
+    }
+}
+
+static void await_unsteady(struct stand_ins *x, size_t count)
+{
+    for (int seconds = 0;; seconds++) {
+        assert_true(seconds < DEADLINE_MS / 1000);
+        send_heartbeats(x, (struct topic_range){ 0, 0 });
+        const struct worklist *l = &leader_of(x->scene)->reconciler->worklist;
+        if (group_set_is_empty(&l->pending.groups) &&
+            group_set_count(&l->unsteady) + group_set_count(&l->due) == count)
+            return;
+    }
+}
+
+static void end_lost_session(void *arg)
+{
+    struct stand_ins *x = arg;
+    sessions_end(leader_of(x->scene)->sessions, x->lost);
+}
+
+static void controllers_survive_the_loss_of_a_broker_and_of_their_leader(void **state)
+{
+    const struct topic_range all = { 0, TOPICS };
+    struct scene s = { .brokers = 0,
+                       .partitions = setting("SIM_PARTITIONS", 400) / TOPICS * TOPICS,
+                       .charges_cpu = getenv("SIM_CHARGE_CPU") != NULL };
+    struct stand_ins x = { .scene = &s };
+    start_cluster(&s);
+    s.brokers = setting("SIM_BROKERS", 20);
+    for (int broker = 1; broker <= s.brokers; broker++) register_stand_in(&x, broker);
+    await_unsteady(&x, 0);
+    step_done(&s, "start");
+    for (int topic = 0; topic < TOPICS; topic++) {
+        create_on_stand_ins(&x, topic);
+        while (wanted_cache_topic(leader_of(&s)->reconciler->cache, numbered_uuid(topic)) == NULL)
+            flotilla_run(s.f, 1); /* the leader refreshes its cache with its next comparison */
+        x.are_elected = false;
+        send_heartbeats(&x, (struct topic_range){ topic, topic + 1 });
+        x.are_elected = true;
+        send_heartbeats(&x, (struct topic_range){ topic, topic + 1 });
+        step_done(&s, "create a topic");
+    }
+    await_unsteady(&x, 0);
+    step_done(&s, "create");
+
+    x.lost = 1;
+    const struct wanted w = wanted_cache_brokers(leader_of(&s)->reconciler->cache);
+    size_t hosted = w.brokers[0].place.replicas;
+    call_leader(&x, end_lost_session);
+    send_heartbeats(&x, all);
+    await_unsteady(&x, hosted);
+    assert_int_equal(reconciler_leaderless(leader_of(&s)->reconciler), 0);
+    step_done(&s, "lose a broker");
+
+    x.lost = 0;
+    x.sequence = 0;
+    flotilla_kill(s.f, CONTROLLER(flotilla_leader(s.f)), SIM_KILL);
+    AWAIT(&s, has_leader);
+    flotilla_run(s.f, 20);
+    send_heartbeats(&x, all);
+    await_unsteady(&x, 0);
+    step_done(&s, "lose the controller leader");
+    request_status(&s);
+    await_unsteady(&x, 0);
+    step_done(&s, "cluster status");
+    plan_rebalance(&s);
+    await_unsteady(&x, 0);
+    step_done(&s, "plan a rebalance");
+    end(s.f, s.k);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_large_cluster_serves_and_survives_the_loss_of_a_broker),
+        cmocka_unit_test(controllers_survive_the_loss_of_a_broker_and_of_their_leader),
     };
+    cmocka_set_test_filter(getenv("SIM_TEST"));
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
