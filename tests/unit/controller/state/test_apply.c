@@ -1,5 +1,6 @@
 /* links: sim */
 #include "controller/state/query_wanted.h"
+#include "controller/state/sql.h"
 #include "tests/unit/controller/state/fixture.h"
 
 /* ---- the frame around every command ---- */
@@ -232,6 +233,41 @@ static void more_partitions_than_controllers_can_watch_are_refused(void **state)
     placements_of(&f.arena, "1", &c.create_partitions.partitions);
     assert_int_equal(apply(&f, &c), STATUS_BUSY);
     assert_int_equal(create_many(&f, 7, 50, true), STATUS_OK); /* consumer groups go on */
+    fixture_close(&f);
+}
+
+static void raise_to_level_2(struct fixture *f)
+{
+    struct metadata_command c = command_of(METADATA_COMMAND_SET_FEATURE_LEVEL);
+    c.set_feature_level.level = FEATURE_LEVEL_2;
+    assert_int_equal(apply(f, &c), STATUS_OK);
+}
+
+/* Inserts `n` rows that only count, which is much faster than creating as many by commands. */
+#define NUMBERS "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?) "
+static void insert_filler(struct fixture *f, const char *literal, int n)
+{
+    struct sql q = sql_begin(f->store, literal);
+    sql_bind_int(&q, n);
+    assert_int_equal(sql_run(&q), n);
+}
+
+static void more_topics_than_the_limit_are_refused(void **state)
+{
+    struct fixture f;
+    fixture_cluster(&f, 1);
+    raise_to_level_2(&f);
+    insert_filler(&f,
+                  NUMBERS
+                  "INSERT INTO topics (topic_id, name, state, is_internal,"
+                  " replication_wish, created_ms, version)"
+                  " SELECT CAST(printf('%016d', i) AS BLOB), 'filler' || i, 0, 0, 1, 0, 1 FROM n",
+                  LIMIT_TOPICS - 1);
+    assert_int_equal(create_many(&f, 1, 1, false), STATUS_OK);
+    assert_int_equal(create_many(&f, 2, 1, false), STATUS_BUSY);
+    assert_int_equal(f.result.kafka_error, 44);
+    assert_string_equal(f.result.text, "A cluster can have at most 50000 topics.");
+    assert_int_equal(create_many(&f, 2, 1, true), STATUS_OK); /* consumer groups go on */
     fixture_close(&f);
 }
 
@@ -877,6 +913,7 @@ int main(void)
         cmocka_unit_test(an_id_that_was_used_is_not_used_again),
         cmocka_unit_test(impossible_topics_are_rejected),
         cmocka_unit_test(more_partitions_than_controllers_can_watch_are_refused),
+        cmocka_unit_test(more_topics_than_the_limit_are_refused),
         cmocka_unit_test(nothing_is_created_while_a_broker_has_too_much_to_erase),
         cmocka_unit_test(partitions_are_added_only_to_the_number_that_was_seen),
         cmocka_unit_test(configs_are_set_changed_and_reset),
