@@ -217,7 +217,6 @@ static void create_topics(struct scene *s)
     for (int i = 0; i < TOPICS; i++) {
         int16_t replication = i < TOPICS - s->unreplicated_topics ? REPLICATION : 1;
         create(s->k, topic_name(i, name), s->partitions / TOPICS, replication);
-        leader_of(s);
         step_done(s, name);
     }
     AWAIT(s, all_are_steady);
@@ -339,8 +338,8 @@ static void a_large_cluster_serves_and_survives_the_loss_of_a_broker(void **stat
 
 /* ---- the controllers alone ---- */
 
-/* Here no broker runs, which takes a fraction of the memory and CPU time: the test registers them and hands their
- * heartbeats to the controller leader, spread over each second. */
+/* Here no broker runs, which takes a fraction of the memory and CPU time: the test registers
+ * them and hands their heartbeats to the controller leader, spread over each second. */
 struct stand_ins {
     struct scene *scene;
     uint64_t sequence;
