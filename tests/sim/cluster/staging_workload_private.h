@@ -52,7 +52,7 @@ struct staged_transaction {
     bool is_active; /* the batch in flight belongs to it */
     bool is_commit;
     enum staged_phase phase;
-    char id[16];
+    char id[24];
     int64_t producer_id;
     int16_t epoch;
     size_t coordinator; /* the broker to try next */
