@@ -66,7 +66,7 @@
 #define LIMIT_PARTITIONS_PER_TOPIC 10000
 /* Of all topics together; docs/internals/scaling.md says what bounds it. Internal topics may exceed it.
  * More: POLICY_VIOLATION. */
-#define LIMIT_PARTITIONS 50000
+#define LIMIT_PARTITIONS 200000
 /* The same below feature level 2. It cannot rise, because controllers of level 1 reject more. */
 #define LIMIT_PARTITIONS_LEVEL_1 50000
 /* The metadata of all topics must fit the arena of one request. More: POLICY_VIOLATION. */

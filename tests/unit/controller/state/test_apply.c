@@ -252,6 +252,25 @@ static void insert_filler(struct fixture *f, const char *literal, int n)
     assert_int_equal(sql_run(&q), n);
 }
 
+static void feature_level_2_raises_the_limit_on_partitions(void **state)
+{
+    struct fixture f;
+    fixture_cluster(&f, 1);
+    assert_int_equal(create_many(&f, 1, 1, false), STATUS_OK);
+    insert_filler(&f,
+                  NUMBERS "INSERT INTO partitions (raft_group, topic_id, partition, founded)"
+                          " SELECT 1000000 + i, topic_id, i, 1 FROM n, topics",
+                  LIMIT_PARTITIONS - 2);
+    assert_int_equal(create_many(&f, 2, 1, false), STATUS_BUSY);
+    raise_to_level_2(&f);
+    assert_int_equal(create_many(&f, 2, 2, false), STATUS_BUSY);
+    assert_int_equal(f.result.kafka_error, 44);
+    assert_string_equal(f.result.text, "A cluster can have at most 200000 partitions. This one has "
+                                       "199999, so 2 more cannot be added.");
+    assert_int_equal(create_many(&f, 2, 1, false), STATUS_OK);
+    fixture_close(&f);
+}
+
 static void more_topics_than_the_limit_are_refused(void **state)
 {
     struct fixture f;
@@ -913,6 +932,7 @@ int main(void)
         cmocka_unit_test(an_id_that_was_used_is_not_used_again),
         cmocka_unit_test(impossible_topics_are_rejected),
         cmocka_unit_test(more_partitions_than_controllers_can_watch_are_refused),
+        cmocka_unit_test(feature_level_2_raises_the_limit_on_partitions),
         cmocka_unit_test(more_topics_than_the_limit_are_refused),
         cmocka_unit_test(nothing_is_created_while_a_broker_has_too_much_to_erase),
         cmocka_unit_test(partitions_are_added_only_to_the_number_that_was_seen),

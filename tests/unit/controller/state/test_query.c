@@ -271,7 +271,7 @@ static void an_image_of_as_many_topics_as_there_may_be_takes_half_a_request(void
                     LIMIT_REQUEST_ARENA_BYTES / 2 / LIMIT_TOPICS);
     size_t partition_bytes = sizeof(struct cluster_image_partition) +
                              LIMIT_REPLICATION * sizeof(struct cluster_image_replica);
-    assert_in_range((LIMIT_PARTITIONS - LIMIT_TOPICS) * partition_bytes, 0,
+    assert_in_range((LIMIT_PARTITIONS - LIMIT_TOPICS) * partition_bytes, 1,
                     LIMIT_REQUEST_ARENA_BYTES / 2);
     fixture_close(&f);
 }
