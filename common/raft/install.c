@@ -255,6 +255,11 @@ void install_dispose(struct replica *r)
     r->install = NULL;
 }
 
+bool install_is_running(const struct replica *r)
+{
+    return r->install != NULL && r->install->stage != INSTALL_IDLE;
+}
+
 uint64_t install_received_bytes(const struct replica *r)
 {
     return r->install != NULL ? r->install->received_bytes : 0;

@@ -18,6 +18,7 @@
 #include "common/raft/sleep.h"
 
 #include "common/base/assert.h"
+#include "common/raft/install.h"
 #include "common/raft/replica_private.h"
 
 enum {
@@ -81,8 +82,8 @@ static bool log_is_settled(const struct replica *r)
 static bool has_chores(const struct replica *r)
 {
     return r->checkpoint.is_wanted || r->padding.release_index != 0 ||
-           r->padding.requested_index > r->applied_index || r->install != NULL || r->mend != NULL ||
-           !list_is_empty(&r->leases) || !list_is_empty(&r->changes) ||
+           r->padding.requested_index > r->applied_index || install_is_running(r) ||
+           r->mend != NULL || !list_is_empty(&r->leases) || !list_is_empty(&r->changes) ||
            !list_is_empty(&r->transfers);
 }
 

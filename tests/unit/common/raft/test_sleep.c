@@ -243,6 +243,28 @@ static void a_sleeping_leader_hands_over_at_once(void **state)
     raft_cluster_free(c);
 }
 
+static void a_group_sleeps_after_one_replica_has_installed_a_snapshot(void **state)
+{
+    struct cluster *c =
+        raft_cluster_new(15, &(struct cluster_opts){
+                                 .voters = 3, .segment_bytes = KIB(16), .sleeps = true });
+    uint64_t leader = then_somebody_leads(c), behind = other_than(leader, 0);
+    cluster_crash(c, cluster_node_of(c, behind), SIM_KILL);
+    assert_true(cluster_write(c, leader, 2000, 300));
+    for (int round = 0; round < 2; round++) {
+        cluster_checkpoint(c, leader, 1000000);
+        cluster_run(c, 500);
+    }
+    cluster_restart(c, cluster_node_of(c, behind));
+    then_all_is_even(c);
+    assert_int_equal(sim_process_trace_count(cluster_process(c, cluster_node_of(c, behind)),
+                                             "snapshot transfer started"),
+                     1);
+    cluster_run(c, 4 * SETTLE_MS);
+    assert_int_equal(sleepers(c), 3);
+    raft_cluster_free(c);
+}
+
 static void crowd_hosts(struct cluster *c)
 {
     for (int node = 1; node <= 3; node++) cluster_host(c, node)->leaders_per_tick = 0;
@@ -294,6 +316,7 @@ int main(void)
         cmocka_unit_test(a_majority_sleeps_without_an_offline_follower_until_it_returns),
         cmocka_unit_test(a_follower_with_a_low_disk_wakes_its_group_to_report_it),
         cmocka_unit_test(a_sleeping_leader_hands_over_at_once),
+        cmocka_unit_test(a_group_sleeps_after_one_replica_has_installed_a_snapshot),
         cmocka_unit_test(a_crowded_host_sends_fewer_heartbeats_and_keeps_its_leaders),
         cmocka_unit_test(a_group_on_crowded_hosts_wakes_and_sleeps_without_an_election),
     };
