@@ -194,7 +194,7 @@ bool kafka_metadata_read(struct kafka *k, struct reader *body, int16_t version, 
     struct metadata_response a;
     struct arena arena;
     *out = (struct kafka_place){ .leader = -1, .error = KAFKA_NO_ANSWER };
-    arena_init(&arena, MIB(1));
+    arena_init(&arena, MIB(16));
     metadata_response_decode(body, version, &arena, &a);
     if (reader_done(body) != STATUS_OK) kafka_fail(k, "Metadata does not decode");
     for (uint32_t i = 0; i < a.brokers.n; i++)
