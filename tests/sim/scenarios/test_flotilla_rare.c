@@ -75,7 +75,7 @@ static void rotten_beside_one_who_lags(void *arg, uint64_t seed)
     struct kafka_writer *w = kafka_writer_new(k, "w", "orders", 0, brisk);
     WANT(f, kafka_writer_run(w, 100, 20000));
     kafka_writer_stop(w);
-    flotilla_run(f, 12000); /* all is sealed */
+    flotilla_run(f, 60000); /* the journal is flushed, and then the index is synced */
     flotilla_kill(f, BROKER(whole), SIM_POWER_LOSS);
     flotilla_kill(f, BROKER(rotten), SIM_POWER_LOSS);
 
