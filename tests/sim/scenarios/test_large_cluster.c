@@ -286,6 +286,8 @@ static void restart_broker(struct scene *s, int broker)
     flotilla_start(s->f, BROKER(broker));
     s->offline = 0;
     AWAIT(s, all_are_steady);
+    /* With CPU time charged, the controller's view can be out of date for a moment. */
+    if (s->charges_cpu) AWAIT(s, all_serve);
     assert_int_equal(flotilla_partition_leader(s->f, "topic-0", 0), broker);
     assert_int_equal(wanted_cache_reads(leader_of(s)->reconciler->cache), reads);
 }
