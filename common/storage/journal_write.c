@@ -19,9 +19,10 @@
 enum {
     /* Members that do not fit wait for the next frame. */
     FRAME_BYTES_MAX = 1 << 20,
-    /* A file doubles, in steps between these. A step delays the frame that needs it. */
+    /* A file doubles, in steps between these. A step delays the frame that needs it, and one of
+     * 1 MiB doubled the p99 latency of a lone producer. */
     GROWTH_BYTES_MIN = 16 << 10,
-    GROWTH_BYTES_MAX = 1 << 20,
+    GROWTH_BYTES_MAX = 64 << 10,
 };
 
 bool journal_has_room(const struct journal *j)
