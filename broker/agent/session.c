@@ -385,7 +385,9 @@ static void on_heartbeat_due(struct env_timer *t)
 static enum report_scope next_scope(struct session *s)
 {
     uint64_t now_ms = env_now_ms(s->env);
-    bool is_due = s->is_farewell || now_ms - s->scanned_ms >= s->heartbeat_ms;
+    /* The timer for scan_in_ms is coarse, so it may be early. */
+    bool is_due =
+        s->is_farewell || now_ms - s->scanned_ms + ENV_COARSE_STEP_MS / 2 >= s->heartbeat_ms;
     if (is_due) s->scanned_ms = now_ms;
     s->scan_in_ms = s->scanned_ms + s->heartbeat_ms - now_ms;
     return is_due ? REPORT_ALL_REPLICAS : REPORT_NOTED_REPLICAS;
@@ -455,8 +457,8 @@ static void heartbeat_arrived(struct session *s, const struct broker_heartbeat_r
         s->opts.on_erased(s->opts.owner, erased->at[i].raft_group, erased->at[i].replica_id);
     catalog_erased_forget(s->opts.catalog, erased->n);
     bool is_soon = s->is_again_due || answer->wants_full;
-    env_timer_start(s->env, &s->heartbeat_due, is_soon ? HURRY_MS : s->scan_in_ms,
-                    on_heartbeat_due);
+    env_timer_start_coarse(s->env, &s->heartbeat_due, is_soon ? HURRY_MS : s->scan_in_ms,
+                           on_heartbeat_due);
     if (!s->is_looking && env_now_ms(s->env) - s->looked_ms >= LOOK_EVERY_MS) look_start(s);
 }
 

@@ -10,6 +10,7 @@ void env_init(struct env *env, const struct env_ops *ops, struct trace *trace)
     env->ops = ops;
     env->trace = trace;
     env->secure = NULL;
+    env->coarse_phase_us = 0;
     deadlines_init(&env->timers);
     list_init(&env->deferred);
 }
@@ -59,6 +60,19 @@ void env_timer_start_us(struct env *env, struct env_timer *t, uint64_t delay_us,
     t->cb = cb;
     deadlines_arm(&env->timers, &t->deadline, env_now_us(env) + delay_us);
     env->ops->timers_changed(env);
+}
+
+void env_timer_start_coarse(struct env *env, struct env_timer *t, uint64_t delay_ms,
+                            void (*cb)(struct env_timer *t))
+{
+    const uint64_t step_us = (uint64_t)ENV_COARSE_STEP_MS * 1000;
+    uint64_t delay_us = delay_ms * 1000;
+    ASSERT(env->coarse_phase_us < step_us);
+    if (delay_us >= step_us) {
+        uint64_t latest_us = delay_us + step_us / 2;
+        delay_us = latest_us - (env_now_us(env) + latest_us - env->coarse_phase_us) % step_us;
+    }
+    env_timer_start_us(env, t, delay_us, cb);
 }
 
 void env_timer_stop(struct env *env, struct env_timer *t)

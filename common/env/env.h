@@ -36,6 +36,8 @@ struct env {
     struct secure *secure; /* this process's TLS (common/net/secure.h); NULL if it has none */
     size_t
         streams_n; /* open streams that count towards env_descriptor_limit; kept by the backend */
+    /* Shifts the steps of coarse timers. A backend whose machines share one clock sets it. */
+    uint64_t coarse_phase_us;
     /* private: kept by env.c for every backend */
     struct deadlines timers;
     struct list deferred;
@@ -76,6 +78,12 @@ static inline void env_timer_start(struct env *env, struct env_timer *t, uint64_
 {
     env_timer_start_us(env, t, delay_ms * 1000, cb);
 }
+/* For periodic work that may come up to 50 ms early or late. The deadline is rounded to the nearest
+ * multiple of ENV_COARSE_STEP_MS on the monotonic clock, so that all such timers of a machine share
+ * one wake-up. A delay of less than one step is exact. */
+enum { ENV_COARSE_STEP_MS = 100 };
+void env_timer_start_coarse(struct env *env, struct env_timer *t, uint64_t delay_ms,
+                            void (*cb)(struct env_timer *t));
 void env_timer_stop(struct env *env, struct env_timer *t);
 static inline bool env_timer_is_running(const struct env_timer *t)
 {

@@ -9,7 +9,7 @@
 #include "common/base/assert.h"
 
 enum {
-    TICK_MS = 250,
+    TICK_MS = 200,
     FRESH_US = 900000, /* a publication serves all requests within this time */
     STALL_MS_DEFAULT = 2000,
 };
@@ -67,7 +67,7 @@ static void on_tick(struct env_timer *t)
 {
     struct http_probes *p = CONTAINER_OF(t, struct http_probes, tick);
     if (atomic_exchange(&p->is_asked, false)) publish(p);
-    env_timer_start(p->opts->env, &p->tick, TICK_MS, on_tick);
+    env_timer_start_coarse(p->opts->env, &p->tick, TICK_MS, on_tick);
 }
 
 struct http_probes *http_probes_new(const struct http_opts *opts)
@@ -77,7 +77,7 @@ struct http_probes *http_probes_new(const struct http_opts *opts)
     p->opts = opts;
     pthread_mutex_init(&p->mutex, NULL);
     http_cond_init(&p->published);
-    env_timer_start(opts->env, &p->tick, TICK_MS, on_tick);
+    env_timer_start_coarse(opts->env, &p->tick, TICK_MS, on_tick);
     return p;
 }
 

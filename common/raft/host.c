@@ -194,7 +194,7 @@ enum status host_new(const struct host_options *o, struct host **out, struct err
     }
     host_metrics(h, o->metrics);
     h->alive_ms = env_now_ms(h->env);
-    env_timer_start(h->env, &h->tick_timer, h->options.tick_ms, on_tick);
+    env_timer_start_coarse(h->env, &h->tick_timer, h->options.tick_ms, on_tick);
     host_watch_begin(h);
     h->scrub = scrub_new(h);
     *out = h;
@@ -415,7 +415,7 @@ static void tick_leaders(struct host *h)
 static void on_tick(struct env_timer *t)
 {
     struct host *h = CONTAINER_OF(t, struct host, tick_timer);
-    env_timer_start(h->env, t, h->options.tick_ms, on_tick);
+    env_timer_start_coarse(h->env, t, h->options.tick_ms, on_tick);
     note_alive(h);
     if (h->stall_turns > 0) return;
     sleep_on_tick(h);

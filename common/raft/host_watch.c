@@ -21,7 +21,7 @@ static void on_watch(struct env_timer *t);
 
 void host_watch_begin(struct host *h)
 {
-    env_timer_start(h->env, &h->watch_timer, WATCH_MS, on_watch);
+    env_timer_start_coarse(h->env, &h->watch_timer, WATCH_MS, on_watch);
 }
 
 static void move_all_away(struct host *h)

@@ -214,7 +214,7 @@ static void on_up(void *owner, struct link *k)
 {
     struct controller_link *cl = owner;
     if (cl->client->opts.is_watched)
-        env_timer_start(cl->client->opts.env, &cl->watch, QUIET_MS, on_watch);
+        env_timer_start_coarse(cl->client->opts.env, &cl->watch, QUIET_MS, on_watch);
 }
 
 static void on_down(void *owner, struct link *k, enum status why)
@@ -228,7 +228,7 @@ static void on_watch(struct env_timer *t)
 {
     struct controller_link *cl = CONTAINER_OF(t, struct controller_link, watch);
     struct env *env = cl->client->opts.env;
-    env_timer_start(env, &cl->watch, QUIET_MS, on_watch);
+    env_timer_start_coarse(env, &cl->watch, QUIET_MS, on_watch);
     if (cl->is_pinging || link_requests(cl->link) == 0 ||
         env_now_us(env) - link_heard_us(cl->link) < QUIET_MS * 1000)
         return;

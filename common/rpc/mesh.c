@@ -293,7 +293,7 @@ static void on_up(void *owner, struct link *k)
     p->is_dead = false;
     p->down_ms = 0;
     acquaintances_connected(m->opts.known, &p->theirs);
-    env_timer_start(m->opts.env, &p->watch, WATCH_MS, on_watch);
+    env_timer_start_coarse(m->opts.env, &p->watch, WATCH_MS, on_watch);
     m->opts.events->on_up(m->opts.owner, process_of(p), &p->theirs);
 }
 
@@ -310,7 +310,7 @@ static void on_watch(struct env_timer *t)
     struct peer *p = CONTAINER_OF(t, struct peer, watch);
     struct env *env = p->mesh->opts.env;
     if (!link_is_up(p->link)) return;
-    env_timer_start(env, &p->watch, WATCH_MS, on_watch);
+    env_timer_start_coarse(env, &p->watch, WATCH_MS, on_watch);
     if (env_now_us(env) - link_heard_us(p->link) >= WATCH_MS * 1000) ping(p);
 }
 

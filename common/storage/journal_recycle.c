@@ -66,7 +66,7 @@ static void on_tick(struct env_timer *t);
 
 static void keep_ticking(struct journal *j)
 {
-    if (!env_timer_is_running(&j->tick)) env_timer_start(j->env, &j->tick, TICK_MS, on_tick);
+    if (!env_timer_is_running(&j->tick)) env_timer_start_coarse(j->env, &j->tick, TICK_MS, on_tick);
 }
 
 static void on_tick(struct env_timer *t)

@@ -194,7 +194,7 @@ static void on_sweep_timer(struct env_timer *timer)
 {
     struct tls *t = CONTAINER_OF(timer, struct tls, sweep_timer);
     int64_t now_ms = env_wall_ms(t->opts.env);
-    env_timer_start(t->opts.env, timer, SWEEP_MS, on_sweep_timer);
+    env_timer_start_coarse(t->opts.env, timer, SWEEP_MS, on_sweep_timer);
     LIST_FOR_EACH_SAFE(it, &t->streams.verified)
     {
         struct tls_stream *s = LIST_ENTRY(it, struct tls_stream, node);
@@ -282,7 +282,7 @@ enum status tls_open(const struct tls_opts *opts, struct tls **out, struct err *
     tls_streams_init(&t->streams);
     if (opts->on_reloaded != NULL) {
         env_timer_start(opts->env, &t->files_timer, FILES_CHECK_MS, on_files_timer);
-        env_timer_start(opts->env, &t->sweep_timer, SWEEP_MS, on_sweep_timer);
+        env_timer_start_coarse(opts->env, &t->sweep_timer, SWEEP_MS, on_sweep_timer);
     }
     opts->env->secure = &t->secure;
     *out = t;

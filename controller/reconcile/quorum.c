@@ -290,7 +290,7 @@ static void look(struct quorum *q, struct arena *arena)
 static void on_look(struct env_timer *t)
 {
     struct quorum *q = CONTAINER_OF(t, struct quorum, look);
-    env_timer_start(q->env, t, LOOK_MS, on_look);
+    env_timer_start_coarse(q->env, t, LOOK_MS, on_look);
     quorum_poke(q);
 }
 

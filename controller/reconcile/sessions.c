@@ -77,7 +77,7 @@ struct sessions *sessions_new(const struct sessions_opts *opts)
     struct sessions *s = calloc(1, sizeof *s);
     ASSERT(s != NULL);
     s->opts = *opts;
-    env_timer_start(opts->env, &s->watch, opts->timeout_ms / 8, on_watch);
+    env_timer_start_coarse(opts->env, &s->watch, opts->timeout_ms / 8, on_watch);
     return s;
 }
 
@@ -171,7 +171,7 @@ static void on_watch(struct env_timer *t)
 {
     struct sessions *s = CONTAINER_OF(t, struct sessions, watch);
     uint64_t now_ms = env_now_ms(s->opts.env);
-    env_timer_start(s->opts.env, t, s->opts.timeout_ms / 8, on_watch);
+    env_timer_start_coarse(s->opts.env, t, s->opts.timeout_ms / 8, on_watch);
     make_some_seen(s);
     for (struct session *x = s->by_node; x != NULL; x = x->hh.next) {
         if (!x->is_alive || now_ms - x->heard_ms < s->opts.timeout_ms) continue;

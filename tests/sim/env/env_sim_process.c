@@ -284,6 +284,8 @@ static struct sim_env *incarnation_new(struct sim_process *p)
     e->trace = (struct trace){ p->sim->opts.trace_level, trace_write };
     env_init(&e->env, &env_sim_ops, &e->trace);
     e->sim = p->sim;
+    /* The clocks of real machines are unrelated, so their periodic work must not run in step. */
+    e->env.coarse_phase_us = sim_now_us(p->sim) % ((uint64_t)ENV_COARSE_STEP_MS * 1000);
     e->process = p;
     e->turn.run = turn_run;
     e->turn.who = 2 + 16 * p->number;

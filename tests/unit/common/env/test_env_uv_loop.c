@@ -49,6 +49,24 @@ static void timers_ring_in_the_order_of_their_deadlines_and_never_early(void **s
     }
 }
 
+static void coarse_timers_share_steps_of_the_clock_unless_their_delay_is_short(void **state)
+{
+    struct fixture *f = *state;
+    struct env_timer timer = { 0 };
+    const uint64_t step_us = (uint64_t)ENV_COARSE_STEP_MS * 1000, now_us = env_now_us(f->env);
+    for (uint64_t delay_ms = 0; delay_ms < 1000; delay_ms += 7) {
+        uint64_t exact_us = now_us + delay_ms * 1000;
+        env_timer_start_coarse(f->env, &timer, delay_ms, on_ring);
+        if (delay_ms < ENV_COARSE_STEP_MS) {
+            assert_int_equal(timer.deadline.at, exact_us);
+            continue;
+        }
+        assert_int_equal(timer.deadline.at % step_us, 0);
+        assert_in_range(timer.deadline.at, exact_us - step_us / 2, exact_us + step_us / 2);
+    }
+    env_timer_stop(f->env, &timer);
+}
+
 static void a_timer_that_is_started_again_moves(void **state)
 {
     struct fixture *f = *state;
@@ -466,6 +484,7 @@ int main(void)
 #define TEST(t) cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
     const struct CMUnitTest tests[] = {
         TEST(timers_ring_in_the_order_of_their_deadlines_and_never_early),
+        TEST(coarse_timers_share_steps_of_the_clock_unless_their_delay_is_short),
         TEST(a_timer_that_is_started_again_moves),
         TEST(time_stands_still_in_a_turn_and_a_zero_delay_is_the_next_turn),
         TEST(deferred_work_runs_once_at_the_end_of_the_turn_with_what_it_defers),
