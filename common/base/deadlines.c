@@ -11,64 +11,65 @@ void deadlines_init(struct deadlines *d)
 
 void deadlines_close(struct deadlines *d)
 {
-    for (size_t i = 0; i < d->n; i++) d->heap[i]->slot = 0;
+    for (size_t i = 0; i < d->n; i++) d->heap[i].node->slot = 0;
     free(d->heap);
     *d = (struct deadlines){ 0 };
 }
 
-static bool before(const struct deadline *a, const struct deadline *b)
+static bool before(const struct deadline_slot *a, const struct deadline_slot *b)
 {
     return a->at != b->at ? a->at < b->at : a->order < b->order;
 }
 
-static void put(struct deadlines *d, size_t i, struct deadline *node)
+static void put(struct deadlines *d, size_t i, struct deadline_slot slot)
 {
-    d->heap[i] = node;
-    node->slot = i + 1;
+    d->heap[i] = slot;
+    slot.node->slot = i + 1;
 }
 
 static void sift_up(struct deadlines *d, size_t i)
 {
-    struct deadline *node = d->heap[i];
-    while (i > 0 && before(node, d->heap[(i - 1) / 2])) {
+    struct deadline_slot moved = d->heap[i];
+    while (i > 0 && before(&moved, &d->heap[(i - 1) / 2])) {
         put(d, i, d->heap[(i - 1) / 2]);
         i = (i - 1) / 2;
     }
-    put(d, i, node);
+    put(d, i, moved);
 }
 
 static void sift_down(struct deadlines *d, size_t i)
 {
-    struct deadline *node = d->heap[i];
+    struct deadline_slot moved = d->heap[i];
     for (;;) {
         size_t child = 2 * i + 1;
         if (child >= d->n) break;
-        if (child + 1 < d->n && before(d->heap[child + 1], d->heap[child])) child++;
-        if (!before(d->heap[child], node)) break;
+        if (child + 1 < d->n && before(&d->heap[child + 1], &d->heap[child])) child++;
+        if (!before(&d->heap[child], &moved)) break;
         put(d, i, d->heap[child]);
         i = child;
     }
-    put(d, i, node);
+    put(d, i, moved);
 }
 
 static void add_last(struct deadlines *d, struct deadline *node)
 {
     if (d->n == d->capacity) {
         size_t capacity = d->capacity == 0 ? 16 : 2 * d->capacity;
-        struct deadline **heap = realloc(d->heap, capacity * sizeof *heap);
+        struct deadline_slot *heap = realloc(d->heap, capacity * sizeof *heap);
         ASSERT(heap != NULL);
         d->heap = heap;
         d->capacity = capacity;
     }
-    put(d, d->n++, node);
+    put(d, d->n++, (struct deadline_slot){ .node = node });
 }
 
 void deadlines_arm(struct deadlines *d, struct deadline *node, uint64_t at)
 {
     if (node->slot == 0) add_last(d, node);
-    ASSERT(d->heap[node->slot - 1] == node);
+    ASSERT(d->heap[node->slot - 1].node == node);
     node->at = at;
     node->order = d->order_next++;
+    d->heap[node->slot - 1] = (struct deadline_slot){ at, node->order, node };
     sift_down(d, node->slot - 1);
     sift_up(d, node->slot - 1);
 }
@@ -78,17 +79,17 @@ void deadlines_disarm(struct deadlines *d, struct deadline *node)
     if (node->slot == 0) return;
     size_t i = node->slot - 1;
     ASSERT(i < d->n);
-    ASSERT(d->heap[i] == node);
+    ASSERT(d->heap[i].node == node);
     node->slot = 0;
     d->n--;
     if (i == d->n) return;
-    struct deadline *last = d->heap[d->n];
+    struct deadline_slot last = d->heap[d->n];
     put(d, i, last);
     sift_down(d, i);
-    sift_up(d, last->slot - 1);
+    sift_up(d, last.node->slot - 1);
 }
 
 struct deadline *deadlines_first(const struct deadlines *d)
 {
-    return d->n == 0 ? NULL : d->heap[0];
+    return d->n == 0 ? NULL : d->heap[0].node;
 }

@@ -16,9 +16,15 @@ struct deadline {
     size_t slot; /* position in the heap + 1; 0 = not armed */
 };
 
+/* The heap has a copy of each key, because a comparison through the node would miss the cache. */
+struct deadline_slot {
+    uint64_t at, order;
+    struct deadline *node;
+};
+
 struct deadlines {
     /* private */
-    struct deadline **heap;
+    struct deadline_slot *heap;
     size_t n, capacity;
     uint64_t order_next;
 };
