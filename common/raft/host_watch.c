@@ -64,21 +64,28 @@ static void look_at_reads(struct replica *r)
     replica_step_aside(r);
 }
 
-static void on_watch(struct env_timer *t)
+/* An idle host does not visit its leaders, of which it may have thousands. */
+static void look_at_leaders(struct host *h)
 {
-    struct host *h = CONTAINER_OF(t, struct host, watch_timer);
-    uint64_t age_ms = hard_state_sync_age_us(h->shard.hard_state) / 1000;
-    env_timer_start(h->env, t, WATCH_MS, on_watch);
-    /* P6: an old copy that ran where nobody heard it must not overtake what is remembered of the real one. */
-    hard_state_probe(h->shard.hard_state,
-                     h->options.is_known != NULL && h->options.is_known(h->options.owner));
-    if (h->is_disk_low || h->is_sync_late || age_ms > MOVE_AWAY_MS) host_count_leaderships(h);
-    look_at_records(h);
+    if (h->shard.reads_n == 0 && !h->is_disk_low) return;
     LIST_FOR_EACH(it, &h->leaders)
     {
         look_at_reads(LIST_ENTRY(it, struct replica, leading));
         transfer_to_room(LIST_ENTRY(it, struct replica, leading));
     }
+}
+
+static void on_watch(struct env_timer *t)
+{
+    struct host *h = CONTAINER_OF(t, struct host, watch_timer);
+    uint64_t age_ms = hard_state_sync_age_us(h->shard.hard_state) / 1000;
+    env_timer_start_coarse(h->env, t, WATCH_MS, on_watch);
+    /* P6: an old copy that ran where nobody heard it must not overtake what is remembered of the real one. */
+    hard_state_probe(h->shard.hard_state,
+                     h->options.is_known != NULL && h->options.is_known(h->options.owner));
+    if (h->is_disk_low || h->is_sync_late || age_ms > MOVE_AWAY_MS) host_count_leaderships(h);
+    look_at_records(h);
+    look_at_leaders(h);
     if (age_ms > END_MS)
         env_fatal(h->env,
                   "disk is unresponsive: a sync of the Raft terms and votes has not "

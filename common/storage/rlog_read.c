@@ -52,6 +52,7 @@ void rlog_read_job_begin(struct rlog *l, struct read_job *job, void (*free)(stru
     job->cut_generation = l->cut_generation;
     list_init(&job->node);
     list_push_back(&l->reads, &job->node);
+    l->shard->reads_n++;
 }
 
 void rlog_read_job_pin(struct rlog *l, struct read_job *job, struct segment *s)
@@ -73,6 +74,7 @@ void rlog_read_job_unpin(struct rlog *l, struct read_job *job)
 void rlog_read_job_end(struct rlog *l, struct read_job *job)
 {
     list_remove(&job->node);
+    l->shard->reads_n--;
     rlog_dirty(l);
 }
 
@@ -80,6 +82,7 @@ void rlog_reads_close(struct rlog *l)
 {
     for (struct list *node; (node = list_pop_front(&l->reads)) != NULL;) {
         struct read_job *job = LIST_ENTRY(node, struct read_job, node);
+        l->shard->reads_n--;
         env_defer_cancel(&job->later);
         job->free(job);
     }

@@ -69,6 +69,7 @@ void attempts_started(struct attempts *a, struct attempt_key key, uint64_t basis
     t->state = ATTEMPT_RUNNING;
     t->basis = basis;
     t->started_ms = now_ms;
+    a->unchanged_until_ms = 0;
 }
 
 static uint64_t backoff_ms(uint32_t failures)
@@ -97,6 +98,7 @@ void attempts_ended(struct attempts *a, struct attempt_key key, const char *erro
 {
     struct attempt *t = find(a, key);
     if (t != NULL && t->state == ATTEMPT_RUNNING) end(t, error, now_ms);
+    a->unchanged_until_ms = 0;
 }
 
 void attempts_forget_done(struct attempts *a, struct attempt_key key)
@@ -133,6 +135,8 @@ void attempts_expire(struct attempts *a, uint64_t now_ms, uint64_t *next_ms)
 {
     struct attempt *t, *next;
     uint64_t at_ms;
+    *next_ms = a->unchanged_until_ms;
+    if (now_ms < *next_ms) return;
     *next_ms = 0;
     HASH_ITER(hh, a->by_key, t, next)
     {
@@ -141,4 +145,5 @@ void attempts_expire(struct attempts *a, uint64_t now_ms, uint64_t *next_ms)
         else
             forget(a, t);
     }
+    a->unchanged_until_ms = *next_ms;
 }

@@ -47,7 +47,9 @@ struct attempt {
 
 struct attempts {
     uint64_t deadline_ms;
-    struct attempt *by_key; /* private */
+    /* private */
+    struct attempt *by_key;
+    uint64_t unchanged_until_ms; /* as attempts_expire last found; 0 after a start or an end */
 };
 
 void attempts_init(struct attempts *a);
