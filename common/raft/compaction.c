@@ -24,9 +24,8 @@ static void on_compacted(struct rlog_compaction *op, enum status result);
 
 static uint64_t heard_ms(const struct replica *r, uint64_t replica_id)
 {
-    for (size_t i = 0; i < MEMBERS_MAX; i++)
-        if (r->contacts[i].replica_id == replica_id) return r->contacts[i].at_ms;
-    return r->leads_since_ms;
+    const struct contact *contact = replica_contact(r, replica_id);
+    return contact != NULL ? contact->at_ms : r->leads_since_ms;
 }
 
 /* A follower that was away for a moment goes on where it was: a leader keeps the entries that it lacks.

@@ -135,6 +135,7 @@ void replica_dispose(struct replica *r)
 
 void replica_free_memory(struct replica *r)
 {
+    free(r->leadership);
     free(r->name);
     free(r);
 }

@@ -174,7 +174,7 @@ static struct contact *contact_of(struct replica *r, const struct configuration 
 {
     struct contact *free_one = NULL;
     for (size_t i = 0; i < MEMBERS_MAX; i++) {
-        struct contact *at = &r->contacts[i];
+        struct contact *at = &r->leadership->contacts[i];
         if (at->replica_id == replica_id) return at;
         if (free_one == NULL && configuration_find(c, at->replica_id) == NULL) free_one = at;
     }
@@ -193,17 +193,22 @@ static void contact_heard(struct replica *r, const struct raft_message *m)
     };
 }
 
+struct contact *replica_contact(const struct replica *r, uint64_t replica_id)
+{
+    for (size_t i = 0; r->leadership != NULL && i < MEMBERS_MAX; i++)
+        if (r->leadership->contacts[i].replica_id == replica_id) return &r->leadership->contacts[i];
+    return NULL;
+}
+
 /* NULL: it was not heard within the election timeout. */
 static const struct contact *contact_if_heard(const struct replica *r, uint64_t replica_id)
 {
-    uint64_t now_ms = env_now_ms(r->host->env);
-    for (const struct contact *at = r->contacts; at < r->contacts + MEMBERS_MAX; at++) {
-        if (at->replica_id != replica_id) continue;
-        uint64_t heard_ms = sleep_heard_ms(r, replica_id);
-        if (heard_ms < at->at_ms) heard_ms = at->at_ms;
-        return now_ms - heard_ms < r->host->options.election_timeout_ms ? at : NULL;
-    }
-    return NULL;
+    const struct contact *contact = replica_contact(r, replica_id);
+    if (contact == NULL) return NULL;
+    uint64_t heard_ms = sleep_heard_ms(r, replica_id);
+    if (heard_ms < contact->at_ms) heard_ms = contact->at_ms;
+    uint64_t silent_ms = env_now_ms(r->host->env) - heard_ms;
+    return silent_ms < r->host->options.election_timeout_ms ? contact : NULL;
 }
 
 bool replica_has_heard(const struct replica *r, uint64_t replica_id)
@@ -461,7 +466,9 @@ static void begin_to_lead(struct replica *r)
     r->own_first = has_barrier ? log.last_index : log.last_index + 1;
     r->leads_since_ms = env_now_ms(r->host->env);
     r->barrier_is_due = !has_barrier; /* libraft writes none where nothing is uncommitted */
-    memset(r->contacts, 0, sizeof r->contacts);
+    ASSERT(r->leadership == NULL);
+    r->leadership = calloc(1, sizeof *r->leadership);
+    ASSERT(r->leadership != NULL);
     sync_begin(r);
     host_unhint(r->host, r); /* before the first tick: its quorum check uses the same timeout */
     host_lead(r->host, r, true);
@@ -474,6 +481,8 @@ static void end_to_lead(struct replica *r)
     host_lead(r->host, r, false);
     lanes_drop_appends(r);
     lease_end_all(r);
+    free(r->leadership);
+    r->leadership = NULL;
 }
 
 static void take_role(struct replica *r)

@@ -40,6 +40,12 @@ struct follower {
     uint64_t goal_ms;
 };
 
+/* What only a leader knows. Most replicas follow, so it is allocated for a term as the leader. */
+struct leadership {
+    struct contact contacts[MEMBERS_MAX];
+    struct follower followers[MEMBERS_MAX];
+};
+
 struct replica_key {
     uint64_t raft_group, replica_id;
 };
@@ -197,8 +203,7 @@ struct replica {
     uint64_t own_first;       /* leader: its first entry of its term */
     uint64_t leads_since_ms;
     bool serving;
-    struct contact contacts[MEMBERS_MAX];
-    struct follower followers[MEMBERS_MAX];
+    struct leadership *leadership; /* NULL unless it leads */
     bool sync_is_untold;
     struct sleep sleep;
     struct replica_tally tally;
@@ -250,6 +255,8 @@ uint64_t replica_votes_until(const struct replica *r);
 const struct configuration *replica_configuration(const struct replica *r);
 int32_t replica_node_of(const struct replica *r, uint64_t replica_id); /* -1 = unknown */
 bool replica_is_leader(const struct replica *r);
+/* NULL if this replica does not lead, or has had no response from that member in its term. */
+struct contact *replica_contact(const struct replica *r, uint64_t replica_id);
 /* Of a leader: that member is heard, and its disk is not low. */
 bool replica_hears_of_room(const struct replica *r, uint64_t replica_id);
 /* Of a leader: that member said that it is shutting down, or that its disk hangs. */

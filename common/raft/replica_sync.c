@@ -19,10 +19,11 @@ bool member_sync_is_in_isr(enum member_sync sync)
     return sync == SYNC_CAUGHT_UP || sync == SYNC_LAGGING || sync == SYNC_PRESUMED;
 }
 
-static const struct follower *follower_find(const struct replica *r, uint64_t replica_id)
+static struct follower *follower_find(const struct replica *r, uint64_t replica_id)
 {
-    for (const struct follower *f = r->followers; f < r->followers + MEMBERS_MAX; f++)
-        if (f->replica_id == replica_id) return f;
+    for (size_t i = 0; r->leadership != NULL && i < MEMBERS_MAX; i++)
+        if (r->leadership->followers[i].replica_id == replica_id)
+            return &r->leadership->followers[i];
     return NULL;
 }
 
@@ -55,10 +56,11 @@ size_t replica_in_sync_count(const struct replica *r)
 /* A new member takes the slot of a replica that is no longer in the configuration. */
 static struct follower *follower_of(struct replica *r, uint64_t replica_id)
 {
-    struct follower *end = r->followers + MEMBERS_MAX, *f;
-    for (f = r->followers; f < end; f++)
-        if (f->replica_id == replica_id) return f;
-    for (f = r->followers; f < end; f++)
+    ASSERT(r->leadership != NULL);
+    struct follower *end = r->leadership->followers + MEMBERS_MAX;
+    struct follower *f = follower_find(r, replica_id);
+    if (f != NULL) return f;
+    for (f = r->leadership->followers; f < end; f++)
         if (configuration_find(replica_configuration(r), f->replica_id) == NULL) break;
     ASSERT(f < end);
     *f = (struct follower){ .replica_id = replica_id,
@@ -79,7 +81,6 @@ static void set_sync(struct replica *r, struct follower *f, enum member_sync syn
 void sync_begin(struct replica *r)
 {
     const struct configuration *c = replica_configuration(r);
-    memset(r->followers, 0, sizeof r->followers);
     for (const struct member *m = c->members; m < c->members + c->n; m++)
         if (m->replica_id != r->key.replica_id && peers_get(r->host, m->node_id)->is_up)
             follower_of(r, m->replica_id)->sync = SYNC_PRESUMED;
@@ -120,9 +121,8 @@ void sync_on_response(struct replica *r, const struct raft_message *response)
 
 void sync_on_pulse(struct replica *r, uint64_t replica_id, uint64_t at_ms)
 {
-    for (struct follower *f = r->followers; f < r->followers + MEMBERS_MAX; f++)
-        if (f->replica_id == replica_id && f->heard_ms < at_ms)
-            f->heard_ms = f->caught_up_ms = f->goal_ms = at_ms;
+    struct follower *f = follower_find(r, replica_id);
+    if (f != NULL && f->heard_ms < at_ms) f->heard_ms = f->caught_up_ms = f->goal_ms = at_ms;
 }
 
 static enum member_sync sync_now(const struct replica *r, const struct follower *f,

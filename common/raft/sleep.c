@@ -145,13 +145,6 @@ uint64_t sleep_heard_ms(const struct replica *r, uint64_t replica_id)
 
 /* ---- 1: the leader falls asleep ---- */
 
-static struct contact *contact_find(struct replica *r, uint64_t replica_id)
-{
-    for (struct contact *at = r->contacts; at < r->contacts + MEMBERS_MAX; at++)
-        if (at->replica_id == replica_id) return at;
-    return NULL;
-}
-
 /* The leader has nothing more to learn about it until its link is up again. */
 static bool is_offline(const struct replica *r, const struct member *m)
 {
@@ -163,7 +156,7 @@ static bool is_offline(const struct replica *r, const struct member *m)
  * that response. */
 static bool is_ready(struct replica *r, const struct member *m)
 {
-    const struct contact *contact = contact_find(r, m->replica_id);
+    const struct contact *contact = replica_contact(r, m->replica_id);
     return m->node_id != r->host->options.self.node_id && peers_get(r->host, m->node_id)->is_up &&
            contact != NULL && contact->at_ms >= r->raft.election_timer_start &&
            !contact->is_disk_low && !contact->declines_leadership &&
@@ -280,7 +273,7 @@ static void resume_leading(struct replica *r)
     for (size_t i = 0; i < r->sleep.partners_n; i++) {
         const struct sleep_partner *partner = &r->sleep.partners[i];
         const struct pulse *pulse = &partner->peer->pulse;
-        struct contact *contact = contact_find(r, partner->replica_id);
+        struct contact *contact = replica_contact(r, partner->replica_id);
         heard += partner->state == PARTNER_ASKED;
         if (partner->state != PARTNER_ASLEEP) continue;
         if (contact != NULL && contact->at_ms < pulse->said_ms) contact->at_ms = pulse->said_ms;
