@@ -12,7 +12,10 @@
 enum { PROGRESS_MS = 5000, LAG_ENTRIES = 64, STRANGERS_MAX = 256 };
 
 /* Bounds the cost of examining sleeping replicas, whose state hardly changes. */
-enum { SCANNED_PER_SECOND = 500 };
+enum { SCANNED_PER_SECOND = 100, SCAN_INTERVAL_MAX_S = 60 };
+/* All groups wake when a broker fails or returns, which is when the event loop has least time. Only
+ * their progress waits for this: a change of state is noted, and reported at once. */
+enum { ACTIVE_PER_SECOND = 2000 };
 
 struct noted_key {
     uint64_t raft_group, replica_id;
@@ -57,6 +60,7 @@ struct report {
     struct list examined; /* by the last report_fill */
     uint64_t examined_total;
     uint64_t scanned_ms, scanned_generation; /* of the last put_all */
+    uint64_t active_ms, active_n;            /* of the last put_active */
     uint64_t transaction_timeout_max_ms;     /* 0: not set */
     bool needs_full, was_full;
     uint32_t strangers_crc, strangers_crc_filled;
@@ -367,18 +371,30 @@ static void put_noted(struct filling *f)
 static bool is_scan_due(const struct filling *f)
 {
     const struct report *r = f->report;
+    uint64_t elapsed_s = (f->now_ms - r->scanned_ms) / 1000;
     return r->scanned_generation != catalog_generation(r->catalog) ||
-           (f->now_ms - r->scanned_ms) / 1000 >= HASH_COUNT(r->noted) / SCANNED_PER_SECOND;
+           elapsed_s >= HASH_COUNT(r->noted) / SCANNED_PER_SECOND ||
+           elapsed_s >= SCAN_INTERVAL_MAX_S;
 }
 
 static void note_active(void *report, uint64_t raft_group, uint64_t replica_id)
 {
-    report_note(report, raft_group, replica_id);
+    struct report *r = report;
+    report_note(r, raft_group, replica_id);
+    r->active_n++;
+}
+
+static bool is_active_due(const struct filling *f)
+{
+    const struct report *r = f->report;
+    return (f->now_ms - r->active_ms) / 1000 >= r->active_n / ACTIVE_PER_SECOND;
 }
 
 /* A replica stays active until its last progress is due. */
 static void put_active(struct filling *f)
 {
+    f->report->active_ms = f->now_ms;
+    f->report->active_n = 0;
     catalog_each_active(f->report->catalog, PROGRESS_MS, note_active, f->report);
     put_noted(f);
 }
@@ -459,7 +475,7 @@ void report_fill(struct report *r, enum report_scope scope, struct arena *a,
     while (!list_is_empty(&r->examined)) list_pop_front(&r->examined);
     if (f.is_full || (scope == REPORT_ALL_REPLICAS && is_scan_due(&f)))
         put_all(&f);
-    else if (scope == REPORT_ALL_REPLICAS)
+    else if (scope == REPORT_ALL_REPLICAS && is_active_due(&f))
         put_active(&f);
     else
         put_noted(&f);

@@ -31,9 +31,9 @@ enum {
     ROUND_MS = 1000,
     BATCH_GROUPS = 512,
     AUDITED_PER_SECOND = 128,
-    /* Comparing a partition takes a few microseconds. */
-    PARTITIONS_PER_REST_MS = 100,     /* after a batch, before the next comparison */
-    PARTITIONS_PER_ROUND_GAP_MS = 20, /* between two rounds */
+    /* Comparing a partition takes up to 20 microseconds. */
+    PARTITIONS_PER_REST_MS = 100,    /* after a batch, before the next comparison */
+    PARTITIONS_PER_ROUND_GAP_MS = 5, /* between two rounds */
 };
 
 static void on_next(struct env_timer *t);

@@ -124,14 +124,14 @@ static void small_topics_cost_the_same_beside_a_large_one(void **state)
 
 static void sleeping_replicas_are_rarely_examined(void **state)
 {
-    enum { IDLE = 1000, SECONDS = 10 };
+    enum { IDLE = 1000, SECONDS = 30 };
     struct scene s = scene_new(1);
     create(s.k, "large", IDLE, 1);
     flotilla_run(s.f, 15000);
     assert_int_equal(flotilla_node(s.f, BROKER(1))->host->asleep_n, IDLE);
     struct work before = work_now(&s);
     flotilla_run(s.f, SECONDS * 1000);
-    assert_in_range(work_now(&s).reported - before.reported, IDLE, (SECONDS / 2 + 1) * IDLE);
+    assert_in_range(work_now(&s).reported - before.reported, IDLE, (SECONDS / 10 + 1) * IDLE);
     end(s.f, s.k);
 }
 
