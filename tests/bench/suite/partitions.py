@@ -8,6 +8,7 @@ from suite.generators import Figures
 from suite.workload import Metric, Workload, prefixed
 
 SETTLE_S = 12  # until the indexes of new logs are synced
+IDLE_SAMPLE_FACTOR = 5  # times --seconds, because idle processes do most of their work in rare bursts
 IDLE_CPU = Metric("cpu_percent", "Idle: CPU, % of a core", charted=True)
 IDLE_MEMORY = Metric("memory_mib", "Idle: resident memory, MiB", charted=True)
 IDLE_ELECTIONS = Metric("elections", "Idle: elections", summarize=max)
@@ -49,7 +50,7 @@ class Idle(Workload):
         time.sleep(max(0, self.settled_at - time.monotonic()))
         elections_before = self.elections()
         cpu_before_s, began = self.system.cpu_s(), time.monotonic()
-        while time.monotonic() - began < self.options.seconds:
+        while time.monotonic() - began < IDLE_SAMPLE_FACTOR * self.options.seconds:
             pass_time()
         figures = {"cpu_percent": 100 * (self.system.cpu_s() - cpu_before_s) / (time.monotonic() - began),
                    "memory_mib": self.system.memory_mib()}

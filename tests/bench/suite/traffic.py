@@ -1,5 +1,6 @@
 """Workloads that write and read records."""
 
+import time
 from typing import Any, ClassVar
 
 from cluster import ClusterError
@@ -131,6 +132,10 @@ class Retention(Paced):
         self.topic = self.system.create_topic(self.name, PARTITIONS, configs)
         records = PARTITIONS * (self.RETENTION_KIB + self.SEGMENT_KIB)
         generators.run("bench_load", self.system, do="fill", topic=self.topic, records=records)
+
+    def wait(self) -> None:
+        """Covers several of each partition's segments."""
+        time.sleep(3 * self.options.seconds)
 
     def sample(self) -> Figures:
         start_before = topics.offsets(self.system.bootstrap, self.topic, topics.EARLIEST)
