@@ -55,6 +55,7 @@ struct create {
     struct placement_brokers brokers;
     uint64_t until_ms;
     size_t validated; /* partitions that would be made */
+    size_t validated_topics;
     size_t waiting;
 };
 
@@ -320,7 +321,14 @@ static struct admin_outcome check(struct creation *x, bool *is_deleting)
 static struct admin_outcome check_room(struct creation *x)
 {
     if (internal_topic_named(x->asked->name) != INTERNAL_TOPIC_NONE) return admin_fine();
-    return topic_check_room(x->all->call, x->places.n, &x->all->validated);
+    struct create *all = x->all;
+    struct store *store = metadata_group_store(all->call->controller->metadata);
+    if (query_topic_count(store) + all->validated_topics >= LIMIT_TOPICS)
+        return admin_fail(all->call, KAFKA_POLICY_VIOLATION,
+                          "A cluster can have at most %d topics.", LIMIT_TOPICS);
+    struct admin_outcome o = topic_check_room(all->call, x->places.n, &all->validated);
+    all->validated_topics += o.code == 0;
+    return o;
 }
 
 /* ---- acting ---- */

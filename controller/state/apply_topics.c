@@ -4,6 +4,7 @@
 #include "common/config/staging_topic.h"
 #include "controller/plan/placement.h"
 #include "controller/state/apply_operations.h"
+#include "controller/state/query.h"
 
 /* Deletions that readers can ask for; whoever is further behind reads everything. */
 enum { DELETED_TOPICS_KEPT = 1000 };
@@ -193,7 +194,7 @@ static bool need_room_in_cluster(struct applying *a, uint32_t more)
 /* Below feature level 2, the limit on partitions is always reached first. */
 static bool need_room_for_topic(struct applying *a)
 {
-    if (count_table(a, "SELECT count(*) FROM topics") >= LIMIT_TOPICS)
+    if (query_topic_count(a->s) >= LIMIT_TOPICS)
         reject(a, STATUS_BUSY, KAFKA_POLICY_VIOLATION, "A cluster can have at most %d topics.",
                LIMIT_TOPICS);
     return !is_rejected(a);

@@ -55,6 +55,14 @@ enum status query_topics(struct store *s, struct arena *a, struct topic_rows *ou
     return read_topics(&q, a, out);
 }
 
+size_t query_topic_count(struct store *s)
+{
+    struct sql q = sql_begin(s, "SELECT count(*) FROM topics");
+    int64_t n = sql_row(&q) ? sql_int(&q) : 0;
+    sql_end(&q);
+    return (size_t)n;
+}
+
 enum status query_topic_by_name(struct store *s, struct arena *a, struct slice name,
                                 struct topic_row *out)
 {

@@ -35,6 +35,7 @@ struct topic_rows {
 
 /* Active ones and ones being deleted; by name. */
 enum status query_topics(struct store *s, struct arena *a, struct topic_rows *out);
+size_t query_topic_count(struct store *s);
 enum status query_topic_by_name(struct store *s, struct arena *a, struct slice name,
                                 struct topic_row *out);
 /* Named so, but for '.' and '_', which are the same in names of metrics. */

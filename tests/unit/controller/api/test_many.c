@@ -3,6 +3,7 @@
 #include "tests/unit/controller/api/scene.h"
 
 #include "controller/state/query.h"
+#include "controller/state/sql.h"
 #include "proto/gen/alter_partition_reassignments.h"
 #include "proto/gen/create_partitions.h"
 #include "proto/gen/create_topics.h"
@@ -17,30 +18,52 @@ static const char *large_name(struct scene *s, uint32_t i)
     return arena_printf(&s->c.arena, "large-%u", i);
 }
 
-static void topics_beyond_the_limit_are_not_valid_either(void **state)
+static void assert_only_the_last_topic_is_invalid(struct scene *s, uint32_t topics,
+                                                  int32_t partitions)
 {
     enum { VERSION = 7 };
-    struct scene s;
     struct create_topics_request q;
     struct create_topics_response a;
     struct writer w;
-    begin(&s);
     create_topics_request_init(&q);
     q.validate_only = true;
-    create_topics_topic_array_init(&q.topics, &s.c.arena, LARGE_TOPICS);
-    for (uint32_t i = 0; i < LARGE_TOPICS; i++) {
-        q.topics.at[i].name = slice_of_text(large_name(&s, i));
-        q.topics.at[i].num_partitions = LIMIT_PARTITIONS_PER_TOPIC;
+    create_topics_topic_array_init(&q.topics, &s->c.arena, topics);
+    for (uint32_t i = 0; i < topics; i++) {
+        q.topics.at[i].name = slice_of_text(large_name(s, i));
+        q.topics.at[i].num_partitions = partitions;
         q.topics.at[i].replication_factor = 1;
     }
     writer_init(&w, NULL);
     create_topics_request_encode(&w, VERSION, &q);
-    struct reader r = council_ask(&s.c, s.c.outside, 1, API_CREATE_TOPICS, VERSION, &w);
-    create_topics_response_decode(&r, VERSION, &s.c.arena, &a);
+    struct reader r = council_ask(&s->c, s->c.outside, 1, API_CREATE_TOPICS, VERSION, &w);
+    create_topics_response_decode(&r, VERSION, &s->c.arena, &a);
     assert_int_equal(reader_done(&r), STATUS_OK);
-    for (uint32_t i = 0; i < LARGE_TOPICS; i++)
-        assert_int_equal(a.topics.at[i].error_code,
-                         i + 1 < LARGE_TOPICS ? 0 : KAFKA_POLICY_VIOLATION);
+    for (uint32_t i = 0; i < topics; i++)
+        assert_int_equal(a.topics.at[i].error_code, i + 1 < topics ? 0 : KAFKA_POLICY_VIOLATION);
+}
+
+static void topics_beyond_the_limit_are_not_valid_either(void **state)
+{
+    struct scene s;
+    begin(&s);
+    assert_only_the_last_topic_is_invalid(&s, LARGE_TOPICS, LIMIT_PARTITIONS_PER_TOPIC);
+    end(&s);
+}
+
+static void validation_counts_existing_and_requested_topics_towards_their_limit(void **state)
+{
+    struct scene s;
+    begin(&s);
+    struct store *store = metadata_group_store(s.c.seats[1].controller->metadata);
+    struct sql fill =
+        sql_begin(store,
+                  "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?)"
+                  " INSERT INTO topics (topic_id, name, state, is_internal, replication_wish,"
+                  " created_ms, version)"
+                  " SELECT CAST(printf('%016d', i) AS BLOB), 'filler' || i, 0, 0, 1, 0, 1 FROM n");
+    sql_bind_int(&fill, LIMIT_TOPICS - 2);
+    assert_int_equal(sql_run(&fill), LIMIT_TOPICS - 2);
+    assert_only_the_last_topic_is_invalid(&s, 3, 1);
     end(&s);
 }
 
@@ -210,6 +233,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(topics_beyond_the_limit_are_not_valid_either),
+        cmocka_unit_test(validation_counts_existing_and_requested_topics_towards_their_limit),
         cmocka_unit_test(a_heartbeat_waits_for_the_rest_after_a_large_one),
         cmocka_unit_test(partitions_beyond_the_limit_are_not_valid_either),
         cmocka_unit_test(all_partitions_of_a_large_topic_are_reassigned_at_once),
