@@ -13,9 +13,10 @@ enum { PROGRESS_MS = 5000, LAG_ENTRIES = 64, STRANGERS_MAX = 256 };
 
 /* Bounds the cost of examining sleeping replicas, whose state hardly changes. */
 enum { SCANNED_PER_SECOND = 100, SCAN_INTERVAL_MAX_S = 60 };
-/* All groups wake when a broker fails or returns, which is when the event loop has least time. Only
- * their progress waits for this: a change of state is noted, and reported at once. */
-enum { ACTIVE_PER_SECOND = 2000 };
+/* All groups wake when a broker fails or returns, which is when the event loop has least time. More
+ * active replicas than this are examined by every second heartbeat only. A longer pause would make
+ * the controller repeat actions whose effect it has not seen (ATTEMPT_BELIEVED_MS). */
+enum { ACTIVE_PER_HEARTBEAT = 2000 };
 
 struct noted_key {
     uint64_t raft_group, replica_id;
@@ -60,7 +61,7 @@ struct report {
     struct list examined; /* by the last report_fill */
     uint64_t examined_total;
     uint64_t scanned_ms, scanned_generation; /* of the last put_all */
-    uint64_t active_ms, active_n;            /* of the last put_active */
+    size_t active_n;                         /* examined by the last put_active */
     uint64_t transaction_timeout_max_ms;     /* 0: not set */
     bool needs_full, was_full;
     uint32_t strangers_crc, strangers_crc_filled;
@@ -384,18 +385,13 @@ static void note_active(void *report, uint64_t raft_group, uint64_t replica_id)
     r->active_n++;
 }
 
-static bool is_active_due(const struct filling *f)
-{
-    const struct report *r = f->report;
-    return (f->now_ms - r->active_ms) / 1000 >= r->active_n / ACTIVE_PER_SECOND;
-}
-
 /* A replica stays active until its last progress is due. */
 static void put_active(struct filling *f)
 {
-    f->report->active_ms = f->now_ms;
-    f->report->active_n = 0;
-    catalog_each_active(f->report->catalog, PROGRESS_MS, note_active, f->report);
+    struct report *r = f->report;
+    bool skips = r->active_n > ACTIVE_PER_HEARTBEAT;
+    r->active_n = 0;
+    if (!skips) catalog_each_active(r->catalog, PROGRESS_MS, note_active, r);
     put_noted(f);
 }
 
@@ -475,7 +471,7 @@ void report_fill(struct report *r, enum report_scope scope, struct arena *a,
     while (!list_is_empty(&r->examined)) list_pop_front(&r->examined);
     if (f.is_full || (scope == REPORT_ALL_REPLICAS && is_scan_due(&f)))
         put_all(&f);
-    else if (scope == REPORT_ALL_REPLICAS && is_active_due(&f))
+    else if (scope == REPORT_ALL_REPLICAS)
         put_active(&f);
     else
         put_noted(&f);

@@ -1,7 +1,7 @@
 /* report -- what this broker hosts, as heartbeats say it: everything once, then what changed. Facts
  * that somebody may act upon are told at once; how far logs have come, which changes all the time, is
  * told with every heartbeat where somebody waits for it (a member catches up), else every five
- * seconds.
+ * seconds. A change is seen only when its replica is examined: docs/internals/metadata.md says when.
  * rule    before all folders were looked at nothing is reported: what is missing from a full report
  *         counts as lost
  * owner   struct session; loop thread */

@@ -46,7 +46,7 @@ void session_free(struct session *s);
 /* This replica may have changed: the next heartbeat examines it. */
 void session_note(struct session *s, const struct rlog_id *id);
 /* Sends the next heartbeat within ten milliseconds. Such an extra heartbeat examines only the noted
- * replicas; all replicas are examined once per heartbeat interval. */
+ * replicas; the others are examined by the periodic heartbeats. */
 void session_hurry(struct session *s);
 /* The controllers know this process; a held one is known, but takes no part. */
 bool session_is_registered(const struct session *s);

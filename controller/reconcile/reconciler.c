@@ -4,7 +4,8 @@
  * 2. The cache and the broker sessions add the Raft groups that have changed to the worklist. A broker
  *    that has changed adds the groups on it.
  * 3. A round makes the groups due that are not steady, because their plans may depend on time. It
- *    begins once a second, when a failed action is due again, and when a broker has changed.
+ *    begins once a second, when a failed action is due again, and when a broker has changed. Large
+ *    rounds are further apart (round_gap_ms).
  * 4. reconcile_plan compares a batch of the listed groups.
  * 5. errand_start sends requests and record_start proposes commands. When one ends, its group is
  *    compared again; a failed one backs off first.
@@ -32,8 +33,11 @@ enum {
     BATCH_GROUPS = 512,
     AUDITED_PER_SECOND = 128,
     /* Comparing a partition takes up to 20 microseconds. */
-    PARTITIONS_PER_REST_MS = 100,    /* after a batch, before the next comparison */
-    PARTITIONS_PER_ROUND_GAP_MS = 5, /* between two rounds */
+    PARTITIONS_PER_REST_MS = 100,     /* after a batch, before the next comparison */
+    PARTITIONS_PER_ROUND_GAP_MS = 20, /* between two rounds */
+    /* A round pauses longer while that does not delay the retry of a failed action by much. */
+    PARTITIONS_PER_SHORT_GAP_MS = 5,
+    SHORT_GAP_MAX_MS = 2000,
 };
 
 static void on_next(struct env_timer *t);
@@ -457,6 +461,14 @@ static bool ailment_has_subject(void *reconciler, struct ailment_key key)
     return p != NULL && wanted_replica_find(p, key.id) != NULL;
 }
 
+static uint64_t round_gap_ms(size_t partitions)
+{
+    uint64_t short_ms = partitions / PARTITIONS_PER_SHORT_GAP_MS;
+    uint64_t long_ms = partitions / PARTITIONS_PER_ROUND_GAP_MS;
+    if (short_ms > SHORT_GAP_MAX_MS) short_ms = SHORT_GAP_MAX_MS;
+    return short_ms > long_ms ? short_ms : long_ms;
+}
+
 static void begin_round(struct reconciler *r, uint64_t now_ms)
 {
     uint64_t attempt_due_ms = 0;
@@ -466,7 +478,7 @@ static void begin_round(struct reconciler *r, uint64_t now_ms)
     rebalance_prune(&r->rebalance, partition_exists, r, now_ms);
     r->rounds++;
     r->round_due_ms = now_ms + ROUND_MS;
-    r->round_allowed_ms = now_ms + worklist_begin_round(&r->worklist) / PARTITIONS_PER_ROUND_GAP_MS;
+    r->round_allowed_ms = now_ms + round_gap_ms(worklist_begin_round(&r->worklist));
     if (attempt_due_ms > now_ms) round_by(r, attempt_due_ms);
     if (room(r) == 0) return;
     if (r->opts.replace_after_ms != 0) compare_held_brokers(r);

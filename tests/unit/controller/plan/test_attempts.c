@@ -109,6 +109,24 @@ static void what_is_old_is_forgotten(void **state)
     attempts_close(&a);
 }
 
+static void a_start_or_an_end_brings_the_next_expiry_forward(void **state)
+{
+    struct attempts a;
+    uint64_t next;
+    attempts_init(&a);
+    attempts_started(&a, key, 0, 0);
+    attempts_ended(&a, key, NULL, 0);
+    attempts_expire(&a, 1, &next);
+    assert_int_equal(next, ATTEMPT_KEPT_MS);
+    attempts_started(&a, key, 1, 2);
+    attempts_expire(&a, 2, &next);
+    assert_int_equal(next, 2 + ATTEMPT_DEADLINE_MS);
+    attempts_ended(&a, key, "refused", 3);
+    attempts_expire(&a, 3, &next);
+    assert_int_equal(next, 3 + ATTEMPT_BACKOFF_FIRST_MS);
+    attempts_close(&a);
+}
+
 static void many_keys_are_kept_apart(void **state)
 {
     struct attempts a;
@@ -133,6 +151,7 @@ int main(void)
         cmocka_unit_test(a_success_is_believed_for_a_while_or_until_its_basis_changes),
         cmocka_unit_test(no_answer_within_the_deadline_is_a_failure_and_its_late_answer_is_ignored),
         cmocka_unit_test(what_is_old_is_forgotten),
+        cmocka_unit_test(a_start_or_an_end_brings_the_next_expiry_forward),
         cmocka_unit_test(many_keys_are_kept_apart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
