@@ -2,6 +2,7 @@
 
 #include "broker/partition/partition_impl.h"
 #include "common/base/assert.h"
+#include "common/raft/sleep.h"
 
 static_assert((int)ENTRY_SHARE == (int)INTERNAL_SHARE, "one numbering on disk");
 static_assert((int)ENTRY_SHARE + EXTENSION_FORWARD == (int)ENTRY_FORWARD, "kinds follow types");
@@ -201,5 +202,8 @@ enum forward_wait partition_forward_wait(const struct partition *p)
 
 void partition_set_forward_wait(struct partition *p, enum forward_wait wait)
 {
+    if (p->forward_wait == wait) return;
     p->forward_wait = wait;
+    /* The loss of leadership is reported anyway, and the replica may be gone by then. */
+    if (is_leading(p, EXTENSION_FORWARD)) replica_mark_active(p->replica);
 }

@@ -38,7 +38,7 @@ bool replica_is_asleep(const struct replica *r)
     return r->sleep.state != SLEEP_AWAKE;
 }
 
-static void note_activity(struct replica *r)
+void replica_mark_active(struct replica *r)
 {
     r->sleep.active_ms = env_now_ms(r->host->env);
     if (!list_is_linked(&r->active)) list_push_back(&r->host->active, &r->active);
@@ -310,13 +310,13 @@ void sleep_end(struct replica *r)
     s->state = SLEEP_AWAKE;
     s->partners_n = s->idle_ticks = 0;
     r->host->asleep_n--;
-    note_activity(r);
+    replica_mark_active(r);
     host_rearm(r->host, r);
 }
 
 void sleep_poll(struct replica *r)
 {
-    note_activity(r);
+    replica_mark_active(r);
     if (!replica_is_asleep(r)) return;
     if (!is_idle(r)) {
         sleep_end(r);

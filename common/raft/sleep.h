@@ -14,6 +14,8 @@ struct replica;
  * messages, so allow it only from level 2 on. Followers need no permission. */
 void host_allow_sleep(struct host *h, bool is_allowed);
 bool replica_is_asleep(const struct replica *r);
+/* For a change that the replica does not notice itself: host_each_active visits it, and it sleeps on. */
+void replica_mark_active(struct replica *r);
 /* Visits the replicas that are awake, and those that did anything since the last call or within
  * `recent_ms` before it. The cost does not grow with the number of other replicas. */
 void host_each_active(struct host *h, uint64_t recent_ms,

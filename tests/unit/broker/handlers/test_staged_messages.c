@@ -9,6 +9,8 @@
 #include <cmocka.h>
 
 #include "broker/broker.h"
+#include "broker/partition/catalog_activity.h"
+#include "broker/partition/partition_extension.h"
 #include "common/base/feature_level.h"
 #include "controller/controller.h"
 #include "proto/gen/api.h"
@@ -159,6 +161,29 @@ static void records_wait_for_a_full_target_and_the_source_says_why(void **state)
     expect_delivered(s, "a");
 }
 
+static void count_active(void *n, uint64_t raft_group, uint64_t replica_id)
+{
+    ++*(size_t *)n;
+}
+
+static size_t active_replicas(const struct scene *s)
+{
+    size_t n = 0;
+    catalog_each_active(flotilla_broker(s->f, s->source)->catalog, 5000, count_active, &n);
+    return n;
+}
+
+static void a_new_reason_to_wait_makes_an_idle_source_part_of_the_next_report(void **state)
+{
+    struct scene *s = *state;
+    stage(s, "a", "0");
+    flotilla_run(s->f, 30000);
+    (void)active_replicas(s); /* It visits each replica once more after its last activity. */
+    size_t idle = active_replicas(s);
+    partition_set_forward_wait(source_partition(s), FORWARD_WAIT_TARGET_FULL);
+    assert_int_equal(active_replicas(s), idle + 1);
+}
+
 static void an_open_intent_survives_a_clean_stop_and_skips_purged_messages(void **state)
 {
     struct scene *s = *state;
@@ -218,6 +243,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_log_start_follows_the_oldest_pending_message_whatever_the_retention),
         TEST(records_wait_for_a_full_target_and_the_source_says_why),
+        TEST(a_new_reason_to_wait_makes_an_idle_source_part_of_the_next_report),
         TEST(an_open_intent_survives_a_clean_stop_and_skips_purged_messages),
         TEST(a_bad_staged_messages_request_gets_an_error),
         cmocka_unit_test(a_staging_topic_is_refused_below_feature_level_2),
