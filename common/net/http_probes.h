@@ -1,7 +1,7 @@
 /* The pages for machines: /healthz, /readyz and /metrics.
  *
  * A request asks the event loop for a publication and waits for it. A timer of the loop makes one
- * at most four times a second, and only when asked. A loop that hangs publishes nothing, so all
+ * at most five times a second, and only when asked. A loop that hangs publishes nothing, so all
  * three pages then respond with status 503.
  *
  * Owned by struct http. http_probes_serve runs on a connection's thread, the rest on the loop. */

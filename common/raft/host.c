@@ -38,6 +38,7 @@ enum { LEADERS_PER_TICK = 500 };
 static const struct unsaved unsaved_max = { .bytes = MIB(16384), .entries = 1 << 24 };
 
 static void on_deadline(struct env_timer *t);
+static void await_tick(struct host *h);
 static void on_tick(struct env_timer *t);
 static void on_turn(struct env_deferred *d);
 static void on_stall_turn(struct env_timer *t);
@@ -194,7 +195,7 @@ enum status host_new(const struct host_options *o, struct host **out, struct err
     }
     host_metrics(h, o->metrics);
     h->alive_ms = env_now_ms(h->env);
-    env_timer_start_coarse(h->env, &h->tick_timer, h->options.tick_ms, on_tick);
+    await_tick(h);
     host_watch_begin(h);
     h->scrub = scrub_new(h);
     *out = h;
@@ -412,10 +413,20 @@ static void tick_leaders(struct host *h)
     }
 }
 
+/* With a very short election timeout, note_alive would take a coarse timer's delay for a stall. */
+static void await_tick(struct host *h)
+{
+    uint64_t tick_ms = h->options.tick_ms;
+    if (h->options.election_timeout_ms / 2 >= tick_ms + 2 * (uint64_t)ENV_COARSE_STEP_MS)
+        env_timer_start_coarse(h->env, &h->tick_timer, tick_ms, on_tick);
+    else
+        env_timer_start(h->env, &h->tick_timer, tick_ms, on_tick);
+}
+
 static void on_tick(struct env_timer *t)
 {
     struct host *h = CONTAINER_OF(t, struct host, tick_timer);
-    env_timer_start_coarse(h->env, t, h->options.tick_ms, on_tick);
+    await_tick(h);
     note_alive(h);
     if (h->stall_turns > 0) return;
     sleep_on_tick(h);

@@ -123,7 +123,7 @@ struct rlog_shard { /* what the logs of one loop share */
     uint64_t segment_bytes;      /* of logs whose options say nothing */
     uint64_t finds[LOG_FINDS_N]; /* how many starts found it */
     uint64_t durable_entries, durable_bytes; /* counted once, however often they were written */
-    size_t reads_n;                          /* running on other threads, of all logs */
+    size_t reads_n;                          /* read jobs of all logs that have not ended */
     struct file_slots file_slots;
 };
 
