@@ -312,6 +312,10 @@ def power(trial):
     """power fails everywhere at once: no disk keeps what was not synced (tests/lib/lossdisk)"""
     how = trial.dice.choice((("--seed", trial.dice.randrange(1 << 31)), ("--all",)))
     trial.lost += trial.stage.lose_power(list(trial.stage.nodes.values()), *how)
+    trial.stage.start_all()
+    for broker in trial.stage.brokers():
+        replayed = trial.stage.metrics(broker.name)['log_recoveries_total{found="journal_replayed"}']
+        trial.strikes["log restored from the journal"] += int(replayed)
 
 
 def power_one(trial):
@@ -349,7 +353,7 @@ KINDS = {
     "chaos": {"act": chaos},
     "controllers": {"act": controllers, "chief": True, "stage": {"brokers": 5}},
     "birth": {"act": birth, "chief": True, "stage": None},
-    "power": {"act": power, "stage": {"lossdisk": True}},
+    "power": {"act": power, "stage": {"lossdisk": True}, "strikes": (3, ("log restored from the journal",))},
     "power-one": {"act": power_one, "stage": {"lossdisk": True}},
     **kinds_machines.KINDS,
     **storm.KINDS,
