@@ -90,9 +90,13 @@ def run(kind: type[Workload], candidates: Sequence[systems.System], options: Nam
             if kind.needs_quiet:
                 workload.system.wait_until_quiet()
     for workload in healthy():
-        if kind.needs_warm_jvm and isinstance(workload.system, systems.Kafka) and outcome.warm_up_s is None:
-            with attempt(workload):
+        if not kind.needs_warm_jvm or not isinstance(workload.system, systems.Kafka):
+            continue
+        with attempt(workload):
+            if outcome.warm_up_s is None:
                 _warm_up(workload, workload.system, outcome)
+            elif workload.system.is_cold:  # It shares the warm JVMs, but syncing runs code of its own.
+                _warm_up(workload, workload.system, Outcome())
     for number in range(max((workload.rounds() for workload in workloads), default=0)):
         due = [workload for workload in healthy() if number < workload.rounds()]
         for turn in range(len(due)):

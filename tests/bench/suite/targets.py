@@ -55,6 +55,8 @@ TARGETS = (
     *(_relative(f"{title}: Kafka's end-to-end {rank}, ms", workload, f"end_to_end_{rank}_ms", 1, KAFKA)
       for workload, title in (("backlog", "Backlog"), ("keyed", "50 producers"), ("retention", "Retention"))
       for rank in ("p50", "p99")),
+    _relative("50 producers: Kafka's CPU, %", "keyed", "cpu_percent", 1, KAFKA),
+    _relative("Retention: Kafka's CPU, %", "retention", "cpu_percent", 1, KAFKA),
 )
 
 
