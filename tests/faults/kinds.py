@@ -362,6 +362,7 @@ KINDS = {
 # a reader along the way give up when records are gone: the judge shall say it.
 MUTANTS = {
     "mutant-nosync": {"act": forget, "stage": {"lossdisk": True}, "clients": {"plain": True, "does_follow": False}, "mutation": "SKIP_SYNC",
-                      "must": "lost"},
+                      # Records that are written after the restart can take the offsets of all lost ones.
+                      "must": "lost", "or": "forked"},
     "mutant-nodedup": {"act": leader, "mutation": "NO_DEDUP", "must": "doubled"},
 }
