@@ -29,7 +29,8 @@ struct scene {
     struct flotilla *f;
     struct kafka *k;
     int brokers, partitions, unreplicated_topics;
-    int offline; /* partitions whose only replica is on the lost broker */
+    int stopped_brokers; /* have a simulated machine, but do not start with the cluster */
+    int offline;         /* partitions whose only replica is on the lost broker */
     bool charges_cpu;
     struct kafka_writer *writers[WRITERS];
     uint32_t term; /* of the controller leader, which must not change unless it is killed */
@@ -193,11 +194,12 @@ static void start_cluster(struct scene *s)
     struct sim_opts sim = sim_opts_default();
     sim.trace_level = TRACE_WARN;
     s->f = flotilla_new(1, &(struct flotilla_opts){ .controllers = CONTROLLERS,
-                                                    .brokers = s->brokers,
+                                                    .brokers = s->brokers + s->stopped_brokers,
                                                     .controller_sets = { "memory=256MiB" },
                                                     .broker_sets = { "memory=256MiB" },
                                                     .sim = &sim });
-    flotilla_start_all(s->f);
+    for (int n = 1; n <= CONTROLLERS; n++) flotilla_start(s->f, CONTROLLER(n));
+    for (int n = 1; n <= s->brokers; n++) flotilla_start(s->f, BROKER(n));
     flotilla_settle(s->f, DEADLINE_MS);
     AWAIT(s, has_leader);
     AWAIT(s, all_are_steady);
@@ -286,6 +288,7 @@ static void restart_broker(struct scene *s, int broker)
     flotilla_start(s->f, BROKER(broker));
     s->offline = 0;
     AWAIT(s, all_are_steady);
+    AWAIT(s, brokers_have_the_metadata); /* which names the topics of its partitions */
     /* With CPU time charged, the controller's view can be out of date for a moment. */
     if (s->charges_cpu) AWAIT(s, all_serve);
     assert_int_equal(flotilla_partition_leader(s->f, "topic-0", 0), broker);
@@ -522,15 +525,33 @@ static void end_lost_session(void *arg)
     sessions_end(leader_of(x->scene)->sessions, x->lost);
 }
 
+/* A real broker joins, and gets the metadata of all partitions in one response. */
+static void add_broker(struct stand_ins *x)
+{
+    char name[32];
+    struct scene *s = x->scene;
+    int broker = s->brokers + 1;
+    if (s->charges_cpu) sim_process_charge_cpu(flotilla_process(s->f, BROKER(broker)));
+    flotilla_start(s->f, BROKER(broker));
+    const struct cluster *cluster = flotilla_broker(s->f, broker)->cluster;
+    for (int seconds = 0; cluster_version(cluster) == 0; seconds++) {
+        assert_true(seconds < 30);
+        send_heartbeats(x, (struct topic_range){ 0, 0 });
+    }
+    for (int topic = 0; topic < TOPICS; topic++)
+        assert_non_null(cluster_topic_by_name(cluster, slice_of_text(topic_name(topic, name))));
+    await_unsteady(x, 0);
+}
+
 static void controllers_survive_the_loss_of_a_broker_and_of_their_leader(void **state)
 {
     const struct topic_range all = { 0, TOPICS };
-    struct scene s = { .brokers = 0,
+    struct scene s = { .stopped_brokers = setting("SIM_BROKERS", 20) + 1,
                        .partitions = setting("SIM_PARTITIONS", 400) / TOPICS * TOPICS,
                        .charges_cpu = getenv("SIM_CHARGE_CPU") != NULL };
     struct stand_ins x = { .scene = &s };
     start_cluster(&s);
-    s.brokers = setting("SIM_BROKERS", 20);
+    s.brokers = s.stopped_brokers - 1;
     for (int broker = 1; broker <= s.brokers; broker++) register_stand_in(&x, broker);
     await_unsteady(&x, 0);
     step_done(&s, "start");
@@ -570,6 +591,8 @@ static void controllers_survive_the_loss_of_a_broker_and_of_their_leader(void **
     plan_rebalance(&s);
     await_unsteady(&x, 0);
     step_done(&s, "plan a rebalance");
+    add_broker(&x);
+    step_done(&s, "add a broker");
     end(s.f, s.k);
 }
 
