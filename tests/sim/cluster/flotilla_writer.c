@@ -25,6 +25,7 @@ struct kafka_batch {
     struct list node; /* of its writer: not acknowledged yet, in order */
     struct kafka_request request;
     struct kafka_writer *writer;
+    uint64_t number; /* its writer made so many before it */
     uint64_t first;
     uint32_t n;
     int32_t sequence;
@@ -45,7 +46,7 @@ struct kafka_writer {
     uint64_t value_next;
     uint64_t keys; /* 0: one, its name */
     struct list batches;
-    size_t batches_n, in_flight;
+    size_t in_flight;
     struct kafka_request ask;
     struct kafka_request probe; /* the pipelined ListOffsets */
     int64_t probe_offset_min;   /* end of the batch before it, once that is acknowledged */
@@ -268,6 +269,7 @@ static void batch_new(struct kafka_writer *w)
     ASSERT(b != NULL);
     list_init(&b->node);
     b->writer = w;
+    b->number = w->batches_made;
     b->first = w->value_next;
     b->n = 1 + (uint32_t)sim_random(w->kafka->sim, BATCH_RECORDS);
     b->sequence = w->sequence_next;
@@ -277,7 +279,6 @@ static void batch_new(struct kafka_writer *w)
     ASSERT(w->offsets != NULL);
     while (w->offsets_n < w->value_next) w->offsets[w->offsets_n++] = -1;
     list_push_back(&w->batches, &b->node);
-    w->batches_n++;
     batch_send(b);
     if (++w->batches_made % PROBE_EVERY == 0 && !w->probe.is_running) probe_behind(b);
 }
@@ -294,7 +295,6 @@ static void batch_acked(struct kafka_batch *b, int64_t base_offset)
     if (gap_ms > w->longest_gap_ms) w->longest_gap_ms = gap_ms;
     if (w->kafka->on_acked != NULL) w->kafka->on_acked(w->kafka->on_acked_arg, w, b->first);
     list_remove(&b->node);
-    w->batches_n--;
     free(b);
 }
 
@@ -320,6 +320,15 @@ static void repeat_all(struct kafka_writer *w)
     }
 }
 
+/* A broker remembers only a producer's last five batches. After a reconnection, a later batch can be
+ * acknowledged first, so the window counts from the oldest batch that may still be retried. */
+static bool window_is_open(const struct kafka_writer *w)
+{
+    if (list_is_empty(&w->batches)) return true;
+    const struct kafka_batch *oldest = LIST_ENTRY(w->batches.next, struct kafka_batch, node);
+    return w->batches_made - oldest->number < IN_FLIGHT;
+}
+
 static void step(struct kafka_writer *w)
 {
     if (w->kafka->is_ending || w->has_given_up || w->ask.is_running) return;
@@ -330,7 +339,7 @@ static void step(struct kafka_writer *w)
     } else if (w->is_recovering) {
         if (w->in_flight == 0) repeat_all(w); /* else the last answer comes here again */
         if (!w->is_recovering) step_in(w, 1);
-    } else if (!w->is_stopped && w->batches_n < IN_FLIGHT) {
+    } else if (!w->is_stopped && window_is_open(w)) {
         batch_new(w);
         step_in(w, pause_ms(w));
     }
