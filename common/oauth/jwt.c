@@ -48,18 +48,34 @@ static bool is_absent_or(const json_t *object, const char *name, const char *exp
            slice_equal_text(text_of(object, name), expected);
 }
 
+static bool is_base64url(uint8_t c)
+{
+    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '-' ||
+           c == '_';
+}
+
 /* ---- keys ---- */
+
+/* cjose aborts the process on misplaced padding. Some providers pad the end, which is harmless. */
+static bool has_number(const json_t *key, const char *name)
+{
+    struct slice text = text_of(key, name);
+    while (text.n > 0 && text.at[text.n - 1] == '=') text.n--;
+    for (size_t i = 0; i < text.n; i++)
+        if (!is_base64url(text.at[i])) return false;
+    return text.n > 0 && text.n % 4 != 1;
+}
 
 static enum algorithm algorithm_of_key(const json_t *key)
 {
     struct slice type = text_of(key, "kty");
     if (!is_absent_or(key, "use", "sig")) return ALGORITHM_OTHER;
     if (slice_equal_text(type, "RSA") && is_absent_or(key, "alg", "RS256") &&
-        text_of(key, "n").n > 0 && text_of(key, "e").n > 0)
+        has_number(key, "n") && has_number(key, "e"))
         return ALGORITHM_RS256;
     if (slice_equal_text(type, "EC") && is_absent_or(key, "alg", "ES256") &&
-        slice_equal_text(text_of(key, "crv"), "P-256") && text_of(key, "x").n > 0 &&
-        text_of(key, "y").n > 0)
+        slice_equal_text(text_of(key, "crv"), "P-256") && has_number(key, "x") &&
+        has_number(key, "y"))
         return ALGORITHM_ES256;
     return ALGORITHM_OTHER;
 }
@@ -145,12 +161,6 @@ static const struct key *find_key(const struct jwks *keys, enum algorithm algori
 /* ---- tokens ---- */
 
 enum { HEADER, PAYLOAD, SIGNATURE, PARTS };
-
-static bool is_base64url(uint8_t c)
-{
-    return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '-' ||
-           c == '_';
-}
 
 static bool split_token(struct slice token, struct slice parts[PARTS])
 {
