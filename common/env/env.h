@@ -199,6 +199,8 @@ enum status env_file_datasync(struct env_file *file);
 enum status env_file_syncfs(struct env_file *file);
 /* What is on disk of it leaves the kernel's cache, so that the next read asks the disk. A wish. */
 void env_file_uncache(struct env_file *file);
+/* Asks the kernel to read this range into its cache, and does not wait for it. A hint. */
+void env_file_prefetch(struct env_file *file, uint64_t position, size_t size_bytes);
 /* Exclusive, for the life of the env_file; BUSY if another process has it. */
 enum status env_file_lock(struct env_file *file);
 
@@ -374,7 +376,8 @@ struct env_file_ops {
     enum status (*truncate)(struct env_file *file, uint64_t size_bytes);
     enum status (*datasync)(struct env_file *file);
     enum status (*syncfs)(struct env_file *file);
-    void (*uncache)(struct env_file *file); /* may be NULL */
+    void (*uncache)(struct env_file *file);                                        /* may be NULL */
+    void (*prefetch)(struct env_file *file, uint64_t position, size_t size_bytes); /* may be NULL */
     enum status (*lock)(struct env_file *file);
 };
 struct env_file {

@@ -143,6 +143,11 @@ static enum status file_syncfs(struct env_file *file)
     return syncfs(fd_of(file)) == 0 ? STATUS_OK : fail(file, "sync the file system of");
 }
 
+static void file_prefetch(struct env_file *file, uint64_t position, size_t size_bytes)
+{
+    (void)posix_fadvise(fd_of(file), (off_t)position, (off_t)size_bytes, POSIX_FADV_WILLNEED);
+}
+
 static void file_uncache(struct env_file *file)
 {
     (void)posix_fadvise(fd_of(file), 0, 0, POSIX_FADV_DONTNEED);
@@ -166,6 +171,7 @@ static const struct env_file_ops file_ops = {
     .datasync = file_datasync,
     .syncfs = file_syncfs,
     .uncache = file_uncache,
+    .prefetch = file_prefetch,
     .lock = file_lock,
 };
 

@@ -15,6 +15,8 @@
 #include "proto/record_batch.h"
 
 enum { RECORDS_AT_ONCE = 512, CHUNK_BYTES = 4 << 20 };
+/* A reader that fills a buffer of this size is behind, and will continue where it stopped. */
+enum { PREFETCH_BYTES_MIN = 128 << 10 };
 
 struct read_run {
     struct read_job base;
@@ -447,6 +449,14 @@ static enum status read_one_by_one(struct read_run *run, struct segment_files *f
     return s;
 }
 
+/* Each job opens the file again, so the kernel cannot tell that the reads are sequential. The disk
+ * would otherwise be idle while the response is sent. */
+static void prefetch(const struct read_run *run, struct env_file *log, uint64_t position)
+{
+    if (run->bytes < PREFETCH_BYTES_MIN || run->base.job.job_class == ENV_JOB_IDLE) return;
+    env_file_prefetch(log, position, run->bytes);
+}
+
 static enum status read_entries(struct read_run *run, struct segment_files *files, uint64_t from)
 {
     struct index_record records[RECORDS_AT_ONCE];
@@ -468,6 +478,7 @@ static enum status read_entries(struct read_run *run, struct segment_files *file
                 s = read_one_by_one(run, files, from + begin, records + begin, end - begin);
             if (s != STATUS_OK) return s;
         }
+        if (full && end < n) prefetch(run, files->log, records[end].position);
         from += looked_at;
     }
     return STATUS_OK;
