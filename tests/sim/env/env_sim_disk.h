@@ -123,6 +123,8 @@ uint64_t sim_disk_faults_met(const struct sim_disk *d);
 uint64_t sim_disk_ops(const struct sim_disk *d, unsigned ops);
 /* Those of them that met SIM_FAULT_IO. */
 uint64_t sim_disk_ops_failed(const struct sim_disk *d, unsigned ops);
+/* The sum of the ranges given to env_file_prefetch, which has no other effect here. */
+uint64_t sim_disk_prefetched_bytes(const struct sim_disk *d);
 /* Before the nth changing operation (1 = the next) takes place, its process is dying: this and all
  * later operations do nothing and answer IO, and when the running callback or work returns (or
  * calls env_fatal) the process has crashed as `how` (enum sim_crash) says. n 0 = never. */

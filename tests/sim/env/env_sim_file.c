@@ -465,7 +465,18 @@ void sim_files_free(struct sim_env *e)
     file_close(&LIST_ENTRY(it, struct sim_file, node)->base);
 }
 
+static void file_prefetch(struct env_file *file, uint64_t position, size_t size_bytes)
+{
+    file_of(file)->inode->disk->prefetched_bytes += size_bytes;
+}
+
+uint64_t sim_disk_prefetched_bytes(const struct sim_disk *d)
+{
+    return d->prefetched_bytes;
+}
+
 static const struct env_file_ops file_ops = {
+    .prefetch = file_prefetch,
     .close = file_close,
     .read = file_read,
     .writev = file_writev,

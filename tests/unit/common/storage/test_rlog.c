@@ -129,6 +129,28 @@ static void a_read_from_disk_finds_damage_that_memory_hides(void **state)
     world_free(w);
 }
 
+static void only_a_large_read_that_leaves_entries_behind_prefetches_the_next(void **state)
+{
+    enum { ENTRIES = 8 };
+    struct world *w = malloc(sizeof *w);
+    struct read_call call;
+    world_init(w, 1, NULL);
+    w->tail_bytes = 0;
+    assert_int_equal(world_start(w), STATUS_OK);
+    assert_true(world_promise(w));
+    for (int i = 0; i < ENTRIES; i++) append_records(w, 1, KIB(100));
+    forget(w);
+    assert_int_equal(read_from_index(w, BASE + 1, KIB(110), &call), 1);
+    rlog_read_close(&call.op);
+    assert_int_equal(read_from_index(w, BASE + 1, MIB(1), &call), ENTRIES);
+    rlog_read_close(&call.op);
+    assert_int_equal(sim_disk_prefetched_bytes(w->s.disk), 0);
+    assert_int_equal(read_from_index(w, BASE + 1, KIB(310), &call), 3);
+    assert_int_equal(sim_disk_prefetched_bytes(w->s.disk), 3 * call.op.entries[0].length_bytes);
+    rlog_read_close(&call.op);
+    world_free(w);
+}
+
 static void an_offset_finds_the_entry_that_holds_it(void **state)
 {
     struct world *w = small_segments(3, 0);
@@ -878,6 +900,7 @@ int main(void)
         cmocka_unit_test(a_clean_stop_leaves_nothing_behind_and_finds_everything_again),
         cmocka_unit_test(reads_are_the_same_from_memory_and_from_disk),
         cmocka_unit_test(a_read_from_disk_finds_damage_that_memory_hides),
+        cmocka_unit_test(only_a_large_read_that_leaves_entries_behind_prefetches_the_next),
         cmocka_unit_test(an_offset_finds_the_entry_that_holds_it),
         cmocka_unit_test(two_segments_with_internal_batches_only_are_kept_apart),
         cmocka_unit_test(a_segment_ends_at_its_size_and_the_next_goes_on),
