@@ -7,8 +7,8 @@
  * ("Sending StartPartitionRaftGroup request to ...") and of the brokers ("Received ...").
  *
  * The client is three things: an event loop (common/env/env_uv), the controllers
- * (controller/cli/controllers.h: finds their leader, tries again, keeps the deadline), and typed questions
- * (controller/cli/admin.h). Requests and answers are plain structs, generated from proto/schema.
+ * (controller/cli/client/controllers.h: finds their leader, tries again, keeps the deadline), and typed questions
+ * (controller/cli/client/admin.h). Requests and answers are plain structs, generated from proto/schema.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -16,8 +16,8 @@
 #include <string.h>
 
 #include "common/env/env_uv.h"
-#include "controller/cli/admin.h"
-#include "controller/cli/failure.h"
+#include "controller/cli/client/admin.h"
+#include "controller/cli/format/failure.h"
 
 enum { TIMEOUT_MS = 30000, ARENA_BYTES = 64 << 20, PARTITIONS = 3, REPLICATION = 3 };
 

@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "common/env/env_uv.h"
-#include "controller/cli/cli.h"
+#include "controller/cli/cli_main.h"
 
 static void run(void *arg)
 {

@@ -1,8 +1,9 @@
 #include "controller/console/actions.h"
 
 #include "common/base/assert.h"
-#include "controller/cli/escape.h"
-#include "controller/cli/partitioner.h"
+#include "controller/cli/cli_main.h"
+#include "controller/cli/format/escape.h"
+#include "controller/cli/format/partitioner.h"
 #include "controller/console/views.h"
 
 enum { WORDS_MAX = 128 };
@@ -143,5 +144,5 @@ enum status console_action_args(const struct console_action *action, const json_
     if (!is_view && !(add_options(&w, action, json_object_get(parameters, "options")) &&
                       add(&w, "--") && add_positionals(&w, json_object_get(parameters, "args"))))
         return STATUS_INVALID;
-    return args_parse(w.n, w.at, out, err);
+    return args_parse(command_groups, w.n, w.at, out, err);
 }

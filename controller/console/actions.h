@@ -3,7 +3,7 @@
 #ifndef FLOTILLA_CONTROLLER_CONSOLE_ACTIONS_H
 #define FLOTILLA_CONTROLLER_CONSOLE_ACTIONS_H
 
-#include "controller/cli/cli.h"
+#include "controller/cli/client/cli.h"
 
 struct console_action {
     const char *name; /* its path below /console/api/ */

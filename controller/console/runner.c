@@ -4,7 +4,7 @@
 
 #include "common/base/assert.h"
 #include "controller/api/relay.h"
-#include "controller/cli/relay.h"
+#include "controller/cli/client/relay.h"
 #include "controller/console/command_env.h"
 
 enum { RUN_MS_MAX = 60000 };

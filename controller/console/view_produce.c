@@ -1,8 +1,8 @@
 /* Writes one record, whose key, value and headers may contain line breaks. It is sent once, with
  * acks=all: without a producer id, a retry could write it twice. */
 #include "common/base/assert.h"
-#include "controller/cli/brokers.h"
-#include "controller/cli/partitioner.h"
+#include "controller/cli/client/brokers.h"
+#include "controller/cli/format/partitioner.h"
 #include "controller/console/views.h"
 #include "proto/gen/api.h"
 #include "proto/gen/produce.h"

@@ -10,8 +10,8 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "controller/cli/record_commands.h"
-#include "controller/cli/record_view.h"
+#include "controller/cli/commands/records/record_commands.h"
+#include "controller/cli/format/record_view.h"
 #include "controller/console/views.h"
 
 enum {

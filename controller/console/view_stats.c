@@ -1,6 +1,6 @@
 /* Sums the TopicStats of all brokers. The counters only grow while the same brokers respond and none
  * restarts, so the result names the brokers; the page computes rates from two such results. */
-#include "controller/cli/brokers.h"
+#include "controller/cli/client/brokers.h"
 #include "controller/console/views.h"
 #include "proto/gen/api.h"
 #include "proto/gen/topic_stats.h"

@@ -3,7 +3,7 @@
 #ifndef FLOTILLA_CONTROLLER_CONSOLE_VIEWS_H
 #define FLOTILLA_CONTROLLER_CONSOLE_VIEWS_H
 
-#include "controller/cli/cli.h"
+#include "controller/cli/client/cli.h"
 
 /* `flotilla cluster status`, whose `topics` hold only the first partitions that are not healthy. */
 int view_cluster(struct cli *cli, const json_t *parameters);

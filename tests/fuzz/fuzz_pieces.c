@@ -16,12 +16,13 @@
 #include "common/raft/configuration.h"
 #include "common/storage/compacted.h"
 #include "common/storage/rlog_inside.h"
-#include "controller/cli/group_view.h"
-#include "controller/cli/help.h"
-#include "controller/cli/order.h"
-#include "controller/cli/record_view.h"
-#include "controller/cli/start_at.h"
-#include "controller/cli/topic_config.h"
+#include "controller/cli/cli_main.h"
+#include "controller/cli/client/order.h"
+#include "controller/cli/commands/topic/topic_config.h"
+#include "controller/cli/format/group_view.h"
+#include "controller/cli/format/help.h"
+#include "controller/cli/format/record_view.h"
+#include "controller/cli/format/start_at.h"
 #include "proto/bytes.h"
 
 /* However the bytes of a stream arrive, its frames are those that were sent. */
@@ -151,9 +152,9 @@ static void command_line(uint8_t more, struct slice bytes)
         argv[argc] = strdup(line + at);
     for (int i = 0; i < 2 * more; i++) argv[argc + i] = argv[argc - 1];
     arguments_parse(argc + 2 * more, argv, &server, &err);
-    if (args_parse(argc + 2 * more, argv, &tool, &err) == STATUS_OK) {
+    if (args_parse(command_groups, argc + 2 * more, argv, &tool, &err) == STATUS_OK) {
         ASSERT(tool.action != ARGS_RUN || tool.command != NULL);
-        if (tool.action == ARGS_HELP) free(help_text(tool.group, tool.command));
+        if (tool.action == ARGS_HELP) free(help_text(command_groups, tool.group, tool.command));
     }
     while (argc > 0) free(argv[--argc]);
     free(argv);

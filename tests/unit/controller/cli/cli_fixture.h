@@ -17,7 +17,8 @@
 
 #include "common/env/env_uv.h"
 #include "common/net/listener.h"
-#include "controller/cli/cli.h"
+#include "controller/cli/cli_main.h"
+#include "controller/cli/client/cli.h"
 #include "proto/gen/api.h"
 #include "proto/header.h"
 

@@ -8,7 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "controller/cli/args.h"
+#include "controller/cli/cli_main.h"
+#include "controller/cli/format/args.h"
 
 static enum status parse(const char *const *words, struct args *out, struct err *err)
 {
@@ -16,7 +17,7 @@ static enum status parse(const char *const *words, struct args *out, struct err 
     int argc = 1;
     while (*words != NULL) argv[argc++] = (char *)*words++;
     err->text[0] = '\0';
-    return args_parse(argc, argv, out, err);
+    return args_parse(command_groups, argc, argv, out, err);
 }
 
 #define PARSE(out, err, ...) parse((const char *const[]){ __VA_ARGS__, NULL }, out, err)
@@ -166,9 +167,9 @@ static void words_have_an_end(void **state)
     struct err err;
     int argc = 4;
     while (argc < ARGS_OPTIONS_MAX + 4) argv[argc++] = (char *)"--config=a=b";
-    assert_int_equal(args_parse(argc, argv, &a, &err), STATUS_OK);
+    assert_int_equal(args_parse(command_groups, argc, argv, &a, &err), STATUS_OK);
     argv[argc++] = (char *)"--config=a=b";
-    assert_int_equal(args_parse(argc, argv, &a, &err), STATUS_INVALID);
+    assert_int_equal(args_parse(command_groups, argc, argv, &a, &err), STATUS_INVALID);
 }
 
 int main(void)

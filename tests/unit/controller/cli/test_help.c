@@ -9,8 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "controller/cli/args.h"
-#include "controller/cli/help.h"
+#include "controller/cli/cli_main.h"
+#include "controller/cli/format/args.h"
+#include "controller/cli/format/help.h"
 
 /* Every command of every group. */
 static size_t all_commands(const struct command *out[], size_t max)
@@ -47,7 +48,8 @@ static void parses(char *line)
     char *flotilla = strstr(line, "flotilla ");
     assert_non_null(flotilla);
     int argc = shell_words(flotilla, argv, 64);
-    if (args_parse(argc, argv, &a, &err) != STATUS_OK) fail_msg("%s: %s", line, err.text);
+    if (args_parse(command_groups, argc, argv, &a, &err) != STATUS_OK)
+        fail_msg("%s: %s", line, err.text);
 }
 
 /* Lines with a backslash at the end are joined. */
@@ -87,7 +89,7 @@ static void an_example_that_is_wrong_would_be_seen(void **state)
     struct err err;
     int argc = shell_words(strstr(wrong, "flotilla "), argv, 64);
     assert_int_equal(argc, 6);
-    assert_int_equal(args_parse(argc, argv, &a, &err), STATUS_INVALID);
+    assert_int_equal(args_parse(command_groups, argc, argv, &a, &err), STATUS_INVALID);
 }
 
 static void every_command_teaches(void **state)
@@ -95,7 +97,7 @@ static void every_command_teaches(void **state)
     const struct command *commands[128];
     size_t n = all_commands(commands, 128);
     for (size_t i = 0; i < n; i++) {
-        char *help = help_text(NULL, commands[i]);
+        char *help = help_text(command_groups, NULL, commands[i]);
         assert_non_null(strstr(help, commands[i]->summary));
         assert_non_null(strstr(help, commands[i]->help));
         assert_non_null(strstr(help, "examples:"));
@@ -128,7 +130,7 @@ static void the_whole_names_every_command_variable_and_exit_status(void **state)
 {
     const struct command *commands[128];
     size_t n = all_commands(commands, 128);
-    char *help = help_text(NULL, NULL);
+    char *help = help_text(command_groups, NULL, NULL);
     for (size_t i = 0; i < n; i++) {
         char row[64];
         const char *words = commands[i]->positionals;
@@ -147,7 +149,7 @@ static void the_whole_names_every_command_variable_and_exit_status(void **state)
 
 static void a_group_names_its_commands(void **state)
 {
-    char *help = help_text(command_group_find("partition"), NULL);
+    char *help = help_text(command_groups, command_group_find(command_groups, "partition"), NULL);
     assert_non_null(strstr(help, "reassign TOPIC-PARTITION"));
     assert_null(strstr(help, "grow"));
     free(help);
@@ -155,12 +157,16 @@ static void a_group_names_its_commands(void **state)
 
 static void the_nearest_word_is_near(void **state)
 {
-    assert_string_equal(command_nearest(NULL, "brokr"), "broker");
-    assert_string_equal(command_nearest(NULL, "consum"), "consume");
-    assert_string_equal(command_nearest(command_group_find("topic"), "lst"), "list");
-    assert_null(command_nearest(command_group_find("topic"), "consume"));
-    assert_null(command_nearest(NULL, "x"));
-    assert_null(command_nearest(NULL, "a-word-that-is-longer-than-any-command-of-ours"));
+    assert_string_equal(command_nearest(command_groups, NULL, "brokr"), "broker");
+    assert_string_equal(command_nearest(command_groups, NULL, "consum"), "consume");
+    assert_string_equal(command_nearest(command_groups, command_group_find(command_groups, "topic"),
+                                        "lst"),
+                        "list");
+    assert_null(
+        command_nearest(command_groups, command_group_find(command_groups, "topic"), "consume"));
+    assert_null(command_nearest(command_groups, NULL, "x"));
+    assert_null(
+        command_nearest(command_groups, NULL, "a-word-that-is-longer-than-any-command-of-ours"));
 }
 
 int main(void)

@@ -12,11 +12,11 @@
 #include <unistd.h>
 
 #include "common/base/limits.h"
-#include "controller/cli/failure.h"
-#include "controller/cli/lines.h"
-#include "controller/cli/partitioner.h"
-#include "controller/cli/record_view.h"
-#include "controller/cli/start_at.h"
+#include "controller/cli/format/failure.h"
+#include "controller/cli/format/lines.h"
+#include "controller/cli/format/partitioner.h"
+#include "controller/cli/format/record_view.h"
+#include "controller/cli/format/start_at.h"
 #include "proto/kafka_error.h"
 #include "proto/status_code.h"
 

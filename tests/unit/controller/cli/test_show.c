@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-#include "controller/cli/show.h"
+#include "controller/cli/format/show.h"
 
 static const struct column columns[] = {
     { "NAME", "name", COLUMN_TEXT },      { "N", "n", COLUMN_NUMBER },

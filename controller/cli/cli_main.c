@@ -1,0 +1,50 @@
+#include "controller/cli/cli_main.h"
+
+extern const struct command topic_commands[];
+extern const struct command cluster_commands[];
+extern const struct command cert_commands[];
+extern const struct command broker_commands[];
+extern const struct command controller_commands[];
+extern const struct command partition_commands[];
+extern const struct command dlq_commands[];
+extern const struct command group_commands[];
+extern const struct command transaction_commands[];
+extern const struct command staged_commands[];
+extern const struct command user_commands[];
+extern const struct command acl_commands[];
+extern const struct command quota_commands[];
+extern const struct command record_commands[];
+extern const struct command local_commands[];
+extern const struct command profile_commands[];
+extern const struct command debug_commands[];
+
+const struct command_group command_groups[] = {
+    { "topic", "Create, inspect, change and delete topics", topic_commands, NULL },
+    { "cluster", "Inspect and manage the whole cluster", cluster_commands, NULL },
+    { "cert", "Create, renew and revoke TLS certificates", cert_commands, NULL },
+    { "broker", "List, maintain, replace and remove brokers", broker_commands, NULL },
+    { "controller", "Inspect the controller quorum and change its members", controller_commands,
+      NULL },
+    { "partition", "Move and repair partitions, and change their leaders", partition_commands,
+      NULL },
+    { "dlq", "List and replay the dead letters of share groups", dlq_commands, NULL },
+    { "group", "Inspect, configure and reset consumer groups and share groups", group_commands,
+      NULL },
+    { "transaction", "Inspect and abort transactions", transaction_commands, NULL },
+    { "staged", "Inspect, cancel and commit delayed and half messages", staged_commands, NULL },
+    { "user", "Manage the users that log in with a password", user_commands, NULL },
+    { "acl", "Allow and deny operations, and explain decisions", acl_commands, NULL },
+    { "quota", "Limit the throughput and connections of clients", quota_commands, NULL },
+    { "profile", "Save the addresses and credentials of clusters under a name", profile_commands,
+      NULL },
+    { "debug", "Collect information for troubleshooting", debug_commands, NULL },
+    { NULL, "Write and read records (these commands have no subcommand)", record_commands,
+      "records" },
+    { NULL, "Work on this machine (these commands have no subcommand)", local_commands, "local" },
+    { 0 },
+};
+
+int cli_main(const struct cli_opts *opts, int argc, char *const *argv)
+{
+    return cli_run_line(opts, command_groups, argc, argv);
+}

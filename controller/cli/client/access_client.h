@@ -1,0 +1,18 @@
+/* What the user, acl and quota commands share. Each function returns an enum cli_exit, and has
+ * printed the reason unless that is CLI_DONE. */
+#ifndef FLOTILLA_CLI_ACCESS_CLIENT_H
+#define FLOTILLA_CLI_ACCESS_CLIENT_H
+
+#include "controller/cli/client/cli.h"
+
+/* Sends the request to the controller leader. The response lives in cli->arena. */
+int access_client_ask(struct cli *cli, const struct exchange *exchange, const void *request,
+                      void *response);
+/* Fails with "<what>: <message>" unless the code of Kafka's protocol is 0. */
+int access_client_check(struct cli *cli, const char *what, int16_t error_code,
+                        struct slice message);
+int access_client_check_count(struct cli *cli, uint32_t results, uint32_t expected);
+/* After a change: warns about each broker that has not confirmed it. */
+void access_client_warn_if_stale(struct cli *cli);
+
+#endif

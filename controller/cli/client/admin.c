@@ -1,0 +1,207 @@
+#include "controller/cli/client/admin.h"
+
+#include "proto/gen/api.h"
+#include "proto/kafka_error.h"
+#include "proto/status_code.h"
+
+/* ---- "I do not lead", in every API's own words ---- */
+
+/* Kafka's APIs say it for each item, so for the first; ours say it once, and a leader that cannot
+ * answer yet is asked again. */
+static bool is_elsewhere(int16_t code)
+{
+    enum status s = status_of_code(code);
+    return s == STATUS_NOT_LEADER || s == STATUS_NOT_READY;
+}
+
+static bool create_topics_elsewhere(const void *response)
+{
+    const struct create_topics_response *r = response;
+    return r->topics.n > 0 && r->topics.at[0].error_code == KAFKA_NOT_CONTROLLER;
+}
+
+static bool delete_topics_elsewhere(const void *response)
+{
+    const struct delete_topics_response *r = response;
+    return r->topics.n > 0 && r->topics.at[0].error_code == KAFKA_NOT_CONTROLLER;
+}
+
+static bool create_partitions_elsewhere(const void *response)
+{
+    const struct create_partitions_response *r = response;
+    return r->results.n > 0 && r->results.at[0].error_code == KAFKA_NOT_CONTROLLER;
+}
+
+static bool describe_configs_elsewhere(const void *response)
+{
+    const struct describe_configs_response *r = response;
+    return r->results.n > 0 && r->results.at[0].error_code == KAFKA_NOT_CONTROLLER;
+}
+
+static bool alter_configs_elsewhere(const void *response)
+{
+    const struct incremental_alter_configs_response *r = response;
+    return r->responses.n > 0 && r->responses.at[0].error_code == KAFKA_NOT_CONTROLLER;
+}
+
+static bool admin_command_elsewhere(const void *response)
+{
+    return is_elsewhere(((const struct admin_command_response *)response)->error_code);
+}
+
+static bool cluster_status_elsewhere(const void *response)
+{
+    return is_elsewhere(((const struct cluster_status_response *)response)->error_code);
+}
+
+/* ---- the APIs ---- */
+
+static const struct exchange create_topics = {
+    .api_key = API_CREATE_TOPICS,
+    .version = 7,
+    .request = "create_topics_request",
+    .response = "create_topics_response",
+    .is_idempotent = true, /* by its request_id */
+    .is_awaited = true,
+    .is_not_leading = create_topics_elsewhere,
+};
+static const struct exchange delete_topics = {
+    .api_key = API_DELETE_TOPICS,
+    .version = 6,
+    .request = "delete_topics_request",
+    .response = "delete_topics_response",
+    .is_awaited = true,
+    .is_not_leading = delete_topics_elsewhere,
+};
+static const struct exchange create_partitions = {
+    .api_key = API_CREATE_PARTITIONS,
+    .version = 3,
+    .request = "create_partitions_request",
+    .response = "create_partitions_response",
+    .is_awaited = true,
+    .is_not_leading = create_partitions_elsewhere,
+};
+static const struct exchange describe_configs = {
+    .api_key = API_DESCRIBE_CONFIGS,
+    .version = 4,
+    .request = "describe_configs_request",
+    .response = "describe_configs_response",
+    .is_idempotent = true,
+    .is_not_leading = describe_configs_elsewhere,
+};
+static const struct exchange alter_configs = {
+    .api_key = API_INCREMENTAL_ALTER_CONFIGS,
+    .version = 1,
+    .request = "incremental_alter_configs_request",
+    .response = "incremental_alter_configs_response",
+    .is_idempotent = true, /* set and delete say what shall be, not what shall change */
+    .is_not_leading = alter_configs_elsewhere,
+};
+static const struct exchange command = {
+    .api_key = API_ADMIN_COMMAND,
+    .request = "admin_command_request",
+    .response = "admin_command_response",
+    .is_awaited = true,
+    .is_not_leading = admin_command_elsewhere,
+};
+const struct exchange admin_status = {
+    .api_key = API_CLUSTER_STATUS,
+    .request = "cluster_status_request",
+    .response = "cluster_status_response",
+    .is_idempotent = true,
+    .is_not_leading = cluster_status_elsewhere,
+};
+const struct exchange admin_discover = {
+    .api_key = API_CONTROLLER_DISCOVER,
+    .request = "controller_discover_request",
+    .response = "controller_discover_response",
+    .is_idempotent = true,
+    .is_for_any = true,
+};
+const struct exchange admin_verify = {
+    .api_key = API_CONTROLLER_VERIFY,
+    .request = "controller_verify_request",
+    .response = "controller_verify_response",
+    .is_idempotent = true,
+    .is_for_any = true,
+};
+
+enum status admin_create_topics(struct controllers *s, const struct create_topics_request *q,
+                                uint64_t timeout_ms, struct arena *a,
+                                struct create_topics_response *r, struct err *err)
+{
+    return controllers_ask(s, &create_topics, q, timeout_ms, a, r, err);
+}
+
+enum status admin_delete_topics(struct controllers *s, const struct delete_topics_request *q,
+                                uint64_t timeout_ms, struct arena *a,
+                                struct delete_topics_response *r, struct err *err)
+{
+    return controllers_ask(s, &delete_topics, q, timeout_ms, a, r, err);
+}
+
+enum status admin_create_partitions(struct controllers *s,
+                                    const struct create_partitions_request *q, uint64_t timeout_ms,
+                                    struct arena *a, struct create_partitions_response *r,
+                                    struct err *err)
+{
+    return controllers_ask(s, &create_partitions, q, timeout_ms, a, r, err);
+}
+
+enum status admin_describe_configs(struct controllers *s, const struct describe_configs_request *q,
+                                   uint64_t timeout_ms, struct arena *a,
+                                   struct describe_configs_response *r, struct err *err)
+{
+    return controllers_ask(s, &describe_configs, q, timeout_ms, a, r, err);
+}
+
+enum status admin_alter_configs(struct controllers *s,
+                                const struct incremental_alter_configs_request *q,
+                                uint64_t timeout_ms, struct arena *a,
+                                struct incremental_alter_configs_response *r, struct err *err)
+{
+    return controllers_ask(s, &alter_configs, q, timeout_ms, a, r, err);
+}
+
+enum status admin_command(struct controllers *s, const struct admin_command_request *q,
+                          uint64_t timeout_ms, struct arena *a, struct admin_command_response *r,
+                          struct err *err)
+{
+    return controllers_ask(s, &command, q, timeout_ms, a, r, err);
+}
+
+/* ---- the status, page by page ---- */
+
+static bool append_partitions(struct cluster_status_partition_array *to,
+                              const struct cluster_status_partition_array *more, struct arena *a)
+{
+    struct cluster_status_partition *all = arena_array(a, (size_t)to->n + more->n, sizeof *all);
+    if (all == NULL) return false;
+    if (to->n > 0) memcpy(all, to->at, to->n * sizeof *all);
+    if (more->n > 0) memcpy(all + to->n, more->at, more->n * sizeof *all);
+    to->at = all;
+    to->n += more->n;
+    return true;
+}
+
+enum status admin_cluster_status(struct controllers *s, const struct string_array *topics,
+                                 uint64_t timeout_ms, struct arena *a,
+                                 struct cluster_status_response *r, struct err *err)
+{
+    struct cluster_status_request q;
+    cluster_status_request_init(&q);
+    if (topics != NULL) q.topics = *topics;
+    enum status status = controllers_ask(s, &admin_status, &q, timeout_ms, a, r, err);
+    while (status == STATUS_OK && r->error_code == 0 && r->next_partition >= 0) {
+        struct cluster_status_response page;
+        q.first_partition = r->next_partition;
+        status = controllers_ask(s, &admin_status, &q, timeout_ms, a, &page, err);
+        if (status != STATUS_OK) break;
+        if (!append_partitions(&r->partitions, &page.partitions, a)) status = STATUS_NO_MEMORY;
+        r->error_code = page.error_code;
+        r->error_message = page.error_message;
+        /* A page that leads back would never end. */
+        r->next_partition = page.next_partition > q.first_partition ? page.next_partition : -1;
+    }
+    return status;
+}

@@ -1,0 +1,52 @@
+/* admin -- what can be asked of the controllers' leader, typed: Kafka's admin APIs and our own. The
+ * request's and the response's structs are proto's; texts of the response live in the arena.
+ *
+ *     struct delete_topics_request q; ... ; struct delete_topics_response r;
+ *     enum status s = admin_delete_topics(controllers, &q, timeout_ms, &arena, &r, &err);
+ *
+ * The status says whether there is an answer (controllers_ask); what it says stands in the response. */
+#ifndef FLOTILLA_CLI_ADMIN_H
+#define FLOTILLA_CLI_ADMIN_H
+
+#include "controller/cli/client/controllers.h"
+#include "proto/gen/admin_command.h"
+#include "proto/gen/cluster_status.h"
+#include "proto/gen/controller_discover.h"
+#include "proto/gen/controller_verify.h"
+#include "proto/gen/create_partitions.h"
+#include "proto/gen/create_topics.h"
+#include "proto/gen/delete_topics.h"
+#include "proto/gen/describe_configs.h"
+#include "proto/gen/incremental_alter_configs.h"
+
+enum status admin_create_topics(struct controllers *s, const struct create_topics_request *q,
+                                uint64_t timeout_ms, struct arena *a,
+                                struct create_topics_response *r, struct err *err);
+enum status admin_delete_topics(struct controllers *s, const struct delete_topics_request *q,
+                                uint64_t timeout_ms, struct arena *a,
+                                struct delete_topics_response *r, struct err *err);
+enum status admin_create_partitions(struct controllers *s,
+                                    const struct create_partitions_request *q, uint64_t timeout_ms,
+                                    struct arena *a, struct create_partitions_response *r,
+                                    struct err *err);
+enum status admin_describe_configs(struct controllers *s, const struct describe_configs_request *q,
+                                   uint64_t timeout_ms, struct arena *a,
+                                   struct describe_configs_response *r, struct err *err);
+enum status admin_alter_configs(struct controllers *s,
+                                const struct incremental_alter_configs_request *q,
+                                uint64_t timeout_ms, struct arena *a,
+                                struct incremental_alter_configs_response *r, struct err *err);
+enum status admin_command(struct controllers *s, const struct admin_command_request *q,
+                          uint64_t timeout_ms, struct arena *a, struct admin_command_response *r,
+                          struct err *err);
+/* All pages; `topics` NULL: every topic. */
+enum status admin_cluster_status(struct controllers *s, const struct string_array *topics,
+                                 uint64_t timeout_ms, struct arena *a,
+                                 struct cluster_status_response *r, struct err *err);
+
+/* Everybody's own word, for controllers_ask_each. */
+extern const struct exchange admin_discover; /* struct controller_discover_response */
+extern const struct exchange admin_verify;   /* struct controller_verify_response */
+extern const struct exchange admin_status;   /* struct cluster_status_response */
+
+#endif

@@ -1,0 +1,199 @@
+#include "controller/cli/client/await.h"
+
+#include <string.h>
+
+#include "controller/cli/client/admin.h"
+#include "controller/cli/format/operation_view.h"
+#include "proto/status_code.h"
+
+enum { PAUSE_MS = 300 };
+
+/* ---- what is missing ---- */
+
+static bool is_meant(const struct await *a, const struct cluster_status_partition *p)
+{
+    if (a->topic != NULL && !slice_equal_text(p->topic, a->topic)) return false;
+    if (a->partition >= 0 && p->partition != a->partition) return false;
+    if (a->broker < 0) return true;
+    for (uint32_t i = 0; i < p->replicas.n; i++)
+        if (p->replicas.at[i].broker_id == a->broker) return true;
+    return false;
+}
+
+/* "3 of 6 partitions healthy; orders-2: broker 3 is not connected" */
+static void say_missing(const struct cluster_status_partition *p, size_t settled, size_t all,
+                        char line[AWAIT_LINE_SIZE])
+{
+    bool is_blocked = p->blocked_by.n > 0, has_next = !is_blocked && p->next_action.n > 0;
+    struct slice why = is_blocked ? p->blocked_by : has_next ? p->next_action : p->actual;
+    snprintf(line, AWAIT_LINE_SIZE, "%zu of %zu partitions healthy; %.*s-%d: %s%.*s", settled, all,
+             (int)p->topic.n, (const char *)p->topic.at, p->partition, has_next ? "next: " : "",
+             (int)why.n, (const char *)why.at);
+}
+
+/* "5 of 6 partitions healthy; 1 partition moving, 1.5 GiB left, about 3 min" */
+static void say_moving(const struct cluster_status_response *s,
+                       const struct cluster_status_partition *p, size_t settled, size_t all,
+                       char line[AWAIT_LINE_SIZE])
+{
+    const struct cluster_status_operation *o = operation_find(s, p->move->operation_id);
+    char progress[OPERATION_LINE_SIZE];
+    if (o != NULL && o->bytes_left > 0)
+        snprintf(line, AWAIT_LINE_SIZE, "%zu of %zu partitions healthy; %s", settled, all,
+                 operation_progress_line(o, progress));
+}
+
+static bool has_broker(const struct cluster_status_response *s)
+{
+    for (uint32_t i = 0; i < s->brokers.n; i++)
+        if (slice_equal_text(s->brokers.at[i].state, "active")) return true;
+    return false;
+}
+
+static bool partitions_are_settled(const struct await *a, const struct cluster_status_response *s,
+                                   char line[AWAIT_LINE_SIZE])
+{
+    const struct cluster_status_partition *missing = NULL;
+    size_t all = 0, settled = 0;
+    for (uint32_t i = 0; i < s->partitions.n; i++) {
+        const struct cluster_status_partition *p = &s->partitions.at[i];
+        if (!is_meant(a, p)) continue;
+        bool is_settled = p->verdict == CLUSTER_STATUS_VERDICT_SETTLED && !p->is_deleting;
+        all++;
+        settled += is_settled;
+        /* What is blocked is worth more words than what is on its way. */
+        if (!is_settled && (missing == NULL || (p->verdict == CLUSTER_STATUS_VERDICT_BLOCKED &&
+                                                missing->verdict != p->verdict)))
+            missing = p;
+    }
+    if (missing != NULL) say_missing(missing, settled, all, line);
+    if (missing != NULL && missing->move != NULL && missing->move->bytes_left > 0 &&
+        missing->blocked_by.n == 0)
+        say_moving(s, missing, settled, all, line);
+    if (all == 0 && a->topic != NULL)
+        snprintf(line, AWAIT_LINE_SIZE, "topic %s does not exist yet", a->topic);
+    if (a->needs_broker && !has_broker(s)) {
+        snprintf(line, AWAIT_LINE_SIZE, "no broker is active yet");
+        return false;
+    }
+    return missing == NULL && (all > 0 || a->topic == NULL);
+}
+
+static bool topic_is_gone(const struct await *a, const struct cluster_status_response *s,
+                          char line[AWAIT_LINE_SIZE])
+{
+    size_t left = 0;
+    const struct cluster_status_partition *last = NULL;
+    for (uint32_t i = 0; i < s->partitions.n; i++) {
+        if (!is_meant(a, &s->partitions.at[i])) continue;
+        last = &s->partitions.at[i];
+        left++;
+    }
+    if (last != NULL)
+        snprintf(line, AWAIT_LINE_SIZE, "%zu partition%s left; %s-%d: %.*s", left,
+                 left == 1 ? "" : "s", a->topic, last->partition,
+                 (int)(last->blocked_by.n > 0 ? last->blocked_by.n : last->actual.n),
+                 (const char *)(last->blocked_by.n > 0 ? last->blocked_by.at : last->actual.at));
+    return left == 0;
+}
+
+/* Its node id may stand twice for a while: the lost one goes, the new one comes. */
+static bool controller_votes(const struct await *a, const struct cluster_status_response *s,
+                             char line[AWAIT_LINE_SIZE])
+{
+    size_t members = 0, well = 0;
+    for (uint32_t i = 0; i < s->controllers.n; i++) {
+        const struct cluster_status_controller *c = &s->controllers.at[i];
+        if (c->node_id != a->controller) continue;
+        bool is_well = c->role == GROUP_ROLE_VOTER && c->is_connected && c->problem.n == 0;
+        members++;
+        well += is_well;
+        if (!is_well)
+            snprintf(line, AWAIT_LINE_SIZE, "controller %d: %s, %s%s%.*s", c->node_id,
+                     group_role_text(c->role), c->is_connected ? "connected" : "not connected",
+                     c->problem.n > 0 ? ", " : "", (int)c->problem.n, (const char *)c->problem.at);
+    }
+    if (members == 0)
+        snprintf(line, AWAIT_LINE_SIZE, "controller %d is not a member yet", a->controller);
+    return members > 0 && well == members;
+}
+
+bool await_nodes_are_healthy(const struct cluster_status_response *s, char line[AWAIT_LINE_SIZE])
+{
+    for (uint32_t i = 0; i < s->controllers.n; i++) {
+        const struct cluster_status_controller *c = &s->controllers.at[i];
+        struct slice problem = c->is_connected ? c->problem : slice_of_text("it is not connected");
+        if (problem.n == 0) continue;
+        snprintf(line, AWAIT_LINE_SIZE, "controller %d: %.*s", c->node_id, (int)problem.n,
+                 (const char *)problem.at);
+        return false;
+    }
+    for (uint32_t i = 0; i < s->brokers.n; i++) {
+        const struct cluster_status_broker *b = &s->brokers.at[i];
+        if (slice_equal_text(b->state, "removed")) continue;
+        if (slice_equal_text(b->state, "active") && !b->is_shutting_down) continue;
+        snprintf(line, AWAIT_LINE_SIZE, "broker %d is not active", b->node_id);
+        return false;
+    }
+    return true;
+}
+
+bool await_is_met(const struct await *a, const struct cluster_status_response *s,
+                  char line[AWAIT_LINE_SIZE])
+{
+    line[0] = '\0';
+    if (a->controller >= 0) return controller_votes(a, s, line);
+    if (a->until_gone) return topic_is_gone(a, s, line);
+    return partitions_are_settled(a, s, line) &&
+           (!a->prefers_all_nodes || await_nodes_are_healthy(s, line));
+}
+
+/* ---- asking until it is so ---- */
+
+static enum status look(struct cli *cli, const struct await *a, uint64_t timeout_ms, bool *is_met,
+                        char line[AWAIT_LINE_SIZE], struct err *err)
+{
+    struct arena arena;
+    struct cluster_status_response s;
+    struct slice name = slice_of_text(a->topic);
+    struct string_array one = { .at = &name, .n = 1 };
+    arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
+    enum status status = admin_cluster_status(cli_controllers(cli), a->topic != NULL ? &one : NULL,
+                                              timeout_ms, &arena, &s, err);
+    if (status == STATUS_OK && s.error_code != 0 &&
+        status_of_code(s.error_code) != STATUS_NOT_FOUND) {
+        err_set(err, "%.*s", (int)s.error_message.n, (const char *)s.error_message.at);
+        status = status_of_code(s.error_code);
+    }
+    *is_met = status == STATUS_OK && await_is_met(a, &s, line);
+    arena_close(&arena);
+    return status;
+}
+
+int await_cluster(struct cli *cli, const struct await *a)
+{
+    char line[AWAIT_LINE_SIZE], said[AWAIT_LINE_SIZE] = "";
+    uint64_t now = loop_now_ms(&cli->loop), until = now + cli->timeout_ms;
+    bool is_met = false;
+    while (now < until) {
+        struct err err = { { 0 } };
+        enum status status = look(cli, a, until - now, &is_met, line, &err);
+        if (status != STATUS_OK) return cli_fail_unanswered(cli, status, &err);
+        if (is_met) break;
+        if (strcmp(line, said) != 0) cli_progress(cli, line);
+        memcpy(said, line, sizeof said);
+        loop_sleep(&cli->loop, PAUSE_MS);
+        now = loop_now_ms(&cli->loop);
+    }
+    if (!is_met && a->prefers_all_nodes) {
+        struct await required = *a;
+        struct err err = { { 0 } };
+        required.prefers_all_nodes = false;
+        (void)look(cli, &required, cli->timeout_ms, &is_met, line, &err);
+    }
+    if (!is_met)
+        return cli_fail(cli, CLI_TIMED_OUT, "stopped waiting after %g s, which cancels nothing: %s",
+                        (double)cli->timeout_ms / 1000, said);
+    cli_progress(cli, NULL);
+    return CLI_DONE;
+}

@@ -1,0 +1,34 @@
+/* await -- --wait: asks for the cluster's status again and again until it is as it should be, and
+ * says meanwhile what is missing. */
+#ifndef FLOTILLA_CLI_AWAIT_H
+#define FLOTILLA_CLI_AWAIT_H
+
+#include "controller/cli/client/cli.h"
+#include "proto/gen/cluster_status.h"
+
+struct await {
+    const char *topic;  /* NULL: every one */
+    int32_t partition;  /* -1: every one */
+    int32_t broker;     /* >= 0: partitions with a replica there */
+    int32_t controller; /* >= 0: this controller votes and is connected; nothing else counts */
+    bool needs_broker;  /* a cluster without any takes no topic: that is not settled either */
+    bool
+        prefers_all_nodes; /* also wait for await_nodes_are_healthy, but succeed at the timeout without it */
+    bool until_gone; /* the topic is gone, else: every partition meant above is settled */
+};
+#define AWAIT_ALL ((struct await){ .partition = -1, .broker = -1, .controller = -1 })
+
+enum { AWAIT_LINE_SIZE = 1536 }; /* what helps stands at the end of what is in the way */
+
+/* Whether it is so; else the line says what is missing. Pure. */
+bool await_is_met(const struct await *a, const struct cluster_status_response *s,
+                  char line[AWAIT_LINE_SIZE]);
+/* Whether every controller and broker is connected and has no problem. If not, the line names one. */
+bool await_nodes_are_healthy(const struct cluster_status_response *s, char line[AWAIT_LINE_SIZE]);
+/* CLI_DONE, CLI_TIMED_OUT with what is missing, or why the status cannot be had. */
+int await_cluster(struct cli *cli, const struct await *a);
+
+/* Option --wait of the commands that have it. */
+#define AWAIT_OPTION(what) { .name = "wait", .letter = 'w', .kind = OPTION_FLAG, .help = what }
+
+#endif

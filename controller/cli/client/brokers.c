@@ -1,0 +1,384 @@
+#include "controller/cli/client/brokers.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/base/host_port.h"
+#include "common/config/text.h"
+#include "common/rpc/call.h"
+#include "common/rpc/login.h"
+#include "controller/cli/client/admin.h"
+#include "controller/cli/client/relay.h"
+#include "proto/gen/api.h"
+#include "proto/gen/metadata.h"
+#include "proto/kafka_error.h"
+
+enum {
+    ADDRESSES_MAX = 64,
+    METADATA_MS = 3000,
+    PAUSE_MS = 100,
+    NEWS_MS = 2000, /* how long a broker may need to hear of a topic that the controllers have */
+};
+
+struct node {
+    int32_t id; /* BROKERS_ANY: where to begin */
+    struct link *link;
+    struct login *login; /* NULL without --user */
+    struct env_address at;
+};
+
+struct brokers {
+    struct cli *cli;
+    struct node *nodes; /* those to begin with first */
+    size_t nodes_n, first_n, turn;
+    size_t closing;
+};
+
+static const struct exchange metadata = {
+    .api_key = API_METADATA,
+    .version = 12,
+    .request = "metadata_request",
+    .response = "metadata_response",
+};
+
+/* Nothing is done when a link comes or goes: whoever asks hears of it. */
+static const struct link_events no_events = { 0 };
+
+/* ---- where they are ---- */
+
+static bool same_address(const struct env_address *a, const struct env_address *b)
+{
+    return a->port == b->port && strcmp(a->host, b->host) == 0;
+}
+
+static void node_add(struct brokers *b, int32_t id, struct env_address at)
+{
+    char name[LIMIT_ADDRESS];
+    b->nodes = realloc(b->nodes, (b->nodes_n + 1) * sizeof *b->nodes);
+    ASSERT(b->nodes != NULL);
+    host_port_text(at.host, at.port, name);
+    struct login *login = login_new(b->cli->opts->env, b->cli->credentials);
+    b->nodes[b->nodes_n++] = (struct node){
+        .id = id,
+        .login = login,
+        .at = at,
+        .link =
+            link_new(&(struct link_opts){ .env = b->cli->opts->env,
+                                          .name = name,
+                                          .to = at,
+                                          .events = login != NULL ? &login_link_events : &no_events,
+                                          .owner = login,
+                                          .mode = LINK_ON_DEMAND,
+                                          .frames = LINK_ANSWERS,
+                                          .peer = LINK_TO_KAFKA_LISTENER,
+                                          .backoff_min_ms = PAUSE_MS,
+                                          .backoff_max_ms = 1000 }),
+    };
+}
+
+void brokers_learn(struct brokers *b, int32_t node_id, struct slice host, int32_t port)
+{
+    struct env_address at = { .port = (uint16_t)port };
+    if (port <= 0 || port > UINT16_MAX || !slice_to_text(host, at.host, sizeof at.host)) return;
+    for (size_t i = b->first_n; i < b->nodes_n; i++) {
+        if (b->nodes[i].id != node_id) continue;
+        if (!same_address(&b->nodes[i].at, &at)) link_move(b->nodes[i].link, &at);
+        b->nodes[i].at = at;
+        return;
+    }
+    node_add(b, node_id, at);
+}
+
+static bool begin_at_given(struct brokers *b, const char *text)
+{
+    struct slice list = slice_of_text(text), item;
+    while (config_list_next(&list, &item)) {
+        struct config_address parsed;
+        struct env_address to;
+        const char *why = "exceeds the maximum number of entries";
+        if (b->first_n == ADDRESSES_MAX || !config_address_parse(item, &parsed, &why)) {
+            cli_fail(b->cli, CLI_USAGE,
+                     "invalid brokers '%s': '%.*s' %s; expected HOST:PORT,HOST:PORT,...", text,
+                     (int)item.n, (const char *)item.at, why);
+            return false;
+        }
+        to.port = parsed.port;
+        memcpy(to.host, parsed.host, sizeof to.host);
+        node_add(b, BROKERS_ANY, to);
+        b->first_n++;
+    }
+    if (b->first_n == 0) cli_fail(b->cli, CLI_USAGE, "no brokers given; use --bootstrap HOST:PORT");
+    return b->first_n > 0;
+}
+
+/* A broker's listener of that name, or its first one for clients. */
+static const struct listener_address *listener_of(const struct cluster_status_broker *broker,
+                                                  const char *name)
+{
+    for (uint32_t i = 0; i < broker->listeners.n; i++) {
+        const struct listener_address *l = &broker->listeners.at[i];
+        if (name != NULL ? slice_equal_text(l->name, name) : !slice_equal_text(l->name, "control"))
+            return l;
+    }
+    return NULL;
+}
+
+static int begin_at_known(struct brokers *b)
+{
+    struct cluster_status_response s;
+    const char *name = args_text(b->cli->args, "listener", NULL);
+    int failed = cli_status(b->cli, NULL, &s);
+    if (failed == CLI_TIMED_OUT)
+        return cli_fail(b->cli, failed,
+                        "this command also works without the controllers; name a broker with "
+                        "--bootstrap HOST:PORT");
+    if (failed != CLI_DONE) return failed;
+    for (uint32_t i = 0; i < s.brokers.n && b->first_n < ADDRESSES_MAX; i++) {
+        const struct listener_address *l = listener_of(&s.brokers.at[i], name);
+        struct env_address at = { 0 };
+        if (l == NULL || slice_equal_text(s.brokers.at[i].state, "removed") ||
+            !slice_to_text(l->host, at.host, sizeof at.host))
+            continue;
+        at.port = l->port;
+        node_add(b, BROKERS_ANY, at);
+        b->first_n++;
+    }
+    if (b->first_n > 0) return CLI_DONE;
+    return cli_fail(b->cli, CLI_NOT_FOUND, "no broker%s%s is registered with the controllers",
+                    name != NULL ? " with a listener named " : "", name != NULL ? name : "");
+}
+
+/* Commands retry until their timeout, which is pointless after a rejected login. A broker may be
+ * tried twice, because the first attempt can end with a switch to the other SCRAM mechanism. */
+static enum cli_exit check_login(struct brokers *b)
+{
+    const struct err *rejection = &b->cli->credentials->rejection;
+    struct metadata_request q;
+    struct metadata_response r;
+    struct err err;
+    metadata_request_init(&q);
+    for (size_t i = 0; i <= b->first_n && rejection->text[0] == '\0'; i++) {
+        if (brokers_ask(b, BROKERS_ANY, &metadata, &q, METADATA_MS, &b->cli->arena, &r, &err) ==
+            STATUS_OK)
+            break;
+    }
+    return rejection->text[0] == '\0'
+               ? CLI_DONE
+               : (enum cli_exit)cli_fail(b->cli, CLI_FAILED, "%s", rejection->text);
+}
+
+struct brokers *brokers_find(struct cli *cli, enum cli_exit *exit)
+{
+    struct brokers *b = calloc(1, sizeof *b);
+    ASSERT(b != NULL);
+    b->cli = cli;
+    if (cli->opts->relay != NULL) { /* it chooses among the brokers itself */
+        *exit = CLI_DONE;
+        return b;
+    }
+    const char *text = args_text(cli->args, "bootstrap", NULL);
+    if (text == NULL && !args_has(cli->args, "controllers"))
+        text = cli_variable(cli, "FLOTILLA_BOOTSTRAP");
+    *exit = text == NULL              ? (enum cli_exit)begin_at_known(b)
+            : begin_at_given(b, text) ? CLI_DONE
+                                      : CLI_USAGE;
+    if (*exit == CLI_DONE && cli->credentials != NULL) *exit = check_login(b);
+    if (*exit == CLI_DONE) return b;
+    brokers_free(b);
+    return NULL;
+}
+
+/* ---- one request ---- */
+
+struct asking {
+    struct call call;
+    struct loop *loop;
+    struct arena *arena;
+    enum status result;
+    struct slice answer;
+};
+
+static void on_answer(struct call *call, enum status result, struct reader *body)
+{
+    struct asking *q = CONTAINER_OF(call, struct asking, call);
+    q->result = result;
+    if (result == STATUS_OK) {
+        q->answer = arena_slice(q->arena, read_rest(body));
+        if (slice_is_null(q->answer)) q->result = STATUS_NO_MEMORY;
+    }
+    loop_over(q->loop);
+}
+
+static struct node *node_of(struct brokers *b, int32_t node_id)
+{
+    if (node_id == BROKERS_ANY) return &b->nodes[b->turn++ % b->first_n];
+    for (size_t i = b->first_n; i < b->nodes_n; i++)
+        if (b->nodes[i].id == node_id) return &b->nodes[i];
+    return NULL;
+}
+
+enum status brokers_ask(struct brokers *b, int32_t node_id, const struct exchange *x,
+                        const void *request, uint64_t timeout_ms, struct arena *a, void *response,
+                        struct err *err)
+{
+    struct cli_relay *relay = b->cli->opts->relay;
+    if (relay != NULL)
+        return cli_relay_to_broker(relay, node_id, x, request, timeout_ms, a, response, err);
+    struct node *node = node_of(b, node_id);
+    struct asking q = { .loop = &b->cli->loop, .arena = a };
+    struct writer w;
+    if (node == NULL) {
+        err_set(err, "broker %d is not in the cluster metadata", node_id);
+        return STATUS_UNREACHABLE;
+    }
+    struct slice body = exchange_encode(x, request, a);
+    loop_turn(q.loop);
+    link_redial_now(node->link);
+    call_begin(&q.call, node->link, x->api_key, x->version, &w);
+    write_raw(&w, body);
+    call_send(&q.call, &w, timeout_ms, on_answer);
+    loop_wait(q.loop);
+    if (q.result == STATUS_OK) q.result = exchange_decode(x, reader_of(q.answer), a, response);
+    if (q.result != STATUS_OK)
+        err_set(err, "broker at %s: %s", link_name(node->link),
+                link_tls_problem(node->link) != NULL ? link_tls_problem(node->link)
+                                                     : status_text(q.result));
+    return q.result;
+}
+
+static void learn_all(struct brokers *b, const struct metadata_response *r)
+{
+    for (uint32_t i = 0; i < r->brokers.n; i++)
+        brokers_learn(b, r->brokers.at[i].node_id, r->brokers.at[i].host, r->brokers.at[i].port);
+}
+
+int brokers_all(struct brokers *b, uint64_t until_ms, struct arena *a, struct int32_array *out)
+{
+    struct metadata_request q;
+    struct metadata_response r;
+    struct err err;
+    metadata_request_init(&q); /* of no topic */
+    q.allow_auto_topic_creation = false;
+    while (brokers_ask(b, BROKERS_ANY, &metadata, &q, METADATA_MS, a, &r, &err) != STATUS_OK) {
+        if (loop_now_ms(&b->cli->loop) > until_ms)
+            return cli_fail(b->cli, CLI_TIMED_OUT, "no broker responds: %s", err.text);
+        loop_sleep(&b->cli->loop, PAUSE_MS);
+    }
+    learn_all(b, &r);
+    out->at = arena_array(a, r.brokers.n, sizeof *out->at);
+    ASSERT(out->at != NULL);
+    for (out->n = 0; out->n < r.brokers.n; out->n++) out->at[out->n] = r.brokers.at[out->n].node_id;
+    return CLI_DONE;
+}
+
+/* ---- a topic's places ---- */
+
+static bool fill_place(const struct metadata_topic_result *t, struct arena *a,
+                       struct topic_place *out)
+{
+    out->id = t->topic_id;
+    out->partitions_n = t->partitions.n;
+    out->partitions = arena_array(a, t->partitions.n, sizeof *out->partitions);
+    if (out->partitions == NULL) return false;
+    for (uint32_t i = 0; i < t->partitions.n; i++) out->partitions[i].leader = -1;
+    for (uint32_t i = 0; i < t->partitions.n; i++) {
+        const struct metadata_partition_result *p = &t->partitions.at[i];
+        if (p->index < 0 || (uint32_t)p->index >= t->partitions.n) return false;
+        out->partitions[p->index].leader = p->leader_id;
+        out->partitions[p->index].leader_epoch = p->leader_epoch;
+    }
+    return true;
+}
+
+/* A leader that is no broker of the answer cannot be asked: it counts as none. */
+static bool has_leaders(struct brokers *b, const struct topic_place *place, int32_t partition,
+                        struct err *err)
+{
+    for (uint32_t i = 0; i < place->partitions_n; i++) {
+        int32_t leader = place->partitions[i].leader;
+        if (partition >= 0 && i != (uint32_t)partition) continue;
+        if (leader >= 0 && node_of(b, leader) != NULL) continue;
+        err_set(err, "partition %u has no leader", i);
+        return false;
+    }
+    return place->partitions_n > 0;
+}
+
+enum found { FOUND, NOT_YET, UNKNOWN_TOPIC, REFUSED };
+
+static enum found look(struct brokers *b, const char *name, int32_t partition, struct arena *a,
+                       struct topic_place *out, struct err *err)
+{
+    struct metadata_request q;
+    struct metadata_response r;
+    metadata_request_init(&q);
+    metadata_topic_array_init(&q.topics, a, 1);
+    q.topics.is_null = false;
+    q.topics.at[0].name = slice_of_text(name);
+    q.allow_auto_topic_creation = false;
+    if (brokers_ask(b, BROKERS_ANY, &metadata, &q, METADATA_MS, a, &r, err) != STATUS_OK)
+        return NOT_YET;
+    learn_all(b, &r);
+    if (r.topics.n != 1) return NOT_YET;
+    int16_t code = r.topics.at[0].error_code;
+    if (code != 0) err_set(err, "%s", failure_of_kafka(code).text);
+    if (code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION || code == KAFKA_UNKNOWN_TOPIC_ID)
+        return UNKNOWN_TOPIC;
+    if (code != 0 && !failure_is_passing(code)) return REFUSED;
+    if (!fill_place(&r.topics.at[0], a, out)) return NOT_YET;
+    return has_leaders(b, out, partition, err) ? FOUND : NOT_YET;
+}
+
+int brokers_topic(struct brokers *b, const char *name, int32_t partition, uint64_t until_ms,
+                  struct arena *a, struct topic_place *out)
+{
+    struct loop *loop = &b->cli->loop;
+    struct err err = { { 0 } };
+    uint64_t begun_ms = loop_now_ms(loop);
+    for (;;) {
+        enum found found = look(b, name, partition, a, out, &err);
+        uint64_t now_ms = loop_now_ms(loop);
+        if (found == FOUND) return CLI_DONE;
+        if (found == REFUSED) return cli_fail(b->cli, CLI_FAILED, "%s: %s", name, err.text);
+        if (found == UNKNOWN_TOPIC && now_ms - begun_ms > NEWS_MS)
+            return cli_fail(b->cli, CLI_NOT_FOUND,
+                            "topic %s does not exist; create it with flotilla topic create %s",
+                            name, name);
+        if (now_ms > until_ms)
+            return cli_fail(b->cli, CLI_TIMED_OUT, "topic %s is unavailable: %s", name, err.text);
+        loop_sleep(loop, PAUSE_MS);
+    }
+}
+
+bool brokers_see(struct brokers *b, const char *name, uint64_t until_ms, struct arena *a,
+                 struct topic_place *out, struct err *err)
+{
+    struct loop *loop = &b->cli->loop;
+    *out = (struct topic_place){ 0 };
+    while (look(b, name, -1, a, out, err) == NOT_YET) {
+        if (loop_now_ms(loop) > until_ms) return false;
+        loop_sleep(loop, PAUSE_MS);
+    }
+    return true;
+}
+
+/* ---- the end ---- */
+
+static void on_closed(void *arg)
+{
+    struct brokers *b = arg;
+    if (--b->closing == 0) loop_over(&b->cli->loop);
+}
+
+void brokers_free(struct brokers *b)
+{
+    if (b == NULL) return;
+    b->closing = b->nodes_n;
+    loop_turn(&b->cli->loop);
+    for (size_t i = 0; i < b->nodes_n; i++) link_close(b->nodes[i].link, on_closed, b);
+    if (b->nodes_n > 0) loop_wait(&b->cli->loop);
+    for (size_t i = 0; i < b->nodes_n; i++) login_free(b->nodes[i].login);
+    free(b->nodes);
+    free(b);
+}

@@ -1,0 +1,59 @@
+/* brokers -- the data side, as any Kafka client sees it: who leads which partition, and requests to
+ * one broker, waited for. For produce and consume.
+ *
+ *   brokers_find    --bootstrap, FLOTILLA_BOOTSTRAP, else what the controllers say
+ *   brokers_topic   Metadata, again until the topic is known and has leaders
+ *   brokers_ask     one request to one broker
+ *
+ * owner   struct cli; one request at a time */
+#ifndef FLOTILLA_CLI_BROKERS_H
+#define FLOTILLA_CLI_BROKERS_H
+
+#include "controller/cli/client/cli.h"
+#include "controller/cli/client/exchange.h"
+
+struct brokers;
+
+/* Options of commands that use brokers. */
+#define BROKERS_OPTIONS                                                                            \
+    { .name = "listener",                                                                          \
+      .kind = OPTION_TEXT,                                                                         \
+      .value = "NAME",                                                                             \
+      .help = "the brokers' listener to use when the controllers name the brokers. "               \
+              "Default: the first kafka listener" }
+
+/* NULL: no broker is known; it was said why. */
+struct brokers *brokers_find(struct cli *cli, enum cli_exit *exit);
+void brokers_free(struct brokers *b);
+
+struct topic_place {
+    struct uuid id;
+    uint32_t partitions_n;
+    struct partition_place {
+        int32_t leader; /* -1: none now */
+        int32_t leader_epoch;
+    } *partitions; /* by number; in the arena that was given */
+};
+
+/* Asks until the topic is there (a new one is known to all brokers a moment later) and this partition has a
+ * leader (-1: every one), or until the time is over. CLI_DONE, or it was said what is missing. */
+int brokers_topic(struct brokers *b, const char *name, int32_t partition, uint64_t until_ms,
+                  struct arena *a, struct topic_place *out);
+
+/* The same, and says nothing: true as soon as every partition has a leader, or there is no such topic (and no
+ * partition). False: the time is over; *out is what is known, err what is missing. */
+bool brokers_see(struct brokers *b, const char *name, uint64_t until_ms, struct arena *a,
+                 struct topic_place *out, struct err *err);
+
+/* Node ids of all brokers, in the arena. CLI_DONE, or it was said that nobody answers. */
+int brokers_all(struct brokers *b, uint64_t until_ms, struct arena *a, struct int32_array *out);
+/* Another way to hear of one: its address is kept for brokers_ask. */
+void brokers_learn(struct brokers *b, int32_t node_id, struct slice host, int32_t port);
+
+enum { BROKERS_ANY = -1 };
+/* node_id as Metadata told it. OK; otherwise there is no answer, and whether it was done is unknown. */
+enum status brokers_ask(struct brokers *b, int32_t node_id, const struct exchange *x,
+                        const void *request, uint64_t timeout_ms, struct arena *a, void *response,
+                        struct err *err);
+
+#endif

@@ -1,0 +1,65 @@
+#include "controller/cli/client/certs.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/tls/tls.h"
+
+enum { PATH_BYTES_MAX = TLS_PATH_SIZE - sizeof "/cert.pem" };
+
+/* NULL if it is not given or empty, so that --certs '' overrides the variable. */
+static const char *path_option(const struct cli *cli, const char *option, const char *variable)
+{
+    const char *path = args_text(cli->args, option, cli_variable(cli, variable));
+    return path != NULL && path[0] != '\0' ? path : NULL;
+}
+
+static void fill_settings(struct tls_settings *settings, const char *directory, const char *ca)
+{
+    struct tls_files *files = &settings->cluster;
+    settings->mode = SECURE_REQUIRE;
+    if (directory == NULL) {
+        snprintf(files->ca, sizeof files->ca, "%s", ca);
+        return;
+    }
+    snprintf(files->ca, sizeof files->ca, "%s/ca.pem", directory);
+    snprintf(files->cert, sizeof files->cert, "%s/cert.pem", directory);
+    snprintf(files->key, sizeof files->key, "%s/key.pem", directory);
+    if (ca != NULL) snprintf(settings->listeners_ca, sizeof settings->listeners_ca, "%s", ca);
+}
+
+bool certs_open(struct cli *cli)
+{
+    const char *directory = path_option(cli, "certs", "FLOTILLA_CERTS");
+    const char *ca = path_option(cli, "ca", "FLOTILLA_CA");
+    struct err err;
+    if (cli->opts->relay != NULL) return true; /* a relayed command opens no connection or file */
+    if (cli->tls != NULL || (directory == NULL && ca == NULL)) return true;
+    if ((directory != NULL && strlen(directory) > PATH_BYTES_MAX) ||
+        (ca != NULL && strlen(ca) > PATH_BYTES_MAX)) {
+        cli_fail(cli, CLI_USAGE, "the path of --certs or --ca is longer than %d bytes",
+                 PATH_BYTES_MAX);
+        return false;
+    }
+    struct tls_settings *settings = calloc(1, sizeof *settings);
+    ASSERT(settings != NULL);
+    fill_settings(settings, directory, ca);
+    enum status s = tls_open(&(struct tls_opts){ .env = cli->opts->env, .settings = settings },
+                             &cli->tls, &err);
+    free(settings);
+    if (s != STATUS_OK) cli_fail(cli, CLI_USAGE, "cannot set up TLS: %s", err.text);
+    return s == STATUS_OK;
+}
+
+static void on_closed(void *arg)
+{
+    loop_over(arg);
+}
+
+void certs_close(struct cli *cli)
+{
+    if (cli->tls == NULL) return;
+    loop_turn(&cli->loop);
+    tls_close(cli->tls, on_closed, &cli->loop);
+    loop_wait(&cli->loop);
+}

@@ -1,0 +1,37 @@
+#include "controller/cli/client/exchange.h"
+
+#include "common/base/assert.h"
+#include "proto/message_type.h"
+
+struct slice exchange_encode(const struct exchange *x, const void *request, struct arena *a)
+{
+    const struct message_type *type = message_type_find(x->request);
+    ASSERT(type != NULL);
+    ASSERT(type->api_key == x->api_key);
+    struct writer w;
+    writer_init(&w, NULL);
+    type->encode(&w, x->version, request);
+    struct buf *body = writer_finish_buf(&w);
+    ASSERT(body != NULL); /* our own request */
+    struct slice copy = arena_slice(a, buf_slice(body));
+    ASSERT(!slice_is_null(copy));
+    buf_unref(body);
+    return copy;
+}
+
+enum status exchange_decode(const struct exchange *x, struct reader body, struct arena *a,
+                            void *response)
+{
+    const struct message_type *type = message_type_find(x->response);
+    ASSERT(type != NULL);
+    ASSERT(type->api_key == x->api_key);
+    type->decode(&body, x->version, a, response);
+    return reader_done(&body);
+}
+
+size_t exchange_response_bytes(const struct exchange *x)
+{
+    const struct message_type *type = message_type_find(x->response);
+    ASSERT(type != NULL);
+    return type->size_bytes;
+}

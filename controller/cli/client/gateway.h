@@ -1,0 +1,26 @@
+/* Lets every command start from a broker's address.
+ *
+ * Kafka's admin APIs and ClusterStatus go to a broker, so they need no route to the controllers. For
+ * the other control APIs the broker names the controllers and the command connects to them, which
+ * keeps those APIs behind the controllers' `allow` list and authentication. */
+#ifndef FLOTILLA_CLI_GATEWAY_H
+#define FLOTILLA_CLI_GATEWAY_H
+
+#include "controller/cli/client/cli.h"
+
+/* Whether the user gave broker addresses that take precedence over any controller address. */
+bool gateway_is_wanted(const struct cli *cli);
+/* Version 0.1.0 used the default controller when only FLOTILLA_BOOTSTRAP was set. That still happens,
+ * with a warning, if the brokers are down or too old to pass requests on. Call cli_brokers first. */
+bool gateway_gives_way(struct cli *cli);
+struct controllers *gateway_controllers_new(struct cli *cli);
+
+bool gateway_serves(const struct exchange *x);
+/* As controllers_ask. */
+enum status gateway_ask(struct cli *cli, const struct exchange *x, const void *request,
+                        uint64_t timeout_ms, struct arena *a, void *response, struct err *err);
+/* Gives `controllers` its addresses, unless it has some. Only then is `cli` used. */
+enum status gateway_locate(struct cli *cli, struct controllers *controllers, uint64_t timeout_ms,
+                           struct err *err);
+
+#endif

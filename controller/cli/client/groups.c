@@ -1,0 +1,83 @@
+#include "controller/cli/client/groups.h"
+
+#include "proto/gen/api.h"
+#include "proto/gen/find_coordinator.h"
+#include "proto/kafka_error.h"
+
+/* REQUEST_MS is above the time for which the coordinator of a share group waits for partitions. */
+enum { REQUEST_MS = 15000, PAUSE_MS = 100 };
+enum key_type { KEY_GROUP, KEY_TRANSACTIONAL_ID };
+
+static const struct exchange find_coordinator = {
+    .api_key = API_FIND_COORDINATOR,
+    .version = 4,
+    .request = "find_coordinator_request",
+    .response = "find_coordinator_response",
+};
+
+static int16_t find(struct cli *cli, struct brokers *b, enum key_type type, const char *group,
+                    int32_t *node_id, struct err *err)
+{
+    struct slice key = slice_of_text(group);
+    struct find_coordinator_request q;
+    struct find_coordinator_response r;
+    find_coordinator_request_init(&q);
+    q.key_type = (int8_t)type;
+    q.coordinator_keys = (struct string_array){ .at = &key, .n = 1 };
+    if (brokers_ask(b, BROKERS_ANY, &find_coordinator, &q, REQUEST_MS, &cli->arena, &r, err) !=
+            STATUS_OK ||
+        r.coordinators.n != 1)
+        return KAFKA_REQUEST_TIMED_OUT;
+    const struct find_coordinator_coordinator *c = &r.coordinators.at[0];
+    if (c->error_code != 0) {
+        err_set(err, "%s", failure_of_kafka(c->error_code).text);
+        return c->error_code;
+    }
+    *node_id = c->node_id;
+    brokers_learn(b, c->node_id, c->host, c->port);
+    return 0;
+}
+
+static int16_t ask_once(struct cli *cli, struct brokers *b, enum key_type type,
+                        const struct group_question *q, void *response, int32_t *node_id,
+                        struct err *err)
+{
+    int16_t code = find(cli, b, type, q->group, node_id, err);
+    if (code != 0) return code;
+    if (brokers_ask(b, *node_id, q->exchange, q->request, REQUEST_MS, &cli->arena, response, err) !=
+        STATUS_OK)
+        return KAFKA_REQUEST_TIMED_OUT;
+    code = q->code_of(response);
+    if (code != 0) err_set(err, "%s", failure_of_kafka(code).text);
+    return code;
+}
+
+static int ask_coordinator(struct cli *cli, struct brokers *b, enum key_type type,
+                           const struct group_question *q, void *response, int32_t *coordinator)
+{
+    uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
+    int32_t node_id = -1;
+    for (;;) {
+        struct err err = { { 0 } };
+        int16_t code = ask_once(cli, b, type, q, response, &node_id, &err);
+        if (coordinator != NULL) *coordinator = node_id;
+        if (code == 0) return CLI_DONE;
+        if (!failure_is_passing(code) || loop_now_ms(&cli->loop) > until_ms)
+            return cli_fail(cli, failure_of_kafka(code).exit, "%s %s: %s",
+                            type == KEY_GROUP ? "consumer group" : "transactional id", q->group,
+                            err.text);
+        loop_sleep(&cli->loop, PAUSE_MS);
+    }
+}
+
+int groups_ask(struct cli *cli, struct brokers *b, const struct group_question *q, void *response,
+               int32_t *coordinator)
+{
+    return ask_coordinator(cli, b, KEY_GROUP, q, response, coordinator);
+}
+
+int transactional_id_ask(struct cli *cli, struct brokers *b, const struct group_question *q,
+                         void *response, int32_t *coordinator)
+{
+    return ask_coordinator(cli, b, KEY_TRANSACTIONAL_ID, q, response, coordinator);
+}

@@ -1,0 +1,238 @@
+#include "controller/cli/client/membership.h"
+
+#include "common/base/assert.h"
+#include "controller/cli/client/groups.h"
+#include "controller/cli/client/scratch.h"
+#include "proto/gen/api.h"
+#include "proto/gen/offset_fetch.h"
+#include "proto/kafka_error.h"
+
+enum { EPOCH_LEAVE = -1, REBALANCE_TIMEOUT_MS = 300000, HEARTBEAT_MS_MAX = 1000, LEAVE_MS = 3000 };
+
+static const struct exchange heartbeat = {
+    .api_key = API_CONSUMER_GROUP_HEARTBEAT,
+    .version = 1,
+    .request = "consumer_group_heartbeat_request",
+    .response = "consumer_group_heartbeat_response",
+};
+static const struct exchange offset_fetch = {
+    .api_key = API_OFFSET_FETCH,
+    .version = 8,
+    .request = "offset_fetch_request",
+    .response = "offset_fetch_response",
+};
+static const struct exchange offset_commit = {
+    .api_key = API_OFFSET_COMMIT,
+    .version = 9,
+    .request = "offset_commit_request",
+    .response = "offset_commit_response",
+};
+
+void membership_init(struct membership *m)
+{
+    struct uuid id;
+    env_random(m->cli->opts->env, &id, sizeof id);
+    uuid_to_text(id, m->id);
+    arena_init(&m->arena, LIMIT_REQUEST_ARENA_BYTES);
+}
+
+static bool is_fenced(int16_t code)
+{
+    return code == KAFKA_UNKNOWN_MEMBER_ID || code == KAFKA_FENCED_MEMBER_EPOCH ||
+           code == KAFKA_STALE_MEMBER_EPOCH;
+}
+
+/* ---- heartbeats ---- */
+
+/* Errors that a retry does not cure are left to the caller, which has the broker's message. */
+static int16_t heartbeat_code(const void *response)
+{
+    int16_t code = ((const struct consumer_group_heartbeat_response *)response)->error_code;
+    return failure_is_passing(code) ? code : 0;
+}
+
+static int send_heartbeat(struct membership *m, struct consumer_group_heartbeat_response *r)
+{
+    struct consumer_group_heartbeat_request q;
+    struct slice *names = arena_array(&m->cli->arena, m->topics.n, sizeof *names);
+    ASSERT(names != NULL);
+    for (size_t i = 0; i < m->topics.n; i++) names[i] = slice_of_text(m->topics.names[i]);
+    consumer_group_heartbeat_request_init(&q);
+    q.group_id = slice_of_text(m->group);
+    q.member_id = slice_of_text(m->id);
+    q.member_epoch = m->epoch;
+    if (m->epoch != EPOCH_LEAVE) {
+        q.rebalance_timeout_ms = REBALANCE_TIMEOUT_MS;
+        q.subscribed_topic_names = (struct string_array){ .at = names, .n = (uint32_t)m->topics.n };
+        q.topic_partitions = m->assignment;
+    }
+    struct group_question ask = { m->group, &heartbeat, &q, heartbeat_code };
+    return groups_ask(m->cli, m->brokers, &ask, r, NULL);
+}
+
+static void set_assignment(struct membership *m,
+                           struct consumer_group_heartbeat_topic_partitions_array given)
+{
+    arena_close(&m->arena);
+    arena_init(&m->arena, LIMIT_REQUEST_ARENA_BYTES);
+    m->assignment.at = arena_array(&m->arena, given.n, sizeof *given.at);
+    m->assignment.n = given.n;
+    ASSERT(m->assignment.at != NULL);
+    for (uint32_t i = 0; i < given.n; i++) {
+        struct int32_array from = given.at[i].partitions;
+        int32_t *to = arena_array(&m->arena, from.n, sizeof *to);
+        ASSERT(to != NULL);
+        for (uint32_t j = 0; j < from.n; j++) to[j] = from.at[j];
+        m->assignment.at[i] = given.at[i];
+        m->assignment.at[i].partitions.at = to;
+    }
+}
+
+static bool is_assigned(const struct membership *m,
+                        struct consumer_group_heartbeat_topic_partitions_array given)
+{
+    for (uint32_t i = 0; i < given.n; i++) {
+        struct int32_array ours = membership_partitions(m, given.at[i].topic_id);
+        if (ours.n != given.at[i].partitions.n) return false;
+        for (uint32_t j = 0; j < ours.n; j++)
+            if (ours.at[j] != given.at[i].partitions.at[j]) return false;
+    }
+    return given.n == m->assignment.n;
+}
+
+static int take_response(struct membership *m, const struct consumer_group_heartbeat_response *r,
+                         bool *has_changed)
+{
+    if (is_fenced(r->error_code) && m->epoch > 0) {
+        cli_warn(m->cli, "consumer group %s dropped this member; joining again", m->group);
+        set_assignment(m, (struct consumer_group_heartbeat_topic_partitions_array){ 0 });
+        m->epoch = 0;
+        *has_changed = true;
+        return CLI_DONE;
+    }
+    if (r->error_code != 0)
+        return cli_fail_with(m->cli, failure_of_kafka(r->error_code),
+                             arena_printf(&m->cli->arena, "consumer group %s", m->group),
+                             r->error_message);
+    m->epoch = r->member_epoch;
+    *has_changed = r->assignment != NULL && !is_assigned(m, r->assignment->topic_partitions);
+    if (*has_changed) /* the next tick acknowledges it */
+        set_assignment(m, r->assignment->topic_partitions);
+    else
+        m->heartbeat_due_ms =
+            loop_now_ms(&m->cli->loop) + (r->heartbeat_interval_ms < HEARTBEAT_MS_MAX
+                                              ? (uint64_t)r->heartbeat_interval_ms
+                                              : HEARTBEAT_MS_MAX);
+    return CLI_DONE;
+}
+
+int membership_tick(struct membership *m, bool *has_changed)
+{
+    struct consumer_group_heartbeat_response r;
+    *has_changed = false;
+    if (loop_now_ms(&m->cli->loop) < m->heartbeat_due_ms) return CLI_DONE;
+    struct arena outer = scratch_begin(m->cli);
+    int result = send_heartbeat(m, &r);
+    if (result == CLI_DONE) result = take_response(m, &r, has_changed);
+    scratch_end(m->cli, outer);
+    return result;
+}
+
+struct int32_array membership_partitions(const struct membership *m, struct uuid topic_id)
+{
+    for (uint32_t i = 0; i < m->assignment.n; i++)
+        if (uuid_equal(m->assignment.at[i].topic_id, topic_id))
+            return m->assignment.at[i].partitions;
+    return (struct int32_array){ 0 };
+}
+
+void membership_close(struct membership *m)
+{
+    struct consumer_group_heartbeat_response r;
+    if (m->epoch > 0) {
+        m->epoch = EPOCH_LEAVE;
+        if (m->cli->timeout_ms > LEAVE_MS) m->cli->timeout_ms = LEAVE_MS;
+        (void)send_heartbeat(m, &r); /* otherwise the session expires */
+    }
+    arena_close(&m->arena);
+}
+
+/* ---- offsets ---- */
+
+static int16_t fetched_code(const void *response)
+{
+    const struct offset_fetch_response *r = response;
+    if (r->groups.n != 1) return KAFKA_INVALID_REQUEST;
+    const struct offset_fetch_group_result *g = &r->groups.at[0];
+    if (g->error_code != 0) return g->error_code;
+    if (g->topics.n != 1) return KAFKA_INVALID_REQUEST;
+    for (uint32_t i = 0; i < g->topics.at[0].partitions.n; i++)
+        if (g->topics.at[0].partitions.at[i].error_code != 0)
+            return g->topics.at[0].partitions.at[i].error_code;
+    return 0;
+}
+
+int membership_committed(struct membership *m, const char *topic, struct int32_array partitions,
+                         int64_t *out)
+{
+    struct offset_fetch_request q;
+    struct offset_fetch_response r;
+    struct offset_fetch_group group;
+    struct offset_fetch_topic asked = { .name = slice_of_text(topic),
+                                        .partition_indexes = partitions };
+    offset_fetch_request_init(&q);
+    offset_fetch_group_init(&group);
+    group.group_id = slice_of_text(m->group);
+    group.topics = (struct offset_fetch_topic_array){ .at = &asked, .n = 1 };
+    q.groups = (struct offset_fetch_group_array){ .at = &group, .n = 1 };
+    struct arena outer = scratch_begin(m->cli);
+    struct group_question ask = { m->group, &offset_fetch, &q, fetched_code };
+    int result = groups_ask(m->cli, m->brokers, &ask, &r, NULL);
+    for (uint32_t i = 0; result == CLI_DONE && i < partitions.n; i++) {
+        const struct offset_fetch_topic_result *t = &r.groups.at[0].topics.at[0];
+        out[i] = -1;
+        for (uint32_t j = 0; j < t->partitions.n; j++)
+            if (t->partitions.at[j].partition_index == partitions.at[i])
+                out[i] = t->partitions.at[j].committed_offset;
+    }
+    scratch_end(m->cli, outer);
+    return result;
+}
+
+int16_t membership_commit_code(const void *response)
+{
+    const struct offset_commit_response *r = response;
+    if (r->topics.n != 1) return KAFKA_INVALID_REQUEST;
+    for (uint32_t i = 0; i < r->topics.at[0].partitions.n; i++)
+        if (r->topics.at[0].partitions.at[i].error_code != 0)
+            return r->topics.at[0].partitions.at[i].error_code;
+    return 0;
+}
+
+static int16_t code_unless_fenced(const void *response)
+{
+    int16_t code = membership_commit_code(response);
+    return is_fenced(code) ? 0 : code;
+}
+
+int membership_commit(struct membership *m, struct offset_commit_topic *topic)
+{
+    struct offset_commit_request q;
+    struct offset_commit_response r;
+    offset_commit_request_init(&q);
+    q.group_id = slice_of_text(m->group);
+    q.member_id = slice_of_text(m->id);
+    q.generation_id_or_member_epoch = m->epoch;
+    q.topics = (struct offset_commit_topic_array){ .at = topic, .n = 1 };
+    struct arena outer = scratch_begin(m->cli);
+    struct group_question ask = { m->group, &offset_commit, &q, code_unless_fenced };
+    int result = groups_ask(m->cli, m->brokers, &ask, &r, NULL);
+    if (result == CLI_DONE && is_fenced(membership_commit_code(&r))) {
+        cli_warn(m->cli,
+                 "consumer group %s rejected a commit, so the last records will be repeated",
+                 m->group);
+        m->heartbeat_due_ms = 0;
+    }
+    scratch_end(m->cli, outer);
+    return result;
+}

@@ -1,0 +1,53 @@
+/* offsets -- where a topic's partitions begin, end, or were at a time: asked of their leaders, and again
+ * of new ones. For consume, and for consumer groups.
+ * life    offsets_open -> offsets_find, offsets_begin_at -> offsets_close */
+#ifndef FLOTILLA_CLI_OFFSETS_H
+#define FLOTILLA_CLI_OFFSETS_H
+
+#include "controller/cli/client/brokers.h"
+#include "controller/cli/format/start_at.h"
+
+enum { TIMESTAMP_LATEST = -1, TIMESTAMP_EARLIEST = -2 };
+
+/* The offsets of all partitions at one timestamp, as far as their leaders have been asked. */
+struct offsets_known {
+    int64_t timestamp;
+    int64_t *at; /* by partition; NULL until the first request */
+};
+
+struct offsets {
+    struct cli *cli;
+    struct brokers *brokers;
+    const char *topic;
+    int32_t only;       /* this partition; -1: all */
+    struct arena arena; /* of place */
+    struct topic_place place;
+    uint64_t until_ms;      /* of offsets_see */
+    bool is_read_committed; /* the end is the last stable offset; set it before the first request */
+    /* A leader is asked about all of its partitions at once. The results are kept in the arena, with
+     * the place: one each for the end, the start and a time. */
+    struct offsets_known known[3];
+    bool asks_singly; /* after a failure, so that one stuck partition does not hold up the others */
+};
+
+/* All three: CLI_DONE, or it was said what failed. Close it in any case. */
+int offsets_open(struct offsets *o, struct cli *cli, struct brokers *b, const char *topic,
+                 int32_t only);
+/* Looks for the topic's leaders again. */
+int offsets_look(struct offsets *o);
+int offsets_find(struct offsets *o, int32_t partition, int64_t timestamp, int64_t *out);
+void offsets_close(struct offsets *o);
+
+/* Instead of these, for who can go on without: they say nothing, and give up at until_ms. *out stays as it is
+ * where nobody tells. */
+void offsets_see(struct offsets *o, struct cli *cli, struct brokers *b, const char *topic,
+                 uint64_t until_ms);
+void offsets_ask(struct offsets *o, int32_t partition, int64_t timestamp, int64_t *out);
+
+/* Reads the option `name`, which says where to begin. CLI_DONE, or CLI_USAGE after an error. */
+int offsets_option(struct cli *cli, const char *name, struct start_at *out);
+/* Where a reader begins that is told `from`, and where the partition ends now. Refused: outside. */
+int offsets_begin_at(struct offsets *o, int32_t partition, const struct start_at *from,
+                     int64_t *begin, int64_t *end);
+
+#endif

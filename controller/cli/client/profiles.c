@@ -1,0 +1,170 @@
+#include "controller/cli/client/profiles.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "common/base/assert.h"
+#include "common/env/small_file.h"
+#include "common/storage/durable.h"
+#include "controller/cli/format/partitioner.h"
+
+const struct profile_setting profile_settings[] = {
+    { "bootstrap", "FLOTILLA_BOOTSTRAP", .is_path = false },
+    { "controllers", "FLOTILLA_CONTROLLERS", .is_path = false },
+    { "certs", "FLOTILLA_CERTS", .is_path = true },
+    { "ca", "FLOTILLA_CA", .is_path = true },
+    { "user", "FLOTILLA_USER", .is_path = false },
+    { "password-file", "FLOTILLA_PASSWORD_FILE", .is_path = true },
+    { 0 },
+};
+
+/* NULL if the user has no home directory. */
+static char *file_path(struct cli *cli)
+{
+    const char *base = cli_variable(cli, "XDG_CONFIG_HOME"), *home = cli_variable(cli, "HOME");
+    if (base != NULL && base[0] == '/')
+        return arena_printf(&cli->arena, "%s/flotilla/profiles.json", base);
+    if (home == NULL || home[0] == '\0') return NULL;
+    return arena_printf(&cli->arena, "%s/.config/flotilla/profiles.json", home);
+}
+
+static bool is_setting(const char *key)
+{
+    for (const struct profile_setting *s = profile_settings; s->option != NULL; s++)
+        if (strcmp(s->option, key) == 0) return true;
+    return false;
+}
+
+/* A misspelled address must not leave the command with the default one. */
+static bool check_file(json_t *file, struct err *err)
+{
+    const char *name, *key;
+    json_t *profile, *value, *current = json_object_get(file, "current");
+    json_t *profiles = json_object_get(file, "profiles");
+    err_set(err, "expected an object with \"profiles\", and with a name as \"current\"");
+    if (!json_is_object(profiles)) return false;
+    if (current != NULL && !json_is_null(current) && !json_is_string(current)) return false;
+    json_object_foreach(profiles, name, profile)
+    {
+        json_object_foreach(profile, key, value)
+        {
+            err_set(err, "profile %s: \"%s\" is not a setting, or its value is not a string", name,
+                    key);
+            if (!is_setting(key) || !json_is_string(value)) return false;
+        }
+        err_set(err, "profile %s has neither \"bootstrap\" nor \"controllers\"", name);
+        if (json_object_get(profile, "bootstrap") == NULL &&
+            json_object_get(profile, "controllers") == NULL)
+            return false;
+    }
+    return true;
+}
+
+json_t *profiles_load(struct cli *cli)
+{
+    const char *path = file_path(cli);
+    struct stat about;
+    struct small_file text;
+    struct err err;
+    json_error_t syntax;
+    if (path == NULL || stat(path, &about) != 0)
+        return json_pack("{s:n, s:{}}", "current", "profiles");
+    if (small_file_read(cli->opts->env, path, SMALL_FILE_PUBLIC, &text, &err) != STATUS_OK) {
+        cli_fail(cli, CLI_USAGE, "cannot read the profiles: %s", err.text);
+        return NULL;
+    }
+    struct slice content = line_strip(slice_of_text(text.text));
+    json_t *file = json_loadb((const char *)content.at, content.n, JSON_REJECT_DUPLICATES, &syntax);
+    small_file_close(&text);
+    if (file == NULL) err_set(&err, "line %d: %s", syntax.line, syntax.text);
+    if (file != NULL && check_file(file, &err)) return file;
+    json_decref(file);
+    cli_fail(cli, CLI_USAGE, "%s: %s; correct or remove the file", path, err.text);
+    return NULL;
+}
+
+int profiles_save(struct cli *cli, const json_t *file)
+{
+    char *path = file_path(cli);
+    if (path == NULL || strlen(path) + sizeof ".tmp" > STORAGE_PATH_SIZE)
+        return cli_fail(cli, CLI_FAILED,
+                        "cannot save the profiles: set HOME or XDG_CONFIG_HOME to a directory");
+    for (char *slash = path; (slash = strchr(slash + 1, '/')) != NULL; *slash = '/') {
+        *slash = '\0';
+        if (mkdir(path, 0700) != 0 && errno != EEXIST)
+            return cli_fail(cli, CLI_FAILED, "cannot create %s: %s", path, strerror(errno));
+    }
+    char *text = show_json(file);
+    enum status s = durable_replace_private(cli->opts->env, path, slice_of_text(text));
+    free(text);
+    if (s != STATUS_OK)
+        return cli_fail(cli, CLI_FAILED, "cannot write %s: %s", path, status_text(s));
+    return CLI_DONE;
+}
+
+/* The environment's password file stays, for a profile that names only a user. */
+static bool is_replaced(const char *assignment)
+{
+    for (const struct profile_setting *s = profile_settings; s->option != NULL; s++) {
+        size_t n = strlen(s->variable);
+        if (strncmp(assignment, s->variable, n) == 0 && assignment[n] == '=')
+            return strcmp(s->option, "password-file") != 0;
+    }
+    return false;
+}
+
+static void use_profile(struct cli *cli, const json_t *profile)
+{
+    char *const *inherited = cli->opts->environment;
+    size_t inherited_n = 0, n = 0;
+    while (inherited[inherited_n] != NULL) inherited_n++;
+    char **environment =
+        arena_array(&cli->arena, json_object_size(profile) + inherited_n + 1, sizeof(char *));
+    struct cli_opts *opts = arena_alloc(&cli->arena, sizeof *opts);
+    ASSERT(environment != NULL && opts != NULL);
+    for (const struct profile_setting *s = profile_settings; s->option != NULL; s++) {
+        const char *value = json_string_value(json_object_get(profile, s->option));
+        if (value != NULL)
+            environment[n++] = arena_printf(&cli->arena, "%s=%s", s->variable, value);
+    }
+    for (size_t i = 0; i < inherited_n; i++)
+        if (!is_replaced(inherited[i])) environment[n++] = inherited[i];
+    *opts = *cli->opts;
+    opts->environment = environment;
+    cli->opts = opts;
+}
+
+static bool has_address(const struct cli *cli)
+{
+    return args_has(cli->args, "controllers") || args_has(cli->args, "bootstrap") ||
+           cli_variable(cli, "FLOTILLA_CONTROLLERS") != NULL ||
+           cli_variable(cli, "FLOTILLA_BOOTSTRAP") != NULL;
+}
+
+static bool is_in(const struct command *table, const struct command *command)
+{
+    while (table->name != NULL && table != command) table++;
+    return table == command;
+}
+
+int profiles_select(struct cli *cli)
+{
+    const struct command *command = cli->args->command;
+    const char *name = args_text(cli->args, "profile", cli_variable(cli, "FLOTILLA_PROFILE"));
+    if (is_in(profile_commands, command) || is_in(local_commands, command)) return CLI_DONE;
+    if (name != NULL ? name[0] == '\0' : has_address(cli)) return CLI_DONE;
+    json_t *file = profiles_load(cli);
+    if (file == NULL) return CLI_USAGE;
+    if (name == NULL) name = json_string_value(json_object_get(file, "current"));
+    const json_t *profile = json_object_get(json_object_get(file, "profiles"), name);
+    int result = CLI_DONE;
+    cli->uses_profile = profile != NULL;
+    if (profile != NULL)
+        use_profile(cli, profile);
+    else if (name != NULL)
+        result =
+            cli_fail(cli, CLI_USAGE, "no profile is named %s; see flotilla profile list", name);
+    json_decref(file);
+    return result;
+}

@@ -1,0 +1,26 @@
+/* Profiles: the addresses, certificate paths and user of a cluster, saved under a name in
+ * $XDG_CONFIG_HOME/flotilla/profiles.json. A profile names a password file and never holds a
+ * password. */
+#ifndef FLOTILLA_CLI_PROFILES_H
+#define FLOTILLA_CLI_PROFILES_H
+
+#include "controller/cli/client/cli.h"
+
+/* A global option that a profile can hold, under the option's name. */
+struct profile_setting {
+    const char *option; /* NULL ends the table */
+    const char *variable;
+    bool is_path;
+};
+extern const struct profile_setting profile_settings[];
+
+/* The file as {"current": NAME or null, "profiles": {NAME: {OPTION: TEXT}}}. A missing file is
+ * empty. NULL after an error was reported. */
+json_t *profiles_load(struct cli *cli);
+int profiles_save(struct cli *cli, const json_t *file);
+
+/* Chooses the command's profile, and puts its settings in place of the environment variables. A
+ * profile is used whole or not at all, so that the settings of two clusters never mix. */
+int profiles_select(struct cli *cli);
+
+#endif

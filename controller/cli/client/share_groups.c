@@ -1,0 +1,189 @@
+#include "controller/cli/client/share_groups.h"
+
+#include "common/base/assert.h"
+#include "controller/cli/client/groups.h"
+#include "controller/cli/client/scratch.h"
+#include "proto/gen/alter_share_group_offsets.h"
+#include "proto/gen/api.h"
+#include "proto/gen/list_groups.h"
+#include "proto/kafka_error.h"
+
+/* REQUEST_MS is above the time for which a broker waits for a partition's leader. */
+enum { REQUEST_MS = 15000, PAUSE_MS = 100 };
+
+static const struct exchange list_groups = EXCHANGE(API_LIST_GROUPS, 5, "list_groups");
+static const struct exchange describe_group =
+    EXCHANGE(API_SHARE_GROUP_DESCRIBE, 1, "share_group_describe");
+static const struct exchange describe_offsets =
+    EXCHANGE(API_DESCRIBE_SHARE_GROUP_OFFSETS, 1, "describe_share_group_offsets");
+static const struct exchange alter_offsets =
+    EXCHANGE(API_ALTER_SHARE_GROUP_OFFSETS, 0, "alter_share_group_offsets");
+static const struct exchange share_records = EXCHANGE(API_SHARE_RECORDS, 0, "share_records");
+
+/* ---- the group ---- */
+
+static int16_t listed_code(const void *response)
+{
+    return ((const struct list_groups_response *)response)->error_code;
+}
+
+int share_groups_has(struct cli *cli, struct brokers *b, const char *group, bool *out)
+{
+    struct slice type = slice_of_text("share");
+    struct list_groups_request q = { .types_filter = { .at = &type, .n = 1 } };
+    struct list_groups_response r;
+    struct group_question ask = { group, &list_groups, &q, listed_code };
+    struct arena outer = scratch_begin(cli);
+    int failed = groups_ask(cli, b, &ask, &r, NULL);
+    *out = false;
+    for (uint32_t i = 0; failed == CLI_DONE && i < r.groups.n; i++)
+        *out |= slice_equal_text(r.groups.at[i].group_id, group) &&
+                slice_equal(r.groups.at[i].group_type, type);
+    scratch_end(cli, outer);
+    return failed;
+}
+
+int share_groups_require(struct cli *cli, struct brokers *b, const char *group)
+{
+    bool exists;
+    int failed = share_groups_has(cli, b, group, &exists);
+    if (failed != CLI_DONE || exists) return failed;
+    return cli_fail(cli, CLI_NOT_FOUND, "there is no share group %s; see flotilla group list",
+                    cli_name(cli, group));
+}
+
+static int16_t described_code(const void *response)
+{
+    const struct share_group_describe_response *r = response;
+    return r->groups.n == 1 ? r->groups.at[0].error_code : KAFKA_INVALID_REQUEST;
+}
+
+int share_groups_describe(struct cli *cli, struct brokers *b, const char *group,
+                          struct share_group_describe_group *out)
+{
+    struct slice id = slice_of_text(group);
+    struct share_group_describe_request q = { .group_ids = { .at = &id, .n = 1 } };
+    struct share_group_describe_response r;
+    struct group_question ask = { group, &describe_group, &q, described_code };
+    int failed = groups_ask(cli, b, &ask, &r, NULL);
+    if (failed == CLI_DONE) *out = r.groups.at[0];
+    return failed;
+}
+
+/* ---- offsets ---- */
+
+static int16_t offsets_code(const void *response)
+{
+    const struct describe_share_group_offsets_response *r = response;
+    return r->groups.n == 1 ? r->groups.at[0].error_code : KAFKA_INVALID_REQUEST;
+}
+
+int share_groups_offsets(struct cli *cli, struct brokers *b, const char *group,
+                         struct describe_share_group_offsets_topic_result_array *out)
+{
+    struct describe_share_group_offsets_group asked = { slice_of_text(group), { .is_null = true } };
+    struct describe_share_group_offsets_request q = { .groups = { .at = &asked, .n = 1 } };
+    struct describe_share_group_offsets_response r;
+    struct group_question ask = { group, &describe_offsets, &q, offsets_code };
+    int failed = groups_ask(cli, b, &ask, &r, NULL);
+    *out = (struct describe_share_group_offsets_topic_result_array){ 0 };
+    if (failed == CLI_DONE) *out = r.groups.at[0].topics;
+    return failed;
+}
+
+static int too_many_partitions(struct cli *cli, const char *group)
+{
+    return cli_fail(cli, CLI_FAILED, "share group %s has more partitions than fit into memory",
+                    cli_name(cli, group));
+}
+
+int share_groups_start_offsets(struct cli *cli, struct brokers *b, const char *group,
+                               struct offset_fetch_topic_result_array *out)
+{
+    struct describe_share_group_offsets_topic_result_array topics;
+    int failed = share_groups_offsets(cli, b, group, &topics);
+    if (failed != CLI_DONE) return failed;
+    if (!offset_fetch_topic_result_array_init(out, &cli->arena, topics.n))
+        return too_many_partitions(cli, group);
+    for (uint32_t i = 0; i < topics.n; i++) {
+        const struct describe_share_group_offsets_partition_result_array *from =
+            &topics.at[i].partitions;
+        struct offset_fetch_partition_result_array *to = &out->at[i].partitions;
+        out->at[i].name = topics.at[i].name;
+        if (!offset_fetch_partition_result_array_init(to, &cli->arena, from->n))
+            return too_many_partitions(cli, group);
+        for (uint32_t j = 0; j < from->n; j++) {
+            to->at[j].partition_index = from->at[j].index;
+            to->at[j].committed_offset = from->at[j].start_offset;
+        }
+    }
+    return CLI_DONE;
+}
+
+static int16_t first_error(const struct alter_share_group_offsets_response *r, struct slice *text)
+{
+    *text = r->error_message;
+    if (r->error_code != 0) return r->error_code;
+    if (r->topics.n != 1) return KAFKA_INVALID_REQUEST;
+    for (uint32_t i = 0; i < r->topics.at[0].partitions.n; i++) {
+        *text = r->topics.at[0].partitions.at[i].error_message;
+        if (r->topics.at[0].partitions.at[i].error_code != 0)
+            return r->topics.at[0].partitions.at[i].error_code;
+    }
+    return 0;
+}
+
+/* Errors that a retry does not cure are left to the caller, which has the broker's message. */
+static int16_t altered_code(const void *response)
+{
+    struct slice text;
+    int16_t code = first_error(response, &text);
+    return failure_is_passing(code) ? code : 0;
+}
+
+int share_groups_reset(struct cli *cli, struct brokers *b, const char *group,
+                       const struct offset_commit_topic *offsets)
+{
+    struct alter_share_group_offsets_topic topic = { .name = offsets->name };
+    struct alter_share_group_offsets_request q = { slice_of_text(group), { .at = &topic, .n = 1 } };
+    struct alter_share_group_offsets_response r;
+    struct slice text;
+    if (!alter_share_group_offsets_partition_array_init(&topic.partitions, &cli->arena,
+                                                        offsets->partitions.n))
+        return too_many_partitions(cli, group);
+    for (uint32_t i = 0; i < offsets->partitions.n; i++) {
+        topic.partitions.at[i].index = offsets->partitions.at[i].partition_index;
+        topic.partitions.at[i].start_offset = offsets->partitions.at[i].committed_offset;
+    }
+    struct group_question ask = { group, &alter_offsets, &q, altered_code };
+    int failed = groups_ask(cli, b, &ask, &r, NULL);
+    if (failed != CLI_DONE) return failed;
+    int16_t code = first_error(&r, &text);
+    if (code == 0) return CLI_DONE;
+    return cli_fail_with(cli, failure_of_kafka(code),
+                         arena_printf(&cli->arena, "share group %s", group), text);
+}
+
+/* ---- records ---- */
+
+int share_groups_records(struct cli *cli, struct brokers *b, const struct share_records_request *q,
+                         struct share_reply *out)
+{
+    uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
+    const char *partition = arena_printf(&cli->arena, "%.*s-%d", (int)q->topic.n,
+                                         (const char *)q->topic.at, q->partition);
+    for (;; loop_sleep(&cli->loop, PAUSE_MS)) {
+        struct share_records_response r;
+        struct err err;
+        enum status s =
+            brokers_ask(b, BROKERS_ANY, &share_records, q, REQUEST_MS, &cli->arena, &r, &err);
+        bool has_time = loop_now_ms(&cli->loop) <= until_ms;
+        if (s != STATUS_OK && has_time) continue;
+        if (s != STATUS_OK) return cli_fail(cli, CLI_TIMED_OUT, "%s: %s", partition, err.text);
+        if (r.error_code == KAFKA_REQUEST_TIMED_OUT && has_time) continue;
+        if (r.error_code != 0)
+            return cli_fail_with(cli, failure_of_kafka(r.error_code), partition, r.error_message);
+        *out = r.result;
+        return CLI_DONE;
+    }
+}

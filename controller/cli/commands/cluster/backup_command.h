@@ -1,0 +1,10 @@
+/* flotilla cluster backup */
+#ifndef FLOTILLA_CLI_BACKUP_COMMAND_H
+#define FLOTILLA_CLI_BACKUP_COMMAND_H
+
+#include "controller/cli/client/cli.h"
+
+extern const char backup_command_help[];
+int backup_command_run(struct cli *cli, const struct args *args);
+
+#endif

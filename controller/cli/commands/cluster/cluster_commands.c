@@ -1,0 +1,198 @@
+/* flotilla cluster status: the controllers' whole knowledge, for people first. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "common/config/text.h"
+#include "controller/cli/client/admin.h"
+#include "controller/cli/client/await.h"
+#include "controller/cli/client/cli.h"
+#include "controller/cli/commands/cluster/backup_command.h"
+#include "controller/cli/commands/cluster/inspect_commands.h"
+#include "controller/cli/commands/cluster/upgrade_command.h"
+#include "controller/cli/commands/operations/operation_commands.h"
+#include "controller/cli/format/forward_status.h"
+#include "controller/cli/format/operation_view.h"
+#include "controller/cli/format/security_view.h"
+#include "controller/cli/format/status_view.h"
+#include "controller/cli/format/transaction_status.h"
+
+enum { EXPLAINED_MAX = 10 }; /* a broker that is away may block thousands of partitions */
+
+static const struct option status_options[] = {
+    { .name = "all", .letter = 'a', .kind = OPTION_FLAG, .help = "also list healthy partitions" },
+    { .name = "check",
+      .kind = OPTION_FLAG,
+      .help = "exit with status 1 unless at least one broker exists, all brokers are "
+              "active, all partitions are healthy, and all controllers are connected "
+              "and healthy" },
+    AWAIT_OPTION("wait until a broker is active and all partitions are healthy"),
+    { 0 },
+};
+
+static char *status_words(struct cli *cli, const struct cluster_status_response *s)
+{
+    struct config_text text = { 0 };
+    struct status_counts c = status_count(s, NULL);
+    char id[UUID_TEXT_SIZE], leader[32], rate[16];
+    uuid_to_text(s->cluster_id, id);
+    if (s->leader_id >= 0)
+        snprintf(leader, sizeof leader, "leader is controller %d", s->leader_id);
+    else
+        snprintf(leader, sizeof leader, "no controller is leader");
+    config_text_add(&text, "cluster %s: %s (term %" PRIu32 "), metadata version %" PRIu64 "\n", id,
+                    leader, s->term, s->version);
+    status_add_table(&text, status_controller_rows(s), status_controller_columns);
+    status_add_table(&text, status_broker_rows(s), status_broker_columns);
+    security_view_add(s, env_wall_ms(cli->opts->env), &text);
+    status_add_table(&text, operation_rows(s, OPERATIONS_RUNNING), operation_columns);
+    if (s->transfer_bytes_per_second > 0)
+        config_text_add(&text, "\nReplica transfers are throttled to %s/s per broker.\n",
+                        show_bytes(s->transfer_bytes_per_second, rate));
+    config_text_add(&text, "\n%zu partition%s: %zu healthy, %zu working, %zu blocked", c.partitions,
+                    c.partitions == 1 ? "" : "s", c.settled, c.working, c.blocked);
+    /* What is not settled may well serve. */
+    if (c.leaderless > 0)
+        config_text_add(&text, "; %zu without a leader and unavailable\n", c.leaderless);
+    else
+        config_text_add(&text, "%s\n", c.partitions > c.settled ? "; all have a leader" : "");
+    status_add_table(&text,
+                     status_partition_rows(s, NULL,
+                                           args_has(cli->args, "all")
+                                               ? STATUS_ALL_PARTITIONS
+                                               : STATUS_UNSETTLED_PARTITIONS),
+                     status_partition_columns);
+    status_explain(s, NULL, EXPLAINED_MAX, cli->opts->out_width, &text);
+    transaction_status_add(s, &text);
+    forward_status_add(s, &text);
+    return config_text_take(&text);
+}
+
+static int run_status(struct cli *cli, const struct args *args)
+{
+    struct cluster_status_response s;
+    struct await a = AWAIT_ALL;
+    char problem[AWAIT_LINE_SIZE];
+    a.needs_broker = true;
+    a.prefers_all_nodes = args_has(args, "check");
+    if (cli_controllers(cli) == NULL) return CLI_USAGE;
+    int failed = args_has(args, "wait") ? await_cluster(cli, &a) : CLI_DONE;
+    if (failed == CLI_DONE) failed = cli_status(cli, NULL, &s);
+    if (failed != CLI_DONE) return failed;
+    failed =
+        cli->is_json ? cli_show(cli, status_tree(&s), NULL) : cli_print(cli, status_words(cli, &s));
+    if (failed != CLI_DONE) return failed;
+    if (!args_has(args, "check") || await_is_met(&a, &s, problem)) return CLI_DONE;
+    return cli_fail(cli, CLI_FAILED, "check failed: %s", problem);
+}
+
+const struct command cluster_commands[] = {
+    { .group = "cluster",
+      .name = "status",
+      .summary = "Show the controllers, the brokers, and all partitions that are not healthy",
+      .help =
+          "A partition is healthy (settled in JSON) when it has a leader and all of its assigned\n"
+          "replicas have caught up. It is working while replicas "
+          "start, move or catch up, or while\nleadership returns to the preferred "
+          "replica. It is blocked when it cannot make progress:\n\"blocked by\" "
+          "gives the reason, and \"next\" gives the next action and its "
+          "time.\nDuring a rolling restart, stop the next node only after --wait --check succeeds.\n"
+          "--wait alone does not wait for controllers.\nFor the broker states, see flotilla broker list "
+          "--help.\n",
+      .examples =
+          "flotilla cluster status\n# after restarting a broker, wait until it is "
+          "safe to stop the next one\nflotilla cluster status --wait --check --timeout 5m\n# for monitoring\nflotilla cluster status --check -o json | jq "
+          ".partitions_blocked\n",
+      .options = status_options,
+      .run = run_status },
+    { .group = "cluster",
+      .name = "config",
+      .positionals = "[get|set] [NAME] [VALUE]",
+      .summary = "Show or change the settings of all brokers",
+      .help = cluster_config_help,
+      .examples = cluster_config_examples,
+      .options = cluster_config_options,
+      .run = cluster_config_run },
+    { .group = "cluster",
+      .name = "disk",
+      .positionals = "[TOPIC...]",
+      .summary = "Show disk use by topic, partition or broker",
+      .help = cluster_disk_help,
+      .examples = cluster_disk_examples,
+      .options = cluster_disk_options,
+      .run = cluster_disk_run },
+    { .group = "cluster",
+      .name = "connections",
+      .summary = "List the clients that are connected",
+      .help = cluster_connections_help,
+      .examples = cluster_connections_examples,
+      .options = cluster_connections_options,
+      .run = cluster_connections_run },
+    { .group = "cluster",
+      .name = "log-level",
+      .positionals = "[LEVEL]",
+      .summary = "Show or change the log level of running nodes",
+      .help = cluster_log_level_help,
+      .examples = cluster_log_level_examples,
+      .options = cluster_log_level_options,
+      .run = cluster_log_level_run },
+    { .group = "cluster",
+      .name = "rebalance",
+      .summary = "Even out replicas, leaders and disk use over the brokers",
+      .help =
+          "Moves as few replicas as possible until the brokers are within one replica and one leader of\n"
+          "each other, and their disks are about equally full. Partitions are spread over racks first, so\n"
+          "racks of unequal size can keep the counts apart. Topics stay available. The rebalance waits\n"
+          "while a broker is offline or in maintenance. To limit its traffic, see flotilla cluster\n"
+          "throttle. To rebalance continuously, set auto_rebalance on the controllers.\n",
+      .examples = "flotilla cluster rebalance --dry-run\n"
+                  "flotilla cluster rebalance --wait --timeout 2h\n",
+      .options = cluster_rebalance_options,
+      .run = cluster_rebalance_run },
+    { .group = "cluster",
+      .name = "operations",
+      .summary = "List rebalances, decommissions and other operations with their progress",
+      .help =
+          "The controllers carry out operations, which therefore survive an interrupted command and a\n"
+          "controller failover. STATE is running, blocked (PROGRESS gives the reason), holding (a\n"
+          "maintenance has taken effect), done or cancelled. The last 32 that have ended stay listed.\n",
+      .examples = "flotilla cluster operations\n"
+                  "flotilla cluster operations --wait --timeout 2h\n",
+      .options = cluster_operations_options,
+      .run = cluster_operations_run },
+    { .group = "cluster",
+      .name = "cancel",
+      .positionals = "ID",
+      .summary = "Cancel an operation",
+      .help =
+          "Partitions that are still moving return to their original replicas. For a decommission or a\n"
+          "change of replication, so do those that have already moved.\n",
+      .examples = "flotilla cluster cancel 7\n",
+      .options = cluster_cancel_options,
+      .run = cluster_cancel_run },
+    { .group = "cluster",
+      .name = "throttle",
+      .positionals = "[RATE]",
+      .summary = "Show or limit the rate at which new replicas are copied",
+      .help =
+          "RATE is the number of bytes per second that each broker may send, and may receive, or off. It\n"
+          "also applies to transfers that are running, and to the rebuilding of lost replicas. Replication\n"
+          "between a partition's voters is never limited. Kafka's throttle settings apply as well.\n",
+      .examples = "flotilla cluster throttle 50MiB\n"
+                  "flotilla cluster throttle off\n",
+      .run = cluster_throttle_run },
+    { .group = "cluster",
+      .name = "upgrade",
+      .summary = "Show the feature level, or raise it after a rolling upgrade",
+      .help = upgrade_command_help,
+      .examples = upgrade_command_examples,
+      .options = upgrade_command_options,
+      .run = upgrade_command_run },
+    { .group = "cluster",
+      .name = "backup",
+      .positionals = "FILE",
+      .summary = "Write a copy of the cluster's metadata to a file",
+      .help = backup_command_help,
+      .examples = "flotilla cluster backup /var/backups/flotilla.backup\n",
+      .run = backup_command_run },
+    { 0 },
+};

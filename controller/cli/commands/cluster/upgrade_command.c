@@ -1,0 +1,223 @@
+#include "controller/cli/commands/cluster/upgrade_command.h"
+
+#include <stdlib.h>
+
+#include "common/base/feature_level.h"
+#include "common/config/text.h"
+#include "controller/cli/client/admin.h"
+#include "controller/cli/client/cli.h"
+
+const char upgrade_command_help[] =
+    "The feature level decides which formats and features the cluster uses. To upgrade, restart\n"
+    "the controllers and brokers with the new programs, one at a time. Until you run --finalize,\n"
+    "any of them can be rolled back. --finalize is rejected until every controller and broker is\n"
+    "connected and supports the new level. SUPPORTS is the highest level of a process's program.\n";
+
+const char upgrade_command_examples[] = "flotilla cluster upgrade\n"
+                                        "flotilla cluster upgrade -o json | jq .can_finalize\n"
+                                        "flotilla cluster upgrade --finalize\n";
+
+const struct option upgrade_command_options[] = {
+    { .name = "finalize",
+      .kind = OPTION_FLAG,
+      .help = "raise the feature level to the newest one. This cannot be undone: older programs "
+              "can no longer run in the cluster" },
+    { 0 },
+};
+
+/* ---- asking the controllers ---- */
+
+struct upgrade_status {
+    int32_t level;
+    int32_t newest_level; /* the highest that this command or any process supports */
+    /* A leader of the first release does not report what the processes support. */
+    bool is_leader_too_old;
+    int32_t leader_id;
+    struct cluster_status_upgrade upgrade;
+};
+
+/* Only the leader's own level is known: it is the level that lacks this report. */
+static bool list_without_levels(const struct cluster_status_response *s, struct arena *arena,
+                                struct cluster_status_process_array *out)
+{
+    if (!cluster_status_process_array_init(out, arena, s->controllers.n + s->brokers.n))
+        return false;
+    out->n = 0;
+    for (uint32_t i = 0; i < s->controllers.n; i++) {
+        int32_t node_id = s->controllers.at[i].node_id;
+        out->at[out->n++] = (struct cluster_status_process){
+            .role = NODE_ROLE_CONTROLLER,
+            .node_id = node_id,
+            .feature_level_max = node_id == s->leader_id ? FEATURE_LEVEL_1 : FEATURE_LEVEL_UNKNOWN,
+        };
+    }
+    for (uint32_t i = 0; i < s->brokers.n; i++)
+        if (!slice_equal_text(s->brokers.at[i].state, "removed"))
+            out->at[out->n++] =
+                (struct cluster_status_process){ .role = NODE_ROLE_BROKER,
+                                                 .node_id = s->brokers.at[i].node_id };
+    return true;
+}
+
+static int fetch_status(struct cli *cli, struct upgrade_status *out)
+{
+    struct cluster_status_request q;
+    struct cluster_status_response s;
+    struct err err;
+    *out = (struct upgrade_status){ .newest_level = FEATURE_LEVEL_NEWEST };
+    cluster_status_request_init(&q);
+    q.topics.is_null = false; /* no partitions */
+    q.wants_upgrade = true;
+    enum status status = controllers_ask(cli_controllers(cli), &admin_status, &q, cli->timeout_ms,
+                                         &cli->arena, &s, &err);
+    if (status != STATUS_OK) return cli_fail_unanswered(cli, status, &err);
+    if (s.error_code != 0)
+        return cli_fail_with(cli, failure_of_code(s.error_code), "cluster", s.error_message);
+    out->level = s.feature_level;
+    out->leader_id = s.leader_id;
+    out->is_leader_too_old = s.upgrade == NULL;
+    if (s.upgrade != NULL)
+        out->upgrade = *s.upgrade;
+    else if (!list_without_levels(&s, &cli->arena, &out->upgrade.processes))
+        return cli_fail(cli, CLI_FAILED, "the list of processes exceeds the memory budget");
+    for (uint32_t i = 0; i < out->upgrade.processes.n; i++)
+        if (out->upgrade.processes.at[i].feature_level_max > out->newest_level)
+            out->newest_level = out->upgrade.processes.at[i].feature_level_max;
+    return CLI_DONE;
+}
+
+static int raise_level(struct cli *cli, const struct upgrade_status *u)
+{
+    struct admin_command_request q;
+    struct admin_command_response r;
+    struct err err;
+    if (u->is_leader_too_old)
+        return cli_fail(
+            cli, CLI_FAILED,
+            "cluster: cannot raise the feature level to %d: controller %d supports only "
+            "level %d. Upgrade the processes that run an older program.",
+            u->newest_level, u->leader_id, FEATURE_LEVEL_1);
+    admin_command_request_init(&q);
+    q.kind = ADMIN_COMMAND_KIND_FEATURE_LEVEL;
+    q.level = u->newest_level;
+    q.timeout_ms = (int32_t)cli->timeout_ms;
+    enum status status =
+        admin_command(cli_controllers(cli), &q, cli_patience_ms(cli), &cli->arena, &r, &err);
+    if (status != STATUS_OK) return cli_fail_unanswered(cli, status, &err);
+    if (r.error_code != 0)
+        return cli_fail_with(cli, failure_of_code(r.error_code), "cluster", r.error_message);
+    return CLI_DONE;
+}
+
+/* ---- output ---- */
+
+static const struct column process_columns[] = {
+    { "ROLE", "role", COLUMN_TEXT },
+    { "NODE", "node_id", COLUMN_NUMBER },
+    { "SUPPORTS", "feature_level_max", COLUMN_NUMBER },
+    { "PROBLEM", "problem", COLUMN_PROSE },
+    { 0 },
+};
+
+static const struct column history_columns[] = {
+    { "LEVEL", "level", COLUMN_NUMBER },
+    { "SINCE", "since", COLUMN_TEXT },
+    { 0 },
+};
+
+/* NULL if the process supports the newest level. */
+static const char *problem_of(const struct upgrade_status *u,
+                              const struct cluster_status_process *p)
+{
+    if (p->feature_level_max >= u->newest_level) return NULL;
+    if (p->feature_level_max != FEATURE_LEVEL_UNKNOWN) return "runs an older program";
+    return u->is_leader_too_old ? "unknown until an upgraded controller leads" : "not connected";
+}
+
+static bool can_finalize(const struct upgrade_status *u)
+{
+    for (uint32_t i = 0; i < u->upgrade.processes.n; i++)
+        if (problem_of(u, &u->upgrade.processes.at[i]) != NULL) return false;
+    return u->level < u->newest_level;
+}
+
+static json_t *positive_or_null(int64_t number)
+{
+    return number > 0 ? json_integer(number) : json_null();
+}
+
+static json_t *process_rows(const struct upgrade_status *u)
+{
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < u->upgrade.processes.n; i++) {
+        const struct cluster_status_process *p = &u->upgrade.processes.at[i];
+        const char *role = p->role == NODE_ROLE_CONTROLLER ? "controller" : "broker";
+        json_array_append_new(rows, json_pack("{s:s, s:i, s:o, s:s?}", "role", role, "node_id",
+                                              p->node_id, "feature_level_max",
+                                              positive_or_null(p->feature_level_max), "problem",
+                                              problem_of(u, p)));
+    }
+    return rows;
+}
+
+static json_t *history_rows(const struct upgrade_status *u)
+{
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < u->upgrade.history.n; i++) {
+        const struct cluster_status_level_change *change = &u->upgrade.history.at[i];
+        json_array_append_new(rows, json_pack("{s:i, s:o, s:o}", "level", change->level, "since_ms",
+                                              positive_or_null(change->since_ms), "since",
+                                              show_time(change->since_ms)));
+    }
+    return rows;
+}
+
+static void add_table(struct config_text *text, json_t *take_rows, const struct column *columns)
+{
+    if (json_array_size(take_rows) > 0) {
+        char *table = show_table(take_rows, columns);
+        config_text_add(text, "\n%s", table);
+        free(table);
+    }
+    json_decref(take_rows);
+}
+
+static char *status_text_of(const struct upgrade_status *u)
+{
+    struct config_text text = { 0 };
+    config_text_add(&text, "The cluster is at feature level %d", u->level);
+    if (u->level >= u->newest_level)
+        config_text_add(&text, ", the newest level.\n");
+    else if (can_finalize(u))
+        config_text_add(&text,
+                        ". Every process supports level %d.\nRun `flotilla cluster upgrade "
+                        "--finalize` to raise it. After that, no node can be rolled back.\n",
+                        u->newest_level);
+    else
+        config_text_add(&text, ". Level %d needs every process to be upgraded and connected.\n",
+                        u->newest_level);
+    add_table(&text, process_rows(u), process_columns);
+    add_table(&text, history_rows(u), history_columns);
+    return config_text_take(&text);
+}
+
+static json_t *status_json_of(const struct upgrade_status *u)
+{
+    return json_pack("{s:i, s:i, s:b, s:o, s:o}", "feature_level", u->level, "newest_feature_level",
+                     u->newest_level, "can_finalize", can_finalize(u), "processes", process_rows(u),
+                     "history", history_rows(u));
+}
+
+int upgrade_command_run(struct cli *cli, const struct args *args)
+{
+    struct upgrade_status u;
+    if (cli_controllers(cli) == NULL) return CLI_USAGE;
+    int failed = fetch_status(cli, &u);
+    if (failed == CLI_DONE && args_has(args, "finalize") && u.level < u.newest_level) {
+        failed = raise_level(cli, &u);
+        if (failed == CLI_DONE) failed = fetch_status(cli, &u);
+    }
+    if (failed != CLI_DONE) return failed;
+    return cli->is_json ? cli_show(cli, status_json_of(&u), NULL)
+                        : cli_print(cli, status_text_of(&u));
+}

@@ -1,0 +1,264 @@
+/* Settings are changed at the controllers and read from a broker, which also knows the defaults in its
+ * file. A change waits until the brokers have it, so that the next command or consumer sees it. */
+#include "controller/cli/commands/group/group_config.h"
+
+#include "common/base/assert.h"
+#include "common/config/group.h"
+#include "controller/cli/client/admin.h"
+#include "controller/cli/client/scratch.h"
+#include "controller/cli/commands/topic/topic_config.h"
+#include "proto/gen/api.h"
+#include "proto/kafka_error.h"
+
+enum { RESOURCE_TOPIC = 2, RESOURCE_GROUP = 32, SOURCE_GROUP = 8, OPERATION_DELETE = 1 };
+enum { REQUEST_MS = 3000, PAUSE_MS = 20 };
+
+#define DEAD_LETTER_TOPIC "errors.deadletterqueue.topic.name"
+#define DEAD_LETTER_COPY "errors.deadletterqueue.copy.record.enable"
+#define DEAD_LETTER_PREFIX "errors.deadletterqueue.topic.name.prefix"
+#define DEAD_LETTER_TOPIC_ENABLE "errors.deadletterqueue.group.enable"
+
+static const struct exchange describe_configs =
+    EXCHANGE(API_DESCRIBE_CONFIGS, 4, "describe_configs");
+
+const struct option group_config_options[] = {
+    TOPIC_CONFIG_CHANGE_OPTIONS,
+    { .name = "dead-letters",
+      .kind = OPTION_TEXT,
+      .value = "TOPIC",
+      .help =
+          "copy the records that a share group rejects or gives up on to this topic, which is "
+          "created if it does not exist. Its name must begin with the brokers' " DEAD_LETTER_PREFIX
+          ", which is dlq. unless set" },
+    BROKERS_OPTIONS,
+    { 0 },
+};
+
+/* ---- reading ---- */
+
+static enum status ask_broker(struct cli *cli, struct brokers *b, int32_t node_id,
+                              const char *group, struct describe_configs_result *out,
+                              struct err *err)
+{
+    struct describe_configs_resource resource = { .type = RESOURCE_GROUP,
+                                                  .name = slice_of_text(group),
+                                                  .keys.is_null = true };
+    struct describe_configs_request q = { .resources = { .at = &resource, .n = 1 } };
+    struct describe_configs_response r;
+    enum status s =
+        brokers_ask(b, node_id, &describe_configs, &q, REQUEST_MS, &cli->arena, &r, err);
+    if (s != STATUS_OK) return s;
+    if (r.results.n != 1) {
+        err_set(err, "the broker's response does not match the request");
+        return STATUS_MALFORMED;
+    }
+    *out = r.results.at[0];
+    return STATUS_OK;
+}
+
+static int fail_for_group(struct cli *cli, const char *group, int16_t code, struct slice text)
+{
+    return cli_fail_with(cli, failure_of_kafka(code), arena_printf(&cli->arena, "group %s", group),
+                         text);
+}
+
+static int read_settings(struct cli *cli, struct brokers *b, const char *group,
+                         struct describe_configs_result *out)
+{
+    uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
+    struct err err;
+    *out = (struct describe_configs_result){ 0 };
+    while (ask_broker(cli, b, BROKERS_ANY, group, out, &err) != STATUS_OK) {
+        if (loop_now_ms(&cli->loop) > until_ms)
+            return cli_fail_unanswered(cli, STATUS_TIMED_OUT, &err);
+        loop_sleep(&cli->loop, PAUSE_MS);
+    }
+    if (out->error_code == 0) return CLI_DONE;
+    return fail_for_group(cli, group, out->error_code, out->error_message);
+}
+
+static const struct describe_configs_config *find(const struct describe_configs_result *r,
+                                                  struct slice name)
+{
+    for (uint32_t i = 0; r != NULL && i < r->configs.n; i++)
+        if (slice_equal(r->configs.at[i].name, name)) return &r->configs.at[i];
+    return NULL;
+}
+
+int group_config_dead_letter_topic(struct cli *cli, struct brokers *b, const char *group,
+                                   const char **out)
+{
+    struct describe_configs_result r;
+    int failed = read_settings(cli, b, group, &r);
+    if (failed != CLI_DONE) return failed;
+    const struct describe_configs_config *topic = find(&r, slice_of_text(DEAD_LETTER_TOPIC));
+    if (topic == NULL || topic->value.n == 0)
+        return cli_fail(cli, CLI_NOT_FOUND,
+                        "group %s has no dead-letter topic; set one with flotilla group config "
+                        "GROUP --dead-letters TOPIC",
+                        cli_name(cli, group));
+    *out = arena_text(&cli->arena, topic->value);
+    return CLI_DONE;
+}
+
+static int show(struct cli *cli, struct brokers *b, const char *group)
+{
+    struct describe_configs_result r;
+    int failed = read_settings(cli, b, group, &r);
+    return failed != CLI_DONE ? failed : topic_config_show(cli, &r);
+}
+
+/* ---- changing ---- */
+
+static int alter(struct cli *cli, struct incremental_alter_configs_resource *resource)
+{
+    struct incremental_alter_configs_request q = { .resources = { .at = resource, .n = 1 } };
+    struct incremental_alter_configs_response r;
+    struct err err;
+    enum status s =
+        admin_alter_configs(cli_controllers(cli), &q, cli->timeout_ms, &cli->arena, &r, &err);
+    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
+    if (r.responses.n != 1)
+        return cli_fail(cli, CLI_FAILED, "the controller's response does not match the request");
+    if (r.responses.at[0].error_code == 0) return CLI_DONE;
+    const char *what =
+        arena_printf(&cli->arena, "%s %.*s", resource->type == RESOURCE_GROUP ? "group" : "topic",
+                     (int)resource->name.n, (const char *)resource->name.at);
+    return cli_fail_with(cli, failure_of_kafka(r.responses.at[0].error_code), what,
+                         r.responses.at[0].error_message);
+}
+
+static bool shows_change(const struct describe_configs_result *r,
+                         const struct incremental_alter_configs_config *change)
+{
+    const struct describe_configs_config *shown = find(r, change->name);
+    const struct group_option *option = group_option_find(change->name);
+    struct topic_value value;
+    if (shown == NULL || option == NULL) return true;
+    if (change->operation == OPERATION_DELETE) return shown->source != SOURCE_GROUP;
+    return group_value_parse(option, change->value, &value, NULL) != STATUS_OK ||
+           (shown->source == SOURCE_GROUP && slice_equal_text(shown->value, value.text));
+}
+
+/* A broker that does not respond, or does not show the settings to this user, is not waited for. */
+static bool lags_behind(struct cli *cli, struct brokers *b, int32_t node_id, const char *group,
+                        const struct incremental_alter_configs_config_array *changes)
+{
+    struct describe_configs_result r;
+    struct err err;
+    struct arena outer = scratch_begin(cli);
+    bool has_responded = ask_broker(cli, b, node_id, group, &r, &err) == STATUS_OK, lags = false;
+    for (uint32_t i = 0; has_responded && i < changes->n; i++)
+        lags |= !shows_change(&r, &changes->at[i]);
+    scratch_end(cli, outer);
+    return lags;
+}
+
+static void await_brokers(struct cli *cli, struct brokers *b, struct int32_array ids,
+                          const char *group,
+                          const struct incremental_alter_configs_config_array *changes)
+{
+    uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
+    for (uint32_t i = 0; i < ids.n; i++) {
+        while (lags_behind(cli, b, ids.at[i], group, changes)) {
+            if (loop_now_ms(&cli->loop) > until_ms) {
+                cli_warn(cli, "broker %d does not show the change yet", ids.at[i]);
+                break;
+            }
+            loop_sleep(&cli->loop, PAUSE_MS);
+        }
+    }
+}
+
+/* ---- --dead-letters ---- */
+
+static int check_prefix(struct cli *cli, struct brokers *b, int32_t node_id, const char *topic)
+{
+    const struct describe_configs_config *prefix =
+        find(topic_config_of_broker(cli, b, node_id), slice_of_text(DEAD_LETTER_PREFIX));
+    if (prefix == NULL || prefix->value.n == 0 ||
+        (strlen(topic) >= prefix->value.n && memcmp(topic, prefix->value.at, prefix->value.n) == 0))
+        return CLI_DONE;
+    return cli_fail(
+        cli, CLI_FAILED,
+        "the name of a dead-letter topic must begin with %.*s (the brokers' " DEAD_LETTER_PREFIX
+        ")",
+        (int)prefix->value.n, (const char *)prefix->value.at);
+}
+
+static int prepare_dead_letter_topic(struct cli *cli, const char *name)
+{
+    struct slice setting = slice_of_text(DEAD_LETTER_TOPIC_ENABLE), on = slice_of_text("true");
+    struct create_topics_config config = { .name = setting, .value = on };
+    struct create_topics_topic topic = { .name = slice_of_text(name),
+                                         .num_partitions = -1,
+                                         .replication_factor = -1,
+                                         .configs = { .at = &config, .n = 1 } };
+    struct create_topics_request q = { .topics = { .at = &topic, .n = 1 },
+                                       .timeout_ms = (int32_t)cli->timeout_ms };
+    struct create_topics_response r;
+    struct err err;
+    env_random(cli->loop.env, &q.request_id, sizeof q.request_id);
+    enum status s =
+        admin_create_topics(cli_controllers(cli), &q, cli_patience_ms(cli), &cli->arena, &r, &err);
+    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
+    if (r.topics.n != 1)
+        return cli_fail(cli, CLI_FAILED, "the controller's response does not match the request");
+    int16_t code = r.topics.at[0].error_code;
+    if (code == 0) return CLI_DONE;
+    if (code != KAFKA_TOPIC_ALREADY_EXISTS)
+        return cli_fail_with(cli, failure_of_kafka(code), name, r.topics.at[0].error_message);
+    struct incremental_alter_configs_config change = { .name = setting, .value = on };
+    return alter(cli, &(struct incremental_alter_configs_resource){
+                          RESOURCE_TOPIC, topic.name, { .at = &change, .n = 1 } });
+}
+
+/* What the command line says about the same setting comes first. */
+static void add_change(struct cli *cli, struct incremental_alter_configs_config_array *changes,
+                       const char *name, const char *value)
+{
+    struct incremental_alter_configs_config *at =
+        arena_array(&cli->arena, changes->n + 1, sizeof *at);
+    ASSERT(at != NULL);
+    for (uint32_t i = 0; i < changes->n; i++) {
+        if (slice_equal_text(changes->at[i].name, name)) return;
+        at[i] = changes->at[i];
+    }
+    at[changes->n++] = (struct incremental_alter_configs_config){ .name = slice_of_text(name),
+                                                                  .value = slice_of_text(value) };
+    changes->at = at;
+}
+
+static int change(struct cli *cli, struct brokers *b, const char *group)
+{
+    const char *dead_letters = args_text(cli->args, "dead-letters", NULL);
+    struct incremental_alter_configs_resource resource = { .type = RESOURCE_GROUP,
+                                                           .name = slice_of_text(group) };
+    struct int32_array ids;
+    if (cli_controllers(cli) == NULL || !topic_config_parse_changes(cli, &resource))
+        return CLI_USAGE;
+    int failed = brokers_all(b, loop_now_ms(&cli->loop) + cli->timeout_ms, &cli->arena, &ids);
+    if (failed == CLI_DONE && dead_letters != NULL) {
+        add_change(cli, &resource.configs, DEAD_LETTER_TOPIC, dead_letters);
+        add_change(cli, &resource.configs, DEAD_LETTER_COPY, "true");
+        if (ids.n > 0) failed = check_prefix(cli, b, ids.at[0], dead_letters);
+        if (failed == CLI_DONE) failed = prepare_dead_letter_topic(cli, dead_letters);
+    }
+    if (failed == CLI_DONE) failed = alter(cli, &resource);
+    if (failed != CLI_DONE) return failed;
+    await_brokers(cli, b, ids, group, &resource.configs);
+    uint32_t n = resource.configs.n;
+    return cli_done(cli,
+                    json_pack("{s:o, s:i}", "group", show_text(resource.name), "changed", (int)n),
+                    "group %s: %u setting%s changed\n", cli_name(cli, group), n, n == 1 ? "" : "s");
+}
+
+int group_config_run(struct cli *cli, const struct args *args)
+{
+    enum cli_exit exit;
+    struct brokers *b = cli_brokers(cli, &exit);
+    if (b == NULL) return exit;
+    if (args_has(args, "set") || args_has(args, "unset") || args_has(args, "dead-letters"))
+        return change(cli, b, args_positional(args, 0));
+    return show(cli, b, args_positional(args, 0));
+}

@@ -1,0 +1,14 @@
+/* flotilla group config: shows a group's settings, or changes them. */
+#ifndef FLOTILLA_CLI_GROUP_CONFIG_H
+#define FLOTILLA_CLI_GROUP_CONFIG_H
+
+#include "controller/cli/client/brokers.h"
+
+extern const struct option group_config_options[];
+int group_config_run(struct cli *cli, const struct args *args);
+
+/* The group's dead-letter topic, in the command's arena. Fails if it has none. */
+int group_config_dead_letter_topic(struct cli *cli, struct brokers *b, const char *group,
+                                   const char **out);
+
+#endif

@@ -1,0 +1,92 @@
+/* flotilla dev: its command line and its output. controller/dev runs the processes. */
+#include <arpa/inet.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/config/address.h"
+#include "common/config/text.h"
+#include "controller/cli/commands/local/local_commands.h"
+#include "controller/dev/dev_cluster.h"
+
+static const char *directory_of(const struct cli *cli)
+{
+    return args_text(cli->args, "dir", "./flotilla-data/dev");
+}
+
+static void on_waiting(void *arg, const char *what)
+{
+    char line[400];
+    snprintf(line, sizeof line, "waiting for %s", what);
+    cli_progress(arg, line);
+}
+
+static void on_ready(void *arg, const struct dev_addresses *a)
+{
+    struct cli *cli = arg;
+    char controllers[32];
+    char metrics[64];
+    char export[64] = "";
+    snprintf(controllers, sizeof controllers, "127.0.0.1:%u", a->controller_port);
+    snprintf(metrics, sizeof metrics, "http://127.0.0.1:%u/metrics", a->broker_http_port);
+    if (a->controller_port != DEV_CONTROLLER_PORT)
+        snprintf(export, sizeof export, "  export FLOTILLA_CONTROLLERS=%s\n", controllers);
+    cli_progress(cli, NULL);
+    cli_done(cli,
+             json_pack("{s:s, s:s, s:s, s:s}", "bootstrap", a->bootstrap, "console", a->console,
+                       "controllers", controllers, "metrics", metrics),
+             "Flotilla is ready. Press Ctrl-C to stop it.\n\n"
+             "  Kafka clients  %s\n"
+             "  Web console    %s\n"
+             "  Metrics        %s\n"
+             "  Data           %s\n\n"
+             "Try this in another terminal:\n\n"
+             "%s"
+             "  flotilla topic create greetings\n"
+             "  echo hello | flotilla produce greetings\n"
+             "  flotilla consume greetings --from beginning\n",
+             a->bootstrap, a->console, metrics, directory_of(cli), export);
+}
+
+static int check(struct cli *cli, const struct dev_cluster_opts *o)
+{
+    struct config_address address;
+    struct in6_addr ip;
+    const char *why = NULL;
+    if (o->directory[0] == '\0') return cli_fail(cli, CLI_USAGE, "--dir must not be empty");
+    if (inet_pton(AF_INET, o->bind_host, &ip) != 1 && inet_pton(AF_INET6, o->bind_host, &ip) != 1)
+        return cli_fail(
+            cli, CLI_USAGE,
+            "invalid --bind '%s': expected an IP address without a port, such as 0.0.0.0",
+            o->bind_host);
+    if (o->advertised != NULL && o->advertised_file != NULL)
+        return cli_fail(cli, CLI_USAGE, "give either --advertise or --advertise-file, not both");
+    if (o->advertised != NULL &&
+        !config_address_parse(slice_of_text(o->advertised), &address, &why))
+        return cli_fail(cli, CLI_USAGE, "invalid --advertise: '%s' %s; expected HOST:PORT",
+                        o->advertised, why);
+    return CLI_DONE;
+}
+
+int dev_command_run(struct cli *cli, const struct args *args)
+{
+    const char *settings[ARGS_OPTIONS_MAX];
+    struct err err;
+    struct dev_cluster_opts opts = {
+        .directory = directory_of(cli),
+        .bind_host = args_text(args, "bind", "127.0.0.1"),
+        .port = (uint16_t)args_number(args, "port", DEV_KAFKA_PORT),
+        .advertised = args_text(args, "advertise", NULL),
+        .advertised_file = args_text(args, "advertise-file", NULL),
+        .broker_settings = settings,
+        .is_verbose = args_has(args, "verbose"),
+        .environment = cli->opts->environment,
+        .on_waiting = on_waiting,
+        .on_ready = on_ready,
+        .arg = cli,
+    };
+    for (const char *s; (s = args_repeated(args, "set", opts.broker_settings_n)) != NULL;)
+        settings[opts.broker_settings_n++] = s;
+    int failed = check(cli, &opts);
+    if (failed != CLI_DONE) return failed;
+    return dev_cluster_run(&opts, &err) ? CLI_DONE : cli_fail(cli, CLI_FAILED, "%s", err.text);
+}

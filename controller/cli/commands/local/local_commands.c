@@ -1,0 +1,59 @@
+#include "controller/cli/commands/local/local_commands.h"
+
+static const struct option dev_options[] = {
+    { .name = "port",
+      .letter = 'p',
+      .kind = OPTION_NUMBER,
+      .value = "PORT",
+      .min = 0,
+      .max = UINT16_MAX,
+      .help = "port for Kafka clients; 0 chooses a free one. Default: 9092" },
+    { .name = "dir",
+      .letter = 'd',
+      .kind = OPTION_TEXT,
+      .value = "DIRECTORY",
+      .help = "where the data is kept between runs. Default: ./flotilla-data/dev" },
+    { .name = "bind",
+      .kind = OPTION_TEXT,
+      .value = "IP",
+      .help = "address on which Kafka clients are accepted, without encryption or authentication. "
+              "Use 0.0.0.0 in a container. Default: 127.0.0.1" },
+    { .name = "advertise",
+      .kind = OPTION_TEXT,
+      .value = "HOST:PORT",
+      .help = "address that clients are told to connect to. Default: 127.0.0.1 and the port" },
+    { .name = "advertise-file",
+      .kind = OPTION_TEXT,
+      .value = "FILE",
+      .help = "wait until FILE has a line with that address. This is for containers whose "
+              "published port is known only after they start" },
+    { .name = "set",
+      .kind = OPTION_TEXT,
+      .value = "KEY=VALUE",
+      .is_repeatable = true,
+      .help = "a broker option; see flotilla-broker --help" },
+    { 0 },
+};
+
+const struct command local_commands[] = {
+    { .name = "dev",
+      .summary = "Run a controller and a broker in the foreground",
+      .help =
+          "The cluster needs no configuration, and stops on Ctrl-C. It has one copy of each\n"
+          "record, so use it for development and tests. With --verbose, the servers log at\n"
+          "level info. With -o json, one object with the addresses is printed when it is ready.\n",
+      .examples = "flotilla dev\n"
+                  "# a second cluster, for a test\n"
+                  "flotilla dev --port 0 --dir /tmp/test-cluster -o json\n",
+      .options = dev_options,
+      .run = dev_command_run },
+    { .name = "complete",
+      .positionals = "[WORD...]",
+      .summary = "List the completions of a command line, for shells",
+      .help =
+          "The last word is the one being completed. Each line of the output has a candidate, a\n"
+          "tab and a description. The completion scripts for bash, zsh and fish call this.\n",
+      .examples = "flotilla complete -- topic cr\n",
+      .run = complete_command_run },
+    { 0 },
+};

@@ -1,0 +1,181 @@
+#include "controller/cli/commands/operations/operation_commands.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "common/config/quantity.h"
+#include "common/config/rate_setting.h"
+#include "controller/cli/client/admin.h"
+#include "controller/cli/client/await.h"
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/client/operation.h"
+#include "controller/cli/format/operation_view.h"
+#include "controller/cli/format/status_view.h"
+
+static bool parse_count(const char *text, int64_t max, int64_t *out)
+{
+    const char *why = NULL;
+    return quantity_parse(QUANTITY_COUNT, slice_of_text(text), out, &why) && *out >= 1 &&
+           *out <= max;
+}
+
+/* ---- cluster rebalance, operations, cancel ---- */
+
+const struct option cluster_rebalance_options[] = {
+    DRY_RUN_OPTION,
+    AWAIT_OPTION("wait until the cluster is balanced, and show the progress"),
+    { 0 },
+};
+
+int cluster_rebalance_run(struct cli *cli, const struct args *args)
+{
+    struct operation_order order = operation_order(ADMIN_COMMAND_KIND_REBALANCE, "rebalance");
+    order.request.is_dry_run = args_has(args, "dry-run");
+    order.undo = "";
+    return operation_send(cli, &order);
+}
+
+const struct option cluster_operations_options[] = {
+    AWAIT_OPTION("wait for the operations that are running, and show their progress"),
+    { 0 },
+};
+
+int cluster_operations_run(struct cli *cli, const struct args *args)
+{
+    struct cluster_status_response s;
+    int failed = operation_status(cli, &cli->arena, &s);
+    if (failed == CLI_DONE && args_has(args, "wait")) {
+        for (uint32_t i = 0; i < s.operations.n && failed == CLI_DONE; i++)
+            if (!operation_has_ended(&s.operations.at[i]))
+                failed = operation_wait(cli, s.operations.at[i].operation_id);
+        if (failed == CLI_DONE) failed = operation_status(cli, &cli->arena, &s);
+    }
+    if (failed != CLI_DONE) return failed;
+    if (!cli->is_json && s.operations.n == 0) return cli_done(cli, NULL, "No operations.\n");
+    return cli_show(cli, cli->is_json ? operations_tree(&s) : operation_rows(&s, OPERATIONS_ALL),
+                    operation_columns);
+}
+
+const struct option cluster_cancel_options[] = {
+    AWAIT_OPTION("wait until the partitions are back on their original replicas"),
+    { 0 },
+};
+
+int cluster_cancel_run(struct cli *cli, const struct args *args)
+{
+    const char *text = args_positional(args, 0);
+    int64_t id = 0;
+    if (!parse_count(text, INT64_MAX, &id))
+        return cli_fail(cli, CLI_USAGE,
+                        "invalid operation '%s': expected an ID from flotilla cluster operations",
+                        text);
+    struct operation_order order =
+        operation_order(ADMIN_COMMAND_KIND_OPERATION_CANCEL,
+                        arena_printf(&cli->arena, "operation %" PRId64, id));
+    order.request.operation_id = (uint64_t)id;
+    return operation_send(cli, &order);
+}
+
+/* ---- cluster throttle ---- */
+
+enum { RESOURCE_BROKER = 4, CONFIG_SET = 0, CONFIG_DELETE = 1 };
+
+/* Accepts "50MiB/s" as well as "50MiB". "off" gives 0. */
+static bool parse_rate(const char *text, int64_t *out)
+{
+    struct slice number = slice_of_text(text);
+    *out = 0;
+    if (number.n > 2 && strcmp(text + number.n - 2, "/s") == 0) number.n -= 2;
+    return strcmp(text, "off") == 0 || rate_setting_parse(RATE_SETTING_TRANSFER, number, out, NULL);
+}
+
+static int set_rate(struct cli *cli, int64_t rate)
+{
+    struct incremental_alter_configs_request q;
+    struct incremental_alter_configs_response r;
+    struct err err;
+    struct incremental_alter_configs_config config = {
+        .name = slice_of_text(rate_setting_name(RATE_SETTING_TRANSFER)),
+        .operation = rate > 0 ? CONFIG_SET : CONFIG_DELETE,
+        .value = slice_of_text(arena_printf(&cli->arena, "%" PRId64, rate)),
+    };
+    struct incremental_alter_configs_resource all_brokers = {
+        .type = RESOURCE_BROKER, .name = slice_of_text(""), .configs = { .at = &config, .n = 1 }
+    };
+    incremental_alter_configs_request_init(&q);
+    q.resources.at = &all_brokers;
+    q.resources.n = 1;
+    enum status s =
+        admin_alter_configs(cli_controllers(cli), &q, cli->timeout_ms, &cli->arena, &r, &err);
+    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
+    if (r.responses.n != 1)
+        return cli_fail(cli, CLI_FAILED, "the controller's response does not match the request");
+    if (r.responses.at[0].error_code == 0) return CLI_DONE;
+    return cli_fail_with(cli, failure_of_kafka(r.responses.at[0].error_code), "throttle",
+                         r.responses.at[0].error_message);
+}
+
+static int show_rate(struct cli *cli, uint64_t rate)
+{
+    char text[16];
+    json_t *tree = json_pack("{s:o}", "bytes_per_second", show_id(rate > 0 ? (int64_t)rate : -1));
+    if (rate == 0) return cli_done(cli, tree, "Replica transfers have no cluster-wide limit.\n");
+    return cli_done(cli, tree, "Each broker sends and receives at most %s/s for new replicas.\n",
+                    show_bytes(rate, text));
+}
+
+int cluster_throttle_run(struct cli *cli, const struct args *args)
+{
+    const char *text = args_positional(args, 0);
+    struct cluster_status_response s;
+    int64_t rate = 0;
+    if (text != NULL && !parse_rate(text, &rate))
+        return cli_fail(cli, CLI_USAGE,
+                        "invalid rate '%s': expected bytes per second, as in 50MiB, or off", text);
+    int failed =
+        text != NULL ? operation_require_level(cli) : operation_status(cli, &cli->arena, &s);
+    if (failed != CLI_DONE) return failed;
+    if (text == NULL) return show_rate(cli, s.transfer_bytes_per_second);
+    failed = set_rate(cli, rate);
+    return failed != CLI_DONE ? failed : show_rate(cli, (uint64_t)rate);
+}
+
+/* ---- topic replication ---- */
+
+const char topic_replication_help[] =
+    "Adds or removes replicas until every partition of the topic has REPLICAS, from 1 to 5. The topic\n"
+    "stays available. Use an odd number: 2 replicas tolerate no broker failure, and 4 tolerate only\n"
+    "one, as 3 do. The controllers carry the change out; flotilla cluster operations shows it.\n";
+
+const char topic_replication_examples[] =
+    "flotilla topic replication orders 3 --dry-run\n"
+    "flotilla topic replication orders 3 --wait --timeout 1h\n";
+
+const struct option topic_replication_options[] = {
+    DRY_RUN_OPTION,
+    CONFIRM_OPTION,
+    AWAIT_OPTION("wait until every partition has that many replicas, and show the progress"),
+    { 0 },
+};
+
+int topic_replication_run(struct cli *cli, const struct args *args)
+{
+    const char *topic = args_positional(args, 0), *count = args_positional(args, 1);
+    struct cluster_status_response s;
+    int64_t n = 0;
+    if (!parse_count(count, LIMIT_REPLICATION, &n))
+        return cli_fail(cli, CLI_USAGE, "invalid number of replicas '%s': expected 1 to %d", count,
+                        LIMIT_REPLICATION);
+    int failed = cli_status(cli, topic, &s);
+    if (failed != CLI_DONE) return failed;
+    struct operation_order order = operation_order(ADMIN_COMMAND_KIND_TOPIC_REPLICATION, topic);
+    int before = status_replication(&s, NULL).max;
+    order.request.topic = slice_of_text(topic);
+    order.request.replication = (int32_t)n;
+    order.request.is_dry_run = args_has(args, "dry-run");
+    if (before != n)
+        order.undo = arena_printf(&cli->arena, "flotilla topic replication %s %d", topic, before);
+    if (!order.request.is_dry_run && !operation_confirm_replicas(cli, topic, before, (int)n))
+        return CLI_FAILED;
+    return operation_send(cli, &order);
+}

@@ -1,0 +1,402 @@
+/* flotilla dlq: lists and replays the dead letters of a share group. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/config/text.h"
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/client/scratch.h"
+#include "controller/cli/client/share_groups.h"
+#include "controller/cli/commands/queues/dead_letters.h"
+#include "controller/cli/commands/records/record_commands.h"
+#include "controller/cli/format/record_view.h"
+
+enum {
+    COUNT_DEFAULT = 1000,
+    COUNT_MAX = 1000000,
+    PREVIEW_BYTES = 40,
+    LISTED_BYTES_MAX = 256 << 20,
+    REPLAY_OFFSETS_MAX = 1000000, /* of one command */
+    REQUEST_OFFSETS_MAX = 10000,
+    REPUBLISH_STEP_BYTES = 8 << 20,
+};
+
+static const char *plural(uint64_t n)
+{
+    return n == 1 ? "" : "s";
+}
+
+/* ---- list ---- */
+
+static const struct column list_columns[] = {
+    { "TIME", "time", COLUMN_TEXT },
+    { "TOPIC", "topic", COLUMN_TEXT },
+    { "PARTITION", "partition", COLUMN_NUMBER },
+    { "OFFSET", "offset", COLUMN_NUMBER },
+    { "ATTEMPTS", "attempts", COLUMN_NUMBER },
+    { "REASON", "reason", COLUMN_TEXT },
+    { "KEY", "key", COLUMN_TEXT },
+    { "VALUE", "value", COLUMN_TEXT },
+    { 0 },
+};
+
+struct listing {
+    struct cli *cli;
+    json_t *rows;
+    size_t count_max, bytes;
+    uint64_t total, by_reason[DEAD_LETTER_REASONS];
+};
+
+/* The beginning, cut between two UTF-8 characters. */
+static json_t *preview(struct slice bytes)
+{
+    uint8_t text[PREVIEW_BYTES + 3];
+    size_t n = PREVIEW_BYTES;
+    if (bytes.n <= sizeof text) return show_text(bytes);
+    while (n > 0 && (bytes.at[n] & 0xc0) == 0x80) n--;
+    memcpy(text, bytes.at, n);
+    memset(text + n, '.', 3);
+    return show_text(slice_of(text, n + 3));
+}
+
+static json_t *row_of(struct listing *l, const struct dead_letter *d)
+{
+    char topic[LIMIT_TOPIC_NAME + 1];
+    struct record original = d->copy;
+    original.offset = d->offset;
+    slice_to_text(d->topic, topic, sizeof topic);
+    if (l->cli->is_json) {
+        l->bytes += original.key.n + original.value.n + original.headers.n;
+        return record_tree(topic, d->partition, &original);
+    }
+    return json_pack("{s:o, s:s, s:i, s:I, s:o, s:o}", "time", show_time(original.timestamp_ms),
+                     "topic", topic, "partition", d->partition, "offset", (json_int_t)d->offset,
+                     "key", preview(original.key), "value", preview(original.value));
+}
+
+static int list_letter(void *arg, const struct dead_letter *d)
+{
+    struct listing *l = arg;
+    l->total++;
+    l->by_reason[d->reason]++;
+    if (json_array_size(l->rows) == l->count_max || l->bytes > LISTED_BYTES_MAX) return CLI_DONE;
+    json_t *row = row_of(l, d);
+    json_object_set_new(row, "attempts", show_id(d->attempts));
+    json_object_set_new(row, "reason", json_string(dead_letter_reason_name(d->reason)));
+    json_array_append_new(l->rows, row);
+    return CLI_DONE;
+}
+
+static int show_listing(const struct listing *l, const char *group, const char *topic)
+{
+    uint64_t rejected = l->by_reason[DEAD_LETTER_REJECTED];
+    uint64_t exhausted = l->by_reason[DEAD_LETTER_DELIVERY_LIMIT];
+    size_t listed = json_array_size(l->rows);
+    struct config_text text = { 0 };
+    if (l->cli->is_json)
+        return cli_show(l->cli,
+                        json_pack("{s:o, s:s, s:I, s:{s:I, s:I}, s:O}", "group",
+                                  show_text(slice_of_text(group)), "dead_letter_topic", topic,
+                                  "total", (json_int_t)l->total, "reasons", "rejected",
+                                  (json_int_t)rejected, "delivery_limit", (json_int_t)exhausted,
+                                  "records", l->rows),
+                        NULL);
+    if (listed > 0) {
+        char *table = show_table(l->rows, list_columns);
+        config_text_add(&text, "%s\n", table);
+        free(table);
+    }
+    config_text_add(&text,
+                    "%" PRIu64 " dead letter%s in %s: %" PRIu64 " rejected, %" PRIu64
+                    " at the delivery limit",
+                    l->total, plural(l->total), topic, rejected, exhausted);
+    if (listed > 0 && listed < l->total)
+        config_text_add(&text, "; the first %zu are listed", listed);
+    config_text_add(&text, "\n");
+    return cli_print(l->cli, config_text_take(&text));
+}
+
+static int run_list(struct cli *cli, const struct args *args)
+{
+    const char *group = args_positional(args, 0), *topic = NULL;
+    enum cli_exit exit;
+    struct brokers *b = cli_brokers(cli, &exit);
+    if (b == NULL) return exit;
+    struct listing l = { .cli = cli,
+                         .rows = json_array(),
+                         .count_max = (size_t)args_number(args, "count", COUNT_DEFAULT) };
+    int result = dead_letters_read(cli, b, group, list_letter, &l, &topic);
+    if (result == CLI_DONE) result = show_listing(&l, group, topic);
+    json_decref(l.rows);
+    return result;
+}
+
+/* ---- replay to the group ---- */
+
+struct original {
+    const char *topic; /* equal names are the same pointer */
+    int32_t partition;
+    int64_t offset;
+};
+
+struct replay {
+    struct cli *cli;
+    struct brokers *brokers;
+    const char *group;
+    json_t *topic_names; /* maps each name to itself, and owns the texts */
+    struct original *originals;
+    size_t n, capacity;
+    uint64_t replayed, expired;
+};
+
+static const char *intern(struct replay *r, struct slice topic)
+{
+    char name[LIMIT_TOPIC_NAME + 1];
+    slice_to_text(topic, name, sizeof name);
+    if (json_object_get(r->topic_names, name) == NULL)
+        json_object_set_new(r->topic_names, name, json_string(name));
+    return json_string_value(json_object_get(r->topic_names, name));
+}
+
+static int note_original(void *arg, const struct dead_letter *d)
+{
+    struct replay *r = arg;
+    if (r->n == REPLAY_OFFSETS_MAX)
+        return cli_fail(r->cli, CLI_FAILED,
+                        "more than %d dead letters match, and none was replayed; select fewer with "
+                        "--from and --until",
+                        REPLAY_OFFSETS_MAX);
+    if (r->n == r->capacity) {
+        r->capacity = r->capacity == 0 ? 64 : 2 * r->capacity;
+        r->originals = realloc(r->originals, r->capacity * sizeof *r->originals);
+        ASSERT(r->originals != NULL);
+    }
+    r->originals[r->n++] = (struct original){ intern(r, d->topic), d->partition, d->offset };
+    return CLI_DONE;
+}
+
+static int compare_originals(const void *left, const void *right)
+{
+    const struct original *a = left, *b = right;
+    if (a->topic != b->topic) return strcmp(a->topic, b->topic);
+    if (a->partition != b->partition) return a->partition < b->partition ? -1 : 1;
+    return (a->offset > b->offset) - (a->offset < b->offset);
+}
+
+/* A record that failed again after an earlier replay has several dead letters. */
+static void sort_originals(struct replay *r)
+{
+    size_t kept = 0;
+    if (r->n == 0) return;
+    qsort(r->originals, r->n, sizeof *r->originals, compare_originals);
+    for (size_t i = 1; i < r->n; i++)
+        if (compare_originals(&r->originals[kept], &r->originals[i]) != 0)
+            r->originals[++kept] = r->originals[i];
+    r->n = kept + 1;
+}
+
+/* Replays the originals from *next on that are of one partition and fit into one request. */
+static int replay_some(struct replay *r, size_t *next)
+{
+    const struct original *first = &r->originals[*next];
+    struct arena outer = scratch_begin(r->cli);
+    struct share_reply reply = { 0 };
+    struct share_records_request q = {
+        .group_id = slice_of_text(r->group),
+        .topic = slice_of_text(first->topic),
+        .partition = first->partition,
+        .replay_offsets.at = arena_array(&r->cli->arena, REQUEST_OFFSETS_MAX, sizeof(int64_t)),
+    };
+    for (; *next < r->n && q.replay_offsets.n < REQUEST_OFFSETS_MAX; ++*next) {
+        const struct original *o = &r->originals[*next];
+        if (o->topic != first->topic || o->partition != first->partition) break;
+        q.replay_offsets.at[q.replay_offsets.n++] = o->offset;
+    }
+    int failed = share_groups_records(r->cli, r->brokers, &q, &reply);
+    scratch_end(r->cli, outer);
+    r->replayed += (uint64_t)reply.replayed;
+    r->expired += (uint64_t)reply.expired;
+    return failed;
+}
+
+static int replay_all(struct replay *r)
+{
+    struct cli *cli = r->cli;
+    json_t *group = show_text(slice_of_text(r->group));
+    if (args_has(cli->args, "dry-run"))
+        return cli_done(cli, json_pack("{s:o, s:I}", "group", group, "matched", (json_int_t)r->n),
+                        "%zu record%s would be replayed\n", r->n, plural(r->n));
+    int failed = CLI_DONE;
+    if (r->n > 0 && !confirm(cli, "Deliver %zu record%s to share group %s again?", r->n,
+                             plural(r->n), r->group))
+        failed = CLI_FAILED;
+    for (size_t next = 0; failed == CLI_DONE && next < r->n;) failed = replay_some(r, &next);
+    if (r->expired > 0)
+        cli_warn(cli, "%" PRIu64 " record%s no longer in the log; --to can republish the copies",
+                 r->expired, r->expired == 1 ? " is" : "s are");
+    if (failed != CLI_DONE) {
+        if (r->replayed > 0) cli_warn(cli, "%" PRIu64 " were replayed before that", r->replayed);
+        json_decref(group);
+        return failed;
+    }
+    return cli_done(cli,
+                    json_pack("{s:o, s:I, s:I, s:I}", "group", group, "matched", (json_int_t)r->n,
+                              "replayed", (json_int_t)r->replayed, "expired",
+                              (json_int_t)r->expired),
+                    "%" PRIu64 " of %zu record%s replayed to share group %s\n", r->replayed, r->n,
+                    plural(r->n), cli_name(cli, r->group));
+}
+
+static int replay_to_group(struct cli *cli, struct brokers *b, const char *group)
+{
+    struct replay r = { .cli = cli, .brokers = b, .group = group, .topic_names = json_object() };
+    const char *topic;
+    int result = dead_letters_read(cli, b, group, note_original, &r, &topic);
+    sort_originals(&r);
+    if (result == CLI_DONE) result = replay_all(&r);
+    free(r.originals);
+    json_decref(r.topic_names);
+    return result;
+}
+
+/* ---- replay to a topic ---- */
+
+struct republishing {
+    struct cli *cli;
+    const char *target;
+    bool is_dry_run;
+    struct arena arena; /* of the bytes of `records` */
+    struct record *records;
+    size_t n, capacity;
+    uint64_t matched, written, without_copy;
+};
+
+static int write_copies(struct republishing *r)
+{
+    struct arena outer = scratch_begin(r->cli);
+    int failed = r->n > 0 ? produce_records(r->cli, r->target, r->records, r->n) : CLI_DONE;
+    scratch_end(r->cli, outer);
+    if (failed == CLI_DONE) r->written += r->n;
+    r->n = 0;
+    arena_close(&r->arena);
+    arena_init(&r->arena, SIZE_MAX); /* it is emptied at REPUBLISH_STEP_BYTES */
+    return failed;
+}
+
+static int note_copy(void *arg, const struct dead_letter *d)
+{
+    struct republishing *r = arg;
+    if (slice_is_null(d->copy.key) && slice_is_null(d->copy.value) && d->copy.headers_n == 0) {
+        r->without_copy++;
+        return CLI_DONE;
+    }
+    r->matched++;
+    if (r->is_dry_run) return CLI_DONE;
+    if (r->n == r->capacity) {
+        r->capacity = r->capacity == 0 ? 64 : 2 * r->capacity;
+        r->records = realloc(r->records, r->capacity * sizeof *r->records);
+        ASSERT(r->records != NULL);
+    }
+    r->records[r->n++] = (struct record){ .timestamp_ms = env_wall_ms(r->cli->opts->env),
+                                          .key = arena_slice(&r->arena, d->copy.key),
+                                          .value = arena_slice(&r->arena, d->copy.value),
+                                          .headers_n = d->copy.headers_n,
+                                          .headers = arena_slice(&r->arena, d->copy.headers) };
+    return r->arena.used_bytes < REPUBLISH_STEP_BYTES ? CLI_DONE : write_copies(r);
+}
+
+static int republish(struct cli *cli, struct brokers *b, const char *group)
+{
+    struct republishing r = { .cli = cli,
+                              .target = args_text(cli->args, "to", NULL),
+                              .is_dry_run = args_has(cli->args, "dry-run") };
+    const char *topic;
+    if (!r.is_dry_run &&
+        !confirm(cli, "Write the dead letters of share group %s to topic %s?", group, r.target))
+        return CLI_FAILED;
+    arena_init(&r.arena, SIZE_MAX);
+    int failed = dead_letters_read(cli, b, group, note_copy, &r, &topic);
+    if (failed == CLI_DONE) failed = write_copies(&r);
+    arena_close(&r.arena);
+    free(r.records);
+    if (r.without_copy > 0)
+        cli_warn(cli, "skipped %" PRIu64 " dead letter%s without a copy of the record",
+                 r.without_copy, plural(r.without_copy));
+    if (failed != CLI_DONE && r.written > 0)
+        cli_warn(cli, "%" PRIu64 " more were written before that", r.written);
+    if (failed != CLI_DONE) return failed;
+    return cli_done(cli,
+                    json_pack("{s:o, s:o, s:I, s:I, s:I}", "group", show_text(slice_of_text(group)),
+                              "topic", show_text(slice_of_text(r.target)), "matched",
+                              (json_int_t)r.matched, "written", (json_int_t)r.written,
+                              "without_copy", (json_int_t)r.without_copy),
+                    "%" PRIu64 " record%s %swritten to %s\n", r.matched, plural(r.matched),
+                    r.is_dry_run ? "would be " : "", cli_name(cli, r.target));
+}
+
+static int run_replay(struct cli *cli, const struct args *args)
+{
+    enum cli_exit exit;
+    struct brokers *b = cli_brokers(cli, &exit);
+    if (b == NULL) return exit;
+    if (args_has(args, "to")) return republish(cli, b, args_positional(args, 0));
+    return replay_to_group(cli, b, args_positional(args, 0));
+}
+
+/* ---- the table ---- */
+
+static const struct option list_options[] = {
+    DEAD_LETTERS_OPTIONS,
+    { .name = "count",
+      .letter = 'n',
+      .kind = OPTION_NUMBER,
+      .value = "N",
+      .min = 0,
+      .max = COUNT_MAX,
+      .help = "list at most N records; the totals count all of them. Default: 1000" },
+    BROKERS_OPTIONS,
+    { 0 },
+};
+
+static const struct option replay_options[] = {
+    DEAD_LETTERS_OPTIONS,
+    { .name = "to",
+      .kind = OPTION_TEXT,
+      .value = "TOPIC",
+      .help = "write the copies to this topic as new records, which all of its readers get" },
+    { .name = "dry-run", .kind = OPTION_FLAG, .help = "count the records without replaying them" },
+    CONFIRM_OPTION,
+    BROKERS_OPTIONS,
+    { 0 },
+};
+
+const struct command dlq_commands[] = {
+    { .group = "dlq",
+      .name = "list",
+      .positionals = "GROUP",
+      .summary = "List the dead letters of a share group",
+      .help =
+          "TOPIC, PARTITION and OFFSET say where the original record is. TIME is when it became a dead\n"
+          "letter. The table shows the beginning of each key and value; -o json has all of them, and the\n"
+          "headers.\n",
+      .examples = "flotilla dlq list workers\n"
+                  "flotilla dlq list workers --from -1h --topic orders\n"
+                  "flotilla dlq list workers --count 0 -o json | jq .reasons\n",
+      .options = list_options,
+      .run = run_list },
+    { .group = "dlq",
+      .name = "replay",
+      .positionals = "GROUP",
+      .summary = "Deliver the dead letters of a share group again",
+      .help =
+          "The original records become available again to this group only, with a new count of attempts.\n"
+          "Its consumers can keep running. The dead letters stay in their topic, so a second replay\n"
+          "delivers them a second time. Select them with --from, or delete them afterwards with\n"
+          "flotilla topic trim.\n",
+      .examples = "flotilla dlq replay workers --from -1h --dry-run\n"
+                  "flotilla dlq replay workers --topic orders --partition 0 --offset 42\n"
+                  "flotilla dlq replay workers --to orders.retry\n",
+      .options = replay_options,
+      .run = run_replay },
+    { 0 },
+};

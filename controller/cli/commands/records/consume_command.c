@@ -1,0 +1,290 @@
+/* Fetches the records of one topic, for flotilla consume (consume_topics.c) and the web console.
+ *
+ * 1. A round sends one Fetch to each leader of a range that has not reached its end.
+ * 2. Each batch is checked and decompressed, and its records go to the callback.
+ * 3. After a retriable error, the leaders are looked up for the next round.
+ *
+ * A corrupt batch or any other error is reported, and ends the read. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/assert.h"
+#include "common/compress/decompress.h"
+#include "controller/cli/client/offsets.h"
+#include "controller/cli/commands/records/record_commands.h"
+#include "controller/cli/format/transaction_filter.h"
+#include "proto/gen/api.h"
+#include "proto/gen/fetch.h"
+#include "proto/kafka_error.h"
+#include "proto/record.h"
+
+enum {
+    REQUEST_MS = 10000,
+    WAIT_MS = 250, /* of one Fetch; leaders are asked in turn */
+    PAUSE_MS = 100,
+    PARTITION_BYTES = 1 << 20,
+    FETCH_BYTES = 8 << 20,
+};
+
+static const struct exchange fetch = {
+    .api_key = API_FETCH,
+    .version = 13,
+    .request = "fetch_request",
+    .response = "fetch_response",
+};
+
+struct consuming {
+    struct cli *cli;
+    struct brokers *brokers;
+    struct offsets *at; /* the topic, and its leaders */
+    const char *topic;
+    int32_t wait_ms; /* of one Fetch */
+    int64_t left;    /* records still to print */
+    consume_record_cb on_record;
+    void *arg;
+    int32_t partition_bytes; /* of one Fetch */
+    uint32_t lanes_n;
+    struct consume_range *lanes;
+    uint64_t progress_ms; /* when something came last, or nothing was missing */
+};
+
+static bool is_done(const struct consuming *c, const struct consume_range *l)
+{
+    return l->position >= l->end;
+}
+
+/* ---- records ---- */
+
+static enum status take_records(struct consuming *c, struct consume_range *l,
+                                const struct record_batch *batch, struct slice plain)
+{
+    struct record_iterator it;
+    struct record r;
+    record_iterator_init(&it, batch, plain);
+    while (c->left > 0 && record_next(&it, &r)) {
+        if (r.offset < l->position || is_done(c, l)) continue;
+        c->left = c->on_record(c->arg, l, &r) ? c->left - 1 : 0;
+        l->position = r.offset + 1;
+    }
+    return it.status;
+}
+
+static enum status take_batch(struct consuming *c, struct consume_range *l,
+                              const struct record_batch *batch, struct transaction_filter *filter)
+{
+    struct decompressed plain = { 0 };
+    enum status s = STATUS_OK;
+    if (!record_batch_crc_holds(batch)) return STATUS_CORRUPT;
+    if (!transaction_filter_is_aborted(filter, batch) && (batch->attributes & BATCH_CONTROL) == 0) {
+        s = decompress(record_batch_codec(batch), batch->records, DECOMPRESS_BYTES_MAX, &plain);
+        if (s == STATUS_OK) s = take_records(c, l, batch, plain.bytes);
+        decompressed_close(&plain);
+    }
+    /* Whatever the batch's last records were, it has been read. */
+    if (s == STATUS_OK && c->left > 0 && l->position < record_batch_offset_end(batch))
+        l->position = record_batch_offset_end(batch);
+    return s;
+}
+
+static int take(struct consuming *c, struct consume_range *l,
+                const struct fetch_partition_result *p)
+{
+    struct slice bytes = records_piece(&p->records).slice;
+    struct transaction_filter filter = transaction_filter_of(p->aborted_transactions);
+    struct record_batch batch;
+    int64_t before = l->position;
+    enum status s = STATUS_OK;
+    while (s == STATUS_OK && bytes.n > 0 && c->left > 0 && !is_done(c, l)) {
+        uint32_t size_bytes;
+        s = record_batch_size(bytes, &size_bytes);
+        if (s == STATUS_OK && size_bytes > bytes.n) break; /* cut off: comes whole next time */
+        if (s == STATUS_OK) s = record_batch_view(bytes, &batch);
+        if (s == STATUS_OK) s = take_batch(c, l, &batch, &filter);
+        if (s == STATUS_OK) bytes = slice_of(bytes.at + size_bytes, bytes.n - size_bytes);
+    }
+    if (l->position > before) c->progress_ms = loop_now_ms(&c->cli->loop);
+    if (s == STATUS_OK) return CLI_DONE;
+    return cli_fail(c->cli, CLI_FAILED, "%s-%d, at offset %" PRId64 ": %s", c->topic, l->partition,
+                    l->position, status_text(s));
+}
+
+/* ---- one Fetch ---- */
+
+static void fetch_request_fill(struct consuming *c, int32_t leader, struct arena *a,
+                               struct fetch_request *q)
+{
+    fetch_request_init(q);
+    q->max_wait_ms = c->wait_ms;
+    q->min_bytes = 1;
+    q->isolation_level = c->at->is_read_committed ? 1 : 0;
+    q->max_bytes = FETCH_BYTES;
+    fetch_topic_array_init(&q->topics, a, 1);
+    q->topics.at[0].topic_id = c->at->place.id;
+    struct fetch_partition_array *partitions = &q->topics.at[0].partitions;
+    fetch_partition_array_init(partitions, a, c->lanes_n);
+    partitions->n = 0;
+    for (uint32_t i = 0; i < c->lanes_n; i++) {
+        const struct consume_range *l = &c->lanes[i];
+        const struct partition_place *at = &c->at->place.partitions[l->partition];
+        if (is_done(c, l) || at->leader != leader) continue;
+        struct fetch_partition *p = &partitions->at[partitions->n++];
+        p->index = l->partition;
+        p->current_leader_epoch = at->leader_epoch;
+        p->fetch_offset = l->position;
+        p->max_bytes = c->partition_bytes;
+    }
+}
+
+static struct consume_range *lane_of(struct consuming *c, int32_t partition)
+{
+    for (uint32_t i = 0; i < c->lanes_n; i++)
+        if (c->lanes[i].partition == partition) return &c->lanes[i];
+    return NULL;
+}
+
+/* *again: leaders may have changed. */
+static int take_answer(struct consuming *c, const struct fetch_response *r, bool *again)
+{
+    int result = CLI_DONE;
+    if (r->error_code != 0) *again = true;
+    for (uint32_t t = 0; t < r->topics.n; t++) {
+        for (uint32_t i = 0; i < r->topics.at[t].partitions.n && result == CLI_DONE; i++) {
+            const struct fetch_partition_result *p = &r->topics.at[t].partitions.at[i];
+            struct consume_range *l = lane_of(c, p->index);
+            if (l == NULL) continue;
+            if (p->error_code == 0)
+                result = take(c, l, p);
+            else if (failure_is_passing(p->error_code))
+                *again = true;
+            else
+                result = cli_fail(c->cli, failure_of_kafka(p->error_code).exit,
+                                  "%s-%d, at offset %" PRId64 ": %s", c->topic, p->index,
+                                  l->position, failure_of_kafka(p->error_code).text);
+        }
+    }
+    return result;
+}
+
+static int fetch_from(struct consuming *c, int32_t leader, bool *again)
+{
+    struct fetch_request q;
+    struct fetch_response r;
+    struct arena a;
+    struct err err;
+    int result = CLI_DONE;
+    arena_init(&a, LIMIT_FRAME_BYTES + LIMIT_REQUEST_ARENA_BYTES); /* it holds the response, too */
+    fetch_request_fill(c, leader, &a, &q);
+    if (brokers_ask(c->brokers, leader, &fetch, &q, REQUEST_MS, &a, &r, &err) == STATUS_OK)
+        result = take_answer(c, &r, again);
+    else
+        *again = true;
+    arena_close(&a);
+    int flushed = cli_flush(c->cli);
+    return result == CLI_DONE ? flushed : result;
+}
+
+/* Whether an earlier lane has the same leader: it was asked for both. */
+static bool was_asked(const struct consuming *c, uint32_t lane)
+{
+    int32_t leader = c->at->place.partitions[c->lanes[lane].partition].leader;
+    for (uint32_t i = 0; i < lane; i++)
+        if (!is_done(c, &c->lanes[i]) &&
+            c->at->place.partitions[c->lanes[i].partition].leader == leader)
+            return true;
+    return false;
+}
+
+static int round_of_leaders(struct consuming *c, bool *again)
+{
+    int32_t leaders[LIMIT_BROKERS];
+    size_t n = 0;
+    for (uint32_t i = 0; i < c->lanes_n && n < LIMIT_BROKERS; i++)
+        if (!is_done(c, &c->lanes[i]) && !was_asked(c, i))
+            leaders[n++] = c->at->place.partitions[c->lanes[i].partition].leader;
+    for (size_t i = 0; i < n && c->left > 0; i++) {
+        int failed = fetch_from(c, leaders[i], again);
+        if (failed != CLI_DONE) return failed;
+    }
+    return CLI_DONE;
+}
+
+static int look_again(struct consuming *c)
+{
+    struct uuid before = c->at->place.id;
+    uint32_t partitions_n = c->at->place.partitions_n;
+    loop_sleep(&c->cli->loop, PAUSE_MS);
+    int failed = offsets_look(c->at);
+    if (failed == CLI_DONE && !uuid_equal(before, c->at->place.id))
+        failed =
+            cli_fail(c->cli, CLI_NOT_FOUND, "topic %s was deleted and created again", c->topic);
+    if (failed == CLI_DONE && c->at->place.partitions_n < partitions_n)
+        failed = cli_fail(c->cli, CLI_FAILED,
+                          "a broker does not know the new partitions of topic %s yet; try again",
+                          c->topic);
+    return failed;
+}
+
+static bool is_over(const struct consuming *c)
+{
+    for (uint32_t i = 0; c->left > 0 && i < c->lanes_n; i++)
+        if (!is_done(c, &c->lanes[i])) return false;
+    return true;
+}
+
+static int fetch_round(struct consuming *c)
+{
+    bool again = false;
+    int result = round_of_leaders(c, &again);
+    return result == CLI_DONE && again ? look_again(c) : result;
+}
+
+static struct consuming consuming_of(struct offsets *at, struct consume_range *ranges, uint32_t n,
+                                     consume_record_cb on_record, void *arg)
+{
+    return (struct consuming){
+        .cli = at->cli,
+        .brokers = at->brokers,
+        .at = at,
+        .topic = at->topic,
+        .wait_ms = WAIT_MS,
+        .left = INT64_MAX,
+        .on_record = on_record,
+        .arg = arg,
+        .partition_bytes =
+            n > FETCH_BYTES / PARTITION_BYTES ? FETCH_BYTES / (int32_t)n : PARTITION_BYTES,
+        .lanes_n = n,
+        .lanes = ranges,
+        .progress_ms = loop_now_ms(&at->cli->loop),
+    };
+}
+
+int consume_fail_stalled(const struct offsets *at)
+{
+    return cli_fail(at->cli, CLI_TIMED_OUT,
+                    "%s: no records arrived for %g s, although the end was not reached; see "
+                    "flotilla cluster status",
+                    at->topic, (double)at->cli->timeout_ms / 1000);
+}
+
+int consume_round(struct offsets *at, struct consume_range *ranges, uint32_t n, int32_t wait_ms,
+                  consume_record_cb on_record, void *arg)
+{
+    struct consuming c = consuming_of(at, ranges, n, on_record, arg);
+    c.wait_ms = wait_ms;
+    return fetch_round(&c);
+}
+
+int consume_ranges(struct offsets *at, struct consume_range *ranges, uint32_t n,
+                   consume_record_cb on_record, void *arg)
+{
+    struct consuming c = consuming_of(at, ranges, n, on_record, arg);
+    int result = CLI_DONE;
+    while (result == CLI_DONE && !is_over(&c)) {
+        result = fetch_round(&c);
+        if (result == CLI_DONE && !is_over(&c) &&
+            loop_now_ms(&c.cli->loop) - c.progress_ms > c.cli->timeout_ms)
+            result = consume_fail_stalled(at);
+    }
+    return result;
+}

@@ -1,0 +1,552 @@
+/* 1. A heartbeat gives the assignment, and Metadata the leaders of its partitions.
+ * 2. A round sends one ShareFetch to each of those leaders, prints the acquired records, and sends
+ *    a ShareAcknowledge for them.
+ * 3. Without --follow, a round without records is the last one if the coordinator and the leaders
+ *    confirm that nothing is available.
+ * 4. At the end the sessions are closed, which releases what was not printed, and the member leaves.
+ *
+ * After a retriable error or a new assignment, all sessions are closed and the leaders are looked up
+ * again. A record whose acknowledgement fails is delivered again, so none is skipped. */
+#include "controller/cli/commands/records/consume_share.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/compress/decompress.h"
+#include "controller/cli/client/groups.h"
+#include "controller/cli/client/offsets.h"
+#include "controller/cli/client/scratch.h"
+#include "controller/cli/client/share_groups.h"
+#include "proto/gen/api.h"
+#include "proto/gen/share_acknowledge.h"
+#include "proto/gen/share_fetch.h"
+#include "proto/gen/share_group_heartbeat.h"
+#include "proto/kafka_error.h"
+
+enum {
+    REQUEST_MS = 10000,
+    LEAVE_MS = 3000,
+    WAIT_MS = 250,
+    PAUSE_MS = 100,
+    HEARTBEAT_MS_MAX = 1000,
+    FETCH_RECORDS = 500,
+    FETCH_BYTES = 8 << 20,
+    ACQUIRE_RECORD_LIMIT = 1,
+    EPOCH_END = -1, /* of a member, and of a session */
+};
+enum { ACK_GAP, ACK_ACCEPT, ACK_RELEASE, ACK_REJECT };
+
+static const struct exchange heartbeat =
+    EXCHANGE(API_SHARE_GROUP_HEARTBEAT, 1, "share_group_heartbeat");
+static const struct exchange share_fetch = EXCHANGE(API_SHARE_FETCH, 2, "share_fetch");
+static const struct exchange share_acknowledge =
+    EXCHANGE(API_SHARE_ACKNOWLEDGE, 2, "share_acknowledge");
+
+struct source {
+    struct offsets at; /* the topic and its leaders */
+    int32_t *assigned;
+    uint32_t assigned_n;
+};
+
+struct session {
+    int32_t broker;
+    int32_t epoch; /* of the next request; 0: it is not open */
+};
+
+struct member {
+    const struct consume_share_opts *opts;
+    struct cli *cli;
+    char id[UUID_TEXT_SIZE];
+    int32_t epoch;
+    uint64_t heartbeat_due_ms, progress_ms;
+    struct source *sources;
+    size_t sources_n;
+    struct session sessions[LIMIT_BROKERS];
+    size_t sessions_n;
+    bool is_outdated; /* the sessions do not fit the assignment or the leaders */
+    int8_t ack;
+    int64_t left;
+};
+
+static struct source *source_of(struct member *m, struct uuid topic_id)
+{
+    for (size_t i = 0; i < m->sources_n; i++)
+        if (uuid_equal(m->sources[i].at.place.id, topic_id)) return &m->sources[i];
+    return NULL;
+}
+
+static int fail_with(struct member *m, int16_t code, struct slice text)
+{
+    return cli_fail_with(m->cli, failure_of_kafka(code),
+                         arena_printf(&m->cli->arena, "share group %s", m->opts->group), text);
+}
+
+/* ---- membership ---- */
+
+/* Errors that a retry does not cure are left to the caller, which has the broker's message. */
+static int16_t heartbeat_code(const void *response)
+{
+    int16_t code = ((const struct share_group_heartbeat_response *)response)->error_code;
+    return failure_is_passing(code) ? code : 0;
+}
+
+static int send_heartbeat(struct member *m, struct share_group_heartbeat_response *r)
+{
+    const struct topic_set *topics = &m->opts->topics;
+    struct share_group_heartbeat_request q;
+    share_group_heartbeat_request_init(&q);
+    q.group_id = slice_of_text(m->opts->group);
+    q.member_id = slice_of_text(m->id);
+    q.member_epoch = m->epoch;
+    if (m->epoch == 0) {
+        struct slice *names = arena_array(&m->cli->arena, topics->n, sizeof *names);
+        ASSERT(names != NULL);
+        for (size_t i = 0; i < topics->n; i++) names[i] = slice_of_text(topics->names[i]);
+        q.subscribed_topic_names = (struct string_array){ .at = names, .n = (uint32_t)topics->n };
+    }
+    struct group_question ask = { m->opts->group, &heartbeat, &q, heartbeat_code };
+    return groups_ask(m->cli, m->opts->brokers, &ask, r, NULL);
+}
+
+static void set_assignment(struct member *m, const struct share_group_heartbeat_assignment *given)
+{
+    for (size_t i = 0; i < m->sources_n; i++) m->sources[i].assigned_n = 0;
+    for (uint32_t i = 0; i < given->topic_partitions.n; i++) {
+        const struct int32_array *partitions = &given->topic_partitions.at[i].partitions;
+        struct source *s = source_of(m, given->topic_partitions.at[i].topic_id);
+        if (s == NULL || partitions->n == 0) continue;
+        s->assigned = realloc(s->assigned, partitions->n * sizeof *s->assigned);
+        ASSERT(s->assigned != NULL);
+        memcpy(s->assigned, partitions->at, partitions->n * sizeof *s->assigned);
+        s->assigned_n = partitions->n;
+    }
+    m->is_outdated = true;
+}
+
+static int send_heartbeat_if_due(struct member *m)
+{
+    struct share_group_heartbeat_response r;
+    if (loop_now_ms(&m->cli->loop) < m->heartbeat_due_ms) return CLI_DONE;
+    int failed = send_heartbeat(m, &r);
+    if (failed != CLI_DONE) return failed;
+    if (m->epoch > 0 &&
+        (r.error_code == KAFKA_UNKNOWN_MEMBER_ID || r.error_code == KAFKA_FENCED_MEMBER_EPOCH)) {
+        cli_warn(m->cli, "share group %s dropped this member; joining again", m->opts->group);
+        m->epoch = 0;
+        return CLI_DONE;
+    }
+    if (r.error_code != 0) return fail_with(m, r.error_code, r.error_message);
+    m->epoch = r.member_epoch;
+    m->heartbeat_due_ms = loop_now_ms(&m->cli->loop) + (r.heartbeat_interval_ms < HEARTBEAT_MS_MAX
+                                                            ? (uint64_t)r.heartbeat_interval_ms
+                                                            : HEARTBEAT_MS_MAX);
+    if (r.assignment != NULL) set_assignment(m, r.assignment);
+    return CLI_DONE;
+}
+
+/* ---- sessions ---- */
+
+static int32_t leader_of(const struct source *s, int32_t partition)
+{
+    const struct topic_place *place = &s->at.place;
+    return (uint32_t)partition < place->partitions_n ? place->partitions[partition].leader : -1;
+}
+
+static int32_t next_epoch(struct session *s)
+{
+    int32_t epoch = s->epoch;
+    s->epoch = epoch == INT32_MAX ? 1 : epoch + 1;
+    return epoch;
+}
+
+static void close_sessions(struct member *m)
+{
+    for (struct session *s = m->sessions; s < m->sessions + m->sessions_n; s++) {
+        struct share_acknowledge_request q = { .group_id = slice_of_text(m->opts->group),
+                                               .member_id = slice_of_text(m->id),
+                                               .session_epoch = EPOCH_END };
+        struct share_acknowledge_response r;
+        struct err err;
+        /* If this fails, the broker releases the records when their locks expire. */
+        if (s->epoch > 0)
+            (void)brokers_ask(m->opts->brokers, s->broker, &share_acknowledge, &q, LEAVE_MS,
+                              &m->cli->arena, &r, &err);
+    }
+    m->sessions_n = 0;
+}
+
+static void add_session(struct member *m, int32_t broker)
+{
+    for (size_t i = 0; i < m->sessions_n; i++)
+        if (m->sessions[i].broker == broker) return;
+    if (broker < 0)
+        m->is_outdated = true;
+    else if (m->sessions_n < LIMIT_BROKERS)
+        m->sessions[m->sessions_n++] = (struct session){ .broker = broker };
+}
+
+static int renew_sessions(struct member *m)
+{
+    close_sessions(m);
+    m->is_outdated = false;
+    for (struct source *s = m->sources; s < m->sources + m->sources_n; s++) {
+        struct uuid before = s->at.place.id;
+        int failed = offsets_look(&s->at);
+        if (failed != CLI_DONE) return failed;
+        if (!uuid_equal(before, s->at.place.id))
+            return cli_fail(m->cli, CLI_NOT_FOUND, "topic %s was deleted and created again",
+                            s->at.topic);
+        for (uint32_t i = 0; i < s->assigned_n; i++) add_session(m, leader_of(s, s->assigned[i]));
+    }
+    return CLI_DONE;
+}
+
+/* Whether the error of a session or a partition goes away with new sessions. */
+static bool is_retriable(int16_t code)
+{
+    return failure_is_passing(code) || code == KAFKA_SHARE_SESSION_NOT_FOUND ||
+           code == KAFKA_INVALID_SHARE_SESSION_EPOCH || code == KAFKA_SHARE_SESSION_LIMIT_REACHED;
+}
+
+static int take_error(struct member *m, int16_t code, struct slice text)
+{
+    if (code == 0) return CLI_DONE;
+    m->is_outdated = true;
+    return is_retriable(code) ? CLI_DONE : fail_with(m, code, text);
+}
+
+/* ---- records ---- */
+
+/* The records of one partition in a response, and the acknowledgements that they get. */
+struct delivery {
+    const char *topic;
+    int32_t partition;
+    struct share_acknowledge_acknowledgement_array acks; /* one for each acquired range */
+    uint32_t next;                                       /* the range that has been reached */
+    int64_t last_printed;
+};
+
+static void print_if_acquired(struct member *m, struct delivery *d, const struct record *r)
+{
+    while (d->next < d->acks.n && d->acks.at[d->next].last_offset < r->offset) d->next++;
+    if (d->next == d->acks.n || r->offset < d->acks.at[d->next].first_offset) return;
+    d->acks.at[d->next].types.at[r->offset - d->acks.at[d->next].first_offset] = m->ack;
+    d->last_printed = r->offset;
+    m->left--;
+    m->opts->print(m->opts->arg, d->topic, d->partition, r);
+}
+
+static enum status print_batch(struct member *m, struct delivery *d, const struct record_batch *b)
+{
+    struct decompressed plain = { 0 };
+    struct record_iterator it;
+    if (!record_batch_crc_holds(b)) return STATUS_CORRUPT;
+    if ((b->attributes & BATCH_CONTROL) != 0) return STATUS_OK;
+    enum status s = decompress(record_batch_codec(b), b->records, DECOMPRESS_BYTES_MAX, &plain);
+    if (s == STATUS_OK) {
+        record_iterator_init(&it, b, plain.bytes);
+        for (struct record r; m->left > 0 && record_next(&it, &r);) print_if_acquired(m, d, &r);
+        s = it.status;
+    }
+    decompressed_close(&plain);
+    return s;
+}
+
+/* Every acquired offset begins as a gap, and keeps that type if there is no such record. */
+static bool lay_out_acks(struct arena *a, const struct share_fetch_acquired_array *acquired,
+                         struct share_acknowledge_acknowledgement_array *out)
+{
+    if (!share_acknowledge_acknowledgement_array_init(out, a, acquired->n)) return false;
+    for (uint32_t i = 0; i < acquired->n; i++) {
+        int64_t first = acquired->at[i].first_offset, last = acquired->at[i].last_offset;
+        if (first < 0 || last < first || last - first >= INT32_MAX) return false;
+        uint32_t n = (uint32_t)(last - first) + 1;
+        out->at[i] = (struct share_acknowledge_acknowledgement){
+            first, last, { .at = arena_array(a, n, sizeof(int8_t)), .n = n }
+        };
+        if (out->at[i].types.at == NULL) return false;
+    }
+    return true;
+}
+
+static void drop_unprinted(struct delivery *d)
+{
+    while (d->acks.n > 0 && d->acks.at[d->acks.n - 1].first_offset > d->last_printed) d->acks.n--;
+    if (d->acks.n == 0) return;
+    struct share_acknowledge_acknowledgement *last = &d->acks.at[d->acks.n - 1];
+    if (last->last_offset > d->last_printed) last->last_offset = d->last_printed;
+    last->types.n = (uint32_t)(last->last_offset - last->first_offset) + 1;
+}
+
+static int print_partition(struct member *m, const char *topic,
+                           const struct share_fetch_partition_result *p, struct arena *a,
+                           struct share_acknowledge_partition_array *acks)
+{
+    struct delivery d = { .topic = topic, .partition = p->index, .last_printed = -1 };
+    struct slice bytes = records_piece(&p->records).slice;
+    enum status s = lay_out_acks(a, &p->acquired, &d.acks) ? STATUS_OK : STATUS_MALFORMED;
+    while (s == STATUS_OK && bytes.n > 0 && m->left > 0) {
+        struct record_batch b;
+        s = record_batch_view(bytes, &b);
+        if (s == STATUS_OK) s = print_batch(m, &d, &b);
+        if (s == STATUS_OK) bytes = slice_of(bytes.at + b.bytes.n, bytes.n - b.bytes.n);
+    }
+    if (s != STATUS_OK)
+        return cli_fail(m->cli, CLI_FAILED, "%s-%d: %s", topic, p->index, status_text(s));
+    if (m->left == 0) drop_unprinted(&d);
+    if (d.acks.n > 0)
+        acks->at[acks->n++] = (struct share_acknowledge_partition){ p->index, d.acks };
+    return CLI_DONE;
+}
+
+static int print_response(struct member *m, const struct share_fetch_response *r, struct arena *a,
+                          struct share_acknowledge_topic_array *acks)
+{
+    int failed = take_error(m, r->error_code, r->error_message);
+    ASSERT(share_acknowledge_topic_array_init(acks, a, r->topics.n));
+    acks->n = 0;
+    for (uint32_t i = 0; failed == CLI_DONE && i < r->topics.n; i++) {
+        const struct share_fetch_topic_result *t = &r->topics.at[i];
+        const struct source *s = source_of(m, t->topic_id);
+        struct share_acknowledge_topic *to = &acks->at[acks->n];
+        to->topic_id = t->topic_id;
+        ASSERT(share_acknowledge_partition_array_init(&to->partitions, a, t->partitions.n));
+        to->partitions.n = 0;
+        for (uint32_t j = 0; failed == CLI_DONE && s != NULL && j < t->partitions.n; j++) {
+            const struct share_fetch_partition_result *p = &t->partitions.at[j];
+            failed = p->error_code != 0 ? take_error(m, p->error_code, p->error_message)
+                                        : print_partition(m, s->at.topic, p, a, &to->partitions);
+        }
+        acks->n += to->partitions.n > 0;
+    }
+    return failed;
+}
+
+/* ---- one leader ---- */
+
+static void acknowledge(struct member *m, struct session *s, struct arena *a,
+                        struct share_acknowledge_topic_array acks)
+{
+    struct share_acknowledge_request q = { .group_id = slice_of_text(m->opts->group),
+                                           .member_id = slice_of_text(m->id),
+                                           .session_epoch = next_epoch(s),
+                                           .topics = acks };
+    struct share_acknowledge_response r;
+    struct err err;
+    bool is_done = brokers_ask(m->opts->brokers, s->broker, &share_acknowledge, &q, REQUEST_MS, a,
+                               &r, &err) == STATUS_OK &&
+                   r.error_code == 0;
+    for (uint32_t i = 0; is_done && i < r.topics.n; i++)
+        for (uint32_t j = 0; j < r.topics.at[i].partitions.n; j++)
+            is_done &= r.topics.at[i].partitions.at[j].error_code == 0;
+    if (is_done) return;
+    m->is_outdated = true;
+    cli_warn(m->cli, "broker %d did not confirm an acknowledgement, so records may be repeated",
+             s->broker);
+}
+
+static void list_partitions(const struct member *m, int32_t broker, struct arena *a,
+                            struct share_fetch_topic_array *out)
+{
+    ASSERT(share_fetch_topic_array_init(out, a, (uint32_t)m->sources_n));
+    out->n = 0;
+    for (const struct source *s = m->sources; s < m->sources + m->sources_n; s++) {
+        struct share_fetch_topic *t = &out->at[out->n];
+        t->topic_id = s->at.place.id;
+        ASSERT(share_fetch_partition_array_init(&t->partitions, a, s->assigned_n));
+        t->partitions.n = 0;
+        for (uint32_t i = 0; i < s->assigned_n; i++)
+            if (leader_of(s, s->assigned[i]) == broker)
+                t->partitions.at[t->partitions.n++].index = s->assigned[i];
+        out->n += t->partitions.n > 0;
+    }
+}
+
+static int fetch_from(struct member *m, struct session *s)
+{
+    struct share_fetch_request q = {
+        .group_id = slice_of_text(m->opts->group),
+        .member_id = slice_of_text(m->id),
+        .session_epoch = next_epoch(s),
+        .max_wait_ms = WAIT_MS,
+        .min_bytes = 1,
+        .max_bytes = FETCH_BYTES,
+        .max_records = m->left < FETCH_RECORDS ? (int32_t)m->left : FETCH_RECORDS,
+        .batch_size = FETCH_RECORDS,
+        .acquire_mode = ACQUIRE_RECORD_LIMIT,
+    };
+    struct share_fetch_response r;
+    struct share_acknowledge_topic_array acks = { 0 };
+    struct arena a;
+    struct err err;
+    int failed = CLI_DONE;
+    arena_init(&a, LIMIT_FRAME_BYTES + LIMIT_REQUEST_ARENA_BYTES); /* it holds the response, too */
+    if (q.session_epoch == 0) list_partitions(m, s->broker, &a, &q.topics);
+    if (brokers_ask(m->opts->brokers, s->broker, &share_fetch, &q, REQUEST_MS, &a, &r, &err) ==
+        STATUS_OK)
+        failed = print_response(m, &r, &a, &acks);
+    else
+        m->is_outdated = true;
+    if (failed == CLI_DONE) failed = cli_flush(m->cli);
+    if (failed == CLI_DONE && acks.n > 0) acknowledge(m, s, &a, acks);
+    arena_close(&a);
+    return failed;
+}
+
+/* ---- the end ---- */
+
+enum holder { HELD_BY_NO_MEMBER, HELD_BY_OTHERS, HELD_BY_THIS_MEMBER };
+
+static void mark_holder(const struct int32_array *partitions, enum holder holder,
+                        enum holder *holders, uint32_t holders_n)
+{
+    for (uint32_t i = 0; i < partitions->n; i++)
+        if ((uint32_t)partitions->at[i] < holders_n) holders[partitions->at[i]] = holder;
+}
+
+/* By partition number, in the command's arena. */
+static enum holder *holders_of(struct member *m, const struct source *s,
+                               const struct share_group_describe_group *group)
+{
+    uint32_t n = s->at.place.partitions_n;
+    enum holder *holders = arena_array(&m->cli->arena, n, sizeof *holders);
+    ASSERT(holders != NULL);
+    for (uint32_t i = 0; i < group->members.n; i++) {
+        const struct share_group_describe_member *other = &group->members.at[i];
+        const struct share_group_describe_topic_partitions_array *topics =
+            &other->assignment.topic_partitions;
+        if (slice_equal_text(other->member_id, m->id)) continue;
+        for (uint32_t j = 0; j < topics->n; j++)
+            if (uuid_equal(topics->at[j].topic_id, s->at.place.id))
+                mark_holder(&topics->at[j].partitions, HELD_BY_OTHERS, holders, n);
+    }
+    mark_holder(&(struct int32_array){ .at = s->assigned, .n = s->assigned_n }, HELD_BY_THIS_MEMBER,
+                holders, n);
+    return holders;
+}
+
+static int ask_for_work(struct member *m, const struct source *s, uint32_t partition,
+                        bool *has_work)
+{
+    struct share_records_request q = { .group_id = slice_of_text(m->opts->group),
+                                       .topic = slice_of_text(s->at.topic),
+                                       .partition = (int32_t)partition };
+    struct share_reply reply = { 0 };
+    struct arena outer = scratch_begin(m->cli);
+    int failed = share_groups_records(m->cli, m->opts->brokers, &q, &reply);
+    scratch_end(m->cli, outer);
+    *has_work = reply.has_work;
+    return failed;
+}
+
+/* Empty responses do not prove that no record is available. The coordinator assigns a partition only
+ * once its state exists, and a leader also responds without records if it has just been elected, is
+ * still reading, or enforces a quota. */
+static int confirm_drained(struct member *m, bool *is_drained)
+{
+    struct share_group_describe_group group;
+    uint32_t elsewhere = 0;
+    int failed = share_groups_describe(m->cli, m->opts->brokers, m->opts->group, &group);
+    *is_drained = false;
+    if (failed != CLI_DONE) return failed;
+    for (const struct source *s = m->sources; s < m->sources + m->sources_n; s++) {
+        const enum holder *holders = holders_of(m, s, &group);
+        for (uint32_t i = 0; i < s->at.place.partitions_n; i++) {
+            bool may_have_work = holders[i] == HELD_BY_NO_MEMBER;
+            if (holders[i] == HELD_BY_THIS_MEMBER) failed = ask_for_work(m, s, i, &may_have_work);
+            if (failed != CLI_DONE || may_have_work) return failed;
+            elsewhere += holders[i] == HELD_BY_OTHERS;
+        }
+    }
+    if (elsewhere > 0)
+        cli_warn(m->cli,
+                 "share group %s assigns %" PRIu32 " of the partitions only to other members, so "
+                 "records may remain there",
+                 m->opts->group, elsewhere);
+    *is_drained = true;
+    return CLI_DONE;
+}
+
+/* ---- the command ---- */
+
+static int step(struct member *m, bool *is_drained)
+{
+    struct cli *cli = m->cli;
+    int64_t left_before = m->left;
+    int failed = send_heartbeat_if_due(m);
+    if (failed == CLI_DONE && m->is_outdated) failed = renew_sessions(m);
+    for (size_t i = 0; failed == CLI_DONE && i < m->sessions_n && m->left > 0; i++)
+        failed = fetch_from(m, &m->sessions[i]);
+    if (failed != CLI_DONE) return failed;
+    bool is_working = m->sessions_n > 0 && !m->is_outdated;
+    if (is_working && m->left == left_before && !m->opts->is_following) {
+        failed = confirm_drained(m, is_drained);
+        if (failed != CLI_DONE || *is_drained) return failed;
+        is_working = false;
+    }
+    if (is_working || m->left != left_before) m->progress_ms = loop_now_ms(&cli->loop);
+    if (!is_working) loop_sleep(&cli->loop, PAUSE_MS);
+    if (m->opts->is_following || loop_now_ms(&cli->loop) - m->progress_ms <= cli->timeout_ms)
+        return CLI_DONE;
+    return cli_fail(
+        cli, CLI_TIMED_OUT,
+        "share group %s: no partition was readable for %g s; see flotilla cluster status",
+        m->opts->group, (double)cli->timeout_ms / 1000);
+}
+
+static int read_all(struct member *m)
+{
+    bool is_drained = false;
+    int failed = CLI_DONE;
+    m->progress_ms = loop_now_ms(&m->cli->loop);
+    while (failed == CLI_DONE && m->left > 0 && !m->opts->is_interrupted() &&
+           (m->opts->is_following || !is_drained)) {
+        struct arena outer = scratch_begin(m->cli);
+        failed = step(m, &is_drained);
+        scratch_end(m->cli, outer);
+    }
+    return failed;
+}
+
+static void leave(struct member *m)
+{
+    struct share_group_heartbeat_response r;
+    close_sessions(m);
+    if (m->epoch == 0) return;
+    m->epoch = EPOCH_END;
+    if (m->cli->timeout_ms > LEAVE_MS) m->cli->timeout_ms = LEAVE_MS;
+    (void)send_heartbeat(m, &r); /* otherwise the session expires */
+}
+
+static int8_t ack_option(const struct args *args)
+{
+    const char *name = args_text(args, "ack", "accept");
+    if (strcmp(name, "accept") == 0) return ACK_ACCEPT;
+    return strcmp(name, "release") == 0 ? ACK_RELEASE : ACK_REJECT;
+}
+
+int consume_share(const struct consume_share_opts *opts)
+{
+    struct member m = { .opts = opts,
+                        .cli = opts->cli,
+                        .sources = calloc(opts->topics.n, sizeof *m.sources),
+                        .ack = ack_option(opts->cli->args),
+                        .left = opts->count };
+    struct uuid id;
+    int failed = CLI_DONE;
+    ASSERT(m.sources != NULL);
+    env_random(m.cli->opts->env, &id, sizeof id);
+    uuid_to_text(id, m.id);
+    for (; failed == CLI_DONE && m.sources_n < opts->topics.n; m.sources_n++)
+        failed = offsets_open(&m.sources[m.sources_n].at, m.cli, opts->brokers,
+                              opts->topics.names[m.sources_n], -1);
+    if (failed == CLI_DONE) failed = read_all(&m);
+    leave(&m);
+    for (size_t i = 0; i < m.sources_n; i++) {
+        free(m.sources[i].assigned);
+        offsets_close(&m.sources[i].at);
+    }
+    free(m.sources);
+    return failed;
+}

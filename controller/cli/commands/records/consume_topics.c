@@ -1,0 +1,373 @@
+/* flotilla consume: chooses what to read, and prints it. consume_command.c does the fetching, and
+ * consume_share.c all of the following for --share.
+ *
+ * 1. Find the topics. Read all of their partitions, or with --group those that the group assigns.
+ * 2. Fetch one round, and print its records.
+ * 3. With --group, commit what was printed, and send a heartbeat. A new assignment returns to 1.
+ * 4. End when every partition is at its end, or after --count records.
+ *
+ * Offsets are committed only after the output was flushed, so a failure can repeat records but not
+ * skip them. */
+#include <inttypes.h>
+#include <signal.h>
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "controller/cli/client/membership.h"
+#include "controller/cli/commands/records/consume_share.h"
+#include "controller/cli/commands/records/record_commands.h"
+#include "controller/cli/format/record_format.h"
+#include "controller/cli/format/record_view.h"
+
+enum { WAIT_MS = 250, PAUSE_MS = 100 };
+
+struct consumer;
+
+struct source {
+    struct consumer *consumer;
+    struct offsets at;
+    uint32_t n;
+    struct consume_range *ranges;
+    int64_t *committed; /* of each range; -1: nothing */
+};
+
+struct consumer {
+    struct cli *cli;
+    struct start_at from;
+    bool is_following;
+    int64_t left;           /* records still to print */
+    struct slice separator; /* null: keys are not printed */
+    struct record_format format;
+    struct source *sources;
+    size_t sources_n;
+    struct membership *membership; /* NULL without --group */
+    uint64_t progress_ms;
+};
+
+/* ---- printing ---- */
+
+static void print_plain(const struct consumer *c, const struct record *r, FILE *out)
+{
+    if (!slice_is_null(c->separator)) {
+        if (r->key.n > 0) fwrite(r->key.at, 1, r->key.n, out);
+        fwrite(c->separator.at, 1, c->separator.n, out);
+    }
+    if (r->value.n > 0) fwrite(r->value.at, 1, r->value.n, out);
+    fputc('\n', out);
+}
+
+static void print(void *arg, const char *topic, int32_t partition, const struct record *r)
+{
+    const struct consumer *c = arg;
+    FILE *out = c->cli->opts->out;
+    if (c->cli->is_json) {
+        json_t *tree = record_tree(topic, partition, r);
+        json_dumpf(tree, out, JSON_COMPACT);
+        json_decref(tree);
+        fputc('\n', out);
+    } else if (c->format.parts != NULL) {
+        record_format_print(&c->format, topic, partition, r, out);
+    } else {
+        print_plain(c, r, out);
+    }
+}
+
+static bool print_record(void *arg, struct consume_range *range, const struct record *r)
+{
+    const struct source *s = arg;
+    print(s->consumer, s->at.topic, range->partition, r);
+    return --s->consumer->left > 0;
+}
+
+/* ---- what to read ---- */
+
+static void resize(struct source *s, uint32_t n)
+{
+    free(s->ranges);
+    free(s->committed);
+    s->n = n;
+    s->ranges = calloc(n + 1, sizeof *s->ranges);
+    s->committed = calloc(n + 1, sizeof *s->committed);
+    ASSERT(s->ranges != NULL && s->committed != NULL);
+}
+
+static int begin_range(struct source *s, uint32_t i, int32_t partition, const struct start_at *from)
+{
+    struct consume_range *range = &s->ranges[i];
+    range->partition = partition;
+    int failed = offsets_begin_at(&s->at, partition, from, &range->position, &range->end);
+    if (s->consumer->is_following) range->end = INT64_MAX;
+    return failed;
+}
+
+static int begin_all_partitions(struct source *s)
+{
+    int32_t only = s->at.only;
+    uint32_t partitions_n = s->at.place.partitions_n;
+    int failed = CLI_DONE;
+    if (only >= (int32_t)partitions_n)
+        return cli_fail(s->at.cli, CLI_NOT_FOUND,
+                        "no such partition: topic %s has %u partitions, numbered 0 to %u",
+                        s->at.topic, partitions_n, partitions_n - 1);
+    resize(s, only >= 0 ? 1 : partitions_n);
+    for (uint32_t i = 0; failed == CLI_DONE && i < s->n; i++)
+        failed = begin_range(s, i, only >= 0 ? only : (int32_t)i, &s->consumer->from);
+    return failed;
+}
+
+static int resume_range(struct source *s, uint32_t i, int32_t partition)
+{
+    static const struct start_at beginning = { .kind = START_AT_BEGINNING };
+    int64_t committed = s->committed[i];
+    int failed = begin_range(s, i, partition, committed >= 0 ? &beginning : &s->consumer->from);
+    if (failed != CLI_DONE || committed < 0) return failed;
+    if (committed >= s->ranges[i].position)
+        s->ranges[i].position = committed;
+    else
+        cli_warn(s->at.cli,
+                 "%s-%d: offsets %" PRId64 " to %" PRId64 " were deleted before the "
+                 "group read them",
+                 s->at.topic, partition, committed, s->ranges[i].position - 1);
+    return CLI_DONE;
+}
+
+static int begin_assigned_partitions(struct source *s)
+{
+    struct membership *m = s->consumer->membership;
+    struct int32_array partitions = membership_partitions(m, s->at.place.id);
+    resize(s, partitions.n);
+    if (partitions.n == 0) return CLI_DONE;
+    int failed = offsets_look(&s->at); /* the topic may have grown */
+    if (failed == CLI_DONE) failed = membership_committed(m, s->at.topic, partitions, s->committed);
+    for (uint32_t i = 0; failed == CLI_DONE && i < s->n; i++)
+        failed = resume_range(s, i, partitions.at[i]);
+    return failed;
+}
+
+static int open_sources(struct consumer *c, struct brokers *b, const struct topic_set *topics)
+{
+    const struct args *args = c->cli->args;
+    int32_t only = (int32_t)args_number(args, "partition", -1);
+    int failed = CLI_DONE;
+    c->sources = calloc(topics->n, sizeof *c->sources);
+    ASSERT(c->sources != NULL);
+    for (; failed == CLI_DONE && c->sources_n < topics->n; c->sources_n++) {
+        struct source *s = &c->sources[c->sources_n];
+        s->consumer = c;
+        failed = offsets_open(&s->at, c->cli, b, topics->names[c->sources_n], only);
+        s->at.is_read_committed = strcmp(args_text(args, "isolation", ""), "uncommitted") != 0;
+        if (failed == CLI_DONE && !args_has(args, "group")) failed = begin_all_partitions(s);
+    }
+    return failed;
+}
+
+/* ---- reading ---- */
+
+static bool is_finished(const struct source *s)
+{
+    for (uint32_t i = 0; i < s->n; i++)
+        if (s->ranges[i].position < s->ranges[i].end) return false;
+    return true;
+}
+
+static uint64_t position_sum(const struct source *s)
+{
+    uint64_t sum = 0;
+    for (uint32_t i = 0; i < s->n; i++) sum += (uint64_t)s->ranges[i].position;
+    return sum;
+}
+
+/* Without --follow, the topics are read one after the other. */
+static int read_round(struct consumer *c)
+{
+    int32_t wait_ms = (int32_t)(WAIT_MS / c->sources_n) + 1;
+    for (struct source *s = c->sources; s < c->sources + c->sources_n && c->left > 0; s++) {
+        if (is_finished(s)) continue;
+        uint64_t before = position_sum(s);
+        int failed = consume_round(&s->at, s->ranges, s->n, wait_ms, print_record, s);
+        uint64_t now_ms = loop_now_ms(&c->cli->loop);
+        if (failed != CLI_DONE) return failed;
+        if (position_sum(s) != before) c->progress_ms = now_ms;
+        if (c->is_following) continue;
+        return now_ms - c->progress_ms > c->cli->timeout_ms ? consume_fail_stalled(&s->at)
+                                                            : CLI_DONE;
+    }
+    return CLI_DONE;
+}
+
+static bool is_over(const struct consumer *c)
+{
+    for (size_t i = 0; c->left > 0 && i < c->sources_n; i++)
+        if (!is_finished(&c->sources[i])) return false;
+    return true;
+}
+
+static int read_alone(struct consumer *c)
+{
+    int failed = CLI_DONE;
+    while (failed == CLI_DONE && !is_over(c)) failed = read_round(c);
+    return failed;
+}
+
+/* ---- in a group ---- */
+
+static int commit(struct source *s)
+{
+    struct offset_commit_topic topic = { .name = slice_of_text(s->at.topic) };
+    topic.partitions.at = calloc(s->n + 1, sizeof *topic.partitions.at);
+    ASSERT(topic.partitions.at != NULL);
+    for (uint32_t i = 0; i < s->n; i++) {
+        if (s->ranges[i].position == s->committed[i]) continue;
+        struct offset_commit_partition *p = &topic.partitions.at[topic.partitions.n++];
+        offset_commit_partition_init(p);
+        p->partition_index = s->ranges[i].partition;
+        p->committed_offset = s->committed[i] = s->ranges[i].position;
+    }
+    int result =
+        topic.partitions.n > 0 ? membership_commit(s->consumer->membership, &topic) : CLI_DONE;
+    free(topic.partitions.at);
+    return result;
+}
+
+static bool has_partitions(const struct consumer *c)
+{
+    for (size_t i = 0; i < c->sources_n; i++)
+        if (c->sources[i].n > 0) return true;
+    return false;
+}
+
+static int await_partitions(struct consumer *c)
+{
+    struct cli *cli = c->cli;
+    loop_sleep(&cli->loop, PAUSE_MS);
+    if (c->is_following || loop_now_ms(&cli->loop) - c->progress_ms <= cli->timeout_ms)
+        return CLI_DONE;
+    return cli_fail(cli, CLI_TIMED_OUT,
+                    "consumer group %s assigned no partition within %g s; its other members may "
+                    "have them all",
+                    c->membership->group, (double)cli->timeout_ms / 1000);
+}
+
+static int step_in_group(struct consumer *c)
+{
+    bool has_changed;
+    int failed = membership_tick(c->membership, &has_changed);
+    for (size_t i = 0; failed == CLI_DONE && has_changed && i < c->sources_n; i++)
+        failed = begin_assigned_partitions(&c->sources[i]);
+    if (has_changed) c->progress_ms = loop_now_ms(&c->cli->loop);
+    if (failed == CLI_DONE) failed = has_partitions(c) ? read_round(c) : await_partitions(c);
+    for (size_t i = 0; failed == CLI_DONE && i < c->sources_n; i++) failed = commit(&c->sources[i]);
+    return failed;
+}
+
+static bool is_interrupted(void)
+{
+    sigset_t pending;
+    sigpending(&pending);
+    return sigismember(&pending, SIGINT) == 1 || sigismember(&pending, SIGTERM) == 1;
+}
+
+static int read_in_group(struct consumer *c, struct brokers *b, const struct topic_set *topics)
+{
+    struct membership m = { .cli = c->cli,
+                            .brokers = b,
+                            .group = args_text(c->cli->args, "group", NULL),
+                            .topics = *topics };
+    int failed = CLI_DONE;
+    membership_init(&m);
+    c->membership = &m;
+    while (failed == CLI_DONE && !is_interrupted() && !(has_partitions(c) && is_over(c)))
+        failed = step_in_group(c);
+    membership_close(&m);
+    c->membership = NULL;
+    return failed;
+}
+
+static int read_in_share_group(struct consumer *c, struct brokers *b, struct topic_set topics)
+{
+    return consume_share(&(struct consume_share_opts){
+        .cli = c->cli,
+        .brokers = b,
+        .group = args_text(c->cli->args, "share", NULL),
+        .topics = topics,
+        .count = c->left,
+        .is_following = c->is_following,
+        .print = print,
+        .is_interrupted = is_interrupted,
+        .arg = c,
+    });
+}
+
+/* ---- the command ---- */
+
+/* Why the options do not go together with --share or its absence, or NULL. */
+static const char *share_conflict(const struct args *args)
+{
+    if (!args_has(args, "share")) return args_has(args, "ack") ? "--ack needs --share" : NULL;
+    if (args_has(args, "group") || args_has(args, "partition"))
+        return "--share cannot be combined with --group or --partition";
+    if (args_has(args, "from"))
+        return "a share group keeps its own position; instead of --from, run flotilla group reset "
+               "GROUP TOPIC --share --to WHERE";
+    if (args_has(args, "isolation"))
+        return "instead of --isolation, set share.isolation.level with flotilla group config";
+    return NULL;
+}
+
+static int parse_options(struct consumer *c)
+{
+    struct cli *cli = c->cli;
+    const char *format = record_format_option(cli);
+    struct err err;
+    c->separator = record_key_separator(cli);
+    if (format != NULL && (cli->is_json || !slice_is_null(c->separator)))
+        return cli_fail(cli, CLI_USAGE, "--format cannot be combined with --key or -o json");
+    if (format != NULL && !record_format_for_output(format, &cli->arena, &c->format, &err))
+        return cli_fail(cli, CLI_USAGE, "invalid --format '%s': %s", format, err.text);
+    if (args_has(cli->args, "group") && args_has(cli->args, "partition"))
+        return cli_fail(cli, CLI_USAGE, "the group assigns the partitions; remove --partition");
+    if (share_conflict(cli->args) != NULL)
+        return cli_fail(cli, CLI_USAGE, "%s", share_conflict(cli->args));
+    return offsets_option(cli, "from", &c->from);
+}
+
+static int consume(struct consumer *c)
+{
+    struct topic_set topics;
+    enum cli_exit exit;
+    struct brokers *b = cli_brokers(c->cli, &exit);
+    if (b == NULL) return exit;
+    int failed = topic_set_of_brokers(c->cli, &topics);
+    if (failed == CLI_DONE && args_has(c->cli->args, "share"))
+        return read_in_share_group(c, b, topics);
+    if (failed == CLI_DONE) failed = open_sources(c, b, &topics);
+    if (failed != CLI_DONE) return failed;
+    c->progress_ms = loop_now_ms(&c->cli->loop);
+    return args_has(c->cli->args, "group") ? read_in_group(c, b, &topics) : read_alone(c);
+}
+
+int consume_command_run(struct cli *cli, const struct args *args)
+{
+    struct consumer c = { .cli = cli,
+                          .is_following = args_has(args, "follow"),
+                          .left = args_number(args, "count", INT64_MAX) };
+    sigset_t held, previous;
+    if (parse_options(&c) != CLI_DONE) return CLI_USAGE;
+    /* A member that died would keep its partitions until its session expired. So these signals are
+     * held until it has left, from before the first thread starts. */
+    sigemptyset(&held);
+    if (args_has(args, "group") || args_has(args, "share")) {
+        sigaddset(&held, SIGINT);
+        sigaddset(&held, SIGTERM);
+    }
+    sigprocmask(SIG_BLOCK, &held, &previous);
+    int result = consume(&c);
+    for (size_t i = 0; i < c.sources_n; i++) {
+        free(c.sources[i].ranges);
+        free(c.sources[i].committed);
+        offsets_close(&c.sources[i].at);
+    }
+    free(c.sources);
+    sigprocmask(SIG_SETMASK, &previous, NULL);
+    return result;
+}

@@ -1,0 +1,181 @@
+#include "controller/cli/commands/records/record_commands.h"
+
+#include "common/base/assert.h"
+#include "controller/cli/client/brokers.h"
+#include "controller/cli/client/topic_set.h"
+#include "controller/cli/commands/records/staged_options.h"
+#include "controller/cli/format/partitioner.h"
+#include "controller/cli/format/start_at.h"
+
+struct slice record_key_separator(struct cli *cli)
+{
+    const char *text = args_text(cli->args, "key", NULL);
+    if (text == NULL) return SLICE_NULL;
+    uint8_t *bytes = arena_alloc(&cli->arena, strlen(text) + 1);
+    ASSERT(bytes != NULL);
+    return slice_of(bytes, separator_unescape(text, bytes));
+}
+
+const char *record_format_option(struct cli *cli)
+{
+    const char *text = args_text(cli->args, "format", NULL);
+    if (text == NULL || strcmp(text, "table") == 0) return NULL;
+    if (strcmp(text, "json") != 0) return text;
+    cli->is_json = true;
+    return NULL;
+}
+
+static const struct option produce_options[] = {
+    { .name = "partition",
+      .letter = 'p',
+      .kind = OPTION_NUMBER,
+      .value = "N",
+      .min = 0,
+      .max = LIMIT_PARTITIONS_PER_TOPIC,
+      .help = "write all records to this partition. Default: choose by key, and send each batch of "
+              "records without a key to the next partition" },
+    { .name = "key",
+      .letter = 'k',
+      .kind = OPTION_TEXT,
+      .value = "SEPARATOR",
+      .help = "split each line into key and value at the first SEPARATOR, which may contain the "
+              "escapes \\t, \\r, \\0, \\\\ and \\xNN. A line without it gets no key and causes "
+              "a warning" },
+    { .name = "header",
+      .letter = 'H',
+      .kind = OPTION_TEXT,
+      .value = "NAME=VALUE",
+      .is_repeatable = 1,
+      .help = "add a header to every record; NAME:VALUE works too. Can be repeated" },
+    { .name = "format",
+      .kind = OPTION_TEXT,
+      .value = "FORMAT",
+      .help = "the layout of each line, as in '%k,%v', with the fields %k key, %v value, %p "
+              "partition and %d timestamp in milliseconds. json means -o json" },
+    { .name = "input",
+      .kind = OPTION_CHOICE,
+      .value = "FORM",
+      .choices = "lines|json",
+      .help = "with json, each line is an object as consume -o json prints it. Its key, value, "
+              "headers and timestamp are used. Default: lines" },
+    { .name = "raw",
+      .kind = OPTION_FLAG,
+      .help =
+          "keep carriage returns and byte order marks, and accept input that looks like UTF-16" },
+    STAGED_DELAY_OPTION("for a staging topic: deliver the records this long after they are "
+                        "written, as in 90s or 2d"),
+    { .name = "at",
+      .kind = OPTION_TEXT,
+      .value = "TIME",
+      .help = "for a staging topic: deliver the records at this time, as in 2027-01-31T12:00:00Z "
+              "or @MILLISECONDS since 1970" },
+    { .name = "half",
+      .kind = OPTION_TEXT,
+      .value = "GROUP",
+      .help = "for a staging topic: hold the records until they are committed. GROUP names the "
+              "producers, and appears in check requests" },
+    BROKERS_OPTIONS,
+    { 0 },
+};
+
+static const struct option consume_options[] = {
+    { .name = "partition",
+      .letter = 'p',
+      .kind = OPTION_NUMBER,
+      .value = "N",
+      .min = 0,
+      .max = LIMIT_PARTITIONS_PER_TOPIC,
+      .help = "read only this partition. Default: all partitions" },
+    { .name = "from",
+      .letter = 'f',
+      .kind = OPTION_TEXT,
+      .value = "WHERE",
+      .help = "where to start: " START_AT_HELP },
+    { .name = "count",
+      .letter = 'n',
+      .kind = OPTION_NUMBER,
+      .value = "N",
+      .min = 1,
+      .max = INT64_MAX,
+      .help = "exit after N records" },
+    { .name = "follow",
+      .letter = 'F',
+      .kind = OPTION_FLAG,
+      .help = "keep waiting for new records" },
+    { .name = "isolation",
+      .kind = OPTION_CHOICE,
+      .value = "LEVEL",
+      .choices = "committed|uncommitted",
+      .help = "committed skips aborted transactions and stops before the first open one; "
+              "uncommitted prints all records. Default: committed" },
+    { .name = "key",
+      .letter = 'k',
+      .kind = OPTION_TEXT,
+      .value = "SEPARATOR",
+      .help = "print the key and SEPARATOR before each value. Escapes such as \\t work as in "
+              "produce" },
+    { .name = "format",
+      .kind = OPTION_TEXT,
+      .value = "FORMAT",
+      .help = "print each record as in '%p %o %k %v\\n', with the fields %t topic, %p partition, "
+              "%o offset, %d timestamp in milliseconds, %k key, %v value, %h headers, and %K and "
+              "%V for the sizes of key and value (-1 if null). json means -o json" },
+    { .name = "group",
+      .letter = 'g',
+      .kind = OPTION_TEXT,
+      .value = "GROUP",
+      .help = "join this consumer group, read the partitions that it assigns from its offsets, "
+              "and commit what was printed. --from applies where the group has no offset" },
+    { .name = "share",
+      .kind = OPTION_TEXT,
+      .value = "GROUP",
+      .help = "join this share group, and acknowledge each record after it was printed. A new "
+              "group starts at the end, unless its share.auto.offset.reset says otherwise. Without "
+              "--follow, exit when no record is available" },
+    { .name = "ack",
+      .kind = OPTION_CHOICE,
+      .value = "TYPE",
+      .choices = "accept|release|reject",
+      .help = "with --share: accept finishes a record, release has it delivered again, and reject "
+              "makes it a dead letter. Default: accept" },
+    TOPIC_SET_REGEX_OPTION,
+    BROKERS_OPTIONS,
+    { 0 },
+};
+
+const struct command record_commands[] = {
+    { .name = "produce",
+      .positionals = "TOPIC",
+      .summary = "Write lines of standard input to a topic",
+      .help =
+          "Each line becomes one record, without its line ending (LF or CRLF) and without a leading byte\n"
+          "order mark. Exit status 0 means that every record is synced to disk on a majority of replicas,\n"
+          "exactly once, even if a leader changed meanwhile.\n",
+      .examples = "echo hello | flotilla produce orders\n"
+                  "flotilla produce orders --key : < users.txt   # lines such as u17:signed in\n"
+                  "echo hello | flotilla produce orders --header source=cli\n"
+                  "echo remind | flotilla produce orders.later --delay 15m\n"
+                  "flotilla produce orders --input json < exported.jsonl\n"
+                  "flotilla produce orders --partition 0 --bootstrap 127.0.0.1:29091 < lines.txt\n",
+      .options = produce_options,
+      .run = produce_command_run },
+    { .name = "consume",
+      .positionals = "TOPIC...",
+      .summary = "Read the records of topics",
+      .help =
+          "Prints one value per line, with its bytes unchanged, and exits at the end offsets that the\n"
+          "partitions had when it started, unless --follow is given. With -o json, each line is an object\n"
+          "with topic, partition, offset, timestamp_ms, key, value and headers; bytes that are not UTF-8\n"
+          "appear as key_base64 or value_base64. Compressed batches are decompressed.\n",
+      .examples = "flotilla consume orders\n"
+                  "flotilla consume orders --from -10 --partition 0\n"
+                  "flotilla consume orders --follow --from end -o json | jq -r .value\n"
+                  "flotilla consume orders --from -15m\n"
+                  "flotilla consume orders payments --group audit --follow\n"
+                  "flotilla consume orders --share workers --follow\n"
+                  "flotilla consume --regex 'orders-.*' --format '%t %o %v\\n'\n"
+                  "flotilla consume orders --from @1767225600000 --count 1 -o json\n",
+      .options = consume_options,
+      .run = consume_command_run },
+    { 0 },
+};

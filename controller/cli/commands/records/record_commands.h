@@ -1,0 +1,40 @@
+/* record_commands -- produce and consume: for a first look, and for scripts that need no client. */
+#ifndef FLOTILLA_CLI_RECORD_COMMANDS_H
+#define FLOTILLA_CLI_RECORD_COMMANDS_H
+
+#include "controller/cli/client/offsets.h"
+#include "proto/record.h"
+
+int produce_command_run(struct cli *cli, const struct args *args);
+int consume_command_run(struct cli *cli, const struct args *args);
+
+/* Writes records as produce does: exactly once, and to the partitions of their keys. */
+int produce_records(struct cli *cli, const char *topic, const struct record *records, size_t n);
+
+/* What is read of one partition. */
+struct consume_range {
+    int32_t partition;
+    int64_t position; /* offset of the next record */
+    int64_t end;
+};
+
+/* It may lower the range's end. Returning false ends the whole read. */
+typedef bool (*consume_record_cb)(void *arg, struct consume_range *range,
+                                  const struct record *record);
+
+/* Reads the ranges of an open topic as consume does, and passes each record to the callback. */
+int consume_ranges(struct offsets *at, struct consume_range *ranges, uint32_t n,
+                   consume_record_cb on_record, void *arg);
+
+/* The same with only one Fetch to each leader, which waits at most `wait_ms` for records. */
+int consume_round(struct offsets *at, struct consume_range *ranges, uint32_t n, int32_t wait_ms,
+                  consume_record_cb on_record, void *arg);
+/* Reports that nothing arrived within the command's timeout. */
+int consume_fail_stalled(const struct offsets *at);
+
+/* The format string of --format, or NULL. The values json and table choose the output instead. */
+const char *record_format_option(struct cli *cli);
+/* The value of --key with its escapes replaced, in the arena. Null if the option is not given. */
+struct slice record_key_separator(struct cli *cli);
+
+#endif

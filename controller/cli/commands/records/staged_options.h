@@ -1,0 +1,22 @@
+/* The options of `flotilla produce` that stand for the headers of a staging topic. */
+#ifndef FLOTILLA_CLI_STAGED_OPTIONS_H
+#define FLOTILLA_CLI_STAGED_OPTIONS_H
+
+#include "common/config/staging_topic.h"
+#include "controller/cli/commands/records/record_input.h"
+
+#define STAGED_DELAY_OPTION(text)                                                                  \
+    { .name = "delay",                                                                             \
+      .kind = OPTION_DURATION,                                                                     \
+      .value = "DURATION",                                                                         \
+      .min = 0,                                                                                    \
+      .max = STAGING_TIME_MAX_MS,                                                                  \
+      .help = (text) }
+
+/* Adds the header that --delay, --at or --half stands for. CLI_DONE, or CLI_USAGE after an error. */
+int staged_options_apply(struct cli *cli, struct record_input *input);
+bool staged_options_are_given(const struct args *args);
+/* CLI_DONE, or it was reported that the topic is not a staging topic. */
+int staged_require_topic(struct cli *cli, const char *topic, struct uuid topic_id);
+
+#endif

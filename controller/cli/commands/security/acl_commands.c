@@ -1,0 +1,419 @@
+/* flotilla acl ...: Kafka's ACL APIs, and an explanation of decisions that uses the brokers' own
+ * matcher. */
+#include "controller/cli/client/access_client.h"
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/commands/security/acl_options.h"
+#include "proto/gen/api.h"
+#include "proto/gen/create_acls.h"
+#include "proto/gen/delete_acls.h"
+#include "proto/gen/describe_acls.h"
+#include "proto/kafka_error.h"
+
+static bool describe_elsewhere(const void *response)
+{
+    const struct describe_acls_response *r = response;
+    return r->error_code == KAFKA_NOT_CONTROLLER;
+}
+
+static bool create_elsewhere(const void *response)
+{
+    const struct create_acls_response *r = response;
+    return r->results.n > 0 && r->results.at[0].error_code == KAFKA_NOT_CONTROLLER;
+}
+
+static bool delete_elsewhere(const void *response)
+{
+    const struct delete_acls_response *r = response;
+    return r->results.n > 0 && r->results.at[0].error_code == KAFKA_NOT_CONTROLLER;
+}
+
+static const struct exchange describe_acls = {
+    .api_key = API_DESCRIBE_ACLS,
+    .version = 3,
+    .request = "describe_acls_request",
+    .response = "describe_acls_response",
+    .is_idempotent = true,
+    .is_not_leading = describe_elsewhere,
+};
+
+static const struct exchange create_acls = {
+    .api_key = API_CREATE_ACLS,
+    .version = 3,
+    .request = "create_acls_request",
+    .response = "create_acls_response",
+    .is_idempotent = true,
+    .is_awaited = true,
+    .is_not_leading = create_elsewhere,
+};
+
+static const struct exchange delete_acls = {
+    .api_key = API_DELETE_ACLS,
+    .version = 3,
+    .request = "delete_acls_request",
+    .response = "delete_acls_response",
+    .is_awaited = true,
+    .is_not_leading = delete_elsewhere,
+};
+
+static const struct column acl_columns[] = {
+    { "PRINCIPAL", "principal", COLUMN_TEXT }, { "PERMISSION", "permission", COLUMN_TEXT },
+    { "OPERATION", "operation", COLUMN_TEXT }, { "RESOURCE", "resource_type", COLUMN_TEXT },
+    { "NAME", "resource_name", COLUMN_TEXT },  { "PATTERN", "pattern_type", COLUMN_TEXT },
+    { "HOST", "host", COLUMN_TEXT },           { 0 },
+};
+
+static json_t *acl_tree(const struct acl_binding *acl)
+{
+    return json_pack("{s:o, s:s, s:s, s:s, s:o, s:s, s:o}", "principal", show_text(acl->principal),
+                     "permission", acl_permission_name(acl->permission), "operation",
+                     acl_operation_name(acl->operation), "resource_type",
+                     acl_resource_type_name(acl->resource_type), "resource_name",
+                     show_text(acl->resource_name), "pattern_type",
+                     acl_pattern_type_name(acl->pattern_type), "host", show_text(acl->host));
+}
+
+static int out_of_memory(struct cli *cli)
+{
+    return cli_fail(cli, CLI_FAILED, "out of memory");
+}
+
+/* The bindings that `acl add` creates, and that `acl delete` removes given the same options. */
+static int parse_bindings(struct cli *cli, struct acl_list *out)
+{
+    struct acl_binding model = {
+        .principal = acl_options_principal(cli),
+        .host = slice_of_text(args_text(cli->args, "host", ACL_WILDCARD)),
+        .pattern_type =
+            args_has(cli->args, "prefixed") ? ACL_PATTERN_PREFIXED : ACL_PATTERN_LITERAL,
+        .permission = args_has(cli->args, "deny") ? ACL_PERMISSION_DENY : ACL_PERMISSION_ALLOW,
+    };
+    return acl_options_bindings(cli, &model, out);
+}
+
+/* ---- add ---- */
+
+static int run_add(struct cli *cli, const struct args *args)
+{
+    struct acl_list acls;
+    struct create_acls_request q;
+    struct create_acls_response r;
+    int result = parse_bindings(cli, &acls);
+    if (result != CLI_DONE) return result;
+    if (!create_acls_creation_array_init(&q.creations, &cli->arena, acls.n))
+        return out_of_memory(cli);
+    for (uint32_t i = 0; i < acls.n; i++)
+        q.creations.at[i] = (struct create_acls_creation){
+            .resource_type = (int8_t)acls.at[i].resource_type,
+            .resource_name = acls.at[i].resource_name,
+            .pattern_type = (int8_t)acls.at[i].pattern_type,
+            .principal = acls.at[i].principal,
+            .host = acls.at[i].host,
+            .operation = (int8_t)acls.at[i].operation,
+            .permission = (int8_t)acls.at[i].permission,
+        };
+    result = access_client_ask(cli, &create_acls, &q, &r);
+    if (result == CLI_DONE) result = access_client_check_count(cli, r.results.n, acls.n);
+    for (uint32_t i = 0; i < acls.n && result == CLI_DONE; i++)
+        result = access_client_check(cli, "cannot add the ACLs", r.results.at[i].error_code,
+                                     r.results.at[i].error_message);
+    if (result != CLI_DONE) return result;
+    access_client_warn_if_stale(cli);
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < acls.n; i++) json_array_append_new(rows, acl_tree(&acls.at[i]));
+    return cli_show(cli, rows, acl_columns);
+}
+
+/* ---- delete ---- */
+
+static int parse_delete_all(struct cli *cli, struct acl_list *out)
+{
+    for (const struct option *o = cli->args->command->options; o->name != NULL; o++)
+        if (args_has(cli->args, o->name) && strcmp(o->name, "all") != 0 &&
+            strcmp(o->name, "if-exists") != 0)
+            return cli_fail(cli, CLI_USAGE, "--all deletes every ACL of the principal; remove --%s",
+                            o->name);
+    *out = (struct acl_list){ arena_alloc(&cli->arena, sizeof *out->at), 1 };
+    if (out->at == NULL) return out_of_memory(cli);
+    out->at[0] = (struct acl_binding){ .principal = acl_options_principal(cli),
+                                       .resource_type = ACL_RESOURCE_ANY,
+                                       .pattern_type = ACL_PATTERN_ANY,
+                                       .operation = ACL_OP_ANY,
+                                       .permission = ACL_PERMISSION_ANY };
+    return CLI_DONE;
+}
+
+static json_t *deleted_rows(const struct delete_acls_response *r)
+{
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < r->results.n; i++)
+        for (uint32_t j = 0; j < r->results.at[i].matches.n; j++) {
+            const struct delete_acls_match *match = &r->results.at[i].matches.at[j];
+            struct acl_binding acl = {
+                .resource_type = (enum acl_resource_type)match->resource_type,
+                .resource_name = match->resource_name,
+                .pattern_type = (enum acl_pattern_type)match->pattern_type,
+                .principal = match->principal,
+                .host = match->host,
+                .operation = (enum acl_operation)match->operation,
+                .permission = (enum acl_permission)match->permission,
+            };
+            json_array_append_new(rows, acl_tree(&acl));
+        }
+    return rows;
+}
+
+static int run_delete(struct cli *cli, const struct args *args)
+{
+    struct acl_list acls = { 0 };
+    struct delete_acls_request q;
+    struct delete_acls_response r;
+    int result = args_has(args, "all") ? parse_delete_all(cli, &acls) : parse_bindings(cli, &acls);
+    if (result != CLI_DONE) return result;
+    if (!confirm(cli, "Delete these ACLs? They will be printed, so that you can add them again."))
+        return CLI_FAILED;
+    if (!delete_acls_filter_array_init(&q.filters, &cli->arena, acls.n)) return out_of_memory(cli);
+    for (uint32_t i = 0; i < acls.n; i++)
+        q.filters.at[i] = (struct delete_acls_filter){
+            .resource_type = (int8_t)acls.at[i].resource_type,
+            .resource_name = acls.at[i].resource_name,
+            .pattern_type = (int8_t)acls.at[i].pattern_type,
+            .principal = acls.at[i].principal,
+            .host = acls.at[i].host,
+            .operation = (int8_t)acls.at[i].operation,
+            .permission = (int8_t)acls.at[i].permission,
+        };
+    result = access_client_ask(cli, &delete_acls, &q, &r);
+    if (result == CLI_DONE) result = access_client_check_count(cli, r.results.n, acls.n);
+    uint32_t deleted = 0;
+    for (uint32_t i = 0; i < acls.n && result == CLI_DONE; i++) {
+        result = access_client_check(cli, "cannot delete the ACLs", r.results.at[i].error_code,
+                                     r.results.at[i].error_message);
+        deleted += r.results.at[i].matches.n;
+    }
+    if (result != CLI_DONE) return result;
+    if (deleted == 0 && !args_has(args, "if-exists"))
+        return cli_fail(cli, CLI_NOT_FOUND,
+                        "no ACL matches these options exactly; see flotilla acl list");
+    access_client_warn_if_stale(cli);
+    return cli_show(cli, deleted_rows(&r), acl_columns);
+}
+
+/* ---- list ---- */
+
+/* A null principal fetches all. */
+static int fetch_acls(struct cli *cli, struct slice principal, struct acl_list *out)
+{
+    struct describe_acls_request q = { .resource_type = ACL_RESOURCE_ANY,
+                                       .pattern_type = ACL_PATTERN_ANY,
+                                       .principal = principal,
+                                       .operation = ACL_OP_ANY,
+                                       .permission = ACL_PERMISSION_ANY };
+    struct describe_acls_response r;
+    int result = access_client_ask(cli, &describe_acls, &q, &r);
+    if (result == CLI_DONE)
+        result = access_client_check(cli, "cannot read the ACLs", r.error_code, r.error_message);
+    if (result != CLI_DONE) return result;
+    size_t n = 0;
+    for (uint32_t i = 0; i < r.resources.n; i++) n += r.resources.at[i].acls.n;
+    *out = (struct acl_list){ arena_array(&cli->arena, n, sizeof *out->at), 0 };
+    if (out->at == NULL) return out_of_memory(cli);
+    for (uint32_t i = 0; i < r.resources.n; i++) {
+        const struct describe_acls_resource *resource = &r.resources.at[i];
+        for (uint32_t j = 0; j < resource->acls.n; j++)
+            out->at[out->n++] = (struct acl_binding){
+                .resource_type = (enum acl_resource_type)resource->type,
+                .resource_name = resource->name,
+                .pattern_type = (enum acl_pattern_type)resource->pattern_type,
+                .principal = resource->acls.at[j].principal,
+                .host = resource->acls.at[j].host,
+                .operation = (enum acl_operation)resource->acls.at[j].operation,
+                .permission = (enum acl_permission)resource->acls.at[j].permission,
+            };
+    }
+    return CLI_DONE;
+}
+
+static bool applies_to_any(const struct acl_binding *acl, const struct acl_list *resources)
+{
+    for (uint32_t i = 0; i < resources->n; i++) {
+        struct acl_filter filter = { .resource_type = resources->at[i].resource_type,
+                                     .resource_name = resources->at[i].resource_name,
+                                     .pattern_type = ACL_PATTERN_MATCH,
+                                     .operation = ACL_OP_ANY,
+                                     .permission = ACL_PERMISSION_ANY };
+        if (acl_filter_matches(&filter, acl)) return true;
+    }
+    return false;
+}
+
+static int run_list(struct cli *cli, const struct args *args)
+{
+    struct acl_list resources = acl_options_resources(cli), acls = { 0 };
+    int result = fetch_acls(cli, acl_options_principal(cli), &acls);
+    if (result != CLI_DONE) return result;
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < acls.n; i++)
+        if (resources.n == 0 || applies_to_any(&acls.at[i], &resources))
+            json_array_append_new(rows, acl_tree(&acls.at[i]));
+    return cli_show(cli, rows, acl_columns);
+}
+
+/* ---- explain ---- */
+
+static json_t *explain(const struct acl_set *set, const struct acl_binding *question)
+{
+    static const char admin[] = "Admin:";
+    struct acl_query query = { .principal = question->principal,
+                               .operation = question->operation,
+                               .resource_type = question->resource_type,
+                               .resource_name = question->resource_name };
+    /* Without --host the address stays unspecified, so only the ACLs for every host match. */
+    if (!acl_host_parse(question->host, &query.host)) query.host = (struct env_ip){ { 0 } };
+    bool is_admin =
+        query.principal.n >= strlen(admin) && memcmp(query.principal.at, admin, strlen(admin)) == 0;
+    struct acl_decision decision =
+        is_admin ? (struct acl_decision){ .is_allowed = true } : acl_set_decide(set, &query);
+    char rule[ACL_BINDING_TEXT_SIZE];
+    const char *reason = is_admin ? "administrators are super users" : "no ACL allows it";
+    if (decision.rule != NULL) {
+        acl_binding_text(decision.rule, rule);
+        reason = rule;
+    }
+    return json_pack("{s:s, s:s, s:o, s:b, s:o, s:o}", "operation",
+                     acl_operation_name(query.operation), "resource_type",
+                     acl_resource_type_name(query.resource_type), "resource_name",
+                     show_text(query.resource_name), "is_allowed", decision.is_allowed, "reason",
+                     show_text(slice_of_text(reason)), "rule",
+                     decision.rule != NULL ? acl_tree(decision.rule) : json_null());
+}
+
+static int run_explain(struct cli *cli, const struct args *args)
+{
+    static const struct column columns[] = {
+        { "OPERATION", "operation", COLUMN_TEXT }, { "RESOURCE", "resource_type", COLUMN_TEXT },
+        { "NAME", "resource_name", COLUMN_TEXT },  { "ALLOWED", "is_allowed", COLUMN_TEXT },
+        { "REASON", "reason", COLUMN_PROSE },      { 0 },
+    };
+    struct acl_binding model = { .principal = acl_options_principal(cli),
+                                 .host = slice_of_text(args_text(args, "host", ACL_WILDCARD)),
+                                 .pattern_type = ACL_PATTERN_LITERAL,
+                                 .permission = ACL_PERMISSION_ALLOW };
+    struct acl_list questions, acls = { 0 };
+    int result = acl_options_bindings(cli, &model, &questions);
+    for (uint32_t i = 0; i < questions.n && result == CLI_DONE; i++)
+        if (questions.at[i].operation == ACL_OP_ALL)
+            result =
+                cli_fail(cli, CLI_USAGE, "no request needs the operation All; name each operation");
+    if (result == CLI_DONE) result = fetch_acls(cli, SLICE_NULL, &acls);
+    if (result != CLI_DONE) return result;
+    struct acl_set *set;
+    struct err err;
+    if (acl_set_new(acls.at, acls.n, &set, &err) != STATUS_OK)
+        return cli_fail(cli, CLI_FAILED, "the controller returned an invalid ACL: %s", err.text);
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < questions.n; i++)
+        json_array_append_new(rows, explain(set, &questions.at[i]));
+    acl_set_free(set);
+    return cli_show(cli, rows, columns);
+}
+
+/* ---- the table ---- */
+
+/* clang-format off */
+#define RESOURCE_OPTIONS                                                                           \
+    { .name = "topic", .kind = OPTION_TEXT, .value = "NAME", .is_repeatable = 1,                   \
+      .help = "a topic. Can be repeated" },                                                        \
+    { .name = "group", .kind = OPTION_TEXT, .value = "ID", .is_repeatable = 1,                     \
+      .help = "a consumer group. Can be repeated" },                                               \
+    { .name = "transactional-id", .kind = OPTION_TEXT, .value = "ID", .is_repeatable = 1,          \
+      .help = "a transactional id. Can be repeated" },                                             \
+    { .name = "cluster", .kind = OPTION_FLAG, .help = "the cluster itself" }
+
+#define OPERATION_OPTIONS                                                                          \
+    { .name = "operation", .kind = OPTION_TEXT, .value = "NAME", .is_repeatable = 1,               \
+      .help = "read, write, create, delete, alter, describe, describe-configs, alter-configs, "    \
+              "cluster-action, idempotent-write, two-phase-commit or all. Can be repeated" },      \
+    { .name = "producer", .kind = OPTION_FLAG,                                                     \
+      .help = "write, describe and create on the topics; write and describe on the "               \
+              "transactional ids" },                                                               \
+    { .name = "consumer", .kind = OPTION_FLAG,                                                     \
+      .help = "read and describe on the topics; read on the groups" },                             \
+    { .name = "host", .kind = OPTION_TEXT, .value = "IP",                                          \
+      .help = "the client's IP address. Default: *, which is every address" }
+
+#define BINDING_OPTIONS                                                                            \
+    RESOURCE_OPTIONS,                                                                              \
+    OPERATION_OPTIONS,                                                                             \
+    { .name = "prefixed", .kind = OPTION_FLAG,                                                     \
+      .help = "the names of topics, groups and transactional ids are prefixes" },                  \
+    { .name = "deny", .kind = OPTION_FLAG, .help = "the ACLs deny instead of allow" }
+/* clang-format on */
+
+static const struct option add_options[] = { BINDING_OPTIONS, { 0 } };
+static const struct option list_options[] = { RESOURCE_OPTIONS, { 0 } };
+static const struct option explain_options[] = { RESOURCE_OPTIONS, OPERATION_OPTIONS, { 0 } };
+static const struct option delete_options[] = {
+    BINDING_OPTIONS,
+    { .name = "all",
+      .kind = OPTION_FLAG,
+      .help = "delete every ACL of the principal, including those that deny" },
+    { .name = "if-exists", .kind = OPTION_FLAG, .help = "succeed if no ACL matches" },
+    CONFIRM_OPTION,
+    { 0 },
+};
+
+const struct command acl_commands[] = {
+    { .group = "acl",
+      .name = "add",
+      .positionals = "PRINCIPAL",
+      .summary = "Allow or deny operations on resources",
+      .help =
+          "PRINCIPAL is User:NAME, or just NAME. '*' is every user, and as a resource name it is every\n"
+          "resource of its type. A Deny overrides any Allow, and what no ACL allows is denied. Adding\n"
+          "an ACL that exists changes nothing. ACLs take effect only on processes that run with\n"
+          "authorization: enforce.\n",
+      .examples =
+          "flotilla acl add alice --producer --topic orders\n"
+          "flotilla acl add bob --consumer --topic orders --group billing\n"
+          "flotilla acl add carol --operation all --topic team-a. --group team-a. --prefixed\n"
+          "flotilla acl add carol --deny --operation delete --topic team-a.ledger\n",
+      .options = add_options,
+      .run = run_add },
+    { .group = "acl",
+      .name = "list",
+      .positionals = "[PRINCIPAL]",
+      .summary = "List ACLs",
+      .help =
+          "With a principal, lists the ACLs that name exactly that principal. With resources, lists the\n"
+          "ACLs that apply to them, including prefixed and wildcard ones.\n",
+      .examples = "flotilla acl list\n"
+                  "flotilla acl list alice\n"
+                  "flotilla acl list --topic orders\n",
+      .options = list_options,
+      .run = run_list },
+    { .group = "acl",
+      .name = "delete",
+      .positionals = "PRINCIPAL",
+      .summary = "Delete ACLs",
+      .help =
+          "Deletes the ACLs that flotilla acl add creates with the same options, and prints them. The\n"
+          "producer and consumer roles share Describe on the topic, which Read and Write imply.\n",
+      .examples = "flotilla acl delete alice --producer --topic orders\n"
+                  "flotilla acl delete bob --all\n",
+      .options = delete_options,
+      .run = run_delete },
+    { .group = "acl",
+      .name = "explain",
+      .positionals = "PRINCIPAL",
+      .summary = "Show which ACL allows or denies an operation",
+      .help =
+          "Evaluates the stored ACLs as a broker does. Without --host, ACLs for a single address are\n"
+          "ignored. The options authorization, super_users and deny_principals of each process are not\n"
+          "considered. The exit status is 0 also if the operation is denied.\n",
+      .examples =
+          "flotilla acl explain alice --operation write --topic orders\n"
+          "flotilla acl explain bob --consumer --topic orders --group billing --host 10.0.0.7\n",
+      .options = explain_options,
+      .run = run_explain },
+    { 0 },
+};

@@ -1,0 +1,23 @@
+/* Turns the options of the acl commands into ACL bindings. */
+#ifndef FLOTILLA_CLI_ACL_OPTIONS_H
+#define FLOTILLA_CLI_ACL_OPTIONS_H
+
+#include "common/security/acl.h"
+#include "controller/cli/client/cli.h"
+
+/* In cli->arena. */
+struct acl_list {
+    struct acl_binding *at;
+    uint32_t n;
+};
+
+/* The first argument, with "User:" added unless it names its type. Null if there is no argument. */
+struct slice acl_options_principal(struct cli *cli);
+/* One binding for each --topic, --group, --transactional-id and --cluster. Only the resource type
+ * and name are set. */
+struct acl_list acl_options_resources(struct cli *cli);
+/* One copy of `model` for each resource and each operation that --operation, --producer and
+ * --consumer name for it. Returns an enum cli_exit, and has printed the reason for a failure. */
+int acl_options_bindings(struct cli *cli, const struct acl_binding *model, struct acl_list *out);
+
+#endif

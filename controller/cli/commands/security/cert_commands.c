@@ -1,0 +1,411 @@
+/* flotilla cert: creates a cluster's CA and certificates offline, and revokes certificates. */
+#include <ctype.h>
+#include <stdlib.h>
+
+#include "common/config/text.h"
+#include "common/tls/pem.h"
+#include "controller/cli/client/cli.h"
+#include "controller/cli/commands/security/cert_directory.h"
+#include "proto/gen/api.h"
+#include "proto/gen/revoke_certificate.h"
+#include "proto/status_code.h"
+
+enum {
+    CERTIFICATE_DAYS = 730,
+    CA_DAYS = 3650,
+    FINGERPRINT_TEXT_SIZE = 2 * SECURE_FINGERPRINT_BYTES + 1
+};
+#define DAY_MS INT64_C(86400000)
+
+static json_t *fingerprint_json(struct slice fingerprint)
+{
+    char text[FINGERPRINT_TEXT_SIZE] = "";
+    for (size_t i = 0; i < fingerprint.n && i < SECURE_FINGERPRINT_BYTES; i++)
+        snprintf(text + 2 * i, 3, "%02x", fingerprint.at[i]);
+    return json_string(text);
+}
+
+/* ---- init and issue ---- */
+
+struct plan {
+    struct cert_entry *entries;
+    size_t n;
+};
+
+static bool parse_hosts(struct cli *cli, struct slice list, struct cert_entry *entry)
+{
+    struct slice item;
+    while (config_list_next(&list, &item)) {
+        char text[LIMIT_ADDRESS];
+        struct config_address address;
+        const char *why = NULL;
+        bool needs_brackets =
+            item.n > 0 && item.at[0] != '[' && memchr(item.at, ':', item.n) != NULL;
+        snprintf(text, sizeof text, needs_brackets ? "[%.*s]:1" : "%.*s:1", (int)item.n,
+                 (const char *)item.at);
+        if (entry->hosts_n == CERT_HOSTS_MAX ||
+            !config_address_parse(slice_of_text(text), &address, &why))
+            return false;
+        entry->hosts[entry->hosts_n++] = arena_text(&cli->arena, slice_of_text(address.host));
+    }
+    return entry->hosts_n > 0;
+}
+
+static bool parse_node(struct cli *cli, const char *text, struct cert_entry *entry)
+{
+    char *end = NULL;
+    long long id = isdigit((unsigned char)text[0]) ? strtoll(text, &end, 10) : -1;
+    if (id < 0 || id > INT32_MAX || *end != '=') return false;
+    entry->identity.node_id = (int32_t)id;
+    return parse_hosts(cli, slice_of_text(end + 1), entry);
+}
+
+static int plan_add(struct cli *cli, struct plan *plan, const char *option,
+                    enum secure_peer_kind kind, const char *text)
+{
+    struct cert_entry *entry = &plan->entries[plan->n];
+    *entry = (struct cert_entry){ .identity.kind = kind };
+    bool is_node = secure_peer_is_node(&entry->identity);
+    if (is_node && !parse_node(cli, text, entry))
+        return cli_fail(
+            cli, CLI_USAGE,
+            "--%s: '%s' is not ID=HOST,... with up to %d host names or addresses without ports, as in 1=node1.example,10.0.0.5",
+            option, text, CERT_HOSTS_MAX);
+    if (!is_node && !tls_issue_name_is_valid(kind, text))
+        return cli_fail(
+            cli, CLI_USAGE,
+            "--%s: '%s' is not a valid name; use up to 64 letters, digits, dots, hyphens and underscores",
+            option, text);
+    if (!is_node) snprintf(entry->identity.name, sizeof entry->identity.name, "%s", text);
+    cert_entry_name(entry, kind == SECURE_PEER_USER ? "user" : option);
+    for (size_t i = 0; i < plan->n; i++)
+        if (strcmp(plan->entries[i].name, entry->name) == 0)
+            return cli_fail(cli, CLI_USAGE, "--%s: %s is given twice", option, entry->name);
+    plan->n++;
+    return CLI_DONE;
+}
+
+static int plan_parse(struct cli *cli, struct plan *plan)
+{
+    static const struct {
+        const char *option;
+        enum secure_peer_kind kind;
+    } kinds[] = {
+        { "controller", SECURE_PEER_CONTROLLER },
+        { "broker", SECURE_PEER_BROKER },
+        { "admin", SECURE_PEER_ADMIN },
+        { "for-user", SECURE_PEER_USER },
+    };
+    int failed = CLI_DONE;
+    if (args_has(cli->args, "user"))
+        failed = cli_fail(cli, CLI_USAGE,
+                          "--user logs in to a cluster; to issue a certificate, use --for-user");
+    *plan = (struct plan){ .entries = arena_alloc(&cli->arena, (cli->args->options_n + 1) *
+                                                                   sizeof *plan->entries) };
+    for (size_t k = 0; k < sizeof kinds / sizeof *kinds; k++) {
+        const char *text;
+        for (size_t i = 0;
+             failed == CLI_DONE && (text = args_repeated(cli->args, kinds[k].option, i)) != NULL;
+             i++)
+            failed = plan_add(cli, plan, kinds[k].option, kinds[k].kind, text);
+    }
+    return failed;
+}
+
+static struct cert_directory directory_of(struct cli *cli)
+{
+    return (struct cert_directory){ .env = cli->opts->env,
+                                    .path = args_positional(cli->args, 0),
+                                    .install_path = args_text(cli->args, "install-dir", NULL) };
+}
+
+static int check_absent(struct cli *cli, const struct plan *plan, const char *remedy)
+{
+    struct cert_directory directory = directory_of(cli);
+    for (size_t i = 0; i < plan->n; i++)
+        if (cert_directory_has(&directory, plan->entries[i].name))
+            return cli_fail(cli, CLI_EXISTS, "%s/%s already exists; %s", directory.path,
+                            plan->entries[i].name, remedy);
+    return CLI_DONE;
+}
+
+static json_t *issued_row(const struct cert_directory *directory, const struct cert_entry *entry,
+                          const struct tls_issued *issued)
+{
+    char identity[SECURE_PEER_TEXT_SIZE], when[PEM_TIME_SIZE], path[CERT_PATH_SIZE];
+    snprintf(path, sizeof path, "%s/%s", directory->path, entry->name);
+    return json_pack("{s:s, s:o, s:s, s:o}", "identity",
+                     secure_peer_text(&entry->identity, identity), "directory",
+                     show_text(slice_of_text(path)), "expires",
+                     pem_time_text(issued->expires_ms, when), "fingerprint",
+                     fingerprint_json(slice_of(issued->fingerprint, sizeof issued->fingerprint)));
+}
+
+static int issue_all(struct cli *cli, const struct plan *plan)
+{
+    static const struct column columns[] = {
+        { "IDENTITY", "identity", COLUMN_TEXT },
+        { "DIRECTORY", "directory", COLUMN_TEXT },
+        { "EXPIRES", "expires", COLUMN_TEXT },
+        { 0 },
+    };
+    struct cert_directory directory = directory_of(cli);
+    struct err err;
+    struct tls_ca *ca = cert_directory_open_ca(&directory, &err);
+    json_t *rows = json_array();
+    bool ok = ca != NULL;
+    for (size_t i = 0; ok && i < plan->n; i++) {
+        const struct cert_entry *entry = &plan->entries[i];
+        struct tls_issued issued;
+        tls_issue(ca,
+                  &(struct tls_issue_request){
+                      .identity = entry->identity,
+                      .hosts = entry->hosts,
+                      .hosts_n = entry->hosts_n,
+                      .valid_ms = args_number(cli->args, "days", CERTIFICATE_DAYS) * DAY_MS },
+                  &issued);
+        ok = cert_directory_write_entry(&directory, entry, &issued, &err) == STATUS_OK;
+        json_array_append_new(rows, issued_row(&directory, entry, &issued));
+        tls_issued_close(&issued);
+    }
+    tls_ca_free(ca);
+    if (ok) return cli_show(cli, rows, columns);
+    json_decref(rows);
+    return cli_fail(cli, CLI_FAILED, "%s", err.text);
+}
+
+static int run_init(struct cli *cli, const struct args *args)
+{
+    struct cert_directory directory = directory_of(cli);
+    struct plan plan;
+    struct err err;
+    int failed = plan_parse(cli, &plan);
+    if (failed == CLI_DONE && !args_has(args, "admin"))
+        failed = plan_add(cli, &plan, "admin", SECURE_PEER_ADMIN, "admin");
+    if (failed != CLI_DONE) return failed;
+    if (cert_directory_has(&directory, CERT_CA_KEY_FILE) ||
+        cert_directory_has(&directory, CERT_CA_FILE))
+        return cli_fail(cli, CLI_EXISTS,
+                        "%s already has a CA; add or renew certificates with flotilla cert issue",
+                        directory.path);
+    failed = check_absent(cli, &plan, "choose an empty directory");
+    if (failed != CLI_DONE) return failed;
+    if (cert_directory_create_ca(&directory, CA_DAYS * DAY_MS, &err) != STATUS_OK)
+        return cli_fail(cli, CLI_FAILED, "%s", err.text);
+    failed = issue_all(cli, &plan);
+    if (failed != CLI_DONE || cli->is_json) return failed;
+    return cli_done(
+        cli, NULL,
+        "\nCopy each node's directory to that node, and add its tls.yaml to the node's configuration.\n"
+        "Keep %s/" CERT_CA_KEY_FILE " off the nodes: that key can issue any identity.\n",
+        directory.path);
+}
+
+static int run_issue(struct cli *cli, const struct args *args)
+{
+    struct plan plan;
+    int failed = plan_parse(cli, &plan);
+    if (failed != CLI_DONE) return failed;
+    if (plan.n == 0)
+        return cli_fail(cli, CLI_USAGE,
+                        "nothing to issue; give --controller, --broker, --admin or --for-user");
+    if (!args_has(args, "renew"))
+        failed = check_absent(cli, &plan, "use --renew to replace its certificate and key");
+    return failed != CLI_DONE ? failed : issue_all(cli, &plan);
+}
+
+/* ---- revocation ---- */
+
+static bool is_elsewhere(const void *response)
+{
+    enum status s =
+        status_of_code(((const struct revoke_certificate_response *)response)->error_code);
+    return s == STATUS_NOT_LEADER || s == STATUS_NOT_READY;
+}
+
+static int ask(struct cli *cli, const struct revoke_certificate_request *q, const char *what,
+               struct revoke_certificate_response *a)
+{
+    static const struct exchange exchange = {
+        .api_key = API_REVOKE_CERTIFICATE,
+        .request = "revoke_certificate_request",
+        .response = "revoke_certificate_response",
+        .is_idempotent = true,
+        .is_not_leading = is_elsewhere,
+    };
+    struct err err = { { 0 } };
+    struct controllers *controllers = cli_controllers(cli);
+    if (controllers == NULL) return CLI_USAGE;
+    enum status s =
+        controllers_ask(controllers, &exchange, q, cli->timeout_ms, &cli->arena, a, &err);
+    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
+    return a->error_code == 0
+               ? CLI_DONE
+               : cli_fail_with(cli, failure_of_code(a->error_code), what, a->error_message);
+}
+
+/* 64 hexadecimal digits. Colons, as openssl prints them, are ignored. */
+static bool parse_fingerprint(const char *text, uint8_t out[SECURE_FINGERPRINT_BYTES])
+{
+    for (size_t i = 0; i < SECURE_FINGERPRINT_BYTES; i++, text += 2) {
+        text += i > 0 && text[0] == ':';
+        if (!isxdigit((unsigned char)text[0]) || !isxdigit((unsigned char)text[1])) return false;
+        out[i] = (uint8_t)strtoul((const char[]){ text[0], text[1], '\0' }, NULL, 16);
+    }
+    return text[0] == '\0';
+}
+
+static int run_revoke(struct cli *cli, const struct args *args)
+{
+    const char *word = args_positional(args, 0);
+    bool is_undo = args_has(args, "undo");
+    char identity[SECURE_PEER_TEXT_SIZE] = "";
+    struct secure_peer named;
+    struct err err;
+    if (!parse_fingerprint(word, named.fingerprint)) {
+        if (tls_certificate_read(cli->opts->env, word, &named, &err) != STATUS_OK)
+            return cli_fail(cli, CLI_USAGE, "%s; give a certificate file or a SHA-256 fingerprint",
+                            err.text);
+        secure_peer_text(&named, identity);
+    }
+    struct revoke_certificate_response a;
+    struct revoke_certificate_request q = {
+        .action = is_undo ? REVOKE_CERTIFICATE_ACTION_RESTORE : REVOKE_CERTIFICATE_ACTION_REVOKE,
+        .fingerprint = slice_of(named.fingerprint, sizeof named.fingerprint),
+        .note = slice_of_text(args_text(args, "note", identity)),
+    };
+    int failed =
+        ask(cli, &q, is_undo ? "cannot undo the revocation" : "cannot revoke the certificate", &a);
+    if (failed != CLI_DONE) return failed;
+    return cli_done(cli,
+                    json_pack("{s:o, s:b}", "fingerprint", fingerprint_json(q.fingerprint),
+                              "is_revoked", !is_undo),
+                    "the certificate%s%s is %s\n", identity[0] != '\0' ? " of " : "", identity,
+                    is_undo ? "valid again" : "revoked");
+}
+
+static int run_revoked(struct cli *cli, const struct args *args)
+{
+    static const struct column columns[] = {
+        { "FINGERPRINT", "fingerprint", COLUMN_TEXT },
+        { "REVOKED", "revoked", COLUMN_TEXT },
+        { "BY", "revoked_by", COLUMN_TEXT },
+        { "NOTE", "note", COLUMN_PROSE },
+        { 0 },
+    };
+    struct revoke_certificate_response a;
+    struct revoke_certificate_request q = { .action = REVOKE_CERTIFICATE_ACTION_LIST,
+                                            .fingerprint = slice_of_text(""),
+                                            .note = slice_of_text("") };
+    int failed = ask(cli, &q, "cannot list the revoked certificates", &a);
+    if (failed != CLI_DONE) return failed;
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < a.revocations.n; i++) {
+        const struct stored_revocation *r = &a.revocations.at[i];
+        char when[PEM_TIME_SIZE];
+        json_array_append_new(rows,
+                              json_pack("{s:o, s:s, s:o, s:o}", "fingerprint",
+                                        fingerprint_json(r->fingerprint), "revoked",
+                                        pem_time_text(r->revoked_ms, when), "revoked_by",
+                                        show_text(r->revoked_by), "note", show_text(r->note)));
+    }
+    return cli_show(cli, rows, columns);
+}
+
+/* ---- the table ---- */
+
+/* `issue` has all of them, and `init` all but the first. */
+static const struct option issue_options[] = {
+    { .name = "renew",
+      .kind = OPTION_FLAG,
+      .help =
+          "replace existing certificates and keys; the old certificate is kept as previous-cert.pem" },
+    { .name = "controller",
+      .kind = OPTION_TEXT,
+      .value = "ID=HOST,...",
+      .is_repeatable = 1,
+      .help = "issue a certificate for this controller" },
+    { .name = "broker",
+      .kind = OPTION_TEXT,
+      .value = "ID=HOST,...",
+      .is_repeatable = 1,
+      .help =
+          "issue a certificate for this broker; list every name and address that Kafka clients connect to" },
+    { .name = "admin",
+      .kind = OPTION_TEXT,
+      .value = "NAME",
+      .is_repeatable = 1,
+      .help = "issue a certificate for the super user Admin:NAME" },
+    { .name = "for-user",
+      .kind = OPTION_TEXT,
+      .value = "NAME",
+      .is_repeatable = 1,
+      .help = "issue a client certificate for User:NAME" },
+    { .name = "days",
+      .kind = OPTION_NUMBER,
+      .value = "N",
+      .min = 1,
+      .max = CA_DAYS,
+      .help = "days for which the certificates are valid. Default: 730" },
+    { .name = "install-dir",
+      .kind = OPTION_TEXT,
+      .value = "PATH",
+      .help =
+          "directory that will hold a node's files on that node, for the paths in tls.yaml. Default: where they are written" },
+    { 0 },
+};
+
+static const struct option revoke_options[] = {
+    { .name = "note",
+      .kind = OPTION_TEXT,
+      .value = "TEXT",
+      .help = "text to store with the revocation. Default: the certificate's identity" },
+    { .name = "undo", .kind = OPTION_FLAG, .help = "accept the certificate again" },
+    { 0 },
+};
+
+const struct command cert_commands[] = {
+    { .group = "cert",
+      .name = "init",
+      .positionals = "DIR",
+      .summary = "Create a CA, node certificates and the first administrator",
+      .help =
+          "Works offline, and never overwrites a file. DIR gets the CA (ca.pem and ca-key.pem, valid\n"
+          "for ten years) and one directory for each node and user, with ca.pem, cert.pem and key.pem.\n"
+          "A node's directory also has tls.yaml, the lines for its configuration file. Unless --admin\n"
+          "is given, DIR/admin holds the certificate of the super user Admin:admin, for --certs.\n",
+      .examples =
+          "flotilla cert init certs --controller 1=c1.example --broker 1=b1.example,10.0.0.5\n",
+      .options = issue_options + 1,
+      .run = run_init },
+    { .group = "cert",
+      .name = "issue",
+      .positionals = "DIR",
+      .summary = "Add or renew certificates of nodes, administrators and users",
+      .help =
+          "Works offline, with the CA that flotilla cert init created in DIR. A running node loads\n"
+          "renewed files within 10 seconds, or on SIGHUP.\n",
+      .examples =
+          "flotilla cert issue certs --broker 4=b4.example\nflotilla cert issue certs --for-user alice --days 90\n"
+          "flotilla cert issue certs --renew --broker 1=b1.example,10.0.0.5\n",
+      .options = issue_options,
+      .run = run_issue },
+    { .group = "cert",
+      .name = "revoke",
+      .positionals = "CERTIFICATE",
+      .summary = "Make all nodes reject a certificate",
+      .help =
+          "CERTIFICATE is a PEM file or a SHA-256 fingerprint. The revocation is stored in the cluster's\n"
+          "metadata, and connections that use the certificate are closed. Renew a node's certificate\n"
+          "before you revoke its old one. Needs feature level 2.\n",
+      .examples = "flotilla cert revoke certs/user-alice/cert.pem --certs certs/admin\n",
+      .options = revoke_options,
+      .run = run_revoke },
+    { .group = "cert",
+      .name = "revoked",
+      .summary = "List the revoked certificates",
+      .help = "flotilla cert revoke --undo takes a fingerprint from this list.\n",
+      .examples = "flotilla cert revoked --certs certs/admin\n",
+      .run = run_revoked },
+    { 0 },
+};

@@ -1,0 +1,339 @@
+/* flotilla quota ...: Kafka's client quotas. */
+#include <stdlib.h>
+
+#include "common/config/quantity.h"
+#include "common/security/access_rows.h"
+#include "controller/cli/client/access_client.h"
+#include "controller/cli/client/confirm.h"
+#include "proto/gen/alter_client_quotas.h"
+#include "proto/gen/api.h"
+#include "proto/gen/describe_client_quotas.h"
+#include "proto/kafka_error.h"
+
+enum { MATCH_EXACT, MATCH_DEFAULT };
+
+static const struct part_option {
+    const char *type;               /* in Kafka's protocol */
+    const char *named, *by_default; /* the options */
+    const char *key;                /* in the output */
+} parts[] = {
+    { ACCESS_ENTITY_USER, "for-user", "default-user", "user" },
+    { ACCESS_ENTITY_CLIENT_ID, "client-id", "default-client-id", "client_id" },
+    { ACCESS_ENTITY_IP, "ip", "default-ip", "ip" },
+};
+enum { PARTS = sizeof parts / sizeof *parts };
+
+struct entity {
+    struct alter_client_quotas_entity at[PARTS];
+    uint32_t n;
+};
+
+static bool describe_elsewhere(const void *response)
+{
+    const struct describe_client_quotas_response *r = response;
+    return r->error_code == KAFKA_NOT_CONTROLLER;
+}
+
+static bool alter_elsewhere(const void *response)
+{
+    const struct alter_client_quotas_response *r = response;
+    return r->entries.n > 0 && r->entries.at[0].error_code == KAFKA_NOT_CONTROLLER;
+}
+
+static const struct exchange describe_quotas = {
+    .api_key = API_DESCRIBE_CLIENT_QUOTAS,
+    .version = 1,
+    .request = "describe_client_quotas_request",
+    .response = "describe_client_quotas_response",
+    .is_idempotent = true,
+    .is_not_leading = describe_elsewhere,
+};
+
+static const struct exchange alter_quotas = {
+    .api_key = API_ALTER_CLIENT_QUOTAS,
+    .version = 1,
+    .request = "alter_client_quotas_request",
+    .response = "alter_client_quotas_response",
+    .is_idempotent = true,
+    .is_awaited = true,
+    .is_not_leading = alter_elsewhere,
+};
+
+/* ---- arguments ---- */
+
+static int parse_filter(struct cli *cli, struct entity *out)
+{
+    out->n = 0;
+    for (const struct part_option *part = parts; part < parts + PARTS; part++) {
+        const char *name = args_text(cli->args, part->named, NULL);
+        bool is_default = args_has(cli->args, part->by_default);
+        if (name != NULL && is_default)
+            return cli_fail(cli, CLI_USAGE, "--%s and --%s exclude each other", part->named,
+                            part->by_default);
+        if (name != NULL || is_default)
+            out->at[out->n++] = (struct alter_client_quotas_entity){ slice_of_text(part->type),
+                                                                     slice_of_text(name) };
+    }
+    return CLI_DONE;
+}
+
+static int parse_entity(struct cli *cli, struct entity *out)
+{
+    int result = parse_filter(cli, out);
+    if (result != CLI_DONE || out->n > 0) return result;
+    return cli_fail(
+        cli, CLI_USAGE,
+        "name the clients with --for-user, --client-id or --ip, or with --default-user, --default-client-id or --default-ip");
+}
+
+static int check_key(struct cli *cli, struct slice key)
+{
+    if (quota_kind_of(key) != QUOTA_KINDS) return CLI_DONE;
+    return cli_fail(cli, CLI_USAGE, "unknown quota '%.*s'; see flotilla quota set --help",
+                    (int)key.n, (const char *)key.at);
+}
+
+static bool parse_value(enum quota_kind kind, const char *text, double *out)
+{
+    if (kind == QUOTA_PRODUCER_BYTE_RATE || kind == QUOTA_CONSUMER_BYTE_RATE) {
+        int64_t bytes;
+        const char *why;
+        if (!quantity_parse(QUANTITY_BYTES, slice_of_text(text), &bytes, &why)) return false;
+        *out = (double)bytes;
+        return true;
+    }
+    char *end;
+    *out = strtod(text, &end);
+    return end != text && *end == '\0';
+}
+
+static int parse_setting(struct cli *cli, const char *text, struct alter_client_quotas_op *out)
+{
+    const char *equals = strchr(text, '=');
+    if (equals == NULL)
+        return cli_fail(cli, CLI_USAGE, "invalid argument '%s': expected QUOTA=VALUE", text);
+    *out = (struct alter_client_quotas_op){ .key = slice_of(text, (size_t)(equals - text)) };
+    int result = check_key(cli, out->key);
+    if (result != CLI_DONE) return result;
+    enum quota_kind kind = quota_kind_of(out->key);
+    const char *why = parse_value(kind, equals + 1, &out->value)
+                          ? quota_value_check(kind, out->value)
+                          : "The value must be a number, or for a byte rate a size such as 10MiB.";
+    return why == NULL ? CLI_DONE
+                       : cli_fail(cli, CLI_USAGE, "invalid argument '%s': %s", text, why);
+}
+
+/* ---- requests and output ---- */
+
+static int fetch_quotas(struct cli *cli, const struct entity *filter, bool is_strict,
+                        struct describe_client_quotas_response *out)
+{
+    struct describe_client_quotas_component components[PARTS];
+    for (uint32_t i = 0; i < filter->n; i++)
+        components[i] = (struct describe_client_quotas_component){
+            .entity_type = filter->at[i].type,
+            .match_type = slice_is_null(filter->at[i].name) ? MATCH_DEFAULT : MATCH_EXACT,
+            .match = filter->at[i].name,
+        };
+    struct describe_client_quotas_request q = { .components = { .at = components, .n = filter->n },
+                                                .is_strict = is_strict };
+    int result = access_client_ask(cli, &describe_quotas, &q, out);
+    return result != CLI_DONE ? result
+                              : access_client_check(cli, "cannot read the quotas", out->error_code,
+                                                    out->error_message);
+}
+
+static int change_quotas(struct cli *cli, struct entity *entity,
+                         struct alter_client_quotas_op_array ops)
+{
+    struct alter_client_quotas_entry entry = { .entity = { .at = entity->at, .n = entity->n },
+                                               .ops = ops };
+    struct alter_client_quotas_request q = { .entries = { .at = &entry, .n = 1 } };
+    struct alter_client_quotas_response r;
+    int result = access_client_ask(cli, &alter_quotas, &q, &r);
+    if (result == CLI_DONE) result = access_client_check_count(cli, r.entries.n, 1);
+    if (result == CLI_DONE)
+        result = access_client_check(cli, "cannot change the quotas", r.entries.at[0].error_code,
+                                     r.entries.at[0].error_message);
+    if (result == CLI_DONE) access_client_warn_if_stale(cli);
+    return result;
+}
+
+static json_t *value_tree(const struct cli *cli, const struct describe_client_quotas_value *quota)
+{
+    enum quota_kind kind = quota_kind_of(quota->key);
+    bool is_whole =
+        quota->value >= 0 && quota->value < 0x1p53 && quota->value == (double)(int64_t)quota->value;
+    if (!is_whole) return json_real(quota->value);
+    if (cli->is_json || (kind != QUOTA_PRODUCER_BYTE_RATE && kind != QUOTA_CONSUMER_BYTE_RATE))
+        return json_integer((json_int_t)quota->value);
+    char text[32];
+    quantity_format(QUANTITY_BYTES, (int64_t)quota->value, text, sizeof text);
+    return json_string(text);
+}
+
+/* In JSON a default has a null name and is listed under "defaults", so no name can imitate it. */
+static json_t *quota_tree(const struct cli *cli, const struct describe_client_quotas_entry *entry,
+                          const struct describe_client_quotas_value *quota)
+{
+    json_t *row = json_object(), *defaults = json_array();
+    for (const struct part_option *part = parts; part < parts + PARTS; part++) {
+        json_object_set_new(row, part->key, json_null());
+        for (uint32_t i = 0; i < entry->entity.n; i++) {
+            const struct describe_client_quotas_entity *component = &entry->entity.at[i];
+            if (!slice_equal_text(component->type, part->type)) continue;
+            if (!slice_is_null(component->name))
+                json_object_set_new(row, part->key, show_text(component->name));
+            else if (cli->is_json)
+                json_array_append_new(defaults, json_string(part->key));
+            else
+                json_object_set_new(row, part->key, json_string("<default>"));
+        }
+    }
+    json_object_set_new(row, "defaults", defaults);
+    json_object_set_new(row, "quota", show_text(quota->key));
+    json_object_set_new(row, "value", value_tree(cli, quota));
+    return row;
+}
+
+static int show_quotas(struct cli *cli, const struct describe_client_quotas_response *r)
+{
+    static const struct column columns[] = {
+        { "USER", "user", COLUMN_TEXT },     { "CLIENT ID", "client_id", COLUMN_TEXT },
+        { "IP", "ip", COLUMN_TEXT },         { "QUOTA", "quota", COLUMN_TEXT },
+        { "VALUE", "value", COLUMN_NUMBER }, { 0 },
+    };
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < r->entries.n; i++)
+        for (uint32_t j = 0; j < r->entries.at[i].values.n; j++)
+            json_array_append_new(rows, quota_tree(cli, &r->entries.at[i],
+                                                   &r->entries.at[i].values.at[j]));
+    return cli_show(cli, rows, columns);
+}
+
+/* ---- commands ---- */
+
+static int run_set(struct cli *cli, const struct args *args)
+{
+    struct entity entity;
+    struct alter_client_quotas_op ops[ARGS_POSITIONALS_MAX];
+    struct describe_client_quotas_response now;
+    uint32_t n = (uint32_t)args->positionals_n;
+    int result = parse_entity(cli, &entity);
+    for (uint32_t i = 0; i < n && result == CLI_DONE; i++)
+        result = parse_setting(cli, args_positional(args, i), &ops[i]);
+    if (result == CLI_DONE)
+        result =
+            change_quotas(cli, &entity, (struct alter_client_quotas_op_array){ .at = ops, .n = n });
+    if (result == CLI_DONE) result = fetch_quotas(cli, &entity, true, &now);
+    return result != CLI_DONE ? result : show_quotas(cli, &now);
+}
+
+static int run_list(struct cli *cli, const struct args *args)
+{
+    struct entity filter;
+    struct describe_client_quotas_response r;
+    int result = parse_filter(cli, &filter);
+    if (result == CLI_DONE) result = fetch_quotas(cli, &filter, false, &r);
+    return result != CLI_DONE ? result : show_quotas(cli, &r);
+}
+
+static bool is_named(const struct args *args, struct slice key)
+{
+    for (size_t i = 0; i < args->positionals_n; i++)
+        if (slice_equal_text(key, args_positional(args, i))) return true;
+    return args->positionals_n == 0;
+}
+
+static int run_delete(struct cli *cli, const struct args *args)
+{
+    struct entity entity;
+    struct describe_client_quotas_response r;
+    int result = parse_entity(cli, &entity);
+    for (size_t i = 0; i < args->positionals_n && result == CLI_DONE; i++)
+        result = check_key(cli, slice_of_text(args_positional(args, i)));
+    if (result == CLI_DONE) result = fetch_quotas(cli, &entity, true, &r);
+    if (result != CLI_DONE) return result;
+
+    /* The response keeps only the quotas to delete, and is then the output. */
+    struct alter_client_quotas_op ops[QUOTA_KINDS];
+    uint32_t n = 0;
+    if (r.entries.n > 0) {
+        struct describe_client_quotas_value_array *values = &r.entries.at[0].values;
+        for (uint32_t i = 0; i < values->n && n < QUOTA_KINDS; i++) {
+            if (!is_named(args, values->at[i].key)) continue;
+            ops[n] = (struct alter_client_quotas_op){ .key = values->at[i].key, .remove = true };
+            values->at[n++] = values->at[i];
+        }
+        values->n = n;
+    }
+    if (n == 0 && !args_has(args, "if-exists"))
+        return cli_fail(cli, CLI_NOT_FOUND, "no such quota is set; see flotilla quota list");
+    if (n > 0 &&
+        !confirm(cli, "Delete these quotas? They will be printed, so that you can set them again."))
+        return CLI_FAILED;
+    if (n > 0)
+        result =
+            change_quotas(cli, &entity, (struct alter_client_quotas_op_array){ .at = ops, .n = n });
+    return result != CLI_DONE ? result : show_quotas(cli, &r);
+}
+
+/* clang-format off */
+#define ENTITY_OPTIONS                                                                             \
+    { .name = "for-user", .kind = OPTION_TEXT, .value = "NAME", .help = "this user" },             \
+    { .name = "default-user", .kind = OPTION_FLAG,                                                 \
+      .help = "each user that has no quota of its own" },                                          \
+    { .name = "client-id", .kind = OPTION_TEXT, .value = "ID", .help = "this client.id" },         \
+    { .name = "default-client-id", .kind = OPTION_FLAG,                                            \
+      .help = "each client.id that has no quota of its own" },                                     \
+    { .name = "ip", .kind = OPTION_TEXT, .value = "ADDRESS", .help = "this IP address" },          \
+    { .name = "default-ip", .kind = OPTION_FLAG,                                                   \
+      .help = "each IP address that has no quota of its own" }
+/* clang-format on */
+
+static const struct option entity_options[] = { ENTITY_OPTIONS, { 0 } };
+static const struct option delete_options[] = {
+    ENTITY_OPTIONS,
+    { .name = "if-exists", .kind = OPTION_FLAG, .help = "succeed if no such quota is set" },
+    CONFIRM_OPTION,
+    { 0 },
+};
+
+const struct command quota_commands[] = {
+    { .group = "quota",
+      .name = "set",
+      .positionals = "QUOTA=VALUE...",
+      .summary = "Limit a user, a client id, both, or an IP address",
+      .help = "Each broker applies a quota on its own. QUOTA is one of:\n"
+              "  producer_byte_rate        bytes produced per second, as in 10MiB\n"
+              "  consumer_byte_rate        bytes fetched per second\n"
+              "  request_percentage        share of the broker's event loop, in percent\n"
+              "  controller_mutation_rate  partitions created or deleted per second\n"
+              "  connection_creation_rate  new connections per second; only for IP addresses\n"
+              "Prints all quotas that these clients then have.\n",
+      .examples =
+          "flotilla quota set --for-user alice producer_byte_rate=10MiB\n"
+          "flotilla quota set --default-user consumer_byte_rate=50MiB request_percentage=25\n"
+          "flotilla quota set --default-ip connection_creation_rate=100\n",
+      .options = entity_options,
+      .run = run_set },
+    { .group = "quota",
+      .name = "list",
+      .summary = "List quotas",
+      .help = "Without options, lists all quotas.\n",
+      .examples = "flotilla quota list\n"
+                  "flotilla quota list --for-user alice\n",
+      .options = entity_options,
+      .run = run_list },
+    { .group = "quota",
+      .name = "delete",
+      .positionals = "[QUOTA...]",
+      .summary = "Delete quotas",
+      .help =
+          "Deletes the named quotas of exactly these clients, or all of their quotas, and prints them.\n",
+      .examples = "flotilla quota delete --for-user alice\n"
+                  "flotilla quota delete --default-user request_percentage\n",
+      .options = delete_options,
+      .run = run_delete },
+    { 0 },
+};

@@ -1,0 +1,278 @@
+/* flotilla user ...: the users that log in with SCRAM or PLAIN. Passwords are salted here, so they
+ * never reach a server. */
+#include "common/security/principal.h"
+#include "common/security/scram.h"
+#include "controller/cli/client/access_client.h"
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/commands/security/user_password.h"
+#include "proto/gen/alter_user_scram_credentials.h"
+#include "proto/gen/api.h"
+#include "proto/gen/describe_user_scram_credentials.h"
+#include "proto/kafka_error.h"
+
+enum { MECHANISMS = 2 };
+
+static bool describe_elsewhere(const void *response)
+{
+    const struct describe_user_scram_credentials_response *r = response;
+    return r->error_code == KAFKA_NOT_CONTROLLER;
+}
+
+static bool alter_elsewhere(const void *response)
+{
+    const struct alter_user_scram_credentials_response *r = response;
+    return r->results.n > 0 && r->results.at[0].error_code == KAFKA_NOT_CONTROLLER;
+}
+
+static const struct exchange describe_users = {
+    .api_key = API_DESCRIBE_USER_SCRAM_CREDENTIALS,
+    .request = "describe_user_scram_credentials_request",
+    .response = "describe_user_scram_credentials_response",
+    .is_idempotent = true,
+    .is_not_leading = describe_elsewhere,
+};
+
+static const struct exchange alter_users = {
+    .api_key = API_ALTER_USER_SCRAM_CREDENTIALS,
+    .request = "alter_user_scram_credentials_request",
+    .response = "alter_user_scram_credentials_response",
+    .is_awaited = true,
+    .is_not_leading = alter_elsewhere,
+};
+
+/* A user that does not exist has no credentials. */
+static int find_user(struct cli *cli, const char *name,
+                     struct describe_user_scram_credentials_info_array *out)
+{
+    struct describe_user_scram_credentials_user user = { slice_of_text(name) };
+    struct describe_user_scram_credentials_request q = { .users = { .at = &user, .n = 1 } };
+    struct describe_user_scram_credentials_response r;
+    if (!principal_name_is_valid(user.name))
+        return cli_fail(cli, CLI_USAGE,
+                        "a user name must have 1 to %d bytes of UTF-8 without control characters",
+                        PRINCIPAL_NAME_MAX);
+    int result = access_client_ask(cli, &describe_users, &q, &r);
+    if (result == CLI_DONE) result = access_client_check(cli, name, r.error_code, r.error_message);
+    if (result == CLI_DONE) result = access_client_check_count(cli, r.results.n, 1);
+    if (result == CLI_DONE) *out = r.results.at[0].credentials;
+    return result;
+}
+
+static int alter_user(struct cli *cli, const char *name,
+                      const struct alter_user_scram_credentials_request *q)
+{
+    struct alter_user_scram_credentials_response r;
+    int result = access_client_ask(cli, &alter_users, q, &r);
+    if (result == CLI_DONE) result = access_client_check_count(cli, r.results.n, 1);
+    if (result == CLI_DONE)
+        result = access_client_check(cli, name, r.results.at[0].error_code,
+                                     r.results.at[0].error_message);
+    if (result == CLI_DONE) access_client_warn_if_stale(cli);
+    return result;
+}
+
+/* Sets both mechanisms, so that no credential keeps an old password. */
+static int set_password(struct cli *cli, const char *name)
+{
+    struct user_password password;
+    uint8_t salts[MECHANISMS][SCRAM_SALT_BYTES_DEFAULT], salted[MECHANISMS][SCRAM_KEY_BYTES_MAX];
+    struct alter_user_scram_credentials_upsertion items[MECHANISMS];
+    uint32_t iterations = (uint32_t)args_number(cli->args, "iterations", SCRAM_ITERATIONS_DEFAULT);
+    int result = user_password_read(cli, &password);
+    for (size_t i = 0; i < MECHANISMS && result == CLI_DONE; i++) {
+        enum scram_mechanism mechanism = i == 0 ? SCRAM_SHA_256 : SCRAM_SHA_512;
+        env_random(cli->loop.env, salts[i], sizeof salts[i]);
+        items[i] = (struct alter_user_scram_credentials_upsertion){
+            .name = slice_of_text(name),
+            .mechanism = (int8_t)mechanism,
+            .iterations = (int32_t)iterations,
+            .salt = slice_of(salts[i], sizeof salts[i]),
+            .salted_password = slice_of(salted[i], scram_key_bytes(mechanism)),
+        };
+        scram_salt_password(mechanism, slice_of(password.text, password.size_bytes), items[i].salt,
+                            iterations, salted[i]);
+    }
+    explicit_bzero(&password, sizeof password);
+    struct alter_user_scram_credentials_request q = { .upsertions = { .at = items,
+                                                                      .n = MECHANISMS } };
+    if (result == CLI_DONE) result = alter_user(cli, name, &q);
+    explicit_bzero(salted, sizeof salted);
+    return result;
+}
+
+static int done(struct cli *cli, const char *name, const char *key, bool has_changed,
+                const char *what)
+{
+    return cli_done(cli,
+                    json_pack("{s:o, s:b}", "user", show_text(slice_of_text(name)), key,
+                              has_changed),
+                    "user %s %s\n", cli_name(cli, name), what);
+}
+
+static int no_such_user(struct cli *cli, const char *name)
+{
+    return cli_fail(cli, CLI_NOT_FOUND, "user %s does not exist; see flotilla user list",
+                    cli_name(cli, name));
+}
+
+static int run_create(struct cli *cli, const struct args *args)
+{
+    const char *name = args_positional(args, 0);
+    struct describe_user_scram_credentials_info_array credentials = { 0 };
+    int result = find_user(cli, name, &credentials);
+    if (result != CLI_DONE) return result;
+    if (credentials.n > 0 && args_has(args, "if-not-exists"))
+        return done(cli, name, "created", false, "already exists");
+    if (credentials.n > 0)
+        return cli_fail(
+            cli, CLI_EXISTS,
+            "user %s already exists; to change its password, run flotilla user password",
+            cli_name(cli, name));
+    result = set_password(cli, name);
+    return result != CLI_DONE ? result : done(cli, name, "created", true, "created");
+}
+
+static int run_password(struct cli *cli, const struct args *args)
+{
+    const char *name = args_positional(args, 0);
+    struct describe_user_scram_credentials_info_array credentials = { 0 };
+    int result = find_user(cli, name, &credentials);
+    if (result != CLI_DONE) return result;
+    if (credentials.n == 0) return no_such_user(cli, name);
+    result = set_password(cli, name);
+    return result != CLI_DONE ? result : done(cli, name, "changed", true, "has a new password");
+}
+
+static int run_delete(struct cli *cli, const struct args *args)
+{
+    const char *name = args_positional(args, 0);
+    struct describe_user_scram_credentials_info_array credentials = { 0 };
+    struct alter_user_scram_credentials_request q = { 0 };
+    int result = find_user(cli, name, &credentials);
+    if (result != CLI_DONE) return result;
+    if (credentials.n == 0)
+        return args_has(args, "if-exists") ? done(cli, name, "deleted", false, "does not exist")
+                                           : no_such_user(cli, name);
+    if (!confirm(cli, "Delete user %s and close its connections? Its password cannot be restored.",
+                 cli_name(cli, name)))
+        return CLI_FAILED;
+    if (!alter_user_scram_credentials_deletion_array_init(&q.deletions, &cli->arena, credentials.n))
+        return cli_fail(cli, CLI_FAILED, "out of memory");
+    for (uint32_t i = 0; i < credentials.n; i++) {
+        q.deletions.at[i].name = slice_of_text(name);
+        q.deletions.at[i].mechanism = credentials.at[i].mechanism;
+    }
+    result = alter_user(cli, name, &q);
+    return result != CLI_DONE
+               ? result
+               : done(cli, name, "deleted", true, "deleted; its ACLs and quotas remain");
+}
+
+static json_t *user_tree(const struct describe_user_scram_credentials_result *user)
+{
+    json_t *mechanisms = json_array(), *iterations = json_array();
+    for (uint32_t i = 0; i < user->credentials.n; i++) {
+        const struct describe_user_scram_credentials_info *info = &user->credentials.at[i];
+        bool is_known = info->mechanism == SCRAM_SHA_256 || info->mechanism == SCRAM_SHA_512;
+        json_array_append_new(mechanisms,
+                              json_string(is_known ? scram_mechanism_name(
+                                                         (enum scram_mechanism)info->mechanism)
+                                                   : "unknown"));
+        json_array_append_new(iterations, json_integer(info->iterations));
+    }
+    return json_pack("{s:o, s:o, s:o}", "user", show_text(user->user), "mechanisms", mechanisms,
+                     "iterations", iterations);
+}
+
+static int run_list(struct cli *cli, const struct args *args)
+{
+    static const struct column columns[] = {
+        { "USER", "user", COLUMN_TEXT },
+        { "MECHANISMS", "mechanisms", COLUMN_TEXT },
+        { "ITERATIONS", "iterations", COLUMN_TEXT },
+        { 0 },
+    };
+    struct describe_user_scram_credentials_request q = { .users.is_null = true };
+    struct describe_user_scram_credentials_response r;
+    int result = access_client_ask(cli, &describe_users, &q, &r);
+    if (result == CLI_DONE)
+        result = access_client_check(cli, "cannot list the users", r.error_code, r.error_message);
+    if (result != CLI_DONE) return result;
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < r.results.n; i++)
+        json_array_append_new(rows, user_tree(&r.results.at[i]));
+    return cli_show(cli, rows, columns);
+}
+
+#define ITERATIONS_OPTION                                                                               \
+    {                                                                                                   \
+        .name = "iterations",                                                                           \
+        .kind = OPTION_NUMBER,                                                                          \
+        .value = "N",                                                                                   \
+        .min = SCRAM_ITERATIONS_MIN,                                                                    \
+        .max = SCRAM_ITERATIONS_MAX,                                                                    \
+        .help =                                                                                         \
+            "PBKDF2 iterations, 4096 to 16384. More make guessing and logging in slower. Default: 8192" \
+    }
+
+static const struct option create_options[] = {
+    ITERATIONS_OPTION,
+    { .name = "if-not-exists",
+      .kind = OPTION_FLAG,
+      .help = "succeed if the user already exists, and keep its password" },
+    { 0 },
+};
+
+static const struct option password_options[] = {
+    ITERATIONS_OPTION,
+    { 0 },
+};
+
+static const struct option delete_options[] = {
+    { .name = "if-exists", .kind = OPTION_FLAG, .help = "succeed if the user does not exist" },
+    CONFIRM_OPTION,
+    { 0 },
+};
+
+const struct command user_commands[] = {
+    { .group = "user",
+      .name = "create",
+      .positionals = "NAME",
+      .summary = "Create a user with a password",
+      .help =
+          "Prompts for the password on a terminal, and otherwise reads the first line of standard input.\n"
+          "The user can log in with SCRAM-SHA-256, SCRAM-SHA-512 and PLAIN. Where ACLs are enforced, it\n"
+          "may do nothing until flotilla acl add allows it.\n",
+      .examples = "flotilla user create alice\n"
+                  "cat password.txt | flotilla user create orders-service --if-not-exists\n",
+      .options = create_options,
+      .run = run_create },
+    { .group = "user",
+      .name = "list",
+      .summary = "List the users that have a password",
+      .help =
+          "Users that log in with a certificate or a token are not stored, so they are not listed.\n",
+      .examples = "flotilla user list\n",
+      .run = run_list },
+    { .group = "user",
+      .name = "password",
+      .positionals = "NAME",
+      .summary = "Change a user's password",
+      .help =
+          "Prompts for the password on a terminal, and otherwise reads the first line of standard input.\n"
+          "The old password stops working at once for new connections.\n",
+      .examples = "flotilla user password alice\n",
+      .options = password_options,
+      .run = run_password },
+    { .group = "user",
+      .name = "delete",
+      .positionals = "NAME",
+      .summary = "Delete a user",
+      .help =
+          "The user's ACLs and quotas remain, and apply to any later user, certificate or token of that\n"
+          "name. Remove them with flotilla acl delete NAME --all and flotilla quota delete.\n",
+      .examples = "flotilla user delete alice\n",
+      .options = delete_options,
+      .run = run_delete },
+    { 0 },
+};

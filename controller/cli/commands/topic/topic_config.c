@@ -1,0 +1,303 @@
+#include "controller/cli/commands/topic/topic_config.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "common/config/topic.h"
+#include "common/config/value.h"
+#include "controller/cli/client/admin.h"
+#include "controller/cli/client/topic_set.h"
+#include "proto/gen/api.h"
+
+enum resource { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
+enum source {
+    SOURCE_TOPIC = 1,
+    SOURCE_BROKER_CHANGED = 2,
+    SOURCE_CLUSTER = 3,
+    SOURCE_BROKER = 4,
+    SOURCE_DEFAULT = 5,
+    SOURCE_GROUP = 8
+};
+/* The settings are shown even if brokers are down, so the wait for each is short. */
+enum { BROKER_TIMEOUT_MS = 3000 };
+enum operation { OPERATION_SET = 0, OPERATION_DELETE = 1 };
+
+const struct option topic_config_options[] = {
+    TOPIC_CONFIG_CHANGE_OPTIONS,
+    TOPIC_SET_REGEX_OPTION,
+    BROKERS_OPTIONS,
+    { 0 },
+};
+
+bool topic_config_split(const char *text, struct slice *name, struct slice *value)
+{
+    const char *equals = strchr(text, '=');
+    if (equals == NULL || equals == text) return false;
+    *name = slice_of(text, (size_t)(equals - text));
+    *value = slice_of_text(equals + 1);
+    return true;
+}
+
+static bool ends_with(struct slice text, const char *end)
+{
+    size_t n = strlen(end);
+    return text.n >= n && memcmp(text.at + text.n - n, end, n) == 0;
+}
+
+struct slice topic_config_without_unit(struct arena *a, struct slice name, struct slice value)
+{
+    bool is_duration = ends_with(name, ".ms");
+    if (!is_duration && !ends_with(name, ".bytes")) return value;
+    struct config_option quantity = {
+        .type = is_duration ? CONFIG_DURATION : CONFIG_BYTES,
+        .max = INT64_MAX,
+        .plain_ms = true,
+        .size_bytes = sizeof(int64_t),
+    };
+    int64_t number;
+    const char *why;
+    if (!config_value_parse(&quantity, value, &number, &why)) return value;
+    return slice_of_text(arena_printf(a, "%" PRId64, number));
+}
+
+/* ---- the defaults in the brokers' files, which the controllers do not know ---- */
+
+static const struct exchange describe_at_broker = {
+    .api_key = API_DESCRIBE_CONFIGS,
+    .version = 4,
+    .request = "describe_configs_request",
+    .response = "describe_configs_response",
+};
+
+const struct describe_configs_result *
+topic_config_of_broker(struct cli *cli, struct brokers *brokers, int32_t node_id)
+{
+    struct describe_configs_request q;
+    struct describe_configs_response r;
+    struct err err = { "it rejected DescribeConfigs" };
+    describe_configs_request_init(&q);
+    describe_configs_resource_array_init(&q.resources, &cli->arena, 1);
+    q.resources.at[0].type = RESOURCE_BROKER;
+    q.resources.at[0].name = slice_of_text(arena_printf(&cli->arena, "%d", node_id));
+    q.resources.at[0].keys.is_null = true;
+    q.include_synonyms = true;
+    if (brokers_ask(brokers, node_id, &describe_at_broker, &q, BROKER_TIMEOUT_MS, &cli->arena, &r,
+                    &err) == STATUS_OK &&
+        r.results.n == 1 && r.results.at[0].error_code == 0)
+        return &r.results.at[0];
+    cli_fail(cli, CLI_DONE, "warning: cannot read the defaults of broker %d: %s", node_id,
+             err.text);
+    return NULL;
+}
+
+/* What the broker's file says about a topic setting; null if nothing. */
+static struct slice value_in_file(const struct describe_configs_result *broker, struct slice name)
+{
+    const struct topic_option *option = topic_option_find(name);
+    if (option == NULL || option->broker_option == NULL) return SLICE_NULL;
+    for (uint32_t i = 0; i < broker->configs.n; i++) {
+        const struct describe_configs_config *c = &broker->configs.at[i];
+        if (!slice_equal_text(c->name, option->broker_option)) continue;
+        for (uint32_t j = 0; j < c->synonyms.n; j++)
+            if (c->synonyms.at[j].source == SOURCE_BROKER) return c->synonyms.at[j].value;
+    }
+    return SLICE_NULL;
+}
+
+static void use_file(struct describe_configs_result *topic,
+                     const struct describe_configs_result *broker)
+{
+    for (uint32_t i = 0; i < topic->configs.n; i++) {
+        struct describe_configs_config *c = &topic->configs.at[i];
+        struct slice value = value_in_file(broker, c->name);
+        if (c->source != SOURCE_DEFAULT || slice_is_null(value)) continue;
+        c->value = value;
+        c->source = SOURCE_BROKER;
+    }
+}
+
+static void warn_of_differences(struct cli *cli, const struct describe_configs_result *topic,
+                                const struct describe_configs_result *shown,
+                                const struct describe_configs_result *other)
+{
+    for (uint32_t i = 0; i < topic->configs.n; i++) {
+        const struct describe_configs_config *c = &topic->configs.at[i];
+        const struct topic_option *option = topic_option_find(c->name);
+        if (option == NULL || (c->source != SOURCE_DEFAULT && c->source != SOURCE_BROKER)) continue;
+        struct slice value = value_in_file(other, c->name);
+        if (slice_is_null(value)) value = slice_of_text(option->preset);
+        if (slice_equal(value, c->value)) continue;
+        cli_fail(
+            cli, CLI_DONE,
+            "warning: the brokers' files differ: %s is %.*s on broker %.*s, but %.*s on broker "
+            "%.*s. Set it for the topic to get one value.",
+            option->name, (int)c->value.n, (const char *)c->value.at, (int)shown->name.n,
+            (const char *)shown->name.at, (int)value.n, (const char *)value.at, (int)other->name.n,
+            (const char *)other->name.at);
+    }
+}
+
+/* False: no broker responded, and `topic` is unchanged. */
+static bool apply_broker_files(struct cli *cli, struct describe_configs_result *topic)
+{
+    enum cli_exit exit;
+    struct int32_array ids;
+    struct brokers *brokers = cli_brokers(cli, &exit);
+    uint64_t until_ms = loop_now_ms(&cli->loop) + BROKER_TIMEOUT_MS;
+    if (brokers == NULL || brokers_all(brokers, until_ms, &cli->arena, &ids) != CLI_DONE)
+        return false;
+    const struct describe_configs_result *first = NULL;
+    for (uint32_t i = 0; i < ids.n; i++) {
+        const struct describe_configs_result *broker =
+            topic_config_of_broker(cli, brokers, ids.at[i]);
+        if (broker != NULL && first != NULL) warn_of_differences(cli, topic, first, broker);
+        if (broker == NULL || first != NULL) continue;
+        first = broker;
+        use_file(topic, first);
+    }
+    return first != NULL;
+}
+
+/* ---- show ---- */
+
+static const struct column columns[] = {
+    { "OPTION", "name", COLUMN_TEXT },
+    { "VALUE", "value", COLUMN_TEXT },
+    { "FROM", "source", COLUMN_TEXT },
+    { 0 },
+};
+
+const char *topic_config_source_text(int8_t source)
+{
+    switch (source) {
+    case SOURCE_TOPIC: return "topic";
+    case SOURCE_BROKER_CHANGED: return "broker, changed";
+    case SOURCE_CLUSTER: return "cluster";
+    case SOURCE_BROKER: return "broker";
+    case SOURCE_DEFAULT: return "default";
+    case SOURCE_GROUP: return "group";
+    default: return "unknown";
+    }
+}
+
+int topic_config_show(struct cli *cli, const struct describe_configs_result *r)
+{
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < r->configs.n; i++) {
+        const struct describe_configs_config *c = &r->configs.at[i];
+        json_array_append_new(rows, json_pack("{s:o, s:o, s:s}", "name", show_text(c->name),
+                                              "value", show_text(c->value), "source",
+                                              topic_config_source_text(c->source)));
+    }
+    return cli_show(cli, rows, columns);
+}
+
+static enum status ask_controllers(struct cli *cli, const char *topic,
+                                   struct describe_configs_response *r, struct err *err)
+{
+    struct describe_configs_request q;
+    describe_configs_request_init(&q);
+    describe_configs_resource_array_init(&q.resources, &cli->arena, 1);
+    q.resources.at[0].type = topic != NULL ? RESOURCE_TOPIC : RESOURCE_BROKER;
+    q.resources.at[0].name = slice_of_text(topic != NULL ? topic : "");
+    q.resources.at[0].keys.is_null = true;
+    return admin_describe_configs(cli_controllers(cli), &q, cli->timeout_ms, &cli->arena, r, err);
+}
+
+int topic_config_own(struct cli *cli, const char *topic, struct describe_configs_config_array *out)
+{
+    struct describe_configs_response r;
+    struct err err;
+    enum status s = ask_controllers(cli, topic, &r, &err);
+    *out = (struct describe_configs_config_array){ 0 };
+    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
+    if (r.results.n != 1 || r.results.at[0].error_code != 0) return CLI_DONE;
+    out->at = r.results.at[0].configs.at;
+    for (uint32_t i = 0; i < r.results.at[0].configs.n; i++)
+        if (out->at[i].source == (topic != NULL ? SOURCE_TOPIC : SOURCE_CLUSTER))
+            out->at[out->n++] = out->at[i];
+    return CLI_DONE;
+}
+
+static int describe(struct cli *cli, const char *name)
+{
+    struct describe_configs_response r;
+    struct err err;
+    enum status s = ask_controllers(cli, name, &r, &err);
+    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
+    if (r.results.n != 1)
+        return cli_fail(cli, CLI_FAILED, "the controller's response does not match the request");
+    if (r.results.at[0].error_code != 0)
+        return cli_fail_with(cli, failure_of_kafka(r.results.at[0].error_code), name,
+                             r.results.at[0].error_message);
+    if (!apply_broker_files(cli, &r.results.at[0]))
+        cli_fail(cli, CLI_DONE,
+                 "warning: no broker was reached, so the brokers' files may override the values "
+                 "shown as default");
+    return topic_config_show(cli, &r.results.at[0]);
+}
+
+/* ---- change ---- */
+
+bool topic_config_parse_changes(struct cli *cli, struct incremental_alter_configs_resource *to)
+{
+    uint32_t sets = 0, unsets = 0;
+    while (args_repeated(cli->args, "set", sets) != NULL) sets++;
+    while (args_repeated(cli->args, "unset", unsets) != NULL) unsets++;
+    incremental_alter_configs_config_array_init(&to->configs, &cli->arena, sets + unsets);
+    for (uint32_t i = 0; i < sets; i++) {
+        struct incremental_alter_configs_config *c = &to->configs.at[i];
+        const char *text = args_repeated(cli->args, "set", i);
+        c->operation = OPERATION_SET;
+        if (!topic_config_split(text, &c->name, &c->value)) {
+            cli_fail(cli, CLI_USAGE, "invalid --set '%s': expected NAME=VALUE", text);
+            return false;
+        }
+        c->value = topic_config_without_unit(&cli->arena, c->name, c->value);
+    }
+    for (uint32_t i = 0; i < unsets; i++) {
+        to->configs.at[sets + i].operation = OPERATION_DELETE;
+        to->configs.at[sets + i].name = slice_of_text(args_repeated(cli->args, "unset", i));
+    }
+    return true;
+}
+
+int topic_config_alter(struct cli *cli, const char *topic)
+{
+    const char *name = topic != NULL ? topic : "cluster";
+    struct incremental_alter_configs_request q;
+    struct incremental_alter_configs_response r;
+    struct err err;
+    incremental_alter_configs_request_init(&q);
+    incremental_alter_configs_resource_array_init(&q.resources, &cli->arena, 1);
+    q.resources.at[0].type = topic != NULL ? RESOURCE_TOPIC : RESOURCE_BROKER;
+    q.resources.at[0].name = slice_of_text(topic != NULL ? topic : "");
+    if (!topic_config_parse_changes(cli, &q.resources.at[0])) return CLI_USAGE;
+    enum status s =
+        admin_alter_configs(cli_controllers(cli), &q, cli->timeout_ms, &cli->arena, &r, &err);
+    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
+    if (r.responses.n != 1)
+        return cli_fail(cli, CLI_FAILED, "the controller's response does not match the request");
+    if (r.responses.at[0].error_code != 0)
+        return cli_fail_with(cli, failure_of_kafka(r.responses.at[0].error_code), name,
+                             r.responses.at[0].error_message);
+    uint32_t n = q.resources.at[0].configs.n;
+    if (topic == NULL)
+        return cli_done(cli, json_pack("{s:i}", "changed", (int)n),
+                        "cluster: %u setting%s changed\n", n, n == 1 ? "" : "s");
+    return cli_done(cli, json_pack("{s:s, s:i}", "topic", name, "changed", (int)n),
+                    "topic %s: %u setting%s changed\n", name, n, n == 1 ? "" : "s");
+}
+
+int topic_config_run(struct cli *cli, const struct args *args)
+{
+    struct topic_set topics;
+    if (cli_controllers(cli) == NULL) return CLI_USAGE;
+    int failed = topic_set_of_controllers(cli, &topics);
+    if (failed != CLI_DONE) return failed;
+    if (args_has(args, "set") || args_has(args, "unset"))
+        return topic_set_each(cli, &topics, topic_config_alter);
+    if (topics.n == 1) return describe(cli, topics.names[0]);
+    return cli_fail(cli, CLI_USAGE, "settings are shown for one topic at a time, not for %s",
+                    topic_set_text(cli, &topics));
+}

@@ -1,0 +1,45 @@
+/* topic_config -- flotilla topic config: shows a topic's configuration, or changes it. */
+#ifndef FLOTILLA_CLI_TOPIC_CONFIG_H
+#define FLOTILLA_CLI_TOPIC_CONFIG_H
+
+#include "controller/cli/client/brokers.h"
+#include "proto/gen/describe_configs.h"
+#include "proto/gen/incremental_alter_configs.h"
+
+#define TOPIC_CONFIG_CHANGE_OPTIONS                                                                \
+    { .name = "set",                                                                               \
+      .kind = OPTION_TEXT,                                                                         \
+      .value = "NAME=VALUE",                                                                       \
+      .is_repeatable = 1,                                                                          \
+      .help = "change a setting, by its Kafka name. Durations and sizes may have a unit, such as " \
+              "7d or 64MiB. Can be repeated" },                                                    \
+        { .name = "unset",                                                                         \
+          .kind = OPTION_TEXT,                                                                     \
+          .value = "NAME",                                                                         \
+          .is_repeatable = 1,                                                                      \
+          .help = "restore the default of a setting. Can be repeated" }
+
+extern const struct option topic_config_options[];
+int topic_config_run(struct cli *cli, const struct args *args);
+
+/* Applies --set and --unset to a topic, or with NULL to the cluster's defaults for all topics. */
+int topic_config_alter(struct cli *cli, const char *topic);
+/* The values that the topic, or with NULL the cluster, sets itself. Empty if the user may not see
+ * them. Fails only if there is no response. */
+int topic_config_own(struct cli *cli, const char *topic, struct describe_configs_config_array *out);
+/* A broker's settings. NULL after a warning. */
+const struct describe_configs_result *
+topic_config_of_broker(struct cli *cli, struct brokers *brokers, int32_t node_id);
+const char *topic_config_source_text(int8_t source);
+/* Prints the settings of any resource. */
+int topic_config_show(struct cli *cli, const struct describe_configs_result *r);
+/* Turns --set and --unset into the resource's changes. False after a usage error. */
+bool topic_config_parse_changes(struct cli *cli, struct incremental_alter_configs_resource *to);
+
+/* "name=value"; both point into the text. False: there is no name or no '='. */
+bool topic_config_split(const char *text, struct slice *name, struct slice *value);
+/* Converts a value with a unit, such as retention.ms=7d or segment.bytes=64MiB, to the plain number
+ * that Kafka's APIs take. Any other value is returned as it is, for the controller to check. */
+struct slice topic_config_without_unit(struct arena *a, struct slice name, struct slice value);
+
+#endif

@@ -1,0 +1,176 @@
+#include "controller/cli/commands/topic/topic_trim.h"
+
+#include <inttypes.h>
+
+#include "common/base/assert.h"
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/client/offsets.h"
+#include "proto/gen/api.h"
+#include "proto/gen/delete_records.h"
+#include "proto/kafka_error.h"
+
+enum { REQUEST_MS = 10000, SLACK_MS = 2000, PAUSE_MS = 100 };
+
+const struct option topic_trim_options[] = {
+    { .name = "to",
+      .kind = OPTION_TEXT,
+      .value = "WHERE",
+      .help = "the new start: end to delete all records, an offset, -N to keep the last N records "
+              "of each partition, or a time such as -24h or 2026-01-31T12:00:00Z. Required" },
+    { .name = "partition",
+      .letter = 'p',
+      .kind = OPTION_NUMBER,
+      .value = "N",
+      .max = LIMIT_PARTITIONS_PER_TOPIC,
+      .help = "trim only this partition. Default: all partitions" },
+    { .name = "dry-run", .kind = OPTION_FLAG, .help = "show the result without deleting records" },
+    CONFIRM_OPTION,
+    BROKERS_OPTIONS,
+    { 0 },
+};
+
+static const struct exchange delete_records = {
+    .api_key = API_DELETE_RECORDS,
+    .version = 2,
+    .request = "delete_records_request",
+    .response = "delete_records_response",
+};
+
+static const struct column columns[] = {
+    { "TOPIC", "topic", COLUMN_TEXT },
+    { "PARTITION", "partition", COLUMN_NUMBER },
+    { "OLD START", "previous_start", COLUMN_NUMBER },
+    { "START", "start", COLUMN_NUMBER },
+    { "END", "end", COLUMN_NUMBER },
+    { 0 },
+};
+
+struct trim {
+    int32_t partition;
+    int64_t previous_start, start, end;
+};
+
+/* An offset before the start has been trimmed already, so the command can be repeated. */
+static int plan_partition(struct offsets *o, const struct start_at *to, struct trim *t)
+{
+    struct start_at bounded = *to;
+    int failed = offsets_find(o, t->partition, TIMESTAMP_EARLIEST, &t->previous_start);
+    if (to->kind == START_AT_OFFSET && to->number < t->previous_start)
+        bounded.number = t->previous_start;
+    return failed != CLI_DONE ? failed
+                              : offsets_begin_at(o, t->partition, &bounded, &t->start, &t->end);
+}
+
+static int16_t try_delete(struct offsets *o, const struct trim *t, struct err *err)
+{
+    struct delete_records_partition partition = { .index = t->partition, .offset = t->start };
+    struct delete_records_topic topic = { .name = slice_of_text(o->topic),
+                                          .partitions = { .at = &partition, .n = 1 } };
+    struct delete_records_request q = { .topics = { .at = &topic, .n = 1 },
+                                        .timeout_ms = REQUEST_MS };
+    struct delete_records_response r;
+    err_set(err, "the broker's response does not match the request");
+    if ((uint32_t)t->partition >= o->place.partitions_n ||
+        brokers_ask(o->brokers, o->place.partitions[t->partition].leader, &delete_records, &q,
+                    REQUEST_MS + SLACK_MS, &o->arena, &r, err) != STATUS_OK ||
+        r.topics.n != 1 || r.topics.at[0].partitions.n != 1)
+        return KAFKA_REQUEST_TIMED_OUT;
+    int16_t code = r.topics.at[0].partitions.at[0].error_code;
+    if (code == KAFKA_POLICY_VIOLATION)
+        err_set(err, "the topic is internal, or its cleanup.policy does not include delete");
+    else if (code != 0)
+        err_set(err, "%s", failure_of_kafka(code).text);
+    return code;
+}
+
+/* DeleteRecords names the topic, so the id is checked: it may have changed during the question. */
+static int look_again(struct offsets *o)
+{
+    struct uuid id = o->place.id;
+    int failed = offsets_look(o);
+    if (failed != CLI_DONE || uuid_equal(id, o->place.id)) return failed;
+    return cli_fail(o->cli, CLI_NOT_FOUND, "topic %s was deleted and created again", o->topic);
+}
+
+static int trim_partition(struct offsets *o, const struct trim *t)
+{
+    struct cli *cli = o->cli;
+    uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
+    for (;;) {
+        struct err err;
+        int16_t code = try_delete(o, t, &err);
+        if (code == 0) return CLI_DONE;
+        if (!failure_is_passing(code) || loop_now_ms(&cli->loop) > until_ms)
+            return cli_fail(cli, failure_of_kafka(code).exit, "cannot trim %s-%d: %s", o->topic,
+                            t->partition, err.text);
+        loop_sleep(&cli->loop, PAUSE_MS);
+        int failed = look_again(o);
+        if (failed != CLI_DONE) return failed;
+    }
+}
+
+static int show_trims(const struct offsets *o, const struct trim *trims, uint32_t n)
+{
+    json_t *rows = json_array();
+    for (const struct trim *t = trims; t < trims + n; t++)
+        json_array_append_new(rows, json_pack("{s:s, s:i, s:I, s:I, s:I}", "topic", o->topic,
+                                              "partition", t->partition, "previous_start",
+                                              (json_int_t)t->previous_start, "start",
+                                              (json_int_t)t->start, "end", (json_int_t)t->end));
+    return cli_show(o->cli, rows, columns);
+}
+
+/* After a failure, the partitions that were trimmed are still shown. */
+static int trim_all(struct offsets *o, const struct trim *trims, uint32_t n)
+{
+    int64_t records = 0;
+    uint32_t done = 0;
+    for (uint32_t i = 0; i < n; i++) records += trims[i].start - trims[i].previous_start;
+    if (records > 0 &&
+        !confirm(o->cli, "Delete up to %" PRId64 " records of topic %s? This cannot be undone.",
+                 records, o->topic))
+        return CLI_FAILED;
+    int failed = look_again(o);
+    while (failed == CLI_DONE && done < n) {
+        if (trims[done].start > trims[done].previous_start)
+            failed = trim_partition(o, &trims[done]);
+        done += failed == CLI_DONE;
+    }
+    int shown = done > 0 ? show_trims(o, trims, done) : CLI_DONE;
+    return failed != CLI_DONE ? failed : shown;
+}
+
+static int trim_topic(struct offsets *o, const struct start_at *to)
+{
+    struct cli *cli = o->cli;
+    uint32_t n = o->only >= 0 ? 1 : o->place.partitions_n;
+    if (o->only >= (int32_t)o->place.partitions_n)
+        return cli_fail(cli, CLI_NOT_FOUND, "topic %s has no partition %d", o->topic, o->only);
+    struct trim *trims = arena_array(&cli->arena, n, sizeof *trims);
+    ASSERT(trims != NULL);
+    for (uint32_t i = 0; i < n; i++) {
+        trims[i].partition = o->only >= 0 ? o->only : (int32_t)i;
+        int failed = plan_partition(o, to, &trims[i]);
+        if (failed != CLI_DONE) return failed;
+    }
+    if (!args_has(cli->args, "dry-run")) return trim_all(o, trims, n);
+    cli_warn(cli, "dry run: no records were deleted");
+    return show_trims(o, trims, n);
+}
+
+int topic_trim_run(struct cli *cli, const struct args *args)
+{
+    struct start_at to;
+    struct offsets o;
+    enum cli_exit exit;
+    if (!args_has(args, "to"))
+        return cli_fail(cli, CLI_USAGE, "--to is required; --to end deletes all records");
+    if (offsets_option(cli, "to", &to) != CLI_DONE) return CLI_USAGE;
+    struct brokers *b = cli_brokers(cli, &exit);
+    if (b == NULL) return exit;
+    int failed = offsets_open(&o, cli, b, args_positional(args, 0),
+                              (int32_t)args_number(args, "partition", -1));
+    if (failed == CLI_DONE) failed = trim_topic(&o, &to);
+    offsets_close(&o);
+    return failed;
+}

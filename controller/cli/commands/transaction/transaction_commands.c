@@ -1,0 +1,368 @@
+/* flotilla transaction ...: these commands use Kafka's APIs, so they work while the controllers are
+ * down if --bootstrap is given. */
+#include <inttypes.h>
+
+#include "common/base/assert.h"
+#include "common/config/internal_topic.h"
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/client/groups.h"
+#include "controller/cli/commands/transaction/transaction_partitions.h"
+#include "proto/gen/api.h"
+#include "proto/gen/describe_transactions.h"
+#include "proto/gen/init_producer_id.h"
+#include "proto/gen/list_transactions.h"
+#include "proto/kafka_error.h"
+
+enum { REQUEST_MS = 10000, PAUSE_MS = 100 };
+
+static const struct exchange list_transactions = { API_LIST_TRANSACTIONS, 1,
+                                                   .request = "list_transactions_request",
+                                                   .response = "list_transactions_response" };
+static const struct exchange describe_transactions = { API_DESCRIBE_TRANSACTIONS, 0,
+                                                       .request = "describe_transactions_request",
+                                                       .response =
+                                                           "describe_transactions_response" };
+static const struct exchange init_producer_id = { API_INIT_PRODUCER_ID, 4,
+                                                  .request = "init_producer_id_request",
+                                                  .response = "init_producer_id_response" };
+
+/* Waits until every partition of __transaction_state has a leader. Without the topic, which the
+ * first transactional producer creates, *exists is false. */
+static int await_coordinators(struct cli *cli, struct brokers *b, uint64_t until_ms, bool *exists)
+{
+    struct topic_place place;
+    struct err err;
+    if (!brokers_see(b, TRANSACTION_STATE_TOPIC, until_ms, &cli->arena, &place, &err))
+        return cli_fail(cli, CLI_TIMED_OUT, "cannot reach all transaction coordinators: %s: %s",
+                        TRANSACTION_STATE_TOPIC, err.text);
+    *exists = place.partitions_n > 0;
+    return CLI_DONE;
+}
+
+/* ---- list ---- */
+
+static const struct column list_columns[] = {
+    { "TRANSACTIONAL ID", "transactional_id", COLUMN_TEXT },
+    { "STATE", "state", COLUMN_TEXT },
+    { "PRODUCER", "producer_id", COLUMN_NUMBER },
+    { "COORDINATOR", "coordinator", COLUMN_NUMBER },
+    { 0 },
+};
+
+static int list_at(struct cli *cli, struct brokers *b, int32_t broker, uint64_t until_ms,
+                   const struct list_transactions_request *q, json_t *rows)
+{
+    struct list_transactions_response r;
+    for (;;) {
+        struct err err;
+        int16_t code = KAFKA_REQUEST_TIMED_OUT;
+        if (brokers_ask(b, broker, &list_transactions, q, REQUEST_MS, &cli->arena, &r, &err) ==
+            STATUS_OK) {
+            code = r.error_code;
+            if (code == KAFKA_NONE) break;
+            err_set(&err, "%s", failure_of_kafka(code).text);
+        }
+        if (!failure_is_passing(code) || loop_now_ms(&cli->loop) > until_ms)
+            return cli_fail(cli, failure_of_kafka(code).exit,
+                            "cannot list the transactions of broker %d: %s", broker, err.text);
+        loop_sleep(&cli->loop, PAUSE_MS);
+    }
+    for (uint32_t i = 0; i < r.transactions.n; i++) {
+        const struct list_transactions_transaction *t = &r.transactions.at[i];
+        json_array_append_new(rows, json_pack("{s:o, s:o, s:I, s:i}", "transactional_id",
+                                              show_text(t->transactional_id), "state",
+                                              show_text(t->state), "producer_id",
+                                              (json_int_t)t->producer_id, "coordinator", broker));
+    }
+    return CLI_DONE;
+}
+
+static int list_all(struct cli *cli, struct brokers *b, const struct list_transactions_request *q,
+                    json_t *rows)
+{
+    struct int32_array brokers = { 0 };
+    bool exists = false;
+    uint64_t until_ms = loop_now_ms(&cli->loop) + cli->timeout_ms;
+    int result = await_coordinators(cli, b, until_ms, &exists);
+    if (result == CLI_DONE && exists) result = brokers_all(b, until_ms, &cli->arena, &brokers);
+    for (uint32_t i = 0; result == CLI_DONE && i < brokers.n; i++)
+        result = list_at(cli, b, brokers.at[i], until_ms, q, rows);
+    return result;
+}
+
+static struct string_array open_states(struct cli *cli)
+{
+    struct slice *states = arena_array(&cli->arena, 3, sizeof *states);
+    ASSERT(states != NULL);
+    states[0] = slice_of_text("Ongoing");
+    states[1] = slice_of_text("PrepareCommit");
+    states[2] = slice_of_text("PrepareAbort");
+    return (struct string_array){ .at = states, .n = 3 };
+}
+
+static int run_list(struct cli *cli, const struct args *args)
+{
+    enum cli_exit exit;
+    struct list_transactions_request q;
+    bool is_filtered = args_has(args, "open") || args_has(args, "older-than");
+    if (args_has(args, "topic") && args_has(args, "older-than"))
+        return cli_fail(cli, CLI_USAGE, "--older-than cannot be combined with --topic");
+    struct brokers *b = cli_brokers(cli, &exit);
+    if (b == NULL) return exit;
+    if (args_has(args, "topic"))
+        return transaction_partitions_list(cli, b, args_text(args, "topic", NULL));
+    list_transactions_request_init(&q);
+    if (is_filtered) q.state_filters = open_states(cli);
+    q.duration_filter_ms = args_number(args, "older-than", -1);
+    json_t *rows = json_array();
+    int result = list_all(cli, b, &q, rows);
+    if (result == CLI_DONE)
+        return cli_show(cli, show_sorted(rows, "transactional_id"), list_columns);
+    json_decref(rows);
+    return result;
+}
+
+/* ---- describe ---- */
+
+static const struct column describe_columns[] = {
+    { "TRANSACTIONAL ID", "transactional_id", COLUMN_TEXT },
+    { "STATE", "state", COLUMN_TEXT },
+    { "PRODUCER", "producer_id", COLUMN_NUMBER },
+    { "EPOCH", "producer_epoch", COLUMN_NUMBER },
+    { "OPEN (MS)", "open_ms", COLUMN_NUMBER },
+    { "TIMEOUT (MS)", "timeout_ms", COLUMN_NUMBER },
+    { "COORDINATOR", "coordinator", COLUMN_NUMBER },
+    { "PARTITIONS", "partitions", COLUMN_TEXT },
+    { 0 },
+};
+
+static int16_t described_code(const void *response)
+{
+    const struct describe_transactions_response *r = response;
+    return r->transactions.n == 1 ? r->transactions.at[0].error_code : KAFKA_INVALID_REQUEST;
+}
+
+static int describe(struct cli *cli, struct brokers *b, const char *name,
+                    struct describe_transactions_transaction *out, int32_t *coordinator)
+{
+    struct slice id = slice_of_text(name);
+    struct describe_transactions_request q = { .transactional_ids = { .at = &id, .n = 1 } };
+    struct describe_transactions_response r;
+    struct topic_place place;
+    struct err err;
+    /* Looking for a coordinator would create the topic. One look tells whether it exists. */
+    if (brokers_see(b, TRANSACTION_STATE_TOPIC, loop_now_ms(&cli->loop), &cli->arena, &place,
+                    &err) &&
+        place.partitions_n == 0)
+        return cli_fail(cli, CLI_NOT_FOUND, "transactional id %s: %s", name,
+                        failure_of_kafka(KAFKA_TRANSACTIONAL_ID_NOT_FOUND).text);
+    struct group_question ask = { name, &describe_transactions, &q, described_code };
+    int result = transactional_id_ask(cli, b, &ask, &r, coordinator);
+    if (result == CLI_DONE) *out = r.transactions.at[0];
+    return result;
+}
+
+static json_t *partitions_tree(const struct describe_transactions_transaction *t)
+{
+    json_t *all = json_array();
+    for (uint32_t i = 0; i < t->topics.n; i++) {
+        const struct describe_transactions_topic *topic = &t->topics.at[i];
+        for (uint32_t j = 0; j < topic->partitions.n; j++)
+            json_array_append_new(all, json_sprintf("%.*s-%d", (int)topic->name.n,
+                                                    (const char *)topic->name.at,
+                                                    topic->partitions.at[j]));
+    }
+    return all;
+}
+
+static bool is_open(const struct describe_transactions_transaction *t)
+{
+    return slice_equal_text(t->state, "Ongoing") || slice_equal_text(t->state, "PrepareCommit") ||
+           slice_equal_text(t->state, "PrepareAbort");
+}
+
+static int run_describe(struct cli *cli, const struct args *args)
+{
+    enum cli_exit exit;
+    struct describe_transactions_transaction t = { 0 };
+    int32_t coordinator = -1;
+    struct brokers *b = cli_brokers(cli, &exit);
+    if (b == NULL) return exit;
+    int result = describe(cli, b, args_positional(args, 0), &t, &coordinator);
+    if (result != CLI_DONE) return result;
+    int64_t now_ms = env_wall_ms(cli->opts->env);
+    int64_t open_ms = now_ms > t.start_time_ms ? now_ms - t.start_time_ms : 0;
+    json_t *tree = json_pack("{s:o, s:o, s:I, s:i, s:o, s:o, s:i, s:i, s:o}", "transactional_id",
+                             show_text(t.transactional_id), "state", show_text(t.state),
+                             "producer_id", (json_int_t)t.producer_id, "producer_epoch",
+                             t.producer_epoch, "start_time_ms", show_id(t.start_time_ms), "open_ms",
+                             show_id(is_open(&t) ? open_ms : -1), "timeout_ms", t.timeout_ms,
+                             "coordinator", coordinator, "partitions", partitions_tree(&t));
+    return cli_show(cli, cli->is_json ? tree : json_pack("[o]", tree), describe_columns);
+}
+
+/* ---- abort ---- */
+
+static int16_t initialized_code(const void *response)
+{
+    return ((const struct init_producer_id_response *)response)->error_code;
+}
+
+/* InitProducerId is answered only when the open transaction's markers have committed. */
+static int abort_by_fencing(struct cli *cli, struct brokers *b, const char *name)
+{
+    struct describe_transactions_transaction t = { 0 };
+    struct init_producer_id_request q;
+    struct init_producer_id_response r;
+    int result = describe(cli, b, name, &t, NULL);
+    if (result != CLI_DONE) return result;
+    if (slice_equal_text(t.state, "PrepareCommit"))
+        return cli_fail(
+            cli, CLI_FAILED,
+            "the transaction of %s is committed and cannot be aborted. It ends when all "
+            "its partitions have leaders; see flotilla cluster status",
+            name);
+    bool is_ongoing = slice_equal_text(t.state, "Ongoing");
+    if (is_ongoing) {
+        if (!confirm(cli, "Abort the transaction of %s and fence its producer?",
+                     cli_name(cli, name)))
+            return CLI_FAILED;
+        init_producer_id_request_init(&q);
+        q.transactional_id = slice_of_text(name);
+        q.transaction_timeout_ms = t.timeout_ms;
+        struct group_question ask = { name, &init_producer_id, &q, initialized_code };
+        result = transactional_id_ask(cli, b, &ask, &r, NULL);
+        if (result != CLI_DONE) return result;
+    }
+    json_t *tree = json_pack("{s:o, s:b}", "transactional_id", show_text(slice_of_text(name)),
+                             "is_fenced", is_ongoing);
+    if (is_ongoing)
+        return cli_done(cli, tree, "the producer of %s is fenced and has no open transaction\n",
+                        cli_name(cli, name));
+    return cli_done(cli, tree, "%s has no transaction to abort\n", cli_name(cli, name));
+}
+
+/* A marker in one partition would break the atomicity of a transaction that is still coordinated. */
+static int check_is_orphaned(struct cli *cli, struct brokers *b, int64_t producer_id)
+{
+    struct list_transactions_request q;
+    list_transactions_request_init(&q);
+    q.state_filters = open_states(cli);
+    q.producer_id_filters = (struct int64_array){ .at = &producer_id, .n = 1 };
+    json_t *rows = json_array();
+    int result = list_all(cli, b, &q, rows);
+    if (result == CLI_DONE && json_array_size(rows) > 0)
+        result = cli_fail(cli, CLI_FAILED,
+                          "producer %" PRId64
+                          " has a transaction that its coordinator will end. To abort it in "
+                          "all its partitions, run: flotilla transaction abort %s",
+                          producer_id,
+                          json_string_value(
+                              json_object_get(json_array_get(rows, 0), "transactional_id")));
+    json_decref(rows);
+    return result;
+}
+
+static int run_abort(struct cli *cli, const struct args *args)
+{
+    enum cli_exit exit;
+    const char *name = args_positional(args, 0);
+    int place_options =
+        args_has(args, "topic") + args_has(args, "partition") + args_has(args, "producer-id");
+    if (place_options != (name != NULL ? 0 : 3))
+        return cli_fail(cli, CLI_USAGE,
+                        "give either a transactional id, or all of --topic, --partition and "
+                        "--producer-id; see flotilla transaction abort --help");
+    struct brokers *b = cli_brokers(cli, &exit);
+    if (b == NULL) return exit;
+    if (name != NULL) return abort_by_fencing(cli, b, name);
+    int64_t producer_id = args_number(args, "producer-id", -1);
+    int result = check_is_orphaned(cli, b, producer_id);
+    if (result != CLI_DONE) return result;
+    return transaction_partitions_abort(cli, b, args_text(args, "topic", NULL),
+                                        (int32_t)args_number(args, "partition", -1), producer_id);
+}
+
+/* ---- the table ---- */
+
+static const struct option list_options[] = {
+    { .name = "open", .kind = OPTION_FLAG, .help = "list only the ids with an open transaction" },
+    { .name = "older-than",
+      .kind = OPTION_DURATION,
+      .value = "DURATION",
+      .min = 0,
+      .max = INT32_MAX,
+      .help = "list only the transactions that have been open for longer than this, as in 30s" },
+    { .name = "topic",
+      .kind = OPTION_TEXT,
+      .value = "TOPIC",
+      .help = "ask this topic's partitions for their open transactions, instead of the "
+              "coordinators" },
+    BROKERS_OPTIONS,
+    { 0 },
+};
+
+static const struct option describe_options[] = { BROKERS_OPTIONS, { 0 } };
+
+static const struct option abort_options[] = {
+    { .name = "topic",
+      .kind = OPTION_TEXT,
+      .value = "TOPIC",
+      .help = "the topic of an orphaned transaction" },
+    { .name = "partition",
+      .letter = 'p',
+      .kind = OPTION_NUMBER,
+      .value = "N",
+      .min = 0,
+      .max = LIMIT_PARTITIONS_PER_TOPIC,
+      .help = "the partition of an orphaned transaction" },
+    { .name = "producer-id",
+      .kind = OPTION_NUMBER,
+      .value = "N",
+      .min = 0,
+      .max = INT64_MAX,
+      .help = "the producer of an orphaned transaction, from flotilla transaction list --topic" },
+    CONFIRM_OPTION,
+    BROKERS_OPTIONS,
+    { 0 },
+};
+
+const struct command transaction_commands[] = {
+    { .group = "transaction",
+      .name = "list",
+      .summary = "List transactional ids, or the open transactions of a topic",
+      .help =
+          "STATE is Empty (no transaction yet), Ongoing, PrepareCommit or PrepareAbort (decided, and\n"
+          "markers are being written), or CompleteCommit or CompleteAbort. With --topic, FIRST OFFSET is\n"
+          "where each open transaction begins; read_committed consumers stop at the lowest.\n",
+      .examples = "flotilla transaction list\n"
+                  "flotilla transaction list --older-than 1m\n"
+                  "flotilla transaction list --topic orders\n",
+      .options = list_options,
+      .run = run_list },
+    { .group = "transaction",
+      .name = "describe",
+      .positionals = "ID",
+      .summary = "Show the state and partitions of a transactional id",
+      .help = "OPEN is the age of the open transaction. The coordinator aborts it at TIMEOUT.\n",
+      .examples = "flotilla transaction describe billing-1\n"
+                  "flotilla transaction describe billing-1 -o json | jq -r '.partitions[]'\n",
+      .options = describe_options,
+      .run = run_describe },
+    { .group = "transaction",
+      .name = "abort",
+      .positionals = "[ID]",
+      .summary = "Abort an open transaction",
+      .help =
+          "With a transactional id, aborts its transaction in all partitions and fences its producer,\n"
+          "which must then be restarted.\n"
+          "\n"
+          "With --topic, --partition and --producer-id, writes an abort marker to that one partition. This\n"
+          "is only for an orphaned transaction, which flotilla partition recover can leave behind. It is\n"
+          "rejected while a coordinator knows the transaction.\n",
+      .examples = "flotilla transaction abort billing-1\n"
+                  "flotilla transaction abort --topic orders --partition 3 --producer-id 4001\n",
+      .options = abort_options,
+      .run = run_abort },
+    { 0 },
+};

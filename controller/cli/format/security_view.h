@@ -1,0 +1,15 @@
+/* The security section of `flotilla cluster status`. Pure. */
+#ifndef FLOTILLA_CLI_SECURITY_VIEW_H
+#define FLOTILLA_CLI_SECURITY_VIEW_H
+
+#include "common/config/text.h"
+#include "controller/cli/format/show.h"
+#include "proto/gen/cluster_status.h"
+
+/* One object for each process. Empty if the cluster uses neither TLS nor ACLs. */
+json_t *security_view_tree(const struct cluster_status_response *s);
+/* The table, followed by warnings about failed reloads and certificates that expire within 30 days. */
+void security_view_add(const struct cluster_status_response *s, int64_t now_ms,
+                       struct config_text *out);
+
+#endif
