@@ -123,6 +123,7 @@ const struct migration migrations[] = {
       .sql = level_2_sql,
       .tables = level_2_tables,
       .tables_n = sizeof level_2_tables / sizeof *level_2_tables },
+    { .level = FEATURE_LEVEL_3, .sql = "" },
 };
 const size_t migrations_n = sizeof migrations / sizeof *migrations;
 
