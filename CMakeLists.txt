@@ -5,7 +5,10 @@
 # Sources are found by file list: a new .c file in a folder joins that folder's library, a new
 # tests/unit/**/test_*.c becomes a test. Nobody edits this file to add either.
 cmake_minimum_required(VERSION 3.25)
-project(flotilla VERSION 0.1.0 LANGUAGES C CXX
+file(STRINGS common/base/version.h FLOTILLA_VERSION REGEX "^#define FLOTILLA_VERSION ")
+string(REGEX REPLACE ".*\"(.*)\"" "\\1" FLOTILLA_VERSION "${FLOTILLA_VERSION}")
+string(REGEX MATCH "^[0-9.]+" version_number ${FLOTILLA_VERSION})
+project(flotilla VERSION ${version_number} LANGUAGES C CXX
         DESCRIPTION "A durable replicated log that speaks the Kafka protocol")
 
 include(CheckPIESupported)
@@ -39,7 +42,7 @@ set(CMAKE_C_FLAGS_DEBUG "-O1 -fno-omit-frame-pointer")
 string(PREPEND CMAKE_C_FLAGS "-g1 ")
 
 include_directories(${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}/gen)
-add_compile_definitions(_GNU_SOURCE FLOTILLA_VERSION="${PROJECT_VERSION}")
+add_compile_definitions(_GNU_SOURCE)
 add_link_options(-Wl,--as-needed)
 add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wpointer-arith
                     -Wvla -Wwrite-strings -Wundef -Wformat=2 -Wno-unused-parameter)

@@ -16,6 +16,7 @@
  * 8 on_looked        it leads in a newer term: who    -
  *                    was obeyed is obeyed no more */
 #include "broker/agent/session.h"
+#include "common/base/version.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/base/version.h"
 #include "common/config/state.h"
 #include "common/config/text.h"
 #include "common/config/value.h"

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 
+#include "common/base/version.h"
 #include "common/config/text.h"
 
 static enum config_start refuse(enum config_program program, const struct err *err, char **text)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/version.h"
 
 enum { TIMEOUT_MS = 10000, HTTP_OK = 200 };
 
