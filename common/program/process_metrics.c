@@ -1,4 +1,5 @@
 #include "common/program/process_metrics.h"
+#include "common/base/version.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/host_port.h"
+#include "common/base/version.h"
 #include "controller/console/console.h"
 #include "controller/console/logins.h"
 #include "controller/console/origin.h"

@@ -7,6 +7,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/trace.h"
+#include "common/base/version.h"
 #include "common/config/config.h"
 #include "common/config/text.h"
 #include "controller/cli/client/admin.h"

@@ -142,17 +142,18 @@ static bool has_address(const struct cli *cli)
            cli_variable(cli, "FLOTILLA_BOOTSTRAP") != NULL;
 }
 
-static bool is_in(const struct command *table, const struct command *command)
+/* The profile commands and the local ones contact no cluster. */
+static bool is_local(const struct args *args)
 {
-    while (table->name != NULL && table != command) table++;
-    return table == command;
+    const struct command *c = args->command;
+    if (c->group != NULL) return strcmp(c->group, "profile") == 0;
+    return strcmp(command_group_of(args->groups, c->name)->heading, "local") == 0;
 }
 
 int profiles_select(struct cli *cli)
 {
-    const struct command *command = cli->args->command;
     const char *name = args_text(cli->args, "profile", cli_variable(cli, "FLOTILLA_PROFILE"));
-    if (is_in(profile_commands, command) || is_in(local_commands, command)) return CLI_DONE;
+    if (is_local(cli->args)) return CLI_DONE;
     if (name != NULL ? name[0] == '\0' : has_address(cli)) return CLI_DONE;
     json_t *file = profiles_load(cli);
     if (file == NULL) return CLI_USAGE;
