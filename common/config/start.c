@@ -45,10 +45,7 @@ static enum status load(enum config_program program, const struct arguments *a,
     char *file = NULL;
     if (a->config_file != NULL) {
         file = read_file(a->config_file, &size_bytes, err);
-        if (file == NULL) {
-            err_wrap(err, "%s", a->config_file);
-            return STATUS_INVALID;
-        }
+        if (file == NULL) return STATUS_INVALID;
     }
     struct config_sources from = {
         .program = program,

@@ -21,8 +21,7 @@ enum config_start {
     CONFIG_START_REFUSED
 };
 
-/* The whole file, from malloc; NULL with why ("No such file or directory"). At most
- * CONFIG_FILE_BYTES_MAX + 1 bytes are looked at. */
+/* The whole file, from malloc; NULL with an error that names the file. */
 typedef char *(*config_read_file)(const char *path, size_t *size_bytes, struct err *err);
 
 /* RUN, RECOVER: *config is set. Otherwise *text is, with its newline; free it.

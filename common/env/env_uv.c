@@ -313,6 +313,14 @@ static const struct env_ops ops = {
     .descriptor_limit = descriptor_limit,
 };
 
+struct env *env_uv_files(void)
+{
+    static const struct env_ops file_ops = { .file_open = env_uv_file_open,
+                                             .last_failure = last_failure };
+    static struct env files = { .ops = &file_ops };
+    return &files;
+}
+
 /* libuv's pool serves only name lookups, which may take half of it. Its size is fixed at the first one.
  * Malloc's arena per thread would cost more memory than the short work of our threads is worth. */
 static void size_thread_pool(void)

@@ -40,6 +40,10 @@ struct env *env_uv_env(struct env_uv *u);
 void env_uv_run(struct env_uv *u);
 void env_uv_stop(struct env_uv *u);
 
+/* An environment without a loop that can only open files, for reading the configuration before
+ * env_uv_new. Any thread. */
+struct env *env_uv_files(void);
+
 /* The latest log lines, from malloc. */
 char *env_uv_recent_log(struct env_uv *u);
 

@@ -12,6 +12,7 @@
 
 #include "common/base/assert.h"
 #include "common/env/env_uv_loop.h"
+#include "common/env/env_uv_pipe.h"
 
 struct uv_file {
     struct env_file file; /* first */
@@ -216,8 +217,13 @@ enum status env_uv_file_open(struct env *env, const char *path, unsigned flags,
     ASSERT((flags & ENV_OPEN_WRITE) || !(flags & (ENV_OPEN_CREATE | ENV_OPEN_CREATE_OR_OPEN)));
     *out = NULL;
     int fd;
-    do fd = open(path, open_flags(flags), flags & ENV_OPEN_PRIVATE ? 0600 : 0640);
-    while (fd < 0 && errno == EINTR);
+    if (!(flags & ENV_OPEN_WRITE) && env_uv_is_pipe(path)) {
+        fd = env_uv_pipe_open(path);
+        if (fd < 0 && errno == EFBIG) return STATUS_TOO_BIG;
+    } else {
+        do fd = open(path, open_flags(flags), flags & ENV_OPEN_PRIVATE ? 0600 : 0640);
+        while (fd < 0 && errno == EINTR);
+    }
     if (fd < 0) return env_uv_fail(errno, "open", path);
     if (!leaves_enough_for_folders(fd)) {
         close(fd);

@@ -4,6 +4,64 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/base/text_encoding.h"
+
+static const char byte_order_mark[3] = { '\xef', '\xbb', '\xbf' };
+
+/* Every ASN.1 or keystore file has control characters among its tags and lengths. */
+static bool is_binary(const struct small_file *file)
+{
+    for (size_t i = 0; i < file->size_bytes; i++)
+        if ((uint8_t)file->text[i] < '\t') return true;
+    return false;
+}
+
+/* Concatenated files have a byte order mark in the middle, so every line is checked. A carriage
+ * return alone ends a line only in a file that has no line feed. */
+static void normalize_lines(struct small_file *file)
+{
+    char *text = file->text;
+    size_t n = file->size_bytes, kept = 0;
+    bool has_line_feeds = memchr(text, '\n', n) != NULL;
+    for (size_t i = 0; i < n;) {
+        bool is_line_start = kept == 0 || text[kept - 1] == '\n';
+        if (is_line_start && n - i >= sizeof byte_order_mark &&
+            memcmp(text + i, byte_order_mark, sizeof byte_order_mark) == 0) {
+            i += sizeof byte_order_mark;
+            continue;
+        }
+        char c = text[i++];
+        if (c == '\r' && !has_line_feeds) c = '\n';
+        while (c == '\n' && kept > 0 && text[kept - 1] == '\r') kept--;
+        text[kept++] = c;
+    }
+    explicit_bzero(text + kept, n - kept);
+    file->size_bytes = kept;
+}
+
+enum status small_file_decode(struct slice bytes, const char *name, struct small_file *out,
+                              struct err *err)
+{
+    enum text_encoding encoding = text_encoding_guessed(bytes);
+    *out = (struct small_file){ 0 };
+    if (encoding == TEXT_UTF32) {
+        err_set(err, "%s is encoded as UTF-32; save it as UTF-8", name);
+        return STATUS_MALFORMED;
+    }
+    out->text = calloc(1, bytes.n + bytes.n / 2 + 1);
+    ASSERT(out->text != NULL);
+    if (encoding == TEXT_UTF8) {
+        if (bytes.n > 0) memcpy(out->text, bytes.at, bytes.n);
+        out->size_bytes = bytes.n;
+    } else if (!text_utf16_to_utf8(encoding, &bytes, (uint8_t *)out->text, &out->size_bytes) ||
+               bytes.n > 0) {
+        small_file_close(out);
+        err_set(err, "%s begins as UTF-16, but is not valid UTF-16; save it as UTF-8", name);
+        return STATUS_MALFORMED;
+    }
+    if (!is_binary(out)) normalize_lines(out);
+    return STATUS_OK;
+}
 
 static enum status read_all(struct env_file *file, struct small_file *out)
 {
@@ -20,14 +78,15 @@ enum status small_file_read(struct env *env, const char *path, enum small_file_k
                             struct small_file *out, struct err *err)
 {
     struct env_file *file = NULL;
+    struct small_file raw = { 0 };
     unsigned flags = ENV_OPEN_READ | (kind == SMALL_FILE_SECRET ? ENV_OPEN_SECRET : 0);
     *out = (struct small_file){ 0 };
     enum status s = env_file_open(env, path, flags, &file);
-    if (s == STATUS_OK) s = read_all(file, out);
+    if (s == STATUS_OK) s = read_all(file, &raw);
     env_file_close(file);
-    if (s == STATUS_OK) return s;
-    small_file_close(out);
-    if (s == STATUS_NOT_FOUND)
+    if (s == STATUS_OK)
+        s = small_file_decode(slice_of(raw.text, raw.size_bytes), path, out, err);
+    else if (s == STATUS_NOT_FOUND)
         err_set(err, "%s does not exist", path);
     else if (s == STATUS_INVALID)
         err_set(err, "%s holds a secret, but every user can read it; run chmod o-rwx on it", path);
@@ -35,6 +94,7 @@ enum status small_file_read(struct env *env, const char *path, enum small_file_k
         err_set(err, "%s is larger than the limit of 1 MiB", path);
     else
         err_set(err, "cannot read %s: %s", path, env_failure_reason(env, s));
+    small_file_close(&raw);
     return s;
 }
 

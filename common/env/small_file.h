@@ -1,4 +1,9 @@
-/* Reads a whole certificate, key, password or token file into memory. Blocking; any thread. */
+/* Reads a file that a person wrote: a configuration, certificate, key, password, token or profile.
+ * Blocking; any thread.
+ *
+ * However the file was saved, the caller gets UTF-8 with line feeds and without byte order marks.
+ * A binary file, such as DER or PKCS#12, is returned unchanged. The path may name a pipe; reading it
+ * again gives the same content. */
 #ifndef FLOTILLA_ENV_SMALL_FILE_H
 #define FLOTILLA_ENV_SMALL_FILE_H
 
@@ -19,6 +24,9 @@ struct small_file {
 /* On failure, `err` names the file and the cause, and *out is empty. */
 enum status small_file_read(struct env *env, const char *path, enum small_file_kind kind,
                             struct small_file *out, struct err *err);
+/* The same for bytes that were read already. `name` says in errors where they came from. */
+enum status small_file_decode(struct slice bytes, const char *name, struct small_file *out,
+                              struct err *err);
 /* Wipes and frees the text. An empty struct is allowed. */
 void small_file_close(struct small_file *file);
 

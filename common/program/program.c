@@ -9,6 +9,7 @@
 #include "common/base/assert.h"
 #include "common/config/start.h"
 #include "common/env/env_uv.h"
+#include "common/env/small_file.h"
 #include "common/net/http.h"
 #include "common/program/notify.h"
 #include "common/program/process_metrics.h"
@@ -34,21 +35,10 @@ struct running {
 
 static char *read_file(const char *path, size_t *size_bytes, struct err *err)
 {
-    FILE *f = fopen(path, "rb");
-    char *text = f != NULL ? malloc(CONFIG_FILE_BYTES_MAX + 1) : NULL;
-    if (text == NULL) {
-        err_set(err, "%s", strerror(errno));
-        if (f != NULL) fclose(f);
-        return NULL;
-    }
-    *size_bytes = fread(text, 1, CONFIG_FILE_BYTES_MAX + 1, f);
-    if (ferror(f)) {
-        err_set(err, "%s", strerror(errno));
-        free(text);
-        text = NULL;
-    }
-    fclose(f);
-    return text;
+    struct small_file file;
+    (void)small_file_read(env_uv_files(), path, SMALL_FILE_PUBLIC, &file, err);
+    *size_bytes = file.size_bytes;
+    return file.text;
 }
 
 static struct http_files http_files_of(const struct config *config)

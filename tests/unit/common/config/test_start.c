@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/version.h"
 #include "common/config/start.h"
 
 static char *read_good(const char *path, size_t *size_bytes, struct err *err)
@@ -20,7 +21,7 @@ static char *read_wrong(const char *path, size_t *size_bytes, struct err *err)
 
 static char *read_nothing(const char *path, size_t *size_bytes, struct err *err)
 {
-    err_set(err, "No such file or directory");
+    err_set(err, "%s does not exist", path);
     return NULL;
 }
 
@@ -85,8 +86,7 @@ static void what_is_wrong_is_said_with_the_programs_name(void **state)
     struct config *config;
     char *text;
     enum config_start s = start("--config=gone.yaml", NULL, read_nothing, &config, &text);
-    assert_answer(s, CONFIG_START_REFUSED, text,
-                  "flotilla-broker: gone.yaml: No such file or directory\n");
+    assert_answer(s, CONFIG_START_REFUSED, text, "flotilla-broker: gone.yaml does not exist\n");
     s = start("--config=wrong.yaml", "--check-config", read_wrong, &config, &text);
     assert_answer(s, CONFIG_START_REFUSED, text,
                   "flotilla-broker: wrong.yaml:1:1: rac: unknown key; did you mean rack?\n");

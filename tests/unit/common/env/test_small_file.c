@@ -1,0 +1,111 @@
+/* links: env_uv */
+#include "common/env/small_file.h"
+#include "tests/unit/common/env/env_uv_fixture.h"
+
+#define BYTES(literal) slice_of(literal, sizeof(literal) - 1)
+
+static enum status read_back(struct fixture *f, struct slice content, struct small_file *out,
+                             struct err *err)
+{
+    int fd = open(fixture_path(f, "file"), O_WRONLY | O_CREAT | O_TRUNC, 0600);
+    assert_int_equal(write(fd, content.at, content.n), content.n);
+    close(fd);
+    return small_file_read(f->env, f->path, SMALL_FILE_SECRET, out, err);
+}
+
+static void assert_reads_as(struct fixture *f, struct slice content, struct slice expected)
+{
+    struct small_file file;
+    assert_int_equal(read_back(f, content, &file, NULL), STATUS_OK);
+    assert_int_equal(file.size_bytes, expected.n);
+    assert_memory_equal(file.text, expected.at, expected.n + 1);
+    small_file_close(&file);
+}
+
+static void every_way_of_saving_text_gives_utf8_with_line_feeds(void **state)
+{
+    const struct slice saved[] = {
+        BYTES("ab\nü€😀\n"),
+        BYTES("ab\r\nü€😀\r\n"),
+        BYTES("ab\r\r\nü€😀\r\r\n"),
+        BYTES("ab\rü€😀\r"),
+        BYTES("\357\273\277ab\r\n\357\273\277ü€😀\r\n"),
+        BYTES("\377\376a\0b\0\r\0\n\0\xfc\0\xac\x20\x3d\xd8\0\xde\r\0\n\0"),
+        BYTES("\376\377\0a\0b\0\n\0\xfc\x20\xac\xd8\x3d\xde\0\0\n"),
+        BYTES("a\0b\0\n\0\xfc\0\xac\x20\x3d\xd8\0\xde\n\0"),
+        BYTES("\0a\0b\0\n\0\xfc\x20\xac\xd8\x3d\xde\0\0\n"),
+    };
+    for (size_t i = 0; i < sizeof saved / sizeof *saved; i++)
+        assert_reads_as(*state, saved[i], saved[0]);
+    assert_reads_as(*state, BYTES(""), BYTES(""));
+    assert_reads_as(*state, BYTES(" a\rb \n"), BYTES(" a\rb \n"));
+}
+
+static void a_binary_file_is_unchanged(void **state)
+{
+    struct slice der = BYTES("\x30\x82\r\n\x02\x01\r"), jks = BYTES("\xfe\xed\xfe\xed\0\0\0\2\r\n");
+    assert_reads_as(*state, der, der);
+    assert_reads_as(*state, jks, jks);
+}
+
+static void utf32_and_broken_utf16_are_refused_by_name(void **state)
+{
+    const struct {
+        struct slice content;
+        const char *error;
+    } cases[] = {
+        { BYTES("\377\376\0\0a\0\0\0"), "file is encoded as UTF-32" },
+        { BYTES("\377\376a\0b"), "not valid UTF-16" },
+        { BYTES("\377\376\x3d\xd8"), "not valid UTF-16" },
+        { BYTES("\377\376\x3d\xd8z\0"), "not valid UTF-16" },
+        { BYTES("\377\376\x01\xde"), "not valid UTF-16" },
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct small_file file;
+        struct err err;
+        assert_int_equal(read_back(*state, cases[i].content, &file, &err), STATUS_MALFORMED);
+        assert_non_null(strstr(err.text, cases[i].error));
+        assert_null(file.text);
+    }
+}
+
+static void a_pipe_gives_the_same_content_each_time(void **state)
+{
+    int ends[2];
+    char path[32];
+    assert_int_equal(pipe(ends), 0);
+    assert_int_equal(write(ends[1], "secret\r\n", 8), 8);
+    close(ends[1]);
+    snprintf(path, sizeof path, "/dev/fd/%d", ends[0]);
+    for (int i = 0; i < 2; i++) {
+        struct small_file file;
+        assert_int_equal(small_file_read(env_uv_files(), path, SMALL_FILE_SECRET, &file, NULL),
+                         STATUS_OK);
+        assert_string_equal(file.text, "secret\n");
+        small_file_close(&file);
+    }
+    close(ends[0]);
+}
+
+static void an_endless_stream_is_refused_at_the_limit(void **state)
+{
+    struct small_file file;
+    struct err err;
+    assert_int_equal(small_file_read(env_uv_files(), "/dev/zero", SMALL_FILE_PUBLIC, &file, &err),
+                     STATUS_TOO_BIG);
+    assert_string_equal(err.text, "/dev/zero is larger than the limit of 1 MiB");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(every_way_of_saving_text_gives_utf8_with_line_feeds),
+        TEST(a_binary_file_is_unchanged),
+        TEST(utf32_and_broken_utf16_are_refused_by_name),
+        TEST(a_pipe_gives_the_same_content_each_time),
+        TEST(an_endless_stream_is_refused_at_the_limit),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
