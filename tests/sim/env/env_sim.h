@@ -164,6 +164,9 @@ enum sim_ways { SIM_ONE_WAY, SIM_BOTH_WAYS };
 /* Nothing passes from `from` to `to`: no reset, no refusal. Bytes written meanwhile arrive after
  * the heal, as TCP resends them; a dial goes on until its timeout. */
 void sim_cut(struct sim_process *from, struct sim_process *to, enum sim_ways ways);
+/* A firewall between the two answers every packet with a reset, until the heal: a stream ends with
+ * its next segment, and a dial is refused as if the process had exited. */
+void sim_reject(struct sim_process *a, struct sim_process *b);
 void sim_heal(struct sim_process *from, struct sim_process *to, enum sim_ways ways);
 void sim_heal_all(struct sim *sim);
 bool sim_is_cut(const struct sim_process *from, const struct sim_process *to);

@@ -42,6 +42,7 @@ uint64_t sim_path_draw_us(struct sim *sim, uint32_t from, uint32_t to)
 bool sim_path_resets(struct sim *sim, uint32_t from, uint32_t to)
 {
     const struct sim_link *l = &sim->links[from][to];
+    if (l->rejects) return true;
     return sim_chance(&sim->dice_net, l->has_resets ? l->reset_ppm : sim->opts.link_reset_ppm,
                       1000000);
 }
@@ -61,6 +62,7 @@ static void link_cut(struct sim *sim, uint32_t from, uint32_t to)
 
 static void link_heal(struct sim *sim, uint32_t from, uint32_t to)
 {
+    sim->links[from][to].rejects = false;
     if (!sim->links[from][to].cut) return;
     sim->links[from][to].cut = false;
     sim_mix(sim, to, from);
@@ -72,6 +74,13 @@ void sim_cut(struct sim_process *from, struct sim_process *to, enum sim_ways way
 {
     link_cut(from->sim, from->host, to->host);
     if (ways == SIM_BOTH_WAYS) link_cut(from->sim, to->host, from->host);
+}
+
+void sim_reject(struct sim_process *a, struct sim_process *b)
+{
+    ASSERT(a->host != b->host);
+    a->sim->links[a->host][b->host].rejects = a->sim->links[b->host][a->host].rejects = true;
+    sim_mix(a->sim, a->host, b->host);
 }
 
 void sim_heal(struct sim_process *from, struct sim_process *to, enum sim_ways ways)
@@ -434,7 +443,8 @@ static void step_arrived(struct sim *sim, struct sim_event *ev)
         send_again(op);
         return;
     }
-    op->is_refused = sim_listener_at(sim, op->to, op->asked->to.port) == NULL;
+    op->is_refused = sim->links[from][op->to.host].rejects ||
+                     sim_listener_at(sim, op->to, op->asked->to.port) == NULL;
     step_after(op, step_answered, sim_path_draw_us(sim, op->to.host, from));
 }
 

@@ -34,7 +34,7 @@ struct sim_event {
 struct sim_link {
     struct sim_range us;
     uint32_t reset_ppm;
-    bool has_us, has_resets, cut;
+    bool has_us, has_resets, cut, rejects;
 };
 
 struct sim_name {
