@@ -1,5 +1,7 @@
 /* 1. A call is queued as a row in the outbox of the broker that leads its partition.
  * 2. At the end of the loop iteration each outbox is sent. This broker's own is delivered directly.
+ *    If the link to a broker is down, a random other broker relays the message. A relay keeps no
+ *    state and uses only its direct link, so a message takes at most two hops.
  * 3. The receiver passes the call to the handler of its kind, whose reply returns in the same way.
  *
  * Any row can be lost. Each call therefore has a timer, and is sent again when the leader, its term
@@ -9,6 +11,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/rng.h"
 #include "common/rpc/call.h"
 #include "proto/gen/api.h"
 #include "proto/gen/leader_calls.h"
@@ -41,6 +44,15 @@ struct outbox {
     UT_hash_handle hh;
 };
 
+/* A received call that waits until a quorum has confirmed this broker's leadership. */
+struct confirming_call {
+    struct list node;
+    struct partition_confirm confirm;
+    enum leader_call_kind kind;
+    struct leader_caller caller;
+    struct buf *body;
+};
+
 struct leader_channel {
     struct leader_channel_opts opts;
     struct {
@@ -49,7 +61,8 @@ struct leader_channel {
     } served[LEADER_CALL_KINDS];
     struct leader_call *calls; /* by id */
     uint64_t next_id;
-    size_t unanswered; /* calls that handlers hold */
+    size_t unanswered;      /* calls that handlers hold */
+    struct list confirming; /* of struct confirming_call */
     struct outbox *outboxes;
     struct env_deferred flush;
     bool is_ended;
@@ -66,6 +79,7 @@ struct leader_channel *leader_channel_new(const struct leader_channel_opts *opts
     struct leader_channel *ch = calloc(1, sizeof *ch);
     ASSERT(ch != NULL);
     ch->opts = *opts;
+    list_init(&ch->confirming);
     /* A reply to an earlier run of this broker must match no call. */
     env_random(opts->env, &ch->next_id, sizeof ch->next_id);
     return ch;
@@ -175,6 +189,16 @@ static const struct cluster_partition *known_partition(const struct leader_chann
     return t != NULL ? cluster_partition(t, partition) : NULL;
 }
 
+/* A leader announces itself only over its own links, but its followers name it too. */
+static struct leader_route announced_leader(const struct cluster_partition *p)
+{
+    const struct cluster_hearsay *h = &p->hearsay;
+    bool is_newer = h->term > p->leader_term || (h->term == p->leader_term && p->leader_broker < 0);
+    if (h->witnesses_n > 0 && is_newer)
+        return (struct leader_route){ .broker = h->leader, .term = h->term };
+    return (struct leader_route){ .broker = p->leader_broker, .term = p->leader_term };
+}
+
 static struct leader_route find_route(const struct leader_call *call)
 {
     const struct leader_channel *ch = call->channel;
@@ -186,9 +210,11 @@ static struct leader_route find_route(const struct leader_call *call)
         if (f.term >= p->leader_term) return (struct leader_route){ ch->opts.self, f.term, 0 };
     }
     if (p == NULL) return no_route;
-    struct link *link = p->leader_broker >= 0 ? link_to(ch, p->leader_broker) : NULL;
-    if (link == NULL) return no_route;
-    return (struct leader_route){ p->leader_broker, p->leader_term, link_generation(link) };
+    struct leader_route route = announced_leader(p);
+    if (route.broker < 0 || route.broker == ch->opts.self) return no_route;
+    struct link *link = link_to(ch, route.broker);
+    if (link != NULL) route.link_generation = link_generation(link);
+    return route;
 }
 
 static void send_if_due(struct leader_call *call)
@@ -269,6 +295,40 @@ static void on_check(struct env_timer *t)
 
 /* ---- receiving ---- */
 
+/* The other kinds reply only with what has committed, or confirm the leadership themselves. */
+static bool needs_confirmed_leader(enum leader_call_kind kind)
+{
+    return kind == LEADER_CALL_SHARE;
+}
+
+static void on_confirmed(struct partition_confirm *confirm, enum status result)
+{
+    struct confirming_call *c = CONTAINER_OF(confirm, struct confirming_call, confirm);
+    struct leader_channel *ch = c->caller.channel;
+    list_remove(&c->node);
+    if (result == STATUS_OK)
+        ch->served[c->kind].handler(ch->served[c->kind].owner, confirm->partition,
+                                    buf_slice(c->body), c->caller);
+    else
+        leader_reply(c->caller, LEADER_REPLY_RETRY, NULL);
+    buf_unref(c->body);
+    free(c);
+}
+
+static void serve_when_confirmed(struct partition *p, const struct leader_calls_call *call,
+                                 struct leader_caller caller)
+{
+    struct confirming_call *c = calloc(1, sizeof *c);
+    ASSERT(c != NULL);
+    c->kind = (enum leader_call_kind)call->kind;
+    c->caller = caller;
+    c->body = buf_copy(NULL, call->body);
+    c->confirm.cb = on_confirmed;
+    list_init(&c->node);
+    list_push_back(&caller.channel->confirming, &c->node);
+    partition_confirm_start(p, &c->confirm);
+}
+
 static void deliver_call(struct leader_channel *ch, int32_t from,
                          const struct leader_calls_call *call)
 {
@@ -282,7 +342,10 @@ static void deliver_call(struct leader_channel *ch, int32_t from,
         return;
     }
     ch->unanswered++;
-    ch->served[call->kind].handler(ch->served[call->kind].owner, p, call->body, caller);
+    if (needs_confirmed_leader((enum leader_call_kind)call->kind))
+        serve_when_confirmed(p, call, caller);
+    else
+        ch->served[call->kind].handler(ch->served[call->kind].owner, p, call->body, caller);
 }
 
 static void deliver_reply(struct leader_channel *ch, const struct leader_calls_reply *reply)
@@ -294,6 +357,29 @@ static void deliver_reply(struct leader_channel *ch, const struct leader_calls_r
         call->route = no_route;
     else
         call_finish(call, (enum kafka_error)reply->error_code, reply->body);
+}
+
+static void send_on(struct link *link, const struct leader_calls_request *q)
+{
+    struct writer w;
+    call_one_way_begin(link, API_LEADER_CALLS, 0, &w);
+    leader_calls_request_encode(&w, 0, q);
+    (void)call_one_way_send(link, &w); /* a full link loses the rows */
+}
+
+static void relay(const struct leader_channel *ch, int32_t from, struct leader_calls_request q)
+{
+    struct link *link = ch->is_ended ? NULL : link_to(ch, q.relay_to);
+    q.relay_to = -1;
+    q.relayed_from = from;
+    if (link != NULL) send_on(link, &q);
+}
+
+static void deliver_message(struct leader_channel *ch, int32_t from,
+                            const struct leader_calls_request *q)
+{
+    for (uint32_t i = 0; i < q->replies.n; i++) deliver_reply(ch, &q->replies.at[i]);
+    for (uint32_t i = 0; i < q->calls.n; i++) deliver_call(ch, from, &q->calls.at[i]);
 }
 
 void leader_channel_receive(struct leader_channel *ch, struct request *take_r)
@@ -309,8 +395,10 @@ void leader_channel_receive(struct leader_channel *ch, struct request *take_r)
         return;
     }
     int32_t from = take_r->caller->greeting.process.node_id;
-    for (uint32_t i = 0; i < q.replies.n; i++) deliver_reply(ch, &q.replies.at[i]);
-    for (uint32_t i = 0; i < q.calls.n; i++) deliver_call(ch, from, &q.calls.at[i]);
+    if (q.relay_to >= 0)
+        relay(ch, from, q);
+    else
+        deliver_message(ch, q.relayed_from >= 0 ? q.relayed_from : from, &q);
     request_drop(take_r);
 }
 
@@ -330,10 +418,13 @@ static void deliver_here(struct leader_channel *ch, struct list *rows)
 
 /* Sends one message that begins with `first`, and returns the first row that it leaves. */
 static const struct list *send_message(struct leader_channel *ch, struct link *link,
-                                       const struct list *first, const struct list *end)
+                                       int32_t relay_to, const struct list *first,
+                                       const struct list *end)
 {
     struct leader_calls_request q = { .calls.at = ch->message_calls,
-                                      .replies.at = ch->message_replies };
+                                      .replies.at = ch->message_replies,
+                                      .relay_to = relay_to,
+                                      .relayed_from = -1 };
     const struct list *node = first;
     size_t bytes = 0;
     for (; node != end && q.calls.n + q.replies.n < MESSAGE_ROWS_MAX; node = node->next) {
@@ -345,18 +436,40 @@ static const struct list *send_message(struct leader_channel *ch, struct link *l
         else
             q.calls.at[q.calls.n++] = row->call;
     }
-    struct writer w;
-    call_one_way_begin(link, API_LEADER_CALLS, 0, &w);
-    leader_calls_request_encode(&w, 0, &q);
-    (void)call_one_way_send(link, &w); /* a full link loses the rows */
+    send_on(link, &q);
     return node;
+}
+
+struct relay_choice {
+    struct rng rng;
+    uint64_t candidates;
+    struct link *link;
+};
+
+static void consider_relay(void *arg, struct process_id peer, struct link *link)
+{
+    struct relay_choice *c = arg;
+    if (peer.role != PROCESS_BROKER || link == NULL || !link_is_up(link)) return;
+    if (rng_below(&c->rng, ++c->candidates) == 0) c->link = link;
+}
+
+/* NULL if no broker is connected. The choice is random so that a retry gets past a relay that cannot
+ * reach the receiver either. */
+static struct link *link_to_relay(const struct leader_channel *ch)
+{
+    struct relay_choice c = { .link = NULL };
+    env_random(ch->opts.env, &c.rng, sizeof c.rng);
+    mesh_each(ch->opts.mesh, consider_relay, &c);
+    return c.link;
 }
 
 static void send_rows(struct leader_channel *ch, int32_t broker, const struct list *rows)
 {
     struct link *link = link_to(ch, broker);
+    int32_t relay_to = link != NULL ? -1 : broker;
+    if (link == NULL) link = link_to_relay(ch);
     for (const struct list *node = rows->next; link != NULL && node != rows;)
-        node = send_message(ch, link, node, rows);
+        node = send_message(ch, link, relay_to, node, rows);
 }
 
 static void on_flush(struct env_deferred *d)
@@ -377,6 +490,11 @@ void leader_channel_end(struct leader_channel *ch)
 {
     ch->is_ended = true;
     env_defer_cancel(&ch->flush);
+    while (!list_is_empty(&ch->confirming)) {
+        struct confirming_call *c = LIST_ENTRY(ch->confirming.next, struct confirming_call, node);
+        partition_confirm_forget(&c->confirm);
+        on_confirmed(&c->confirm, STATUS_CLOSED);
+    }
     while (ch->outboxes != NULL) {
         struct list rows;
         outbox_take(ch, &rows);

@@ -3,7 +3,8 @@
  * Calls and replies travel as rows of the one-way message LeaderCalls, one message per broker and
  * loop iteration. A link answers ordinary requests in order, so with those one slow partition would
  * delay all others. A call is sent again until it gets a final reply: it may be executed more than
- * once, late and out of order, and its handler must allow for that.
+ * once, late and out of order, and its handler must allow for that. Two brokers that have no link
+ * exchange their messages through a third one.
  *
  * Owned by struct broker and used only on the event loop. Callers must check for feature level 2. */
 #ifndef FLOTILLA_BROKER_COORDINATOR_LEADER_CHANNEL_H
@@ -64,8 +65,8 @@ struct leader_call {
     struct leader_route {
         int32_t broker; /* -1: none */
         uint32_t term;
-        uint64_t link_generation;
-    } route; /* of the attempt that has no reply yet */
+        uint64_t link_generation; /* 0: no link is used, or that of a relay */
+    } route;                      /* of the attempt that has no reply yet */
     struct env_timer timer;
     UT_hash_handle hh;
 };
