@@ -42,6 +42,7 @@ struct fetch_part {
     struct partition_read read;
     struct partition_watch watch;
     bool has_read;
+    bool is_confirmed;    /* a quorum has confirmed the leadership since the request arrived */
     size_t refused_bytes; /* of its next batch, if that was read and did not fit into memory */
     struct piece *pieces; /* room for what is found, in every pass the same */
     size_t pieces_max;
@@ -69,7 +70,8 @@ struct fetch {
     bool is_throttled;  /* the client is over its quota, and gets not even a first batch */
     bool has_news;      /* something that the client has to act upon: it must not wait */
     uint64_t started_us;
-    uint64_t acl_generation; /* of the authorizer when this pass began */
+    uint64_t acl_generation;          /* of the authorizer when this pass began */
+    struct partition_confirm confirm; /* instead of at's read */
     struct env_timer deadline;
     struct env_deferred again;
     struct env_timer retry;
@@ -79,6 +81,7 @@ struct fetch {
 static void pass_start(struct fetch *f);
 static void pass_next(struct fetch *f);
 static void on_read(struct partition_read *read, enum status result);
+static void on_confirmed(struct partition_confirm *confirm, enum status result);
 static void on_change(struct partition_watch *w);
 static void on_retry(struct env_timer *t);
 static void on_again(struct env_deferred *d);
@@ -420,6 +423,14 @@ static bool part_read(struct fetch_part *part)
         if (!is_sent_to_leader(part, &t)) part_fail(part, t.error, &t);
         return true;
     }
+    /* A consumer that is told OFFSET_OUT_OF_RANGE resets its position, and this leader may be
+     * deposed without knowing it. The consumer may then have read that far from its successor. */
+    if (t.facts.is_serving && part->q->fetch_offset > (int64_t)t.facts.offset_end &&
+        !part->is_confirmed) {
+        f->confirm.cb = on_confirmed;
+        partition_confirm_start(part->partition, &f->confirm);
+        return false;
+    }
     f->served++;
     bool is_behind = t.facts.is_following && part->q->fetch_offset > (int64_t)t.facts.offset_end;
     if (part->q->fetch_offset < 0 || is_behind) { /* the leader may have it */
@@ -550,16 +561,36 @@ static bool part_refuse_oversized(struct fetch_part *part)
     return true;
 }
 
+/* Returns false if the client has left meanwhile, which ends the Fetch. */
+static bool pass_resume(struct fetch *f)
+{
+    f->is_reading = false;
+    if (!f->is_gone) return true;
+    fetch_close(f);
+    request_drop(f->request);
+    return false;
+}
+
+static void on_confirmed(struct partition_confirm *confirm, enum status result)
+{
+    struct fetch *f = CONTAINER_OF(confirm, struct fetch, confirm);
+    struct fetch_part *part = &f->parts[f->at];
+    if (!pass_resume(f)) return;
+    part->is_confirmed = result == STATUS_OK;
+    if (!part->is_confirmed) {
+        struct target t;
+        part_find(part, &t);
+        part_fail(part, KAFKA_NOT_LEADER_OR_FOLLOWER, &t);
+        f->at++;
+    }
+    pass_next(f);
+}
+
 static void on_read(struct partition_read *read, enum status result)
 {
     struct fetch_part *part = CONTAINER_OF(read, struct fetch_part, read);
     struct fetch *f = part->fetch;
-    f->is_reading = false;
-    if (f->is_gone) {
-        fetch_close(f);
-        request_drop(f->request);
-        return;
-    }
+    if (!pass_resume(f)) return;
     if (result != STATUS_OK || !part_refuse_oversized(part)) part_take(part, result);
     f->at++;
     pass_next(f);

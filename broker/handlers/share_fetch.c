@@ -5,7 +5,9 @@
  * 3. Pass over the session's partitions and acquire records. If there are none, watch the partitions
  *    and repeat this step until MaxWaitMs is over. A request with acknowledgements waits only until
  *    those have their result.
- * 4. Trim the batches of which little was acquired.
+ * 4. Trim the batches of which little was acquired, and confirm the leadership of their partitions
+ *    with a quorum (ReadIndex). Acquiring writes nothing, so a deposed leader would otherwise deliver
+ *    records that a member has accepted at its successor.
  * 5. Respond when steps 2 and 4 are complete.
  *
  * MinBytes is ignored, because waiting for more would use up the locks of what is already acquired.
@@ -39,7 +41,7 @@ struct share_fetch {
     struct env_timer timer;
     bool has_acks;
     bool is_acquiring; /* step 3 goes on */
-    size_t trims_running;
+    size_t trims_running, confirms_running;
 };
 
 /* What one pass has found. */
@@ -150,6 +152,12 @@ static bool add_endpoints(struct share_request *sr, struct share_fetch_response 
     return true;
 }
 
+static void withhold_unconfirmed_records(struct share_request *sr)
+{
+    for (struct share_part *part = sr->parts; part < sr->parts + sr->parts_n; part++)
+        if (part->fetch_error.code != KAFKA_NONE) share_acquired_close(&part->acquired);
+}
+
 static void respond(struct share_fetch *take_f)
 {
     struct share_request *sr = &take_f->common;
@@ -157,6 +165,7 @@ static void respond(struct share_fetch *take_f)
     struct writer w;
     share_fetch_response_init(&response);
     response.acquisition_lock_timeout_ms = share_request_lock_timeout_ms(sr);
+    withhold_unconfirmed_records(sr);
     bool fits = add_results(sr, &response) && add_endpoints(sr, &response);
     if (fits) {
         request_begin_answer(sr->request, &w);
@@ -176,6 +185,28 @@ static void on_trimmed(struct share_trim *t)
 {
     struct share_fetch *f = fetch_of(CONTAINER_OF(t, struct share_part, trim));
     if (--f->trims_running == 0) resume_soon(f);
+}
+
+/* A leader that gets no quorum steps down soon, which ends its locks. Giving up before that could
+ * leave records locked that the member has never seen. */
+static void on_confirmed(struct partition_confirm *c, enum status result)
+{
+    struct share_part *part = CONTAINER_OF(c, struct share_part, confirm);
+    struct share_fetch *f = fetch_of(part);
+    if (result == STATUS_TIMED_OUT && f->common.request->caller != NULL) {
+        partition_confirm_start(c->partition, c);
+        return;
+    }
+    if (result != STATUS_OK)
+        part->fetch_error = (struct share_error){ KAFKA_NOT_LEADER_OR_FOLLOWER, NULL };
+    if (--f->confirms_running == 0) resume_soon(f);
+}
+
+static void confirm_leadership(struct share_fetch *f, struct share_part *part, struct partition *p)
+{
+    f->confirms_running++;
+    part->confirm.cb = on_confirmed;
+    partition_confirm_start(p, &part->confirm);
 }
 
 static void stop_waiting(struct share_fetch *f)
@@ -242,6 +273,7 @@ static void visit(struct share_fetch *f, struct share_part *part, struct pass *p
     pass->budget.may_read_disk = pass->loads < LOADS_MAX && fetch_budget_admits(&memory, MIB(1));
     enum status s = share_acquire(d, f->session_id, &pass->budget, &part->acquired);
     share_delivery_watch(d, &part->watch);
+    if (part->acquired.ranges_n > 0) confirm_leadership(f, part, t.hosted);
     pass->loads += s == STATUS_NOT_READY;
     pass->needs_retry |= s == STATUS_BUSY;
     if (s == STATUS_OK || s == STATUS_NOT_READY || s == STATUS_BUSY || part->acquired.ranges_n > 0)
@@ -309,7 +341,9 @@ static void on_resume(struct env_deferred *d)
 {
     struct share_fetch *f = CONTAINER_OF(d, struct share_fetch, common.resume);
     if (f->is_acquiring && !acquire_or_wait(f)) stop_acquiring(f);
-    if (!f->is_acquiring && f->common.commits_running == 0 && f->trims_running == 0) respond(f);
+    if (f->is_acquiring || f->common.commits_running + f->trims_running + f->confirms_running > 0)
+        return;
+    respond(f);
 }
 
 static void on_gone(struct request *r)

@@ -25,6 +25,7 @@ struct share_part {
     int32_t leader_id, leader_epoch; /* with NOT_LEADER_OR_FOLLOWER; -1 if unknown */
     struct share_acquired acquired;
     struct share_trim trim;
+    struct partition_confirm confirm;
     struct partition_watch watch;
 };
 

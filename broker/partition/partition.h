@@ -257,7 +257,7 @@ struct partition_trim {
     /* private */
     struct partition *partition;
     struct proposal proposal;
-    struct env_deferred answer;
+    struct partition_confirm confirm;
     enum status result;
     bool is_proposed;
 };

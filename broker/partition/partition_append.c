@@ -353,11 +353,13 @@ static void on_deadline(struct env_timer *t)
 
 /* ---- moving the log start ---- */
 
-static void on_trim_answer(struct env_deferred *d)
+/* "Nothing to delete" and "out of range" are true only if no successor has appended more. */
+static void on_trim_confirmed(struct partition_confirm *confirm, enum status result)
 {
-    struct partition_trim *t = CONTAINER_OF(d, struct partition_trim, answer);
+    struct partition_trim *t = CONTAINER_OF(confirm, struct partition_trim, confirm);
     struct partition *p = t->partition;
-    t->cb(t, t->result);
+    bool is_about_offsets = t->result == STATUS_OK || t->result == STATUS_OUT_OF_RANGE;
+    t->cb(t, is_about_offsets && result != STATUS_OK ? STATUS_NOT_LEADER : t->result);
     partition_release(p);
 }
 
@@ -390,11 +392,11 @@ void partition_trim_start(struct partition *p, struct partition_trim *t)
 {
     t->partition = p;
     t->is_proposed = false;
-    t->answer = (struct env_deferred){ 0 };
     t->result = trim_propose(p, t);
     if (!t->is_proposed) {
         partition_hold(p);
-        env_defer(p->shard->env, &t->answer, on_trim_answer);
+        t->confirm.cb = on_trim_confirmed;
+        partition_confirm_start(p, &t->confirm);
     }
 }
 

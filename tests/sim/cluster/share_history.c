@@ -74,8 +74,7 @@ void share_history_delivered(struct share_queue *q, const struct share_exchange 
     if (share_fate_of(q, offset)->may_be_replayed) return;
     if (q->is_ordered) check_key_order(q, x, offset);
     struct share_fate *fate = share_fate_of(q, offset);
-    if (fate->finished_term != 0 && x->sent_ms > fate->finished_ms &&
-        x->before.term >= fate->finished_term)
+    if (fate->finished_term != 0 && x->sent_ms > fate->finished_ms)
         BROKEN(q, offset, "Q2: a record is delivered after it was accepted or rejected");
     if (x->before.term > fate->delivered_term) fate->delivered_term = x->before.term;
     if (fate->finished_term != 0 && fate->delivered_term > fate->finished_term)
