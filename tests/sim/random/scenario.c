@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/assert.h"
+#include "common/base/crc32c.h"
 #include "common/base/rng.h"
 #include "tests/sim/cluster/flotilla.h"
 
@@ -13,7 +14,7 @@ enum {
     PAUSE_MS_MAX = 1500, /* between two deeds */
     LEFT_OUT_PERCENT = 30,
     CLIENT_PERCENT = 15,
-    TRANSACTIONS_EVERY = 7, /* seeds; such a run takes several times as long */
+    SCOPED_PAUSE_MS_MAX = 7000, /* between two deeds of a part that not all runs have */
     VERBS_MAX = 128,
     LINE_SIZE = 256,
 };
@@ -26,9 +27,18 @@ static const struct setting_row {
 #define X(name, first, min, max, percent) { #name, first, min, max, percent },
     SCENARIO_SETTINGS(X)
 #undef X
+#define X(name, tag, every) { #name, 0, 0, 0, 0 },
+        SCENARIO_WORKLOADS(X)
+#undef X
 };
 
-static void defaults(struct scenario *s)
+static const uint64_t workload_every[WORKLOADS] = {
+#define X(name, tag, every) every,
+    SCENARIO_WORKLOADS(X)
+#undef X
+};
+
+void scenario_init(struct scenario *s)
 {
     *s = (struct scenario){ .world = 1 };
     for (int i = 0; i < SETTINGS; i++) s->settings[i] = setting_rows[i].first;
@@ -89,7 +99,31 @@ static void draw_settings(struct scenario *s, struct rng *dice)
         if (rng_below(dice, 100) < row->percent) s->settings[i] = value;
     }
     s->settings[SETTING_controllers] |= 1;
-    s->settings[SETTING_transactions] = s->world % TRANSACTIONS_EVERY == 0;
+}
+
+static void draw_workloads(struct scenario *s)
+{
+    uint64_t seed = s->world;
+    uint64_t combination = seed % SCENARIO_COMBINED_EVERY == 0 ? seed / SCENARIO_COMBINED_EVERY : 0;
+    for (int i = 0; i < WORKLOADS; i++)
+        s->settings[FIRST_WORKLOAD + i] = seed % workload_every[i] == 0 || (combination >> i & 1);
+}
+
+static bool has_workload(const struct scenario *s)
+{
+    for (int i = FIRST_WORKLOAD; i < SETTINGS; i++)
+        if (s->settings[i] != 0) return true;
+    return false;
+}
+
+bool scenario_has(const struct scenario *s, const struct verbs *verbs)
+{
+    return verbs->scope != VERBS_OF_ONE_WORKLOAD || s->settings[verbs->workload] != 0;
+}
+
+static struct rng dice_for(const struct scenario *s, const char *purpose)
+{
+    return (struct rng){ s->world ^ (uint64_t)crc32c(0, purpose, strlen(purpose)) << 32 };
 }
 
 struct hat {
@@ -98,15 +132,14 @@ struct hat {
     uint64_t weight;
 };
 
-static void hat_fill(struct hat *h, struct rng *dice, const struct verbs *all, size_t n)
+static void hat_fill(struct hat *h, struct rng *dice, const struct verbs *verbs)
 {
-    for (size_t i = 0; i < n; i++)
-        for (size_t j = 0; j < all[i].n; j++) {
-            if (rng_below(dice, 100) < LEFT_OUT_PERCENT) continue;
-            ASSERT(h->n < VERBS_MAX);
-            h->verbs[h->n++] = &all[i].at[j];
-            h->weight += all[i].at[j].weight;
-        }
+    for (size_t i = 0; i < verbs->n; i++) {
+        if (rng_below(dice, 100) < LEFT_OUT_PERCENT) continue;
+        ASSERT(h->n < VERBS_MAX);
+        h->verbs[h->n++] = &verbs->at[i];
+        h->weight += verbs->at[i].weight;
+    }
 }
 
 static const struct verb *hat_draw(const struct hat *h, struct rng *dice)
@@ -117,38 +150,57 @@ static const struct verb *hat_draw(const struct hat *h, struct rng *dice)
     return h->verbs[i];
 }
 
-static void draw_deeds(struct scenario *s, struct rng *dice, const struct verbs *all, size_t n)
+static void draw_from(struct scenario *s, struct rng *dice, const struct hat *hat,
+                      int32_t pause_ms_max)
 {
-    struct hat hat = { .n = 0 };
-    hat_fill(&hat, dice, all, n);
     int32_t end_ms = s->settings[SETTING_length_ms];
     int32_t at_ms = 0;
-    while (hat.weight > 0 && (at_ms += between(dice, PAUSE_MS_MIN, PAUSE_MS_MAX)) < end_ms) {
-        struct deed d = { .at_ms = (uint32_t)at_ms, .verb = hat_draw(&hat, dice) };
+    while (hat->weight > 0 && (at_ms += between(dice, PAUSE_MS_MIN, pause_ms_max)) < end_ms) {
+        struct deed d = { .at_ms = (uint32_t)at_ms, .verb = hat_draw(hat, dice) };
         for (int i = 0; i < ARGUMENTS_MAX; i++)
             d.arguments[i] = draw_argument(dice, s, &d.verb->arguments[i]);
         scenario_add(s, d);
     }
 }
 
+static void draw_deeds(struct scenario *s, struct rng *dice, const struct verbs *all, size_t n)
+{
+    struct hat hat = { .n = 0 };
+    for (size_t i = 0; i < n; i++)
+        if (all[i].scope == VERBS_OF_ALL_RUNS) hat_fill(&hat, dice, &all[i]);
+    draw_from(s, dice, &hat, PAUSE_MS_MAX);
+}
+
+static void draw_for_workloads(struct scenario *s, const struct verbs *all, size_t n)
+{
+    if (!has_workload(s)) return;
+    struct rng dice = dice_for(s, "lost_link");
+    s->settings[SETTING_lost_link] = between(&dice, 0, LOST_LINK_KINDS - 1);
+    for (const struct verbs *v = all; v < all + n; v++) {
+        if (v->scope == VERBS_OF_ALL_RUNS || !scenario_has(s, v)) continue;
+        struct hat hat = { .n = 0 };
+        dice = dice_for(s, v->part);
+        hat_fill(&hat, &dice, v);
+        draw_from(s, &dice, &hat, SCOPED_PAUSE_MS_MAX);
+    }
+}
+
 void scenario_draw(struct scenario *s, uint64_t seed, const struct verbs *all, size_t n)
 {
-    struct rng dice = { seed };
-    defaults(s);
-    s->world = seed;
-    draw_settings(s, &dice);
-    draw_deeds(s, &dice, all, n);
+    scenario_draw_with(s, seed, all, n, SETTINGS, 0);
 }
 
 void scenario_draw_with(struct scenario *s, uint64_t seed, const struct verbs *all, size_t n,
                         enum setting which, int32_t value)
 {
     struct rng dice = { seed };
-    defaults(s);
+    scenario_init(s);
     s->world = seed;
     draw_settings(s, &dice);
-    s->settings[which] = value;
+    draw_workloads(s);
+    if (which != SETTINGS) s->settings[which] = value;
     draw_deeds(s, &dice, all, n);
+    draw_for_workloads(s, all, n);
 }
 
 /* ---- as text ---- */
@@ -266,7 +318,7 @@ bool scenario_read(struct scenario *s, FILE *from, const char *name, const struc
                    size_t n)
 {
     char line[LINE_SIZE];
-    defaults(s);
+    scenario_init(s);
     for (int number = 1; fgets(line, sizeof line, from) != NULL; number++) {
         char copy[LINE_SIZE];
         memcpy(copy, line, sizeof copy);

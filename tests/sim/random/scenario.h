@@ -53,12 +53,6 @@ struct verb {
     bool takes_time; /* it runs the world until it is done: such lines wait for each other */
 };
 
-struct verbs {
-    const char *part; /* of a storm, that they belong to */
-    const struct verb *at;
-    size_t n;
-};
-
 /* ---- settings ---- */
 
 /* name, when left out, least and most that is drawn, chance of a draw in percent */
@@ -75,17 +69,53 @@ struct verbs {
     X(consumers, 0, 1, 4, 40)             /* members of one consumer group */                      \
     X(keys, 0, 3, 60, 15)                 /* of a compacted topic; 0: there is none */             \
     X(modern, 0, 1, 2, 60) /* they speak the protocol consumer (KIP-848); 2: half of them */       \
-    X(staging, 0, 1, 1, 0) /* delayed and half messages; test_storm_staging.c sets it */           \
-    X(shares, 0, 1, 1, 0)  /* share groups; test_storm_shares.c sets it */                         \
     X(whims, 0, 1, 1, 75)  /* they do all that clients may (crew_allow_whims) */                   \
     X(pace_ms, 100, 200, 1500, 80) /* the longest that a writer pauses between two batches */      \
-    X(transactions, 0, 1, 1, 0)    /* see TRANSACTIONS_EVERY in scenario.c */
+    X(lost_link, 0, 0, 0, 0)       /* enum lost_link; drawn with the workloads */
+
+/* The workloads that only some runs have, because each makes a run several times as long. The columns
+ * are the name, the tag of the struct with its state, and a prime: every seed that it divides has the
+ * workload. Every SCENARIO_COMBINED_EVERY-th seed also has the next combination of all workloads.
+ *
+ * A row is all that a new workload needs besides its `const struct storm_part NAME_part`. It adds the
+ * setting NAME and the field NAME of struct storm. The hooks of the part run, and its verbs are drawn,
+ * only where that setting is 1. */
+#define SCENARIO_WORKLOADS(X)                                                                      \
+    X(transactions, txn_workload, 7)                                                               \
+    X(staging, staging_workload, 13)                                                               \
+    X(shares, share_workload, 11)                                                                  \
+    X(operations, operations, 19)
+
+enum { SCENARIO_COMBINED_EVERY = 17 };
+
+/* After the faults, the workloads must make progress while two brokers cannot reach each other. */
+enum lost_link { LOST_LINK_NONE, LOST_LINK_DROPS, LOST_LINK_RESETS, LOST_LINK_KINDS };
 
 enum setting {
-#define X(name, first, min, max, percent) SETTING_##name,
-    SCENARIO_SETTINGS(X)
+#define X(name, ...) SETTING_##name,
+    SCENARIO_SETTINGS(X) SCENARIO_WORKLOADS(X)
 #undef X
         SETTINGS
+};
+
+enum {
+#define X(name, ...) WORKLOAD_INDEX_##name,
+    SCENARIO_WORKLOADS(X)
+#undef X
+        WORKLOADS
+};
+enum { FIRST_WORKLOAD = SETTINGS - WORKLOADS };
+
+/* The verbs of all runs are drawn together. Those of other scopes are drawn with dice of their own, so
+ * adding some does not change what a seed draws of the others. */
+enum verb_scope { VERBS_OF_ALL_RUNS, VERBS_OF_ANY_WORKLOAD, VERBS_OF_ONE_WORKLOAD };
+
+struct verbs {
+    const char *part; /* of a storm, that they belong to */
+    const struct verb *at;
+    size_t n;
+    enum verb_scope scope;
+    enum setting workload; /* with VERBS_OF_ONE_WORKLOAD */
 };
 
 /* ---- a scenario ---- */
@@ -108,10 +138,15 @@ static inline int32_t scenario_setting(const struct scenario *s, enum setting wh
     return s->settings[which];
 }
 
+/* Whether those verbs, and the part that they belong to, are in this run. */
+bool scenario_has(const struct scenario *s, const struct verbs *verbs);
+
+/* No deeds, and every setting at its first value. */
+void scenario_init(struct scenario *s);
 /* The same seed draws the same, as long as the verbs are the same. Each seed leaves some verbs out,
  * so that others get room. */
 void scenario_draw(struct scenario *s, uint64_t seed, const struct verbs *all, size_t n);
-/* One setting is decided already. */
+/* One setting is decided already, unless `which` is SETTINGS. */
 void scenario_draw_with(struct scenario *s, uint64_t seed, const struct verbs *all, size_t n,
                         enum setting which, int32_t value);
 /* One line more, behind those of the same time. */

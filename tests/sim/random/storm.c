@@ -8,6 +8,7 @@
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/base/assert.h"
 #include "tests/sim/cluster/flotilla_crew.h"
@@ -18,16 +19,37 @@ enum { ORDER_MS = 20000, WARM_MS = 500, READERS_MS = 1000 };
 
 /* The weather is first: when it is calm, nothing is broken any more. */
 static const struct storm_part *const parts[] = {
-    &weather_part, &people_part, &rot_part,          &strangers_part, &crew_part,    &keys_part,
-    &ends_part,    &ghost_part,  &echo_part,         &commands_part,  &orphans_part, &liar_part,
-    &wanted_part,  &votes_part,  &transactions_part, &staging_part,   &shares_part
+    &weather_part,        &people_part, &rot_part,    &strangers_part, &crew_part,
+    &keys_part,           &ends_part,   &ghost_part,  &echo_part,      &commands_part,
+    &orphans_part,        &liar_part,   &wanted_part, &votes_part,     &firewall_part,
+#define X(name, tag, every) &name##_part,
+    SCENARIO_WORKLOADS(X)
+#undef X
 };
 enum { PARTS = sizeof parts / sizeof *parts };
+
+static struct verbs verbs_of(int part)
+{
+    struct verbs verbs = parts[part]->verbs;
+    int workload = part - (PARTS - WORKLOADS);
+    if (workload < 0) return verbs;
+    verbs.scope = VERBS_OF_ONE_WORKLOAD;
+    verbs.workload = (enum setting)(FIRST_WORKLOAD + workload);
+    return verbs;
+}
+
+/* A part that this run lacks has no hooks and no options. */
+static const struct storm_part *part_of(const struct storm *s, int part)
+{
+    static const struct storm_part absent;
+    struct verbs verbs = verbs_of(part);
+    return scenario_has(s->scenario, &verbs) ? parts[part] : &absent;
+}
 
 const struct verbs *storm_verbs(size_t *n)
 {
     static struct verbs verbs[PARTS];
-    for (size_t i = 0; i < PARTS; i++) verbs[i] = parts[i]->verbs;
+    for (int i = 0; i < PARTS; i++) verbs[i] = verbs_of(i);
     *n = PARTS;
     return verbs;
 }
@@ -83,7 +105,7 @@ void storm_starts_again(struct storm *s, int node, uint64_t pause_ms)
 static void on_sent(void *arg, const struct sim_sent *x)
 {
     for (int i = 0; i < PARTS; i++)
-        if (parts[i]->hears != NULL) parts[i]->hears(arg, x);
+        if (part_of(arg, i)->hears != NULL) parts[i]->hears(arg, x);
 }
 
 /* "name=value", if it is to be set. */
@@ -117,13 +139,9 @@ static struct flotilla_opts options_of(const struct scenario *sc, struct option_
     if (roll_ms != 0) o.broker_sets[n++] = option(texts->roll, "log.roll.ms", roll_ms, "ms");
     if (keep_kib != 0)
         o.broker_sets[n++] = option(texts->keep, "log.retention.bytes", keep_kib, "KiB");
-    bool has_transactions = scenario_setting(sc, SETTING_transactions) != 0;
-    bool has_shares = scenario_setting(sc, SETTING_shares) != 0;
-    if (has_transactions || scenario_setting(sc, SETTING_staging) != 0)
-        o.broker_sets[n++] = "transaction.state.log.num.partitions=2";
-    if (scenario_setting(sc, SETTING_keys) != 0 || has_shares || has_transactions)
+    if (scenario_setting(sc, SETTING_keys) != 0)
         o.broker_sets[n++] = "log.cleaner.backoff.ms=300ms";
-    if (scenario_setting(sc, SETTING_consumers) != 0 || has_shares || has_transactions) {
+    if (scenario_setting(sc, SETTING_consumers) != 0) {
         o.broker_sets[n++] = "offsets.topic.num.partitions=2";
         o.broker_sets[n++] = "group.min.session.timeout.ms=1s";
         o.broker_sets[n++] = "group.consumer.session.timeout.ms=4s";
@@ -132,6 +150,16 @@ static struct flotilla_opts options_of(const struct scenario *sc, struct option_
         o.controller_sets[controller_n++] =
             option(texts->replace_after, "replace_after", replace_after_ms, "ms");
     return o;
+}
+
+static void add_options(const char *to[FLOTILLA_SETS], const char *const *options)
+{
+    for (; *options != NULL; options++) {
+        size_t at = 0;
+        while (at < FLOTILLA_SETS && to[at] != NULL && strcmp(to[at], *options) != 0) at++;
+        ASSERT(at < FLOTILLA_SETS);
+        to[at] = *options;
+    }
 }
 
 static size_t writers_of(const struct storm *s, int32_t partition,
@@ -182,13 +210,18 @@ static void begin(struct storm *s, const struct scenario *sc)
     struct sim_opts so = sim_opts_default();
     so.link_us.max = 1000 * (uint64_t)scenario_setting(sc, SETTING_link_ms);
     o.sim = &so;
-    *s = (struct storm){ .scenario = sc, .f = flotilla_new(sc->world, &o) };
+    *s = (struct storm){ .scenario = sc };
+    for (int i = 0; i < PARTS; i++) {
+        add_options(o.broker_sets, part_of(s, i)->broker_sets);
+        add_options(o.controller_sets, part_of(s, i)->controller_sets);
+    }
+    s->f = flotilla_new(sc->world, &o);
     s->sim = flotilla_sim(s->f);
     /* In every third world only four logs of a broker can have their files open at once. */
     for (int i = 1; i <= o.brokers && sc->world % 3 == 0; i++)
         sim_process_limit_files(flotilla_process(s->f, BROKER(i)), 144);
     for (int i = 0; i < PARTS; i++)
-        if (parts[i]->prepare != NULL) parts[i]->prepare(s);
+        if (part_of(s, i)->prepare != NULL) parts[i]->prepare(s);
     sim_on_sent(s->sim, on_sent, s);
     flotilla_start_all(s->f);
     flotilla_settle(s->f, ORDER_MS);
@@ -197,7 +230,7 @@ static void begin(struct storm *s, const struct scenario *sc)
     s->promises = promises_new(s);
     flotilla_run(s->f, WARM_MS);
     for (int i = 0; i < PARTS; i++)
-        if (parts[i]->begin != NULL) parts[i]->begin(s);
+        if (part_of(s, i)->begin != NULL) parts[i]->begin(s);
 }
 
 /* ---- 2 the scenario ---- */
@@ -267,7 +300,7 @@ static void what_is_wanted_comes_about(struct storm *s)
 static void calm(struct storm *s)
 {
     for (int i = 0; i < PARTS; i++) {
-        if (parts[i]->calm != NULL) parts[i]->calm(s);
+        if (part_of(s, i)->calm != NULL) parts[i]->calm(s);
         if (i == 0) promises_healed(s->promises);
     }
     flotilla_settle(s->f, STORM_CALM_MS);
@@ -329,7 +362,7 @@ static void judge(struct storm *s)
     }
     if (kafka_init_producer(s->k, ORDER_MS) < 0) storm_fail(s, "a new producer gets no id");
     for (int i = 0; i < PARTS; i++)
-        if (parts[i]->judge != NULL) parts[i]->judge(s);
+        if (part_of(s, i)->judge != NULL) parts[i]->judge(s);
     if (!flotilla_run_until(s->f, metadata_is_even, s, ORDER_MS))
         storm_fail(s, "the controllers' states differ"); /* I14, P18 */
 }
@@ -359,7 +392,7 @@ static void clear_away(struct storm *s)
 {
     storm_drop(s, STORM_TOPIC);
     for (int i = 0; i < PARTS; i++)
-        if (parts[i]->clear_away != NULL) parts[i]->clear_away(s);
+        if (part_of(s, i)->clear_away != NULL) parts[i]->clear_away(s);
     if (!flotilla_run_until(s->f, no_folder_is_left, s, STORM_CALM_MS))
         storm_fail(s, "all topics are deleted, and folders are left");
 }
@@ -380,7 +413,7 @@ void storm_run(const struct scenario *scenario)
     kafka_free(s.k);
     s.k = NULL;
     for (int i = PARTS; i-- > 0;)
-        if (parts[i]->end != NULL) parts[i]->end(&s);
+        if (part_of(&s, i)->end != NULL) parts[i]->end(&s);
     promises_free(s.promises);
     tally_free(s.tally);
     flotilla_free(s.f);

@@ -4,7 +4,8 @@
  * wanted is so.
  *
  * parts   what can happen comes from the parts of a storm, one file each: weather, people. A part
- *         brings verbs for scenarios and has its word in each chapter; a new one is a row in storm.c.
+ *         brings verbs for scenarios and has its word in each chapter; a new one is a row in storm.c,
+ *         or in SCENARIO_WORKLOADS if only some runs have it.
  * failure storm_fail: the first line says which promise was broken, the rest is for people */
 #ifndef FLOTILLA_TESTS_SIM_RANDOM_STORM_H
 #define FLOTILLA_TESTS_SIM_RANDOM_STORM_H
@@ -30,9 +31,6 @@ struct orphans;
 struct liar;
 struct wishes;
 struct votes;
-struct txn_workload;
-struct share_workload;
-struct staging_workload;
 
 enum { STORM_PARTITIONS = 3, STORM_WRITERS = 4, STORM_CALM_MS = 120000 };
 #define STORM_TOPIC "orders"
@@ -66,13 +64,15 @@ struct storm {
     struct liar *liars;
     struct wishes *wishes;
     struct votes *votes;
-    struct txn_workload *transactions; /* NULL: this run has none */
-    struct staging_workload *staging;  /* likewise */
-    struct share_workload *shares;     /* likewise */
+#define X(name, tag, every) struct tag *name; /* NULL in a run without that workload */
+    SCENARIO_WORKLOADS(X)
+#undef X
 };
 
 struct storm_part {
     struct verbs verbs;
+    /* Options as "key=value", with NULL after the last. */
+    const char *broker_sets[FLOTILLA_SETS], *controller_sets[FLOTILLA_SETS];
     void (*prepare)(struct storm *s); /* nothing runs yet */
     void (*hears)(struct storm *s,
                   const struct sim_sent *x); /* all that anybody sends, from then on */
@@ -84,7 +84,10 @@ struct storm_part {
 };
 extern const struct storm_part weather_part, people_part, rot_part, strangers_part, crew_part,
     keys_part, ends_part, ghost_part, echo_part, commands_part, orphans_part, liar_part,
-    wanted_part, votes_part, transactions_part, staging_part, shares_part;
+    wanted_part, votes_part, firewall_part;
+#define X(name, tag, every) extern const struct storm_part name##_part;
+SCENARIO_WORKLOADS(X)
+#undef X
 
 /* What can happen in a storm. */
 const struct verbs *storm_verbs(size_t *n);
@@ -137,6 +140,14 @@ int storm_loser(const struct storm *s);
 void storm_awaits_recruit(struct storm *s, int32_t partition, int32_t away_ms);
 /* Its process may end by itself from now on: who cannot read what it is about to write anew does so. */
 void storm_disk_fails(struct storm *s, int node);
+/* Orders partition 0 onto three successive brokers, of which the first is to lead. */
+bool storm_move(struct storm *s, const char *topic, int32_t first_broker);
+/* The two hosts answer each other's packets with resets for so long. */
+void storm_rejects(struct storm *s, int node, int other, int32_t ms);
+/* If the scenario has a lost link, this cuts the one between a leader of `from_topic` and a leader of
+ * `to_topic`, and runs until the brokers have noticed. Returns whether it did. */
+bool storm_lose_link(struct storm *s, const char *from_topic, const char *to_topic);
+void storm_restore_link(struct storm *s);
 /* From 0 to below - 1, by the world's dice. */
 uint64_t storm_dice(struct storm *s, uint64_t below);
 

@@ -1,6 +1,9 @@
 /* The share workload (share_workload.h) in a randomized run. Its clients choose their own faults, and
  * it adds frequent jumps of the brokers' clocks to every second run. */
+#include <string.h>
+
 #include "common/config/internal_topic.h"
+#include "tests/sim/cluster/share_admin.h"
 #include "tests/sim/cluster/share_workload.h"
 #include "tests/sim/random/storm.h"
 #include "tests/sim/random/storm_tally.h"
@@ -17,7 +20,6 @@ static void jump_a_clock(void *arg)
 
 static void begin(struct storm *s)
 {
-    if (scenario_setting(s->scenario, SETTING_shares) == 0) return;
     uint64_t length_ms = (uint64_t)scenario_setting(s->scenario, SETTING_length_ms);
     s->shares = share_workload_new(s->f, length_ms);
     share_workload_ignore_node(s->shares, &s->revenant);
@@ -25,9 +27,34 @@ static void begin(struct storm *s)
         sim_at(s->sim, storm_dice(s, length_ms), jump_a_clock, s);
 }
 
+static void count_if_of_jobs(void *count, const struct record *r)
+{
+    char topic[64];
+    if (strcmp(share_admin_header(r, "__dlq.errors.topic", topic), SHARE_JOBS_TOPIC) == 0)
+        ++*(size_t *)count;
+}
+
+static size_t dead_jobs(struct storm *s)
+{
+    size_t count = 0;
+    share_admin_read(s->k, SHARE_DEAD_TOPIC, 0, count_if_of_jobs, &count);
+    return count;
+}
+
+static void expect_dead_letters(struct storm *s)
+{
+    uint64_t end_ms = sim_now_ms(s->sim) + STORM_CALM_MS;
+    for (size_t before = dead_jobs(s); dead_jobs(s) == before; flotilla_run(s->f, 500))
+        if (sim_now_ms(s->sim) > end_ms)
+            storm_fail(s, "no dead letter arrives while a link is lost");
+}
+
 static void judge(struct storm *s)
 {
-    if (s->shares == NULL) return;
+    if (storm_lose_link(s, SHARE_JOBS_TOPIC, SHARE_DEAD_TOPIC)) {
+        expect_dead_letters(s);
+        storm_restore_link(s);
+    }
     share_workload_judge(s->shares);
     struct share_tally tally = share_workload_tally(s->shares);
     tally_corner(s->tally, "share records accepted", tally.accepted);
@@ -41,7 +68,6 @@ static void judge(struct storm *s)
 
 static void clear_away(struct storm *s)
 {
-    if (s->shares == NULL) return;
     storm_drop(s, SHARE_JOBS_TOPIC);
     storm_drop(s, SHARE_STATES_TOPIC);
     storm_drop(s, SHARE_DEAD_TOPIC);
@@ -50,11 +76,13 @@ static void clear_away(struct storm *s)
 
 static void end(struct storm *s)
 {
-    if (s->shares != NULL) share_workload_free(s->shares);
+    share_workload_free(s->shares);
 }
 
 const struct storm_part shares_part = {
     .verbs = { .part = "shares" },
+    .broker_sets = { "log.cleaner.backoff.ms=300ms", "offsets.topic.num.partitions=2",
+                     "group.min.session.timeout.ms=1s", "group.consumer.session.timeout.ms=4s" },
     .begin = begin,
     .judge = judge,
     .clear_away = clear_away,

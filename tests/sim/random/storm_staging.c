@@ -6,19 +6,19 @@
 
 static void begin(struct storm *s)
 {
-    if (scenario_setting(s->scenario, SETTING_staging) != 0)
-        s->staging = staging_workload_new(s->f, &s->revenant);
+    s->staging = staging_workload_new(s->f, &s->revenant);
 }
 
-/* Q10 holds without controllers. */
+/* Q10 holds without controllers, and without one link. */
 static void judge(struct storm *s)
 {
-    if (s->staging == NULL) return;
+    bool has_lost_link = storm_lose_link(s, STAGING_TOPIC, STAGING_CHECKS_TOPIC);
     staging_workload_stop(s->staging);
     for (int i = 1; i <= flotilla_controllers(s->f); i++)
         if (flotilla_is_alive(s->f, CONTROLLER(i))) flotilla_kill(s->f, CONTROLLER(i), SIM_KILL);
     staging_workload_expect_drained(s->staging);
     flotilla_start_all(s->f);
+    if (has_lost_link) storm_restore_link(s);
     flotilla_settle(s->f, STORM_CALM_MS);
     struct staging_tally tally = staging_workload_judge(s->staging);
     tally_corner(s->tally, "staged messages delivered", tally.delivered);
@@ -32,7 +32,6 @@ static void judge(struct storm *s)
 
 static void clear_away(struct storm *s)
 {
-    if (s->staging == NULL) return;
     storm_drop(s, STAGING_TARGET_TOPIC);
     storm_drop(s, STAGING_TOPIC);
     storm_drop(s, STAGING_CHECKS_TOPIC);
@@ -41,11 +40,12 @@ static void clear_away(struct storm *s)
 
 static void end(struct storm *s)
 {
-    if (s->staging != NULL) staging_workload_free(s->staging);
+    staging_workload_free(s->staging);
 }
 
 const struct storm_part staging_part = {
     .verbs = { .part = "staging" },
+    .broker_sets = { "transaction.state.log.num.partitions=2" },
     .begin = begin,
     .judge = judge,
     .clear_away = clear_away,

@@ -9,14 +9,13 @@ enum { LOW_DISK_FREE_BYTES = 900 << 10 }; /* a little less than low_disk */
 
 static void begin(struct storm *s)
 {
-    if (scenario_setting(s->scenario, SETTING_transactions) == 0) return;
     s->transactions = txn_workload_new(s->f, s->k, STORM_TOPIC);
     txn_workload_ignore_node(s->transactions, &s->revenant);
 }
 
 static void calm(struct storm *s)
 {
-    if (s->transactions != NULL) txn_workload_expect_progress(s->transactions);
+    txn_workload_expect_progress(s->transactions);
 }
 
 /* T9 holds without controllers and on low disks. */
@@ -38,7 +37,10 @@ static void end_transactions_in_hardship(struct storm *s)
 
 static void judge(struct storm *s)
 {
-    if (s->transactions == NULL) return;
+    if (storm_lose_link(s, TRANSACTION_STATE_TOPIC, TXN_RESULTS_TOPIC)) {
+        txn_workload_expect_progress(s->transactions);
+        storm_restore_link(s);
+    }
     txn_workload_abandon(s->transactions);
     if (s->scenario->world % 2 == 0)
         end_transactions_in_hardship(s);
@@ -56,7 +58,6 @@ static void judge(struct storm *s)
 
 static void clear_away(struct storm *s)
 {
-    if (s->transactions == NULL) return;
     storm_drop(s, TXN_RESULTS_TOPIC);
     storm_drop(s, TXN_TOTALS_TOPIC);
     storm_drop(s, TRANSACTION_STATE_TOPIC);
@@ -65,11 +66,14 @@ static void clear_away(struct storm *s)
 
 static void end(struct storm *s)
 {
-    if (s->transactions != NULL) txn_workload_free(s->transactions);
+    txn_workload_free(s->transactions);
 }
 
 const struct storm_part transactions_part = {
     .verbs = { .part = "transactions" },
+    .broker_sets = { "transaction.state.log.num.partitions=2", "log.cleaner.backoff.ms=300ms",
+                     "offsets.topic.num.partitions=2", "group.min.session.timeout.ms=1s",
+                     "group.consumer.session.timeout.ms=4s" },
     .begin = begin,
     .calm = calm,
     .judge = judge,

@@ -250,6 +250,12 @@ static void cut_between(struct storm *s, int a, int b, int32_t ms)
     undo_after(s, ms, heal, a, b);
 }
 
+void storm_rejects(struct storm *s, int node, int other, int32_t ms)
+{
+    sim_reject(process_at(s, node), process_at(s, other));
+    undo_after(s, ms, heal, node, other);
+}
+
 static bool isolate(struct storm *s, const int32_t *a)
 {
     int node = storm_node(s, a[0]);
