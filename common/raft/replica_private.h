@@ -1,6 +1,8 @@
 /* replica_private -- what the files of one replica share. Nobody outside common/raft includes it.
  *
- *   replica.c    events in, one raft_step, its effects in order; facts
+ *   replica.c    events in, one raft_step, its effects in order
+ *   replica_facts.c     what can be read without a step
+ *   replica_contacts.c  which members a leader has heard
  *   life.c       open (hard state, log, machine, START) and close, for stop, full disk, adoption
  *   proposals.c  entries of this leader that wait for their commit
  *   apply.c      committed entries into the state machine
@@ -242,8 +244,6 @@ void replica_wake(struct replica *r);
 void replica_run(struct replica *r);
 /* Performs the effects of the step that just was. */
 void replica_effects(struct replica *r);
-/* raft_step may be called now. */
-bool replica_can_step(const struct replica *r);
 /* It stops by itself and stays so: CONFLICT, FAULTY. */
 __attribute__((format(printf, 3, 4))) void replica_fail(struct replica *r, enum status why,
                                                         const char *format, ...);
@@ -251,18 +251,6 @@ __attribute__((format(printf, 3, 4))) void replica_fail(struct replica *r, enum 
 uint64_t replica_silent_at(const struct replica *r);
 /* A candidate that has asked for votes waits for them until then; 0 = it has not. */
 uint64_t replica_votes_until(const struct replica *r);
-/* Members in effect; none while it is closed. Valid until the next step. */
-const struct configuration *replica_configuration(const struct replica *r);
-int32_t replica_node_of(const struct replica *r, uint64_t replica_id); /* -1 = unknown */
-bool replica_is_leader(const struct replica *r);
-/* NULL if this replica does not lead, or has had no response from that member in its term. */
-struct contact *replica_contact(const struct replica *r, uint64_t replica_id);
-/* Of a leader: that member is heard, and its disk is not low. */
-bool replica_hears_of_room(const struct replica *r, uint64_t replica_id);
-/* Of a leader: that member said that it is shutting down, or that its disk hangs. */
-bool replica_member_declines(const struct replica *r, uint64_t replica_id);
-/* Who is not heard counts: another leader may hear it. */
-bool replica_majority_may_have_room(const struct replica *r);
 /* Entry of a batch that is stamped; piece borrowed. */
 struct entry replica_stamp(struct replica *r, enum entry_type type, struct piece piece,
                            uint32_t count);
@@ -271,8 +259,32 @@ bool replica_submit(struct replica *r, enum raft_entry_type type, struct slice c
 /* Starts r->leaving; `cb` may be NULL. False: it runs already. */
 bool replica_leave(struct replica *r, uint64_t timeout_ms,
                    void (*cb)(struct replica_transfer *t, enum status result));
+
+/* ---- replica_facts.c ---- */
+
+/* Members in effect; none while it is closed. Valid until the next step. */
+const struct configuration *replica_configuration(const struct replica *r);
+int32_t replica_node_of(const struct replica *r, uint64_t replica_id); /* -1 = unknown */
+bool replica_is_leader(const struct replica *r);
+/* raft_step may be called now. */
+bool replica_can_step(const struct replica *r);
 /* The configuration in force at `index`; NULL if none is known. */
 const struct rlog_configuration *replica_configuration_at(const struct replica *r, uint64_t index);
+
+/* ---- replica_contacts.c ---- */
+
+/* What a follower says about its disk and its process in the `capacity` of a response. */
+unsigned short contact_capacity(const struct host *h);
+/* The leader has an AppendEntries response of its term. */
+void contact_heard(struct replica *r, const struct raft_message *m);
+/* NULL if this replica does not lead, or has had no response from that member in its term. */
+struct contact *replica_contact(const struct replica *r, uint64_t replica_id);
+/* Of a leader: that member is heard, and its disk is not low. */
+bool replica_hears_of_room(const struct replica *r, uint64_t replica_id);
+/* Of a leader: that member said that it is shutting down, or that its disk hangs. */
+bool replica_member_declines(const struct replica *r, uint64_t replica_id);
+/* Who is not heard counts: another leader may hear it. */
+bool replica_majority_may_have_room(const struct replica *r);
 
 /* ---- replica_sync.c; leader only ---- */
 
