@@ -24,8 +24,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
-#include "common/raft/replica_private.h"
-#include "proto/gen/read_entries.h"
+#include "common/raft/install_private.h"
 #include "proto/status_code.h"
 
 /* Where a broker takes the place of another, all its replicas are far behind at one moment. With all of
@@ -39,62 +38,6 @@ enum { DOUBLINGS_MAX = 11, MORE_BYTES = MIB(32) };
 enum { LEADER_FULL_MS = 10000 };
 /* After so many tries without room, beside an own log of which nothing would stay, it asks to be replaced. */
 enum { FULLS_TOLD = 5 };
-
-enum install_stage {
-    INSTALL_IDLE,
-    INSTALL_FACTS,
-    INSTALL_ENTRIES,
-    INSTALL_STATE,
-    INSTALL_READY,
-    INSTALL_GIVEN_UP, /* its files go */
-};
-
-struct install {
-    struct replica *replica;
-    enum install_stage stage;
-    bool is_waiting;        /* for other copies to end, and has said so */
-    uint64_t pause_ends_ms; /* after a failure */
-    uint32_t fulls;         /* tries that found no room since one succeeded */
-    uint64_t full_ends_ms;
-    uint64_t useless_below; /* the base of the last of them, if our log ends before it; else 0 */
-    uint32_t damages;       /* tries that ended at one damaged place of a leader's log */
-    uint64_t damage_at;
-    uint64_t damage_ends_ms;
-    uint64_t free_bytes; /* when the last try began */
-    uint64_t leader;     /* replica id that is asked */
-    struct host_ask ask;
-    struct read_entries_request request;
-    bool is_asking;
-    struct host_answer answer; /* the leader lives in this process */
-    bool is_local;
-    uint64_t lease;
-    bool is_interrupted;
-    struct env_timer lease_timer; /* while it is */
-    uint64_t received_bytes;
-    uint64_t throttled_until_ms; /* the next chunk is not requested before this time */
-    uint64_t throttle_resets;    /* of the host, when the pause began */
-    struct env_timer throttle_timer;
-
-    /* facts; owned copies */
-    struct rlog_adoption adoption;
-    struct rlog_configuration *configurations;
-    struct rlog_term_run *runs;
-    bool has_state;
-    uint64_t next_index, state_position;
-    uint64_t compacted_offset; /* of what compaction left is here so far; base_offset: all */
-    bool is_compacted;         /* entries are of that part */
-
-    /* what a job is writing */
-    struct rlog_incoming *incoming;
-    struct env_job job;
-    bool job_runs;
-    struct entry *entries;
-    size_t entries_n;
-    struct piece chunk;
-    bool chunk_is_last;
-    enum status job_status;
-    struct err err;
-};
 
 static void on_local_answer(struct host_answer *answer,
                             const struct read_entries_response *response);
@@ -124,23 +67,12 @@ static void entries_free(struct install *in)
     in->chunk = (struct piece){ .buf = NULL };
 }
 
-static void facts_free(struct install *in)
-{
-    for (size_t i = 0; i < in->adoption.configurations_n; i++)
-        buf_unref(in->configurations[i].bytes);
-    free(in->configurations);
-    free(in->runs);
-    in->configurations = NULL;
-    in->runs = NULL;
-    in->adoption = (struct rlog_adoption){ .base_index = 0 };
-}
-
 /* What was copied is given up; the next InstallSnapshot begins anew. */
 static void reset(struct install *in)
 {
     ASSERT(!in->is_asking && !in->job_runs);
     entries_free(in);
-    facts_free(in);
+    install_free_facts(in);
     if (in->incoming != NULL) rlog_incoming_close(in->incoming);
     in->incoming = NULL;
     if (in->stage != INSTALL_IDLE) in->replica->host->copies--;
@@ -451,142 +383,6 @@ void install_hold(struct replica *r, const struct raft_message *m)
 
 /* ---- 2 facts ---- */
 
-static void copy_runs(struct install *in, const struct read_entries_run_array *from)
-{
-    in->runs = calloc(from->n + 1, sizeof *in->runs);
-    ASSERT(in->runs != NULL);
-    for (uint32_t i = 0; i < from->n; i++)
-        in->runs[i] = (struct rlog_term_run){ .first_index = from->at[i].first_index,
-                                              .first_offset = from->at[i].first_offset,
-                                              .term = from->at[i].term };
-    in->adoption.runs = in->runs;
-    in->adoption.runs_n = from->n;
-}
-
-static bool copy_configurations(struct install *in,
-                                const struct read_entries_configuration_array *from)
-{
-    struct configuration c;
-    in->configurations = calloc(from->n + 1, sizeof *in->configurations);
-    ASSERT(in->configurations != NULL);
-    in->adoption.configurations = in->configurations;
-    for (uint32_t i = 0; i < from->n; i++) {
-        if (configuration_decode(from->at[i].bytes, &c) != STATUS_OK ||
-            (i > 0 && from->at[i].index <= from->at[i - 1].index))
-            return false;
-        in->configurations[i].index = from->at[i].index;
-        in->configurations[i].bytes =
-            buf_copy(in->replica->host->options.account, from->at[i].bytes);
-        in->adoption.configurations_n = i + 1;
-    }
-    return from->n > 0;
-}
-
-/* The leader's term at index, from what it said; 0 = unknown. */
-static uint32_t leader_term(const struct install *in, const struct read_entries_facts *f,
-                            uint64_t index)
-{
-    uint32_t term = 0;
-    if (index == f->base_index) return f->base_term;
-    if (index < f->base_index || index > f->checkpoint.index) return 0;
-    for (size_t i = 0; i < in->adoption.runs_n && in->runs[i].first_index <= index; i++)
-        term = in->runs[i].term;
-    return term;
-}
-
-/* The last entry that both logs have: the same (index, term) means the same log up to there. */
-static uint64_t common_prefix(const struct install *in, const struct read_entries_facts *f)
-{
-    struct rlog_facts log;
-    rlog_facts(in->replica->log, &log);
-    uint64_t index = log.last_index < f->checkpoint.index ? log.last_index : f->checkpoint.index;
-    uint64_t low = log.base_index > f->base_index ? log.base_index : f->base_index;
-    for (; index >= low && index > 0; index--)
-        if (rlog_term(in->replica->log, index) == leader_term(in, f, index)) return index;
-    return 0;
-}
-
-static bool facts_are_sane(const struct read_entries_facts *f)
-{
-    const struct read_entries_checkpoint *x = &f->checkpoint;
-    return f->base_index >= 2 && f->base_term >= 1 && x->index >= f->base_index && x->term >= 1 &&
-           x->term <= INT32_MAX && x->offset >= f->base_offset &&
-           f->compacted_offset <= f->base_offset && x->configuration_index <= x->index &&
-           x->configuration_index >= 1;
-}
-
-/* The log that stays begins where it did, and the leader may have forgotten terms of that time. */
-static void keep_own_runs(struct install *in, uint64_t keep)
-{
-    const struct rlog_term_run *own;
-    size_t own_n = rlog_term_runs(in->replica->log, &own), n = 0;
-    uint64_t theirs = in->adoption.runs_n > 0 ? in->runs[0].first_index : UINT64_MAX;
-    while (n < own_n && own[n].first_index <= keep && own[n].first_index < theirs) n++;
-    if (n == 0) return;
-    struct rlog_term_run *all = calloc(n + in->adoption.runs_n, sizeof *all);
-    ASSERT(all != NULL);
-    memcpy(all, own, n * sizeof *all);
-    memcpy(all + n, in->runs, in->adoption.runs_n * sizeof *all);
-    free(in->runs);
-    in->adoption.runs = in->runs = all;
-    in->adoption.runs_n += n;
-}
-
-/* What was committed here and is still held: a full disk may have cost the end of the log. */
-static uint64_t committed_here(const struct replica *r)
-{
-    struct rlog_facts log;
-    rlog_facts(r->log, &log);
-    return r->commit_index < log.last_index ? r->commit_index : log.last_index;
-}
-
-static const char *take_facts(struct install *in, const struct read_entries_facts *f)
-{
-    struct replica *r = in->replica;
-    if (!facts_are_sane(f)) return "the snapshot metadata is invalid";
-    if (f->checkpoint.term > raft_current_term(&r->raft))
-        return "the snapshot's term is newer than this replica's"; /* no start takes entries above its own term */
-    copy_runs(in, &f->runs);
-    if (!copy_configurations(in, &f->configurations))
-        return "the snapshot's Raft configurations are invalid";
-    if (leader_term(in, f, f->checkpoint.index) != f->checkpoint.term)
-        return "the snapshot's term history is invalid";
-    uint64_t keep = common_prefix(in, f);
-    if (keep == f->checkpoint.index) return "the local log already contains the snapshot";
-    uint64_t committed = committed_here(r);
-    if (keep < committed && committed >= f->base_index && committed <= f->checkpoint.index) {
-        replica_fail(r, STATUS_CONFLICT,
-                     "divergent logs: entry %" PRIu64
-                     " is committed here, but the leader has a different entry",
-                     committed);
-        return "divergent logs";
-    }
-    keep_own_runs(in, keep);
-    in->adoption.options = r->spec.options;
-    in->adoption.keep_to = keep;
-    in->adoption.base_index = keep > 0 ? keep : f->base_index;
-    in->adoption.base_term = leader_term(in, f, in->adoption.base_index);
-    in->adoption.base_offset = f->base_offset; /* of a common prefix: with the first entry */
-    /* Whose own entries stay keeps its own old ones, too. An answer that was not asked to speak of it
-     * does not. */
-    bool has_compacted = keep == 0 && in->request.takes_compacted;
-    in->compacted_offset = has_compacted ? f->compacted_offset : f->base_offset;
-    in->adoption.compacted_offset = in->compacted_offset;
-    in->adoption.clean_offset = f->clean_offset;
-    in->adoption.checkpoint =
-        (struct rlog_checkpoint){ .index = f->checkpoint.index,
-                                  .term = f->checkpoint.term,
-                                  .offset = f->checkpoint.offset,
-                                  .log_start_offset = f->checkpoint.log_start_offset,
-                                  .configuration_index = f->checkpoint.configuration_index };
-    in->has_state = f->state_name.n > 0;
-    if (in->has_state)
-        snprintf(in->adoption.state_name, sizeof in->adoption.state_name, "state-%020" PRIu64,
-                 f->checkpoint.index);
-    in->next_index = in->adoption.base_index + 1;
-    return NULL;
-}
-
 /* It has compacted, and was not told that we know of such. */
 static bool is_asked_again(struct install *in, enum status result,
                            const struct read_entries_response *answer)
@@ -611,7 +407,7 @@ static void on_facts(struct host_ask *a, enum status result,
     if (!answer_fails(in, result, answer)) {
         in->lease = answer->lease;
         const char *why = answer->facts == NULL ? "the leader sent no snapshot metadata"
-                                                : take_facts(in, answer->facts);
+                                                : install_take_facts(in, answer->facts);
         if (why != NULL)
             give_up(in, why);
         else
