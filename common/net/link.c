@@ -1,20 +1,16 @@
 /* A link's life                                          and when it fails
  * 1 start_dial      LINK_DIALING                          -
- * 2 on_dialed       with TLS: on_secured first; then      came_down: on_failed (or on_proven_dead),
- *                   generation + 1, LINK_HELLO,           back-off, 1
+ * 2 on_dialed       with TLS: on_secured first; then      link_came_down: on_failed (or
+ *                   generation + 1, LINK_HELLO,           on_proven_dead), back-off, 1
  *                   on_connected
- * 3 link_accept     LINK_UP, the turn tells on_up and     link_reject, hello_ms over: came_down
+ * 3 link_accept     LINK_UP, the turn tells on_up and     link_reject, hello_ms over: link_came_down
  *                   sends what waited
- * 4 on_read         answers to their requests, the rest   nobody asked: came_down MALFORMED
+ * 4 on_read         answers to their requests, the rest   nobody asked: link_came_down MALFORMED
  *                   to on_frame
- * 5 on_end          came_down: on_down, then at once 1: a refusal now proves the process dead;
+ * 5 on_end          link_came_down: on_down, then at once 1: a refusal now proves the process dead;
  *                   a connection that ends in 2 does not tell: 1 again
  *
- * A request                                              and when it fails
- * 1 link_request_start  sent when UP, else waits          BUSY, or the reason why the link is down
- * 2 on_read         cb OK                                 on_deadline: cb TIMED_OUT; if nothing was
- *                                                         heard for long, the link is cut, too
- * Whatever fails is told by on_request_failed in a turn of its own, never from inside.
+ * link_request.c has the requests.
  *
  * What a call changes is told at the end of the turn (on_turn), in one order: down, dial, up, write. */
 #include "common/net/link.h"
@@ -23,8 +19,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/base/rng.h"
-#include "common/net/framed.h"
+#include "common/net/link_private.h"
 
 enum {
     ANSWER_BYTES_MIN = 4, /* a correlation id */
@@ -43,67 +38,10 @@ enum {
     UPGRADE_POSTPONEMENTS_MAX = 8,
 };
 
-/* What on_turn has to tell about the last end. */
-enum down { DOWN_TOLD, DOWN_WAS_UP, DOWN_NEVER_UP, DOWN_PROVEN_DEAD };
-
-struct link {
-    struct link_opts opts;
-    char name[LIMIT_ADDRESS];
-    struct rng rng;
-    enum link_state state;
-    uint64_t generation;
-
-    struct env_dial dial;
-    bool is_dialing;     /* dial's callback is due */
-    bool is_in_doubt;    /* it ended just now: a refusal proves the process dead, a hello alive */
-    bool is_dial_wanted; /* in the next turn, whatever the back-off says */
-    uint64_t redialed_at_once_us;
-    uint64_t backoff_ms, next_dial_us;
-    struct env_timer timer; /* DOWN: back-off; HELLO: its deadline; UP: bytes that nobody takes */
-
-    struct secure_handshake handshake;
-    bool is_securing; /* DIALING: the TLS handshake runs */
-    struct secure_peer secure_peer;
-    char tls_problem[SECURE_REASON_SIZE], traced_problem[SECURE_REASON_SIZE];
-    struct env_timer upgrade; /* of a plaintext connection */
-    unsigned upgrade_postponements;
-
-    struct framed *framed; /* in HELLO and UP */
-    size_t framed_closing; /* earlier ones whose end is due */
-    char peer[ENV_PEER_TEXT_SIZE];
-    uint64_t up_us, heard_us;
-    uint64_t
-        unanswered_us;   /* when something was asked first since we last heard; 0 = nothing was */
-    size_t question_end; /* so many bytes are to be written until the newest question has left */
-    uint64_t behind_us;
-    enum status last_failure;
-
-    int32_t correlation_next; /* never starts anew: requests that wait have theirs already */
-    bool has_wrapped;
-    struct list pending;  /* sent, in that order */
-    struct list waiting;  /* for UP */
-    size_t request_count; /* in both */
-    size_t callbacks_due; /* requests whose callback has not come */
-
-    struct env_deferred turn;
-    enum down down;
-    enum status down_why;
-    bool is_up_told;
-
-    bool is_closing;
-    void (*on_closed)(void *arg);
-    void *on_closed_arg;
-};
-
 static void on_turn(struct env_deferred *d);
 static void on_dialed(struct env_dial *d, enum status result, struct env_stream *take_stream);
 
-static uint64_t now_us(struct link *k)
-{
-    return env_now_us(k->opts.env);
-}
-
-static void mark_dirty(struct link *k)
+void link_mark_dirty(struct link *k)
 {
     env_defer(k->opts.env, &k->turn, on_turn);
 }
@@ -130,64 +68,13 @@ static void enter(struct link *k, enum link_state to)
     check(k);
 }
 
-/* ---- requests: the end of each ---- */
-
-static struct link_request *request_of(struct list *node)
-{
-    return LIST_ENTRY(node, struct link_request, node);
-}
-
-/* Takes it out of everything; its callback is what is left. */
-static void request_detach(struct link_request *r)
-{
-    if (list_is_linked(&r->node)) {
-        list_remove(&r->node);
-        r->link->request_count--;
-    }
-    env_timer_stop(r->link->opts.env, &r->deadline);
-    message_close(&r->body);
-}
-
-static void request_call(struct link_request *r, enum status result, struct piece answer)
-{
-    struct link *k = r->link;
-    k->callbacks_due--;
-    if (k->is_closing) mark_dirty(k);
-    r->link = NULL;
-    r->cb(r, result, answer); /* last: it may free the request */
-}
-
-static void on_request_failed(struct env_deferred *d)
-{
-    struct link_request *r = CONTAINER_OF(d, struct link_request, failed);
-    request_call(r, r->failure, (struct piece){ NULL, SLICE_NULL });
-}
-
-static void request_fail(struct link_request *r, enum status why)
-{
-    ASSERT(why != STATUS_OK);
-    request_detach(r);
-    r->failure = why;
-    env_defer(r->link->opts.env, &r->failed, on_request_failed);
-}
-
-static void fail_all(struct list *requests, enum status why)
-{
-    while (!list_is_empty(requests)) request_fail(request_of(requests->next), why);
-}
-
-void link_request_cancel(struct link_request *r)
-{
-    if (r->link != NULL && list_is_linked(&r->node)) request_fail(r, STATUS_CANCELED);
-}
-
 /* ---- going down ---- */
 
 static void on_backoff_over(struct env_timer *t)
 {
     struct link *k = CONTAINER_OF(t, struct link, timer);
     k->is_dial_wanted = true;
-    mark_dirty(k);
+    link_mark_dirty(k);
 }
 
 static void dial_after(struct link *k, uint64_t delay_us)
@@ -210,11 +97,11 @@ static void on_framed_closed(void *arg)
 {
     struct link *k = arg;
     k->framed_closing--;
-    mark_dirty(k);
+    link_mark_dirty(k);
 }
 
 /* From any state but DOWN. */
-static void came_down(struct link *k, enum status why)
+void link_came_down(struct link *k, enum status why)
 {
     bool was_up = k->state == LINK_UP;
     k->last_failure = why;
@@ -237,16 +124,16 @@ static void came_down(struct link *k, enum status why)
     k->question_end = 0;
     k->peer[0] = '\0';
     enter(k, LINK_DOWN);
-    fail_all(&k->pending, why);
-    fail_all(&k->waiting, why);
+    link_fail_requests(&k->pending, why);
+    link_fail_requests(&k->waiting, why);
     plan_dial(k);
-    mark_dirty(k);
+    link_mark_dirty(k);
 }
 
 /* A connection that was made and ended before a word was said. */
 static void came_down_in_doubt(struct link *k, enum status why)
 {
-    came_down(k, why);
+    link_came_down(k, why);
     k->is_in_doubt = now_us(k) - k->redialed_at_once_us < DYING_US;
     if (k->is_in_doubt) dial_after(k, DYING_PAUSE_US);
 }
@@ -260,7 +147,7 @@ static void ended_by_peer(struct link *k, enum status why)
     }
     bool was_up = k->state == LINK_UP;
     uint64_t now = now_us(k);
-    came_down(k, why);
+    link_came_down(k, why);
     if (!was_up || k->opts.mode == LINK_ON_DEMAND) return;
     if (k->redialed_at_once_us != 0 && now - k->redialed_at_once_us < REDIAL_AT_ONCE_US) return;
     k->redialed_at_once_us = now;
@@ -289,7 +176,7 @@ static void start_dial(struct link *k)
 
 static void on_hello_late(struct env_timer *t)
 {
-    came_down(CONTAINER_OF(t, struct link, timer), STATUS_TIMED_OUT);
+    link_came_down(CONTAINER_OF(t, struct link, timer), STATUS_TIMED_OUT);
 }
 
 static void on_read(void *owner, size_t n);
@@ -368,7 +255,7 @@ static void reject_peer(struct link *k, struct env_stream *take_stream)
              k->opts.peer == LINK_TO_PROCESS ? secure_peer_text(&process, wanted) : "a controller");
     env_stream_close(take_stream);
     note_tls_problem(k, problem);
-    came_down(k, STATUS_CONFLICT);
+    link_came_down(k, STATUS_CONFLICT);
 }
 
 /* A failed handshake shows that a process is there, so it never proves one dead. */
@@ -384,7 +271,7 @@ static void on_secured(struct secure_handshake *h, struct env_stream *take_strea
         came_down_in_doubt(k, STATUS_CLOSED);
     } else {
         note_tls_problem(k, h->reason);
-        came_down(k, h->failure == SECURE_FAILED_CLOSED ? STATUS_CLOSED : STATUS_DENIED);
+        link_came_down(k, h->failure == SECURE_FAILED_CLOSED ? STATUS_CLOSED : STATUS_DENIED);
     }
 }
 
@@ -408,7 +295,7 @@ static void on_dialed(struct env_dial *d, enum status result, struct env_stream 
     k->is_dialing = false;
     if (k->state != LINK_DIALING) { /* cut, moved or closed meanwhile */
         env_stream_close(take_stream);
-        mark_dirty(k);
+        link_mark_dirty(k);
         return;
     }
     if (result == STATUS_OK) {
@@ -423,7 +310,7 @@ static void on_dialed(struct env_dial *d, enum status result, struct env_stream 
         return;
     }
     bool is_dead = k->is_in_doubt && result == STATUS_REFUSED;
-    came_down(k, result);
+    link_came_down(k, result);
     if (is_dead) k->down = DOWN_PROVEN_DEAD;
 }
 
@@ -435,33 +322,33 @@ void link_accept(struct link *k)
     k->up_us = now_us(k);
     k->last_failure = STATUS_OK;
     enter(k, LINK_UP);
-    mark_dirty(k);
+    link_mark_dirty(k);
 }
 
 void link_reject(struct link *k, enum status why)
 {
     ASSERT(k->state == LINK_HELLO);
-    came_down(k, why);
+    link_came_down(k, why);
 }
 
 /* ---- asking for another life ---- */
 
-static void dial_in_this_turn(struct link *k)
+void link_dial_in_this_turn(struct link *k)
 {
     k->is_dial_wanted = true;
-    mark_dirty(k);
+    link_mark_dirty(k);
 }
 
 void link_redial_now(struct link *k)
 {
-    if (k->state == LINK_DOWN && !k->is_closing) dial_in_this_turn(k);
+    if (k->state == LINK_DOWN && !k->is_closing) link_dial_in_this_turn(k);
 }
 
 void link_cut(struct link *k)
 {
     k->is_in_doubt = false;
     if (k->state == LINK_DIALING && k->is_dialing) env_dial_cancel(k->opts.env, &k->dial);
-    if (k->state != LINK_DOWN) came_down(k, STATUS_CANCELED);
+    if (k->state != LINK_DOWN) link_came_down(k, STATUS_CANCELED);
 }
 
 void link_move(struct link *k, const struct env_address *to)
@@ -471,7 +358,7 @@ void link_move(struct link *k, const struct env_address *to)
     k->backoff_ms = k->opts.backoff_min_ms;
     bool was_down = k->state == LINK_DOWN;
     link_cut(k);
-    if (!k->is_closing && (k->opts.mode == LINK_KEEP_UP || !was_down)) dial_in_this_turn(k);
+    if (!k->is_closing && (k->opts.mode == LINK_KEEP_UP || !was_down)) link_dial_in_this_turn(k);
 }
 
 /* ---- writing ---- */
@@ -484,7 +371,7 @@ static void on_stuck_check(struct env_timer *t)
     if (since_us == 0) return; /* on_turn starts it with the next write */
     uint64_t stuck_us = now_us(k) - since_us;
     if (stuck_us >= limit_us)
-        came_down(k, STATUS_TIMED_OUT);
+        link_came_down(k, STATUS_TIMED_OUT);
     else
         env_timer_start_us(k->opts.env, &k->timer, limit_us - stuck_us, on_stuck_check);
 }
@@ -502,7 +389,7 @@ static void on_written(void *owner, size_t n)
     struct link *k = owner;
     k->question_end = n < k->question_end ? k->question_end - n : 0;
     if (k->question_end > 0) k->behind_us = now_us(k);
-    mark_dirty(k);
+    link_mark_dirty(k);
 }
 
 enum status link_send(struct link *k, struct message *take_frame)
@@ -512,137 +399,17 @@ enum status link_send(struct link *k, struct message *take_frame)
         return k->state != LINK_UP ? STATUS_CLOSED : STATUS_BUSY;
     }
     framed_put(k->framed, take_frame);
-    mark_dirty(k);
+    link_mark_dirty(k);
     return STATUS_OK;
-}
-
-/* ---- asking ---- */
-
-int32_t link_correlation_id(struct link *k)
-{
-    int32_t id = k->correlation_next;
-    k->correlation_next = id == INT32_MAX ? 1 : id + 1;
-    k->has_wrapped = k->has_wrapped || id == INT32_MAX;
-    return id;
-}
-
-static void request_send(struct link *k, struct link_request *r)
-{
-    if (list_is_linked(&r->node))
-        list_remove(&r->node); /* of waiting */
-    else
-        k->request_count++;
-    list_push_back(&k->pending, &r->node);
-    r->sent_us = now_us(k);
-    if (k->unanswered_us == 0) k->unanswered_us = now_us(k);
-    framed_put(k->framed, &r->body);
-    k->question_end = framed_out_bytes(k->framed);
-    mark_dirty(k);
-}
-
-/* Not one slow request but the whole peer: nothing came from there for long, though it was asked. */
-static bool is_silent(struct link *k)
-{
-    uint64_t since_us = k->unanswered_us > k->behind_us ? k->unanswered_us : k->behind_us;
-    return k->state == LINK_UP && k->unanswered_us != 0 &&
-           now_us(k) - since_us >= k->opts.silence_ms * 1000;
-}
-
-static void on_deadline(struct env_timer *t)
-{
-    struct link_request *r = CONTAINER_OF(t, struct link_request, deadline);
-    struct link *k = r->link;
-    request_fail(r, STATUS_TIMED_OUT);
-    if (is_silent(k)) came_down(k, STATUS_TIMED_OUT);
-}
-
-static void request_init(struct link *k, struct link_request *r, int32_t correlation_id,
-                         struct message *take_body,
-                         void (*cb)(struct link_request *r, enum status result,
-                                    struct piece answer))
-{
-    ASSERT(r->link == NULL); /* zeroed, or called back */
-    *r = (struct link_request){ .cb = cb, .link = k, .correlation_id = correlation_id };
-    r->body = *take_body;
-    *take_body = (struct message){ 0 };
-    list_init(&r->node);
-    k->callbacks_due++;
-}
-
-/* OK, or why it cannot even wait. */
-static enum status may_start(const struct link *k)
-{
-    if (k->is_closing) return STATUS_CANCELED;
-    if (k->request_count >= k->opts.requests_max) return STATUS_BUSY;
-    if (k->state == LINK_UP && framed_out_bytes(k->framed) >= k->opts.out_bytes_max)
-        return STATUS_BUSY;
-    if (k->state == LINK_DOWN && k->opts.mode == LINK_KEEP_UP && !k->is_dial_wanted)
-        return k->last_failure == STATUS_OK ? STATUS_UNREACHABLE : k->last_failure;
-    return STATUS_OK;
-}
-
-void link_request_start(struct link *k, struct link_request *r, int32_t correlation_id,
-                        struct message *take_body, uint64_t timeout_ms,
-                        void (*cb)(struct link_request *r, enum status result, struct piece answer))
-{
-    request_init(k, r, correlation_id, take_body, cb);
-    enum status s = may_start(k);
-    if (s != STATUS_OK) {
-        request_fail(r, s);
-        return;
-    }
-    env_timer_start(k->opts.env, &r->deadline, timeout_ms, on_deadline);
-    if (k->state == LINK_UP && list_is_empty(&k->waiting)) {
-        request_send(k, r);
-        return;
-    }
-    list_push_back(&k->waiting, &r->node);
-    k->request_count++;
-    if (k->state == LINK_DOWN) dial_in_this_turn(k);
-}
-
-void link_hello_start(struct link *k, struct link_request *r, int32_t correlation_id,
-                      struct message *take_body,
-                      void (*cb)(struct link_request *r, enum status result, struct piece answer))
-{
-    ASSERT(k->state == LINK_HELLO);
-    request_init(k, r, correlation_id, take_body, cb);
-    request_send(k, r);
 }
 
 /* ---- hearing ---- */
-
-/* Answers come mostly in the order in which was asked: the first pending one is the likely one. */
-static struct link_request *find_pending(struct link *k, int32_t correlation_id)
-{
-    LIST_FOR_EACH(it, &k->pending)
-    {
-        if (request_of(it)->correlation_id == correlation_id) return request_of(it);
-    }
-    return NULL;
-}
-
-/* An answer to a request that was given up. */
-static bool is_late_answer(const struct link *k, int32_t correlation_id)
-{
-    return correlation_id > 0 && (k->has_wrapped || correlation_id < k->correlation_next);
-}
 
 /* MALFORMED if nobody here can want this frame. */
 static enum status dispatch(struct link *k, struct piece frame)
 {
     bool is_answer = k->opts.frames == LINK_ANSWERS || k->state == LINK_HELLO;
-    if (is_answer) {
-        struct reader rd = reader_of_piece(frame);
-        int32_t correlation_id = read_int32(&rd);
-        struct link_request *r = find_pending(k, correlation_id);
-        if (r != NULL) {
-            request_detach(r);
-            request_call(r, STATUS_OK, frame);
-            return STATUS_OK;
-        }
-        if (is_late_answer(k, correlation_id)) return STATUS_OK;
-    }
+    if (is_answer && link_take_answer(k, frame)) return STATUS_OK;
     if (k->opts.events->on_frame == NULL || k->state != LINK_UP) return STATUS_MALFORMED;
     k->opts.events->on_frame(k->opts.owner, k, frame);
     return STATUS_OK;
@@ -674,12 +441,12 @@ static void on_read(void *owner, size_t n)
         if (found == INBOX_MORE) break;
         if (found == INBOX_BAD) {
             trace_malformed(k, inbox_first_bytes(framed_inbox(framed)));
-            came_down(k, STATUS_MALFORMED);
+            link_came_down(k, STATUS_MALFORMED);
             break;
         }
         if (dispatch(k, frame) != STATUS_OK && k->framed == framed) {
             trace_malformed(k, frame.slice);
-            came_down(k, STATUS_MALFORMED);
+            link_came_down(k, STATUS_MALFORMED);
         }
         buf_unref(frame.buf);
     }
@@ -728,9 +495,7 @@ static void tell_up(struct link *k)
     if (k->state != LINK_UP || k->is_up_told) return;
     k->is_up_told = true;
     if (k->opts.events->on_up != NULL) k->opts.events->on_up(k->opts.owner, k);
-    uint64_t generation = k->generation;
-    while (k->state == LINK_UP && k->generation == generation && !list_is_empty(&k->waiting))
-        request_send(k, request_of(k->waiting.next));
+    link_send_waiting(k);
 }
 
 static bool is_quiet(const struct link *k)
@@ -786,7 +551,7 @@ struct link *link_new(const struct link_opts *opts)
     k->correlation_next = 1;
     list_init(&k->pending);
     list_init(&k->waiting);
-    if (opts->mode == LINK_KEEP_UP) dial_in_this_turn(k);
+    if (opts->mode == LINK_KEEP_UP) link_dial_in_this_turn(k);
     return k;
 }
 
@@ -798,9 +563,9 @@ void link_close(struct link *k, void (*on_closed)(void *arg), void *arg)
     k->on_closed = on_closed;
     k->on_closed_arg = arg;
     link_cut(k);
-    fail_all(&k->waiting, STATUS_CANCELED); /* in DOWN, for a dial that will not be */
+    link_fail_requests(&k->waiting, STATUS_CANCELED); /* in DOWN, for a dial that will not be */
     env_timer_stop(k->opts.env, &k->timer);
-    mark_dirty(k);
+    link_mark_dirty(k);
 }
 
 /* ---- asked about ---- */
