@@ -261,7 +261,8 @@ static enum status open_agent(struct broker *b, struct err *err)
                                          .coordinator = b->coordinator,
                                          .catalog = b->catalog,
                                          .cluster = b->cluster,
-                                         .mesh = b->node.mesh });
+                                         .mesh = b->node.mesh,
+                                         .channel = b->leader_channel });
     b->fetch_sessions = open_fetch_sessions(b->env);
     b->traffic = topic_traffic_new(b->cluster);
     return agent_new(&(struct agent_opts){ .env = b->env,

@@ -295,7 +295,7 @@ static void on_check(struct env_timer *t)
 
 /* ---- receiving ---- */
 
-/* The other kinds reply only with what has committed, or confirm the leadership themselves. */
+/* The other kinds wait for a commit, confirm the leadership themselves, or only feed metrics. */
 static bool needs_confirmed_leader(enum leader_call_kind kind)
 {
     return kind == LEADER_CALL_SHARE;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/feature_level.h"
 #include "common/rpc/call.h"
 #include "proto/gen/api.h"
 #include "proto/gen/list_offsets.h"
@@ -32,6 +33,7 @@ struct ends {
     struct end *ends;
     uint64_t round;
     size_t asking;
+    size_t relayed_calls;
 };
 
 /* What one leader is asked; the answer has the same order. */
@@ -42,13 +44,29 @@ struct question {
     uint32_t n;
 };
 
+/* A call for one partition through the leader channel, which can bypass a lost link. */
+struct relayed_call {
+    struct ends *ends;
+    struct leader_call call;
+};
+
 static void on_answer(struct call *c, enum status result, struct reader *body);
+
+static void serve_high_watermark(void *owner, struct partition *p, struct slice body,
+                                 struct leader_caller caller)
+{
+    struct writer w;
+    writer_init(&w, NULL);
+    write_int64(&w, (int64_t)partition_high_watermark(p));
+    leader_reply(caller, KAFKA_NONE, writer_finish_buf(&w));
+}
 
 struct ends *ends_new(const struct ends_opts *opts)
 {
     struct ends *e = calloc(1, sizeof *e);
     ASSERT(e != NULL);
     e->opts = *opts;
+    leader_channel_serve(opts->channel, LEADER_CALL_HIGH_WATERMARK, serve_high_watermark, NULL);
     return e;
 }
 
@@ -56,7 +74,7 @@ void ends_free(struct ends *e)
 {
     struct end *x, *next;
     if (e == NULL) return;
-    ASSERT(e->asking == 0);
+    ASSERT(e->asking == 0 && e->relayed_calls == 0);
     HASH_ITER(hh, e->ends, x, next)
     {
         HASH_DEL(e->ends, x);
@@ -186,6 +204,39 @@ static void on_answer(struct call *c, enum status result, struct reader *body)
     free(q);
 }
 
+static void on_relayed_reply(struct leader_call *call, enum kafka_error error, struct slice reply)
+{
+    struct relayed_call *c = CONTAINER_OF(call, struct relayed_call, call);
+    struct end_key key = key_of(call->topic_id, call->partition);
+    struct end *x = find(c->ends, &key);
+    struct reader r = reader_of(reply);
+    int64_t offset = error == KAFKA_NONE ? read_int64(&r) : -1;
+    if (x != NULL && reader_ok(&r) && offset >= 0) x->offset = offset;
+    c->ends->relayed_calls--;
+    free(c);
+}
+
+static void call_unlinked_leaders(struct ends *e)
+{
+    if (e->relayed_calls > 0 || cluster_feature_level(e->opts.cluster) < FEATURE_LEVEL_3) return;
+    for (struct end *x = e->ends; x != NULL && e->relayed_calls < ASKED_MAX; x = x->hh.next) {
+        if (x->leader < 0 ||
+            mesh_is_up(e->opts.mesh, (struct process_id){ x->leader, PROCESS_BROKER }))
+            continue;
+        struct relayed_call *c = calloc(1, sizeof *c);
+        ASSERT(c != NULL);
+        c->ends = e;
+        c->call = (struct leader_call){ .kind = LEADER_CALL_HIGH_WATERMARK,
+                                        .topic_id = x->key.topic_id,
+                                        .partition = x->key.partition,
+                                        .timeout_ms = ASK_MS,
+                                        .cb = on_relayed_reply };
+        x->leader = -1;
+        e->relayed_calls++;
+        leader_call_start(e->opts.channel, &c->call, buf_copy(NULL, slice_of("", 0)));
+    }
+}
+
 void ends_ask(struct ends *e)
 {
     struct end *x, *next;
@@ -196,6 +247,7 @@ void ends_ask(struct ends *e)
         free(x);
     }
     e->round++;
+    call_unlinked_leaders(e);
     if (e->asking > 0) return; /* somebody is slow: not twice */
     for (x = e->ends; x != NULL; x = x->hh.next)
         if (x->leader >= 0) ask(e, x->leader);

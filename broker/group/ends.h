@@ -7,6 +7,7 @@
 #ifndef FLOTILLA_BROKER_GROUP_ENDS_H
 #define FLOTILLA_BROKER_GROUP_ENDS_H
 
+#include "broker/coordinator/leader_channel.h"
 #include "broker/metadata/cluster.h"
 #include "broker/partition/catalog.h"
 #include "common/rpc/mesh.h"
@@ -17,11 +18,12 @@ struct ends_opts {
     struct env *env;
     const struct catalog *catalog;
     const struct cluster *cluster;
-    struct mesh *mesh; /* to the other brokers */
+    struct mesh *mesh;              /* to the other brokers */
+    struct leader_channel *channel; /* for leaders to which the mesh has no link */
 };
 
 struct ends *ends_new(const struct ends_opts *opts);
-/* After the mesh is closed: every question was called back. */
+/* After the mesh is closed and the channel has ended: every question was called back. */
 void ends_free(struct ends *e);
 
 /* -1: not known yet. */

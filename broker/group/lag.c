@@ -175,8 +175,11 @@ struct lag *lag_new(const struct lag_opts *opts)
     ASSERT(l != NULL);
     l->opts = *opts;
     l->done = -1;
-    l->ends = ends_new(&(struct ends_opts){
-        .env = opts->env, .catalog = opts->catalog, .cluster = opts->cluster, .mesh = opts->mesh });
+    l->ends = ends_new(&(struct ends_opts){ .env = opts->env,
+                                            .catalog = opts->catalog,
+                                            .cluster = opts->cluster,
+                                            .mesh = opts->mesh,
+                                            .channel = opts->channel });
     env_timer_start(opts->env, &l->timer, STEP_MS_MIN, on_step);
     return l;
 }

@@ -20,6 +20,7 @@ struct lag_opts {
     const struct catalog *catalog;
     const struct cluster *cluster;
     struct mesh *mesh;
+    struct leader_channel *channel;
 };
 
 struct lag *lag_new(const struct lag_opts *opts);
