@@ -121,7 +121,7 @@ static void clear_away(struct storm *s)
 }
 
 const struct storm_part crew_part = {
-    .verbs = { "crew", verbs, sizeof verbs / sizeof *verbs },
+    .verbs = { .part = "crew", .at = verbs, .n = sizeof verbs / sizeof *verbs },
     .begin = begin,
     .calm = calm,
     .judge = judge,

@@ -132,7 +132,7 @@ static void end(struct storm *s)
 static const struct verb verbs[] = { { "replay", 6, { { ARGUMENT_NODE, 0, 0 } }, replay, false } };
 
 const struct storm_part echo_part = {
-    .verbs = { "echo", verbs, sizeof verbs / sizeof *verbs },
+    .verbs = { .part = "echo", .at = verbs, .n = sizeof verbs / sizeof *verbs },
     .prepare = prepare,
     .hears = hears,
     .end = end,

@@ -78,5 +78,8 @@ static const struct verb verbs[] = {
 };
 
 const struct storm_part firewall_part = {
-    .verbs = { "firewall", verbs, sizeof verbs / sizeof *verbs, VERBS_OF_ANY_WORKLOAD },
+    .verbs = { .part = "firewall",
+               .at = verbs,
+               .n = sizeof verbs / sizeof *verbs,
+               .scope = VERBS_OF_ANY_WORKLOAD },
 };

@@ -160,7 +160,7 @@ static void end(struct storm *s)
 }
 
 const struct storm_part ghost_part = {
-    .verbs = { "ghost", verbs, sizeof verbs / sizeof *verbs },
+    .verbs = { .part = "ghost", .at = verbs, .n = sizeof verbs / sizeof *verbs },
     .begin = begin,
     .clear_away = clear_away,
     .end = end,

@@ -400,7 +400,7 @@ static const struct verb verbs[] = {
 };
 
 const struct storm_part liar_part = {
-    .verbs = { "liar", verbs, sizeof verbs / sizeof *verbs },
+    .verbs = { .part = "liar", .at = verbs, .n = sizeof verbs / sizeof *verbs },
     .calm = calm,
     .end = end,
 };

@@ -88,6 +88,6 @@ static const struct verb verbs[] = {
 };
 
 const struct storm_part operations_part = {
-    .verbs = { "operations", verbs, sizeof verbs / sizeof *verbs },
+    .verbs = { .part = "operations", .at = verbs, .n = sizeof verbs / sizeof *verbs },
     .calm = calm,
 };

@@ -158,7 +158,7 @@ static const struct verb verbs[] = {
 };
 
 const struct storm_part orphans_part = {
-    .verbs = { "orphans", verbs, sizeof verbs / sizeof *verbs },
+    .verbs = { .part = "orphans", .at = verbs, .n = sizeof verbs / sizeof *verbs },
     .begin = begin,
     .clear_away = clear_away,
     .end = end,

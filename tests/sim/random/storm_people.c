@@ -414,7 +414,7 @@ static void end(struct storm *s)
 }
 
 const struct storm_part people_part = {
-    .verbs = { "people", verbs, sizeof verbs / sizeof *verbs },
+    .verbs = { .part = "people", .at = verbs, .n = sizeof verbs / sizeof *verbs },
     .begin = begin,
     .calm = calm,
     .judge = judge,

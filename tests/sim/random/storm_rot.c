@@ -434,7 +434,7 @@ static const struct verb verbs[] = {
 };
 
 const struct storm_part rot_part = {
-    .verbs = { "rot", verbs, sizeof verbs / sizeof *verbs },
+    .verbs = { .part = "rot", .at = verbs, .n = sizeof verbs / sizeof *verbs },
     .begin = begin,
     .end = end,
 };

@@ -694,7 +694,7 @@ static void end(struct storm *s)
 }
 
 const struct storm_part strangers_part = {
-    .verbs = { "strangers", verbs, sizeof verbs / sizeof *verbs },
+    .verbs = { .part = "strangers", .at = verbs, .n = sizeof verbs / sizeof *verbs },
     .begin = begin,
     .clear_away = clear_away,
     .end = end,

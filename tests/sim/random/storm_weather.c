@@ -557,7 +557,7 @@ static void finish(struct storm *s)
 }
 
 const struct storm_part weather_part = {
-    .verbs = { "weather", verbs, sizeof verbs / sizeof *verbs },
+    .verbs = { .part = "weather", .at = verbs, .n = sizeof verbs / sizeof *verbs },
     .begin = begin,
     .calm = calm,
     .end = finish,
