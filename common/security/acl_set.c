@@ -1,7 +1,8 @@
 /* The index of a set of ACLs.
  *
  * Bindings are grouped into scopes, one for each principal and host that they name. A query visits
- * at most four scopes: its principal or User:*, with its address or *. Hash tables find them.
+ * at most six scopes: its principal, that principal's former spelling or User:*, with its address
+ * or *. Hash tables find them.
  *
  * Within a scope, the patterns of each resource type are sorted by name, and each points to the
  * longest prefixed pattern that its own name begins with. Every name that sorts between a prefix
@@ -12,6 +13,7 @@
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
 #include "common/security/acl.h"
+#include "common/security/distinguished_name.h"
 
 /* What a decision needs of a binding, so that it does not have to load the binding itself. */
 struct rule {
@@ -62,7 +64,7 @@ struct acl_set {
     const struct subject *any_user;
 };
 
-enum { SCOPES_PER_QUERY = 4 };
+enum { SCOPES_PER_QUERY = 6 };
 
 static bool begins_with(struct slice name, struct slice prefix)
 {
@@ -320,6 +322,12 @@ static struct candidates find_candidates(const struct acl_set *set, const struct
     const struct subject *subject;
     HASH_FIND(hh, set->by_principal, query->principal.at, query->principal.n, subject);
     add_candidates(&found, subject, query);
+    char storage[PRINCIPAL_TEXT_SIZE];
+    struct slice former = distinguished_name_former(query->principal, storage);
+    if (former.n > 0) {
+        HASH_FIND(hh, set->by_principal, former.at, former.n, subject);
+        add_candidates(&found, subject, query);
+    }
     add_candidates(&found, set->any_user, query);
     return found;
 }

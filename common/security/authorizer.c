@@ -102,7 +102,7 @@ bool authorizer_is_super_user(const struct authorizer *a, const struct principal
 {
     if (principal->kind == PRINCIPAL_ADMIN || principal->kind == PRINCIPAL_NODE) return true;
     for (size_t i = 0; i < a->super_users_n; i++)
-        if (strcmp(a->super_users[i], principal_text(principal)) == 0) return true;
+        if (principal_matches(principal, a->super_users[i])) return true;
     return false;
 }
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/security/distinguished_name.h"
 #include "common/security/utf8.h"
 
 static const char ANONYMOUS[] = "User:ANONYMOUS";
@@ -34,6 +35,11 @@ bool principal_name_is_valid(struct slice name)
         if (n == 0) return false;
     }
     return true;
+}
+
+bool principal_name_is_reserved(struct slice name)
+{
+    return slice_equal_text(name, "ANONYMOUS") || slice_equal_text(name, "*");
 }
 
 bool principal_init(struct principal *p, enum principal_kind kind, struct slice name)
@@ -74,6 +80,15 @@ const char *principal_text(const struct principal *p)
 struct slice principal_name(const struct principal *p)
 {
     return slice_of_text(principal_text(p) + strlen(PREFIXES[p->kind]));
+}
+
+bool principal_matches(const struct principal *p, const char *text)
+{
+    char storage[PRINCIPAL_TEXT_SIZE];
+    if (strcmp(principal_text(p), text) == 0) return true;
+    if (strchr(text, '=') == NULL) return false;
+    struct slice former = distinguished_name_former(slice_of_text(principal_text(p)), storage);
+    return !slice_is_null(former) && slice_equal_text(former, text);
 }
 
 bool principal_equal(const struct principal *a, const struct principal *b)

@@ -29,6 +29,8 @@ struct principal {
 
 /* A name has 1 to PRINCIPAL_NAME_MAX bytes of UTF-8 without control characters. */
 bool principal_name_is_valid(struct slice name);
+/* ANONYMOUS and *, which ACLs use for other callers. No mechanism may log in a user of that name. */
+bool principal_name_is_reserved(struct slice name);
 /* Returns false, and leaves `p` anonymous, if the name is invalid. */
 bool principal_init(struct principal *p, enum principal_kind kind, struct slice name);
 void principal_init_node(struct principal *p, struct process_id node);
@@ -38,6 +40,8 @@ bool principal_parse(struct principal *p, struct slice text);
 const char *principal_text(const struct principal *p);
 /* "alice". It is followed by a NUL, and valid as long as `p`. */
 struct slice principal_name(const struct principal *p);
+/* Whether `text`, from a list such as `super_users`, names `p`; see distinguished_name.h. */
+bool principal_matches(const struct principal *p, const char *text);
 bool principal_equal(const struct principal *a, const struct principal *b);
 
 enum auth_method {

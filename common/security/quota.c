@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
+#include "common/security/distinguished_name.h"
 #include "common/security/principal.h"
 
 /* For each of the three parts its match, its length and its name. */
@@ -179,12 +180,18 @@ bool quota_table_find(const struct quota_table *table, enum quota_kind kind, str
                       struct slice client_id, struct quota *out)
 {
     static const enum quota_match order[3] = { QUOTA_NAMED, QUOTA_DEFAULT, QUOTA_ABSENT };
+    char storage[PRINCIPAL_TEXT_SIZE];
+    struct slice former = distinguished_name_former(user, storage);
     for (size_t i = 0; i < 9 && quota_table_has(table, kind); i++) {
         struct quota_entity entity = { .user = { order[i / 3], user },
                                        .client_id = { order[i % 3], client_id } };
         *out = (struct quota){ .value = value_of(table, &entity, kind),
                                .is_per_user = entity.user.match != QUOTA_ABSENT,
                                .is_per_client_id = entity.client_id.match != QUOTA_ABSENT };
+        if (out->value == 0 && former.n > 0 && entity.user.match == QUOTA_NAMED) {
+            entity.user.name = former;
+            out->value = value_of(table, &entity, kind);
+        }
         if (out->value > 0) return true;
     }
     return false;

@@ -59,7 +59,9 @@ static void fail(struct sasl_server *s, const char *reason)
 
 static void succeed_unless_denied(struct sasl_server *s)
 {
-    if (authenticator_admits(s->authenticator, &s->step.principal, s->method))
+    if (principal_name_is_reserved(principal_name(&s->step.principal)))
+        fail(s, "the user name has a special meaning in ACLs");
+    else if (authenticator_admits(s->authenticator, &s->step.principal, s->method))
         report(s, SASL_SUCCESS);
     else
         fail(s, "the principal is in deny_principals");

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "common/base/assert.h"
+#include "common/security/distinguished_name.h"
 #include "common/tls/pem.h"
 
 enum { ADMIN_NAME_BYTES_MAX = 64 };
@@ -67,6 +68,13 @@ const char *tls_uri_text(const struct secure_peer *peer, char out[TLS_URI_SIZE])
     return out;
 }
 
+const char *tls_host_in_certificate(const char *host, char out[TLS_HOST_SIZE])
+{
+    size_t n = strlen(host);
+    snprintf(out, TLS_HOST_SIZE, "%.*s", (int)(n > 1 && host[n - 1] == '.' ? n - 1 : n), host);
+    return out;
+}
+
 /* Leaves out->kind unchanged if the certificate has no URI of ours. */
 static const char *read_uri(const X509 *certificate, struct secure_peer *out)
 {
@@ -97,8 +105,7 @@ static const char *set_user(struct slice name, struct secure_peer *out)
     if (name.n == 0 || name.n >= SECURE_NAME_SIZE) return "its name must have 1 to 255 bytes";
     for (size_t i = 0; i < name.n; i++)
         if (name.at[i] < ' ' || name.at[i] == 0x7f) return "its name has control characters";
-    if (slice_equal_text(name, "ANONYMOUS") || slice_equal_text(name, "*"))
-        return "its name has a special meaning in ACLs";
+    if (principal_name_is_reserved(name)) return "its name has a special meaning in ACLs";
     out->kind = SECURE_PEER_USER;
     slice_to_text(name, out->name, sizeof out->name);
     return NULL;
@@ -129,19 +136,8 @@ static const char *read_common_name(const X509_NAME *subject, struct secure_peer
 
 static const char *read_distinguished_name(const X509_NAME *subject, struct secure_peer *out)
 {
-    /* Like Java, keep UTF-8 as it is. Control characters stay unescaped so that they are rejected. */
-    unsigned long flags =
-        XN_FLAG_RFC2253 & ~(unsigned long)(ASN1_STRFLGS_ESC_MSB | ASN1_STRFLGS_ESC_CTRL);
-    char *text = NULL;
-    BIO *bio = BIO_new(BIO_s_mem());
-    ASSERT(bio != NULL);
-    const char *why = "its subject is not valid text";
-    if (X509_NAME_print_ex(bio, subject, 0, flags) >= 0) {
-        long n = BIO_get_mem_data(bio, &text);
-        why = set_user(slice_of(text, (size_t)n), out);
-    }
-    BIO_free(bio);
-    return why;
+    char storage[PRINCIPAL_TEXT_SIZE];
+    return set_user(distinguished_name_of(subject, storage), out);
 }
 
 const char *tls_identity_of(const X509 *certificate, enum tls_user_name user_name,
@@ -151,12 +147,12 @@ const char *tls_identity_of(const X509 *certificate, enum tls_user_name user_nam
     *out = (struct secure_peer){ .kind = SECURE_PEER_ANONYMOUS };
     const char *why = read_uri(certificate, out);
     if (why == NULL && out->kind == SECURE_PEER_ANONYMOUS) {
-        if (has_multi_valued_rdn(subject))
-            why = "its subject has a multi-valued RDN";
-        else if (user_name == TLS_USER_NAME_CN)
-            why = read_common_name(subject, out);
-        else
+        if (user_name == TLS_USER_NAME_DN)
             why = read_distinguished_name(subject, out);
+        else if (has_multi_valued_rdn(subject))
+            why = "its subject has a multi-valued RDN";
+        else
+            why = read_common_name(subject, out);
     }
     if (why != NULL) *out = (struct secure_peer){ .kind = SECURE_PEER_ANONYMOUS };
     pem_fingerprint(certificate, out->fingerprint);

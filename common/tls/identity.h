@@ -23,6 +23,10 @@ bool tls_uri_parse(struct slice uri, struct secure_peer *out);
 enum { TLS_URI_SIZE = SECURE_NAME_SIZE + 32 };
 const char *tls_uri_text(const struct secure_peer *peer, char out[TLS_URI_SIZE]);
 
+/* A host as certificates and SNI spell it: without the last dot of a full name. Returns `out`. */
+enum { TLS_HOST_SIZE = 256 };
+const char *tls_host_in_certificate(const char *host, char out[TLS_HOST_SIZE]);
+
 /* Fills in all of *out. Returns NULL, or why the certificate names no single identity. */
 const char *tls_identity_of(const X509 *certificate, enum tls_user_name user_name,
                             struct secure_peer *out);

@@ -118,6 +118,8 @@ static void check_upsertion(struct alteration *x,
     user->set |= 1U << item->mechanism;
     const char *why = scram_credential_init(credential, (enum scram_mechanism)item->mechanism,
                                             item->salt, item->iterations, item->salted_password);
+    if (principal_name_is_reserved(item->name))
+        why = "The user names ANONYMOUS and * have a special meaning in ACLs.";
     if (why != NULL) fail_user(x, item->name, KAFKA_UNACCEPTABLE_CREDENTIAL, why);
 }
 

@@ -8,6 +8,7 @@
 #include <openssl/x509v3.h>
 
 #include "common/base/assert.h"
+#include "common/security/distinguished_name.h"
 #include "common/tls/identity.h"
 
 static void check_uri(struct slice uri)
@@ -50,6 +51,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size == 0) return 0;
     struct slice rest = slice_of(data + 1, size - 1);
+    char former[PRINCIPAL_TEXT_SIZE];
+    ASSERT(distinguished_name_former(rest, former).n < sizeof former);
     if (data[0] == 'u') {
         check_uri(rest);
         return 0;

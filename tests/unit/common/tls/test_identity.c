@@ -124,12 +124,12 @@ static void missing_or_repeated_common_name_is_rejected(void **state)
     assert_rejected(X509_new(), TLS_USER_NAME_DN, "1 to 255 bytes");
 }
 
-static void multi_valued_rdn_and_control_characters_are_rejected_in_both_forms(void **state)
+static void control_characters_and_an_ambiguous_common_name_are_rejected(void **state)
 {
+    X509 *multi = with_common_name(TEXT("alice"));
+    add_field(multi, NID_organizationName, TEXT("acme"), SAME_RDN);
+    assert_rejected(multi, TLS_USER_NAME_CN, "multi-valued");
     for (enum tls_user_name form = TLS_USER_NAME_CN; form <= TLS_USER_NAME_DN; form++) {
-        X509 *multi = with_common_name(TEXT("alice"));
-        add_field(multi, NID_organizationName, TEXT("acme"), SAME_RDN);
-        assert_rejected(multi, form, "multi-valued");
         assert_rejected(with_common_name(TEXT("root\0.evil")), form, "control characters");
         assert_rejected(with_common_name(TEXT("a\nb")), form, "control characters");
     }
@@ -157,7 +157,7 @@ int main(void)
         cmocka_unit_test(malformed_uri_is_rejected),
         cmocka_unit_test(second_uri_or_second_extension_is_rejected),
         cmocka_unit_test(missing_or_repeated_common_name_is_rejected),
-        cmocka_unit_test(multi_valued_rdn_and_control_characters_are_rejected_in_both_forms),
+        cmocka_unit_test(control_characters_and_an_ambiguous_common_name_are_rejected),
         cmocka_unit_test(names_with_a_meaning_in_acls_are_rejected),
         cmocka_unit_test(distinguished_name_has_the_rfc_2253_form),
     };
