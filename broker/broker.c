@@ -342,6 +342,7 @@ static enum status open_listeners(struct broker *b, struct err *err)
             .connections_max = (size_t)b->config->max_connections,
             .connections_per_ip_max = (size_t)b->config->security.max_connections_per_ip,
             .authentication = node_auth_methods(l->authentication),
+            .allows_cleartext_passwords = l->insecure_cleartext_passwords,
         };
         snprintf(opts.at.host, sizeof opts.at.host, "%s", l->bind.host);
         opts.at.port = l->bind.port;

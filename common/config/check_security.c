@@ -81,9 +81,12 @@ static bool check_oauth(struct config *c, struct config_slot authentication, str
 {
     const struct config_oauth *oauth = &security_of(c)->oauth;
     struct config_slot jwks = config_slot_named(c, "oauth.jwks");
-    if (!is_set(oauth->jwks) || !is_set(oauth->issuer) || !is_set(oauth->audience))
+    if (!is_set(oauth->jwks) || !is_set(oauth->issuer) ||
+        (!is_set(oauth->audience) && !oauth->allow_missing_audience))
         return refuse(c, authentication,
-                      "OAUTHBEARER needs oauth.jwks, oauth.issuer and oauth.audience", err);
+                      "OAUTHBEARER needs oauth.jwks, oauth.issuer and oauth.audience; for tokens "
+                      "without an audience, set oauth.allow_missing_audience",
+                      err);
     if (jwks.origin->source != CONFIG_FROM_FILE)
         return refuse(c, jwks, "can be set only in the configuration file", err);
     if (strstr(oauth->jwks, "://") != NULL && strncmp(oauth->jwks, "https://", 8) != 0)
@@ -91,18 +94,39 @@ static bool check_oauth(struct config *c, struct config_slot authentication, str
     return true;
 }
 
+/* `listener` is NULL for the controllers' port. */
 static bool check_authentication(struct config *c, struct config_slot slot, bool has_tls,
-                                 const struct config_address *bind, struct err *err)
+                                 const struct config_address *bind,
+                                 const struct config_listener *listener, struct err *err)
 {
     unsigned methods = *(const unsigned *)slot.field;
+    unsigned exposed = has_tls || config_address_is_loopback(bind) ? 0 : methods;
     if ((methods & CONFIG_AUTH_MTLS) && !has_tls) return refuse(c, slot, "mtls needs TLS", err);
-    if ((methods & (CONFIG_AUTH_PLAIN | CONFIG_AUTH_OAUTHBEARER)) && !has_tls &&
-        !config_address_is_loopback(bind))
+    if ((exposed & CONFIG_AUTH_OAUTHBEARER) || ((exposed & CONFIG_AUTH_PLAIN) && listener == NULL))
         return refuse(c, slot,
                       "PLAIN and OAUTHBEARER send the secret itself, so they need TLS or a "
                       "loopback address",
                       err);
+    if ((exposed & CONFIG_AUTH_PLAIN) && !listener->insecure_cleartext_passwords)
+        return refuse(c, slot,
+                      "PLAIN sends the password itself, so it needs TLS or a loopback address; to "
+                      "serve SASL_PLAINTEXT clients at that risk, set the listener's "
+                      "insecure_cleartext_passwords: true",
+                      err);
     return !(methods & CONFIG_AUTH_OAUTHBEARER) || check_oauth(c, slot, err);
+}
+
+static bool check_cleartext_passwords(struct config *c, int i, struct err *err)
+{
+    const struct config_listener *l = &c->values.broker.listeners.item[i];
+    if (!l->insecure_cleartext_passwords) return true;
+    if (l->tls.enabled || !(l->authentication & CONFIG_AUTH_PLAIN))
+        return refuse(c, listener_slot(c, i, "insecure_cleartext_passwords"),
+                      "applies only to a listener with PLAIN in its authentication and with "
+                      "tls.enabled: false",
+                      err);
+    config_warn(c, "passwords cross the network unencrypted listener=%s", l->name);
+    return true;
 }
 
 /* The option that asks for TLS on a listener: tls.enabled or, if that is absent, one that implies it. */
@@ -129,7 +153,8 @@ static bool complete_listener(struct config *c, int i, struct err *err)
     if (has_files && !l->tls.enabled)
         return refuse(c, tls_reason(c, i), "is false, but the listener has TLS files", err);
     if (!complete_server_tls(c, &l->tls, tls_reason(c, i), err) ||
-        !check_authentication(c, authentication, l->tls.enabled, &l->bind, err))
+        !check_authentication(c, authentication, l->tls.enabled, &l->bind, l, err) ||
+        !check_cleartext_passwords(c, i, err))
         return false;
     if (!(l->authentication & CONFIG_AUTH_MTLS))
         return !is_set(l->client_ca) ||
@@ -161,7 +186,7 @@ static bool complete_controller_port(struct config *c, bool *authenticates, stru
     *authenticates = k->authentication != 0;
     if (has_tls && !(k->authentication & CONFIG_AUTH_MTLS))
         return refuse(c, slot, "must include mtls unless tls.cluster is off", err);
-    return check_authentication(c, slot, has_tls, &k->listen, err);
+    return check_authentication(c, slot, has_tls, &k->listen, NULL, err);
 }
 
 bool config_complete_security(struct config *c, struct err *err)

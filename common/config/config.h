@@ -50,6 +50,7 @@ struct config_listener {
     char client_ca[CONFIG_TEXT_SIZE]; /* set exactly if authentication includes mtls */
     unsigned authentication; /* enum config_authentication, or-ed; 0 = clients are anonymous */
     bool insecure;
+    bool insecure_cleartext_passwords;
 };
 
 struct config_listeners {

@@ -93,6 +93,11 @@ const struct config_option config_options[] = {
     { "listeners.*.insecure", CONFIG_BOOL, .preset = "false", OF_LISTENER(insecure),
       .help =
           "Allow this listener to bind to an address other than loopback although it lacks TLS or authentication." },
+    { "listeners.*.insecure_cleartext_passwords", CONFIG_BOOL, .preset = "false",
+      OF_LISTENER(insecure_cleartext_passwords),
+      .help = "Offer PLAIN on this listener although it has no TLS (SASL_PLAINTEXT). Everyone who "
+              "can read its network traffic learns the passwords. Use it only until the clients "
+              "have moved to TLS or SCRAM." },
 
     { "listen", CONFIG_ADDRESS, .preset = CONFIG_DEFAULT_CONTROLLER_ADDRESS, OF_CONTROLLER(listen),
       .help = "Address on which this controller accepts connections from brokers, other "
@@ -145,7 +150,7 @@ const struct config_option config_options[] = {
       OF_BOTH(security.tls.principal),
       .help =
           "User name of a client certificate: its common name (cn), or its whole subject in the "
-          "RFC 2253 form that Kafka uses by default (dn)." },
+          "form of Java's X500Principal.getName(), which Kafka uses by default (dn)." },
     { "authentication", CONFIG_FLAGS, .names = authentication_names,
       .preset_help = "all but OAUTHBEARER, or none if tls.cluster is off",
       OF_CONTROLLER(authentication),
@@ -179,7 +184,11 @@ const struct config_option config_options[] = {
     { "oauth.issuer", OPTIONAL_TEXT, OF_BOTH(security.oauth.issuer),
       .help = "Value that the iss claim of a token must have." },
     { "oauth.audience", OPTIONAL_TEXT, OF_BOTH(security.oauth.audience),
-      .help = "Value that the aud claim of a token must contain." },
+      .help = "Comma-separated values, of which the aud claim of a token must contain one." },
+    { "oauth.allow_missing_audience", CONFIG_BOOL, .preset = "false",
+      OF_BOTH(security.oauth.allow_missing_audience),
+      .help = "Accept tokens that have no aud claim, as Amazon Cognito issues them. Such a token "
+              "logs in even if oauth.issuer issued it for another service." },
     { "oauth.principal_claim", CONFIG_TEXT, 1, 255, .preset = "sub",
       OF_BOTH(security.oauth.principal_claim),
       .help = "Claim of a token that holds the user name." },

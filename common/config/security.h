@@ -61,13 +61,15 @@ struct config_principals {
     char item[CONFIG_PRINCIPALS_MAX][CONFIG_PRINCIPAL_SIZE]; /* "User:alice", "Admin:root" */
 };
 
-/* jwks, issuer and audience are all set if any listener offers OAUTHBEARER. */
+/* If any listener offers OAUTHBEARER, jwks and issuer are set, and so is audience or
+ * allow_missing_audience. */
 struct config_oauth {
     char jwks[CONFIG_TEXT_SIZE];
     char jwks_ca[CONFIG_TEXT_SIZE];
     char issuer[CONFIG_TEXT_SIZE];
     char audience[CONFIG_TEXT_SIZE];
     char principal_claim[CONFIG_TEXT_SIZE];
+    bool allow_missing_audience;
 };
 
 /* A reload overwrites the first three fields in place, on the event loop. Read them when they are

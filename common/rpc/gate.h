@@ -16,6 +16,7 @@ struct gate;
 struct gate_listener {
     enum listener_kind kind;
     unsigned methods; /* AUTH_BIT of each; 0 = callers are anonymous */
+    bool allows_cleartext_passwords;
     /* private */
     struct gate *gate;
     struct list pending; /* sessions that have yet to authenticate, the oldest first */

@@ -30,9 +30,10 @@ static bool is_reauthentication(const struct gate_session *s)
 static unsigned offered_mechanisms(const struct gate_session *s)
 {
     unsigned offered = s->listener->methods & AUTH_SASL_BITS;
-    if (!secure_peer_is_encrypted(&s->caller->secure) && !env_ip_is_loopback(&s->caller->ip))
-        offered &= ~(AUTH_BIT(AUTH_PLAIN) | AUTH_BIT(AUTH_OAUTHBEARER));
-    return offered;
+    if (secure_peer_is_encrypted(&s->caller->secure) || env_ip_is_loopback(&s->caller->ip))
+        return offered;
+    if (!s->listener->allows_cleartext_passwords) offered &= ~AUTH_BIT(AUTH_PLAIN);
+    return offered & ~AUTH_BIT(AUTH_OAUTHBEARER);
 }
 
 /* ---- tokens ---- */

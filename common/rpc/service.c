@@ -138,6 +138,7 @@ enum status service_listen(struct service *s, const struct service_listener_opts
     ASSERT(sl != NULL);
     *sl = (struct service_listener){ .service = s, .kind = opts->kind, .next = s->listeners };
     gate_listener_init(&sl->gate, s->gate, opts->kind, opts->authentication);
+    sl->gate.allows_cleartext_passwords = opts->allows_cleartext_passwords;
     struct listener_opts lo = {
         .env = s->opts.env,
         .name = opts->name,

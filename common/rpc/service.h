@@ -73,6 +73,7 @@ struct service_listener_opts {
     struct connection_limits limits;
     size_t connections_max, connections_per_ip_max; /* 0 = the listener's defaults */
     unsigned authentication; /* AUTH_BIT of each accepted method; 0 = callers are anonymous */
+    bool allows_cleartext_passwords; /* PLAIN is offered without TLS to any address */
 };
 enum status service_listen(struct service *s, const struct service_listener_opts *opts,
                            struct listener **out, struct err *err);

@@ -49,6 +49,14 @@ static void node_certificate_leaves_a_listener_without_authentication_plaintext(
     config_free(c);
 }
 
+static void plain_without_tls_is_accepted_by_choice_with_a_warning(void **state)
+{
+    struct config *c =
+        broker(KAFKA("insecure: true, authentication: PLAIN, insecure_cleartext_passwords: true"));
+    assert_non_null(strstr(config_warning(c, 0), "passwords cross the network unencrypted"));
+    config_free(c);
+}
+
 static void exposed_or_incomplete_settings_are_rejected(void **state)
 {
     static const char *const rows[][2] = {
@@ -59,7 +67,11 @@ static void exposed_or_incomplete_settings_are_rejected(void **state)
         { NODE_TLS
           "tls.cluster: dial\nlisteners: {k: {bind: '127.0.0.1:1'}, c: {kind: control, bind: '10.0.0.1:2'}}",
           "set tls.cluster: require" },
-        { KAFKA("insecure: true, authentication: PLAIN"), "need TLS or a loopback address" },
+        { KAFKA("insecure: true, authentication: PLAIN"), "insecure_cleartext_passwords: true" },
+        { KAFKA("authentication: [PLAIN, OAUTHBEARER], insecure_cleartext_passwords: true"),
+          "need TLS or a loopback address" },
+        { NODE_TLS KAFKA("authentication: PLAIN, insecure_cleartext_passwords: true"),
+          "with tls.enabled: false" },
         { KAFKA("authentication: mtls"), "mtls needs TLS" },
         { KAFKA("authentication: mtls, tls: {cert: a, key: b}"),
           "mtls needs the listener's tls.client_ca" },
@@ -154,6 +166,7 @@ int main(void)
         cmocka_unit_test(node_certificate_and_authentication_imply_tls_and_enforcement),
         cmocka_unit_test(node_certificate_leaves_a_listener_without_authentication_plaintext),
         cmocka_unit_test(exposed_or_incomplete_settings_are_rejected),
+        cmocka_unit_test(plain_without_tls_is_accepted_by_choice_with_a_warning),
         cmocka_unit_test(principal_lists_keep_the_commas_of_distinguished_names),
         cmocka_unit_test(printed_security_options_load_as_the_same_values),
         cmocka_unit_test(reload_changes_only_what_can_change_and_names_the_rest),

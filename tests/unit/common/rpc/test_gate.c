@@ -159,6 +159,37 @@ static void plain_is_not_offered_over_an_unencrypted_network(void **state)
     assert_true(is_disconnected(w));
 }
 
+static void listener_that_allows_cleartext_passwords_offers_plain_but_not_tokens(void **state)
+{
+    enum { CLEARTEXT_PORT = 9095 };
+    struct world *w = *state;
+    struct service_listener_opts opts = { .name = "cleartext",
+                                          .kind = LISTENER_KAFKA,
+                                          .at = { "0.0.0.0", CLEARTEXT_PORT },
+                                          .authentication = AUTH_SASL_BITS,
+                                          .allows_cleartext_passwords = true };
+    assert_int_equal(service_listen(w->service, &opts, NULL, NULL), STATUS_OK);
+    raw_close(&w->raw);
+    sim_run_for(w->sim, 5);
+    raw_open(&w->raw, w->remote, "server", CLEARTEXT_PORT);
+    assert_int_equal(log_in(w, "alice", PASSWORD).error_code, KAFKA_NONE);
+    raw_close(&w->raw);
+    sim_run_for(w->sim, 5);
+    raw_open(&w->raw, w->remote, "server", CLEARTEXT_PORT);
+    assert_int_equal(handshake(w, "OAUTHBEARER", 1), KAFKA_UNSUPPORTED_SASL_MECHANISM);
+}
+
+static void stored_user_with_a_reserved_name_cannot_log_in(void **state)
+{
+    static const char *const names[] = { "*", "ANONYMOUS" };
+    struct world *w = *state;
+    set_users(w, names, 2, PASSWORD);
+    for (size_t i = 0; i < 2; i++) {
+        connect_to(w, SASL_PORT);
+        assert_rejected(w, log_in(w, names[i], PASSWORD));
+    }
+}
+
 static void version_0_exchanges_bare_tokens_of_any_size(void **state)
 {
     struct world *w = *state;
@@ -632,6 +663,8 @@ int main(void)
         TEST(remembered_password_needs_no_job_until_it_changes),
         TEST(plain_rejects_another_authorization_id),
         TEST(plain_is_not_offered_over_an_unencrypted_network),
+        TEST(listener_that_allows_cleartext_passwords_offers_plain_but_not_tokens),
+        TEST(stored_user_with_a_reserved_name_cannot_log_in),
         TEST(version_0_exchanges_bare_tokens_of_any_size),
         TEST(token_gives_the_principal_and_the_session_lifetime),
         TEST(token_waits_for_its_key_until_the_deadline),
