@@ -62,7 +62,8 @@ size_t env_codec_encode(struct env_codec *c, struct env_pieces *p, struct env_ro
     uint8_t packed[ENV_CODEC_RECORD_BYTES];
     size_t filled = 0;
     while (p->size_bytes > 0 && out.n - filled >= ENV_CODEC_OUTPUT_BYTES) {
-        size_t n = c->ops->encode(c, take_record(p, packed), out.at + filled);
+        size_t n = c->ops->drain != NULL ? c->ops->drain(c, out.at + filled) : 0;
+        if (n == 0) n = c->ops->encode(c, take_record(p, packed), out.at + filled);
         if (n == 0) return 0;
         filled += n;
     }

@@ -11,7 +11,7 @@
 
 enum {
     ENV_CODEC_RECORD_BYTES = 16 << 10,
-    /* What one call of `encode` or `close` may produce. */
+    /* What one call of `encode`, `drain` or `close` may produce. */
     ENV_CODEC_OUTPUT_BYTES = ENV_CODEC_RECORD_BYTES + (2 << 10),
 };
 
@@ -24,6 +24,9 @@ struct env_codec_ops {
     bool (*has_decoded)(const struct env_codec *c);
     /* Encodes 1 to ENV_CODEC_RECORD_BYTES bytes. Returns the size of the output, or 0 on failure. */
     size_t (*encode)(struct env_codec *c, struct slice record, uint8_t *out);
+    /* May be NULL. Moves output of the codec's own that must precede the next record to `out`, if
+     * there is more of it than `encode` can add to a record. Returns its size, or 0. */
+    size_t (*drain)(struct env_codec *c, uint8_t *out);
     /* Frees the codec. Returns the size of its last output, which tells the peer of the end. */
     size_t (*close)(struct env_codec *c, uint8_t *out);
 };

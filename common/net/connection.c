@@ -13,6 +13,7 @@
 
 #include "common/base/assert.h"
 #include "common/net/framed.h"
+#include "common/net/secure.h"
 #include "proto/header.h"
 
 enum {
@@ -362,7 +363,13 @@ static void on_end(void *owner, enum status why)
 {
     struct connection *c = owner;
     struct slice rest = inbox_first_bytes(framed_inbox(c->framed));
-    if (rest.n > 0 && c->slot_count < c->opts.limits.requests_max && !c->was_blocked)
+    const struct secure *secure = c->opts.env->secure;
+    const char *problem = why == STATUS_IO && secure != NULL
+                              ? secure->ops->stream_problem(framed_stream(c->framed))
+                              : "";
+    if (problem[0] != '\0')
+        bad_input(c, why, problem, slice_of("", 0));
+    else if (rest.n > 0 && c->slot_count < c->opts.limits.requests_max && !c->was_blocked)
         bad_input(c, why, "the peer disconnected in the middle of a frame", rest);
     end(c, why);
 }

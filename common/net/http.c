@@ -201,7 +201,7 @@ static struct MHD_Daemon *start_daemon(struct http *h, const struct http_credent
 
 static void explain_bad_certificate(const struct http_paths *paths, struct err *err)
 {
-    err_set(err, "cannot use the certificate %s with the key %s: both must be PEM, and match",
+    err_set(err, "cannot use the certificate %s with the key %s: GnuTLS does not accept them",
             paths->cert, paths->key);
 }
 

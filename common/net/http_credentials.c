@@ -3,6 +3,8 @@
 #include <ctype.h>
 #include <stdio.h>
 
+#include "common/tls/pem.h"
+
 struct http_paths http_paths_of(struct http_files files)
 {
     struct http_paths paths;
@@ -33,11 +35,13 @@ enum status http_credentials_read(struct env *env, const struct http_paths *path
     enum status s = STATUS_OK;
     *out = (struct http_credentials){ 0 };
     if (paths->cert[0] != '\0') {
-        s = small_file_read(env, paths->cert, SMALL_FILE_PUBLIC, &out->cert, err);
-        if (s == STATUS_OK) s = small_file_read(env, paths->key, SMALL_FILE_SECRET, &out->key, err);
+        struct pem_credentials own;
+        if (!pem_read_credentials(env, paths->cert, paths->key, &own, err)) return STATUS_INVALID;
+        out->cert = pem_certificates_text(own.leaf, own.intermediates);
+        out->key = pem_key_text(own.key);
+        pem_credentials_close(&own);
     }
-    if (s == STATUS_OK && paths->token[0] != '\0')
-        s = read_token(env, paths->token, &out->token, err);
+    if (paths->token[0] != '\0') s = read_token(env, paths->token, &out->token, err);
     return s;
 }
 

@@ -38,21 +38,24 @@ static void add_listeners(struct tls_settings *settings, const struct config_lis
         struct tls_listener_settings *out = &settings->listeners[settings->listeners_n++];
         snprintf(out->name, sizeof out->name, "%s", l->name);
         set_files(&out->files, l->client_ca, l->tls.cert, l->tls.key);
+        snprintf(out->advertised_host, sizeof out->advertised_host, "%s", l->advertised.host);
         out->requires_certificate = l->authentication == CONFIG_AUTH_MTLS;
     }
 }
 
-static const struct tls_settings *current_settings(struct reloader *r)
+void reloader_tls_settings(enum config_program program, const struct config *config,
+                           struct tls_settings *s)
 {
-    const struct config *config = r->opts.config;
-    const struct config_node_tls *tls = &config_security(config)->tls;
-    struct tls_settings *s = &r->settings;
+    const struct config_security *security = config_security(config);
+    const struct config_node_tls *tls = &security->tls;
     memset(s, 0, sizeof *s);
     s->mode = (enum secure_mode)tls->cluster;
     s->user_name = tls->principal == CONFIG_TLS_PRINCIPAL_DN ? TLS_USER_NAME_DN : TLS_USER_NAME_CN;
     set_files(&s->cluster, tls->ca, tls->cert, tls->key);
     memcpy(s->groups, tls->groups, sizeof s->groups);
-    if (r->opts.program == CONFIG_BROKER) {
+    memcpy(s->http_cert, security->http_tls.cert, sizeof s->http_cert);
+    memcpy(s->oauth_ca, security->oauth.jwks_ca, sizeof s->oauth_ca);
+    if (program == CONFIG_BROKER) {
         s->self = secure_peer_of_process(
             (struct process_id){ config_broker(config)->node_id, PROCESS_BROKER });
         add_listeners(s, &config_broker(config)->listeners);
@@ -60,7 +63,12 @@ static const struct tls_settings *current_settings(struct reloader *r)
         s->self = secure_peer_of_process(
             (struct process_id){ config_controller(config)->node_id, PROCESS_CONTROLLER });
     }
-    return s;
+}
+
+static const struct tls_settings *current_settings(struct reloader *r)
+{
+    reloader_tls_settings(r->opts.program, r->opts.config, &r->settings);
+    return &r->settings;
 }
 
 enum status reloader_open(const struct reloader_opts *opts, struct reloader **out, struct err *err)

@@ -30,6 +30,10 @@ struct reloader_opts {
 };
 
 struct reloader;
+struct tls_settings;
+
+void reloader_tls_settings(enum config_program program, const struct config *config,
+                           struct tls_settings *s);
 
 /* Blocking. Fails if a certificate or key is unusable. */
 enum status reloader_open(const struct reloader_opts *opts, struct reloader **out, struct err *err);

@@ -9,35 +9,37 @@
 #include <openssl/ssl.h>
 
 #include "common/tls/tls.h"
+#include "common/tls/trust.h"
 
-/* The CAs of one file. */
-struct tls_trust {
-    X509_STORE *store; /* NULL if there is no file */
-    uint8_t (*fingerprints)[SECURE_FINGERPRINT_BYTES];
-    size_t fingerprints_n;
-};
+/* Why peers will reject a certificate that has loaded. */
+enum tls_defect { TLS_DEFECT_VALIDITY, TLS_DEFECT_USAGE, TLS_DEFECT_HOST, TLS_DEFECTS };
 
 struct tls_context {
     SSL_CTX *ssl; /* NULL if it has no files */
     struct tls_trust trust;
-    int64_t expires_ms;                    /* of its own certificate; 0 if it has none */
+    int64_t expires_ms;       /* of its own certificate; 0 if it has none */
+    int64_t chain_expires_ms; /* of the known CAs above that certificate; 0 if there are none */
     char listener[TLS_LISTENER_NAME_SIZE]; /* empty in the cluster's context */
     bool requires_certificate;
+    struct err defects[TLS_DEFECTS]; /* empty texts if it has none */
+    struct err failure; /* if it is not empty, all else is from an earlier reading of the files */
 };
 
 struct tls_contexts {
     unsigned refs;
+    enum secure_mode mode;
     enum tls_user_name user_name;
     struct tls_context cluster;
-    int64_t ca_expires_ms; /* of the CAs above the node's certificate; 0 if it has none */
     struct tls_trust listeners_trust;
     struct tls_context listeners[TLS_LISTENERS_MAX];
     size_t listeners_n;
+    int64_t http_expires_ms, oauth_ca_expires_ms; /* 0 if unknown */
 };
 
-/* Blocking. Returns a set with one reference, or NULL. */
+/* Blocking. Returns a set with one reference. A context that fails to load is taken over from
+ * `previous`, which may be NULL. If it is not there, the result is NULL. */
 struct tls_contexts *tls_contexts_load(struct env *env, const struct tls_settings *settings,
-                                       struct err *err);
+                                       const struct tls_contexts *previous, struct err *err);
 void tls_contexts_unref(struct tls_contexts *set);
 /* NULL if that listener has no TLS. */
 const struct tls_context *tls_contexts_listener(const struct tls_contexts *set, const char *name);
@@ -58,15 +60,24 @@ struct tls_verification {
     int64_t now_ms;
     /* results */
     struct secure_peer peer;
-    int64_t expires_ms; /* of the whole chain; 0 if the peer has no certificate */
-    uint8_t ca_fingerprint[SECURE_FINGERPRINT_BYTES];
+    int64_t expires_ms; /* of the chain below the anchor; 0 if the peer has no certificate */
+    struct tls_anchor anchor;
     uint8_t alternate_fingerprint[SECURE_FINGERPRINT_BYTES]; /* see pem_alternate_fingerprint */
     char rejection[SECURE_REASON_SIZE]; /* empty unless the certificate was rejected */
 };
 
 /* Prepares a handshake that reports to `v`. */
 SSL *tls_contexts_new_ssl(struct tls_verification *v);
-/* Whether `set` still has the CA that an earlier handshake relied on. */
-bool tls_contexts_trust(const struct tls_contexts *set, const struct tls_verification *v);
+/* Until when `set` trusts the CA that an earlier handshake relied on; 0 if it no longer does. */
+int64_t tls_contexts_trust_until_ms(const struct tls_contexts *set,
+                                    const struct tls_verification *v);
+
+/* ---- for context_load.c ---- */
+
+int tls_verify_peer(X509_STORE_CTX *presented, void *arg);
+/* Verifies a node's own certificate. Returns NULL, or why other nodes will reject it. */
+const char *tls_verify_node(const struct tls_trust *trust, X509 *leaf,
+                            STACK_OF(X509) * intermediates, int64_t now_ms, int64_t *ca_expires_ms);
+bool tls_names_host(X509 *leaf, const char *host);
 
 #endif

@@ -1,13 +1,14 @@
 #include "common/tls/issue.h"
 
+#include <arpa/inet.h>
 #include <ctype.h>
 #include <openssl/err.h>
-#include <openssl/pem.h>
 #include <openssl/x509v3.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/security/principal.h"
 #include "common/tls/identity.h"
 #include "common/tls/pem.h"
 
@@ -70,35 +71,23 @@ static void add_names(X509 *certificate, const struct tls_issue_request *request
     GENERAL_NAMES *names = GENERAL_NAMES_new();
     add_name(names, GEN_URI, tls_uri_text(&request->identity, uri));
     for (size_t i = 0; i < request->hosts_n; i++) {
-        ASN1_OCTET_STRING *address = a2i_IPADDRESS(request->hosts[i]);
-        add_name(names, address != NULL ? GEN_IPADD : GEN_DNS, request->hosts[i]);
+        char host[TLS_HOST_SIZE];
+        ASN1_OCTET_STRING *address =
+            a2i_IPADDRESS(tls_host_in_certificate(request->hosts[i], host));
+        add_name(names, address != NULL ? GEN_IPADD : GEN_DNS, host);
         ASN1_OCTET_STRING_free(address);
     }
     must(X509_add1_ext_i2d(certificate, NID_subject_alt_name, names, 0, X509V3_ADD_DEFAULT) == 1);
     GENERAL_NAMES_free(names);
 }
 
-static struct small_file take_text(BIO *bio)
-{
-    char *at = NULL;
-    size_t n = (size_t)BIO_get_mem_data(bio, &at);
-    struct small_file file = { .text = calloc(1, n + 1), .size_bytes = n };
-    must(file.text != NULL);
-    memcpy(file.text, at, n);
-    BIO_free(bio);
-    return file;
-}
-
 static void sign(X509 *take_certificate, EVP_PKEY *take_key, const struct tls_ca *ca,
                  struct tls_issued *out)
 {
-    BIO *cert = BIO_new(BIO_s_mem()), *key = BIO_new(BIO_s_secmem());
     must(X509_set_issuer_name(take_certificate, X509_get_subject_name(ca->certificate)) == 1);
     must(X509_sign(take_certificate, ca->key, EVP_sha256()) > 0);
-    must(cert != NULL && PEM_write_bio_X509(cert, take_certificate) == 1);
-    must(key != NULL && PEM_write_bio_PrivateKey(key, take_key, NULL, NULL, 0, NULL, NULL) == 1);
-    *out = (struct tls_issued){ .cert = take_text(cert),
-                                .key = take_text(key),
+    *out = (struct tls_issued){ .cert = pem_certificates_text(take_certificate, NULL),
+                                .key = pem_key_text(take_key),
                                 .expires_ms = pem_expires_ms(take_certificate) };
     pem_fingerprint(take_certificate, out->fingerprint);
     X509_free(take_certificate);
@@ -124,18 +113,13 @@ void tls_issue_ca(struct env *env, int64_t valid_ms, struct tls_issued *out)
 struct tls_ca *tls_ca_open(struct env *env, const char *bundle_path, const char *key_path,
                            struct err *err)
 {
-    STACK_OF(X509) *bundle = pem_read_certificates(env, bundle_path, err);
+    struct pem_credentials own;
+    if (!pem_read_credentials(env, bundle_path, key_path, &own, err)) return NULL;
     struct tls_ca *ca = calloc(1, sizeof *ca);
     must(ca != NULL);
-    ca->env = env;
-    while (bundle != NULL && ca->key == NULL && sk_X509_num(bundle) > 0) {
-        X509_free(ca->certificate);
-        ca->certificate = sk_X509_shift(bundle);
-        ca->key = pem_read_key(env, key_path, ca->certificate, bundle_path, err);
-    }
-    pem_free_certificates(bundle);
-    bool ok =
-        ca->key != NULL && pem_check_validity(ca->certificate, bundle_path, env_wall_ms(env), err);
+    *ca = (struct tls_ca){ .env = env, .certificate = own.leaf, .key = own.key };
+    pem_free_certificates(own.intermediates);
+    bool ok = pem_check_validity(ca->certificate, bundle_path, env_wall_ms(env), err);
     if (ok && (X509_check_ca(ca->certificate) == 0 ||
                !(EVP_PKEY_is_a(ca->key, "EC") || EVP_PKEY_is_a(ca->key, "RSA")))) {
         err_set(err, "%s is not a CA with an ECDSA or RSA key", bundle_path);
@@ -161,7 +145,7 @@ bool tls_issue_name_is_valid(enum secure_peer_kind kind, const char *name)
     for (size_t i = 0; i < n; i++)
         if (!isalnum((unsigned char)name[i]) && (i == 0 || strchr(punctuation, name[i]) == NULL))
             return false;
-    return n > 0 && n <= COMMON_NAME_BYTES_MAX && strcmp(name, "ANONYMOUS") != 0;
+    return n > 0 && n <= COMMON_NAME_BYTES_MAX && !principal_name_is_reserved(slice_of_text(name));
 }
 
 void tls_issue(const struct tls_ca *ca, const struct tls_issue_request *request,
@@ -193,15 +177,53 @@ void tls_issued_close(struct tls_issued *issued)
     small_file_close(&issued->key);
 }
 
+/* The first certificate that is not a CA, or NULL. The caller frees it. */
+static X509 *read_leaf(struct env *env, const char *path, struct err *err)
+{
+    STACK_OF(X509) *all = pem_read_certificates(env, path, err);
+    X509 *leaf = NULL;
+    for (int i = 0; leaf == NULL && i < sk_X509_num(all); i++)
+        if (X509_check_ca(sk_X509_value(all, i)) != 1) leaf = sk_X509_delete(all, i);
+    if (all != NULL && leaf == NULL)
+        err_set(err, "%s holds a CA certificate, not that of a node or a user", path);
+    pem_free_certificates(all);
+    ERR_clear_error();
+    return leaf;
+}
+
 enum status tls_certificate_read(struct env *env, const char *path, struct secure_peer *out,
                                  struct err *err)
 {
-    STACK_OF(X509) *all = pem_read_certificates(env, path, err);
-    if (all == NULL) return STATUS_INVALID;
-    bool is_ca = X509_check_ca(sk_X509_value(all, 0)) == 1;
-    (void)tls_identity_of(sk_X509_value(all, 0), TLS_USER_NAME_CN, out);
-    pem_free_certificates(all);
+    X509 *leaf = read_leaf(env, path, err);
+    if (leaf == NULL) return STATUS_INVALID;
+    (void)tls_identity_of(leaf, TLS_USER_NAME_CN, out);
+    X509_free(leaf);
     ERR_clear_error();
-    if (is_ca) err_set(err, "%s holds a CA certificate, not that of a node or a user", path);
-    return is_ca ? STATUS_INVALID : STATUS_OK;
+    return STATUS_OK;
+}
+
+static bool host_text(const GENERAL_NAME *name, char out[TLS_HOST_SIZE])
+{
+    if (name->type != GEN_DNS && name->type != GEN_IPADD) return false;
+    const ASN1_STRING *value = GENERAL_NAME_get0_value(name, NULL);
+    struct slice bytes = slice_of(ASN1_STRING_get0_data(value), (size_t)ASN1_STRING_length(value));
+    if (name->type == GEN_DNS) return slice_to_text(bytes, out, TLS_HOST_SIZE);
+    return (bytes.n == sizeof(struct in_addr) || bytes.n == sizeof(struct in6_addr)) &&
+           inet_ntop(bytes.n == sizeof(struct in_addr) ? AF_INET : AF_INET6, bytes.at, out,
+                     TLS_HOST_SIZE) != NULL;
+}
+
+enum status tls_certificate_read_hosts(struct env *env, const char *path,
+                                       void (*on_host)(void *arg, const char *host), void *arg,
+                                       struct err *err)
+{
+    X509 *leaf = read_leaf(env, path, err);
+    if (leaf == NULL) return STATUS_INVALID;
+    GENERAL_NAMES *names = X509_get_ext_d2i(leaf, NID_subject_alt_name, NULL, NULL);
+    char host[TLS_HOST_SIZE];
+    for (int i = 0; i < sk_GENERAL_NAME_num(names); i++)
+        if (host_text(sk_GENERAL_NAME_value(names, i), host)) on_host(arg, host);
+    GENERAL_NAMES_free(names);
+    X509_free(leaf);
+    return STATUS_OK;
 }

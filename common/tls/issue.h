@@ -33,8 +33,12 @@ void tls_issue(const struct tls_ca *ca, const struct tls_issue_request *request,
 /* Wipes the key. */
 void tls_issued_close(struct tls_issued *issued);
 
-/* Reads the identity and the fingerprint of the first certificate in a file. */
+/* Reads the identity and the fingerprint of the first certificate in a file that is not a CA. */
 enum status tls_certificate_read(struct env *env, const char *path, struct secure_peer *out,
                                  struct err *err);
+/* Calls back with each DNS name and IP address of that certificate. */
+enum status tls_certificate_read_hosts(struct env *env, const char *path,
+                                       void (*on_host)(void *arg, const char *host), void *arg,
+                                       struct err *err);
 
 #endif

@@ -8,7 +8,7 @@
 #include <time.h>
 
 #include "common/base/assert.h"
-#include "common/env/small_file.h"
+#include "common/tls/pem_text.h"
 
 const char *pem_take_error(void)
 {
@@ -17,39 +17,54 @@ const char *pem_take_error(void)
     return reason != NULL ? reason : "unknown OpenSSL error";
 }
 
-static BIO *open_text(const struct small_file *file)
+static void explain_absence(const char *path, const char *wanted, struct slice text,
+                            struct err *err)
 {
-    BIO *bio = BIO_new_mem_buf(file->text, (int)file->size_bytes);
-    ASSERT(bio != NULL);
-    ERR_clear_error();
-    return bio;
+    const char *hint = pem_text_hint(text);
+    err_set(err, "%s contains no %s in PEM format%s%s", path, wanted, hint != NULL ? ": " : "",
+            hint != NULL ? hint : "");
 }
 
-/* Without a callback, OpenSSL would prompt on the terminal. */
-static int refuse_passphrase(char *out, int size, int is_writing, void *was_asked)
+static bool is_certificate(struct slice label)
 {
-    *(bool *)was_asked = true;
-    return -1;
+    return slice_equal_text(label, "CERTIFICATE") || slice_equal_text(label, "X509 CERTIFICATE") ||
+           slice_equal_text(label, "TRUSTED CERTIFICATE");
+}
+
+static X509 *decode_certificate(const struct pem_block *block)
+{
+    uint8_t *der = malloc(block->body.n + 1);
+    ASSERT(der != NULL);
+    const uint8_t *at = der;
+    X509 *certificate = d2i_X509_AUX(NULL, &at, (long)pem_block_decode(block, der));
+    ERR_clear_error();
+    free(der);
+    return certificate;
 }
 
 STACK_OF(X509) * pem_read_certificates(struct env *env, const char *path, struct err *err)
 {
     struct small_file file;
-    bool is_encrypted = false;
     if (small_file_read(env, path, SMALL_FILE_PUBLIC, &file, err) != STATUS_OK) return NULL;
-    BIO *bio = open_text(&file);
+    struct pem_scanner scanner = { .text = slice_of(file.text, file.size_bytes) };
+    struct pem_block block;
     STACK_OF(X509) *all = sk_X509_new_null();
-    for (X509 *one; (one = PEM_read_bio_X509(bio, NULL, refuse_passphrase, &is_encrypted)) != NULL;)
+    enum status s;
+    while ((s = pem_next_block(&scanner, &block, err)) == STATUS_OK) {
+        if (!is_certificate(block.label)) continue;
+        X509 *one = decode_certificate(&block);
+        if (one == NULL) break;
         ASSERT(sk_X509_push(all, one) > 0);
-    bool is_at_end = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
-    const char *reason = pem_take_error();
-    BIO_free(bio);
+    }
+    bool ok = s == STATUS_NOT_FOUND && sk_X509_num(all) > 0;
+    if (s == STATUS_OK)
+        err_set(err, "%s contains a malformed certificate at line %zu", path, block.line);
+    else if (s == STATUS_MALFORMED)
+        err_wrap(err, "%s", path);
+    else if (!ok)
+        explain_absence(path, "certificate", scanner.text, err);
     small_file_close(&file);
-    if (is_at_end && sk_X509_num(all) > 0) return all;
-    if (is_at_end)
-        err_set(err, "%s contains no certificate in PEM format", path);
-    else
-        err_set(err, "%s contains a malformed certificate: %s", path, reason);
+    if (ok) return all;
     pem_free_certificates(all);
     return NULL;
 }
@@ -59,28 +74,113 @@ void pem_free_certificates(STACK_OF(X509) * certificates)
     sk_X509_pop_free(certificates, X509_free);
 }
 
-EVP_PKEY *pem_read_key(struct env *env, const char *path, const X509 *certificate,
-                       const char *certificate_path, struct err *err)
+static bool has_part(struct slice text, const char *part)
+{
+    return text.n > 0 && memmem(text.at, text.n, part, strlen(part)) != NULL;
+}
+
+static EVP_PKEY *decode_key(const struct pem_block *block, const char *path, struct err *err)
+{
+    uint8_t *der = malloc(block->body.n + 1);
+    ASSERT(der != NULL);
+    const uint8_t *at = der;
+    EVP_PKEY *key = d2i_AutoPrivateKey(NULL, &at, (long)pem_block_decode(block, der));
+    ERR_clear_error();
+    explicit_bzero(der, block->body.n);
+    free(der);
+    if (key != NULL) return key;
+    if (has_part(block->label, "ENCRYPTED") || has_part(block->body, "4,ENCRYPTED"))
+        err_set(err, "%s is protected by a passphrase; decrypt it with openssl pkey", path);
+    else if (has_part(block->label, "OPENSSH"))
+        err_set(err, "%s contains an SSH key, not a key for TLS", path);
+    else
+        err_set(err, "%s contains a malformed private key at line %zu", path, block->line);
+    return NULL;
+}
+
+static EVP_PKEY *read_key(struct env *env, const char *path, struct err *err)
 {
     struct small_file file;
-    bool is_encrypted = false;
     if (small_file_read(env, path, SMALL_FILE_SECRET, &file, err) != STATUS_OK) return NULL;
-    BIO *bio = open_text(&file);
-    EVP_PKEY *key = PEM_read_bio_PrivateKey(bio, NULL, refuse_passphrase, &is_encrypted);
-    bool matches = key != NULL && X509_check_private_key(certificate, key) == 1;
-    ERR_clear_error();
-    BIO_free(bio);
+    struct pem_scanner scanner = { .text = slice_of(file.text, file.size_bytes) };
+    struct pem_block block;
+    enum status s = pem_next_block(&scanner, &block, err);
+    while (s == STATUS_OK && !has_part(block.label, "PRIVATE KEY"))
+        s = pem_next_block(&scanner, &block, err);
+    EVP_PKEY *key = s == STATUS_OK ? decode_key(&block, path, err) : NULL;
+    if (s == STATUS_MALFORMED) err_wrap(err, "%s", path);
+    if (s == STATUS_NOT_FOUND) explain_absence(path, "private key", scanner.text, err);
     small_file_close(&file);
-    if (matches) return key;
-    if (key != NULL)
-        err_set(err, "the key in %s does not belong to the certificate in %s", path,
-                certificate_path);
-    else if (is_encrypted)
-        err_set(err, "%s is protected by a passphrase; decrypt it with openssl pkey", path);
-    else
-        err_set(err, "%s contains no private key in PEM format", path);
-    EVP_PKEY_free(key);
-    return NULL;
+    return key;
+}
+
+/* Each certificate is followed by its issuer. Those that are not part of that path stay at the end. */
+static void order_chain(const X509 *leaf, STACK_OF(X509) * chain)
+{
+    const X509 *issued = leaf;
+    for (int placed = 0, i = 0; i < sk_X509_num(chain); i++) {
+        X509 *candidate = sk_X509_value(chain, i);
+        if (X509_NAME_cmp(X509_get_issuer_name(issued), X509_get_subject_name(candidate)) != 0)
+            continue;
+        ASSERT(sk_X509_insert(chain, sk_X509_delete(chain, i), placed) > 0);
+        issued = candidate;
+        i = placed++;
+    }
+}
+
+bool pem_read_credentials(struct env *env, const char *cert_path, const char *key_path,
+                          struct pem_credentials *out, struct err *err)
+{
+    *out = (struct pem_credentials){ .intermediates = pem_read_certificates(env, cert_path, err) };
+    if (out->intermediates != NULL) out->key = read_key(env, key_path, err);
+    for (int i = 0; out->key != NULL && out->leaf == NULL && i < sk_X509_num(out->intermediates);
+         i++)
+        if (X509_check_private_key(sk_X509_value(out->intermediates, i), out->key) == 1)
+            out->leaf = sk_X509_delete(out->intermediates, i);
+    ERR_clear_error();
+    if (out->leaf != NULL) {
+        order_chain(out->leaf, out->intermediates);
+        return true;
+    }
+    if (out->key != NULL)
+        err_set(err, "the key in %s does not belong to the certificate in %s", key_path, cert_path);
+    pem_credentials_close(out);
+    return false;
+}
+
+void pem_credentials_close(struct pem_credentials *c)
+{
+    X509_free(c->leaf);
+    pem_free_certificates(c->intermediates);
+    EVP_PKEY_free(c->key);
+    *c = (struct pem_credentials){ 0 };
+}
+
+static struct small_file take_text(BIO *bio)
+{
+    char *at = NULL;
+    size_t n = (size_t)BIO_get_mem_data(bio, &at);
+    struct small_file file = { .text = calloc(1, n + 1), .size_bytes = n };
+    ASSERT(file.text != NULL);
+    if (n > 0) memcpy(file.text, at, n);
+    BIO_free(bio);
+    return file;
+}
+
+struct small_file pem_certificates_text(const X509 *first, const STACK_OF(X509) * others)
+{
+    BIO *bio = BIO_new(BIO_s_mem());
+    ASSERT(bio != NULL && (first == NULL || PEM_write_bio_X509(bio, first) == 1));
+    for (int i = 0; i < sk_X509_num(others); i++)
+        ASSERT(PEM_write_bio_X509(bio, sk_X509_value(others, i)) == 1);
+    return take_text(bio);
+}
+
+struct small_file pem_key_text(const EVP_PKEY *key)
+{
+    BIO *bio = BIO_new(BIO_s_secmem());
+    ASSERT(bio != NULL && PEM_write_bio_PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL) == 1);
+    return take_text(bio);
 }
 
 /* A malformed time counts as 1970. */
@@ -93,6 +193,16 @@ static int64_t wall_ms_of(const ASN1_TIME *time)
 int64_t pem_expires_ms(const X509 *certificate)
 {
     return wall_ms_of(X509_get0_notAfter(certificate));
+}
+
+int64_t pem_first_expiry_ms(const STACK_OF(X509) * certificates)
+{
+    int64_t first_ms = 0;
+    for (int i = 0; i < sk_X509_num(certificates); i++) {
+        int64_t expires_ms = pem_expires_ms(sk_X509_value(certificates, i));
+        if (i == 0 || expires_ms < first_ms) first_ms = expires_ms;
+    }
+    return first_ms;
 }
 
 const char *pem_time_text(int64_t wall_ms, char out[PEM_TIME_SIZE])

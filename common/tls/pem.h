@@ -5,14 +5,27 @@
 
 #include <openssl/x509.h>
 
+#include "common/env/small_file.h"
 #include "common/net/secure.h"
 
 /* Returns all certificates of the file, at least one, or NULL. */
 STACK_OF(X509) * pem_read_certificates(struct env *env, const char *path, struct err *err);
 void pem_free_certificates(STACK_OF(X509) * certificates);
-/* Returns the key if it belongs to `certificate`, which was read from `certificate_path`. */
-EVP_PKEY *pem_read_key(struct env *env, const char *path, const X509 *certificate,
-                       const char *certificate_path, struct err *err);
+
+struct pem_credentials {
+    EVP_PKEY *key;
+    X509 *leaf; /* the certificate of that key, wherever it stands in its file */
+    STACK_OF(X509) * intermediates; /* the file's other certificates, from the leaf's issuer up */
+};
+
+/* On failure, *out is zeroed. */
+bool pem_read_credentials(struct env *env, const char *cert_path, const char *key_path,
+                          struct pem_credentials *out, struct err *err);
+void pem_credentials_close(struct pem_credentials *c);
+/* Strict PEM, which other TLS libraries can read too. `first` or `others` may be NULL. */
+struct small_file pem_certificates_text(const X509 *first, const STACK_OF(X509) * others);
+struct small_file pem_key_text(const EVP_PKEY *key);
+
 bool pem_check_validity(const X509 *certificate, const char *path, int64_t now_ms, struct err *err);
 
 void pem_fingerprint(const X509 *certificate, uint8_t out[SECURE_FINGERPRINT_BYTES]);
@@ -21,6 +34,8 @@ void pem_fingerprint(const X509 *certificate, uint8_t out[SECURE_FINGERPRINT_BYT
 bool pem_alternate_fingerprint(const X509 *certificate, const X509 *issuer,
                                uint8_t out[SECURE_FINGERPRINT_BYTES]);
 int64_t pem_expires_ms(const X509 *certificate);
+/* 0 if there is none. */
+int64_t pem_first_expiry_ms(const STACK_OF(X509) * certificates);
 /* "2026-01-31T12:00:00Z". Returns `out`. */
 enum { PEM_TIME_SIZE = 32 };
 const char *pem_time_text(int64_t wall_ms, char out[PEM_TIME_SIZE]);

@@ -14,7 +14,6 @@ struct tls {
     uint8_t files_digest[32];  /* of the files that `contexts` was loaded from */
     struct tls_reload *reload; /* running, or NULL */
     bool is_reload_wanted;
-    struct err reload_error; /* the latest that was logged */
     uint64_t reload_failures;
     struct env_timer files_timer, sweep_timer;
     struct trace_ration closings;

@@ -11,9 +11,15 @@
 #include "common/base/assert.h"
 #include "common/tls/pem.h"
 
-/* Alerts that OpenSSL produces while reading leave with the next write. A peer that provokes more of
- * them is disconnected. */
-enum { ALERT_BYTES_MAX = 1024 };
+/* What OpenSSL produces while it reads, such as the reply to a key update, leaves with the next write.
+ * A peer whose key is used up, as in Java, asks for an update with every record that it receives until
+ * the reply arrives, so the allowance grows with the records sent. Beyond it, the stream ends. */
+enum {
+    OUTPUT_BYTES_MIN = 32 << 10,
+    OUTPUT_BYTES_PER_RECORD = 32,
+    OUTPUT_BYTES_MAX = 256 << 10,
+    OUTPUT_BESIDE_RECORD_BYTES = 1024, /* fits ENV_CODEC_OUTPUT_BYTES together with a full record */
+};
 
 struct handshake_write {
     struct env_write write;
@@ -113,6 +119,9 @@ void tls_take_problem(char out[SECURE_REASON_SIZE])
 {
     int reason = ERR_GET_REASON(ERR_peek_error());
     const char *text = pem_take_error();
+    if (reason == SSL_R_UNSUPPORTED_PROTOCOL) text = "the peer offers neither TLS 1.2 nor TLS 1.3";
+    if (reason == SSL_R_NO_SHARED_CIPHER)
+        text = "no shared cipher: TLS 1.2 needs ECDHE with AES-GCM or ChaCha20";
     switch (reason - SSL_AD_REASON_OFFSET) {
     case SSL_AD_UNKNOWN_CA: text = "the peer does not trust the CA of our certificate"; break;
     case SSL_AD_CERTIFICATE_EXPIRED: text = "the peer considers our certificate expired"; break;
@@ -139,6 +148,12 @@ static bool has_decoded(const struct env_codec *c)
     return SSL_pending(((const struct tls_stream *)c)->ssl) > 0;
 }
 
+static bool has_excess_output(const struct tls_stream *s)
+{
+    return s->output.n > OUTPUT_BYTES_MAX ||
+           s->output.n > OUTPUT_BYTES_MIN + s->records_sent * OUTPUT_BYTES_PER_RECORD;
+}
+
 static size_t decode(struct env_codec *c, struct slice *input, struct env_room room,
                      enum status *end)
 {
@@ -157,7 +172,11 @@ static size_t decode(struct env_codec *c, struct slice *input, struct env_room r
         if (*end == STATUS_IO) note_failure(s);
         break;
     }
-    if (s->output.n > ALERT_BYTES_MAX) *end = STATUS_IO;
+    if (has_excess_output(s) && !s->has_failed) {
+        snprintf(s->problem, sizeof s->problem, "the peer asked for too many TLS key updates");
+        s->has_failed = true;
+    }
+    if (has_excess_output(s)) *end = STATUS_IO;
     *input = s->input;
     s->input = SLICE_NULL;
     return filled;
@@ -179,11 +198,37 @@ static size_t sink_close(struct tls_stream *s)
     return s->sink.n;
 }
 
+static size_t drain(struct env_codec *c, uint8_t *out)
+{
+    struct tls_stream *s = stream_of(c);
+    if (s->has_failed || s->output.n <= OUTPUT_BESIDE_RECORD_BYTES) return 0;
+    size_t n = s->output.n < ENV_CODEC_OUTPUT_BYTES ? s->output.n : ENV_CODEC_OUTPUT_BYTES;
+    memcpy(out, s->output.at, n);
+    s->output.n -= n;
+    memmove(s->output.at, s->output.at + n, s->output.n);
+    return n;
+}
+
+/* OpenSSL never does this by itself. It refuses while it is in the middle of a message of the peer, and
+ * the next record then tries again. */
+static void update_worn_key(struct tls_stream *s)
+{
+    if (s->records_sent - s->records_at_key_update < TLS_RECORDS_PER_KEY ||
+        SSL_version(s->ssl) < TLS1_3_VERSION)
+        return;
+    if (SSL_key_update(s->ssl, SSL_KEY_UPDATE_NOT_REQUESTED) == 1)
+        s->records_at_key_update = s->records_sent;
+    else
+        ERR_clear_error();
+}
+
 static size_t encode(struct env_codec *c, struct slice record, uint8_t *out)
 {
     struct tls_stream *s = stream_of(c);
     size_t written = 0;
     if (s->has_failed) return 0;
+    update_worn_key(s);
+    s->records_sent++;
     bool ok = sink_open(s, out) && SSL_write_ex(s->ssl, record.at, record.n, &written) == 1;
     size_t n = sink_close(s);
     if (!ok) note_failure(s);
@@ -267,6 +312,7 @@ struct tls_stream *tls_stream_new(struct tls_streams *shared, struct env_stream 
         .decode = decode,
         .has_decoded = has_decoded,
         .encode = encode,
+        .drain = drain,
         .close = close_codec,
     };
     struct tls_stream *s = calloc(1, sizeof *s);

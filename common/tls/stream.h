@@ -12,7 +12,11 @@
 #include "common/env/env_codec.h"
 #include "common/tls/context.h"
 
-enum { TLS_HANDSHAKE_READ_BYTES = 4 << 10 };
+enum {
+    TLS_HANDSHAKE_READ_BYTES = 4 << 10,
+    /* RFC 8446, 5.5 allows 2^24.5 for AES-GCM. Java starts to ask for updates after 2^23 full ones. */
+    TLS_RECORDS_PER_KEY = 1 << 22,
+};
 
 /* What the streams of one event loop share. */
 struct tls_streams {
@@ -36,6 +40,7 @@ struct tls_stream {
     struct tls_bytes kept;   /* holds `input` during the handshake */
     struct tls_bytes output; /* handshake messages and alerts that have yet to be sent */
     struct tls_bytes sink;   /* while a record is encrypted, OpenSSL writes here instead */
+    uint64_t records_sent, records_at_key_update;
     struct account *account;
     size_t charged_bytes;
     unsigned refs; /* the transport and the handshake */

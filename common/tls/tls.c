@@ -4,7 +4,7 @@
  * 2. The job builds and checks new contexts.
  * 3. The loop installs them for new connections. Established connections keep their keys.
  *
- * If step 2 fails, the old contexts stay, and every later round tries again.
+ * A context that fails in step 2 stays as it was, and every later round tries it again.
  *
  * Once a second, connections are closed whose peer certificate has expired, has been revoked, or was
  * issued by a CA that is no longer trusted. */
@@ -17,38 +17,91 @@
 #include "common/tls/pem.h"
 #include "common/tls/state.h"
 
-enum { FILES_CHECK_MS = 10000, SWEEP_MS = 1000 };
+enum { FILES_CHECK_MS = 10000, SWEEP_MS = 1000, DAY_MS = 86400000 };
 
 struct tls_reload {
     struct tls *tls;
     struct env_job job;
     struct tls_settings settings;
-    bool is_asked_for, is_needed;
+    bool is_asked_for, is_retry;
+    bool have_files_changed;
     uint8_t files_digest[32];
-    struct tls_contexts *contexts;
-    struct err err;
+    struct tls_contexts *contexts; /* NULL if there was nothing to do */
 };
 
 static void reload_start(struct tls *t, bool is_asked_for);
 
+/* ---- expiry ---- */
+
+/* The names are labels of tls_certificate_expiry_seconds. */
+struct expiry {
+    const char *certificate, *listener;
+    int64_t expires_ms;
+};
+
+struct expiries {
+    struct expiry at[4 + 2 * TLS_LISTENERS_MAX];
+    size_t n;
+    struct expiry first; /* zeroed if there is none */
+};
+
+static int64_t earlier(int64_t a_ms, int64_t b_ms)
+{
+    return a_ms == 0 || (b_ms != 0 && b_ms < a_ms) ? b_ms : a_ms;
+}
+
+static void add_expiry(struct expiries *all, const char *certificate, const char *listener,
+                       int64_t expires_ms)
+{
+    if (expires_ms == 0) return;
+    all->at[all->n++] = (struct expiry){ certificate, listener, expires_ms };
+    if (all->n == 1 || expires_ms < all->first.expires_ms) all->first = all->at[all->n - 1];
+}
+
+static struct expiries expiries_of(const struct tls_contexts *set)
+{
+    struct expiries all = { .n = 0 };
+    add_expiry(&all, "node", "", set->cluster.expires_ms);
+    add_expiry(&all, "ca", "",
+               earlier(set->cluster.chain_expires_ms, set->cluster.trust.expires_ms));
+    for (size_t i = 0; i < set->listeners_n; i++) {
+        const struct tls_context *c = &set->listeners[i];
+        add_expiry(&all, "listener", c->listener, earlier(c->expires_ms, c->chain_expires_ms));
+        add_expiry(&all, "client_ca", c->listener, c->trust.expires_ms);
+    }
+    add_expiry(&all, "http", "", set->http_expires_ms);
+    add_expiry(&all, "oauth_ca", "", set->oauth_ca_expires_ms);
+    return all;
+}
+
 /* ---- loading ---- */
+
+/* The cluster's context, then the listeners', then NULL. */
+static const struct tls_context *context_at(const struct tls_contexts *set, size_t i)
+{
+    return i == 0 ? &set->cluster : i <= set->listeners_n ? &set->listeners[i - 1] : NULL;
+}
+
+static void hash_file(struct env *env, const char *path, EVP_MD_CTX *hash)
+{
+    struct small_file file = { 0 };
+    if (path[0] != '\0') (void)small_file_read(env, path, SMALL_FILE_PUBLIC, &file, NULL);
+    EVP_DigestUpdate(hash, &file.size_bytes, sizeof file.size_bytes);
+    EVP_DigestUpdate(hash, file.text, file.size_bytes);
+    small_file_close(&file);
+}
 
 static void hash_files(struct env *env, const struct tls_files *files, EVP_MD_CTX *hash)
 {
-    const char *paths[] = { files->ca, files->cert, files->key };
-    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
-        struct small_file file = { 0 };
-        if (paths[i][0] != '\0')
-            (void)small_file_read(env, paths[i], SMALL_FILE_PUBLIC, &file, NULL);
-        EVP_DigestUpdate(hash, &file.size_bytes, sizeof file.size_bytes);
-        EVP_DigestUpdate(hash, file.text, file.size_bytes);
-        small_file_close(&file);
-    }
+    hash_file(env, files->ca, hash);
+    hash_file(env, files->cert, hash);
+    hash_file(env, files->key, hash);
 }
 
 static bool has_files(const struct tls_settings *settings)
 {
-    return settings->cluster.ca[0] != '\0' || settings->listeners_n > 0;
+    return settings->cluster.ca[0] != '\0' || settings->listeners_n > 0 ||
+           settings->http_cert[0] != '\0' || settings->oauth_ca[0] != '\0';
 }
 
 static void digest_files(struct env *env, const struct tls_settings *settings, uint8_t out[32])
@@ -59,62 +112,82 @@ static void digest_files(struct env *env, const struct tls_settings *settings, u
     hash_files(env, &settings->cluster, hash);
     for (size_t i = 0; i < settings->listeners_n; i++)
         hash_files(env, &settings->listeners[i].files, hash);
+    hash_file(env, settings->http_cert, hash);
+    hash_file(env, settings->oauth_ca, hash);
     EVP_DigestFinal(hash, out, NULL);
     EVP_MD_CTX_free(hash);
 }
 
-static int64_t earlier(int64_t a_ms, int64_t b_ms)
+static void log_defects(struct trace *trace, const struct tls_context *c)
 {
-    return a_ms == 0 || (b_ms != 0 && b_ms < a_ms) ? b_ms : a_ms;
+    for (size_t i = 0; i < TLS_DEFECTS; i++)
+        if (c->defects[i].text[0] != '\0')
+            TRACE_WARN(trace, "certificate will be rejected by peers listener=%s reason=\"%s\"",
+                       c->listener[0] != '\0' ? c->listener : "control", c->defects[i].text);
 }
 
-static void install(struct tls *t, struct tls_contexts *take_contexts, enum secure_mode mode)
+static void install(struct tls *t, struct tls_contexts *take_contexts)
 {
+    struct trace *trace = t->opts.env->trace;
     tls_contexts_unref(t->contexts);
     t->contexts = take_contexts;
-    t->secure.mode = mode;
+    struct expiry first = expiries_of(t->contexts).first;
+    t->secure.mode = t->contexts->mode;
+    t->secure.expires_ms = first.expires_ms;
     t->secure.has_reload_failed = false;
-    t->secure.expires_ms = earlier(t->contexts->cluster.expires_ms, t->contexts->ca_expires_ms);
-    for (size_t i = 0; i < t->contexts->listeners_n; i++)
-        t->secure.expires_ms = earlier(t->secure.expires_ms, t->contexts->listeners[i].expires_ms);
-    t->reload_error.text[0] = '\0';
+    const struct tls_context *c;
+    for (size_t i = 0; (c = context_at(t->contexts, i)) != NULL; i++) {
+        if (c->failure.text[0] == '\0') log_defects(trace, c);
+        t->secure.has_reload_failed |= c->failure.text[0] != '\0';
+    }
     char when[PEM_TIME_SIZE];
-    if (t->secure.expires_ms != 0)
-        TRACE_INFO(t->opts.env->trace, "certificates loaded tls.cluster=%s first_expiry=%s",
-                   secure_mode_name(mode), pem_time_text(t->secure.expires_ms, when));
+    if (first.expires_ms != 0 && !t->secure.has_reload_failed)
+        TRACE_INFO(trace, "certificates loaded tls.cluster=%s first_expiry=%s certificate=%s%s%s",
+                   secure_mode_name(t->secure.mode), pem_time_text(first.expires_ms, when),
+                   first.certificate, first.listener[0] != '\0' ? " listener=" : "",
+                   first.listener);
 }
 
+/* Only the end of this job replaces tls.contexts, so the job may read them. */
 static void reload_work(struct env_job *job)
 {
     struct tls_reload *r = CONTAINER_OF(job, struct tls_reload, job);
     struct env *env = r->tls->opts.env;
     digest_files(env, &r->settings, r->files_digest);
-    r->is_needed |= memcmp(r->files_digest, r->tls->files_digest, sizeof r->files_digest) != 0;
-    if (r->is_needed) r->contexts = tls_contexts_load(env, &r->settings, &r->err);
+    r->have_files_changed =
+        memcmp(r->files_digest, r->tls->files_digest, sizeof r->files_digest) != 0;
+    if (!r->is_asked_for && !r->is_retry && !r->have_files_changed) return;
+    r->contexts = tls_contexts_load(env, &r->settings, r->tls->contexts, NULL);
+    ASSERT(r->contexts != NULL);
 }
 
-static void report_failure(struct tls *t, const struct tls_reload *r)
+/* Logs the failures that are new, and returns whether any has come or gone. */
+static bool report_failures(struct tls *t, const struct tls_reload *r)
 {
-    t->secure.has_reload_failed = true;
-    if (!r->is_asked_for && strcmp(r->err.text, t->reload_error.text) == 0) return;
-    t->reload_error = r->err;
-    t->reload_failures++;
-    TRACE_ERROR(t->opts.env->trace,
-                "certificate reload failed; the previous TLS settings stay in use error=\"%s\"",
-                r->err.text);
+    bool has_news = false, has_failed = false;
+    const struct tls_context *c;
+    for (size_t i = 0; (c = context_at(r->contexts, i)) != NULL; i++) {
+        bool is_new = strcmp(c->failure.text, context_at(t->contexts, i)->failure.text) != 0;
+        has_news |= is_new;
+        if (c->failure.text[0] == '\0' || !(is_new || r->is_asked_for)) continue;
+        has_failed = true;
+        TRACE_ERROR(t->opts.env->trace,
+                    "certificate reload failed; the previous TLS settings stay in use error=\"%s\"",
+                    c->failure.text);
+    }
+    t->reload_failures += has_failed;
+    return has_news;
 }
 
 static void reload_apply(struct tls *t, struct tls_reload *r)
 {
-    bool is_loaded = r->contexts != NULL;
-    if (is_loaded) {
-        install(t, r->contexts, r->settings.mode);
+    if (r->contexts != NULL &&
+        (report_failures(t, r) || r->is_asked_for || r->have_files_changed)) {
+        install(t, r->contexts);
         r->contexts = NULL;
         memcpy(t->files_digest, r->files_digest, sizeof t->files_digest);
-    } else if (r->is_needed) {
-        report_failure(t, r);
+        t->opts.on_reloaded(t->opts.owner);
     }
-    if (is_loaded || r->is_asked_for) t->opts.on_reloaded(t->opts.owner);
     if (t->is_reload_wanted) reload_start(t, true);
 }
 
@@ -136,7 +209,7 @@ static void reload_start(struct tls *t, bool is_asked_for)
     r->tls = t;
     r->settings = t->settings;
     r->is_asked_for = is_asked_for;
-    r->is_needed = is_asked_for || t->secure.has_reload_failed;
+    r->is_retry = t->secure.has_reload_failed;
     t->is_reload_wanted = false;
     t->jobs++;
     env_spawn(t->opts.env, &r->job, ENV_JOB_OTHER, reload_work, reload_done);
@@ -144,7 +217,7 @@ static void reload_start(struct tls *t, bool is_asked_for)
 
 void tls_reload(struct tls *t, const struct tls_settings *settings)
 {
-    ASSERT(t->opts.on_reloaded != NULL);
+    ASSERT(t->opts.on_reloaded != NULL && settings->listeners_n == t->settings.listeners_n);
     t->settings = *settings;
     t->is_reload_wanted = true;
     if (t->reload == NULL) reload_start(t, true);
@@ -171,8 +244,9 @@ static const char *why_unacceptable(const struct tls *t, const struct tls_verifi
 {
     if (now_ms >= v->expires_ms) return "the peer's certificate has expired";
     if (tls_is_revoked(t, v)) return "the peer's certificate is revoked";
-    if (!tls_contexts_trust(t->contexts, v)) return "the peer's CA is no longer trusted";
-    return NULL;
+    int64_t trusted_until_ms = tls_contexts_trust_until_ms(t->contexts, v);
+    if (trusted_until_ms == 0) return "the peer's CA is no longer trusted";
+    return now_ms >= trusted_until_ms ? "the peer's CA has expired" : NULL;
 }
 
 static void disconnect(struct tls *t, struct tls_stream *s, const char *why)
@@ -205,22 +279,15 @@ static void on_sweep_timer(struct env_timer *timer)
 
 /* ---- metrics ---- */
 
-static void emit_expiry(const struct tls *t, struct metrics_reading *into, const char *certificate,
-                        const char *listener, int64_t expires_ms)
-{
-    if (expires_ms == 0) return;
-    int64_t left_seconds = (expires_ms - env_wall_ms(t->opts.env)) / 1000;
-    metrics_emit(into, (const char *const[]){ certificate, listener }, (double)left_seconds);
-}
-
 static void emit_expiries(void *arg, struct metrics_reading *into)
 {
     const struct tls *t = arg;
-    const struct tls_contexts *set = t->contexts;
-    emit_expiry(t, into, "node", "", set->cluster.expires_ms);
-    emit_expiry(t, into, "ca", "", set->ca_expires_ms);
-    for (size_t i = 0; i < set->listeners_n; i++)
-        emit_expiry(t, into, "listener", set->listeners[i].listener, set->listeners[i].expires_ms);
+    struct expiries all = expiries_of(t->contexts);
+    for (const struct expiry *e = all.at; e < all.at + all.n; e++) {
+        int64_t left_seconds = (e->expires_ms - env_wall_ms(t->opts.env)) / 1000;
+        metrics_emit(into, (const char *const[]){ e->certificate, e->listener },
+                     (double)left_seconds);
+    }
 }
 
 static void emit_reload_failures(void *arg, struct metrics_reading *into)
@@ -236,9 +303,10 @@ static double has_reload_failed(void *arg)
 void tls_add_metrics(struct tls *t, struct metrics *m)
 {
     static const char *const labels[] = { "certificate", "listener" };
-    metrics_read(m, METRIC_GAUGE, "tls_certificate_expiry_seconds",
-                 "Time until a certificate in use expires: the node's, its CA's, or a listener's.",
-                 labels, 2, emit_expiries, t);
+    metrics_read(
+        m, METRIC_GAUGE, "tls_certificate_expiry_seconds",
+        "Time until a certificate in use expires: node, ca, listener (with its chain), client_ca, http or oauth_ca.",
+        labels, 2, emit_expiries, t);
     metrics_read(m, METRIC_COUNTER, "tls_reload_failures_total", "Certificate reloads that failed.",
                  NULL, 0, emit_reload_failures, t);
     metrics_gauge(m, "tls_reload_failed",
@@ -272,13 +340,13 @@ enum status tls_open(const struct tls_opts *opts, struct tls **out, struct err *
     t->settings = *opts->settings;
     t->opts.settings = &t->settings;
     digest_files(opts->env, &t->settings, t->files_digest);
-    struct tls_contexts *contexts = tls_contexts_load(opts->env, &t->settings, err);
+    struct tls_contexts *contexts = tls_contexts_load(opts->env, &t->settings, NULL, err);
     *out = NULL;
     if (contexts == NULL) {
         free(t);
         return STATUS_INVALID;
     }
-    install(t, contexts, t->settings.mode);
+    install(t, contexts);
     tls_streams_init(&t->streams);
     if (opts->on_reloaded != NULL) {
         env_timer_start(opts->env, &t->files_timer, FILES_CHECK_MS, on_files_timer);
@@ -287,6 +355,40 @@ enum status tls_open(const struct tls_opts *opts, struct tls **out, struct err *
     opts->env->secure = &t->secure;
     *out = t;
     return STATUS_OK;
+}
+
+enum status tls_check(struct env *env, const struct tls_settings *settings,
+                      void (*on_warning)(void *arg, const char *text), void *arg, struct err *err)
+{
+    struct tls_contexts *set = tls_contexts_load(env, settings, NULL, err);
+    if (set == NULL) return STATUS_INVALID;
+    enum status s = STATUS_OK;
+    const struct tls_context *c;
+    for (size_t i = 0; (c = context_at(set, i)) != NULL; i++) {
+        for (enum tls_defect d = TLS_DEFECT_VALIDITY; d < TLS_DEFECTS; d++) {
+            struct err defect = c->defects[d];
+            if (defect.text[0] == '\0') continue;
+            if (i > 0) err_wrap(&defect, "listener %s", c->listener);
+            if (d == TLS_DEFECT_HOST) { /* clients may be set up not to check it */
+                on_warning(arg, defect.text);
+            } else {
+                err_set(err, "%s", defect.text);
+                s = STATUS_INVALID;
+            }
+        }
+    }
+    struct expiries all = expiries_of(set);
+    for (const struct expiry *e = all.at; s == STATUS_OK && e < all.at + all.n; e++) {
+        struct err text;
+        char when[PEM_TIME_SIZE];
+        int64_t left_ms = e->expires_ms - env_wall_ms(env);
+        err_set(&text, "the %s certificate%s%s %s at %s", e->certificate,
+                e->listener[0] != '\0' ? " of " : "", e->listener,
+                left_ms > 0 ? "expires" : "expired", pem_time_text(e->expires_ms, when));
+        if (left_ms < (int64_t)TLS_EXPIRY_WARNING_DAYS * DAY_MS) on_warning(arg, text.text);
+    }
+    tls_contexts_unref(set);
+    return s;
 }
 
 static void on_idle(struct env_deferred *d)

@@ -8,6 +8,7 @@
 #include "common/base/metrics.h"
 #include "common/tls/identity.h"
 
+enum { TLS_EXPIRY_WARNING_DAYS = 30 };
 enum { TLS_PATH_SIZE = 512, TLS_LISTENERS_MAX = 8, TLS_LISTENER_NAME_SIZE = 64 };
 
 /* Paths of PEM files; an empty one is not set. */
@@ -21,6 +22,7 @@ struct tls_listener_settings {
     char name[TLS_LISTENER_NAME_SIZE];
     struct tls_files files; /* without a CA, clients are not asked for a certificate */
     bool requires_certificate;
+    char advertised_host[TLS_HOST_SIZE]; /* which its certificate should name; empty = any */
 };
 
 struct tls_settings {
@@ -35,6 +37,7 @@ struct tls_settings {
     enum tls_user_name user_name;
     struct tls_listener_settings listeners[TLS_LISTENERS_MAX];
     size_t listeners_n;
+    char http_cert[TLS_PATH_SIZE], oauth_ca[TLS_PATH_SIZE]; /* only their expiry is watched here */
 };
 
 struct tls_opts {
@@ -50,9 +53,13 @@ struct tls;
 
 /* Blocking. On failure, `err` names the file and the cause. */
 enum status tls_open(const struct tls_opts *opts, struct tls **out, struct err *err);
-/* Loads and checks the files on a worker thread. If that fails, the error is logged, and the earlier
- * settings stay in effect until the files are corrected. */
+/* Loads and checks the files on a worker thread. If those of the cluster or of a listener are
+ * unusable, the error is logged, and its earlier ones stay in effect until they are corrected. */
 void tls_reload(struct tls *t, const struct tls_settings *settings);
+/* Blocking. Loads the files without using them. Fails if a start would, or if a certificate is not
+ * valid now. Calls back with each lesser problem. */
+enum status tls_check(struct env *env, const struct tls_settings *settings,
+                      void (*on_warning)(void *arg, const char *text), void *arg, struct err *err);
 void tls_add_metrics(struct tls *t, struct metrics *m);
 /* Waits for running jobs, frees `t` and calls back, never from inside. */
 void tls_close(struct tls *t, void (*on_closed)(void *arg), void *arg);

@@ -3,8 +3,9 @@
 #include <stdlib.h>
 
 #include "common/tls/pem.h"
+#include "common/tls/tls.h"
 
-enum { EXPIRY_WARNING_DAYS = 30, DAY_MS = 86400000 };
+enum { DAY_MS = 86400000 };
 
 static const struct column columns[] = {
     { "NODE", "node", COLUMN_TEXT },
@@ -60,10 +61,10 @@ static void add_warnings(const struct cluster_status_process_security *p, int64_
         config_text_add(
             out, "warning: %s cannot load its certificate files and uses older ones; see its log\n",
             node_name(p, name));
-    if (expires_ms != 0 && expires_ms < now_ms + (int64_t)EXPIRY_WARNING_DAYS * DAY_MS)
+    if (expires_ms != 0 && expires_ms < now_ms + (int64_t)TLS_EXPIRY_WARNING_DAYS * DAY_MS)
         config_text_add(
             out,
-            "warning: a certificate of %s %s at %s; renew it with flotilla cert issue --renew\n",
+            "warning: a certificate of %s %s at %s; its metric tls_certificate_expiry_seconds shows which one to renew\n",
             node_name(p, name), expires_ms <= now_ms ? "expired" : "expires",
             pem_time_text(expires_ms, when));
 }

@@ -150,7 +150,7 @@ static void on_end(void *owner, enum status why)
 static void peer_open(int take_fd)
 {
     static const struct framed_events events = { on_read, on_written, on_end };
-    static const struct env_codec_ops ops = { decode, has_decoded, encode, close_codec };
+    static const struct env_codec_ops ops = { decode, has_decoded, encode, NULL, close_codec };
     struct peer *p = &w.peers[w.peers_n];
     struct inbox in;
     *p = (struct peer){ .stream = &env_uv_stream_new(w.f->u, take_fd)->stream };

@@ -523,6 +523,70 @@ static void failed_reload_is_logged_once_and_keeps_the_old_files_until_corrected
     assert_false(w.server.env->secure->has_reload_failed);
 }
 
+static void broken_listener_does_not_hold_up_the_renewal_of_the_node_certificate(void **state)
+{
+    connect_to("server");
+    strcpy(w.server.settings.listeners[0].files.cert, "absent.pem");
+    issue(&w.server, "ca", broker1, 70);
+    tls_reload(w.server.tls, &w.server.settings);
+    sim_run_for(w.sim, 35000);
+    const struct tls_contexts *set = w.server.tls->contexts;
+    assert_true(set->cluster.expires_ms > set->listeners[0].expires_ms + 19 * DAY_MS);
+    assert_server_logged("listener kafka: absent.pem does not exist");
+    assert_true(w.server.env->secure->has_reload_failed);
+    assert_int_equal(w.reloads, 1);
+    assert_int_equal(w.server.end, STATUS_OK);
+}
+
+static void broken_node_certificate_does_not_hold_up_the_removal_of_a_client_ca(void **state)
+{
+    connect_to("server");
+    strcpy(w.server.settings.cluster.cert, "absent.pem");
+    strcpy(w.server.settings.listeners[0].files.ca, "other.pem");
+    w.server.settings.mode = SECURE_ACCEPT;
+    tls_reload(w.server.tls, &w.server.settings);
+    assert_disconnected("no longer trusted");
+    assert_int_equal(w.server.env->secure->mode, SECURE_REQUIRE);
+}
+
+static void expired_node_certificate_does_not_stop_a_node_that_dials_plaintext(void **state)
+{
+    w.server.settings.mode = SECURE_ACCEPT;
+    sim_wall_jump(w.sim, 60 * DAY_MS);
+    assert_int_equal(open_tls(&w.server, NULL), STATUS_OK);
+    assert_server_logged("listener=control reason=\"the certificate in cert.pem expired");
+}
+
+static void connection_ends_when_its_ca_expires(void **state)
+{
+    connect_to("server");
+    struct tls_stream *s = (struct tls_stream *)w.server.stream->codec;
+    s->verification.expires_ms = INT64_MAX; /* tls_issue never outlasts the CA, but others do */
+    sim_wall_jump(w.sim, 101 * DAY_MS);
+    assert_disconnected("CA has expired");
+}
+
+static void count_key_update(int is_sent, int version, int type, const void *bytes, size_t n,
+                             SSL *ssl, void *count)
+{
+    *(int *)count +=
+        !is_sent && type == SSL3_RT_HANDSHAKE && *(const uint8_t *)bytes == SSL3_MT_KEY_UPDATE;
+}
+
+static void worn_key_is_updated_once_and_the_data_arrives(void **state)
+{
+    static int updates;
+    connect_to("server");
+    SSL *receiver = ((struct tls_stream *)w.server.stream->codec)->ssl;
+    SSL_set_msg_callback(receiver, count_key_update);
+    SSL_set_msg_callback_arg(receiver, &updates);
+    ((struct tls_stream *)w.client.stream->codec)->records_sent = TLS_RECORDS_PER_KEY - 3;
+    const uint8_t *data = send_data();
+    sim_run_for(w.sim, 500);
+    assert_int_equal(updates, 1);
+    assert_memory_equal(w.server.received, data, DATA_BYTES);
+}
+
 static void assert_start_fails(const char *text)
 {
     struct err err;
@@ -576,6 +640,11 @@ int main(void)
         TEST(connection_ends_when_its_ca_is_removed),
         TEST(changed_files_are_loaded_and_connections_continue),
         TEST(failed_reload_is_logged_once_and_keeps_the_old_files_until_corrected),
+        TEST(broken_listener_does_not_hold_up_the_renewal_of_the_node_certificate),
+        TEST(broken_node_certificate_does_not_hold_up_the_removal_of_a_client_ca),
+        TEST(expired_node_certificate_does_not_stop_a_node_that_dials_plaintext),
+        TEST(connection_ends_when_its_ca_expires),
+        TEST(worn_key_is_updated_once_and_the_data_arrives),
         TEST(unusable_files_are_reported_with_file_and_cause),
     };
     cmocka_set_test_filter(getenv("SIM_TEST"));

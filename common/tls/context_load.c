@@ -1,0 +1,227 @@
+/* Reads the certificate files into a set of contexts.
+ *
+ * The cluster's context and each listener's are loaded on their own, so that one cannot hold up the
+ * others. A context can go wrong in two ways:
+ *
+ * - A failure: its files are unusable. That stops a start. A reload keeps the previous context.
+ * - A defect: it loads, but peers will reject its certificate. A start goes on, because the rest of
+ *   the node can still serve. A reload that would introduce a defect is a failure. */
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/tls/context.h"
+#include "common/tls/pem.h"
+
+enum { CHAIN_BYTES_MAX = 32 << 10 };
+
+static const char tls13_ciphers[] =
+    "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
+static const char tls12_ciphers[] = "ECDHE+AES128+AESGCM:ECDHE+AESGCM:ECDHE+CHACHA20";
+
+struct loading {
+    struct env *env;
+    const struct tls_settings *settings;
+    int64_t now_ms;
+};
+
+static void context_close(struct tls_context *context)
+{
+    SSL_CTX_free(context->ssl);
+    tls_trust_close(&context->trust);
+}
+
+static bool new_ssl_context(const struct loading *l, struct tls_context *context, struct err *err)
+{
+    SSL_CTX *ssl = context->ssl = SSL_CTX_new(TLS_method());
+    if (ssl == NULL || SSL_CTX_set_min_proto_version(ssl, TLS1_2_VERSION) != 1 ||
+        SSL_CTX_set_ciphersuites(ssl, tls13_ciphers) != 1 ||
+        SSL_CTX_set_cipher_list(ssl, tls12_ciphers) != 1) {
+        err_set(err, "cannot set up TLS: %s", pem_take_error());
+        return false;
+    }
+    const char *groups = l->settings->groups;
+    if (groups[0] != '\0' && SSL_CTX_set1_groups_list(ssl, groups) != 1) {
+        ERR_clear_error();
+        err_set(err, "tls.groups: OpenSSL does not know one of '%s'", groups);
+        return false;
+    }
+    SSL_CTX_set_options(ssl, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_NO_TICKET |
+                                 SSL_OP_CIPHER_SERVER_PREFERENCE);
+    SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_NO_AUTO_CHAIN);
+    SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
+    SSL_CTX_set_num_tickets(ssl, 0);
+    SSL_CTX_set_max_cert_list(ssl, CHAIN_BYTES_MAX);
+    SSL_CTX_set_cert_verify_callback(ssl, tls_verify_peer, NULL);
+    return true;
+}
+
+static bool check_node_identity(const struct loading *l, const X509 *leaf, struct err *err)
+{
+    const struct secure_peer *self = &l->settings->self;
+    char named_text[SECURE_PEER_TEXT_SIZE], self_text[SECURE_PEER_TEXT_SIZE], uri[TLS_URI_SIZE];
+    struct secure_peer named;
+    const char *why = tls_identity_of(leaf, TLS_USER_NAME_CN, &named);
+    if (why == NULL && named.kind == self->kind && named.node_id == self->node_id) return true;
+    err_set(err, "the certificate in %s is not that of %s (URI %s): %s%s",
+            l->settings->cluster.cert, secure_peer_text(self, self_text), tls_uri_text(self, uri),
+            why != NULL ? why : "it names ",
+            why != NULL ? "" : secure_peer_text(&named, named_text));
+    return false;
+}
+
+/* Makes the checks that the other nodes will make, so that a mistake is reported where it is. */
+static bool check_cluster_certificate(const struct loading *l, const struct pem_credentials *own,
+                                      struct tls_context *context, struct err *err)
+{
+    const struct tls_files *files = &l->settings->cluster;
+    bool is_node = secure_peer_is_node(&l->settings->self);
+    if (!pem_check_validity(own->leaf, files->cert, l->now_ms, err)) {
+        context->defects[TLS_DEFECT_VALIDITY] = *err;
+        /* A node that dials with TLS can reach no other node without its certificate. */
+        return is_node && l->settings->mode < SECURE_DIAL && check_node_identity(l, own->leaf, err);
+    }
+    if (!is_node) return true;
+    if (!check_node_identity(l, own->leaf, err)) return false;
+    const char *why = tls_verify_node(&context->trust, own->leaf, own->intermediates, l->now_ms,
+                                      &context->chain_expires_ms);
+    if (why != NULL)
+        err_set(err, "the certificate in %s fails verification against %s: %s", files->cert,
+                files->ca, why);
+    return why == NULL;
+}
+
+static void note_listener_defects(const struct loading *l,
+                                  const struct tls_listener_settings *listener, X509 *leaf,
+                                  struct err defects[TLS_DEFECTS])
+{
+    const char *path = listener->files.cert;
+    (void)pem_check_validity(leaf, path, l->now_ms, &defects[TLS_DEFECT_VALIDITY]);
+    if (X509_check_purpose(leaf, X509_PURPOSE_SSL_SERVER, 0) != 1)
+        err_set(&defects[TLS_DEFECT_USAGE], "the certificate in %s lacks the usage serverAuth",
+                path);
+    if (listener->advertised_host[0] != '\0' && !tls_names_host(leaf, listener->advertised_host))
+        err_set(&defects[TLS_DEFECT_HOST],
+                "the certificate in %s does not name the advertised host %s", path,
+                listener->advertised_host);
+    ERR_clear_error();
+}
+
+/* `listener` is NULL for the cluster's context. */
+static bool load_certificate(const struct loading *l, const struct tls_files *files,
+                             const struct tls_listener_settings *listener,
+                             struct tls_context *context, struct err *err)
+{
+    struct pem_credentials own;
+    if (!pem_read_credentials(l->env, files->cert, files->key, &own, err)) return false;
+    context->expires_ms = pem_expires_ms(own.leaf);
+    context->chain_expires_ms = pem_first_expiry_ms(own.intermediates);
+    if (listener != NULL) note_listener_defects(l, listener, own.leaf, context->defects);
+    bool ok = listener != NULL || check_cluster_certificate(l, &own, context, err);
+    if (ok &&
+        SSL_CTX_use_cert_and_key(context->ssl, own.leaf, own.key, own.intermediates, 1) != 1) {
+        err_set(err, "cannot use the certificate in %s: %s", files->cert, pem_take_error());
+        ok = false;
+    }
+    pem_credentials_close(&own);
+    return ok;
+}
+
+static bool load_files(const struct loading *l, const struct tls_listener_settings *listener,
+                       struct tls_context *context, struct err *err)
+{
+    const struct tls_files *files = listener != NULL ? &listener->files : &l->settings->cluster;
+    if (files->ca[0] == '\0' && files->cert[0] == '\0') return true;
+    return tls_trust_load(&context->trust, l->env, files->ca, err) &&
+           new_ssl_context(l, context, err) &&
+           (files->cert[0] == '\0' || load_certificate(l, files, listener, context, err));
+}
+
+static bool has_new_defect(const struct tls_context *context, const struct tls_context *previous,
+                           struct err *err)
+{
+    for (size_t i = 0; previous != NULL && i < TLS_DEFECTS; i++) {
+        if (context->defects[i].text[0] == '\0' || previous->defects[i].text[0] != '\0') continue;
+        /* The certificate that is in use may have expired since it was loaded. */
+        if (i == TLS_DEFECT_VALIDITY && context->expires_ms == previous->expires_ms) continue;
+        *err = context->defects[i];
+        return true;
+    }
+    return false;
+}
+
+/* After a failure, the context is a copy of `previous` if there is one. */
+static bool load_context(const struct loading *l, const struct tls_listener_settings *listener,
+                         const struct tls_context *previous, struct tls_context *context)
+{
+    struct err err;
+    if (listener != NULL) {
+        memcpy(context->listener, listener->name, sizeof context->listener);
+        context->requires_certificate = listener->requires_certificate;
+    }
+    if (load_files(l, listener, context, &err) && !has_new_defect(context, previous, &err))
+        return true;
+    if (listener != NULL) err_wrap(&err, "listener %s", listener->name);
+    if (previous != NULL) {
+        context_close(context);
+        *context = *previous;
+        ASSERT(context->ssl == NULL || SSL_CTX_up_ref(context->ssl) == 1);
+        context->trust = tls_trust_share(&previous->trust);
+    }
+    context->failure = err;
+    return false;
+}
+
+/* The HTTP server and the OAuth verifier read these files themselves, and report their problems. */
+static void note_other_expiries(const struct loading *l, struct tls_contexts *set)
+{
+    const char *http_cert = l->settings->http_cert;
+    struct tls_trust trust = { 0 };
+    STACK_OF(X509) *chain =
+        http_cert[0] != '\0' ? pem_read_certificates(l->env, http_cert, NULL) : NULL;
+    set->http_expires_ms = pem_first_expiry_ms(chain);
+    pem_free_certificates(chain);
+    (void)tls_trust_load(&trust, l->env, l->settings->oauth_ca, NULL);
+    set->oauth_ca_expires_ms = trust.expires_ms;
+    tls_trust_close(&trust);
+}
+
+struct tls_contexts *tls_contexts_load(struct env *env, const struct tls_settings *settings,
+                                       const struct tls_contexts *previous, struct err *err)
+{
+    struct tls_contexts *set = calloc(1, sizeof *set);
+    ASSERT(set != NULL);
+    set->refs = 1;
+    set->user_name = settings->user_name;
+    struct loading l = { .env = env, .settings = settings, .now_ms = env_wall_ms(env) };
+    bool is_loaded =
+        load_context(&l, NULL, previous != NULL ? &previous->cluster : NULL, &set->cluster);
+    bool ok = is_loaded || previous != NULL;
+    set->mode = is_loaded || previous == NULL ? settings->mode : previous->mode;
+    if (!ok) err_set(err, "%s", set->cluster.failure.text);
+    ok = ok && tls_trust_load(&set->listeners_trust, env, settings->listeners_ca, err);
+    for (size_t i = 0; ok && i < settings->listeners_n; i++) {
+        const struct tls_listener_settings *listener = &settings->listeners[i];
+        const struct tls_context *kept =
+            previous != NULL ? tls_contexts_listener(previous, listener->name) : NULL;
+        struct tls_context *context = &set->listeners[set->listeners_n++];
+        ok = load_context(&l, listener, kept, context) || kept != NULL;
+        if (!ok) err_set(err, "%s", context->failure.text);
+    }
+    if (!ok) {
+        tls_contexts_unref(set);
+        return NULL;
+    }
+    note_other_expiries(&l, set);
+    return set;
+}
+
+void tls_contexts_unref(struct tls_contexts *set)
+{
+    if (set == NULL || --set->refs > 0) return;
+    context_close(&set->cluster);
+    tls_trust_close(&set->listeners_trust);
+    for (size_t i = 0; i < set->listeners_n; i++) context_close(&set->listeners[i]);
+    free(set);
+}
