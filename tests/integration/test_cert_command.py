@@ -70,6 +70,27 @@ def test_nothing_is_overwritten_without_renew(certs):
     assert (certs / "broker-1/key.pem").read_bytes() != before[certs / "broker-1/key.pem"]
 
 
+def hosts_of(path):
+    names = load(path).extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    return {str(name.value) for name in names if not isinstance(name, x509.UniformResourceIdentifier)}
+
+
+def test_last_dot_is_dropped_and_a_wildcard_is_accepted(certs):
+    assert cert("issue", certs, "--broker", "2=b2.example.,*.kafka.example").returncode == 0
+    assert hosts_of(certs / "broker-2/cert.pem") == {"b2.example", "*.kafka.example"}
+
+
+def test_renewal_keeps_the_hosts_unless_they_are_replaced(certs):
+    def renew(*words):
+        assert cert("issue", certs, "--renew", *words).returncode == 0
+        return hosts_of(certs / "broker-1/cert.pem")
+
+    assert renew("--broker", "1=new.example") == {"new.example", "b1.example", "10.0.0.5", "fd00::5"}
+    assert renew("--broker", "1") == {"new.example", "b1.example", "10.0.0.5", "fd00::5"}
+    assert renew("--broker", "1=b1.example", "--replace-hosts") == {"b1.example"}
+    assert "has no hosts to keep" in cert("issue", certs, "--renew", "--broker", "7").stderr
+
+
 @pytest.mark.parametrize(
     "words",
     [
@@ -79,6 +100,10 @@ def test_nothing_is_overwritten_without_renew(certs):
         ["--broker", "4294967297=b1"],
         ["--broker", "1=a b"],
         ["--broker", "1=a", "--broker", "1=b"],
+        ["--broker", "1"],
+        ["--broker", "1=*.example"],
+        ["--broker", "1=b*.kafka.example"],
+        ["--for-user", "ANONYMOUS"],
         ["--for-user", "../alice"],
         ["--admin", "a/b"],
         ["--user", "alice"],

@@ -1,8 +1,11 @@
 /* flotilla cert: creates a cluster's CA and certificates offline, and revokes certificates. */
 #include <ctype.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "common/config/text.h"
+#include "common/security/principal.h"
+#include "common/tls/identity.h"
 #include "common/tls/pem.h"
 #include "controller/cli/client/cli.h"
 #include "controller/cli/commands/security/cert_directory.h"
@@ -30,34 +33,83 @@ static json_t *fingerprint_json(struct slice fingerprint)
 struct plan {
     struct cert_entry *entries;
     size_t n;
+    bool is_renewal;
 };
 
-static bool parse_hosts(struct cli *cli, struct slice list, struct cert_entry *entry)
+/* Returns NULL, or what is wrong with the host. */
+static const char *add_host(struct cli *cli, struct slice item, struct cert_entry *entry)
 {
-    struct slice item;
-    while (config_list_next(&list, &item)) {
-        char text[LIMIT_ADDRESS];
-        struct config_address address;
-        const char *why = NULL;
-        bool needs_brackets =
-            item.n > 0 && item.at[0] != '[' && memchr(item.at, ':', item.n) != NULL;
-        snprintf(text, sizeof text, needs_brackets ? "[%.*s]:1" : "%.*s:1", (int)item.n,
-                 (const char *)item.at);
-        if (entry->hosts_n == CERT_HOSTS_MAX ||
-            !config_address_parse(slice_of_text(text), &address, &why))
-            return false;
-        entry->hosts[entry->hosts_n++] = arena_text(&cli->arena, slice_of_text(address.host));
-    }
-    return entry->hosts_n > 0;
+    char text[LIMIT_ADDRESS], host[TLS_HOST_SIZE];
+    struct config_address address;
+    const char *why = NULL;
+    bool is_wildcard = item.n > 2 && memcmp(item.at, "*.", 2) == 0;
+    if (is_wildcard) item = slice_of(item.at + 2, item.n - 2);
+    bool needs_brackets = item.n > 0 && item.at[0] != '[' && memchr(item.at, ':', item.n) != NULL;
+    snprintf(text, sizeof text, needs_brackets ? "[%.*s]:1" : "%.*s:1", (int)item.n,
+             (const char *)item.at);
+    bool is_valid = config_address_parse(slice_of_text(text), &address, &why);
+    if (is_valid) tls_host_in_certificate(address.host, host);
+    struct env_ip ip;
+    if (strchr(text, '*') != NULL ||
+        (is_valid && is_wildcard &&
+         (strchr(host, '.') == NULL || ip_parse(slice_of_text(host), &ip))))
+        return "clients accept a wildcard only as the first of three or more labels, as in *.kafka.example";
+    if (!is_valid) return "give host names or addresses, without ports";
+    snprintf(text, sizeof text, "%s%s", is_wildcard ? "*." : "", host);
+    for (size_t i = 0; i < entry->hosts_n; i++)
+        if (strcasecmp(entry->hosts[i], text) == 0) return NULL;
+    if (entry->hosts_n == CERT_HOSTS_MAX) return "a certificate can have at most 32 hosts";
+    entry->hosts[entry->hosts_n++] = arena_text(&cli->arena, slice_of_text(text));
+    return NULL;
 }
 
-static bool parse_node(struct cli *cli, const char *text, struct cert_entry *entry)
+static const char *parse_node(struct cli *cli, const struct plan *plan, const char *text,
+                              struct cert_entry *entry)
 {
+    static const char example[] = "write it as in 1=node1.example,10.0.0.5";
     char *end = NULL;
     long long id = isdigit((unsigned char)text[0]) ? strtoll(text, &end, 10) : -1;
-    if (id < 0 || id > INT32_MAX || *end != '=') return false;
+    if (id < 0 || id > INT32_MAX) return example;
     entry->identity.node_id = (int32_t)id;
-    return parse_hosts(cli, slice_of_text(end + 1), entry);
+    if (*end != '=') return *end == '\0' && plan->is_renewal ? NULL : example;
+    struct slice list = slice_of_text(end + 1), item;
+    const char *why = NULL;
+    while (why == NULL && config_list_next(&list, &item)) why = add_host(cli, item, entry);
+    return why == NULL && entry->hosts_n == 0 ? example : why;
+}
+
+struct renewal {
+    struct cli *cli;
+    struct cert_entry *entry;
+    const char *problem;
+};
+
+static void keep_host(void *arg, const char *host)
+{
+    struct renewal *r = arg;
+    if (r->problem == NULL) r->problem = add_host(r->cli, slice_of_text(host), r->entry);
+}
+
+/* Clients fail on a name that a renewal drops, so the old certificate's hosts stay unless the
+ * operator says otherwise. */
+static int keep_hosts(struct cli *cli, const char *option, struct cert_entry *entry)
+{
+    struct renewal r = { .cli = cli, .entry = entry };
+    struct env *env = cli->opts->env;
+    char path[CERT_PATH_SIZE];
+    struct err err;
+    snprintf(path, sizeof path, "%s/%s/cert.pem", args_positional(cli->args, 0), entry->name);
+    if (!args_has(cli->args, "replace-hosts") && env_path_exists(env, path) == STATUS_OK &&
+        tls_certificate_read_hosts(env, path, keep_host, &r, &err) != STATUS_OK)
+        r.problem = err.text;
+    if (r.problem != NULL)
+        return cli_fail(cli, CLI_FAILED,
+                        "cannot keep the hosts of %s: %s; list them with --replace-hosts",
+                        entry->name, r.problem);
+    if (entry->hosts_n == 0)
+        return cli_fail(cli, CLI_USAGE, "--%s: %s has no hosts to keep; give ID=HOST,...", option,
+                        entry->name);
+    return CLI_DONE;
 }
 
 static int plan_add(struct cli *cli, struct plan *plan, const char *option,
@@ -66,11 +118,11 @@ static int plan_add(struct cli *cli, struct plan *plan, const char *option,
     struct cert_entry *entry = &plan->entries[plan->n];
     *entry = (struct cert_entry){ .identity.kind = kind };
     bool is_node = secure_peer_is_node(&entry->identity);
-    if (is_node && !parse_node(cli, text, entry))
-        return cli_fail(
-            cli, CLI_USAGE,
-            "--%s: '%s' is not ID=HOST,... with up to %d host names or addresses without ports, as in 1=node1.example,10.0.0.5",
-            option, text, CERT_HOSTS_MAX);
+    const char *why = is_node ? parse_node(cli, plan, text, entry) : NULL;
+    if (why != NULL)
+        return cli_fail(cli, CLI_USAGE, "--%s: '%s' is not ID=HOST,...: %s", option, text, why);
+    if (!is_node && principal_name_is_reserved(slice_of_text(text)))
+        return cli_fail(cli, CLI_USAGE, "--%s: '%s' has a special meaning in ACLs", option, text);
     if (!is_node && !tls_issue_name_is_valid(kind, text))
         return cli_fail(
             cli, CLI_USAGE,
@@ -82,7 +134,7 @@ static int plan_add(struct cli *cli, struct plan *plan, const char *option,
         if (strcmp(plan->entries[i].name, entry->name) == 0)
             return cli_fail(cli, CLI_USAGE, "--%s: %s is given twice", option, entry->name);
     plan->n++;
-    return CLI_DONE;
+    return is_node && plan->is_renewal ? keep_hosts(cli, option, entry) : CLI_DONE;
 }
 
 static int plan_parse(struct cli *cli, struct plan *plan)
@@ -100,8 +152,7 @@ static int plan_parse(struct cli *cli, struct plan *plan)
     if (args_has(cli->args, "user"))
         failed = cli_fail(cli, CLI_USAGE,
                           "--user logs in to a cluster; to issue a certificate, use --for-user");
-    *plan = (struct plan){ .entries = arena_alloc(&cli->arena, (cli->args->options_n + 1) *
-                                                                   sizeof *plan->entries) };
+    plan->entries = arena_alloc(&cli->arena, (cli->args->options_n + 1) * sizeof *plan->entries);
     for (size_t k = 0; k < sizeof kinds / sizeof *kinds; k++) {
         const char *text;
         for (size_t i = 0;
@@ -177,7 +228,7 @@ static int issue_all(struct cli *cli, const struct plan *plan)
 static int run_init(struct cli *cli, const struct args *args)
 {
     struct cert_directory directory = directory_of(cli);
-    struct plan plan;
+    struct plan plan = { .is_renewal = false };
     struct err err;
     int failed = plan_parse(cli, &plan);
     if (failed == CLI_DONE && !args_has(args, "admin"))
@@ -203,13 +254,13 @@ static int run_init(struct cli *cli, const struct args *args)
 
 static int run_issue(struct cli *cli, const struct args *args)
 {
-    struct plan plan;
+    struct plan plan = { .is_renewal = args_has(args, "renew") };
     int failed = plan_parse(cli, &plan);
     if (failed != CLI_DONE) return failed;
     if (plan.n == 0)
         return cli_fail(cli, CLI_USAGE,
                         "nothing to issue; give --controller, --broker, --admin or --for-user");
-    if (!args_has(args, "renew"))
+    if (!plan.is_renewal)
         failed = check_absent(cli, &plan, "use --renew to replace its certificate and key");
     return failed != CLI_DONE ? failed : issue_all(cli, &plan);
 }
@@ -314,12 +365,16 @@ static int run_revoked(struct cli *cli, const struct args *args)
 
 /* ---- the table ---- */
 
-/* `issue` has all of them, and `init` all but the first. */
+/* `issue` has all of them, and `init` all but the first two. */
 static const struct option issue_options[] = {
     { .name = "renew",
       .kind = OPTION_FLAG,
       .help =
-          "replace existing certificates and keys; the old certificate is kept as previous-cert.pem" },
+          "replace existing certificates and keys; the old certificate is kept as previous-cert.pem. A node keeps its hosts, so its ID alone is enough" },
+    { .name = "replace-hosts",
+      .kind = OPTION_FLAG,
+      .help =
+          "with --renew, name only the given hosts; clients that connect to another one then fail" },
     { .name = "controller",
       .kind = OPTION_TEXT,
       .value = "ID=HOST,...",
@@ -330,7 +385,7 @@ static const struct option issue_options[] = {
       .value = "ID=HOST,...",
       .is_repeatable = 1,
       .help =
-          "issue a certificate for this broker; list every name and address that Kafka clients connect to" },
+          "issue a certificate for this broker; list every name and address that Kafka clients connect to, or a wildcard such as *.kafka.example" },
     { .name = "admin",
       .kind = OPTION_TEXT,
       .value = "NAME",
@@ -376,7 +431,7 @@ const struct command cert_commands[] = {
           "is given, DIR/admin holds the certificate of the super user Admin:admin, for --certs.\n",
       .examples =
           "flotilla cert init certs --controller 1=c1.example --broker 1=b1.example,10.0.0.5\n",
-      .options = issue_options + 1,
+      .options = issue_options + 2,
       .run = run_init },
     { .group = "cert",
       .name = "issue",
@@ -387,7 +442,7 @@ const struct command cert_commands[] = {
           "renewed files within 10 seconds, or on SIGHUP.\n",
       .examples =
           "flotilla cert issue certs --broker 4=b4.example\nflotilla cert issue certs --for-user alice --days 90\n"
-          "flotilla cert issue certs --renew --broker 1=b1.example,10.0.0.5\n",
+          "flotilla cert issue certs --renew --broker 1\n",
       .options = issue_options,
       .run = run_issue },
     { .group = "cert",
