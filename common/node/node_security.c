@@ -30,7 +30,7 @@ static bool is_denied(const void *owner, const struct principal *principal)
 {
     const struct config_principals *denied = owner;
     for (size_t i = 0; i < denied->count; i++) {
-        if (strcmp(denied->item[i], principal_text(principal)) == 0) return true;
+        if (principal_matches(principal, denied->item[i])) return true;
     }
     return false;
 }
@@ -45,7 +45,8 @@ static enum status open_oauth(struct node *n, const struct config_oauth *config,
         .jwks_ca = config->jwks_ca,
         .policy = { .issuer = config->issuer,
                     .audience = config->audience,
-                    .principal_claim = config->principal_claim },
+                    .principal_claim = config->principal_claim,
+                    .allows_missing_audience = config->allow_missing_audience },
         .data_directory = n->identity.folder,
     };
     return oauth_open(&opts, out, err);

@@ -51,8 +51,10 @@ enum status https_open(struct https **out, struct err *err)
         *out = h;
         return STATUS_OK;
     }
-    err_set(err, "an HTTPS URL needs %s, which cannot be loaded; install libcurl, or use a file",
-            LIBRARY);
+    const char *why = dlerror();
+    err_set(err,
+            "an HTTPS URL needs %s, which cannot be loaded (%s); install libcurl, or use a file",
+            LIBRARY, why != NULL ? why : "its initialization failed");
     free(h);
     return STATUS_NOT_FOUND;
 }
@@ -91,9 +93,10 @@ static bool configure(const struct https *h, CURL *curl, const struct https_requ
     h->easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, on_progress);
     h->easy_setopt(curl, CURLOPT_XFERINFODATA, request->is_canceled);
     h->easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
-    if (request->ca_file[0] != '\0' &&
-        (h->easy_setopt(curl, CURLOPT_CAINFO, request->ca_file) != CURLE_OK ||
-         h->easy_setopt(curl, CURLOPT_CAPATH, NULL) != CURLE_OK))
+    struct curl_blob cas = { (void *)request->cas.at, request->cas.n, CURL_BLOB_COPY };
+    if (request->cas.n > 0 && (h->easy_setopt(curl, CURLOPT_CAINFO_BLOB, &cas) != CURLE_OK ||
+                               h->easy_setopt(curl, CURLOPT_CAINFO, NULL) != CURLE_OK ||
+                               h->easy_setopt(curl, CURLOPT_CAPATH, NULL) != CURLE_OK))
         return false;
     return h->easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https") == CURLE_OK &&
            h->easy_setopt(curl, CURLOPT_URL, request->url) == CURLE_OK;
@@ -117,7 +120,9 @@ enum status https_get(const struct https *h, const struct https_request *request
     else if (code != CURLE_OK)
         err_set(err, "%s", detail[0] != '\0' ? detail : h->easy_strerror(code));
     else if (status != HTTP_OK)
-        err_set(err, "the server responded with HTTP status %ld", status);
+        err_set(err, "the server responded with HTTP status %ld%s", status,
+                status / 100 == 3 ? "; redirects are not followed, so configure the final URL"
+                                  : "");
     else
         *out = buf_copy(NULL, slice_of(d.room->bytes, d.n));
     buf_unref(d.room);

@@ -20,7 +20,7 @@ void https_free(struct https *h);
 
 struct https_request {
     const char *url;
-    const char *ca_file; /* empty = the system's CAs */
+    struct slice cas; /* in PEM format; empty = the system's CAs */
     size_t bytes_max;
     atomic_bool *is_canceled; /* another thread sets it to end the download within a second */
 };

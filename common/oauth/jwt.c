@@ -1,31 +1,44 @@
 /* A token is checked in this order, so that nothing unsigned is trusted:
  *
  * 1. It has three parts in base64url.
- * 2. The header names RS256 or ES256, and no critical extension. cjose would also accept HMAC.
+ * 2. The header names an RSA or ECDSA algorithm, and no critical extension. cjose would also accept HMAC.
  * 3. The set has a key with the header's id, of the type that the algorithm needs.
  * 4. The signature is valid.
  * 5. The issuer, audience, period of validity and user are acceptable. */
 #include "common/oauth/jwt.h"
 
 #include <cjose/cjose.h>
+#include <ctype.h>
 #include <jansson.h>
 #include <openssl/err.h>
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/oauth/claims.h"
 
 enum {
     CLOCK_SKEW_MS = 30000,
     HEADER_BYTES_MAX = 8 << 10,
     RSA_BITS_MIN = 2048,
     RSA_BITS_MAX = 8192,
-    ES256_SIGNATURE_CHARACTERS = 86,
 };
 
-enum algorithm { ALGORITHM_OTHER, ALGORITHM_RS256, ALGORITHM_ES256 };
+static const struct algorithm {
+    const char *name, *key_type;
+    const char *curve;           /* NULL for RSA */
+    size_t signature_characters; /* 0 = depends on the key */
+} algorithms[] = {
+    { "RS256", "RSA", NULL, 0 },     { "RS384", "RSA", NULL, 0 },
+    { "RS512", "RSA", NULL, 0 },     { "PS256", "RSA", NULL, 0 },
+    { "PS384", "RSA", NULL, 0 },     { "PS512", "RSA", NULL, 0 },
+    { "ES256", "EC", "P-256", 86 },  { "ES384", "EC", "P-384", 128 },
+    { "ES512", "EC", "P-521", 176 },
+};
+
+enum { ALGORITHMS = sizeof algorithms / sizeof *algorithms };
 
 struct key {
-    enum algorithm algorithm;
+    unsigned algorithms; /* bit i is set if it may verify algorithms[i] */
     cjose_jwk_t *jwk;
 };
 
@@ -66,18 +79,14 @@ static bool has_number(const json_t *key, const char *name)
     return text.n > 0 && text.n % 4 != 1;
 }
 
-static enum algorithm algorithm_of_key(const json_t *key)
+static bool is_key_for(const json_t *key, const struct algorithm *a)
 {
-    struct slice type = text_of(key, "kty");
-    if (!is_absent_or(key, "use", "sig")) return ALGORITHM_OTHER;
-    if (slice_equal_text(type, "RSA") && is_absent_or(key, "alg", "RS256") &&
-        has_number(key, "n") && has_number(key, "e"))
-        return ALGORITHM_RS256;
-    if (slice_equal_text(type, "EC") && is_absent_or(key, "alg", "ES256") &&
-        slice_equal_text(text_of(key, "crv"), "P-256") && has_number(key, "x") &&
-        has_number(key, "y"))
-        return ALGORITHM_ES256;
-    return ALGORITHM_OTHER;
+    if (!is_absent_or(key, "use", "sig") || !is_absent_or(key, "alg", a->name) ||
+        !slice_equal_text(text_of(key, "kty"), a->key_type))
+        return false;
+    if (a->curve == NULL) return has_number(key, "n") && has_number(key, "e");
+    return slice_equal_text(text_of(key, "crv"), a->curve) && has_number(key, "x") &&
+           has_number(key, "y");
 }
 
 /* cjose sees only the public members, and only if they are strings. */
@@ -97,20 +106,54 @@ static cjose_jwk_t *import_key(const json_t *key)
 
 static void add_key(struct jwks *keys, const json_t *json)
 {
-    struct key key = { .algorithm = algorithm_of_key(json) };
-    if (key.algorithm != ALGORITHM_OTHER) key.jwk = import_key(json);
+    struct key key = { 0 };
+    for (size_t i = 0; i < ALGORITHMS; i++)
+        if (is_key_for(json, &algorithms[i])) key.algorithms |= 1U << i;
+    if (key.algorithms != 0) key.jwk = import_key(json);
     if (key.jwk == NULL) return;
     size_t bits = cjose_jwk_get_keysize(key.jwk, NULL);
-    if (key.algorithm == ALGORITHM_RS256 && (bits < RSA_BITS_MIN || bits > RSA_BITS_MAX))
+    if (slice_equal_text(text_of(json, "kty"), "RSA") &&
+        (bits < RSA_BITS_MIN || bits > RSA_BITS_MAX))
         cjose_jwk_release(key.jwk);
     else
         keys->keys[keys->n++] = key;
 }
 
+static void explain_invalid_json(struct slice text, const json_error_t *error, struct err *err)
+{
+    static const char pem[] = "-----BEGIN ";
+    if (text.n == 0)
+        err_set(err, "the key set is empty");
+    else if (text.at[0] == '<')
+        err_set(err, "this is a web page, not a key set; use the provider's jwks_uri");
+    else if (memmem(text.at, text.n, pem, strlen(pem)) != NULL)
+        err_set(err, "this is a PEM file, not a key set in JSON; use the provider's jwks_uri");
+    else
+        err_set(err, "the key set is not valid JSON at line %d, column %d", error->line,
+                error->column);
+}
+
+static void explain_missing_keys(const json_t *root, struct err *err)
+{
+    struct slice uri = text_of(root, "jwks_uri");
+    int printable_n = 0;
+    while ((size_t)printable_n < uri.n && isgraph(uri.at[printable_n])) printable_n++;
+    if (printable_n > 0)
+        err_set(
+            err,
+            "this is an OpenID Connect discovery document, not a key set; use its jwks_uri, %.*s",
+            printable_n, (const char *)uri.at);
+    else if (json_object_get(root, "kty") != NULL)
+        err_set(err, "this is a single key, not a key set; write it as {\"keys\": [KEY]}");
+    else
+        err_set(err, "this is not a key set: it has no array named \"keys\"");
+}
+
 enum status jwks_parse(struct slice json, struct jwks **out, struct err *err)
 {
     json_error_t error;
-    json_t *root = json_loadb((const char *)json.at, json.n, JSON_REJECT_DUPLICATES, &error);
+    json_t *root = json_loadb((const char *)json.at, json.n,
+                              JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL, &error);
     const json_t *array = json_object_get(root, "keys");
     struct jwks *keys = calloc(1, sizeof *keys);
     ASSERT(keys != NULL);
@@ -118,11 +161,16 @@ enum status jwks_parse(struct slice json, struct jwks **out, struct err *err)
     for (size_t i = 0; i < n && n <= JWKS_KEYS_MAX; i++) add_key(keys, json_array_get(array, i));
     ERR_clear_error();
     if (root == NULL)
-        err_set(err, "the key set is not valid JSON at line %d", error.line);
+        explain_invalid_json(json, &error, err);
+    else if (!json_is_array(array))
+        explain_missing_keys(root, err);
+    else if (n == 0)
+        err_set(err, "the key set has no keys");
     else if (n > JWKS_KEYS_MAX)
         err_set(err, "the key set has more than %d keys", JWKS_KEYS_MAX);
     else if (keys->n == 0)
-        err_set(err, "the key set has no signing key for RS256 (2048 to 8192 bits) or ES256");
+        err_set(err,
+                "the key set has no well-formed signing key for RSA (2048 to 8192 bits) or ECDSA");
     json_decref(root);
     *out = keys->n > 0 ? keys : NULL;
     if (*out == NULL) free(keys);
@@ -141,13 +189,13 @@ void jwks_free(struct jwks *keys)
 }
 
 /* A token without a key id may use the only key of its algorithm. */
-static const struct key *find_key(const struct jwks *keys, enum algorithm algorithm,
+static const struct key *find_key(const struct jwks *keys, const struct algorithm *algorithm,
                                   struct slice id)
 {
     const struct key *found = NULL;
     for (size_t i = 0; i < jwks_count(keys); i++) {
         const struct key *key = &keys->keys[i];
-        if (key->algorithm != algorithm) continue;
+        if ((key->algorithms & 1U << (algorithm - algorithms)) == 0) continue;
         if (slice_is_null(id)) {
             if (found != NULL) return NULL;
             found = key;
@@ -174,44 +222,85 @@ static bool split_token(struct slice token, struct slice parts[PARTS])
     return count == PARTS && parts[HEADER].n <= HEADER_BYTES_MAX;
 }
 
-/* NULL if it is not JSON. Duplicate members are rejected, since parsers disagree about them. */
-static json_t *decode_part(struct slice part)
+/* See claims_pick. */
+static json_t *decode_part(struct slice part, const char *const *names)
 {
     uint8_t *bytes = NULL;
     size_t n = 0;
     if (!cjose_base64url_decode((const char *)part.at, part.n, &bytes, &n, NULL)) return NULL;
-    json_t *json = json_loadb((const char *)bytes, n, JSON_REJECT_DUPLICATES, NULL);
+    json_t *json = claims_pick(slice_of(bytes, n), names);
     free(bytes);
     return json;
 }
 
-static enum algorithm algorithm_of_header(const json_t *header)
+static const struct algorithm *algorithm_named(struct slice name)
 {
-    struct slice name = text_of(header, "alg");
-    if (slice_equal_text(name, "RS256")) return ALGORITHM_RS256;
-    return slice_equal_text(name, "ES256") ? ALGORITHM_ES256 : ALGORITHM_OTHER;
+    for (size_t i = 0; i < ALGORITHMS; i++)
+        if (slice_equal_text(name, algorithms[i].name)) return &algorithms[i];
+    return NULL;
 }
 
+struct signer {
+    const struct algorithm *algorithm;
+    const struct key *key;
+};
+
 /* The event loop also runs TLS, which must not find our errors in OpenSSL's queue. */
-static bool is_signed_by(struct slice token, struct slice signature, const struct key *key)
+static bool is_signed_by(struct slice token, struct slice signature, struct signer signer)
 {
-    if (key->algorithm == ALGORITHM_ES256 && signature.n != ES256_SIGNATURE_CHARACTERS)
-        return false;
+    size_t characters = signer.algorithm->signature_characters;
+    if (characters != 0 && signature.n != characters) return false;
     cjose_jws_t *jws = cjose_jws_import((const char *)token.at, token.n, NULL);
-    bool is_signed = jws != NULL && cjose_jws_verify(jws, key->jwk, NULL);
+    bool is_signed = jws != NULL && cjose_jws_verify(jws, signer.key->jwk, NULL);
     cjose_jws_release(jws);
     ERR_clear_error();
     return is_signed;
 }
 
-static bool has_audience(const json_t *claims, const char *audience)
+/* An audience may itself contain a comma, so the whole list counts as one too. */
+static bool is_listed(const json_t *audience, const char *list)
 {
-    const json_t *array = json_object_get(claims, "aud");
-    for (size_t i = 0; i < json_array_size(array); i++) {
-        const char *item = json_string_value(json_array_get(array, i));
-        if (item != NULL && strcmp(item, audience) == 0) return true;
+    const char *text = json_string_value(audience);
+    if (text == NULL || text[0] == '\0') return false;
+    if (strcmp(text, list) == 0) return true;
+    for (list += strspn(list, ", "); *list != '\0'; list += strspn(list, ", ")) {
+        struct slice item = slice_of(list, strcspn(list, ","));
+        list += item.n;
+        while (item.at[item.n - 1] == ' ') item.n--;
+        if (slice_equal_text(item, text)) return true;
     }
-    return slice_equal_text(text_of(claims, "aud"), audience);
+    return false;
+}
+
+static bool is_absent(const json_t *claim)
+{
+    return claim == NULL || json_is_null(claim);
+}
+
+static const char *check_audience(const json_t *audience, const struct jwt_policy *policy)
+{
+    if (is_absent(audience) || (json_is_array(audience) && json_array_size(audience) == 0))
+        return policy->allows_missing_audience
+                   ? NULL
+                   : "the token has no audience, and oauth.allow_missing_audience is false";
+    for (size_t i = 0; i < json_array_size(audience); i++)
+        if (is_listed(json_array_get(audience, i), policy->audience)) return NULL;
+    return is_listed(audience, policy->audience) ? NULL : "the token is for another audience";
+}
+
+static struct slice without_last_slash(struct slice url)
+{
+    return url.n > 0 && url.at[url.n - 1] == '/' ? slice_of(url.at, url.n - 1) : url;
+}
+
+static const char *check_issuer(struct slice issuer, const struct jwt_policy *policy)
+{
+    if (slice_equal_text(issuer, policy->issuer)) return NULL;
+    if (slice_is_null(issuer)) return "the token names no issuer";
+    return slice_equal(without_last_slash(issuer),
+                       without_last_slash(slice_of_text(policy->issuer)))
+               ? "the token's issuer and oauth.issuer differ in a trailing slash"
+               : "the token is from another issuer";
 }
 
 static double ms_until(const json_t *seconds, int64_t wall_ms)
@@ -224,12 +313,14 @@ static const char *check_claims(const json_t *claims, const struct jwt_policy *p
 {
     const json_t *expires = json_object_get(claims, "exp");
     const json_t *not_before = json_object_get(claims, "nbf");
-    if (!slice_equal_text(text_of(claims, "iss"), policy->issuer))
-        return "the token is from another issuer";
-    if (!has_audience(claims, policy->audience)) return "the token is for another audience";
-    if (!json_is_number(expires)) return "the token has no expiry time";
-    if (not_before != NULL &&
-        (!json_is_number(not_before) || ms_until(not_before, wall_ms) > CLOCK_SKEW_MS))
+    if (claims == NULL) return "the token's claims are malformed or repeated";
+    const char *why = check_issuer(text_of(claims, "iss"), policy);
+    if (why == NULL) why = check_audience(json_object_get(claims, "aud"), policy);
+    if (why != NULL) return why;
+    if (is_absent(expires)) return "the token has no expiry time";
+    if (!json_is_number(expires) || !(is_absent(not_before) || json_is_number(not_before)))
+        return "the token's exp or nbf is not a number";
+    if (!is_absent(not_before) && ms_until(not_before, wall_ms) > CLOCK_SKEW_MS)
         return "the token is not valid yet";
     double left_ms = ms_until(expires, wall_ms);
     if (left_ms < 1) left_ms += CLOCK_SKEW_MS;
@@ -241,19 +332,25 @@ static const char *check_claims(const json_t *claims, const struct jwt_policy *p
 }
 
 static enum token_verdict check_header(struct slice part, const struct jwks *keys,
-                                       const struct key **key, const char **reason)
+                                       struct signer *signer, const char **reason)
 {
-    json_t *header = decode_part(part);
-    enum algorithm algorithm = algorithm_of_header(header);
+    json_t *header = decode_part(part, (const char *const[]){ "alg", "crit", "kid", NULL });
+    struct slice key_id = text_of(header, "kid");
     enum token_verdict verdict = TOKEN_INVALID;
-    if (algorithm == ALGORITHM_OTHER) {
-        *reason = "the token is not signed with RS256 or ES256";
+    signer->algorithm = algorithm_named(text_of(header, "alg"));
+    if (header == NULL) {
+        *reason = "the token is not a signed JSON Web Token";
+    } else if (signer->algorithm == NULL) {
+        *reason = "the token is not signed with RSA or ECDSA";
     } else if (json_object_get(header, "crit") != NULL) {
         *reason = "the token has critical extensions";
     } else {
-        *key = find_key(keys, algorithm, text_of(header, "kid"));
-        *reason = "the token's signing key is not in the key set";
-        verdict = *key != NULL ? TOKEN_VALID : TOKEN_KEY_PENDING;
+        signer->key = find_key(keys, signer->algorithm, key_id);
+        *reason =
+            slice_is_null(key_id)
+                ? "the token has no key id, and not exactly one key of the set fits its algorithm"
+                : "the token's signing key is not in the key set, or does not fit its algorithm";
+        verdict = signer->key != NULL ? TOKEN_VALID : TOKEN_KEY_PENDING;
     }
     json_decref(header);
     return verdict;
@@ -264,15 +361,17 @@ enum token_verdict jwt_verify(struct slice token, const struct jwks *keys,
                               struct token_claims *out)
 {
     struct slice parts[PARTS];
-    const struct key *key = NULL;
-    ASSERT(policy->issuer[0] != '\0' && policy->audience[0] != '\0');
+    struct signer signer = { 0 };
+    ASSERT(policy->issuer[0] != '\0');
     *out = (struct token_claims){ .reason = "the token is not a signed JSON Web Token" };
     if (!split_token(token, parts)) return TOKEN_INVALID;
-    enum token_verdict verdict = check_header(parts[HEADER], keys, &key, &out->reason);
+    enum token_verdict verdict = check_header(parts[HEADER], keys, &signer, &out->reason);
     if (verdict != TOKEN_VALID) return verdict;
     out->reason = "the token's signature is wrong";
-    if (!is_signed_by(token, parts[SIGNATURE], key)) return TOKEN_INVALID;
-    json_t *claims = decode_part(parts[PAYLOAD]);
+    if (!is_signed_by(token, parts[SIGNATURE], signer)) return TOKEN_INVALID;
+    json_t *claims =
+        decode_part(parts[PAYLOAD], (const char *const[]){ "iss", "aud", "exp", "nbf",
+                                                           policy->principal_claim, NULL });
     out->reason = check_claims(claims, policy, wall_ms, out);
     json_decref(claims);
     return out->reason == NULL ? TOKEN_VALID : TOKEN_INVALID;

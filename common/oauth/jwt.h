@@ -1,6 +1,6 @@
 /* Verifies JSON Web Tokens (RFC 7519) against a JSON Web Key Set (RFC 7517).
  *
- * Only RS256 and ES256 are accepted, and only with keys of the set: a token cannot name or carry its
+ * Only RSA and ECDSA signatures are accepted, and only with keys of the set: a token cannot name or carry its
  * own key. The functions have no effects, and a key set never changes. */
 #ifndef FLOTILLA_OAUTH_JWT_H
 #define FLOTILLA_OAUTH_JWT_H
@@ -18,7 +18,10 @@ size_t jwks_count(const struct jwks *keys);
 void jwks_free(struct jwks *keys);
 
 struct jwt_policy {
-    const char *issuer, *audience, *principal_claim;
+    const char *issuer;
+    const char *audience; /* separated by commas; a token must name one of them */
+    const char *principal_claim;
+    bool allows_missing_audience;
 };
 
 /* Returns TOKEN_KEY_PENDING if the token names a key that is not in `keys`, which may be NULL. */

@@ -1,12 +1,13 @@
 /* The key set is kept current in these steps:
  *
  * 1. At start-up it comes from the configured file, or from the stored copy of the last download.
- * 2. A job loads it again every hour, on SIGHUP, and at most once a minute when a token names an
+ * 2. A job loads it again every hour, on SIGHUP, and at most every five seconds when a token names an
  *    unknown key. Logins with such a token wait for that job.
  * 3. The job stores a good download, and the event loop then switches to the new set.
  *
- * After a failure the old set stays in use, and the job is repeated sooner. While there is no set at
- * all, logins wait until their deadline, because clients take a rejection as final. */
+ * After a failure the old set stays in use, and the job is repeated sooner. Clients take a rejection
+ * as final, so only a set that has just been loaded can reject a key as unknown. Until there is one,
+ * logins wait, and at their deadline the connection is closed, which clients retry. */
 #include "common/oauth/oauth.h"
 
 #include <stdio.h>
@@ -15,12 +16,14 @@
 #include "common/base/assert.h"
 #include "common/env/small_file.h"
 #include "common/oauth/https.h"
+#include "common/tls/pem.h"
 
 enum {
     REFRESH_MS = 3600 * 1000,
     RETRY_MS = 60 * 1000,
     RETRY_WITHOUT_KEYS_MS = 5000,
-    UNKNOWN_KEY_INTERVAL_MS = 60 * 1000,
+    UNKNOWN_KEY_INTERVAL_MS = 5000, /* half of a login's deadline */
+    FRESH_MS = 1000,
     PATH_SIZE = 1024,
 };
 
@@ -32,8 +35,9 @@ struct oauth {
     struct jwks *keys; /* NULL until the first one has loaded */
     struct env_timer timer;
     uint64_t unknown_key_ms; /* from then on, an unknown key may cause a refresh again */
+    uint64_t fresh_until_ms; /* until then, a key that is not in the set does not exist */
     uint64_t *successes_total, *failures_total;
-    bool is_refreshing;
+    bool is_refreshing, is_for_unknown_key;
     atomic_bool is_closing;
     void (*on_closed)(void *arg);
     void *on_closed_arg;
@@ -46,15 +50,37 @@ struct oauth {
 
 /* ---- loading; any thread ---- */
 
-static enum status load_file(struct oauth *o, struct jwks **out, struct err *err)
+static bool is_url(const char *jwks)
+{
+    static const char scheme[] = "https://";
+    return strncmp(jwks, scheme, strlen(scheme)) == 0;
+}
+
+static enum status load_file(struct env *env, const char *path, struct jwks **out, struct err *err)
 {
     struct small_file file;
-    enum status s = small_file_read(o->opts.env, o->opts.jwks, SMALL_FILE_PUBLIC, &file, err);
+    enum status s = small_file_read(env, path, SMALL_FILE_PUBLIC, &file, err);
     if (s != STATUS_OK) return s;
     s = jwks_parse(slice_of(file.text, file.size_bytes), out, err);
-    if (s != STATUS_OK) err_wrap(err, "%s", o->opts.jwks);
+    if (s != STATUS_OK) err_wrap(err, "%s", path);
     small_file_close(&file);
     return s;
+}
+
+/* Leaves `out` empty if the path is. */
+static enum status load_cas(struct env *env, const char *path, struct small_file *out,
+                            struct err *err)
+{
+    *out = (struct small_file){ 0 };
+    if (path[0] == '\0') return STATUS_OK;
+    STACK_OF(X509) *all = pem_read_certificates(env, path, err);
+    if (all == NULL) {
+        err_wrap(err, "oauth.jwks_ca");
+        return STATUS_INVALID;
+    }
+    *out = pem_certificates_text(NULL, all);
+    pem_free_certificates(all);
+    return STATUS_OK;
 }
 
 /* The first line of the copy is its URL, so that the keys of a former provider are never used. */
@@ -92,12 +118,16 @@ static enum status store_copy(struct oauth *o, struct slice json)
 
 static void download(struct oauth *o)
 {
+    struct small_file cas;
+    if (load_cas(o->opts.env, o->opts.jwks_ca, &cas, &o->err) != STATUS_OK) return;
     struct https_request request = { .url = o->opts.jwks,
-                                     .ca_file = o->opts.jwks_ca,
+                                     .cas = slice_of(cas.text, cas.size_bytes),
                                      .bytes_max = JWKS_BYTES_MAX,
                                      .is_canceled = &o->is_closing };
     struct buf *json;
-    if (https_get(o->https, &request, &json, &o->err) != STATUS_OK) return;
+    enum status s = https_get(o->https, &request, &json, &o->err);
+    small_file_close(&cas);
+    if (s != STATUS_OK) return;
     if (jwks_parse(buf_slice(json), &o->loaded, &o->err) == STATUS_OK)
         o->stored = store_copy(o, buf_slice(json));
     buf_unref(json);
@@ -111,7 +141,7 @@ static void load(struct env_job *job)
     if (o->https != NULL)
         download(o);
     else
-        (void)load_file(o, &o->loaded, &o->err);
+        (void)load_file(o->opts.env, o->opts.jwks, &o->loaded, &o->err);
 }
 
 /* ---- the event loop ---- */
@@ -144,6 +174,12 @@ static void on_loaded(struct env_job *job)
     struct oauth *o = CONTAINER_OF(job, struct oauth, job);
     uint64_t next_ms = REFRESH_MS;
     o->is_refreshing = false;
+    if (o->is_for_unknown_key) {
+        uint64_t now_ms = env_now_ms(o->opts.env);
+        o->is_for_unknown_key = false;
+        o->unknown_key_ms = now_ms + UNKNOWN_KEY_INTERVAL_MS;
+        if (o->loaded != NULL) o->fresh_until_ms = now_ms + FRESH_MS;
+    }
     if (atomic_load(&o->is_closing)) {
         jwks_free(o->loaded);
         next_ms = 0;
@@ -175,8 +211,9 @@ static enum token_verdict verify(struct token_verifier *v, struct slice token,
     struct env *env = o->opts.env;
     enum token_verdict verdict = jwt_verify(token, o->keys, &o->opts.policy, env_wall_ms(env), out);
     if (verdict != TOKEN_KEY_PENDING || o->keys == NULL || o->is_refreshing) return verdict;
-    if (env_now_ms(env) < o->unknown_key_ms) return TOKEN_INVALID;
-    o->unknown_key_ms = env_now_ms(env) + UNKNOWN_KEY_INTERVAL_MS;
+    if (env_now_ms(env) < o->fresh_until_ms) return TOKEN_INVALID;
+    if (env_now_ms(env) < o->unknown_key_ms) return TOKEN_KEY_PENDING;
+    o->is_for_unknown_key = true;
     refresh(v);
     return TOKEN_KEY_PENDING;
 }
@@ -219,7 +256,6 @@ static void open_metrics(struct oauth *o)
 
 enum status oauth_open(const struct oauth_opts *opts, struct token_verifier **out, struct err *err)
 {
-    static const char scheme[] = "https://";
     struct oauth *o = calloc(1, sizeof *o);
     ASSERT(o != NULL);
     o->verifier = (struct token_verifier){
@@ -228,16 +264,30 @@ enum status oauth_open(const struct oauth_opts *opts, struct token_verifier **ou
     o->opts = *opts;
     atomic_init(&o->is_closing, false);
     snprintf(o->copy_path, sizeof o->copy_path, "%s/jwks", opts->data_directory);
-    bool is_url = strncmp(opts->jwks, scheme, strlen(scheme)) == 0;
-    enum status s = is_url ? https_open(&o->https, err) : load_file(o, &o->keys, err);
+    enum status s = is_url(opts->jwks) ? https_open(&o->https, err)
+                                       : load_file(o->opts.env, o->opts.jwks, &o->keys, err);
     if (s != STATUS_OK) {
         err_wrap(err, "oauth.jwks");
         free(o);
         return s;
     }
-    if (is_url) o->keys = load_copy(o);
+    if (o->https != NULL) o->keys = load_copy(o);
     open_metrics(o);
-    env_timer_start(opts->env, &o->timer, is_url ? 0 : REFRESH_MS, on_timer);
+    env_timer_start(opts->env, &o->timer, o->https != NULL ? 0 : REFRESH_MS, on_timer);
     *out = &o->verifier;
     return STATUS_OK;
+}
+
+enum status oauth_check(struct env *env, const char *jwks, const char *jwks_ca, struct err *err)
+{
+    struct https *https = NULL;
+    struct jwks *keys = NULL;
+    struct small_file cas = { 0 };
+    enum status s = is_url(jwks) ? https_open(&https, err) : load_file(env, jwks, &keys, err);
+    if (s != STATUS_OK) err_wrap(err, "oauth.jwks");
+    if (https != NULL) s = load_cas(env, jwks_ca, &cas, err);
+    small_file_close(&cas);
+    jwks_free(keys);
+    https_free(https);
+    return s;
 }

@@ -20,5 +20,7 @@ struct oauth_opts {
 
 /* For start-up. A file must hold a valid key set. A URL may be unreachable. */
 enum status oauth_open(const struct oauth_opts *opts, struct token_verifier **out, struct err *err);
+/* Blocking. Reads the files that a verifier would, and downloads nothing. */
+enum status oauth_check(struct env *env, const char *jwks, const char *jwks_ca, struct err *err);
 
 #endif

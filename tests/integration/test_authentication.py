@@ -10,6 +10,7 @@ import subprocess
 import time
 
 import confluent_kafka
+import jwt
 import kafka
 import pytest
 from cluster import HOST, TestCluster, build_bin, eventually
@@ -141,6 +142,20 @@ def test_forged_and_foreign_tokens_are_rejected_and_open_no_url(cluster, provide
                   provider.token("alice", exp=int(time.time()) - 60), provider.token("alice", "ec", own_key, hints)):
         assert outcome(cluster, *bearer(token)) == SASL_AUTHENTICATION_FAILED
     assert set(provider.paths) == {"/keys"}
+
+
+@pytest.mark.parametrize("name", ["ANONYMOUS", "*"])
+def test_reserved_name_can_neither_log_in_with_a_token_nor_become_a_user(cluster, provider, name):
+    assert outcome(cluster, *bearer(provider.token(name))) == SASL_AUTHENTICATION_FAILED
+    assert "special meaning" in cluster.run("user", "create", name, stdin=PASSWORD + "\n").stderr
+
+
+@pytest.mark.parametrize("algorithm", ["RS384", "RS512", "PS256", "PS384", "PS512", "ES384", "ES512"])
+def test_token_logs_in_with_each_algorithm(cluster, provider, algorithm):
+    key_id = algorithm if algorithm in provider.keys else "rsa"
+    claims = jwt.decode(provider.token("alice"), options={"verify_signature": False})
+    token = jwt.encode(claims, provider.keys[key_id], algorithm, {"kid": key_id})
+    assert outcome(cluster, *bearer(token)) == 0
 
 
 def test_unknown_key_id_downloads_the_key_set_again(cluster, provider):

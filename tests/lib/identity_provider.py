@@ -43,8 +43,9 @@ def public_jwk(key: Any) -> dict[str, Any]:
     if isinstance(key, rsa.RSAPrivateKey):
         return dict(json.loads(jwt.algorithms.RSAAlgorithm.to_jwk(key.public_key())))
     point = key.public_key().public_numbers()  # PyJWT would drop leading zeros, which RFC 7518 forbids
-    x, y = (jwt.utils.base64url_encode(number.to_bytes(32, "big")).decode() for number in (point.x, point.y))
-    return {"kty": "EC", "crv": "P-256", "x": x, "y": y}
+    size = (key.key_size + 7) // 8
+    x, y = (jwt.utils.base64url_encode(number.to_bytes(size, "big")).decode() for number in (point.x, point.y))
+    return {"kty": "EC", "crv": f"P-{key.key_size}", "x": x, "y": y}
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -75,7 +76,9 @@ class IdentityProvider(http.server.ThreadingHTTPServer):
         self.socket = context.wrap_socket(self.socket, server_side=True)
         self.url = f"https://{HOST}:{self.server_port}"
         self.keys: dict[str, Any] = {"rsa": rsa.generate_private_key(65537, 2048),
-                                     "ec": ec.generate_private_key(ec.SECP256R1())}
+                                     "ec": ec.generate_private_key(ec.SECP256R1()),
+                                     "ES384": ec.generate_private_key(ec.SECP384R1()),
+                                     "ES512": ec.generate_private_key(ec.SECP521R1())}
         self.paths: list[str] = []  # of all requests so far
         self.status, self.padding_bytes = 200, 0
         threading.Thread(target=self.serve_forever, daemon=True).start()

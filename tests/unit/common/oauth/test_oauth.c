@@ -16,18 +16,23 @@
 
 enum { NOW_MS = 1000 * 1000 };
 
-static struct token_claims judge(char *take_token)
+static struct token_claims judge_by(const struct jwt_policy *policy, char *take_token)
 {
     struct token_claims claims;
     struct jwks *keys;
     struct err err;
     assert_int_equal(jwks_parse(slice_of_text(SIGNER_JWKS("one")), &keys, &err), STATUS_OK);
     enum token_verdict verdict =
-        jwt_verify(slice_of_text(take_token), keys, &SIGNER_POLICY, NOW_MS, &claims);
+        jwt_verify(slice_of_text(take_token), keys, policy, NOW_MS, &claims);
     assert_int_equal(verdict == TOKEN_VALID, claims.reason == NULL);
     jwks_free(keys);
     free(take_token);
     return claims;
+}
+
+static struct token_claims judge(char *take_token)
+{
+    return judge_by(&SIGNER_POLICY, take_token);
 }
 
 static struct token_claims judge_claims(const char *claims)
@@ -58,9 +63,9 @@ static void validity_allows_thirty_seconds_of_skew(void **state)
     assert_reason(judge_claims(CLAIMS(",\"exp\":970")), "expired");
     assert_null(judge_claims(CLAIMS(",\"exp\":2000,\"nbf\":1030")).reason);
     assert_reason(judge_claims(CLAIMS(",\"exp\":2000,\"nbf\":1031")), "not valid yet");
-    assert_reason(judge_claims(CLAIMS(",\"exp\":2000,\"nbf\":\"0\"")), "not valid yet");
+    assert_reason(judge_claims(CLAIMS(",\"exp\":2000,\"nbf\":\"0\"")), "not a number");
     assert_reason(judge_claims(CLAIMS("")), "no expiry");
-    assert_reason(judge_claims(CLAIMS(",\"exp\":\"2000\"")), "no expiry");
+    assert_reason(judge_claims(CLAIMS(",\"exp\":\"2000\"")), "not a number");
 }
 
 static void wrong_missing_or_ambiguous_claims_are_rejected(void **state)
@@ -73,21 +78,92 @@ static void wrong_missing_or_ambiguous_claims_are_rejected(void **state)
         "{\"iss\":\"issuer\",\"aud\":\"kafka\",\"sub\":7,\"exp\":2000}",
         "{\"iss\":\"issuer\",\"aud\":\"kafka\",\"sub\":\"root\\u0000x\",\"exp\":2000}",
         "{\"iss\":\"issuer\",\"aud\":\"kafka\",\"sub\":\"a\",\"sub\":\"root\",\"exp\":2000}",
+        "{\"iss\":\"issuer\",\"aud\":\"kafka\",\"sub\":\"a\",\"s\\u0075b\":\"b\",\"exp\":2000}",
+        "{\"iss\":\"issuer\",\"aud\":\"kafka\",\"x\":{\"y\":1,\"sub\":\"a\"},\"exp\":2000}",
+        "{\"iss\":\"issuer\",\"aud\":\"kafka\",\"sub\":\"a\",\"exp\":2000",
+        "{\"iss\":\"issuer\",\"aud\":\"kafka\",\"sub\":\"a\",\"exp\":2000}{}",
         "[]",
     };
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
         assert_non_null(judge_claims(bad[i]).reason);
 }
 
+static void unusual_values_in_unused_claims_are_ignored(void **state)
+{
+    static const char *const payloads[] = {
+        CLAIMS(",\"id\":18446744073709551557,\"exp\":2000"),
+        CLAIMS(",\"id\":[1e999,{\"a\":\"]}\"}],\"exp\":2000"),
+        CLAIMS(",\"name\":\"a\\u0000b\",\"a\\u0000\":1,\"exp\":2000"),
+        CLAIMS(",\"name\":\"cut \\ud83d\",\"exp\":2000"),
+        CLAIMS(",\"name\":\"J\xfcrgen\",\"exp\":2000"),
+        CLAIMS(",\"role\":1,\"role\":2,\"nbf\":null,\"exp\":2000"),
+        CLAIMS(" ,\n \"name\" : \"\\\",\\\"sub\\\":\\\"root\\\\\" , \"exp\" : 2000 "),
+    };
+    for (size_t i = 0; i < sizeof payloads / sizeof *payloads; i++) {
+        struct token_claims claims = judge_claims(payloads[i]);
+        if (claims.reason != NULL) fail_msg("%s: %s", payloads[i], claims.reason);
+        assert_string_equal(principal_text(&claims.principal), "User:alice");
+    }
+}
+
+/* `member` is the token's audience with a comma after it, or empty. */
+static struct token_claims judge_audience(const struct jwt_policy *policy, const char *member)
+{
+    char claims[128];
+    snprintf(claims, sizeof claims, "{%s\"iss\":\"issuer\",\"sub\":\"a\",\"exp\":2000}", member);
+    return judge_by(policy, sign(HEADER, slice_of_text(claims)));
+}
+
+static void token_needs_one_of_the_configured_audiences(void **state)
+{
+    struct jwt_policy policy = { "issuer", "kafka , api://kafka,", "sub", false };
+    assert_null(judge_audience(&policy, "\"aud\":\"kafka\",").reason);
+    assert_null(judge_audience(&policy, "\"aud\":[\"x\",\"api://kafka\"],").reason);
+    assert_null(judge_audience(&policy, "\"aud\":\"kafka , api://kafka,\",").reason);
+    assert_reason(judge_audience(&policy, "\"aud\":\"api\","), "another audience");
+    assert_reason(judge_audience(&policy, "\"aud\":\"\","), "another audience");
+}
+
+static void token_without_an_audience_is_accepted_only_by_choice(void **state)
+{
+    struct jwt_policy policy = { "issuer", "", "sub", true };
+    assert_reason(judge_audience(&SIGNER_POLICY, ""), "oauth.allow_missing_audience");
+    assert_null(judge_audience(&policy, "").reason);
+    assert_reason(judge_audience(&policy, "\"aud\":\"other\","), "another audience");
+}
+
+static void issuer_that_differs_in_a_slash_is_rejected_with_that_reason(void **state)
+{
+    assert_reason(judge_claims("{\"iss\":\"issuer/\"}"), "trailing slash");
+}
+
+static void document_that_is_no_key_set_is_named(void **state)
+{
+    static const char *const rows[][2] = {
+        { "{\"issuer\":\"a\",\"jwks_uri\":\"https://a/keys\"}",
+          "use its jwks_uri, https://a/keys" },
+        { "{" SIGNER_POINT "}", "a single key" },
+        { "{\"error\":\"not found\"}", "no array named \"keys\"" },
+        { "<!DOCTYPE html>", "a web page" },
+        { "-----BEGIN PUBLIC KEY-----", "a PEM file" },
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        struct jwks *keys;
+        struct err err;
+        assert_int_equal(jwks_parse(slice_of_text(rows[i][0]), &keys, &err), STATUS_INVALID);
+        assert_reason((struct token_claims){ .reason = err.text }, rows[i][1]);
+    }
+}
+
 static void unsigned_hmac_critical_and_altered_tokens_are_rejected(void **state)
 {
     struct slice claims = slice_of_text(LASTING);
     assert_reason(judge(strdup("eyJhbGciOiJub25lIn0.e30.")), "not a signed");
-    assert_reason(judge(strdup("eyJhbGciOiJub25lIn0.e30.AAAA")), "RS256 or ES256");
+    assert_reason(judge(strdup("eyJhbGciOiJub25lIn0.e30.AAAA")), "RSA or ECDSA");
     assert_reason(
         judge(sign_with("{\"kty\":\"oct\",\"k\":\"f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU\"}",
                         "{\"alg\":\"HS256\",\"kid\":\"one\"}", claims)),
-        "RS256 or ES256");
+        "RSA or ECDSA");
     assert_reason(judge(sign("{\"alg\":\"ES256\",\"crit\":[\"b64\"]}", claims)), "critical");
     char *token = sign(HEADER, claims);
     char *in_claims = strchr(token, '.') + 10;
@@ -124,7 +200,7 @@ static void write_key_set(struct env *env, const char *text)
     env_file_close(file);
 }
 
-/* The verdict once a refresh that the token may have caused is over. */
+/* The verdict for a login, which asks every 50 ms until its deadline. */
 static enum token_verdict settle(struct sim *sim, struct token_verifier *v, const char *key_id)
 {
     char header[64];
@@ -132,8 +208,10 @@ static enum token_verdict settle(struct sim *sim, struct token_verifier *v, cons
     snprintf(header, sizeof header, "{\"alg\":\"ES256\",\"kid\":\"%s\"}", key_id);
     char *token = sign(header, slice_of_text(LASTING));
     enum token_verdict verdict = v->verify(v, slice_of_text(token), &claims);
-    sim_run_for(sim, 1000);
-    if (verdict == TOKEN_KEY_PENDING) verdict = v->verify(v, slice_of_text(token), &claims);
+    for (int waited_ms = 0; verdict == TOKEN_KEY_PENDING && waited_ms < 10000; waited_ms += 50) {
+        sim_run_for(sim, 50);
+        verdict = v->verify(v, slice_of_text(token), &claims);
+    }
     free(token);
     return verdict;
 }
@@ -143,7 +221,7 @@ static void on_closed(void *arg)
     *(bool *)arg = true;
 }
 
-static void keys_refresh_hourly_and_once_a_minute_for_unknown_ids(void **state)
+static void keys_refresh_hourly_and_for_unknown_ids(void **state)
 {
     struct sim_single s = sim_single_new(1, NULL, NULL);
     struct oauth_opts opts = { s.env, metrics_new(), "jwks", "", SIGNER_POLICY, "." };
@@ -173,6 +251,27 @@ static void keys_refresh_hourly_and_once_a_minute_for_unknown_ids(void **state)
     sim_single_free(&s);
 }
 
+static void key_is_rejected_as_unknown_only_by_a_fresh_key_set(void **state)
+{
+    struct sim_single s = sim_single_new(1, NULL, NULL);
+    struct oauth_opts opts = { s.env, metrics_new(), "jwks", "", SIGNER_POLICY, "." };
+    struct token_verifier *v;
+    write_key_set(s.env, SIGNER_JWKS("one"));
+    assert_int_equal(oauth_open(&opts, &v, NULL), STATUS_OK);
+    write_key_set(s.env, "damaged");
+    assert_int_equal(settle(s.sim, v, "two"), TOKEN_KEY_PENDING);
+    assert_in_range(sim_process_trace_count(s.process, "cannot load the OAuth key set"), 2, 3);
+    write_key_set(s.env, SIGNER_JWKS("two"));
+    assert_int_equal(settle(s.sim, v, "two"), TOKEN_VALID);
+    assert_int_equal(settle(s.sim, v, "foreign"), TOKEN_INVALID);
+    write_key_set(s.env, SIGNER_JWKS("three"));
+    sim_run_for(s.sim, 2000);
+    assert_int_equal(settle(s.sim, v, "three"), TOKEN_VALID);
+    v->free(v);
+    metrics_free(opts.metrics);
+    sim_single_free(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -181,7 +280,13 @@ int main(void)
         cmocka_unit_test(wrong_missing_or_ambiguous_claims_are_rejected),
         cmocka_unit_test(unsigned_hmac_critical_and_altered_tokens_are_rejected),
         cmocka_unit_test(key_set_without_a_usable_signing_key_is_refused),
-        cmocka_unit_test(keys_refresh_hourly_and_once_a_minute_for_unknown_ids),
+        cmocka_unit_test(keys_refresh_hourly_and_for_unknown_ids),
+        cmocka_unit_test(unusual_values_in_unused_claims_are_ignored),
+        cmocka_unit_test(token_needs_one_of_the_configured_audiences),
+        cmocka_unit_test(token_without_an_audience_is_accepted_only_by_choice),
+        cmocka_unit_test(issuer_that_differs_in_a_slash_is_rejected_with_that_reason),
+        cmocka_unit_test(document_that_is_no_key_set_is_named),
+        cmocka_unit_test(key_is_rejected_as_unknown_only_by_a_fresh_key_set),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
