@@ -11,6 +11,7 @@
 #include "common/env/env_uv.h"
 #include "common/env/small_file.h"
 #include "common/net/http.h"
+#include "common/program/check_files.h"
 #include "common/program/notify.h"
 #include "common/program/process_metrics.h"
 #include "common/program/reloader.h"
@@ -223,6 +224,23 @@ static unsigned io_threads_of(enum config_program which, const struct config *co
     return wanted >= 0 ? (unsigned)wanted : env_uv_default_io_threads(env_uv_cores());
 }
 
+/* For --help, --version, --check-config and --print-config. The first two have no configuration. */
+static int answer(enum config_program which, int argc, char *const *argv,
+                  struct config *take_config, char *take_text)
+{
+    struct arguments arguments;
+    enum status parsed = arguments_parse(argc, argv, &arguments, NULL);
+    ASSERT(parsed == STATUS_OK); /* config_start has accepted them */
+    for (size_t i = 0; take_config != NULL && config_warning(take_config, i) != NULL; i++)
+        fprintf(stderr, "%s: warning: %s\n", config_program_name(which),
+                config_warning(take_config, i));
+    bool ok = arguments.action != ARGUMENTS_CHECK_CONFIG || check_files(which, take_config);
+    if (ok) fputs(take_text, stdout);
+    config_free(take_config);
+    free(take_text);
+    return ok ? 0 : 1;
+}
+
 int program_main(const struct program *program, int argc, char *const *argv,
                  char *const *environment)
 {
@@ -233,14 +251,7 @@ int program_main(const struct program *program, int argc, char *const *argv,
     switch (start) {
     case CONFIG_START_RUN:
     case CONFIG_START_RECOVER: break;
-    case CONFIG_START_DONE:
-        for (size_t i = 0; config != NULL && config_warning(config, i) != NULL; i++)
-            fprintf(stderr, "%s: warning: %s\n", config_program_name(program->which),
-                    config_warning(config, i));
-        config_free(config);
-        fputs(text, stdout);
-        free(text);
-        return 0;
+    case CONFIG_START_DONE: return answer(program->which, argc, argv, config, text);
     case CONFIG_START_REFUSED:
         fputs(text, stderr);
         free(text);

@@ -13,14 +13,14 @@ from security_pages import SecurityPage
 def test_setup_page(tmp_path):
     cluster = SecureCluster(tmp_path / "cluster")
     with SecurityPage("security", cluster, cluster.folder) as page:
-        for role, text in zip(("controller", "broker"), code_blocks(page.path, "yaml"), strict=True):
-            (tmp_path / "page.yaml").write_text(text)
-            subprocess.run(
-                [build_bin() / f"flotilla-{role}", "--config", tmp_path / "page.yaml", "--check-config"], check=True
-            )
         shutil.rmtree(cluster.certs)
         page.run("flotilla cert init")
         assert "/etc/flotilla/tls/key.pem" in (cluster.certs / "broker-3/tls.yaml").read_text()
+        for role, text in zip(("controller", "broker"), code_blocks(page.path, "yaml"), strict=True):
+            (tmp_path / "page.yaml").write_text(text.replace("/etc/flotilla/tls", f"{cluster.certs}/{role}-1"))
+            subprocess.run(
+                [build_bin() / f"flotilla-{role}", "--config", tmp_path / "page.yaml", "--check-config"], check=True
+            )
         with cluster:
             assert "require" in page.run("flotilla cluster status")
             page.run("kcat")
