@@ -122,6 +122,7 @@ static void add_key(struct jwks *keys, const json_t *json)
 static void explain_invalid_json(struct slice text, const json_error_t *error, struct err *err)
 {
     static const char pem[] = "-----BEGIN ";
+    char detail[TRACE_ESCAPED_SIZE];
     if (text.n == 0)
         err_set(err, "the key set is empty");
     else if (text.at[0] == '<')
@@ -129,8 +130,8 @@ static void explain_invalid_json(struct slice text, const json_error_t *error, s
     else if (memmem(text.at, text.n, pem, strlen(pem)) != NULL)
         err_set(err, "this is a PEM file, not a key set in JSON; use the provider's jwks_uri");
     else
-        err_set(err, "the key set is not valid JSON at line %d, column %d", error->line,
-                error->column);
+        err_set(err, "the key set is not valid JSON at line %d, column %d: %s", error->line,
+                error->column, trace_escape(slice_of_text(error->text), detail));
 }
 
 static void explain_missing_keys(const json_t *root, struct err *err)
@@ -147,6 +148,21 @@ static void explain_missing_keys(const json_t *root, struct err *err)
         err_set(err, "this is a single key, not a key set; write it as {\"keys\": [KEY]}");
     else
         err_set(err, "this is not a key set: it has no array named \"keys\"");
+}
+
+static const char *why_unusable(const json_t *key)
+{
+    struct slice type = text_of(key, "kty");
+    bool is_rsa = slice_equal_text(type, "RSA");
+    if (!is_rsa && !slice_equal_text(type, "EC")) return "its kty is neither RSA nor EC";
+    if (!is_absent_or(key, "use", "sig")) return "its use is not sig";
+    if (!has_number(key, is_rsa ? "n" : "x") || !has_number(key, is_rsa ? "e" : "y"))
+        return is_rsa ? "its n or e is missing or not base64url"
+                      : "its x or y is missing or not base64url";
+    for (size_t i = 0; i < ALGORITHMS; i++)
+        if (is_key_for(key, &algorithms[i]))
+            return is_rsa ? "it does not have 2048 to 8192 bits" : "it is not a point on its curve";
+    return "its alg or crv is not supported";
 }
 
 enum status jwks_parse(struct slice json, struct jwks **out, struct err *err)
@@ -169,8 +185,8 @@ enum status jwks_parse(struct slice json, struct jwks **out, struct err *err)
     else if (n > JWKS_KEYS_MAX)
         err_set(err, "the key set has more than %d keys", JWKS_KEYS_MAX);
     else if (keys->n == 0)
-        err_set(err,
-                "the key set has no well-formed signing key for RSA (2048 to 8192 bits) or ECDSA");
+        err_set(err, "the key set has no usable signing key; the first is skipped because %s",
+                why_unusable(json_array_get(array, 0)));
     json_decref(root);
     *out = keys->n > 0 ? keys : NULL;
     if (*out == NULL) free(keys);

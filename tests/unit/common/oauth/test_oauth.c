@@ -144,6 +144,8 @@ static void document_that_is_no_key_set_is_named(void **state)
           "use its jwks_uri, https://a/keys" },
         { "{" SIGNER_POINT "}", "a single key" },
         { "{\"error\":\"not found\"}", "no array named \"keys\"" },
+        { "{\"keys\":[{\"use\":\"enc\"," SIGNER_POINT "}]}", "its use is not sig" },
+        { "{\"keys\":[{\"kty\":\"RSA\",\"n\":\"AQAB\",\"e\":\"AQAB\"}]}", "2048 to 8192 bits" },
         { "<!DOCTYPE html>", "a web page" },
         { "-----BEGIN PUBLIC KEY-----", "a PEM file" },
     };
