@@ -44,8 +44,10 @@ SAVED_FORMS = {
 @pytest.mark.parametrize("form", SAVED_FORMS)
 def test_certificate_and_key_are_read_however_they_were_saved(tmp_path, form):
     save = SAVED_FORMS[form]
-    done = check(tmp_path, LISTENER + HTTPS, cert=save(SERVER.pem), key=save(SERVER.key_pem))
-    assert (done.returncode, done.stderr) == (0, "")
+    expiring_ca = Certificate("CN=CA", is_ca=True, days=3, key=CA.key)
+    done = check(tmp_path, LISTENER + HTTPS, cert=save(SERVER.pem + expiring_ca.pem), key=save(SERVER.key_pem))
+    assert done.returncode == 0, done.stderr
+    assert [" expires at " in line for line in done.stderr.splitlines()] == [True, True]  # of the second block
 
 
 KEYSTORE = pkcs12.serialize_key_and_certificates(

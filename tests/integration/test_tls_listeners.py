@@ -118,6 +118,13 @@ def test_expiry_of_an_intermediate_and_of_a_client_ca_is_reported(cluster):
         wait_for_status(cluster, "warning: a certificate of broker 1 expires at")
 
 
+def test_status_warns_an_administrator_whose_own_certificate_expires(cluster):
+    cluster.flotilla("cert", "issue", cluster.certs, "--admin", "temporary", "--days", 3)
+    warning = "in this command's --certs or --ca expires at"
+    assert warning in cluster.flotilla("cluster", "status", "--certs", cluster.certs / "admin-temporary")
+    assert warning not in cluster.flotilla("cluster", "status")
+
+
 def responds_after_key_updates(cluster, count):
     """Python's ssl module cannot ask for a key update."""
     libssl, pointer = ctypes.CDLL("libssl.so.3"), ctypes.c_void_p

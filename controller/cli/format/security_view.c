@@ -52,6 +52,11 @@ json_t *security_view_tree(const struct cluster_status_response *s)
     return all;
 }
 
+static bool expires_soon(int64_t expires_ms, int64_t now_ms)
+{
+    return expires_ms != 0 && expires_ms < now_ms + (int64_t)TLS_EXPIRY_WARNING_DAYS * DAY_MS;
+}
+
 static void add_warnings(const struct cluster_status_process_security *p, int64_t now_ms,
                          struct config_text *out)
 {
@@ -61,7 +66,7 @@ static void add_warnings(const struct cluster_status_process_security *p, int64_
         config_text_add(
             out, "warning: %s cannot load its certificate files and uses older ones; see its log\n",
             node_name(p, name));
-    if (expires_ms != 0 && expires_ms < now_ms + (int64_t)TLS_EXPIRY_WARNING_DAYS * DAY_MS)
+    if (expires_soon(expires_ms, now_ms))
         config_text_add(
             out,
             "warning: a certificate of %s %s at %s; its metric tls_certificate_expiry_seconds shows which one to renew\n",
@@ -79,4 +84,13 @@ void security_view_add(const struct cluster_status_response *s, int64_t now_ms,
     free(table);
     json_decref(rows);
     for (uint32_t i = 0; i < s->security.n; i++) add_warnings(&s->security.at[i], now_ms, out);
+}
+
+void security_view_add_own_expiry(const struct secure *own, int64_t now_ms, struct config_text *out)
+{
+    char when[PEM_TIME_SIZE];
+    if (expires_soon(own->expires_ms, now_ms))
+        config_text_add(out,
+                        "warning: a certificate in this command's --certs or --ca expires at %s\n",
+                        pem_time_text(own->expires_ms, when));
 }

@@ -44,6 +44,8 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
     status_add_table(&text, status_controller_rows(s), status_controller_columns);
     status_add_table(&text, status_broker_rows(s), status_broker_columns);
     security_view_add(s, env_wall_ms(cli->opts->env), &text);
+    if (cli->tls != NULL)
+        security_view_add_own_expiry(cli->opts->env->secure, env_wall_ms(cli->opts->env), &text);
     status_add_table(&text, operation_rows(s, OPERATIONS_RUNNING), operation_columns);
     if (s->transfer_bytes_per_second > 0)
         config_text_add(&text, "\nReplica transfers are throttled to %s/s per broker.\n",
