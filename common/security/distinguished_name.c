@@ -184,7 +184,8 @@ static ASN1_STRING *parse_value(struct slice text)
         return d2i_ASN1_PRINTABLE(NULL, &der, (long)n);
     }
     for (size_t i = 0; i < text.n; i++) {
-        if (text.at[i] == '\\' && ++i == text.n) return NULL;
+        i += text.at[i] == '\\';
+        if (i == text.n) return NULL;
         bytes[n++] = text.at[i];
     }
     ASN1_STRING *value = ASN1_STRING_type_new(V_ASN1_UTF8STRING);
