@@ -1,5 +1,7 @@
 #include "controller/cli/client/credentials.h"
 
+#include <sys/stat.h>
+
 #include "common/base/assert.h"
 #include "common/env/small_file.h"
 #include "common/security/sasl_message.h"
@@ -26,7 +28,6 @@ static bool read_password(struct cli *cli, const char *path, struct stored_crede
         return false;
     }
     size_t n = strcspn(file.text, "\n");
-    if (n > 0 && file.text[n - 1] == '\r') n--;
     bool fits = n > 0 && n <= sizeof out->password;
     if (fits)
         out->credentials.password = slice_of(memcpy(out->password, file.text, n), n);
@@ -53,8 +54,12 @@ bool credentials_open(struct cli *cli)
 {
     const char *user = text_option(cli, "user", "FLOTILLA_USER");
     const char *path = text_option(cli, "password-file", "FLOTILLA_PASSWORD_FILE");
-    const char *mechanism = args_text(cli->args, "sasl-mechanism", "");
+    const char *mechanism = text_option(cli, "sasl-mechanism", "FLOTILLA_SASL_MECHANISM");
     const char *why = check_options(cli, user, path);
+    enum auth_method method = auth_method_of(slice_of_text(mechanism));
+    if (mechanism != NULL && method != AUTH_SCRAM_SHA_256 && method != AUTH_SCRAM_SHA_512)
+        why = "the SASL mechanism of the profile or of $FLOTILLA_SASL_MECHANISM must be "
+              "SCRAM-SHA-256 or SCRAM-SHA-512";
     if (why != NULL) {
         cli_fail(cli, CLI_USAGE, "%s", why);
         return false;
@@ -62,14 +67,26 @@ bool credentials_open(struct cli *cli)
     if (user == NULL || cli->credentials != NULL) return true;
     struct stored_credentials *stored = arena_alloc(&cli->arena, sizeof *stored);
     ASSERT(stored != NULL);
-    bool wants_256 = strcmp(mechanism, scram_mechanism_name(SCRAM_SHA_256)) == 0;
+    bool wants_256 = method == AUTH_SCRAM_SHA_256;
     stored->credentials =
         (struct credentials){ .user = slice_of_text(user),
                               .mechanism = wants_256 ? SCRAM_SHA_256 : SCRAM_SHA_512,
-                              .may_switch_mechanism = mechanism[0] == '\0' };
+                              .may_switch_mechanism = mechanism == NULL };
     if (!read_password(cli, path, stored)) return false;
     cli->credentials = &stored->credentials;
     return true;
+}
+
+int credentials_leave_input(struct cli *cli)
+{
+    const char *path = text_option(cli, "password-file", "FLOTILLA_PASSWORD_FILE");
+    struct stat file, input;
+    if (path == NULL || stat(path, &file) != 0 || fstat(cli->opts->in, &input) != 0 ||
+        file.st_dev != input.st_dev || file.st_ino != input.st_ino || S_ISCHR(file.st_mode))
+        return CLI_DONE;
+    return cli_fail(cli, CLI_USAGE,
+                    "standard input cannot hold both the password and the records; use "
+                    "--password-file <(COMMAND)");
 }
 
 void credentials_close(struct cli *cli)

@@ -7,7 +7,6 @@
 #include "common/base/assert.h"
 #include "common/env/small_file.h"
 #include "common/storage/durable.h"
-#include "controller/cli/format/partitioner.h"
 
 const struct profile_setting profile_settings[] = {
     { "bootstrap", "FLOTILLA_BOOTSTRAP", .is_path = false },
@@ -16,6 +15,7 @@ const struct profile_setting profile_settings[] = {
     { "ca", "FLOTILLA_CA", .is_path = true },
     { "user", "FLOTILLA_USER", .is_path = false },
     { "password-file", "FLOTILLA_PASSWORD_FILE", .is_path = true },
+    { "sasl-mechanism", "FLOTILLA_SASL_MECHANISM", .is_path = false },
     { 0 },
 };
 
@@ -74,8 +74,7 @@ json_t *profiles_load(struct cli *cli)
         cli_fail(cli, CLI_USAGE, "cannot read the profiles: %s", err.text);
         return NULL;
     }
-    struct slice content = line_strip(slice_of_text(text.text));
-    json_t *file = json_loadb((const char *)content.at, content.n, JSON_REJECT_DUPLICATES, &syntax);
+    json_t *file = json_loadb(text.text, text.size_bytes, JSON_REJECT_DUPLICATES, &syntax);
     small_file_close(&text);
     if (file == NULL) err_set(&err, "line %d: %s", syntax.line, syntax.text);
     if (file != NULL && check_file(file, &err)) return file;

@@ -43,7 +43,8 @@ const struct option common_options[] = {
       .kind = OPTION_CHOICE,
       .value = "NAME",
       .choices = "SCRAM-SHA-256|SCRAM-SHA-512",
-      .help = "SCRAM-SHA-256 or SCRAM-SHA-512. Default: SCRAM-SHA-512 if the listener offers it" },
+      .help = "SCRAM-SHA-256 or SCRAM-SHA-512. Default: $FLOTILLA_SASL_MECHANISM, or else "
+              "SCRAM-SHA-512 if the listener offers it" },
     { .name = "output",
       .letter = 'o',
       .kind = OPTION_CHOICE,

@@ -7,19 +7,25 @@
 
 #include "common/base/slice.h"
 #include "common/base/status.h"
+#include "common/base/text_encoding.h"
 
 struct lines {
     int fd;
+    bool
+        converts_utf16; /* if the input begins with its byte order mark; set it before the first fill */
     /* private */
     uint8_t *bytes;
     size_t capacity, begin, end;
-    bool is_over;
+    bool is_over, is_encoding_known;
+    enum text_encoding encoding;
+    uint8_t undecoded[65536];
+    size_t undecoded_n;
 };
 
 void lines_init(struct lines *l, int fd);
 void lines_close(struct lines *l);
 /* Waits for at least one more line and reads what is there. NOT_FOUND at the end. TOO_BIG: a line
- * above LIMIT_BATCH_BYTES. IO. Lines handed out before are gone. */
+ * above LIMIT_BATCH_BYTES. MALFORMED: UTF-32, or invalid UTF-16. IO. Lines handed out before are gone. */
 enum status lines_fill(struct lines *l);
 /* The next line without its newline; false: fill again. At the end of the input a line without a
  * newline counts. Valid until the next lines_fill. */

@@ -71,9 +71,3 @@ struct slice line_strip(struct slice line)
     if (line.n > 0 && line.at[line.n - 1] == '\r') line.n--;
     return line;
 }
-
-bool line_is_utf16(struct slice line)
-{
-    return line.n >= 4 && ((memcmp(line.at, "\xff\xfe", 2) == 0 && line.at[3] == 0) ||
-                           (memcmp(line.at, "\xfe\xff", 2) == 0 && line.at[2] == 0));
-}

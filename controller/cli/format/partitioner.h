@@ -19,7 +19,5 @@ void line_split(struct slice line, struct slice separator, struct slice *key, st
 size_t separator_unescape(const char *text, uint8_t *out);
 /* The line without a UTF-8 byte order mark at its start and a carriage return at its end. */
 struct slice line_strip(struct slice line);
-/* Whether the line begins with the byte order mark of UTF-16 and a Latin character. */
-bool line_is_utf16(struct slice line);
 
 #endif

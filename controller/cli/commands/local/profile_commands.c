@@ -62,6 +62,12 @@ static int check_addresses(struct cli *cli, const char *option, const char *text
     return CLI_DONE;
 }
 
+static bool is_temporary(const char *path)
+{
+    return strcmp(path, "/dev/stdin") == 0 || strncmp(path, "/dev/fd/", 8) == 0 ||
+           strncmp(path, "/proc/self/", 11) == 0;
+}
+
 /* A path is made absolute, but keeps its symbolic links, which rotating a secret may replace. */
 static int copy_setting(struct cli *cli, const struct profile_setting *s, json_t *profile)
 {
@@ -76,6 +82,11 @@ static int copy_setting(struct cli *cli, const struct profile_setting *s, json_t
     if (s->is_path && access(text, F_OK) != 0)
         return cli_fail(cli, CLI_USAGE, "--%s must be an existing path: %s", s->option,
                         strerror(errno));
+    if (s->is_path && is_temporary(text))
+        return cli_fail(cli, CLI_USAGE,
+                        "--%s: a profile saves only the path, and this one ends with the command; "
+                        "name a file",
+                        s->option);
     if (s->is_path && text[0] != '/') {
         if (getcwd(directory, sizeof directory) == NULL)
             return cli_fail(cli, CLI_USAGE, "--%s: give an absolute path", s->option);
@@ -92,6 +103,7 @@ static int copy_settings(struct cli *cli, json_t *profile)
 {
     for (const struct profile_setting *s = profile_settings; s->option != NULL; s++)
         if (copy_setting(cli, s, profile) != CLI_DONE) return CLI_USAGE;
+    if (args_has(cli->args, "timeout")) cli_warn(cli, "a profile does not save --timeout");
     if (json_object_get(profile, "bootstrap") == NULL &&
         json_object_get(profile, "controllers") == NULL)
         return cli_fail(cli, CLI_USAGE, "a profile needs --bootstrap or --controllers");
@@ -213,9 +225,9 @@ const struct command profile_commands[] = {
       .positionals = "NAME",
       .summary = "Save addresses and credentials as a profile",
       .help =
-          "Saves the options --bootstrap, --controllers, --certs, --ca, --user and --password-file in\n"
-          "~/.config/flotilla/profiles.json. Only the path of the password file is saved. The first\n"
-          "profile becomes the current one, which commands use when they are given no address.\n",
+          "Saves the options --bootstrap, --controllers, --certs, --ca, --user, --password-file and\n"
+          "--sasl-mechanism in ~/.config/flotilla/profiles.json. Only the path of a file is saved. The\n"
+          "first profile becomes the current one, which commands use when they are given no address.\n",
       .examples = "flotilla profile create dev --bootstrap localhost:9092\n"
                   "flotilla profile create prod -b kafka1:9092 --ca ca.pem --user ana "
                   "--password-file pw\n",

@@ -14,6 +14,7 @@
 #include "common/base/assert.h"
 #include "common/config/text.h"
 #include "controller/cli/client/brokers.h"
+#include "controller/cli/client/credentials.h"
 #include "controller/cli/commands/records/record_commands.h"
 #include "controller/cli/commands/records/record_input.h"
 #include "controller/cli/commands/records/staged_options.h"
@@ -275,16 +276,13 @@ static bool sort_line(struct producing *p, struct slice line, int64_t now_ms, st
     return true;
 }
 
-/* The first line tells whether the input is text that can be split at line feeds. */
-static int check_first_line(struct producing *p, struct slice line)
+static void check_first_line(struct producing *p, struct slice line)
 {
-    if (line_is_utf16(line))
-        return cli_fail(p->cli, CLI_FAILED,
-                        "standard input is encoded as UTF-16; convert it with iconv -f UTF-16 -t "
-                        "UTF-8, or use --raw to write the bytes unchanged");
     if (line.n > 1 && memchr(line.at, '\r', line.n - 1) != NULL)
         cli_warn(p->cli, "line 1 contains carriage returns, but only a line feed ends a record");
-    return CLI_DONE;
+    else if (text_encoding_guessed(line) != TEXT_UTF8)
+        cli_warn(p->cli, "line 1 looks like UTF-16 without a byte order mark, and is written "
+                         "unchanged; convert such input with iconv");
 }
 
 static int flush_all(struct producing *p)
@@ -308,8 +306,7 @@ static int step(struct producing *p, struct lines *input)
     int failed = CLI_DONE;
     int64_t now_ms = env_wall_ms(p->cli->opts->env);
     while (is_valid && failed == CLI_DONE && lines_next(input, &line)) {
-        if (p->lines_count++ == 0 && !p->is_raw && check_first_line(p, line) != CLI_DONE)
-            return CLI_FAILED;
+        if (p->lines_count++ == 0 && !p->is_raw) check_first_line(p, line);
         is_valid = sort_line(p, p->is_raw ? line : line_strip(line), now_ms, &err);
         if (p->step_arena.used_bytes > STEP_BYTES) failed = flush_all(p);
     }
@@ -325,12 +322,19 @@ static int produce_all(struct producing *p)
     struct lines input;
     int result = CLI_DONE;
     lines_init(&input, p->cli->opts->in);
+    input.converts_utf16 = !p->is_raw;
     while (result == CLI_DONE) {
         enum status s = lines_fill(&input);
         if (s == STATUS_NOT_FOUND) break;
         if (s == STATUS_TOO_BIG)
             result = cli_fail(p->cli, CLI_FAILED,
                               "an input line is longer than the largest possible record batch");
+        else if (s == STATUS_MALFORMED)
+            result =
+                cli_fail(p->cli, CLI_FAILED,
+                         "standard input is UTF-32 or invalid UTF-16; convert it to UTF-8, or "
+                         "use --raw to write the bytes unchanged; %" PRIu64 " records were written",
+                         p->written);
         else if (s != STATUS_OK)
             result = cli_fail(p->cli, CLI_FAILED, "cannot read standard input");
         else
@@ -433,6 +437,7 @@ int produce_command_run(struct cli *cli, const struct args *args)
     arena_init(&p.arena, LIMIT_REQUEST_ARENA_BYTES);
     arena_init(&p.step_arena, STEP_ARENA_LIMIT);
     int result = record_input_init(&p.input, cli);
+    if (result == CLI_DONE) result = credentials_leave_input(cli);
     if (result == CLI_DONE) result = staged_options_apply(cli, &p.input);
     if (result == CLI_DONE) result = begin(&p);
     if (result == CLI_DONE) result = produce_all(&p);

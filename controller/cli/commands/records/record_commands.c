@@ -60,8 +60,7 @@ static const struct option produce_options[] = {
               "headers and timestamp are used. Default: lines" },
     { .name = "raw",
       .kind = OPTION_FLAG,
-      .help =
-          "keep carriage returns and byte order marks, and accept input that looks like UTF-16" },
+      .help = "keep carriage returns and byte order marks, and do not convert UTF-16 to UTF-8" },
     STAGED_DELAY_OPTION("for a staging topic: deliver the records this long after they are "
                         "written, as in 90s or 2d"),
     { .name = "at",

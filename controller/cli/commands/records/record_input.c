@@ -155,9 +155,10 @@ enum status record_input_parse(const struct record_input *in, struct slice line,
     if (in->is_json) return parse_json(in, line, a, record, err) ? STATUS_OK : STATUS_INVALID;
     record->headers_n = in->headers_n;
     record->headers = encode_headers(in->headers, in->headers_n, a);
-    if (in->format.parts != NULL)
-        return record_format_scan(&in->format, line, record, partition, err) ? STATUS_OK
-                                                                             : STATUS_INVALID;
+    if (in->format.parts != NULL) {
+        if (record_format_scan(&in->format, line, record, partition, err)) return STATUS_OK;
+        return is_blank(line) ? STATUS_NOT_FOUND : STATUS_INVALID;
+    }
     line_split(line, in->separator, &record->key, &record->value);
     return STATUS_OK;
 }

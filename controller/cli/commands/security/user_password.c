@@ -4,24 +4,61 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "common/base/text_encoding.h"
+#include "common/env/small_file.h"
+
+static const char too_long[] = "the password is longer than 1024 bytes";
+
+static bool ends_with_newline(struct slice line)
+{
+    const uint8_t *end = line.at + line.n;
+    bool is_whole_unit = line.n >= 2 && line.n % 2 == 0;
+    switch (text_encoding_guessed(line)) {
+    case TEXT_UTF16LE: return is_whole_unit && end[-2] == '\n' && end[-1] == 0;
+    case TEXT_UTF16BE: return is_whole_unit && end[-2] == 0 && end[-1] == '\n';
+    default: return line.n > 0 && end[-1] == '\n';
+    }
+}
+
+/* Reads byte by byte, so that the next line is left for the next command. */
+static const char *read_raw_line(int in, uint8_t *raw, size_t room, size_t *n)
+{
+    while (!ends_with_newline(slice_of(raw, *n))) {
+        if (*n == room) return too_long;
+        ssize_t got = read(in, raw + *n, 1);
+        if (got == 0) break;
+        if (got < 0 && errno != EINTR) return "cannot read the password from standard input";
+        *n += got > 0;
+    }
+    return NULL;
+}
+
+static const char *take_password(const struct small_file *line, struct user_password *out)
+{
+    size_t n = strcspn(line->text, "\n");
+    if (strlen(line->text) < line->size_bytes)
+        return "the password contains a NUL byte, which SASL cannot carry";
+    if (n == 0) return "the password is empty; type it, or pipe it to standard input";
+    if (n > USER_PASSWORD_BYTES_MAX) return too_long;
+    memcpy(out->text, line->text, n);
+    out->size_bytes = n;
+    return NULL;
+}
+
 /* Returns NULL, or what is wrong. */
 static const char *read_line(int in, struct user_password *out)
 {
-    static const char too_long[] = "the password is longer than 1024 bytes";
-    out->size_bytes = 0;
-    for (;;) {
-        char byte;
-        ssize_t got = read(in, &byte, 1);
-        if (got < 0 && errno == EINTR) continue;
-        if (got < 0) return "cannot read the password from standard input";
-        if (got == 0 || byte == '\n') break;
-        if (byte == '\0') return "the password contains a NUL byte, which SASL cannot carry";
-        if (out->size_bytes == sizeof out->text) return too_long;
-        out->text[out->size_bytes++] = byte;
-    }
-    if (out->size_bytes > 0 && out->text[out->size_bytes - 1] == '\r') out->size_bytes--;
-    if (out->size_bytes == 0) return "the password is empty; type it, or pipe it to standard input";
-    return out->size_bytes > USER_PASSWORD_BYTES_MAX ? too_long : NULL;
+    uint8_t raw[2 * USER_PASSWORD_BYTES_MAX + 8];
+    size_t n = 0;
+    struct small_file line = { 0 };
+    const char *why = read_raw_line(in, raw, sizeof raw, &n);
+    if (why == NULL)
+        why = small_file_decode(slice_of(raw, n), "the password", &line, NULL) == STATUS_OK
+                  ? take_password(&line, out)
+                  : "the password is UTF-32 or invalid UTF-16; save it as UTF-8";
+    explicit_bzero(raw, sizeof raw);
+    small_file_close(&line);
+    return why;
 }
 
 static const char *prompt(struct cli *cli, const char *text, struct user_password *out)
