@@ -1,8 +1,11 @@
 /* flotilla acl ...: Kafka's ACL APIs, and an explanation of decisions that uses the brokers' own
  * matcher. */
+#include "common/security/principal.h"
 #include "controller/cli/client/access_client.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/commands/security/acl_options.h"
+#include "controller/cli/commands/security/acl_spelling.h"
+#include "controller/cli/format/dead_rule.h"
 #include "proto/gen/api.h"
 #include "proto/gen/create_acls.h"
 #include "proto/gen/delete_acls.h"
@@ -56,20 +59,28 @@ static const struct exchange delete_acls = {
 };
 
 static const struct column acl_columns[] = {
-    { "PRINCIPAL", "principal", COLUMN_TEXT }, { "PERMISSION", "permission", COLUMN_TEXT },
-    { "OPERATION", "operation", COLUMN_TEXT }, { "RESOURCE", "resource_type", COLUMN_TEXT },
-    { "NAME", "resource_name", COLUMN_TEXT },  { "PATTERN", "pattern_type", COLUMN_TEXT },
-    { "HOST", "host", COLUMN_TEXT },           { 0 },
+    { "PRINCIPAL", "principal", COLUMN_TEXT },
+    { "PERMISSION", "permission", COLUMN_TEXT },
+    { "OPERATION", "operation", COLUMN_TEXT },
+    { "RESOURCE", "resource_type", COLUMN_TEXT },
+    { "NAME", "resource_name", COLUMN_TEXT },
+    { "PATTERN", "pattern_type", COLUMN_TEXT },
+    { "HOST", "host", COLUMN_TEXT },
+    { "PROBLEM", "problem", COLUMN_PROSE },
+    { 0 },
 };
 
 static json_t *acl_tree(const struct acl_binding *acl)
 {
-    return json_pack("{s:o, s:s, s:s, s:s, s:o, s:s, s:o}", "principal", show_text(acl->principal),
-                     "permission", acl_permission_name(acl->permission), "operation",
-                     acl_operation_name(acl->operation), "resource_type",
+    struct err why;
+    json_t *problem = dead_rule_acl(acl, &why) ? show_text(slice_of_text(why.text)) : json_null();
+    return json_pack("{s:o, s:s, s:s, s:s, s:o, s:s, s:o, s:o}", "principal",
+                     show_text(acl->principal), "permission", acl_permission_name(acl->permission),
+                     "operation", acl_operation_name(acl->operation), "resource_type",
                      acl_resource_type_name(acl->resource_type), "resource_name",
                      show_text(acl->resource_name), "pattern_type",
-                     acl_pattern_type_name(acl->pattern_type), "host", show_text(acl->host));
+                     acl_pattern_type_name(acl->pattern_type), "host", show_text(acl->host),
+                     "problem", problem);
 }
 
 static int out_of_memory(struct cli *cli)
@@ -98,6 +109,7 @@ static int run_add(struct cli *cli, const struct args *args)
     struct create_acls_request q;
     struct create_acls_response r;
     int result = parse_bindings(cli, &acls);
+    if (result == CLI_DONE) result = acl_spelling_check(cli, &acls);
     if (result != CLI_DONE) return result;
     if (!create_acls_creation_array_init(&q.creations, &cli->arena, acls.n))
         return out_of_memory(cli);
@@ -118,6 +130,7 @@ static int run_add(struct cli *cli, const struct args *args)
                                      r.results.at[i].error_message);
     if (result != CLI_DONE) return result;
     access_client_warn_if_stale(cli);
+    acl_spelling_warn(cli, &acls);
     json_t *rows = json_array();
     for (uint32_t i = 0; i < acls.n; i++) json_array_append_new(rows, acl_tree(&acls.at[i]));
     return cli_show(cli, rows, acl_columns);
@@ -249,12 +262,19 @@ static bool applies_to_any(const struct acl_binding *acl, const struct acl_list 
 static int run_list(struct cli *cli, const struct args *args)
 {
     struct acl_list resources = acl_options_resources(cli), acls = { 0 };
-    int result = fetch_acls(cli, acl_options_principal(cli), &acls);
+    struct slice typed = acl_options_principal(cli), client = acl_options_client(cli);
+    bool is_ambiguous = !slice_equal(typed, client); /* a name with a colon: show both readings */
+    int result = fetch_acls(cli, is_ambiguous ? SLICE_NULL : typed, &acls);
     if (result != CLI_DONE) return result;
     json_t *rows = json_array();
-    for (uint32_t i = 0; i < acls.n; i++)
-        if (resources.n == 0 || applies_to_any(&acls.at[i], &resources))
-            json_array_append_new(rows, acl_tree(&acls.at[i]));
+    for (uint32_t i = 0; i < acls.n; i++) {
+        const struct acl_binding *acl = &acls.at[i];
+        if (is_ambiguous && !slice_equal(acl->principal, typed) &&
+            !slice_equal(acl->principal, client))
+            continue;
+        if (resources.n == 0 || applies_to_any(acl, &resources))
+            json_array_append_new(rows, acl_tree(acl));
+    }
     return cli_show(cli, rows, acl_columns);
 }
 
@@ -262,15 +282,15 @@ static int run_list(struct cli *cli, const struct args *args)
 
 static json_t *explain(const struct acl_set *set, const struct acl_binding *question)
 {
-    static const char admin[] = "Admin:";
     struct acl_query query = { .principal = question->principal,
                                .operation = question->operation,
                                .resource_type = question->resource_type,
                                .resource_name = question->resource_name };
-    /* Without --host the address stays unspecified, so only the ACLs for every host match. */
-    if (!acl_host_parse(question->host, &query.host)) query.host = (struct env_ip){ { 0 } };
-    bool is_admin =
-        query.principal.n >= strlen(admin) && memcmp(query.principal.at, admin, strlen(admin)) == 0;
+    /* No client has this address, so without --host only the ACLs for every host match. */
+    if (!acl_host_parse(question->host, &query.host)) memset(&query.host, 0xff, sizeof query.host);
+    struct principal principal;
+    bool is_admin = principal_parse(&principal, query.principal) &&
+                    (principal.kind == PRINCIPAL_ADMIN || principal.kind == PRINCIPAL_NODE);
     struct acl_decision decision =
         is_admin ? (struct acl_decision){ .is_allowed = true } : acl_set_decide(set, &query);
     char rule[ACL_BINDING_TEXT_SIZE];
@@ -294,7 +314,7 @@ static int run_explain(struct cli *cli, const struct args *args)
         { "NAME", "resource_name", COLUMN_TEXT },  { "ALLOWED", "is_allowed", COLUMN_TEXT },
         { "REASON", "reason", COLUMN_PROSE },      { 0 },
     };
-    struct acl_binding model = { .principal = acl_options_principal(cli),
+    struct acl_binding model = { .principal = acl_options_client(cli),
                                  .host = slice_of_text(args_text(args, "host", ACL_WILDCARD)),
                                  .pattern_type = ACL_PATTERN_LITERAL,
                                  .permission = ACL_PERMISSION_ALLOW };
@@ -349,7 +369,7 @@ static int run_explain(struct cli *cli, const struct args *args)
     { .name = "deny", .kind = OPTION_FLAG, .help = "the ACLs deny instead of allow" }
 /* clang-format on */
 
-static const struct option add_options[] = { BINDING_OPTIONS, { 0 } };
+static const struct option add_options[] = { BINDING_OPTIONS, DEAD_RULE_FORCE_OPTION, { 0 } };
 static const struct option list_options[] = { RESOURCE_OPTIONS, { 0 } };
 static const struct option explain_options[] = { RESOURCE_OPTIONS, OPERATION_OPTIONS, { 0 } };
 static const struct option delete_options[] = {
@@ -368,10 +388,10 @@ const struct command acl_commands[] = {
       .positionals = "PRINCIPAL",
       .summary = "Allow or deny operations on resources",
       .help =
-          "PRINCIPAL is User:NAME, or just NAME. '*' is every user, and as a resource name it is every\n"
-          "resource of its type. A Deny overrides any Allow, and what no ACL allows is denied. Adding\n"
-          "an ACL that exists changes nothing. ACLs take effect only on processes that run with\n"
-          "authorization: enforce.\n",
+          "PRINCIPAL is User:NAME, or just NAME if that has no colon. '*' on its own is every user, or\n"
+          "every resource of a type. Names are case-sensitive, and an ACL that could never match is\n"
+          "refused. A Deny overrides any Allow, and what no ACL allows is denied. Adding an ACL that\n"
+          "exists changes nothing. ACLs take effect only on processes with authorization: enforce.\n",
       .examples =
           "flotilla acl add alice --producer --topic orders\n"
           "flotilla acl add bob --consumer --topic orders --group billing\n"
@@ -385,7 +405,8 @@ const struct command acl_commands[] = {
       .summary = "List ACLs",
       .help =
           "With a principal, lists the ACLs that name exactly that principal. With resources, lists the\n"
-          "ACLs that apply to them, including prefixed and wildcard ones.\n",
+          "ACLs that apply to them, including prefixed and wildcard ones. PROBLEM marks the ACLs that\n"
+          "can never match, or whose names look like a mistake.\n",
       .examples = "flotilla acl list\n"
                   "flotilla acl list alice\n"
                   "flotilla acl list --topic orders\n",

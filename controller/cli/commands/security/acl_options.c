@@ -1,6 +1,7 @@
 #include "controller/cli/commands/security/acl_options.h"
 
 #include "common/base/assert.h"
+#include "controller/cli/format/dead_rule.h"
 
 #define OP(name) (1U << ACL_OP_##name)
 
@@ -28,6 +29,13 @@ struct slice acl_options_principal(struct cli *cli)
 {
     const char *text = args_positional(cli->args, 0);
     if (text == NULL || strchr(text, ':') != NULL) return slice_of_text(text);
+    return slice_of_text(arena_printf(&cli->arena, "User:%s", text));
+}
+
+struct slice acl_options_client(struct cli *cli)
+{
+    const char *text = args_positional(cli->args, 0);
+    if (text == NULL || principal_has_known_type(slice_of_text(text))) return slice_of_text(text);
     return slice_of_text(arena_printf(&cli->arena, "User:%s", text));
 }
 
@@ -65,8 +73,9 @@ static int parse_operations(struct cli *cli, uint32_t *out)
 static int operations_for(struct cli *cli, const struct resource_option *o, uint32_t named,
                           uint32_t *out)
 {
+    bool is_delete = strcmp(cli->args->command->name, "delete") == 0; /* Kafka's API stores them */
     for (enum acl_operation op = ACL_OP_READ; op < ACL_OP_END; op++)
-        if (named & ~acl_operations_of(o->type) & 1U << op)
+        if (named & ~acl_operations_of(o->type) & 1U << op && !is_delete)
             return cli_fail(cli, CLI_USAGE, "the operation %s does not apply to --%s",
                             acl_operation_name(op), o->name);
     *out = named | (args_has(cli->args, "producer") ? o->producer : 0) |

@@ -13,6 +13,9 @@ struct acl_list {
 
 /* The first argument, with "User:" added unless it names its type. Null if there is no argument. */
 struct slice acl_options_principal(struct cli *cli);
+/* The principal of the client that the first argument names. It differs from the above for a user
+ * whose name has a colon. */
+struct slice acl_options_client(struct cli *cli);
 /* One binding for each --topic, --group, --transactional-id and --cluster. Only the resource type
  * and name are set. */
 struct acl_list acl_options_resources(struct cli *cli);

@@ -1,10 +1,10 @@
 /* flotilla quota ...: Kafka's client quotas. */
-#include <stdlib.h>
-
 #include "common/config/quantity.h"
 #include "common/security/access_rows.h"
 #include "controller/cli/client/access_client.h"
 #include "controller/cli/client/confirm.h"
+#include "controller/cli/format/dead_rule.h"
+#include "controller/cli/format/quota_value.h"
 #include "proto/gen/alter_client_quotas.h"
 #include "proto/gen/api.h"
 #include "proto/gen/describe_client_quotas.h"
@@ -93,34 +93,46 @@ static int check_key(struct cli *cli, struct slice key)
                     (int)key.n, (const char *)key.at);
 }
 
-static bool parse_value(enum quota_kind kind, const char *text, double *out)
+static int check_entity(struct cli *cli, const struct entity *entity)
 {
-    if (kind == QUOTA_PRODUCER_BYTE_RATE || kind == QUOTA_CONSUMER_BYTE_RATE) {
-        int64_t bytes;
-        const char *why;
-        if (!quantity_parse(QUANTITY_BYTES, slice_of_text(text), &bytes, &why)) return false;
-        *out = (double)bytes;
-        return true;
+    struct err why;
+    for (uint32_t i = 0; i < entity->n && !args_has(cli->args, "force"); i++) {
+        struct slice name = entity->at[i].name;
+        if (dead_rule_quota(entity->at[i].type, name, &why))
+            return cli_fail(cli, CLI_USAGE,
+                            "a quota for '%.*s' would limit no client: %s (--force sets it anyway)",
+                            (int)name.n, (const char *)name.at, why.text);
     }
-    char *end;
-    *out = strtod(text, &end);
-    return end != text && *end == '\0';
+    return CLI_DONE;
 }
 
-static int parse_setting(struct cli *cli, const char *text, struct alter_client_quotas_op *out)
+static int parse_setting(struct cli *cli, struct slice text, struct alter_client_quotas_op *out)
 {
-    const char *equals = strchr(text, '=');
-    if (equals == NULL)
-        return cli_fail(cli, CLI_USAGE, "invalid argument '%s': expected QUOTA=VALUE", text);
-    *out = (struct alter_client_quotas_op){ .key = slice_of(text, (size_t)(equals - text)) };
-    int result = check_key(cli, out->key);
-    if (result != CLI_DONE) return result;
-    enum quota_kind kind = quota_kind_of(out->key);
-    const char *why = parse_value(kind, equals + 1, &out->value)
-                          ? quota_value_check(kind, out->value)
-                          : "The value must be a number, or for a byte rate a size such as 10MiB.";
-    return why == NULL ? CLI_DONE
-                       : cli_fail(cli, CLI_USAGE, "invalid argument '%s': %s", text, why);
+    const uint8_t *equals = text.n > 0 ? memchr(text.at, '=', text.n) : NULL;
+    struct err err = { "expected QUOTA=VALUE" };
+    if (equals != NULL) {
+        size_t n = (size_t)(equals - text.at);
+        *out = (struct alter_client_quotas_op){ .key = slice_of(text.at, n) };
+        if (check_key(cli, out->key) != CLI_DONE) return CLI_USAGE;
+        if (quota_value_parse(quota_kind_of(out->key), slice_of(equals + 1, text.n - n - 1),
+                              &out->value, &err))
+            return CLI_DONE;
+    }
+    return cli_fail(cli, CLI_USAGE, "invalid argument '%.*s': %s", (int)text.n,
+                    (const char *)text.at, err.text);
+}
+
+/* `ops` has room for each kind of quota. */
+static int parse_settings(struct cli *cli, struct alter_client_quotas_op *ops, uint32_t *n)
+{
+    for (size_t i = 0; i < cli->args->positionals_n; i++) {
+        struct slice list = slice_of_text(args_positional(cli->args, i)), setting;
+        while (quota_value_next(&list, &setting)) {
+            if (*n == QUOTA_KINDS) return cli_fail(cli, CLI_USAGE, "a quota is given twice");
+            if (parse_setting(cli, setting, &ops[(*n)++]) != CLI_DONE) return CLI_USAGE;
+        }
+    }
+    return *n > 0 ? CLI_DONE : cli_fail(cli, CLI_USAGE, "missing argument: expected QUOTA=VALUE");
 }
 
 /* ---- requests and output ---- */
@@ -172,6 +184,15 @@ static json_t *value_tree(const struct cli *cli, const struct describe_client_qu
     return json_string(text);
 }
 
+static json_t *problem_of(const struct describe_client_quotas_entry *entry)
+{
+    struct err why;
+    for (uint32_t i = 0; i < entry->entity.n; i++)
+        if (dead_rule_quota(entry->entity.at[i].type, entry->entity.at[i].name, &why))
+            return show_text(slice_of_text(why.text));
+    return json_null();
+}
+
 /* In JSON a default has a null name and is listed under "defaults", so no name can imitate it. */
 static json_t *quota_tree(const struct cli *cli, const struct describe_client_quotas_entry *entry,
                           const struct describe_client_quotas_value *quota)
@@ -193,15 +214,20 @@ static json_t *quota_tree(const struct cli *cli, const struct describe_client_qu
     json_object_set_new(row, "defaults", defaults);
     json_object_set_new(row, "quota", show_text(quota->key));
     json_object_set_new(row, "value", value_tree(cli, quota));
+    json_object_set_new(row, "problem", problem_of(entry));
     return row;
 }
 
 static int show_quotas(struct cli *cli, const struct describe_client_quotas_response *r)
 {
     static const struct column columns[] = {
-        { "USER", "user", COLUMN_TEXT },     { "CLIENT ID", "client_id", COLUMN_TEXT },
-        { "IP", "ip", COLUMN_TEXT },         { "QUOTA", "quota", COLUMN_TEXT },
-        { "VALUE", "value", COLUMN_NUMBER }, { 0 },
+        { "USER", "user", COLUMN_TEXT },
+        { "CLIENT ID", "client_id", COLUMN_TEXT },
+        { "IP", "ip", COLUMN_TEXT },
+        { "QUOTA", "quota", COLUMN_TEXT },
+        { "VALUE", "value", COLUMN_NUMBER },
+        { "PROBLEM", "problem", COLUMN_PROSE },
+        { 0 },
     };
     json_t *rows = json_array();
     for (uint32_t i = 0; i < r->entries.n; i++)
@@ -216,12 +242,12 @@ static int show_quotas(struct cli *cli, const struct describe_client_quotas_resp
 static int run_set(struct cli *cli, const struct args *args)
 {
     struct entity entity;
-    struct alter_client_quotas_op ops[ARGS_POSITIONALS_MAX];
+    struct alter_client_quotas_op ops[QUOTA_KINDS];
     struct describe_client_quotas_response now;
-    uint32_t n = (uint32_t)args->positionals_n;
+    uint32_t n = 0;
     int result = parse_entity(cli, &entity);
-    for (uint32_t i = 0; i < n && result == CLI_DONE; i++)
-        result = parse_setting(cli, args_positional(args, i), &ops[i]);
+    if (result == CLI_DONE) result = check_entity(cli, &entity);
+    if (result == CLI_DONE) result = parse_settings(cli, ops, &n);
     if (result == CLI_DONE)
         result =
             change_quotas(cli, &entity, (struct alter_client_quotas_op_array){ .at = ops, .n = n });
@@ -291,6 +317,7 @@ static int run_delete(struct cli *cli, const struct args *args)
       .help = "each IP address that has no quota of its own" }
 /* clang-format on */
 
+static const struct option set_options[] = { ENTITY_OPTIONS, DEAD_RULE_FORCE_OPTION, { 0 } };
 static const struct option entity_options[] = { ENTITY_OPTIONS, { 0 } };
 static const struct option delete_options[] = {
     ENTITY_OPTIONS,
@@ -315,12 +342,13 @@ const struct command quota_commands[] = {
           "flotilla quota set --for-user alice producer_byte_rate=10MiB\n"
           "flotilla quota set --default-user consumer_byte_rate=50MiB request_percentage=25\n"
           "flotilla quota set --default-ip connection_creation_rate=100\n",
-      .options = entity_options,
+      .options = set_options,
       .run = run_set },
     { .group = "quota",
       .name = "list",
       .summary = "List quotas",
-      .help = "Without options, lists all quotas.\n",
+      .help =
+          "Without options, lists all quotas. PROBLEM marks those whose name looks like a mistake.\n",
       .examples = "flotilla quota list\n"
                   "flotilla quota list --for-user alice\n",
       .options = entity_options,

@@ -1,5 +1,6 @@
 /* flotilla user ...: the users that log in with SCRAM or PLAIN. Passwords are salted here, so they
  * never reach a server. */
+#include "common/config/name_mistake.h"
 #include "common/security/principal.h"
 #include "common/security/scram.h"
 #include "controller/cli/client/access_client.h"
@@ -128,6 +129,9 @@ static int run_create(struct cli *cli, const struct args *args)
             cli, CLI_EXISTS,
             "user %s already exists; to change its password, run flotilla user password",
             cli_name(cli, name));
+    struct err why;
+    if (name_mistake_of_user(slice_of_text(name), &why) == NAME_MISTAKEN)
+        cli_warn(cli, "the user's name looks like a mistake: %s", why.text);
     result = set_password(cli, name);
     return result != CLI_DONE ? result : done(cli, name, "created", true, "created");
 }

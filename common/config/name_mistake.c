@@ -1,0 +1,165 @@
+#include "common/config/name_mistake.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <strings.h>
+
+#include "common/config/text.h"
+
+enum { USER_NAME_BYTES_MAX = 255 };
+
+#define SHOWN(slice) (int)(slice).n, (const char *)(slice).at
+
+/* What copying from a web page or a document leaves: no-break and zero-width spaces, a byte order
+ * mark, and typographic quotes. */
+static const char *const strays[] = {
+    " ", "\t", "\r", "\n", "\"", "'", "\u00a0", "\u200b", "\ufeff", "“", "”", "‘", "’",
+};
+
+static struct slice after(struct slice text, size_t n)
+{
+    return slice_of(text.at + n, text.n - n);
+}
+
+static bool begins_with_word(struct slice text, const char *word)
+{
+    return text.n >= strlen(word) && strncasecmp((const char *)text.at, word, strlen(word)) == 0;
+}
+
+static bool has(struct slice text, char c)
+{
+    return text.n > 0 && memchr(text.at, c, text.n) != NULL;
+}
+
+static struct slice without_strays(struct slice name)
+{
+    for (size_t before = SIZE_MAX; name.n < before;) {
+        before = name.n;
+        for (size_t i = 0; i < sizeof strays / sizeof *strays; i++) {
+            size_t n = strlen(strays[i]);
+            if (name.n >= n && memcmp(name.at, strays[i], n) == 0) name = after(name, n);
+            bool is_escaped = name.n > n && name.at[name.n - n - 1] == '\\'; /* in a DN */
+            if (name.n >= n && !is_escaped && memcmp(name.at + name.n - n, strays[i], n) == 0)
+                name.n -= n;
+        }
+    }
+    return name;
+}
+
+bool name_has_stray_characters(struct slice name, struct err *why)
+{
+    struct slice bare = without_strays(name);
+    if (bare.n == name.n) return false;
+    err_set(why, "the name has a space, quote or invisible character at one end; write %.*s",
+            SHOWN(bare));
+    return true;
+}
+
+/* The length of a principal type at the start of `text`, in any case; or 0. */
+static size_t type_prefix(struct slice text)
+{
+    static const char *const types[] = { "User:", "Admin:" };
+    for (size_t i = 0; i < sizeof types / sizeof *types; i++)
+        if (begins_with_word(text, types[i])) return strlen(types[i]);
+    return 0;
+}
+
+/* The name in a wildcard certificate, as in CN=*.example.com, is no pattern. */
+static bool is_pattern(struct slice name)
+{
+    for (size_t i = 0; i < name.n; i++) {
+        bool is_label =
+            (i == 0 || name.at[i - 1] == '=') && i + 2 < name.n && name.at[i + 1] == '.';
+        if (name.at[i] == '*' && !is_label) return true;
+    }
+    return false;
+}
+
+static bool has_second_principal(struct slice name)
+{
+    for (size_t i = 0; i < name.n; i++)
+        if (has(slice_of_text(",; "), (char)name.at[i]) && type_prefix(after(name, i + 1)) > 0)
+            return true;
+    return false;
+}
+
+static bool is_distinguished_name(struct slice name)
+{
+    static const char *const attributes[] = { "CN", "OU", "O", "C", "ST", "L", "DC", "UID" };
+    for (size_t i = 0; i < sizeof attributes / sizeof *attributes; i++) {
+        if (!begins_with_word(name, attributes[i])) continue;
+        struct slice rest = after(name, strlen(attributes[i]));
+        if (begins_with_word(rest, "=") || begins_with_word(rest, " =")) return true;
+    }
+    return false;
+}
+
+/* Appends "cn = alice" as "CN=alice". */
+static void add_component(struct config_text *out, struct slice component)
+{
+    const uint8_t *equals = component.n > 0 ? memchr(component.at, '=', component.n) : NULL;
+    size_t type_n = equals != NULL ? (size_t)(equals - component.at) : 0;
+    struct slice type = without_strays(slice_of(component.at, type_n));
+    for (size_t i = 0; i < type.n; i++)
+        config_text_add(out, "%c", type.n <= strlen("STREET") ? toupper(type.at[i]) : type.at[i]);
+    if (equals != NULL) component = without_strays(after(component, type_n + 1));
+    config_text_add(out, "%s%.*s", equals != NULL ? "=" : "", SHOWN(component));
+}
+
+static bool differs_from_rfc2253(struct slice name, struct err *why)
+{
+    struct config_text text = { 0 };
+    for (size_t begin = 0, i = 0; i <= name.n; i++) {
+        if (i + 1 < name.n && name.at[i] == '\\') {
+            i++;
+        } else if (i == name.n || name.at[i] == ',') {
+            if (begin > 0) config_text_add(&text, ",");
+            add_component(&text, slice_of(name.at + begin, i - begin));
+            begin = i + 1;
+        }
+    }
+    char *spelled = config_text_take(&text);
+    bool differs = !slice_equal_text(name, spelled);
+    err_set(why, "the subject of a certificate is spelled as in RFC 2253; write %s", spelled);
+    free(spelled);
+    return differs;
+}
+
+static bool is_mistaken(struct slice name, struct err *why)
+{
+    if (name_has_stray_characters(name, why)) return true;
+    if (type_prefix(name) > 0)
+        err_set(why, "the name itself begins with %.*s; write %.*s", (int)type_prefix(name),
+                (const char *)name.at, SHOWN(after(name, type_prefix(name))));
+    else if (has_second_principal(name))
+        err_set(why, "the name contains a second principal; name each on its own");
+    else if (is_pattern(name))
+        err_set(why, "* is no wildcard in the name of a user; name each user");
+    else if (name.n > USER_NAME_BYTES_MAX)
+        err_set(why, "the name of a user has at most %d bytes", USER_NAME_BYTES_MAX);
+    else
+        return false;
+    return true;
+}
+
+static bool is_doubtful(struct slice name, struct err *why)
+{
+    if (is_distinguished_name(name)) return differs_from_rfc2253(name, why);
+    if (begins_with_word(name, "/") && is_distinguished_name(after(name, 1)))
+        err_set(why, "the subject of a certificate is spelled as in RFC 2253; print it with "
+                     "openssl x509 -noout -subject -nameopt RFC2253");
+    else if (name.n == strlen("ANONYMOUS") && begins_with_word(name, "ANONYMOUS") &&
+             !slice_equal_text(name, "ANONYMOUS"))
+        err_set(why, "names are case-sensitive; a client without a login is ANONYMOUS");
+    else if (!has(name, '=') && (has(name, ',') || has(name, ';')))
+        err_set(why, "this is one name, not a list; name each user on its own");
+    else
+        return false;
+    return true;
+}
+
+enum name_mistake name_mistake_of_user(struct slice name, struct err *why)
+{
+    if (is_mistaken(name, why)) return NAME_MISTAKEN;
+    return is_doubtful(name, why) ? NAME_DOUBTFUL : NAME_PLAUSIBLE;
+}

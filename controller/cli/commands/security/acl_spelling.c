@@ -1,0 +1,105 @@
+#include "controller/cli/commands/security/acl_spelling.h"
+
+#include <strings.h>
+
+#include "controller/cli/client/admin.h"
+#include "controller/cli/format/dead_rule.h"
+#include "proto/gen/api.h"
+#include "proto/gen/describe_user_scram_credentials.h"
+#include "proto/kafka_error.h"
+
+enum { LOOKUP_MS = 3000 };
+
+#define SHOWN(slice) (int)(slice).n, (const char *)(slice).at
+
+int acl_spelling_check(struct cli *cli, const struct acl_list *acls)
+{
+    char rule[ACL_BINDING_TEXT_SIZE];
+    struct err why;
+    for (uint32_t i = 0; i < acls->n && !args_has(cli->args, "force"); i++) {
+        if (!dead_rule_acl(&acls->at[i], &why)) continue;
+        acl_binding_text(&acls->at[i], rule);
+        return cli_fail(cli, CLI_USAGE, "'%s' would never match: %s (--force adds it anyway)", rule,
+                        why.text);
+    }
+    return CLI_DONE;
+}
+
+/* Looks for an existing name that `wanted` matches, or would match in another case. */
+struct search {
+    struct slice wanted, similar;
+    bool is_prefix, is_found;
+};
+
+static void consider(struct search *s, struct slice name)
+{
+    size_t n = s->wanted.n;
+    if (s->is_prefix ? name.n < n : name.n != n) return;
+    s->is_found |= memcmp(name.at, s->wanted.at, n) == 0;
+    if (strncasecmp((const char *)name.at, (const char *)s->wanted.at, n) == 0) s->similar = name;
+}
+
+static void report(struct cli *cli, const struct search *s, const char *kind)
+{
+    if (!s->is_found && s->similar.n > 0)
+        cli_warn(cli, "names are case-sensitive, so %.*s does not match the %s %.*s",
+                 SHOWN(s->wanted), kind, SHOWN(s->similar));
+}
+
+static bool is_not_leading(const void *response)
+{
+    const struct describe_user_scram_credentials_response *r = response;
+    return r->error_code == KAFKA_NOT_CONTROLLER;
+}
+
+static void warn_of_user(struct cli *cli, struct slice principal)
+{
+    static const struct exchange describe_users = {
+        .api_key = API_DESCRIBE_USER_SCRAM_CREDENTIALS,
+        .request = "describe_user_scram_credentials_request",
+        .response = "describe_user_scram_credentials_response",
+        .is_idempotent = true,
+        .is_not_leading = is_not_leading,
+    };
+    struct describe_user_scram_credentials_request q = { .users.is_null = true };
+    struct describe_user_scram_credentials_response r;
+    struct err err;
+    size_t type_n = strlen("User:");
+    if (principal.n <= type_n || controllers_ask(cli_controllers(cli), &describe_users, &q,
+                                                 LOOKUP_MS, &cli->arena, &r, &err) != STATUS_OK)
+        return;
+    struct search s = { .wanted = slice_of(principal.at + type_n, principal.n - type_n) };
+    for (uint32_t i = 0; i < r.results.n; i++) consider(&s, r.results.at[i].user);
+    report(cli, &s, "user");
+}
+
+static void warn_of_topic(struct cli *cli, const struct acl_binding *acl,
+                          const struct cluster_status_partition_array *partitions)
+{
+    struct slice name = acl->resource_name;
+    struct search s = { .wanted = name, .is_prefix = acl->pattern_type == ACL_PATTERN_PREFIXED };
+    for (uint32_t i = 0; i < partitions->n; i++) consider(&s, partitions->at[i].topic);
+    report(cli, &s, "topic");
+    if (!s.is_found && !s.is_prefix && strchr(".-_", name.at[name.n - 1]) != NULL)
+        cli_warn(cli, "no topic is named %.*s; for the topics that begin with it, add --prefixed",
+                 SHOWN(name));
+}
+
+/* The ACLs are stored, so a failure to look the names up is not worth reporting. */
+void acl_spelling_warn(struct cli *cli, const struct acl_list *acls)
+{
+    struct cluster_status_response status;
+    struct err err;
+    struct slice previous = SLICE_NULL;
+    if (acls->n > 0) warn_of_user(cli, acls->at[0].principal);
+    if (!args_has(cli->args, "topic") ||
+        admin_cluster_status(cli_controllers(cli), NULL, LOOKUP_MS, &cli->arena, &status, &err) !=
+            STATUS_OK)
+        return;
+    for (const struct acl_binding *acl = acls->at; acl < acls->at + acls->n; acl++) {
+        if (acl->resource_type != ACL_RESOURCE_TOPIC || slice_equal(acl->resource_name, previous))
+            continue;
+        previous = acl->resource_name;
+        warn_of_topic(cli, acl, &status.partitions);
+    }
+}

@@ -1,0 +1,13 @@
+/* Keeps flotilla acl add from storing a mistyped ACL without a word. */
+#ifndef FLOTILLA_CLI_ACL_SPELLING_H
+#define FLOTILLA_CLI_ACL_SPELLING_H
+
+#include "controller/cli/commands/security/acl_options.h"
+
+/* Refuses ACLs that can never match, unless --force is given. Returns an enum cli_exit. */
+int acl_spelling_check(struct cli *cli, const struct acl_list *acls);
+/* Warns of a name that differs only in case from an existing user or topic, and of a literal topic
+ * name that looks like a prefix. Those can match one day, so they are no errors. */
+void acl_spelling_warn(struct cli *cli, const struct acl_list *acls);
+
+#endif

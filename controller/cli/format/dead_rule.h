@@ -1,0 +1,22 @@
+/* Recognizes ACLs and quotas that Kafka's API stores, but that match no request as they were meant
+ * to. The commands refuse to add them, and mark the stored ones. The functions are pure.
+ *
+ * When they return true, `why` gives the cause and what was probably meant. */
+#ifndef FLOTILLA_CLI_DEAD_RULE_H
+#define FLOTILLA_CLI_DEAD_RULE_H
+
+#include "common/security/acl.h"
+
+bool dead_rule_acl(const struct acl_binding *acl, struct err *why);
+/* One component of a quota's entity, with its type as in Kafka's protocol. A null name is the default. */
+bool dead_rule_quota(struct slice type, struct slice name, struct err *why);
+
+/* Whether the text begins with User:, Admin: or Node:, as every client's principal does. */
+bool principal_has_known_type(struct slice principal);
+
+#define DEAD_RULE_FORCE_OPTION                                                                     \
+    { .name = "force",                                                                             \
+      .kind = OPTION_FLAG,                                                                         \
+      .help = "accept a name that looks like a mistake, such as a pattern or a list" }
+
+#endif

@@ -1,0 +1,180 @@
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "controller/cli/format/dead_rule.h"
+#include "controller/cli/format/quota_value.h"
+
+/* `advice` is a part of the explanation, or NULL if the rule is fine. */
+struct example {
+    const char *text, *advice;
+};
+
+#define EACH(example_, table)                                                                      \
+    for (const struct example *example_ = (table); (example_)->text != NULL; (example_)++)
+
+static void assert_verdict(const struct example *e, bool is_dead, const struct err *why)
+{
+    if (is_dead != (e->advice != NULL) || (is_dead && strstr(why->text, e->advice) == NULL))
+        fail_msg("'%s': %s", e->text, is_dead ? why->text : "accepted");
+}
+
+static struct acl_binding deny(enum acl_resource_type type)
+{
+    return (struct acl_binding){ type,
+                                 slice_of_text("orders"),
+                                 ACL_PATTERN_LITERAL,
+                                 slice_of_text("User:ana"),
+                                 slice_of_text("*"),
+                                 ACL_OP_ALL,
+                                 ACL_PERMISSION_DENY };
+}
+
+static void assert_acls(struct acl_binding *acl, struct slice *field, const struct example *table)
+{
+    struct err why;
+    EACH(e, table)
+    {
+        *field = slice_of_text(e->text);
+        assert_verdict(e, dead_rule_acl(acl, &why), &why);
+    }
+}
+
+static void a_mistyped_principal_gets_the_right_spelling(void **state)
+{
+    struct acl_binding acl = deny(ACL_RESOURCE_TOPIC);
+    assert_acls(&acl, &acl.principal,
+                (const struct example[]){
+                    { "User:*", NULL },
+                    { "User:ANONYMOUS", NULL },
+                    { "User:system:serviceaccount:shop:api", NULL },
+                    { "User:CN=Jane Doe,O=Shop\\, Inc.,1.2.840.113549.1.9.1=#1603614062", NULL },
+                    { "User:CN=ana,emailAddress=ana@example.com", NULL },
+                    { "User:CN=*.example.com", NULL },
+                    { "User:Zoë", NULL },
+                    { "system:serviceaccount:shop:api",
+                      "write User:system:serviceaccount:shop:api" },
+                    { "user:ana", "write User:ana" },
+                    { "User:User:ana", "write ana" },
+                    { "User: ana", "write ana" },
+                    { "User:\"ana\"\u00a0", "write ana" },
+                    { "User:team-*", "no wildcard" },
+                    { "User:ana,bob", "not a list" },
+                    { "User:ana;User:bob", "second principal" },
+                    { "User:anonymous", "ANONYMOUS" },
+                    { "User:cn = ana, OU=Shop", "write CN=ana,OU=Shop" },
+                    { "User:/CN=ana/O=Shop", "RFC2253" },
+                    { "User:a\tb", "control characters" },
+                    { "Group:staff", "no groups" },
+                    { "Admin:root", "deny_principals" },
+                    { 0 },
+                });
+}
+
+static void a_pattern_or_list_as_a_name_gets_the_right_options(void **state)
+{
+    struct acl_binding acl = deny(ACL_RESOURCE_TOPIC);
+    assert_acls(&acl, &acl.resource_name,
+                (const struct example[]){
+                    { "*", NULL },
+                    { "Payroll_2.eu-west", NULL },
+                    { "payroll.*", "--topic payroll. --prefixed" },
+                    { "^payroll-.*$", "--topic payroll- --prefixed" },
+                    { ".*", "--topic '*'" },
+                    { "*.eu", "start of the names" },
+                    { "a,b", "repeat --topic" },
+                    { "payroll ", "write payroll" },
+                    { "payroll/#", "letters, digits" },
+                    { "..", "letters, digits" },
+                    { 0 },
+                });
+    acl = deny(ACL_RESOURCE_GROUP);
+    acl.pattern_type = ACL_PATTERN_PREFIXED;
+    assert_acls(&acl, &acl.resource_name,
+                (const struct example[]){
+                    { "team a/", NULL },
+                    { "*", "--group '*' without --prefixed" },
+                    { "team*", "--group team --prefixed" },
+                    { 0 },
+                });
+}
+
+static void an_address_or_operation_that_no_request_has_is_dead(void **state)
+{
+    struct acl_binding acl = deny(ACL_RESOURCE_GROUP);
+    struct err why;
+    acl.operation = ACL_OP_WRITE;
+    assert_true(dead_rule_acl(&acl, &why));
+    assert_string_equal(why.text, "no request needs Write on a Group");
+    acl = deny(ACL_RESOURCE_CLUSTER);
+    acl.operation = ACL_OP_DELETE;
+    assert_acls(&acl, &acl.host,
+                (const struct example[]){
+                    { "10.0.0.0", NULL },
+                    { "::1", NULL },
+                    { "0.0.0.0", "omit --host" },
+                    { "::", "omit --host" },
+                    { "224.0.0.1", "omit --host" },
+                    { 0 },
+                });
+}
+
+static void a_quota_for_a_mistyped_client_is_dead(void **state)
+{
+    static const struct {
+        const char *type;
+        struct example name;
+    } cases[] = {
+        { "user", { "loader", NULL } },
+        { "user", { "Admin:root", NULL } },
+        { "user", { "User:loader", "write loader" } },
+        { "user", { "*", "--default-user" } },
+        { "user", { "Node:broker/1", "exempt" } },
+        { "client-id", { "<default>", "--default-client-id" } },
+        { "client-id", { "etl-*", "no wildcard" } },
+        { "ip", { "0.0.0.0", "--default-ip" } },
+    };
+    struct err why;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const struct example *e = &cases[i].name;
+        assert_verdict(e,
+                       dead_rule_quota(slice_of_text(cases[i].type), slice_of_text(e->text), &why),
+                       &why);
+    }
+    assert_false(dead_rule_quota(slice_of_text("user"), SLICE_NULL, &why));
+}
+
+static void a_byte_rate_may_be_a_java_double_but_nothing_ambiguous(void **state)
+{
+    static const struct example values[] = {
+        { "10485760", NULL },        { "10485760.0", NULL },
+        { "1.048576E7", NULL },      { " 10 MiB/s", NULL },
+        { "1.000", "whole number" }, { "1,000", "separator" },
+        { "10M", "ambiguous" },      { "0.0", "greater than 0" },
+        { "1E30", "too large" },     { 0 },
+    };
+    EACH(e, values)
+    {
+        struct err why;
+        double value = 0;
+        bool is_valid =
+            quota_value_parse(QUOTA_PRODUCER_BYTE_RATE, slice_of_text(e->text), &value, &why);
+        assert_verdict(e, !is_valid, &why);
+        assert_true(!is_valid || value == 10485760);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_mistyped_principal_gets_the_right_spelling),
+        cmocka_unit_test(a_pattern_or_list_as_a_name_gets_the_right_options),
+        cmocka_unit_test(an_address_or_operation_that_no_request_has_is_dead),
+        cmocka_unit_test(a_quota_for_a_mistyped_client_is_dead),
+        cmocka_unit_test(a_byte_rate_may_be_a_java_double_but_nothing_ambiguous),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
