@@ -3,7 +3,9 @@
 #include <string.h>
 
 #include "controller/cli/client/admin.h"
+#include "controller/cli/client/topic_status.h"
 #include "controller/cli/format/operation_view.h"
+#include "proto/kafka_error.h"
 #include "proto/status_code.h"
 
 enum { PAUSE_MS = 300 };
@@ -150,6 +152,52 @@ bool await_is_met(const struct await *a, const struct cluster_status_response *s
 
 /* ---- asking until it is so ---- */
 
+/* A broker forgets a deleted topic at once, so a trial creation must show that its name is free. */
+static enum status look_at_name(struct cli *cli, const char *name, uint64_t timeout_ms,
+                                struct arena *arena, bool *is_free, struct err *err)
+{
+    struct create_topics_topic topic = { .name = slice_of_text(name),
+                                         .num_partitions = 1,
+                                         .replication_factor = -1 };
+    struct create_topics_request q = { .topics = { .at = &topic, .n = 1 },
+                                       .timeout_ms = (int32_t)timeout_ms,
+                                       .validate_only = true };
+    struct create_topics_response r;
+    enum status s = admin_create_topics(cli_controllers(cli), &q, timeout_ms, arena, &r, err);
+    if (s != STATUS_OK || r.topics.n != 1) return s;
+    *is_free = r.topics.at[0].error_code != KAFKA_TOPIC_ALREADY_EXISTS &&
+               !failure_is_passing(r.topics.at[0].error_code);
+    return r.topics.at[0].error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED ? STATUS_DENIED : s;
+}
+
+/* For a user without Describe on the cluster. The change itself has succeeded, so the command does
+ * not fail if the user may not watch the topic either. */
+static enum status look_as_client(struct cli *cli, const struct await *a, uint64_t timeout_ms,
+                                  bool *is_met, char line[AWAIT_LINE_SIZE], struct err *err)
+{
+    struct arena arena;
+    struct cluster_status_response s;
+    enum status status;
+    arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
+    if (a->until_gone) {
+        snprintf(line, AWAIT_LINE_SIZE, "topic %s is still being deleted", a->topic);
+        status = look_at_name(cli, a->topic, timeout_ms, &arena, is_met, err);
+    } else {
+        status = topic_status_of_broker(cli, a->topic, timeout_ms, &arena, &s, err);
+        *is_met = status == STATUS_OK && partitions_are_settled(a, &s, line);
+        if (*is_met && s.partitions.n < a->partitions_min) {
+            snprintf(line, AWAIT_LINE_SIZE, "the brokers do not list the new partitions yet");
+            *is_met = false;
+        }
+    }
+    arena_close(&arena);
+    if (status != STATUS_DENIED) return status;
+    cli_warn(cli, "not waiting, because that needs %s on topic %s",
+             a->until_gone ? "Create" : "Describe", a->topic);
+    *is_met = true;
+    return STATUS_OK;
+}
+
 static enum status look(struct cli *cli, const struct await *a, uint64_t timeout_ms, bool *is_met,
                         char line[AWAIT_LINE_SIZE], struct err *err)
 {
@@ -174,10 +222,13 @@ int await_cluster(struct cli *cli, const struct await *a)
 {
     char line[AWAIT_LINE_SIZE], said[AWAIT_LINE_SIZE] = "";
     uint64_t now = loop_now_ms(&cli->loop), until = now + cli->timeout_ms;
-    bool is_met = false;
+    bool is_met = false, is_client = a->topic != NULL && topic_status_is_restricted(cli);
     while (now < until) {
         struct err err = { { 0 } };
-        enum status status = look(cli, a, until - now, &is_met, line, &err);
+        enum status status =
+            is_client ? STATUS_DENIED : look(cli, a, until - now, &is_met, line, &err);
+        is_client = status == STATUS_DENIED && a->topic != NULL;
+        if (is_client) status = look_as_client(cli, a, until - now, &is_met, line, &err);
         if (status != STATUS_OK) return cli_fail_unanswered(cli, status, &err);
         if (is_met) break;
         if (strcmp(line, said) != 0) cli_progress(cli, line);

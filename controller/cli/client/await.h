@@ -7,11 +7,12 @@
 #include "proto/gen/cluster_status.h"
 
 struct await {
-    const char *topic;  /* NULL: every one */
-    int32_t partition;  /* -1: every one */
-    int32_t broker;     /* >= 0: partitions with a replica there */
-    int32_t controller; /* >= 0: this controller votes and is connected; nothing else counts */
-    bool needs_broker;  /* a cluster without any takes no topic: that is not settled either */
+    const char *topic;       /* NULL: every one */
+    int32_t partition;       /* -1: every one */
+    int32_t broker;          /* >= 0: partitions with a replica there */
+    int32_t controller;      /* >= 0: this controller votes and is connected; nothing else counts */
+    uint32_t partitions_min; /* of the topic: a broker may not know the new ones yet */
+    bool needs_broker;       /* a cluster without any takes no topic: that is not settled either */
     bool
         prefers_all_nodes; /* also wait for await_nodes_are_healthy, but succeed at the timeout without it */
     bool until_gone; /* the topic is gone, else: every partition meant above is settled */

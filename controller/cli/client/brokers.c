@@ -8,11 +8,15 @@
 #include "common/config/text.h"
 #include "common/rpc/call.h"
 #include "common/rpc/login.h"
+#include "common/security/acl.h"
 #include "controller/cli/client/admin.h"
+#include "controller/cli/client/diagnosis.h"
 #include "controller/cli/client/relay.h"
 #include "proto/gen/api.h"
+#include "proto/gen/get_topic_metadata.h"
 #include "proto/gen/metadata.h"
 #include "proto/kafka_error.h"
+#include "proto/status_code.h"
 
 enum {
     ADDRESSES_MAX = 64,
@@ -33,6 +37,7 @@ struct brokers {
     struct node *nodes; /* those to begin with first */
     size_t nodes_n, first_n, turn;
     size_t closing;
+    bool have_responded, deny_cluster;
 };
 
 static const struct exchange metadata = {
@@ -112,60 +117,143 @@ static bool begin_at_given(struct brokers *b, const char *text)
     return b->first_n > 0;
 }
 
-/* A broker's listener of that name, or its first one for clients. */
-static const struct listener_address *listener_of(const struct cluster_status_broker *broker,
-                                                  const char *name)
+/* Adds a broker's listener of that name, or its first one for clients. */
+static void begin_at_listener(struct brokers *b, const struct listener_address_array *listeners,
+                              const char *name)
 {
-    for (uint32_t i = 0; i < broker->listeners.n; i++) {
-        const struct listener_address *l = &broker->listeners.at[i];
-        if (name != NULL ? slice_equal_text(l->name, name) : !slice_equal_text(l->name, "control"))
-            return l;
+    for (uint32_t i = 0; i < listeners->n && b->first_n < ADDRESSES_MAX; i++) {
+        const struct listener_address *l = &listeners->at[i];
+        struct env_address at = { .port = l->port };
+        if (name != NULL ? !slice_equal_text(l->name, name) : slice_equal_text(l->name, "control"))
+            continue;
+        if (!slice_to_text(l->host, at.host, sizeof at.host)) return;
+        node_add(b, BROKERS_ANY, at);
+        b->first_n++;
+        return;
     }
-    return NULL;
+}
+
+static bool is_not_leading(const void *response)
+{
+    const struct get_topic_metadata_response *r = response;
+    enum status s = status_of_code(r->error_code);
+    return s == STATUS_NOT_LEADER || s == STATUS_NOT_READY;
+}
+
+/* Unlike ClusterStatus, this request needs no permission on the cluster. */
+static int begin_at_image(struct brokers *b, const char *listener)
+{
+    static const struct exchange get_topic_metadata = {
+        .api_key = API_GET_TOPIC_METADATA,
+        .request = "get_topic_metadata_request",
+        .response = "get_topic_metadata_response",
+        .is_idempotent = true,
+        .is_not_leading = is_not_leading,
+    };
+    struct cli *cli = b->cli;
+    struct get_topic_metadata_request q = { .since_version = -1 }; /* of no topic */
+    struct get_topic_metadata_response r;
+    struct err err;
+    enum status s = controllers_ask(cli_controllers(cli), &get_topic_metadata, &q, cli->timeout_ms,
+                                    &cli->arena, &r, &err);
+    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
+    if (r.error_code != 0)
+        return cli_fail_with(cli, failure_of_code(r.error_code), "cannot find the brokers",
+                             r.error_message);
+    for (uint32_t i = 0; i < r.image.brokers.n; i++)
+        if (r.image.brokers.at[i].state != CLUSTER_IMAGE_BROKER_STATE_REMOVED)
+            begin_at_listener(b, &r.image.brokers.at[i].listeners, listener);
+    return CLI_DONE;
+}
+
+static int begin_at_status(struct brokers *b, const char *listener)
+{
+    struct cli *cli = b->cli;
+    struct cluster_status_response r;
+    struct err err = { { 0 } };
+    struct controllers *controllers = cli_controllers(cli);
+    if (controllers == NULL) return CLI_USAGE;
+    enum status s = admin_cluster_status(controllers, &(struct string_array){ 0 }, cli->timeout_ms,
+                                         &cli->arena, &r, &err);
+    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
+    if (status_of_code(r.error_code) == STATUS_DENIED) return begin_at_image(b, listener);
+    if (r.error_code != 0)
+        return cli_fail_with(cli, failure_of_code(r.error_code), "cannot get the cluster status",
+                             r.error_message);
+    for (uint32_t i = 0; i < r.brokers.n; i++)
+        if (!slice_equal_text(r.brokers.at[i].state, "removed"))
+            begin_at_listener(b, &r.brokers.at[i].listeners, listener);
+    return CLI_DONE;
 }
 
 static int begin_at_known(struct brokers *b)
 {
-    struct cluster_status_response s;
-    const char *name = args_text(b->cli->args, "listener", NULL);
-    int failed = cli_status(b->cli, NULL, &s);
+    const char *name = args_has_option(b->cli->args, "listener")
+                           ? args_text(b->cli->args, "listener", NULL)
+                           : NULL;
+    int failed = begin_at_status(b, name);
     if (failed == CLI_TIMED_OUT)
         return cli_fail(b->cli, failed,
                         "this command also works without the controllers; name a broker with "
                         "--bootstrap HOST:PORT");
-    if (failed != CLI_DONE) return failed;
-    for (uint32_t i = 0; i < s.brokers.n && b->first_n < ADDRESSES_MAX; i++) {
-        const struct listener_address *l = listener_of(&s.brokers.at[i], name);
-        struct env_address at = { 0 };
-        if (l == NULL || slice_equal_text(s.brokers.at[i].state, "removed") ||
-            !slice_to_text(l->host, at.host, sizeof at.host))
-            continue;
-        at.port = l->port;
-        node_add(b, BROKERS_ANY, at);
-        b->first_n++;
-    }
-    if (b->first_n > 0) return CLI_DONE;
+    if (failed != CLI_DONE || b->first_n > 0) return failed;
     return cli_fail(b->cli, CLI_NOT_FOUND, "no broker%s%s is registered with the controllers",
                     name != NULL ? " with a listener named " : "", name != NULL ? name : "");
 }
 
-/* Commands retry until their timeout, which is pointless after a rejected login. A broker may be
- * tried twice, because the first attempt can end with a switch to the other SCRAM mechanism. */
+/* Commands retry until their timeout, which is pointless after a rejected or missing login. A broker
+ * may be tried twice, because the first attempt can end with a switch to the other SCRAM mechanism. */
 static enum cli_exit check_login(struct brokers *b)
 {
-    const struct err *rejection = &b->cli->credentials->rejection;
-    struct metadata_request q;
+    /* The last version that reports the operations allowed on the cluster. */
+    static const struct exchange first = EXCHANGE(API_METADATA, 10, "metadata");
+    struct cli *cli = b->cli;
+    struct metadata_request q = { .include_cluster_authorized_operations = true };
     struct metadata_response r;
     struct err err;
-    metadata_request_init(&q);
-    for (size_t i = 0; i <= b->first_n && rejection->text[0] == '\0'; i++) {
-        if (brokers_ask(b, BROKERS_ANY, &metadata, &q, METADATA_MS, &b->cli->arena, &r, &err) ==
-            STATUS_OK)
+    uint64_t timeout_ms = cli->timeout_ms < METADATA_MS ? cli->timeout_ms : METADATA_MS;
+    for (size_t i = 0; i <= b->first_n; i++) {
+        enum status s = brokers_ask(b, BROKERS_ANY, &first, &q, timeout_ms, &cli->arena, &r, &err);
+        if (s == STATUS_OK) {
+            b->have_responded = true;
+            b->deny_cluster = r.cluster_authorized_operations >= 0 &&
+                              (r.cluster_authorized_operations & 1 << ACL_OP_DESCRIBE) == 0;
+            b->turn--; /* the command's first request uses this connection */
             break;
+        }
+        if (cli->credentials != NULL && cli->credentials->rejection.text[0] != '\0')
+            return (enum cli_exit)cli_fail(cli, CLI_FAILED, "%s", cli->credentials->rejection.text);
+        if (cli->credentials != NULL) continue;
+        if (s == STATUS_CLOSED && diagnose_missing_login(cli, b, &err))
+            return (enum cli_exit)cli_fail(cli, CLI_FAILED, "%s", err.text);
+        if (s == STATUS_TIMED_OUT) break;
     }
-    return rejection->text[0] == '\0'
-               ? CLI_DONE
-               : (enum cli_exit)cli_fail(b->cli, CLI_FAILED, "%s", rejection->text);
+    return CLI_DONE;
+}
+
+bool brokers_have_responded(const struct brokers *b)
+{
+    return b->have_responded;
+}
+
+bool brokers_deny_cluster(const struct brokers *b)
+{
+    return b->deny_cluster;
+}
+
+size_t brokers_addresses(const struct brokers *b)
+{
+    return b->first_n;
+}
+
+static struct node *last_node(const struct brokers *b)
+{
+    return &b->nodes[(b->turn + b->first_n - 1) % b->first_n];
+}
+
+const char *brokers_last_address(const struct brokers *b)
+{
+    return link_name(last_node(b)->link);
 }
 
 struct brokers *brokers_find(struct cli *cli, enum cli_exit *exit)
@@ -183,7 +271,7 @@ struct brokers *brokers_find(struct cli *cli, enum cli_exit *exit)
     *exit = text == NULL              ? (enum cli_exit)begin_at_known(b)
             : begin_at_given(b, text) ? CLI_DONE
                                       : CLI_USAGE;
-    if (*exit == CLI_DONE && cli->credentials != NULL) *exit = check_login(b);
+    if (*exit == CLI_DONE) *exit = check_login(b);
     if (*exit == CLI_DONE) return b;
     brokers_free(b);
     return NULL;
@@ -213,6 +301,7 @@ static void on_answer(struct call *call, enum status result, struct reader *body
 static struct node *node_of(struct brokers *b, int32_t node_id)
 {
     if (node_id == BROKERS_ANY) return &b->nodes[b->turn++ % b->first_n];
+    if (node_id == BROKERS_SAME) return last_node(b);
     for (size_t i = b->first_n; i < b->nodes_n; i++)
         if (b->nodes[i].id == node_id) return &b->nodes[i];
     return NULL;
@@ -239,6 +328,8 @@ enum status brokers_ask(struct brokers *b, int32_t node_id, const struct exchang
     write_raw(&w, body);
     call_send(&q.call, &w, timeout_ms, on_answer);
     loop_wait(q.loop);
+    /* Responses come in order, so the abandoned request would delay every later one. */
+    if (q.result == STATUS_TIMED_OUT && link_state(node->link) == LINK_UP) link_cut(node->link);
     if (q.result == STATUS_OK) q.result = exchange_decode(x, reader_of(q.answer), a, response);
     if (q.result != STATUS_OK)
         err_set(err, "broker at %s: %s", link_name(node->link),
@@ -325,6 +416,7 @@ static enum found look(struct brokers *b, const char *name, int32_t partition, s
     if (code != 0) err_set(err, "%s", failure_of_kafka(code).text);
     if (code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION || code == KAFKA_UNKNOWN_TOPIC_ID)
         return UNKNOWN_TOPIC;
+    out->is_hidden = code == KAFKA_TOPIC_AUTHORIZATION_FAILED;
     if (code != 0 && !failure_is_passing(code)) return REFUSED;
     if (!fill_place(&r.topics.at[0], a, out)) return NOT_YET;
     return has_leaders(b, out, partition, err) ? FOUND : NOT_YET;

@@ -29,6 +29,7 @@ void brokers_free(struct brokers *b);
 struct topic_place {
     struct uuid id;
     uint32_t partitions_n;
+    bool is_hidden; /* the user may not describe it, so it may exist without showing partitions */
     struct partition_place {
         int32_t leader; /* -1: none now */
         int32_t leader_epoch;
@@ -50,7 +51,14 @@ int brokers_all(struct brokers *b, uint64_t until_ms, struct arena *a, struct in
 /* Another way to hear of one: its address is kept for brokers_ask. */
 void brokers_learn(struct brokers *b, int32_t node_id, struct slice host, int32_t port);
 
-enum { BROKERS_ANY = -1 };
+/* What the first request of the command has shown. */
+bool brokers_have_responded(const struct brokers *b);
+bool brokers_deny_cluster(const struct brokers *b); /* the user lacks Describe on the cluster */
+/* How many addresses BROKERS_ANY takes in turn, and the one that it took last. */
+size_t brokers_addresses(const struct brokers *b);
+const char *brokers_last_address(const struct brokers *b);
+
+enum { BROKERS_ANY = -1, BROKERS_SAME = -2 /* the one that BROKERS_ANY took last */ };
 /* node_id as Metadata told it. OK; otherwise there is no answer, and whether it was done is unknown. */
 enum status brokers_ask(struct brokers *b, int32_t node_id, const struct exchange *x,
                         const void *request, uint64_t timeout_ms, struct arena *a, void *response,

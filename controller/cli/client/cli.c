@@ -80,6 +80,11 @@ int cli_fail_unanswered(struct cli *cli, enum status status, const struct err *e
                         "the connection closed before the response arrived (%s). The request "
                         "may have taken effect; check before you repeat it",
                         err->text);
+    if (status == STATUS_TIMED_OUT && strncmp(err->text, "broker at ", 10) == 0)
+        return cli_fail(cli, f.exit,
+                        "no response within %g s; last error: %s; check that this is the address "
+                        "of a running broker's Kafka listener",
+                        (double)cli->timeout_ms / 1000, err->text);
     if (status == STATUS_TIMED_OUT)
         return cli_fail(cli, f.exit, "no response within %g s; last error: %s%s",
                         (double)cli->timeout_ms / 1000, err->text,

@@ -5,6 +5,7 @@
 #include "common/config/config.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/brokers.h"
+#include "controller/cli/client/diagnosis.h"
 #include "proto/gen/api.h"
 
 enum { PAUSE_MS = 200, TRY_MS = 10000 };
@@ -27,6 +28,9 @@ bool gateway_gives_way(struct cli *cli)
         enum status s = brokers_ask(cli->brokers, BROKERS_ANY, &admin_discover, &q, cli->timeout_ms,
                                     &cli->arena, &r, &err);
         if (s != STATUS_REFUSED && s != STATUS_UNREACHABLE && s != STATUS_CLOSED) return false;
+        if (s == STATUS_CLOSED && diagnose_unsupported(cli, cli->brokers, &admin_discover, &q,
+                                                       &err) == DIAGNOSIS_UNSUPPORTED)
+            return false;
         addresses = strchr(addresses + 1, ',');
     } while (addresses != NULL);
     cli_warn(cli, "%s; using the default controller, " CONFIG_DEFAULT_CONTROLLER_ADDRESS, err.text);
@@ -68,6 +72,7 @@ enum status gateway_ask(struct cli *cli, const struct exchange *x, const void *r
 {
     struct loop *loop = &cli->loop;
     uint64_t until_ms = loop_now_ms(loop) + timeout_ms;
+    size_t unsupported = 0;
     err_set(err, "the time for this command was used up");
     for (uint64_t now_ms; (now_ms = loop_now_ms(loop)) < until_ms; loop_sleep(loop, PAUSE_MS)) {
         uint64_t try_ms = until_ms - now_ms;
@@ -75,10 +80,14 @@ enum status gateway_ask(struct cli *cli, const struct exchange *x, const void *r
         enum status s =
             brokers_ask(cli->brokers, BROKERS_ANY, x, request, try_ms, a, response, err);
         if (s == STATUS_MALFORMED || s == STATUS_DENIED) return s;
+        /* During an upgrade, another of the given brokers may support it. */
+        if (s == STATUS_CLOSED && cli->opts->relay == NULL &&
+            diagnose_unsupported(cli, cli->brokers, x, request, err) != DIAGNOSIS_NONE) {
+            if (++unsupported >= brokers_addresses(cli->brokers)) return STATUS_UNSUPPORTED_VERSION;
+            continue;
+        }
         if (s != STATUS_OK && !may_repeat(x, s))
             return s == STATUS_TIMED_OUT ? s : STATUS_LEADERSHIP_LOST;
-        if (s == STATUS_CLOSED && x->api_key >= API_CONTROLLER_DISCOVER)
-            err_wrap(err, "a broker of version 0.1.0 needs --controllers for this command");
         if (s != STATUS_OK) continue;
         struct slice why = why_not_passed_on(x, response);
         if (slice_is_null(why)) return STATUS_OK;

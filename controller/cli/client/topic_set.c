@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/config/text.h"
 #include "controller/cli/client/gateway.h"
+#include "controller/cli/client/topic_status.h"
 #include "controller/cli/format/status_view.h"
 #include "proto/gen/api.h"
 #include "proto/gen/metadata.h"
@@ -101,15 +102,16 @@ static bool has_patterns(const struct cli *cli)
 
 int topic_set_of_controllers(struct cli *cli, struct topic_set *out)
 {
-    struct cluster_status_response s;
+    struct topic_status status;
+    const struct cluster_status_response *s = &status.cluster;
     *out = topic_set_of_arguments(cli);
     if (!has_patterns(cli)) return CLI_DONE;
-    int failed = cli_status(cli, NULL, &s);
+    int failed = topic_status_get(cli, NULL, &status);
     if (failed != CLI_DONE) return failed;
-    *out = set_new(cli, s.partitions.n);
-    for (uint32_t i = 0; i < s.partitions.n; i++)
-        if (status_is_first_of_topic(&s, i) && !s.partitions.at[i].is_deleting)
-            out->names[out->n++] = arena_text(&cli->arena, s.partitions.at[i].topic);
+    *out = set_new(cli, s->partitions.n);
+    for (uint32_t i = 0; i < s->partitions.n; i++)
+        if (status_is_first_of_topic(s, i) && !s->partitions.at[i].is_deleting)
+            out->names[out->n++] = arena_text(&cli->arena, s->partitions.at[i].topic);
     return keep_matches(cli, out);
 }
 

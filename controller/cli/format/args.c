@@ -285,6 +285,11 @@ static const struct args_option *given_find(const struct args *a, const char *na
     return NULL;
 }
 
+bool args_has_option(const struct args *a, const char *name)
+{
+    return option_find(a, name, strlen(name), '\0') != NULL;
+}
+
 bool args_has(const struct args *a, const char *name)
 {
     return given_find(a, name, 0) != NULL;

@@ -43,6 +43,8 @@ enum status args_parse(const struct command_group *groups, int argc, char *const
 /* Gives `inner` the options of `outer` that its command has too, and that it was not given. */
 void args_inherit(struct args *inner, const struct args *outer);
 
+/* Whether the command takes this option at all. */
+bool args_has_option(const struct args *a, const char *name);
 /* `name` is one of the command's options or of all commands'. */
 bool args_has(const struct args *a, const char *name);
 const char *args_text(const struct args *a, const char *name, const char *otherwise);

@@ -131,7 +131,8 @@ static const struct row kafka_rows[] = {
     { KAFKA_STORAGE_ERROR,
       true,
       { CLI_FAILED,
-        "the broker cannot use its disk; see flotilla broker list (KAFKA_STORAGE_ERROR)" } },
+        "a broker's free disk space is below low_disk, or its disk has failed; see flotilla "
+        "broker list (KAFKA_STORAGE_ERROR)" } },
     { KAFKA_REASSIGNMENT_IN_PROGRESS,
       false,
       { CLI_FAILED, "a reassignment is already in progress (REASSIGNMENT_IN_PROGRESS)" } },

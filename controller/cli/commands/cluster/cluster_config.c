@@ -65,6 +65,9 @@ static int describe(struct cli *cli, const char *name)
     if (only >= 0) ids = (struct int32_array){ .at = &only, .n = 1 };
     for (uint32_t i = 0; i < ids.n; i++) {
         const struct describe_configs_result *r = topic_config_of_broker(cli, b, ids.at[i]);
+        if (r != NULL && r->error_code != 0)
+            return cli_fail(cli, CLI_FAILED,
+                            "reading the brokers' settings needs DescribeConfigs on the cluster");
         if (r != NULL) return show_settings(cli, r, name);
     }
     return cli_fail(cli, CLI_FAILED, "no broker reported its settings");

@@ -186,7 +186,7 @@ static int check_prefix(struct cli *cli, struct brokers *b, int32_t node_id, con
         (int)prefix->value.n, (const char *)prefix->value.at);
 }
 
-static int prepare_dead_letter_topic(struct cli *cli, const char *name)
+static int prepare_dead_letter_topic(struct cli *cli, struct brokers *b, const char *name)
 {
     struct slice setting = slice_of_text(DEAD_LETTER_TOPIC_ENABLE), on = slice_of_text("true");
     struct create_topics_config config = { .name = setting, .value = on };
@@ -206,6 +206,11 @@ static int prepare_dead_letter_topic(struct cli *cli, const char *name)
         return cli_fail(cli, CLI_FAILED, "the controller's response does not match the request");
     int16_t code = r.topics.at[0].error_code;
     if (code == 0) return CLI_DONE;
+    struct topic_place place; /* a user may be allowed to change the topic, but not to create it */
+    if (code == KAFKA_TOPIC_AUTHORIZATION_FAILED &&
+        brokers_see(b, name, loop_now_ms(&cli->loop), &cli->arena, &place, &err) &&
+        (place.partitions_n > 0 || place.is_hidden))
+        code = KAFKA_TOPIC_ALREADY_EXISTS;
     if (code != KAFKA_TOPIC_ALREADY_EXISTS)
         return cli_fail_with(cli, failure_of_kafka(code), name, r.topics.at[0].error_message);
     struct incremental_alter_configs_config change = { .name = setting, .value = on };
@@ -242,7 +247,7 @@ static int change(struct cli *cli, struct brokers *b, const char *group)
         add_change(cli, &resource.configs, DEAD_LETTER_TOPIC, dead_letters);
         add_change(cli, &resource.configs, DEAD_LETTER_COPY, "true");
         if (ids.n > 0) failed = check_prefix(cli, b, ids.at[0], dead_letters);
-        if (failed == CLI_DONE) failed = prepare_dead_letter_topic(cli, dead_letters);
+        if (failed == CLI_DONE) failed = prepare_dead_letter_topic(cli, b, dead_letters);
     }
     if (failed == CLI_DONE) failed = alter(cli, &resource);
     if (failed != CLI_DONE) return failed;

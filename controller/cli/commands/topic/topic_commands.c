@@ -10,9 +10,11 @@
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/order.h"
 #include "controller/cli/client/topic_set.h"
+#include "controller/cli/client/topic_status.h"
 #include "controller/cli/client/undo.h"
 #include "controller/cli/commands/operations/operation_commands.h"
 #include "controller/cli/commands/topic/topic_config.h"
+#include "controller/cli/commands/topic/topic_show.h"
 #include "controller/cli/commands/topic/topic_trim.h"
 #include "controller/cli/format/status_view.h"
 #include "proto/kafka_error.h"
@@ -180,80 +182,6 @@ static int run_create(struct cli *cli, const struct args *args)
     return topic_set_each(cli, &topics, create_topic);
 }
 
-/* ---- list, describe ---- */
-
-static const struct option selection_options[] = { TOPIC_SET_REGEX_OPTION, { 0 } };
-
-static bool has_topic(const struct cluster_status_response *s, const char *name)
-{
-    for (uint32_t i = 0; i < s->partitions.n; i++)
-        if (slice_equal_text(s->partitions.at[i].topic, name)) return true;
-    return false;
-}
-
-/* The status of the topics that the arguments select, or of all. */
-static int selected_status(struct cli *cli, struct cluster_status_response *s)
-{
-    struct topic_set topics;
-    uint32_t n = 0;
-    int failed = topic_set_of_controllers(cli, &topics);
-    if (failed == CLI_DONE) failed = cli_status(cli, topics.n == 1 ? topics.names[0] : NULL, s);
-    if (failed != CLI_DONE || topics.n == 0) return failed;
-    for (uint32_t i = 0; i < s->partitions.n; i++)
-        if (topic_set_has(&topics, s->partitions.at[i].topic))
-            s->partitions.at[n++] = s->partitions.at[i];
-    s->partitions.n = n;
-    for (size_t i = 0; i < topics.n; i++)
-        if (!has_topic(s, topics.names[i]))
-            return cli_fail(cli, CLI_NOT_FOUND, "topic %s does not exist; see flotilla topic list",
-                            topics.names[i]);
-    return CLI_DONE;
-}
-
-static int run_list(struct cli *cli, const struct args *args)
-{
-    struct cluster_status_response s;
-    int failed = selected_status(cli, &s);
-    return failed != CLI_DONE ? failed : cli_show(cli, status_topic_rows(&s), status_topic_columns);
-}
-
-static void add_table(struct config_text *text, json_t *take_rows, const struct column *columns)
-{
-    char *table = show_table(take_rows, columns);
-    config_text_add(text, "\n%s", table);
-    free(table);
-    json_decref(take_rows);
-}
-
-static char *describe_text(struct cli *cli, const struct cluster_status_response *s)
-{
-    struct config_text text = { 0 };
-    const struct column *behind_topic =
-        status_partition_columns + 1; /* the heading has the topic */
-    for (uint32_t i = 0; i < s->partitions.n; i++) {
-        const struct cluster_status_partition *p = &s->partitions.at[i];
-        char id[UUID_TEXT_SIZE];
-        if (!status_is_first_of_topic(s, i)) continue;
-        uuid_to_text(p->topic_id, id);
-        config_text_add(&text, "%stopic %.*s, id %s, %s\n", i > 0 ? "\n" : "", (int)p->topic.n,
-                        (const char *)p->topic.at, id, p->is_deleting ? "deleting" : "active");
-        add_table(&text, status_partition_rows(s, &p->topic_id, STATUS_ALL_PARTITIONS),
-                  behind_topic);
-        add_table(&text, status_replica_rows(s, &p->topic_id), status_replica_columns);
-        status_explain(s, &p->topic_id, SIZE_MAX, cli->opts->out_width, &text);
-    }
-    return config_text_take(&text);
-}
-
-static int run_describe(struct cli *cli, const struct args *args)
-{
-    struct cluster_status_response s;
-    int failed = selected_status(cli, &s);
-    if (failed != CLI_DONE) return failed;
-    if (!cli->is_json) return cli_print(cli, describe_text(cli, &s));
-    return cli_show(cli, json_pack("{s:o}", "topics", status_topics(&s)), NULL);
-}
-
 /* ---- delete ---- */
 
 static const struct option delete_options[] = {
@@ -345,9 +273,17 @@ static int note_recreation(struct cli *cli, const char *name, struct undo *undo)
     struct cluster_status_response s;
     struct describe_configs_config_array configs;
     struct err err;
-    enum status status =
-        admin_cluster_status(cli_controllers(cli), &(struct string_array){ .at = &topic, .n = 1 },
-                             cli->timeout_ms, &cli->arena, &s, &err);
+    enum status status = STATUS_OK;
+    bool is_denied = topic_status_is_restricted(cli);
+    if (!is_denied) {
+        status = admin_cluster_status(cli_controllers(cli),
+                                      &(struct string_array){ .at = &topic, .n = 1 },
+                                      cli->timeout_ms, &cli->arena, &s, &err);
+        is_denied = status == STATUS_OK && status_of_code(s.error_code) == STATUS_DENIED;
+    }
+    if (is_denied &&
+        topic_status_of_broker(cli, name, cli->timeout_ms, &cli->arena, &s, &err) != STATUS_OK)
+        return CLI_DONE;
     if (status != STATUS_OK) return cli_fail_unanswered(cli, status, &err);
     if (s.error_code != 0 || s.partitions.n == 0 || topic_set_is_internal(name)) return CLI_DONE;
     struct uuid id = s.partitions.at[s.partitions.n - 1].topic_id;
@@ -432,6 +368,7 @@ static int run_grow(struct cli *cli, const struct args *args)
                              r.results.at[0].error_message);
     struct await a = AWAIT_ALL;
     a.topic = name;
+    a.partitions_min = (uint32_t)t->count;
     int failed = args_has(args, "wait") ? await_cluster(cli, &a) : CLI_DONE;
     if (failed != CLI_DONE) return failed;
     return cli_done(cli, json_pack("{s:s, s:i}", "topic", name, "partitions", t->count),
@@ -473,11 +410,12 @@ const struct command topic_commands[] = {
       .help =
           "Shows each topic with its number of partitions, and how many of them have no leader, are being\n"
           "worked on, or are blocked. A topic that is being deleted is listed until its last replica has\n"
-          "stopped.\n",
+          "stopped. Without Describe on the cluster, or while no controller responds, it lists what a\n"
+          "broker reports to a Kafka client.\n",
       .examples = "flotilla topic list\n"
                   "flotilla topic list -o json | jq -r '.[].topic'\n",
-      .options = selection_options,
-      .run = run_list },
+      .options = topic_show_options,
+      .run = topic_list_run },
     { .group = "topic",
       .name = "describe",
       .positionals = "[TOPIC...]",
@@ -490,8 +428,8 @@ const struct command topic_commands[] = {
           "Without TOPIC, all topics are shown.\n",
       .examples = "flotilla topic describe orders\n"
                   "flotilla topic describe orders -o json | jq '.topics[0].partitions[].leader'\n",
-      .options = selection_options,
-      .run = run_describe },
+      .options = topic_show_options,
+      .run = topic_describe_run },
     { .group = "topic",
       .name = "delete",
       .positionals = "TOPIC...",

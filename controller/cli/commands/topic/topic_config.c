@@ -8,6 +8,7 @@
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/topic_set.h"
 #include "proto/gen/api.h"
+#include "proto/kafka_error.h"
 
 enum resource { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4 };
 enum source {
@@ -83,8 +84,10 @@ topic_config_of_broker(struct cli *cli, struct brokers *brokers, int32_t node_id
     q.include_synonyms = true;
     if (brokers_ask(brokers, node_id, &describe_at_broker, &q, BROKER_TIMEOUT_MS, &cli->arena, &r,
                     &err) == STATUS_OK &&
-        r.results.n == 1 && r.results.at[0].error_code == 0)
-        return &r.results.at[0];
+        r.results.n == 1) {
+        int16_t code = r.results.at[0].error_code;
+        if (code == 0 || code == KAFKA_CLUSTER_AUTHORIZATION_FAILED) return &r.results.at[0];
+    }
     cli_fail(cli, CLI_DONE, "warning: cannot read the defaults of broker %d: %s", node_id,
              err.text);
     return NULL;
@@ -137,6 +140,23 @@ static void warn_of_differences(struct cli *cli, const struct describe_configs_r
     }
 }
 
+/* Without DescribeConfigs on the cluster, one broker's view of the topic has its file's values. */
+static bool take_from_broker(struct cli *cli, struct brokers *brokers,
+                             struct describe_configs_result *topic)
+{
+    struct describe_configs_resource resource = { .type = RESOURCE_TOPIC,
+                                                  .name = topic->name,
+                                                  .keys.is_null = true };
+    struct describe_configs_request q = { .resources = { .at = &resource, .n = 1 } };
+    struct describe_configs_response r;
+    if (brokers_ask(brokers, BROKERS_ANY, &describe_at_broker, &q, BROKER_TIMEOUT_MS, &cli->arena,
+                    &r, NULL) != STATUS_OK ||
+        r.results.n != 1 || r.results.at[0].error_code != 0)
+        return false;
+    *topic = r.results.at[0];
+    return true;
+}
+
 /* False: no broker responded, and `topic` is unchanged. */
 static bool apply_broker_files(struct cli *cli, struct describe_configs_result *topic)
 {
@@ -150,6 +170,7 @@ static bool apply_broker_files(struct cli *cli, struct describe_configs_result *
     for (uint32_t i = 0; i < ids.n; i++) {
         const struct describe_configs_result *broker =
             topic_config_of_broker(cli, brokers, ids.at[i]);
+        if (broker != NULL && broker->error_code != 0) return take_from_broker(cli, brokers, topic);
         if (broker != NULL && first != NULL) warn_of_differences(cli, topic, first, broker);
         if (broker == NULL || first != NULL) continue;
         first = broker;

@@ -27,7 +27,7 @@ int topic_config_alter(struct cli *cli, const char *topic);
 /* The values that the topic, or with NULL the cluster, sets itself. Empty if the user may not see
  * them. Fails only if there is no response. */
 int topic_config_own(struct cli *cli, const char *topic, struct describe_configs_config_array *out);
-/* A broker's settings. NULL after a warning. */
+/* A broker's settings; none and an error code if the user may not read them. NULL after a warning. */
 const struct describe_configs_result *
 topic_config_of_broker(struct cli *cli, struct brokers *brokers, int32_t node_id);
 const char *topic_config_source_text(int8_t source);

@@ -35,7 +35,7 @@ static int await_coordinators(struct cli *cli, struct brokers *b, uint64_t until
     if (!brokers_see(b, TRANSACTION_STATE_TOPIC, until_ms, &cli->arena, &place, &err))
         return cli_fail(cli, CLI_TIMED_OUT, "cannot reach all transaction coordinators: %s: %s",
                         TRANSACTION_STATE_TOPIC, err.text);
-    *exists = place.partitions_n > 0;
+    *exists = place.partitions_n > 0 || place.is_hidden;
     return CLI_DONE;
 }
 
@@ -153,7 +153,7 @@ static int describe(struct cli *cli, struct brokers *b, const char *name,
     /* Looking for a coordinator would create the topic. One look tells whether it exists. */
     if (brokers_see(b, TRANSACTION_STATE_TOPIC, loop_now_ms(&cli->loop), &cli->arena, &place,
                     &err) &&
-        place.partitions_n == 0)
+        place.partitions_n == 0 && !place.is_hidden)
         return cli_fail(cli, CLI_NOT_FOUND, "transactional id %s: %s", name,
                         failure_of_kafka(KAFKA_TRANSACTIONAL_ID_NOT_FOUND).text);
     struct group_question ask = { name, &describe_transactions, &q, described_code };

@@ -1,0 +1,119 @@
+#include "controller/cli/commands/topic/topic_show.h"
+
+#include <stdlib.h>
+
+#include "common/config/text.h"
+#include "controller/cli/client/topic_set.h"
+#include "controller/cli/client/topic_status.h"
+#include "controller/cli/format/status_view.h"
+
+const struct option topic_show_options[] = { TOPIC_SET_REGEX_OPTION, { 0 } };
+
+static bool has_topic(const struct cluster_status_response *s, const char *name)
+{
+    for (uint32_t i = 0; i < s->partitions.n; i++)
+        if (slice_equal_text(s->partitions.at[i].topic, name)) return true;
+    return false;
+}
+
+/* The status of the topics that the arguments select, or of all. */
+static int selected_status(struct cli *cli, struct topic_status *status)
+{
+    struct cluster_status_response *s = &status->cluster;
+    struct topic_set topics;
+    uint32_t n = 0;
+    int failed = topic_set_of_controllers(cli, &topics);
+    if (failed == CLI_DONE)
+        failed = topic_status_get(cli, topics.n == 1 ? topics.names[0] : NULL, status);
+    if (failed != CLI_DONE || topics.n == 0) return failed;
+    for (uint32_t i = 0; i < s->partitions.n; i++)
+        if (topic_set_has(&topics, s->partitions.at[i].topic))
+            s->partitions.at[n++] = s->partitions.at[i];
+    s->partitions.n = n;
+    for (size_t i = 0; i < topics.n; i++)
+        if (!has_topic(s, topics.names[i]))
+            return cli_fail(cli, CLI_NOT_FOUND,
+                            "topic %s does not exist%s; see flotilla topic list", topics.names[i],
+                            status->is_from_broker && topics.n > 1 ? ", or you may not describe it"
+                                                                   : "");
+    return CLI_DONE;
+}
+
+int topic_list_run(struct cli *cli, const struct args *args)
+{
+    struct topic_status status;
+    int failed = selected_status(cli, &status);
+    if (failed != CLI_DONE) return failed;
+    return cli_show(cli, status_topic_rows(&status.cluster), status_topic_columns);
+}
+
+static void add_table(struct config_text *text, json_t *take_rows, const struct column *columns)
+{
+    char *table = show_table(take_rows, columns);
+    config_text_add(text, "\n%s", table);
+    free(table);
+    json_decref(take_rows);
+}
+
+static const struct column client_partition_columns[] = {
+    { "PARTITION", "partition", COLUMN_NUMBER }, { "LEADER", "leader", COLUMN_NUMBER },
+    { "TERM", "leader_term", COLUMN_NUMBER },    { "REPLICAS", "on", COLUMN_TEXT },
+    { "STATE", "verdict", COLUMN_TEXT },         { 0 },
+};
+static const struct column client_replica_columns[] = {
+    { "PARTITION", "partition", COLUMN_NUMBER },
+    { "BROKER", "broker", COLUMN_NUMBER },
+    { "STATE", "state", COLUMN_TEXT },
+    { 0 },
+};
+
+static char *describe_text(struct cli *cli, const struct topic_status *status)
+{
+    const struct cluster_status_response *s = &status->cluster;
+    struct config_text text = { 0 };
+    const struct column *behind_topic =
+        status_partition_columns + 1; /* the heading has the topic */
+    for (uint32_t i = 0; i < s->partitions.n; i++) {
+        const struct cluster_status_partition *p = &s->partitions.at[i];
+        char id[UUID_TEXT_SIZE];
+        if (!status_is_first_of_topic(s, i)) continue;
+        uuid_to_text(p->topic_id, id);
+        config_text_add(&text, "%stopic %.*s, id %s, %s\n", i > 0 ? "\n" : "", (int)p->topic.n,
+                        (const char *)p->topic.at, id, p->is_deleting ? "deleting" : "active");
+        add_table(&text, status_partition_rows(s, &p->topic_id, STATUS_ALL_PARTITIONS),
+                  status->is_from_broker ? client_partition_columns : behind_topic);
+        add_table(&text, status_replica_rows(s, &p->topic_id),
+                  status->is_from_broker ? client_replica_columns : status_replica_columns);
+        if (!status->is_from_broker)
+            status_explain(s, &p->topic_id, SIZE_MAX, cli->opts->out_width, &text);
+    }
+    return config_text_take(&text);
+}
+
+/* What only the controllers know must not appear as zero. */
+static void clear_unknown(json_t *partition)
+{
+    static const char *const keys[] = { "replica_id", "role", "offset_end", "last_index",
+                                        "size_bytes" };
+    size_t i;
+    json_t *replica;
+    json_object_set_new(partition, "raft_group", json_null());
+    json_array_foreach(json_object_get(partition, "replicas"), i,
+                       replica) for (size_t k = 0; k < sizeof keys / sizeof *keys; k++)
+        json_object_set_new(replica, keys[k], json_null());
+}
+
+int topic_describe_run(struct cli *cli, const struct args *args)
+{
+    struct topic_status status;
+    int failed = selected_status(cli, &status);
+    if (failed != CLI_DONE) return failed;
+    if (!cli->is_json) return cli_print(cli, describe_text(cli, &status));
+    json_t *topics = status_topics(&status.cluster);
+    for (size_t i = 0; status.is_from_broker && i < json_array_size(topics); i++) {
+        json_t *partitions = json_object_get(json_array_get(topics, i), "partitions");
+        for (size_t j = 0; j < json_array_size(partitions); j++)
+            clear_unknown(json_array_get(partitions, j));
+    }
+    return cli_show(cli, json_pack("{s:o}", "topics", topics), NULL);
+}
