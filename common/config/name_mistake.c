@@ -10,11 +10,9 @@ enum { USER_NAME_BYTES_MAX = 255 };
 
 #define SHOWN(slice) (int)(slice).n, (const char *)(slice).at
 
-/* What copying from a web page or a document leaves: no-break and zero-width spaces, a byte order
- * mark, and typographic quotes. */
-static const char *const strays[] = {
-    " ", "\t", "\r", "\n", "\"", "'", "\u00a0", "\u200b", "\ufeff", "“", "”", "‘", "’",
-};
+/* With those that copying from a web page leaves: no-break and zero-width spaces, a byte order mark. */
+static const char *const spaces[] = { " ", "\t", "\r", "\n", "\u00a0", "\u200b", "\ufeff" };
+static const char *const quotes[][2] = { { "\"", "\"" }, { "'", "'" }, { "“", "”" }, { "‘", "’" } };
 
 static struct slice after(struct slice text, size_t n)
 {
@@ -31,17 +29,27 @@ static bool has(struct slice text, char c)
     return text.n > 0 && memchr(text.at, c, text.n) != NULL;
 }
 
+/* Removes `open` and `close` if the name has both. In a DN, a backslash protects the last character. */
+static void unwrap(struct slice *name, const char *open, const char *close)
+{
+    size_t open_n = strlen(open), close_n = strlen(close);
+    if (name->n < open_n + close_n || name->n == 0) return;
+    size_t end = name->n - close_n;
+    if (memcmp(name->at, open, open_n) == 0 && memcmp(name->at + end, close, close_n) == 0 &&
+        !(close_n > 0 && end > 0 && name->at[end - 1] == '\\'))
+        *name = slice_of(name->at + open_n, end - open_n);
+}
+
 static struct slice without_strays(struct slice name)
 {
     for (size_t before = SIZE_MAX; name.n < before;) {
         before = name.n;
-        for (size_t i = 0; i < sizeof strays / sizeof *strays; i++) {
-            size_t n = strlen(strays[i]);
-            if (name.n >= n && memcmp(name.at, strays[i], n) == 0) name = after(name, n);
-            bool is_escaped = name.n > n && name.at[name.n - n - 1] == '\\'; /* in a DN */
-            if (name.n >= n && !is_escaped && memcmp(name.at + name.n - n, strays[i], n) == 0)
-                name.n -= n;
+        for (size_t i = 0; i < sizeof spaces / sizeof *spaces; i++) {
+            unwrap(&name, spaces[i], "");
+            unwrap(&name, "", spaces[i]);
         }
+        for (size_t i = 0; i < sizeof quotes / sizeof *quotes; i++)
+            unwrap(&name, quotes[i][0], quotes[i][1]);
     }
     return name;
 }
@@ -50,7 +58,7 @@ bool name_has_stray_characters(struct slice name, struct err *why)
 {
     struct slice bare = without_strays(name);
     if (bare.n == name.n) return false;
-    err_set(why, "the name has a space, quote or invisible character at one end; write %.*s",
+    err_set(why, "the name has spaces, quotes or invisible characters around it; write %.*s",
             SHOWN(bare));
     return true;
 }

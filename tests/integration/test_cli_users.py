@@ -1,5 +1,6 @@
 """The CLI in the hands of ordinary users: their files, their mistakes, and only the permissions that Kafka needs."""
 
+import functools
 import itertools
 import json
 import os
@@ -97,7 +98,8 @@ def test_a_transaction_is_visible_without_a_permission_on_the_internal_topic(clu
 # Each job with the ACLs that Kafka's tools need for it. A job may rely on those before it.
 JOBS = [
     (["write topic team.orders"], ["produce team.orders"]),
-    (["read topic team.orders"], ["consume team.orders", "consume --regex team.*", "transaction list --topic team.orders"]),
+    (["read topic team.orders"],
+     ["consume team.orders", "consume --regex team.*", "transaction list --topic team.orders"]),
     (["read topic team.orders", "read group g"],
      ["consume team.orders --group g", "group reset g team.orders --to beginning"]),
     (["describe group g", "describe topic team.orders"], ["group list", "group describe g"]),
@@ -117,10 +119,10 @@ JOBS = [
     (["describe cluster"], ["cluster status", "broker list", "cluster disk", "user list", "acl list",
                             "acl explain ana --producer --topic payroll"]),
     (["describe-configs cluster"], ["cluster config", "quota list", "cluster log-level"]),
-    (["alter-configs cluster"], ["cluster config set log.retention.ms 3d", "quota set --for-user q producer_byte_rate=1MiB",
-                                 "quota delete --for-user q"]),
-    (["alter cluster"], ["user create ana", "user password ana", "user delete ana", "acl add ana --producer --topic payroll",
-                         "acl delete ana --all"]),
+    (["alter-configs cluster"], ["cluster config set log.retention.ms 3d",
+                                 "quota set --for-user q producer_byte_rate=1MiB", "quota delete --for-user q"]),
+    (["alter cluster"], ["user create ana", "user password ana", "user delete ana",
+                         "acl add ana --producer --topic payroll", "acl delete ana --all"]),
 ]
 
 
@@ -136,12 +138,16 @@ def test_each_command_works_with_the_permissions_that_kafka_needs(tmp_path, addr
 
 
 def test_reading_commands_work_while_the_controllers_are_down(start_cluster):
+    def succeeded(*words):
+        done = cluster.run(*words)
+        return done if done.returncode == 0 else None
+
     cluster = start_cluster()
     cluster.flotilla("topic", "create", "orders", "--wait")
     cluster.flotilla("group", "reset", "g", "orders", "--to", "end")
     cluster["controller1"].kill()
-    for line in ["topic list -t 1s", "topic describe orders -t 1s"]:
-        done = eventually(line, lambda line=line: (d := cluster.run(*line.split(), "-b", cluster.bootstrap)).stdout and d)
+    for line in ["topic list", "topic describe orders"]:
+        done = eventually(line, functools.partial(succeeded, *line.split(), "-t", "1s", "-b", cluster.bootstrap))
         assert "orders" in done.stdout
         assert "no controller responds" in done.stderr
     for line in ["topic config orders", "produce orders", "consume orders", "group list", "group describe g",
@@ -196,8 +202,9 @@ def test_an_acl_that_misses_an_existing_name_by_its_case_or_pattern_causes_a_war
     cluster.flotilla("user", "create", "intern", stdin="secret\n")
     done = cluster.run("acl", "add", "Intern", "--deny", "--operation", "all", "--topic", "Payroll", "--topic", "team.")
     assert done.returncode == 0
-    for advice in ["Intern does not match the user intern", "Payroll does not match the topic payroll", "add --prefixed"]:
-        assert advice in done.stderr
+    assert "Intern does not match the user intern" in done.stderr
+    assert "Payroll does not match the topic payroll" in done.stderr
+    assert "add --prefixed" in done.stderr
 
 
 def test_a_dead_quota_is_refused_and_a_stored_one_is_marked_and_deletable(cluster):
@@ -215,7 +222,8 @@ def test_a_dead_quota_is_refused_and_a_stored_one_is_marked_and_deletable(cluste
 @pytest.mark.parametrize("key", ["super_users", "deny_principals"])
 @pytest.mark.parametrize(("principal", "status", "advice"), [
     ("User:*", 2, "no wildcard"), ("User:User:ana", 2, "write ana"), ("User: ana", 2, "write ana"),
-    ("User:ana;user:bob", 2, "second principal"), ("User:ana,bob", 0, "not a list"), ("User:CN=ana", 0, "tls.principal"),
+    ("User:ana;user:bob", 2, "second principal"), ("User:ana,bob", 0, "not a list"),
+    ("User:CN=ana", 0, "tls.principal"),
 ])
 def test_the_configuration_names_a_principal_that_would_match_no_client(key, principal, status, advice):
     done = subprocess.run([build_bin() / "flotilla-broker", "--set", f"{key}={principal}", "--print-config"],

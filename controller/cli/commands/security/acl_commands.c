@@ -73,8 +73,8 @@ static const struct column acl_columns[] = {
 static json_t *acl_tree(const struct acl_binding *acl)
 {
     struct err why;
-    json_t *problem = dead_rule_acl(acl, &why) ? show_text(slice_of_text(why.text)) : json_null();
-    return json_pack("{s:o, s:s, s:s, s:s, s:o, s:s, s:o, s:o}", "principal",
+    json_t *problem = dead_rule_acl(acl, &why) ? show_text(slice_of_text(why.text)) : NULL;
+    return json_pack("{s:o, s:s, s:s, s:s, s:o, s:s, s:o, s:o*}", "principal",
                      show_text(acl->principal), "permission", acl_permission_name(acl->permission),
                      "operation", acl_operation_name(acl->operation), "resource_type",
                      acl_resource_type_name(acl->resource_type), "resource_name",

@@ -184,13 +184,12 @@ static json_t *value_tree(const struct cli *cli, const struct describe_client_qu
     return json_string(text);
 }
 
-static json_t *problem_of(const struct describe_client_quotas_entry *entry)
+static void add_problem(json_t *row, const struct describe_client_quotas_entry *entry)
 {
     struct err why;
     for (uint32_t i = 0; i < entry->entity.n; i++)
         if (dead_rule_quota(entry->entity.at[i].type, entry->entity.at[i].name, &why))
-            return show_text(slice_of_text(why.text));
-    return json_null();
+            json_object_set_new(row, "problem", show_text(slice_of_text(why.text)));
 }
 
 /* In JSON a default has a null name and is listed under "defaults", so no name can imitate it. */
@@ -214,7 +213,7 @@ static json_t *quota_tree(const struct cli *cli, const struct describe_client_qu
     json_object_set_new(row, "defaults", defaults);
     json_object_set_new(row, "quota", show_text(quota->key));
     json_object_set_new(row, "value", value_tree(cli, quota));
-    json_object_set_new(row, "problem", problem_of(entry));
+    add_problem(row, entry);
     return row;
 }
 
