@@ -156,7 +156,8 @@ def test_cli_explains_a_missing_or_foreign_certificate(cluster, foreign):
 
 def hello_as_broker(cluster, node_id, **connection_options):
     with cluster.wire("broker1", "control", **connection_options) as connection:
-        me = {"node_id": node_id, "role": 2, "boot": 1, "version_min": 1, "version_max": 1, "feature_level_max": 2}
+        me = {"node_id": node_id, "role": 2, "boot": 1, "version_min": 1, "version_max": 1}
+        me["feature_level_max"] = cluster.cluster_status()["feature_level"]
         return connection.ask("Hello", 0, me=me)
 
 

@@ -1,9 +1,10 @@
 #!/usr/bin/python3 -B
-"""Records the release's data and interface for the tests in this directory.
+"""Records a release's data and interface for the tests in this directory.
 
-    tests/upgrade/record.py data interface
+    tests/upgrade/record.py 0.2.0 data interface
 
-Run it after extending release_data.py or release_interface.py, and commit the result.
+Run it for a new release, or after extending release_data.py or release_interface.py, and commit the result.
+Recording data needs the target `ailing` of the dev build.
 """
 
 import argparse
@@ -13,19 +14,24 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
 
-import release  # noqa: E402
 import release_data  # noqa: E402
 import release_interface  # noqa: E402
+from release import RELEASES  # noqa: E402
 
 RECORDERS = {"data": release_data.record, "interface": release_interface.record}
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    releases = {release.version: release for release in RELEASES}
+    parser.add_argument("version", choices=releases)
     parser.add_argument("parts", nargs="+", choices=RECORDERS)
-    for part in parser.parse_args().parts:
+    options = parser.parse_args()
+    release = releases[options.version]
+    release.fixtures.mkdir(exist_ok=True)
+    for part in options.parts:
         with tempfile.TemporaryDirectory() as directory:
-            RECORDERS[part](Path(directory), release.binaries())
+            RECORDERS[part](Path(directory), release)
 
 
 if __name__ == "__main__":

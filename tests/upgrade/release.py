@@ -1,15 +1,36 @@
-"""The programs of the release that this build must stay compatible with."""
+"""The releases that this build must stay compatible with, and their programs."""
 
 import fcntl
 import os
 import shutil
 import subprocess
+from dataclasses import dataclass
 from pathlib import Path
 
 from cluster import ROOT
 
-COMMIT = "a702a08e"
 PROGRAMS = ("flotilla", "flotilla-broker", "flotilla-controller")
+
+
+@dataclass(frozen=True)
+class Release:
+    version: str
+    commit: str
+    feature_level: int
+
+    def __str__(self) -> str:
+        return self.version
+
+    @property
+    def fixtures(self) -> Path:
+        """The directory of the data and the interface that record.py took from its programs."""
+        return Path(__file__).parent / "fixtures" / self.version
+
+
+V0_1 = Release("0.1.0", "a702a08e", feature_level=1)
+V0_2 = Release("0.2.0", "5b90ed31", feature_level=2)
+RELEASES = (V0_1, V0_2)
+NEWEST_LEVEL = 3  # of this build
 
 
 class ReleaseError(Exception):
@@ -22,14 +43,14 @@ def _run(*command: str | Path) -> None:
         raise ReleaseError(f"{' '.join(map(str, command))} failed:\n{done.stdout[-4000:]}")
 
 
-def _build(directory: Path, build_type: str) -> None:
+def _build(commit: str, directory: Path, build_type: str) -> None:
     work = directory / "work"
     shutil.rmtree(work, ignore_errors=True)
     (work / "source").mkdir(parents=True)
     try:
-        _run("git", "-C", ROOT, "archive", "--output", work / "source.tar", COMMIT)
+        _run("git", "-C", ROOT, "archive", "--output", work / "source.tar", commit)
     except ReleaseError as error:
-        raise ReleaseError(f"{error}\nFetch the full git history, or set TESTS_RELEASE_BIN.") from None
+        raise ReleaseError(f"{error}\nFetch the full git history, or put the programs into {directory}/bin.") from None
     _run("tar", "-xf", work / "source.tar", "-C", work / "source")
     _run("cmake", "-S", work / "source", "-B", work / "build", "-G", "Ninja", f"-DCMAKE_BUILD_TYPE={build_type}")
     _run("cmake", "--build", work / "build", "-j", os.environ.get("TESTS_JOBS", "2"), "--target", *PROGRAMS)
@@ -37,24 +58,22 @@ def _build(directory: Path, build_type: str) -> None:
     shutil.rmtree(work)
 
 
-def _cached_build(name: str, build_type: str) -> Path:
+def _cached_build(commit: str, name: str, build_type: str) -> Path:
     directory = Path(os.environ.get("TESTS_BUILD", ROOT / "build")).absolute() / name
     directory.mkdir(parents=True, exist_ok=True)
     with open(directory / "lock", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (directory / "bin").exists():
-            _build(directory, build_type)
+            _build(commit, directory, build_type)
     return directory / "bin"
 
 
-def binaries() -> Path:
-    """The directory of the release's programs: $TESTS_RELEASE_BIN, or else a cached build from git history."""
-    if given := os.environ.get("TESTS_RELEASE_BIN"):
-        return Path(given).absolute()
+def binaries(release: Release = V0_1) -> Path:
+    """The directory of the release's programs: a cached build from git history."""
     # Without optimization the build takes a fraction of the time, and the formats are the same.
-    return _cached_build(f"release-{COMMIT}", "None")
+    return _cached_build(release.commit, f"release-{release.commit}", "None")
 
 
-def optimized_binaries() -> Path:
+def optimized_binaries(release: Release) -> Path:
     """The release's programs as they are installed, for benchmarks: a cached build from git history."""
-    return _cached_build(f"release-{COMMIT}-optimized", "Release")
+    return _cached_build(release.commit, f"release-{release.commit}-optimized", "Release")

@@ -1,23 +1,24 @@
-"""A small cluster that the release wrote, and what a client sees in it.
+"""A small cluster that a release wrote, and what a client sees in it.
 
-release_data.tar.xz holds the data directories of one controller and three brokers. release_data.json
-holds the producer and the group members, and what `observe` returned on the release. record.py
+fixtures/VERSION/data.tar.xz holds the data directories of one controller and three brokers. data.json
+holds the producers and the group members, and what `observe` returned on the release. record.py
 writes both. Nothing in the data expires, and it can be started on any ports and in any directory.
 """
 
 import json
 import re
+import struct
 import subprocess
 import tarfile
 import time
 from pathlib import Path
 from typing import Any
 
+import level_2_data
 import workload
-from cluster import TestCluster
+from cluster import TestCluster, build_bin
+from release import V0_1, Release, binaries
 
-ARCHIVE = Path(__file__).with_suffix(".tar.xz")
-MANIFEST = Path(__file__).with_suffix(".json")
 CONTROLLERS, BROKERS = 1, 3
 PAYMENTS = 5  # batches of the idempotent producer, one record each
 CENTURY_MS = 100 * 365 * 24 * 3600 * 1000
@@ -25,6 +26,8 @@ COMPACTED_SEGMENT = re.compile(r"\d+\.\d+\.log")
 # The metadata remembers the nodes' addresses, and restored nodes dial those until they learn the new
 # ones. These ports lie between those that tests listen on and the ephemeral range.
 RECORDING_PORT = 32100
+# No setting keeps a transactional id for more than 25 days, so the servers record with a clock that is ahead.
+CLOCK_AHEAD_MS = CENTURY_MS // 2
 
 TOPIC_SETTINGS = {
     "orders": ["retention.ms=-1", "max.message.bytes=500000"],
@@ -76,7 +79,7 @@ def _consumer_group(cluster: TestCluster, name: str) -> dict[str, Any]:
     return {"state": group["state"], "members": members, "offsets": _offsets(cluster, name)}
 
 
-def observe(cluster: TestCluster) -> dict[str, Any]:
+def observe(cluster: TestCluster, release: Release) -> dict[str, Any]:
     """Everything that clients stored in the cluster."""
     return {
         "cluster_id": cluster.cluster_status()["cluster_id"],
@@ -85,13 +88,20 @@ def observe(cluster: TestCluster) -> dict[str, Any]:
         "classic_group": _classic_group(cluster, "billing"),
         "consumer_group": _consumer_group(cluster, "shipping"),
         "group_without_members": _offsets(cluster, "audit"),
+        **(level_2_data.observe(cluster) if release.feature_level >= 2 else {}),
     }
 
 
-def restore(directory: Path) -> TestCluster:
+def manifest_of(release: Release) -> dict[str, Any]:
+    return json.loads((release.fixtures / "data.json").read_text())
+
+
+def restore(directory: Path, release: Release = V0_1) -> TestCluster:
     """A cluster of this build on a copy of the data. It is not started yet."""
     cluster = TestCluster(directory, CONTROLLERS, BROKERS, workload.GROUP_SETTINGS)
-    subprocess.run(["tar", "-xJf", ARCHIVE, "-C", cluster.folder], check=True)
+    if release.feature_level >= 2:
+        level_2_data.configure(cluster)
+    subprocess.run(["tar", "-xJf", release.fixtures / "data.tar.xz", "-C", cluster.folder], check=True)
     return cluster
 
 
@@ -155,21 +165,36 @@ def _write(cluster: TestCluster) -> dict[str, Any]:
 
 
 def _anonymous(entry: tarfile.TarInfo) -> tarfile.TarInfo | None:
-    """Leaves out the file that only reserves disk space, and the owner of the others."""
+    """Leaves out the file that only reserves disk space, the console's sign-in link, and the owner of the others."""
     entry.uid = entry.gid = 0
     entry.uname = entry.gname = ""
-    return None if Path(entry.name).name == "reserve" else entry
+    return None if Path(entry.name).name in ("reserve", "console-url") else entry
 
 
-def record(directory: Path, binaries: Path) -> None:
+def _set_clock_ahead(cluster: TestCluster) -> None:
+    ills = cluster.folder / "ills"  # struct ills of tests/lib/ailing.c
+    ills.write_bytes(struct.pack("=4q", 0, 0, 0, CLOCK_AHEAD_MS).ljust(4096, b"\0"))
+    library = (build_bin().parent / "lib/ailing.so").resolve(strict=True)
+    cluster.environment = {"LD_PRELOAD": str(library), "AILING": str(ills)}
+
+
+def record(directory: Path, release: Release) -> None:
     settings = (*workload.GROUP_SETTINGS, "brokers:log.cleaner.backoff.ms=100", "brokers:erase_grace=0ms")
-    with TestCluster(directory, CONTROLLERS, BROKERS, settings, binaries, RECORDING_PORT) as cluster:
-        manifest = _write(cluster)
-        manifest["observed"] = observe(cluster)
-        cluster["broker3"].kill()  # one data directory has no checkpoint from a clean shutdown
-    with tarfile.open(ARCHIVE, "w:xz") as archive:
+    cluster = TestCluster(directory, CONTROLLERS, BROKERS, settings, binaries(release), RECORDING_PORT)
+    has_level_2 = release.feature_level >= 2
+    if has_level_2:
+        level_2_data.configure(cluster)
+        _set_clock_ahead(cluster)
+    with cluster:
+        manifest = _write(cluster) | (level_2_data.write(cluster) if has_level_2 else {})
+        manifest["observed"] = observe(cluster, release)
+        if has_level_2:
+            level_2_data.crash_with_a_record_in_the_journal(cluster)
+        else:
+            cluster["broker3"].kill()  # one data directory has no checkpoint from a clean shutdown
+    with tarfile.open(release.fixtures / "data.tar.xz", "w:xz") as archive:
         for node in cluster.nodes.values():
             archive.add(node.data, node.data.relative_to(cluster.folder), filter=_anonymous)
     text = json.dumps(manifest, indent=1)
     one_record_per_line = re.sub(r"\n {6,}|\n {5}(?=[]}])", "", text)
-    MANIFEST.write_text(one_record_per_line + "\n")
+    (release.fixtures / "data.json").write_text(one_record_per_line + "\n")

@@ -1,6 +1,6 @@
-"""The interface of the release, as far as scripts and monitoring can depend on it.
+"""The interface of a release, as far as scripts and monitoring can depend on it.
 
-release_interface.json has two parts, which record.py takes from the release's programs:
+fixtures/VERSION/interface.json has two parts, which record.py takes from the release's programs:
 
     accepted   command lines and configurations that the programs accept
     facts      for each probe of a running cluster, the exit codes, JSON keys, metrics, HTTP routes and
@@ -20,16 +20,20 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
+import level_2_data
 import workload
 from cluster import HOST, TestCluster, eventually
+from release import Release
+from release import binaries as binaries_of
 from wire import Connection
 
-RECORDED = Path(__file__).with_suffix(".json")
 SERVERS = ("flotilla-broker", "flotilla-controller")
 # JSON keys whose values are enumerations.
 ENUMERATED = {"role", "state", "verdict", "type", "protocol", "source"}
-# Metrics whose label values depend on timing or name internals. Only their label names are recorded.
-VARIABLE_METRICS = re.compile(r"request_errors_total|raft_guard_hits_total|\w+_bucket|\w+_sum")
+# Metrics whose label values depend on timing or the version, or name internals. Only their label names are recorded.
+VARIABLE_METRICS = re.compile(r"flotilla_build_info|request_errors_total|raft_guard_hits_total|\w+_bucket|\w+_sum")
+# Metrics whose series disappear when a partition changes its leader. Only their names and types are recorded.
+LEADER_METRICS = ("share_", "staged_", "dead_letters_", "forward_")
 
 Facts = set[str]
 
@@ -38,6 +42,10 @@ def run_program(binaries: Path, *words: str, **variables: str) -> subprocess.Com
     environment = {k: v for k, v in os.environ.items() if not k.startswith("FLOTILLA_")} | variables
     command = [binaries / words[0], *words[1:]]
     return subprocess.run(command, text=True, capture_output=True, env=environment, timeout=120, check=False)
+
+
+def recorded(release: Release) -> dict[str, Any]:
+    return json.loads((release.fixtures / "interface.json").read_text())
 
 
 def environment_variable(key: str) -> str:
@@ -62,7 +70,7 @@ def json_facts(value: Any, path: str = "") -> Iterator[str]:
 
 
 def command_facts(cluster: TestCluster, line: str) -> Facts:
-    words = line.split()
+    words = line.replace("$DIR", str(cluster.folder)).split()
     done = cluster.run(*words, "-o", "json", "--timeout", "90s", stdin="key:value\n")
     documents = done.stdout.splitlines() if words[0] == "consume" else [done.stdout]
     keys = {fact for text in documents if text for fact in json_facts(json.loads(text))}
@@ -87,7 +95,7 @@ def metric_facts(cluster: TestCluster, role: str) -> Facts:
         for line in _http_get(cluster, node, "/metrics")[1].splitlines():
             if line.startswith("# TYPE "):
                 facts.add(line.removeprefix("# TYPE "))
-            elif sample := re.match(r"(\w+)\{(.*)\} ", line):
+            elif not line.startswith(LEADER_METRICS) and (sample := re.match(r"(\w+)\{(.*)\} ", line)):
                 is_variable = VARIABLE_METRICS.fullmatch(sample[1])
                 for label, value in re.findall(r'(\w+)="((?:[^"\\]|\\.)*)"', sample[2]):
                     facts.add(f"{sample[1]}{{{label}}}" if is_variable else f"{sample[1]}{{{label}={value}}}")
@@ -166,22 +174,88 @@ READING_COMMANDS = (
     "controller remove 99",
 )
 FINAL_COMMANDS = ("group reset audit orders --to beginning", "group delete audit")
+# The same three kinds for the commands of feature level 2. They run on the data of level_2_data.py.
+LEVEL_2_SETUP_COMMANDS = (
+    "cert init $DIR/certs --broker 1=localhost",
+    "cert issue $DIR/certs --for-user bob",
+    "cert revoke $DIR/certs/user-bob/cert.pem",
+    "user create bob",
+    "user password bob",
+    "acl add bob --producer --topic orders",
+    "quota set --for-user bob producer_byte_rate=1MiB",
+    "broker maintenance 2 --wait",
+    "broker maintenance 2 --off --wait",
+    "topic replication payroll 1 --wait",
+    "cluster backup $DIR/backup",
+    "debug bundle $DIR/bundle.tar.gz",
+)
+LEVEL_2_READING_COMMANDS = (
+    "cluster config",
+    "cluster disk",
+    "cluster connections",
+    "cluster log-level",
+    "cluster operations",
+    "cluster rebalance --dry-run",
+    "cluster throttle",
+    "cluster upgrade",
+    "cert revoked",
+    "partition reassignments",
+    "topic describe mail.later",
+    "group config workers",
+    "group describe workers",
+    "group pending workers",
+    "dlq list workers",
+    "dlq replay workers --dry-run",
+    "transaction list",
+    "transaction list --topic ledger",
+    "transaction describe unfinished",
+    "staged list mail.later",
+    "staged show mail.later 0-0",
+    "user list",
+    "acl list",
+    "acl explain alice --operation read --topic payroll",
+    "quota list",
+    # Failures, for their exit codes.
+    "cert init $DIR/certs",
+    "user create alice",
+    "user delete missing",
+    "transaction describe missing",
+    "staged show mail.later 0-99",
+    "cluster cancel 99",
+)
+LEVEL_2_FINAL_COMMANDS = (
+    "staged commit mail.later 0-0",
+    "staged cancel mail.later 0-1",
+    "transaction abort unfinished",
+    "topic trim jobs --to end",
+    "quota delete --for-user bob",
+    "acl delete bob --all",
+    "user delete bob",
+)
 
 
-def probes(cluster: TestCluster) -> Iterator[tuple[str, Callable[[], Facts]]]:
+def probes(cluster: TestCluster, release: Release) -> Iterator[tuple[str, Callable[[], Facts]]]:
     """Runs the scenario. The caller calls each probe before it takes the next, and may call it again."""
 
     def once(line: str) -> tuple[str, Callable[[], Facts]]:
         facts = eventually(f"flotilla {line}", lambda: "exit 0" in (seen := command_facts(cluster, line)) and seen, 60)
         return f"flotilla {line}", lambda: facts
 
+    def repeatable(line: str) -> tuple[str, Callable[[], Facts]]:
+        return f"flotilla {line}", lambda: command_facts(cluster, line)
+
     yield from map(once, SETUP_COMMANDS)
     workload.commit(cluster, workload.join_classic(cluster, "billing", "orders", [0, 1]), "orders", [1, 0])
     workload.commit(cluster, workload.join_consumer_protocol(cluster, "shipping", "orders"), "orders", [0, 0])
     workload.commit(cluster, {"group": "audit", "member_id": "", "epoch": -1}, "orders", [0, 0])
-    for line in READING_COMMANDS:
-        yield f"flotilla {line}", lambda line=line: command_facts(cluster, line)
+    yield from map(repeatable, READING_COMMANDS)
     yield from map(once, FINAL_COMMANDS)
+    if release.feature_level >= 2:
+        level_2_data.write(cluster)
+        yield from map(once, LEVEL_2_SETUP_COMMANDS)
+        yield from map(repeatable, LEVEL_2_READING_COMMANDS)
+        yield from map(once, LEVEL_2_FINAL_COMMANDS)
+        yield "HTTP routes of the console", lambda: {f"/console/ {_http_get(cluster, 'controller1', '/console/')[0]}"}
     yield "environment of flotilla", lambda: environment_facts(cluster)
     yield "topic settings", lambda: topic_config_facts(cluster)
     yield "APIs of a broker", lambda: api_facts(cluster, "broker1", "kafka")
@@ -192,20 +266,34 @@ def probes(cluster: TestCluster) -> Iterator[tuple[str, Callable[[], Facts]]]:
 
 
 def new_cluster(directory: Path, binaries: Path | None = None) -> TestCluster:
-    return TestCluster(directory, 1, 3, workload.GROUP_SETTINGS, binaries)
+    settings = (*workload.GROUP_SETTINGS, "brokers:transaction.state.log.num.partitions=2")
+    return TestCluster(directory, 1, 3, settings, binaries)
 
 
 # ---- recording ----
 
-SAMPLE_VALUES = {"TIME": "1s", "FORM": "json"}
+SAMPLE_VALUES = {"TIME": "1s", "DURATION": "1s", "FORM": "json", "FORMAT": "json"}
+# For the options that accept only certain values.
+SAMPLES_BY_OPTION = {
+    "--ack": "accept",
+    "--by": "topic",
+    "--isolation": "committed",
+    "--iterations": "4096",
+    "--reason": "rejected",
+    "--sasl-mechanism": "SCRAM-SHA-256",
+}
 HELP_OPTION = re.compile(r"^  (?:(-\w), |    )(--[a-z-]+)(?: ([A-Z=]+)\b)?", re.M)
 
 
 def _commands(binaries: Path) -> Iterator[str]:
     overview = run_program(binaries, "flotilla", "--help").stdout
     for group, lines in re.findall(r"^(\w+) -- .*\n((?:  .*\n)+)", overview, re.M):
-        for name in re.findall(r"^  (\w+)", lines, re.M):
-            yield name if group == "records" else f"{group} {name}"
+        for name in re.findall(r"^  ([\w-]+)", lines, re.M):
+            yield name if group in ("records", "local") else f"{group} {name}"
+
+
+def _sample(option: str, placeholder: str) -> str:
+    return SAMPLES_BY_OPTION.get(option) or SAMPLE_VALUES.get(placeholder, "1")
 
 
 def _command_lines(binaries: Path) -> Iterator[str]:
@@ -214,12 +302,14 @@ def _command_lines(binaries: Path) -> Iterator[str]:
         text = run_program(binaries, "flotilla", *command.split(), "--help").stdout
         options = HELP_OPTION.findall(text.partition("\nexamples:")[0])
         for spelling in (1, 0):
-            words = [f"{o[spelling]} {SAMPLE_VALUES.get(o[2], '1') if o[2] else ''}" for o in options if o[spelling]]
+            words = [f"{o[spelling]} {_sample(o[1], o[2]) if o[2] else ''}" for o in options if o[spelling]]
             yield " ".join(f"flotilla {command} {' '.join(words)}".split())
     yield from ("flotilla --version", "flotilla help", "flotilla topic list --output table --help")
     for server in SERVERS:
         yield from (f"{server} {option}" for option in ("--help", "--version", "--check-config", "--print-config"))
     yield "flotilla-controller --recover --help"
+    if "--restore" in run_program(binaries, "flotilla-controller", "--help").stdout:
+        yield "flotilla-controller --restore backup --force --help"
 
 
 def _configuration(binaries: Path, server: str) -> dict[str, Any]:
@@ -233,17 +323,18 @@ def _configuration(binaries: Path, server: str) -> dict[str, Any]:
     return {"file": lines[1:], "settings": settings}
 
 
-def record(directory: Path, binaries: Path, runs: int = 5) -> None:
+def record(directory: Path, release: Release, runs: int = 5) -> None:
     """Keeps the facts that every run shows, because some depend on timing."""
+    binaries = binaries_of(release)
     facts: dict[str, Facts] = {}
     for run in range(runs):
         with new_cluster(directory / f"run{run}", binaries) as cluster:
-            for name, probe in probes(cluster):
+            for name, probe in probes(cluster, release):
                 seen = probe()
                 facts[name] = facts.get(name, seen) & seen
     accepted = {
         "command_lines": list(_command_lines(binaries)),
         "configurations": {server: _configuration(binaries, server) for server in SERVERS},
     }
-    recorded = {"accepted": accepted, "facts": {name: sorted(seen) for name, seen in facts.items()}}
-    RECORDED.write_text(json.dumps(recorded, indent=1) + "\n")
+    content = {"accepted": accepted, "facts": {name: sorted(seen) for name, seen in facts.items()}}
+    (release.fixtures / "interface.json").write_text(json.dumps(content, indent=1) + "\n")

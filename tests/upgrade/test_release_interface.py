@@ -1,15 +1,14 @@
-"""Everything in release_interface.json is still there. A build may add to it, but not remove or rename."""
+"""Everything in the interface.json of each release is still there. A build may add to it, but not remove or rename."""
 
-import json
 import time
 
 import pytest
 import release_interface
 from cluster import build_bin
-from release_interface import SERVERS, environment_variable, run_program
+from release import RELEASES
+from release_interface import SERVERS, environment_variable, recorded, run_program
 
-RECORDED = json.loads(release_interface.RECORDED.read_text())
-ACCEPTED = RECORDED["accepted"]
+each_release = pytest.mark.parametrize("release", RELEASES, ids=str)
 
 
 def assert_accepted(*words, **variables):
@@ -18,14 +17,16 @@ def assert_accepted(*words, **variables):
     assert not [name for name in variables if name in done.stderr], done.stderr
 
 
-def test_commands_and_flags_of_the_release_are_accepted():
-    for line in ACCEPTED["command_lines"]:
+@each_release
+def test_commands_and_flags_of_the_release_are_accepted(release):
+    for line in recorded(release)["accepted"]["command_lines"]:
         assert_accepted(*line.split())
 
 
+@each_release
 @pytest.mark.parametrize("server", SERVERS)
-def test_config_keys_of_the_release_are_accepted_from_a_file_the_environment_and_set(server, tmp_path):
-    configuration = ACCEPTED["configurations"][server]
+def test_config_keys_of_the_release_are_accepted_from_a_file_the_environment_and_set(release, server, tmp_path):
+    configuration = recorded(release)["accepted"]["configurations"][server]
     settings = configuration["settings"]
     file = tmp_path / "config.yaml"
     file.write_text("\n".join(configuration["file"]))
@@ -48,13 +49,17 @@ def test_unknown_flags_and_config_keys_are_reported(server):
     )
 
 
-def test_exit_codes_json_keys_metrics_routes_and_api_versions_of_the_release_are_there(tmp_path):
-    probed = []
+def test_exit_codes_json_keys_metrics_routes_and_api_versions_of_the_releases_are_there(tmp_path):
+    """One run serves all releases, because the probes of the latest include those of the earlier ones."""
+    expected = {}
+    for release in RELEASES:
+        for name, facts in recorded(release)["facts"].items():
+            expected.setdefault(name, set()).update(facts)
+
     with release_interface.new_cluster(tmp_path / "cluster") as cluster:
-        for name, probe in release_interface.probes(cluster):
-            deadline = time.monotonic() + 60
-            while (missing := set(RECORDED["facts"][name]) - probe()) and time.monotonic() < deadline:
+        for name, probe in release_interface.probes(cluster, RELEASES[-1]):
+            facts, deadline = expected.pop(name), time.monotonic() + 60
+            while (missing := facts - probe()) and time.monotonic() < deadline:
                 time.sleep(0.5)  # a partition may be between two leaders
             assert not missing, f"{name} no longer shows {sorted(missing)}"
-            probed.append(name)
-    assert probed == list(RECORDED["facts"])
+    assert not expected

@@ -1,13 +1,14 @@
-"""Clusters of the release's programs and this build's, under a producer and a consumer group."""
+"""Clusters of each release's programs and this build's, under a producer and a consumer group."""
 
 import contextlib
 import subprocess
 import threading
 
+import level_2_data
 import pytest
-import release
 import workload
 from cluster import TestCluster, build_bin, eventually
+from release import NEWEST_LEVEL, RELEASES, binaries
 from wire import Connection
 
 pytestmark = pytest.mark.full
@@ -16,9 +17,14 @@ TOPIC, PARTITIONS, GROUP = "events", 3, "readers"
 PATIENCE_S = 120
 
 
+@pytest.fixture(scope="module", params=RELEASES, ids=str)
+def release(request):
+    return request.param
+
+
 @pytest.fixture(scope="module")
-def old():
-    return release.binaries()
+def old(release):
+    return binaries(release)
 
 
 @pytest.fixture(scope="module")
@@ -81,10 +87,10 @@ class Traffic:
         eventually("the group reads every record", lambda: self.consumed() == set(range(self.sent)), PATIENCE_S)
 
 
-def restart(cluster, node, binaries):
+def restart(cluster, node, programs):
     """Restarts one node with other programs. The flotilla command stays that of this build."""
     node.stop()
-    cluster.change(binaries=binaries)
+    cluster.change(binaries=programs)
     node.start()
     cluster.change(binaries=build_bin())
 
@@ -102,16 +108,18 @@ def assert_controllers_agree(cluster):
     assert len({s["state_hash"] for s in statuses}) == 1
 
 
-def roll(cluster, traffic, nodes, binaries):
+def roll(cluster, traffic, nodes, programs):
     for node in nodes:
-        restart(cluster, node, binaries)
+        restart(cluster, node, programs)
         node.wait_ready(PATIENCE_S)
         cluster.wait_settled(PATIENCE_S)
         traffic.wait_until_flowing()
         assert_controllers_agree(cluster)
 
 
-def assert_finalize_is_rejected(cluster, reason):
+def assert_finalize_is_rejected(cluster, release, blocker=""):
+    reason = f"{blocker} supports only level {release.feature_level}"
+
     def rejected():
         done = cluster.run("cluster", "upgrade", "--finalize")
         assert done.returncode != 0, done.stdout
@@ -119,13 +127,48 @@ def assert_finalize_is_rejected(cluster, reason):
 
     eventually(f"--finalize says '{reason}'", rejected, PATIENCE_S)
     status = cluster.ask("cluster", "upgrade")
-    assert (status["feature_level"], status["can_finalize"]) == (1, False)
+    assert (status["feature_level"], status["can_finalize"]) == (release.feature_level, False)
 
 
 def finalize(cluster):
-    eventually("every process supports level 2", lambda: cluster.ask("cluster", "upgrade")["can_finalize"], PATIENCE_S)
+    eventually("every process is upgraded", lambda: cluster.ask("cluster", "upgrade")["can_finalize"], PATIENCE_S)
     status = eventually("finalized", lambda: cluster.ask("cluster", "upgrade", "--finalize"), PATIENCE_S)
-    assert status["feature_level"] == 2
+    assert status["feature_level"] == NEWEST_LEVEL
+
+
+def run(cluster, line, stdin=None):
+    return cluster.flotilla(*line.split(), "--timeout", "100s", stdin=stdin)
+
+
+def write_level_2_data(cluster, name):
+    run(cluster, f"user create {name}", "a password\n")
+    run(cluster, f"acl add {name} --consumer --topic {name} --group {name}")
+    run(cluster, f"quota set --for-user {name} consumer_byte_rate=1MiB")
+
+    run(cluster, f"topic create {name}.jobs --wait")
+    workload.ask_ok(cluster, "FindCoordinator", 3, key=name, key_type=1)
+    producer = level_2_data.Producer(cluster, name)
+    assert producer.init() == 0
+    for value, commit in ((b"aborted", False), (b"committed", True)):
+        assert (producer.produce(f"{name}.jobs", value), producer.end(commit)) == (0, 0)
+
+    settings = "--set share.auto.offset.reset=earliest --set share.isolation.level=read_committed"
+    run(cluster, f"group config {name}.workers --dead-letters dlq.{name} {settings}")
+    assert run(cluster, f"consume {name}.jobs --share {name}.workers --follow --count 1 --ack reject") == "committed\n"
+
+    run(cluster, f"topic create {name}.later --deliver-to {name}.jobs --wait")
+    run(cluster, f"produce {name}.later --delay 1d", "pending\n")
+    run(cluster, f"produce {name}.later --delay 1ms", "delivered\n")
+    assert_level_2_data_kept(cluster, name)
+
+
+def assert_level_2_data_kept(cluster, name):
+    for table in ("user", "acl", "quota"):
+        assert name in run(cluster, f"{table} list")
+    assert run(cluster, f"consume {name}.jobs --follow --count 2").split() == ["committed", "delivered"]
+    assert run(cluster, f"consume dlq.{name} --follow --count 1") == "committed\n"
+    assert "CompleteCommit" in run(cluster, f"transaction describe {name}")
+    assert "pending" in run(cluster, f"staged show {name}.later 0-0")
 
 
 def change_metadata(cluster, topic):
@@ -136,10 +179,14 @@ def change_metadata(cluster, topic):
     cluster.flotilla("produce", topic, "--key", ":", "--timeout", "100s", stdin=f"key:{topic}\n")
     cluster.flotilla("partition", "replace", f"{TOPIC}-0", 2, "--wait", "--timeout", "100s")
     workload.commit(cluster, workload.join_consumer_protocol(cluster, topic, topic), topic, [1, 0])
+    if cluster.cluster_status()["feature_level"] >= 2:
+        write_level_2_data(cluster, topic)
 
 
-def assert_metadata_kept(cluster, topics):
+def assert_metadata_kept(cluster, release, topics):
     for topic in topics:
+        if release.feature_level >= 2:
+            assert_level_2_data_kept(cluster, topic)
         assert cluster.flotilla("consume", topic, "--timeout", "100s") == f"{topic}\n"
         group = cluster.ask("group", "describe", topic, "--timeout", "100s")
         assert (group["state"], len(group["members"])) == ("Stable", 1)
@@ -154,8 +201,13 @@ def assert_log_has_each_record_once_and_in_order(cluster, count):
     assert sorted(value for values in partitions for value in values) == list(range(count))
 
 
-def test_rolling_upgrade_rollback_second_upgrade_and_finalization_lose_nothing(start_cluster, tmp_path, old, new):
-    cluster = start_cluster(3, 3, binaries=old, settings=workload.GROUP_SETTINGS)
+def test_rolling_upgrade_rollback_second_upgrade_and_finalization_lose_nothing(
+    start_cluster, tmp_path, release, old, new
+):
+    settings = list(workload.GROUP_SETTINGS)
+    if release.feature_level >= 2:
+        settings.append("brokers:transaction.state.log.num.partitions=2")
+    cluster = start_cluster(3, 3, binaries=old, settings=settings)
     cluster.flotilla("topic", "create", TOPIC, "-p", PARTITIONS, "-r", 3, "--wait", "--timeout", "100s")
     change_metadata(cluster, "before")
     cluster.change(binaries=new)
@@ -163,20 +215,20 @@ def test_rolling_upgrade_rollback_second_upgrade_and_finalization_lose_nothing(s
 
     with Traffic(cluster, tmp_path) as traffic:
         traffic.wait_until_flowing()
-        assert_finalize_is_rejected(cluster, "supports only level 1")
+        assert_finalize_is_rejected(cluster, release)
 
         roll(cluster, traffic, controllers + brokers[:2], new)
-        assert_finalize_is_rejected(cluster, ": broker 3 supports only level 1.")
+        assert_finalize_is_rejected(cluster, release, ": broker 3")
         change_metadata(cluster, "mixed")
         roll(cluster, traffic, brokers[2:], new)
         change_metadata(cluster, "upgraded")
 
         roll(cluster, traffic, brokers + controllers, old)
-        assert_metadata_kept(cluster, ["before", "mixed", "upgraded"])
+        assert_metadata_kept(cluster, release, ["before", "mixed", "upgraded"])
         change_metadata(cluster, "rolled-back")
 
         roll(cluster, traffic, brokers + controllers[:2], new)  # this time the brokers go first
-        assert_finalize_is_rejected(cluster, ": controller 3 supports only level 1.")
+        assert_finalize_is_rejected(cluster, release, ": controller 3")
         roll(cluster, traffic, controllers[2:], new)
         finalize(cluster)
         change_metadata(cluster, "finalized")
@@ -185,7 +237,7 @@ def test_rolling_upgrade_rollback_second_upgrade_and_finalization_lose_nothing(s
         assert_log_has_each_record_once_and_in_order(cluster, traffic.sent)
         eventually("all offsets are committed", lambda: cluster.ask("group", "describe", GROUP)["lag"] == 0, PATIENCE_S)
 
-    assert_metadata_kept(cluster, ["before", "mixed", "upgraded", "rolled-back", "finalized"])
+    assert_metadata_kept(cluster, release, ["before", "mixed", "upgraded", "rolled-back", "finalized"])
 
 
 def assert_exits_saying(node, words):
@@ -193,14 +245,11 @@ def assert_exits_saying(node, words):
     assert words in node.log_tail(3)
 
 
-def test_the_release_cannot_open_the_data_directories_of_a_level_2_cluster(start_cluster, old, new):
+def test_the_release_cannot_open_the_data_directories_of_a_finalized_cluster(start_cluster, old, new):
     cluster = start_cluster(1, 1)
     cluster.flotilla("topic", "create", TOPIC, "--wait")
     cluster.flotilla("produce", TOPIC, stdin="kept\n")
-    for name, message in (
-        ("broker1", "identity: this version is not spoken here"),
-        ("controller1", "the cluster has feature level 2, this program knows 1 at most"),
-    ):
+    for name, message in (("broker1", "identity: "), ("controller1", f"feature level {NEWEST_LEVEL}, ")):
         restart(cluster, cluster[name], old)
         assert_exits_saying(cluster[name], message)
         restart(cluster, cluster[name], new)
@@ -208,27 +257,30 @@ def test_the_release_cannot_open_the_data_directories_of_a_level_2_cluster(start
     assert cluster.flotilla("consume", TOPIC, "--timeout", "100s") == "kept\n"
 
 
-def test_the_release_cannot_join_a_level_2_cluster(start_cluster, old):
+def test_the_release_cannot_join_a_finalized_cluster(start_cluster, release, old):
+    levels = f"{release.feature_level}, but the cluster is at level {NEWEST_LEVEL}"
     cluster = start_cluster(3, 1)
     cluster.change(brokers=2)
     restart(cluster, cluster["broker2"], old)
-    cluster.wait_line("broker2", ".*broker 2 supports feature levels 1 to 1, but the cluster is at level 2.*", 120)
+    cluster.wait_line("broker2", f".*broker 2 supports feature levels 1 to {levels}.*", 120)
 
     controller = cluster["controller3"]
     controller.stop()
     controller.wipe()
     restart(cluster, controller, old)
     add = ("controller", "add", f"3@{controller.address('control')}", "--replaces", 3)
-    reason = "Controller 3 supports feature levels up to 1, but the cluster is at level 2"
+    reason = f"Controller 3 supports feature levels up to {levels}"
     eventually("controller add is rejected", lambda: reason in cluster.run(*add).stderr, PATIENCE_S)
 
 
 @pytest.mark.parametrize("old_controller", [1, 3])
-def test_controllers_that_bootstrap_with_one_of_the_release_start_at_level_1(tmp_path, old, new, old_controller):
+def test_controllers_that_bootstrap_with_one_of_the_release_start_at_its_level(
+    tmp_path, release, old, new, old_controller
+):
     cluster = TestCluster(tmp_path / "cluster", 3, 1)
     restart(cluster, cluster[f"controller{old_controller}"], old)
     with cluster:
         assert_controllers_agree(cluster)
-        assert_finalize_is_rejected(cluster, f"controller {old_controller} supports only level 1")
+        assert_finalize_is_rejected(cluster, release, f"controller {old_controller}")
         restart(cluster, cluster[f"controller{old_controller}"], new)
         finalize(cluster)

@@ -2,13 +2,15 @@
 
 import release_data
 from cluster import eventually
+from release import NEWEST_LEVEL
 
 
 def test_a_new_cluster_is_at_the_newest_level(start_cluster):
     cluster = start_cluster()
     status = cluster.ask("cluster", "upgrade")
-    assert (status["feature_level"], status["newest_feature_level"], status["can_finalize"]) == (2, 2, False)
-    assert [change["level"] for change in status["history"]] == [2]
+    assert status["feature_level"] == status["newest_feature_level"] == NEWEST_LEVEL
+    assert not status["can_finalize"]
+    assert [change["level"] for change in status["history"]] == [NEWEST_LEVEL]
     assert cluster.ask("cluster", "upgrade", "--finalize")["history"] == status["history"]
 
 

@@ -1,5 +1,5 @@
-/* Raising the feature level under faults. A node plays an older program by announcing level 1 as its
- * highest; tests/upgrade runs the real release. */
+/* Raising the feature level under faults. A node plays an older program by announcing a lower level as
+ * its highest; tests/upgrade runs the real releases. The tests run once for each older level. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -16,6 +16,8 @@
 #include "tests/sim/cluster/flotilla_sysadmin.h"
 
 enum { CONTROLLERS = 3, SETTLE_MS = 30000 };
+
+static int32_t old_level;
 
 /* Three controllers, broker 1 with a topic that is being written, and broker 2, not started yet. */
 struct scenario {
@@ -60,7 +62,7 @@ static void bootstrap(struct scenario *s, uint64_t seed, int old_controller)
                                                          .may_die = true }),
     };
     for (int n = 1; n <= CONTROLLERS; n++)
-        restart(s, CONTROLLER(n), n == old_controller ? FEATURE_LEVEL_1 : FEATURE_LEVEL_NEWEST);
+        restart(s, CONTROLLER(n), n == old_controller ? old_level : FEATURE_LEVEL_NEWEST);
     flotilla_start(s->f, BROKER(1));
     flotilla_settle(s->f, SETTLE_MS);
     s->kafka = kafka_new(s->f, "client", (const int[]){ 1, 0 });
@@ -69,13 +71,13 @@ static void bootstrap(struct scenario *s, uint64_t seed, int old_controller)
     s->writer = kafka_writer_new(s->kafka, "writer", "orders", 0, (struct sim_range){ 100, 300 });
 }
 
-/* A cluster at level 1 in which every process supports level 2. */
+/* A cluster at the old level in which every process supports the newest. */
 static void begin_upgraded(struct scenario *s, uint64_t seed)
 {
     bootstrap(s, seed, 3);
     restart(s, CONTROLLER(3), FEATURE_LEVEL_NEWEST);
     settle(s);
-    assert_int_equal(store_feature_level(store_of(s, 1)), FEATURE_LEVEL_1);
+    assert_int_equal(store_feature_level(store_of(s, 1)), old_level);
 }
 
 static void finish(struct scenario *s)
@@ -89,31 +91,40 @@ static void finish(struct scenario *s)
 static enum status finalize(struct scenario *s)
 {
     struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_FEATURE_LEVEL);
-    q.level = FEATURE_LEVEL_2;
+    q.level = FEATURE_LEVEL_NEWEST;
     int code = sysadmin_command(s->admin, &q, 2000, s->text);
     return code < 0 ? STATUS_TIMED_OUT : status_of_code((int16_t)code);
+}
+
+/* The text with the old level in place of each '#'. It is valid until the next call. */
+static const char *with_old_level(const char *text)
+{
+    static char out[128];
+    snprintf(out, sizeof out, "%s", text);
+    for (char *at = out; (at = strchr(at, '#')) != NULL;) *at = (char)('0' + old_level);
+    return out;
 }
 
 static void assert_rejected(struct scenario *s, const char *reason)
 {
     assert_int_equal(finalize(s), STATUS_UNSUPPORTED_VERSION);
     if (strstr(s->text, reason) == NULL) fail_msg("'%s' lacks '%s'", s->text, reason);
-    assert_int_equal(store_feature_level(store_of(s, flotilla_leader(s->f))), FEATURE_LEVEL_1);
+    assert_int_equal(store_feature_level(store_of(s, flotilla_leader(s->f))), old_level);
 }
 
-static bool is_at_level_2(void *arg)
+static bool is_at_newest_level(void *arg)
 {
     struct scenario *s = arg;
     for (int n = 1; n <= CONTROLLERS; n++)
         if (flotilla_is_alive(s->f, CONTROLLER(n)) &&
-            store_feature_level(store_of(s, n)) != FEATURE_LEVEL_2)
+            store_feature_level(store_of(s, n)) != FEATURE_LEVEL_NEWEST)
             return false;
-    return cluster_feature_level(flotilla_broker(s->f, 1)->cluster) == FEATURE_LEVEL_2;
+    return cluster_feature_level(flotilla_broker(s->f, 1)->cluster) == FEATURE_LEVEL_NEWEST;
 }
 
 static void assert_migrated_once_everywhere(struct scenario *s)
 {
-    WANT(s->f, flotilla_run_until(s->f, is_at_level_2, s, SETTLE_MS));
+    WANT(s->f, flotilla_run_until(s->f, is_at_newest_level, s, SETTLE_MS));
     flotilla_run(s->f, 500);
     WANT(s->f, flotilla_metadata_is_even(s->f));
     for (int n = 1; n <= CONTROLLERS; n++) {
@@ -121,7 +132,7 @@ static void assert_migrated_once_everywhere(struct scenario *s)
         query_feature_level_history(store_of(s, n), &history);
         assert_int_equal(history.n, 2);
     }
-    assert_int_equal(identity_of(s, BROKER(1))->feature_level, FEATURE_LEVEL_2);
+    assert_int_equal(identity_of(s, BROKER(1))->feature_level, FEATURE_LEVEL_NEWEST);
 }
 
 static int a_follower(struct scenario *s)
@@ -137,7 +148,7 @@ static void a_new_cluster_starts_at_the_highest_level_of_all_its_controllers(voi
         struct scenario s;
         bootstrap(&s, 1, old);
         assert_int_equal(store_feature_level(store_of(&s, flotilla_leader(s.f))),
-                         old == 0 ? FEATURE_LEVEL_NEWEST : FEATURE_LEVEL_1);
+                         old == 0 ? FEATURE_LEVEL_NEWEST : old_level);
         finish(&s);
     }
 }
@@ -148,9 +159,10 @@ static void finalizing_names_each_process_that_is_too_old_or_down(void **state)
 {
     struct scenario s;
     bootstrap(&s, 1, 2);
-    restart(&s, BROKER(2), FEATURE_LEVEL_1);
+    restart(&s, BROKER(2), old_level);
     settle(&s);
-    assert_rejected(&s, "controller 2 supports only level 1, broker 2 supports only level 1");
+    assert_rejected(&s, with_old_level(
+                            "controller 2 supports only level #, broker 2 supports only level #"));
 
     restart(&s, CONTROLLER(2), FEATURE_LEVEL_NEWEST);
     restart(&s, BROKER(2), FEATURE_LEVEL_NEWEST);
@@ -190,14 +202,14 @@ static void an_older_broker_that_registers_during_the_check_stops_the_upgrade(vo
     struct scenario s;
     begin_upgraded(&s, 1);
     uint64_t before = leaders_last_index(&s);
-    restart(&s, BROKER(2), FEATURE_LEVEL_1);
+    restart(&s, BROKER(2), old_level);
     while (leaders_last_index(&s) == before) sim_step(flotilla_sim(s.f));
     /* The registration is in the leader's log, and stays uncommitted during the check. */
     for (int n = 1; n <= CONTROLLERS; n++)
         if (n != flotilla_leader(s.f)) sim_process_stall(flotilla_process(s.f, CONTROLLER(n)), 300);
     assert_int_equal(finalize(&s), STATUS_NOT_READY);
     settle(&s);
-    assert_rejected(&s, "broker 2 supports only level 1");
+    assert_rejected(&s, with_old_level("broker 2 supports only level #"));
     finish(&s);
 }
 
@@ -206,18 +218,19 @@ static void an_older_broker_is_rejected_after_finalizing(void **state)
     struct scenario s;
     begin_upgraded(&s, 1);
     assert_int_equal(finalize(&s), STATUS_OK);
-    restart(&s, BROKER(2), FEATURE_LEVEL_1);
+    restart(&s, BROKER(2), old_level);
     flotilla_run(s.f, 3000);
     assert_false(flotilla_node_is_ready(s.f, BROKER(2)));
-    assert_true(a_node_says(s.f, "broker 2 supports feature levels 1 to 1"));
+    assert_true(a_node_says(s.f, with_old_level("broker 2 supports feature levels 1 to #")));
     restart(&s, BROKER(2), FEATURE_LEVEL_NEWEST);
     settle(&s);
 
     /* Now it knows broker 1 from its metadata cache, and connects without the controllers. */
-    restart(&s, BROKER(2), FEATURE_LEVEL_1);
+    restart(&s, BROKER(2), old_level);
     flotilla_run(s.f, 3000);
-    assert_non_null(sim_process_trace_find(flotilla_process(s.f, BROKER(1)),
-                                           "broker 2 supports feature levels up to 1"));
+    assert_non_null(
+        sim_process_trace_find(flotilla_process(s.f, BROKER(1)),
+                               with_old_level("broker 2 supports feature levels up to #")));
     finish(&s);
 }
 
@@ -272,7 +285,7 @@ static void a_migration_that_all_controllers_lose_in_a_power_failure_is_repeated
     }
     for (int n = 1; n <= CONTROLLERS; n++) {
         flotilla_start(s.f, CONTROLLER(n));
-        assert_true(store_feature_level(store_of(&s, n)) < FEATURE_LEVEL_2);
+        assert_true(store_feature_level(store_of(&s, n)) < FEATURE_LEVEL_NEWEST);
     }
     assert_migrated_once_everywhere(&s);
     finish(&s);
@@ -284,7 +297,7 @@ static int finalize_without_a_follower(struct scenario *s)
     int follower = a_follower(s);
     sim_process_pause(flotilla_process(s->f, CONTROLLER(follower)));
     assert_int_equal(finalize(s), STATUS_OK);
-    assert_int_equal(store_feature_level(store_of(s, follower)), FEATURE_LEVEL_1);
+    assert_int_equal(store_feature_level(store_of(s, follower)), old_level);
     flotilla_kill(s->f, CONTROLLER(follower), SIM_KILL);
     return follower;
 }
@@ -341,14 +354,14 @@ static void truncate_metadata_log(struct scenario *s)
     }
 }
 
-static void a_lagging_controller_at_level_1_installs_a_snapshot_of_level_2(void **state)
+static void a_lagging_controller_installs_a_snapshot_of_the_new_level(void **state)
 {
     struct scenario s;
     begin_upgraded(&s, 1);
     int follower = finalize_without_a_follower(&s);
     truncate_metadata_log(&s);
     flotilla_start(s.f, CONTROLLER(follower));
-    assert_int_equal(store_feature_level(store_of(&s, follower)), FEATURE_LEVEL_1);
+    assert_int_equal(store_feature_level(store_of(&s, follower)), old_level);
     assert_migrated_once_everywhere(&s);
 
     struct rlog_facts facts;
@@ -377,12 +390,12 @@ static void forced_recovery_keeps_the_level(void **state)
 {
     struct scenario s;
     begin_upgraded(&s, 1);
-    assert_int_equal(level_after_recovery(&s), FEATURE_LEVEL_1);
+    assert_int_equal(level_after_recovery(&s), old_level);
     finish(&s);
 
     begin_upgraded(&s, 2);
     assert_int_equal(finalize(&s), STATUS_OK);
-    assert_int_equal(level_after_recovery(&s), FEATURE_LEVEL_2);
+    assert_int_equal(level_after_recovery(&s), FEATURE_LEVEL_NEWEST);
     finish(&s);
 }
 
@@ -397,9 +410,12 @@ int main(void)
         cmocka_unit_test(a_follower_that_loses_power_at_any_point_of_the_migration_recovers),
         cmocka_unit_test(a_migration_that_all_controllers_lose_in_a_power_failure_is_repeated),
         cmocka_unit_test(a_lagging_controller_migrates_when_it_catches_up_from_the_log),
-        cmocka_unit_test(a_lagging_controller_at_level_1_installs_a_snapshot_of_level_2),
+        cmocka_unit_test(a_lagging_controller_installs_a_snapshot_of_the_new_level),
         cmocka_unit_test(forced_recovery_keeps_the_level),
     };
     cmocka_set_test_filter(getenv("SIM_TEST"));
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = 0;
+    for (old_level = FEATURE_LEVEL_OLDEST; old_level < FEATURE_LEVEL_NEWEST; old_level++)
+        failed += cmocka_run_group_tests_name(with_old_level("from level #"), tests, NULL, NULL);
+    return failed;
 }

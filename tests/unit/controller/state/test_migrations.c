@@ -86,6 +86,30 @@ static void raising_the_level_migrates_once_and_keeps_the_rows(void **state)
     fixture_close(&f);
 }
 
+static void the_newest_level_is_reached_in_one_step_or_level_by_level(void **state)
+{
+    for (int32_t first = FEATURE_LEVEL_2; first <= FEATURE_LEVEL_NEWEST; first++) {
+        struct fixture f;
+        struct feature_level_history history;
+        fixture_orders(&f, 3);
+        for (int32_t level = first; level <= FEATURE_LEVEL_NEWEST; level++) {
+            struct metadata_command c = raise_command(&f);
+            c.set_feature_level.level = level;
+            assert_int_equal(apply(&f, &c), STATUS_OK);
+        }
+        store_close(f.store);
+        fixture_open_store(&f); /* compares the tables with those of the level */
+        assert_int_equal(store_feature_level(f.store), FEATURE_LEVEL_NEWEST);
+        assert_string_equal(rows(&f, 1, 0), "1@1:FCV 2@2:FCV 3@3:FCV");
+        query_feature_level_history(f.store, &history);
+        assert_int_equal(history.n, 2 + FEATURE_LEVEL_NEWEST - first);
+        assert_int_equal(history.at[0].level, FEATURE_LEVEL_1);
+        assert_int_equal(history.at[1].level, first);
+        assert_int_equal(raise_level(&f), STATUS_INVALID); /* back to level 2 */
+        fixture_close(&f);
+    }
+}
+
 static void the_level_is_not_raised_if_a_broker_registered_after_the_check(void **state)
 {
     struct fixture f;
@@ -322,6 +346,7 @@ int main(void)
         cmocka_unit_test(a_cluster_at_level_1_has_only_the_tables_of_the_release),
         cmocka_unit_test(a_cluster_bootstrapped_at_level_2_is_migrated_at_once),
         cmocka_unit_test(raising_the_level_migrates_once_and_keeps_the_rows),
+        cmocka_unit_test(the_newest_level_is_reached_in_one_step_or_level_by_level),
         cmocka_unit_test(the_level_is_not_raised_if_a_broker_registered_after_the_check),
         cmocka_unit_test(an_older_program_cannot_join_after_the_level_was_raised),
         cmocka_unit_test(a_migration_that_finds_the_disk_full_is_rolled_back_and_can_be_repeated),

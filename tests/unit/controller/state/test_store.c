@@ -243,7 +243,11 @@ static void a_cluster_that_is_beyond_this_program_is_left_alone(void **state)
     store_close(f.store);
     assert_int_equal(store_open(f.sim.env, FIXTURE_PATH, &f.store, &err),
                      STATUS_UNSUPPORTED_VERSION);
-    ASSERT_SAYS(err.text, "at feature level 99, but this program supports levels up to 2");
+    char expected[80];
+    snprintf(expected, sizeof expected,
+             "at feature level 99, but this program supports levels up to %d",
+             FEATURE_LEVEL_NEWEST);
+    ASSERT_SAYS(err.text, expected);
     fixture_close(&f);
 }
 
