@@ -1,6 +1,6 @@
 # Builds and tests Flotilla in one stage, and keeps only the programs in the other.
 #
-#   docker build -t flotilla .
+#   docker build -t flotilla --build-arg COMMIT="$(git rev-parse HEAD)" .
 #   docker run --rm -p 127.0.0.1:9092:9092 flotilla flotilla dev --bind 0.0.0.0
 
 FROM debian:trixie-slim AS build
@@ -9,7 +9,8 @@ WORKDIR /src
 COPY tests/lib/deps tests/lib/deps
 RUN tests/lib/deps
 COPY . .
-RUN cmake --preset release -B /build && cmake --build /build -j "$(nproc)"
+ARG COMMIT
+RUN cmake --preset release -B /build -DFLOTILLA_COMMIT="$COMMIT" && cmake --build /build -j "$(nproc)"
 RUN ctest --test-dir /build -L '^unit$' --no-tests=error --output-on-failure -j "$(nproc)"
 RUN DESTDIR=/out cmake --install /build --prefix /usr/local --strip \
  && tests/lib/deps --runtime /out/usr/local/bin/* > /out/packages

@@ -253,7 +253,9 @@ static void register_encode(struct ask *a, struct writer *w)
         listeners[i] = listener_of(&config->listeners.item[i]);
     q.listeners.at = listeners;
     q.listeners.n = (uint32_t)config->listeners.count;
-    q.software_version = slice_of_text(FLOTILLA_VERSION);
+    char version[64];
+    snprintf(version, sizeof version, FLOTILLA_VERSION "+%s", version_commit());
+    q.software_version = slice_of_text(version);
     q.feature_level_min = FEATURE_LEVEL_OLDEST;
     q.feature_level_max = q.me.feature_level_max;
     broker_register_request_encode(w, 0, &q);

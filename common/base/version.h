@@ -1,7 +1,10 @@
-/* The version of this build. CMakeLists.txt reads it from here for the packages. */
+/* The version and the commit of this build. CMakeLists.txt reads the version from here. */
 #ifndef FLOTILLA_BASE_VERSION_H
 #define FLOTILLA_BASE_VERSION_H
 
 #define FLOTILLA_VERSION "0.3.0-dev"
+
+/* Eight hexadecimal digits, followed by ".dirty" if tracked files had changes; or "unknown". */
+const char *version_commit(void);
 
 #endif

@@ -17,7 +17,8 @@ static enum config_start refuse(enum config_program program, const struct err *e
 static enum config_start answer_version(enum config_program program, char **text)
 {
     struct config_text t = { 0 };
-    config_text_add(&t, "%s " FLOTILLA_VERSION "\n", config_program_name(program));
+    config_text_add(&t, "%s " FLOTILLA_VERSION " (commit %s)\n", config_program_name(program),
+                    version_commit());
     *text = config_text_take(&t);
     return CONFIG_START_DONE;
 }

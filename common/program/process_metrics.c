@@ -73,7 +73,7 @@ static void emit_io_transfers(void *arg, struct metrics_reading *into)
 static void emit_build_info(void *arg, struct metrics_reading *into)
 {
     const struct process_metrics *p = arg;
-    metrics_emit(into, (const char *[]){ FLOTILLA_VERSION, p->role }, 1);
+    metrics_emit(into, (const char *[]){ FLOTILLA_VERSION, p->role, version_commit() }, 1);
 }
 
 /* False if the file system does not report its size. */
@@ -117,9 +117,10 @@ void process_metrics_open(struct process_metrics *p, struct metrics *m)
     metrics_read(m, METRIC_COUNTER, "io_thread_transfers_total",
                  "Socket reads and writes that were handed to an I/O thread.", NULL, 0,
                  emit_io_transfers, p);
-    metrics_read(m, METRIC_GAUGE, "flotilla_build_info",
-                 "Always 1. The labels give the version and the role (broker or controller).",
-                 (const char *[]){ "version", "role" }, 2, emit_build_info, p);
+    metrics_read(
+        m, METRIC_GAUGE, "flotilla_build_info",
+        "Always 1. The labels give the version, the role (broker or controller) and the commit.",
+        (const char *[]){ "version", "role", "commit" }, 3, emit_build_info, p);
     metrics_read(m, METRIC_GAUGE, "disk_free_bytes",
                  "Available space on the file system of the data directory.", NULL, 0,
                  emit_disk_free, p);

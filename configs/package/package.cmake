@@ -1,14 +1,25 @@
 # What is installed beside the programs, and the packages:
 #
-#   cmake --install build/release     the programs, man pages, shell completion and the manual
+#   cmake --install build/release     the programs, man pages, shell completion, the manual and examples
 #   cpack --preset release            a .deb and a .tar.gz in build/release/packages
 #
 # The components "deb" and "tarball" hold what only that package has.
 set(here ${CMAKE_CURRENT_LIST_DIR})
 set(private_libraries lib/flotilla)
 
+# Only the programs link the commit, so a new commit compiles one file and links three.
+set(FLOTILLA_COMMIT "" CACHE STRING "The commit of the sources, if neither git nor the archive names it")
+set(generated_dir ${PROJECT_BINARY_DIR}/gen)
+add_custom_target(find_commit
+                  COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DOUTPUT=${generated_dir}
+                          -DGIVEN=${FLOTILLA_COMMIT} -P ${here}/find_commit.cmake
+                  BYPRODUCTS ${generated_dir}/commit.c ${generated_dir}/commit.cmake
+                  COMMENT "Looking up the commit" VERBATIM)
+add_library(commit OBJECT ${generated_dir}/commit.c)
+
 # DT_RPATH, unlike DT_RUNPATH, also applies to the libraries that the carried libraries need.
 foreach(program flotilla flotilla-broker flotilla-controller)
+    target_link_libraries(${program} PRIVATE commit)
     set_target_properties(${program} PROPERTIES INSTALL_RPATH "$ORIGIN/../${private_libraries}")
     target_link_options(${program} PRIVATE -Wl,--disable-new-dtags)
 endforeach()
@@ -45,7 +56,8 @@ install(FILES configs/completion/_flotilla DESTINATION share/zsh/vendor-completi
 set(CPACK_GENERATOR DEB TGZ)
 set(CPACK_PROJECT_CONFIG_FILE ${here}/per_generator.cmake)
 set(CPACK_PACKAGE_DIRECTORY ${PROJECT_BINARY_DIR}/packages)
-set(CPACK_PACKAGE_FILE_NAME flotilla-${PROJECT_VERSION}-linux-${CMAKE_SYSTEM_PROCESSOR})
+set(CPACK_FLOTILLA_VERSION ${FLOTILLA_VERSION})
+set(CPACK_FLOTILLA_PROCESSOR ${CMAKE_SYSTEM_PROCESSOR})
 set(CPACK_PACKAGE_CONTACT "Flotilla project" CACHE STRING "The Maintainer field of the .deb")
 set(CPACK_STRIP_FILES ON)
 set(CPACK_FLOTILLA_BUILD_DIRECTORY ${PROJECT_BINARY_DIR})

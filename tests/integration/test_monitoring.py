@@ -53,8 +53,8 @@ def test_topic_metrics_count_what_clients_wrote_and_read(shared_cluster):
 @pytest.mark.parametrize("role", ["controller", "broker"])
 def test_process_reports_its_version_disk_and_resources(shared_cluster, role):
     metrics = eventually("the metrics", lambda: shared_cluster.metrics(f"{role}1"), 120)
-    version = shared_cluster.flotilla("--version").split()[1]
-    assert metrics[f'flotilla_build_info{{version="{version}",role="{role}"}}'] == 1
+    _, version, _, commit = shared_cluster.flotilla("--version").rstrip(")\n").split()
+    assert metrics[f'flotilla_build_info{{version="{version}",role="{role}",commit="{commit}"}}'] == 1
     assert 0 < metrics["disk_free_bytes"] <= metrics["disk_total_bytes"]
     assert 0 < metrics["process_resident_memory_bytes"] <= metrics["process_virtual_memory_bytes"]
     assert metrics["process_cpu_seconds_total"] > 0

@@ -290,7 +290,8 @@ int cli_run_line(const struct cli_opts *opts, const struct command_group *groups
             result = cli_print(&cli, help_text(groups, args.group, args.command));
             break;
         case ARGS_VERSION:
-            result = cli_print(&cli, strdup("flotilla " FLOTILLA_VERSION "\n"));
+            result = cli_print(&cli, strdup(arena_printf(&cli.arena, "flotilla %s (commit %s)\n",
+                                                         FLOTILLA_VERSION, version_commit())));
             break;
         }
     }

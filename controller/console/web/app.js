@@ -71,7 +71,7 @@ function sidebar(session) {
     h("footer",
       h("div.account",
         h("strong", session.sign_in === "token" ? "Local session" : session.user),
-        h("span", `Controller ${session.controller} · v${session.version}`)),
+        h("span", `Controller ${session.controller} · v${session.version}+${session.commit}`)),
       tool("Switch between light and dark", "contrast", toggleTheme),
       tool("Sign out", "exit", () => signOut().catch((error) => toast(error.message, "bad")))));
 }

@@ -66,7 +66,8 @@ static void what_only_asks_is_answered_without_a_configuration(void **state)
     struct config *config;
     char *text;
     enum config_start s = start("--version", NULL, read_never, &config, &text);
-    assert_answer(s, CONFIG_START_DONE, text, "flotilla-broker " FLOTILLA_VERSION "\n");
+    assert_answer(s, CONFIG_START_DONE, text,
+                  "flotilla-broker " FLOTILLA_VERSION " (commit unknown)\n");
     s = start("--check-config", "--config=some.yaml", read_good, &config, &text);
     assert_answer(s, CONFIG_START_DONE, text, "some.yaml: the configuration is valid\n");
     config_free(config);
