@@ -1,7 +1,7 @@
 # Runs at install time; see carry_libraries in package.cmake. glibc always comes from the system.
-file(GET_RUNTIME_DEPENDENCIES EXECUTABLES ${programs} RESOLVED_DEPENDENCIES_VAR libraries
-     PRE_EXCLUDE_REGEXES "^ld-linux" "^lib(c|m|dl|rt|pthread|resolv)\\.so")
-foreach(library ${libraries})
+file(GET_RUNTIME_DEPENDENCIES EXECUTABLES ${programs} LIBRARIES ${loaded_libraries}
+     RESOLVED_DEPENDENCIES_VAR libraries PRE_EXCLUDE_REGEXES "^ld-linux" "^lib(c|m|dl|rt|pthread|resolv)\\.so")
+foreach(library ${libraries} ${loaded_libraries})
     get_filename_component(name ${library} NAME)
     if(NOT name MATCHES "${wanted}")
         continue()

@@ -32,19 +32,26 @@ install(DIRECTORY ${PROJECT_BINARY_DIR}/man/ TYPE MAN)
 install(FILES configs/completion/flotilla.bash DESTINATION share/bash-completion/completions RENAME flotilla)
 install(FILES configs/completion/flotilla.fish DESTINATION share/fish/vendor_completions.d)
 install(FILES configs/completion/_flotilla DESTINATION share/zsh/site-functions)
-install(DIRECTORY docs/ TYPE DOC FILES_MATCHING PATTERN *.md PATTERN *.png PATTERN *.svg)
+install(CODE "execute_process(COMMAND \"${Python3_EXECUTABLE}\" -B \"${here}/assemble_manual.py\"
+              \"${PROJECT_SOURCE_DIR}\" \"${PROJECT_BINARY_DIR}/manual\" COMMAND_ERROR_IS_FATAL ANY)")
+install(DIRECTORY ${PROJECT_BINARY_DIR}/manual/ TYPE DOC USE_SOURCE_PERMISSIONS)
 install(FILES LICENSE TYPE DOC RENAME copyright)
 
 # Installs the shared libraries of the programs whose file names match `wanted`, with their licences.
+# Further arguments are libraries that the programs load at run time.
 function(carry_libraries component wanted)
     install(CODE "set(wanted [[${wanted}]])
+                  set(loaded_libraries [[${ARGN}]])
                   set(programs \"$<TARGET_FILE:flotilla>;$<TARGET_FILE:flotilla-broker>;$<TARGET_FILE:flotilla-controller>\")
                   set(private_libraries ${private_libraries})
                   include(\"${here}/carry_libraries.cmake\")"
             COMPONENT ${component} EXCLUDE_FROM_ALL)
 endfunction()
 
-carry_libraries(tarball ".")
+# A process has one copy of each library. The system's libcurl would get the tarball's OpenSSL, GnuTLS and
+# zlib, which may be older than those it needs, so the tarball has its own libcurl.
+find_library(CURL_LOADED NAMES libcurl.so.4 HINTS ${CURL_LIBRARY_DIRS} REQUIRED)
+carry_libraries(tarball "." ${CURL_LOADED})
 # Only libraft 0.22 is safe to use, and bookworm has it only in its backports.
 carry_libraries(deb "^libraft")
 install(FILES ${here}/flotilla-broker.service ${here}/flotilla-controller.service

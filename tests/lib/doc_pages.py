@@ -20,6 +20,22 @@ def code_blocks(page: str, language: str) -> list[str]:
     return [textwrap.dedent(block) for block in re.findall(rf"^ *```{language}\n(.*?)^ *```$", text, re.M | re.S)]
 
 
+def local_links(page: Path) -> list[str]:
+    """Returns the paths of the links and images of a Markdown file, without their anchors."""
+    return re.findall(r"\]\((?!https?://)([^)#\s]+)", page.read_text(encoding="utf-8"))
+
+
+def dead_links(directory: Path) -> list[str]:
+    """Returns the links of a directory's pages that lead to nothing inside that directory."""
+
+    def is_inside(target: Path) -> bool:
+        return target.exists() and target.resolve().is_relative_to(directory.resolve())
+
+    pages = sorted(directory.rglob("*.md"))
+    assert pages, f"{directory} has no manual"
+    return [f"{page}: {link}" for page in pages for link in local_links(page) if not is_inside(page.parent / link)]
+
+
 def write_snippet(language: str, path: Path, bootstrap: str) -> None:
     """Saves a client program of the getting-started page, pointed at another cluster."""
     (source,) = code_blocks("docs/getting-started.md", language)

@@ -5,12 +5,14 @@ tests/parts/60-packages builds the packages and runs this file."""
 import os
 import re
 import shutil
+import socket
 import subprocess
 from pathlib import Path
 
 import pytest
 from cluster import ROOT, build_bin, eventually, free_ports
 from dev_cluster import assert_round_trip, dev_process, read_addresses
+from doc_pages import dead_links
 
 PACKAGES = build_bin("release").parent / "packages"
 UNITS = ("flotilla-broker.service", "flotilla-controller.service")
@@ -51,6 +53,24 @@ def debian(tmp_path_factory):
     shutil.rmtree(root)
 
 
+def assert_https_needs_no_library_of_the_system(debian, controller):
+    """A system's libcurl may need a newer OpenSSL than the tarball's. This system has none at all."""
+    assert not list(debian.root.glob("usr/lib/*/libcurl*"))
+    port = free_ports()
+    (debian.root / "tmp/oauth.yaml").write_text(
+        f"data: /tmp/oauth\nlisten: 127.0.0.1:{port}\nhttp: 127.0.0.1:{port + 1}\nauthentication: [OAUTHBEARER]\n"
+        f"oauth: {{jwks: 'https://127.0.0.1:{port + 2}/keys', issuer: test, audience: test}}\n")
+    with socket.create_server(("127.0.0.1", port + 2)) as key_server:
+        key_server.settimeout(120)
+        node = subprocess.Popen([*debian.prefix, controller, "--config", "/tmp/oauth.yaml"])
+        try:
+            with key_server.accept()[0] as download:
+                assert download.recv(1) == b"\x16"  # a TLS handshake
+        finally:
+            node.kill()
+            node.wait()
+
+
 def test_the_tarball_needs_only_glibc_and_can_be_moved(debian):
     (tarball,) = PACKAGES.glob("*.tar.gz")
     (debian.root / "opt/some where").mkdir()
@@ -61,6 +81,8 @@ def test_the_tarball_needs_only_glibc_and_can_be_moved(debian):
     assert (debian.root / "opt/some where/share/doc/flotilla/licences/libuv1").exists() or \
            (debian.root / "opt/some where/share/doc/flotilla/licences/libuv1t64").exists()
     assert_dev_works([*debian.prefix, "/opt/some where/bin/flotilla"], "/tmp/dev")
+    assert dead_links(debian.root / "opt/some where/share/doc/flotilla") == []
+    assert_https_needs_no_library_of_the_system(debian, "/opt/some where/bin/flotilla-controller")
 
 
 def test_the_deb_installs_runs_as_its_units_say_and_keeps_the_data_when_purged(debian):
@@ -72,8 +94,15 @@ def test_the_deb_installs_runs_as_its_units_say_and_keeps_the_data_when_purged(d
         assert subprocess.run(["man", "--warnings", "-l", debian.root / "usr/share" / path], check=True,
                               capture_output=True, text=True).stderr == ""
     for path in ("bash-completion/completions/flotilla", "zsh/vendor-completions/_flotilla",
-                 "fish/vendor_completions.d/flotilla.fish", "doc/flotilla/operations/deployment.md"):
+                 "fish/vendor_completions.d/flotilla.fish", "doc/flotilla/operations/deployment.md",
+                 "doc/flotilla/configs/prometheus/alerts.yaml", "doc/flotilla/configs/grafana/flotilla.json",
+                 "doc/flotilla/examples/queues/outbox.py"):
         assert (debian.root / "usr/share" / path).is_file()
+    assert dead_links(debian.root / "usr/share/doc/flotilla") == []
+
+    _, version, _, commit = debian.run("flotilla", "--version").rstrip(")\n").split()
+    status = debian.run("dpkg", "--status", "flotilla")
+    assert f"\nVersion: {version.replace('-', '~')}" in status and f"commit {commit}." in status
 
     port = free_ports()
     controller = f"127.0.0.1:{port}"

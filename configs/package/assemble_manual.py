@@ -1,0 +1,64 @@
+#!/usr/bin/env python3
+"""Assembles the manual for installation, with the examples and the sample configuration that it links to.
+
+    assemble_manual.py SOURCE_DIRECTORY OUTPUT_DIRECTORY
+
+The output directory is replaced. The pages of docs/ go to its top, so their links are rewritten. A link
+to a file that is not installed, such as source code, becomes plain text.
+"""
+
+import os
+import re
+import shutil
+import sys
+from pathlib import Path
+
+INSTALLED = (
+    "docs/**/*.md",
+    "docs/**/*.png",
+    "docs/**/*.svg",
+    "ARCHITECTURE.md",
+    "examples/**/*",
+    "configs/*.yaml",
+    "configs/grafana/*",
+    "configs/kubernetes/*",
+    "configs/prometheus/*",
+)
+NOT_INSTALLED = ("examples/quickstart", "__pycache__/*", "*-test.yaml")  # these need a source tree
+LINK = re.compile(r"\[(?P<text>[^][]*)\]\((?!https?://)(?P<path>[^)#\s]+)(?P<anchor>#[^)]*)?\)")
+
+
+def installed_name(name: Path) -> Path:
+    return name.relative_to("docs") if name.is_relative_to("docs") else name
+
+
+def relink(page: Path, text: str, targets: set[Path]) -> str:
+    def replace(link: re.Match[str]) -> str:
+        target = Path(os.path.normpath(page.parent / link["path"]))
+        if target not in targets:
+            return link["text"]
+        path = os.path.relpath(installed_name(target), installed_name(page).parent)
+        return f"[{link['text']}]({path}{link['anchor'] or ''})"
+
+    return LINK.sub(replace, text)
+
+
+def main() -> None:
+    source, destination = map(Path, sys.argv[1:])
+    found = {path.relative_to(source) for pattern in INSTALLED for path in source.glob(pattern) if path.is_file()}
+    names = {name for name in found if not any(map(name.match, NOT_INSTALLED))}
+    targets = names.union(*(name.parents for name in names))
+    shutil.rmtree(destination, ignore_errors=True)
+    os.umask(0o022)
+    for name in names:
+        content = (source / name).read_bytes()
+        if name.suffix == ".md":
+            content = relink(name, content.decode(), targets).encode()
+        copy = destination / installed_name(name)
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        copy.write_bytes(content)
+        copy.chmod(0o755 if (source / name).stat().st_mode & 0o100 else 0o644)
+
+
+if __name__ == "__main__":
+    main()
