@@ -232,10 +232,17 @@ flotilla_library(cli_records     DIR controller/cli/commands/records     LIBS cl
 flotilla_library(cli_transaction DIR controller/cli/commands/transaction LIBS cli_client)
 flotilla_library(cli_operations  DIR controller/cli/commands/operations  LIBS cli_client)
 flotilla_library(cli_topic       DIR controller/cli/commands/topic       LIBS cli_operations)
-flotilla_library(cli_cluster     DIR controller/cli/commands/cluster     LIBS cli_topic storage)
+flotilla_library(cli_cluster     DIR controller/cli/commands/cluster     LIBS cli_topic cli_security storage)
 flotilla_library(cli_group       DIR controller/cli/commands/group       LIBS cli_topic)
 flotilla_library(cli_queues      DIR controller/cli/commands/queues      LIBS cli_group cli_records)
 flotilla_library(cli             DIR controller/cli                      LIBS cli_cluster cli_local cli_queues cli_security cli_transaction)
+
+set(install_script controller/cli/commands/cluster/install.sh)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${install_script})
+file(READ ${install_script} install_script_bytes HEX)
+string(REGEX REPLACE ".." "0x\\0," install_script_bytes ${install_script_bytes})
+file(CONFIGURE OUTPUT gen/install_script.c CONTENT "const char deployment_install_script[] = { ${install_script_bytes} 0 };\n")
+target_sources(cli_cluster PRIVATE ${PROJECT_BINARY_DIR}/gen/install_script.c)
 
 set(console_dir ${PROJECT_SOURCE_DIR}/controller/console)
 set(console_assets ${PROJECT_BINARY_DIR}/gen/console_assets.c)

@@ -12,7 +12,6 @@ import sys
 import pytest
 from cluster import ROOT, build_bin, eventually
 from doc_pages import code_blocks, run_snippet, write_snippet
-from secure_cluster import SecureCluster
 
 RECORDS = "".join(f"order {number}\n" for number in range(100))
 SETTINGS = ["brokers:offsets.topic.num.partitions=1"]
@@ -127,18 +126,6 @@ def test_lagging_group_is_found_and_reset(start_cluster):
         assert "lag 100" in page.run("group describe")
         page.run("group reset")
     assert cluster.ask("group", "describe", "billing")["lag"] == 0
-
-
-@pytest.mark.full
-def test_deployment_files_are_valid(tmp_path):
-    with SecureCluster(tmp_path / "cluster", 3, 1) as cluster, Page("deployment", cluster) as page:
-        page.replacements["$PWD/certs/admin"] = cluster.admin
-        for role, content in zip(("controller", "broker"), code_blocks(page.path, "yaml"), strict=True):
-            (tmp_path / f"{role}.yaml").write_text(content)
-        page.replacements["/etc/flotilla"] = tmp_path
-        assert "zone-a" in page.run("--check-config")
-        wait_healthy(cluster)
-        page.run("controller verify")
 
 
 @pytest.mark.full

@@ -7,6 +7,7 @@
 #include "controller/cli/client/await.h"
 #include "controller/cli/client/cli.h"
 #include "controller/cli/commands/cluster/backup_command.h"
+#include "controller/cli/commands/cluster/init_command.h"
 #include "controller/cli/commands/cluster/inspect_commands.h"
 #include "controller/cli/commands/cluster/upgrade_command.h"
 #include "controller/cli/commands/operations/operation_commands.h"
@@ -106,6 +107,14 @@ const struct command cluster_commands[] = {
           ".partitions_blocked\n",
       .options = status_options,
       .run = run_status },
+    { .group = "cluster",
+      .name = "init",
+      .positionals = "DIR MACHINE...",
+      .summary = "Write the configuration and certificates of a new secure cluster",
+      .help = cluster_init_help,
+      .examples = cluster_init_examples,
+      .options = cluster_init_options,
+      .run = cluster_init_run },
     { .group = "cluster",
       .name = "config",
       .positionals = "[get|set] [NAME] [VALUE]",

@@ -1,0 +1,334 @@
+/* flotilla cluster init writes, offline:
+ *
+ *   DIR/machines.txt   the machines' hosts, in the order of their node ids
+ *   DIR/certs/         what `flotilla cert init` writes, and metrics-token
+ *   DIR/HOST/          what one machine needs: configuration, copies from certs/, and install.sh
+ *
+ * machines.txt is written first, and a file that exists in certs/ is kept. So --update can finish a run
+ * that was interrupted, and a machine never changes its node id. */
+#include "controller/cli/commands/cluster/init_command.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/config/text.h"
+#include "controller/cli/commands/cluster/deployment.h"
+
+#define CERTS_DIRECTORY "certs"
+#define MACHINES_FILE "machines.txt"
+#define TOKEN_FILE "metrics-token"
+#define DAY_MS INT64_C(86400000)
+
+enum { CERTIFICATE_DAYS = 730, CA_DAYS = 3650, TOKEN_BYTES = 32 };
+
+const char cluster_init_help[] =
+    "Works offline. Each MACHINE is the host name or address at which nodes and clients reach it,\n"
+    "optionally followed by further names for its certificates: node1.example,10.0.0.1. Every\n"
+    "machine runs a broker, and the first three also run a controller. The nodes use mutual TLS,\n"
+    "clients must authenticate, and ACLs are enforced.\n"
+    "\n"
+    "DIR gets one directory for each machine. Copy it there and run its install.sh as root.\n"
+    "DIR/certs has the CA and the administrator's certificate, and belongs on none of the machines.\n";
+
+const char cluster_init_examples[] =
+    "flotilla cluster init cluster node1 node2 node3 --allow 10.0.0.0/24\n"
+    "# Add a fourth machine.\n"
+    "flotilla cluster init cluster --update node1 node2 node3 node4 --allow 10.0.0.0/24\n";
+
+const struct option cluster_init_options[] = {
+    { .name = "allow",
+      .kind = OPTION_TEXT,
+      .value = "NETWORK",
+      .is_repeatable = 1,
+      .help = "network of the machines and of the administrators, as in 10.0.0.0/24. Without it, "
+              "the controllers accept only connections from their own machines" },
+    { .name = "quorum",
+      .kind = OPTION_NUMBER,
+      .value = "N",
+      .min = 1,
+      .max = 5,
+      .help = "number of controllers: 1, 3 or 5. Default: 3, or 1 with fewer than three machines" },
+    { .name = "rack",
+      .kind = OPTION_TEXT,
+      .value = "NAME",
+      .is_repeatable = 1,
+      .help = "rack or availability zone; give it once for each machine, in their order" },
+    { .name = "update",
+      .kind = OPTION_FLAG,
+      .help =
+          "write the machines' directories of an existing DIR again, which discards edits in "
+          "them. Repeat the earlier machines and options first. Existing certificates in DIR/certs are kept" },
+    { 0 },
+};
+
+/* After the first failure, every further step does nothing. */
+struct init {
+    struct cli *cli;
+    struct env *env;
+    const char *root;
+    struct deployment deployment;
+    struct cert_directory certs;
+    enum status status;
+    struct err err;
+};
+
+/* ---- files ---- */
+
+static const char *join(struct init *x, const char *directory, const char *name)
+{
+    return arena_printf(&x->cli->arena, "%s/%s", directory, name);
+}
+
+static void note_write(struct init *x, enum status status, const char *path)
+{
+    x->status = status;
+    if (status != STATUS_OK)
+        err_set(&x->err, "cannot write %s: %s", path, env_failure_reason(x->env, status));
+}
+
+static void make_directory(struct init *x, const char *path)
+{
+    if (x->status == STATUS_OK) note_write(x, env_path_make_folder(x->env, path), path);
+}
+
+static void write_text(struct init *x, const char *directory, const char *name, const char *text,
+                       enum small_file_kind kind)
+{
+    if (x->status != STATUS_OK) return;
+    const char *path = join(x, directory, name), *temporary = join(x, directory, ".new");
+    unsigned flags =
+        ENV_OPEN_WRITE | ENV_OPEN_CREATE | (kind == SMALL_FILE_SECRET ? ENV_OPEN_PRIVATE : 0);
+    struct env_file *file = NULL;
+    enum status s = env_path_unlink(x->env, temporary);
+    if (s == STATUS_OK) s = env_file_open(x->env, temporary, flags, &file);
+    if (s == STATUS_OK) s = env_file_write(file, text, strlen(text), 0);
+    if (s == STATUS_OK) s = env_file_datasync(file);
+    env_file_close(file);
+    if (s == STATUS_OK) s = env_path_rename(x->env, temporary, path);
+    if (s == STATUS_OK) s = env_path_sync_folder(x->env, directory);
+    note_write(x, s, path);
+}
+
+static void write_public(struct init *x, const char *directory, const char *name, char *take_text)
+{
+    write_text(x, directory, name, take_text, SMALL_FILE_PUBLIC);
+    free(take_text);
+}
+
+static void copy_file(struct init *x, const char *from, const char *to, const char *name,
+                      enum small_file_kind kind)
+{
+    struct small_file content;
+    if (x->status != STATUS_OK) return;
+    x->status = small_file_read(x->env, join(x, from, name), kind, &content, &x->err);
+    write_text(x, to, name, content.text, kind);
+    small_file_close(&content);
+}
+
+/* ---- checks before anything is written ---- */
+
+static char *machines_text(const struct deployment *d)
+{
+    struct config_text text = { 0 };
+    for (size_t i = 0; i < d->machines_n; i++) {
+        const struct deployment_machine *m = &d->machines[i];
+        for (size_t k = 0; k < m->hosts_n; k++)
+            config_text_add(&text, "%s%c", m->hosts[k], k + 1 < m->hosts_n ? ',' : '\n');
+    }
+    return config_text_take(&text);
+}
+
+static int check_names(struct init *x)
+{
+    for (size_t i = 0; i < x->deployment.machines_n; i++) {
+        const char *host = x->deployment.machines[i].hosts[0];
+        if (strcmp(host, CERTS_DIRECTORY) == 0 || strcmp(host, MACHINES_FILE) == 0)
+            return cli_fail(x->cli, CLI_USAGE,
+                            "%s/%s has another use; give that machine's full name or its address",
+                            x->root, host);
+    }
+    return CLI_DONE;
+}
+
+static int check_new(struct init *x)
+{
+    const struct deployment *d = &x->deployment;
+    const char *names[ARGS_POSITIONALS_MAX + 2] = { MACHINES_FILE, CERTS_DIRECTORY };
+    for (size_t i = 0; i < d->machines_n; i++) names[i + 2] = d->machines[i].hosts[0];
+    for (size_t i = 0; i < d->machines_n + 2; i++)
+        if (env_path_exists(x->env, join(x, x->root, names[i])) == STATUS_OK)
+            return cli_fail(x->cli, CLI_EXISTS, "%s/%s already exists; %s", x->root, names[i],
+                            i == 0 ? "use --update to add machines to that cluster"
+                                   : "choose an empty directory");
+    return CLI_DONE;
+}
+
+static int check_update(struct init *x)
+{
+    const char *path = join(x, x->root, MACHINES_FILE);
+    struct small_file earlier;
+    if (small_file_read(x->env, path, SMALL_FILE_PUBLIC, &earlier, &x->err) != STATUS_OK)
+        return cli_fail(x->cli, CLI_NOT_FOUND, "%s; --update needs the DIR of an earlier run",
+                        x->err.text);
+    char *now = machines_text(&x->deployment);
+    bool keeps_ids = strncmp(now, earlier.text, earlier.size_bytes) == 0;
+    free(now);
+    small_file_close(&earlier);
+    if (!keeps_ids)
+        return cli_fail(x->cli, CLI_USAGE,
+                        "a machine's position is its node id; first give the machines of %s, "
+                        "unchanged and in that order",
+                        path);
+    bool has_issued = cert_directory_has(&x->certs, "admin");
+    if (has_issued && !cert_directory_has(&x->certs, CERT_CA_FILE))
+        return cli_fail(x->cli, CLI_NOT_FOUND, "%s/%s is missing; restore the cluster's CA",
+                        x->certs.path, CERT_CA_FILE);
+    return CLI_DONE;
+}
+
+/* ---- certificates ---- */
+
+/* Returns the directory of the entry's certificate. The CA's key is needed only for a new one. */
+static const char *ensure_certificate(struct init *x, struct cert_entry *entry, const char *kind)
+{
+    cert_entry_name(entry, kind);
+    const char *directory = join(x, x->certs.path, entry->name);
+    if (x->status != STATUS_OK || cert_directory_has(&x->certs, join(x, entry->name, "cert.pem")))
+        return directory;
+    struct tls_ca *ca = cert_directory_open_ca(&x->certs, &x->err);
+    if (ca == NULL) {
+        x->status = STATUS_INVALID;
+        return directory;
+    }
+    struct tls_issued issued;
+    tls_issue(ca,
+              &(struct tls_issue_request){ .identity = entry->identity,
+                                           .hosts = entry->hosts,
+                                           .hosts_n = entry->hosts_n,
+                                           .valid_ms = CERTIFICATE_DAYS * DAY_MS },
+              &issued);
+    x->status = cert_directory_write_entry(&x->certs, entry, &issued, &x->err);
+    tls_issued_close(&issued);
+    tls_ca_free(ca);
+    return directory;
+}
+
+static void write_token(struct init *x)
+{
+    uint8_t random[TOKEN_BYTES];
+    char text[2 * TOKEN_BYTES + 2] = { [2 * TOKEN_BYTES] = '\n' };
+    env_random(x->env, random, sizeof random);
+    for (size_t i = 0; i < TOKEN_BYTES; i++) {
+        text[2 * i] = "0123456789abcdef"[random[i] >> 4];
+        text[2 * i + 1] = "0123456789abcdef"[random[i] & 15];
+    }
+    write_text(x, x->certs.path, TOKEN_FILE, text, SMALL_FILE_SECRET);
+}
+
+static void ensure_shared_secrets(struct init *x)
+{
+    struct cert_entry admin = { .identity = { .kind = SECURE_PEER_ADMIN, .name = "admin" } };
+    if (x->status == STATUS_OK && !cert_directory_has(&x->certs, CERT_CA_FILE))
+        x->status = cert_directory_create_ca(&x->certs, CA_DAYS * DAY_MS, &x->err);
+    ensure_certificate(x, &admin, "admin");
+    if (!cert_directory_has(&x->certs, TOKEN_FILE)) write_token(x);
+}
+
+/* ---- the machines' directories ---- */
+
+static void write_node(struct init *x, size_t machine, enum secure_peer_kind kind,
+                       const char *directory)
+{
+    const struct deployment *d = &x->deployment;
+    bool is_broker = kind == SECURE_PEER_BROKER;
+    const char *role = is_broker ? "broker" : "controller";
+    struct cert_entry entry = { .identity = { .kind = kind, .node_id = (int32_t)machine + 1 },
+                                .hosts_n = d->machines[machine].hosts_n };
+    memcpy((void *)entry.hosts, (const void *)d->machines[machine].hosts, sizeof entry.hosts);
+    x->certs.install_path = join(x, "/etc/flotilla/tls", role);
+    const char *issued = ensure_certificate(x, &entry, role);
+
+    const char *tls = join(x, join(x, directory, "tls"), role);
+    make_directory(x, tls);
+    copy_file(x, x->certs.path, tls, CERT_CA_FILE, SMALL_FILE_PUBLIC);
+    copy_file(x, issued, tls, "cert.pem", SMALL_FILE_PUBLIC);
+    copy_file(x, issued, tls, "key.pem", SMALL_FILE_SECRET);
+    write_public(x, directory, is_broker ? "broker.yaml" : "controller.yaml",
+                 is_broker ? deployment_broker_yaml(d, machine)
+                           : deployment_controller_yaml(d, machine));
+}
+
+static void write_machine(struct init *x, size_t machine, const char *directory)
+{
+    make_directory(x, directory);
+    make_directory(x, join(x, directory, "tls"));
+    if (machine < x->deployment.controllers_n)
+        write_node(x, machine, SECURE_PEER_CONTROLLER, directory);
+    write_node(x, machine, SECURE_PEER_BROKER, directory);
+    copy_file(x, x->certs.path, directory, TOKEN_FILE, SMALL_FILE_SECRET);
+    write_text(x, directory, "install.sh", deployment_install_script, SMALL_FILE_PUBLIC);
+}
+
+/* A quorum that was written earlier must not shrink because --quorum was forgotten. */
+static int check_quorum_kept(struct init *x)
+{
+    size_t next_id = x->deployment.controllers_n + 1;
+    if (!cert_directory_has(&x->certs, arena_printf(&x->cli->arena, "controller-%zu", next_id)))
+        return CLI_DONE;
+    return cli_fail(
+        x->cli, CLI_USAGE,
+        "the cluster in %s has more than %zu controllers; give their number with --quorum", x->root,
+        x->deployment.controllers_n);
+}
+
+static int report(struct init *x, json_t *take_rows)
+{
+    static const struct column columns[] = {
+        { "NODE", "node_id", COLUMN_NUMBER },
+        { "HOST", "host", COLUMN_TEXT },
+        { "ROLES", "roles", COLUMN_TEXT },
+        { "DIRECTORY", "directory", COLUMN_TEXT },
+        { 0 },
+    };
+    int failed = cli_show(x->cli, take_rows, columns);
+    if (failed != CLI_DONE || x->cli->is_json) return failed;
+    char *addresses = deployment_controller_addresses(&x->deployment);
+    failed =
+        cli_done(x->cli, NULL,
+                 "\nCopy each directory to its machine, and run `sudo sh install.sh` in it. Then:\n"
+                 "  flotilla cluster status --wait --check --certs %s/admin --controllers %s\n"
+                 "Keep %s off the machines: its " CERT_CA_KEY_FILE " can issue any identity.\n",
+                 x->certs.path, addresses, x->certs.path);
+    free(addresses);
+    return failed;
+}
+
+int cluster_init_run(struct cli *cli, const struct args *args)
+{
+    struct init x = { .cli = cli, .env = cli->opts->env, .root = args_positional(args, 0) };
+    const struct deployment *d = &x.deployment;
+    if (x.root[0] == '\0') return cli_fail(cli, CLI_USAGE, "DIR is empty; name a directory");
+    if (!deployment_parse(args, &cli->arena, &x.deployment, &x.err))
+        return cli_fail(cli, CLI_USAGE, "%s", x.err.text);
+    x.certs = (struct cert_directory){ .env = x.env, .path = join(&x, x.root, CERTS_DIRECTORY) };
+    int failed = check_names(&x);
+    if (failed == CLI_DONE) failed = args_has(args, "update") ? check_update(&x) : check_new(&x);
+    if (failed == CLI_DONE) failed = check_quorum_kept(&x);
+    if (failed != CLI_DONE) return failed;
+
+    make_directory(&x, x.root);
+    write_public(&x, x.root, MACHINES_FILE, machines_text(d));
+    ensure_shared_secrets(&x);
+    json_t *rows = json_array();
+    for (size_t i = 0; i < d->machines_n; i++) {
+        const char *host = d->machines[i].hosts[0], *directory = join(&x, x.root, host);
+        write_machine(&x, i, directory);
+        json_array_append_new(rows, json_pack("{s:i, s:s, s:s, s:o}", "node_id", (int)i + 1, "host",
+                                              host, "roles",
+                                              i < d->controllers_n ? "controller,broker" : "broker",
+                                              "directory", show_text(slice_of_text(directory))));
+    }
+    if (x.status == STATUS_OK) return report(&x, rows);
+    json_decref(rows);
+    return cli_fail(cli, CLI_FAILED, "%s", x.err.text);
+}

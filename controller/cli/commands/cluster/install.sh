@@ -1,0 +1,66 @@
+#!/bin/sh
+# Installs the configuration and the certificates of this directory into /etc/flotilla, and starts or
+# restarts the services. Run it as root, on a machine that has the Debian package. A configuration
+# file that it replaces is kept with a numbered suffix.
+set -eu
+cd "$(dirname "$0")"
+etc=/etc/flotilla
+
+fail()
+{
+    echo "install.sh: $*" >&2
+    exit 1
+}
+
+option() # NAME FILE
+{
+    sed -n "s/^$1: *//p" "$2" | sed "s/ *#.*//; s/[\"']//g"
+}
+
+# A data directory belongs to one node id, and a node that starts in another directory has lost its data.
+check_data() # ROLE
+{
+    [ -f "$etc/$1.yaml" ] || return 0
+    id=$(option node_id "$etc/$1.yaml")
+    data=$(option data "$etc/$1.yaml")
+    [ -d "$data" ] && [ -n "$(ls -A "$data")" ] || return 0
+    [ "$data" = "$(option data "$1.yaml")" ] ||
+        fail "this machine's $1 keeps its data in $data. Set data to that in $PWD/$1.yaml."
+    [ "${id:-1}" = "$(option node_id "$1.yaml")" ] ||
+        fail "$data holds the data of $1 ${id:-1}, but this directory is for $1 $(option node_id "$1.yaml")." \
+            "If that data is not needed, stop flotilla-$1 and remove $data."
+}
+
+install_files() # ROLE
+{
+    install -d -m 0755 "$etc/tls" "$etc/tls/$1"
+    install -m 0644 "tls/$1/ca.pem" "tls/$1/cert.pem" "$etc/tls/$1"
+    install -m 0640 -g flotilla "tls/$1/key.pem" "$etc/tls/$1"
+    install -m 0644 "$1.yaml" "$etc/$1.yaml.new"
+    setpriv --reuid flotilla --regid flotilla --init-groups \
+        "flotilla-$1" --config "$etc/$1.yaml.new" --check-config > /dev/null ||
+        fail "$1.yaml is not valid on this machine. No configuration was replaced."
+}
+
+roles=broker
+[ ! -f controller.yaml ] || roles="controller broker"
+
+[ "$(id -u)" = 0 ] || fail "run this script as root."
+id flotilla > /dev/null 2>&1 || fail "there is no user flotilla. Install the Debian package first."
+for role in $roles; do
+    check_data "$role"
+done
+
+install -d -m 0755 "$etc"
+install -d -m 0750 -o flotilla -g flotilla /var/lib/flotilla /var/log/flotilla
+install -m 0640 -g flotilla metrics-token "$etc"
+trap 'rm -f "$etc/controller.yaml.new" "$etc/broker.yaml.new"' EXIT
+for role in $roles; do
+    install_files "$role"
+done
+for role in $roles; do
+    cmp -s "$etc/$role.yaml.new" "$etc/$role.yaml" || mv --backup=numbered "$etc/$role.yaml.new" "$etc/$role.yaml"
+    systemctl enable "flotilla-$role"
+    systemctl restart "flotilla-$role"
+    echo "$role $(option node_id "$role.yaml") is running"
+done
