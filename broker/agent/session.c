@@ -129,12 +129,27 @@ static void session_enter(struct session *s, enum session_state to)
     s->state = to;
 }
 
+/* A broker that follows the controllers often hears of a version just before it receives it. That
+ * does not count as being behind, or clients could not rely on learning that a topic is missing. */
+static void update_freshness(struct session *s)
+{
+    struct cluster *cluster = s->opts.cluster;
+    bool lags = cluster_version(cluster) < s->version_heard;
+    if (session_is_current(s))
+        cluster_set_freshness(cluster, CLUSTER_CURRENT);
+    else if (s->waiting != NULL)
+        cluster_set_freshness(cluster, lags ? CLUSTER_BEHIND : CLUSTER_CUT_OFF);
+    else if (cluster_freshness(cluster) != CLUSTER_CURRENT)
+        cluster_set_freshness(cluster, CLUSTER_BEHIND);
+}
+
 /* Said once, not with each try. `what` is a text of this file. */
 static void wait_for(struct session *s, const char *what, const char *why)
 {
     bool is_news = s->waiting != what;
     snprintf(s->waits_for, sizeof s->waits_for, "%s: %s", what, why);
     s->waiting = what;
+    update_freshness(s);
     if (is_news) TRACE_WARN(s->env->trace, "%s reason=\"%s\"", what, why);
 }
 
@@ -200,6 +215,7 @@ static bool was_held(const struct session *s)
 void session_start(struct session *s)
 {
     snprintf(s->waits_for, sizeof s->waits_for, "not registered with a controller yet");
+    cluster_set_freshness(s->opts.cluster, CLUSTER_BEHIND);
     s->is_held = was_held(s);
     if (s->is_held) say_held(s);
     register_start(s);
@@ -309,6 +325,7 @@ static void take_registration(struct session *s, const struct broker_register_re
                                                                 : (uint64_t)answer->heartbeat_ms;
     s->is_held = answer->is_held;
     s->version_heard = answer->version;
+    update_freshness(s);
     char cluster[UUID_TEXT_SIZE];
     uuid_to_text(answer->cluster_id, cluster);
     TRACE_INFO(s->env->trace,
@@ -454,6 +471,7 @@ static void heartbeat_arrived(struct session *s, const struct broker_heartbeat_r
 {
     struct broker_heartbeat_gone_array *erased = &s->said.erased;
     s->version_heard = answer->version;
+    update_freshness(s);
     report_told(s->report);
     if (answer->wants_full) report_forget(s->report);
     for (uint32_t i = 0; i < erased->n; i++)
@@ -576,6 +594,7 @@ static void take_image(struct session *s, const struct cluster_image *image)
         s->wants_whole = false;
         record_feature_level(s, image->feature_level);
         look_at_self(s);
+        update_freshness(s);
         s->opts.on_image(s->opts.owner, image);
         poll_later(s, 0);
     } else if (result ==

@@ -66,8 +66,10 @@ static bool names_deleting_topic(const struct share_group *g, const struct share
 static enum kafka_error reset_item(struct share_group *g, const struct share_offsets_item *item)
 {
     const struct cluster_topic *t = cluster_topic_by_name(cluster_of(g), item->topic);
-    if (t == NULL || t->is_internal || cluster_partition(t, item->partition) == NULL)
-        return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    bool is_known = t != NULL && cluster_partition(t, item->partition) != NULL;
+    if (!is_known && cluster_is_incomplete(cluster_of(g)))
+        return KAFKA_COORDINATOR_LOAD_IN_PROGRESS;
+    if (!is_known || t->is_internal) return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
     share_topics_reset(&g->topics, cluster_of(g), t, item->partition,
                        item->start_offset >= 0 ? item->start_offset : SHARE_START_DEFAULT);
     return KAFKA_NONE;

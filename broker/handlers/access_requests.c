@@ -13,9 +13,10 @@
 static const struct access *access_for(struct request *take_r)
 {
     if (!forward_decoded(take_r)) return NULL;
-    const struct access *access = cluster_access(broker_of(take_r)->cluster);
-    if (access == NULL) request_hang_up(take_r, "the broker has no metadata yet");
-    return access;
+    const struct cluster *cluster = broker_of(take_r)->cluster;
+    if (!cluster_is_incomplete(cluster)) return cluster_access(cluster);
+    request_hang_up(take_r, "the broker's metadata is incomplete");
+    return NULL;
 }
 
 static struct access_error authorize(const struct request *r, enum acl_operation operation)

@@ -62,6 +62,7 @@ static bool lay_out_topic(struct add_partitions *x, uint32_t i)
         enum kafka_error error = topic_error;
         if (error == KAFKA_NONE && cluster_partition(t, q->partitions.at[j]) == NULL)
             error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+        error = target_doubt(broker_of(x->request), TARGET_AS_COORDINATOR, error);
         out->partitions.at[j].partition_index = q->partitions.at[j];
         out->partitions.at[j].error_code = (int16_t)error;
         x->has_error |= error != KAFKA_NONE;

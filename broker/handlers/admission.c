@@ -8,6 +8,7 @@
 #include "common/node/node_checks.h"
 #include "common/security/access.h"
 #include "common/security/authorizer.h"
+#include "proto/gen/api.h"
 
 static bool is_controller_address(struct broker *b, const struct env_ip *ip)
 {
@@ -125,11 +126,33 @@ static bool lacks_acls(const struct broker *b, const struct request *r)
            authorizer_mode(service_authorizer(r->service)) == AUTHORIZER_ENFORCE;
 }
 
+static bool is_answered_from_metadata(const struct api_row *row)
+{
+    bool is_handshake = row->key == API_API_VERSIONS || row->key == API_SASL_HANDSHAKE ||
+                        row->key == API_SASL_AUTHENTICATE;
+    bool is_kafka_api = row->key < API_CONTROLLER_DISCOVER;
+    return row->api_class == API_DATA ||
+           (row->api_class == API_METADATA_READ && is_kafka_api && !is_handshake);
+}
+
+/* Any response would describe an empty cluster with one broker, and clients would believe it. After
+ * a disconnect they try another broker. Requests that the controllers decide, and those with which
+ * an operator inspects the node, are still served. */
+static bool lacks_metadata(const struct broker *b, const struct request *r)
+{
+    return r->listener == LISTENER_KAFKA && cluster_version(b->cluster) == 0 &&
+           is_answered_from_metadata(r->row);
+}
+
 enum status broker_authorize(void *owner, const struct request *r, struct err *err)
 {
     if (lacks_acls(owner, r)) {
         err_set(err, "the broker enforces ACLs and has no metadata yet");
         return STATUS_DENIED;
+    }
+    if (lacks_metadata(owner, r)) {
+        err_set(err, "the broker has no metadata yet");
+        return STATUS_NOT_READY;
     }
     if (is_authorized(owner, r)) return STATUS_OK;
     err_set(err, "unauthorized inter-broker request from %s",

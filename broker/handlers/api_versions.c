@@ -113,9 +113,10 @@ static enum kafka_error check_belief(const struct broker *b, const struct api_ve
     uuid_to_text(cluster_id(b->cluster), ours);
     if (names_cluster != names_node) return KAFKA_INVALID_REQUEST;
     if (!names_cluster) return KAFKA_NONE;
-    return slice_equal_text(q->cluster_id, ours) && q->node_id == b->config->node_id
-               ? KAFKA_NONE
-               : KAFKA_REBOOTSTRAP_REQUIRED;
+    bool is_other_cluster =
+        cluster_version(b->cluster) != 0 && !slice_equal_text(q->cluster_id, ours);
+    return is_other_cluster || q->node_id != b->config->node_id ? KAFKA_REBOOTSTRAP_REQUIRED
+                                                                : KAFKA_NONE;
 }
 
 void handle_api_versions(struct request *take_r)

@@ -11,6 +11,7 @@
 #include "broker/context/context.h"
 #include "broker/group/coordinator.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/target.h"
 #include "broker/metadata/transfer_rate.h"
 #include "common/config/staging_topic.h"
 #include "proto/gen/describe_configs.h"
@@ -141,7 +142,8 @@ static void describe_topic(struct describe *d)
     const struct cluster_topic *t = cluster_topic_by_name(d->broker->cluster, d->resource->name);
     if (t == NULL) {
         bool valid = topic_name_is_valid(d->resource->name);
-        fail(d, valid ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_INVALID_TOPIC, NULL);
+        enum kafka_error error = valid ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_INVALID_TOPIC;
+        fail(d, target_doubt(d->broker, TARGET_AS_ANY_BROKER, error), NULL);
         return;
     }
     if (!reserve(d, topic_options_count_of(t->topic_id))) return;

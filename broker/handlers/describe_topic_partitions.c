@@ -3,6 +3,7 @@
 
 #include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/target.h"
 #include "broker/handlers/topic_view.h"
 #include "proto/gen/describe_topic_partitions.h"
 
@@ -93,8 +94,9 @@ static bool fill_topic(struct page *p, struct slice name,
     out->topic_authorized_operations =
         request_authorized_operations(p->request, ACL_RESOURCE_TOPIC, name);
     if (t == NULL) {
-        out->error_code = (int16_t)(topic_name_is_valid(name) ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION
-                                                              : KAFKA_INVALID_TOPIC);
+        enum kafka_error error =
+            topic_name_is_valid(name) ? KAFKA_UNKNOWN_TOPIC_OR_PARTITION : KAFKA_INVALID_TOPIC;
+        out->error_code = (int16_t)target_doubt(p->broker, TARGET_AS_ANY_BROKER, error);
         request_count_error(p->request, out->error_code);
         return true;
     }

@@ -4,6 +4,7 @@
 #include "proto/gen/metadata.h"
 #include "broker/context/context.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/target.h"
 #include "broker/handlers/topic_view.h"
 #include "broker/metadata/auto_create.h"
 #include "common/base/repeats.h"
@@ -113,9 +114,12 @@ static void fill_topic(struct metadata *m, const struct cluster_topic *t,
         m->is_full = !fill_partition(m, t, &t->partitions[i], &out->partitions.at[i]);
 }
 
+/* A topic that is being created is left out. kafka-go caches the list, and asks again for a topic
+ * that is missing from it, but not for one that is listed with an error. */
 static void fill_next_topic(void *arg, const struct cluster_topic *t)
 {
     struct metadata *m = arg;
+    if (cluster_topic_awaits_leaders(t)) return;
     if (request_may_quietly(m->request, ACL_OP_DESCRIBE, ACL_RESOURCE_TOPIC,
                             slice_of_text(t->name)))
         fill_topic(m, t, &m->a.topics.at[m->filled++]);
@@ -164,7 +168,7 @@ static void fill_asked_topic(struct metadata *m, const struct metadata_topic *q,
     }
     out->name = q->name;
     out->topic_id = q->topic_id;
-    out->error_code = (int16_t)error;
+    out->error_code = (int16_t)target_doubt(m->broker, TARGET_AS_ANY_BROKER, error);
     if (!by_id && error != KAFKA_TOPIC_AUTHORIZATION_FAILED) fill_authorized_operations(m, out);
     request_count_error(m->request, out->error_code);
 }

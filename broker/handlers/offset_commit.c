@@ -69,11 +69,11 @@ static void add(struct commit *c, const struct cluster_topic *t,
     c->results[c->n++] = out;
 }
 
-static enum kafka_error check(const struct cluster_topic *t,
+static enum kafka_error check(const struct commit *c, const struct cluster_topic *t,
                               const struct offset_commit_partition *q)
 {
     if (t == NULL || cluster_partition(t, q->partition_index) == NULL)
-        return KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+        return target_doubt(c->broker, TARGET_AS_COORDINATOR, KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
     return q->committed_metadata.n > METADATA_BYTES_MAX ? KAFKA_OFFSET_METADATA_TOO_LARGE
                                                         : KAFKA_NONE;
 }
@@ -98,7 +98,7 @@ static bool lay_out_topic(struct commit *c, const struct offset_commit_topic *q,
         struct offset_commit_partition_result *result = &out->partitions.at[i];
         result->partition_index = q->partitions.at[i].partition_index;
         result->error_code =
-            (int16_t)(denial != KAFKA_NONE ? denial : check(t, &q->partitions.at[i]));
+            (int16_t)(denial != KAFKA_NONE ? denial : check(c, t, &q->partitions.at[i]));
         if (result->error_code == KAFKA_NONE) add(c, t, &q->partitions.at[i], result);
     }
     return true;

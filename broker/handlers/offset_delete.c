@@ -10,6 +10,7 @@
 #include "broker/group/group_topics.h"
 #include "broker/handlers/group_view.h"
 #include "broker/handlers/handlers.h"
+#include "broker/handlers/target.h"
 
 struct offset_delete {
     struct request *request;
@@ -54,7 +55,9 @@ static bool lay_out_topic(struct offset_delete *d, const struct offset_delete_to
         if (!may_read)
             out->partitions.at[i].error_code = KAFKA_TOPIC_AUTHORIZATION_FAILED;
         else if (t == NULL || cluster_partition(t, partition) == NULL)
-            out->partitions.at[i].error_code = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+            out->partitions.at[i].error_code =
+                (int16_t)target_doubt(d->broker, TARGET_AS_COORDINATOR,
+                                      KAFKA_UNKNOWN_TOPIC_OR_PARTITION);
         else if (is_read)
             out->partitions.at[i].error_code = KAFKA_GROUP_SUBSCRIBED_TO_TOPIC;
         else if (ledger_offset(d->group, q->name, partition) != NULL ||

@@ -1,20 +1,43 @@
 #include "broker/handlers/target.h"
 
+#include "proto/gen/api.h"
+
+enum kafka_error target_doubt(const struct broker *b, enum target_role role, enum kafka_error error)
+{
+    static const enum kafka_error retriable[] = {
+        [TARGET_AS_LEADER] = KAFKA_NOT_LEADER_OR_FOLLOWER,
+        [TARGET_AS_COORDINATOR] = KAFKA_COORDINATOR_LOAD_IN_PROGRESS,
+        [TARGET_AS_ANY_BROKER] = KAFKA_LEADER_NOT_AVAILABLE,
+    };
+    bool is_denial = error == KAFKA_UNKNOWN_TOPIC_OR_PARTITION || error == KAFKA_UNKNOWN_TOPIC_ID;
+    return is_denial && cluster_is_incomplete(b->cluster) ? retriable[role] : error;
+}
+
+static enum target_role role_of(const struct request *r)
+{
+    int16_t key = r->header.api_key;
+    return key == API_OFFSET_COMMIT || key == API_OFFSET_FETCH || key == API_TXN_OFFSET_COMMIT
+               ? TARGET_AS_COORDINATOR
+               : TARGET_AS_LEADER;
+}
+
 enum kafka_error target_authorize(const struct request *r, enum acl_operation operation,
                                   struct slice name, struct uuid topic_id)
 {
     if (slice_is_null(name)) {
         const struct cluster_topic *topic = cluster_topic_by_id(broker_of(r)->cluster, topic_id);
-        if (topic == NULL) return KAFKA_UNKNOWN_TOPIC_ID;
+        if (topic == NULL) return target_doubt(broker_of(r), role_of(r), KAFKA_UNKNOWN_TOPIC_ID);
         name = slice_of_text(topic->name);
     }
     return request_may_topic(r, operation, name) ? KAFKA_NONE : KAFKA_TOPIC_AUTHORIZATION_FAILED;
 }
 
+/* No leader has epoch 0 here. A client that sends it has left the field unset, which works on Kafka
+ * until the first leader change. */
 static enum kafka_error check_epoch(int32_t client_epoch, uint32_t term)
 {
-    if (client_epoch >= 0 && (uint32_t)client_epoch < term) return KAFKA_FENCED_LEADER_EPOCH;
-    if (client_epoch >= 0 && (uint32_t)client_epoch > term) return KAFKA_UNKNOWN_LEADER_EPOCH;
+    if (client_epoch > 0 && (uint32_t)client_epoch < term) return KAFKA_FENCED_LEADER_EPOCH;
+    if (client_epoch > 0 && (uint32_t)client_epoch > term) return KAFKA_UNKNOWN_LEADER_EPOCH;
     return KAFKA_NONE;
 }
 
@@ -37,10 +60,12 @@ void target_find(const struct broker *b, struct slice name, struct uuid topic_id
                                 by_id ? KAFKA_UNKNOWN_TOPIC_ID : KAFKA_UNKNOWN_TOPIC_OR_PARTITION };
     out->topic =
         by_id ? cluster_topic_by_id(b->cluster, topic_id) : cluster_topic_by_name(b->cluster, name);
-    if (out->topic == NULL) return;
-    out->partition = cluster_partition(out->topic, index);
-    if (out->partition == NULL)
+    if (out->topic != NULL) {
+        out->partition = cluster_partition(out->topic, index);
         out->error = KAFKA_UNKNOWN_TOPIC_OR_PARTITION;
+    }
+    if (out->partition == NULL)
+        out->error = target_doubt(b, TARGET_AS_LEADER, out->error);
     else
         find_hosted(b, client_epoch, out);
 }

@@ -16,11 +16,19 @@ struct target {
     bool is_about_to_serve;                    /* worth waiting for */
 };
 
+/* The broker's role in a request decides which errors its clients retry. */
+enum target_role { TARGET_AS_LEADER, TARGET_AS_COORDINATOR, TARGET_AS_ANY_BROKER };
+
+/* Clients take UNKNOWN_TOPIC_OR_PARTITION and UNKNOWN_TOPIC_ID for facts. While the metadata is
+ * incomplete, this replaces them with an error that is retried. Other errors pass unchanged. */
+enum kafka_error target_doubt(const struct broker *b, enum target_role role,
+                              enum kafka_error error);
 /* Checks the ACLs of a topic, which is given by id if the name is null. Returns NONE,
- * TOPIC_AUTHORIZATION_FAILED, or UNKNOWN_TOPIC_ID for an id that has no name to check. */
+ * TOPIC_AUTHORIZATION_FAILED, or UNKNOWN_TOPIC_ID (see target_doubt) for an id that has no name
+ * to check. */
 enum kafka_error target_authorize(const struct request *r, enum acl_operation operation,
                                   struct slice name, struct uuid topic_id);
-/* By id if the name is null. client_epoch -1: not checked. NONE: it serves here. */
+/* By id if the name is null. A client_epoch below 1 is not checked. NONE: it serves here. */
 void target_find(const struct broker *b, struct slice name, struct uuid topic_id, int32_t index,
                  int32_t client_epoch, struct target *out);
 /* The same for who reads records: a follower that keeps up serves, too (KIP-392). */

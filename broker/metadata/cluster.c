@@ -140,6 +140,7 @@ static bool announce_early(struct cluster *c, uint64_t raft_group, uint32_t term
 bool cluster_announce(struct cluster *c, uint64_t raft_group, uint32_t term, int32_t broker)
 {
     struct cluster_partition *p = cluster_group_find(c, raft_group);
+    c->has_heard_unknown_leader |= p == NULL && broker >= 0;
     if (p == NULL) return announce_early(c, raft_group, term, broker);
     bool was_announced = p->is_announced && p->leader_term == term;
     bool news = is_news(p->leader_term, p->leader_broker, was_announced, term, broker);
@@ -224,6 +225,25 @@ bool cluster_is_followed(struct cluster *c, int32_t leader,
         }
     }
     return false;
+}
+
+/* ---- freshness ---- */
+
+void cluster_set_freshness(struct cluster *c, enum cluster_freshness freshness)
+{
+    c->freshness = freshness;
+    if (freshness == CLUSTER_CURRENT) c->has_heard_unknown_leader = false;
+}
+
+enum cluster_freshness cluster_freshness(const struct cluster *c)
+{
+    return c->freshness;
+}
+
+bool cluster_is_incomplete(const struct cluster *c)
+{
+    return c->version == 0 || c->freshness == CLUSTER_BEHIND ||
+           (c->freshness == CLUSTER_CUT_OFF && c->has_heard_unknown_leader);
 }
 
 /* ---- facts and look-ups ---- */

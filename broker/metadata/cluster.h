@@ -116,6 +116,13 @@ struct cluster_group {
     UT_hash_handle hh;
 };
 
+/* How the metadata relates to the controllers', as far as the broker can tell. */
+enum cluster_freshness {
+    CLUSTER_CURRENT, /* it follows the controllers, with the usual short delay */
+    CLUSTER_BEHIND,  /* it has not caught up since the start, or since the controllers were lost */
+    CLUSTER_CUT_OFF, /* no controller responds, and none has reported a newer version */
+};
+
 struct cluster *cluster_new(const struct topic_config *defaults);
 void cluster_free(struct cluster *c);
 
@@ -137,6 +144,12 @@ void cluster_forget_witness(struct cluster *c, int32_t witness);
 bool cluster_is_followed(struct cluster *c, int32_t leader,
                          bool (*counts)(const void *arg, const struct cluster_hearsay *word),
                          const void *arg);
+
+void cluster_set_freshness(struct cluster *c, enum cluster_freshness freshness);
+enum cluster_freshness cluster_freshness(const struct cluster *c);
+/* The broker has no metadata, is catching up, or is cut off and has heard of a partition that it
+ * does not know. What is missing may then exist, and clients must not be told that it does not. */
+bool cluster_is_incomplete(const struct cluster *c);
 
 /* What a topic gets that sets nothing itself. */
 const struct topic_config *cluster_topic_defaults(const struct cluster *c);

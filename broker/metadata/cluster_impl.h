@@ -54,6 +54,8 @@ struct cluster {
     uint64_t groups_version;
     struct deleted_topic *deleted;
     struct early_leader *early;
+    enum cluster_freshness freshness;
+    bool has_heard_unknown_leader; /* since the metadata was last confirmed to be current */
 };
 
 void cluster_topic_free(struct cluster_topic *t);

@@ -86,13 +86,13 @@ static void asker_close(struct asker *k)
     arena_close(&k->arena);
 }
 
-static void a_broker_that_nobody_knows_yet_names_itself(void **state)
+static void broker_that_is_missing_from_its_metadata_lists_itself(void **state)
 {
-    struct world *x = world_new(0);
+    struct world *x = world_new(1);
     struct asker k;
-    x->refuse_registration = STATUS_BUSY;
-    broker_start(&x->brokers[0]);
-    sim_run_for(x->sim, 100);
+    struct cluster_image image = image_with_topic(x, 5);
+    image.brokers.n = 0;
+    image_set(x, &image);
     const struct metadata_response *a = asker_ask(&k, x, 1);
     assert_int_equal(a->controller_id, 1);
     assert_int_equal(a->brokers.n, 1);
@@ -147,6 +147,36 @@ static void what_stands_behind_a_request_is_left_aside(void **state)
     assert_int_equal(a->topics.n, 1);
     assert_true(slice_equal_text(a->topics.at[0].name, "t"));
     asker_close(&k);
+    world_free(x);
+}
+
+static uint32_t count_all_topics(struct world *x)
+{
+    struct metadata_request q = { .topics = { .is_null = true } };
+    struct writer w;
+    struct asker k;
+    asker_open(&k, x, 1);
+    call_begin(&k.call, k.link, API_METADATA, 12, &w);
+    metadata_request_encode(&w, 12, &q);
+    uint32_t n = asker_send(&k, &w)->topics.n;
+    asker_close(&k);
+    return n;
+}
+
+static void new_topic_is_left_out_of_the_list_until_it_has_leaders(void **state)
+{
+    struct world *x = world_new(1);
+    struct asker k;
+    struct cluster_image image = image_with_topic(x, 10);
+    image.topics.at[0].partitions.at[0].is_founded = false;
+    image_set(x, &image);
+    assert_int_equal(count_all_topics(x), 0);
+    assert_int_equal(asker_ask(&k, x, 1)->topics.at[0].error_code, KAFKA_LEADER_NOT_AVAILABLE);
+    asker_close(&k);
+
+    assert_true(start_replica(x, 1, 7).is_success);
+    sim_run_for(x->sim, 3000);
+    assert_int_equal(count_all_topics(x), 1);
     world_free(x);
 }
 
@@ -236,9 +266,10 @@ static void a_replica_that_is_too_damaged_to_begin_is_counted(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_broker_that_nobody_knows_yet_names_itself),
+        cmocka_unit_test(broker_that_is_missing_from_its_metadata_lists_itself),
         cmocka_unit_test(a_dead_broker_is_listed_until_clients_have_tried_it),
         cmocka_unit_test(what_stands_behind_a_request_is_left_aside),
+        cmocka_unit_test(new_topic_is_left_out_of_the_list_until_it_has_leaders),
         cmocka_unit_test(a_leader_that_has_just_died_is_not_named),
         cmocka_unit_test(a_partition_whose_follower_is_away_is_under_replicated_at_once),
         cmocka_unit_test(a_replica_that_is_too_damaged_to_begin_is_counted),
