@@ -6,6 +6,7 @@
 
 /* The key is version i16 and outcome i16. The value is version i16 and coordinator epoch i32. */
 enum { KEY_BYTES = 4, VALUE_BYTES = 6, VERSION_BYTES = 2 };
+enum { LAST_OFFSET_DELTA_AT = 23 }; /* in the batch header */
 
 static const char number_header[] = "flotilla.txn";
 
@@ -40,6 +41,23 @@ struct buf *txn_marker_batch(struct account *account, const struct txn_marker *m
                                             .attributes = BATCH_TRANSACTIONAL | BATCH_CONTROL };
     struct buf *batch = record_batch_new(account, &record, 1, options);
     buf_unref(header);
+    return batch;
+}
+
+struct buf *txn_marker_gap_batch(uint64_t fetch_offset, uint64_t end_offset, uint32_t leader_epoch)
+{
+    ASSERT(fetch_offset < end_offset);
+    uint8_t key[KEY_BYTES] = { 0 }, value[VALUE_BYTES] = { 0 };
+    bytes_put_u16(key + VERSION_BYTES, TXN_COMMIT);
+    struct record record = { .key = slice_of(key, sizeof key),
+                             .value = slice_of(value, sizeof value) };
+    struct record_batch_options options = RECORD_BATCH_PLAIN;
+    options.attributes = BATCH_TRANSACTIONAL | BATCH_CONTROL;
+    struct buf *batch = record_batch_new(NULL, &record, 1, options);
+    uint64_t gap = end_offset - fetch_offset;
+    bytes_put_u32(batch->bytes + LAST_OFFSET_DELTA_AT, gap < INT32_MAX ? (uint32_t)gap : INT32_MAX);
+    record_batch_stamp(batch, buf_slice(batch), (int64_t)fetch_offset - 1, leader_epoch);
+    record_batch_seal(batch, buf_slice(batch));
     return batch;
 }
 

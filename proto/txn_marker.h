@@ -35,6 +35,11 @@ static inline bool record_batch_is_transactional(const struct record_batch *b)
 /* The caller owns one reference. */
 struct buf *txn_marker_batch(struct account *account, const struct txn_marker *marker,
                              int64_t timestamp_ms);
+/* A batch that moves a consumer from `fetch_offset` to `end_offset` when no record lies between
+ * them. It is sent, never stored. Its only record is a commit marker of no producer, just below
+ * `fetch_offset`, so a client skips it even if it does not know control records. A batch spans at
+ * most INT32_MAX offsets, so it may end earlier. The caller owns one reference. */
+struct buf *txn_marker_gap_batch(uint64_t fetch_offset, uint64_t end_offset, uint32_t leader_epoch);
 /* Returns MALFORMED unless the batch is a marker. */
 enum status txn_marker_parse(const struct record_batch *b, struct txn_marker *out);
 

@@ -21,6 +21,7 @@
 #include "broker/metadata/topic_traffic.h"
 #include "common/rpc/throttle.h"
 #include "proto/gen/fetch.h"
+#include "proto/txn_marker.h"
 
 /* Record batches of one answer, as Kafka's fetch.max.bytes; the first one comes whole, however big. */
 enum { ANSWER_BYTES_MAX = 55 << 20 };
@@ -48,6 +49,7 @@ struct fetch_part {
     size_t pieces_max;
     struct fetch_aborted_transaction *aborted; /* from malloc, because every pass has its own */
     struct piece one;                          /* whatever there is of memory: a batch comes */
+    struct buf *gap_batch;                     /* see take_gap */
 };
 
 struct fetch {
@@ -96,6 +98,8 @@ static void part_let_go(struct fetch_part *part)
     part->has_read = false;
     free(part->aborted);
     part->aborted = NULL;
+    buf_unref(part->gap_batch);
+    part->gap_batch = NULL;
 }
 
 static void fetch_close(struct fetch *f)
@@ -308,6 +312,47 @@ static void make_room(struct fetch_part *part, size_t pieces)
     part->pieces_max = max;
 }
 
+/* What one partition contributes to the response. */
+struct taken {
+    size_t pieces_n, bytes;
+    uint64_t end_offset; /* where the consumer continues */
+    bool is_cut_short;   /* a batch that was read did not fit */
+};
+
+/* Batches without records are left out. Clients step over the gap when they see the next batch, but
+ * kafka-go repeats records after an empty batch that ends a response, and fails on two in a row. */
+static struct taken take_batches(struct fetch_part *part)
+{
+    const struct rlog_read *read = &part->read.entries;
+    struct taken taken = { 0 };
+    for (size_t i = 0; i < read->n; i++) {
+        const struct entry *e = &read->entries[i];
+        if (e->piece.slice.n == BATCH_HEADER_BYTES) continue;
+        bool is_first = part->fetch->bytes == 0 && taken.pieces_n == 0;
+        bool fits = is_first || taken.bytes + e->piece.slice.n <= part->read.bytes_max;
+        taken.is_cut_short = !fits || taken.pieces_n == part->pieces_max;
+        if (taken.is_cut_short) break;
+        part->pieces[taken.pieces_n++] = e->piece;
+        taken.bytes += e->piece.slice.n;
+        taken.end_offset = entry_offset_end(e);
+    }
+    return taken;
+}
+
+/* Only empty batches follow the fetch offset. The consumer must still get to the end of the log, or
+ * its lag would never be zero and an application that reads to the end would wait for ever. */
+static struct taken take_gap(struct fetch_part *part)
+{
+    const struct rlog_read *read = &part->read.entries;
+    const struct entry *last = &read->entries[read->n - 1];
+    part->gap_batch = txn_marker_gap_batch(part->read.offset, entry_offset_end(last), last->term);
+    struct slice bytes = buf_slice(part->gap_batch);
+    if (part->fetch->bytes > 0 && bytes.n > part->read.bytes_max)
+        return (struct taken){ .is_cut_short = true };
+    part->pieces[0] = (struct piece){ part->gap_batch, bytes };
+    return (struct taken){ .pieces_n = 1, .bytes = bytes.n, .end_offset = entry_offset_end(last) };
+}
+
 /* Takes what was read into the answer; the first non-empty partition brings at least one batch with records
  * (KIP-74), later ones only what fits. */
 static void part_take(struct fetch_part *part, enum status result)
@@ -322,26 +367,21 @@ static void part_take(struct fetch_part *part, enum status result)
         return;
     }
     const struct rlog_read *e = &part->read.entries;
-    size_t bytes = 0, n = 0, room = part->read.bytes_max;
-    bool has_records = false;
+    size_t room = part->read.bytes_max;
     make_room(part, e->n);
-    for (; n < part->pieces_max && n < e->n; n++) {
-        size_t more = e->entries[n].piece.slice.n;
-        if (bytes + more > room && (f->bytes > 0 || has_records)) break;
-        bytes += more;
-        has_records |= more > BATCH_HEADER_BYTES;
-        part->pieces[n] = e->entries[n].piece;
-    }
-    if (!has_records && n < e->n) n = bytes = 0; /* places that compaction kept are no answer */
-    part->result->records = (struct records){ .at = part->pieces, .n = (uint32_t)n };
-    if (n > 0) tell_aborted(part, entry_offset_end(&e->entries[n - 1]));
+    struct taken taken = take_batches(part);
+    if (taken.pieces_n > 0)
+        tell_aborted(part, taken.end_offset);
+    else if (e->n > 0 && !taken.is_cut_short)
+        taken = take_gap(part);
+    part->result->records = (struct records){ .at = part->pieces, .n = (uint32_t)taken.pieces_n };
     uint64_t end_offset =
         part->read.is_read_committed ? part->read.last_stable_offset : part->read.high_watermark;
-    bool is_more = n > 0 && entry_offset_end(&e->entries[n - 1]) < end_offset;
-    f->is_share_used |= (is_more || n < e->n) && room < requested_room(f, part);
-    f->bytes += bytes;
-    f->ready += is_more && bytes < room ? room : bytes;
-    if (n > 0 || e->n == 0) return;
+    bool is_more = taken.pieces_n > 0 && taken.end_offset < end_offset;
+    f->is_share_used |= (is_more || taken.is_cut_short) && room < requested_room(f, part);
+    f->bytes += taken.bytes;
+    f->ready += is_more && taken.bytes < room ? room : taken.bytes;
+    if (taken.pieces_n > 0 || e->n == 0) return;
     f->misfits += f->bytes > 0;
     part_let_go(part);
 }

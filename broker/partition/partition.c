@@ -480,6 +480,13 @@ bool partition_epoch_end(const struct partition *p, uint32_t epoch, uint32_t *fo
     const struct rlog_term_run *runs;
     size_t n = log != NULL ? rlog_term_runs(log, &runs) : 0;
     if (n == 0 || epoch > p->term) return false;
+    /* Every Kafka partition starts at epoch 0, so clients that track no epochs commit offsets with
+     * it. No leader has it here, so it is no evidence of a truncation. */
+    if (epoch == 0) {
+        *found = 0;
+        *end_offset = p->high_watermark;
+        return true;
+    }
     size_t i = 0;
     while (i < n && runs[i].term <= epoch) i++;
     *found = i == 0 ? epoch : runs[i - 1].term;

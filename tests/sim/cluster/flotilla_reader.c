@@ -77,7 +77,7 @@ static void log_add_batch(struct kafka *k, struct kafka_log *log, const struct r
         kafka_fail(k, "a batch at offset %lld that is none", (long long)b->base_offset);
     record_iterator_init(&it, b, b->records);
     while (record_next(&it, &r))
-        if ((uint64_t)r.offset >= log->n) log_add(k, log, &r);
+        if (r.offset >= (int64_t)log->n) log_add(k, log, &r);
     if (it.status != STATUS_OK) kafka_fail(k, "a batch whose records do not decode");
 }
 

@@ -53,9 +53,10 @@ static void take_batch(struct txn_reader *r, const struct record_batch *b,
                  "T2: a fetch at %" PRId64 " returns a batch that ends at %" PRId64
                  " with last stable offset %" PRId64,
                  r->offset, end, p->last_stable_offset);
-    if (record_batch_is_marker(b) && txn_marker_parse(b, &marker) != STATUS_OK)
+    bool is_marker = record_batch_is_marker(b) && b->base_offset >= r->offset; /* no gap batch */
+    if (is_marker && txn_marker_parse(b, &marker) != STATUS_OK)
         TXN_FAIL(r->w, "T2: the control batch at %" PRId64 " is no marker", b->base_offset);
-    if (record_batch_is_marker(b)) txn_history_marker(r->w, r->output, &marker, b->base_offset);
+    if (is_marker) txn_history_marker(r->w, r->output, &marker, b->base_offset);
     if (read_committed_delivers(aborts, p->aborted_transactions.n, b)) take_records(r, b);
     txn_history_skipped(r->w, r->output, r->offset, end);
     r->offset = end;
