@@ -1,7 +1,8 @@
 /* DescribeConfigs, from what this broker knows:
  *
  * - a topic: each setting in force, and where it comes from;
- * - this broker: the defaults of topics, and the options that Kafka's tools look for;
+ * - this broker: the defaults of topics, its options that have Kafka's names, and computed values
+ *   for other names that Kafka's tools look for;
  * - the broker with an empty name: the topic defaults that were set for the whole cluster;
  * - a group: each setting in force, and where it comes from. */
 #include <ctype.h>
@@ -13,6 +14,8 @@
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 #include "broker/metadata/transfer_rate.h"
+#include "common/config/kafka_names.h"
+#include "common/config/option.h"
 #include "common/config/staging_topic.h"
 #include "proto/gen/describe_configs.h"
 #include "proto/kafka_error_map.h"
@@ -26,7 +29,7 @@ enum config_source {
     SOURCE_DEFAULT = 5,
     SOURCE_GROUP = 8
 };
-enum { ORIGINS_MAX = 4, BROKER_OPTIONS_MAX = 32 };
+enum { ORIGINS_MAX = 4, COMPUTED_OPTIONS_MAX = 32 };
 enum { HOUR_MS = 3600 * 1000 };
 
 struct origin {
@@ -186,6 +189,73 @@ static void show_defaults(struct describe *d, bool is_set_only)
     }
 }
 
+static bool is_topic_default(const char *key)
+{
+    for (size_t i = 0; i < topic_options_count(); i++) {
+        const char *name = topic_option(i)->broker_option;
+        if (name != NULL && strcmp(name, key) == 0) return true;
+    }
+    return false;
+}
+
+/* Kafka's type of a number follows from its range, except for these. */
+static enum topic_option_type number_type(const struct config_option *o)
+{
+    static const struct {
+        const char *key;
+        enum topic_option_type type;
+    } exceptions[] = {
+        { "log.cleaner.backoff.ms", TOPIC_OPTION_LONG },
+        { "log.retention.check.interval.ms", TOPIC_OPTION_LONG },
+        { "offsets.topic.replication.factor", TOPIC_OPTION_SHORT },
+        { "replica.lag.time.max.ms", TOPIC_OPTION_LONG },
+        { "transaction.state.log.replication.factor", TOPIC_OPTION_SHORT },
+    };
+    for (size_t i = 0; i < sizeof exceptions / sizeof *exceptions; i++)
+        if (strcmp(exceptions[i].key, o->key) == 0) return exceptions[i].type;
+    return o->max > INT32_MAX ? TOPIC_OPTION_LONG : TOPIC_OPTION_INT;
+}
+
+/* Sizes and durations are plain numbers, as in Kafka. */
+static void show_option(struct describe *d, const struct config_option *o)
+{
+    const void *field = (const char *)d->broker->config + o->at[CONFIG_BROKER];
+    struct shown shown = {
+        .name = o->key, .help = o->help, .type = TOPIC_OPTION_STRING, .is_read_only = true
+    };
+    const char *value = NULL;
+    switch (o->type) {
+    case CONFIG_BOOL:
+        shown.type = TOPIC_OPTION_BOOLEAN;
+        value = *(const bool *)field ? "true" : "false";
+        break;
+    case CONFIG_INT:
+        shown.type = number_type(o);
+        value = number_text(d, *(const int32_t *)field);
+        break;
+    case CONFIG_BYTES:
+    case CONFIG_DURATION:
+        shown.type = number_type(o);
+        value = number_text(d, *(const int64_t *)field);
+        break;
+    case CONFIG_ENUM: value = o->names[*(const int *)field]; break;
+    case CONFIG_TEXT: value = field; break;
+    default: return; /* addresses and lists have another syntax in Kafka */
+    }
+    add_origin(&shown, o->key, value, SOURCE_STATIC);
+    show(d, &shown);
+}
+
+static void show_options(struct describe *d)
+{
+    for (size_t i = 0; i < config_options_count; i++) {
+        const struct config_option *o = &config_options[i];
+        if (config_option_is_of(o, CONFIG_BROKER) && config_is_kafka_name(o->key) &&
+            !is_topic_default(o->key))
+            show_option(d, o);
+    }
+}
+
 /* As in Kafka, a rate is listed only while it is set. */
 static void show_transfer_rates(struct describe *d, int32_t broker)
 {
@@ -249,23 +319,11 @@ static void show_numbers(struct describe *d)
     } rows[] = {
         { "broker.id", TOPIC_OPTION_INT, c->node_id },
         { "connections.max.idle.ms", TOPIC_OPTION_LONG, LIMIT_CONN_IDLE_MS },
-        { "default.replication.factor", TOPIC_OPTION_INT, c->default_replication },
         { "group.consumer.heartbeat.interval.ms", TOPIC_OPTION_INT,
           coordinator_heartbeat_interval_ms(d->broker->coordinator) },
-        { "group.consumer.session.timeout.ms", TOPIC_OPTION_INT, c->group_consumer_session_ms },
-        { "group.max.session.timeout.ms", TOPIC_OPTION_INT, c->group_session_max_ms },
-        { "group.max.size", TOPIC_OPTION_INT, c->group_members_max },
-        { "group.min.session.timeout.ms", TOPIC_OPTION_INT, c->group_session_min_ms },
-        { "log.cleaner.backoff.ms", TOPIC_OPTION_LONG, c->compaction_look_ms },
-        { "log.retention.check.interval.ms", TOPIC_OPTION_LONG, c->retention_check_ms },
         { "log.retention.hours", TOPIC_OPTION_INT, hours_of(c->retention_ms) },
         { "log.roll.hours", TOPIC_OPTION_INT, hours_of(c->segment_ms) },
-        { "max.connections", TOPIC_OPTION_INT, c->max_connections },
         { "node.id", TOPIC_OPTION_INT, c->node_id },
-        { "num.partitions", TOPIC_OPTION_INT, c->default_partitions },
-        { "offsets.retention.minutes", TOPIC_OPTION_INT, c->offsets_retention_minutes },
-        { "offsets.topic.num.partitions", TOPIC_OPTION_INT, c->offsets_partitions },
-        { "offsets.topic.replication.factor", TOPIC_OPTION_SHORT, c->offsets_replication },
         { "producer.id.expiration.ms", TOPIC_OPTION_INT, PRODUCER_EXPIRATION_MS },
         { "socket.request.max.bytes", TOPIC_OPTION_INT, LIMIT_FRAME_BYTES },
     };
@@ -284,20 +342,17 @@ static void describe_broker(struct describe *d)
              "A broker describes only itself. Send the request to the broker with that id.");
         return;
     }
-    if (!reserve(d, topic_options_count() + RATE_SETTINGS + BROKER_OPTIONS_MAX)) return;
+    if (!reserve(d, topic_options_count() + RATE_SETTINGS + config_options_count +
+                        COMPUTED_OPTIONS_MAX))
+        return;
     show_defaults(d, is_all);
     show_transfer_rates(d, is_all ? RATE_SETTING_ALL_BROKERS : c->node_id);
     if (is_all) return;
+    show_options(d);
     show_static(d, "advertised.listeners", TOPIC_OPTION_LIST,
                 listeners_text(d, LISTENERS_ADVERTISED));
-    show_static(d, "auto.create.topics.enable", TOPIC_OPTION_BOOLEAN,
-                c->auto_create_topics ? "true" : "false");
     show_static(d, "broker.rack", TOPIC_OPTION_STRING, c->rack[0] != '\0' ? c->rack : NULL);
     show_static(d, "delete.topic.enable", TOPIC_OPTION_BOOLEAN, "true");
-    show_static(d, "errors.deadletterqueue.auto.create.topics.enable", TOPIC_OPTION_BOOLEAN,
-                c->auto_create_dead_letter_topics ? "true" : "false");
-    show_static(d, "errors.deadletterqueue.topic.name.prefix", TOPIC_OPTION_STRING,
-                c->dead_letter_prefix);
     show_static(d, "listener.security.protocol.map", TOPIC_OPTION_STRING,
                 listeners_text(d, LISTENERS_PROTOCOLS));
     show_static(d, "listeners", TOPIC_OPTION_LIST, listeners_text(d, LISTENERS_BOUND));

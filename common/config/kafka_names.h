@@ -23,6 +23,10 @@ extern const size_t config_aliases_count;
 /* NULL unless `key` is an alias of an option that `program` has. */
 const struct config_alias *config_alias_find(enum config_program program, const char *key);
 
+/* Whether an option's key is also Kafka's name for it. Those are the keys with a dot, outside
+ * Flotilla's own sections such as `tls`. DescribeConfigs reports their values to clients. */
+bool config_is_kafka_name(const char *option_key);
+
 struct config_kafka_advice {
     const char *replacement; /* the key to use instead, or NULL */
     const char *text;        /* why there is no such key, or a remark on it; may be NULL */
