@@ -253,6 +253,7 @@ static enum status open_agent(struct broker *b, struct err *err)
         .offsets_retention_ms = c->offsets_retention_minutes * INT64_C(60000),
         .session_timeout_min_ms = (int32_t)c->group_session_min_ms,
         .session_timeout_max_ms = (int32_t)c->group_session_max_ms,
+        .initial_delay_ms = (uint32_t)c->group_initial_delay_ms,
         .modern_session_timeout_ms = (int32_t)c->group_consumer_session_ms,
         .members_max = c->group_members_max,
         .authorizer = service_authorizer(b->node.service),

@@ -35,6 +35,7 @@ struct coordinator *coordinator_new(const struct coordinator_opts *opts)
     account_init(&c->members, LIMIT_GROUP_MEMBERS_BYTES);
     c->classic = (struct classic_groups){ .session_timeout_min_ms = opts->session_timeout_min_ms,
                                           .session_timeout_max_ms = opts->session_timeout_max_ms,
+                                          .initial_delay_ms = opts->initial_delay_ms,
                                           .members_max = (uint32_t)opts->members_max,
                                           .account = &c->members,
                                           .trace = opts->env->trace };

@@ -34,6 +34,7 @@ struct coordinator_opts {
     int64_t offsets_retention_ms;
     /* Of members of the classic protocol. */
     int32_t session_timeout_min_ms, session_timeout_max_ms;
+    uint32_t initial_delay_ms;         /* see classic_groups */
     int32_t modern_session_timeout_ms; /* of members of KIP-848's */
     int32_t members_max;               /* of one consumer group */
 };

@@ -114,6 +114,7 @@ struct config_broker {
     int32_t offsets_retention_minutes;
     int64_t group_session_min_ms, group_session_max_ms; /* that a member may ask for */
     int64_t group_consumer_session_ms;                  /* of those who cannot ask */
+    int64_t group_initial_delay_ms;
     int32_t group_members_max;
     /* transactions, by Kafka's names */
     int32_t transaction_partitions;  /* of __transaction_state, when it is created */

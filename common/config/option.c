@@ -368,6 +368,12 @@ const struct config_option config_options[] = {
     { "group.max.session.timeout.ms", CONFIG_DURATION, 1, DAYS(1), .plain_ms = true,
       .preset = "30m", OF_BROKER(group_session_max_ms),
       .help = "Largest session.timeout.ms that a consumer may request." },
+    { "group.initial.rebalance.delay.ms", CONFIG_DURATION, 0, INT32_MAX, .plain_ms = true,
+      .preset = "0", OF_BROKER(group_initial_delay_ms),
+      .help = "How long an empty group of the classic protocol waits for another member before "
+              "it assigns partitions. Each member that joins restarts the wait, up to the "
+              "consumers' max.poll.interval.ms. With 0 it waits 20 ms after each member, and at "
+              "most 300 ms. Kafka's default is 3s." },
     { "group.consumer.session.timeout.ms", CONFIG_DURATION, 1, DAYS(1), .plain_ms = true,
       .preset = "45s", OF_BROKER(group_consumer_session_ms),
       .help = "Session timeout of consumers that use group.protocol=consumer (KIP-848), which "

@@ -356,7 +356,8 @@ void classic_maybe_complete(struct classic_group *g, uint64_t now_ms)
 
 void classic_renew_quiet(struct classic_group *g, uint64_t now_ms)
 {
-    uint64_t end_ms = now_ms + CLASSIC_QUIET_MS;
+    uint32_t delay_ms = g->all->initial_delay_ms;
+    uint64_t end_ms = now_ms + (delay_ms > 0 ? delay_ms : CLASSIC_QUIET_MS);
     if (g->quiet_end_ms == 0) return;
     classic_arm(g, &g->join_end, end_ms < g->quiet_end_ms ? end_ms : g->quiet_end_ms, on_join_end);
 }
@@ -415,8 +416,8 @@ void classic_rebalance(struct classic_group *g, enum classic_reason reason, stru
     g->assignment_change = 0;
     classic_enter(g, CLASSIC_PREPARING);
     if (is_first) {
-        g->quiet_end_ms =
-            now_ms + (time_ms < CLASSIC_QUIET_MAX_MS ? time_ms : CLASSIC_QUIET_MAX_MS);
+        bool is_capped = g->all->initial_delay_ms == 0 && time_ms > CLASSIC_QUIET_MAX_MS;
+        g->quiet_end_ms = now_ms + (is_capped ? CLASSIC_QUIET_MAX_MS : time_ms);
         classic_renew_quiet(g, now_ms);
     } else {
         classic_arm(g, &g->join_end, now_ms + time_ms, on_join_end);

@@ -48,6 +48,9 @@ const char *classic_reason_word(enum classic_reason reason);
 /* What the consumer groups of one coordinator have in common. */
 struct classic_groups {
     int32_t session_timeout_min_ms, session_timeout_max_ms; /* both > 0 */
+    /* A new group waits this long after each member that joins, up to its rebalance timeout.
+     * 0 selects CLASSIC_QUIET_MS and CLASSIC_QUIET_MAX_MS. */
+    uint32_t initial_delay_ms;
     uint32_t members_max;
     struct account *account; /* of members' bytes; full: no new ones. NULL: not counted */
     struct trace *trace;

@@ -32,6 +32,34 @@ static void each_who_comes_renews_the_quiet_but_not_for_ever(void **state)
     assert_int_equal(many[0]->sees_n, CROWD); /* the last one came too late */
 }
 
+static void initial_delay_restarts_with_each_member(void **state)
+{
+    struct crowd *f = *state;
+    struct consumer *a = consumer(f, "a"), *b = consumer(f, "b");
+    f->all.initial_delay_ms = 3000;
+    assert_int_equal(join(f, a), WAITS);
+    pass(f, 2999);
+    assert_int_equal(join(f, b), WAITS);
+    pass(f, 2999);
+    assert_int_equal(a->joined, WAITS);
+    pass(f, 1);
+    assert_int_equal(a->joined, KAFKA_NONE);
+    assert_int_equal(a->generation, 1);
+    assert_int_equal(a->sees_n, 2);
+}
+
+static void initial_delay_ends_with_the_rebalance_timeout(void **state)
+{
+    struct crowd *f = *state;
+    struct consumer *a = consumer(f, "a");
+    f->all.initial_delay_ms = 2 * REBALANCE_MS;
+    assert_int_equal(join(f, a), WAITS);
+    pass(f, REBALANCE_MS - 1);
+    assert_int_equal(a->joined, WAITS);
+    pass(f, 1);
+    assert_int_equal(a->joined, KAFKA_NONE);
+}
+
 static void who_got_an_id_in_the_quiet_is_waited_for(void **state)
 {
     struct crowd *f = *state;
@@ -491,6 +519,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_new_consumer_group_waits_for_a_moment_of_quiet),
         TEST(each_who_comes_renews_the_quiet_but_not_for_ever),
+        TEST(initial_delay_restarts_with_each_member),
+        TEST(initial_delay_ends_with_the_rebalance_timeout),
         TEST(who_got_an_id_in_the_quiet_is_waited_for),
         TEST(who_got_an_id_and_does_not_come_costs_the_others_a_third_of_a_second),
         TEST(the_first_member_leads_and_it_alone_sees_all),

@@ -1,0 +1,62 @@
+"""DescribeConfigs reports the broker options that have Kafka's names."""
+
+import re
+import time
+
+import pytest
+from cluster import TestCluster, eventually
+from txn_wire import find_coordinator
+from wire import ROOT, Connection
+
+INITIAL_DELAY_MS = 1000
+OWN_SECTIONS = ("listeners.", "tls.", "oauth.")
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    settings = [
+        "brokers:replica.lag.time.max.ms=2m",
+        "brokers:max.connections.per.ip=77",
+        "brokers:offsets.topic.num.partitions=1",
+        f"brokers:group.initial.rebalance.delay.ms={INITIAL_DELAY_MS}",
+    ]
+    with TestCluster(tmp_path_factory.mktemp("options") / "cluster", 1, 1, settings) as started:
+        yield started
+
+
+def described(cluster):
+    with Connection(cluster.bootstrap) as c:
+        return c.ask("DescribeConfigs", 4, resources=[{"type": 4, "name": "1", "keys": None}])["results"][0]["configs"]
+
+
+def test_every_option_with_a_kafka_name_is_described_once(cluster):
+    page = (ROOT / "common/config/option.c").read_text()
+    rows = re.findall(r'^    \{ "([a-z_.*]+)",(.*?)\.help =', page, re.MULTILINE | re.DOTALL)
+    of_broker = {key for key, row in rows if "OF_BROKER" in row or "OF_BOTH" in row}
+    expected = {key for key in of_broker if "." in key and not key.startswith(OWN_SECTIONS)}
+    assert "transaction.max.timeout.ms" in expected
+
+    names = [config["name"] for config in described(cluster)]
+    assert len(names) == len(set(names))
+    assert of_broker & set(names) == expected
+
+
+def test_values_are_in_the_form_that_kafka_uses(cluster):
+    values = {config["name"]: config["value"] for config in described(cluster)}
+    assert values["replica.lag.time.max.ms"] == "120000"
+    assert values["max.connections.per.ip"] == "77"
+    assert values["auto.create.topics.enable"] == "true"
+    assert values["errors.deadletterqueue.topic.name.prefix"] == "dlq."
+
+
+def test_a_new_group_waits_for_the_initial_rebalance_delay(cluster):
+    fields = {"group_id": "g", "session_timeout_ms": 30000, "rebalance_timeout_ms": 30000}
+    protocols = [{"name": "range", "metadata": b""}]
+    with Connection(find_coordinator(cluster.bootstrap, "g", key_type=0)) as c:
+
+        def seconds_to_join():
+            started = time.monotonic()
+            joined = c.ask("JoinGroup", 3, protocol_type="consumer", protocols=protocols, **fields)
+            return joined["error_code"] == 0 and time.monotonic() - started
+
+        assert eventually("the member has joined", seconds_to_join) >= 0.9 * INITIAL_DELAY_MS / 1000
