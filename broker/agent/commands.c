@@ -444,6 +444,7 @@ static void start_go(struct command *c)
     if (known != NULL) spec->config = known->config; /* it may have come while the fence synced */
     c->starting.is_refounded = q->refound_from_replica_id != 0;
     c->starting.is_join = q->is_join || c->starting.is_refounded;
+    c->starting.term_floor = q->term_floor < INT32_MAX ? q->term_floor : 0;
     c->starting.cb = on_started;
     bool is_deleted =
         known != NULL ? known->is_deleting : cluster_is_deleted(a->opts.cluster, q->topic_id);

@@ -57,6 +57,7 @@ struct catalog_start {
     struct partition_spec spec;
     struct member members[MEMBERS_MAX]; /* founding voters, if !is_join; who may speak to it */
     size_t members_n;
+    uint32_t term_floor; /* if !is_join: see replica_spec */
     bool is_join;
     bool is_refounded; /* with is_join: catalog_refound made it ready; its folder is put in place */
     /* OK: its folder is durable and it runs (was_running: it did before). CONFLICT, DELETED (it has a

@@ -263,6 +263,7 @@ void hosting_run(struct hosting *h, const struct partition_spec *spec,
     if (op != NULL) {
         ASSERT(op->members_n <= MEMBERS_MAX);
         rs.is_founder = !op->is_join;
+        rs.term_floor = op->is_join ? 0 : op->term_floor;
         rs.known_n = op->members_n;
         memcpy(rs.known, op->members, op->members_n * sizeof *op->members);
     }

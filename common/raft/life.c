@@ -215,7 +215,8 @@ void replica_open(struct replica *r)
         hard_state_get(r->host->shard.hard_state, r->key.raft_group, r->key.replica_id, &none) !=
             STATUS_OK)
         hard_state_put(r->host->shard.hard_state, r->key.raft_group, r->key.replica_id,
-                       (struct hard_state_value){ .term = 0 }, &r->promise, on_first_term);
+                       (struct hard_state_value){ .term = r->spec.term_floor }, &r->promise,
+                       on_first_term);
     else
         on_first_term(&r->promise);
 }
@@ -430,7 +431,8 @@ static bool is_first_of_newborn(const struct replica *r)
     struct rlog_facts log;
     rlog_facts(r->log, &log);
     const struct configuration *c = replica_configuration(r);
-    return is_newborn(&log) && r->start_term == log.base_term && c->n > 1 &&
+    bool is_first_term = r->start_term == log.base_term || r->start_term == r->spec.term_floor;
+    return is_newborn(&log) && is_first_term && c->n > 1 &&
            c->members[0].replica_id == r->key.replica_id && c->members[0].role == MEMBER_VOTER;
 }
 

@@ -41,6 +41,8 @@ struct replica_spec {
     void *machine_arg;
     /* The folder was made just now by replica_create_folder: nothing was promised under this id. */
     bool is_new;
+    /* A new replica starts in this term, as if it had seen it and not voted. */
+    uint32_t term_floor;
     /* A sync of the host's file system has made the directory's entries durable. */
     bool is_folder_synced;
     /* The directory is on the host's file system and as rlog_create_all has just left it, so nothing is

@@ -346,8 +346,7 @@ void admin_topic_free_name(struct admin_command *take_c)
             why);
         return;
     }
-    metadata_command_finish_delete_init(&m.finish_delete);
-    m.finish_delete.topic_id = topic.topic_id;
+    m.finish_delete = reconciler_finish_delete(c->controller->reconciler, topic.topic_id);
     m.finish_delete.is_forced = true;
     admin_command_propose(
         c, &m,

@@ -9,6 +9,7 @@
 
 #include "controller/reconcile/sessions.h"
 #include "controller/state/metadata_group.h"
+#include "proto/gen/metadata_commands.h"
 
 struct balancer;
 struct reconciler;
@@ -73,5 +74,9 @@ bool reconciler_refounding_failed(struct reconciler *r, const struct wanted_part
 /* The preferred replica shall lead; tried for so long. */
 void reconciler_elect(struct reconciler *r, uint64_t raft_group, uint64_t for_ms);
 uint64_t reconciler_now_ms(const struct reconciler *r);
+
+/* The command that frees the name of a topic that is being deleted. */
+struct metadata_command_finish_delete reconciler_finish_delete(const struct reconciler *r,
+                                                               struct uuid topic_id);
 
 #endif

@@ -199,6 +199,7 @@ static struct start_partition_raft_group_request start_of(const struct errand *e
         .folder_id = e->folder_id,
         .is_join = a->join,
         .refound_from_replica_id = a->refound_from,
+        .term_floor = query_term_floor(metadata_group_store(e->reconciler->opts.metadata)),
     };
     bool fits = node_member_array_init(&q.members, arena, (uint32_t)a->members_n) &&
                 topic_configs(e, arena, &q.configs);

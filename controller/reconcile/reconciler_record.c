@@ -107,6 +107,17 @@ static void word_replacement(const struct action *a, struct err *news)
             a->broker);
 }
 
+struct metadata_command_finish_delete reconciler_finish_delete(const struct reconciler *r,
+                                                               struct uuid topic_id)
+{
+    struct metadata_command_finish_delete c;
+    metadata_command_finish_delete_init(&c);
+    c.topic_id = topic_id;
+    if (store_feature_level(metadata_group_store(r->opts.metadata)) >= FEATURE_LEVEL_3)
+        c.highest_term = sessions_highest_term(r->opts.sessions);
+    return c;
+}
+
 static void propose(struct record *x, const struct action *actions, size_t n)
 {
     struct metadata_command c;
@@ -133,8 +144,7 @@ static void propose(struct record *x, const struct action *actions, size_t n)
     case ACTION_REPLACE_BROKER: fill_replace_broker(x->reconciler, &actions[0], &c); break;
     case ACTION_FINISH_DELETE:
         c.kind = METADATA_COMMAND_FINISH_DELETE;
-        metadata_command_finish_delete_init(&c.finish_delete);
-        c.finish_delete.topic_id = actions[0].topic_id;
+        c.finish_delete = reconciler_finish_delete(x->reconciler, actions[0].topic_id);
         break;
     case ACTION_RAISE: fill_raise(&actions[0], brokers, &c); break;
     default: UNREACHABLE(); /* record_is_command */

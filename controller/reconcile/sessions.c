@@ -62,6 +62,7 @@ struct sessions {
     struct seen_broker *brokers; /* sessions_seen's answer */
     size_t brokers_capacity;
     struct group_set changed_groups; /* since sessions_take_changes */
+    uint32_t highest_term;
     struct env_timer watch;
 };
 
@@ -253,6 +254,11 @@ bool sessions_leader(const struct sessions *s, uint64_t raft_group, int32_t *bro
     return true;
 }
 
+uint32_t sessions_highest_term(const struct sessions *s)
+{
+    return s->highest_term;
+}
+
 /* ---- taking a heartbeat ---- */
 
 static enum seen_state state_of(const struct broker_heartbeat_replica *q)
@@ -385,6 +391,7 @@ static bool take_replica(struct sessions *s, struct session *x,
     r->overdue_transaction_minutes = q->overdue_transaction_minutes;
     r->forward_wait = q->forward_wait;
     r->is_mentioned = true;
+    if (q->term > s->highest_term) s->highest_term = q->term;
     note_leader(s, x, r);
     if (is_new || (before.group == NULL) != (r->group == NULL)) x->is_dirty = true;
     if (!x->is_dirty) x->is_dirty = !update_seen(x, r);

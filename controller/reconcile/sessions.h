@@ -85,6 +85,8 @@ struct replica_report {
 };
 bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_group,
                      uint64_t replica_id, struct replica_report *out);
+/* The highest term that a broker has reported to this controller, for any partition. */
+uint32_t sessions_highest_term(const struct sessions *s);
 /* Who serves as the raft group's leader, by what brokers reported; the highest term. */
 bool sessions_leader(const struct sessions *s, uint64_t raft_group, int32_t *broker,
                      uint32_t *term);

@@ -351,12 +351,22 @@ static void delete_rows_of(struct applying *a, struct uuid topic_id)
     }
 }
 
+static void raise_term_floor(struct applying *a, uint32_t term)
+{
+    enum { TERM_FLOOR_MAX = 1 << 30 }; /* leaves half of all leader epochs for elections */
+    if (a->s->facts.feature_level < FEATURE_LEVEL_3) return;
+    struct sql q = sql_begin(a->s, "UPDATE term_floor SET term = max(term, ?)");
+    sql_bind_int(&q, term < TERM_FLOOR_MAX ? term : TERM_FLOOR_MAX);
+    sql_run(&q);
+}
+
 /* Whether a majority has closed was seen by whoever proposes (or is_forced, by a person's word). */
 void apply_finish_delete(struct applying *a, const struct metadata_command_finish_delete *x)
 {
     if (!need_deleting_topic(a, x->topic_id)) return;
     bury_replicas_of(a, x->topic_id);
     remember_deletion(a, x->topic_id);
+    raise_term_floor(a, x->highest_term);
     delete_rows_of(a, x->topic_id);
     store_changed(a->s, a->index);
 }

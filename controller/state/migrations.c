@@ -118,12 +118,27 @@ static const struct schema_table level_2_tables[] = {
     { "group_config_state", "SELECT * FROM group_config_state ORDER BY id" },
 };
 
+static const char level_3_sql[] =
+    /* No partition of a deleted topic had a leader in a later term: see query_term_floor. */
+    "CREATE TABLE term_floor ("
+    " id INTEGER PRIMARY KEY CHECK (id = 1),"
+    " term INTEGER NOT NULL"
+    ") STRICT;"
+    "INSERT INTO term_floor VALUES (1, 0);";
+
+static const struct schema_table level_3_tables[] = {
+    { "term_floor", "SELECT * FROM term_floor ORDER BY id" },
+};
+
 const struct migration migrations[] = {
     { .level = FEATURE_LEVEL_2,
       .sql = level_2_sql,
       .tables = level_2_tables,
       .tables_n = sizeof level_2_tables / sizeof *level_2_tables },
-    { .level = FEATURE_LEVEL_3, .sql = "" },
+    { .level = FEATURE_LEVEL_3,
+      .sql = level_3_sql,
+      .tables = level_3_tables,
+      .tables_n = sizeof level_3_tables / sizeof *level_3_tables },
 };
 const size_t migrations_n = sizeof migrations / sizeof *migrations;
 

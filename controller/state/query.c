@@ -63,6 +63,15 @@ size_t query_topic_count(struct store *s)
     return (size_t)n;
 }
 
+uint32_t query_term_floor(struct store *s)
+{
+    if (s->facts.feature_level < FEATURE_LEVEL_3) return 0;
+    struct sql q = sql_begin(s, "SELECT term FROM term_floor");
+    int64_t term = sql_row(&q) ? sql_int(&q) : 0;
+    sql_end(&q);
+    return (uint32_t)term;
+}
+
 enum status query_topic_by_name(struct store *s, struct arena *a, struct slice name,
                                 struct topic_row *out)
 {

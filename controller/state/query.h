@@ -36,6 +36,10 @@ struct topic_rows {
 /* Active ones and ones being deleted; by name. */
 enum status query_topics(struct store *s, struct arena *a, struct topic_rows *out);
 size_t query_topic_count(struct store *s);
+/* The term in which new partitions start; 0 until a topic is deleted at feature level 3. librdkafka
+ * ignores a leader whose epoch is below that of an earlier partition of the same name. One floor for
+ * all names needs no record of deleted names. */
+uint32_t query_term_floor(struct store *s);
 enum status query_topic_by_name(struct store *s, struct arena *a, struct slice name,
                                 struct topic_row *out);
 /* Named so, but for '.' and '_', which are the same in names of metrics. */
