@@ -10,6 +10,7 @@
 
 #include "broker/staging/staging_impl.h"
 #include "common/base/assert.h"
+#include "common/base/feature_level.h"
 
 enum {
     SLEEP_MAX_MS = 1000, /* the wall clock may jump meanwhile */
@@ -35,8 +36,9 @@ struct staging_leader {
     struct staging_partition *x;
     struct env *env;
     struct staging_config config;
-    uint64_t config_version; /* of the cluster's metadata */
-    int64_t check_after_ms;  /* as of the newest entry, committed or not */
+    uint64_t config_version;    /* of the cluster's metadata */
+    int64_t check_after_ms;     /* as of the newest entry, committed or not */
+    struct staging_rules rules; /* likewise */
     struct queue_leader queues[QUEUE_KINDS];
     struct env_deferred step;
     struct env_timer timer;
@@ -245,6 +247,7 @@ void staging_leader_start(struct staging_partition *x)
     l->x = x;
     l->env = x->staging->opts.env;
     l->check_after_ms = x->state.check_after_ms;
+    l->rules = x->state.rules;
     for (size_t queue = 0; queue < QUEUE_KINDS; queue++)
         l->queues[queue] = (struct queue_leader){ .leader = l,
                                                   .timers = &x->state.queues[queue],
@@ -287,6 +290,19 @@ static enum status replicate_settings(struct staging_leader *l)
     return s;
 }
 
+/* Replicas learn the feature level at different times, so the log says where a new rule begins. */
+static enum status replicate_rules(struct staging_leader *l)
+{
+    if (l->rules.keeps_early_commits ||
+        cluster_feature_level(l->x->staging->opts.cluster) < FEATURE_LEVEL_3)
+        return STATUS_OK;
+    struct staging_entry entry = { .kind = STAGING_ENTRY_RULES };
+    entry.rules.in_force.keeps_early_commits = true;
+    enum status s = propose(l, &entry);
+    if (s == STATUS_OK) l->rules = entry.rules.in_force;
+    return s;
+}
+
 enum status staging_leader_admit(struct staging_partition *x, struct partition_append *a,
                                  const struct record_batch *b)
 {
@@ -308,5 +324,6 @@ enum status staging_leader_admit(struct staging_partition *x, struct partition_a
     a->faults_n = v.faults_n;
     if (v.result != STATUS_OK) return v.result;
     staged_query_note_offset(x, a, facts.offset_end);
-    return v.has_half ? replicate_settings(l) : STATUS_OK;
+    enum status s = replicate_rules(l);
+    return s == STATUS_OK && v.has_half ? replicate_settings(l) : s;
 }

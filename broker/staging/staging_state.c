@@ -14,8 +14,17 @@ struct staged_transaction {
     UT_hash_handle hh;
 };
 
-static_assert(STAGING_RECORD_BYTES >= 2 * sizeof(struct staging_snapshot_action),
-              "an array of actions doubles");
+/* Finds the action of a half message in its open transaction. */
+struct open_half {
+    uint64_t offset;
+    struct staged_transaction *transaction;
+    uint32_t action;
+    UT_hash_handle hh;
+};
+
+/* An array of actions doubles. */
+enum { ACTION_BYTES = 2 * sizeof(struct staging_snapshot_action) };
+static_assert(STAGING_RECORD_BYTES >= ACTION_BYTES + sizeof(struct open_half), "an upper bound");
 
 /* The timers that one entry starts. They are merged into the queues together. */
 struct new_timers {
@@ -66,6 +75,33 @@ static struct staged_transaction *transaction_find(const struct staging_state *s
     return t;
 }
 
+static struct open_half *open_half_find(const struct staging_state *s, uint64_t offset)
+{
+    struct open_half *half;
+    HASH_FIND(hh, s->open_halves, &offset, sizeof offset, half);
+    return half;
+}
+
+static void open_half_remove(struct staging_state *s, uint64_t offset)
+{
+    struct open_half *half = open_half_find(s, offset);
+    if (half == NULL) return;
+    HASH_DEL(s->open_halves, half);
+    s->transactions_bytes -= sizeof *half;
+    free(half);
+}
+
+static void open_half_add(struct staging_state *s, struct staged_transaction *t, uint32_t action)
+{
+    struct open_half *half = malloc(sizeof *half);
+    ASSERT(half != NULL);
+    *half = (struct open_half){ .offset = t->actions.at[action].offset,
+                                .transaction = t,
+                                .action = action };
+    HASH_ADD(hh, s->open_halves, offset, sizeof half->offset, half);
+    s->transactions_bytes += sizeof *half;
+}
+
 static void transaction_add(struct staging_state *s, int64_t producer_id,
                             const struct staging_snapshot_action *action)
 {
@@ -84,12 +120,15 @@ static void transaction_add(struct staging_state *s, int64_t producer_id,
         t->actions.at = at;
     }
     t->actions.at[t->actions.n++] = *action;
-    s->transactions_bytes += STAGING_RECORD_BYTES;
+    s->transactions_bytes += ACTION_BYTES;
+    if (action->kind == DIRECTIVE_HALF) open_half_add(s, t, t->actions.n - 1);
 }
 
 static void transaction_free(struct staging_state *s, struct staged_transaction *t)
 {
-    s->transactions_bytes -= sizeof *t + (size_t)t->actions.n * STAGING_RECORD_BYTES;
+    for (uint32_t i = 0; i < t->actions.n; i++)
+        if (t->actions.at[i].kind == DIRECTIVE_HALF) open_half_remove(s, t->actions.at[i].offset);
+    s->transactions_bytes -= sizeof *t + (size_t)t->actions.n * ACTION_BYTES;
     HASH_DEL(s->transactions, t);
     free(t->actions.at);
     free(t);
@@ -122,6 +161,18 @@ size_t staging_state_bytes(const struct staging_state *s)
 
 /* ---- records ---- */
 
+/* From here on, the message's transaction treats it like a delayed message. */
+static bool commit_early(struct staging_state *s, const struct staging_snapshot_action *commit)
+{
+    const struct open_half *half = open_half_find(s, commit->offset);
+    if (half == NULL || !s->rules.keeps_early_commits) return false;
+    half->transaction->actions.at[half->action] =
+        (struct staging_snapshot_action){ DIRECTIVE_DELAY, commit->offset, commit->due_ms };
+    open_half_remove(s, commit->offset);
+    message_states_set(&s->messages, commit->offset, MESSAGE_COMMITTED);
+    return true;
+}
+
 /* Returns whether the action found its message in a state that it applies to. */
 static bool execute(struct staging_state *s, const struct staging_snapshot_action *action,
                     int64_t time_ms, struct new_timers *timers)
@@ -130,7 +181,7 @@ static bool execute(struct staging_state *s, const struct staging_snapshot_actio
     struct staging_timer timer = { .due_ms = action->due_ms, .offset = action->offset };
     switch ((enum directive_kind)action->kind) {
     case DIRECTIVE_DELAY:
-        if (state != MESSAGE_DELAYED) return false;
+        if (state != MESSAGE_DELAYED && state != MESSAGE_COMMITTED) return false;
         new_timers_add(timers, QUEUE_DELIVERY, timer);
         return true;
     case DIRECTIVE_HALF:
@@ -140,6 +191,7 @@ static bool execute(struct staging_state *s, const struct staging_snapshot_actio
         new_timers_add(timers, QUEUE_CHECK, timer);
         return true;
     case DIRECTIVE_COMMIT:
+        if (state == MESSAGE_DELAYED) return commit_early(s, action);
         if (state != MESSAGE_HALF) return false;
         message_states_set(&s->messages, action->offset, MESSAGE_COMMITTED);
         new_timers_add(timers, QUEUE_DELIVERY, timer);
@@ -227,6 +279,7 @@ static bool apply_decoded(struct staging_state *s, uint64_t index,
     case STAGING_ENTRY_SKIP:
         q = step_queue(s, entry->skip.queue);
         return q != NULL && timer_queue_advance(q, &entry->skip.progress);
+    case STAGING_ENTRY_RULES: s->rules = entry->rules.in_force; return true;
     }
     UNREACHABLE();
 }
@@ -334,6 +387,7 @@ struct buf *staging_state_save(const struct staging_state *s)
     struct writer w;
     writer_init(&w, NULL);
     staging_snapshot_encode(&w, 0, &snapshot);
+    if (s->rules.keeps_early_commits) staging_rules_encode(&w, 0, &s->rules);
     struct buf *bytes = writer_finish_buf(&w);
     ASSERT(bytes != NULL);
     arena_close(&arena);
@@ -344,6 +398,9 @@ static bool load_transaction(struct staging_state *s, const struct staging_snaps
 {
     for (uint32_t i = 0; i < t->actions.n; i++) {
         if (t->actions.at[i].kind < DIRECTIVE_DELAY || t->actions.at[i].kind > DIRECTIVE_CANCEL)
+            return false;
+        if (t->actions.at[i].kind == DIRECTIVE_HALF &&
+            open_half_find(s, t->actions.at[i].offset) != NULL)
             return false;
         transaction_add(s, t->producer_id, &t->actions.at[i]);
     }
@@ -371,6 +428,7 @@ enum status staging_state_load(struct staging_state *s, struct slice bytes)
     struct arena arena;
     arena_init(&arena, MIB(256)); /* decoding an array takes up to four times its size */
     staging_snapshot_decode(&r, 0, &arena, &snapshot);
+    if (reader_ok(&r) && reader_left(&r) > 0) staging_rules_decode(&r, 0, NULL, &s->rules);
     bool is_valid = reader_done(&r) == STATUS_OK && load_decoded(s, &snapshot);
     arena_close(&arena);
     return is_valid ? STATUS_OK : STATUS_MALFORMED;

@@ -5,7 +5,9 @@
  *                       HALF -> COMMITTED -> finished by an intent
  *
  * A message of an open transaction is DELAYED without a timer, so it can be canceled but not
- * delivered. The transaction's marker starts its timers and executes its commands.
+ * delivered. The transaction's marker starts its timers and executes its commands. A commit can
+ * overtake the marker of its half message, because EndTxn is answered before the markers are written.
+ * That message becomes COMMITTED without a timer, and the marker then schedules or aborts it.
  *
  * It is pure, and equal on all replicas at the same Raft index. It must not move in memory. */
 #ifndef FLOTILLA_BROKER_STAGING_STAGING_STATE_H
@@ -26,13 +28,16 @@ enum staging_outcome {
 };
 
 struct staged_transaction;
+struct open_half;
 
 struct staging_state {
     struct message_states messages;
     struct timer_queue queues[QUEUE_KINDS];
     int64_t check_after_ms; /* from the log, because replicas learn settings at different times */
     struct staged_transaction *transactions; /* open ones, by producer id */
-    size_t transactions_bytes;
+    struct open_half *open_halves;           /* their uncommitted half messages, by offset */
+    size_t transactions_bytes;               /* of both tables */
+    struct staging_rules rules;
 
     /* The rest is not replicated. The owner may reset the counts. */
     uint64_t finished[OUTCOMES], checks;
@@ -47,7 +52,7 @@ void staging_state_close(struct staging_state *s);
 /* Its memory, with the windows that a leader would load. */
 size_t staging_state_bytes(const struct staging_state *s);
 /* The most that one more record adds to that, apart from a page of states. */
-enum { STAGING_RECORD_BYTES = 48 };
+enum { STAGING_RECORD_BYTES = 128 };
 
 /* These return MALFORMED for what no leader writes. */
 enum status staging_state_apply_batch(struct staging_state *s, const struct record_batch *b);

@@ -1,7 +1,8 @@
 /* A producer has one request in flight. It repeats a batch until that is acknowledged, so the order
  * of its steps is their order in the log. It cancels delayed messages through StagedMessages shortly
  * before they are due, because that API says which side has won. After a transactional batch it waits
- * for the marker, which is where those steps take effect. */
+ * for the marker, which is where those steps take effect. Its decisions about a half message of that
+ * batch may precede the marker. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -117,12 +118,36 @@ static void finish_batch(struct staging_producer *p, bool is_aborted)
     p->steps_n = 0;
 }
 
+/* A cancellation follows the commit, so that an ignored commit cannot pass for an expiry. */
+static void draw_early_decisions(struct staging_producer *p)
+{
+    for (uint32_t i = 0; i < p->steps_n && p->early_steps_n == 0; i++) {
+        uint32_t number = p->steps[i].message;
+        if (p->steps[i].decides != FATE_UNDECIDED || !p->messages[number].is_half ||
+            dice(p, 3) == 0)
+            continue;
+        int64_t at_ms = env_wall_ms(p->w->k->env) + (int64_t)dice(p, 800);
+        p->messages[number].offset = p->base_offset + i;
+        if (dice(p, 4) != 0)
+            p->early_steps[p->early_steps_n++] =
+                (struct staged_step){ number, FATE_COMMITTED, -1, at_ms };
+        p->early_steps[p->early_steps_n++] = (struct staged_step){ number, FATE_CANCELED, -1, -1 };
+    }
+}
+
 static void acknowledge(struct staging_producer *p, const struct produce_partition_result *result)
 {
+    if (p->early_steps_n > 0) {
+        take_effect(p, &p->early_steps[0]);
+        p->sequence += (int32_t)p->early_steps_n;
+        p->early_steps_n = 0;
+        return;
+    }
     p->base_offset = result->base_offset;
     p->append_time_ms = result->log_append_time_ms;
     if (p->transaction.is_active) {
         p->transaction.phase = PHASE_END;
+        draw_early_decisions(p);
         return;
     }
     p->sequence += (int32_t)p->steps_n;
@@ -159,21 +184,24 @@ static void send_batch(struct staging_producer *p)
 {
     struct staged_record records[STAGING_BATCH_MAX];
     struct record_texts texts[STAGING_BATCH_MAX];
-    for (uint32_t i = 0; i < p->steps_n; i++) records[i] = record_of(p, &p->steps[i], &texts[i]);
     const struct staged_transaction *txn = &p->transaction;
+    bool is_early = p->early_steps_n > 0, is_transactional = txn->is_active && !is_early;
+    const struct staged_step *steps = is_early ? p->early_steps : p->steps;
+    uint32_t n = is_early ? p->early_steps_n : p->steps_n;
+    for (uint32_t i = 0; i < n; i++) records[i] = record_of(p, &steps[i], &texts[i]);
     struct record_batch_options options = { .producer_id = p->producer_id,
                                             .base_sequence = p->sequence };
-    if (txn->is_active)
+    if (is_transactional)
         options = (struct record_batch_options){ .producer_id = txn->producer_id,
                                                  .producer_epoch = txn->epoch,
                                                  .attributes = BATCH_TRANSACTIONAL };
-    struct buf *batch = staged_batch_new(records, p->steps_n, options);
+    struct buf *batch = staged_batch_new(records, n, options);
     struct piece piece = { batch, buf_slice(batch) };
     struct produce_partition place = { .index = p->at.partition, .records = records_of(&piece) };
     struct produce_topic t = { .topic_id = p->at.place.topic_id,
                                .partitions = { .at = &place, .n = 1 } };
     struct produce_request q = { SLICE_NULL, -1, 3000, { .at = &t, .n = 1 } };
-    if (txn->is_active) q.transactional_id = slice_of_text(txn->id);
+    if (is_transactional) q.transactional_id = slice_of_text(txn->id);
     struct writer w;
     kafka_begin(p->w->k, &p->request, kafka_at(p->w->k, p->at.place.leader), API_PRODUCE, &w);
     produce_request_encode(&w, p->request.version, &q);
@@ -261,7 +289,7 @@ static void on_step(struct env_timer *t)
     }
     if (p->steps_n == 0 && p->messages_n > 0 && dice(p, 2) == 0 && send_cancellation(p)) return;
     if (p->steps_n == 0) draw_batch(p);
-    if (p->transaction.is_active && p->transaction.phase != PHASE_PRODUCE)
+    if (p->transaction.is_active && p->transaction.phase != PHASE_PRODUCE && p->early_steps_n == 0)
         send_to_coordinator(p);
     else
         send_batch(p);

@@ -69,6 +69,9 @@ struct staging_producer {
     uint32_t messages_n; /* acknowledged */
     struct staged_step steps[STAGING_BATCH_MAX];
     uint32_t steps_n;
+    /* A plain batch that decides about one of those steps while their transaction is open. */
+    struct staged_step early_steps[2];
+    uint32_t early_steps_n;
     int64_t base_offset, append_time_ms; /* of those steps, once Produce has succeeded */
     struct staged_transaction transaction;
     uint32_t canceling; /* the message of the StagedMessages request in flight */

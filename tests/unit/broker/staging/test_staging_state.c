@@ -224,7 +224,73 @@ static void transactional_records_take_effect_only_at_a_commit_marker(void **sta
     assert_int_equal(m->s.transactions_bytes, 0);
 }
 
-static void a_message_of_an_open_transaction_can_be_canceled_but_not_committed(void **state)
+static void keep_early_commits(struct replica_model *m)
+{
+    struct staging_entry entry = { .kind = STAGING_ENTRY_RULES };
+    struct writer w;
+    entry.rules.in_force.keeps_early_commits = true;
+    writer_init(&w, NULL);
+    staging_entry_encode(&w, 0, &entry);
+    struct buf *payload = writer_finish_buf(&w);
+    assert_int_equal(staging_state_apply_entry(&m->s, 1, buf_slice(payload)), STATUS_OK);
+    buf_unref(payload);
+}
+
+static void a_commit_that_overtakes_the_marker_is_final_and_waits_for_it(void **state)
+{
+    struct replica_model *m = *state;
+    keep_early_commits(m);
+    for (enum txn_outcome outcome = TXN_ABORT; outcome <= TXN_COMMIT; outcome++) {
+        char id[STAGED_ID_SIZE];
+        staged_id_text(0, m->next_offset, id);
+        put_in_transaction(m, HEADER_HALF, "shop");
+        restore(m);
+        struct staged_record commit = { .headers = { { HEADER_COMMIT, id },
+                                                     { HEADER_DELAY_MS, "500" } } };
+        apply(m, staged_batch_new(&commit, 1, RECORD_BATCH_PLAIN));
+        put(m, HEADER_CANCEL, id);
+        put(m, HEADER_COMMIT, id);
+        restore(m);
+        assert_int_equal(forward_due(m, QUEUE_DELIVERY, INT64_MAX), 0);
+        end_transaction(m, outcome);
+        assert_int_equal(forward_due(m, QUEUE_CHECK, INT64_MAX), 0);
+        assert_int_equal(forward_due(m, QUEUE_DELIVERY, NOW_MS + 499), 0);
+        assert_int_equal(forward_due(m, QUEUE_DELIVERY, NOW_MS + 500), outcome == TXN_COMMIT);
+        assert_int_equal(staging_state_bytes(&m->s), 0);
+    }
+}
+
+static void the_marker_of_a_commit_may_overtake_that_of_its_half_message(void **state)
+{
+    struct replica_model *m = *state;
+    struct staged_record half = { .headers = { { HEADER_HALF, "shop" } } };
+    keep_early_commits(m);
+    apply(m, staged_batch_new(&half, 1,
+                              (struct record_batch_options){ PRODUCER + 1, 0, 0,
+                                                             BATCH_TRANSACTIONAL }));
+    put_in_transaction(m, HEADER_COMMIT, "0-0");
+    end_transaction(m, TXN_COMMIT);
+    apply(m, txn_marker_batch(NULL, &(struct txn_marker){ PRODUCER + 1, 0, TXN_COMMIT, 0, 1 },
+                              NOW_MS));
+    assert_int_equal(forward_due(m, QUEUE_DELIVERY, NOW_MS), 1);
+}
+
+static void an_early_commit_changes_neither_a_delayed_nor_a_canceled_message(void **state)
+{
+    struct replica_model *m = *state;
+    keep_early_commits(m);
+    put_in_transaction(m, HEADER_DELAY_MS, "500");
+    put_in_transaction(m, HEADER_HALF, "shop");
+    put(m, HEADER_COMMIT, "0-0");
+    put(m, HEADER_CANCEL, "0-1");
+    put(m, HEADER_COMMIT, "0-1");
+    end_transaction(m, TXN_COMMIT);
+    assert_int_equal(state_at(m, 0), MESSAGE_DELAYED);
+    assert_int_equal(state_at(m, 1), MESSAGE_FINISHED);
+}
+
+/* Replicas of 0.2.0 apply the same log. */
+static void before_the_rules_entry_an_early_commit_is_ignored(void **state)
 {
     struct replica_model *m = *state;
     put_in_transaction(m, NULL, NULL);
@@ -414,7 +480,10 @@ int main(void)
         TEST(the_first_decision_about_a_half_message_is_final),
         TEST(check_intervals_double_from_five_seconds_up_to_the_maximum),
         TEST(transactional_records_take_effect_only_at_a_commit_marker),
-        TEST(a_message_of_an_open_transaction_can_be_canceled_but_not_committed),
+        TEST(a_commit_that_overtakes_the_marker_is_final_and_waits_for_it),
+        TEST(the_marker_of_a_commit_may_overtake_that_of_its_half_message),
+        TEST(an_early_commit_changes_neither_a_delayed_nor_a_canceled_message),
+        TEST(before_the_rules_entry_an_early_commit_is_ignored),
         TEST(runs_and_the_buffer_merge_by_due_time_then_offset_across_restores),
         TEST(spilled_messages_take_less_than_a_byte_each),
         TEST(a_new_log_start_purges_the_messages_and_runs_below_it),
