@@ -58,6 +58,7 @@ static bool check_records(const struct admission *a, const struct record_batch *
     for (int32_t index = 0; record_next(&it, &r); index++) {
         struct directive d;
         const char *fault = directive_parse(&r, a->now_ms, &d);
+        if (fault == NULL) fault = directive_find_mistake(&r);
         if (fault == NULL) fault = check_directive(a, &d);
         if (fault == NULL && !directive_is_command(d.kind))
             fault = check_message(a, &r, it.record_bytes);

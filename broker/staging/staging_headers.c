@@ -1,11 +1,16 @@
 #include "broker/staging/staging_headers.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <strings.h>
 
 #include "common/config/staging_topic.h"
+#include "common/config/unix_time.h"
 
 #define PREFIX "flotilla-"
+/* Every Unix time in milliseconds since 2020 is larger. */
+#define DELAY_PLAUSIBLE_MAX_MS (INT64_C(50) * 365 * 24 * 3600 * 1000)
 
 enum header { DELAY_MS, DELIVER_AT, HALF, COMMIT, CANCEL, PRODUCER_HEADERS };
 
@@ -60,7 +65,7 @@ static const char *parse_due(struct slice delay, struct slice at, int64_t append
     } else if (!slice_is_null(at)) {
         if (!staging_number_parse(at, &number))
             return "The value of " HEADER_DELIVER_AT
-                   " must be a Unix time in milliseconds, in decimal digits.";
+                   " must be a Unix time in milliseconds (not nanoseconds), in decimal digits.";
         if (number > append_ms) *due_ms = number;
     }
     return NULL;
@@ -91,6 +96,81 @@ const char *directive_parse(const struct record *r, int64_t append_ms, struct di
         return "The value of " HEADER_COMMIT " or " HEADER_CANCEL
                " must be a message id: PARTITION-OFFSET.";
     return NULL;
+}
+
+/* ---- probable mistakes ---- */
+
+/* Compares only letters and digits, in any case. */
+static bool is_spelling_of(struct slice key, const char *name)
+{
+    for (size_t i = 0; i < key.n; i++) {
+        if (!isalnum(key.at[i])) continue;
+        if (*name == '-') name++;
+        if (tolower(key.at[i]) != *name) return false;
+        name++;
+    }
+    return *name == '\0';
+}
+
+static bool begins_in_any_case(struct slice key, const char *prefix)
+{
+    size_t n = strlen(prefix);
+    return key.n >= n && strncasecmp((const char *)key.at, prefix, n) == 0;
+}
+
+/* HTTP gateways and other frameworks change the case and the separators of names, or put X- first. */
+static bool is_respelled(struct slice key)
+{
+    if (has_prefix(key)) return false;
+    if (begins_in_any_case(key, PREFIX))
+        return !is_spelling_of(key, HEADER_ID) && !is_spelling_of(key, HEADER_CHECK_COUNT) &&
+               !is_spelling_of(key, HEADER_OUTCOME);
+    if (begins_in_any_case(key, "x")) key = slice_of(key.at + 1, key.n - 1);
+    for (size_t i = 0; i < PRODUCER_HEADERS; i++)
+        if (is_spelling_of(key, producer_headers[i])) return true;
+    return false;
+}
+
+static const char *deliver_at_mistake(int64_t number)
+{
+    switch (unix_time_guess(number)) {
+    case UNIX_TIME_SMALL:
+        if (number == 0) return NULL;
+        return "The value of " HEADER_DELIVER_AT " is a time in January 1970. Give a Unix time in "
+               "milliseconds, or put a duration into " HEADER_DELAY_MS ".";
+    case UNIX_TIME_SECONDS:
+        return "The value of " HEADER_DELIVER_AT
+               " looks like seconds. It must be a Unix time in milliseconds.";
+    case UNIX_TIME_MILLISECONDS: return NULL;
+    case UNIX_TIME_FINER:
+        return "The value of " HEADER_DELIVER_AT
+               " looks like microseconds. It must be a Unix time in milliseconds.";
+    }
+    return NULL;
+}
+
+static const char *header_mistake(struct record_header h)
+{
+    int64_t number;
+    if (is_respelled(h.key))
+        return "A header resembles one that begins with " PREFIX ". Write its name in lower case "
+               "and with hyphens, as in " HEADER_DELAY_MS ".";
+    if (slice_equal_text(h.key, HEADER_DELIVER_AT) && staging_number_parse(h.value, &number))
+        return deliver_at_mistake(number);
+    if (slice_equal_text(h.key, HEADER_DELAY_MS) && staging_number_parse(h.value, &number) &&
+        number > DELAY_PLAUSIBLE_MAX_MS)
+        return "The value of " HEADER_DELAY_MS " is over 50 years. Give a duration in "
+               "milliseconds, or put a Unix time into " HEADER_DELIVER_AT ".";
+    return NULL;
+}
+
+const char *directive_find_mistake(const struct record *r)
+{
+    const char *mistake = NULL;
+    struct reader headers = reader_of(r->headers);
+    for (struct record_header h; mistake == NULL && record_header_next(&headers, &h);)
+        mistake = header_mistake(h);
+    return mistake;
 }
 
 /* ---- copies ---- */

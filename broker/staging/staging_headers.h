@@ -28,6 +28,9 @@ static inline bool directive_is_command(enum directive_kind kind)
 
 /* Returns NULL, or a static sentence that says what is wrong with the headers. */
 const char *directive_parse(const struct record *r, int64_t append_ms, struct directive *out);
+/* For a record that directive_parse accepts: returns a static sentence if a header is probably not
+ * what the producer meant, or else NULL. Only Produce checks this, because logs hold such records. */
+const char *directive_find_mistake(const struct record *r);
 
 /* The kind of a forward_item. These numbers are stored. */
 enum copy_kind {

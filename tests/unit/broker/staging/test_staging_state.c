@@ -147,7 +147,7 @@ static void a_message_is_due_at_its_delay_and_not_a_millisecond_earlier(void **s
     put(m, HEADER_DELAY_MS, "500");
     put(m, HEADER_DELIVER_AT, "1000900");
     put(m, HEADER_DELIVER_AT, "5");
-    put(m, "other", "x");
+    put(m, "Flotilla-Delay-Ms", "500"); /* Produce refuses the last two, but old logs have them */
     assert_int_equal(forward_due(m, QUEUE_DELIVERY, NOW_MS - 1), 0);
     assert_int_equal(forward_due(m, QUEUE_DELIVERY, NOW_MS + 499), 2);
     assert_int_equal(message_states_first_pending(&m->s.messages), 0);
@@ -415,7 +415,18 @@ static void a_bad_record_is_refused_with_its_index_and_the_cause(void **state)
         { { .headers = { { HEADER_DELAY_MS, NULL } } }, "decimal digits" },
         { { .headers = { { HEADER_DELAY_MS, "9223372036854775807" } } }, "decimal digits" },
         { { .headers = { { HEADER_DELAY_MS, "3456000001" } } }, STAGING_DELAY_MAX_MS },
-        { { .headers = { { HEADER_DELIVER_AT, "3457000001" } } }, STAGING_DELAY_MAX_MS },
+        { { .headers = { { HEADER_DELIVER_AT, "1767225600000" } } }, STAGING_DELAY_MAX_MS },
+        { { .headers = { { HEADER_DELIVER_AT, "3600000" } } }, "put a duration" },
+        { { .headers = { { HEADER_DELIVER_AT, "1767225600" } } }, "like seconds" },
+        { { .headers = { { HEADER_DELIVER_AT, "1767225600000000" } } }, "like microseconds" },
+        { { .headers = { { HEADER_DELIVER_AT, "1767225600000000000" } } }, "nanoseconds" },
+        { { .headers = { { HEADER_DELAY_MS, "1767225600000" } } }, "put a Unix time" },
+        { { .headers = { { "Flotilla-Delay-Ms", "1" } } }, "lower case" },
+        { { .headers = { { "Flotilla-Delay", "1" } } }, "lower case" },
+        { { .headers = { { "FLOTILLA_HALF", "shop" } } }, "lower case" },
+        { { .headers = { { "flotillaDeliverAt", "1" } } }, "lower case" },
+        { { .headers = { { "X-Flotilla-Cancel", "3-1" } } }, "lower case" },
+        { { .headers = { { " flotilla-commit", "3-1" } } }, "lower case" },
         { { .headers = { { HEADER_DELIVER_AT, "tomorrow" } } }, "Unix time" },
         { { .headers = { { HEADER_DELAY_MS, "1" }, { HEADER_DELIVER_AT, "1" } } }, "both" },
         { { .headers = { { HEADER_DELAY_MS, "1" }, { HEADER_DELAY_MS, "1" } } }, "twice" },
@@ -436,6 +447,13 @@ static void a_bad_record_is_refused_with_its_index_and_the_cause(void **state)
     struct staged_record longest = { .headers = { { HEADER_DELAY_MS, "3456000000" },
                                                   { HEADER_ID, "0-0" } } };
     assert_int_equal(admit(&d, longest, NULL), STATUS_OK);
+    static const struct staged_record harmless[] = {
+        { .headers = { { HEADER_DELIVER_AT, "0" }, { "Flotilla-Id", "0-0" } } },
+        { .headers = { { "flotilla_half_day", "1" }, { "flotilla", "1" } } },
+        { .headers = { { "x", "1" }, { "", "1" } } },
+    };
+    for (size_t i = 0; i < sizeof harmless / sizeof *harmless; i++)
+        assert_int_equal(admit(&d, harmless[i], NULL), STATUS_OK);
 }
 
 static void a_record_that_the_target_would_refuse_is_refused(void **state)
