@@ -26,11 +26,17 @@ static bool is_pending(const struct share_group *g, const struct share_offsets_i
            t->slots[item->partition].state == SHARE_SLOT_PENDING;
 }
 
+static bool is_refused(const struct share_group *g, const struct share_offsets_item *item)
+{
+    return item->partition >= 0 && is_pending(g, item) &&
+           share_topics_find(&g->topics, item->topic)->slots[item->partition].is_refused;
+}
+
 static bool are_items_confirmed(const struct share_group *g, const struct share_wait *w)
 {
     const struct share_offsets_change *c = CONTAINER_OF(w, const struct share_offsets_change, wait);
     for (uint32_t i = 0; i < c->n; i++)
-        if (is_pending(g, &c->items[i])) return false;
+        if (is_pending(g, &c->items[i]) && !is_refused(g, &c->items[i])) return false;
     return true;
 }
 
@@ -39,8 +45,11 @@ static bool are_items_confirmed(const struct share_group *g, const struct share_
 static enum kafka_error finish_items(struct share_group *g, struct share_wait *w)
 {
     struct share_offsets_change *c = CONTAINER_OF(w, struct share_offsets_change, wait);
-    for (uint32_t i = 0; i < c->n; i++)
-        if (is_pending(g, &c->items[i])) c->items[i].error = KAFKA_REQUEST_TIMED_OUT;
+    for (uint32_t i = 0; i < c->n; i++) {
+        if (!is_pending(g, &c->items[i])) continue;
+        c->items[i].error =
+            is_refused(g, &c->items[i]) ? KAFKA_GROUP_MAX_SIZE_REACHED : KAFKA_REQUEST_TIMED_OUT;
+    }
     if (g->topics.is_dirty) share_group_write(g, SHARE_WRITE_GROUP, NULL);
     return KAFKA_NONE;
 }

@@ -442,6 +442,8 @@ static void on_reply(void *owner, const struct share_calls_reply *reply)
     char name[TRACE_ESCAPED_SIZE], topic[UUID_TEXT_SIZE];
     ASSERT(!g->topics.needs_epoch && !g->is_outdated);
     settle_soon(g);
+    if (reply->error == KAFKA_GROUP_MAX_SIZE_REACHED)
+        share_topics_refuse(&g->topics, reply->topic_id, reply->partition);
     if (reply->error == KAFKA_NONE) {
         share_topics_confirm(&g->topics, reply->topic_id, reply->partition);
     } else if (reply->error == KAFKA_FENCED_STATE_EPOCH && reply->state_epoch < INT64_MAX) {

@@ -58,7 +58,8 @@ struct share_offsets_item {
     int64_t start_offset; /* likewise; negative: by share.auto.offset.reset */
     /* An item that comes with an error is skipped. UNKNOWN_TOPIC_OR_PARTITION: it does not exist, or
      * there is no state to delete. REQUEST_TIMED_OUT: the change is stored, and takes effect when
-     * the partition's leader confirms it. */
+     * the partition's leader confirms it. GROUP_MAX_SIZE_REACHED: the same, once the partition has
+     * room for another group. */
     enum kafka_error error;
 };
 

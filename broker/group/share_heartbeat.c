@@ -85,7 +85,16 @@ static bool awaits_partitions(const struct share_group *g, const struct share_me
 {
     for (uint32_t i = 0; g->topics.pending_n > 0 && i < m->topics_n; i++) {
         const struct share_topic *t = share_topics_find(&g->topics, m->topics[i]->name);
-        if (t != NULL && t->pending_n > 0) return true;
+        if (t != NULL && t->pending_n > t->refused_n) return true;
+    }
+    return false;
+}
+
+static bool subscribes_to_full_partition(const struct share_group *g, const struct share_member *m)
+{
+    for (uint32_t i = 0; g->topics.pending_n > 0 && i < m->topics_n; i++) {
+        const struct share_topic *t = share_topics_find(&g->topics, m->topics[i]->name);
+        if (t != NULL && t->refused_n > 0) return true;
     }
     return false;
 }
@@ -121,6 +130,11 @@ static enum kafka_error respond(struct share_group *g, struct share_wait *w)
     h->a.member_epoch = h->q->member_epoch;
     if (h->q->member_epoch == LEAVE_EPOCH) return KAFKA_NONE;
     if (m == NULL) return KAFKA_UNKNOWN_MEMBER_ID;
+    /* The group would never get that partition's records. Clients do not retry this error. */
+    if (subscribes_to_full_partition(g, m)) {
+        remove_member(g, m, MODERN_MEMBER_LEFT);
+        return KAFKA_GROUP_MAX_SIZE_REACHED;
+    }
 
     update_targets(g);
     bool knows_assignment = h->q->member_epoch == m->epoch &&

@@ -32,7 +32,9 @@ static const struct {
     { KAFKA_UNKNOWN_MEMBER_ID, "The share group has no such member. Join it with epoch 0." },
     { KAFKA_FENCED_MEMBER_EPOCH, "The member epoch is not the current one. Join with epoch 0." },
     { KAFKA_GROUP_MAX_SIZE_REACHED,
-      "The group has reached group.max.size, or its coordinator's memory limit for group members." },
+      "A partition of the group's topics has reached its limit of 1,000 share groups, or the group "
+      "has reached group.max.size or its coordinator's memory limit for group members. The "
+      "coordinator's log names a full partition; delete the share groups that no longer read it." },
     { KAFKA_MESSAGE_TOO_LARGE,
       "The change is too large for the group's partition of __consumer_offsets. Delete unused "
       "groups, or use fewer topics." },

@@ -74,6 +74,7 @@ static void slot_set(struct share_topics *all, struct share_topic *t, uint32_t p
         all->pending_n++;
         all->needs_epoch = true;
     }
+    t->refused_n -= slot->is_refused;
     if ((slot->state == SHARE_SLOT_READY) != (to.state == SHARE_SLOT_READY)) all->ready_version++;
     all->is_dirty = true;
     *slot = to;
@@ -109,7 +110,8 @@ static struct share_topic *topic_of(struct share_topics *all, const struct clust
     struct share_topic *t = find_id(all, topic->topic_id);
     /* A partition that is added later is read from its beginning. Starting at its end would skip the
      * records that were produced before the coordinator noticed it. */
-    struct share_slot fresh = { SHARE_SLOT_PENDING, t == NULL ? SHARE_START_UNLESS_KNOWN : 0 };
+    struct share_slot fresh = { .state = SHARE_SLOT_PENDING,
+                                .start_offset = t == NULL ? SHARE_START_UNLESS_KNOWN : 0 };
     if (t == NULL) {
         t = topic_add(all, topic->topic_id, slice_of_text(topic->name));
         all->metadata_version = cluster_version(c);
@@ -132,7 +134,8 @@ void share_topics_reset(struct share_topics *all, const struct cluster *c,
 {
     struct share_topic *t = topic_of(all, c, topic);
     ASSERT(!t->is_deleting && partition >= 0 && (uint32_t)partition < t->slots_n);
-    slot_set(all, t, (uint32_t)partition, (struct share_slot){ SHARE_SLOT_PENDING, start_offset });
+    slot_set(all, t, (uint32_t)partition,
+             (struct share_slot){ .state = SHARE_SLOT_PENDING, .start_offset = start_offset });
 }
 
 static void topic_delete(struct share_topics *all, struct share_topic *t)
@@ -155,6 +158,15 @@ void share_topics_confirm(struct share_topics *all, struct uuid topic_id, int32_
     enum share_slot_state state = t->is_deleting ? SHARE_SLOT_ABSENT : SHARE_SLOT_READY;
     slot_set(all, t, (uint32_t)partition, (struct share_slot){ .state = state });
     if (t->is_deleting && t->pending_n == 0) topic_remove(all, t);
+}
+
+void share_topics_refuse(struct share_topics *all, struct uuid topic_id, int32_t partition)
+{
+    struct share_topic *t = find_id(all, topic_id);
+    if (t == NULL || t->slots[partition].is_refused) return;
+    ASSERT(t->slots[partition].state == SHARE_SLOT_PENDING);
+    t->slots[partition].is_refused = true;
+    t->refused_n++;
 }
 
 /* ---- the record ---- */
@@ -182,7 +194,8 @@ static void load_slots(struct share_topics *all, const struct share_stored_topic
     for (uint32_t i = 0; i < from->partitions.n; i++) {
         int64_t start =
             i < from->start_offsets.n ? from->start_offsets.at[i] : SHARE_START_UNLESS_KNOWN;
-        slot_set(all, t, (uint32_t)from->partitions.at[i], (struct share_slot){ state, start });
+        slot_set(all, t, (uint32_t)from->partitions.at[i],
+                 (struct share_slot){ .state = state, .start_offset = start });
     }
 }
 

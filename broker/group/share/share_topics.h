@@ -24,6 +24,7 @@ enum share_slot_state {
 /* One partition. */
 struct share_slot {
     enum share_slot_state state;
+    bool is_refused;      /* it is PENDING, and its leader had no room for the group; not stored */
     int64_t start_offset; /* while it is PENDING, unless the topic's state is being deleted */
 };
 
@@ -32,7 +33,7 @@ struct share_topic {
     struct slice name;
     bool is_deleting;         /* the group's state, not the topic; no slot is READY */
     struct share_slot *slots; /* by partition number */
-    uint32_t slots_n, pending_n;
+    uint32_t slots_n, pending_n, refused_n;
     /* private */
     UT_hash_handle by_name, by_id;
 };
@@ -73,5 +74,7 @@ void share_topics_reset(struct share_topics *all, const struct cluster *c,
 void share_topics_delete(struct share_topics *all, const struct share_topic *topic);
 /* The leader has carried out what is pending for the partition. */
 void share_topics_confirm(struct share_topics *all, struct uuid topic_id, int32_t partition);
+/* The leader has no room for another group. The partition stays pending. */
+void share_topics_refuse(struct share_topics *all, struct uuid topic_id, int32_t partition);
 
 #endif

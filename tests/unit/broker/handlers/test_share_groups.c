@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "broker/share/share_limits.h"
 #include "controller/controller.h"
 #include "proto/gen/api_versions.h"
 #include "proto/gen/consumer_group_heartbeat.h"
@@ -600,6 +601,31 @@ static void share_groups_and_settings_are_refused_below_feature_level_2(void **s
     scene_end(&s);
 }
 
+static void call_partition_1(struct scene *s, enum share_action action, int group_number)
+{
+    char id[16];
+    snprintf(id, sizeof id, "other%d", group_number);
+    struct share_call call = { .action = action,
+                               .group_id = slice_of_text(id),
+                               .state_epoch = action == SHARE_ACTION_DELETE ? 2 : 1,
+                               .start_timestamp_ms = -1 };
+    assert_int_equal(share_admin_call(s->k, "t", 1, &call, NULL), KAFKA_NONE);
+}
+
+static void a_group_gets_an_error_until_a_full_partition_has_room_for_it(void **state)
+{
+    struct scene *s = *state;
+    struct consumer m = { .id = "a" };
+    for (int i = 0; i < SHARE_GROUPS_MAX; i++) call_partition_1(s, SHARE_ACTION_INITIALIZE, i);
+    assert_int_equal(heartbeat(s, &m, "t"), KAFKA_GROUP_MAX_SIZE_REACHED);
+    assert_int_equal(describe(s).members.n, 0);
+    assert_int_equal(reset(s, "t", 1, 0), KAFKA_GROUP_MAX_SIZE_REACHED);
+    assert_int_equal(reset(s, "t", 0, 0), KAFKA_NONE);
+    call_partition_1(s, SHARE_ACTION_DELETE, 0);
+    flotilla_run(s->f, 6000);
+    assert_int_equal(join(s, "a", "t").partitions, ALL);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -623,6 +649,7 @@ int main(void)
         TEST(a_reset_takes_effect_in_a_partition_with_a_higher_state_epoch),
         TEST(a_group_expires_only_when_it_has_neither_members_nor_state),
         TEST(a_change_that_exceeds_a_batch_fails_and_leaves_the_group_working),
+        TEST(a_group_gets_an_error_until_a_full_partition_has_room_for_it),
         TEST(an_id_belongs_either_to_a_share_group_or_to_a_consumer_group),
         TEST(settings_are_checked_and_outlive_a_restart_without_controllers),
         TEST(a_consumer_protocol_group_uses_its_own_timeouts),
