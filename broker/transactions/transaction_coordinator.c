@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "broker/transactions/transaction_limits.h"
 #include "broker/transactions/transaction_markers.h"
 #include "common/base/assert.h"
 #include "common/base/feature_level.h"
@@ -31,6 +32,7 @@ static void shard_open(struct coordinator_topic *t, struct partition *p)
     s->coordinator = CONTAINER_OF(t, struct transaction_coordinator, topic);
     s->store = partition_content(p);
     coordinator_shard_add(t, &s->shard, p);
+    s->bytes_max = LIMIT_TRANSACTION_STORE_BYTES; /* until the metadata has the topic */
     size_t active = transaction_store_active(s->store);
     TRACE_DEBUG(t->env->trace,
                 "became transaction coordinator topic=" TRANSACTION_STATE_TOPIC
@@ -54,6 +56,17 @@ static void shard_close(struct coordinator_shard *shard)
                 " partition=%d",
                 shard->number);
     free(s);
+}
+
+size_t transaction_shard_bytes_max(struct transaction_shard *s)
+{
+    const struct cluster_topic *topic = coordinator_topic_metadata(s->shard.topic);
+    uint64_t version = cluster_version(s->coordinator->opts.cluster);
+    if (topic != NULL && s->bytes_max_version != version) {
+        s->bytes_max = transaction_partition_bytes_max(topic, s->shard.number);
+        s->bytes_max_version = version;
+    }
+    return s->bytes_max;
 }
 
 void transaction_coordinator_on_change(struct transaction_coordinator *c, struct partition *p)
@@ -157,6 +170,18 @@ static double read_ids(void *arg)
     return sum_of_stores(arg, transaction_store_ids);
 }
 
+static double read_ids_used(void *arg)
+{
+    struct transaction_coordinator *c = arg;
+    double fullest = 0;
+    for (struct coordinator_shard *s = NULL; (s = coordinator_shard_next(&c->topic, s)) != NULL;) {
+        double used = (double)transaction_store_bytes(shard_of(s)->store) /
+                      (double)transaction_shard_bytes_max(shard_of(s));
+        if (used > fullest) fullest = used;
+    }
+    return fullest;
+}
+
 static double read_markers_pending(void *arg)
 {
     return (double)((struct transaction_coordinator *)arg)->markers_pending;
@@ -173,6 +198,10 @@ static void open_metrics(struct transaction_coordinator *c)
                   read_open, c);
     metrics_gauge(m, "transactional_ids", "Transactional ids that this broker coordinates.",
                   read_ids, c);
+    metrics_gauge(m, "transactional_ids_used_ratio",
+                  "The part of its memory for transactional ids that the fullest partition of this "
+                  "coordinator uses. From 1 on, that partition refuses new ids.",
+                  read_ids_used, c);
     metrics_gauge(m, "transaction_markers_pending",
                   "Markers that this coordinator has sent and that have not committed yet.",
                   read_markers_pending, c);

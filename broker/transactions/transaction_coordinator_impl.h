@@ -29,8 +29,13 @@ struct transaction_shard {
     const struct transaction_store *store;
     struct transaction_driver *drivers; /* by transactional id */
     size_t growth_bytes;                /* by how much the writes in flight may enlarge the store */
+    size_t bytes_max;                   /* see transaction_shard_bytes_max */
+    uint64_t bytes_max_version;         /* of the metadata that it was computed from */
     bool is_reported_full, is_reported_too_large;
 };
+
+/* transaction_coordinator.c: the size of the store at which new ids are refused. */
+size_t transaction_shard_bytes_max(struct transaction_shard *s);
 
 /* transaction_driver.c */
 void transaction_driver_submit(struct transaction_shard *s, struct transaction_request *r);

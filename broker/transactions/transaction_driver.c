@@ -348,6 +348,22 @@ static void write_record(struct transaction_driver *d, struct slice value)
     buf_unref(key);
 }
 
+static bool has_room_for_id(struct transaction_shard *s, size_t growth_bytes)
+{
+    return transaction_store_bytes(s->store) + s->growth_bytes + growth_bytes <=
+           transaction_shard_bytes_max(s);
+}
+
+/* The limit falls when a broker gets more replicas, so idle ids can exceed it. Their producers must
+ * still be able to work. */
+static bool has_room_for_enrolment(struct transaction_shard *s, size_t growth_bytes)
+{
+    size_t limit_bytes = transaction_shard_bytes_max(s), reserve_bytes = limit_bytes / 6;
+    size_t more_bytes = s->growth_bytes + growth_bytes;
+    return transaction_store_bytes(s->store) + more_bytes <= limit_bytes + reserve_bytes ||
+           transaction_store_active_bytes(s->store) + more_bytes <= reserve_bytes;
+}
+
 /* New ids stop at the limit, and enrolments a sixth above it. A transaction can always end. */
 static bool reserve_room(struct transaction_driver *d, const struct transaction_value *v,
                          size_t encoded_bytes)
@@ -357,11 +373,9 @@ static bool reserve_room(struct transaction_driver *d, const struct transaction_
     size_t bytes = transaction_store_id_bytes(d->id, v, encoded_bytes);
     size_t old_bytes = old != NULL ? old->size_bytes : 0;
     size_t growth_bytes = bytes > old_bytes ? bytes - old_bytes : 0;
-    size_t limit_bytes = LIMIT_TRANSACTION_STORE_BYTES;
-    if (old != NULL) limit_bytes += limit_bytes / 6;
-    bool is_limited = old == NULL || (v->state == TRANSACTION_ONGOING && growth_bytes > 0);
-    if (is_limited &&
-        transaction_store_bytes(s->store) + s->growth_bytes + growth_bytes > limit_bytes)
+    bool is_enrolment = v->state == TRANSACTION_ONGOING && growth_bytes > 0;
+    if (old == NULL ? !has_room_for_id(s, growth_bytes)
+                    : is_enrolment && !has_room_for_enrolment(s, growth_bytes))
         return false;
     d->growth_bytes = growth_bytes;
     s->growth_bytes += growth_bytes;

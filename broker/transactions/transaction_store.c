@@ -13,7 +13,7 @@ enum { VALUE_VERSION = 1 };
 
 struct transaction_store {
     struct stored_transaction *ids; /* in the order of their last records */
-    size_t active, bytes;
+    size_t active, bytes, active_bytes;
 };
 
 static struct stored_transaction *find(const struct transaction_store *store, struct slice id)
@@ -48,6 +48,11 @@ size_t transaction_store_active(const struct transaction_store *store)
 size_t transaction_store_bytes(const struct transaction_store *store)
 {
     return store->bytes;
+}
+
+size_t transaction_store_active_bytes(const struct transaction_store *store)
+{
+    return store->active_bytes;
 }
 
 /* ---- records ---- */
@@ -126,6 +131,7 @@ static void erase(struct transaction_store *store, struct stored_transaction *t)
 {
     store->active -= transaction_is_active(&t->value);
     store->bytes -= t->size_bytes;
+    if (transaction_is_active(&t->value)) store->active_bytes -= t->size_bytes;
     HASH_DEL(store->ids, t);
     free(t);
 }
@@ -144,6 +150,7 @@ static enum status put(struct transaction_store *store, struct slice id, struct 
         t = stored_new(id, encoded, &value);
         store->active += transaction_is_active(&t->value);
         store->bytes += t->size_bytes;
+        if (transaction_is_active(&t->value)) store->active_bytes += t->size_bytes;
         HASH_ADD_KEYPTR(hh, store->ids, t->transactional_id.at, t->transactional_id.n, t);
     }
     arena_close(&arena);

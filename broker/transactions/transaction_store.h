@@ -34,6 +34,8 @@ size_t transaction_store_ids(const struct transaction_store *store);
 size_t transaction_store_active(const struct transaction_store *store);
 /* The memory of all ids, which is more than their checkpoint takes. */
 size_t transaction_store_bytes(const struct transaction_store *store);
+/* The part of that which the active ids take. */
+size_t transaction_store_active_bytes(const struct transaction_store *store);
 /* The memory that one id would take with a value of that encoded size. */
 size_t transaction_store_id_bytes(struct slice transactional_id,
                                   const struct transaction_value *value, size_t encoded_bytes);

@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "broker/transactions/transaction_limits.h"
 #include "proto/gen/delete_groups.h"
 #include "tests/unit/broker/handlers/transactions_fixture.h"
 
@@ -494,22 +495,38 @@ static void a_commit_at_the_last_epoch_continues_with_a_new_producer_id(void **s
     assert_stable_log(s, 0, "a+b+");
 }
 
-static void a_full_store_rejects_new_ids_and_serves_the_others(void **state)
+static void expect_full_at(struct scene *s, size_t limit_bytes)
 {
     enum { BALLAST_TOPICS = 100000 }; /* each takes much more memory than log */
-    struct scene *s = *state;
-    struct producer p = producer_new(s, "a", KIP890), late = uninitialized(s, "late", KIP890);
+    /* Its id is in the partition of "a". */
+    struct producer p = producer_new(s, "a", KIP890), late = uninitialized(s, "!", KIP890);
     const struct transaction_store *store = partition_content(shard_of(s)->partition);
     struct transaction_value ballast = *stored_value(s, "a");
     ballast.topics.at = calloc(BALLAST_TOPICS, sizeof *ballast.topics.at);
     ballast.topics.n = BALLAST_TOPICS;
-    for (char id[] = "A"; transaction_store_bytes(store) < LIMIT_TRANSACTION_STORE_BYTES; id[0]++)
+    for (char id[] = "A"; transaction_store_bytes(store) < limit_bytes; id[0]++)
         forge(s, id, ballast);
     free(ballast.topics.at);
     assert_int_equal(init(&late, 5), KAFKA_COORDINATOR_NOT_AVAILABLE);
     send_record(&p, 0, "a");
     assert_int_equal(end(&p, COMMIT), KAFKA_NONE);
     assert_stable_log(s, 0, "a+");
+}
+
+static void a_full_store_rejects_new_ids_and_serves_the_others(void **state)
+{
+    expect_full_at(*state, LIMIT_TRANSACTION_STORE_BYTES);
+}
+
+/* The store is far above its limit, as it is after an upgrade or a reassignment. */
+static void the_partitions_on_a_broker_divide_its_memory_for_ids(void **state)
+{
+    enum { STATE_PARTITIONS = 64 };
+    scene_setup_with(state, "transaction.state.log.num.partitions=64");
+    struct scene *s = *state;
+    s->state_partition = coordinator_partition(slice_of_text("a"), STATE_PARTITIONS);
+    flotilla_settle(s->f, SETTLE_MS);
+    expect_full_at(s, 2 * TRANSACTION_BROKER_BYTES_MAX / STATE_PARTITIONS);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, scene_setup, scene_teardown)
@@ -542,6 +559,8 @@ int main(void)
         TEST(transactions_work_without_controllers_even_after_a_failover),
         TEST(a_commit_at_the_last_epoch_continues_with_a_new_producer_id),
         TEST(a_full_store_rejects_new_ids_and_serves_the_others),
+        cmocka_unit_test_teardown(the_partitions_on_a_broker_divide_its_memory_for_ids,
+                                  scene_teardown),
     };
     if (getenv("SIM_TEST") != NULL) cmocka_set_test_filter(getenv("SIM_TEST"));
     return cmocka_run_group_tests(tests, NULL, NULL);

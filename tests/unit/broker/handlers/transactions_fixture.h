@@ -30,6 +30,7 @@ struct scene {
     struct flotilla *f;
     struct kafka *k;
     struct uuid topic_id;
+    int32_t state_partition; /* of the transactional id "a" */
 };
 
 struct producer {
@@ -58,14 +59,14 @@ static inline int find_coordinator(struct scene *s, int8_t key_type, const char 
     return a.error_code != 0 ? -a.error_code : a.node_id;
 }
 
-static inline int scene_setup(void **state)
+static inline void scene_setup_with(void **state, const char *state_partitions_setting)
 {
     struct scene *s = *state = calloc(1, sizeof *s);
     s->f = flotilla_new(1, &(struct flotilla_opts){
                                .controllers = 1,
                                .brokers = BROKERS,
                                .broker_sets = { "offsets.topic.num.partitions=1",
-                                                "transaction.state.log.num.partitions=1",
+                                                state_partitions_setting,
                                                 "transactional.id.expiration.ms=30s" } });
     flotilla_start_all(s->f);
     flotilla_settle(s->f, SETTLE_MS);
@@ -76,6 +77,11 @@ static inline int scene_setup(void **state)
     flotilla_run(s->f, 1200);
     s->topic_id =
         cluster_topic_by_name(flotilla_broker(s->f, 1)->cluster, slice_of_text("t"))->topic_id;
+}
+
+static inline int scene_setup(void **state)
+{
+    scene_setup_with(state, "transaction.state.log.num.partitions=1");
     return 0;
 }
 
@@ -100,9 +106,10 @@ static inline int leader_of(struct scene *s, const char *topic, int32_t partitio
     return 0;
 }
 
+/* Of the transactional id "a". */
 static inline int coordinator_of(struct scene *s)
 {
-    return leader_of(s, TRANSACTION_STATE_TOPIC, 0);
+    return leader_of(s, TRANSACTION_STATE_TOPIC, s->state_partition);
 }
 
 static inline struct coordinator_shard *shard_of(struct scene *s)
