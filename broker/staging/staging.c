@@ -18,6 +18,15 @@ static void reset_counts(struct staging_state *s)
     s->checks = 0;
 }
 
+/* An alert on this counter would miss the first increase of a series that did not exist before. */
+static void start_expiry_count(const struct staging_partition *x)
+{
+    const char *topic = partition_spec(x->partition)->topic;
+    if (topic[0] == '\0') return;
+    (void)metric_counter(x->staging->finished,
+                         (const char *[]){ topic, outcome_names[OUTCOME_EXPIRED] });
+}
+
 static void report_counts(struct staging_partition *x)
 {
     const char *topic = partition_spec(x->partition)->topic;
@@ -147,6 +156,7 @@ static enum status load(void *extension, struct slice bytes)
 static void lead(void *extension)
 {
     reset_counts(state_of(extension));
+    start_expiry_count(extension);
     staging_leader_start(extension);
 }
 

@@ -41,3 +41,83 @@ tests:
         exp_samples:
           - {labels: '{alertname="FlotillaDiskFilling", instance="filling"}', value: 1}
           - {labels: '{alertname="FlotillaConsumerLagGrowing", consumer_group="slow"}', value: 1}
+
+  - name: forwarding pages only while records keep waiting
+    interval: 1m
+    input_series:
+      - series: forward_oldest_seconds{job="flotilla", instance="b1", topic="stalled"}
+        values: 0+60x10
+      - series: forward_oldest_seconds{job="flotilla", instance="b1", topic="failover"}
+        values: 0 0 0 0 10 70 0 0 0 0 0
+    promql_expr_test:
+      - expr: count by (alertname, topic, severity) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="FlotillaForwardingStalled", topic="stalled", severity="page"}', value: 1}
+
+  - name: the lag of a share group is summed over the brokers
+    interval: 1m
+    input_series:
+      - series: share_group_lag{job="flotilla", instance="b1", group="slow", topic="t"}
+        values: 600+1x60
+      - series: share_group_lag{job="flotilla", instance="b2", group="slow", topic="t"}
+        values: 600+1x60
+      - series: share_group_lag{job="flotilla", instance="b1", group="recovering", topic="t"}
+        values: 2000+10x60
+      - series: share_group_lag{job="flotilla", instance="b2", group="recovering", topic="t"}
+        values: 9000-100x60
+    promql_expr_test:
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 50m
+        exp_samples:
+          - {labels: '{alertname="FlotillaShareLagGrowing", group="slow"}', value: 1}
+
+  - name: one record that is given up is reported for an hour
+    interval: 1m
+    input_series:
+      - series: share_records_expired_total{job="flotilla", group="g", topic="expired"}
+        values: 0 0 1+0x70
+      - series: share_records_discarded_total{job="flotilla", group="g", topic="discarded"}
+        values: 0 0 1+0x70
+      - series: dead_letters_total{job="flotilla", group="g", topic="dead", reason="rejected"}
+        values: 0 0 1+0x70
+      - series: staged_finished_total{job="flotilla", topic="undecided", outcome="expired"}
+        values: 0 0 1+0x70
+      - series: staged_finished_total{job="flotilla", topic="healthy", outcome="delivered"}
+        values: 0+100x72
+    promql_expr_test:
+      - expr: count by (alertname, topic) (ALERTS{alertstate="firing"})
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="FlotillaShareRecordsExpired", topic="expired"}', value: 1}
+          - {labels: '{alertname="FlotillaShareRecordsDiscarded", topic="discarded"}', value: 1}
+          - {labels: '{alertname="FlotillaDeadLetters", topic="dead"}', value: 1}
+          - {labels: '{alertname="FlotillaHalfMessagesExpired", topic="undecided"}', value: 1}
+      - expr: count(ALERTS)
+        eval_time: 70m
+        exp_samples: []
+
+  - name: only long transactions, repeated timeouts and nearly full coordinators are reported
+    interval: 1m
+    input_series:
+      - series: partition_oldest_transaction_seconds{job="flotilla", topic="blocked", partition="0"}
+        values: 0+60x40
+      - series: partition_oldest_transaction_seconds{job="flotilla", topic="busy", partition="0"}
+        values: 30+0x40
+      - series: transactions_total{job="flotilla-crashing", outcome="timeout"}
+        values: 0+1x40
+      - series: transactions_total{job="flotilla", outcome="timeout"}
+        values: 0 1+0x39
+      - series: transactions_total{job="flotilla", outcome="commit"}
+        values: 0+100x40
+      - series: transactional_ids_used_ratio{job="flotilla-full"}
+        values: 0.9+0x40
+      - series: transactional_ids_used_ratio{job="flotilla"}
+        values: 0.5+0x40
+    promql_expr_test:
+      - expr: count by (alertname, job, topic) (ALERTS{alertstate="firing"})
+        eval_time: 35m
+        exp_samples:
+          - {labels: '{alertname="FlotillaTransactionOpenTooLong", job="flotilla", topic="blocked"}', value: 1}
+          - {labels: '{alertname="FlotillaTransactionsTimingOut", job="flotilla-crashing"}', value: 1}
+          - {labels: '{alertname="FlotillaTransactionalIdsFilling", job="flotilla-full"}', value: 1}

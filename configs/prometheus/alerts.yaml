@@ -92,6 +92,75 @@ groups:
           summary: "{{ $labels.instance }} uses over 90% of its file descriptors"
           description: "Raise the limit before it rejects connections."
 
+  - name: flotilla-queues
+    rules:
+      - alert: FlotillaForwardingStalled
+        expr: max by (job, topic) (forward_oldest_seconds{job=~"flotilla.*"}) > 60
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "Delayed messages or dead letters of {{ $labels.topic }} cannot reach their target"
+          description: "They wait, and none is lost. `flotilla cluster status` says why."
+      - alert: FlotillaShareLagGrowing
+        # Each broker reports the partitions that it leads.
+        expr: |
+          deriv(sum by (job, group, topic) (share_group_lag{job=~"flotilla.*"})[15m:1m]) > 0
+          and sum by (job, group, topic) (share_group_lag{job=~"flotilla.*"}) > 1000
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Share group {{ $labels.group }} is falling behind on {{ $labels.topic }}"
+          description: "Add workers. `flotilla group pending` shows the records that are being retried."
+      - alert: FlotillaShareRecordsExpired
+        expr: sum by (job, group, topic) (increase(share_records_expired_total{job=~"flotilla.*"}[1h])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "Records left {{ $labels.topic }} before share group {{ $labels.group }} had finished them"
+          description: "Raise the topic's retention above the longest backlog, or add workers."
+      - alert: FlotillaShareRecordsDiscarded
+        expr: sum by (job, group, topic) (increase(share_records_discarded_total{job=~"flotilla.*"}[1h])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "Share group {{ $labels.group }} gave up records of {{ $labels.topic }} without a dead letter"
+          description: "Keep them with `flotilla group config --dead-letters`. See docs/queues/retries.md."
+      - alert: FlotillaDeadLetters
+        expr: sum by (job, group, topic) (increase(dead_letters_total{job=~"flotilla.*"}[1h])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "Share group {{ $labels.group }} has new dead letters from {{ $labels.topic }}"
+          description: "`flotilla dlq list` shows them. See docs/queues/retries.md."
+      - alert: FlotillaHalfMessagesExpired
+        expr: sum by (job, topic) (increase(staged_finished_total{job=~"flotilla.*", outcome="expired"}[1h])) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "Half messages of {{ $labels.topic }} were canceled because no decision arrived"
+          description: "The application does not answer its check requests. See docs/queues/outbox.md."
+
+  - name: flotilla-transactions
+    rules:
+      - alert: FlotillaTransactionOpenTooLong
+        # Raise the threshold above the checkpoint interval of Flink jobs.
+        expr: max by (job, topic) (partition_oldest_transaction_seconds{job=~"flotilla.*"}) > 900
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "An open transaction has held back read_committed consumers of {{ $labels.topic }} for 15 minutes"
+          description: "`flotilla transaction list --topic` names it. See docs/transactions.md."
+      - alert: FlotillaTransactionsTimingOut
+        expr: sum by (job) (increase(transactions_total{job=~"flotilla.*", outcome="timeout"}[15m])) > 0
+        for: 30m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Transactions of {{ $labels.job }} keep timing out"
+          description: "A producer keeps crashing, or needs a longer transaction.timeout.ms."
+      - alert: FlotillaTransactionalIdsFilling
+        expr: max by (job) (transactional_ids_used_ratio{job=~"flotilla.*"}) > 0.8
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.job }} uses over 80% of its memory for transactional ids"
+          description: "At 100% new ids are refused. Reuse ids, or lower transactional.id.expiration.ms."
+
   - name: flotilla-security
     rules:
       - alert: FlotillaCertificateExpiring

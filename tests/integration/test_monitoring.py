@@ -7,7 +7,7 @@ import time
 
 import pytest
 from cluster import ROOT, eventually
-from confluent_kafka import Consumer, TopicPartition
+from confluent_kafka import Consumer, Producer, TopicPartition
 from console_client import http_request, sign_in_link
 from secure_cluster import SecureCluster
 from test_manual import Page
@@ -69,14 +69,29 @@ def test_promtool_accepts_the_configuration_the_rules_and_the_dashboard_queries(
     promtool("check", "rules", tmp_path / "queries.yaml")
 
 
+def use_queues_and_open_a_transaction(cluster):
+    cluster.flotilla("topic", "create", "t.later", "--deliver-to", "t", "--wait")
+    cluster.flotilla("produce", "t.later", stdin="x\n")
+    cluster.flotilla("group", "config", "workers", "--set", "share.auto.offset.reset=earliest")
+    cluster.flotilla("consume", "t", "--share", "workers", "--follow", "--count", 2)
+    producer = Producer(cluster.rdkafka(**cluster.mtls(cluster.admin), **{"transactional.id": "open"}))
+    producer.init_transactions(120)
+    producer.begin_transaction()
+    producer.produce("t", "x")
+    assert producer.flush(120) == 0
+
+
 def test_rules_and_dashboard_use_only_metrics_and_labels_that_exist(tmp_path):
-    with SecureCluster(tmp_path / "cluster", settings=["broker:offsets.topic.num.partitions=1"]) as cluster:
+    settings = ["broker:offsets.topic.num.partitions=1", "broker:transaction.state.log.num.partitions=1"]
+    with SecureCluster(tmp_path / "cluster", settings=settings) as cluster:
         cluster.flotilla("topic", "create", "t", "--wait")
         cluster.flotilla("produce", "t", stdin="x\n")
         cluster.flotilla("group", "reset", "g", "t")
         cluster.run("topic", "create", "t")  # for a series of request_errors_total
         eventually("the lag", lambda: "\nconsumer_group_lag{" in exposition(cluster["broker1"]), 120)
+        use_queues_and_open_a_transaction(cluster)
         texts = [exposition(node) for node in cluster.nodes.values()]
+    assert 'staged_finished_total{topic="t.later",outcome="expired"} 0' in "".join(texts)
     for text in texts:
         promtool("check", "metrics", stdin=text)
     labels = {"up": {"job", "instance"}}
