@@ -213,9 +213,19 @@ static uint64_t step_queue(struct queue_leader *q)
     return is_in_flight(q) ? UINT64_MAX : RETRY_MS;
 }
 
+/* An operator should learn of a deleted target before the pending messages are due. */
+static void report_missing_target(const struct staging_leader *l)
+{
+    struct slice target = slice_of_text(l->config.target);
+    if (cluster_topic_by_name(l->x->staging->opts.cluster, target) == NULL &&
+        message_states_first_pending(&l->x->state.messages) != UINT64_MAX)
+        forwarder_report_wait(l->x->partition, target, FORWARD_WAIT_TARGET_MISSING);
+}
+
 static void step(struct staging_leader *l)
 {
     bool is_known = refresh_config(l);
+    if (is_known) report_missing_target(l);
     uint64_t sleep_ms = is_known ? UINT64_MAX : RETRY_MS;
     for (size_t queue = 0; queue < QUEUE_KINDS && is_known; queue++) {
         uint64_t queue_ms = step_queue(&l->queues[queue]);
