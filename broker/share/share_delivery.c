@@ -1,5 +1,5 @@
-/* A record's transitions at the leader. Acquiring, renewing and an orderly release change only the
- * window. Every other transition takes three steps:
+/* A record's transitions at the leader. Acquiring, renewing and a release that does not count
+ * change only the window. Every other transition takes three steps:
  *
  * 1. The record enters the phase WRITING, in which nothing else can happen to it.
  * 2. Its new state is written to the log.
@@ -298,7 +298,7 @@ void share_delivery_release(struct share_delivery *d, uint64_t holder_id,
         struct share_record *r = &d->window.records[i];
         if (!is_held_by(r, holder_id)) continue;
         r->due_ms = now.now_ms;
-        if (how == SHARE_SESSION_LOST)
+        if (how == SHARE_SESSION_LOST || now.config->counts_delivery_on_close)
             fail_delivery(d, r, &now);
         else
             become_available(d, r, now.now_ms);

@@ -134,6 +134,10 @@ static const struct row rows[] = {
     { { "share.delivery.count.limit", TOPIC_OPTION_INT, "5", "group.share.delivery.count.limit",
         "How often a record is delivered before it becomes a dead letter.", 1, 1000 },
       FIELD(delivery_count_limit) },
+    { { "share.delivery.count.on.close", TOPIC_OPTION_BOOLEAN, "true", NULL,
+        .help = "Whether a delivery counts as failed if the member closes its consumer without acknowledging "
+                "the record, as in Kafka. With false, a record that makes its worker close is retried without end." },
+      FIELD(counts_delivery_on_close) },
     { { "share.heartbeat.interval.ms", TOPIC_OPTION_INT, "5000", "group.share.heartbeat.interval.ms",
         "How often members send heartbeats. It must be less than share.session.timeout.ms.", 100, MINUTE_MS },
       FIELD(heartbeat_interval_ms) },

@@ -31,6 +31,7 @@ struct group_config {
     int64_t offset_reset_duration_ms;
     bool is_read_committed;
     bool is_renew_enabled;
+    bool counts_delivery_on_close;
     bool is_ordered_by_key;
     bool copies_dead_letters; /* with the key, value and headers of the original */
     char dead_letter_topic[LIMIT_TOPIC_NAME + 1]; /* "": none */

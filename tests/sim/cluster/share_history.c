@@ -93,6 +93,7 @@ void share_history_delivered(struct share_queue *q, const struct share_exchange 
 
 void share_history_closing(struct share_queue *q, const struct share_held *record)
 {
+    if (!q->exempts_closing) return; /* Q1 then demands a higher count of the next delivery */
     share_fate_of(q, record->offset)->deliveries[record->count].was_returned = true;
 }
 

@@ -9,7 +9,7 @@ enum { CREATE_MS = 20000, PATIENCE_MS = 120000, QUIET_MS = 3000 };
 
 static const struct share_queue queue_table[SHARE_QUEUES] = {
     { .group = "retrying", .topic = SHARE_JOBS_TOPIC },
-    { .group = "ordered", .topic = SHARE_JOBS_TOPIC, .is_ordered = true },
+    { .group = "ordered", .topic = SHARE_JOBS_TOPIC, .is_ordered = true, .exempts_closing = true },
     { .group = "retrying", .topic = SHARE_STATES_TOPIC, .is_compacted = true },
 };
 
@@ -48,6 +48,7 @@ static void configure_group(struct share_workload *w, const struct share_queue *
     snprintf(lock, sizeof lock, "%d", SHARE_LOCK_MS);
     const char *const settings[][2] = {
         { "share.delivery.count.limit", limit },
+        { "share.delivery.count.on.close", q->exempts_closing ? "false" : "true" },
         { "share.retry.backoff.ms", backoff },
         { "share.record.lock.duration.ms", lock },
         { "share.ordering", q->is_ordered ? "key" : "none" },

@@ -21,7 +21,7 @@ enum {
 struct share_fate {
     struct {
         uint32_t term;     /* of the last such delivery */
-        bool was_returned; /* that delivery's session may have been closed in order */
+        bool was_returned; /* its session may have been closed without counting it */
         uint64_t first_received_ms;
         uint64_t released_ms;               /* when a release was sent that then succeeded */
     } deliveries[SHARE_DELIVERY_LIMIT + 1]; /* by delivery count */
@@ -57,6 +57,7 @@ struct share_queue {
     struct share_workload *workload;
     const char *group, *topic;
     bool is_ordered, is_compacted;
+    bool exempts_closing; /* share.delivery.count.on.close is false */
     struct uuid topic_id;
     struct share_fate *fates; /* by offset */
     size_t fates_n;

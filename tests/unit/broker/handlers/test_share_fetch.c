@@ -307,10 +307,26 @@ static void session_checks_its_epoch(void **state)
     assert_int_equal(a.error, KAFKA_INVALID_REQUEST);
 }
 
-static void closing_does_not_count_the_attempt_but_a_lost_connection_does(void **state)
+/* The counts are those of Kafka 4.4. */
+static void record_that_makes_each_worker_close_reaches_the_delivery_limit(void **state)
+{
+    static const char *const deliveries[] = { "0x1", "0x2", "0x3", "0x4", "0x5", "" };
+    struct scene *s = *state;
+    append(s, ".");
+    for (size_t i = 0; i < sizeof deliveries / sizeof *deliveries; i++) {
+        struct share_member worker = member_of(s, "a");
+        worker.max_wait_ms = 500;
+        assert_string_equal(take(&worker), deliveries[i]);
+        close_session(&worker);
+    }
+    assert_int_equal(describe_state(s).start_offset, 1);
+}
+
+static void group_can_exempt_closing_but_not_a_lost_connection_from_the_count(void **state)
 {
     struct scene *s = *state;
     struct share_member a = member_of(s, "a"), b = member_of(s, "b");
+    configure(s, SETTINGS("share.delivery.count.on.close", "false"));
     append(s, "..");
     take(&a);
     close_session(&a);
@@ -640,7 +656,8 @@ int main(void)
         SCENE(last_attempt_is_delivered_alone_and_then_archived),
         SCENE(stuck_record_does_not_stall_the_partition),
         SCENE(session_checks_its_epoch),
-        SCENE(closing_does_not_count_the_attempt_but_a_lost_connection_does),
+        SCENE(record_that_makes_each_worker_close_reaches_the_delivery_limit),
+        SCENE(group_can_exempt_closing_but_not_a_lost_connection_from_the_count),
         SCENE(key_waits_for_its_predecessor_while_other_keys_proceed),
         SCENE(new_records_stop_at_the_limit_of_unfinished_ones),
         SCENE(groups_of_a_partition_share_one_limit_of_unfinished_records),
