@@ -120,6 +120,7 @@ static bool add_item(struct builder *b, uint32_t i)
     const struct original *original = &b->originals[i - part->from];
     struct forward_copy copy = { .topic = part->topic,
                                  .partition = part->partition,
+                                 .target = part->open->intent.target,
                                  .context = part->open->intent.context,
                                  .item = part->open->intent.items[i],
                                  .original = original->is_found ? &original->record : NULL };

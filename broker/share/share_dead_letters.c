@@ -7,10 +7,9 @@
  *
  * A leader that takes over before step 3 repeats step 2. While the topic is missing or does not take
  * dead letters, the records stay archiving. If the group no longer names a topic, they finish. */
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/share/dead_letter.h"
 #include "broker/share/share_impl.h"
 
 /* Changed settings send no signal, so the leader looks again while records wait. */
@@ -24,6 +23,12 @@ static enum status decode_context(struct slice context, struct share_dead_letter
 }
 
 /* ---- step 2 ---- */
+
+bool share_has_dead_letter_topic(const struct share_delivery *d)
+{
+    const char *topic = share_config(d)->dead_letter_topic;
+    return topic[0] != '\0' && strcmp(topic, partition_spec(d->owner->partition)->topic) != 0;
+}
 
 static bool is_target_ready(struct share_delivery *d, const char *topic)
 {
@@ -114,7 +119,7 @@ void share_dead_letters_submit(struct share_partition *sp)
         next = d->hh.next;
         if (d->window.counts[SHARE_ARCHIVING] == 0) continue;
         const struct group_config *config = share_config(d);
-        if (config->dead_letter_topic[0] == '\0')
+        if (!share_has_dead_letter_topic(d))
             finish_without_dead_letters(d);
         else if (is_target_ready(d, config->dead_letter_topic) && submit(d, config))
             move_to_back(sp, d);
@@ -172,51 +177,12 @@ static enum status take(void *state, struct forward_intent *intent, int64_t time
     return s;
 }
 
-/* ---- the dead letter ---- */
-
-#define ERROR_HEADER_PREFIX "__dlq.errors."
-
-static void add_text(struct forward_copy *copy, const char *key, const char *text)
-{
-    forward_copy_add_header(copy, slice_of_text(key), slice_of_text(text));
-}
-
-static void add_number(struct forward_copy *copy, const char *key, uint64_t number)
-{
-    char text[24];
-    snprintf(text, sizeof text, "%" PRIu64, number);
-    add_text(copy, key, text);
-}
-
-/* A record that was a dead letter before keeps only the new error headers, so that a producer cannot
- * choose what `flotilla dlq replay` replays. */
-static void copy_original(struct forward_copy *copy)
-{
-    struct slice prefix = slice_of_text(ERROR_HEADER_PREFIX);
-    struct reader headers = reader_of(copy->original->headers);
-    copy->key = copy->original->key;
-    copy->value = copy->original->value;
-    for (struct record_header h; record_header_next(&headers, &h);)
-        if (h.key.n < prefix.n || !slice_equal(slice_of(h.key.at, prefix.n), prefix))
-            forward_copy_add_header(copy, h.key, h.value);
-}
-
 static bool compose(struct forward_copy *copy)
 {
     struct share_dead_letters context;
     enum status s = decode_context(copy->context, &context);
     ASSERT(s == STATUS_OK); /* `take` has checked it */
-    if (context.is_copied && copy->original != NULL) copy_original(copy);
-    add_text(copy, ERROR_HEADER_PREFIX "topic", copy->topic);
-    add_number(copy, ERROR_HEADER_PREFIX "partition", (uint64_t)copy->partition);
-    add_number(copy, ERROR_HEADER_PREFIX "offset", copy->item.offset);
-    forward_copy_add_header(copy, slice_of_text(ERROR_HEADER_PREFIX "group"), context.group_id);
-    add_number(copy, ERROR_HEADER_PREFIX "delivery.count", copy->item.count);
-    add_text(copy, ERROR_HEADER_PREFIX "message",
-             copy->item.kind == SHARE_OUTCOME_REJECTED
-                 ? "Offset rejected by client."
-                 : "Offset delivery count exceeded the threshold.");
-    return true;
+    return dead_letter_compose(copy, &context);
 }
 
 const struct forward_source share_dead_letter_source = {

@@ -81,7 +81,7 @@ void share_delivery_archive(struct share_delivery *d, struct share_record *r,
     /* A leader with outdated metadata may not know yet that the group has a dead-letter topic. */
     bool is_outdated =
         cluster_version(d->owner->service->opts.cluster) < d->owner->state.metadata_version;
-    if (is_outdated || share_config(d)->dead_letter_topic[0] != '\0') {
+    if (is_outdated || share_has_dead_letter_topic(d)) {
         write_record(d, r,
                      (struct share_range){ .outcome = why, .delivery_count = delivery_count });
         return;

@@ -112,6 +112,8 @@ bool share_delivery_has_work(const struct share_delivery *d);
 
 /* share_dead_letters.c */
 extern const struct forward_source share_dead_letter_source;
+/* False also if that topic is the partition's own, which holds the records already. */
+bool share_has_dead_letter_topic(const struct share_delivery *d);
 void share_dead_letters_submit(struct share_partition *sp);
 
 /* share_calls.c: the handler of LEADER_CALL_SHARE */

@@ -18,6 +18,8 @@ enum {
     SHARE_SESSIONS_PARTITIONS_MAX = 1000000,
     /* A member id. Clients send UUIDs. Longer: INVALID_REQUEST. */
     SHARE_MEMBER_ID_MAX = 255,
+    /* Topics that one record passes through as a dead letter. It stays in the last one. */
+    SHARE_DEAD_LETTER_PATH_MAX = 32,
     /* Records that one request lists or replays. */
     SHARE_CALL_RECORDS_MAX = 10000,
 };

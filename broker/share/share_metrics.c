@@ -23,7 +23,7 @@ static const struct {
                   { "group", "topic" } },
     [DISCARDED] = { "share_records_discarded_total",
                     "Records that were rejected or reached the delivery limit in a share group "
-                    "without a dead-letter topic.",
+                    "without a dead-letter topic, or in that topic itself.",
                     { "group", "topic" } },
     [DEAD_LETTERS] = { "dead_letters_total",
                        "Records that a share group sent to its dead-letter topic, by reason: "

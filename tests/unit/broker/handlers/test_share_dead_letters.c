@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "tests/sim/cluster/staging_client.h"
 #include "tests/unit/broker/handlers/share_fixture.h"
 
 #define TOPIC_NAME "errors.deadletterqueue.topic.name"
@@ -176,6 +177,80 @@ static void dead_letter_is_written_once_whenever_the_leader_dies(void **state)
     assert_dead_letters(s, "dlq.t", expected);
 }
 
+/* ---- cycles ---- */
+
+static void create_dead_letter_topic(struct scene *s, const char *topic)
+{
+    create_topic(s, topic);
+    share_admin_configure_topic(s->k, topic, SETTINGS(ENABLED, "true"));
+}
+
+/* Starts the group at the beginning of the topic, and has it reject the one record there. */
+static void reject_in(struct scene *s, const char *group, const char *topic,
+                      const char *dead_letter_topic)
+{
+    struct share_call call = { .action = SHARE_ACTION_INITIALIZE,
+                               .group_id = slice_of_text(group),
+                               .state_epoch = 10,
+                               .start_timestamp_ms = -1 };
+    struct share_member m = member_of(s, topic);
+    m.group = group;
+    share_admin_configure_group(s->k, group, SETTINGS(TOPIC_NAME, dead_letter_topic));
+    assert_int_equal(share_admin_call(s->k, topic, 0, &call, NULL), KAFKA_NONE);
+    s->topic_id = share_admin_topic_id(s->k, topic);
+    fetch_send_to(&m, leader_of(s, topic, 0));
+    assert_string_equal(fetch_receive(&m), "0x1");
+    ack(&m, 0, "R");
+    flotilla_run(s->f, 1000);
+    struct share_reply reply;
+    call.action = SHARE_ACTION_DESCRIBE;
+    assert_int_equal(share_admin_call(s->k, topic, 0, &call, &reply), KAFKA_NONE);
+    assert_int_equal(reply.unfinished, 0);
+}
+
+static void group_that_reads_its_own_dead_letter_topic_adds_no_copy(void **state)
+{
+    struct scene *s = *state;
+    create_dead_letter_topic(s, "dlq.a");
+    append(s, "a");
+    reject_in(s, "g", "t", "dlq.a");
+    reject_in(s, "g", "dlq.a", "dlq.a");
+    assert_dead_letters(s, "dlq.a", "=|t|0|0|g|1|" REJECTED "\n");
+}
+
+static void record_passes_through_each_topic_of_a_cycle_once(void **state)
+{
+    struct scene *s = *state;
+    create_dead_letter_topic(s, "dlq.a");
+    create_dead_letter_topic(s, "dlq.b");
+    create_dead_letter_topic(s, "dlq.c");
+    append(s, "a");
+    reject_in(s, "g", "t", "dlq.a");
+    reject_in(s, "h", "dlq.a", "dlq.b");
+    reject_in(s, "i", "dlq.b", "dlq.c");
+    reject_in(s, "j", "dlq.c", "dlq.a");
+    assert_dead_letters(s, "dlq.c", "=|dlq.b|0|0|i|1|" REJECTED "|dlq.a,dlq.b,dlq.c\n");
+    assert_dead_letters(s, "dlq.a", "=|t|0|0|g|1|" REJECTED "\n");
+    assert_dead_letters(s, "dlq.b", "=|dlq.a|0|0|h|1|" REJECTED "|dlq.a,dlq.b\n");
+}
+
+/* It would return every dead letter to the group. */
+static void staging_topic_takes_no_dead_letters(void **state)
+{
+    struct scene *s = *state;
+    struct share_member a = member_of(s, "a");
+    assert_int_equal(kafka_create_configured(s->k, "dlq.later", -1,
+                                             SETTINGS("flotilla.deliver.to", "t", ENABLED, "true"),
+                                             SETTLE_MS, NULL),
+                     0);
+    configure(s, SETTINGS(TOPIC_NAME, "dlq.later"));
+    append(s, "a");
+    take(&a);
+    ack(&a, 0, "R");
+    assert_dead_letters(s, "dlq.later", "");
+    assert_int_equal(reported_wait(s), FORWARD_WAIT_TARGET_REFUSES);
+}
+
 #define SCENE(test) cmocka_unit_test_setup_teardown(test, share_setup, scene_teardown)
 
 int main(void)
@@ -187,6 +262,9 @@ int main(void)
         SCENE(topic_without_the_prefix_gets_nothing_and_the_leader_says_why),
         SCENE(leader_with_outdated_settings_keeps_archiving_records),
         SCENE(dead_letter_is_written_once_whenever_the_leader_dies),
+        SCENE(group_that_reads_its_own_dead_letter_topic_adds_no_copy),
+        SCENE(record_passes_through_each_topic_of_a_cycle_once),
+        SCENE(staging_topic_takes_no_dead_letters),
     };
     cmocka_set_test_filter(getenv("SIM_TEST"));
     return cmocka_run_group_tests_name("share_dead_letters", tests, NULL, NULL);

@@ -1,0 +1,108 @@
+#include "broker/share/dead_letter.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "broker/share/share_limits.h"
+
+#define ERROR_HEADER_PREFIX "__dlq.errors."
+/* Topic names with commas between them. The last is the topic that the dead letter was written to. */
+#define PATH_HEADER ERROR_HEADER_PREFIX "path"
+
+enum { PATH_BYTES_MAX = SHARE_DEAD_LETTER_PATH_MAX * (LIMIT_TOPIC_NAME + 1) };
+
+static bool is_error_header(struct slice key)
+{
+    struct slice prefix = slice_of_text(ERROR_HEADER_PREFIX);
+    return key.n >= prefix.n && slice_equal(slice_of(key.at, prefix.n), prefix);
+}
+
+/* ---- the path ---- */
+
+static bool path_ends_with(struct slice path, struct slice topic)
+{
+    if (path.n <= topic.n) return false;
+    const uint8_t *last = path.at + path.n - topic.n;
+    return last[-1] == ',' && slice_equal(slice_of(last, topic.n), topic);
+}
+
+/* The topics that the original has passed through, up to its own. Null if it is no dead letter.
+ *
+ * A path that ends elsewhere was copied by an application that submitted the record again. Such a
+ * record starts a new path, so that its next failure is reported. */
+static struct slice path_of_original(const struct forward_copy *copy)
+{
+    struct slice topic = slice_of_text(copy->topic), path = SLICE_NULL;
+    if (copy->original == NULL) return path;
+    struct reader headers = reader_of(copy->original->headers);
+    for (struct record_header h; record_header_next(&headers, &h);) {
+        if (slice_equal_text(h.key, PATH_HEADER) && h.value.n < PATH_BYTES_MAX &&
+            path_ends_with(h.value, topic))
+            return h.value;
+        if (is_error_header(h.key)) path = topic;
+    }
+    return path;
+}
+
+static bool path_may_continue_to(struct slice path, struct slice target)
+{
+    size_t topics = 0, start = 0;
+    for (size_t end = 0; end <= path.n; end++) {
+        if (end < path.n && path.at[end] != ',') continue;
+        if (slice_equal(slice_of(path.at + start, end - start), target)) return false;
+        start = end + 1;
+        topics++;
+    }
+    return topics < SHARE_DEAD_LETTER_PATH_MAX;
+}
+
+/* ---- headers ---- */
+
+static void add_text(struct forward_copy *copy, const char *key, const char *text)
+{
+    forward_copy_add_header(copy, slice_of_text(key), slice_of_text(text));
+}
+
+static void add_number(struct forward_copy *copy, const char *key, uint64_t number)
+{
+    char text[24];
+    snprintf(text, sizeof text, "%" PRIu64, number);
+    add_text(copy, key, text);
+}
+
+static void add_path(struct forward_copy *copy, struct slice path)
+{
+    char text[PATH_BYTES_MAX + LIMIT_TOPIC_NAME + 1];
+    snprintf(text, sizeof text, "%.*s,%.*s", (int)path.n, (const char *)path.at,
+             (int)copy->target.n, (const char *)copy->target.at);
+    add_text(copy, PATH_HEADER, text);
+}
+
+/* A record that was a dead letter before keeps only the new error headers, so that a producer cannot
+ * choose what `flotilla dlq replay` replays. */
+static void copy_original(struct forward_copy *copy)
+{
+    struct reader headers = reader_of(copy->original->headers);
+    copy->key = copy->original->key;
+    copy->value = copy->original->value;
+    for (struct record_header h; record_header_next(&headers, &h);)
+        if (!is_error_header(h.key)) forward_copy_add_header(copy, h.key, h.value);
+}
+
+bool dead_letter_compose(struct forward_copy *copy, const struct share_dead_letters *context)
+{
+    struct slice path = path_of_original(copy);
+    if (!slice_is_null(path) && !path_may_continue_to(path, copy->target)) return false;
+    if (context->is_copied && copy->original != NULL) copy_original(copy);
+    add_text(copy, ERROR_HEADER_PREFIX "topic", copy->topic);
+    add_number(copy, ERROR_HEADER_PREFIX "partition", (uint64_t)copy->partition);
+    add_number(copy, ERROR_HEADER_PREFIX "offset", copy->item.offset);
+    forward_copy_add_header(copy, slice_of_text(ERROR_HEADER_PREFIX "group"), context->group_id);
+    add_number(copy, ERROR_HEADER_PREFIX "delivery.count", copy->item.count);
+    add_text(copy, ERROR_HEADER_PREFIX "message",
+             copy->item.kind == SHARE_OUTCOME_REJECTED
+                 ? "Offset rejected by client."
+                 : "Offset delivery count exceeded the threshold.");
+    if (!slice_is_null(path)) add_path(copy, path);
+    return true;
+}

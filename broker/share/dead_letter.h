@@ -1,0 +1,15 @@
+/* Composes the dead letter of one record. Nothing here has effects, and any thread may call it.
+ *
+ * Share groups may read dead-letter topics and have dead letters of their own, so their settings can
+ * form a cycle. The dead letter of a dead letter therefore lists the topics that the record has passed
+ * through, and is never written to one of them again. */
+#ifndef FLOTILLA_BROKER_SHARE_DEAD_LETTER_H
+#define FLOTILLA_BROKER_SHARE_DEAD_LETTER_H
+
+#include "broker/forwarding/forwarder.h"
+#include "proto/gen/share_log.h"
+
+/* Returns false if the record gets no dead letter, because its path is cyclic or too long. */
+bool dead_letter_compose(struct forward_copy *copy, const struct share_dead_letters *context);
+
+#endif

@@ -1,0 +1,77 @@
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+#include "broker/share/dead_letter.h"
+#include "broker/share/share_limits.h"
+
+#define PATH "__dlq.errors.path"
+
+/* The path of the dead letter that a record with this path gets; NULL if it gets none. */
+static const char *next_path(const char *topic, const char *path, const char *target)
+{
+    static char text[1024];
+    struct writer w;
+    writer_init(&w, NULL);
+    record_header_encode(&w, slice_of_text(PATH), slice_of_text(path));
+    struct buf *headers = writer_finish_buf(&w);
+    struct record original = { .headers_n = 1, .headers = buf_slice(headers) };
+    struct forward_copy copy = { .topic = topic,
+                                 .target = slice_of_text(target),
+                                 .original = &original };
+    writer_init(&copy.headers, NULL);
+    bool has_copy =
+        dead_letter_compose(&copy, &(struct share_dead_letters){ .group_id = slice_of_text("g"),
+                                                                 .is_copied = true });
+    struct buf *composed = writer_finish_buf(&copy.headers);
+    struct reader r = reader_of(buf_slice(composed));
+    text[0] = '\0';
+    for (struct record_header h; record_header_next(&r, &h);)
+        if (slice_equal_text(h.key, PATH)) slice_to_text(h.value, text, sizeof text);
+    buf_unref(composed);
+    buf_unref(headers);
+    return has_copy ? text : NULL;
+}
+
+static void path_ends_before_a_topic_that_it_contains(void **state)
+{
+    assert_null(next_path("c", "a,b,c", "a"));
+    assert_null(next_path("c", "a,b,c", "b"));
+    assert_null(next_path("c", "a,b,c", "c"));
+    assert_string_equal(next_path("c", "ab,c", "a"), "ab,c,a");
+}
+
+/* An application has written it to "t" with its old headers, directly or through a staging topic. */
+static void resubmitted_record_gets_a_dead_letter_again(void **state)
+{
+    assert_string_equal(next_path("t", "a,b", "a"), "t,a");
+    assert_string_equal(next_path("t", "a,at", "a"), "t,a");
+    assert_string_equal(next_path("t", NULL, "a"), "t,a");
+}
+
+static void path_has_a_limited_length(void **state)
+{
+    char path[1024] = "0,1", topic[16] = "1", target[16];
+    for (int topics = 2; topics < SHARE_DEAD_LETTER_PATH_MAX; topics++) {
+        snprintf(target, sizeof target, "%d", topics);
+        const char *longer = next_path(topic, path, target);
+        assert_non_null(longer);
+        memcpy(path, longer, sizeof path);
+        memcpy(topic, target, sizeof topic);
+    }
+    assert_null(next_path(topic, path, "another"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(path_ends_before_a_topic_that_it_contains),
+        cmocka_unit_test(resubmitted_record_gets_a_dead_letter_again),
+        cmocka_unit_test(path_has_a_limited_length),
+    };
+    return cmocka_run_group_tests_name("dead_letter", tests, NULL, NULL);
+}
