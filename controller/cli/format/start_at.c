@@ -8,12 +8,7 @@
 #include <time.h>
 
 #include "common/config/quantity.h"
-
-/* As seconds these are the years 2001 to 2286; as milliseconds they are all in early 1970. */
-#define SECONDS_MIN INT64_C(1000000000)
-#define SECONDS_END INT64_C(10000000000)
-/* The year 2001 in microseconds. */
-#define MICROSECONDS_MIN (SECONDS_MIN * 1000000)
+#include "common/config/unix_time.h"
 
 static bool number_parse(const char *text, int64_t *out)
 {
@@ -93,17 +88,17 @@ static bool iso_time_parse(const char *at, struct start_at *out)
     return true;
 }
 
-static bool epoch_time_check(struct start_at *s, struct err *err)
+/* In the wrong unit, a time selects all records or none, and a trim or a reset acts on that. */
+static bool epoch_time_check(const struct start_at *s, struct err *err)
 {
-    if (s->number >= SECONDS_MIN && s->number < SECONDS_END) {
-        err_set(err,
-                "looks like seconds since 1970, but @ takes milliseconds; did you mean @%lld000?",
-                (long long)s->number);
-        return false;
-    }
-    if (s->number >= MICROSECONDS_MIN)
-        s->warning = "looks like microseconds or nanoseconds, but is read as milliseconds";
-    return true;
+    enum unix_time_guess guess = unix_time_guess(s->number);
+    if (guess != UNIX_TIME_SECONDS && guess != UNIX_TIME_FINER) return true;
+    int64_t meant_ms = guess == UNIX_TIME_SECONDS ? s->number * 1000 : s->number;
+    while (unix_time_guess(meant_ms) == UNIX_TIME_FINER) meant_ms /= 1000;
+    err_set(err, "looks like %s since 1970, but @ takes milliseconds; did you mean @%lld?",
+            guess == UNIX_TIME_SECONDS ? "seconds" : "microseconds or nanoseconds",
+            (long long)meant_ms);
+    return false;
 }
 
 static bool time_parse(const char *text, int64_t now_ms, struct start_at *out, struct err *err)

@@ -13,6 +13,7 @@
 
 #include "common/base/assert.h"
 #include "common/config/text.h"
+#include "common/config/unix_time.h"
 #include "controller/cli/client/brokers.h"
 #include "controller/cli/client/credentials.h"
 #include "controller/cli/commands/records/record_commands.h"
@@ -63,6 +64,7 @@ struct producing {
     struct arena step_arena; /* what the records of one step need besides their lines */
     bool is_raw, needs_staging_topic;
     uint64_t lines_count, keyless_count; /* read so far; those that lack the separator */
+    uint64_t in_seconds_count;           /* lines whose timestamp looks like seconds */
     int32_t partition;                   /* -1: by key, else in turn */
     struct arena arena;                  /* of place */
     struct topic_place place;
@@ -264,6 +266,11 @@ static bool sort_line(struct producing *p, struct slice line, int64_t now_ms, st
                  "line %" PRIu64
                  " does not contain the key separator '%s' and is written without a key",
                  p->lines_count, args_text(p->cli->args, "key", NULL));
+    if (unix_time_guess(record.timestamp_ms) == UNIX_TIME_SECONDS && p->in_seconds_count++ == 0)
+        cli_warn(p->cli,
+                 "the timestamp in line %" PRIu64 " looks like seconds, but is written as "
+                 "milliseconds; retention may delete so old a record at once",
+                 p->lines_count);
     if (p->partition >= 0) partition = p->partition;
     if (partition < 0)
         partition = !slice_is_null(record.key) ? partition_of_key(record.key, p->lanes_n)

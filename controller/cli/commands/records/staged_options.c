@@ -27,12 +27,16 @@ static int add_time(struct cli *cli, struct record_input *input, const char *tex
     struct start_at at;
     struct err err = { "" };
     bool is_time = start_at_parse(text, 0, &at, &err) && at.kind == START_AT_TIME && text[0] != '-';
+    if (!is_time && text[0] == '@' && at.number > 0) /* it has another unit */
+        return cli_fail(cli, CLI_USAGE, "invalid --at '%s': %s", text, err.text);
     if (!is_time)
         return cli_fail(cli, CLI_USAGE,
                         "invalid --at '%s': expected a date and time such as 2027-01-31T12:00:00Z, "
                         "or @MILLISECONDS since 1970",
                         text);
     if (at.warning != NULL) cli_warn(cli, "--at '%s' %s", text, at.warning);
+    if (at.number < env_wall_ms(cli->opts->env))
+        cli_warn(cli, "--at '%s' has passed, so the records are not delayed", text);
     return add_header(cli, input, HEADER_DELIVER_AT,
                       arena_printf(&cli->arena, "%" PRId64, at.number));
 }

@@ -66,9 +66,11 @@ static void times_are_read_as_milliseconds_since_1970(void **state)
         { "-1d12h", -129600000 },
         { "-36500d", -1767225600000 },
     };
-    static const char *const wrong[] = { "2026-02-30",       "2026-00-01",  "01/02/2026",
-                                         "2026-01-01T24:00", "2026-01-01T", "2026-01-01T00:00 CET",
-                                         "@1767225600",      "1h" };
+    static const char *const wrong[] = { "2026-02-30",        "2026-00-01",
+                                         "01/02/2026",        "2026-01-01T24:00",
+                                         "2026-01-01T",       "2026-01-01T00:00 CET",
+                                         "@1767225600",       "1h",
+                                         "@1767225600000000", "@1767225600000000000" };
     struct start_at s;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         assert_true(start_at_parse(rows[i].text, new_year_ms, &s, NULL));
