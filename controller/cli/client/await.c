@@ -4,7 +4,9 @@
 
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/topic_status.h"
+#include "controller/cli/format/forward_status.h"
 #include "controller/cli/format/operation_view.h"
+#include "controller/cli/format/transaction_status.h"
 #include "proto/kafka_error.h"
 #include "proto/status_code.h"
 
@@ -140,6 +142,12 @@ bool await_nodes_are_healthy(const struct cluster_status_response *s, char line[
     return true;
 }
 
+static bool records_flow(const struct cluster_status_response *s, char line[AWAIT_LINE_SIZE])
+{
+    return forward_status_is_clear(s, line, AWAIT_LINE_SIZE) &&
+           transaction_status_is_clear(s, line, AWAIT_LINE_SIZE);
+}
+
 bool await_is_met(const struct await *a, const struct cluster_status_response *s,
                   char line[AWAIT_LINE_SIZE])
 {
@@ -147,7 +155,7 @@ bool await_is_met(const struct await *a, const struct cluster_status_response *s
     if (a->controller >= 0) return controller_votes(a, s, line);
     if (a->until_gone) return topic_is_gone(a, s, line);
     return partitions_are_settled(a, s, line) &&
-           (!a->prefers_all_nodes || await_nodes_are_healthy(s, line));
+           (!a->prefers_all_nodes || (await_nodes_are_healthy(s, line) && records_flow(s, line)));
 }
 
 /* ---- asking until it is so ---- */

@@ -7,5 +7,7 @@
 
 /* Names the partitions whose delayed messages, check requests or dead letters wait, and says why. */
 void forward_status_add(const struct cluster_status_response *s, struct config_text *text);
+/* False if records wait; `line` then names the first such partition. */
+bool forward_status_is_clear(const struct cluster_status_response *s, char *line, size_t size);
 
 #endif

@@ -1,6 +1,7 @@
 #include "controller/cli/format/transaction_status.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 enum { NAMED_MAX = 20 };
 
@@ -21,4 +22,16 @@ void transaction_status_add(const struct cluster_status_response *s, struct conf
     if (overdue > NAMED_MAX)
         config_text_add(text, "%" PRIu32 " more partitions have such a transaction; see -o json\n",
                         overdue - NAMED_MAX);
+}
+
+bool transaction_status_is_clear(const struct cluster_status_response *s, char *line, size_t size)
+{
+    for (uint32_t i = 0; i < s->partitions.n; i++) {
+        const struct cluster_status_partition *p = &s->partitions.at[i];
+        if (p->overdue_transaction_minutes == 0) continue;
+        snprintf(line, size, "%.*s-%d: an overdue transaction blocks read_committed consumers",
+                 (int)p->topic.n, (const char *)p->topic.at, p->partition);
+        return false;
+    }
+    return true;
 }

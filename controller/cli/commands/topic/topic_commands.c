@@ -14,6 +14,7 @@
 #include "controller/cli/client/undo.h"
 #include "controller/cli/commands/operations/operation_commands.h"
 #include "controller/cli/commands/topic/topic_config.h"
+#include "controller/cli/commands/topic/topic_dependents.h"
 #include "controller/cli/commands/topic/topic_show.h"
 #include "controller/cli/commands/topic/topic_trim.h"
 #include "controller/cli/format/status_view.h"
@@ -320,6 +321,7 @@ static int run_delete(struct cli *cli, const struct args *args)
     bool has_internal = false;
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
     int failed = topic_set_of_controllers(cli, &topics);
+    if (failed == CLI_DONE) failed = topic_dependents_warn(cli, &topics);
     if (failed != CLI_DONE) return failed;
     for (size_t i = 0; i < topics.n; i++) has_internal |= topic_set_is_internal(topics.names[i]);
     if (!confirm(cli, "%sDelete %s with all records?",

@@ -1,0 +1,67 @@
+#include "controller/cli/commands/topic/topic_dependents.h"
+
+#include "common/config/staging_topic.h"
+#include "controller/cli/client/admin.h"
+#include "controller/cli/client/scratch.h"
+#include "controller/cli/commands/topic/topic_config.h"
+
+#define DEAD_LETTER_TOPIC_ENABLE "errors.deadletterqueue.group.enable"
+
+static void warn_of_setting(struct cli *cli, const struct topic_set *deleted, const char *topic,
+                            const struct describe_configs_config *setting)
+{
+    bool is_target = slice_equal_text(setting->name, STAGING_DELIVER_TO);
+    if (topic_set_has(deleted, slice_of_text(topic))) {
+        if (slice_equal_text(setting->name, DEAD_LETTER_TOPIC_ENABLE) &&
+            slice_equal_text(setting->value, "true"))
+            cli_warn(cli,
+                     "%s is a dead-letter topic; the failed records of share groups that name it "
+                     "will wait until it is created again",
+                     topic);
+    } else if ((is_target || slice_equal_text(setting->name, STAGING_CHECK_TOPIC)) &&
+               topic_set_has(deleted, setting->value)) {
+        cli_warn(cli,
+                 "%.*s is the %s of staging topic %s, whose %s will wait until it is created again",
+                 (int)setting->value.n, (const char *)setting->value.at,
+                 is_target ? "target" : "check topic", topic,
+                 is_target ? "messages" : "check requests");
+    }
+}
+
+static int warn_of_topic(struct cli *cli, const struct topic_set *deleted, struct slice name)
+{
+    struct describe_configs_config_array settings;
+    struct arena outer = scratch_begin(cli);
+    const char *topic = arena_text(&cli->arena, name);
+    int failed = topic_config_own(cli, topic, &settings);
+    for (uint32_t i = 0; i < settings.n; i++) warn_of_setting(cli, deleted, topic, &settings.at[i]);
+    scratch_end(cli, outer);
+    return failed;
+}
+
+static int warn_of_staging_topics(struct cli *cli, const struct topic_set *deleted)
+{
+    struct cluster_status_response s;
+    struct err err;
+    enum status status =
+        admin_cluster_status(cli_controllers(cli), NULL, cli->timeout_ms, &cli->arena, &s, &err);
+    if (status != STATUS_OK) return cli_fail_unanswered(cli, status, &err);
+    int failed = CLI_DONE;
+    for (uint32_t i = 0; failed == CLI_DONE && i < s.partitions.n; i++) {
+        const struct cluster_status_partition *p = &s.partitions.at[i];
+        if (p->partition == 0 && !p->is_deleting && is_staging_topic(p->topic_id) &&
+            !topic_set_has(deleted, p->topic))
+            failed = warn_of_topic(cli, deleted, p->topic);
+    }
+    return failed;
+}
+
+int topic_dependents_warn(struct cli *cli, const struct topic_set *deleted)
+{
+    struct arena outer = scratch_begin(cli);
+    int failed = warn_of_staging_topics(cli, deleted);
+    scratch_end(cli, outer);
+    for (size_t i = 0; failed == CLI_DONE && i < deleted->n; i++)
+        failed = warn_of_topic(cli, deleted, slice_of_text(deleted->names[i]));
+    return failed;
+}
