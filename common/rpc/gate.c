@@ -383,6 +383,7 @@ void gate_listener_init(struct gate_listener *l, struct gate *g, enum listener_k
 {
     *l = (struct gate_listener){ .kind = kind, .methods = methods, .gate = g };
     list_init(&l->pending);
+    authenticator_offer(g->authenticator, methods);
 }
 
 static double pending_sessions(void *arg)

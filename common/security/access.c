@@ -164,15 +164,30 @@ bool access_lacks_credentials(const struct access *a)
     return a->rows.are_credentials_withheld;
 }
 
-const struct scram_credential *access_credential(const struct access *a, struct slice user,
-                                                 enum scram_mechanism mechanism)
+static const struct stored_credential *credential_row(const struct access *a, struct slice user,
+                                                      enum scram_mechanism mechanism)
 {
     const struct stored_credential_array *rows = &a->rows.credentials;
     if (rows->n == 0) return NULL;
     struct stored_credential key = { .user = user, .mechanism = (int8_t)mechanism };
-    const struct stored_credential *row =
-        bsearch(&key, rows->at, rows->n, sizeof key, compare_credentials);
-    return row != NULL ? &a->credentials[row - rows->at] : NULL;
+    return bsearch(&key, rows->at, rows->n, sizeof key, compare_credentials);
+}
+
+const struct scram_credential *access_credential(const struct access *a, struct slice user,
+                                                 enum scram_mechanism mechanism)
+{
+    const struct stored_credential *row = credential_row(a, user, mechanism);
+    return row != NULL ? &a->credentials[row - a->rows.credentials.at] : NULL;
+}
+
+const struct scram_credential *access_latest_credential(const struct access *a, struct slice user,
+                                                        enum scram_mechanism preferred)
+{
+    const struct stored_credential *row = credential_row(a, user, preferred);
+    if (row == NULL || row->is_superseded)
+        row = credential_row(a, user, preferred == SCRAM_SHA_256 ? SCRAM_SHA_512 : SCRAM_SHA_256);
+    if (row == NULL || row->is_superseded) return NULL;
+    return &a->credentials[row - a->rows.credentials.at];
 }
 
 struct slice access_secret(const struct access *a)

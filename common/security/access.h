@@ -40,6 +40,10 @@ bool access_lacks_credentials(const struct access *a);
 /* NULL if the user has no credential for the mechanism. */
 const struct scram_credential *access_credential(const struct access *a, struct slice user,
                                                  enum scram_mechanism mechanism);
+/* The credential that holds the user's latest password, or NULL if that one was deleted. `preferred`
+ * decides between two that were set together, or before feature level 3 recorded their order. */
+const struct scram_credential *access_latest_credential(const struct access *a, struct slice user,
+                                                        enum scram_mechanism preferred);
 /* ACCESS_SECRET_BYTES from which the salts of unknown users are derived. It is created with the
  * first user and never changes. Until then it is a null slice. */
 struct slice access_secret(const struct access *a);

@@ -25,6 +25,7 @@ struct authenticator {
     struct env *env;
     struct authenticator_settings settings;
     const struct access *access;
+    unsigned offered; /* the methods of all listeners */
     struct password_checker *passwords;
     struct failures *failures; /* ordered by their latest failure */
     uint8_t own_secret[ACCESS_SECRET_BYTES];
@@ -54,6 +55,11 @@ struct authenticator *authenticator_new(struct env *env, struct metrics *metrics
 void authenticator_configure(struct authenticator *a, const struct authenticator_settings *settings)
 {
     a->settings = *settings;
+}
+
+void authenticator_offer(struct authenticator *a, unsigned methods)
+{
+    a->offered |= methods;
 }
 
 static bool has_user(void *arg, struct slice user)
@@ -102,8 +108,12 @@ bool authenticator_knows_users(const struct authenticator *a)
     return a->access != NULL && !access_lacks_credentials(a->access);
 }
 
-static enum scram_mechanism mechanism_of(enum auth_method method)
+/* For PLAIN it is SHA-256, unless the listeners offer only SHA-512: that is then the credential
+ * that the operator keeps up to date. */
+static enum scram_mechanism mechanism_of(const struct authenticator *a, enum auth_method method)
 {
+    unsigned scram = a->offered & (AUTH_BIT(AUTH_SCRAM_SHA_256) | AUTH_BIT(AUTH_SCRAM_SHA_512));
+    if (method == AUTH_PLAIN && scram == AUTH_BIT(AUTH_SCRAM_SHA_512)) return SCRAM_SHA_512;
     return method == AUTH_SCRAM_SHA_512 ? SCRAM_SHA_512 : SCRAM_SHA_256;
 }
 
@@ -111,9 +121,9 @@ const struct scram_credential *authenticator_credential(const struct authenticat
                                                         struct slice user, enum auth_method method)
 {
     if (a->access == NULL) return NULL;
-    const struct scram_credential *c = access_credential(a->access, user, mechanism_of(method));
-    if (c == NULL && method == AUTH_PLAIN) c = access_credential(a->access, user, SCRAM_SHA_512);
-    return c;
+    enum scram_mechanism mechanism = mechanism_of(a, method);
+    return method == AUTH_PLAIN ? access_latest_credential(a->access, user, mechanism)
+                                : access_credential(a->access, user, mechanism);
 }
 
 /* The cluster has no secret until it has a user, and until then there is nothing to hide. */
@@ -130,7 +140,7 @@ static struct slice secret_of(struct authenticator *a)
 void authenticator_fake_credential(struct authenticator *a, struct slice user,
                                    enum auth_method method, struct scram_credential *out)
 {
-    *out = (struct scram_credential){ .mechanism = mechanism_of(method),
+    *out = (struct scram_credential){ .mechanism = mechanism_of(a, method),
                                       .iterations = SCRAM_ITERATIONS_DEFAULT,
                                       .salt_bytes = SCRAM_SALT_BYTES_DEFAULT };
     scram_hmac(out->mechanism, secret_of(a), user, out->salt);

@@ -23,6 +23,8 @@ struct authenticator_settings {
 struct authenticator *authenticator_new(struct env *env, struct metrics *metrics);
 void authenticator_configure(struct authenticator *a,
                              const struct authenticator_settings *settings);
+/* Notes the methods of a listener. */
+void authenticator_offer(struct authenticator *a, unsigned methods);
 /* Borrowed until the next call. NULL, as at first, means that the users are not known. */
 void authenticator_set_access(struct authenticator *a, const struct access *access);
 /* No login may be left, and the password checker must have stopped. */

@@ -36,6 +36,11 @@ static void need_at_most(struct applying *a, const char *literal, int64_t limit,
 
 /* ---- users ---- */
 
+static bool tracks_superseded(const struct applying *a)
+{
+    return a->s->facts.feature_level >= FEATURE_LEVEL_3;
+}
+
 static int delete_credential(struct applying *a, const struct stored_credential *row)
 {
     struct sql q =
@@ -47,7 +52,10 @@ static int delete_credential(struct applying *a, const struct stored_credential 
 
 static int put_credential(struct applying *a, const struct stored_credential *row)
 {
-    struct sql q = sql_begin(a->s, "REPLACE INTO scram_credentials VALUES (?, ?, ?, ?, ?, ?, ?)");
+    struct sql q =
+        tracks_superseded(a)
+            ? sql_begin(a->s, "REPLACE INTO scram_credentials VALUES (?, ?, ?, ?, ?, ?, ?, ?)")
+            : sql_begin(a->s, "REPLACE INTO scram_credentials VALUES (?, ?, ?, ?, ?, ?, ?)");
     sql_bind_text(&q, row->user);
     sql_bind_int(&q, row->mechanism);
     sql_bind_int(&q, row->iterations);
@@ -55,12 +63,36 @@ static int put_credential(struct applying *a, const struct stored_credential *ro
     sql_bind_blob(&q, row->stored_key);
     sql_bind_blob(&q, row->server_key);
     sql_bind_text(&q, a->principal);
+    if (tracks_superseded(a)) sql_bind_int(&q, row->is_superseded);
     return sql_run(&q);
+}
+
+/* Kafka's API changes one mechanism at a time, so the user's other credential may hold the password
+ * that was just replaced or deleted. It stays valid for its own mechanism, but not for PLAIN. */
+static void supersede_credentials(struct applying *a,
+                                  const struct metadata_command_alter_credentials *x)
+{
+    for (uint32_t i = 0; i < x->deletions.n; i++) {
+        struct sql q = sql_begin(a->s, "UPDATE scram_credentials SET is_superseded = 1"
+                                       " WHERE user IN (SELECT user FROM scram_credentials"
+                                       " WHERE user = ? AND mechanism = ? AND NOT is_superseded)");
+        sql_bind_text(&q, x->deletions.at[i].user);
+        sql_bind_int(&q, x->deletions.at[i].mechanism);
+        sql_run(&q);
+    }
+    for (uint32_t i = 0; i < x->upsertions.n; i++) {
+        if (x->upsertions.at[i].is_superseded) continue;
+        struct sql q =
+            sql_begin(a->s, "UPDATE scram_credentials SET is_superseded = 1 WHERE user = ?");
+        sql_bind_text(&q, x->upsertions.at[i].user);
+        sql_run(&q);
+    }
 }
 
 void apply_alter_credentials(struct applying *a, const struct metadata_command_alter_credentials *x)
 {
     if (!need_level_2(a)) return;
+    if (tracks_superseded(a)) supersede_credentials(a, x);
     int changed = 0;
     for (uint32_t i = 0; i < x->deletions.n; i++)
         changed += delete_credential(a, &x->deletions.at[i]);

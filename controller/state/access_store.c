@@ -22,8 +22,12 @@ static void read_credentials(struct store *s, struct arena *a, struct stored_cre
 {
     ASSERT(
         stored_credential_array_init(out, a, count(s, "SELECT count(*) FROM scram_credentials")));
-    struct sql q = sql_begin(s, "SELECT user, mechanism, iterations, salt, stored_key, server_key"
-                                " FROM scram_credentials ORDER BY user, mechanism");
+    struct sql q =
+        s->facts.feature_level >= FEATURE_LEVEL_3
+            ? sql_begin(s, "SELECT user, mechanism, iterations, salt, stored_key, server_key,"
+                           " is_superseded FROM scram_credentials ORDER BY user, mechanism")
+            : sql_begin(s, "SELECT user, mechanism, iterations, salt, stored_key, server_key, 0"
+                           " FROM scram_credentials ORDER BY user, mechanism");
     for (uint32_t i = 0; i < out->n && sql_row(&q); i++) {
         struct stored_credential *row = &out->at[i];
         row->user = next_slice(&q, a);
@@ -32,6 +36,7 @@ static void read_credentials(struct store *s, struct arena *a, struct stored_cre
         row->salt = next_slice(&q, a);
         row->stored_key = next_slice(&q, a);
         row->server_key = next_slice(&q, a);
+        row->is_superseded = sql_int(&q) != 0;
     }
     sql_end(&q);
 }
