@@ -18,6 +18,7 @@
 #include "controller/api/api_table.h"
 #include "controller/api/handlers.h"
 #include "controller/context/peers.h"
+#include "controller/reconcile/broker_rules.h"
 #include "controller/state/page_scrub.h"
 
 enum {
@@ -234,6 +235,7 @@ static enum status open_allow(struct controller *c, struct err *err)
 static void open_parts(struct controller *c)
 {
     use_access(c);
+    c->broker_rules = broker_rules_new();
     c->sessions = sessions_new(&(struct sessions_opts){
         .env = c->env,
         .timeout_ms = (uint64_t)c->config->broker_session_timeout_ms,
@@ -454,6 +456,7 @@ void controller_free(struct controller *c)
     reconciler_free(c->reconciler);
     quorum_free(c->quorum);
     sessions_free(c->sessions);
+    broker_rules_free(c->broker_rules);
     founder_free(c->founder);
     access_unref(c->access);
     metadata_group_free(c->metadata);

@@ -413,6 +413,25 @@ static enum report_scope next_scope(struct session *s)
     return is_due ? REPORT_ALL_REPLICAS : REPORT_NOTED_REPLICAS;
 }
 
+static void put_principals(struct arena *arena, const struct config_principals *from,
+                           struct string_array *to)
+{
+    to->at = arena_array(arena, from->count, sizeof *to->at);
+    to->n = (uint32_t)from->count;
+    ASSERT(to->n == 0 || to->at != NULL);
+    for (uint32_t i = 0; i < to->n; i++)
+        to->at[i] = slice_of_text(arena_text(arena, slice_of_text(from->item[i])));
+}
+
+/* The controller leader applies them to the users of the console. */
+static void put_access_rules(struct session *s, struct broker_heartbeat_request *q)
+{
+    const struct config_security *security = &s->opts.config->security;
+    q->authorization = (uint8_t)security->authorization;
+    put_principals(&s->arena, &security->super_users, &q->super_users);
+    put_principals(&s->arena, &security->deny_principals, &q->deny_principals);
+}
+
 static void heartbeat_start(struct session *s)
 {
     struct broker_heartbeat_request *q = &s->said;
@@ -426,6 +445,7 @@ static void heartbeat_start(struct session *s)
     q->image_version = cluster_version(s->opts.cluster);
     q->access_version = image_file_access_version(s->opts.image);
     q->is_shutting_down = s->is_farewell;
+    put_access_rules(s, q);
     s->opts.before_report(s->opts.owner);
     report_fill(s->report, next_scope(s), &s->arena, q);
     s->is_calling = true;

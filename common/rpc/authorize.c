@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "common/rpc/gate.h"
 #include "common/rpc/service.h"
 #include "common/security/audit.h"
 
@@ -18,6 +19,9 @@ static struct authorizer_client client_of(const struct request *r)
     if (r->forwarded != NULL) {
         client.api = r->forwarded->api->name;
         client.origin = r->forwarded->origin;
+        /* The client has passed the gate of another process, and not this one's. */
+        client.is_locked_out =
+            authenticator_denies(gate_authenticator(service_gate(r->service)), &r->principal);
     }
     return client;
 }

@@ -1,5 +1,6 @@
 #include "common/rpc/relayed.h"
 
+#include "common/security/audit.h"
 #include "proto/gen/api.h"
 #include "proto/status_code.h"
 
@@ -67,6 +68,33 @@ static bool needs_connection(int16_t api_key)
            api_key == API_GET_TOPIC_METADATA;
 }
 
+static const char CLIENT_ID[] = "flotilla-console";
+
+void relayed_audit_lockout(struct service *s, const struct relay_request *q)
+{
+    struct caller user;
+    const struct api *api = api_find(q->api_key);
+    if (!caller_init(&user, q)) return;
+    audit_record(service_audit(s), &(struct audit_event){
+                                       .kind = AUDIT_AUTHORIZATION,
+                                       .outcome = AUDIT_DENIED,
+                                       .principal = &user.principal,
+                                       .ip = &user.ip,
+                                       .client_id = slice_of_text(CLIENT_ID),
+                                       .api = api != NULL ? api->name : NULL,
+                                       .detail = "the principal is in deny_principals",
+                                   });
+}
+
+/* A controller's super user escapes that controller's mode, but not the rules of a broker. */
+static struct authorizer_origin origin_of(const struct relayed *r, const struct relay_request *q)
+{
+    if (r->kind == LISTENER_KAFKA && q->is_super_user)
+        return (struct authorizer_origin){ .mode = AUTHORIZER_OFF };
+    return (struct authorizer_origin){ (enum authorizer_mode)q->authorization_mode,
+                                       q->is_super_user };
+}
+
 void relayed_start(struct relayed *r, const struct relay_request *q)
 {
     r->caller = (struct caller){ .listener = r->listener };
@@ -80,7 +108,7 @@ void relayed_start(struct relayed *r, const struct relay_request *q)
     }
     struct request_header header = { .api_key = q->api_key,
                                      .api_version = q->api_version,
-                                     .client_id = slice_of_text("flotilla-console") };
+                                     .client_id = slice_of_text(CLIENT_ID) };
     const struct api_row *row = service_client_row(r->service, &header);
     if (row == NULL || needs_connection(q->api_key)) {
         finish(r, STATUS_UNSUPPORTED_VERSION, "this API or version cannot be relayed to this node");
@@ -88,7 +116,7 @@ void relayed_start(struct relayed *r, const struct relay_request *q)
     }
     r->client = (struct forwarded_client){
         .api = api_find(q->api_key),
-        .origin = { (enum authorizer_mode)q->authorization_mode, q->is_super_user },
+        .origin = origin_of(r, q),
     };
     struct buf *body = buf_copy(NULL, records_piece(&q->body).slice);
     service_handle_local(r->service, r->kind, &r->caller, &r->client, &r->slot, &header,

@@ -39,6 +39,9 @@ void relayed_start(struct relayed *r, const struct relay_request *q);
 /* Tells the handler that its caller has gone, so that it stops waiting. The callback still runs. */
 void relayed_abandon(struct relayed *r);
 
+/* Records that a request was rejected because `deny_principals` lists its user. */
+void relayed_audit_lockout(struct service *s, const struct relay_request *q);
+
 /* Responds to a Relay request. The arguments are those of the callback above. */
 void relayed_respond(struct request *take_r, enum status result, struct piece body,
                      const char *text);

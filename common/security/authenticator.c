@@ -146,13 +146,17 @@ void authenticator_fake_credential(struct authenticator *a, struct slice user,
     scram_hmac(out->mechanism, secret_of(a), user, out->salt);
 }
 
+bool authenticator_denies(const struct authenticator *a, const struct principal *principal)
+{
+    return a->settings.is_denied != NULL && a->settings.is_denied(a->settings.owner, principal);
+}
+
 bool authenticator_admits(const struct authenticator *a, const struct principal *principal,
                           enum auth_method method)
 {
-    const struct authenticator_settings *s = &a->settings;
     bool uses_password =
         method == AUTH_PLAIN || method == AUTH_SCRAM_SHA_256 || method == AUTH_SCRAM_SHA_512;
-    if (s->is_denied != NULL && s->is_denied(s->owner, principal)) return false;
+    if (authenticator_denies(a, principal)) return false;
     return !uses_password || authenticator_credential(a, principal_name(principal), method) != NULL;
 }
 

@@ -30,6 +30,8 @@ void authenticator_set_access(struct authenticator *a, const struct access *acce
 /* No login may be left, and the password checker must have stopped. */
 void authenticator_free(struct authenticator *a);
 
+/* Whether this process's `deny_principals` lists the principal. */
+bool authenticator_denies(const struct authenticator *a, const struct principal *principal);
 /* Whether a principal that logged in with `method` may still have a session: it is not denied, and
  * if it used a password, its user still exists. */
 bool authenticator_admits(const struct authenticator *a, const struct principal *principal,

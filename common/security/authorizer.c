@@ -110,6 +110,7 @@ struct authorizer_decision authorizer_decide(const struct authorizer *a,
                                              const struct authorizer_client *client,
                                              const struct authorizer_action *action)
 {
+    if (client->is_locked_out) return (struct authorizer_decision){ .verdict = AUTHORIZER_DENIED };
     enum authorizer_mode mode = client->origin.mode > a->mode ? client->origin.mode : a->mode;
     if (mode == AUTHORIZER_OFF || client->origin.is_super_user ||
         authorizer_is_super_user(a, client->principal))
@@ -131,7 +132,7 @@ struct authorizer_decision authorizer_decide(const struct authorizer *a,
     };
 }
 
-static void trace_denial(struct authorizer *a, const struct audit_event *denial)
+static void trace_denial(struct authorizer *a, const struct audit_event *denial, const char *reason)
 {
     char left_out[TRACE_LEFT_OUT_SIZE], address[IP_TEXT_SIZE];
     char principal[TRACE_ESCAPED_SIZE], resource[TRACE_ESCAPED_SIZE];
@@ -144,7 +145,7 @@ static void trace_denial(struct authorizer *a, const struct audit_event *denial)
                trace_escape(slice_of_text(principal_text(denial->principal)), principal),
                ip_text(denial->ip, address), denial->api != NULL ? denial->api : "none",
                denial->operation, denial->resource_type, trace_escape(denial->resource, resource),
-               denial->rule != NULL ? "deny_acl" : "no_matching_acl", left_out);
+               reason, left_out);
 }
 
 static void report_denial(struct authorizer *a, const struct authorizer_client *client,
@@ -165,10 +166,12 @@ static void report_denial(struct authorizer *a, const struct authorizer_client *
         .resource = action->is_any_resource ? slice_of_text(ACL_WILDCARD) : action->resource_name,
         .operation = acl_operation_name(action->operation),
         .rule = decision.rule != NULL ? rule : NULL,
+        .detail = client->is_locked_out ? "the principal is in deny_principals" : client->detail,
     };
+    const char *reason = decision.rule != NULL ? "deny_acl" : "no_matching_acl";
     ++*denials_of(a, action->resource_type, is_enforced ? AUTHORIZER_ENFORCE : AUTHORIZER_AUDIT);
     audit_record(a->audit, &denial);
-    trace_denial(a, &denial);
+    trace_denial(a, &denial, client->is_locked_out ? "deny_principals" : reason);
 }
 
 bool authorizer_check(struct authorizer *a, const struct authorizer_client *client,

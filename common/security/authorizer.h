@@ -31,9 +31,10 @@ struct authorizer_client {
     const struct principal *principal;
     const struct env_ip *ip;
     struct authorizer_origin origin; /* zero unless the request was forwarded */
-    /* Only for reports; both may be null. */
+    bool is_locked_out; /* by `deny_principals`, which denies everything in every mode */
+    /* Only for reports; all may be null. */
     struct slice client_id;
-    const char *api;
+    const char *api, *detail;
 };
 
 struct authorizer_action {

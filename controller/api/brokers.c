@@ -8,6 +8,7 @@
  * 3 on_registered   a session begins                   old copy, removed: refused, as everywhere */
 #include "common/base/assert.h"
 #include "controller/api/handlers.h"
+#include "controller/reconcile/broker_rules.h"
 #include "controller/state/query.h"
 #include "proto/gen/allocate_producer_ids.h"
 #include "proto/gen/broker_heartbeat.h"
@@ -250,6 +251,7 @@ static void take_heartbeat(struct request *take_r)
     uint64_t rest_us = (uint64_t)q.replicas.n * REST_US_PER_REPLICA;
     if (rest_us >= REST_US_MIN) c->heartbeats_rest_until_us = env_now_us(c->env) + rest_us;
     enum status s = sessions_heartbeat(c->sessions, &q, &wants_full);
+    if (s == STATUS_OK) broker_rules_note(c->broker_rules, &q);
     answer_heartbeat(take_r, s,
                      s == STATUS_NOT_FOUND ? "the broker has no session and must register again"
                                            : status_text(s),

@@ -1,11 +1,17 @@
 #include "controller/api/relay.h"
 
 #include "common/base/feature_level.h"
+#include "common/rpc/gate.h"
 #include "controller/api/handlers.h"
+#include "controller/reconcile/broker_rules.h"
+#include "controller/state/query.h"
 #include "proto/gen/api.h"
 #include "proto/status_code.h"
 
-enum { TIMEOUT_MS_MAX = 120000 };
+enum {
+    TIMEOUT_MS_MAX = 120000,
+    NEW_LEADER_GRACE_MS = 3000, /* for the brokers to find a new leader and report their rules */
+};
 
 static const char *role_text(struct process_id p)
 {
@@ -26,6 +32,14 @@ static void fail(struct controller *c, struct relay_route *route, enum status wh
     env_defer(c->env, &route->failed, on_failed);
 }
 
+static void lock_out(struct controller *c, struct relay_route *route, const struct relay_request *q,
+                     struct process_id by)
+{
+    relayed_audit_lockout(c->node.service, q);
+    err_set(&route->err, "the user is in the deny_principals of %s %d", role_text(by), by.node_id);
+    fail(c, route, STATUS_DENIED);
+}
+
 /* ---- on this controller ---- */
 
 static void on_served(struct relayed *local, enum status result, struct piece body,
@@ -35,16 +49,46 @@ static void on_served(struct relayed *local, enum status result, struct piece bo
     route->cb(route, result, body, text);
 }
 
-static void serve_here(struct controller *c, struct relay_route *route,
-                       const struct relay_request *q)
+static bool awaits_brokers(struct controller *c)
 {
+    if (env_now_ms(c->env) - c->leading_since_ms >= NEW_LEADER_GRACE_MS) return false;
+    struct arena arena;
+    struct broker_rows brokers;
+    arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
+    bool awaits = query_brokers(metadata_group_store(c->metadata), &arena, &brokers) != STATUS_OK;
+    for (size_t i = 0; !awaits && i < brokers.n; i++)
+        awaits = brokers.at[i].state == BROKER_ACTIVE &&
+                 !sessions_is_alive(c->sessions, brokers.at[i].node_id);
+    arena_close(&arena);
+    return awaits;
+}
+
+/* The user gets no more than it would get by sending the request through any of the brokers. */
+static void serve_here(struct controller *c, struct relay_route *route,
+                       const struct relay_request *given)
+{
+    if (awaits_brokers(c)) {
+        err_set(&route->err, "the new controller leader has not heard from all brokers yet");
+        fail(c, route, STATUS_UNREACHABLE);
+        return;
+    }
+    struct broker_verdict brokers =
+        broker_rules_strictest(c->broker_rules, c->sessions, given->principal);
+    if (brokers.denied_by >= 0) {
+        lock_out(c, route, given, (struct process_id){ brokers.denied_by, PROCESS_BROKER });
+        return;
+    }
+    struct relay_request q = *given;
+    if (brokers.origin.mode > q.authorization_mode)
+        q.authorization_mode = (uint8_t)brokers.origin.mode;
+    q.is_super_user |= brokers.origin.is_super_user;
     route->state = RELAY_ROUTE_LOCAL;
     route->local = (struct relayed){ .env = c->env,
                                      .service = c->node.service,
                                      .kind = LISTENER_CONTROL,
                                      .listener = "console",
                                      .cb = on_served };
-    relayed_start(&route->local, q);
+    relayed_start(&route->local, &q);
 }
 
 /* ---- on another node ---- */
@@ -133,6 +177,13 @@ static struct relay_request with_our_rules(struct controller *c, const struct re
     return stricter;
 }
 
+static bool is_denied_here(struct controller *c, const struct relay_request *q)
+{
+    struct principal user;
+    return principal_parse(&user, q->principal) &&
+           authenticator_denies(gate_authenticator(service_gate(c->node.service)), &user);
+}
+
 void relay_route_start(struct controller *c, struct relay_route *route,
                        const struct relay_request *given)
 {
@@ -145,6 +196,8 @@ void relay_route_start(struct controller *c, struct relay_route *route,
     } else if (feature_level_require(level, FEATURE_LEVEL_2, "The console", &route->err) !=
                STATUS_OK) {
         fail(c, route, STATUS_UNSUPPORTED_VERSION);
+    } else if (is_denied_here(c, q)) {
+        lock_out(c, route, q, (struct process_id){ c->config->node_id, PROCESS_CONTROLLER });
     } else if (!controller_leads(c)) {
         send_to(c, route, (struct process_id){ controller_leader(c), PROCESS_CONTROLLER }, q);
     } else if (q->target == RELAY_TARGET_CONTROLLER_LEADER) {

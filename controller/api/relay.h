@@ -3,7 +3,8 @@
  * 1. A controller that does not lead sends the request to the leader, as a Relay request.
  * 2. The leader serves it itself, or sends it on to the broker, because only the leader has links
  *    to the brokers.
- * 3. The node that serves it applies the user's ACLs (common/rpc/relayed.h).
+ * 3. The node that serves it applies the user's ACLs (common/rpc/relayed.h). The leader also
+ *    applies the brokers' `authorization`, `super_users` and `deny_principals`.
  *
  * Nothing is retried here. A request that arrives at a controller that no longer leads fails
  * instead of being sent on again, so it cannot go round in a circle.

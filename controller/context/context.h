@@ -14,6 +14,7 @@
 #include "controller/state/metadata_group.h"
 
 struct allow;
+struct broker_rules;
 struct console;
 struct listener;
 struct page_scrub;
@@ -25,6 +26,7 @@ struct controller {
     struct metadata_group *metadata;
     struct founder *founder;
     struct sessions *sessions;
+    struct broker_rules *broker_rules;
     struct reconciler *reconciler;
     struct quorum *quorum;
     struct access *access;         /* the reference that the service borrows */
