@@ -303,6 +303,7 @@ static void open_staging(struct broker *b)
         .catalog = b->catalog,
         .cluster = b->cluster,
         .channel = b->leader_channel,
+        .service = b->node.service,
     });
     b->staging = staging_new(&(struct staging_opts){
         .env = b->env,

@@ -21,6 +21,9 @@ static const struct {
     [FORWARD_WAIT_TARGET_MISNAMED] = { "target_misnamed",
                                        "the name of the dead-letter topic does not begin with "
                                        "errors.deadletterqueue.topic.name.prefix" },
+    [FORWARD_WAIT_OWNER_DENIED] = { "owner_denied",
+                                    "the user that chose the target may no longer read the source "
+                                    "or write to the target; see `flotilla acl paths`" },
 };
 enum { ROWS = sizeof rows / sizeof *rows };
 

@@ -13,6 +13,7 @@ enum forward_wait {
     FORWARD_WAIT_TARGET_UNAVAILABLE = 6,
     FORWARD_WAIT_SOURCE_UNREADABLE = 7,
     FORWARD_WAIT_TARGET_MISNAMED = 8,
+    FORWARD_WAIT_OWNER_DENIED = 9,
 };
 
 /* A word for JSON and logs, and a clause for people. Both accept the numbers of newer versions. */

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/forwarding/forward_access.h"
 #include "broker/forwarding/forward_part.h"
 #include "broker/forwarding/forwarder_impl.h"
 #include "common/base/assert.h"
@@ -106,8 +107,14 @@ static const struct cluster_topic *find_target(struct forward_sender *s)
     const struct forward_intent *intent = &s->open->intent;
     const struct cluster_topic *t =
         forward_target_find(s->forwarder, intent->source, intent->target, &wait);
-    if (t != NULL && cluster_partition(t, s->open->partition) != NULL) return t;
-    pause_after(s, t != NULL ? FORWARD_WAIT_PARTITION_MISSING : wait);
+    if (t == NULL)
+        pause_after(s, wait);
+    else if (cluster_partition(t, s->open->partition) == NULL)
+        pause_after(s, FORWARD_WAIT_PARTITION_MISSING);
+    else if (!forward_access_allows(s->forwarder, s->partition, intent))
+        pause_after(s, FORWARD_WAIT_OWNER_DENIED);
+    else
+        return t;
     return NULL;
 }
 

@@ -8,6 +8,7 @@
  * and every FORWARD_RETRY_MS while a lane exists. */
 #include <stdlib.h>
 
+#include "broker/forwarding/forward_access.h"
 #include "broker/forwarding/forwarder_impl.h"
 #include "common/base/assert.h"
 #include "common/base/metrics.h"
@@ -224,6 +225,10 @@ bool forwarder_submit(struct partition *p, const struct forward_intent *intent)
     struct lane *lane = claim_lane(p, intent->source, intent->target, &topic);
     if (lane == NULL) return false;
     struct forwarding *x = lane->forwarding;
+    if (!forward_access_allows(x->forwarder, p, intent)) {
+        lane->refusal = FORWARD_WAIT_OWNER_DENIED;
+        return false;
+    }
     uint64_t random;
     env_random(env_of(x), &random, sizeof random);
     struct forward_entry entry = { .kind = FORWARD_ENTRY_OPEN };

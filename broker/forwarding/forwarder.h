@@ -21,6 +21,7 @@
 
 struct forwarder;
 struct metrics;
+struct service;
 
 enum {
     FORWARD_ITEMS_MAX = 4096,
@@ -68,6 +69,8 @@ struct forward_source {
     void (*on_ready)(void *state);
     /* Optional. False: records wait, and `flotilla cluster status` says that the topic refuses them. */
     bool (*accepts_target)(const struct cluster_topic *target);
+    /* Only for dead letters: the group whose setting names the target. It points into `context`. */
+    struct slice (*group_of)(struct slice context);
     /* Retention keeps the originals until their intent is closed. */
     bool pins_log;
 };
@@ -79,6 +82,7 @@ struct forwarder_opts {
     struct catalog *catalog;
     const struct cluster *cluster;
     struct leader_channel *channel;
+    struct service *service; /* whose rules apply to the owner of a setting (forward_access.h) */
 };
 
 /* Call it before the catalog opens a partition, and free it after the catalog. */

@@ -7,6 +7,7 @@
  * gone                the client left: what was appended stays, and acks=0 batches still go in */
 #include "proto/gen/produce.h"
 #include "broker/context/context.h"
+#include "broker/forwarding/forward_access.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 #include "broker/metadata/topic_traffic.h"
@@ -322,11 +323,16 @@ static void start_all(struct produce *p)
             error == KAFKA_NONE
                 ? target_authorize(p->request, ACL_OP_WRITE, topic->name, topic->topic_id)
                 : KAFKA_NONE;
+        const char *why = NULL;
+        if (error == KAFKA_NONE && denial == KAFKA_NONE)
+            why = forward_access_refuse_staging(p->broker->forwarder, p->request, topic->name,
+                                                topic->topic_id);
+        if (why != NULL) denial = KAFKA_TOPIC_AUTHORIZATION_FAILED;
         for (uint32_t j = 0; j < p->q.topics.at[i].partitions.n; j++, k++) {
             if (error != KAFKA_NONE)
                 part_fail(&p->parts[k], error, NULL);
             else if (denial != KAFKA_NONE)
-                part_fail(&p->parts[k], denial, NULL);
+                part_fail(&p->parts[k], denial, why);
             else
                 part_start(&p->parts[k],
                            records_piece(&p->q.topics.at[i].partitions.at[j].records));

@@ -1,5 +1,6 @@
 /* StagedMessages: lists, commits or cancels pending messages in one partition of a staging topic. A
  * list needs Read, and a command needs Write, like the record that it stands for. */
+#include "broker/forwarding/forward_access.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 #include "broker/staging/staging_query.h"
@@ -67,13 +68,18 @@ void handle_staged_messages(struct request *take_r)
     struct uuid no_id = { { 0 } };
     struct target t = { .error = target_authorize(take_r, is_list ? ACL_OP_READ : ACL_OP_WRITE,
                                                   x->q.topic, no_id) };
+    const char *why = NULL;
+    if (t.error == KAFKA_NONE && x->q.action == STAGED_MESSAGES_STAGED_ACTION_COMMIT)
+        why =
+            forward_access_refuse_staging(broker_of(take_r)->forwarder, take_r, x->q.topic, no_id);
+    if (why != NULL) t.error = KAFKA_TOPIC_AUTHORIZATION_FAILED;
     if (t.error == KAFKA_NONE)
         target_find(broker_of(take_r), x->q.topic, no_id, x->q.partition, -1, &t);
     const char *fault = check_request(&x->q);
     if (t.topic != NULL && !is_staging_topic(t.topic->topic_id)) {
         respond(x, KAFKA_INVALID_TOPIC, "The topic is not a staging topic.");
     } else if (t.error != KAFKA_NONE) {
-        respond(x, t.error, NULL);
+        respond(x, t.error, why);
     } else if (fault != NULL) {
         respond(x, KAFKA_INVALID_REQUEST, fault);
     } else {

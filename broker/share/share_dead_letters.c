@@ -9,6 +9,7 @@
  * dead letters, the records stay archiving. If the group no longer names a topic, they finish. */
 #include <stdlib.h>
 
+#include "broker/forwarding/forward_access.h"
 #include "broker/share/dead_letter.h"
 #include "broker/share/share_impl.h"
 
@@ -41,7 +42,8 @@ static bool is_target_ready(struct share_delivery *d, const char *topic)
     }
     if (opts->config->auto_create_dead_letter_topics &&
         !env_timer_is_running(&d->owner->dead_letter_timer) &&
-        cluster_topic_by_name(opts->cluster, name) == NULL)
+        cluster_topic_by_name(opts->cluster, name) == NULL &&
+        forward_access_may_create(opts->forwarder, d->state->group_id, name))
         auto_create_dead_letter_topic(opts->auto_create, name);
     return forwarder_is_ready(d->owner->partition, EXTENSION_SHARE, name);
 }
@@ -139,6 +141,12 @@ static bool accepts_target(const struct cluster_topic *target)
     return target->config.is_dead_letter_topic;
 }
 
+static struct slice group_of(struct slice encoded)
+{
+    struct share_dead_letters context;
+    return decode_context(encoded, &context) == STATUS_OK ? context.group_id : SLICE_NULL;
+}
+
 /* ---- step 3 ---- */
 
 static void count_dead_letters(struct share_delivery *d, const struct forward_intent *intent)
@@ -190,4 +198,5 @@ const struct forward_source share_dead_letter_source = {
     .compose = compose,
     .on_ready = on_ready,
     .accepts_target = accepts_target,
+    .group_of = group_of,
 };

@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 #include "controller/api/admin.h"
+#include "controller/api/copy_settings.h"
 #include "controller/api/group_changes.h"
 #include "controller/api/handlers.h"
 #include "controller/api/rate_changes.h"
@@ -33,6 +34,7 @@ struct alteration {
     struct alter *all;
     const struct incremental_alter_configs_resource *asked;
     struct incremental_alter_configs_resource_result *result;
+    const char *destinations; /* for the audit log; may be NULL */
     struct command_op op;
 };
 
@@ -94,7 +96,9 @@ static void finish(struct alteration *t, struct admin_outcome o)
         n += (size_t)snprintf(detail + n, sizeof detail - n, "%s%.*s",
                               i > 0 ? "," : "configs=", (int)s->name.n, (const char *)s->name.at);
     }
-    if (!t->all->q.validate_only) admin_audit(c, guard.type, guard.name, detail, o);
+    const char *full =
+        t->destinations != NULL ? arena_printf(c->arena, "%s %s", t->destinations, detail) : detail;
+    if (!t->all->q.validate_only) admin_audit(c, guard.type, guard.name, full, o);
     t->result->error_code = o.code;
     t->result->error_message = o.text;
     done(t->all);
@@ -334,12 +338,17 @@ static struct admin_outcome check(struct alteration *t, struct configured *to,
 static void begin(struct alteration *t)
 {
     struct metadata_command m;
-    struct configured to;
+    struct configured to = { .is_topic = false };
     struct config_entry_array configs;
     struct acl_resource guard = acl_resource_of_configs(t->asked->type, t->asked->name);
     struct admin_outcome o =
         admin_authorize(t->all->call, ACL_OP_ALTER_CONFIGS, guard.type, guard.name);
     if (o.code == 0) o = check(t, &to, &configs);
+    if (o.code == 0) {
+        struct copy_settings of = { guard, to.topic.topic_id, t->all->is_whole };
+        o = copy_settings_authorize(t->all->call, &of, &configs);
+        t->destinations = copy_settings_text(t->all->call->arena, &configs);
+    }
     if (o.code != 0 || configs.n == 0 || t->all->q.validate_only) {
         finish(t, o);
         return;

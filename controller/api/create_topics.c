@@ -13,6 +13,7 @@
  * found, and 4 goes on. */
 #include "proto/gen/create_topics.h"
 #include "controller/api/admin.h"
+#include "controller/api/copy_settings.h"
 #include "controller/api/handlers.h"
 #include "controller/api/topic_checks.h"
 #include "controller/api/topic_settings.h"
@@ -156,7 +157,8 @@ static void finish(struct creation *x, struct admin_outcome outcome)
 {
     struct create *all = x->all;
     if (!all->q.validate_only)
-        admin_audit(all->call, ACL_RESOURCE_TOPIC, x->asked->name, NULL,
+        admin_audit(all->call, ACL_RESOURCE_TOPIC, x->asked->name,
+                    copy_settings_text(all->call->arena, &x->configs),
                     x->exists ? admin_fine() : outcome);
     x->result->error_code = outcome.code;
     x->result->error_message = outcome.text;
@@ -315,7 +317,9 @@ static struct admin_outcome check(struct creation *x, bool *is_deleting)
                           "A staging topic needs as many partitions as its target, which has %d.",
                           x->target.partitions);
     x->replication = (int32_t)x->places.at[0].brokers.n;
-    return check_settings(x);
+    o = check_settings(x);
+    struct copy_settings of = { .resource = { ACL_RESOURCE_TOPIC, x->asked->name } };
+    return o.code != 0 ? o : copy_settings_authorize(c, &of, &x->configs);
 }
 
 static struct admin_outcome check_room(struct creation *x)
@@ -350,7 +354,7 @@ static bool implied_setting(const struct creation *x, size_t i, const char **nam
 static bool take_settings(struct creation *x, struct config_entry_array *to)
 {
     const char *name, *value;
-    uint32_t n = x->asked->configs.n;
+    uint32_t n = x->configs.n;
     for (size_t i = 0; implied_setting(x, i, &name, &value); i++) n += !is_set(x->asked, name);
     if (!config_entry_array_init(to, x->all->call->arena, n)) return false;
     for (n = 0; n < x->configs.n; n++) to->at[n] = x->configs.at[n];

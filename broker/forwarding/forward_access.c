@@ -1,0 +1,139 @@
+#include "broker/forwarding/forward_access.h"
+
+#include <stdio.h>
+
+#include "broker/forwarding/forwarder_impl.h"
+#include "common/base/feature_level.h"
+#include "common/config/staging_topic.h"
+#include "common/rpc/authorize.h"
+#include "common/rpc/gate.h"
+#include "common/rpc/service.h"
+#include "common/security/copy_path.h"
+
+/* One path, while its owner is checked. */
+struct path {
+    struct authorizer *authorizer;
+    struct copy_owner owner;
+    struct authorizer_client client;
+    char detail[2 * LIMIT_TOPIC_NAME + 32];
+};
+
+/* Null if there is no such entry. */
+static struct slice entry_of(const struct config_entry_text *entries, size_t n, const char *name)
+{
+    for (size_t i = 0; i < n; i++)
+        if (strcmp(entries[i].name, name) == 0) return slice_of_text(entries[i].value);
+    return SLICE_NULL;
+}
+
+static struct slice topic_entry(const struct cluster_topic *t, const char *name)
+{
+    return entry_of(t->configs, t->configs_n, name);
+}
+
+static struct slice dead_letter_owner(const struct forwarder *f, struct slice group_id)
+{
+    const struct cluster_group *g = cluster_group(f->opts.cluster, group_id);
+    if (g == NULL) return SLICE_NULL;
+    return entry_of(g->configs, g->configs_n, copy_path_type(COPY_PATH_DEAD_LETTERS)->owner_entry);
+}
+
+static void path_init(struct path *x, const struct forwarder *f, enum copy_path_kind kind,
+                      struct slice owner)
+{
+    const struct authenticator *authenticator = gate_authenticator(service_gate(f->opts.service));
+    bool is_known = copy_owner_parse(owner, &x->owner);
+    x->authorizer = service_authorizer(f->opts.service);
+    x->client = (struct authorizer_client){
+        .principal = &x->owner.principal,
+        .ip = &x->owner.ip,
+        .is_locked_out = !is_known || authenticator_denies(authenticator, &x->owner.principal),
+        .api = copy_path_type(kind)->name,
+    };
+}
+
+static bool owner_may(const struct path *x, enum acl_operation operation, struct slice topic)
+{
+    struct authorizer_action action = { .operation = operation,
+                                        .resource_type = ACL_RESOURCE_TOPIC,
+                                        .resource_name = topic };
+    return authorizer_check(x->authorizer, &x->client, &action);
+}
+
+static bool may_copy(const struct forwarder *f, enum copy_path_kind kind, struct slice owner,
+                     const struct cluster_topic *source, struct slice target)
+{
+    struct path x;
+    if (slice_is_null(owner)) return true;
+    path_init(&x, f, kind, owner);
+    snprintf(x.detail, sizeof x.detail, "copy from %s to %.*s", source->name, (int)target.n,
+             (const char *)target.at);
+    x.client.detail = x.detail;
+    return owner_may(&x, ACL_OP_READ, slice_of_text(source->name)) &&
+           owner_may(&x, ACL_OP_WRITE, target);
+}
+
+static bool may_copy_staged(const struct forwarder *f, const struct cluster_topic *source,
+                            struct slice target)
+{
+    enum copy_path_kind kind = slice_equal(target, topic_entry(source, STAGING_DELIVER_TO))
+                                   ? COPY_PATH_DELIVERY
+                                   : COPY_PATH_CHECK_REQUESTS;
+    return may_copy(f, kind, topic_entry(source, copy_path_type(kind)->owner_entry), source,
+                    target);
+}
+
+bool forward_access_allows(const struct forwarder *f, struct partition *p,
+                           const struct forward_intent *intent)
+{
+    const struct forward_source *type = f->sources[intent->source];
+    const struct cluster_topic *source =
+        cluster_topic_by_id(f->opts.cluster, partition_spec(p)->id.topic_id);
+    if (source == NULL) return false; /* its settings have not arrived yet */
+    if (type->group_of == NULL) return may_copy_staged(f, source, intent->target);
+    struct slice owner = dead_letter_owner(f, type->group_of(intent->context));
+    return may_copy(f, COPY_PATH_DEAD_LETTERS, owner, source, intent->target);
+}
+
+bool forward_access_may_create(const struct forwarder *f, struct slice group_id, struct slice topic)
+{
+    struct path x;
+    struct slice owner = dead_letter_owner(f, group_id);
+    if (slice_is_null(owner)) return true;
+    path_init(&x, f, COPY_PATH_DEAD_LETTERS, owner);
+    struct authorizer_action on_cluster = { .operation = ACL_OP_CREATE,
+                                            .resource_type = ACL_RESOURCE_CLUSTER,
+                                            .resource_name = slice_of_text(ACL_CLUSTER_NAME) };
+    return authorizer_decide(x.authorizer, &x.client, &on_cluster).verdict == AUTHORIZER_GRANTED ||
+           owner_may(&x, ACL_OP_CREATE, topic);
+}
+
+/* A producer needs no Allow on the target, which the owner's permission covers. A Deny still holds. */
+static bool is_denied_explicitly(const struct request *r, struct slice target)
+{
+    struct authorizer_client client = { .principal = &r->principal, .ip = &r->ip };
+    struct authorizer_action write = { .operation = ACL_OP_WRITE,
+                                       .resource_type = ACL_RESOURCE_TOPIC,
+                                       .resource_name = target };
+    if (r->forwarded != NULL) client.origin = r->forwarded->origin;
+    return authorizer_decide(service_authorizer(r->service), &client, &write).rule != NULL &&
+           !request_may_topic(r, ACL_OP_WRITE, target);
+}
+
+const char *forward_access_refuse_staging(const struct forwarder *f, const struct request *r,
+                                          struct slice name, struct uuid topic_id)
+{
+    const struct cluster *cluster = f->opts.cluster;
+    const struct cluster_topic *t = slice_is_null(name) ? cluster_topic_by_id(cluster, topic_id)
+                                                        : cluster_topic_by_name(cluster, name);
+    if (t == NULL || !is_staging_topic(t->topic_id) ||
+        cluster_feature_level(cluster) < FEATURE_LEVEL_3)
+        return NULL;
+    struct slice target = topic_entry(t, STAGING_DELIVER_TO);
+    if (is_denied_explicitly(r, target))
+        return "An ACL denies the Write permission on the topic that this staging topic delivers to.";
+    if (!may_copy_staged(f, t, target))
+        return "The owner of this staging topic may no longer read it or write to its target. See "
+               "`flotilla acl paths`.";
+    return NULL;
+}

@@ -1,0 +1,187 @@
+#include "controller/api/copy_settings.h"
+
+#include "common/base/feature_level.h"
+#include "common/rpc/service.h"
+#include "common/security/copy_path.h"
+#include "controller/state/group_configs.h"
+#include "controller/state/query.h"
+
+struct review {
+    struct admin_call *call;
+    const struct copy_settings *of;
+    struct config_entry_array stored;
+    struct config_entry_array changes; /* with room for two more entries per kind of path */
+};
+
+static struct store *store_of(const struct review *x)
+{
+    return metadata_group_store(x->call->controller->metadata);
+}
+
+/* ---- entries ---- */
+
+/* The last one counts. NULL if there is none. */
+static const struct config_entry *find(const struct config_entry_array *entries, const char *name)
+{
+    for (uint32_t i = entries->n; name != NULL && i > 0; i--)
+        if (slice_equal_text(entries->at[i - 1].name, name)) return &entries->at[i - 1];
+    return NULL;
+}
+
+static struct slice value_of(const struct config_entry_array *entries, const char *name)
+{
+    const struct config_entry *entry = find(entries, name);
+    return entry != NULL ? entry->value : SLICE_NULL;
+}
+
+static void drop(struct config_entry_array *entries, const char *name)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < entries->n; i++)
+        if (!slice_equal_text(entries->at[i].name, name)) entries->at[kept++] = entries->at[i];
+    entries->n = kept;
+}
+
+static bool load_stored(struct review *x)
+{
+    struct arena *arena = x->call->arena;
+    struct config_rows rows;
+    if (x->of->resource.type == ACL_RESOURCE_GROUP)
+        return group_configs_of(store_of(x), arena, x->of->resource.name, &x->stored) == STATUS_OK;
+    if (uuid_is_zero(x->of->topic_id)) return true;
+    if (query_topic_configs(store_of(x), arena, x->of->topic_id, &rows) != STATUS_OK ||
+        !config_entry_array_init(&x->stored, arena, (uint32_t)rows.n))
+        return false;
+    for (size_t i = 0; i < rows.n; i++)
+        x->stored.at[i] = (struct config_entry){ slice_of_text(rows.at[i].name),
+                                                 slice_of_text(rows.at[i].value) };
+    return true;
+}
+
+/* ---- permissions ---- */
+
+static struct admin_outcome require(struct review *x, const char *setting,
+                                    enum acl_operation operation, struct slice topic)
+{
+    if (request_may_topic(x->call->request, operation, topic)) return admin_fine();
+    return admin_fail(x->call, KAFKA_TOPIC_AUTHORIZATION_FAILED,
+                      "Setting %s needs the %s permission on topic '%.*s'.", setting,
+                      acl_operation_name(operation), (int)topic.n, (const char *)topic.at);
+}
+
+/* A group can read any topic, so only the broker can check Read on its sources. For a staging topic,
+ * topic_staging.c has checked Write, before it revealed anything about the destination. */
+static struct admin_outcome authorize(struct review *x, const char *setting,
+                                      struct slice destination)
+{
+    if (x->of->resource.type == ACL_RESOURCE_GROUP)
+        return require(x, setting, ACL_OP_WRITE, destination);
+    return require(x, setting, ACL_OP_READ, x->of->resource.name);
+}
+
+static bool may_take_over(const struct review *x, struct slice destination)
+{
+    const struct request *r = x->call->request;
+    struct acl_resource source = x->of->resource;
+    return !x->of->is_whole &&
+           request_may_quietly(r, ACL_OP_WRITE, ACL_RESOURCE_TOPIC, destination) &&
+           (source.type == ACL_RESOURCE_GROUP ||
+            request_may_quietly(r, ACL_OP_READ, ACL_RESOURCE_TOPIC, source.name));
+}
+
+/* ---- the owner ---- */
+
+/* Where nothing is enforced, an anonymous caller is the operator and has no ACLs. Its paths must go
+ * on when brokers enforce them. */
+static bool can_own(const struct request *r)
+{
+    return r->principal.kind != PRINCIPAL_ANONYMOUS ||
+           authorizer_mode(service_authorizer(r->service)) == AUTHORIZER_ENFORCE ||
+           (r->forwarded != NULL && r->forwarded->origin.mode == AUTHORIZER_ENFORCE);
+}
+
+static struct admin_outcome set_owner(struct review *x, const struct copy_path_type *type,
+                                      bool has_destination)
+{
+    const struct request *r = x->call->request;
+    struct config_entry entry = { slice_of_text(type->owner_entry), SLICE_NULL };
+    if (store_feature_level(store_of(x)) < FEATURE_LEVEL_3) return admin_fine();
+    if (has_destination && can_own(r)) {
+        char text[COPY_OWNER_TEXT_SIZE];
+        copy_owner_text(&(struct copy_owner){ r->principal, r->ip }, text);
+        entry.value = slice_of_text(arena_text(x->call->arena, slice_of_text(text)));
+        if (slice_is_null(entry.value)) return admin_out_of_memory();
+    } else if (x->of->resource.type == ACL_RESOURCE_TOPIC && uuid_is_zero(x->of->topic_id)) {
+        return admin_fine(); /* a new topic has no entry to delete */
+    }
+    x->changes.at[x->changes.n++] = entry;
+    return admin_fine();
+}
+
+/* Returns whether the setting gets another value. An entry that repeats the stored value is dropped:
+ * behind a concurrent change, it would restore that value under the wrong owner. */
+static bool keep_if_changed(struct review *x, const char *name)
+{
+    const struct config_entry *entry = find(&x->changes, name);
+    if (entry == NULL) return false;
+    if (entry->value.n == 0) return true;
+    if (!slice_equal(entry->value, value_of(&x->stored, name))) return true;
+    drop(&x->changes, name);
+    return false;
+}
+
+static struct admin_outcome review_path(struct review *x, const struct copy_path_type *type)
+{
+    drop(&x->changes, type->owner_entry); /* AlterConfigs deletes whatever it does not name */
+    bool is_named = find(&x->changes, type->setting) != NULL;
+    struct slice destination = value_of(is_named ? &x->changes : &x->stored, type->setting);
+    bool is_redirected = keep_if_changed(x, type->setting);
+    bool copies_more = keep_if_changed(x, type->contents_setting) &&
+                       slice_equal_text(value_of(&x->changes, type->contents_setting), "true");
+    if (destination.n == 0) return is_named ? set_owner(x, type, false) : admin_fine();
+    if (is_redirected || copies_more) {
+        struct admin_outcome o =
+            authorize(x, is_redirected ? type->setting : type->contents_setting, destination);
+        if (o.code != 0) return o;
+    } else if (!is_named || !may_take_over(x, destination)) {
+        return admin_fine();
+    }
+    /* The owner always travels with the destination that it was checked for. */
+    if (!is_redirected)
+        x->changes.at[x->changes.n++] =
+            (struct config_entry){ slice_of_text(type->setting), destination };
+    return set_owner(x, type, true);
+}
+
+struct admin_outcome copy_settings_authorize(struct admin_call *c, const struct copy_settings *of,
+                                             struct config_entry_array *changes)
+{
+    struct review x = { .call = c, .of = of };
+    if (changes->n == 0) return admin_fine();
+    if (!load_stored(&x) ||
+        !config_entry_array_init(&x.changes, c->arena, changes->n + 2 * COPY_PATH_KINDS))
+        return admin_out_of_memory();
+    x.changes.n = changes->n;
+    memcpy(x.changes.at, changes->at, changes->n * sizeof *changes->at);
+    for (enum copy_path_kind kind = 0; kind < COPY_PATH_KINDS; kind++) {
+        const struct copy_path_type *type = copy_path_type(kind);
+        if (type->resource_type != of->resource.type) continue;
+        struct admin_outcome o = review_path(&x, type);
+        if (o.code != 0) return o;
+    }
+    *changes = x.changes;
+    return admin_fine();
+}
+
+const char *copy_settings_text(struct arena *arena, const struct config_entry_array *entries)
+{
+    const char *text = NULL;
+    for (enum copy_path_kind kind = 0; kind < COPY_PATH_KINDS; kind++) {
+        const char *setting = copy_path_type(kind)->setting;
+        struct slice destination = value_of(entries, setting);
+        if (destination.n == 0) continue;
+        text = arena_printf(arena, "%s%s%s=%.*s", text != NULL ? text : "", text != NULL ? "," : "",
+                            setting, (int)destination.n, (const char *)destination.at);
+    }
+    return text;
+}

@@ -1,0 +1,23 @@
+/* Authorizes changes of the settings that make a broker copy records, and records their owner
+ * (common/security/copy_path.h). */
+#ifndef FLOTILLA_CONTROLLER_API_COPY_SETTINGS_H
+#define FLOTILLA_CONTROLLER_API_COPY_SETTINGS_H
+
+#include "controller/api/admin.h"
+#include "proto/gen/metadata_commands.h"
+
+struct copy_settings {
+    struct acl_resource resource; /* a topic or a group */
+    struct uuid topic_id;         /* zero for a group, and for a topic that is being created */
+    /* The request names all settings, so it does not choose those that it leaves as they are. */
+    bool is_whole;
+};
+
+/* `changes` are valid entries for a metadata command. They are replaced with those to propose. */
+struct admin_outcome copy_settings_authorize(struct admin_call *c, const struct copy_settings *of,
+                                             struct config_entry_array *changes);
+
+/* "flotilla.deliver.to=orders", for the audit log. NULL if no entry names a destination. */
+const char *copy_settings_text(struct arena *arena, const struct config_entry_array *entries);
+
+#endif
