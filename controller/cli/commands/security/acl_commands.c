@@ -4,6 +4,7 @@
 #include "controller/cli/client/access_client.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/commands/security/acl_options.h"
+#include "controller/cli/commands/security/acl_paths.h"
 #include "controller/cli/commands/security/acl_spelling.h"
 #include "controller/cli/format/dead_rule.h"
 #include "proto/gen/api.h"
@@ -333,8 +334,23 @@ static int run_explain(struct cli *cli, const struct args *args)
     json_t *rows = json_array();
     for (uint32_t i = 0; i < questions.n; i++)
         json_array_append_new(rows, explain(set, &questions.at[i]));
+    result = acl_paths_explain(cli, set, &questions, rows, columns);
     acl_set_free(set);
-    return cli_show(cli, rows, columns);
+    return result;
+}
+
+static int run_paths(struct cli *cli, const struct args *args)
+{
+    struct acl_list acls = { 0 };
+    struct acl_set *set;
+    struct err err;
+    int result = fetch_acls(cli, SLICE_NULL, &acls);
+    if (result != CLI_DONE) return result;
+    if (acl_set_new(acls.at, acls.n, &set, &err) != STATUS_OK)
+        return cli_fail(cli, CLI_FAILED, "the controller returned an invalid ACL: %s", err.text);
+    result = acl_paths_list(cli, &acls, set);
+    acl_set_free(set);
+    return result;
 }
 
 /* ---- the table ---- */
@@ -436,5 +452,16 @@ const struct command acl_commands[] = {
           "flotilla acl explain bob --consumer --topic orders --group billing --host 10.0.0.7\n",
       .options = explain_options,
       .run = run_explain },
+    { .group = "acl",
+      .name = "paths",
+      .summary = "List where brokers copy records, and on whose behalf",
+      .help =
+          "Lists the targets and check topics of staging topics, and the dead-letter topics of groups.\n"
+          "The owner chose the destination, and needs Read on the source and Write on the destination,\n"
+          "unless it is a super user. Refused producers may write to a staging topic, but an ACL denies\n"
+          "them its target. Denied readers may read the copies, but an ACL denies them the source.\n"
+          "Only topics and groups on which you have DescribeConfigs are listed.\n",
+      .examples = "flotilla acl paths\n",
+      .run = run_paths },
     { 0 },
 };

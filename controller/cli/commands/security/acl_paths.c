@@ -1,0 +1,358 @@
+#include "controller/cli/commands/security/acl_paths.h"
+
+#include <stdlib.h>
+
+#include "common/base/array.h"
+#include "common/config/text.h"
+#include "common/security/copy_path.h"
+#include "proto/gen/api.h"
+#include "proto/gen/get_topic_metadata.h"
+#include "proto/status_code.h"
+
+/* `acl explain` also works through a broker, where the controllers may be out of reach. */
+enum { EXPLAIN_TIMEOUT_MS = 5000 };
+
+struct path {
+    enum copy_path_kind kind;
+    struct slice source; /* a topic, or for dead letters a group */
+    struct slice destination;
+    bool has_owner;
+    struct copy_owner owner;
+};
+
+struct paths {
+    ARRAY_OF(struct path) all;
+};
+
+/* ---- reading the paths ---- */
+
+static bool is_not_leading(const void *response)
+{
+    const struct get_topic_metadata_response *r = response;
+    return r->error_code != 0 && status_of_code(r->error_code) == STATUS_NOT_LEADER;
+}
+
+static const struct exchange get_metadata = {
+    .api_key = API_GET_TOPIC_METADATA,
+    .request = "get_topic_metadata_request",
+    .response = "get_topic_metadata_response",
+    .is_idempotent = true,
+    .is_not_leading = is_not_leading,
+};
+
+static struct slice value_of(const struct config_entry_array *entries, const char *name)
+{
+    for (uint32_t i = 0; i < entries->n; i++)
+        if (slice_equal_text(entries->at[i].name, name)) return entries->at[i].value;
+    return SLICE_NULL;
+}
+
+static void add_paths(struct paths *paths, struct slice source,
+                      const struct config_entry_array *entries)
+{
+    for (enum copy_path_kind kind = 0; kind < COPY_PATH_KINDS; kind++) {
+        const struct copy_path_type *type = copy_path_type(kind);
+        struct path p = { .kind = kind,
+                          .source = source,
+                          .destination = value_of(entries, type->setting) };
+        p.has_owner = copy_owner_parse(value_of(entries, type->owner_entry), &p.owner);
+        if (p.destination.n > 0) ARRAY_APPEND(&paths->all, p);
+    }
+}
+
+static enum status fetch_paths(struct cli *cli, uint64_t timeout_ms, struct paths *out,
+                               struct err *err)
+{
+    struct get_topic_metadata_request q;
+    struct get_topic_metadata_response r;
+    get_topic_metadata_request_init(&q);
+    enum status s =
+        controllers_ask(cli_controllers(cli), &get_metadata, &q, timeout_ms, &cli->arena, &r, err);
+    if (s != STATUS_OK) return s;
+    if (r.error_code != 0) {
+        slice_to_text(r.error_message, err->text, sizeof err->text);
+        return status_of_code(r.error_code);
+    }
+    for (uint32_t i = 0; i < r.image.topics.n; i++) {
+        const struct cluster_image_topic *topic = &r.image.topics.at[i];
+        if (topic->state == CLUSTER_IMAGE_TOPIC_STATE_ACTIVE)
+            add_paths(out, topic->name, &topic->configs);
+    }
+    for (uint32_t i = 0; i < r.image.group_configs.n; i++)
+        add_paths(out, r.image.group_configs.at[i].group_id, &r.image.group_configs.at[i].configs);
+    return STATUS_OK;
+}
+
+/* ---- decisions ---- */
+
+struct client {
+    struct slice principal;
+    struct env_ip ip;
+};
+
+/* With the host "*" the address stays unspecified, so only the ACLs for every host match. */
+static struct client client_of(const struct acl_binding *binding)
+{
+    struct client c = { .principal = binding->principal };
+    if (!acl_host_parse(binding->host, &c.ip)) c.ip = (struct env_ip){ { 0 } };
+    return c;
+}
+
+static struct acl_decision decide(const struct acl_set *set, const struct client *c,
+                                  enum acl_operation operation, enum acl_resource_type type,
+                                  struct slice name)
+{
+    struct principal principal;
+    if (principal_parse(&principal, c->principal) && principal.kind == PRINCIPAL_ADMIN)
+        return (struct acl_decision){ .is_allowed = true };
+    return acl_set_decide(set, &(struct acl_query){ c->principal, c->ip, operation, type, name });
+}
+
+static struct acl_decision on_topic(const struct acl_set *set, const struct client *c,
+                                    enum acl_operation operation, struct slice topic)
+{
+    return decide(set, c, operation, ACL_RESOURCE_TOPIC, topic);
+}
+
+static bool is_explicit_deny(struct acl_decision decision)
+{
+    return !decision.is_allowed && decision.rule != NULL;
+}
+
+static bool is_of_group(const struct path *p)
+{
+    return copy_path_type(p->kind)->resource_type == ACL_RESOURCE_GROUP;
+}
+
+/* A permission that the owner lacks. The topics that a group reads are not known here. */
+struct owner_problem {
+    const char *text; /* NULL if there is none */
+    struct acl_decision decision;
+};
+
+static struct owner_problem owner_problem_of(struct cli *cli, const struct acl_set *set,
+                                             const struct path *p)
+{
+    struct client owner = { slice_of_text(principal_text(&p->owner.principal)), p->owner.ip };
+    if (!p->has_owner) return (struct owner_problem){ .text = NULL };
+    bool lacks_read = !is_of_group(p) && !on_topic(set, &owner, ACL_OP_READ, p->source).is_allowed;
+    enum acl_operation operation = lacks_read ? ACL_OP_READ : ACL_OP_WRITE;
+    struct slice topic = lacks_read ? p->source : p->destination;
+    struct owner_problem problem = { .decision = on_topic(set, &owner, operation, topic) };
+    if (!problem.decision.is_allowed)
+        problem.text =
+            arena_printf(&cli->arena, "the owner %s has no %s permission on %.*s",
+                         principal_text(&p->owner.principal), acl_operation_name(operation),
+                         (int)topic.n, (const char *)topic.at);
+    return problem;
+}
+
+static bool is_refused_producer(const struct acl_set *set, const struct path *p,
+                                const struct client *c)
+{
+    return p->kind == COPY_PATH_DELIVERY && on_topic(set, c, ACL_OP_WRITE, p->source).is_allowed &&
+           is_explicit_deny(on_topic(set, c, ACL_OP_WRITE, p->destination));
+}
+
+static bool is_denied_reader(const struct acl_set *set, const struct path *p,
+                             const struct client *c)
+{
+    return !is_of_group(p) && on_topic(set, c, ACL_OP_READ, p->destination).is_allowed &&
+           is_explicit_deny(on_topic(set, c, ACL_OP_READ, p->source));
+}
+
+/* ---- output ---- */
+
+#define PATH_COLUMNS                                                                               \
+    { "PATH", "kind", COLUMN_TEXT }, { "SOURCE", "source", COLUMN_TEXT },                          \
+        { "DESTINATION", "destination", COLUMN_TEXT },                                             \
+    {                                                                                              \
+        "OWNER", "owner", COLUMN_TEXT                                                              \
+    }
+
+static json_t *path_tree(struct cli *cli, const struct acl_set *set, const struct path *p)
+{
+    const struct copy_path_type *type = copy_path_type(p->kind);
+    const char *owner = p->has_owner ? principal_text(&p->owner.principal) : NULL;
+    return json_pack("{s:s, s:s, s:o, s:o, s:o, s:o}", "kind", type->name, "source_type",
+                     acl_resource_type_name(type->resource_type), "source", show_text(p->source),
+                     "destination", show_text(p->destination), "owner",
+                     show_text(slice_of_text(owner)), "problem",
+                     show_text(slice_of_text(owner_problem_of(cli, set, p).text)));
+}
+
+/* ---- acl paths ---- */
+
+static int compare_clients(const void *left, const void *right)
+{
+    const struct client *a = left, *b = right;
+    int order = slice_compare(a->principal, b->principal);
+    return order != 0 ? order : memcmp(&a->ip, &b->ip, sizeof a->ip);
+}
+
+struct clients {
+    struct client *at;
+    size_t n;
+};
+
+/* Each pair of a principal and a host that an ACL names, once and in order. */
+static struct clients clients_of(struct arena *arena, const struct acl_list *acls)
+{
+    struct clients all = { arena_array(arena, acls->n + 1, sizeof *all.at), 0 };
+    if (all.at == NULL) return all;
+    for (uint32_t i = 0; i < acls->n; i++) all.at[i] = client_of(&acls->at[i]);
+    qsort(all.at, acls->n, sizeof *all.at, compare_clients);
+    for (uint32_t i = 0; i < acls->n; i++)
+        if (all.n == 0 || compare_clients(&all.at[all.n - 1], &all.at[i]) != 0)
+            all.at[all.n++] = all.at[i];
+    return all;
+}
+
+static json_t *principals_where(const struct acl_set *set, const struct path *p,
+                                const struct clients *clients,
+                                bool (*holds)(const struct acl_set *set, const struct path *p,
+                                              const struct client *c))
+{
+    json_t *names = json_array();
+    struct slice last = SLICE_NULL;
+    for (const struct client *c = clients->at; c < clients->at + clients->n; c++) {
+        if (slice_equal(c->principal, last) || !holds(set, p, c)) continue;
+        json_array_append_new(names, show_text(c->principal));
+        last = c->principal;
+    }
+    return names;
+}
+
+int acl_paths_list(struct cli *cli, const struct acl_list *acls, const struct acl_set *set)
+{
+    static const struct column columns[] = {
+        PATH_COLUMNS,
+        { "REFUSED-PRODUCERS", "refused_producers", COLUMN_TEXT },
+        { "DENIED-READERS", "denied_readers", COLUMN_TEXT },
+        { "PROBLEM", "problem", COLUMN_PROSE },
+        { 0 },
+    };
+    struct paths paths = { 0 };
+    struct err err;
+    struct clients clients = clients_of(&cli->arena, acls);
+    if (clients.at == NULL) return cli_fail(cli, CLI_FAILED, "out of memory");
+    enum status s = fetch_paths(cli, cli->timeout_ms, &paths, &err);
+    if (s != STATUS_OK) return cli_fail_unanswered(cli, s, &err);
+    json_t *rows = json_array();
+    for (const struct path *p = paths.all.at; p != NULL && p < paths.all.at + paths.all.n; p++) {
+        json_t *row = path_tree(cli, set, p);
+        json_object_set_new(row, "refused_producers",
+                            principals_where(set, p, &clients, is_refused_producer));
+        json_object_set_new(row, "denied_readers",
+                            principals_where(set, p, &clients, is_denied_reader));
+        json_array_append_new(rows, row);
+    }
+    ARRAY_FREE(&paths.all);
+    return cli_show(cli, show_sorted(rows, "source"), columns);
+}
+
+/* ---- acl explain ---- */
+
+/* Whether the path leads on from what the question is about, or is another way to it. */
+static bool bears_on(const struct acl_set *set, const struct path *p,
+                     const struct acl_binding *question)
+{
+    struct client c = client_of(question);
+    enum acl_resource_type source_type = copy_path_type(p->kind)->resource_type;
+    bool is_source =
+        question->resource_type == source_type && slice_equal(question->resource_name, p->source);
+    /* The members of a share group choose its dead letters, by rejecting records. */
+    enum acl_operation feeds = is_of_group(p) ? ACL_OP_READ : ACL_OP_WRITE;
+    if (is_source && question->operation == feeds) return true;
+    if (is_source && question->operation == ACL_OP_READ)
+        return on_topic(set, &c, ACL_OP_READ, p->destination).is_allowed;
+    return question->resource_type == ACL_RESOURCE_TOPIC && question->operation == ACL_OP_WRITE &&
+           slice_equal(question->resource_name, p->destination) &&
+           decide(set, &c, feeds, source_type, p->source).is_allowed;
+}
+
+/* Why a broker refuses a producer that the ACLs of the staging topic allow; NULL if it does not. An
+ * owner that no ACL names may be a super user, so it counts only if the question is about it. */
+static const char *why_refused(struct cli *cli, const struct acl_set *set, const struct path *p,
+                               const struct acl_binding *question)
+{
+    struct client c = client_of(question);
+    if (p->kind != COPY_PATH_DELIVERY || question->operation != ACL_OP_WRITE ||
+        !slice_equal(question->resource_name, p->source))
+        return NULL;
+    if (is_refused_producer(set, p, &c)) {
+        char rule[ACL_BINDING_TEXT_SIZE];
+        acl_binding_text(on_topic(set, &c, ACL_OP_WRITE, p->destination).rule, rule);
+        return arena_printf(&cli->arena, "the topic delivers to %.*s: %s", (int)p->destination.n,
+                            (const char *)p->destination.at, rule);
+    }
+    struct owner_problem problem = owner_problem_of(cli, set, p);
+    bool is_owner = slice_equal_text(c.principal, principal_text(&p->owner.principal));
+    return is_owner || problem.decision.rule != NULL ? problem.text : NULL;
+}
+
+static void explain_paths(struct cli *cli, const struct acl_set *set, const struct paths *paths,
+                          const struct acl_binding *question, json_t *row)
+{
+    json_t *found = json_array();
+    for (size_t i = 0; i < paths->all.n; i++) {
+        const struct path *p = &paths->all.at[i];
+        if (!bears_on(set, p, question)) continue;
+        json_array_append_new(found, path_tree(cli, set, p));
+        const char *why = why_refused(cli, set, p, question);
+        if (why == NULL || !json_is_true(json_object_get(row, "is_allowed"))) continue;
+        json_object_set_new(row, "is_allowed", json_false());
+        json_object_set_new(row, "reason", show_text(slice_of_text(why)));
+        json_object_set_new(row, "rule", json_null());
+    }
+    json_object_set_new(row, "paths", found);
+}
+
+static bool has_element(const json_t *array, const json_t *element)
+{
+    for (size_t i = 0; i < json_array_size(array); i++)
+        if (json_equal(json_array_get(array, i), element)) return true;
+    return false;
+}
+
+static int print_paths(struct cli *cli, const json_t *rows)
+{
+    static const struct column columns[] = { PATH_COLUMNS,
+                                             { "PROBLEM", "problem", COLUMN_PROSE },
+                                             { 0 } };
+    json_t *all = json_array();
+    for (size_t i = 0; i < json_array_size(rows); i++) {
+        const json_t *found = json_object_get(json_array_get(rows, i), "paths");
+        for (size_t j = 0; j < json_array_size(found); j++)
+            if (!has_element(all, json_array_get(found, j)))
+                json_array_append(all, json_array_get(found, j));
+    }
+    int result = CLI_DONE;
+    if (json_array_size(all) > 0) {
+        struct config_text text = { 0 };
+        char *table = show_table(all, columns);
+        config_text_add(&text, "\nBrokers also copy records along these paths:\n%s", table);
+        free(table);
+        result = cli_print(cli, config_text_take(&text));
+    }
+    json_decref(all);
+    return result;
+}
+
+int acl_paths_explain(struct cli *cli, const struct acl_set *set, const struct acl_list *questions,
+                      json_t *take_rows, const struct column *columns)
+{
+    struct paths paths = { 0 };
+    struct err err;
+    uint64_t timeout_ms =
+        cli->timeout_ms < EXPLAIN_TIMEOUT_MS ? cli->timeout_ms : EXPLAIN_TIMEOUT_MS;
+    if (fetch_paths(cli, timeout_ms, &paths, &err) != STATUS_OK)
+        cli_warn(cli, "staging and dead-letter topics are not considered: %s", err.text);
+    for (uint32_t i = 0; i < questions->n; i++)
+        explain_paths(cli, set, &paths, &questions->at[i], json_array_get(take_rows, i));
+    ARRAY_FREE(&paths.all);
+    int result = cli_show(cli, json_incref(take_rows), columns);
+    if (result == CLI_DONE && !cli->is_json) result = print_paths(cli, take_rows);
+    json_decref(take_rows);
+    return result;
+}

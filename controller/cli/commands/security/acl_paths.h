@@ -1,0 +1,17 @@
+/* The copy paths of a cluster (common/security/copy_path.h), for `acl paths` and `acl explain`.
+ *
+ * Both functions return an enum cli_exit, and have printed the result or the reason for a failure.
+ * `set` is made from `acls`, which are all ACLs of the cluster. */
+#ifndef FLOTILLA_CLI_ACL_PATHS_H
+#define FLOTILLA_CLI_ACL_PATHS_H
+
+#include "controller/cli/commands/security/acl_options.h"
+
+/* Lists every path with its owner, and the principals that the rules for paths affect. */
+int acl_paths_list(struct cli *cli, const struct acl_list *acls, const struct acl_set *set);
+
+/* Prints the rows of `acl explain`, one for each question, with the paths that bear on each. */
+int acl_paths_explain(struct cli *cli, const struct acl_set *set, const struct acl_list *questions,
+                      json_t *take_rows, const struct column *columns);
+
+#endif
