@@ -33,8 +33,8 @@ const struct api_row broker_api_table[] = {
     KAFKA(API_SASL_HANDSHAKE, API_METADATA_READ, gate_handle_sasl_handshake, "Nothing"),
     KAFKA(API_API_VERSIONS, API_METADATA_READ, handle_api_versions, "Nothing"),
     KAFKA(API_CREATE_TOPICS, API_METADATA_WRITE, handle_create_topics,
-          "Create on Cluster or Topic; DescribeConfigs on Topic to see its settings; Write on the "
-          "target and check Topic of a staging topic"),
+          "Create on Cluster or Topic; DescribeConfigs on Topic to see its settings; Read on a "
+          "staging Topic, and Write on its target and check Topic"),
     KAFKA(API_DELETE_TOPICS, API_METADATA_WRITE, handle_delete_topics,
           "Delete on Cluster or Topic"),
     KAFKA(API_DELETE_RECORDS, API_DATA, handle_delete_records, "Delete on Topic"),

@@ -17,8 +17,8 @@ const struct api_row controller_api_table[] = {
     { API_API_VERSIONS, API_METADATA_READ, LISTENER_CONTROL, NULL, serve_api_versions, NULL,
       "Nothing" },
     ROW(API_CREATE_TOPICS, API_METADATA_WRITE, NULL, create_topics,
-        "Create on Cluster or Topic; DescribeConfigs on Topic to see its settings; Write on the "
-        "target and check Topic of a staging topic"),
+        "Create on Cluster or Topic; DescribeConfigs on Topic to see its settings; Read on a "
+        "staging Topic, and Write on its target and check Topic"),
     ROW(API_DELETE_TOPICS, API_METADATA_WRITE, NULL, delete_topics, "Delete on Cluster or Topic"),
     ROW(API_DESCRIBE_ACLS, API_METADATA_READ, NULL, describe_acls, "Describe on Cluster"),
     ROW(API_CREATE_ACLS, API_METADATA_WRITE, NULL, create_acls, "Alter on Cluster"),

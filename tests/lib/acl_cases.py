@@ -345,7 +345,7 @@ CASES = [
     Case("DescribeTopicPartitions", on(TOPIC, "Describe", error=FILTERED), lambda s: {}, "all"),
     CREATE_TOPICS,
     replace(CREATE_TOPICS, variant="by-cluster", needs=on(CLUSTER, "Create", error=29), versions=range(7, 100)),
-    Case("CreateTopics", on(TOPIC, "Create", "Write"), staging_creation, "staging", range(7, 100)),
+    Case("CreateTopics", on(TOPIC, "Create", "Read", "Write"), staging_creation, "staging", range(7, 100)),
     Case(
         "CreateTopics",
         on(TOPIC, "Create", "DescribeConfigs"),
