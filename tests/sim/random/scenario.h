@@ -84,6 +84,7 @@ struct verb {
     X(transactions, txn_workload, 7)                                                               \
     X(staging, staging_workload, 13)                                                               \
     X(shares, share_workload, 11)                                                                  \
+    X(access, access_workload, 23)                                                                 \
     X(operations, operations, 19)
 
 enum { SCENARIO_COMBINED_EVERY = 17 };
