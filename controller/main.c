@@ -68,10 +68,11 @@ static void *recover(struct env *env, const struct config *config,
 {
     struct recovery *r = calloc(1, sizeof *r);
     ASSERT(r != NULL);
-    if (arguments->backup_file != NULL)
+    if (arguments->backup_file != NULL || config_address_is_set(&arguments->restore_broker.address))
         r->restorer = restorer_start(&(struct restorer_opts){ .env = env,
                                                               .config = config_controller(config),
                                                               .path = arguments->backup_file,
+                                                              .broker = arguments->restore_broker,
                                                               .is_forced = arguments->is_forced,
                                                               .on_done = on_done,
                                                               .owner = arg });

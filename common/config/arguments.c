@@ -33,8 +33,12 @@ static const struct word words[] = {
       "Fill an empty data directory from a file of flotilla cluster backup and exit. Use only "
       "when the data of all controllers is lost. Keep the brokers running: changes made after the "
       "backup, such as new topics, are adopted from them." },
+    { "--restore-from-brokers", true, ARGUMENTS_RECOVER, "--restore-from-brokers ID@HOST:PORT",
+      "Like --restore, but without a backup: fill an empty data directory from the metadata that "
+      "the running brokers have cached, and exit. Give the node id and the control listener of any "
+      "one broker." },
     { "--force", false, ARGUMENTS_RECOVER, "--force",
-      "With --restore, go on although half of the brokers or more do not respond." },
+      "With either restore, go on although half of the brokers or more do not respond." },
     { "--version", false, ARGUMENTS_VERSION, "--version", "Print the version and exit." },
     { "--help", false, ARGUMENTS_HELP, "--help", "Print this help and exit." },
     { "-h", false, ARGUMENTS_HELP, NULL, NULL },
@@ -60,6 +64,20 @@ static const struct word *word_find(const char *argument, const char **value)
     return NULL;
 }
 
+static bool take_restore_broker(struct arguments *a, const struct word *w, const char *value,
+                                struct err *err)
+{
+    const char *why = NULL;
+    if (config_address_is_set(&a->restore_broker.address))
+        return refuse(err, w->name, "given twice");
+    if (config_controller_address_parse(slice_of_text(value), &a->restore_broker, &why) &&
+        a->restore_broker.node_id >= 0)
+        return true;
+    return refuse(err, w->name,
+                  "needs the node id and the control listener of one broker, as in "
+                  "1@10.0.0.1:9093");
+}
+
 static bool take_value(struct arguments *a, const struct word *w, const char *value,
                        struct err *err)
 {
@@ -75,6 +93,8 @@ static bool take_value(struct arguments *a, const struct word *w, const char *va
         a->backup_file = value;
         return true;
     }
+    if (strcmp(w->name, "--restore-from-brokers") == 0)
+        return take_restore_broker(a, w, value, err);
     if (a->sets_count == ARGUMENTS_SETS_MAX)
         return refuse(err, w->name, "given too many times; use a configuration file");
     a->sets[a->sets_count++] = value;
@@ -108,7 +128,11 @@ static bool parse(int argc, char *const *argv, struct arguments *a, struct err *
         a->is_forced |= strcmp(w->name, "--force") == 0;
         take_action(a, w->action);
     }
-    if (a->is_forced && a->backup_file == NULL) return refuse(err, "--force", "needs --restore");
+    bool has_broker = config_address_is_set(&a->restore_broker.address);
+    if (has_broker && a->backup_file != NULL)
+        return refuse(err, "--restore-from-brokers", "cannot be combined with --restore");
+    if (a->is_forced && a->backup_file == NULL && !has_broker)
+        return refuse(err, "--force", "needs --restore");
     return true;
 }
 

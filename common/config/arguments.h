@@ -27,6 +27,8 @@ struct arguments {
     const char *sets[ARGUMENTS_SETS_MAX];
     size_t sets_count;
     const char *backup_file; /* of --restore, whose action is RECOVER */
+    /* Of --restore-from-brokers, whose action is also RECOVER; the address is not set without it. */
+    struct config_controller_address restore_broker;
     bool is_forced;
 };
 

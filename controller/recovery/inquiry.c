@@ -61,7 +61,7 @@ struct inquiry *inquiry_start(const struct inquiry_opts *opts)
     q->questioned = calloc(opts->peers_n + 1, sizeof *q->questioned);
     ASSERT(q->questioned != NULL);
     for (size_t i = 0; i < opts->peers_n; i++) {
-        opts->peers[i].has_answered = false;
+        opts->peers[i].has_answered = opts->peers[i].is_foreign = false;
         opts->peers[i].leader_id = -1;
         q->questioned[i] = (struct questioned){ .inquiry = q, .peer = &opts->peers[i] };
         open_link(&q->questioned[i]);
@@ -106,10 +106,13 @@ static void on_described(struct call *c, enum status result, struct reader *body
     if (result != STATUS_OK) return;
     arena_init(&arena, KIB(64));
     controller_discover_response_decode(body, 0, &arena, &a);
-    if (reader_done(body) == STATUS_OK && a.error_code == 0 && a.node_id == x->peer->node_id &&
-        a.is_founded && uuid_equal(a.cluster_id, x->inquiry->opts.cluster)) {
+    bool is_member = reader_done(body) == STATUS_OK && a.error_code == 0 &&
+                     a.node_id == x->peer->node_id && a.is_founded;
+    if (is_member && uuid_equal(a.cluster_id, x->inquiry->opts.cluster)) {
         x->peer->has_answered = true;
         x->peer->leader_id = a.leader_id;
+    } else if (is_member) {
+        x->peer->is_foreign = true;
     }
     arena_close(&arena);
 }

@@ -17,6 +17,7 @@ struct inquiry_peer {
     struct env_address at;
     /* filled */
     bool has_answered; /* as that node, with metadata of the cluster */
+    bool is_foreign;   /* that node runs there as a member of another cluster */
     int32_t leader_id; /* whom it heard lead when it answered last; -1 = nobody */
 };
 

@@ -7,6 +7,9 @@
  * 4. Mark the directory as being recovered, and rename the staging database into place.
  * 5. Finish as --recover does: a new Raft group with a term and ids above all earlier ones.
  *
+ * Without a backup, the staging database starts empty. Step 3 then comes before step 2, because only
+ * the brokers know the cluster's id.
+ *
  * After a failure or a crash before step 4, the restore can simply be repeated. From step 4 on, the
  * controller refuses a normal start, and a repeated restore continues the first one. */
 #include "controller/recovery/restorer.h"
@@ -41,7 +44,8 @@ struct restorer {
     char staging_path[STORAGE_PATH_SIZE], database_path[STORAGE_PATH_SIZE];
     struct store *staging;
     struct arena arena;
-    struct cluster_image backup; /* only the cluster's id, the version and the nodes */
+    /* Only the cluster's id, the version and the nodes. Without a backup, only the first broker. */
+    struct cluster_image backup;
     struct inquiry_peer peers[PEERS_MAX];
     size_t peers_n;
     struct inquiry *inquiry;
@@ -94,8 +98,15 @@ static void report_next_steps(struct restorer *r)
 {
     const struct config_controller *o = r->opts.config;
     char address[LIMIT_ADDRESS];
-    config_text_add(&r->report, "\nNext, start this controller without --restore. Running brokers "
-                                "reconnect by themselves.\n");
+    for (const struct inquiry_peer *p = r->peers; p < r->peers + r->peers_n; p++)
+        if (p->is_foreign)
+            config_text_add(&r->report,
+                            "Warning: controller %d at %s runs another cluster. If that was "
+                            "bootstrapped by mistake, stop the controller and empty its data "
+                            "directory.\n",
+                            p->node_id, host_port_text(p->at.host, p->at.port, address));
+    config_text_add(&r->report, "\nNext, start this controller as usual. Running brokers reconnect "
+                                "by themselves.\n");
     if (o->controllers.count <= 1) return;
     config_text_add(&r->report, "Then start the other controllers with empty data directories, and "
                                 "run:\n");
@@ -141,7 +152,7 @@ static enum status mark_directory(struct restorer *r)
     env_random(r->env, &chance, sizeof chance);
     struct founding_state state = {
         .phase = FOUNDING_REFOUNDING,
-        .cluster = r->backup.cluster_id,
+        .cluster = r->identity.cluster_id,
         .feature_level = store_feature_level(r->staging),
         .replica_id = refound_replica_id(r->staging, chance % REFOUND_MISSED_MAX),
         .members_n = 1,
@@ -168,6 +179,22 @@ static enum status mark_directory(struct restorer *r)
 
 /* ---- 3 ---- */
 
+static void report_rebuilt(struct restorer *r, const struct cluster_image *image,
+                           const struct merge_summary *m)
+{
+    char cluster[UUID_TEXT_SIZE];
+    uuid_to_text(image->cluster_id, cluster);
+    config_text_add(&r->report,
+                    "Rebuilt cluster %s from their metadata version %" PRIu64 ". Topics adopted "
+                    "with their records: %u.\n"
+                    "Repeat a rebalance, decommission or maintenance that was running.\n",
+                    cluster, image->version, m->topics_adopted);
+    if (m->lacks_credentials)
+        config_text_add(&r->report,
+                        "Warning: passwords were not recovered, because brokers send them only "
+                        "over TLS or loopback. If the cluster had users, create them again.\n");
+}
+
 static enum status merge(struct restorer *r, const struct survey_result *found)
 {
     config_text_add(&r->report, "%u of %u brokers responded.\n", found->responded, found->brokers);
@@ -180,6 +207,10 @@ static enum status merge(struct restorer *r, const struct survey_result *found)
     }
     struct merge_summary m;
     enum status s = merge_image(r->staging, found->newest, &m, &r->err);
+    if (r->opts.path == NULL) {
+        report_rebuilt(r, found->newest, &m);
+        return s;
+    }
     config_text_add(&r->report,
                     "Their metadata is newer (version %" PRIu64 ") and was merged. Topics adopted "
                     "with their records: %u. Topics deleted since the backup: %u.\n",
@@ -207,7 +238,7 @@ static void use_survey(struct restorer *r)
         fail(r);
     } else if (found->responded <= found->brokers / 2 && !r->opts.is_forced) {
         err_set(&r->err,
-                "only %u of %u brokers responded, so changes made after the backup could be lost. "
+                "only %u of %u brokers responded, so the latest changes could be lost. "
                 "Start the brokers, or add --force to accept that. Not reached: %.300s",
                 found->responded, found->brokers, found->silent.text);
         fail(r);
@@ -221,7 +252,26 @@ static void use_survey(struct restorer *r)
 static void on_surveyed(void *owner)
 {
     struct restorer *r = owner;
-    if (!inquire(r, survey_result(r->survey)->newest)) use_survey(r);
+    const struct survey_result *found = survey_result(r->survey);
+    if (r->opts.path == NULL && found->newest == &r->backup) {
+        err_set(&r->err,
+                "no metadata came from %.300s. Give the node id and the control listener of a "
+                "running broker",
+                found->silent.text);
+        fail(r);
+    } else if (!inquire(r, found->newest)) {
+        use_survey(r);
+    }
+}
+
+static void survey(struct restorer *r)
+{
+    r->survey = survey_start(&(struct survey_opts){ .env = r->env,
+                                                    .account = &r->account,
+                                                    .self = &r->identity,
+                                                    .backup = &r->backup,
+                                                    .cb = on_surveyed,
+                                                    .owner = r });
 }
 
 /* ---- 2 ---- */
@@ -240,16 +290,10 @@ static void on_inquired(void *owner)
         fail(r);
         return;
     }
-    if (r->survey != NULL) {
+    if (r->survey != NULL)
         use_survey(r);
-        return;
-    }
-    r->survey = survey_start(&(struct survey_opts){ .env = r->env,
-                                                    .account = &r->account,
-                                                    .self = &r->identity,
-                                                    .backup = &r->backup,
-                                                    .cb = on_surveyed,
-                                                    .owner = r });
+    else
+        survey(r);
 }
 
 static void add_peer(struct restorer *r, int32_t node_id, struct slice host, uint16_t port)
@@ -279,7 +323,7 @@ static bool inquire(struct restorer *r, const struct cluster_image *image)
     inquiry_free(r->inquiry);
     r->inquiry = inquiry_start(&(struct inquiry_opts){ .env = r->env,
                                                        .account = &r->account,
-                                                       .cluster = r->backup.cluster_id,
+                                                       .cluster = r->identity.cluster_id,
                                                        .peers = r->peers,
                                                        .peers_n = r->peers_n,
                                                        .cb = on_inquired,
@@ -298,6 +342,7 @@ static enum status read_backup(struct restorer *r, struct buf **file, struct bac
     return s;
 }
 
+/* A zero cluster id stands for any cluster. */
 static enum status open_directory(struct restorer *r, struct uuid cluster_id, bool *is_resumed)
 {
     const struct config_controller *o = r->opts.config;
@@ -307,17 +352,18 @@ static enum status open_directory(struct restorer *r, struct uuid cluster_id, bo
     r->is_identity_open = s == STATUS_OK;
     if (s == STATUS_OK) s = founding_file_read(r->env, o->data, &state, &r->err);
     if (s != STATUS_OK) return s;
+    if (uuid_is_zero(cluster_id)) cluster_id = r->identity.cluster_id;
     bool is_foreign =
         !uuid_is_zero(r->identity.cluster_id) && !uuid_equal(r->identity.cluster_id, cluster_id);
     *is_resumed = state.phase == FOUNDING_REFOUNDING && !is_foreign;
     if (*is_resumed) return STATUS_OK;
     if (is_foreign || state.phase != FOUNDING_EMPTY ||
         env_path_exists(r->env, r->database_path) != STATUS_NOT_FOUND) {
-        err_set(
-            &r->err,
-            "%s holds a controller's data. If that data is intact, use it, with --recover if the "
-            "other controllers are lost. Otherwise move it away first",
-            o->data);
+        err_set(&r->err,
+                "%s holds a controller's data. If that is the brokers' cluster and is intact, use "
+                "it, with --recover if the other controllers are lost. If it is corrupt, or a new "
+                "cluster that was bootstrapped by mistake, move it away first",
+                o->data);
         return STATUS_EXISTS;
     }
     r->identity.cluster_id = cluster_id;
@@ -350,6 +396,23 @@ static enum status load(struct restorer *r, const struct backup_body *body)
     return s;
 }
 
+static enum status load_nothing(struct restorer *r)
+{
+    const struct config_controller_address *first = &r->opts.broker;
+    cluster_image_init(&r->backup);
+    bool fits = cluster_image_broker_array_init(&r->backup.brokers, &r->arena, 1) &&
+                listener_address_array_init(&r->backup.brokers.at->listeners, &r->arena, 1);
+    ASSERT(fits);
+    struct cluster_image_broker *b = r->backup.brokers.at;
+    b->node_id = first->node_id;
+    b->state = CLUSTER_IMAGE_BROKER_STATE_ACTIVE;
+    b->listeners.at->name = slice_of_text("control");
+    b->listeners.at->host = slice_of_text(first->address.host);
+    b->listeners.at->port = first->address.port;
+    remove_staging(r);
+    return store_open(r->env, r->staging_path, &r->staging, &r->err);
+}
+
 struct restorer *restorer_start(const struct restorer_opts *opts)
 {
     struct restorer *r = calloc(1, sizeof *r);
@@ -362,18 +425,20 @@ struct restorer *restorer_start(const struct restorer_opts *opts)
     path_join(r->database_path, opts->config->data, "metadata.db");
 
     struct buf *file = NULL;
-    struct backup_body body;
-    bool is_resumed = false;
-    enum status s = read_backup(r, &file, &body);
+    struct backup_body body = { 0 };
+    bool has_backup = opts->path != NULL, is_resumed = false;
+    enum status s = has_backup ? read_backup(r, &file, &body) : STATUS_OK;
     if (s == STATUS_OK) s = open_directory(r, body.cluster_id, &is_resumed);
-    if (s == STATUS_OK && !is_resumed) s = load(r, &body);
+    if (s == STATUS_OK && !is_resumed) s = has_backup ? load(r, &body) : load_nothing(r);
     buf_unref(file);
     if (s != STATUS_OK)
         fail(r);
     else if (is_resumed)
         refound(r);
-    else
+    else if (has_backup)
         (void)inquire(r, &r->backup);
+    else
+        survey(r);
     return r;
 }
 

@@ -1,5 +1,5 @@
-/* flotilla-controller --restore: makes an empty data directory the only controller of the cluster
- * that a backup came from, after all controllers were lost. It ends then, and the controller is
+/* flotilla-controller --restore and --restore-from-brokers: makes an empty data directory the only
+ * controller of a cluster that has lost all its controllers. It ends then, and the controller is
  * started as usual.
  *
  * on_done runs once, never from inside restorer_start. Event loop only; it blocks at times, because
@@ -15,7 +15,8 @@ struct restorer;
 struct restorer_opts {
     struct env *env;
     const struct config_controller *config;
-    const char *path;
+    const char *path;                        /* of the backup; NULL: there is none */
+    struct config_controller_address broker; /* without a backup: the broker that is asked first */
     bool is_forced; /* go on although half of the brokers or more do not respond */
     /* `text` says in whole lines what was restored, or why nothing was. */
     void (*on_done)(void *owner, bool is_done, const char *text);

@@ -18,6 +18,7 @@ struct surveyed_broker {
     struct survey *survey;
     struct call call;
     bool is_asking, has_responded;
+    bool is_empty; /* it responded, but has no metadata */
     UT_hash_handle hh;
 };
 
@@ -85,6 +86,9 @@ static void on_response(struct call *c, enum status result, struct reader *body)
     struct reader r = reader_of(slice_of(copy, size_bytes));
     get_cached_metadata_response_decode(&r, 0, &arena, &a);
     b->has_responded = reader_done(&r) == STATUS_OK && a.error_code == 0 && a.version != 0;
+    b->is_empty = reader_done(&r) == STATUS_OK && a.error_code == 0 && a.version == 0;
+    if (b->has_responded && uuid_is_zero(s->opts.self->cluster_id))
+        s->opts.self->cluster_id = a.image.cluster_id;
     if (b->has_responded && a.image.version > s->result.newest->version && a.image.is_full &&
         uuid_equal(a.image.cluster_id, s->opts.self->cluster_id)) {
         arena_close(&s->arena);
@@ -107,12 +111,14 @@ static void ask(struct survey *s, struct surveyed_broker *b)
     call_send(&b->call, &w, SURVEY_MS, on_response);
 }
 
-static void note_silent(struct survey *s, int32_t node_id)
+static void note_silent(struct survey *s, const struct surveyed_broker *b)
 {
+    int32_t node_id = b->node_id;
     char address[LIMIT_ADDRESS];
     char *text = s->result.silent.text;
     size_t length = strlen(text);
     const char *refusal = mesh_refusal(s->mesh, process_of(node_id));
+    if (refusal == NULL && b->is_empty) refusal = "it has no metadata";
     snprintf(text + length, sizeof s->result.silent.text - length, "%sbroker %d at %s (%s)",
              length > 0 ? ", " : "", node_id, mesh_name(s->mesh, process_of(node_id), address),
              refusal != NULL ? refusal : "no response");
@@ -131,7 +137,7 @@ static void on_round(struct env_timer *t)
         s->result.responded += b->has_responded;
         if (b->has_responded) continue;
         connect_to(s, &newest->brokers.at[i]);
-        note_silent(s, b->node_id);
+        note_silent(s, b);
         if (!is_late && !b->is_asking && mesh_is_up(s->mesh, process_of(b->node_id))) ask(s, b);
     }
     s->is_closing = is_late || s->result.responded == s->result.brokers;

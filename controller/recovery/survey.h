@@ -15,8 +15,9 @@ struct survey;
 struct survey_opts {
     struct env *env;
     struct account *account;
-    const struct identity *self; /* with the cluster's id */
-    /* The backup's version and brokers. It must outlive the survey. */
+    /* If it has no cluster id, it gets that of the first broker that responds with metadata. */
+    struct identity *self;
+    /* The backup's version and brokers, or version 0 and one broker. It must outlive the survey. */
     const struct cluster_image *backup;
     void (*cb)(void *owner);
     void *owner;

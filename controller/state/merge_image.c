@@ -8,6 +8,33 @@
 #include "controller/state/migrations.h"
 #include "controller/state/query_operations.h"
 
+const struct merged_table merged_tables[] = {
+    { "meta", TABLE_DERIVED },
+    { "counters", TABLE_DERIVED },
+    { "controllers", TABLE_DERIVED },
+    { "tombstones", TABLE_DERIVED },
+    { "cluster_configs", TABLE_FROM_IMAGE },
+    { "brokers", TABLE_FROM_IMAGE },
+    { "listeners", TABLE_FROM_IMAGE },
+    { "topics", TABLE_FROM_IMAGE },
+    { "topic_configs", TABLE_FROM_IMAGE },
+    { "partitions", TABLE_FROM_IMAGE },
+    { "replicas", TABLE_FROM_IMAGE },
+    { "deleted_topics", TABLE_FROM_BACKUP },
+    /* feature level 2 */
+    { "operations", TABLE_DERIVED },
+    { "reassignments", TABLE_DERIVED },
+    { "feature_level_history", TABLE_DERIVED },
+    { "access_state", TABLE_DERIVED },
+    { "scram_credentials", TABLE_FROM_IMAGE },
+    { "acls", TABLE_FROM_IMAGE },
+    { "quotas", TABLE_FROM_IMAGE },
+    { "revoked_certificates", TABLE_FROM_IMAGE },
+    { "group_configs", TABLE_FROM_IMAGE },
+    { "group_config_state", TABLE_DERIVED },
+};
+const size_t merged_tables_n = sizeof merged_tables / sizeof *merged_tables;
+
 static int run(struct applying *a, const char *literal)
 {
     struct sql q = sql_begin(a->s, literal);
@@ -145,6 +172,42 @@ static void merge_replica(struct applying *a, const struct cluster_image_partiti
     sql_run(&q);
 }
 
+/* A forced recovery that has not elected its leader yet. */
+struct forced_recovery {
+    uint64_t founder, survivor; /* replica ids; 0 if no recovery is under way */
+};
+
+/* The image does not say so, but only apply_recover_partition makes this shape: the one voter of an
+ * unfounded partition has an older replica beside it on its broker. */
+static struct forced_recovery forced_recovery_of(const struct cluster_image_partition *p)
+{
+    const struct cluster_image_replica *voter = NULL, *end = p->replicas.at + p->replicas.n;
+    if (p->is_founded) return (struct forced_recovery){ 0 };
+    for (const struct cluster_image_replica *r = p->replicas.at; r < end; r++) {
+        if (r->role != GROUP_ROLE_VOTER) continue;
+        if (voter != NULL) return (struct forced_recovery){ 0 };
+        voter = r;
+    }
+    for (const struct cluster_image_replica *r = p->replicas.at; voter != NULL && r < end; r++)
+        if (r->broker_id == voter->broker_id && r->replica_id < voter->replica_id)
+            return (struct forced_recovery){ voter->replica_id, r->replica_id };
+    return (struct forced_recovery){ 0 };
+}
+
+/* Only the survivor is known to have a directory. The controllers repeat the request to copy its
+ * log, which changes nothing on a broker that has done so, and start the others afterwards. */
+static void resume_forced_recovery(struct applying *a, uint64_t raft_group,
+                                   struct forced_recovery recovery)
+{
+    struct sql q = sql_begin(a->s, "UPDATE replicas SET founder = (replica_id = ?1),"
+                                   " refound_from = iif(replica_id = ?1, ?2, 0),"
+                                   " created = (replica_id = ?2) WHERE raft_group = ?3");
+    sql_bind_u64(&q, recovery.founder);
+    sql_bind_u64(&q, recovery.survivor);
+    sql_bind_u64(&q, raft_group);
+    sql_run(&q);
+}
+
 static void merge_partition(struct applying *a, struct uuid topic_id,
                             const struct cluster_image_partition *p)
 {
@@ -157,12 +220,10 @@ static void merge_partition(struct applying *a, struct uuid topic_id,
     sql_bind_int(&q, p->is_founded);
     sql_run(&q);
 
-    /* Rows that keep position -1 have left the partition. */
+    /* Rows that keep position -1 have left the partition. Their deletion markers stop them, but erase
+     * nothing while it has no leader, because a forced recovery may still need their logs. */
     run_with(a, "UPDATE replicas SET position = -1 WHERE raft_group = ?", p->raft_group);
     for (uint32_t i = 0; i < p->replicas.n; i++) merge_replica(a, p, i);
-    /* Without a leader, a forced recovery may be under way and may still need their logs. */
-    if (!p->is_founded)
-        run_with(a, "DELETE FROM replicas WHERE raft_group = ? AND position = -1", p->raft_group);
     for (;;) {
         int64_t left =
             count_rows(a->s,
@@ -171,6 +232,8 @@ static void merge_partition(struct applying *a, struct uuid topic_id,
         if (left == 0 || a->s->is_full) break;
         bury_replica(a, p->raft_group, (uint64_t)left);
     }
+    struct forced_recovery recovery = forced_recovery_of(p);
+    if (recovery.founder != 0) resume_forced_recovery(a, p->raft_group, recovery);
 }
 
 static int32_t replication_of(const struct cluster_image_topic *t)
@@ -277,7 +340,8 @@ static void merge(struct applying *a, const struct cluster_image *image,
 enum status merge_image(struct store *s, const struct cluster_image *image,
                         struct merge_summary *out, struct err *err)
 {
-    ASSERT(image->is_full && uuid_equal(image->cluster_id, s->facts.cluster_id));
+    ASSERT(image->is_full);
+    ASSERT(s->facts.applied_index == 0 || uuid_equal(image->cluster_id, s->facts.cluster_id));
     *out = (struct merge_summary){ 0 };
     if (image->version <= s->facts.applied_index) {
         err_set(err, "the brokers' metadata and the backup come from different histories");
@@ -297,6 +361,7 @@ enum status merge_image(struct store *s, const struct cluster_image *image,
         .s = s, .index = image->version, .out = &result, .principal = slice_of_text("")
     };
     store_begin(s);
+    s->facts.cluster_id = image->cluster_id;
     if (image->feature_level > s->facts.feature_level)
         migrations_raise_level(s, image->feature_level, 0);
     if (!s->is_full) merge(&a, image, access, out);

@@ -1,4 +1,5 @@
-/* Brings a restored backup up to date with the newer metadata that a broker has cached.
+/* Brings a restored backup up to date with the newer metadata that a broker has cached, or fills an
+ * empty database with that metadata.
  *
  * Without this, a restore would undo every change since the backup: new topics would vanish, moved
  * replicas would count as lost, a shorter retention would return and delete records, and deleted
@@ -14,7 +15,22 @@ struct merge_summary {
     bool lacks_credentials; /* the broker withheld them, so the users are those of the backup */
 };
 
-/* One transaction. `image` is full, of the same cluster, and newer than the store's version.
+/* What a merge does with a table. A test fails for a table of the schema that has no row here, and
+ * for one that is TABLE_FROM_IMAGE but does not get its rows back. */
+enum table_merge {
+    TABLE_FROM_IMAGE, /* brokers have its rows, and theirs replace those of the backup */
+    TABLE_DERIVED,    /* the merge or the recovery after it computes the rows */
+    TABLE_FROM_BACKUP /* brokers do not have it, and the cluster is correct with outdated rows */
+};
+
+struct merged_table {
+    const char *name;
+    enum table_merge merge;
+};
+extern const struct merged_table merged_tables[];
+extern const size_t merged_tables_n;
+
+/* One transaction. `image` is full and newer than the store, which is empty or of the same cluster.
  * DISK_FULL, UNSUPPORTED_VERSION, CORRUPT: nothing has changed. */
 enum status merge_image(struct store *s, const struct cluster_image *image,
                         struct merge_summary *out, struct err *err);

@@ -318,7 +318,9 @@ void flotilla_stop(struct flotilla *f, int node)
 
 struct recovery {
     struct node_of_flotilla *node;
-    const char *backup_path; /* NULL: --recover */
+    const char *backup_path; /* of --restore */
+    int first_broker;        /* of --restore-from-brokers; without either, --recover */
+    bool is_forced;
     struct refounder *refounder;
     struct restorer *restorer;
     bool has_ended, is_done;
@@ -336,13 +338,18 @@ static void on_recovered(void *arg, bool is_done, const char *text)
 static void recovery_begin(void *arg)
 {
     struct recovery *x = arg;
-    if (x->backup_path != NULL) {
-        x->restorer =
-            restorer_start(&(struct restorer_opts){ .env = sim_process_env(x->node->process),
-                                                    .config = config_controller(x->node->config),
-                                                    .path = x->backup_path,
-                                                    .on_done = on_recovered,
-                                                    .owner = x });
+    if (x->backup_path != NULL || x->first_broker != 0) {
+        struct restorer_opts opts = {
+            .env = sim_process_env(x->node->process),
+            .config = config_controller(x->node->config),
+            .path = x->backup_path,
+            .broker = { .node_id = x->first_broker, .address.port = BROKER_PORT },
+            .is_forced = x->is_forced,
+            .on_done = on_recovered,
+            .owner = x,
+        };
+        flotilla_name(BROKER(x->first_broker), opts.broker.address.host);
+        x->restorer = restorer_start(&opts);
         return;
     }
     x->refounder =
@@ -365,15 +372,11 @@ static bool has_recovered(void *arg)
     return x->has_ended || !sim_process_is_alive(x->node->process);
 }
 
-bool flotilla_recover(struct flotilla *f, int node, char text[2048])
-{
-    return flotilla_restore(f, node, NULL, text);
-}
-
-bool flotilla_restore(struct flotilla *f, int node, const char *path, char text[2048])
+static bool run_recovery(struct flotilla *f, int node, struct recovery x, char text[2048])
 {
     struct node_of_flotilla *n = &f->nodes[node];
-    struct recovery x = { .node = n, .backup_path = path, .text = text };
+    x.node = n;
+    x.text = text;
     ASSERT(!flotilla_is_alive(f, node));
     text[0] = '\0';
     n->run = NULL;
@@ -389,6 +392,26 @@ bool flotilla_restore(struct flotilla *f, int node, const char *path, char text[
         abort();
     }
     return x.is_done;
+}
+
+bool flotilla_recover(struct flotilla *f, int node, char text[2048])
+{
+    return run_recovery(f, node, (struct recovery){ 0 }, text);
+}
+
+bool flotilla_restore(struct flotilla *f, int node, const char *path, char text[2048])
+{
+    return run_recovery(f, node, (struct recovery){ .backup_path = path }, text);
+}
+
+bool flotilla_force_restore(struct flotilla *f, int node, const char *path, char text[2048])
+{
+    return run_recovery(f, node, (struct recovery){ .backup_path = path, .is_forced = true }, text);
+}
+
+bool flotilla_restore_from_brokers(struct flotilla *f, int node, int broker, char text[2048])
+{
+    return run_recovery(f, node, (struct recovery){ .first_broker = broker }, text);
 }
 
 void flotilla_wipe(struct flotilla *f, int node)

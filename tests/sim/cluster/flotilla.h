@@ -57,6 +57,9 @@ bool flotilla_try_stop(struct flotilla *f, int node);
 bool flotilla_recover(struct flotilla *f, int node, char text[2048]);
 /* The same for `--restore`, from a file on its own disk. */
 bool flotilla_restore(struct flotilla *f, int node, const char *path, char text[2048]);
+bool flotilla_force_restore(struct flotilla *f, int node, const char *path, char text[2048]);
+/* The same for `--restore-from-brokers`, which asks broker n first. */
+bool flotilla_restore_from_brokers(struct flotilla *f, int node, int broker, char text[2048]);
 /* Its disk is empty from now on. It is dead. */
 void flotilla_wipe(struct flotilla *f, int node);
 bool flotilla_is_alive(const struct flotilla *f, int node);

@@ -1,4 +1,5 @@
-/* All controllers are lost, and the metadata returns from a backup that is older than the brokers'.
+/* All controllers are lost, and the metadata returns from the brokers and from an older backup, or
+ * from the brokers alone.
  *
  * Invariant: after a restore, every record that was acknowledged is readable, also in topics that were
  * created, moved or recreated after the backup, and no deleted topic returns. */
@@ -82,7 +83,7 @@ static void lose_all_controllers(struct scene *s)
     }
 }
 
-static void begin(struct scene *s, uint64_t seed)
+static void begin_with_controllers(struct scene *s, uint64_t seed)
 {
     struct flotilla_opts opts = { .controllers = CONTROLLERS, .brokers = BROKERS };
     *s = (struct scene){ .f = flotilla_new(seed, &opts) };
@@ -105,6 +106,11 @@ static void begin(struct scene *s, uint64_t seed)
         s->writers[i] =
             kafka_writer_new(s->kafka, topics[i], topics[i], 0, (struct sim_range){ 100, 400 });
     move(s, "moved", 2);
+}
+
+static void begin(struct scene *s, uint64_t seed)
+{
+    begin_with_controllers(s, seed);
     lose_all_controllers(s);
 }
 
@@ -196,11 +202,124 @@ static void a_restore_waits_for_brokers_and_survives_power_losses(void **state)
     sim_for_seeds(1, 2, restore_under_faults, NULL);
 }
 
+static bool rebuild(struct scene *s, int controller, int broker)
+{
+    return flotilla_restore_from_brokers(s->f, CONTROLLER(controller), broker, s->text);
+}
+
+static bool has_controller_leader(void *f)
+{
+    return flotilla_leader(f) != 0;
+}
+
+static void rebuild_after_a_wrong_bootstrap(void *arg, uint64_t seed)
+{
+    struct scene s;
+    begin_with_controllers(&s, seed);
+    flotilla_kill(s.f, BROKER(1), SIM_KILL);
+    create(&s, "missed");
+    lose_all_controllers(&s);
+    flotilla_start(s.f, BROKER(1));
+
+    for (int c = 1; c <= CONTROLLERS; c++) flotilla_start(s.f, CONTROLLER(c));
+    expect(&s, flotilla_run_until(s.f, has_controller_leader, s.f, PATIENCE_MS), "a new cluster");
+    flotilla_run(s.f, 5000);
+    flotilla_kill(s.f, CONTROLLER(1), SIM_KILL);
+    expect(&s, !rebuild(&s, 1, 1) && strstr(s.text, "by mistake") != NULL, "its data is kept");
+    flotilla_wipe(s.f, CONTROLLER(1));
+    expect(&s, !rebuild(&s, 1, 5) && strstr(s.text, "no metadata came") != NULL, "no such broker");
+
+    expect(&s, rebuild(&s, 1, 1), "the rebuild begins at a broker with outdated metadata");
+    expect(&s, strstr(s.text, "controller 2 at controller2:9190 runs another") != NULL, "warning");
+    for (int c = 2; c <= CONTROLLERS; c++) {
+        flotilla_kill(s.f, CONTROLLER(c), SIM_KILL);
+        flotilla_wipe(s.f, CONTROLLER(c));
+    }
+    start_restored(&s, 1);
+    expect(&s, kafka_knows_topic(s.kafka, 1, "missed"), "the newest metadata was used");
+    create(&s, "between");
+
+    expect(&s, !rebuild(&s, 2, 2), "a rebuild beside a running controller is refused");
+    lose_all_controllers(&s);
+    expect(&s, rebuild(&s, 2, 2), "the second rebuild");
+    start_restored(&s, 2);
+    expect(&s, kafka_knows_topic(s.kafka, 1, "between"), "the topic of the first rebuild stays");
+    check_and_end(&s);
+}
+
+static void the_brokers_alone_rebuild_controllers_that_bootstrapped_an_empty_cluster(void **state)
+{
+    sim_for_seeds(1, 2, rebuild_after_a_wrong_bootstrap, NULL);
+}
+
+static void rebuild_under_power_losses(void *arg, uint64_t seed)
+{
+    struct scene s;
+    begin(&s, seed);
+    flotilla_on_death(s.f, is_expected_death, NULL);
+    struct sim_disk *disk = flotilla_disk(s.f, CONTROLLER(3));
+    bool is_restored = false;
+    for (uint64_t n = 5; !is_restored && n < 1000; n += 5 + sim_random(flotilla_sim(s.f), 30)) {
+        sim_disk_crash_at(disk, n, SIM_POWER_LOSS);
+        is_restored = rebuild(&s, 3, 4) || strstr(s.text, "holds a controller's data") != NULL;
+    }
+    expect(&s, is_restored, "a rebuild ends");
+    sim_disk_crash_at(disk, 0, SIM_POWER_LOSS);
+    start_restored(&s, 3);
+    check_and_end(&s);
+}
+
+static void a_rebuild_from_the_brokers_survives_power_losses(void **state)
+{
+    sim_for_seeds(1, 1, rebuild_under_power_losses, NULL);
+}
+
+static int command_on(struct scene *s, enum admin_command_kind kind, const char *topic, int broker)
+{
+    struct admin_command_request q = sysadmin_request(kind);
+    q.topic = slice_of_text(topic);
+    q.partition = 0;
+    q.broker_id = broker;
+    q.is_forced = true;
+    return sysadmin_command(s->admin, &q, PATIENCE_MS, s->text);
+}
+
+/* The survivor stops right after the command, so it has not copied its log when the controllers
+ * are lost. The other two replicas return, and must not go on as the old Raft group. */
+static void restore_during_forced_recovery(void *has_backup, uint64_t seed)
+{
+    struct scene s;
+    begin_with_controllers(&s, seed);
+    for (size_t i = 0; i < TOPICS; i++) kafka_writer_stop(s.writers[i]);
+    flotilla_run(s.f, 3000);
+    flotilla_kill(s.f, BROKER(3), SIM_KILL);
+    flotilla_kill(s.f, BROKER(4), SIM_KILL);
+    flotilla_run(s.f, 15000);
+    flotilla_kill(s.f, BROKER(2), SIM_POWER_LOSS);
+    expect(&s, command_on(&s, ADMIN_COMMAND_KIND_PARTITION_RECOVER, "moved", 2) == 0, "recover");
+    lose_all_controllers(&s);
+    for (int b = 2; b <= BROKERS; b++) flotilla_start(s.f, BROKER(b));
+
+    expect(&s, *(bool *)has_backup ? restore(&s, 1) : rebuild(&s, 1, 1), "the restore");
+    start_restored(&s, 1);
+    for (size_t i = 0; i < TOPICS; i++) kafka_writer_go_on(s.writers[i]);
+    check_and_end(&s);
+}
+
+static void a_forced_recovery_finishes_after_a_restore(void **state)
+{
+    sim_for_seeds(1, 1, restore_during_forced_recovery, &(bool){ true });
+    sim_for_seeds(1, 1, restore_during_forced_recovery, &(bool){ false });
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_same_backup_can_be_restored_twice_without_losing_later_changes),
         cmocka_unit_test(a_restore_waits_for_brokers_and_survives_power_losses),
+        cmocka_unit_test(the_brokers_alone_rebuild_controllers_that_bootstrapped_an_empty_cluster),
+        cmocka_unit_test(a_rebuild_from_the_brokers_survives_power_losses),
+        cmocka_unit_test(a_forced_recovery_finishes_after_a_restore),
     };
     cmocka_set_test_filter(getenv("SIM_TEST"));
     return cmocka_run_group_tests(tests, NULL, NULL);
