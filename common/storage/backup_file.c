@@ -2,6 +2,7 @@
 
 #include "common/base/assert.h"
 #include "common/storage/durable.h"
+#include "proto/gen/disk.h"
 
 enum { BACKUP_MAGIC = 0x464c424b /* "FLBK" */, BACKUP_FORMAT = 1 };
 
@@ -15,6 +16,14 @@ struct buf *backup_file_encode(const struct backup_body *body)
     struct buf *file = durable_seal(BACKUP_MAGIC, BACKUP_FORMAT, buf_slice(encoded));
     buf_unref(encoded);
     return file;
+}
+
+bool backup_file_has_magic(struct slice file)
+{
+    struct reader r = reader_of(file);
+    struct disk_file_head head;
+    disk_file_head_decode(&r, 1, NULL, &head);
+    return reader_ok(&r) && head.magic == BACKUP_MAGIC;
 }
 
 enum status backup_file_decode(struct slice file, struct backup_body *out, struct err *err)

@@ -9,5 +9,7 @@
 struct buf *backup_file_encode(const struct backup_body *body);
 /* Verifies the checksum. `out` points into `file`. CORRUPT, UNSUPPORTED_VERSION. */
 enum status backup_file_decode(struct slice file, struct backup_body *out, struct err *err);
+/* Whether the file begins as a backup does. It may still be truncated or corrupt. */
+bool backup_file_has_magic(struct slice file);
 
 #endif

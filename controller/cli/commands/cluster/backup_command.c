@@ -1,11 +1,10 @@
 #include "controller/cli/commands/cluster/backup_command.h"
 
 #include <inttypes.h>
-#include <string.h>
-#include <sys/stat.h>
 
 #include "common/storage/backup_file.h"
 #include "common/storage/durable.h"
+#include "controller/cli/commands/cluster/binary_output.h"
 #include "proto/gen/api.h"
 #include "proto/gen/backup.h"
 #include "proto/status_code.h"
@@ -14,7 +13,15 @@ const char backup_command_help[] =
     "The backup is consistent and has a checksum. It holds the topics, their replicas and settings,\n"
     "the brokers, and the users, ACLs and quotas, but no records and no consumer offsets. Only its\n"
     "owner can read the file, because it contains the users' credentials. An existing FILE is\n"
-    "replaced once the new one is complete. To use it, see flotilla-controller --restore.\n";
+    "replaced once the new one is complete, but only if it is an earlier backup of the same cluster.\n"
+    "If FILE is -, the backup goes to standard output. To use it, see flotilla-controller --restore.\n";
+
+const struct option backup_command_options[] = {
+    { .name = "force",
+      .kind = OPTION_FLAG,
+      .help = "replace FILE whatever it holds, even the only backup of another cluster" },
+    { 0 },
+};
 
 static bool is_not_leading(const void *response)
 {
@@ -31,19 +38,46 @@ static const struct exchange backup_exchange = {
     .is_not_leading = is_not_leading,
 };
 
-static int check_path(struct cli *cli, const char *path)
+/* An empty file and a corrupt backup are worth nothing, and must not stop a scheduled backup. */
+static bool is_superseded(struct slice old_file, const struct backup_body *fresh, struct err *why)
 {
-    struct stat about;
-    char parent[STORAGE_PATH_SIZE];
-    if (path[0] == '\0' || strlen(path) + sizeof ".tmp" > STORAGE_PATH_SIZE)
-        return cli_fail(cli, CLI_USAGE, "the file name must have 1 to %zu bytes",
-                        STORAGE_PATH_SIZE - sizeof ".tmp");
-    path_parent(parent, path);
-    if (stat(parent, &about) != 0 || !S_ISDIR(about.st_mode))
-        return cli_fail(cli, CLI_FAILED, "cannot write %s: %s is not a directory", path, parent);
-    if (stat(path, &about) == 0 && !S_ISREG(about.st_mode))
-        return cli_fail(cli, CLI_FAILED, "cannot write %s: it is not a regular file", path);
-    return CLI_DONE;
+    struct backup_body old;
+    char old_id[UUID_TEXT_SIZE], fresh_id[UUID_TEXT_SIZE];
+    if (old_file.n == 0) return true;
+    if (!backup_file_has_magic(old_file)) {
+        err_set(why, "it is not a backup");
+        return false;
+    }
+    enum status s = backup_file_decode(old_file, &old, why);
+    if (s != STATUS_OK) return s == STATUS_CORRUPT;
+    uuid_to_text(old.cluster_id, old_id);
+    uuid_to_text(fresh->cluster_id, fresh_id);
+    if (!uuid_equal(old.cluster_id, fresh->cluster_id))
+        err_set(why,
+                "it is a backup of cluster %s, but the controllers run cluster %s. If they have "
+                "lost their data, restore them from this file",
+                old_id, fresh_id);
+    else if (old.version > fresh->version)
+        err_set(why, "it has metadata version %" PRIu64 ", but the controllers have only %" PRIu64,
+                old.version, fresh->version);
+    else
+        return true;
+    return false;
+}
+
+static int check_existing_file(struct cli *cli, const char *path, const struct backup_body *fresh)
+{
+    struct buf *old = NULL;
+    struct err why = { { 0 } };
+    if (binary_output_is_stdout(path) || args_has(cli->args, "force")) return CLI_DONE;
+    enum status s = durable_read(cli->opts->env, path, LIMIT_BACKUP_BYTES + KIB(1), &old);
+    if (s == STATUS_NOT_FOUND) return CLI_DONE;
+    if (s != STATUS_OK) err_set(&why, "it cannot be read: %s", status_text(s));
+    bool may_replace = s == STATUS_OK && is_superseded(buf_slice(old), fresh, &why);
+    buf_unref(old);
+    if (may_replace) return CLI_DONE;
+    return cli_fail(cli, CLI_FAILED, "%s was not replaced: %s. To replace it anyway, add --force",
+                    path, why.text);
 }
 
 int backup_command_run(struct cli *cli, const struct args *args)
@@ -53,7 +87,7 @@ int backup_command_run(struct cli *cli, const struct args *args)
     struct backup_response a;
     struct backup_body body;
     struct err err = { { 0 } };
-    int failed = check_path(cli, path);
+    int failed = binary_output_check(cli, path);
     if (failed != CLI_DONE) return failed;
     struct controllers *controllers = cli_controllers(cli);
     if (controllers == NULL) return CLI_USAGE;
@@ -66,9 +100,9 @@ int backup_command_run(struct cli *cli, const struct args *args)
                              a.error_message);
     if (backup_file_decode(a.file, &body, &err) != STATUS_OK)
         return cli_fail(cli, CLI_FAILED, "the controller's response is unusable: %s", err.text);
-    s = durable_replace_private(cli->opts->env, path, a.file);
-    if (s != STATUS_OK)
-        return cli_fail(cli, CLI_FAILED, "cannot write %s: %s", path, status_text(s));
+    failed = check_existing_file(cli, path, &body);
+    if (failed == CLI_DONE) failed = binary_output_write(cli, path, a.file);
+    if (failed != CLI_DONE || binary_output_is_stdout(path)) return failed;
 
     char cluster[UUID_TEXT_SIZE];
     uuid_to_text(body.cluster_id, cluster);

@@ -204,6 +204,7 @@ const struct command cluster_commands[] = {
       .summary = "Write a copy of the cluster's metadata to a file",
       .help = backup_command_help,
       .examples = "flotilla cluster backup /var/backups/flotilla.backup\n",
+      .options = backup_command_options,
       .run = backup_command_run },
     { 0 },
 };

@@ -13,8 +13,8 @@
 
 #include "common/base/assert.h"
 #include "common/config/text.h"
-#include "common/storage/durable.h"
 #include "controller/cli/client/nodes.h"
+#include "controller/cli/commands/cluster/binary_output.h"
 #include "controller/cli/format/tar.h"
 #include "proto/gen/describe_node.h"
 
@@ -138,15 +138,9 @@ static void collect(struct bundle *b)
 static int check_path(struct cli *cli, const char *path)
 {
     struct stat about;
-    char parent[STORAGE_PATH_SIZE];
-    if (path[0] == '\0' || strlen(path) + sizeof ".tmp" > STORAGE_PATH_SIZE)
-        return cli_fail(cli, CLI_USAGE, "the file name is empty or too long");
-    if (lstat(path, &about) == 0)
+    if (!binary_output_is_stdout(path) && lstat(path, &about) == 0)
         return cli_fail(cli, CLI_EXISTS, "%s already exists; name a new file", path);
-    path_parent(parent, path);
-    if (stat(parent, &about) != 0 || !S_ISDIR(about.st_mode))
-        return cli_fail(cli, CLI_FAILED, "cannot write %s: %s is not a directory", path, parent);
-    return CLI_DONE;
+    return binary_output_check(cli, path);
 }
 
 static int write_bundle(struct bundle *b, const char *path)
@@ -156,18 +150,19 @@ static int write_bundle(struct bundle *b, const char *path)
     bool is_empty = b->files == 0;
     if (errors[0] != '\0') add_file(b, "errors.txt", slice_of_text(errors));
     struct buf *archive = tar_finish(&b->tar);
-    enum status s = archive != NULL ? STATUS_OK : STATUS_TOO_BIG;
+    int failed = CLI_FAILED;
     if (is_empty)
         cli_fail(cli, CLI_FAILED, "nothing was collected: %.*s", (int)strcspn(errors, "\n"),
                  errors);
-    else if (s == STATUS_OK)
-        s = durable_replace_private(cli->opts->env, path, buf_slice(archive));
+    else if (archive == NULL)
+        cli_fail(cli, CLI_FAILED, "cannot write %s: %s", path, status_text(STATUS_TOO_BIG));
+    else
+        failed = binary_output_write(cli, path, buf_slice(archive));
     buf_unref(archive);
     free(errors);
-    if (is_empty) return CLI_FAILED;
-    if (s != STATUS_OK)
-        return cli_fail(cli, CLI_FAILED, "cannot write %s: %s", path, status_text(s));
+    if (failed != CLI_DONE) return failed;
     if (b->failures > 0) cli_warn(cli, "the bundle is incomplete; see errors.txt in it");
+    if (binary_output_is_stdout(path)) return CLI_DONE;
     return cli_done(cli,
                     json_pack("{s:o, s:i, s:b}", "file", show_text(slice_of_text(path)), "files",
                               (int)b->files, "is_complete", b->failures == 0),
@@ -203,7 +198,8 @@ const struct command debug_commands[] = {
       .help =
           "Writes a .tar.gz file. It contains no records, passwords, keys or tokens, but it does name\n"
           "hosts, users, topics and consumer groups. What cannot be collected is listed in its\n"
-          "errors.txt. --timeout applies to each step, and is 5s unless given.\n",
+          "errors.txt. --timeout applies to each step, and is 5s unless given. If FILE is -, the bundle\n"
+          "goes to standard output.\n",
       .examples = "flotilla debug bundle\n"
                   "flotilla debug bundle /tmp/incident.tar.gz\n",
       .options = bundle_options,
