@@ -11,59 +11,12 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include <strings.h>
 
 #include "common/base/assert.h"
-#include "proto/gen/api.h"
-#include "proto/gen/genesis.h"
-#include "proto/status_code.h"
-
-enum { ROUND_MS = 100, ASK_MS = 2000, SEND_MS = 5000 };
-
-struct founder_peer {
-    struct founder *founder;
-    int32_t node_id;
-    struct env_address at;
-    char configured[LIMIT_ADDRESS]; /* "2@host:port" */
-    struct link *link;              /* without hello: it may not want to know us yet */
-    struct call ask;
-    struct call send; /* over the mesh */
-    bool is_asking, is_sending, was_told;
-    struct founding_peer facts;
-    char other_list[256];
-};
-
-/* That a founded controller named this folder as a member. */
-struct invitation {
-    bool is_there;
-    struct uuid cluster;
-    uint64_t replica_id;
-    struct founding_member members[FOUNDING_MEMBERS_MAX];
-    size_t members_n;
-};
-
-struct founder {
-    struct founder_opts opts;
-    struct founding_state state;
-    struct founder_peer peers[LIMIT_CONTROLLERS];
-    size_t peers_n;
-    char self_configured[LIMIT_ADDRESS]; /* "" = not in the list */
-    struct invitation invitation;
-    struct env_timer round;
-    struct env_deferred decide;
-    char waits_for[512];
-    bool is_started, is_closing;
-    size_t closing;
-    void (*on_closed)(void *arg);
-    void *on_closed_arg;
-    struct env_deferred closed;
-};
+#include "controller/bootstrap/founder_private.h"
 
 static void on_round(struct env_timer *t);
-static void on_described(struct call *c, enum status result, struct reader *body);
 static void on_decide(struct env_deferred *d);
-static void on_sent(struct call *c, enum status result, struct reader *body);
-static void on_told(struct call *c, enum status result, struct reader *body);
 static void on_link_closed(void *arg);
 
 /* ---- birth ---- */
@@ -152,159 +105,27 @@ enum status founder_new(const struct founder_opts *opts, struct founder **out, s
     return s;
 }
 
-static const struct link_events no_events = { 0 };
-
-static void open_link(struct founder_peer *p)
-{
-    struct founder *f = p->founder;
-    p->link = link_new(&(struct link_opts){ .env = f->opts.env,
-                                            .account = &f->opts.node->account,
-                                            .name = p->configured,
-                                            .to = p->at,
-                                            .events = &no_events,
-                                            .mode = LINK_ON_DEMAND,
-                                            .frames = LINK_ANSWERS,
-                                            .peer = LINK_TO_PROCESS,
-                                            .process = { p->node_id, PROCESS_CONTROLLER },
-                                            .dial_ms = ASK_MS,
-                                            .backoff_min_ms = 50,
-                                            .backoff_max_ms = ROUND_MS });
-}
-
 void founder_begin(struct founder *f)
 {
     if (f->is_started) return;
-    for (size_t i = 0; i < f->peers_n; i++) open_link(&f->peers[i]);
-    env_defer(f->opts.env, &f->decide, on_decide);
+    for (size_t i = 0; i < f->peers_n; i++) founder_open_link(&f->peers[i]);
+    founder_decide_soon(f);
     env_timer_start(f->opts.env, &f->round, 0, on_round);
 }
 
-/* ---- asking ---- */
-
-static void ask(struct founder_peer *p)
+void founder_decide_soon(struct founder *f)
 {
-    struct controller_discover_request q;
-    struct writer w;
-    controller_discover_request_init(&q);
-    q.node_id = p->founder->opts.config->node_id;
-    call_begin(&p->ask, p->link, API_CONTROLLER_DISCOVER, 0, &w);
-    controller_discover_request_encode(&w, 0, &q);
-    p->is_asking = true;
-    call_send(&p->ask, &w, ASK_MS, on_described);
+    env_defer(f->opts.env, &f->decide, on_decide);
 }
 
 static void on_round(struct env_timer *t)
 {
     struct founder *f = CONTAINER_OF(t, struct founder, round);
     if (f->is_started || f->is_closing) return;
-    env_timer_start(f->opts.env, t, ROUND_MS, on_round);
+    env_timer_start(f->opts.env, t, FOUNDER_ROUND_MS, on_round);
     for (size_t i = 0; i < f->peers_n; i++)
-        if (!f->peers[i].is_asking) ask(&f->peers[i]);
-    env_defer(f->opts.env, &f->decide, on_decide);
-}
-
-/* Both are written by node id, and configurations compare names without case. */
-static bool is_same_list(const struct founder *f, const struct string_array *theirs)
-{
-    const struct config_controllers *ours = &f->opts.config->controllers;
-    if (theirs->n != ours->count) return false;
-    for (uint32_t i = 0; i < theirs->n; i++) {
-        char text[LIMIT_ADDRESS];
-        bool is_found = false;
-        for (size_t j = 0; j < ours->count && !is_found; j++) {
-            config_controller_address_text(&ours->item[j], text);
-            is_found = strlen(text) == theirs->at[i].n &&
-                       strncasecmp(text, (const char *)theirs->at[i].at, theirs->at[i].n) == 0;
-        }
-        if (!is_found) return false;
-    }
-    return true;
-}
-
-static void note_list(struct founder_peer *p, const struct string_array *list)
-{
-    size_t n = 0;
-    p->other_list[0] = '\0';
-    for (uint32_t i = 0; i < list->n && n + 1 < sizeof p->other_list; i++) {
-        char escaped[TRACE_ESCAPED_SIZE];
-        n += (size_t)snprintf(p->other_list + n, sizeof p->other_list - n, "%s%s",
-                              i == 0 ? "" : ", ", trace_escape(list->at[i], escaped));
-    }
-}
-
-static bool take_member(const struct controller_member *from, struct founding_member *to)
-{
-    to->node_id = from->node_id;
-    to->replica_id = from->replica_id;
-    to->at.port = from->port;
-    to->folder_id = from->folder_id;
-    return slice_to_text(from->host, to->at.host, sizeof to->at.host);
-}
-
-/* Does it name this very folder as a member? An older one of ours, under the same node id, has
- * another folder: what it promised is lost, so it never votes again. */
-static void look_for_invitation(struct founder *f, const struct controller_discover_response *a)
-{
-    const struct identity *self = &f->opts.node->identity;
-    struct invitation found = { .cluster = a->cluster_id };
-    for (uint32_t i = 0; i < a->controllers.n && i < FOUNDING_MEMBERS_MAX; i++) {
-        const struct controller_member *m = &a->controllers.at[i];
-        if (!take_member(m, &found.members[found.members_n++])) return;
-        if (m->node_id != self->process.node_id || !uuid_equal(m->folder_id, self->folder_id))
-            continue;
-        found.is_there = true;
-        found.replica_id = m->replica_id;
-    }
-    if (found.is_there) f->invitation = found;
-}
-
-/* Whoever is to be a member has said hello: its folder is named in the genesis. */
-static bool is_acquainted(const struct founder_peer *p)
-{
-    struct process_id process = { p->node_id, PROCESS_CONTROLLER };
-    return acquaintances_find(p->founder->opts.node->known, process) != NULL;
-}
-
-static void take_description(struct founder_peer *p, const struct controller_discover_response *a)
-{
-    struct founder *f = p->founder;
-    struct founding_peer *x = &p->facts;
-    if (a->node_id != p->node_id) { /* somebody else listens there */
-        x->has_answered = false;
-        return;
-    }
-    bool has_cluster = a->is_founded || !uuid_is_zero(a->cluster_id);
-    x->has_same_list = is_same_list(f, &a->configured);
-    x->has_answered = has_cluster || !x->has_same_list || is_acquainted(p);
-    x->is_founded = a->is_founded;
-    x->cluster = a->is_founded ? a->genesis_id : a->cluster_id;
-    if (uuid_is_zero(x->cluster)) x->cluster = a->cluster_id;
-    x->genesis = a->genesis_id;
-    if (!uuid_equal(a->genesis_id, f->state.cluster)) x->has_acknowledged = false;
-    note_list(p, &a->configured);
-    if (a->is_founded) look_for_invitation(f, a);
-    if (!has_cluster && x->has_same_list)
-        mesh_want(f->opts.node->mesh, (struct process_id){ p->node_id, PROCESS_CONTROLLER },
-                  &p->at);
-}
-
-static void on_described(struct call *c, enum status result, struct reader *body)
-{
-    struct founder_peer *p = CONTAINER_OF(c, struct founder_peer, ask);
-    struct controller_discover_response a;
-    struct arena arena;
-    p->is_asking = false;
-    arena_init(&arena, KIB(64));
-    if (result == STATUS_OK) {
-        controller_discover_response_decode(body, 0, &arena, &a);
-        result = reader_done(body);
-    }
-    if (result == STATUS_OK && a.error_code == 0)
-        take_description(p, &a);
-    else
-        p->facts.has_answered = false;
-    arena_close(&arena);
-    if (!p->founder->is_closing) env_defer(p->founder->opts.env, &p->founder->decide, on_decide);
+        if (!f->peers[i].is_asking) founder_ask(&f->peers[i]);
+    founder_decide_soon(f);
 }
 
 /* ---- saying for whom it waits: a line when that changes ---- */
@@ -433,76 +254,10 @@ static void propose(struct founder *f)
         next.members[i].replica_id = i + 1;
         if (next.members[i].node_id == f->opts.config->node_id) next.replica_id = i + 1;
     }
-    if (store(f, &next)) env_defer(f->opts.env, &f->decide, on_decide);
+    if (store(f, &next)) founder_decide_soon(f);
 }
 
-static void encode_genesis(const struct founder *f, enum genesis_phase phase, struct writer *w)
-{
-    struct controller_member members[FOUNDING_MEMBERS_MAX];
-    struct genesis_request q;
-    genesis_request_init(&q);
-    q.phase = phase;
-    q.from_node_id = f->opts.config->node_id;
-    q.cluster_id = f->state.cluster;
-    q.created_ms = f->state.created_ms;
-    q.feature_level = f->state.feature_level;
-    for (size_t i = 0; i < f->state.members_n; i++) {
-        const struct founding_member *m = &f->state.members[i];
-        controller_member_init(&members[i]);
-        members[i].node_id = m->node_id;
-        members[i].replica_id = m->replica_id;
-        members[i].host = slice_of_text(m->at.host);
-        members[i].port = m->at.port;
-        members[i].role = GROUP_ROLE_VOTER;
-        members[i].folder_id = m->folder_id;
-    }
-    q.members =
-        (struct controller_member_array){ .at = members, .n = (uint32_t)f->state.members_n };
-    genesis_request_encode(w, 0, &q);
-}
-
-static void send_genesis(struct founder_peer *p, enum genesis_phase phase,
-                         void (*cb)(struct call *c, enum status result, struct reader *body))
-{
-    struct founder *f = p->founder;
-    struct process_id process = { p->node_id, PROCESS_CONTROLLER };
-    struct writer w;
-    if (p->is_sending || !mesh_is_up(f->opts.node->mesh, process)) return;
-    call_begin(&p->send, mesh_link(f->opts.node->mesh, process), API_GENESIS, 0, &w);
-    encode_genesis(f, phase, &w);
-    p->is_sending = true;
-    call_send(&p->send, &w, SEND_MS, cb);
-}
-
-static void on_sent(struct call *c, enum status result, struct reader *body)
-{
-    struct founder_peer *p = CONTAINER_OF(c, struct founder_peer, send);
-    struct founder *f = p->founder;
-    struct genesis_response a;
-    struct arena arena;
-    p->is_sending = false;
-    arena_init(&arena, KIB(16));
-    if (result == STATUS_OK) {
-        genesis_response_decode(body, 0, &arena, &a);
-        result = reader_done(body);
-    }
-    if (result == STATUS_OK && a.error_code != 0) {
-        char escaped[TRACE_ESCAPED_SIZE];
-        TRACE_WARN(f->opts.env->trace, "bootstrap record rejected controller=%s error=\"%s\"",
-                   p->configured, trace_escape(a.error_message, escaped));
-    } else if (result == STATUS_OK && a.is_stored && uuid_equal(a.cluster_id, f->state.cluster)) {
-        p->facts.has_acknowledged = true;
-    }
-    arena_close(&arena);
-    if (!f->is_closing) env_defer(f->opts.env, &f->decide, on_decide);
-}
-
-static void on_told(struct call *c, enum status result, struct reader *body)
-{
-    CONTAINER_OF(c, struct founder_peer, send)->is_sending = false; /* it asks, too */
-}
-
-static void declare(struct founder *f)
+void founder_declare(struct founder *f)
 {
     struct founding_state next = f->state;
     char id[UUID_TEXT_SIZE];
@@ -513,8 +268,8 @@ static void declare(struct founder *f)
                "cluster bootstrapped cluster=%s controllers=%zu feature_level=%d", id,
                f->state.members_n, f->state.feature_level);
     for (size_t i = 0; i < f->peers_n && f->state.made_genesis; i++)
-        send_genesis(&f->peers[i], GENESIS_PHASE_FOUNDED, on_told);
-    env_defer(f->opts.env, &f->decide, on_decide);
+        founder_send_genesis(&f->peers[i], GENESIS_PHASE_FOUNDED);
+    founder_decide_soon(f);
 }
 
 static void enter(struct founder *f, bool is_newcomer)
@@ -595,142 +350,24 @@ static void on_decide(struct env_deferred *d)
     case FOUNDING_SEND:
         say_waits(f, &decision);
         for (size_t i = 0; i < decision.waits_n; i++)
-            send_genesis(&f->peers[decision.waits[i].peer], GENESIS_PHASE_PROPOSE, on_sent);
+            founder_send_genesis(&f->peers[decision.waits[i].peer], GENESIS_PHASE_PROPOSE);
         return;
-    case FOUNDING_DECLARE: declare(f); return;
+    case FOUNDING_DECLARE: founder_declare(f); return;
     case FOUNDING_START: enter(f, false); return;
     case FOUNDING_JOIN: join(f, decision.cluster); return;
     }
     UNREACHABLE();
 }
 
-/* ---- a genesis that comes ---- */
+/* ---- facts ---- */
 
-static void answer_genesis(const struct founder *f, struct request *take_r, enum status result,
-                           const char *text)
-{
-    struct genesis_response a;
-    struct writer w;
-    genesis_response_init(&a);
-    a.error_code = status_code(result);
-    a.error_message = result == STATUS_OK ? SLICE_NULL : slice_of_text(text);
-    a.is_stored = f->state.phase != FOUNDING_EMPTY;
-    a.is_founded = f->state.phase >= FOUNDING_FOUNDED;
-    a.cluster_id = f->state.cluster;
-    request_count_error(take_r, a.error_code);
-    request_begin_answer(take_r, &w);
-    genesis_response_encode(&w, 0, &a);
-    request_answer(take_r, &w);
-}
-
-static const struct config_controller_address *configured(const struct founder *f, int32_t node_id)
+const struct config_controller_address *founder_configured(const struct founder *f, int32_t node_id)
 {
     const struct config_controllers *list = &f->opts.config->controllers;
     for (size_t i = 0; i < list->count; i++)
         if (list->item[i].node_id == node_id) return &list->item[i];
     return NULL;
 }
-
-static bool is_lowest(const struct founder *f, int32_t node_id)
-{
-    const struct config_controllers *list = &f->opts.config->controllers;
-    for (size_t i = 0; i < list->count; i++)
-        if (list->item[i].node_id < node_id) return false;
-    return true;
-}
-
-/* The same controllers as configured here, and this very folder among them. */
-static bool are_members_right(const struct founder *f, const struct genesis_request *q)
-{
-    const struct identity *self = &f->opts.node->identity;
-    if (q->members.n != f->opts.config->controllers.count) return false;
-    for (uint32_t i = 0; i < q->members.n; i++) {
-        const struct controller_member *m = &q->members.at[i];
-        const struct config_controller_address *c = configured(f, m->node_id);
-        struct config_address at = { .port = m->port };
-        if (c == NULL || m->replica_id != i + 1 || !slice_to_text(m->host, at.host, sizeof at.host))
-            return false;
-        if (!config_address_equal(&at, &c->address)) return false;
-        if (m->node_id == self->process.node_id && !uuid_equal(m->folder_id, self->folder_id))
-            return false;
-    }
-    return true;
-}
-
-static enum status may_take(const struct founder *f, const struct request *r,
-                            const struct genesis_request *q, struct err *err)
-{
-    int32_t from = r->caller->greeting.process.node_id;
-    if (q->from_node_id != from || configured(f, from) == NULL || !is_lowest(f, from)) {
-        err_set(err,
-                "controller %d cannot bootstrap the cluster: it does not have the lowest "
-                "node id in the receiver's list of controllers",
-                from);
-        return STATUS_DENIED;
-    }
-    if (f->is_started || f->state.phase >= FOUNDING_FOUNDED ||
-        !uuid_is_zero(f->opts.node->identity.cluster_id)) {
-        err_set(err, "controller %d already belongs to a cluster", f->opts.config->node_id);
-        return STATUS_EXISTS;
-    }
-    if (q->phase == GENESIS_PHASE_FOUNDED) {
-        if (f->state.phase == FOUNDING_STORED && uuid_equal(f->state.cluster, q->cluster_id))
-            return STATUS_OK;
-        err_set(err, "the receiver has stored a different bootstrap record");
-        return STATUS_CONFLICT;
-    }
-    int32_t level_max = f->opts.node->identity.feature_level_max;
-    if (q->feature_level < FEATURE_LEVEL_OLDEST || q->feature_level > level_max) {
-        err_set(err, "controller %d does not support feature level %d", f->opts.config->node_id,
-                q->feature_level);
-        return STATUS_UNSUPPORTED_VERSION;
-    }
-    if (are_members_right(f, q)) return STATUS_OK;
-    err_set(err,
-            "controller %d is configured with a different list of controllers, or its "
-            "data directory has changed",
-            f->opts.config->node_id);
-    return STATUS_CONFLICT;
-}
-
-static enum status store_theirs(struct founder *f, const struct genesis_request *q, struct err *err)
-{
-    struct founding_state next = { .phase = FOUNDING_STORED,
-                                   .cluster = q->cluster_id,
-                                   .created_ms = q->created_ms,
-                                   .feature_level = q->feature_level };
-    for (uint32_t i = 0; i < q->members.n; i++) {
-        take_member(&q->members.at[i], &next.members[next.members_n++]);
-        if (q->members.at[i].node_id == f->opts.config->node_id)
-            next.replica_id = q->members.at[i].replica_id;
-    }
-    bool is_same = f->state.phase == FOUNDING_STORED && uuid_equal(f->state.cluster, next.cluster);
-    if (is_same) return STATUS_OK;
-    enum status s = founding_file_write(f->opts.env, f->opts.config->data, &next, err);
-    if (s == STATUS_OK) f->state = next;
-    return s;
-}
-
-void founder_handle_genesis(struct founder *f, struct request *take_r)
-{
-    struct genesis_request q;
-    struct err err = { { 0 } };
-    genesis_request_decode(&take_r->body, 0, &take_r->arena, &q);
-    if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL) {
-        request_hang_up(take_r, "malformed Genesis request");
-        return;
-    }
-    bool is_known =
-        f->state.phase >= FOUNDING_FOUNDED && uuid_equal(f->state.cluster, q.cluster_id);
-    enum status s = is_known ? STATUS_OK : may_take(f, take_r, &q, &err);
-    if (s == STATUS_OK && !is_known)
-        s = q.phase == GENESIS_PHASE_PROPOSE ? store_theirs(f, &q, &err) : STATUS_OK;
-    bool is_told = s == STATUS_OK && !is_known && q.phase == GENESIS_PHASE_FOUNDED;
-    if (is_told) declare(f);
-    answer_genesis(f, take_r, s, err.text);
-}
-
-/* ---- facts ---- */
 
 const struct founding_state *founder_state(const struct founder *f)
 {
@@ -749,7 +386,7 @@ const char *founder_waits_for(const struct founder *f)
 
 bool founder_is_configured(const struct founder *f, int32_t node_id)
 {
-    return configured(f, node_id) != NULL;
+    return founder_configured(f, node_id) != NULL;
 }
 
 bool founder_describe(const struct founder *f, struct arena *a,
