@@ -6,7 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/env/small_file.h"
-#include "common/storage/durable.h"
+#include "controller/cli/format/output_file.h"
 
 const struct profile_setting profile_settings[] = {
     { "bootstrap", "FLOTILLA_BOOTSTRAP", .is_path = false },
@@ -95,11 +95,10 @@ int profiles_save(struct cli *cli, const json_t *file)
             return cli_fail(cli, CLI_FAILED, "cannot create %s: %s", path, strerror(errno));
     }
     char *text = show_json(file);
-    enum status s = durable_replace_private(cli->opts->env, path, slice_of_text(text));
+    struct err err;
+    enum status s = output_file_replace(cli->opts->env, path, slice_of_text(text), &err);
     free(text);
-    if (s != STATUS_OK)
-        return cli_fail(cli, CLI_FAILED, "cannot write %s: %s", path, status_text(s));
-    return CLI_DONE;
+    return s == STATUS_OK ? CLI_DONE : cli_fail(cli, CLI_FAILED, "%s", err.text);
 }
 
 /* The environment's password file stays, for a profile that names only a user. */

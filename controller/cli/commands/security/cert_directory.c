@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "common/config/text.h"
+#include "controller/cli/format/output_file.h"
 
 /* A path that does not fit becomes empty, so that using it fails. */
 static const char *join(const char *directory, const char *name, char out[CERT_PATH_SIZE])
@@ -23,17 +24,19 @@ static enum status write_file(struct env *env, const char *directory, const char
                               const struct small_file *content, enum small_file_kind kind,
                               struct err *err)
 {
-    char path[CERT_PATH_SIZE], temporary[CERT_PATH_SIZE];
+    char path[CERT_PATH_SIZE], target[STORAGE_PATH_SIZE], temporary[STORAGE_PATH_SIZE];
     struct env_file *file = NULL;
     unsigned flags =
         ENV_OPEN_WRITE | ENV_OPEN_CREATE | (kind == SMALL_FILE_SECRET ? ENV_OPEN_PRIVATE : 0);
-    join(directory, name, path);
-    enum status s = env_path_unlink(env, join(directory, ".new", temporary));
+    enum status s = output_file_resolve(join(directory, name, path), target, err);
+    if (s != STATUS_OK) return s;
+    path_append(temporary, target, ".tmp");
+    s = env_path_unlink(env, temporary);
     if (s == STATUS_OK) s = env_file_open(env, temporary, flags, &file);
     if (s == STATUS_OK) s = env_file_write(file, content->text, content->size_bytes, 0);
     if (s == STATUS_OK) s = env_file_datasync(file);
     env_file_close(file);
-    if (s == STATUS_OK) s = env_path_rename(env, temporary, path);
+    if (s == STATUS_OK) s = env_path_rename(env, temporary, target);
     return explain(env, s, path, err);
 }
 
