@@ -287,7 +287,13 @@ void catalog_forget_topics(struct catalog *c, bool (*is_gone)(void *arg, struct 
     struct topic_ref *t, *next;
     HASH_ITER(hh, c->topics, t, next)
     {
-        if (t->is_named && is_gone(arg, t->topic_id)) catalog_forget_topic(c, t->topic_id);
+        if (!t->is_named || !is_gone(arg, t->topic_id)) continue;
+        /* If a recovery of the controllers has missed it, only this line still has its name. */
+        char id[UUID_TEXT_SIZE];
+        uuid_to_text(t->topic_id, id);
+        TRACE_INFO(c->env->trace, "topic is no longer in the metadata topic=%s topic_id=%s",
+                   t->name, id);
+        catalog_forget_topic(c, t->topic_id);
     }
 }
 

@@ -143,6 +143,7 @@ void serve_admin_command(struct request *take_r)
     case ADMIN_COMMAND_KIND_PARTITION_RECOVER: admin_partition_recover(c); return;
     case ADMIN_COMMAND_KIND_PARTITION_ELECT: admin_partition_elect(c); return;
     case ADMIN_COMMAND_KIND_TOPIC_FREE_NAME: admin_topic_free_name(c); return;
+    case ADMIN_COMMAND_KIND_TOPIC_ADOPT: admin_topic_adopt(c); return;
     case ADMIN_COMMAND_KIND_FEATURE_LEVEL: admin_feature_level(c); return;
     case ADMIN_COMMAND_KIND_REBALANCE: admin_rebalance(c); return;
     case ADMIN_COMMAND_KIND_BROKER_DECOMMISSION: admin_broker_decommission(c); return;

@@ -147,11 +147,11 @@ static size_t known_replicas(const struct wanted *w, struct stranger **out)
     ASSERT(known != NULL);
     for (size_t i = 0; i < w->partitions_n; i++)
         for (size_t j = 0; j < w->partitions[i].n; j++)
-            known[n++] = (struct stranger){ 0, w->partitions[i].raft_group,
-                                            w->partitions[i].replicas[j].replica_id };
+            known[n++] = (struct stranger){ .raft_group = w->partitions[i].raft_group,
+                                            .replica_id = w->partitions[i].replicas[j].replica_id };
     for (size_t i = 0; i < w->tombstones_n; i++)
-        known[n++] =
-            (struct stranger){ 0, w->tombstones[i].raft_group, w->tombstones[i].replica_id };
+        known[n++] = (struct stranger){ .raft_group = w->tombstones[i].raft_group,
+                                        .replica_id = w->tombstones[i].replica_id };
     qsort(known, n, sizeof *known, by_id);
     *out = known;
     return n;
@@ -165,8 +165,8 @@ size_t reconcile_strangers(const struct wanted *w, const struct seen *s, struct 
     for (size_t i = 0; i < s->brokers_n; i++) {
         const struct seen_broker *b = &s->brokers[i];
         for (size_t j = 0; j < b->replicas_n; j++) {
-            struct stranger x = { b->node_id, b->replicas[j].raft_group,
-                                  b->replicas[j].replica_id };
+            struct stranger x = { b->node_id, b->replicas[j].raft_group, b->replicas[j].replica_id,
+                                  b->replicas[j].topic_id };
             if (bsearch(&x, known, known_n, sizeof x, by_id) != NULL) continue;
             if (found < out_max) out[found] = x;
             found++;

@@ -250,6 +250,7 @@ struct stranger {
     int32_t broker;
     uint64_t raft_group;
     uint64_t replica_id;
+    struct uuid topic_id;
 };
 size_t reconcile_strangers(const struct wanted *w, const struct seen *s, struct stranger out[],
                            size_t out_max);

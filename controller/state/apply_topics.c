@@ -212,6 +212,86 @@ void apply_create_topic(struct applying *a, const struct metadata_command_create
     insert_partitions(a, x->topic_id, 0, &x->partitions);
 }
 
+/* ---- adopt ---- */
+
+/* A standby was on its way in when the move was forgotten, so it leaves again. */
+static void adopt_member(struct applying *a, uint64_t raft_group, int64_t position,
+                         const struct metadata_command_adopted_member *m)
+{
+    int32_t broker = m->broker_id;
+    if (!need_brokers(a, &(struct int32_array){ .at = &broker, .n = 1 })) return;
+    struct sql q = sql_begin(a->s, "INSERT OR IGNORE INTO replicas (raft_group, replica_id, broker,"
+                                   " position, fate, founder, created, voter, refound_from)"
+                                   " VALUES (?, ?, ?, ?, ?, 0, 1, ?, 0)");
+    sql_bind_u64(&q, raft_group);
+    sql_bind_u64(&q, m->replica_id);
+    sql_bind_int(&q, broker);
+    sql_bind_int(&q, position);
+    sql_bind_int(&q, m->is_voter ? FATE_STAYS : FATE_LEAVES);
+    sql_bind_int(&q, m->is_voter);
+    sql_run(&q);
+}
+
+/* Returns the number of its voters. */
+static int32_t adopt_partition(struct applying *a, struct uuid topic_id, int32_t partition,
+                               const struct metadata_command_adopted_partition *p)
+{
+    int32_t brokers[PLAN_REPLICAS_MAX];
+    struct int32_array voters = { .at = brokers };
+    for (uint32_t i = 0; i < p->members.n && i < PLAN_REPLICAS_MAX; i++)
+        if (p->members.at[i].is_voter) brokers[voters.n++] = p->members.at[i].broker_id;
+    if (!need_brokers(a, &voters)) return 0;
+    struct sql q = sql_begin(a->s, "INSERT OR IGNORE INTO partitions (raft_group, topic_id,"
+                                   " partition, founded) VALUES (?, ?, ?, 1)");
+    sql_bind_u64(&q, p->raft_group);
+    sql_bind_uuid(&q, topic_id);
+    sql_bind_int(&q, partition);
+    if (sql_run(&q) == 0 && !a->s->is_full)
+        reject(a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST,
+               "Raft group %llu belongs to another partition.", (unsigned long long)p->raft_group);
+    for (uint32_t i = 0; i < p->members.n && i < PLAN_REPLICAS_MAX && !is_rejected(a); i++)
+        adopt_member(a, p->raft_group, i, &p->members.at[i]);
+    return (int32_t)voters.n;
+}
+
+static void adopt_new_topic(struct applying *a, const struct metadata_command_adopt_topic *x)
+{
+    if (!need_valid_name(a, x->name) || !need_free_name(a, x->name) ||
+        !need_new_id(a, x->topic_id) || !need_room_for_topic(a))
+        return;
+    insert_topic(a,
+                 &(struct metadata_command_create_topic){ .topic_id = x->topic_id,
+                                                          .name = x->name,
+                                                          .created_ms = x->created_ms,
+                                                          .is_internal = x->is_internal,
+                                                          .replication_wish = REPLICATION_WISH });
+    for (uint32_t i = 0; i < x->configs.n; i++) set_topic_config(a, x->topic_id, &x->configs.at[i]);
+}
+
+/* The ids are not drawn. A recovery has raised the counters above all that it may have missed. */
+void apply_adopt_topic(struct applying *a, const struct metadata_command_adopt_topic *x)
+{
+    struct sql q = sql_begin(a->s, "SELECT count(*) FROM partitions WHERE topic_id = ?");
+    sql_bind_uuid(&q, x->topic_id);
+    int64_t before = sql_row(&q) ? sql_int(&q) : 0;
+    sql_end(&q);
+    if (before != x->partitions_before)
+        reject(a, STATUS_CONFLICT, KAFKA_INVALID_PARTITIONS,
+               "The topic was changed in the meantime.");
+    if (!need_room_for(a, before, x->partitions.n) || !need_room_in_cluster(a, x->partitions.n))
+        return;
+    if (before == 0) adopt_new_topic(a, x);
+    if (is_rejected(a) || !need_active_topic(a, x->topic_id)) return;
+    int32_t voters = 0;
+    for (uint32_t i = 0; i < x->partitions.n && !is_rejected(a); i++)
+        voters = adopt_partition(a, x->topic_id, (int32_t)(before + i), &x->partitions.at[i]);
+    if (is_rejected(a)) return;
+    if (before == 0 && !x->is_internal) set_replication_wish(a, x->topic_id, voters);
+    touch_topic(a, x->topic_id);
+}
+
+/* ---- more partitions ---- */
+
 /* The staging topic with the lowest id above *id that delivers to the target. */
 static bool next_staging_topic(struct applying *a, struct uuid target_id, struct uuid *id,
                                int64_t *partitions)

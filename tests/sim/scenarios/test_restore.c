@@ -236,6 +236,7 @@ static void rebuild_after_a_wrong_bootstrap(void *arg, uint64_t seed)
         flotilla_wipe(s.f, CONTROLLER(c));
     }
     start_restored(&s, 1);
+    flotilla_run(s.f, 10000); /* broker 1 backs off after metadata of the wrong cluster */
     expect(&s, kafka_knows_topic(s.kafka, 1, "missed"), "the newest metadata was used");
     create(&s, "between");
 
@@ -312,6 +313,79 @@ static void a_forced_recovery_finishes_after_a_restore(void **state)
     sim_for_seeds(1, 1, restore_during_forced_recovery, &(bool){ false });
 }
 
+static int adopt(struct scene *s, const char *topic, struct uuid topic_id)
+{
+    struct admin_command_request q = sysadmin_request(ADMIN_COMMAND_KIND_TOPIC_ADOPT);
+    q.topic = slice_of_text(topic);
+    q.topic_id = topic_id;
+    return sysadmin_command(s->admin, &q, PATIENCE_MS, s->text);
+}
+
+static struct uuid id_of(struct scene *s, const char *topic)
+{
+    struct arena arena;
+    struct cluster_status_response status;
+    struct uuid id = { { 0 } };
+    arena_init(&arena, MIB(16));
+    expect(s, sysadmin_status(s->admin, &arena, &status), "the status");
+    for (uint32_t i = 0; i < status.partitions.n; i++)
+        if (slice_equal_text(status.partitions.at[i].topic, topic))
+            id = status.partitions.at[i].topic_id;
+    arena_close(&arena);
+    return id;
+}
+
+static void adopt_after_a_forced_restore(void *arg, uint64_t seed)
+{
+    struct scene s;
+    begin_with_controllers(&s, seed);
+    buf_unref(s.backup);
+    sim_process_call(flotilla_process(s.f, CONTROLLER(flotilla_leader(s.f))), back_up_on_leader,
+                     &s);
+    expect(&s, kafka_create_topic(s.kafka, "late", 2, 3, PATIENCE_MS, NULL) == 0, "late");
+    expect(&s, kafka_grow_topic(s.kafka, "new", 2, PATIENCE_MS, NULL) == 0, "grow");
+    struct uuid late = id_of(&s, "late"), grown = id_of(&s, "new");
+    const char *names[] = { "late", "new" };
+    struct kafka_writer *writers[2];
+    for (size_t i = 0; i < 2; i++) {
+        writers[i] = kafka_writer_new(s.kafka, i == 0 ? "late" : "grown", names[i], 1,
+                                      (struct sim_range){ 100, 400 });
+        expect(&s, kafka_writer_run(writers[i], 3, PATIENCE_MS), names[i]);
+        kafka_writer_stop(writers[i]);
+    }
+    lose_all_controllers(&s);
+    for (int b = 1; b <= BROKERS; b++) flotilla_stop(s.f, BROKER(b));
+    expect(&s, flotilla_force_restore(s.f, CONTROLLER(1), "backup", s.text), "the restore");
+    for (int b = 1; b <= BROKERS; b++) flotilla_start(s.f, BROKER(b));
+    start_restored(&s, 1);
+    flotilla_run(s.f, 5000);
+    expect(&s, !kafka_knows_topic(s.kafka, 1, "late"), "the restore misses the topic");
+
+    expect(&s, adopt(&s, "moved", late) != 0, "a name that is taken");
+    expect(&s, adopt(&s, "other", grown) != 0, "another name for a known topic");
+    expect(&s, adopt(&s, "late", late) == 0, "the topic is adopted");
+    expect(&s, adopt(&s, "late", late) != 0, "nothing is left to adopt");
+    expect(&s, adopt(&s, "new", grown) == 0, "the added partition is adopted");
+    expect(&s, sysadmin_settle(s.admin, PATIENCE_MS), "all partitions are healthy");
+    for (size_t i = 0; i < 2; i++) {
+        kafka_writer_go_on(writers[i]);
+        expect(&s, kafka_writer_run(writers[i], 3, PATIENCE_MS), names[i]);
+        kafka_writer_stop(writers[i]);
+        flotilla_run(s.f, 3000);
+        struct kafka_log *log = kafka_read(s.kafka, names[i], 1, PATIENCE_MS);
+        expect(&s, log != NULL, names[i]);
+        kafka_check(log, &writers[i], 1, NULL);
+        kafka_log_free(log);
+    }
+    expect(&s, kafka_delete_topic(s.kafka, "late", PATIENCE_MS, NULL) == 0, "it can be deleted");
+    check_and_end(&s);
+}
+
+static void topics_and_partitions_that_a_forced_restore_missed_can_be_adopted(void **state)
+{
+    sim_for_seeds(1, 1, adopt_after_a_forced_restore, NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -320,6 +394,7 @@ int main(void)
         cmocka_unit_test(the_brokers_alone_rebuild_controllers_that_bootstrapped_an_empty_cluster),
         cmocka_unit_test(a_rebuild_from_the_brokers_survives_power_losses),
         cmocka_unit_test(a_forced_recovery_finishes_after_a_restore),
+        cmocka_unit_test(topics_and_partitions_that_a_forced_restore_missed_can_be_adopted),
     };
     cmocka_set_test_filter(getenv("SIM_TEST"));
     return cmocka_run_group_tests(tests, NULL, NULL);

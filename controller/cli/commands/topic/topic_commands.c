@@ -13,6 +13,7 @@
 #include "controller/cli/client/topic_status.h"
 #include "controller/cli/client/undo.h"
 #include "controller/cli/commands/operations/operation_commands.h"
+#include "controller/cli/commands/topic/topic_adopt.h"
 #include "controller/cli/commands/topic/topic_config.h"
 #include "controller/cli/commands/topic/topic_dependents.h"
 #include "controller/cli/commands/topic/topic_show.h"
@@ -492,5 +493,13 @@ const struct command topic_commands[] = {
           "flotilla topic config orders --unset retention.ms --set retention.bytes=1073741824\n",
       .options = topic_config_options,
       .run = topic_config_run },
+    { .group = "topic",
+      .name = "adopt",
+      .positionals = "TOPIC",
+      .summary = "Take back a topic that a recovery of the controllers has missed",
+      .help = topic_adopt_help,
+      .examples = "flotilla topic adopt orders --id q3Xk0T5uQmKc8m1bJr9d2A --wait\n",
+      .options = topic_adopt_options,
+      .run = topic_adopt_run },
     { 0 },
 };
