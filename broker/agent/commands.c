@@ -174,10 +174,13 @@ static void on_deadline(struct env_timer *t)
 
 static void finish(struct command *c, enum status result, const char *text)
 {
+    /* The controller repeats such a command, and warns if it keeps failing. */
+    bool is_transient = result == STATUS_BUSY || result == STATUS_NOT_READY ||
+                        result == STATUS_CLOSED || result == STATUS_CANCELED;
     if (result != STATUS_OK)
-        TRACE_WARN(c->agent->env->trace, "Raft group %" PRIu64 " for partition %s-%d: no %s: %s",
-                   raft_group_of(c), c->topic, c->is_start ? c->start.partition : c->stop.partition,
-                   verb(c), text);
+        trace_line(c->agent->env->trace, is_transient ? TRACE_INFO : TRACE_WARN,
+                   "Raft group %" PRIu64 " for partition %s-%d: no %s: %s", raft_group_of(c),
+                   c->topic, c->is_start ? c->start.partition : c->stop.partition, verb(c), text);
     answer(c, result, text);
     command_free(c);
 }

@@ -290,17 +290,32 @@ static void count(const struct errand *e, bool is_ok)
     ++*metric_counter(r->totals, (const char *const[]){ metric, is_ok ? "success" : "error" });
 }
 
-static void tell_undone(const struct errand *e, const char *why)
+/* A request can always meet a broker that is still busy with the one before, that is shutting down,
+ * or that has just handed its leadership over. That is worth a warning only if it goes on. */
+static bool is_routine(const struct errand *e, enum status why)
+{
+    enum { ROUTINE_FAILURES_MAX = 5 };
+    const struct attempt *t = attempts_find(&e->reconciler->attempts, e->action.key);
+    bool is_transient = why == STATUS_BUSY || why == STATUS_TIMED_OUT || why == STATUS_NOT_READY ||
+                        why == STATUS_CLOSED || why == STATUS_CANCELED ||
+                        why == STATUS_NOT_LEADER || why == STATUS_LEADERSHIP_LOST;
+    bool is_outdated =
+        why == STATUS_CONFLICT && kinds[e->action.kind].api_key == API_CHANGE_REPLICA;
+    return (is_transient || is_outdated) && (t == NULL || t->failures < ROUTINE_FAILURES_MAX);
+}
+
+static void tell_undone(const struct errand *e, enum status why, const char *error)
 {
     char name[LIMIT_ADDRESS];
-    TRACE_WARN(e->reconciler->opts.env->trace,
+    trace_line(e->reconciler->opts.env->trace, is_routine(e, why) ? TRACE_INFO : TRACE_WARN,
                "broker did not complete request action=%s partition=%s-%d raft_group=%" PRIu64
                " address=%s error=\"%s\"",
                action_name(e->action.kind), e->topic, e->action.partition, e->action.raft_group,
-               peer_name(e, name), why);
+               peer_name(e, name), error);
 }
 
-static void end(struct errand *e, const char *error)
+/* `error` is NULL after a success. */
+static void end(struct errand *e, enum status why, const char *error)
 {
     struct reconciler *r = e->reconciler;
     struct attempt_key key = e->action.key;
@@ -308,7 +323,7 @@ static void end(struct errand *e, const char *error)
     if (error == NULL)
         tell_done(e);
     else
-        tell_undone(e, error);
+        tell_undone(e, why, error);
     errand_free(e);
     reconciler_ended(r, key, error);
 }
@@ -318,7 +333,7 @@ static void end(struct errand *e, const char *error)
 static void leave(struct errand *e, const char *why)
 {
     count(e, false);
-    tell_undone(e, why);
+    tell_undone(e, STATUS_TIMED_OUT, why);
     reconciler_poke(e->reconciler); /* the broker has room for another request */
     errand_free(e);
 }
@@ -454,7 +469,7 @@ static void on_waited(struct env_timer *t)
     char name[LIMIT_ADDRESS], why[128];
     snprintf(why, sizeof why, "cannot reach the broker at %.60s, its advertised control address",
              peer_name(e, name));
-    end(e, why);
+    end(e, STATUS_UNREACHABLE, why);
 }
 
 void errands_on_peer_up(struct reconciler *r, struct process_id p)
@@ -555,7 +570,7 @@ static void take_outcome(struct errand *e, const struct outcome *o)
 {
     char escaped[TRACE_ESCAPED_SIZE], error[160];
     if (o->is_success) {
-        end(e, NULL);
+        end(e, STATUS_OK, NULL);
         return;
     }
     enum status why = status_of_code(o->error_code);
@@ -566,7 +581,7 @@ static void take_outcome(struct errand *e, const struct outcome *o)
     if (why == STATUS_TIMED_OUT && kinds[e->action.kind].api_key == API_START_PARTITION_RAFT_GROUP)
         leave(e, error);
     else
-        end(e, error);
+        end(e, why, error);
 }
 
 static void on_answer(struct call *c, enum status result, struct reader *body)
@@ -581,7 +596,7 @@ static void on_answer(struct call *c, enum status result, struct reader *body)
         if (e->is_forgotten)
             errand_free(e);
         else if (result != STATUS_OK)
-            end(e, status_text(result));
+            end(e, result, status_text(result));
         else
             take_outcome(e, &outcomes[i]);
     }
