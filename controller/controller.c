@@ -304,7 +304,8 @@ static double applied_index(void *arg)
 
 static double brokers_alive(void *arg)
 {
-    return (double)sessions_connected(((struct controller *)arg)->sessions);
+    struct controller *c = arg;
+    return (double)(sessions_connected(c->sessions) + reconciler_awaited_brokers(c->reconciler));
 }
 
 static double without_leader(void *arg)

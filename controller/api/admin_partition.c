@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/storage/journal.h"
+#include "controller/api/handlers.h"
 #include "controller/api/reassignment.h"
 #include "controller/plan/seen.h"
 #include "controller/state/query_wanted.h"
@@ -107,12 +108,25 @@ static bool has_leader(struct admin_command *c, const struct wanted_partition *p
     return g != NULL && g->leader.serving;
 }
 
+/* A new leader would take a healthy partition for one without a quorum, and let the operator discard
+ * its replicas. Clients repeat a command that is rejected with NOT_READY. */
+static bool is_reported(struct admin_command *c, const struct target *t)
+{
+    int32_t awaited = reconciler_awaited_broker_of(c->controller->reconciler, t->partition);
+    if (awaited < 0 || has_leader(c, t->partition)) return true;
+    char text[96];
+    snprintf(text, sizeof text, "broker %d has not reported to the new controller leader yet",
+             (int)awaited);
+    refuse_admin_command(c->request, STATUS_NOT_READY, text);
+    return false;
+}
+
 void admin_partition_replace(struct admin_command *take_c)
 {
     struct admin_command *c = take_c;
     struct metadata_command m = { .kind = METADATA_COMMAND_REPLACE_REPLICA };
     struct target t;
-    if (!find(c, &t)) return;
+    if (!find(c, &t) || !is_reported(c, &t)) return;
     const struct wanted_replica *r = replica_on(t.partition, c->q.broker_id);
     if (r == NULL) {
         admin_command_refuse(c, STATUS_NOT_FOUND, "%s-%d has no replica on broker %d.",
@@ -279,7 +293,7 @@ void admin_partition_recover(struct admin_command *take_c)
     struct admin_command *c = take_c;
     struct metadata_command m = { .kind = METADATA_COMMAND_RECOVER_PARTITION };
     struct target t;
-    if (!find(c, &t) || !is_ripe(c, &t)) return;
+    if (!find(c, &t) || !is_reported(c, &t) || !is_ripe(c, &t)) return;
     uint64_t survivor = survivor_of(c, &t);
     if (!is_survivor(c, &t, survivor)) return;
     const char *risk = risk_of(c, t.partition, survivor);

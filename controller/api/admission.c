@@ -117,6 +117,22 @@ static const char *judge_broker(struct controller *c, const struct greeting *g)
     return why;
 }
 
+/* The handshake makes the last two checks itself, and gives the broker the details. */
+static const char *admit_broker(struct controller *c, const struct greeting *g,
+                                const struct caller *caller)
+{
+    const struct identity *self = &c->node.identity;
+    const char *why = judge_broker(c, g), *shown = why;
+    if (why == NULL &&
+        g->feature_level_max < store_feature_level(metadata_group_store(c->metadata)))
+        shown = "its program is too old for this cluster; upgrade it";
+    if (!uuid_is_zero(self->cluster_id) && !uuid_is_zero(g->cluster_id) &&
+        !uuid_equal(self->cluster_id, g->cluster_id))
+        shown = REJECTED_AS_FOREIGN;
+    outsiders_note_broker(&c->outsiders, g, caller->address, shown, env_now_ms(c->env));
+    return why;
+}
+
 const char *admission_may_greet(void *owner, const struct greeting *theirs,
                                 const struct caller *caller)
 {
@@ -129,6 +145,7 @@ const char *admission_may_greet(void *owner, const struct greeting *theirs,
     bool is_known = is_controller && (founder_is_configured(c->founder, node_id) || facts.has_node);
     const char *why = authority_may_greet(theirs->process.role, is_known, &from);
     if (why == NULL && is_controller) why = judge_controller(theirs, &facts);
-    if (why == NULL && theirs->process.role == PROCESS_BROKER) why = judge_broker(c, theirs);
+    if (why == NULL && theirs->process.role == PROCESS_BROKER)
+        why = admit_broker(c, theirs, caller);
     return why;
 }

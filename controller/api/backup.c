@@ -48,6 +48,14 @@ static enum status make_file(struct controller *c, struct buf **out)
     return STATUS_OK;
 }
 
+/* A backup of it would push the real ones out of any rotation. */
+static bool is_wrong_cluster(struct controller *c)
+{
+    return reconciler_wanted(c->reconciler)->brokers_n == 0 &&
+           outsiders_have_foreign_broker(&c->outsiders, c->node.identity.cluster_id,
+                                         env_now_ms(c->env));
+}
+
 static enum status check(struct request *r, const char **why)
 {
     struct controller *c = controller_of(r);
@@ -55,6 +63,9 @@ static enum status check(struct request *r, const char **why)
     if (!controller_leads(c)) return STATUS_NOT_LEADER;
     *why = "the principal has no Alter permission on the cluster";
     if (!request_may_cluster(r, ACL_OP_ALTER)) return STATUS_DENIED;
+    *why = "this cluster has no brokers, and rejects those of another cluster, so its controllers "
+           "have probably lost their data; see flotilla cluster status";
+    if (is_wrong_cluster(c)) return STATUS_CONFLICT;
     *why = "it would contain the users' credentials, which are sent only over TLS or loopback; "
            "use --certs, or run the command on the controller leader's machine";
     bool has_users =

@@ -139,6 +139,9 @@ static enum status check(const struct registration *x, struct err *err)
         return STATUS_DENIED;
     }
     if (!uuid_is_zero(g.cluster_id) && !uuid_equal(g.cluster_id, facts->cluster_id)) {
+        /* Its handshake was accepted before this cluster was bootstrapped. */
+        outsiders_note_broker(&x->controller->outsiders, &g, caller->address, REJECTED_AS_FOREIGN,
+                              env_now_ms(x->controller->env));
         err_set(err, "broker %d belongs to another cluster", g.process.node_id);
         return STATUS_CONFLICT;
     }

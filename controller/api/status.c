@@ -9,6 +9,7 @@
 #include "controller/api/handlers.h"
 #include "controller/api/security_report.h"
 #include "controller/api/status_operations.h"
+#include "controller/api/status_outsiders.h"
 #include "controller/api/upgrade.h"
 #include "controller/plan/seen.h"
 #include "controller/state/query.h"
@@ -164,10 +165,13 @@ static bool add_strangers(struct status_answer *x, const struct session_facts *f
         to->strangers.at[to->strangers.n++] = arena_slice(x->arena, slice_of_text(f->strangers[i]));
     for (size_t i = 0; i < running->n; i++) {
         const struct stranger *r = &running->at[i];
-        char text[80];
+        char text[160], id[UUID_TEXT_SIZE];
         if (r->broker != to->node_id) continue;
-        snprintf(text, sizeof text, "raft group %llu replica %llu",
-                 (unsigned long long)r->raft_group, (unsigned long long)r->replica_id);
+        int n = snprintf(text, sizeof text, "raft group %llu replica %llu",
+                         (unsigned long long)r->raft_group, (unsigned long long)r->replica_id);
+        uuid_to_text(r->topic_id, id);
+        if (!uuid_is_zero(r->topic_id))
+            snprintf(text + n, sizeof text - (size_t)n, " of topic id %s", id);
         to->strangers.at[to->strangers.n++] = arena_slice(x->arena, slice_of_text(text));
     }
     return true;
@@ -219,7 +223,9 @@ static bool add_brokers(struct status_answer *x)
         to->replicas = b != NULL ? (int32_t)b->place.replicas : 0;
         if (!add_listeners(x, row, &to->listeners) || !add_session(x, &strangers, to)) return false;
         to->state = slice_of_text(state_of(row, to));
-        if (row->state == BROKER_REMOVED) to->is_access_stale = false;
+        bool is_awaited = reconciler_awaits_broker(x->controller->reconciler, row->node_id);
+        if (is_awaited) to->state = slice_of_text("unknown");
+        if (row->state == BROKER_REMOVED || is_awaited) to->is_access_stale = false;
     }
     return true;
 }
@@ -240,6 +246,8 @@ static bool add_replica(struct status_answer *x, const struct wanted_partition *
     to->state = slice_of_text(r->fate == FATE_LOST ? "lost"
                               : r->created         ? "missing"
                                                    : "not started");
+    if (r->fate != FATE_LOST && reconciler_awaits_broker(x->controller->reconciler, r->broker))
+        to->state = slice_of_text("unknown");
     if (!sessions_report(x->controller->sessions, r->broker, p->raft_group, r->replica_id, &report))
         return true;
     bool is_alive = sessions_is_alive(x->controller->sessions, r->broker);
@@ -395,6 +403,7 @@ void serve_cluster_status(struct request *take_r)
     }
     if (!add_controllers(&x) ||
         (leads && (!add_brokers(&x) || !add_partitions(&x) || !add_upgrade(&x) ||
+                   !status_add_outsiders(x.controller, x.arena, &x.a) ||
                    !status_add_operations(x.controller, x.arena, &x.a)))) {
         refuse_cluster_status(take_r, STATUS_NO_MEMORY,
                               "the response exceeds the memory limit of a request: request fewer "

@@ -8,6 +8,7 @@
 #include "common/config/config.h"
 #include "common/node/node.h"
 #include "controller/bootstrap/founder.h"
+#include "controller/context/outsiders.h"
 #include "controller/reconcile/quorum.h"
 #include "controller/reconcile/reconciler.h"
 #include "controller/reconcile/sessions.h"
@@ -49,6 +50,7 @@ struct controller {
     uint64_t heartbeats_rest_until_us;
     /* A newcomer that `controller add` asks to be linked to before it is a member. */
     struct list candidates;
+    struct outsiders outsiders;
     /* private */
     struct node_program program;
     struct env_deferred peers; /* whom to be linked to */

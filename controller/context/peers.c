@@ -105,6 +105,7 @@ static void want_peers(struct wanted_peers *w, struct arena *arena)
         const struct candidate *x = LIST_ENTRY(it, struct candidate, node);
         want(w, x->process, x->at.host, x->at.port); /* before the one whose place it takes */
     }
+    outsiders_note_members(&c->outsiders, &c->config->controllers, &controllers);
     if (controllers.n > 0) want_members(w, &controllers);
     /* Who was away does not know who has joined meanwhile, and may have nobody else to hear it from. */
     if (!controller_table_is_current(c, &controllers)) want_configured(w);

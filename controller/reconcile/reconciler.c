@@ -360,7 +360,8 @@ static void classify(struct reconciler *r, const struct wanted *w, const struct 
             continue;
         }
         worklist_add_unsteady(&r->worklist, p->raft_group);
-        if (!p->deleting && reconcile_leader(p, seen) == NULL)
+        if (!p->deleting && reconcile_leader(p, seen) == NULL &&
+            reconciler_awaited_broker_of(r, p) < 0)
             group_set_add(&r->leaderless, p->raft_group);
     }
     for (size_t i = 0; i < w->tombstones_n; i++)

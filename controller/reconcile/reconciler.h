@@ -51,7 +51,13 @@ const struct wanted_partition *reconciler_topic_partitions(struct reconciler *r,
                                                            struct uuid topic_id);
 /* Of all topics, as of now. A follower knows it too. */
 size_t reconciler_partition_count(struct reconciler *r);
-/* Partitions that had no leader when they were last compared. */
+/* The broker has not reported to this new leader yet, and nothing says that it is down: its session
+ * with the previous leader would not have expired, and its port has refused no connection. */
+bool reconciler_awaits_broker(const struct reconciler *r, int32_t node_id);
+size_t reconciler_awaited_brokers(const struct reconciler *r);
+/* The first such broker that has a replica of the partition; -1 if there is none. */
+int32_t reconciler_awaited_broker_of(const struct reconciler *r, const struct wanted_partition *p);
+/* Partitions that were known to have no leader when they were last compared. */
 size_t reconciler_leaderless(const struct reconciler *r);
 /* As reconcile_strangers, for the whole cluster. */
 size_t reconciler_strangers(struct reconciler *r, struct stranger out[], size_t out_max);

@@ -36,6 +36,35 @@ size_t reconciler_partition_count(struct reconciler *r)
     return reconciler_refresh(r) ? wanted_cache_partition_count(r->cache) : 0;
 }
 
+bool reconciler_awaits_broker(const struct reconciler *r, int32_t node_id)
+{
+    struct session_facts session;
+    if (!r->leads || reconciler_now_ms(r) - r->leading_since_ms >= r->opts.session_timeout_ms)
+        return false;
+    const struct broker_row *row = reconciler_broker(r, node_id);
+    if (row == NULL || row->state != BROKER_ACTIVE) return false;
+    if (sessions_find(r->opts.sessions, node_id, &session)) return session.heard_ms == 0;
+    const struct link *link =
+        mesh_link(r->opts.node->mesh, (struct process_id){ node_id, PROCESS_BROKER });
+    return link == NULL || link_last_failure(link) != STATUS_REFUSED;
+}
+
+size_t reconciler_awaited_brokers(const struct reconciler *r)
+{
+    const struct wanted w = wanted_cache_brokers(r->cache);
+    size_t n = 0;
+    for (size_t i = 0; i < w.brokers_n; i++)
+        n += reconciler_awaits_broker(r, w.brokers[i].place.node_id);
+    return n;
+}
+
+int32_t reconciler_awaited_broker_of(const struct reconciler *r, const struct wanted_partition *p)
+{
+    for (size_t i = 0; i < p->n; i++)
+        if (reconciler_awaits_broker(r, p->replicas[i].broker)) return p->replicas[i].broker;
+    return -1;
+}
+
 size_t reconciler_leaderless(const struct reconciler *r)
 {
     return group_set_count(&r->leaderless);
@@ -69,6 +98,14 @@ void reconciler_explain(struct reconciler *r, const struct wanted_partition *p,
     struct seen with_history = *seen;
     reconciler_add_history(r, &with_history);
     reconcile_explain(&r->all, p, &with_history, &r->attempts, reconciler_now_ms(r), out);
+    int32_t awaited = reconciler_awaited_broker_of(r, p);
+    if (awaited < 0 || out->kind != VERDICT_BLOCKED) return;
+    out->kind = VERDICT_WORKING;
+    out->blocked[0] = '\0';
+    out->next_try_ms = 0;
+    snprintf(out->is, sizeof out->is, "not known yet: the controller leader is new");
+    snprintf(out->next_action, sizeof out->next_action, "wait for broker %d to report",
+             (int)awaited);
 }
 
 struct partition_search {

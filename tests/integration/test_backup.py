@@ -44,6 +44,7 @@ def test_three_controllers_return_from_a_backup_under_load_and_adopt_newer_topic
         assert stat.S_IMODE(backup.stat().st_mode) == 0o600
 
         cluster.flotilla("user", "delete", "gone")
+        cluster.flotilla("user", "create", "kept", stdin="a long password\n")
         cluster.flotilla("topic", "config", "orders", "--set", "retention.ms=7200000")
         cluster.flotilla("topic", "create", "later", "--config", "segment.ms=987654321", "--wait")
         cluster.flotilla("produce", "later", stdin=RECORDS)
@@ -54,8 +55,23 @@ def test_three_controllers_return_from_a_backup_under_load_and_adopt_newer_topic
         first.wait_ready()
         for controller in others:
             controller.start()
-        eventually("the brokers reconnect", lambda: cluster.run("cluster", "status", "--check").returncode == 0, 120)
+        cluster.wait_settled()
         page.run("controller add")
+        assert [controller["role"] for controller in cluster.ask("controller", "list")] == ["voter"] * 3
+
+        lose_disks(first, *others)
+        for controller in (first, *others):
+            controller.start()
+        first.wait_ready()
+        eventually("the status names the brokers", lambda: len(cluster.cluster_status()["rejected_brokers"]) == 3)
+        assert "is rejected: it belongs to another cluster" in cluster.run("cluster", "status", "--check").stderr
+        assert "have probably lost their data" in cluster.run("cluster", "backup", tmp_path / "next").stderr
+        lose_disks(first, *others)
+        page.replacements["10.0.0.1:9093"] = cluster["broker1"].address("control")
+        assert "3 of 3 brokers responded" in page.run("--restore-from-brokers")
+        first.start()
+        first.wait_ready()
+        cluster.wait_settled()
 
     load.stop.set()
     load.join()
@@ -64,8 +80,8 @@ def test_three_controllers_return_from_a_backup_under_load_and_adopt_newer_topic
     assert cluster.flotilla("consume", "later") == RECORDS
     assert "987654321" in cluster.flotilla("topic", "config", "later", "-o", "json")
     assert "7200000" in cluster.flotilla("topic", "config", "orders", "-o", "json")
-    assert "gone" not in cluster.flotilla("user", "list")
-    assert [controller["role"] for controller in cluster.ask("controller", "list")] == ["voter"] * 3
+    users = cluster.flotilla("user", "list")
+    assert ("gone" in users, "kept" in users) == (False, True)
 
 
 def test_one_controller_is_restored_only_from_a_whole_file_into_an_empty_directory(start_cluster, tmp_path):
@@ -76,6 +92,8 @@ def test_one_controller_is_restored_only_from_a_whole_file_into_an_empty_directo
     cluster.flotilla("produce", "orders", stdin=RECORDS)
     assert "is not a directory" in cluster.run("cluster", "backup", str(tmp_path / "no/such")).stderr
     cluster.flotilla("cluster", "backup", str(backup))
+    cluster.flotilla("topic", "create", "missed")
+    cluster.flotilla("produce", "missed", stdin=RECORDS)
 
     controller.stop()
     assert "holds a controller's data" in restore(controller, backup).stderr
@@ -93,3 +111,9 @@ def test_one_controller_is_restored_only_from_a_whole_file_into_an_empty_directo
     broker.start()
     cluster.wait_settled()
     assert cluster.flotilla("consume", "orders") == RECORDS
+
+    topic_id = cluster.wait_line("broker1", r"topic is no longer in the metadata topic=missed topic_id=(\S+)")[1]
+    assert topic_id in cluster.flotilla("broker", "list", "-o", "json")
+    adopt = ("topic", "adopt", "missed", "--id", topic_id, "--wait")
+    eventually("the topic is adopted", lambda: cluster.run(*adopt).returncode == 0)
+    assert cluster.flotilla("consume", "missed") == RECORDS

@@ -6,6 +6,7 @@
 #include "controller/cli/client/topic_status.h"
 #include "controller/cli/format/forward_status.h"
 #include "controller/cli/format/operation_view.h"
+#include "controller/cli/format/outsider_view.h"
 #include "controller/cli/format/transaction_status.h"
 #include "proto/kafka_error.h"
 #include "proto/status_code.h"
@@ -77,7 +78,8 @@ static bool partitions_are_settled(const struct await *a, const struct cluster_s
     if (all == 0 && a->topic != NULL)
         snprintf(line, AWAIT_LINE_SIZE, "topic %s does not exist yet", a->topic);
     if (a->needs_broker && !has_broker(s)) {
-        snprintf(line, AWAIT_LINE_SIZE, "no broker is active yet");
+        if (!outsider_view_rejected_broker(s, line, AWAIT_LINE_SIZE))
+            snprintf(line, AWAIT_LINE_SIZE, "no broker is active yet");
         return false;
     }
     return missing == NULL && (all > 0 || a->topic == NULL);
@@ -136,7 +138,8 @@ bool await_nodes_are_healthy(const struct cluster_status_response *s, char line[
         const struct cluster_status_broker *b = &s->brokers.at[i];
         if (slice_equal_text(b->state, "removed")) continue;
         if (slice_equal_text(b->state, "active") && !b->is_shutting_down) continue;
-        snprintf(line, AWAIT_LINE_SIZE, "broker %d is not active", b->node_id);
+        snprintf(line, AWAIT_LINE_SIZE, "broker %d %s", b->node_id,
+                 slice_equal_text(b->state, "unknown") ? "has not reported yet" : "is not active");
         return false;
     }
     return true;
@@ -155,7 +158,9 @@ bool await_is_met(const struct await *a, const struct cluster_status_response *s
     if (a->controller >= 0) return controller_votes(a, s, line);
     if (a->until_gone) return topic_is_gone(a, s, line);
     return partitions_are_settled(a, s, line) &&
-           (!a->prefers_all_nodes || (await_nodes_are_healthy(s, line) && records_flow(s, line)));
+           (!a->prefers_all_nodes ||
+            (await_nodes_are_healthy(s, line) &&
+             !outsider_view_missing_controller(s, line, AWAIT_LINE_SIZE) && records_flow(s, line)));
 }
 
 /* ---- asking until it is so ---- */

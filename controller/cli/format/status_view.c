@@ -9,6 +9,7 @@
 #include "common/base/limits.h"
 #include "common/config/staging_topic.h"
 #include "controller/cli/format/operation_view.h"
+#include "controller/cli/format/outsider_view.h"
 #include "controller/cli/format/security_view.h"
 #include "proto/forward_wait.h"
 
@@ -384,6 +385,13 @@ void status_explain(const struct cluster_status_response *s, const struct uuid *
                         n - partitions_max);
 }
 
+static bool has_unknown_replica(const struct cluster_status_partition *p)
+{
+    for (uint32_t i = 0; i < p->replicas.n; i++)
+        if (slice_equal_text(p->replicas.at[i].state, "unknown")) return true;
+    return false;
+}
+
 struct status_counts status_count(const struct cluster_status_response *s,
                                   const struct uuid *topic_id)
 {
@@ -395,7 +403,8 @@ struct status_counts status_count(const struct cluster_status_response *s,
         c.settled += p->verdict == CLUSTER_STATUS_VERDICT_SETTLED;
         c.working += p->verdict == CLUSTER_STATUS_VERDICT_WORKING;
         c.blocked += p->verdict == CLUSTER_STATUS_VERDICT_BLOCKED;
-        c.leaderless += p->leader_broker_id < 0;
+        c.leaderless += p->leader_broker_id < 0 && !has_unknown_replica(p);
+        c.unknown += p->leader_broker_id < 0 && has_unknown_replica(p);
         c.deleting += p->is_deleting;
     }
     return c;
@@ -502,6 +511,7 @@ json_t *status_tree(const struct cluster_status_response *s)
     put(o, "feature_level", json_integer(s->feature_level));
     put(o, "controllers", status_controllers(s));
     put(o, "brokers", status_brokers(s));
+    outsider_view_put(s, o);
     put(o, "security", security_view_tree(s));
     put(o, "operations", operations_tree(s));
     put(o, "transfer_bytes_per_second",

@@ -13,6 +13,7 @@
 #include "controller/cli/commands/operations/operation_commands.h"
 #include "controller/cli/format/forward_status.h"
 #include "controller/cli/format/operation_view.h"
+#include "controller/cli/format/outsider_view.h"
 #include "controller/cli/format/security_view.h"
 #include "controller/cli/format/status_view.h"
 #include "controller/cli/format/transaction_status.h"
@@ -24,8 +25,8 @@ static const struct option status_options[] = {
     { .name = "check",
       .kind = OPTION_FLAG,
       .help = "exit with status 1 unless at least one broker exists, all brokers are "
-              "active, all partitions are healthy, and all controllers are connected "
-              "and healthy" },
+              "active, all partitions are healthy, and all configured controllers are "
+              "connected and healthy members" },
     AWAIT_OPTION("wait until a broker is active and all partitions are healthy"),
     { 0 },
 };
@@ -44,6 +45,7 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
                     leader, s->term, s->version);
     status_add_table(&text, status_controller_rows(s), status_controller_columns);
     status_add_table(&text, status_broker_rows(s), status_broker_columns);
+    outsider_view_add(s, &text);
     security_view_add(s, env_wall_ms(cli->opts->env), &text);
     if (cli->tls != NULL)
         security_view_add_own_expiry(cli->opts->env->secure, env_wall_ms(cli->opts->env), &text);
@@ -56,6 +58,8 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
     /* What is not settled may well serve. */
     if (c.leaderless > 0)
         config_text_add(&text, "; %zu without a leader and unavailable\n", c.leaderless);
+    else if (c.unknown > 0)
+        config_text_add(&text, "; the leaders of %zu are not known yet\n", c.unknown);
     else
         config_text_add(&text, "%s\n", c.partitions > c.settled ? "; all have a leader" : "");
     status_add_table(&text,
@@ -70,6 +74,29 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
     return config_text_take(&text);
 }
 
+static bool has_unknown_broker(const struct cluster_status_response *s)
+{
+    for (uint32_t i = 0; i < s->brokers.n; i++)
+        if (slice_equal_text(s->brokers.at[i].state, "unknown")) return true;
+    return false;
+}
+
+/* Brokers report to a new controller leader within moments, and --check should not fail for that. */
+static int status_when_known(struct cli *cli, struct cluster_status_response *s)
+{
+    enum { PATIENCE_MS = 3000, PAUSE_MS = 200 };
+    uint64_t patience_ms = cli->timeout_ms < PATIENCE_MS ? cli->timeout_ms : PATIENCE_MS;
+    int failed = cli_status(cli, NULL, s);
+    uint64_t until_ms = loop_now_ms(&cli->loop) + patience_ms;
+    if (failed != CLI_DONE || !has_unknown_broker(s)) return failed;
+    /* No topic has the empty name, so these responses leave the partitions out. */
+    while (failed == CLI_DONE && has_unknown_broker(s) && loop_now_ms(&cli->loop) < until_ms) {
+        loop_sleep(&cli->loop, PAUSE_MS);
+        failed = cli_status(cli, "", s);
+    }
+    return failed == CLI_DONE ? cli_status(cli, NULL, s) : failed;
+}
+
 static int run_status(struct cli *cli, const struct args *args)
 {
     struct cluster_status_response s;
@@ -79,7 +106,7 @@ static int run_status(struct cli *cli, const struct args *args)
     a.prefers_all_nodes = args_has(args, "check");
     if (cli_controllers(cli) == NULL) return CLI_USAGE;
     int failed = args_has(args, "wait") ? await_cluster(cli, &a) : CLI_DONE;
-    if (failed == CLI_DONE) failed = cli_status(cli, NULL, &s);
+    if (failed == CLI_DONE) failed = status_when_known(cli, &s);
     if (failed != CLI_DONE) return failed;
     failed =
         cli->is_json ? cli_show(cli, status_tree(&s), NULL) : cli_print(cli, status_words(cli, &s));

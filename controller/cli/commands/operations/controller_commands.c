@@ -6,6 +6,7 @@
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/confirm.h"
 #include "controller/cli/client/order.h"
+#include "controller/cli/format/outsider_view.h"
 #include "controller/cli/format/status_view.h"
 
 enum { EACH_MS = 4000 };
@@ -108,6 +109,40 @@ static size_t discover_all(struct cli *cli,
     return n;
 }
 
+static void explain_no_leader(struct cli *cli, const struct controllers_answer *answers, size_t n)
+{
+    size_t responded = 0, bootstrapped = 0, members = 0;
+    for (size_t i = 0; i < n; i++) {
+        const struct controller_discover_response *d = answers[i].response;
+        if (answers[i].status != STATUS_OK) continue;
+        size_t voters = 0;
+        for (uint32_t m = 0; m < d->controllers.n; m++)
+            voters += d->controllers.at[m].role == GROUP_ROLE_VOTER;
+        if (voters > members) members = voters;
+        responded++;
+        bootstrapped += d->is_founded;
+    }
+    if (members == 0) members = n;
+    if (responded > 0 && bootstrapped == 0)
+        cli_warn(cli,
+                 "no leader: %zu of %zu controllers responded, and none is bootstrapped. A new "
+                 "cluster needs all of them, with the same list of controllers",
+                 responded, n);
+    else if (bootstrapped > members / 2)
+        cli_warn(cli,
+                 "no leader: %zu of %zu controllers responded, which is a majority. If they elect "
+                 "none within seconds, check that they can reach each other, and read their logs",
+                 bootstrapped, members);
+    else if (bootstrapped < responded)
+        cli_warn(cli,
+                 "no leader: %zu controllers responded, but only %zu with the cluster's metadata, "
+                 "and a majority of %zu members is needed",
+                 responded, bootstrapped, members);
+    else
+        cli_warn(cli, "no leader: %zu of %zu controllers responded, and a majority is needed",
+                 responded, members);
+}
+
 static int run_discover(struct cli *cli, const struct args *args)
 {
     struct controllers_answer answers[CONTROLLERS_ADDRESSES_MAX];
@@ -122,9 +157,7 @@ static int run_discover(struct cli *cli, const struct args *args)
         json_array_append_new(rows, row);
     }
     int failed = cli_show(cli, rows, discover_columns);
-    if (!has_leader)
-        cli_warn(cli, "no leader: %zu of %zu controllers responded, and a majority is needed",
-                 answered, n);
+    if (!has_leader) explain_no_leader(cli, answers, n);
     return failed == CLI_DONE && answered == 0 ? CLI_TIMED_OUT : failed;
 }
 
@@ -171,13 +204,18 @@ static int run_verify(struct cli *cli, const struct args *args)
     size_t n = ask_each(cli, &admin_verify, &q, answers), leaders = 0;
     ask_each(cli, &admin_status, &no_topics, states);
     json_t *rows = json_array();
+    char missing[AWAIT_LINE_SIZE] = "";
     for (size_t i = 0; i < n; i++) {
         const struct controller_verify_response *v = answers[i].response;
+        if (states[i].status == STATUS_OK)
+            outsider_view_missing_controller(states[i].response, missing, sizeof missing);
         leaders += answers[i].status == STATUS_OK && v->is_leader;
         json_array_append_new(rows, verified(&answers[i], &states[i]));
     }
     int failed = cli_show(cli, rows, verify_columns);
-    if (failed != CLI_DONE || leaders == 1) return failed;
+    if (failed != CLI_DONE) return failed;
+    if (leaders == 1)
+        return missing[0] == '\0' ? CLI_DONE : cli_fail(cli, CLI_FAILED, "%s", missing);
     return cli_fail(cli, CLI_FAILED,
                     "expected one leader confirmed by a majority, but found "
                     "%zu; see flotilla controller discover",
@@ -267,8 +305,9 @@ const struct command controller_commands[] = {
       .help =
           "A controller that considers itself the leader confirms this with a majority before it "
           "responds.\n"
-          "The exit status is 0 if exactly one leader is confirmed. APPLIED is the last applied metadata\n"
-          "index. STATE is a hash of the metadata, and is comparable only at equal APPLIED.\n",
+          "The exit status is 0 if exactly one leader is confirmed, and its quorum lacks no configured\n"
+          "controller. APPLIED is the last applied metadata index. STATE is a hash of the metadata, and is\n"
+          "comparable only at equal APPLIED.\n",
       .examples = "flotilla controller verify\n"
                   "flotilla controller verify -o json | jq '.[] | select(.is_leader)'\n",
       .run = run_verify },

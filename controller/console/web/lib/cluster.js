@@ -8,6 +8,7 @@ export const STATUS_EVERY_MS = 3000;
 
 export function brokerBadge(broker) {
   if (broker.state === "silent") return badge("Offline", "bad");
+  if (broker.state === "unknown") return badge("Not reported yet");
   if (broker.state === "held") return badge("Awaiting replacement", "bad");
   if (broker.state === "removed") return badge("Removed");
   if (!broker.is_connected) return badge("Not connected", "bad");
@@ -27,7 +28,8 @@ export const diskColumn = {
 };
 
 export function partitionBadge(partition) {
-  if (partition.leader === null) return badge("No leader", "bad");
+  const isUnknown = partition.replicas.some((replica) => replica.state === "unknown");
+  if (partition.leader === null) return isUnknown ? badge("Not reported yet") : badge("No leader", "bad");
   if (partition.verdict === "blocked") return badge("Blocked", "warn");
   return partition.verdict === "working" ? badge("Working", "warn") : badge("Healthy", "good");
 }
@@ -81,7 +83,8 @@ export function unhealthyTable(pageSize) {
       partitions.map((partition) => ({ ...partition, topic })));
     const total = status.partitions_working + status.partitions_blocked;
     remark.textContent = [
-      total > 0 && status.partitions_leaderless === 0 && "All have a leader and serve clients.",
+      total > 0 && status.partitions_leaderless === 0 && !status.brokers.some((b) => b.state === "unknown") &&
+        "All have a leader and serve clients.",
       total > listed.length && `These are the ${listed.length} most urgent of ${number(total)}.`,
     ].filter(Boolean).join(" ");
     rows.update(listed);

@@ -1,0 +1,46 @@
+#include "controller/api/status_outsiders.h"
+
+static bool add_missing_controllers(struct controller *c, struct arena *arena,
+                                    struct string_array *out)
+{
+    struct controller_rows members;
+    const struct config_controller_address *missing[LIMIT_CONTROLLERS];
+    if (query_controllers(metadata_group_store(c->metadata), arena, &members) != STATUS_OK)
+        return false;
+    size_t n =
+        outsiders_missing_controllers(&c->outsiders, &c->config->controllers, &members, missing);
+    out->at = arena_array(arena, n, sizeof *out->at);
+    if (out->at == NULL) return false;
+    out->n = (uint32_t)n;
+    for (size_t i = 0; i < n; i++) {
+        char text[LIMIT_ADDRESS];
+        config_controller_address_text(missing[i], text);
+        out->at[i] = arena_slice(arena, slice_of_text(text));
+        if (slice_is_null(out->at[i])) return false;
+    }
+    return true;
+}
+
+static bool add_rejected_brokers(struct controller *c, struct arena *arena,
+                                 struct cluster_status_rejected_broker_array *out)
+{
+    if (!cluster_status_rejected_broker_array_init(out, arena, REJECTED_BROKERS_MAX)) return false;
+    out->n = 0;
+    for (size_t i = 0; i < REJECTED_BROKERS_MAX; i++) {
+        const struct rejected_broker *b = &c->outsiders.brokers[i];
+        if (env_now_ms(c->env) >= b->until_ms) continue;
+        struct cluster_status_rejected_broker *to = &out->at[out->n++];
+        to->node_id = b->node_id;
+        to->address = slice_of_text(b->address);
+        to->cluster_id = b->cluster_id;
+        to->reason = slice_of_text(b->reason);
+    }
+    return true;
+}
+
+bool status_add_outsiders(struct controller *c, struct arena *arena,
+                          struct cluster_status_response *out)
+{
+    return add_missing_controllers(c, arena, &out->missing_controllers) &&
+           add_rejected_brokers(c, arena, &out->rejected_brokers);
+}
