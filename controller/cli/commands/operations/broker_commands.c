@@ -130,6 +130,7 @@ const struct command broker_commands[] = {
           "  active                the broker is serving\n"
           "  disk full             free space is below low_disk, so it does not count towards write quorums\n"
           "  offline               it has stopped sending heartbeats (silent in JSON)\n"
+          "  unknown               it has not reported to a new controller leader yet\n"
           "  awaiting replacement  its data directory is new; see flotilla broker replace (held in JSON)\n"
           "  shutting down         it is handing over its leaderships before it exits\n"
           "  removed               it was removed from the cluster\n"
