@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/net/allow.h"
 #include "common/node/node_checks.h"
+#include "common/rpc/hello_race.h"
 #include "common/security/access.h"
 #include "common/security/authorizer.h"
 #include "proto/gen/api.h"
@@ -60,9 +61,7 @@ static const char *check_broker_hello(struct broker *b, const struct greeting *t
     const struct cluster_broker *listed = cluster_broker(b->cluster, theirs->process.node_id);
     if (listed != NULL && uuid_equal(listed->folder_id, theirs->folder_id))
         acquaintances_make_way(b->node.known, theirs); /* another process may hold its node id */
-    return agent_knows(b->agent, theirs->process)
-               ? NULL
-               : "the broker is not registered yet, or is awaiting replacement";
+    return agent_knows(b->agent, theirs->process) ? NULL : HELLO_NOT_REGISTERED;
 }
 
 const char *broker_check_hello(void *owner, const struct greeting *theirs,

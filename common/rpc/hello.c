@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "common/rpc/hello_race.h"
 #include "common/rpc/service.h"
 #include "proto/gen/api.h"
 #include "proto/gen/hello.h"
@@ -234,7 +235,10 @@ bool hello_answer(struct request *take_r, const struct identity *self, struct ac
     if (s == STATUS_OK) s = check_feature_level(self, theirs, &err);
     if (s == STATUS_OK) s = acquaintances_judge(known, self->cluster_id, theirs, news, &err);
     if (s != STATUS_OK) {
-        request_trace_refused(take_r, err.text);
+        bool is_ours =
+            !uuid_is_zero(theirs->cluster_id) &&
+            (uuid_is_zero(self->cluster_id) || uuid_equal(theirs->cluster_id, self->cluster_id));
+        if (!is_ours || !hello_is_race(err.text)) request_trace_refused(take_r, err.text);
         answer(take_r, self, s, err.text);
         return false;
     }

@@ -13,6 +13,7 @@
 #include "common/base/hash_table.h"
 #include "common/base/host_port.h"
 #include "common/net/allow.h"
+#include "common/rpc/hello_race.h"
 #include "proto/gen/api.h"
 #include "proto/gen/peer_frame.h"
 
@@ -35,7 +36,8 @@ struct peer {
     uint64_t down_ms; /* when its link ended; 0 = it is up, or never was */
     uint64_t pinged_us;
     struct greeting theirs;
-    struct err refusal; /* the last one that was traced */
+    struct err refusal;  /* the last one */
+    uint64_t warn_at_ms; /* if that refusal lasts; 0: the warning was logged */
     struct env_timer watch;
     struct env_timer room;
     UT_hash_handle hh;
@@ -253,8 +255,15 @@ static bool is_expected(const struct peer *p, const struct greeting *theirs)
 /* Once, not at every try: until it succeeds or another reason is given. */
 static void trace_refusal(struct peer *p, const char *why)
 {
-    if (strcmp(p->refusal.text, why) == 0) return;
-    err_set(&p->refusal, "%s", why);
+    uint64_t now_ms = env_now_ms(p->mesh->opts.env);
+    if (strcmp(p->refusal.text, why) != 0) {
+        err_set(&p->refusal, "%s", why);
+        p->warn_at_ms = now_ms + (hello_is_race(why) ? HELLO_RACE_MS : 0);
+    } else if (p->warn_at_ms == 0) {
+        return;
+    }
+    if (now_ms < p->warn_at_ms) return;
+    p->warn_at_ms = 0;
     TRACE_WARN(p->mesh->opts.env->trace, "handshake with peer failed peer=%s reason=\"%s\"",
                link_name(p->link), why);
 }

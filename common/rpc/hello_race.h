@@ -1,0 +1,19 @@
+/* Brokers learn of a new broker one after the other, so its first Hello to one of them may come too
+ * early. Both sides recognize that rejection by its text, and do not warn about it at once. */
+#ifndef FLOTILLA_RPC_HELLO_RACE_H
+#define FLOTILLA_RPC_HELLO_RACE_H
+
+#include <stdbool.h>
+#include <string.h>
+
+#define HELLO_NOT_REGISTERED "the broker is not registered yet, or is awaiting replacement"
+
+/* The caller warns if it is still rejected after this time. */
+enum { HELLO_RACE_MS = 10000 };
+
+static inline bool hello_is_race(const char *rejection)
+{
+    return strstr(rejection, HELLO_NOT_REGISTERED) != NULL;
+}
+
+#endif
