@@ -11,9 +11,13 @@ from test_manual import Page, lose_disks
 RECORDS = "".join(f"{number}\n" for number in range(50))
 
 
-def restore(controller, backup, *more):
-    command = [build_bin() / "flotilla-controller", "--config", controller.config, "--restore", backup, *more]
+def run_controller(controller, *arguments):
+    command = [build_bin() / "flotilla-controller", "--config", controller.config, *arguments]
     return subprocess.run(command, capture_output=True, text=True, check=False)
+
+
+def restore(controller, backup, *more):
+    return run_controller(controller, "--restore", backup, *more)
 
 
 class SteadyProducer(threading.Thread):

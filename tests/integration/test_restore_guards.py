@@ -3,7 +3,7 @@
 import pytest
 from cluster import eventually
 from secure_cluster import SecureCluster
-from test_backup import RECORDS, restore
+from test_backup import RECORDS, restore, run_controller
 from test_manual import lose_disks
 
 
@@ -36,7 +36,8 @@ def test_a_running_controller_that_joined_after_the_backup_stops_the_restore(sta
 
 
 @pytest.mark.full
-def test_a_restore_over_tls_keeps_later_topics_users_and_acls(tmp_path):
+@pytest.mark.parametrize("has_backup", [True, False])
+def test_a_restore_over_tls_keeps_later_topics_users_and_acls(tmp_path, has_backup):
     with SecureCluster(tmp_path / "cluster") as cluster:
         (controller,), backup = cluster.controllers(), tmp_path / "backup"
         cluster.wait_settled()
@@ -49,7 +50,9 @@ def test_a_restore_over_tls_keeps_later_topics_users_and_acls(tmp_path):
         cluster.flotilla("produce", "later", stdin=RECORDS)
         lose_disks(controller)
 
-        done = restore(controller, backup)
+        broker = f"1@{cluster['broker1'].address('control')}"
+        source = ("--restore", backup) if has_backup else ("--restore-from-brokers", broker)
+        done = run_controller(controller, *source)
         assert (done.returncode, "1 of 1 brokers responded" in done.stdout) == (0, True), done.stderr
         controller.start()
         eventually("the broker reconnects", lambda: cluster.run("cluster", "status", "--check").returncode == 0, 120)
