@@ -110,6 +110,11 @@ static void begin(struct elect *x, const struct wanted_partition *p,
     const struct seen_group *leader = reconcile_leader(p, &x->seen);
     struct admin_outcome o = x->q.election_type == ELECTION_UNCLEAN ? judge_unclean(x->call, leader)
                                                                     : judge_preferred(x, p, leader);
+    int32_t awaited = reconciler_awaited_broker_of(x->call->controller->reconciler, p);
+    if (awaited >= 0 && o.code != 0 && o.code != KAFKA_ELECTION_NOT_NEEDED)
+        o = admin_fail(x->call, o.code,
+                       "Broker %d has not reported to the new controller leader yet. Try again.",
+                       awaited);
     result->index = p->partition;
     result->error_code = o.code;
     result->error_message = o.text;
