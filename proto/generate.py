@@ -932,6 +932,8 @@ def header(schema):
     code.add(*card(schema), f"#ifndef {guard}", f"#define {guard}", "", '#include "proto/dump.h"',
              *sorted(f'#include "proto/gen/{used}.h"' for used in schema.uses),
              '#include "proto/wire.h"', "")
+    if schema.key is not None:
+        code.add(f"enum {{ {snake(schema.name)}_api_key = {schema.key} }};", "")
     for t in schema.types:
         (enum_header if isinstance(t, Enum) else struct_header)(t, code)
     code.add("#endif")
@@ -985,7 +987,9 @@ def messages_header(schemas):
              "#ifndef FLOTILLA_PROTO_GEN_MESSAGES_H", "#define FLOTILLA_PROTO_GEN_MESSAGES_H", "",
              '#include "proto/message_type.h"', "",
              f"#define MESSAGE_TYPE_COUNT {len(messages_of(schemas))}", "",
-             "extern const struct message_type message_types[MESSAGE_TYPE_COUNT];", "", "#endif")
+             "extern const struct message_type message_types[MESSAGE_TYPE_COUNT];", "",
+             "/* In the order of api_table. */", "extern const struct api_messages api_messages[];",
+             "", "#endif")
     return code.text()
 
 
@@ -1022,6 +1026,11 @@ def messages_source(schemas):
                  f"      sizeof(struct {t.cname}), init_{t.cname}, decode_{t.cname},",
                  f"      encode_{t.cname},",
                  f"      dump_{t.cname} }},")
+    code.add("};", "", "const struct api_messages api_messages[] = {")
+    rows = {t.cname: f"&message_types[{i}]" for i, (_, t) in enumerate(messages_of(schemas))}
+    for s in sorted((s for s in schemas if s.key is not None), key=lambda s: s.key):
+        name = snake(s.name)
+        code.add(f"    {{ {rows[name + '_request']}, {rows.get(name + '_response', 'NULL')} }},")
     code.add("};")
     return code.text()
 

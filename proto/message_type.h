@@ -1,5 +1,5 @@
 /* message_type -- a message as data: its name, versions and codec behind function pointers. For
- * what treats all messages alike: tests, fuzz targets, dumps. The table is generated. */
+ * what treats all messages alike: dispatch, tests, fuzz targets, dumps. The table is generated. */
 #ifndef FLOTILLA_PROTO_MESSAGE_TYPE_H
 #define FLOTILLA_PROTO_MESSAGE_TYPE_H
 
@@ -18,5 +18,11 @@ struct message_type {
 };
 /* By name, as in "produce_request"; NULL if there is none. */
 const struct message_type *message_type_find(const char *name);
+
+/* The request and the response of an API. `response` is NULL for an API that has none. */
+struct api_messages {
+    const struct message_type *request, *response;
+};
+struct api_messages api_messages_of(int16_t api_key);
 
 #endif

@@ -65,7 +65,6 @@ static void answer(struct change *c, enum status result, const char *text)
     struct agent *a = c->agent;
     struct change_replica_response r;
     struct replica_facts f;
-    struct writer w;
     char topic[TRACE_ESCAPED_SIZE];
     struct partition *p = leading(a, c->q.raft_group);
     change_replica_response_init(&r);
@@ -83,9 +82,7 @@ static void answer(struct change *c, enum status result, const char *text)
                kind_text(c), c->q.raft_group, trace_escape(c->q.topic_name, topic), c->q.partition,
                c->q.member.replica_id, status_name(result), result == STATUS_OK ? "" : text);
     request_count_error(c->request, r.error_code);
-    request_begin_answer(c->request, &w);
-    change_replica_response_encode(&w, 0, &r);
-    request_answer(c->request, &w);
+    REQUEST_RESPOND(c->request, change_replica, &r);
     c->request = NULL;
 }
 
@@ -149,12 +146,7 @@ void agent_handle_change(struct agent *a, struct request *take_r)
     c->request = take_r;
     list_init(&c->node);
     list_push_back(&a->changes, &c->node);
-    change_replica_request_decode(&take_r->body, 0, &take_r->arena, &c->q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "malformed ChangeReplica request");
-        change_free(c);
-        return;
-    }
+    c->q = *REQUEST_DECODED(take_r, change_replica);
     enum status s = check(c, &err);
     if (s != STATUS_OK) {
         finish(c, s, err.text);

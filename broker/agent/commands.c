@@ -114,15 +114,12 @@ static void answer_start(struct command *c, enum status result, struct slice tex
         .error = result == STATUS_OK ? SLICE_NULL : text,
         .message = result == STATUS_OK ? text : SLICE_NULL,
     };
-    struct writer w;
     if (c->batch != NULL) {
         c->batch->starts.results.at[c->batch_position] = answer;
         batch_release(c->batch);
         return;
     }
-    request_begin_answer(c->request, &w);
-    start_partition_raft_group_response_encode(&w, 0, &answer);
-    request_answer(c->request, &w);
+    REQUEST_RESPOND(c->request, start_partition_raft_group, &answer);
 }
 
 static void answer_stop(struct command *c, enum status result, struct slice text)
@@ -133,15 +130,12 @@ static void answer_stop(struct command *c, enum status result, struct slice text
         .error = result == STATUS_OK ? SLICE_NULL : text,
         .message = result == STATUS_OK ? text : SLICE_NULL,
     };
-    struct writer w;
     if (c->batch != NULL) {
         c->batch->stops.results.at[c->batch_position] = answer;
         batch_release(c->batch);
         return;
     }
-    request_begin_answer(c->request, &w);
-    stop_partition_raft_group_response_encode(&w, 0, &answer);
-    request_answer(c->request, &w);
+    REQUEST_RESPOND(c->request, stop_partition_raft_group, &answer);
 }
 
 static const char *verb(const struct command *c)
@@ -604,28 +598,22 @@ static void stop_begin(struct command *c, const struct stop_partition_raft_group
 
 void agent_handle_start(struct agent *a, struct request *take_r)
 {
-    struct start_partition_raft_group_request q;
-    start_partition_raft_group_request_decode(&take_r->body, 0, &take_r->arena, &q);
-    if (reader_done(&take_r->body) != STATUS_OK)
-        request_hang_up(take_r, "malformed StartPartitionRaftGroup request");
-    else
-        start_begin(command_new(a, take_r, true), &q);
+    const struct start_partition_raft_group_request *q =
+        REQUEST_DECODED(take_r, start_partition_raft_group);
+    start_begin(command_new(a, take_r, true), q);
 }
 
 void agent_handle_stop(struct agent *a, struct request *take_r)
 {
-    struct stop_partition_raft_group_request q;
-    stop_partition_raft_group_request_decode(&take_r->body, 0, &take_r->arena, &q);
-    if (reader_done(&take_r->body) != STATUS_OK)
-        request_hang_up(take_r, "malformed StopPartitionRaftGroup request");
-    else
-        stop_begin(command_new(a, take_r, false), &q);
+    const struct stop_partition_raft_group_request *q =
+        REQUEST_DECODED(take_r, stop_partition_raft_group);
+    stop_begin(command_new(a, take_r, false), q);
 }
 
 /* The caller holds one count, so that the request outlives its loop. NULL: the request is invalid. */
 static struct batch *batch_new(struct request *r, uint32_t n, bool is_start)
 {
-    if (reader_done(&r->body) != STATUS_OK || n > LIMIT_COMMAND_BATCH) return NULL;
+    if (n > LIMIT_COMMAND_BATCH) return NULL;
     struct batch *b = arena_array(&r->arena, 1, sizeof *b);
     if (b == NULL) return NULL;
     *b = (struct batch){ .request = r, .is_start = is_start, .unanswered_n = n + 1 };
@@ -645,29 +633,29 @@ static struct command *batch_command_new(struct agent *a, struct batch *b, uint3
 
 void agent_handle_starts(struct agent *a, struct request *take_r)
 {
-    struct start_partition_raft_groups_request q;
-    start_partition_raft_groups_request_decode(&take_r->body, 0, &take_r->arena, &q);
-    struct batch *b = batch_new(take_r, q.commands.n, true);
+    const struct start_partition_raft_groups_request *q =
+        REQUEST_DECODED(take_r, start_partition_raft_groups);
+    struct batch *b = batch_new(take_r, q->commands.n, true);
     if (b == NULL) {
-        request_hang_up(take_r, "malformed or oversized StartPartitionRaftGroups request");
+        request_hang_up(take_r, "oversized StartPartitionRaftGroups request");
         return;
     }
-    for (uint32_t i = 0; i < q.commands.n; i++)
-        start_begin(batch_command_new(a, b, i), &q.commands.at[i]);
+    for (uint32_t i = 0; i < q->commands.n; i++)
+        start_begin(batch_command_new(a, b, i), &q->commands.at[i]);
     batch_release(b);
 }
 
 void agent_handle_stops(struct agent *a, struct request *take_r)
 {
-    struct stop_partition_raft_groups_request q;
-    stop_partition_raft_groups_request_decode(&take_r->body, 0, &take_r->arena, &q);
-    struct batch *b = batch_new(take_r, q.commands.n, false);
+    const struct stop_partition_raft_groups_request *q =
+        REQUEST_DECODED(take_r, stop_partition_raft_groups);
+    struct batch *b = batch_new(take_r, q->commands.n, false);
     if (b == NULL) {
-        request_hang_up(take_r, "malformed or oversized StopPartitionRaftGroups request");
+        request_hang_up(take_r, "oversized StopPartitionRaftGroups request");
         return;
     }
-    for (uint32_t i = 0; i < q.commands.n; i++)
-        stop_begin(batch_command_new(a, b, i), &q.commands.at[i]);
+    for (uint32_t i = 0; i < q->commands.n; i++)
+        stop_begin(batch_command_new(a, b, i), &q->commands.at[i]);
     batch_release(b);
 }
 

@@ -332,11 +332,8 @@ static void on_again(struct env_timer *t)
 static void answer(struct request *take_r)
 {
     struct announce_leaders_response a;
-    struct writer w;
     announce_leaders_response_init(&a);
-    request_begin_answer(take_r, &w);
-    announce_leaders_response_encode(&w, 0, &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, announce_leaders, &a);
 }
 
 static bool hear_leader(struct leaders *l, const struct announce_leaders_leader *x)
@@ -363,17 +360,15 @@ static bool hear(struct leaders *l, int32_t from, const struct announce_leaders_
 
 void leaders_handle(struct leaders *l, struct request *take_r)
 {
-    struct announce_leaders_request q;
-    announce_leaders_request_decode(&take_r->body, 0, &take_r->arena, &q);
-    if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL ||
-        take_r->caller->greeting.process.role != PROCESS_BROKER) {
-        request_hang_up(take_r, "malformed AnnounceLeaders request, or its sender is not a broker");
+    const struct announce_leaders_request *q = REQUEST_DECODED(take_r, announce_leaders);
+    if (take_r->caller == NULL || take_r->caller->greeting.process.role != PROCESS_BROKER) {
+        request_hang_up(take_r, "the sender of AnnounceLeaders is not a broker");
         return;
     }
     int32_t from = take_r->caller->greeting.process.node_id;
     bool is_news = false;
-    if (q.leaders.n == 0) cluster_forget_witness(l->opts.cluster, from); /* ANEW */
-    for (uint32_t i = 0; i < q.leaders.n; i++) is_news |= hear(l, from, &q.leaders.at[i]);
+    if (q->leaders.n == 0) cluster_forget_witness(l->opts.cluster, from); /* ANEW */
+    for (uint32_t i = 0; i < q->leaders.n; i++) is_news |= hear(l, from, &q->leaders.at[i]);
     if (is_news) l->opts.on_news(l->opts.owner);
     answer(take_r);
 }

@@ -17,11 +17,8 @@ struct add_offsets {
 static void answer(struct request *take_r, enum kafka_error error)
 {
     struct add_offsets_to_txn_response a = { .error_code = transaction_error_code(take_r, error) };
-    struct writer w;
     request_count_error(take_r, a.error_code);
-    request_begin_answer(take_r, &w);
-    add_offsets_to_txn_response_encode(&w, request_version(take_r), &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, add_offsets_to_txn, &a);
 }
 
 static void on_enrolled(struct transaction_request *t)
@@ -61,13 +58,8 @@ static enum kafka_error start(struct add_offsets *x, const struct add_offsets_to
 void handle_add_offsets_to_txn(struct request *take_r)
 {
     struct add_offsets *x = arena_alloc(&take_r->arena, sizeof *x);
-    struct add_offsets_to_txn_request q;
-    add_offsets_to_txn_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed AddOffsetsToTxn request");
-        return;
-    }
+    const struct add_offsets_to_txn_request *q = REQUEST_DECODED(take_r, add_offsets_to_txn);
     x->request = take_r;
-    enum kafka_error error = start(x, &q);
+    enum kafka_error error = start(x, q);
     if (error != KAFKA_NONE) answer(take_r, error);
 }

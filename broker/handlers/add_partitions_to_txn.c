@@ -19,7 +19,6 @@ struct add_partitions {
 static void answer(struct add_partitions *x, enum kafka_error error)
 {
     struct request *r = x->request;
-    struct writer w;
     for (uint32_t i = 0; i < x->a.topics.n; i++) {
         for (uint32_t j = 0; j < x->a.topics.at[i].partitions.n; j++) {
             int16_t *code = &x->a.topics.at[i].partitions.at[j].error_code;
@@ -27,9 +26,7 @@ static void answer(struct add_partitions *x, enum kafka_error error)
             request_count_error(r, *code);
         }
     }
-    request_begin_answer(r, &w);
-    add_partitions_to_txn_response_encode(&w, request_version(r), &x->a);
-    request_answer(r, &w);
+    REQUEST_RESPOND(r, add_partitions_to_txn, &x->a);
 }
 
 static void on_enrolled(struct transaction_request *t)
@@ -91,12 +88,7 @@ void handle_add_partitions_to_txn(struct request *take_r)
 {
     struct add_partitions *x = arena_alloc(&take_r->arena, sizeof *x);
     x->request = take_r;
-    add_partitions_to_txn_request_decode(&take_r->body, request_version(take_r), &take_r->arena,
-                                         &x->q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed AddPartitionsToTxn request");
-        return;
-    }
+    x->q = *REQUEST_DECODED(take_r, add_partitions_to_txn);
     x->may_use_id = request_may_transactional_id(take_r, ACL_OP_WRITE, x->q.transactional_id);
     x->enrolment.event = (struct transaction_event){ .kind = TRANSACTION_EVENT_ENROL,
                                                      .producer_id = x->q.producer_id,

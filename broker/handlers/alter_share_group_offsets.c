@@ -15,7 +15,6 @@ static void on_done(struct share_wait *wait, enum kafka_error result)
     struct alter *x = CONTAINER_OF(wait, struct alter, change.wait);
     struct request *r = x->request;
     const struct share_offsets_item *item = x->change.items;
-    struct writer w;
     x->a.error_code = share_requests_code(result);
     x->a.error_message = share_requests_message(r, result);
     request_count_error(r, x->a.error_code);
@@ -32,9 +31,7 @@ static void on_done(struct share_wait *wait, enum kafka_error result)
     }
     if (result != KAFKA_GROUP_AUTHORIZATION_FAILED)
         request_audit_change(r, ACL_RESOURCE_GROUP, x->q.group_id, NULL, x->a.error_code);
-    request_begin_answer(r, &w);
-    alter_share_group_offsets_response_encode(&w, request_version(r), &x->a);
-    request_answer(r, &w);
+    REQUEST_RESPOND(r, alter_share_group_offsets, &x->a);
 }
 
 static bool add_topic(struct alter *x, const struct alter_share_group_offsets_topic *q,
@@ -75,13 +72,8 @@ void handle_alter_share_group_offsets(struct request *take_r)
     struct alter *x = arena_alloc(&take_r->arena, sizeof *x);
     struct desk *desk = NULL;
     x->request = take_r;
-    alter_share_group_offsets_request_decode(&take_r->body, request_version(take_r), &take_r->arena,
-                                             &x->q);
+    x->q = *REQUEST_DECODED(take_r, alter_share_group_offsets);
     alter_share_group_offsets_response_init(&x->a);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed AlterShareGroupOffsets request");
-        return;
-    }
     x->change = (struct share_offsets_change){ .wait.cb = on_done, .group_id = x->q.group_id };
     if (!request_may_group(take_r, ACL_OP_READ, x->q.group_id)) {
         on_done(&x->change.wait, KAFKA_GROUP_AUTHORIZATION_FAILED);

@@ -1,5 +1,6 @@
 #include "broker/handlers/api_table.h"
 
+#include "broker/handlers/forward.h"
 #include "broker/handlers/handlers.h"
 #include "common/node/node.h"
 #include "common/node/node_inspect.h"
@@ -7,7 +8,25 @@
 #include "common/rpc/relayed.h"
 #include "proto/gen/api.h"
 
-#define KAFKA(key, class, handler, rule) { key, class, LISTENER_KAFKA, NULL, handler, NULL, rule }
+#define KAFKA(key, class, handler, text)                                                           \
+    { key, class, LISTENER_KAFKA, NULL, handler, NULL, .rule = text }
+#define FORWARDED(key, class, api, text)                                                           \
+    { key, class, LISTENER_KAFKA, NULL, forward_handle, NULL, text, .context = &(api) }
+
+extern const struct forward_api forward_alter_client_quotas;
+extern const struct forward_api forward_alter_configs;
+extern const struct forward_api forward_alter_partition_reassignments;
+extern const struct forward_api forward_alter_user_scram_credentials;
+extern const struct forward_api forward_create_acls;
+extern const struct forward_api forward_create_partitions;
+extern const struct forward_api forward_create_topics;
+extern const struct forward_api forward_delete_acls;
+extern const struct forward_api forward_delete_topics;
+extern const struct forward_api forward_describe_quorum;
+extern const struct forward_api forward_elect_leaders;
+extern const struct forward_api forward_incremental_alter_configs;
+extern const struct forward_api forward_list_partition_reassignments;
+extern const struct forward_api forward_unregister_broker;
 
 const struct api_row broker_api_table[] = {
     KAFKA(API_PRODUCE, API_DATA, handle_produce,
@@ -15,7 +34,7 @@ const struct api_row broker_api_table[] = {
     KAFKA(API_FETCH, API_DATA, handle_fetch, "Read on Topic"),
     /* Brokers ask each other, too: for the lag of consumer groups. */
     { API_LIST_OFFSETS, API_DATA, LISTENER_KAFKA | LISTENER_CONTROL, NULL, handle_list_offsets,
-      NULL, "Describe on Topic" },
+      NULL, .rule = "Describe on Topic" },
     KAFKA(API_METADATA, API_METADATA_READ, handle_metadata,
           "Describe on Topic (filter); Create on Cluster or Topic to create it automatically"),
     KAFKA(API_OFFSET_COMMIT, API_DATA, handle_offset_commit, "Read on Group; Read on Topic"),
@@ -32,11 +51,11 @@ const struct api_row broker_api_table[] = {
           "Describe on Cluster, or Describe on Group (filter)"),
     KAFKA(API_SASL_HANDSHAKE, API_METADATA_READ, gate_handle_sasl_handshake, "Nothing"),
     KAFKA(API_API_VERSIONS, API_METADATA_READ, handle_api_versions, "Nothing"),
-    KAFKA(API_CREATE_TOPICS, API_METADATA_WRITE, handle_create_topics,
-          "Create on Cluster or Topic; DescribeConfigs on Topic to see its settings; Read on a "
-          "staging Topic, and Write on its target and check Topic"),
-    KAFKA(API_DELETE_TOPICS, API_METADATA_WRITE, handle_delete_topics,
-          "Delete on Cluster or Topic"),
+    FORWARDED(API_CREATE_TOPICS, API_METADATA_WRITE, forward_create_topics,
+              "Create on Cluster or Topic; DescribeConfigs on Topic to see its settings; Read on a "
+              "staging Topic, and Write on its target and check Topic"),
+    FORWARDED(API_DELETE_TOPICS, API_METADATA_WRITE, forward_delete_topics,
+              "Delete on Cluster or Topic"),
     KAFKA(API_DELETE_RECORDS, API_DATA, handle_delete_records, "Delete on Topic"),
     KAFKA(
         API_INIT_PRODUCER_ID, API_DATA, handle_init_producer_id,
@@ -53,38 +72,41 @@ const struct api_row broker_api_table[] = {
     KAFKA(API_TXN_OFFSET_COMMIT, API_DATA, handle_txn_offset_commit,
           "Write on TransactionalId; Read on Group; Read on Topic"),
     KAFKA(API_DESCRIBE_ACLS, API_METADATA_READ, handle_describe_acls, "Describe on Cluster"),
-    KAFKA(API_CREATE_ACLS, API_METADATA_WRITE, handle_create_acls, "Alter on Cluster"),
-    KAFKA(API_DELETE_ACLS, API_METADATA_WRITE, handle_delete_acls, "Alter on Cluster"),
+    FORWARDED(API_CREATE_ACLS, API_METADATA_WRITE, forward_create_acls, "Alter on Cluster"),
+    FORWARDED(API_DELETE_ACLS, API_METADATA_WRITE, forward_delete_acls, "Alter on Cluster"),
     KAFKA(API_DESCRIBE_CONFIGS, API_METADATA_READ, handle_describe_configs,
           "DescribeConfigs on Topic, Group or Cluster"),
-    KAFKA(API_ALTER_CONFIGS, API_METADATA_WRITE, handle_alter_configs,
-          "AlterConfigs on Topic, Group or Cluster"),
+    FORWARDED(API_ALTER_CONFIGS, API_METADATA_WRITE, forward_alter_configs,
+              "AlterConfigs on Topic, Group or Cluster"),
     KAFKA(API_DESCRIBE_LOG_DIRS, API_METADATA_READ, handle_describe_log_dirs,
           "Describe on Cluster"),
     KAFKA(API_SASL_AUTHENTICATE, API_METADATA_READ, gate_handle_sasl_authenticate, "Nothing"),
-    KAFKA(API_CREATE_PARTITIONS, API_METADATA_WRITE, handle_create_partitions, "Alter on Topic"),
+    FORWARDED(API_CREATE_PARTITIONS, API_METADATA_WRITE, forward_create_partitions,
+              "Alter on Topic"),
     KAFKA(API_DELETE_GROUPS, API_DATA, handle_delete_groups, "Delete on Group"),
-    KAFKA(API_ELECT_LEADERS, API_METADATA_WRITE, handle_elect_leaders, "Alter on Cluster"),
-    KAFKA(API_INCREMENTAL_ALTER_CONFIGS, API_METADATA_WRITE, handle_incremental_alter_configs,
-          "AlterConfigs on Topic, Group or Cluster"),
-    KAFKA(API_ALTER_PARTITION_REASSIGNMENTS, API_METADATA_WRITE,
-          handle_alter_partition_reassignments, "Alter on Cluster"),
-    KAFKA(API_LIST_PARTITION_REASSIGNMENTS, API_METADATA_READ, handle_list_partition_reassignments,
-          "Describe on Cluster"),
+    FORWARDED(API_ELECT_LEADERS, API_METADATA_WRITE, forward_elect_leaders, "Alter on Cluster"),
+    FORWARDED(API_INCREMENTAL_ALTER_CONFIGS, API_METADATA_WRITE, forward_incremental_alter_configs,
+              "AlterConfigs on Topic, Group or Cluster"),
+    FORWARDED(API_ALTER_PARTITION_REASSIGNMENTS, API_METADATA_WRITE,
+              forward_alter_partition_reassignments, "Alter on Cluster"),
+    FORWARDED(API_LIST_PARTITION_REASSIGNMENTS, API_METADATA_READ,
+              forward_list_partition_reassignments, "Describe on Cluster"),
     KAFKA(API_OFFSET_DELETE, API_DATA, handle_offset_delete, "Delete on Group; Read on Topic"),
     KAFKA(API_DESCRIBE_CLIENT_QUOTAS, API_METADATA_READ, handle_describe_client_quotas,
           "DescribeConfigs on Cluster"),
-    KAFKA(API_ALTER_CLIENT_QUOTAS, API_METADATA_WRITE, handle_alter_client_quotas,
-          "AlterConfigs on Cluster"),
+    FORWARDED(API_ALTER_CLIENT_QUOTAS, API_METADATA_WRITE, forward_alter_client_quotas,
+              "AlterConfigs on Cluster"),
     KAFKA(API_DESCRIBE_USER_SCRAM_CREDENTIALS, API_METADATA_READ,
           handle_describe_user_scram_credentials, "Describe on Cluster"),
-    KAFKA(API_ALTER_USER_SCRAM_CREDENTIALS, API_METADATA_WRITE, handle_alter_user_scram_credentials,
-          "Alter on Cluster"),
-    KAFKA(API_DESCRIBE_QUORUM, API_METADATA_READ, handle_describe_quorum, "Describe on Cluster"),
+    FORWARDED(API_ALTER_USER_SCRAM_CREDENTIALS, API_METADATA_WRITE,
+              forward_alter_user_scram_credentials, "Alter on Cluster"),
+    FORWARDED(API_DESCRIBE_QUORUM, API_METADATA_READ, forward_describe_quorum,
+              "Describe on Cluster"),
     KAFKA(API_DESCRIBE_CLUSTER, API_METADATA_READ, handle_describe_cluster,
           "Authentication; Describe on Cluster to see authorized operations"),
     KAFKA(API_DESCRIBE_PRODUCERS, API_DATA, handle_describe_producers, "Read on Topic"),
-    KAFKA(API_UNREGISTER_BROKER, API_METADATA_WRITE, handle_unregister_broker, "Alter on Cluster"),
+    FORWARDED(API_UNREGISTER_BROKER, API_METADATA_WRITE, forward_unregister_broker,
+              "Alter on Cluster"),
     KAFKA(API_DESCRIBE_TRANSACTIONS, API_DATA, handle_describe_transactions,
           "Describe on TransactionalId; Describe on Topic (filter)"),
     KAFKA(API_LIST_TRANSACTIONS, API_DATA, handle_list_transactions,
@@ -112,40 +134,40 @@ const struct api_row broker_api_table[] = {
           "Delete on Group; Read on Topic"),
     KAFKA(API_CONTROLLER_DISCOVER, API_METADATA_READ, handle_controller_discover, "Authentication"),
     { API_START_PARTITION_RAFT_GROUP, API_CONTROLLER, LISTENER_CONTROL, "start_raft_group",
-      handle_start_raft_group, refuse_start, "A controller" },
+      handle_start_raft_group, refuse_start, .rule = "A controller" },
     { API_STOP_PARTITION_RAFT_GROUP, API_CONTROLLER, LISTENER_CONTROL, "stop_raft_group",
-      handle_stop_raft_group, refuse_stop, "A controller" },
+      handle_stop_raft_group, refuse_stop, .rule = "A controller" },
     { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, "hello", node_handle_hello, NULL,
-      "A broker or a controller" },
+      .rule = "A broker or a controller" },
     { API_PEER_FRAME, API_INTER_BROKER, LISTENER_CONTROL, NULL, node_handle_peer_frame, NULL,
-      "A broker" },
+      .is_raw = true, .rule = "A broker" },
     { API_ANNOUNCE_LEADERS, API_INTER_BROKER, LISTENER_CONTROL, "announce_leaders",
-      handle_announce_leaders, NULL, "A broker" },
+      handle_announce_leaders, NULL, .rule = "A broker" },
     { API_READ_ENTRIES, API_INTER_BROKER, LISTENER_CONTROL, "read_entries",
-      node_handle_read_entries, NULL, "A broker" },
+      node_handle_read_entries, NULL, .rule = "A broker" },
     { API_CHANGE_REPLICA, API_CONTROLLER, LISTENER_CONTROL, "change_replica", handle_change_replica,
-      refuse_change, "A controller" },
+      refuse_change, .rule = "A controller" },
     KAFKA(API_CLUSTER_STATUS, API_METADATA_READ, handle_cluster_status, "Describe on Cluster"),
     { API_LEADER_CALLS, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle_leader_calls, NULL,
-      "A broker" },
+      .is_raw = true, .rule = "A broker" },
     KAFKA(API_STAGED_MESSAGES, API_DATA, handle_staged_messages,
           "Read on Topic to list; Write on Topic to commit or cancel"),
     { API_RELAY, API_CONTROLLER, LISTENER_CONTROL, "relay", handle_relay, refuse_relay,
-      "A controller" },
+      .rule = "A controller" },
     { API_TOPIC_STATS, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_topic_stats,
-      refuse_topic_stats, "Describe on Cluster" },
+      refuse_topic_stats, .rule = "Describe on Cluster" },
     KAFKA(API_DESCRIBE_NODE, API_METADATA_READ, node_handle_describe_node,
           "Alter on Cluster; Describe on Cluster for connections"),
     KAFKA(API_LOG_LEVEL, API_METADATA_WRITE, node_handle_log_level,
           "AlterConfigs on Cluster; DescribeConfigs on Cluster to read"),
     { API_GET_CACHED_METADATA, API_CONTROLLER, LISTENER_CONTROL, "get_cached_metadata",
-      handle_get_cached_metadata, NULL, "A controller" },
+      handle_get_cached_metadata, NULL, .rule = "A controller" },
     KAFKA(API_SHARE_RECORDS, API_DATA, handle_share_records,
           "Describe on Group; Describe on Topic; Read on both to replay"),
     { API_START_PARTITION_RAFT_GROUPS, API_CONTROLLER, LISTENER_CONTROL, "start_raft_group",
-      handle_start_raft_groups, refuse_starts, "A controller" },
+      handle_start_raft_groups, refuse_starts, .rule = "A controller" },
     { API_STOP_PARTITION_RAFT_GROUPS, API_CONTROLLER, LISTENER_CONTROL, "stop_raft_group",
-      handle_stop_raft_groups, refuse_stops, "A controller" },
+      handle_stop_raft_groups, refuse_stops, .rule = "A controller" },
 };
 
 const size_t broker_api_table_n = sizeof broker_api_table / sizeof *broker_api_table;

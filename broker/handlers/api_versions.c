@@ -83,11 +83,8 @@ static void answer(struct request *take_r, int16_t error, const struct api *cons
             .version_max = apis[i]->version_max,
         };
     }
-    struct writer w;
     request_count_error(take_r, error);
-    request_begin_answer(take_r, &w);
-    api_versions_response_encode(&w, request_version(take_r), &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, api_versions, &a);
 }
 
 static bool is_alphanumeric(uint8_t c)
@@ -121,18 +118,13 @@ static enum kafka_error check_belief(const struct broker *b, const struct api_ve
 
 void handle_api_versions(struct request *take_r)
 {
-    struct api_versions_request q;
+    const struct api_versions_request *q = REQUEST_DECODED(take_r, api_versions);
     int16_t version = request_version(take_r), error = KAFKA_NONE;
-    api_versions_request_decode(&take_r->body, version, &take_r->arena, &q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed ApiVersions request");
-        return;
-    }
-    if (version >= 3 &&
-        (!is_software_text(q.client_software_name) || !is_software_text(q.client_software_version)))
+    if (version >= 3 && (!is_software_text(q->client_software_name) ||
+                         !is_software_text(q->client_software_version)))
         error = KAFKA_INVALID_REQUEST;
     else if (version >= 5)
-        error = check_belief(broker_of(take_r), &q);
+        error = check_belief(broker_of(take_r), q);
     const struct api *apis[APIS_MAX];
     size_t n = service_apis(take_r->service, take_r->listener, apis, APIS_MAX);
     answer(take_r, error, apis, error == KAFKA_NONE ? n : 0);

@@ -152,7 +152,6 @@ static void on_assent(struct assent *assent)
 {
     struct describe *d = CONTAINER_OF(assent, struct describe, assent);
     struct request *r = d->request;
-    struct writer w;
     for (uint32_t i = 0; d->fits && i < d->q.group_ids.n; i++) {
         describe(d, i);
         if (d->q.include_authorized_operations && d->a.groups.at[i].error_code == 0)
@@ -165,9 +164,7 @@ static void on_assent(struct assent *assent)
                         "ConsumerGroupDescribe response exceeds the memory limit of one request");
         return;
     }
-    request_begin_answer(r, &w);
-    consumer_group_describe_response_encode(&w, request_version(r), &d->a);
-    request_answer(r, &w);
+    REQUEST_RESPOND(r, consumer_group_describe, &d->a);
 }
 
 void handle_consumer_group_describe(struct request *take_r)
@@ -177,12 +174,8 @@ void handle_consumer_group_describe(struct request *take_r)
     d->request = take_r;
     d->cluster = broker_of(take_r)->cluster;
     d->assent.cb = on_assent;
-    consumer_group_describe_request_decode(&take_r->body, request_version(take_r), a, &d->q);
+    d->q = *REQUEST_DECODED(take_r, consumer_group_describe);
     consumer_group_describe_response_init(&d->a);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed ConsumerGroupDescribe request");
-        return;
-    }
     d->fits = consumer_group_describe_group_array_init(&d->a.groups, a, d->q.group_ids.n) &&
               assent_begin(&d->assent, take_r, d->q.group_ids.n);
     if (!d->fits) {

@@ -19,11 +19,8 @@ static void on_gone(struct request *r);
 
 static void answer(struct request *take_r, const struct consumer_group_heartbeat_response *a)
 {
-    struct writer w;
     request_count_error(take_r, a->error_code);
-    request_begin_answer(take_r, &w);
-    consumer_group_heartbeat_response_encode(&w, request_version(take_r), a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, consumer_group_heartbeat, a);
 }
 
 static void refuse(struct request *take_r, enum kafka_error why, const char *text)
@@ -86,10 +83,9 @@ void handle_consumer_group_heartbeat(struct request *take_r)
     struct beat *b = arena_alloc(&take_r->arena, sizeof *b);
     const char *text = NULL;
     b->request = take_r;
-    consumer_group_heartbeat_request_decode(&take_r->body, request_version(take_r), &take_r->arena,
-                                            &b->q);
-    if (!reader_ok(&take_r->body) || take_r->caller == NULL) {
-        request_hang_up(take_r, "malformed ConsumerGroupHeartbeat request");
+    b->q = *REQUEST_DECODED(take_r, consumer_group_heartbeat);
+    if (take_r->caller == NULL) {
+        request_hang_up(take_r, "the connection has closed");
         return;
     }
     enum kafka_error error = check(b, &text);

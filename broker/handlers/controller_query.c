@@ -71,12 +71,12 @@ static void on_response(struct ask *a, enum status result, struct reader *body)
     request_answer(r, &w);
 }
 
-/* A malformed body would make the controller close the connection that all clients share. */
+/* An oversized body would make the controller close the connection that all clients share. */
 static void pass_on(struct request *take_r, struct slice body)
 {
     struct query *q = arena_alloc(&take_r->arena, sizeof *q);
-    if (q == NULL || reader_done(&take_r->body) != STATUS_OK || body.n > REQUEST_BYTES_MAX) {
-        request_hang_up(take_r, "the request for the controllers is malformed or too large");
+    if (q == NULL || body.n > REQUEST_BYTES_MAX) {
+        request_hang_up(take_r, "the request for the controllers is too large");
         return;
     }
     *q = (struct query){
@@ -95,10 +95,9 @@ static void pass_on(struct request *take_r, struct slice body)
 
 void handle_controller_discover(struct request *take_r)
 {
-    struct controller_discover_request q;
+    const struct controller_discover_request *q = REQUEST_DECODED(take_r, controller_discover);
     struct slice body = forward_body(take_r);
-    controller_discover_request_decode(&take_r->body, 0, &take_r->arena, &q);
-    if (q.node_id != -1)
+    if (q->node_id != -1)
         request_hang_up(take_r, "a controller has this Kafka listener in its `controllers`");
     else
         pass_on(take_r, body);
@@ -106,9 +105,7 @@ void handle_controller_discover(struct request *take_r)
 
 void handle_cluster_status(struct request *take_r)
 {
-    struct cluster_status_request q;
     struct slice body = forward_body(take_r);
-    cluster_status_request_decode(&take_r->body, 0, &take_r->arena, &q);
     if (request_may_cluster(take_r, ACL_OP_DESCRIBE))
         pass_on(take_r, body);
     else

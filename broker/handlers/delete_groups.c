@@ -33,14 +33,11 @@ static void on_share_deleted(struct share_wait *w, enum kafka_error result);
 
 static void group_done(struct delete_groups *d)
 {
-    struct writer w;
     ASSERT(d->waiting > 0);
     if (--d->waiting > 0) return;
     for (uint32_t i = 0; i < d->a.results.n; i++)
         request_count_error(d->request, d->a.results.at[i].error_code);
-    request_begin_answer(d->request, &w);
-    delete_groups_response_encode(&w, request_version(d->request), &d->a);
-    request_answer(d->request, &w);
+    REQUEST_RESPOND(d->request, delete_groups, &d->a);
 }
 
 static enum kafka_error group_start(struct deletion *x)
@@ -95,12 +92,8 @@ void handle_delete_groups(struct request *take_r)
     struct arena *a = &take_r->arena;
     struct delete_groups *d = arena_alloc(a, sizeof *d);
     d->request = take_r;
-    delete_groups_request_decode(&take_r->body, request_version(take_r), a, &d->q);
+    d->q = *REQUEST_DECODED(take_r, delete_groups);
     delete_groups_response_init(&d->a);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed DeleteGroups request");
-        return;
-    }
     d->deletions = arena_array(a, d->q.groups_names.n, sizeof *d->deletions);
     if (d->deletions == NULL ||
         !delete_groups_result_array_init(&d->a.results, a, d->q.groups_names.n)) {

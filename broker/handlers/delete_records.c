@@ -35,12 +35,9 @@ static void trims_done(struct delete_records *d)
 {
     ASSERT(d->waiting > 0);
     if (--d->waiting > 0) return;
-    struct writer w;
     for (uint32_t i = 0; i < d->parts_n; i++)
         request_count_error(d->request, d->parts[i].result->error_code);
-    request_begin_answer(d->request, &w);
-    delete_records_response_encode(&w, request_version(d->request), &d->a);
-    request_answer(d->request, &w);
+    REQUEST_RESPOND(d->request, delete_records, &d->a);
 }
 
 static void on_trimmed(struct partition_trim *trim, enum status result)
@@ -123,11 +120,7 @@ void handle_delete_records(struct request *take_r)
     d->request = take_r;
     d->broker = broker_of(take_r);
     delete_records_response_init(&d->a);
-    delete_records_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &d->q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed DeleteRecords request");
-        return;
-    }
+    d->q = *REQUEST_DECODED(take_r, delete_records);
     d->waiting = 1; /* ours */
     if (!start_all(d)) {
         request_hang_up(take_r, "DeleteRecords request exceeds the memory limit of one request");

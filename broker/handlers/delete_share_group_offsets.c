@@ -14,7 +14,6 @@ static void on_done(struct share_wait *wait, enum kafka_error result)
 {
     struct deletion *x = CONTAINER_OF(wait, struct deletion, change.wait);
     struct request *r = x->request;
-    struct writer w;
     x->a.error_code = share_requests_code(result);
     x->a.error_message = share_requests_message(r, result);
     request_count_error(r, x->a.error_code);
@@ -32,9 +31,7 @@ static void on_done(struct share_wait *wait, enum kafka_error result)
     }
     if (result != KAFKA_GROUP_AUTHORIZATION_FAILED)
         request_audit_change(r, ACL_RESOURCE_GROUP, x->q.group_id, NULL, x->a.error_code);
-    request_begin_answer(r, &w);
-    delete_share_group_offsets_response_encode(&w, request_version(r), &x->a);
-    request_answer(r, &w);
+    REQUEST_RESPOND(r, delete_share_group_offsets, &x->a);
 }
 
 static bool lay_out(struct deletion *x)
@@ -62,13 +59,8 @@ void handle_delete_share_group_offsets(struct request *take_r)
     struct deletion *x = arena_alloc(&take_r->arena, sizeof *x);
     struct desk *desk = NULL;
     x->request = take_r;
-    delete_share_group_offsets_request_decode(&take_r->body, request_version(take_r),
-                                              &take_r->arena, &x->q);
+    x->q = *REQUEST_DECODED(take_r, delete_share_group_offsets);
     delete_share_group_offsets_response_init(&x->a);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed DeleteShareGroupOffsets request");
-        return;
-    }
     x->change = (struct share_offsets_change){ .wait.cb = on_done, .group_id = x->q.group_id };
     if (!request_may_group(take_r, ACL_OP_DELETE, x->q.group_id)) {
         on_done(&x->change.wait, KAFKA_GROUP_AUTHORIZATION_FAILED);

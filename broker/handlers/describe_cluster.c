@@ -35,30 +35,29 @@ static void each_broker(void *arg, const struct cluster_broker *b)
 void handle_describe_cluster(struct request *take_r)
 {
     struct broker *b = broker_of(take_r);
-    struct describe_cluster_request q;
+    const struct describe_cluster_request *q = REQUEST_DECODED(take_r, describe_cluster);
     struct describe_cluster_response a;
-    describe_cluster_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &q);
-    if (!reader_ok(&take_r->body) || take_r->caller == NULL) {
-        request_hang_up(take_r, "malformed DescribeCluster request");
+    if (take_r->caller == NULL) {
+        request_hang_up(take_r, "the connection has closed");
         return;
     }
     char cluster[UUID_TEXT_SIZE];
     uuid_to_text(cluster_id(b->cluster), cluster);
     describe_cluster_response_init(&a);
-    if (q.endpoint_type != ENDPOINT_BROKERS) {
-        a.error_code = q.endpoint_type == ENDPOINT_CONTROLLERS ? KAFKA_MISMATCHED_ENDPOINT_TYPE
-                                                               : KAFKA_UNSUPPORTED_ENDPOINT_TYPE;
+    if (q->endpoint_type != ENDPOINT_BROKERS) {
+        a.error_code = q->endpoint_type == ENDPOINT_CONTROLLERS ? KAFKA_MISMATCHED_ENDPOINT_TYPE
+                                                                : KAFKA_UNSUPPORTED_ENDPOINT_TYPE;
         a.error_message =
             slice_of_text("A broker serves only endpoint type 1 (brokers). Send requests for other "
                           "endpoint types to a controller.");
     } else {
         a.cluster_id = slice_of_text(cluster);
         a.controller_id = b->config->node_id;
-        if (q.include_cluster_authorized_operations)
+        if (q->include_cluster_authorized_operations)
             a.cluster_authorized_operations = request_cluster_authorized_operations(take_r);
         struct describe d = { .broker = b,
                               .listener = take_r->caller->listener,
-                              .include_fenced = q.include_fenced_brokers };
+                              .include_fenced = q->include_fenced_brokers };
         cluster_each_broker(b->cluster, each_broker, &d);
         if (!describe_cluster_broker_array_init(&a.brokers, &take_r->arena, d.n)) {
             request_hang_up(take_r,
@@ -69,9 +68,6 @@ void handle_describe_cluster(struct request *take_r)
         d.n = 0;
         cluster_each_broker(b->cluster, each_broker, &d);
     }
-    struct writer w;
     request_count_error(take_r, a.error_code);
-    request_begin_answer(take_r, &w);
-    describe_cluster_response_encode(&w, request_version(take_r), &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, describe_cluster, &a);
 }

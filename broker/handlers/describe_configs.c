@@ -407,11 +407,10 @@ void handle_describe_configs(struct request *take_r)
 {
     struct describe d = { .request = take_r, .broker = broker_of(take_r) };
     struct describe_configs_response a;
-    describe_configs_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &d.q);
+    d.q = *REQUEST_DECODED(take_r, describe_configs);
     describe_configs_response_init(&a);
-    if (!reader_ok(&take_r->body) ||
-        !describe_configs_result_array_init(&a.results, &take_r->arena, d.q.resources.n)) {
-        request_hang_up(take_r, "malformed DescribeConfigs request");
+    if (!describe_configs_result_array_init(&a.results, &take_r->arena, d.q.resources.n)) {
+        request_hang_up(take_r, "DescribeConfigs exceeds the memory limit of one request");
         return;
     }
     for (uint32_t i = 0; i < d.q.resources.n; i++) {
@@ -433,8 +432,5 @@ void handle_describe_configs(struct request *take_r)
             fail(&d, KAFKA_INVALID_REQUEST,
                  "Unsupported resource type. Topics, brokers and groups can be described.");
     }
-    struct writer w;
-    request_begin_answer(take_r, &w);
-    describe_configs_response_encode(&w, request_version(take_r), &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, describe_configs, &a);
 }

@@ -62,7 +62,6 @@ static void on_assent(struct assent *assent)
 {
     struct describe_groups *d = CONTAINER_OF(assent, struct describe_groups, assent);
     struct request *r = d->request;
-    struct writer w;
     for (uint32_t i = 0; i < d->q.groups.n; i++) {
         if (!describe(d, i)) {
             request_hang_up(r, "DescribeGroups response exceeds the memory limit of one request");
@@ -73,9 +72,7 @@ static void on_assent(struct assent *assent)
                 request_authorized_operations(r, ACL_RESOURCE_GROUP, d->q.groups.at[i]);
         request_count_error(r, d->a.groups.at[i].error_code);
     }
-    request_begin_answer(r, &w);
-    describe_groups_response_encode(&w, request_version(r), &d->a);
-    request_answer(r, &w);
+    REQUEST_RESPOND(r, describe_groups, &d->a);
 }
 
 void handle_describe_groups(struct request *take_r)
@@ -84,12 +81,8 @@ void handle_describe_groups(struct request *take_r)
     struct describe_groups *d = arena_alloc(a, sizeof *d);
     d->request = take_r;
     d->assent.cb = on_assent;
-    describe_groups_request_decode(&take_r->body, request_version(take_r), a, &d->q);
+    d->q = *REQUEST_DECODED(take_r, describe_groups);
     describe_groups_response_init(&d->a);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed DescribeGroups request");
-        return;
-    }
     if (!describe_groups_group_array_init(&d->a.groups, a, d->q.groups.n) ||
         !assent_begin(&d->assent, take_r, d->q.groups.n)) {
         request_hang_up(take_r, "DescribeGroups request exceeds the memory limit of one request");

@@ -85,11 +85,8 @@ static void put_topics(struct log_dirs *d)
 
 static void answer(struct request *take_r, const struct describe_log_dirs_response *a)
 {
-    struct writer w;
     request_count_error(take_r, a->error_code);
-    request_begin_answer(take_r, &w);
-    describe_log_dirs_response_encode(&w, request_version(take_r), a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, describe_log_dirs, a);
 }
 
 void handle_describe_log_dirs(struct request *take_r)
@@ -97,11 +94,7 @@ void handle_describe_log_dirs(struct request *take_r)
     struct log_dirs d = { .request = take_r, .broker = broker_of(take_r) };
     struct describe_log_dirs_response a;
     uint64_t free_bytes, total_bytes;
-    describe_log_dirs_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &d.q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed DescribeLogDirs request");
-        return;
-    }
+    d.q = *REQUEST_DECODED(take_r, describe_log_dirs);
     describe_log_dirs_response_init(&a);
     if (!request_may_cluster(take_r, ACL_OP_DESCRIBE)) {
         /* Before version 3, an empty list of directories means the same. */

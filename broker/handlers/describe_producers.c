@@ -55,26 +55,17 @@ static bool describe_topic(struct request *r, const struct describe_producers_to
 
 void handle_describe_producers(struct request *take_r)
 {
-    struct describe_producers_request request;
-    describe_producers_request_decode(&take_r->body, request_version(take_r), &take_r->arena,
-                                      &request);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed DescribeProducers request");
-        return;
-    }
+    const struct describe_producers_request *request = REQUEST_DECODED(take_r, describe_producers);
     struct describe_producers_response response;
     describe_producers_response_init(&response);
     bool fits = describe_producers_topic_result_array_init(&response.topics, &take_r->arena,
-                                                           request.topics.n);
-    for (uint32_t i = 0; fits && i < request.topics.n; i++)
-        fits = describe_topic(take_r, &request.topics.at[i], &response.topics.at[i]);
+                                                           request->topics.n);
+    for (uint32_t i = 0; fits && i < request->topics.n; i++)
+        fits = describe_topic(take_r, &request->topics.at[i], &response.topics.at[i]);
     if (!fits) {
         request_hang_up(take_r,
                         "DescribeProducers response exceeds the memory limit of one request");
         return;
     }
-    struct writer w;
-    request_begin_answer(take_r, &w);
-    describe_producers_response_encode(&w, request_version(take_r), &response);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, describe_producers, &response);
 }

@@ -34,15 +34,12 @@ struct lookup {
 static void one_done(struct describe *d)
 {
     struct request *r = d->request;
-    struct writer w;
     if (--d->waiting > 0) return;
     if (!d->fits) {
         request_hang_up(r, "DescribeShareGroupOffsets exceeds the memory limit of one request");
         return;
     }
-    request_begin_answer(r, &w);
-    describe_share_group_offsets_response_encode(&w, request_version(r), &d->a);
-    request_answer(r, &w);
+    REQUEST_RESPOND(r, describe_share_group_offsets, &d->a);
 }
 
 static void on_reply(struct leader_call *call, enum kafka_error error, struct slice body)
@@ -207,12 +204,8 @@ void handle_describe_share_group_offsets(struct request *take_r)
     d->request = take_r;
     d->broker = broker_of(take_r);
     d->assent.cb = on_assent;
-    describe_share_group_offsets_request_decode(&take_r->body, request_version(take_r), a, &d->q);
+    d->q = *REQUEST_DECODED(take_r, describe_share_group_offsets);
     describe_share_group_offsets_response_init(&d->a);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed DescribeShareGroupOffsets request");
-        return;
-    }
     d->fits =
         describe_share_group_offsets_group_result_array_init(&d->a.groups, a, d->q.groups.n) &&
         assent_begin(&d->assent, take_r, d->q.groups.n);

@@ -132,26 +132,18 @@ static bool fill_page(struct page *p)
 
 void handle_describe_topic_partitions(struct request *take_r)
 {
-    struct describe_topic_partitions_request q;
+    const struct describe_topic_partitions_request *q =
+        REQUEST_DECODED(take_r, describe_topic_partitions);
     struct page p = { .request = take_r, .broker = broker_of(take_r) };
-    describe_topic_partitions_request_decode(&take_r->body, request_version(take_r), &take_r->arena,
-                                             &q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed DescribeTopicPartitions request");
-        return;
-    }
     describe_topic_partitions_response_init(&p.a);
-    p.from = q.cursor;
-    p.room = q.response_partition_limit < 1           ? 1
-             : q.response_partition_limit < LIMIT_MAX ? (uint32_t)q.response_partition_limit
-                                                      : LIMIT_MAX;
-    if (!gather_names(&p, &q) || !fill_page(&p)) {
+    p.from = q->cursor;
+    p.room = q->response_partition_limit < 1           ? 1
+             : q->response_partition_limit < LIMIT_MAX ? (uint32_t)q->response_partition_limit
+                                                       : LIMIT_MAX;
+    if (!gather_names(&p, q) || !fill_page(&p)) {
         request_hang_up(take_r,
                         "DescribeTopicPartitions response exceeds the memory limit of a request");
         return;
     }
-    struct writer w;
-    request_begin_answer(take_r, &w);
-    describe_topic_partitions_response_encode(&w, request_version(take_r), &p.a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, describe_topic_partitions, &p.a);
 }

@@ -49,7 +49,6 @@ static void on_assent(struct assent *assent)
 {
     struct describe_transactions *x = CONTAINER_OF(assent, struct describe_transactions, assent);
     struct request *r = x->request;
-    struct writer w;
     for (uint32_t i = 0; i < x->a.transactions.n; i++) {
         struct describe_transactions_transaction *out = &x->a.transactions.at[i];
         const struct transaction_value *v = NULL;
@@ -64,9 +63,7 @@ static void on_assent(struct assent *assent)
             return;
         }
     }
-    request_begin_answer(r, &w);
-    describe_transactions_response_encode(&w, request_version(r), &x->a);
-    request_answer(r, &w);
+    REQUEST_RESPOND(r, describe_transactions, &x->a);
 }
 
 static enum kafka_error ask(struct describe_transactions *x, uint32_t i, struct slice id)
@@ -83,14 +80,8 @@ static enum kafka_error ask(struct describe_transactions *x, uint32_t i, struct 
 void handle_describe_transactions(struct request *take_r)
 {
     struct describe_transactions *x = arena_alloc(&take_r->arena, sizeof *x);
-    struct describe_transactions_request q;
-    describe_transactions_request_decode(&take_r->body, request_version(take_r), &take_r->arena,
-                                         &q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed DescribeTransactions request");
-        return;
-    }
-    uint32_t n = q.transactional_ids.n;
+    const struct describe_transactions_request *q = REQUEST_DECODED(take_r, describe_transactions);
+    uint32_t n = q->transactional_ids.n;
     x->request = take_r;
     x->assent.cb = on_assent;
     describe_transactions_response_init(&x->a);
@@ -101,8 +92,8 @@ void handle_describe_transactions(struct request *take_r)
         return;
     }
     for (uint32_t i = 0; i < n; i++) {
-        x->a.transactions.at[i].transactional_id = q.transactional_ids.at[i];
-        x->a.transactions.at[i].error_code = (int16_t)ask(x, i, q.transactional_ids.at[i]);
+        x->a.transactions.at[i].transactional_id = q->transactional_ids.at[i];
+        x->a.transactions.at[i].error_code = (int16_t)ask(x, i, q->transactional_ids.at[i]);
     }
     assent_end(&x->assent);
 }

@@ -16,7 +16,6 @@ struct end_txn {
 static void answer(struct request *take_r, const struct transaction_result *result)
 {
     struct end_txn_response a;
-    struct writer w;
     end_txn_response_init(&a);
     a.error_code = transaction_error_code(take_r, result->error);
     if (result->error == KAFKA_NONE) {
@@ -24,9 +23,7 @@ static void answer(struct request *take_r, const struct transaction_result *resu
         a.producer_epoch = result->producer_epoch;
     }
     request_count_error(take_r, a.error_code);
-    request_begin_answer(take_r, &w);
-    end_txn_response_encode(&w, request_version(take_r), &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, end_txn, &a);
 }
 
 static void on_ended(struct transaction_request *t)
@@ -42,24 +39,19 @@ static void on_ended(struct transaction_request *t)
 void handle_end_txn(struct request *take_r)
 {
     struct end_txn *x = arena_alloc(&take_r->arena, sizeof *x);
-    struct end_txn_request q;
-    end_txn_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed EndTxn request");
-        return;
-    }
-    if (!request_may_transactional_id(take_r, ACL_OP_WRITE, q.transactional_id)) {
+    const struct end_txn_request *q = REQUEST_DECODED(take_r, end_txn);
+    if (!request_may_transactional_id(take_r, ACL_OP_WRITE, q->transactional_id)) {
         answer(take_r, &(struct transaction_result){
                            .error = KAFKA_TRANSACTIONAL_ID_AUTHORIZATION_FAILED });
         return;
     }
     x->request = take_r;
     x->end = (struct transaction_request){
-        .transactional_id = q.transactional_id,
+        .transactional_id = q->transactional_id,
         .event = { .kind = TRANSACTION_EVENT_END,
-                   .producer_id = q.producer_id,
-                   .producer_epoch = q.producer_epoch,
-                   .is_commit = q.committed,
+                   .producer_id = q->producer_id,
+                   .producer_epoch = q->producer_epoch,
+                   .is_commit = q->committed,
                    .is_kip890 = request_version(take_r) >= KIP890_FROM_VERSION },
         .connection = take_r->caller != NULL ? take_r->caller->serial : 0,
         .cb = on_ended,

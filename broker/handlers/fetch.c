@@ -735,11 +735,7 @@ void handle_fetch(struct request *take_r)
     f->broker = broker_of(take_r);
     f->started_us = env_now_us(f->broker->env);
     f->retry_ms = RETRY_MIN_MS;
-    fetch_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &f->q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed Fetch request");
-        return;
-    }
+    f->q = *REQUEST_DECODED(take_r, fetch);
     enum kafka_error error = take_request(f);
     if (!lay_out(f)) {
         request_hang_up(take_r, "Fetch request exceeds the memory limit of one request");

@@ -50,7 +50,6 @@ static void on_look_again(struct coordinator_wait *w);
 static void answer(struct find *f)
 {
     struct request *r = f->request;
-    struct writer w;
     if (request_version(r) < 4) { /* one key, in fields of its own */
         const struct find_coordinator_coordinator *only = &f->a.coordinators.at[0];
         f->a.error_code = only->error_code;
@@ -63,9 +62,7 @@ static void answer(struct find *f)
     }
     for (uint32_t i = 0; i < f->a.coordinators.n; i++)
         request_count_error(r, f->a.coordinators.at[i].error_code);
-    request_begin_answer(r, &w);
-    find_coordinator_response_encode(&w, request_version(r), &f->a);
-    request_answer(r, &w);
+    REQUEST_RESPOND(r, find_coordinator, &f->a);
 }
 
 static void say(struct find_coordinator_coordinator *out, enum kafka_error error, const char *why)
@@ -176,9 +173,9 @@ void handle_find_coordinator(struct request *take_r)
     struct find *f = arena_alloc(&take_r->arena, sizeof *f);
     f->request = take_r;
     f->broker = broker_of(take_r);
-    find_coordinator_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &f->q);
-    if (!reader_ok(&take_r->body) || take_r->caller == NULL) {
-        request_hang_up(take_r, "malformed FindCoordinator request");
+    f->q = *REQUEST_DECODED(take_r, find_coordinator);
+    if (take_r->caller == NULL) {
+        request_hang_up(take_r, "the connection has closed");
         return;
     }
     if (!lay_out(f)) {

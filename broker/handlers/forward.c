@@ -1,5 +1,5 @@
 /* Admin requests on a broker go on to the controllers' leader, with who asked (api 1016):
- * 1 forward_start   the body goes as it came               does not decode, or is larger than a
+ * 1 forward_handle  the body goes as it came               does not decode, or is larger than a
  *                                                           controller takes: the connection ends
  * 2 encode          once a try
  *                                                           its leadership was lost meanwhile: the
@@ -13,6 +13,8 @@
  *                   next request sees it
  * gone              the ask goes on, nobody hears its answer */
 #include "broker/handlers/forward.h"
+
+#include <string.h>
 
 #include "common/rpc/authorize.h"
 #include "common/rpc/throttle.h"
@@ -56,9 +58,19 @@ static void forward_fail(struct forward *f, const char *why)
     request_answer(r, &w);
 }
 
-void forward_start(struct request *take_r, struct slice body, int32_t timeout_ms,
-                   bool (*fail)(struct request *r, struct writer *w, const char *why))
+static int32_t timeout_ms_of(const struct request *r, const struct forward_api *api)
 {
+    const char *decoded = request_decoded(r, r->header.api_key);
+    int32_t timeout_ms = 0;
+    if (api->has_timeout) memcpy(&timeout_ms, decoded + api->timeout_position, sizeof timeout_ms);
+    return timeout_ms;
+}
+
+void forward_handle(struct request *take_r)
+{
+    const struct forward_api *api = take_r->row->context;
+    struct slice body = forward_body(take_r);
+    int32_t timeout_ms = timeout_ms_of(take_r, api);
     struct forward *f = arena_alloc(&take_r->arena, sizeof *f);
     if (f == NULL || body.n > LIMIT_FORWARDED_BYTES) { /* a controller would end the link */
         request_hang_up(
@@ -71,7 +83,7 @@ void forward_start(struct request *take_r, struct slice body, int32_t timeout_ms
     uint64_t wait_ms = timeout_ms > 0 ? (uint64_t)timeout_ms : TIMEOUT_MS;
     f->until_ms = env_now_ms(f->broker->env) + wait_ms;
     env_random(f->broker->env, &f->request_id, sizeof f->request_id);
-    f->fail = fail;
+    f->fail = api->fail;
     if (take_r->caller != NULL)
         slice_to_text(slice_of_text(take_r->caller->listener), f->listener, sizeof f->listener);
     f->ask = (struct ask){
@@ -205,11 +217,4 @@ struct slice forward_body(const struct request *r)
 {
     struct reader all = r->body;
     return read_rest(&all);
-}
-
-bool forward_decoded(struct request *take_r)
-{
-    if (reader_ok(&take_r->body)) return true;
-    request_hang_up(take_r, "malformed admin request");
-    return false;
 }

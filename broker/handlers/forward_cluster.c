@@ -27,7 +27,7 @@ static bool fail_elections(struct request *r, const struct elect_leaders_topic *
 /* Version 0 has no error but the partitions'. */
 static bool fail_elect_leaders(struct request *r, struct writer *w, const char *why)
 {
-    const struct elect_leaders_request *q = r->user;
+    const struct elect_leaders_request *q = REQUEST_DECODED(r, elect_leaders);
     struct elect_leaders_response a;
     elect_leaders_response_init(&a);
     if (request_version(r) >= 1) a.error_code = KAFKA_REQUEST_TIMED_OUT;
@@ -38,14 +38,10 @@ static bool fail_elect_leaders(struct request *r, struct writer *w, const char *
     return true;
 }
 
-void handle_elect_leaders(struct request *take_r)
-{
-    struct slice body = forward_body(take_r);
-    struct elect_leaders_request *q = arena_alloc(&take_r->arena, sizeof *q);
-    elect_leaders_request_decode(&take_r->body, request_version(take_r), &take_r->arena, q);
-    take_r->user = q;
-    if (forward_decoded(take_r)) forward_start(take_r, body, q->timeout_ms, fail_elect_leaders);
-}
+const struct forward_api forward_elect_leaders = {
+    .fail = fail_elect_leaders,
+    FORWARD_TIMEOUT(elect_leaders),
+};
 
 /* ---- reassignments (KIP-455) ---- */
 
@@ -59,15 +55,10 @@ static bool fail_alter_reassignments(struct request *r, struct writer *w, const 
     return true;
 }
 
-void handle_alter_partition_reassignments(struct request *take_r)
-{
-    struct slice body = forward_body(take_r);
-    struct alter_partition_reassignments_request q;
-    alter_partition_reassignments_request_decode(&take_r->body, request_version(take_r),
-                                                 &take_r->arena, &q);
-    if (forward_decoded(take_r))
-        forward_start(take_r, body, q.timeout_ms, fail_alter_reassignments);
-}
+const struct forward_api forward_alter_partition_reassignments = {
+    .fail = fail_alter_reassignments,
+    FORWARD_TIMEOUT(alter_partition_reassignments),
+};
 
 static bool fail_list_reassignments(struct request *r, struct writer *w, const char *why)
 {
@@ -79,14 +70,10 @@ static bool fail_list_reassignments(struct request *r, struct writer *w, const c
     return true;
 }
 
-void handle_list_partition_reassignments(struct request *take_r)
-{
-    struct slice body = forward_body(take_r);
-    struct list_partition_reassignments_request q;
-    list_partition_reassignments_request_decode(&take_r->body, request_version(take_r),
-                                                &take_r->arena, &q);
-    if (forward_decoded(take_r)) forward_start(take_r, body, q.timeout_ms, fail_list_reassignments);
-}
+const struct forward_api forward_list_partition_reassignments = {
+    .fail = fail_list_reassignments,
+    FORWARD_TIMEOUT(list_partition_reassignments),
+};
 
 /* ---- who is there ---- */
 
@@ -100,13 +87,9 @@ static bool fail_describe_quorum(struct request *r, struct writer *w, const char
     return true;
 }
 
-void handle_describe_quorum(struct request *take_r)
-{
-    struct slice body = forward_body(take_r);
-    struct describe_quorum_request q;
-    describe_quorum_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &q);
-    if (forward_decoded(take_r)) forward_start(take_r, body, 0, fail_describe_quorum);
-}
+const struct forward_api forward_describe_quorum = {
+    .fail = fail_describe_quorum,
+};
 
 static bool fail_unregister_broker(struct request *r, struct writer *w, const char *why)
 {
@@ -118,10 +101,6 @@ static bool fail_unregister_broker(struct request *r, struct writer *w, const ch
     return true;
 }
 
-void handle_unregister_broker(struct request *take_r)
-{
-    struct slice body = forward_body(take_r);
-    struct unregister_broker_request q;
-    unregister_broker_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &q);
-    if (forward_decoded(take_r)) forward_start(take_r, body, 0, fail_unregister_broker);
-}
+const struct forward_api forward_unregister_broker = {
+    .fail = fail_unregister_broker,
+};

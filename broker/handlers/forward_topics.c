@@ -10,7 +10,7 @@
 
 static bool fail_create_topics(struct request *r, struct writer *w, const char *why)
 {
-    const struct create_topics_request *q = r->user;
+    const struct create_topics_request *q = REQUEST_DECODED(r, create_topics);
     struct create_topics_response a;
     create_topics_response_init(&a);
     if (!create_topics_topic_result_array_init(&a.topics, &r->arena, q->topics.n)) return false;
@@ -25,7 +25,7 @@ static bool fail_create_topics(struct request *r, struct writer *w, const char *
 
 static bool fail_delete_topics(struct request *r, struct writer *w, const char *why)
 {
-    const struct delete_topics_request *q = r->user;
+    const struct delete_topics_request *q = REQUEST_DECODED(r, delete_topics);
     struct delete_topics_response a;
     bool by_struct = request_version(r) >= 6;
     uint32_t n = by_struct ? q->topics.n : q->topic_names.n;
@@ -43,7 +43,7 @@ static bool fail_delete_topics(struct request *r, struct writer *w, const char *
 
 static bool fail_create_partitions(struct request *r, struct writer *w, const char *why)
 {
-    const struct create_partitions_request *q = r->user;
+    const struct create_partitions_request *q = REQUEST_DECODED(r, create_partitions);
     struct create_partitions_response a;
     create_partitions_response_init(&a);
     if (!create_partitions_result_array_init(&a.results, &r->arena, q->topics.n)) return false;
@@ -58,7 +58,8 @@ static bool fail_create_partitions(struct request *r, struct writer *w, const ch
 
 static bool fail_incremental_alter_configs(struct request *r, struct writer *w, const char *why)
 {
-    const struct incremental_alter_configs_request *q = r->user;
+    const struct incremental_alter_configs_request *q =
+        REQUEST_DECODED(r, incremental_alter_configs);
     struct incremental_alter_configs_response a;
     incremental_alter_configs_response_init(&a);
     if (!incremental_alter_configs_resource_result_array_init(&a.responses, &r->arena,
@@ -74,46 +75,28 @@ static bool fail_incremental_alter_configs(struct request *r, struct writer *w, 
     return true;
 }
 
-void handle_create_topics(struct request *take_r)
-{
-    struct slice body = forward_body(take_r);
-    struct create_topics_request *q = arena_alloc(&take_r->arena, sizeof *q);
-    create_topics_request_decode(&take_r->body, request_version(take_r), &take_r->arena, q);
-    take_r->user = q;
-    if (forward_decoded(take_r)) forward_start(take_r, body, q->timeout_ms, fail_create_topics);
-}
+const struct forward_api forward_create_topics = {
+    .fail = fail_create_topics,
+    FORWARD_TIMEOUT(create_topics),
+};
 
-void handle_delete_topics(struct request *take_r)
-{
-    struct slice body = forward_body(take_r);
-    struct delete_topics_request *q = arena_alloc(&take_r->arena, sizeof *q);
-    delete_topics_request_decode(&take_r->body, request_version(take_r), &take_r->arena, q);
-    take_r->user = q;
-    if (forward_decoded(take_r)) forward_start(take_r, body, q->timeout_ms, fail_delete_topics);
-}
+const struct forward_api forward_delete_topics = {
+    .fail = fail_delete_topics,
+    FORWARD_TIMEOUT(delete_topics),
+};
 
-void handle_create_partitions(struct request *take_r)
-{
-    struct slice body = forward_body(take_r);
-    struct create_partitions_request *q = arena_alloc(&take_r->arena, sizeof *q);
-    create_partitions_request_decode(&take_r->body, request_version(take_r), &take_r->arena, q);
-    take_r->user = q;
-    if (forward_decoded(take_r)) forward_start(take_r, body, q->timeout_ms, fail_create_partitions);
-}
+const struct forward_api forward_create_partitions = {
+    .fail = fail_create_partitions,
+    FORWARD_TIMEOUT(create_partitions),
+};
 
-void handle_incremental_alter_configs(struct request *take_r)
-{
-    struct slice body = forward_body(take_r);
-    struct incremental_alter_configs_request *q = arena_alloc(&take_r->arena, sizeof *q);
-    incremental_alter_configs_request_decode(&take_r->body, request_version(take_r), &take_r->arena,
-                                             q);
-    take_r->user = q;
-    if (forward_decoded(take_r)) forward_start(take_r, body, 0, fail_incremental_alter_configs);
-}
+const struct forward_api forward_incremental_alter_configs = {
+    .fail = fail_incremental_alter_configs,
+};
 
 static bool fail_alter_configs(struct request *r, struct writer *w, const char *why)
 {
-    const struct alter_configs_request *q = r->user;
+    const struct alter_configs_request *q = REQUEST_DECODED(r, alter_configs);
     struct alter_configs_response a;
     alter_configs_response_init(&a);
     if (!alter_configs_resource_result_array_init(&a.responses, &r->arena, q->resources.n))
@@ -128,11 +111,6 @@ static bool fail_alter_configs(struct request *r, struct writer *w, const char *
     return true;
 }
 
-void handle_alter_configs(struct request *take_r)
-{
-    struct slice body = forward_body(take_r);
-    struct alter_configs_request *q = arena_alloc(&take_r->arena, sizeof *q);
-    alter_configs_request_decode(&take_r->body, request_version(take_r), &take_r->arena, q);
-    take_r->user = q;
-    if (forward_decoded(take_r)) forward_start(take_r, body, 0, fail_alter_configs);
-}
+const struct forward_api forward_alter_configs = {
+    .fail = fail_alter_configs,
+};

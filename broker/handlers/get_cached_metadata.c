@@ -11,17 +11,12 @@
 void handle_get_cached_metadata(struct request *take_r)
 {
     const struct cluster *cluster = broker_of(take_r)->cluster;
-    struct get_cached_metadata_request q;
-    get_cached_metadata_request_decode(&take_r->body, 0, &take_r->arena, &q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "malformed GetCachedMetadata request");
-        return;
-    }
+    const struct get_cached_metadata_request *q = REQUEST_DECODED(take_r, get_cached_metadata);
     struct get_cached_metadata_response a;
     get_cached_metadata_response_init(&a);
     a.version = cluster_version(cluster);
     enum status s = STATUS_OK;
-    if (a.version > q.since_version) s = cluster_image(cluster, &take_r->arena, &a.image);
+    if (a.version > q->since_version) s = cluster_image(cluster, &take_r->arena, &a.image);
     if (s != STATUS_OK) cluster_image_init(&a.image);
     a.error_code = status_code(s);
 
@@ -30,10 +25,7 @@ void handle_get_cached_metadata(struct request *take_r)
         without_credentials = access_encode_without_credentials(cluster_access(cluster));
         a.image.access = buf_slice(without_credentials);
     }
-    struct writer w;
     request_count_error(take_r, a.error_code);
-    request_begin_answer(take_r, &w);
-    get_cached_metadata_response_encode(&w, 0, &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, get_cached_metadata, &a);
     buf_unref(without_credentials);
 }

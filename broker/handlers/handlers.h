@@ -46,24 +46,9 @@ void handle_share_group_describe(struct request *take_r);
 void handle_describe_share_group_offsets(struct request *take_r);
 void handle_alter_share_group_offsets(struct request *take_r);
 void handle_delete_share_group_offsets(struct request *take_r);
-/* Go on to the controllers (forward.h). */
-void handle_create_topics(struct request *take_r);
-void handle_delete_topics(struct request *take_r);
-void handle_create_partitions(struct request *take_r);
-void handle_alter_configs(struct request *take_r);
-void handle_incremental_alter_configs(struct request *take_r);
-void handle_elect_leaders(struct request *take_r);
-void handle_alter_partition_reassignments(struct request *take_r);
-void handle_list_partition_reassignments(struct request *take_r);
-void handle_describe_quorum(struct request *take_r);
-void handle_unregister_broker(struct request *take_r);
 void handle_describe_acls(struct request *take_r);
-void handle_create_acls(struct request *take_r);
-void handle_delete_acls(struct request *take_r);
 void handle_describe_client_quotas(struct request *take_r);
-void handle_alter_client_quotas(struct request *take_r);
 void handle_describe_user_scram_credentials(struct request *take_r);
-void handle_alter_user_scram_credentials(struct request *take_r);
 
 /* Requests from controllers and other brokers, which the agent serves. */
 void handle_start_raft_group(struct request *take_r);

@@ -26,11 +26,8 @@ static void answer(struct request *take_r, enum kafka_error error, int64_t produ
     a.error_code = transaction_error_code(take_r, error);
     a.producer_id = error == KAFKA_NONE ? producer_id : -1;
     a.producer_epoch = (int16_t)(error == KAFKA_NONE ? epoch : -1);
-    struct writer w;
     request_count_error(take_r, a.error_code);
-    request_begin_answer(take_r, &w);
-    init_producer_id_response_encode(&w, request_version(take_r), &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, init_producer_id, &a);
 }
 
 static enum kafka_error check(const struct request *r, const struct init_producer_id_request *q)
@@ -87,20 +84,15 @@ static void start_idempotent(struct init_producer_id *i)
 void handle_init_producer_id(struct request *take_r)
 {
     struct init_producer_id *i = arena_alloc(&take_r->arena, sizeof *i);
-    struct init_producer_id_request q;
-    init_producer_id_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed InitProducerId request");
-        return;
-    }
+    const struct init_producer_id_request *q = REQUEST_DECODED(take_r, init_producer_id);
     i->request = take_r;
-    enum kafka_error error = check(take_r, &q);
+    enum kafka_error error = check(take_r, q);
     if (error != KAFKA_NONE)
         answer(take_r, error, -1, -1);
-    else if (slice_is_null(q.transactional_id))
+    else if (slice_is_null(q->transactional_id))
         start_idempotent(i);
     else
-        start_transactional(i, &q);
+        start_transactional(i, q);
 }
 
 /* None within the time, or this broker ends: as in Kafka the client is told to ask again in the one way that

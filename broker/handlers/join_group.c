@@ -24,14 +24,11 @@ static void on_gone(struct request *r);
 static void answer(struct request *take_r, struct join_group_response *a)
 {
     int16_t version = request_version(take_r);
-    struct writer w;
     if (a->protocol_type.n == 0) a->protocol_type = SLICE_NULL;
     if (a->protocol_name.n == 0)
         a->protocol_name = version >= 7 ? SLICE_NULL : slice_of("", 0); /* none was elected */
     request_count_error(take_r, a->error_code);
-    request_begin_answer(take_r, &w);
-    join_group_response_encode(&w, version, a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, join_group, a);
 }
 
 static void refuse(struct join *j, enum kafka_error why)
@@ -47,9 +44,9 @@ void handle_join_group(struct request *take_r)
 {
     struct join *j = arena_alloc(&take_r->arena, sizeof *j);
     j->request = take_r;
-    join_group_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &j->q);
-    if (!reader_ok(&take_r->body) || take_r->caller == NULL) {
-        request_hang_up(take_r, "malformed JoinGroup request");
+    j->q = *REQUEST_DECODED(take_r, join_group);
+    if (take_r->caller == NULL) {
+        request_hang_up(take_r, "the connection has closed");
         return;
     }
     if (!request_may_group(take_r, ACL_OP_READ, j->q.group_id)) {

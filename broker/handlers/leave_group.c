@@ -20,7 +20,6 @@ static void answer(struct leave *l)
 {
     struct request *r = l->request;
     struct leave_group_response a;
-    struct writer w;
     leave_group_response_init(&a);
     a.error_code = (int16_t)l->leave.error;
     if (l->leave.error == KAFKA_NONE && request_version(r) >= 3)
@@ -29,9 +28,7 @@ static void answer(struct leave *l)
         a.error_code = l->leave.results.at[0].error_code;
     request_count_error(r, a.error_code);
     for (uint32_t i = 0; i < a.members.n; i++) request_count_error(r, a.members.at[i].error_code);
-    request_begin_answer(r, &w);
-    leave_group_response_encode(&w, request_version(r), &a);
-    request_answer(r, &w);
+    REQUEST_RESPOND(r, leave_group, &a);
 }
 
 static bool lay_out(struct leave *l)
@@ -51,9 +48,9 @@ void handle_leave_group(struct request *take_r)
 {
     struct leave *l = arena_alloc(&take_r->arena, sizeof *l);
     l->request = take_r;
-    leave_group_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &l->q);
-    if (!reader_ok(&take_r->body) || !lay_out(l)) {
-        request_hang_up(take_r, "malformed LeaveGroup request");
+    l->q = *REQUEST_DECODED(take_r, leave_group);
+    if (!lay_out(l)) {
+        request_hang_up(take_r, "LeaveGroup exceeds the memory limit of one request");
         return;
     }
     if (!request_may_group(take_r, ACL_OP_READ, l->q.group_id))

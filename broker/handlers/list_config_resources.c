@@ -62,12 +62,7 @@ void handle_list_config_resources(struct request *take_r)
     struct listing l = { .request = take_r };
     const struct cluster *c = broker_of(take_r)->cluster;
     uint32_t n = 0;
-    list_config_resources_request_decode(&take_r->body, request_version(take_r), &take_r->arena,
-                                         &l.q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed ListConfigResources request");
-        return;
-    }
+    l.q = *REQUEST_DECODED(take_r, list_config_resources);
     list_config_resources_response_init(&l.a);
     cluster_each_broker(c, count_broker, &n);
     n += (uint32_t)cluster_topics(c);
@@ -88,9 +83,6 @@ void handle_list_config_resources(struct request *take_r)
     if (l.a.error_code == 0 && is_asked(&l, RESOURCE_GROUP))
         for (const struct cluster_group *g = NULL; (g = cluster_next_group(c, g)) != NULL;)
             put(&l, RESOURCE_GROUP, g->id);
-    struct writer w;
     request_count_error(take_r, l.a.error_code);
-    request_begin_answer(take_r, &w);
-    list_config_resources_response_encode(&w, request_version(take_r), &l.a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, list_config_resources, &l.a);
 }

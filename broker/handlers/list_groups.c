@@ -115,7 +115,6 @@ static void on_assent(struct assent *assent)
     struct request *r = l->request;
     const struct coordinator *c = broker_of(r)->coordinator;
     struct list_groups_response a;
-    struct writer w;
     list_groups_response_init(&a);
     a.error_code = (int16_t)error_of_all(assent);
     if (a.error_code == KAFKA_NONE) {
@@ -127,9 +126,7 @@ static void on_assent(struct assent *assent)
         omit_hidden(r, &a.groups);
     }
     request_count_error(r, a.error_code);
-    request_begin_answer(r, &w);
-    list_groups_response_encode(&w, request_version(r), &a);
-    request_answer(r, &w);
+    REQUEST_RESPOND(r, list_groups, &a);
 }
 
 /* A partition that is still loading is waited for, or its groups would be missing from the list. */
@@ -157,11 +154,7 @@ void handle_list_groups(struct request *take_r)
     struct list_groups *l = arena_alloc(&take_r->arena, sizeof *l);
     l->request = take_r;
     l->assent.cb = on_assent;
-    list_groups_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &l->q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed ListGroups request");
-        return;
-    }
+    l->q = *REQUEST_DECODED(take_r, list_groups);
     l->wait.cb = confirm_when_loaded;
     l->wait_until_ms = env_now_ms(broker_of(take_r)->env) + LOADING_WAIT_MAX_MS;
     confirm_when_loaded(&l->wait);

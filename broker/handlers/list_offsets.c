@@ -47,12 +47,9 @@ static void on_found(struct partition_find *find, enum status result);
 
 static void list_answer(struct list_offsets *l)
 {
-    struct writer w;
     for (uint32_t i = 0; i < l->parts_n; i++)
         request_count_error(l->request, l->parts[i].result->error_code);
-    request_begin_answer(l->request, &w);
-    list_offsets_response_encode(&w, request_version(l->request), &l->a);
-    request_answer(l->request, &w);
+    REQUEST_RESPOND(l->request, list_offsets, &l->a);
 }
 
 static void list_done(struct list_offsets *l)
@@ -225,11 +222,7 @@ void handle_list_offsets(struct request *take_r)
     struct list_offsets *l = arena_alloc(&take_r->arena, sizeof *l);
     l->request = take_r;
     l->broker = broker_of(take_r);
-    list_offsets_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &l->q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed ListOffsets request");
-        return;
-    }
+    l->q = *REQUEST_DECODED(take_r, list_offsets);
     if (!lay_out(l)) {
         request_hang_up(take_r, "ListOffsets request exceeds the memory limit of one request");
         return;

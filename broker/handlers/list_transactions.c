@@ -30,7 +30,6 @@ struct list_transactions {
 static void finish(struct list_transactions *x, enum kafka_error error)
 {
     struct request *r = x->request;
-    struct writer w;
     topic_pattern_free(x->pattern);
     if (error == KAFKA_MESSAGE_TOO_LARGE) {
         request_hang_up(r,
@@ -40,9 +39,7 @@ static void finish(struct list_transactions *x, enum kafka_error error)
     if (error != KAFKA_NONE) x->a.transactions.n = 0;
     x->a.error_code = (int16_t)error;
     request_count_error(r, x->a.error_code);
-    request_begin_answer(r, &w);
-    list_transactions_response_encode(&w, request_version(r), &x->a);
-    request_answer(r, &w);
+    REQUEST_RESPOND(r, list_transactions, &x->a);
 }
 
 /* ---- filters ---- */
@@ -146,11 +143,7 @@ static void on_assent(struct assent *assent)
 void handle_list_transactions(struct request *take_r)
 {
     struct list_transactions *x = arena_alloc(&take_r->arena, sizeof *x);
-    list_transactions_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &x->q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed ListTransactions request");
-        return;
-    }
+    x->q = *REQUEST_DECODED(take_r, list_transactions);
     x->request = take_r;
     x->topic = transaction_coordinator_topic(broker_of(take_r)->transactions);
     x->assent.cb = on_assent;

@@ -204,9 +204,9 @@ static bool fill_asked_topics(struct metadata *m)
 void handle_metadata(struct request *take_r)
 {
     struct metadata m = { .request = take_r, .broker = broker_of(take_r) };
-    metadata_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &m.q);
-    if (!reader_ok(&take_r->body) || take_r->caller == NULL) {
-        request_hang_up(take_r, "malformed Metadata request");
+    m.q = *REQUEST_DECODED(take_r, metadata);
+    if (take_r->caller == NULL) {
+        request_hang_up(take_r, "the connection has closed");
         return;
     }
     char cluster[UUID_TEXT_SIZE];
@@ -222,8 +222,5 @@ void handle_metadata(struct request *take_r)
         request_hang_up(take_r, "Metadata response exceeds the memory limit of a request");
         return;
     }
-    struct writer w;
-    request_begin_answer(take_r, &w);
-    metadata_response_encode(&w, request_version(take_r), &m.a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, metadata, &m.a);
 }

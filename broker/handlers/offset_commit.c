@@ -19,13 +19,10 @@ static void on_written(struct coordinator_write *w, enum kafka_error result);
 
 static void answer(struct commit *c)
 {
-    struct writer w;
     for (uint32_t i = 0; i < c->a.topics.n; i++)
         for (uint32_t j = 0; j < c->a.topics.at[i].partitions.n; j++)
             request_count_error(c->request, c->a.topics.at[i].partitions.at[j].error_code);
-    request_begin_answer(c->request, &w);
-    offset_commit_response_encode(&w, request_version(c->request), &c->a);
-    request_answer(c->request, &w);
+    REQUEST_RESPOND(c->request, offset_commit, &c->a);
 }
 
 static void finish(struct commit *c, enum kafka_error error)
@@ -202,11 +199,7 @@ void offset_commit_run(struct commit *c)
 void handle_offset_commit(struct request *take_r)
 {
     struct commit *c = arena_alloc(&take_r->arena, sizeof *c);
-    offset_commit_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &c->q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed OffsetCommit request");
-        return;
-    }
+    c->q = *REQUEST_DECODED(take_r, offset_commit);
     c->request = take_r;
     c->answer = answer;
     c->by_id = request_version(take_r) >= 10;

@@ -28,16 +28,13 @@ static void on_written(struct coordinator_write *w, enum kafka_error result);
 
 static void answer(struct offset_delete *d, enum kafka_error error)
 {
-    struct writer w;
     d->a.error_code = (int16_t)error;
     if (error != KAFKA_NONE) d->a.topics.n = 0;
     request_count_error(d->request, d->a.error_code);
     for (uint32_t i = 0; i < d->a.topics.n; i++)
         for (uint32_t j = 0; j < d->a.topics.at[i].partitions.n; j++)
             request_count_error(d->request, d->a.topics.at[i].partitions.at[j].error_code);
-    request_begin_answer(d->request, &w);
-    offset_delete_response_encode(&w, request_version(d->request), &d->a);
-    request_answer(d->request, &w);
+    REQUEST_RESPOND(d->request, offset_delete, &d->a);
 }
 
 static bool lay_out_topic(struct offset_delete *d, const struct offset_delete_topic *q,
@@ -117,11 +114,7 @@ void handle_offset_delete(struct request *take_r)
     d->request = take_r;
     d->broker = broker_of(take_r);
     offset_delete_response_init(&d->a);
-    offset_delete_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &d->q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed OffsetDelete request");
-        return;
-    }
+    d->q = *REQUEST_DECODED(take_r, offset_delete);
     if (!request_may_group(take_r, ACL_OP_DELETE, d->q.group_id)) {
         answer(d, KAFKA_GROUP_AUTHORIZATION_FAILED);
         return;

@@ -24,7 +24,6 @@ struct offset_fetch {
 static void answer(struct offset_fetch *f)
 {
     struct request *r = f->request;
-    struct writer w;
     for (uint32_t i = 0; i < f->a.groups.n; i++)
         request_count_error(r, f->a.groups.at[i].error_code);
     if (request_version(r) < 8) {
@@ -32,9 +31,7 @@ static void answer(struct offset_fetch *f)
         f->a.error_code = f->a.groups.at[0].error_code;
         f->a.groups.n = 0;
     }
-    request_begin_answer(r, &w);
-    offset_fetch_response_encode(&w, request_version(r), &f->a);
-    request_answer(r, &w);
+    REQUEST_RESPOND(r, offset_fetch, &f->a);
 }
 
 /* ---- one consumer group ---- */
@@ -207,11 +204,7 @@ void handle_offset_fetch(struct request *take_r)
     struct offset_fetch *f = arena_alloc(&take_r->arena, sizeof *f);
     f->request = take_r;
     f->broker = broker_of(take_r);
-    offset_fetch_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &f->q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed OffsetFetch request");
-        return;
-    }
+    f->q = *REQUEST_DECODED(take_r, offset_fetch);
     if (!lay_out(f)) {
         request_hang_up(take_r, "OffsetFetch request exceeds the memory limit of one request");
         return;

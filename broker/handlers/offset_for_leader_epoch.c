@@ -23,18 +23,17 @@ static void part_answer(const struct broker *b, struct slice topic,
 
 void handle_offset_for_leader_epoch(struct request *take_r)
 {
-    struct offset_for_leader_epoch_request q;
+    const struct offset_for_leader_epoch_request *q =
+        REQUEST_DECODED(take_r, offset_for_leader_epoch);
     struct offset_for_leader_epoch_response a;
     struct arena *arena = &take_r->arena;
-    offset_for_leader_epoch_request_decode(&take_r->body, request_version(take_r), arena, &q);
     offset_for_leader_epoch_response_init(&a);
-    if (!reader_ok(&take_r->body) ||
-        !offset_for_leader_epoch_topic_result_array_init(&a.topics, arena, q.topics.n)) {
-        request_hang_up(take_r, "malformed OffsetForLeaderEpoch request");
+    if (!offset_for_leader_epoch_topic_result_array_init(&a.topics, arena, q->topics.n)) {
+        request_hang_up(take_r, "OffsetForLeaderEpoch exceeds the memory limit of one request");
         return;
     }
-    for (uint32_t i = 0; i < q.topics.n; i++) {
-        const struct offset_for_leader_epoch_topic *topic = &q.topics.at[i];
+    for (uint32_t i = 0; i < q->topics.n; i++) {
+        const struct offset_for_leader_epoch_topic *topic = &q->topics.at[i];
         struct offset_for_leader_epoch_topic_result *result = &a.topics.at[i];
         result->name = topic->name;
         if (!offset_for_leader_epoch_partition_result_array_init(&result->partitions, arena,
@@ -54,8 +53,5 @@ void handle_offset_for_leader_epoch(struct request *take_r)
             request_count_error(take_r, result->partitions.at[j].error_code);
         }
     }
-    struct writer w;
-    request_begin_answer(take_r, &w);
-    offset_for_leader_epoch_response_encode(&w, request_version(take_r), &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, offset_for_leader_epoch, &a);
 }

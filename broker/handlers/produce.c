@@ -110,10 +110,7 @@ static void produce_answer(struct produce *p)
             request_drop(r);
         return;
     }
-    struct writer w;
-    request_begin_answer(r, &w);
-    produce_response_encode(&w, request_version(r), &p->a);
-    request_answer(r, &w);
+    REQUEST_RESPOND(r, produce, &p->a);
 }
 
 /* ---- one partition ---- */
@@ -345,11 +342,7 @@ void handle_produce(struct request *take_r)
     struct produce *p = arena_alloc(&take_r->arena, sizeof *p);
     p->request = take_r;
     p->broker = broker_of(take_r);
-    produce_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &p->q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed Produce request");
-        return;
-    }
+    p->q = *REQUEST_DECODED(take_r, produce);
     if (!lay_out(p)) {
         request_hang_up(take_r, "Produce request exceeds the memory limit of one request");
         return;

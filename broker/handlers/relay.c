@@ -31,12 +31,11 @@ static void on_gone(struct request *r)
 void handle_relay(struct request *take_r)
 {
     struct broker *b = broker_of(take_r);
-    struct relay_request q;
+    const struct relay_request *q = REQUEST_DECODED(take_r, relay);
     struct relay *relay = arena_alloc(&take_r->arena, sizeof *relay);
     request_let_pass(take_r); /* the controller's commands must not wait behind a Fetch */
-    relay_request_decode(&take_r->body, 0, &take_r->arena, &q);
-    if (relay == NULL || reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "malformed Relay request");
+    if (relay == NULL) {
+        request_hang_up(take_r, "Relay exceeds the memory limit of one request");
         return;
     }
     relay->request = take_r;
@@ -47,5 +46,5 @@ void handle_relay(struct request *take_r)
                                      .cb = on_served };
     take_r->user = relay;
     take_r->on_gone = on_gone;
-    relayed_start(&relay->inner, &q);
+    relayed_start(&relay->inner, q);
 }

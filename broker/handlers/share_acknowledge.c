@@ -7,11 +7,8 @@
 
 static void respond(struct request *take_r, const struct share_acknowledge_response *response)
 {
-    struct writer w;
     request_count_error(take_r, response->error_code);
-    request_begin_answer(take_r, &w);
-    share_acknowledge_response_encode(&w, request_version(take_r), response);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, share_acknowledge, response);
 }
 
 static void refuse(struct request *take_r, struct share_error error)
@@ -114,30 +111,25 @@ static bool lay_out(struct share_request *sr, const struct share_acknowledge_top
 void handle_share_acknowledge(struct request *take_r)
 {
     struct share_request *sr = arena_alloc(&take_r->arena, sizeof *sr);
-    struct share_acknowledge_request q;
-    share_acknowledge_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed ShareAcknowledge request");
-        return;
-    }
+    const struct share_acknowledge_request *q = REQUEST_DECODED(take_r, share_acknowledge);
     *sr = (struct share_request){
         .request = take_r,
         .broker = broker_of(take_r),
-        .group_id = q.group_id,
-        .member_id = q.member_id,
-        .epoch = q.session_epoch,
-        .may_renew = q.is_renew_ack,
+        .group_id = q->group_id,
+        .member_id = q->member_id,
+        .epoch = q->session_epoch,
+        .may_renew = q->is_renew_ack,
         .on_committed = on_committed,
     };
     struct share_session *session = NULL;
     struct share_error error = share_request_check(sr);
-    if (error.code == KAFKA_NONE && q.session_epoch == SHARE_EPOCH_OPEN)
+    if (error.code == KAFKA_NONE && q->session_epoch == SHARE_EPOCH_OPEN)
         error = (struct share_error){ KAFKA_INVALID_SHARE_SESSION_EPOCH,
                                       "Only ShareFetch can open a share session." };
     if (error.code == KAFKA_NONE) error = share_request_enter(sr, &session);
     if (error.code != KAFKA_NONE) {
         refuse(take_r, error);
-    } else if (!lay_out(sr, &q.topics)) {
+    } else if (!lay_out(sr, &q->topics)) {
         hang_up_without_memory(take_r);
     } else {
         share_request_acknowledge(sr, session);

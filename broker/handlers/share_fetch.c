@@ -79,14 +79,11 @@ static void hang_up_without_memory(struct request *take_r)
 static void refuse(struct request *take_r, struct share_error error)
 {
     struct share_fetch_response response;
-    struct writer w;
     share_fetch_response_init(&response);
     response.error_code = (int16_t)error.code;
     response.error_message = slice_of_text(error.message);
     request_count_error(take_r, response.error_code);
-    request_begin_answer(take_r, &w);
-    share_fetch_response_encode(&w, request_version(take_r), &response);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, share_fetch, &response);
 }
 
 static bool is_reported(const struct share_part *part)
@@ -460,11 +457,7 @@ static void start(struct share_fetch *f, struct share_session *session)
 void handle_share_fetch(struct request *take_r)
 {
     struct share_fetch *f = arena_alloc(&take_r->arena, sizeof *f);
-    share_fetch_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &f->q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed ShareFetch request");
-        return;
-    }
+    f->q = *REQUEST_DECODED(take_r, share_fetch);
     struct share_request *sr = &f->common;
     *sr = (struct share_request){
         .request = take_r,

@@ -115,15 +115,12 @@ static void on_assent(struct assent *assent)
 {
     struct describe *d = CONTAINER_OF(assent, struct describe, assent);
     struct request *r = d->request;
-    struct writer w;
     for (uint32_t i = 0; i < d->q.group_ids.n; i++) {
         if (describe(d, i)) continue;
         request_hang_up(r, "ShareGroupDescribe response exceeds the memory limit of one request");
         return;
     }
-    request_begin_answer(r, &w);
-    share_group_describe_response_encode(&w, request_version(r), &d->a);
-    request_answer(r, &w);
+    REQUEST_RESPOND(r, share_group_describe, &d->a);
 }
 
 void handle_share_group_describe(struct request *take_r)
@@ -133,12 +130,8 @@ void handle_share_group_describe(struct request *take_r)
     d->request = take_r;
     d->cluster = broker_of(take_r)->cluster;
     d->assent.cb = on_assent;
-    share_group_describe_request_decode(&take_r->body, request_version(take_r), a, &d->q);
+    d->q = *REQUEST_DECODED(take_r, share_group_describe);
     share_group_describe_response_init(&d->a);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed ShareGroupDescribe request");
-        return;
-    }
     if (!share_group_describe_group_array_init(&d->a.groups, a, d->q.group_ids.n) ||
         !assent_begin(&d->assent, take_r, d->q.group_ids.n)) {
         request_hang_up(take_r,

@@ -13,11 +13,8 @@ struct heartbeat {
 
 static void answer(struct request *take_r, const struct share_group_heartbeat_response *a)
 {
-    struct writer w;
     request_count_error(take_r, a->error_code);
-    request_begin_answer(take_r, &w);
-    share_group_heartbeat_response_encode(&w, request_version(take_r), a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, share_group_heartbeat, a);
 }
 
 static void refuse(struct request *take_r, enum kafka_error why, struct slice message)
@@ -70,10 +67,9 @@ void handle_share_group_heartbeat(struct request *take_r)
     struct heartbeat *b = arena_alloc(&take_r->arena, sizeof *b);
     struct desk *desk = NULL;
     b->request = take_r;
-    share_group_heartbeat_request_decode(&take_r->body, request_version(take_r), &take_r->arena,
-                                         &b->q);
-    if (!reader_ok(&take_r->body) || take_r->caller == NULL) {
-        request_hang_up(take_r, "malformed ShareGroupHeartbeat request");
+    b->q = *REQUEST_DECODED(take_r, share_group_heartbeat);
+    if (take_r->caller == NULL) {
+        request_hang_up(take_r, "the connection has closed");
         return;
     }
     enum kafka_error error = authorize(b);

@@ -51,13 +51,10 @@ static void audit_replay(struct share_records *s, enum kafka_error error)
 
 static void respond(struct share_records *take_s, enum kafka_error error)
 {
-    struct writer w;
     take_s->response.error_code = (int16_t)error;
     take_s->response.error_message = slice_of_text(text_of(error));
     request_count_error(take_s->request, (int16_t)error);
-    request_begin_answer(take_s->request, &w);
-    share_records_response_encode(&w, 0, &take_s->response);
-    request_answer(take_s->request, &w);
+    REQUEST_RESPOND(take_s->request, share_records, &take_s->response);
 }
 
 static void on_reply(struct leader_call *call, enum kafka_error error, struct slice reply)
@@ -117,11 +114,7 @@ void handle_share_records(struct request *take_r)
 {
     struct share_records *s = arena_alloc(&take_r->arena, sizeof *s);
     s->request = take_r;
-    share_records_request_decode(&take_r->body, 0, &take_r->arena, &s->q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed ShareRecords request");
-        return;
-    }
+    s->q = *REQUEST_DECODED(take_r, share_records);
     share_records_response_init(&s->response);
     struct target t;
     enum kafka_error error = check(s, &t);

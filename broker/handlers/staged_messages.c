@@ -24,10 +24,7 @@ static void respond(struct staged_messages *x, enum kafka_error error, const cha
     x->a.error_code = (int16_t)error;
     x->a.error_message = slice_of_text(text);
     request_count_error(r, x->a.error_code);
-    struct writer w;
-    request_begin_answer(r, &w);
-    staged_messages_response_encode(&w, request_version(r), &x->a);
-    request_answer(r, &w);
+    REQUEST_RESPOND(r, staged_messages, &x->a);
 }
 
 static void on_done(struct staged_query *query, enum status result)
@@ -59,11 +56,7 @@ void handle_staged_messages(struct request *take_r)
 {
     struct staged_messages *x = arena_alloc(&take_r->arena, sizeof *x);
     x->request = take_r;
-    staged_messages_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &x->q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed StagedMessages request");
-        return;
-    }
+    x->q = *REQUEST_DECODED(take_r, staged_messages);
     bool is_list = x->q.action == STAGED_MESSAGES_STAGED_ACTION_LIST;
     struct uuid no_id = { { 0 } };
     struct target t = { .error = target_authorize(take_r, is_list ? ACL_OP_READ : ACL_OP_WRITE,

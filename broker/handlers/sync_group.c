@@ -16,11 +16,8 @@ static void on_gone(struct request *r);
 
 static void answer(struct request *take_r, const struct sync_group_response *a)
 {
-    struct writer w;
     request_count_error(take_r, a->error_code);
-    request_begin_answer(take_r, &w);
-    sync_group_response_encode(&w, request_version(take_r), a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, sync_group, a);
 }
 
 /* Validates the request and finds its coordinator partition. */
@@ -40,11 +37,7 @@ void handle_sync_group(struct request *take_r)
 {
     struct sync *s = arena_alloc(&take_r->arena, sizeof *s);
     s->request = take_r;
-    sync_group_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &s->q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed SyncGroup request");
-        return;
-    }
+    s->q = *REQUEST_DECODED(take_r, sync_group);
     enum kafka_error error = check(s);
     /* Java's client and aiokafka give up when they hear that it is loading: they are to join again. */
     if (error == KAFKA_COORDINATOR_LOAD_IN_PROGRESS) error = KAFKA_REBALANCE_IN_PROGRESS;

@@ -65,11 +65,8 @@ static bool collect(struct collecting *c, struct slice name, struct arena *a)
 
 static void respond(struct request *take_r, const struct topic_stats_response *a)
 {
-    struct writer w;
     request_count_error(take_r, a->error_code);
-    request_begin_answer(take_r, &w);
-    topic_stats_response_encode(&w, 0, a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, topic_stats, a);
 }
 
 void refuse_topic_stats(struct request *take_r, enum status why, const char *text)
@@ -83,16 +80,13 @@ void refuse_topic_stats(struct request *take_r, enum status why, const char *tex
 
 void handle_topic_stats(struct request *take_r)
 {
-    struct topic_stats_request q;
+    const struct topic_stats_request *q = REQUEST_DECODED(take_r, topic_stats);
     struct topic_stats_response a;
     struct collecting c = { .broker = broker_of(take_r), .response = &a };
-    topic_stats_request_decode(&take_r->body, 0, &take_r->arena, &q);
     topic_stats_response_init(&a);
-    if (reader_done(&take_r->body) != STATUS_OK)
-        request_hang_up(take_r, "malformed TopicStats request");
-    else if (!request_may_cluster(take_r, ACL_OP_DESCRIBE))
+    if (!request_may_cluster(take_r, ACL_OP_DESCRIBE))
         refuse_topic_stats(take_r, STATUS_DENIED, "TopicStats needs Describe on the cluster");
-    else if (!collect(&c, q.topic, &take_r->arena))
+    else if (!collect(&c, q->topic, &take_r->arena))
         refuse_topic_stats(take_r, STATUS_NO_MEMORY, "the broker is short of memory");
     else
         respond(take_r, &a);

@@ -39,7 +39,6 @@ static void answer(struct commit *c)
 {
     struct txn_commit *x = CONTAINER_OF(c, struct txn_commit, commit);
     struct request *r = c->request;
-    struct writer w;
     for (uint32_t i = 0; i < x->a.topics.n; i++) {
         for (uint32_t j = 0; j < x->a.topics.at[i].partitions.n; j++) {
             int16_t code = c->a.topics.at[i].partitions.at[j].error_code;
@@ -48,9 +47,7 @@ static void answer(struct commit *c)
             request_count_error(r, code);
         }
     }
-    request_begin_answer(r, &w);
-    txn_offset_commit_response_encode(&w, request_version(r), &x->a);
-    request_answer(r, &w);
+    REQUEST_RESPOND(r, txn_offset_commit, &x->a);
 }
 
 static bool convert_topic(const struct txn_offset_commit_topic *from, struct arena *arena,
@@ -183,11 +180,7 @@ static enum kafka_error start_verification(struct txn_commit *x)
 void handle_txn_offset_commit(struct request *take_r)
 {
     struct txn_commit *x = arena_alloc(&take_r->arena, sizeof *x);
-    txn_offset_commit_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &x->q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed TxnOffsetCommit request");
-        return;
-    }
+    x->q = *REQUEST_DECODED(take_r, txn_offset_commit);
     if (!convert(x, &take_r->arena)) {
         request_hang_up(take_r, "TxnOffsetCommit request exceeds the memory limit of one request");
         return;

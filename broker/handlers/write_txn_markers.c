@@ -34,10 +34,7 @@ static void writes_done(struct marker_writes *all)
         request_hang_up(r, "WriteTxnMarkers request exceeds the memory limit of one request");
         return;
     }
-    struct writer w;
-    request_begin_answer(r, &w);
-    write_txn_markers_response_encode(&w, request_version(r), &all->response);
-    request_answer(r, &w);
+    REQUEST_RESPOND(r, write_txn_markers, &all->response);
 }
 
 static void set_error(struct marker_writes *all, struct write_txn_markers_partition_result *result,
@@ -129,21 +126,15 @@ static bool authorize(const struct request *r)
 void handle_write_txn_markers(struct request *take_r)
 {
     struct marker_writes *all = arena_alloc(&take_r->arena, sizeof *all);
-    struct write_txn_markers_request request;
-    write_txn_markers_request_decode(&take_r->body, request_version(take_r), &take_r->arena,
-                                     &request);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed WriteTxnMarkers request");
-        return;
-    }
+    const struct write_txn_markers_request *request = REQUEST_DECODED(take_r, write_txn_markers);
     *all = (struct marker_writes){ .request = take_r,
                                    .is_authorized = authorize(take_r),
                                    .waiting = 1 /* until all have started */ };
     write_txn_markers_response_init(&all->response);
     bool fits = write_txn_markers_marker_result_array_init(&all->response.markers, &take_r->arena,
-                                                           request.markers.n);
-    for (uint32_t i = 0; fits && i < request.markers.n; i++)
-        fits = start_marker(all, &request.markers.at[i], &all->response.markers.at[i]);
+                                                           request->markers.n);
+    for (uint32_t i = 0; fits && i < request->markers.n; i++)
+        fits = start_marker(all, &request->markers.at[i], &all->response.markers.at[i]);
     all->is_too_big = !fits;
     writes_done(all);
 }

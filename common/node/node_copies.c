@@ -86,9 +86,9 @@ void node_handle_read_entries(struct request *take_r)
 {
     struct read_entries_request *q = arena_alloc(&take_r->arena, sizeof *q);
     struct answering *an = arena_alloc(&take_r->arena, sizeof *an);
-    read_entries_request_decode(&take_r->body, request_version(take_r), &take_r->arena, q);
-    if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL) {
-        request_hang_up(take_r, "malformed ReadEntries request");
+    *q = *REQUEST_DECODED(take_r, read_entries);
+    if (take_r->caller == NULL) {
+        request_hang_up(take_r, "the connection has closed");
         return;
     }
     an->request = take_r;

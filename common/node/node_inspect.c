@@ -14,12 +14,9 @@ enum { CONNECTIONS_LISTED_MAX = 20000 };
 
 static void respond_described(struct request *take_r, struct describe_node_response *a)
 {
-    struct writer w;
     a->node_id = node_of(take_r)->identity.process.node_id;
     request_count_error(take_r, a->error_code);
-    request_begin_answer(take_r, &w);
-    describe_node_response_encode(&w, 0, a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, describe_node, a);
 }
 
 void node_refuse_describe_node(struct request *take_r, enum status why, const char *text)
@@ -113,14 +110,9 @@ static void describe_text(struct request *take_r, char *(*source)(void *arg))
 void node_handle_describe_node(struct request *take_r)
 {
     const struct diagnostics *diagnostics = &node_of(take_r)->diagnostics;
-    struct describe_node_request q;
-    describe_node_request_decode(&take_r->body, 0, &take_r->arena, &q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "malformed DescribeNode request");
-        return;
-    }
+    const struct describe_node_request *q = REQUEST_DECODED(take_r, describe_node);
     /* Logs and metrics name topics and groups that Describe on the cluster does not reveal. */
-    bool is_connections = q.part == DESCRIBE_NODE_PART_CONNECTIONS;
+    bool is_connections = q->part == DESCRIBE_NODE_PART_CONNECTIONS;
     if (!request_may_cluster(take_r, is_connections ? ACL_OP_DESCRIBE : ACL_OP_ALTER)) {
         node_refuse_describe_node(take_r, STATUS_DENIED,
                                   is_connections
@@ -128,7 +120,7 @@ void node_handle_describe_node(struct request *take_r)
                                       : "the principal has no Alter permission on the cluster");
         return;
     }
-    switch (q.part) {
+    switch (q->part) {
     case DESCRIBE_NODE_PART_CONNECTIONS: describe_connections(take_r); break;
     case DESCRIBE_NODE_PART_METRICS: describe_metrics(take_r); break;
     case DESCRIBE_NODE_PART_CONFIGURATION: describe_text(take_r, diagnostics->configuration); break;
@@ -140,12 +132,9 @@ void node_handle_describe_node(struct request *take_r)
 
 static void respond_level(struct request *take_r, struct log_level_response a)
 {
-    struct writer w;
     a.node_id = node_of(take_r)->identity.process.node_id;
     request_count_error(take_r, a.error_code);
-    request_begin_answer(take_r, &w);
-    log_level_response_encode(&w, 0, &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, log_level, &a);
 }
 
 void node_refuse_log_level(struct request *take_r, enum status why, const char *text)
@@ -165,13 +154,8 @@ void node_handle_log_level(struct request *take_r)
 {
     struct node *node = node_of(take_r);
     struct trace *trace = node->env->trace;
-    struct log_level_request q;
-    log_level_request_decode(&take_r->body, 0, &take_r->arena, &q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "malformed LogLevel request");
-        return;
-    }
-    bool is_change = q.level != -1;
+    const struct log_level_request *q = REQUEST_DECODED(take_r, log_level);
+    bool is_change = q->level != -1;
     if (!request_may_cluster(take_r, is_change ? ACL_OP_ALTER_CONFIGS : ACL_OP_DESCRIBE_CONFIGS)) {
         node_refuse_log_level(
             take_r, STATUS_DENIED,
@@ -179,13 +163,13 @@ void node_handle_log_level(struct request *take_r)
                       : "the principal has no DescribeConfigs permission on the cluster");
         return;
     }
-    if (is_change && (q.level < TRACE_DEBUG || q.level > TRACE_ERROR)) {
+    if (is_change && (q->level < TRACE_DEBUG || q->level > TRACE_ERROR)) {
         node_refuse_log_level(take_r, STATUS_INVALID, "the log level is not between 0 and 3");
         return;
     }
     struct log_level_response a = { .previous_level = (int8_t)trace->level_min };
-    if (is_change && (q.node_id == -1 || q.node_id == node->identity.process.node_id))
-        change_level(take_r, trace, (enum trace_level)q.level);
+    if (is_change && (q->node_id == -1 || q->node_id == node->identity.process.node_id))
+        change_level(take_r, trace, (enum trace_level)q->level);
     a.level = (int8_t)trace->level_min;
     respond_level(take_r, a);
 }

@@ -166,13 +166,11 @@ void gate_handle_sasl_authenticate(struct request *take_r)
 {
     static const char unexpected[] = "SaslAuthenticate must follow a successful SaslHandshake";
     struct gate_session *s = take_r->caller->session;
-    struct sasl_authenticate_request request;
-    sasl_authenticate_request_decode(&take_r->body, request_version(take_r), &take_r->arena,
-                                     &request);
-    if (!reader_ok(&take_r->body) || s == NULL) {
+    const struct sasl_authenticate_request *request = REQUEST_DECODED(take_r, sasl_authenticate);
+    if (s == NULL) {
         request_hang_up(take_r, "malformed SaslAuthenticate request");
     } else if (s->state == SESSION_IN_SASL) {
-        receive_token(s, take_r, request.auth_bytes);
+        receive_token(s, take_r, request->auth_bytes);
     } else {
         respond_with_error(take_r, KAFKA_ILLEGAL_SASL_STATE, unexpected);
         if (s->state != SESSION_OPEN) gate_session_end(s, SESSION_END_PROTOCOL, unexpected);
@@ -185,15 +183,12 @@ static void respond_to_handshake(struct request *take_r, int16_t code, unsigned 
 {
     struct slice names[AUTH_METHODS];
     struct sasl_handshake_response response = { .error_code = code, .mechanisms.at = names };
-    struct writer w;
     for (enum auth_method method = AUTH_NONE; method < AUTH_METHODS; method++) {
         if ((offered & AUTH_BIT(method)) != 0)
             names[response.mechanisms.n++] = slice_of_text(auth_method_name(method));
     }
     request_count_error(take_r, code);
-    request_begin_answer(take_r, &w);
-    sasl_handshake_response_encode(&w, request_version(take_r), &response);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, sasl_handshake, &response);
 }
 
 /* A client that presented a certificate may still log in with SASL, but only before it has used
@@ -225,14 +220,13 @@ static void begin_exchange(struct gate_session *s, enum auth_method method, int1
 void gate_handle_sasl_handshake(struct request *take_r)
 {
     struct gate_session *s = take_r->caller->session;
-    struct sasl_handshake_request request;
+    const struct sasl_handshake_request *request = REQUEST_DECODED(take_r, sasl_handshake);
     int16_t version = request_version(take_r);
-    sasl_handshake_request_decode(&take_r->body, version, &take_r->arena, &request);
-    if (!reader_ok(&take_r->body) || s == NULL) {
+    if (s == NULL) {
         request_hang_up(take_r, "malformed SaslHandshake request");
         return;
     }
-    enum auth_method method = auth_method_of(request.mechanism);
+    enum auth_method method = auth_method_of(request->mechanism);
     unsigned offered = offered_mechanisms(s);
     const char *why = why_not_now(s, method, version);
     if ((s->listener->methods & AUTH_SASL_BITS) == 0) {

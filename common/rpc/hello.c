@@ -186,11 +186,8 @@ static void answer(struct request *take_r, const struct identity *self, enum sta
     a.error_message = slice_of_text(text);
     /* With these facts, a rejected caller could pose as this process to its peers. */
     if (result == STATUS_OK) a.me = hello_facts(self);
-    struct writer w;
     request_count_error(take_r, error_code);
-    request_begin_answer(take_r, &w);
-    hello_response_encode(&w, 0, &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, hello, &a);
 }
 
 /* A connection belongs to the process that greeted on it first: who is alive is counted by it, and
@@ -216,14 +213,13 @@ bool hello_answer(struct request *take_r, const struct identity *self, struct ac
                                      const struct caller *caller),
                   void *arg, struct greeting *theirs, enum greeting_news *news)
 {
-    struct hello_request q;
+    const struct hello_request *q = REQUEST_DECODED(take_r, hello);
     struct err err = { { 0 } };
-    hello_request_decode(&take_r->body, 0, &take_r->arena, &q);
-    if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL) {
-        request_hang_up(take_r, "malformed Hello request");
+    if (take_r->caller == NULL) {
+        request_hang_up(take_r, "the connection has closed");
         return false;
     }
-    *theirs = greeting_of(&q.me);
+    *theirs = greeting_of(&q->me);
     if (is_somebody_else(take_r->caller, theirs)) {
         request_hang_up(take_r, "Hello from a second process on the same connection");
         return false;
@@ -231,7 +227,7 @@ bool hello_answer(struct request *take_r, const struct identity *self, struct ac
     const char *refusal = may(arg, theirs, take_r->caller);
     if (refusal != NULL) unauthorized(take_r->caller, refusal, &err);
     enum status s =
-        refusal != NULL ? STATUS_DENIED : versions_meet(q.me.version_min, q.me.version_max, &err);
+        refusal != NULL ? STATUS_DENIED : versions_meet(q->me.version_min, q->me.version_max, &err);
     if (s == STATUS_OK) s = check_feature_level(self, theirs, &err);
     if (s == STATUS_OK) s = acquaintances_judge(known, self->cluster_id, theirs, news, &err);
     if (s != STATUS_OK) {

@@ -139,15 +139,12 @@ void relayed_respond(struct request *take_r, enum status result, struct piece bo
                      const char *text)
 {
     struct relay_response a;
-    struct writer w;
     relay_response_init(&a);
     a.error_code = status_code(result);
     a.error_message = slice_of_text(text);
     if (result == STATUS_OK) a.body = records_of(&body);
     request_count_error(take_r, a.error_code);
-    request_begin_answer(take_r, &w);
-    relay_response_encode(&w, 0, &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, relay, &a);
 }
 
 void refuse_relay(struct request *take_r, enum status why, const char *text)

@@ -1,13 +1,14 @@
 /* request -- one request from a frame to its answer, whoever sent it and whatever it asks.
  *
- *   1 service    frame -> header -> row of the table -> may this caller? -> handler
+ *   1 service    frame -> header -> row of the table -> may this caller? -> decode -> handler
  *   2 handler    allowed? sensible? do it; answer. May keep the request over any number of turns.
- *   3 answer     request_begin_answer writes the header, the handler encodes the body,
- *                request_answer sends it in its place of the connection's order and frees the request
+ *   3 answer     REQUEST_RESPOND encodes the response, sends it in its place of the connection's
+ *                order and frees the request
  *
  * A handler answers only when later requests can see the effects of its own, because the answer
  * starts the client's next request (service.h).
- * A handler answers exactly once: request_answer, request_refuse, request_drop or request_hang_up.
+ * A handler answers exactly once: REQUEST_RESPOND, request_answer, request_refuse, request_drop or
+ * request_hang_up.
  * The frame's bytes, and with them every decoded slice, live as long as the request.
  * owner   the handler, from its call to its answer */
 #ifndef FLOTILLA_RPC_REQUEST_H
@@ -63,7 +64,7 @@ struct request {
     const struct forwarded_client *forwarded; /* NULL unless a broker forwarded it (authorize.h) */
     struct request_header header;
     struct piece frame; /* one reference */
-    struct reader body; /* behind the header */
+    struct reader body; /* behind the header; decoding by the service does not consume it */
     struct arena arena; /* for decoding, and for whatever lives as long as the request */
     uint64_t received_us;
     void *user; /* the handler's */
@@ -72,6 +73,7 @@ struct request {
     void (*on_gone)(struct request *r);
     /* private */
     struct reply_slot *slot;
+    void *decoded;
     bool is_answering, failed;
     uint64_t throttled_until_us;
 };
@@ -91,7 +93,17 @@ static inline bool request_is_confidential(const struct request *r)
 /* NULL once the connection is closing. */
 const struct connection *request_connection(const struct request *r);
 
-/* Begins an answer: w is initialised and holds the response header. */
+/* The request as the service decoded it: REQUEST_DECODED(r, fetch) is a struct fetch_request *.
+ * It lives in the arena. Naming another API than the request's trips an assertion. */
+#define REQUEST_DECODED(r, api) ((struct api##_request *)request_decoded(r, api##_api_key))
+void *request_decoded(const struct request *r, int16_t api_key);
+
+/* Encodes the response in the request's version, sends it and frees the request. */
+#define REQUEST_RESPOND(take_r, api, response)                                                     \
+    request_respond(take_r, api##_api_key, (const struct api##_response *){ response })
+void request_respond(struct request *take_r, int16_t api_key, const void *response);
+
+/* For a response that is not one struct. Begins an answer: w is initialised and holds the response header. */
 void request_begin_answer(struct request *r, struct writer *w);
 /* The same without a header, for the reply to a bare SASL token. */
 void request_begin_bare_answer(struct request *r, struct writer *w);

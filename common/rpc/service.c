@@ -5,7 +5,8 @@
  *                                                     answered with what is, others end
  * 4 gate_admits   authenticated, and not expired      no: the connection ends
  * 5 authorize     by class, before the body is read   no: the row's own refusal, counted
- * 6 throttle_run  the handler's from here on          over a quota: served, and the connection muted
+ * 6 throttle_run  decoded, then the handler's         malformed: one line, the connection ends
+ *                                                     over a quota: served, and the connection muted
  * 7 request_answer  counted, timed, put in its slot   connection gone: dropped there */
 #include "common/rpc/service.h"
 
@@ -18,6 +19,9 @@
 #include "common/security/access.h"
 #include "common/security/authorizer.h"
 #include "proto/gen/api.h"
+#include "proto/message_type.h"
+
+enum { FIRST_CONTROL_API_KEY = 1000 };
 
 struct row_facts {
     const struct api *api;
@@ -310,6 +314,40 @@ static void dispatch(struct service *s, struct request *r)
     throttle_run(s->throttle, r);
 }
 
+void *service_decode(const struct api *api, int16_t version, struct reader body,
+                     struct arena *arena)
+{
+    const struct message_type *type = api_messages_of(api->key).request;
+    void *decoded = arena_alloc(arena, type->size_bytes);
+    if (decoded == NULL) return NULL;
+    type->decode(&body, version, arena, decoded);
+    bool is_valid =
+        api->key < FIRST_CONTROL_API_KEY ? reader_ok(&body) : reader_done(&body) == STATUS_OK;
+    return is_valid ? decoded : NULL;
+}
+
+bool service_decode_request(struct request *take_r)
+{
+    take_r->decoded =
+        service_decode(take_r->api, request_version(take_r), take_r->body, &take_r->arena);
+    if (take_r->decoded != NULL) return true;
+    char why[96];
+    snprintf(why, sizeof why, "malformed %s request", take_r->api->name);
+    request_hang_up(take_r, why);
+    return false;
+}
+
+void service_call_handler(struct request *take_r)
+{
+    if (take_r->row->is_raw || service_decode_request(take_r)) take_r->row->handle(take_r);
+}
+
+void *request_decoded(const struct request *r, int16_t api_key)
+{
+    ASSERT(api_key == r->header.api_key && r->decoded != NULL);
+    return r->decoded;
+}
+
 const struct api_row *service_client_row(const struct service *s,
                                          const struct request_header *header)
 {
@@ -424,6 +462,15 @@ void request_answer(struct request *take_r, struct writer *take_w)
     reply_slot_send(r->slot, &m);
     r->slot = NULL;
     request_free(r);
+}
+
+void request_respond(struct request *take_r, int16_t api_key, const void *response)
+{
+    struct writer w;
+    ASSERT(api_key == take_r->header.api_key);
+    request_begin_answer(take_r, &w);
+    api_messages_of(api_key).response->encode(&w, request_version(take_r), response);
+    request_answer(take_r, &w);
 }
 
 void request_count_error(struct request *r, int16_t code)

@@ -43,7 +43,16 @@ struct api_row {
     /* The permissions that the handler checks (authorize.h), in the words of
      * docs/reference/permissions.md. Required. */
     const char *rule;
+    bool is_raw;         /* the handler decodes the body itself, or not at all */
+    const void *context; /* for a handler that serves several rows */
 };
+
+/* Decodes a request body into the arena. Returns NULL if it is malformed or does not fit. Like
+ * Kafka, it ignores trailing bytes in Kafka's APIs, because some clients send them. */
+void *service_decode(const struct api *api, int16_t version, struct reader body,
+                     struct arena *arena);
+/* Decodes the request for REQUEST_DECODED. Returns false after closing the connection. */
+bool service_decode_request(struct request *take_r);
 
 struct access;
 struct authorizer;
@@ -83,6 +92,9 @@ void service_drain(struct service *s);
  * be answered before service_free. */
 void service_close(struct service *s, void (*on_closed)(void *arg), void *arg);
 void service_free(struct service *s);
+
+/* For common/rpc/throttle.c, which times it: decodes the request and calls the row's handler. */
+void service_call_handler(struct request *take_r);
 
 /* For common/rpc/relayed.h. The row of an API that clients may use in that version, else NULL. */
 const struct api_row *service_client_row(const struct service *s,

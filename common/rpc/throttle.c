@@ -165,7 +165,7 @@ void throttle_run(struct throttle *t, struct request *take_r)
         t->timed = take_r;
         t->timed_from_us = env_clock_us(t->env);
     }
-    take_r->row->handle(take_r);
+    service_call_handler(take_r);
     if (is_timed && t->timed != NULL) stop_timing(t);
 }
 

@@ -19,8 +19,8 @@ const struct access *access_of_call(const struct admin_call *c)
 
 struct admin_outcome access_check_read(struct admin_call *c, enum acl_operation operation)
 {
-    if (!controller_leads(c->controller)) return admin_not_leading(c);
-    return admin_authorize_cluster(c, operation);
+    struct admin_outcome refusal = admin_admit(c);
+    return refusal.code != 0 ? refusal : admin_authorize_cluster(c, operation);
 }
 
 struct admin_outcome access_check_change(struct admin_call *c, enum acl_operation operation)

@@ -16,32 +16,20 @@ static void audit_acl(const struct admin_call *c, const struct acl_binding *acl,
 
 static void describe_acls(struct admin_call *take_c, struct admin_outcome refusal)
 {
-    struct describe_acls_request q;
+    const struct describe_acls_request *q = ADMIN_DECODED(take_c, describe_acls);
     struct describe_acls_response a;
-    struct writer w;
-    describe_acls_request_decode(&take_c->body, take_c->version, take_c->arena, &q);
-    if (!admin_decoded(take_c)) return;
-    if (!access_describe_acls(access_of_call(take_c), &q, access_error_of(refusal), take_c->arena,
+    if (!access_describe_acls(access_of_call(take_c), q, access_error_of(refusal), take_c->arena,
                               &a)) {
         admin_over_budget(take_c);
         return;
     }
     request_count_error(take_c->request, a.error_code);
-    admin_begin_answer(take_c, &w);
-    describe_acls_response_encode(&w, take_c->version, &a);
-    admin_answer(take_c, &w);
+    ADMIN_RESPOND(take_c, describe_acls, &a);
 }
 
-void serve_describe_acls(struct request *take_r)
+static void serve_describe_acls(struct admin_call *take_c)
 {
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) describe_acls(c, access_check_read(c, ACL_OP_DESCRIBE));
-}
-
-void refuse_describe_acls(struct request *take_r, enum status why, const char *text)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) describe_acls(c, admin_refusal(why, text));
+    describe_acls(take_c, access_check_read(take_c, ACL_OP_DESCRIBE));
 }
 
 /* ---- CreateAcls ---- */
@@ -69,7 +57,6 @@ static void finish_creation(struct access_change *change, struct admin_outcome o
 {
     struct creation *x = CONTAINER_OF(change, struct creation, change);
     struct admin_call *c = change->call;
-    struct writer w;
     for (uint32_t i = 0; i < x->a.results.n; i++) {
         struct create_acls_result *result = &x->a.results.at[i];
         if (result->error_code == 0) {
@@ -79,9 +66,7 @@ static void finish_creation(struct access_change *change, struct admin_outcome o
         }
         request_count_error(c->request, result->error_code);
     }
-    admin_begin_answer(c, &w);
-    create_acls_response_encode(&w, c->version, &x->a);
-    admin_answer(c, &w);
+    ADMIN_RESPOND(c, create_acls, &x->a);
 }
 
 static bool plan_creation(struct creation *x, struct stored_acl_array *rows)
@@ -111,8 +96,7 @@ static void create_acls(struct admin_call *take_c, struct admin_outcome refusal)
         return;
     }
     x->change = (struct access_change){ .call = take_c, .on_done = finish_creation };
-    create_acls_request_decode(&take_c->body, take_c->version, take_c->arena, &x->q);
-    if (!admin_decoded(take_c)) return;
+    x->q = *ADMIN_DECODED(take_c, create_acls);
     refusal = access_check_count(take_c, refusal, x->q.creations.n);
     metadata_command_alter_acls_init(&command.alter_acls);
     if (!access_create_acls_results(&x->q, access_error_of(refusal), take_c->arena, &x->a) ||
@@ -124,21 +108,9 @@ static void create_acls(struct admin_call *take_c, struct admin_outcome refusal)
         access_change_start(&x->change, &command);
 }
 
-void admin_serve_create_acls(struct admin_call *take_c)
+static void serve_create_acls(struct admin_call *take_c)
 {
     create_acls(take_c, access_check_change(take_c, ACL_OP_ALTER));
-}
-
-void serve_create_acls(struct request *take_r)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) admin_serve_create_acls(c);
-}
-
-void refuse_create_acls(struct request *take_r, enum status why, const char *text)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) create_acls(c, admin_refusal(why, text));
 }
 
 /* ---- DeleteAcls ---- */
@@ -176,7 +148,6 @@ static void finish_deletion(struct access_change *change, struct admin_outcome o
 {
     struct deletion *x = CONTAINER_OF(change, struct deletion, change);
     struct admin_call *c = change->call;
-    struct writer w;
     for (uint32_t i = 0; i < x->rows.n; i++) {
         struct acl_binding acl = access_acl_from_row(&x->rows.at[i]);
         audit_acl(c, &acl, outcome);
@@ -186,9 +157,7 @@ static void finish_deletion(struct access_change *change, struct admin_outcome o
         if (result->error_code == 0 && outcome.code != 0) fail_filter(result, outcome);
         request_count_error(c->request, result->error_code);
     }
-    admin_begin_answer(c, &w);
-    delete_acls_response_encode(&w, c->version, &x->a);
-    admin_answer(c, &w);
+    ADMIN_RESPOND(c, delete_acls, &x->a);
 }
 
 /* The copy outlives the snapshot, which the deletion itself replaces. */
@@ -269,8 +238,7 @@ static void delete_acls(struct admin_call *take_c, struct admin_outcome refusal)
         return;
     }
     x->change = (struct access_change){ .call = take_c, .on_done = finish_deletion };
-    delete_acls_request_decode(&take_c->body, take_c->version, take_c->arena, &x->q);
-    if (!admin_decoded(take_c)) return;
+    x->q = *ADMIN_DECODED(take_c, delete_acls);
     refusal = access_check_count(take_c, refusal, x->q.filters.n);
     if (!access_delete_acls_results(&x->q, access_error_of(refusal), take_c->arena, &x->a) ||
         (refusal.code == 0 && !plan_deletion(x))) {
@@ -285,19 +253,12 @@ static void delete_acls(struct admin_call *take_c, struct admin_outcome refusal)
     }
 }
 
-void admin_serve_delete_acls(struct admin_call *take_c)
+static void serve_delete_acls(struct admin_call *take_c)
 {
     delete_acls(take_c, access_check_change(take_c, ACL_OP_ALTER));
 }
 
-void serve_delete_acls(struct request *take_r)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) admin_serve_delete_acls(c);
-}
-
-void refuse_delete_acls(struct request *take_r, enum status why, const char *text)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) delete_acls(c, admin_refusal(why, text));
-}
+const struct admin_api admin_describe_acls = { .serve = serve_describe_acls,
+                                               .is_forwarded = false };
+const struct admin_api admin_create_acls = { .serve = serve_create_acls, .is_forwarded = true };
+const struct admin_api admin_delete_acls = { .serve = serve_delete_acls, .is_forwarded = true };

@@ -8,6 +8,7 @@
 #include "controller/api/handlers.h"
 #include "proto/gen/api.h"
 #include "proto/gen/forward.h"
+#include "proto/message_type.h"
 #include "proto/status_code.h"
 
 struct admin_call *admin_call_of(struct request *take_r)
@@ -21,8 +22,30 @@ struct admin_call *admin_call_of(struct request *take_r)
     c->controller = controller_of(take_r);
     c->arena = &take_r->arena;
     c->version = request_version(take_r);
-    c->body = take_r->body;
+    c->api = take_r->api;
+    c->decoded = take_r->decoded;
+    c->refusal = admin_fine();
     return c;
+}
+
+static void serve_directly(struct request *take_r, struct admin_outcome refusal)
+{
+    const struct admin_api *api = take_r->row->context;
+    struct admin_call *c = admin_call_of(take_r);
+    if (c == NULL) return;
+    c->refusal = refusal;
+    api->serve(c);
+}
+
+void admin_handle(struct request *take_r)
+{
+    serve_directly(take_r, admin_fine());
+}
+
+/* The refusal repeats the items of the request, so the body is decoded after all. */
+void admin_refuse(struct request *take_r, enum status why, const char *text)
+{
+    if (service_decode_request(take_r)) serve_directly(take_r, admin_refusal(why, text));
 }
 
 /* ---- Forward ---- */
@@ -31,7 +54,6 @@ static void answer_forward(struct request *take_r, enum status result, const cha
                            struct piece *body)
 {
     struct forward_response a;
-    struct writer w;
     forward_response_init(&a);
     a.error_code = status_code(result);
     a.error_message = result == STATUS_OK ? SLICE_NULL : slice_of_text(text);
@@ -42,9 +64,7 @@ static void answer_forward(struct request *take_r, enum status result, const cha
             store_facts(metadata_group_store(controller_of(take_r)->metadata))->version;
     }
     request_count_error(take_r, a.error_code);
-    request_begin_answer(take_r, &w);
-    forward_response_encode(&w, 0, &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, forward, &a);
 }
 
 static void answer_elsewhere(struct request *take_r)
@@ -57,36 +77,13 @@ void refuse_forward(struct request *take_r, enum status why, const char *text)
     answer_forward(take_r, why, text, NULL);
 }
 
-struct forwarded {
-    int16_t api_key;
-    void (*handle)(struct admin_call *take_c);
-};
-
-static const struct forwarded forwarded[] = {
-    { API_CREATE_TOPICS, admin_serve_create_topics },
-    { API_DELETE_TOPICS, admin_serve_delete_topics },
-    { API_DESCRIBE_CONFIGS, admin_serve_describe_configs },
-    { API_CREATE_PARTITIONS, admin_serve_create_partitions },
-    { API_ALTER_CONFIGS, admin_serve_alter_configs },
-    { API_INCREMENTAL_ALTER_CONFIGS, admin_serve_incremental_alter_configs },
-    { API_ELECT_LEADERS, admin_serve_elect_leaders },
-    { API_ALTER_PARTITION_REASSIGNMENTS, admin_serve_alter_partition_reassignments },
-    { API_LIST_PARTITION_REASSIGNMENTS, admin_serve_list_partition_reassignments },
-    { API_DESCRIBE_QUORUM, admin_serve_describe_quorum },
-    { API_UNREGISTER_BROKER, admin_serve_unregister_broker },
-    { API_CREATE_ACLS, admin_serve_create_acls },
-    { API_DELETE_ACLS, admin_serve_delete_acls },
-    { API_ALTER_CLIENT_QUOTAS, admin_serve_alter_client_quotas },
-    { API_ALTER_USER_SCRAM_CREDENTIALS, admin_serve_alter_user_scram_credentials },
-};
-
-static const struct forwarded *forwarded_find(const struct forward_request *q)
+static const struct admin_api *forwarded_find(const struct request *r,
+                                              const struct forward_request *q)
 {
-    const struct api *api = api_find(q->api_key);
-    if (api == NULL || !api_serves(api, q->api_version)) return NULL;
-    for (size_t i = 0; i < sizeof forwarded / sizeof *forwarded; i++)
-        if (forwarded[i].api_key == q->api_key) return &forwarded[i];
-    return NULL;
+    const struct request_header header = { .api_key = q->api_key, .api_version = q->api_version };
+    const struct api_row *row = service_client_row(r->service, &header);
+    const struct admin_api *api = row != NULL && row->handle == admin_handle ? row->context : NULL;
+    return api != NULL && api->is_forwarded ? api : NULL;
 }
 
 /* "10.0.0.5:40312" or "[::1]:40312". */
@@ -122,18 +119,13 @@ static bool act_as_client(struct admin_call *c, const struct forward_request *q)
  * one broker comes on one connection: a topic that does not come to run holds none of it up. */
 void serve_forward(struct request *take_r)
 {
-    struct forward_request q;
+    const struct forward_request *q = REQUEST_DECODED(take_r, forward);
     request_let_pass(take_r);
-    forward_request_decode(&take_r->body, 0, &take_r->arena, &q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "malformed Forward request");
-        return;
-    }
     if (!controller_leads(controller_of(take_r))) {
         answer_elsewhere(take_r);
         return;
     }
-    const struct forwarded *to = forwarded_find(&q);
+    const struct admin_api *to = forwarded_find(take_r, q);
     if (to == NULL) {
         answer_forward(take_r, STATUS_UNSUPPORTED_VERSION,
                        "the controller does not support this forwarded API or version", NULL);
@@ -141,29 +133,37 @@ void serve_forward(struct request *take_r)
     }
     struct admin_call *c = admin_call_of(take_r);
     if (c == NULL) return;
-    if (!act_as_client(c, &q)) {
+    if (!act_as_client(c, q)) {
         answer_forward(take_r, STATUS_MALFORMED,
                        "the forwarded principal, address or authorization mode is invalid", NULL);
         return;
     }
-    c->version = q.api_version;
-    c->body = reader_of_piece(records_piece(&q.body));
+    c->version = q->api_version;
+    c->api = c->client.api;
+    c->decoded =
+        service_decode(c->api, c->version, reader_of_piece(records_piece(&q->body)), c->arena);
+    if (c->decoded == NULL) {
+        answer_forward(take_r, STATUS_MALFORMED, "the forwarded request is malformed", NULL);
+        return;
+    }
     c->is_forwarded = true;
-    c->request_id = q.request_id;
-    c->timeout_ms = q.timeout_ms;
-    to->handle(c);
+    c->request_id = q->request_id;
+    c->timeout_ms = q->timeout_ms;
+    to->serve(c);
 }
 
 /* ---- the difference ---- */
 
-bool admin_decoded(struct admin_call *c)
+void *admin_decoded(const struct admin_call *c, int16_t api_key)
 {
-    if (reader_ok(&c->body)) return true;
-    if (c->is_forwarded)
-        answer_forward(c->request, STATUS_MALFORMED, "the forwarded request is malformed", NULL);
-    else
-        request_hang_up(c->request, "malformed admin request");
-    return false;
+    ASSERT(api_key == c->api->key && c->decoded != NULL);
+    return c->decoded;
+}
+
+struct admin_outcome admin_admit(struct admin_call *c)
+{
+    if (c->refusal.code != 0) return c->refusal;
+    return controller_leads(c->controller) ? admin_fine() : admin_not_leading(c);
 }
 
 void admin_propose(const struct request *r, struct command_op *op,
@@ -188,31 +188,26 @@ void admin_over_budget(struct admin_call *take_c)
         request_hang_up(take_c->request, "admin request exceeds the memory limit of one request");
 }
 
-void admin_begin_answer(struct admin_call *c, struct writer *w)
-{
-    if (c->is_forwarded)
-        writer_init(w, &c->controller->node.account);
-    else
-        request_begin_answer(c->request, w);
-}
-
 /* Who lost its leadership before it did anything sends the broker on, instead of telling its client. */
-void admin_answer(struct admin_call *take_c, struct writer *take_w)
+void admin_respond(struct admin_call *take_c, int16_t api_key, const void *response)
 {
     struct request *r = take_c->request;
+    struct writer w;
+    ASSERT(api_key == take_c->api->key);
     if (!take_c->is_forwarded) {
-        request_answer(r, take_w);
+        request_respond(r, api_key, response);
         return;
     }
     if (take_c->is_elsewhere && !take_c->has_acted) {
-        writer_close(take_w);
         answer_elsewhere(r);
         return;
     }
-    request_fill_throttle_time(r, take_w);
-    struct buf *bytes = writer_finish_buf(take_w);
+    writer_init(&w, &take_c->controller->node.account);
+    api_messages_of(api_key).response->encode(&w, take_c->version, response);
+    request_fill_throttle_time(r, &w);
+    struct buf *bytes = writer_finish_buf(&w);
     if (bytes == NULL) {
-        writer_close(take_w);
+        writer_close(&w);
         answer_forward(r, STATUS_TOO_BIG, "the response cannot be encoded in the requested version",
                        NULL);
         return;

@@ -12,11 +12,8 @@ static void on_applied(struct command_op *op, enum status result);
 
 static void answer(struct request *take_r, const struct admin_command_response *a)
 {
-    struct writer w;
     request_count_error(take_r, a->error_code);
-    request_begin_answer(take_r, &w);
-    admin_command_response_encode(&w, 0, a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, admin_command, a);
 }
 
 void refuse_admin_command(struct request *take_r, enum status why, const char *text)
@@ -115,11 +112,7 @@ void serve_admin_command(struct request *take_r)
     c->request = take_r;
     c->controller = controller_of(take_r);
     c->arena = &take_r->arena;
-    admin_command_request_decode(&take_r->body, 0, &take_r->arena, &c->q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "malformed AdminCommand request");
-        return;
-    }
+    c->q = *REQUEST_DECODED(take_r, admin_command);
     if (!controller_leads(c->controller)) {
         admin_command_refuse(c, STATUS_NOT_LEADER, "this controller is not the leader");
         return;

@@ -50,33 +50,31 @@ struct alter {
 
 static void on_altered(struct command_op *op, enum status result);
 
-static bool encode_whole(struct alter *x, struct writer *w)
+static void respond_whole(struct alter *x)
 {
     struct alter_configs_response a;
     alter_configs_response_init(&a);
-    if (!alter_configs_resource_result_array_init(&a.responses, x->call->arena, x->a.responses.n))
-        return false;
+    if (!alter_configs_resource_result_array_init(&a.responses, x->call->arena, x->a.responses.n)) {
+        admin_over_budget(x->call);
+        return;
+    }
     for (uint32_t i = 0; i < a.responses.n; i++) {
         const struct incremental_alter_configs_resource_result *r = &x->a.responses.at[i];
         a.responses.at[i] = (struct alter_configs_resource_result){ r->error_code, r->error_message,
                                                                     r->type, r->name };
     }
-    alter_configs_response_encode(w, x->call->version, &a);
-    return true;
+    ADMIN_RESPOND(x->call, alter_configs, &a);
 }
 
 static void answer(struct alter *x)
 {
     struct admin_call *c = x->call;
-    struct writer w;
     for (uint32_t i = 0; i < x->a.responses.n; i++)
         request_count_error(c->request, x->a.responses.at[i].error_code);
-    admin_begin_answer(c, &w);
-    if (!x->is_whole)
-        incremental_alter_configs_response_encode(&w, c->version, &x->a);
-    else if (!encode_whole(x, &w))
-        writer_fail(&w, STATUS_NO_MEMORY);
-    admin_answer(c, &w);
+    if (x->is_whole)
+        respond_whole(x);
+    else
+        ADMIN_RESPOND(c, incremental_alter_configs, &x->a);
 }
 
 static void done(struct alter *x)
@@ -380,26 +378,21 @@ static void on_altered(struct command_op *op, enum status result)
 
 /* ---- the two APIs ---- */
 
-static void decode_whole(struct alter *x)
+static bool convert_whole(struct alter *x)
 {
     struct admin_call *c = x->call;
-    struct alter_configs_request q;
+    const struct alter_configs_request q = *ADMIN_DECODED(c, alter_configs);
     incremental_alter_configs_request_init(&x->q);
-    alter_configs_request_decode(&c->body, c->version, c->arena, &q);
     x->q.validate_only = q.validate_only;
-    if (!incremental_alter_configs_resource_array_init(&x->q.resources, c->arena, q.resources.n)) {
-        reader_fail(&c->body, STATUS_NO_MEMORY);
-        return;
-    }
+    if (!incremental_alter_configs_resource_array_init(&x->q.resources, c->arena, q.resources.n))
+        return false;
     for (uint32_t i = 0; i < q.resources.n; i++) {
         const struct alter_configs_resource *from = &q.resources.at[i];
         struct incremental_alter_configs_resource *to = &x->q.resources.at[i];
         to->type = from->type;
         to->name = from->name;
-        if (!incremental_alter_configs_config_array_init(&to->configs, c->arena, from->configs.n)) {
-            reader_fail(&c->body, STATUS_NO_MEMORY);
-            return;
-        }
+        if (!incremental_alter_configs_config_array_init(&to->configs, c->arena, from->configs.n))
+            return false;
         for (uint32_t j = 0; j < from->configs.n; j++) {
             to->configs.at[j].name = from->configs.at[j].name;
             to->configs.at[j].operation =
@@ -407,15 +400,7 @@ static void decode_whole(struct alter *x)
             to->configs.at[j].value = from->configs.at[j].value;
         }
     }
-}
-
-static void decode(struct alter *x)
-{
-    if (x->is_whole)
-        decode_whole(x);
-    else
-        incremental_alter_configs_request_decode(&x->call->body, x->call->version, x->call->arena,
-                                                 &x->q);
+    return true;
 }
 
 static void serve(struct admin_call *take_c, bool is_whole)
@@ -427,10 +412,14 @@ static void serve(struct admin_call *take_c, bool is_whole)
     }
     x->call = take_c;
     x->is_whole = is_whole;
-    decode(x);
-    if (!admin_decoded(take_c)) return;
-    if (!controller_leads(take_c->controller)) {
-        fail_all(x, admin_not_leading(take_c));
+    if (!is_whole) x->q = *ADMIN_DECODED(take_c, incremental_alter_configs);
+    if (is_whole && !convert_whole(x)) {
+        admin_over_budget(take_c);
+        return;
+    }
+    struct admin_outcome refusal = admin_admit(take_c);
+    if (refusal.code != 0) {
+        fail_all(x, refusal);
         return;
     }
     x->alterations = arena_array(take_c->arena, x->q.resources.n, sizeof *x->alterations);
@@ -448,42 +437,16 @@ static void serve(struct admin_call *take_c, bool is_whole)
     done(x);
 }
 
-static void refuse(struct request *take_r, bool is_whole, enum status why, const char *text)
-{
-    struct alter x = { .call = admin_call_of(take_r), .is_whole = is_whole };
-    if (x.call == NULL) return;
-    decode(&x);
-    if (admin_decoded(x.call)) fail_all(&x, admin_refusal(why, text));
-}
-
-void admin_serve_incremental_alter_configs(struct admin_call *take_c)
+static void serve_incremental_alter_configs(struct admin_call *take_c)
 {
     serve(take_c, false);
 }
 
-void admin_serve_alter_configs(struct admin_call *take_c)
+static void serve_alter_configs(struct admin_call *take_c)
 {
     serve(take_c, true);
 }
 
-void serve_incremental_alter_configs(struct request *take_r)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) serve(c, false);
-}
-
-void serve_alter_configs(struct request *take_r)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) serve(c, true);
-}
-
-void refuse_incremental_alter_configs(struct request *take_r, enum status why, const char *text)
-{
-    refuse(take_r, false, why, text);
-}
-
-void refuse_alter_configs(struct request *take_r, enum status why, const char *text)
-{
-    refuse(take_r, true, why, text);
-}
+const struct admin_api admin_incremental_alter_configs = { .serve = serve_incremental_alter_configs,
+                                                           .is_forwarded = true };
+const struct admin_api admin_alter_configs = { .serve = serve_alter_configs, .is_forwarded = true };

@@ -38,15 +38,12 @@ static void on_assigned(struct command_op *op, enum status result);
 static void answer(struct reassign *x)
 {
     struct admin_call *c = x->call;
-    struct writer w;
     request_count_error(c->request, x->a.error_code);
     for (uint32_t i = 0; i < x->a.topics.n; i++)
         for (uint32_t j = 0; j < x->a.topics.at[i].partitions.n; j++)
             request_count_error(c->request, x->a.topics.at[i].partitions.at[j].error_code);
     if (c->version >= 1) x->a.may_change_replication = x->q.may_change_replication;
-    admin_begin_answer(c, &w);
-    alter_partition_reassignments_response_encode(&w, c->version, &x->a);
-    admin_answer(c, &w);
+    ADMIN_RESPOND(c, alter_partition_reassignments, &x->a);
 }
 
 static void fail(struct reassign *x, struct admin_outcome why)
@@ -194,7 +191,7 @@ static bool results_init(struct reassign *x)
     return true;
 }
 
-void admin_serve_alter_partition_reassignments(struct admin_call *take_c)
+static void serve_alter_partition_reassignments(struct admin_call *take_c)
 {
     struct reassign *x = arena_alloc(take_c->arena, sizeof *x);
     if (x == NULL) {
@@ -202,11 +199,10 @@ void admin_serve_alter_partition_reassignments(struct admin_call *take_c)
         return;
     }
     x->call = take_c;
-    alter_partition_reassignments_request_decode(&take_c->body, take_c->version, take_c->arena,
-                                                 &x->q);
-    if (!admin_decoded(take_c)) return;
-    if (!controller_leads(take_c->controller)) {
-        fail(x, admin_not_leading(take_c));
+    x->q = *ADMIN_DECODED(take_c, alter_partition_reassignments);
+    struct admin_outcome refusal = admin_admit(take_c);
+    if (refusal.code != 0) {
+        fail(x, refusal);
         return;
     }
     struct admin_outcome denial = admin_authorize_cluster(take_c, ACL_OP_ALTER);
@@ -236,17 +232,6 @@ void admin_serve_alter_partition_reassignments(struct admin_call *take_c)
     done(x);
 }
 
-void serve_alter_partition_reassignments(struct request *take_r)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) admin_serve_alter_partition_reassignments(c);
-}
-
-void refuse_alter_partition_reassignments(struct request *take_r, enum status why, const char *text)
-{
-    struct reassign x = { .call = admin_call_of(take_r) };
-    if (x.call == NULL) return;
-    alter_partition_reassignments_request_decode(&x.call->body, x.call->version, x.call->arena,
-                                                 &x.q);
-    if (admin_decoded(x.call)) fail(&x, admin_refusal(why, text));
-}
+const struct admin_api admin_alter_partition_reassignments = {
+    .serve = serve_alter_partition_reassignments, .is_forwarded = true
+};

@@ -4,49 +4,71 @@
 #include "common/node/node_inspect.h"
 #include "common/rpc/gate.h"
 #include "common/rpc/relayed.h"
+#include "controller/api/admin.h"
 #include "controller/api/handlers.h"
 #include "proto/gen/api.h"
 
-#define ROW(key, class, metric, name, rule)                                                        \
-    { key, class, LISTENER_CONTROL, metric, serve_##name, refuse_##name, rule }
+#define ROW(key, class, metric, name, text)                                                        \
+    { key, class, LISTENER_CONTROL, metric, serve_##name, refuse_##name, .rule = text }
+#define ADMIN(key, class, api, text)                                                               \
+    { key, class, LISTENER_CONTROL, NULL, admin_handle, admin_refuse, text, .context = &(api) }
+
+extern const struct admin_api admin_alter_client_quotas;
+extern const struct admin_api admin_alter_configs;
+extern const struct admin_api admin_alter_partition_reassignments;
+extern const struct admin_api admin_alter_user_scram_credentials;
+extern const struct admin_api admin_create_acls;
+extern const struct admin_api admin_create_partitions;
+extern const struct admin_api admin_create_topics;
+extern const struct admin_api admin_delete_acls;
+extern const struct admin_api admin_delete_topics;
+extern const struct admin_api admin_describe_acls;
+extern const struct admin_api admin_describe_client_quotas;
+extern const struct admin_api admin_describe_configs;
+extern const struct admin_api admin_describe_quorum;
+extern const struct admin_api admin_describe_user_scram_credentials;
+extern const struct admin_api admin_elect_leaders;
+extern const struct admin_api admin_incremental_alter_configs;
+extern const struct admin_api admin_list_partition_reassignments;
+extern const struct admin_api admin_unregister_broker;
 
 /* The class decides who may call: controller/api/authority.h. */
 const struct api_row controller_api_table[] = {
     { API_SASL_HANDSHAKE, API_METADATA_READ, LISTENER_CONTROL, NULL, gate_handle_sasl_handshake,
-      NULL, "Nothing" },
+      NULL, .rule = "Nothing" },
     { API_API_VERSIONS, API_METADATA_READ, LISTENER_CONTROL, NULL, serve_api_versions, NULL,
-      "Nothing" },
-    ROW(API_CREATE_TOPICS, API_METADATA_WRITE, NULL, create_topics,
-        "Create on Cluster or Topic; DescribeConfigs on Topic to see its settings; Read on a "
-        "staging Topic, and Write on its target and check Topic"),
-    ROW(API_DELETE_TOPICS, API_METADATA_WRITE, NULL, delete_topics, "Delete on Cluster or Topic"),
-    ROW(API_DESCRIBE_ACLS, API_METADATA_READ, NULL, describe_acls, "Describe on Cluster"),
-    ROW(API_CREATE_ACLS, API_METADATA_WRITE, NULL, create_acls, "Alter on Cluster"),
-    ROW(API_DELETE_ACLS, API_METADATA_WRITE, NULL, delete_acls, "Alter on Cluster"),
-    ROW(API_DESCRIBE_CONFIGS, API_METADATA_READ, NULL, describe_configs,
-        "DescribeConfigs on Topic, Group or Cluster"),
-    ROW(API_ALTER_CONFIGS, API_METADATA_WRITE, NULL, alter_configs,
-        "AlterConfigs on Topic, Group or Cluster"),
+      .rule = "Nothing" },
+    ADMIN(API_CREATE_TOPICS, API_METADATA_WRITE, admin_create_topics,
+          "Create on Cluster or Topic; DescribeConfigs on Topic to see its settings; Read on a "
+          "staging Topic, and Write on its target and check Topic"),
+    ADMIN(API_DELETE_TOPICS, API_METADATA_WRITE, admin_delete_topics, "Delete on Cluster or Topic"),
+    ADMIN(API_DESCRIBE_ACLS, API_METADATA_READ, admin_describe_acls, "Describe on Cluster"),
+    ADMIN(API_CREATE_ACLS, API_METADATA_WRITE, admin_create_acls, "Alter on Cluster"),
+    ADMIN(API_DELETE_ACLS, API_METADATA_WRITE, admin_delete_acls, "Alter on Cluster"),
+    ADMIN(API_DESCRIBE_CONFIGS, API_METADATA_READ, admin_describe_configs,
+          "DescribeConfigs on Topic, Group or Cluster"),
+    ADMIN(API_ALTER_CONFIGS, API_METADATA_WRITE, admin_alter_configs,
+          "AlterConfigs on Topic, Group or Cluster"),
     { API_SASL_AUTHENTICATE, API_METADATA_READ, LISTENER_CONTROL, NULL,
-      gate_handle_sasl_authenticate, NULL, "Nothing" },
-    ROW(API_CREATE_PARTITIONS, API_METADATA_WRITE, NULL, create_partitions, "Alter on Topic"),
-    ROW(API_ELECT_LEADERS, API_METADATA_WRITE, NULL, elect_leaders, "Alter on Cluster"),
-    ROW(API_INCREMENTAL_ALTER_CONFIGS, API_METADATA_WRITE, NULL, incremental_alter_configs,
-        "AlterConfigs on Topic, Group or Cluster"),
-    ROW(API_ALTER_PARTITION_REASSIGNMENTS, API_METADATA_WRITE, NULL, alter_partition_reassignments,
-        "Alter on Cluster"),
-    ROW(API_LIST_PARTITION_REASSIGNMENTS, API_METADATA_READ, NULL, list_partition_reassignments,
-        "Describe on Cluster"),
-    ROW(API_DESCRIBE_CLIENT_QUOTAS, API_METADATA_READ, NULL, describe_client_quotas,
-        "DescribeConfigs on Cluster"),
-    ROW(API_ALTER_CLIENT_QUOTAS, API_METADATA_WRITE, NULL, alter_client_quotas,
-        "AlterConfigs on Cluster"),
-    ROW(API_DESCRIBE_USER_SCRAM_CREDENTIALS, API_METADATA_READ, NULL,
-        describe_user_scram_credentials, "Describe on Cluster"),
-    ROW(API_ALTER_USER_SCRAM_CREDENTIALS, API_METADATA_WRITE, NULL, alter_user_scram_credentials,
-        "Alter on Cluster"),
-    ROW(API_DESCRIBE_QUORUM, API_METADATA_READ, NULL, describe_quorum, "Describe on Cluster"),
-    ROW(API_UNREGISTER_BROKER, API_METADATA_WRITE, NULL, unregister_broker, "Alter on Cluster"),
+      gate_handle_sasl_authenticate, NULL, .rule = "Nothing" },
+    ADMIN(API_CREATE_PARTITIONS, API_METADATA_WRITE, admin_create_partitions, "Alter on Topic"),
+    ADMIN(API_ELECT_LEADERS, API_METADATA_WRITE, admin_elect_leaders, "Alter on Cluster"),
+    ADMIN(API_INCREMENTAL_ALTER_CONFIGS, API_METADATA_WRITE, admin_incremental_alter_configs,
+          "AlterConfigs on Topic, Group or Cluster"),
+    ADMIN(API_ALTER_PARTITION_REASSIGNMENTS, API_METADATA_WRITE,
+          admin_alter_partition_reassignments, "Alter on Cluster"),
+    ADMIN(API_LIST_PARTITION_REASSIGNMENTS, API_METADATA_READ, admin_list_partition_reassignments,
+          "Describe on Cluster"),
+    ADMIN(API_DESCRIBE_CLIENT_QUOTAS, API_METADATA_READ, admin_describe_client_quotas,
+          "DescribeConfigs on Cluster"),
+    ADMIN(API_ALTER_CLIENT_QUOTAS, API_METADATA_WRITE, admin_alter_client_quotas,
+          "AlterConfigs on Cluster"),
+    ADMIN(API_DESCRIBE_USER_SCRAM_CREDENTIALS, API_METADATA_READ,
+          admin_describe_user_scram_credentials, "Describe on Cluster"),
+    ADMIN(API_ALTER_USER_SCRAM_CREDENTIALS, API_METADATA_WRITE, admin_alter_user_scram_credentials,
+          "Alter on Cluster"),
+    ADMIN(API_DESCRIBE_QUORUM, API_METADATA_READ, admin_describe_quorum, "Describe on Cluster"),
+    ADMIN(API_UNREGISTER_BROKER, API_METADATA_WRITE, admin_unregister_broker, "Alter on Cluster"),
     ROW(API_CONTROLLER_DISCOVER, API_METADATA_READ, "controller_discover", controller_discover,
         "Authentication"),
     ROW(API_CONTROLLER_VERIFY, API_METADATA_READ, "controller_verify", controller_verify,
@@ -54,16 +76,16 @@ const struct api_row controller_api_table[] = {
     ROW(API_GET_TOPIC_METADATA, API_METADATA_READ, "get_topic_metadata", get_topic_metadata,
         "Describe on Topic (filter)"),
     { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, "hello", node_handle_hello, NULL,
-      "A broker or a controller" },
+      .rule = "A broker or a controller" },
     { API_PEER_FRAME, API_CONTROLLER, LISTENER_CONTROL, NULL, node_handle_peer_frame, NULL,
-      "A controller" },
+      .is_raw = true, .rule = "A controller" },
     ROW(API_BROKER_REGISTER, API_INTER_BROKER, "broker_register", broker_register, "A broker"),
     ROW(API_BROKER_HEARTBEAT, API_INTER_BROKER, "broker_heartbeat", broker_heartbeat, "A broker"),
     ROW(API_ALLOCATE_PRODUCER_IDS, API_INTER_BROKER, "allocate_producer_ids", allocate_producer_ids,
         "A broker"),
     ROW(API_GENESIS, API_CONTROLLER, "genesis", genesis, "A controller"),
     { API_READ_ENTRIES, API_CONTROLLER, LISTENER_CONTROL, "read_entries", node_handle_read_entries,
-      NULL, "A controller" },
+      NULL, .rule = "A controller" },
     ROW(API_CLUSTER_STATUS, API_METADATA_READ, "cluster_status", cluster_status,
         "Describe on Cluster"),
     ROW(API_ADMIN_COMMAND, API_METADATA_WRITE, "admin_command", admin_command, "Alter on Cluster"),
@@ -72,9 +94,10 @@ const struct api_row controller_api_table[] = {
         "Alter on Cluster; Describe on Cluster to list"),
     ROW(API_RELAY, API_CONTROLLER, "relay", relay, "A controller"),
     { API_DESCRIBE_NODE, API_METADATA_READ, LISTENER_CONTROL, NULL, node_handle_describe_node,
-      node_refuse_describe_node, "Alter on Cluster; Describe on Cluster for connections" },
+      node_refuse_describe_node, .rule = "Alter on Cluster; Describe on Cluster for connections" },
     { API_LOG_LEVEL, API_METADATA_WRITE, LISTENER_CONTROL, NULL, node_handle_log_level,
-      node_refuse_log_level, "AlterConfigs on Cluster; DescribeConfigs on Cluster to read" },
+      node_refuse_log_level,
+      .rule = "AlterConfigs on Cluster; DescribeConfigs on Cluster to read" },
     ROW(API_BACKUP, API_METADATA_WRITE, "backup", backup, "Alter on Cluster"),
 };
 

@@ -11,7 +11,6 @@ enum { APIS_MAX = 64 };
 static void answer(struct request *take_r, int16_t error, const struct api *const *apis, size_t n)
 {
     struct api_versions_response a;
-    struct writer w;
     api_versions_response_init(&a);
     a.error_code = error;
     if (!api_versions_api_key_array_init(&a.api_keys, &take_r->arena, (uint32_t)n)) {
@@ -24,20 +23,12 @@ static void answer(struct request *take_r, int16_t error, const struct api *cons
         a.api_keys.at[i].version_max = apis[i]->version_max;
     }
     request_count_error(take_r, error);
-    request_begin_answer(take_r, &w);
-    api_versions_response_encode(&w, request_version(take_r), &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, api_versions, &a);
 }
 
 void serve_api_versions(struct request *take_r)
 {
-    struct api_versions_request q;
     const struct api *apis[APIS_MAX];
-    api_versions_request_decode(&take_r->body, request_version(take_r), &take_r->arena, &q);
-    if (!reader_ok(&take_r->body)) {
-        request_hang_up(take_r, "malformed ApiVersions request");
-        return;
-    }
     size_t n = service_apis(take_r->service, take_r->listener, apis, APIS_MAX);
     answer(take_r, KAFKA_NONE, apis, n);
 }

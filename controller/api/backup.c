@@ -12,11 +12,8 @@
 
 static void answer(struct request *take_r, const struct backup_response *a)
 {
-    struct writer w;
     request_count_error(take_r, a->error_code);
-    request_begin_answer(take_r, &w);
-    backup_response_encode(&w, 0, a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, backup, a);
 }
 
 void refuse_backup(struct request *take_r, enum status why, const char *text)
@@ -75,12 +72,6 @@ static enum status check(struct request *r, const char **why)
 
 void serve_backup(struct request *take_r)
 {
-    struct backup_request q;
-    backup_request_decode(&take_r->body, 0, &take_r->arena, &q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "malformed Backup request");
-        return;
-    }
     const char *why = NULL;
     enum status s = check(take_r, &why);
     if (s != STATUS_OK) {

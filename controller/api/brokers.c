@@ -31,11 +31,8 @@ static void on_registered(struct command_op *op, enum status result);
 
 static void answer_register(struct request *take_r, const struct broker_register_response *a)
 {
-    struct writer w;
     request_count_error(take_r, a->error_code);
-    request_begin_answer(take_r, &w);
-    broker_register_response_encode(&w, 0, a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, broker_register, a);
 }
 
 void refuse_broker_register(struct request *take_r, enum status why, const char *text)
@@ -165,11 +162,7 @@ void serve_broker_register(struct request *take_r)
     struct err err = { { 0 } };
     x->request = take_r;
     x->controller = controller_of(take_r);
-    broker_register_request_decode(&take_r->body, 0, &take_r->arena, &x->q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "malformed BrokerRegister request");
-        return;
-    }
+    x->q = *REQUEST_DECODED(take_r, broker_register);
     if (!controller_leads(x->controller)) {
         refuse_broker_register(take_r, STATUS_NOT_LEADER, "this controller is not the leader");
         return;
@@ -211,7 +204,6 @@ static void answer_heartbeat(struct request *take_r, enum status result, const c
 {
     struct controller *c = controller_of(take_r);
     struct broker_heartbeat_response a;
-    struct writer w;
     broker_heartbeat_response_init(&a);
     a.error_code = status_code(result);
     a.error_message = result == STATUS_OK ? SLICE_NULL : slice_of_text(text);
@@ -220,9 +212,7 @@ static void answer_heartbeat(struct request *take_r, enum status result, const c
     a.version = store_facts(metadata_group_store(c->metadata))->version;
     a.wants_full = wants_full;
     request_count_error(take_r, a.error_code);
-    request_begin_answer(take_r, &w);
-    broker_heartbeat_response_encode(&w, 0, &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, broker_heartbeat, &a);
 }
 
 void refuse_broker_heartbeat(struct request *take_r, enum status why, const char *text)
@@ -233,28 +223,27 @@ void refuse_broker_heartbeat(struct request *take_r, enum status why, const char
 static void take_heartbeat(struct request *take_r)
 {
     struct controller *c = controller_of(take_r);
-    struct broker_heartbeat_request q;
+    const struct broker_heartbeat_request *q = REQUEST_DECODED(take_r, broker_heartbeat);
     bool wants_full = false;
-    broker_heartbeat_request_decode(&take_r->body, 0, &take_r->arena, &q);
-    if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL) {
-        request_hang_up(take_r, "malformed BrokerHeartbeat request");
+    if (take_r->caller == NULL) {
+        request_hang_up(take_r, "the connection has closed");
         return;
     }
     if (!controller_leads(c)) {
         answer_heartbeat(take_r, STATUS_NOT_LEADER, "this controller is not the leader", false);
         return;
     }
-    if (q.node_id != take_r->caller->greeting.process.node_id) {
+    if (q->node_id != take_r->caller->greeting.process.node_id) {
         answer_heartbeat(take_r, STATUS_DENIED,
                          "the heartbeat names a different broker than the handshake on this "
                          "connection",
                          false);
         return;
     }
-    uint64_t rest_us = (uint64_t)q.replicas.n * REST_US_PER_REPLICA;
+    uint64_t rest_us = (uint64_t)q->replicas.n * REST_US_PER_REPLICA;
     if (rest_us >= REST_US_MIN) c->heartbeats_rest_until_us = env_now_us(c->env) + rest_us;
-    enum status s = sessions_heartbeat(c->sessions, &q, &wants_full);
-    if (s == STATUS_OK) broker_rules_note(c->broker_rules, &q);
+    enum status s = sessions_heartbeat(c->sessions, q, &wants_full);
+    if (s == STATUS_OK) broker_rules_note(c->broker_rules, q);
     answer_heartbeat(take_r, s,
                      s == STATUS_NOT_FOUND ? "the broker has no session and must register again"
                                            : status_text(s),
@@ -319,11 +308,8 @@ static void on_allocated(struct command_op *op, enum status result);
 
 static void answer_allocate(struct request *take_r, const struct allocate_producer_ids_response *a)
 {
-    struct writer w;
     request_count_error(take_r, a->error_code);
-    request_begin_answer(take_r, &w);
-    allocate_producer_ids_response_encode(&w, 0, a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, allocate_producer_ids, a);
 }
 
 void refuse_allocate_producer_ids(struct request *take_r, enum status why, const char *text)
@@ -339,12 +325,11 @@ void refuse_allocate_producer_ids(struct request *take_r, enum status why, const
 void serve_allocate_producer_ids(struct request *take_r)
 {
     struct controller *c = controller_of(take_r);
-    struct allocate_producer_ids_request q;
+    const struct allocate_producer_ids_request *q = REQUEST_DECODED(take_r, allocate_producer_ids);
     struct metadata_command m = { .kind = METADATA_COMMAND_ALLOCATE_PRODUCER_IDS };
-    allocate_producer_ids_request_decode(&take_r->body, 0, &take_r->arena, &q);
     struct allocation *x = arena_alloc(&take_r->arena, sizeof *x);
-    if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL) {
-        request_hang_up(take_r, "malformed AllocateProducerIds request");
+    if (take_r->caller == NULL) {
+        request_hang_up(take_r, "the connection has closed");
         return;
     }
     if (!controller_leads(c)) {
@@ -352,15 +337,15 @@ void serve_allocate_producer_ids(struct request *take_r)
                                      "this controller is not the leader");
         return;
     }
-    if (q.broker_id != take_r->caller->greeting.process.node_id) {
+    if (q->broker_id != take_r->caller->greeting.process.node_id) {
         refuse_allocate_producer_ids(
             take_r, STATUS_DENIED,
             "the request names a different broker than the handshake on this connection");
         return;
     }
     metadata_command_allocate_producer_ids_init(&m.allocate_producer_ids);
-    m.allocate_producer_ids.broker_id = q.broker_id;
-    m.allocate_producer_ids.boot = q.boot;
+    m.allocate_producer_ids.broker_id = q->broker_id;
+    m.allocate_producer_ids.boot = q->boot;
     m.allocate_producer_ids.count = PRODUCER_IDS_MAX;
     x->request = take_r;
     x->op.cb = on_allocated;

@@ -10,32 +10,20 @@
 
 static void describe_quotas(struct admin_call *take_c, struct admin_outcome refusal)
 {
-    struct describe_client_quotas_request q;
+    const struct describe_client_quotas_request *q = ADMIN_DECODED(take_c, describe_client_quotas);
     struct describe_client_quotas_response a;
-    struct writer w;
-    describe_client_quotas_request_decode(&take_c->body, take_c->version, take_c->arena, &q);
-    if (!admin_decoded(take_c)) return;
-    if (!access_describe_quotas(access_of_call(take_c), &q, access_error_of(refusal), take_c->arena,
+    if (!access_describe_quotas(access_of_call(take_c), q, access_error_of(refusal), take_c->arena,
                                 &a)) {
         admin_over_budget(take_c);
         return;
     }
     request_count_error(take_c->request, a.error_code);
-    admin_begin_answer(take_c, &w);
-    describe_client_quotas_response_encode(&w, take_c->version, &a);
-    admin_answer(take_c, &w);
+    ADMIN_RESPOND(take_c, describe_client_quotas, &a);
 }
 
-void serve_describe_client_quotas(struct request *take_r)
+static void serve_describe_client_quotas(struct admin_call *take_c)
 {
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) describe_quotas(c, access_check_read(c, ACL_OP_DESCRIBE_CONFIGS));
-}
-
-void refuse_describe_client_quotas(struct request *take_r, enum status why, const char *text)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) describe_quotas(c, admin_refusal(why, text));
+    describe_quotas(take_c, access_check_read(take_c, ACL_OP_DESCRIBE_CONFIGS));
 }
 
 /* ---- AlterClientQuotas ---- */
@@ -180,7 +168,6 @@ static void finish(struct access_change *change, struct admin_outcome outcome)
 {
     struct alteration *x = CONTAINER_OF(change, struct alteration, change);
     struct admin_call *c = change->call;
-    struct writer w;
     audit_rows(c, "delete", &x->command.alter_quotas.deletions, outcome);
     audit_rows(c, "set", &x->command.alter_quotas.upsertions, outcome);
     for (uint32_t i = 0; i < x->a.entries.n; i++) {
@@ -191,9 +178,7 @@ static void finish(struct access_change *change, struct admin_outcome outcome)
         }
         request_count_error(c->request, result->error_code);
     }
-    admin_begin_answer(c, &w);
-    alter_client_quotas_response_encode(&w, c->version, &x->a);
-    admin_answer(c, &w);
+    ADMIN_RESPOND(c, alter_client_quotas, &x->a);
 }
 
 static void alter_quotas(struct admin_call *take_c, struct admin_outcome refusal)
@@ -207,8 +192,7 @@ static void alter_quotas(struct admin_call *take_c, struct admin_outcome refusal
     x->change = (struct access_change){ .call = take_c, .on_done = finish };
     x->command.kind = METADATA_COMMAND_ALTER_QUOTAS;
     metadata_command_alter_quotas_init(body);
-    alter_client_quotas_request_decode(&take_c->body, take_c->version, take_c->arena, &x->q);
-    if (!admin_decoded(take_c)) return;
+    x->q = *ADMIN_DECODED(take_c, alter_client_quotas);
     uint64_t ops = 0;
     for (uint32_t i = 0; i < x->q.entries.n; i++) ops += x->q.entries.at[i].ops.n;
     refusal = access_check_count(take_c, refusal, ops > x->q.entries.n ? ops : x->q.entries.n);
@@ -221,19 +205,12 @@ static void alter_quotas(struct admin_call *take_c, struct admin_outcome refusal
         access_change_start(&x->change, &x->command);
 }
 
-void admin_serve_alter_client_quotas(struct admin_call *take_c)
+static void serve_alter_client_quotas(struct admin_call *take_c)
 {
     alter_quotas(take_c, access_check_change(take_c, ACL_OP_ALTER_CONFIGS));
 }
 
-void serve_alter_client_quotas(struct request *take_r)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) admin_serve_alter_client_quotas(c);
-}
-
-void refuse_alter_client_quotas(struct request *take_r, enum status why, const char *text)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) alter_quotas(c, admin_refusal(why, text));
-}
+const struct admin_api admin_describe_client_quotas = { .serve = serve_describe_client_quotas,
+                                                        .is_forwarded = false };
+const struct admin_api admin_alter_client_quotas = { .serve = serve_alter_client_quotas,
+                                                     .is_forwarded = true };

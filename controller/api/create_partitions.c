@@ -42,12 +42,9 @@ static void on_running(struct wait *w, enum status result);
 static void answer(struct grow *x)
 {
     struct admin_call *c = x->call;
-    struct writer w;
     for (uint32_t i = 0; i < x->a.results.n; i++)
         request_count_error(c->request, x->a.results.at[i].error_code);
-    admin_begin_answer(c, &w);
-    create_partitions_response_encode(&w, c->version, &x->a);
-    admin_answer(c, &w);
+    ADMIN_RESPOND(c, create_partitions, &x->a);
 }
 
 static void done(struct grow *x)
@@ -237,7 +234,7 @@ static void on_running(struct wait *w, enum status result)
                                "The partitions were created, but not all of them are online yet."));
 }
 
-void admin_serve_create_partitions(struct admin_call *take_c)
+static void serve_create_partitions(struct admin_call *take_c)
 {
     struct grow *x = arena_alloc(take_c->arena, sizeof *x);
     if (x == NULL) {
@@ -245,10 +242,10 @@ void admin_serve_create_partitions(struct admin_call *take_c)
         return;
     }
     x->call = take_c;
-    create_partitions_request_decode(&take_c->body, take_c->version, take_c->arena, &x->q);
-    if (!admin_decoded(take_c)) return;
-    if (!controller_leads(take_c->controller)) {
-        fail_all(x, admin_not_leading(take_c));
+    x->q = *ADMIN_DECODED(take_c, create_partitions);
+    struct admin_outcome refusal = admin_admit(take_c);
+    if (refusal.code != 0) {
+        fail_all(x, refusal);
         return;
     }
     x->growths = arena_array(take_c->arena, x->q.topics.n, sizeof *x->growths);
@@ -268,16 +265,5 @@ void admin_serve_create_partitions(struct admin_call *take_c)
     done(x);
 }
 
-void serve_create_partitions(struct request *take_r)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) admin_serve_create_partitions(c);
-}
-
-void refuse_create_partitions(struct request *take_r, enum status why, const char *text)
-{
-    struct grow x = { .call = admin_call_of(take_r) };
-    if (x.call == NULL) return;
-    create_partitions_request_decode(&x.call->body, x.call->version, x.call->arena, &x.q);
-    if (admin_decoded(x.call)) fail_all(&x, admin_refusal(why, text));
-}
+const struct admin_api admin_create_partitions = { .serve = serve_create_partitions,
+                                                   .is_forwarded = true };

@@ -75,16 +75,13 @@ static bool is_elsewhere(const struct create_topics_response *a)
 
 static void answer(struct admin_call *take_c, const struct create_topics_response *a)
 {
-    struct writer w;
     if (take_c->is_forwarded && is_elsewhere(a)) {
         admin_send_on(take_c);
         return;
     }
     for (uint32_t i = 0; i < a->topics.n; i++)
         request_count_error(take_c->request, a->topics.at[i].error_code);
-    admin_begin_answer(take_c, &w);
-    create_topics_response_encode(&w, take_c->version, a);
-    admin_answer(take_c, &w);
+    ADMIN_RESPOND(take_c, create_topics, a);
 }
 
 static bool results_init(struct create *x)
@@ -561,7 +558,7 @@ static uint64_t timeout_of(const struct create *x)
     return timeout_ms > 0 ? (uint64_t)timeout_ms : 0;
 }
 
-void admin_serve_create_topics(struct admin_call *take_c)
+static void serve_create_topics(struct admin_call *take_c)
 {
     struct create *x = arena_alloc(take_c->arena, sizeof *x);
     if (x == NULL) {
@@ -569,10 +566,10 @@ void admin_serve_create_topics(struct admin_call *take_c)
         return;
     }
     x->call = take_c;
-    create_topics_request_decode(&take_c->body, take_c->version, take_c->arena, &x->q);
-    if (!admin_decoded(take_c)) return;
-    if (!controller_leads(take_c->controller)) {
-        fail_all(x, admin_not_leading(take_c));
+    x->q = *ADMIN_DECODED(take_c, create_topics);
+    struct admin_outcome refusal = admin_admit(take_c);
+    if (refusal.code != 0) {
+        fail_all(x, refusal);
         return;
     }
     x->creations = arena_array(take_c->arena, x->q.topics.n, sizeof *x->creations);
@@ -595,16 +592,4 @@ void admin_serve_create_topics(struct admin_call *take_c)
     done(x);
 }
 
-void serve_create_topics(struct request *take_r)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) admin_serve_create_topics(c);
-}
-
-void refuse_create_topics(struct request *take_r, enum status why, const char *text)
-{
-    struct create x = { .call = admin_call_of(take_r) };
-    if (x.call == NULL) return;
-    create_topics_request_decode(&x.call->body, x.call->version, x.call->arena, &x.q);
-    if (admin_decoded(x.call)) fail_all(&x, admin_refusal(why, text));
-}
+const struct admin_api admin_create_topics = { .serve = serve_create_topics, .is_forwarded = true };

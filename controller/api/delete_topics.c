@@ -36,13 +36,10 @@ static void on_deleting(struct command_op *op, enum status result);
 static void answer(struct delete *x)
 {
     struct admin_call *c = x->call;
-    struct writer w;
     HASH_CLEAR(hh, x->begun);
     for (uint32_t i = 0; i < x->a.topics.n; i++)
         request_count_error(c->request, x->a.topics.at[i].error_code);
-    admin_begin_answer(c, &w);
-    delete_topics_response_encode(&w, c->version, &x->a);
-    admin_answer(c, &w);
+    ADMIN_RESPOND(c, delete_topics, &x->a);
 }
 
 static void done(struct delete *x)
@@ -168,7 +165,7 @@ static void on_deleting(struct command_op *op, enum status result)
     finish(d, admin_outcome_of(d->all->call, result, &op->applied));
 }
 
-void admin_serve_delete_topics(struct admin_call *take_c)
+static void serve_delete_topics(struct admin_call *take_c)
 {
     struct delete *x = arena_alloc(take_c->arena, sizeof *x);
     if (x == NULL) {
@@ -176,10 +173,10 @@ void admin_serve_delete_topics(struct admin_call *take_c)
         return;
     }
     x->call = take_c;
-    delete_topics_request_decode(&take_c->body, take_c->version, take_c->arena, &x->q);
-    if (!admin_decoded(take_c)) return;
-    if (!controller_leads(take_c->controller)) {
-        fail_all(x, admin_not_leading(take_c));
+    x->q = *ADMIN_DECODED(take_c, delete_topics);
+    struct admin_outcome refusal = admin_admit(take_c);
+    if (refusal.code != 0) {
+        fail_all(x, refusal);
         return;
     }
     if (results_init(x))
@@ -196,16 +193,4 @@ void admin_serve_delete_topics(struct admin_call *take_c)
     done(x);
 }
 
-void serve_delete_topics(struct request *take_r)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) admin_serve_delete_topics(c);
-}
-
-void refuse_delete_topics(struct request *take_r, enum status why, const char *text)
-{
-    struct delete x = { .call = admin_call_of(take_r) };
-    if (x.call == NULL) return;
-    delete_topics_request_decode(&x.call->body, x.call->version, x.call->arena, &x.q);
-    if (admin_decoded(x.call)) fail_all(&x, admin_refusal(why, text));
-}
+const struct admin_api admin_delete_topics = { .serve = serve_delete_topics, .is_forwarded = true };

@@ -18,12 +18,9 @@ struct describe {
 static void answer(struct describe *x)
 {
     struct admin_call *c = x->call;
-    struct writer w;
     for (uint32_t i = 0; i < x->a.results.n; i++)
         request_count_error(c->request, x->a.results.at[i].error_code);
-    admin_begin_answer(c, &w);
-    describe_configs_response_encode(&w, c->version, &x->a);
-    admin_answer(c, &w);
+    ADMIN_RESPOND(c, describe_configs, &x->a);
 }
 
 static bool results_init(struct describe *x)
@@ -95,11 +92,10 @@ static void describe_topic(struct describe *x, const struct describe_configs_res
         if (is_asked(asked, topic_option(i)->name)) show(x, r, topic_option(i), &settings);
 }
 
-void admin_serve_describe_configs(struct admin_call *take_c)
+static void serve_describe_configs(struct admin_call *take_c)
 {
     struct describe x = { .call = take_c };
-    describe_configs_request_decode(&take_c->body, take_c->version, take_c->arena, &x.q);
-    if (!admin_decoded(take_c)) return;
+    x.q = *ADMIN_DECODED(take_c, describe_configs);
     if (!results_init(&x)) {
         admin_over_budget(take_c);
         return;
@@ -109,9 +105,10 @@ void admin_serve_describe_configs(struct admin_call *take_c)
     for (uint32_t i = 0; i < x.q.resources.n; i++) {
         struct describe_configs_result *r = &x.a.results.at[i];
         struct acl_resource guard = acl_resource_of_configs(r->type, r->name);
-        struct admin_outcome o =
-            leads ? admin_authorize(take_c, ACL_OP_DESCRIBE_CONFIGS, guard.type, guard.name)
-                  : admin_not_leading(take_c);
+        struct admin_outcome o = take_c->refusal;
+        if (o.code == 0)
+            o = leads ? admin_authorize(take_c, ACL_OP_DESCRIBE_CONFIGS, guard.type, guard.name)
+                      : admin_not_leading(take_c);
         if (o.code != 0)
             fail(r, o);
         else if (x.q.resources.at[i].type != RESOURCE_TOPIC)
@@ -126,22 +123,5 @@ void admin_serve_describe_configs(struct admin_call *take_c)
     answer(&x);
 }
 
-void serve_describe_configs(struct request *take_r)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) admin_serve_describe_configs(c);
-}
-
-void refuse_describe_configs(struct request *take_r, enum status why, const char *text)
-{
-    struct describe x = { .call = admin_call_of(take_r) };
-    if (x.call == NULL) return;
-    describe_configs_request_decode(&x.call->body, x.call->version, x.call->arena, &x.q);
-    if (!admin_decoded(x.call)) return;
-    if (!results_init(&x)) {
-        admin_over_budget(x.call);
-        return;
-    }
-    for (uint32_t i = 0; i < x.a.results.n; i++) fail(&x.a.results.at[i], admin_refusal(why, text));
-    answer(&x);
-}
+const struct admin_api admin_describe_configs = { .serve = serve_describe_configs,
+                                                  .is_forwarded = true };

@@ -19,11 +19,8 @@ struct quorum_view {
 static void answer(struct quorum_view *x)
 {
     struct admin_call *c = x->call;
-    struct writer w;
     request_count_error(c->request, x->a.error_code);
-    admin_begin_answer(c, &w);
-    describe_quorum_response_encode(&w, c->version, &x->a);
-    admin_answer(c, &w);
+    ADMIN_RESPOND(c, describe_quorum, &x->a);
 }
 
 static void fail(struct quorum_view *x, struct admin_outcome why)
@@ -156,12 +153,15 @@ static bool put_nodes(struct quorum_view *x)
     return true;
 }
 
-void admin_serve_describe_quorum(struct admin_call *take_c)
+static void serve_describe_quorum(struct admin_call *take_c)
 {
     struct quorum_view x = { .call = take_c };
     struct controller *c = take_c->controller;
-    describe_quorum_request_decode(&take_c->body, take_c->version, take_c->arena, &x.q);
-    if (!admin_decoded(take_c)) return;
+    x.q = *ADMIN_DECODED(take_c, describe_quorum);
+    if (take_c->refusal.code != 0) {
+        fail(&x, take_c->refusal);
+        return;
+    }
     if (!controller_leads(c) || !metadata_group_may_answer(c->metadata)) {
         fail(&x, admin_not_leading(take_c));
         return;
@@ -181,16 +181,5 @@ void admin_serve_describe_quorum(struct admin_call *take_c)
         admin_over_budget(take_c);
 }
 
-void serve_describe_quorum(struct request *take_r)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) admin_serve_describe_quorum(c);
-}
-
-void refuse_describe_quorum(struct request *take_r, enum status why, const char *text)
-{
-    struct quorum_view x = { .call = admin_call_of(take_r) };
-    if (x.call == NULL) return;
-    describe_quorum_request_decode(&x.call->body, x.call->version, x.call->arena, &x.q);
-    if (admin_decoded(x.call)) fail(&x, admin_refusal(why, text));
-}
+const struct admin_api admin_describe_quorum = { .serve = serve_describe_quorum,
+                                                 .is_forwarded = true };

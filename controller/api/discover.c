@@ -8,11 +8,8 @@
 
 static void answer(struct request *take_r, const struct controller_discover_response *a)
 {
-    struct writer w;
     request_count_error(take_r, a->error_code);
-    request_begin_answer(take_r, &w);
-    controller_discover_response_encode(&w, 0, a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, controller_discover, a);
 }
 
 /* A folder that it names joins under that id at once (founder.c): who lags names none, for by now that one
@@ -40,13 +37,10 @@ static bool add_members(struct controller *c, struct arena *arena,
 void serve_controller_discover(struct request *take_r)
 {
     struct controller *c = controller_of(take_r);
-    struct controller_discover_request q;
     struct controller_discover_response a;
-    controller_discover_request_decode(&take_r->body, 0, &take_r->arena, &q);
     controller_discover_response_init(&a);
-    if (reader_done(&take_r->body) != STATUS_OK ||
-        !founder_describe(c->founder, &take_r->arena, &a) || !add_members(c, &take_r->arena, &a)) {
-        request_hang_up(take_r, "malformed ControllerDiscover request");
+    if (!founder_describe(c->founder, &take_r->arena, &a) || !add_members(c, &take_r->arena, &a)) {
+        request_hang_up(take_r, "ControllerDiscover exceeds the memory limit of one request");
         return;
     }
     a.term = metadata_group_term(c->metadata);
@@ -73,12 +67,9 @@ void serve_genesis(struct request *take_r)
 void refuse_genesis(struct request *take_r, enum status why, const char *text)
 {
     struct genesis_response a;
-    struct writer w;
     genesis_response_init(&a);
     a.error_code = status_code(why);
     a.error_message = slice_of_text(text);
     request_count_error(take_r, a.error_code);
-    request_begin_answer(take_r, &w);
-    genesis_response_encode(&w, 0, &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, genesis, &a);
 }

@@ -31,14 +31,11 @@ static void on_elected(struct wait *w, enum status result);
 static void answer(struct elect *x)
 {
     struct admin_call *c = x->call;
-    struct writer w;
     request_count_error(c->request, x->a.error_code);
     for (uint32_t i = 0; i < x->a.topics.n; i++)
         for (uint32_t j = 0; j < x->a.topics.at[i].partitions.n; j++)
             request_count_error(c->request, x->a.topics.at[i].partitions.at[j].error_code);
-    admin_begin_answer(c, &w);
-    elect_leaders_response_encode(&w, c->version, &x->a);
-    admin_answer(c, &w);
+    ADMIN_RESPOND(c, elect_leaders, &x->a);
 }
 
 /* Version 0 has no error but the partitions'. */
@@ -233,7 +230,7 @@ static void on_elected(struct wait *w, enum status result)
     answer(x);
 }
 
-void admin_serve_elect_leaders(struct admin_call *take_c)
+static void serve_elect_leaders(struct admin_call *take_c)
 {
     struct controller *c = take_c->controller;
     struct elect *x = arena_alloc(take_c->arena, sizeof *x);
@@ -242,10 +239,10 @@ void admin_serve_elect_leaders(struct admin_call *take_c)
         return;
     }
     x->call = take_c;
-    elect_leaders_request_decode(&take_c->body, take_c->version, take_c->arena, &x->q);
-    if (!admin_decoded(take_c)) return;
-    if (!controller_leads(c)) {
-        fail_all(x, admin_not_leading(take_c));
+    x->q = *ADMIN_DECODED(take_c, elect_leaders);
+    struct admin_outcome refusal = admin_admit(take_c);
+    if (refusal.code != 0) {
+        fail_all(x, refusal);
         return;
     }
     struct admin_outcome denial = admin_authorize_cluster(take_c, ACL_OP_ALTER);
@@ -278,16 +275,4 @@ void admin_serve_elect_leaders(struct admin_call *take_c)
     wait_start(c, &x->wait, for_ms);
 }
 
-void serve_elect_leaders(struct request *take_r)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) admin_serve_elect_leaders(c);
-}
-
-void refuse_elect_leaders(struct request *take_r, enum status why, const char *text)
-{
-    struct elect x = { .call = admin_call_of(take_r) };
-    if (x.call == NULL) return;
-    elect_leaders_request_decode(&x.call->body, x.call->version, x.call->arena, &x.q);
-    if (admin_decoded(x.call)) fail_all(&x, admin_refusal(why, text));
-}
+const struct admin_api admin_elect_leaders = { .serve = serve_elect_leaders, .is_forwarded = true };

@@ -173,11 +173,8 @@ static struct buf *add_access(const struct watch *w, struct cluster_image *image
 
 static void answer(struct request *take_r, struct get_topic_metadata_response *a)
 {
-    struct writer w;
     request_count_error(take_r, a->error_code);
-    request_begin_answer(take_r, &w);
-    get_topic_metadata_response_encode(&w, 0, a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, get_topic_metadata, a);
 }
 
 static void answer_no(struct request *take_r, enum status why, const char *text)
@@ -371,11 +368,7 @@ void serve_get_topic_metadata(struct request *take_r)
 {
     struct watch *w = arena_alloc(&take_r->arena, sizeof *w);
     request_let_pass(take_r); /* signs of life */
-    get_topic_metadata_request_decode(&take_r->body, 0, &take_r->arena, &w->q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "malformed GetTopicMetadata request");
-        return;
-    }
+    w->q = *REQUEST_DECODED(take_r, get_topic_metadata);
     w->request = take_r;
     w->controller = controller_of(take_r);
     if (take_r->caller != NULL) w->alive_told = watcher_of(take_r->caller)->alive_told;

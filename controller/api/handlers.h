@@ -2,7 +2,7 @@
  * whose caller was authenticated, checks its permissions (common/rpc/authorize.h) and answers it
  * exactly once (common/rpc/request.h).
  *
- * Kafka's admin APIs come directly or in a Forward (api/admin.h): the same code answers both. */
+ * Kafka's admin APIs are not here: each is a struct admin_api (admin.h). */
 #ifndef FLOTILLA_CONTROLLER_API_HANDLERS_H
 #define FLOTILLA_CONTROLLER_API_HANDLERS_H
 
@@ -27,24 +27,6 @@ void serve_relay(struct request *take_r);                 /* 1024 */
 /* ---- Kafka's, direct ---- */
 
 void serve_api_versions(struct request *take_r);
-void serve_create_topics(struct request *take_r);
-void serve_delete_topics(struct request *take_r);
-void serve_create_partitions(struct request *take_r);
-void serve_describe_configs(struct request *take_r);
-void serve_alter_configs(struct request *take_r);
-void serve_incremental_alter_configs(struct request *take_r);
-void serve_elect_leaders(struct request *take_r);
-void serve_alter_partition_reassignments(struct request *take_r);
-void serve_list_partition_reassignments(struct request *take_r);
-void serve_describe_quorum(struct request *take_r);
-void serve_unregister_broker(struct request *take_r);
-void serve_describe_acls(struct request *take_r);
-void serve_create_acls(struct request *take_r);
-void serve_delete_acls(struct request *take_r);
-void serve_describe_client_quotas(struct request *take_r);
-void serve_alter_client_quotas(struct request *take_r);
-void serve_describe_user_scram_credentials(struct request *take_r);
-void serve_alter_user_scram_credentials(struct request *take_r);
 bool serve_unsupported(struct request *take_r);
 
 /* ---- "no", in each API's own form ---- */
@@ -59,26 +41,6 @@ void refuse_genesis(struct request *take_r, enum status why, const char *text);
 void refuse_cluster_status(struct request *take_r, enum status why, const char *text);
 void refuse_admin_command(struct request *take_r, enum status why, const char *text);
 void refuse_forward(struct request *take_r, enum status why, const char *text);
-void refuse_create_topics(struct request *take_r, enum status why, const char *text);
-void refuse_delete_topics(struct request *take_r, enum status why, const char *text);
-void refuse_create_partitions(struct request *take_r, enum status why, const char *text);
-void refuse_describe_configs(struct request *take_r, enum status why, const char *text);
-void refuse_alter_configs(struct request *take_r, enum status why, const char *text);
-void refuse_incremental_alter_configs(struct request *take_r, enum status why, const char *text);
-void refuse_elect_leaders(struct request *take_r, enum status why, const char *text);
-void refuse_alter_partition_reassignments(struct request *take_r, enum status why,
-                                          const char *text);
-void refuse_list_partition_reassignments(struct request *take_r, enum status why, const char *text);
-void refuse_describe_quorum(struct request *take_r, enum status why, const char *text);
-void refuse_unregister_broker(struct request *take_r, enum status why, const char *text);
-void refuse_describe_acls(struct request *take_r, enum status why, const char *text);
-void refuse_create_acls(struct request *take_r, enum status why, const char *text);
-void refuse_delete_acls(struct request *take_r, enum status why, const char *text);
-void refuse_describe_client_quotas(struct request *take_r, enum status why, const char *text);
-void refuse_alter_client_quotas(struct request *take_r, enum status why, const char *text);
-void refuse_describe_user_scram_credentials(struct request *take_r, enum status why,
-                                            const char *text);
-void refuse_alter_user_scram_credentials(struct request *take_r, enum status why, const char *text);
 void refuse_revoke_certificate(struct request *take_r, enum status why, const char *text);
 
 /* ---- what happens meanwhile ---- */

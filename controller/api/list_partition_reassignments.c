@@ -16,11 +16,8 @@ struct list_moves {
 static void answer(struct list_moves *x)
 {
     struct admin_call *c = x->call;
-    struct writer w;
     request_count_error(c->request, x->a.error_code);
-    admin_begin_answer(c, &w);
-    list_partition_reassignments_response_encode(&w, c->version, &x->a);
-    admin_answer(c, &w);
+    ADMIN_RESPOND(c, list_partition_reassignments, &x->a);
 }
 
 static void fail(struct list_moves *x, struct admin_outcome why)
@@ -117,12 +114,14 @@ static bool list_all(struct list_moves *x)
     return true;
 }
 
-void admin_serve_list_partition_reassignments(struct admin_call *take_c)
+static void serve_list_partition_reassignments(struct admin_call *take_c)
 {
     struct list_moves x = { .call = take_c };
-    list_partition_reassignments_request_decode(&take_c->body, take_c->version, take_c->arena,
-                                                &x.q);
-    if (!admin_decoded(take_c)) return;
+    x.q = *ADMIN_DECODED(take_c, list_partition_reassignments);
+    if (take_c->refusal.code != 0) {
+        fail(&x, take_c->refusal);
+        return;
+    }
     if (!controller_leads(take_c->controller) ||
         !metadata_group_may_answer(take_c->controller->metadata)) {
         fail(&x, admin_not_leading(take_c));
@@ -141,17 +140,6 @@ void admin_serve_list_partition_reassignments(struct admin_call *take_c)
         admin_over_budget(take_c);
 }
 
-void serve_list_partition_reassignments(struct request *take_r)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) admin_serve_list_partition_reassignments(c);
-}
-
-void refuse_list_partition_reassignments(struct request *take_r, enum status why, const char *text)
-{
-    struct list_moves x = { .call = admin_call_of(take_r) };
-    if (x.call == NULL) return;
-    list_partition_reassignments_request_decode(&x.call->body, x.call->version, x.call->arena,
-                                                &x.q);
-    if (admin_decoded(x.call)) fail(&x, admin_refusal(why, text));
-}
+const struct admin_api admin_list_partition_reassignments = {
+    .serve = serve_list_partition_reassignments, .is_forwarded = true
+};

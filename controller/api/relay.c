@@ -238,12 +238,11 @@ static void on_gone(struct request *r)
 void serve_relay(struct request *take_r)
 {
     struct controller *c = controller_of(take_r);
-    struct relay_request q;
+    const struct relay_request *q = REQUEST_DECODED(take_r, relay);
     struct incoming *incoming = arena_alloc(&take_r->arena, sizeof *incoming);
     request_let_pass(take_r);
-    relay_request_decode(&take_r->body, 0, &take_r->arena, &q);
-    if (incoming == NULL || reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "malformed Relay request");
+    if (incoming == NULL) {
+        request_hang_up(take_r, "Relay exceeds the memory limit of one request");
         return;
     }
     if (!controller_leads(c)) {
@@ -254,5 +253,5 @@ void serve_relay(struct request *take_r)
     incoming->route.cb = on_routed;
     take_r->user = incoming;
     take_r->on_gone = on_gone;
-    relay_route_start(c, &incoming->route, &q);
+    relay_route_start(c, &incoming->route, q);
 }

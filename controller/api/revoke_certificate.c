@@ -30,16 +30,13 @@ static enum status status_of(struct admin_outcome outcome)
 static void respond(struct admin_call *take_c, struct admin_outcome outcome)
 {
     struct revoke_certificate_response a;
-    struct writer w;
     revoke_certificate_response_init(&a);
     a.error_code = status_code(status_of(outcome));
     a.error_message = outcome.text;
     a.leader_id = controller_leader(take_c->controller);
     if (outcome.code == 0) a.revocations = access_rows(access_of_call(take_c))->revocations;
     request_count_error(take_c->request, a.error_code);
-    admin_begin_answer(take_c, &w);
-    revoke_certificate_response_encode(&w, 0, &a);
-    admin_answer(take_c, &w);
+    ADMIN_RESPOND(take_c, revoke_certificate, &a);
 }
 
 static void finish(struct access_change *change, struct admin_outcome outcome)
@@ -77,8 +74,7 @@ void serve_revoke_certificate(struct request *take_r)
         admin_over_budget(c);
         return;
     }
-    revoke_certificate_request_decode(&c->body, 0, c->arena, &x->q);
-    if (!admin_decoded(c)) return;
+    x->q = *ADMIN_DECODED(c, revoke_certificate);
     struct admin_outcome refusal = check(c, &x->q);
     if (refusal.code != 0 || x->q.action == REVOKE_CERTIFICATE_ACTION_LIST) {
         respond(c, refusal);

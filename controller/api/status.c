@@ -28,11 +28,8 @@ struct status_answer {
 
 static void answer(struct request *take_r, const struct cluster_status_response *a)
 {
-    struct writer w;
     request_count_error(take_r, a->error_code);
-    request_begin_answer(take_r, &w);
-    cluster_status_response_encode(&w, 0, a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, cluster_status, a);
 }
 
 void refuse_cluster_status(struct request *take_r, enum status why, const char *text)
@@ -374,11 +371,7 @@ void serve_cluster_status(struct request *take_r)
     struct status_answer x = { .request = take_r,
                                .controller = controller_of(take_r),
                                .arena = &take_r->arena };
-    cluster_status_request_decode(&take_r->body, 0, &take_r->arena, &x.q);
-    if (reader_done(&take_r->body) != STATUS_OK) {
-        request_hang_up(take_r, "malformed ClusterStatus request");
-        return;
-    }
+    x.q = *REQUEST_DECODED(take_r, cluster_status);
     if (!request_may_cluster(take_r, ACL_OP_DESCRIBE)) {
         refuse_cluster_status(take_r, STATUS_DENIED,
                               "the principal has no Describe permission on the cluster");

@@ -15,17 +15,14 @@ static void on_removed(struct command_op *op, enum status result);
 static void answer(struct admin_call *c, struct admin_outcome o)
 {
     struct unregister_broker_response a;
-    struct writer w;
     unregister_broker_response_init(&a);
     a.error_code = o.code;
     a.error_message = o.text;
     request_count_error(c->request, a.error_code);
-    admin_begin_answer(c, &w);
-    unregister_broker_response_encode(&w, c->version, &a);
-    admin_answer(c, &w);
+    ADMIN_RESPOND(c, unregister_broker, &a);
 }
 
-void admin_serve_unregister_broker(struct admin_call *take_c)
+static void serve_unregister_broker(struct admin_call *take_c)
 {
     struct metadata_command m = { .kind = METADATA_COMMAND_REMOVE_BROKER };
     struct unregister *x = arena_alloc(take_c->arena, sizeof *x);
@@ -34,10 +31,10 @@ void admin_serve_unregister_broker(struct admin_call *take_c)
         return;
     }
     x->call = take_c;
-    unregister_broker_request_decode(&take_c->body, take_c->version, take_c->arena, &x->q);
-    if (!admin_decoded(take_c)) return;
-    if (!controller_leads(take_c->controller)) {
-        answer(take_c, admin_not_leading(take_c));
+    x->q = *ADMIN_DECODED(take_c, unregister_broker);
+    struct admin_outcome refusal = admin_admit(take_c);
+    if (refusal.code != 0) {
+        answer(take_c, refusal);
         return;
     }
     struct admin_outcome denial = admin_authorize_cluster(take_c, ACL_OP_ALTER);
@@ -60,17 +57,5 @@ static void on_removed(struct command_op *op, enum status result)
     answer(x->call, o);
 }
 
-void serve_unregister_broker(struct request *take_r)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) admin_serve_unregister_broker(c);
-}
-
-void refuse_unregister_broker(struct request *take_r, enum status why, const char *text)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    struct unregister_broker_request q;
-    if (c == NULL) return;
-    unregister_broker_request_decode(&c->body, c->version, c->arena, &q);
-    if (admin_decoded(c)) answer(c, admin_refusal(why, text));
-}
+const struct admin_api admin_unregister_broker = { .serve = serve_unregister_broker,
+                                                   .is_forwarded = true };

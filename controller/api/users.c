@@ -12,34 +12,21 @@
 
 static void describe_users(struct admin_call *take_c, struct admin_outcome refusal)
 {
-    struct describe_user_scram_credentials_request q;
+    const struct describe_user_scram_credentials_request *q =
+        ADMIN_DECODED(take_c, describe_user_scram_credentials);
     struct describe_user_scram_credentials_response a;
-    struct writer w;
-    describe_user_scram_credentials_request_decode(&take_c->body, take_c->version, take_c->arena,
-                                                   &q);
-    if (!admin_decoded(take_c)) return;
-    if (!access_describe_users(access_of_call(take_c), &q, access_error_of(refusal), take_c->arena,
+    if (!access_describe_users(access_of_call(take_c), q, access_error_of(refusal), take_c->arena,
                                &a)) {
         admin_over_budget(take_c);
         return;
     }
     request_count_error(take_c->request, a.error_code);
-    admin_begin_answer(take_c, &w);
-    describe_user_scram_credentials_response_encode(&w, take_c->version, &a);
-    admin_answer(take_c, &w);
+    ADMIN_RESPOND(take_c, describe_user_scram_credentials, &a);
 }
 
-void serve_describe_user_scram_credentials(struct request *take_r)
+static void serve_describe_user_scram_credentials(struct admin_call *take_c)
 {
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) describe_users(c, access_check_read(c, ACL_OP_DESCRIBE));
-}
-
-void refuse_describe_user_scram_credentials(struct request *take_r, enum status why,
-                                            const char *text)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) describe_users(c, admin_refusal(why, text));
+    describe_users(take_c, access_check_read(take_c, ACL_OP_DESCRIBE));
 }
 
 /* ---- AlterUserScramCredentials ---- */
@@ -189,7 +176,6 @@ static void finish(struct access_change *change, struct admin_outcome outcome)
 {
     struct alteration *x = CONTAINER_OF(change, struct alteration, change);
     struct admin_call *c = change->call;
-    struct writer w;
     for (uint32_t i = 0; i < x->a.results.n; i++) {
         struct alter_user_scram_credentials_result *result = &x->a.results.at[i];
         if (result->error_code == 0) {
@@ -199,9 +185,7 @@ static void finish(struct access_change *change, struct admin_outcome outcome)
         }
         request_count_error(c->request, result->error_code);
     }
-    admin_begin_answer(c, &w);
-    alter_user_scram_credentials_response_encode(&w, c->version, &x->a);
-    admin_answer(c, &w);
+    ADMIN_RESPOND(c, alter_user_scram_credentials, &x->a);
 }
 
 static void alter_users(struct admin_call *take_c, struct admin_outcome refusal)
@@ -214,9 +198,7 @@ static void alter_users(struct admin_call *take_c, struct admin_outcome refusal)
         return;
     }
     x->change = (struct access_change){ .call = take_c, .on_done = finish };
-    alter_user_scram_credentials_request_decode(&take_c->body, take_c->version, take_c->arena,
-                                                &x->q);
-    if (!admin_decoded(take_c)) return;
+    x->q = *ADMIN_DECODED(take_c, alter_user_scram_credentials);
     refusal = access_check_count(take_c, refusal, (uint64_t)x->q.deletions.n + x->q.upsertions.n);
     metadata_command_alter_credentials_init(body);
     bool fits = access_alter_users_results(&x->q, access_error_of(refusal), take_c->arena, &x->a) &&
@@ -234,19 +216,14 @@ static void alter_users(struct admin_call *take_c, struct admin_outcome refusal)
     }
 }
 
-void admin_serve_alter_user_scram_credentials(struct admin_call *take_c)
+static void serve_alter_user_scram_credentials(struct admin_call *take_c)
 {
     alter_users(take_c, access_check_change(take_c, ACL_OP_ALTER));
 }
 
-void serve_alter_user_scram_credentials(struct request *take_r)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) admin_serve_alter_user_scram_credentials(c);
-}
-
-void refuse_alter_user_scram_credentials(struct request *take_r, enum status why, const char *text)
-{
-    struct admin_call *c = admin_call_of(take_r);
-    if (c != NULL) alter_users(c, admin_refusal(why, text));
-}
+const struct admin_api admin_describe_user_scram_credentials = {
+    .serve = serve_describe_user_scram_credentials, .is_forwarded = false
+};
+const struct admin_api admin_alter_user_scram_credentials = {
+    .serve = serve_alter_user_scram_credentials, .is_forwarded = true
+};

@@ -24,25 +24,20 @@ static void answer(struct request *take_r, bool is_leader)
 {
     struct controller *c = controller_of(take_r);
     struct controller_verify_response a;
-    struct writer w;
     controller_verify_response_init(&a);
     a.is_leader = is_leader;
     a.node_id = c->config->node_id;
     a.term = metadata_group_term(c->metadata);
     a.cluster_id = c->node.identity.cluster_id;
     a.leader_id = controller_leader(c);
-    request_begin_answer(take_r, &w);
-    controller_verify_response_encode(&w, 0, &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, controller_verify, &a);
 }
 
 void serve_controller_verify(struct request *take_r)
 {
-    struct controller_verify_request q;
-    controller_verify_request_decode(&take_r->body, 0, &take_r->arena, &q);
     struct verify *v = arena_alloc(&take_r->arena, sizeof *v);
-    if (reader_done(&take_r->body) != STATUS_OK || v == NULL) {
-        request_hang_up(take_r, "malformed ControllerVerify request");
+    if (v == NULL) {
+        request_hang_up(take_r, "ControllerVerify exceeds the memory limit of one request");
         return;
     }
     v->request = take_r;
@@ -73,12 +68,9 @@ static void on_deadline(struct env_timer *t)
 void refuse_controller_verify(struct request *take_r, enum status why, const char *text)
 {
     struct controller_verify_response a;
-    struct writer w;
     controller_verify_response_init(&a);
     a.error_code = status_code(why);
     a.error_message = slice_of_text(text);
     request_count_error(take_r, a.error_code);
-    request_begin_answer(take_r, &w);
-    controller_verify_response_encode(&w, 0, &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, controller_verify, &a);
 }

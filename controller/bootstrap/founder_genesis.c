@@ -82,7 +82,6 @@ static void answer_genesis(const struct founder *f, struct request *take_r, enum
                            const char *text)
 {
     struct genesis_response a;
-    struct writer w;
     genesis_response_init(&a);
     a.error_code = status_code(result);
     a.error_message = result == STATUS_OK ? SLICE_NULL : slice_of_text(text);
@@ -90,9 +89,7 @@ static void answer_genesis(const struct founder *f, struct request *take_r, enum
     a.is_founded = f->state.phase >= FOUNDING_FOUNDED;
     a.cluster_id = f->state.cluster;
     request_count_error(take_r, a.error_code);
-    request_begin_answer(take_r, &w);
-    genesis_response_encode(&w, 0, &a);
-    request_answer(take_r, &w);
+    REQUEST_RESPOND(take_r, genesis, &a);
 }
 
 static bool is_lowest(const struct founder *f, int32_t node_id)
@@ -177,19 +174,18 @@ static enum status store_theirs(struct founder *f, const struct genesis_request 
 
 void founder_handle_genesis(struct founder *f, struct request *take_r)
 {
-    struct genesis_request q;
+    const struct genesis_request *q = REQUEST_DECODED(take_r, genesis);
     struct err err = { { 0 } };
-    genesis_request_decode(&take_r->body, 0, &take_r->arena, &q);
-    if (reader_done(&take_r->body) != STATUS_OK || take_r->caller == NULL) {
-        request_hang_up(take_r, "malformed Genesis request");
+    if (take_r->caller == NULL) {
+        request_hang_up(take_r, "the connection has closed");
         return;
     }
     bool is_known =
-        f->state.phase >= FOUNDING_FOUNDED && uuid_equal(f->state.cluster, q.cluster_id);
-    enum status s = is_known ? STATUS_OK : may_take(f, take_r, &q, &err);
+        f->state.phase >= FOUNDING_FOUNDED && uuid_equal(f->state.cluster, q->cluster_id);
+    enum status s = is_known ? STATUS_OK : may_take(f, take_r, q, &err);
     if (s == STATUS_OK && !is_known)
-        s = q.phase == GENESIS_PHASE_PROPOSE ? store_theirs(f, &q, &err) : STATUS_OK;
-    bool is_told = s == STATUS_OK && !is_known && q.phase == GENESIS_PHASE_FOUNDED;
+        s = q->phase == GENESIS_PHASE_PROPOSE ? store_theirs(f, q, &err) : STATUS_OK;
+    bool is_told = s == STATUS_OK && !is_known && q->phase == GENESIS_PHASE_FOUNDED;
     if (is_told) founder_declare(f);
     answer_genesis(f, take_r, s, err.text);
 }

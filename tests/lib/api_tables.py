@@ -31,7 +31,7 @@ def rows(program: str) -> list[Row]:
             api=names[key],
             rule="".join(re.findall(r'"([^"]*)"', rule)),
             is_for_clients=(
-                opening == "KAFKA(" or "LISTENER_KAFKA" in middle
+                opening in ("KAFKA(", "FORWARDED(") or "LISTENER_KAFKA" in middle
                 if program == "broker"
                 else rule.strip().strip('"') not in NODE_RULES
             ),

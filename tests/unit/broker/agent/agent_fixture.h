@@ -213,16 +213,17 @@ static inline void handle_discover(struct request *take_r)
 
 static const struct api_row controller_rows[] = {
     { API_CONTROLLER_DISCOVER, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_discover, NULL,
-      "Nothing" },
+      "Nothing", .is_raw = true },
     { API_GET_TOPIC_METADATA, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle_poll, NULL,
-      "Nothing" },
-    { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, NULL, fake_handle_hello, NULL, "Nothing" },
+      "Nothing", .is_raw = true },
+    { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, NULL, fake_handle_hello, NULL, "Nothing",
+      .is_raw = false },
     { API_BROKER_REGISTER, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle_register, NULL,
-      "Nothing" },
+      "Nothing", .is_raw = true },
     { API_BROKER_HEARTBEAT, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle_heartbeat, NULL,
-      "Nothing" },
+      "Nothing", .is_raw = true },
     { API_ALLOCATE_PRODUCER_IDS, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle_ids, NULL,
-      "Nothing" },
+      "Nothing", .is_raw = true },
 };
 
 static inline void on_link_up(void *owner, struct process_id p, const struct greeting *theirs)

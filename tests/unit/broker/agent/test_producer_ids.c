@@ -53,7 +53,7 @@ static void handle_allocate(struct request *take_r)
 
 static const struct api_row rows[] = {
     { API_ALLOCATE_PRODUCER_IDS, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle_allocate, NULL,
-      "Nothing" },
+      "Nothing", .is_raw = true },
 };
 
 static void begin(struct fixture *x)

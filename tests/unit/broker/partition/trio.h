@@ -77,11 +77,12 @@ static inline void trio_replicas_closed(void *owner)
 }
 
 static const struct api_row trio_rows[] = {
-    { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, "hello", node_handle_hello, NULL, "Nothing" },
+    { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, "hello", node_handle_hello, NULL, "Nothing",
+      .is_raw = false },
     { API_PEER_FRAME, API_INTER_BROKER, LISTENER_CONTROL, NULL, node_handle_peer_frame, NULL,
-      "Nothing" },
+      "Nothing", .is_raw = true },
     { API_READ_ENTRIES, API_INTER_BROKER, LISTENER_CONTROL, NULL, node_handle_read_entries, NULL,
-      "Nothing" },
+      "Nothing", .is_raw = false },
 };
 
 static const struct node_program trio_program = {

@@ -109,9 +109,10 @@ static inline void party_handle_frame(struct request *take_r)
 }
 
 static const struct api_row party_rows[] = {
-    { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, "hello", party_handle_hello, NULL, "Nothing" },
-    { API_PEER_FRAME, API_INTER_BROKER, LISTENER_CONTROL, NULL, party_handle_frame, NULL,
-      "Nothing" },
+    { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, "hello", party_handle_hello, NULL, "Nothing",
+      .is_raw = false },
+    { API_PEER_FRAME, API_INTER_BROKER, LISTENER_CONTROL, NULL, party_handle_frame, NULL, "Nothing",
+      .is_raw = true },
 };
 
 static inline enum status party_authorize(void *owner, const struct request *r, struct err *err)

@@ -160,15 +160,16 @@ static inline struct world *world_new(uint64_t seed, int64_t session_ms_max)
 {
     enum { BOTH = LISTENER_KAFKA | LISTENER_CONTROL };
     static const struct api_row rows[] = {
-        { API_PRODUCE, API_DATA, BOTH, NULL, handle, NULL, "" },
-        { API_FETCH, API_DATA, BOTH, NULL, handle, NULL, "" },
-        { API_METADATA, API_METADATA_READ, BOTH, NULL, handle, NULL, "" },
-        { API_SASL_HANDSHAKE, API_METADATA_READ, BOTH, NULL, gate_handle_sasl_handshake, NULL, "" },
-        { API_API_VERSIONS, API_METADATA_READ, BOTH, NULL, handle, NULL, "" },
-        { API_CREATE_TOPICS, API_METADATA_WRITE, BOTH, NULL, handle, NULL, "" },
+        { API_PRODUCE, API_DATA, BOTH, NULL, handle, NULL, "", .is_raw = true },
+        { API_FETCH, API_DATA, BOTH, NULL, handle, NULL, "", .is_raw = true },
+        { API_METADATA, API_METADATA_READ, BOTH, NULL, handle, NULL, "", .is_raw = true },
+        { API_SASL_HANDSHAKE, API_METADATA_READ, BOTH, NULL, gate_handle_sasl_handshake, NULL, "",
+          .is_raw = false },
+        { API_API_VERSIONS, API_METADATA_READ, BOTH, NULL, handle, NULL, "", .is_raw = true },
+        { API_CREATE_TOPICS, API_METADATA_WRITE, BOTH, NULL, handle, NULL, "", .is_raw = true },
         { API_SASL_AUTHENTICATE, API_METADATA_READ, BOTH, NULL, gate_handle_sasl_authenticate, NULL,
-          "" },
-        { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle, NULL, "" },
+          "", .is_raw = false },
+        { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle, NULL, "", .is_raw = false },
     };
     struct world *w = calloc(1, sizeof *w);
     w->sim = sim_new(seed, NULL);

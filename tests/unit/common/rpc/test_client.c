@@ -45,9 +45,10 @@ static void handle_register(struct request *take_r)
 }
 
 static const struct api_row rows[] = {
-    { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, "hello", party_handle_hello, NULL, "Nothing" },
-    { API_BROKER_REGISTER, API_CONTROLLER, LISTENER_CONTROL, NULL, handle_register, NULL,
-      "Nothing" },
+    { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, "hello", party_handle_hello, NULL, "Nothing",
+      .is_raw = false },
+    { API_BROKER_REGISTER, API_CONTROLLER, LISTENER_CONTROL, NULL, handle_register, NULL, "Nothing",
+      .is_raw = true },
 };
 
 struct question {

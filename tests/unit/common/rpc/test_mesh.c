@@ -225,7 +225,7 @@ static void one_that_answers_slowly_one_after_the_other_is_left_alone(void **sta
 {
     const struct api_row rows[] = {
         { API_CONTROLLER_VERIFY, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_slowly, NULL,
-          "Nothing" },
+          "Nothing", .is_raw = true },
         party_rows[0],
         party_rows[1],
     };
@@ -276,7 +276,7 @@ static void as_many_questions_as_may_wait_leave_room_for_a_sign_of_life(void **s
     enum { QUESTIONS = 1100 };
     const struct api_row rows[] = {
         { API_CONTROLLER_VERIFY, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_late, NULL,
-          "Nothing" },
+          "Nothing", .is_raw = true },
         party_rows[0],
         party_rows[1],
     };

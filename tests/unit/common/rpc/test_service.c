@@ -58,13 +58,15 @@ static void refuse_in_words(struct request *take_r, enum status why, const char 
 }
 
 static const struct api_row rows[] = {
-    { API_PRODUCE, API_DATA, LISTENER_CONTROL, NULL, keep, NULL, "Nothing" },
-    { API_METADATA, API_METADATA_READ, LISTENER_KAFKA, NULL, keep, NULL, "Nothing" },
+    { API_PRODUCE, API_DATA, LISTENER_CONTROL, NULL, keep, NULL, "Nothing", .is_raw = true },
+    { API_METADATA, API_METADATA_READ, LISTENER_KAFKA, NULL, keep, NULL, "Nothing",
+      .is_raw = true },
     { API_CONTROLLER_DISCOVER, API_METADATA_READ, LISTENER_CONTROL | LISTENER_KAFKA, NULL, keep,
-      NULL, "Nothing" },
+      NULL, "Nothing", .is_raw = true },
     { API_START_PARTITION_RAFT_GROUP, API_CONTROLLER, LISTENER_CONTROL, "start_raft_group", keep,
-      refuse_in_words, "Nothing" },
-    { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, "hello", keep, NULL, "Nothing" },
+      refuse_in_words, "Nothing", .is_raw = true },
+    { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, "hello", keep, NULL, "Nothing",
+      .is_raw = false },
 };
 
 static enum status authorize(void *owner, const struct request *r, struct err *err)
