@@ -62,16 +62,6 @@ static void on_state(void *owner, struct partition *p)
     if (b->agent != NULL) agent_on_state(b->agent, p);
 }
 
-static const struct content_type *content_of(struct uuid topic_id)
-{
-    switch (internal_topic_of(topic_id)) {
-    case INTERNAL_TOPIC_NONE: return NULL;
-    case INTERNAL_TOPIC_TRANSACTION_STATE: return &transaction_store_content;
-    case INTERNAL_TOPIC_CONSUMER_OFFSETS: return &ledger_content;
-    }
-    UNREACHABLE();
-}
-
 static void on_peer_up(void *owner, struct process_id p)
 {
     agent_on_peer_up(((struct broker *)owner)->agent, p);
@@ -230,11 +220,13 @@ static enum status open_agent(struct broker *b, struct err *err)
         .defaults = b->topic_defaults,
         .on_leadership = on_leadership,
         .on_state = on_state,
-        .content_of = content_of,
         .is_tombstoned = is_tombstoned,
         .feature_level = feature_level,
         .owner = b,
     });
+    partition_shard_extend(catalog_shard(b->catalog), EXTENSION_GROUPS, &ledger_content, NULL);
+    partition_shard_extend(catalog_shard(b->catalog), EXTENSION_TRANSACTIONS,
+                           &transaction_store_content, NULL);
     b->compactor = compactor_new(b->env, b->catalog, (uint64_t)c->compaction_look_ms);
     b->auto_create = auto_create_new(b->env, b->config, b->forward_client);
     b->leader_channel = leader_channel_new(&(struct leader_channel_opts){

@@ -363,6 +363,8 @@ static uint64_t first_needed_offset(const void *state)
 }
 
 static const struct extension_type extension = {
+    .entry_type = ENTRY_FORWARD,
+    .section = SECTION_FORWARD,
     .create = create,
     .destroy = destroy,
     .apply_entry = apply_entry,

@@ -20,7 +20,6 @@ struct catalog *catalog_new(const struct catalog_opts *opts)
         .account = opts->account,
         .on_leadership = catalog_on_leadership,
         .on_state = catalog_on_state,
-        .content_of = opts->content_of,
         .feature_level = opts->feature_level,
         .feature_level_arg = opts->owner,
         .owner = c,

@@ -28,7 +28,6 @@ struct catalog_opts {
     void (*on_leadership)(void *owner, struct partition *p);
     /* Also: hosted, opened, gone (then catalog_replica does not find it any more). */
     void (*on_state)(void *owner, struct partition *p);
-    const struct content_type *(*content_of)(struct uuid topic_id); /* as in partition_shard */
     /* It has a tombstone: never started here again. */
     bool (*is_tombstoned)(void *owner, uint64_t raft_group, uint64_t replica_id);
     int32_t (*feature_level)(void *owner); /* as in partition_shard */

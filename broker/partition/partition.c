@@ -17,8 +17,6 @@ struct partition *partition_new(struct partition_shard *shard, const struct part
     producers_join(p->producers, &shard->producers, p);
     p->aborted = aborted_index_new();
     p->level = FEATURE_LEVEL_1;
-    if (shard->content_of != NULL) p->content_type = shard->content_of(spec->id.topic_id);
-    if (p->content_type != NULL) p->content = p->content_type->begin();
     list_init(&p->waiting);
     list_init(&p->inflight);
     list_init(&p->replicating);
@@ -32,7 +30,7 @@ static void partition_end_of_life(struct partition *p)
     env_timer_stop(p->shard->env, &p->ready_timer);
     env_timer_stop(p->shard->env, &p->busy_timer);
     env_timer_stop(p->shard->env, &p->insync_timer);
-    if (p->content_type != NULL) p->content_type->end(p->content);
+    extensions_free(p);
     aborted_index_free(p->aborted);
     free(p->stopped_why);
     free(p);
@@ -107,7 +105,8 @@ struct replica *partition_replica(const struct partition *p)
 
 void *partition_content(const struct partition *p)
 {
-    return p->content;
+    size_t kind = extension_of_trailer(p);
+    return kind < EXTENSION_KINDS ? p->extensions[kind] : NULL;
 }
 
 bool partition_answers(const struct partition *p)
@@ -185,8 +184,7 @@ bool partition_is_about_to_serve(const struct partition *p)
 
 static void apply_records(struct partition *p, const struct entry *e, const struct record_batch *b)
 {
-    enum status s = p->content_type != NULL ? p->content_type->apply(p->content, b) : STATUS_OK;
-    if (s == STATUS_OK) s = extensions_apply_batch(p, b);
+    enum status s = extensions_apply_batch(p, b);
     if (s != STATUS_OK)
         env_fatal(p->shard->env,
                   "cannot apply records topic=%s partition=%d index=%llu error=\"%s\"",

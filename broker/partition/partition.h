@@ -13,7 +13,6 @@
 
 #include "broker/partition/batch_validator.h"
 #include "broker/partition/cleaning.h"
-#include "broker/partition/content.h"
 #include "broker/partition/producers.h"
 #include "broker/partition/txn_verifier.h"
 #include "common/config/topic.h"
@@ -28,7 +27,14 @@ struct aborted_search;
 struct extension_type;
 
 /* See partition_extension.h. The order is that of their entry types and state-file sections. */
-enum extension_kind { EXTENSION_SHARE, EXTENSION_FORWARD, EXTENSION_STAGING, EXTENSION_KINDS };
+enum extension_kind {
+    EXTENSION_SHARE,
+    EXTENSION_FORWARD,
+    EXTENSION_STAGING,
+    EXTENSION_GROUPS,
+    EXTENSION_TRANSACTIONS,
+    EXTENSION_KINDS
+};
 
 /* An internal entry that was read from a partition's log. */
 struct cached_entry {
@@ -46,8 +52,6 @@ struct partition_shard {
     void (*on_leadership)(void *owner, struct partition *p);
     /* The closing batch is committed here, or it stopped by itself: report. */
     void (*on_state)(void *owner, struct partition *p);
-    /* What the broker itself makes of this topic's records; NULL: nothing. May be NULL. */
-    const struct content_type *(*content_of)(struct uuid topic_id);
     void *owner;
     /* The cluster's feature level. May be NULL, which means level 1. */
     int32_t (*feature_level)(void *arg);
@@ -98,7 +102,7 @@ void partition_found(struct partition *p);
 
 const struct partition_spec *partition_spec(const struct partition *p);
 struct replica *partition_replica(const struct partition *p);
-/* What its committed records amount to (content.h); NULL where the broker does not read along. */
+/* The state of the coordinator whose internal topic this is, or NULL for any other topic. */
 void *partition_content(const struct partition *p);
 struct partition_facts {
     enum replica_role role;

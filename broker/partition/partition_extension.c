@@ -5,12 +5,17 @@
 #include "common/raft/sleep.h"
 
 static_assert((int)ENTRY_SHARE == (int)INTERNAL_SHARE, "one numbering on disk");
-static_assert((int)ENTRY_SHARE + EXTENSION_FORWARD == (int)ENTRY_FORWARD, "kinds follow types");
-static_assert((int)ENTRY_SHARE + EXTENSION_STAGING == (int)ENTRY_TIMERS, "kinds follow types");
+static_assert((int)ENTRY_FORWARD == (int)INTERNAL_FORWARD, "one numbering on disk");
+static_assert((int)ENTRY_TIMERS == (int)INTERNAL_TIMERS, "one numbering on disk");
 
 static const struct extension_type *type_of(const struct partition *p, size_t kind)
 {
     return p->shard->extensions[kind].type;
+}
+
+const struct extension_type *extension_type_of(const struct partition *p, size_t kind)
+{
+    return type_of(p, kind);
 }
 
 static bool is_leading(const struct partition *p, size_t kind)
@@ -59,13 +64,24 @@ static void resign_all(struct partition *p)
     }
 }
 
+static void destroy(struct partition *p, size_t kind)
+{
+    type_of(p, kind)->destroy(p->extensions[kind]);
+    p->extensions[kind] = NULL;
+}
+
 void extensions_close(struct partition *p)
 {
     resign_all(p);
-    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++) {
-        if (p->extensions[kind] != NULL) type_of(p, kind)->destroy(p->extensions[kind]);
-        p->extensions[kind] = NULL;
-    }
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++)
+        if (p->extensions[kind] != NULL && type_of(p, kind)->freeze == NULL) destroy(p, kind);
+}
+
+void extensions_free(struct partition *p)
+{
+    resign_all(p);
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++)
+        if (p->extensions[kind] != NULL) destroy(p, kind);
 }
 
 /* ---- leadership ---- */
@@ -78,6 +94,7 @@ static bool may_lead(const struct partition *p)
 static void lead_if_due(struct partition *p, size_t kind)
 {
     if (p->extensions[kind] == NULL || is_leading(p, kind) || !may_lead(p)) return;
+    if (type_of(p, kind)->lead == NULL) return;
     p->extensions_leading |= (uint8_t)(1u << kind);
     type_of(p, kind)->lead(p->extensions[kind]);
 }
@@ -124,12 +141,11 @@ enum status partition_propose(struct partition *p, enum extension_kind kind, str
     if (!may_lead(p)) return STATUS_NOT_LEADER;
     enum status s = internal_require_level_2(p);
     if (s != STATUS_OK) return s;
-    int type = ENTRY_SHARE + (int)kind;
+    enum entry_type type = type_of(p, kind)->entry_type;
     struct buf *batch = internal_batch_new(p->shard->account, (enum internal_type)type, payload,
                                            env_wall_ms(p->shard->env));
-    *proposal = (struct proposal){ .type = (enum entry_type)type,
-                                   .piece = { batch, buf_slice(batch) },
-                                   .cb = proposal->cb };
+    *proposal =
+        (struct proposal){ .type = type, .piece = { batch, buf_slice(batch) }, .cb = proposal->cb };
     s = replica_propose(p->replica, proposal);
     buf_unref(batch);
     return s;
@@ -140,10 +156,12 @@ enum status partition_propose(struct partition *p, enum extension_kind kind, str
 enum status extensions_apply_entry(struct partition *p, const struct entry *e,
                                    const struct internal_batch *b)
 {
-    size_t kind = (size_t)(e->type - ENTRY_SHARE);
-    void *state = create_if_missing(p, kind);
-    if (state == NULL) return STATUS_UNSUPPORTED_VERSION;
-    return type_of(p, kind)->apply_entry(state, b, e->index);
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++) {
+        const struct extension_type *type = type_of(p, kind);
+        if (type != NULL && type->apply_entry != NULL && type->entry_type == e->type)
+            return type->apply_entry(create_if_missing(p, kind), b, e->index);
+    }
+    return STATUS_UNSUPPORTED_VERSION;
 }
 
 enum status extensions_apply_batch(struct partition *p, const struct record_batch *b)
@@ -182,15 +200,30 @@ bool extensions_replace_retention(const struct partition *p)
 
 /* ---- the state file ---- */
 
-struct buf *extension_save(const struct partition *p, enum extension_kind kind)
+size_t extension_of_trailer(const struct partition *p)
 {
-    return p->extensions[kind] != NULL ? type_of(p, kind)->save(p->extensions[kind]) : NULL;
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++)
+        if (p->extensions[kind] != NULL && type_of(p, kind)->section == SECTION_TRAILER)
+            return kind;
+    return EXTENSION_KINDS;
 }
 
-enum status extension_load(struct partition *p, enum extension_kind kind, struct slice bytes)
+struct buf *extension_save(const struct partition *p, enum extension_kind kind)
 {
-    void *state = create_if_missing(p, kind);
-    return state != NULL ? type_of(p, kind)->load(state, bytes) : STATUS_UNSUPPORTED_VERSION;
+    const struct extension_type *type = type_of(p, kind);
+    const void *state = p->extensions[kind];
+    if (state == NULL) return NULL;
+    return type->freeze != NULL ? type->save_frozen(type->freeze(state)) : type->save(state);
+}
+
+enum status extension_load(struct partition *p, enum section_tag section, struct slice bytes)
+{
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++) {
+        const struct extension_type *type = type_of(p, kind);
+        if (type != NULL && type->section == section)
+            return type->load(create_if_missing(p, kind), bytes);
+    }
+    return STATUS_UNSUPPORTED_VERSION;
 }
 
 /* ---- forwarding ---- */

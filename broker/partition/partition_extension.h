@@ -1,5 +1,5 @@
-/* Extensions: replicated state machines that attach to a data partition. Each has its own entry
- * type in the partition's Raft log and its own section of the state file, and needs feature level 2.
+/* Extensions: replicated state machines that attach to a partition. Each may have an entry type of
+ * its own in the partition's Raft log, and has a section of the state file.
  *
  * A replica creates an extension's state when it meets its first entry or its section, so a
  * partition that uses none holds only null pointers. The state is owned by struct partition and
@@ -10,8 +10,23 @@
 #include "broker/partition/partition.h"
 #include "proto/internal_batch.h"
 
+/* Where a state is stored in the state file. The numbers are part of the format. */
+enum section_tag {
+    SECTION_ABORTED = 0, /* the partition's own */
+    SECTION_SHARE = 1,
+    SECTION_FORWARD = 2,
+    SECTION_STAGING = 3,
+    SECTIONS_N,
+    /* The untagged end of the file, which unlike the others needs no feature level 2. At most one
+     * extension of a partition uses it. That one is always attached, and has `freeze`. */
+    SECTION_TRAILER = SECTIONS_N,
+};
+
 /* The functions marked "optional" may be NULL. */
 struct extension_type {
+    enum entry_type entry_type; /* of its own entries, if it has `apply_entry` */
+    enum section_tag section;
+
     /* Optional. True: every replica of the topic has the extension from its first entry on. */
     bool (*is_always_attached)(struct uuid topic_id);
     void *(*create)(void *owner, struct partition *p);
@@ -20,15 +35,21 @@ struct extension_type {
     /* Every replica calls these in log order. They must be deterministic, and must not propose. Any
      * result but OK ends the process, because skipping an entry would let the replicas diverge. */
     enum status (*apply_entry)(void *state, const struct internal_batch *b, uint64_t index);
+    /* A transactional batch arrives before its outcome is known, and its marker later. */
     enum status (*apply_batch)(void *state, const struct record_batch *b); /* optional */
     void (*apply_log_start)(void *state, uint64_t offset);                 /* optional */
 
     /* The section of the state file; NULL if the state is empty. It runs on the event loop. */
     struct buf *(*save)(const void *state);
+    /* Instead of `save`, for a large state: `freeze` copies it on the event loop, and a job encodes
+     * the copy. Such a state is plain data that ignores the arguments of `create`. A job creates and
+     * loads it, and it stays valid while the partition is held. */
+    void *(*freeze)(const void *state);
+    struct buf *(*save_frozen)(void *take_frozen);
     /* Fills a state that was just created. Returns MALFORMED or UNSUPPORTED_VERSION for bad bytes. */
     enum status (*load)(void *state, struct slice bytes);
 
-    /* This replica leads and has applied every earlier term. It may propose from here on. */
+    /* Optional, with resign. This replica leads and has applied every earlier term. It may propose from here on. */
     void (*lead)(void *state);
     /* It no longer leads, or is closing. Follows every `lead`, and precedes `destroy`. Stop timers
      * and forget proposals here. */
@@ -65,7 +86,7 @@ enum status partition_propose(struct partition *p, enum extension_kind kind, str
 /* Sets what partition_forward_wait returns. The next heartbeat reports it. */
 void partition_set_forward_wait(struct partition *p, enum forward_wait wait);
 
-/* Keeps the struct, but not its replica or extensions, valid after partition_free. */
+/* Keeps the struct, but not its replica or the extensions without `freeze`, valid after partition_free. */
 void partition_hold(struct partition *p);
 void partition_release(struct partition *p);
 

@@ -32,9 +32,7 @@ struct partition {
     struct replica *replica; /* NULL before it is started and after it is closed */
     struct producers *producers;
     struct aborted_index *aborted;
-    int32_t level;                           /* of the last ENTRY_LEVEL that was applied, else 1 */
-    const struct content_type *content_type; /* NULL: it has no content */
-    void *content;
+    int32_t level;                     /* of the last ENTRY_LEVEL that was applied, else 1 */
     void *extensions[EXTENSION_KINDS]; /* NULL where it has none */
     uint8_t extensions_leading;        /* a bit per kind, between `lead` and `resign` */
     enum forward_wait forward_wait;
@@ -100,7 +98,12 @@ enum status internal_require_level_2(struct partition *p);
 int32_t shard_feature_level(const struct partition_shard *shard);
 /* partition_extension.c. Most of these call the function of that name in every extension. */
 void extensions_open(struct partition *p);
+/* Destroys the states without `freeze`; extensions_free destroys all. */
 void extensions_close(struct partition *p);
+void extensions_free(struct partition *p);
+const struct extension_type *extension_type_of(const struct partition *p, size_t kind);
+/* The attached extension that uses SECTION_TRAILER, or EXTENSION_KINDS. */
+size_t extension_of_trailer(const struct partition *p);
 /* Calls `lead` or `resign` if the partition has begun or ceased to serve. */
 void extensions_follow_role(struct partition *p);
 void extensions_applied(struct partition *p);
@@ -111,8 +114,9 @@ enum status extensions_apply_batch(struct partition *p, const struct record_batc
 void extensions_apply_log_start(struct partition *p);
 uint64_t extensions_first_needed_offset(const struct partition *p);
 bool extensions_replace_retention(const struct partition *p);
+/* NULL if the partition lacks the extension, or its state is empty. */
 struct buf *extension_save(const struct partition *p, enum extension_kind kind);
-enum status extension_load(struct partition *p, enum extension_kind kind, struct slice bytes);
+enum status extension_load(struct partition *p, enum section_tag section, struct slice bytes);
 /* partition_aborted.c */
 void aborted_propose_if_due(struct partition *p);
 void aborted_cache_forget(const struct partition *p);

@@ -2,14 +2,14 @@
  * checkpoint, written and synced by a job, named by the replica's partition.meta.
  *
  *   magic u32, version u16, index u64, high watermark u64, log start u64, flags u8,
- *   producers (length u32, producers_save), content (length u32, as its type saves it; from version
+ *   producers (length u32, producers_save), trailer (length u32, as its type saves it; from version
  *   2 on), CRC32C of all before it
  *
- * Version 3 has more between the producers and the content: the partition's feature level i32, and
+ * Version 3 has more between the producers and the trailer: the partition's feature level i32, and
  * a count u16 of sections, each with tag u16, length u32 and bytes. A replica writes it only after
  * it has applied an ENTRY_LEVEL.
  *
- * 1 partition_checkpoint    what it is now; of its content a copy, which may be tens of MB
+ * 1 partition_checkpoint    what it is now; of a large extension a copy, which may be tens of MB
  * 2 write_work (job)        encode, write, sync    no room: DISK_FULL; any other error ends the process
  * 3 on_written              name it, call back
  * and back: partition_import_state -> read_work (job): decode -> on_read: the partition's from now on;
@@ -32,8 +32,12 @@ enum {
     STATE_BYTES_MAX = 256 << 20,
 };
 
-/* The tags of the sections. Each kind of extension has one, which is left out if it is empty. */
-enum { SECTION_ABORTED, SECTION_EXTENSIONS, SECTIONS_N = SECTION_EXTENSIONS + EXTENSION_KINDS };
+/* One extension's state on its way to the file. All zeros if it is empty. */
+struct section {
+    const struct extension_type *type;
+    struct buf *bytes;
+    void *frozen; /* instead of `bytes` */
+};
 
 struct state_job {
     struct env_job job;
@@ -41,15 +45,17 @@ struct state_job {
     struct env *env;
     char path[512];
     struct buf *bytes; /* to write, as far as they are encoded, or read; NULL */
-    const struct content_type *content_type;
-    void *frozen; /* its content, to write; NULL: it has none */
+    bool has_sections;
+    struct section saved[SECTION_TRAILER + 1]; /* by tag */
     /* As they were read. */
     uint64_t high_watermark, log_start_offset;
     uint8_t flags;
     struct slice producers;
     int32_t level;
     struct slice sections[SECTIONS_N];
-    void *content; /* NULL: none, or it is the partition's already */
+    size_t trailer_kind;
+    const struct extension_type *trailer_type; /* NULL: the partition has none */
+    void *trailer;                             /* NULL: none, or it is the partition's already */
     enum status result;
     struct state_checkpoint *checkpoint;
     struct state_export *export;
@@ -80,24 +86,30 @@ static void put_part(struct writer *w, struct buf *take_part)
     buf_unref(take_part);
 }
 
-static void put_sections(struct writer *w, const struct partition *p)
+/* NULL if the section is empty. */
+static struct buf *section_bytes(const struct section *take_section)
 {
-    struct buf *sections[SECTIONS_N] = { [SECTION_ABORTED] = aborted_index_save(p->aborted) };
-    uint16_t count = 1;
-    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++) {
-        sections[SECTION_EXTENSIONS + kind] = extension_save(p, (enum extension_kind)kind);
-        count += sections[SECTION_EXTENSIONS + kind] != NULL;
+    return take_section->frozen != NULL ? take_section->type->save_frozen(take_section->frozen)
+                                        : take_section->bytes;
+}
+
+static void put_sections(struct writer *w, const struct section *take_sections)
+{
+    struct buf *bytes[SECTIONS_N];
+    uint16_t count = 0;
+    for (size_t tag = 0; tag < SECTIONS_N; tag++) {
+        bytes[tag] = section_bytes(&take_sections[tag]);
+        count += bytes[tag] != NULL;
     }
-    write_int32(w, p->level);
     write_uint16(w, count);
     for (size_t tag = 0; tag < SECTIONS_N; tag++) {
-        if (sections[tag] == NULL) continue;
+        if (bytes[tag] == NULL) continue;
         write_uint16(w, (uint16_t)tag);
-        put_part(w, sections[tag]);
+        put_part(w, bytes[tag]);
     }
 }
 
-/* All but the content. */
+/* All but the sections and the trailer. */
 static struct buf *encode_head(const struct partition *p, uint64_t index)
 {
     bool has_sections = p->level >= FEATURE_LEVEL_2;
@@ -110,7 +122,7 @@ static struct buf *encode_head(const struct partition *p, uint64_t index)
     write_uint64(&w, p->log_start_offset);
     write_uint8(&w, p->is_closing_committed ? FLAG_CLOSING : 0);
     put_part(&w, producers_save(p->producers));
-    if (has_sections) put_sections(&w, p);
+    if (has_sections) write_int32(&w, p->level);
     struct buf *head = writer_finish_buf(&w);
     ASSERT(head != NULL);
     return head;
@@ -120,8 +132,16 @@ static void take_state(struct state_job *j, uint64_t index)
 {
     struct partition *p = j->partition;
     j->bytes = encode_head(p, index);
-    j->content_type = p->content_type;
-    if (p->content_type != NULL) j->frozen = p->content_type->freeze(p->content);
+    j->has_sections = p->level >= FEATURE_LEVEL_2;
+    if (j->has_sections) j->saved[SECTION_ABORTED].bytes = aborted_index_save(p->aborted);
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++) {
+        const struct extension_type *type = extension_type_of(p, kind);
+        const void *state = p->extensions[kind];
+        if (state == NULL || (!j->has_sections && type->section != SECTION_TRAILER)) continue;
+        j->saved[type->section] = type->freeze != NULL
+                                      ? (struct section){ type, .frozen = type->freeze(state) }
+                                      : (struct section){ type, .bytes = type->save(state) };
+    }
 }
 
 void partition_checkpoint(void *machine, struct state_checkpoint *op)
@@ -146,13 +166,15 @@ void partition_export_state(void *machine, struct state_export *op)
     env_spawn(j->env, &j->job, ENV_JOB_OTHER, write_work, on_written);
 }
 
-static struct buf *encode_all(struct buf *take_head, struct buf *take_content)
+static struct buf *encode_all(struct buf *take_head, const struct state_job *j)
 {
     struct writer w;
     writer_init(&w, NULL);
     write_raw(&w, buf_slice(take_head));
     buf_unref(take_head);
-    put_part(&w, take_content);
+    if (j->has_sections) put_sections(&w, j->saved);
+    struct buf *trailer = section_bytes(&j->saved[SECTION_TRAILER]);
+    put_part(&w, trailer != NULL ? trailer : buf_new(NULL, 0));
     struct buf *body = writer_finish_buf(&w);
     ASSERT(body != NULL);
     writer_init(&w, NULL);
@@ -168,8 +190,7 @@ static void write_work(struct env_job *job)
 {
     struct state_job *j = CONTAINER_OF(job, struct state_job, job);
     struct env_file *file = NULL;
-    j->bytes = encode_all(j->bytes,
-                          j->frozen != NULL ? j->content_type->save(j->frozen) : buf_new(NULL, 0));
+    j->bytes = encode_all(j->bytes, j);
     j->result = env_file_open(j->env, j->path, ENV_OPEN_WRITE | ENV_OPEN_CREATE_OR_OPEN, &file);
     if (j->result != STATUS_OK) return;
     j->result = durable_truncate(j->env, file, j->path, 0);
@@ -197,7 +218,9 @@ void partition_import_state(void *machine, struct state_import *op)
 {
     struct state_job *j = state_job_new(machine);
     j->import = op;
-    j->content_type = j->partition->content_type;
+    j->trailer_kind = extension_of_trailer(j->partition);
+    if (j->trailer_kind < EXTENSION_KINDS)
+        j->trailer_type = extension_type_of(j->partition, j->trailer_kind);
     snprintf(j->path, sizeof j->path, "%s", op->path != NULL ? op->path : "");
     env_spawn(j->env, &j->job, ENV_JOB_OTHER, read_work, on_read);
 }
@@ -236,9 +259,9 @@ static enum status state_decode(struct state_job *j)
     struct slice content = version < 2 ? SLICE_NULL : read_raw(&rd, read_uint32(&rd));
     enum status s = reader_done(&rd);
     if (s != STATUS_OK) return s;
-    if (j->content_type == NULL) return content.n == 0 ? STATUS_OK : STATUS_CORRUPT;
-    j->content = j->content_type->begin();
-    return j->content_type->load(j->content, content);
+    if (j->trailer_type == NULL) return content.n == 0 ? STATUS_OK : STATUS_CORRUPT;
+    j->trailer = j->trailer_type->create(NULL, NULL);
+    return j->trailer_type->load(j->trailer, content);
 }
 
 static void read_work(struct env_job *job)
@@ -260,10 +283,11 @@ static void read_work(struct env_job *job)
     if (j->result == STATUS_OK) j->result = state_decode(j);
 }
 
-static void content_replace(struct partition *p, void *take_content)
+static void trailer_replace(struct partition *p, struct state_job *j)
 {
-    if (p->content_type != NULL) p->content_type->end(p->content);
-    p->content = take_content;
+    j->trailer_type->destroy(p->extensions[j->trailer_kind]);
+    p->extensions[j->trailer_kind] = j->trailer;
+    j->trailer = NULL;
 }
 
 static void state_begin_empty(struct partition *p)
@@ -271,9 +295,8 @@ static void state_begin_empty(struct partition *p)
     producers_free(p->producers);
     p->producers = producers_new(PRODUCER_EXPIRATION_MS);
     producers_join(p->producers, &p->shard->producers, p);
-    if (p->content_type != NULL) content_replace(p, p->content_type->begin());
     (void)aborted_index_load(p->aborted, SLICE_NULL);
-    extensions_close(p);
+    extensions_free(p);
     extensions_open(p);
     p->level = FEATURE_LEVEL_1;
     p->high_watermark = p->log_start_offset = p->log_start_checkpointed = 0;
@@ -285,10 +308,8 @@ static enum status load_sections(struct partition *p, const struct slice *sectio
     enum status s = aborted_index_load(p->aborted, sections[SECTION_ABORTED]);
     extensions_close(p);
     extensions_open(p);
-    for (size_t kind = 0; kind < EXTENSION_KINDS && s == STATUS_OK; kind++) {
-        struct slice bytes = sections[SECTION_EXTENSIONS + kind];
-        if (bytes.n > 0) s = extension_load(p, (enum extension_kind)kind, bytes);
-    }
+    for (enum section_tag tag = SECTION_ABORTED + 1; tag < SECTIONS_N && s == STATUS_OK; tag++)
+        if (sections[tag].n > 0) s = extension_load(p, tag, sections[tag]);
     return s;
 }
 
@@ -303,8 +324,7 @@ static enum status state_take(struct partition *p, struct state_job *j)
     p->level = j->level;
     p->state_loaded_ms = env_now_ms(p->shard->env);
     producers_enforce_budget(p->shard);
-    if (j->content != NULL) content_replace(p, j->content);
-    j->content = NULL;
+    if (j->trailer != NULL) trailer_replace(p, j);
     p->high_watermark = j->high_watermark;
     p->log_start_offset = p->log_start_checkpointed = j->log_start_offset;
     p->is_closing_committed = (j->flags & FLAG_CLOSING) != 0;
@@ -320,7 +340,7 @@ static void on_read(struct env_job *job)
         j->result = state_take(j->partition, j);
     if (j->result == STATUS_MALFORMED || j->result == STATUS_NOT_FOUND)
         j->result = STATUS_CORRUPT; /* partition.meta names it: it must be there */
-    if (j->content != NULL) j->content_type->end(j->content);
+    if (j->trailer != NULL) j->trailer_type->destroy(j->trailer);
     buf_unref(j->bytes);
     j->import->cb(j->import, j->result);
     free(j);

@@ -150,6 +150,8 @@ static enum status load(void *state, struct slice bytes)
 }
 
 const struct extension_type share_extension = {
+    .entry_type = ENTRY_SHARE,
+    .section = SECTION_SHARE,
     .create = create,
     .destroy = destroy,
     .apply_entry = apply_entry,

@@ -185,6 +185,8 @@ static uint64_t first_needed_offset(const void *extension)
 }
 
 static const struct extension_type extension_type = {
+    .entry_type = ENTRY_TIMERS,
+    .section = SECTION_STAGING,
     .is_always_attached = is_staging_topic,
     .create = create,
     .destroy = destroy,

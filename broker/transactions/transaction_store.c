@@ -5,6 +5,7 @@
 #include "broker/transactions/transaction_topics.h"
 #include "common/base/assert.h"
 #include "common/base/limits.h"
+#include "common/config/internal_topic.h"
 #include "proto/gen/transaction_key.h"
 #include "proto/record.h"
 #include "proto/txn_marker.h"
@@ -159,7 +160,7 @@ static enum status put(struct transaction_store *store, struct slice id, struct 
 
 /* ---- content ---- */
 
-static void *begin(void)
+static void *begin(void *owner, struct partition *p)
 {
     struct transaction_store *store = calloc(1, sizeof *store);
     ASSERT(store != NULL);
@@ -224,11 +225,18 @@ static enum status load(void *content, struct slice bytes)
     return reader_done(&r);
 }
 
-const struct content_type transaction_store_content = {
-    .begin = begin,
-    .end = end,
-    .apply = apply,
+static bool is_own_topic(struct uuid topic_id)
+{
+    return internal_topic_of(topic_id) == INTERNAL_TOPIC_TRANSACTION_STATE;
+}
+
+const struct extension_type transaction_store_content = {
+    .section = SECTION_TRAILER,
+    .is_always_attached = is_own_topic,
+    .create = begin,
+    .destroy = end,
+    .apply_batch = apply,
     .freeze = freeze,
-    .save = save,
+    .save_frozen = save,
     .load = load,
 };

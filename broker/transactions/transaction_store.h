@@ -1,12 +1,12 @@
 /* The committed state of the transactional ids in one partition of __transaction_state.
  *
- * It is the partition's content (broker/partition/content.h). Every replica applies the records and
+ * It is the partition's content (broker/partition/partition_extension.h). Every replica applies the records and
  * checkpoints the result, so a new coordinator has nothing to load. Owned by struct partition.
  * Pointers into it are valid until the next batch is applied. */
 #ifndef FLOTILLA_BROKER_TRANSACTIONS_TRANSACTION_STORE_H
 #define FLOTILLA_BROKER_TRANSACTIONS_TRANSACTION_STORE_H
 
-#include "broker/partition/content.h"
+#include "broker/partition/partition_extension.h"
 #include "broker/transactions/transaction.h"
 #include "common/base/hash_table.h"
 
@@ -21,7 +21,7 @@ struct stored_transaction {
     UT_hash_handle hh;
 };
 
-extern const struct content_type transaction_store_content;
+extern const struct extension_type transaction_store_content;
 
 /* NULL if the id is unknown. */
 const struct stored_transaction *transaction_store_find(const struct transaction_store *store,

@@ -136,17 +136,17 @@ static void producers(struct run *run)
 
 static void ledger(struct run *run)
 {
-    void *first = ledger_content.begin(), *second = ledger_content.begin();
+    void *first = ledger_content.create(NULL, NULL), *second = ledger_content.create(NULL, NULL);
     if (ledger_content.load(first, run->bytes) == STATUS_OK) {
-        struct buf *once = ledger_content.save(ledger_content.freeze(first));
+        struct buf *once = ledger_content.save_frozen(ledger_content.freeze(first));
         ASSERT(ledger_content.load(second, buf_slice(once)) == STATUS_OK);
-        struct buf *twice = ledger_content.save(ledger_content.freeze(second));
+        struct buf *twice = ledger_content.save_frozen(ledger_content.freeze(second));
         ASSERT(slice_equal(buf_slice(once), buf_slice(twice)));
         buf_unref(twice);
         buf_unref(once);
     }
-    ledger_content.end(first);
-    ledger_content.end(second);
+    ledger_content.destroy(first);
+    ledger_content.destroy(second);
 }
 
 static void on_imported(struct state_import *op, enum status result)
@@ -159,9 +159,9 @@ static void state(struct run *run)
     run->shard.env = run->s.env;
     run->partition = (struct partition){ .shard = &run->shard,
                                          .producers = producers_new(PRODUCER_EXPIRATION_MS),
-                                         .aborted = aborted_index_new(),
-                                         .content_type = &ledger_content,
-                                         .content = ledger_content.begin() };
+                                         .aborted = aborted_index_new() };
+    partition_shard_extend(&run->shard, EXTENSION_GROUPS, &ledger_content, NULL);
+    (void)partition_extension_attach(&run->partition, EXTENSION_GROUPS);
     run->import = (struct state_import){ .path = "data/state", .index = 7, .cb = on_imported };
     partition_import_state(&run->partition, &run->import);
 }
@@ -171,7 +171,7 @@ static void state_end(struct run *run)
     sim_single_settle(&run->s);
     producers_free(run->partition.producers);
     aborted_index_free(run->partition.aborted);
-    ledger_content.end(run->partition.content);
+    extensions_free(&run->partition);
 }
 
 /* ---- images, one upon the other ---- */

@@ -4,6 +4,7 @@
 
 #include "broker/group/core/stored.h"
 #include "common/base/assert.h"
+#include "common/config/internal_topic.h"
 #include "proto/gen/coordinator_value.h"
 #include "proto/record.h"
 #include "proto/txn_marker.h"
@@ -576,7 +577,7 @@ static enum status load(void *content, struct slice bytes)
     return reader_done(&r);
 }
 
-static void *begin(void)
+static void *begin(void *owner, struct partition *p)
 {
     return ledger_new();
 }
@@ -591,11 +592,18 @@ static enum status apply(void *content, const struct record_batch *b)
     return ledger_apply(content, b);
 }
 
-const struct content_type ledger_content = {
-    .begin = begin,
-    .end = end,
-    .apply = apply,
+static bool is_own_topic(struct uuid topic_id)
+{
+    return internal_topic_of(topic_id) == INTERNAL_TOPIC_CONSUMER_OFFSETS;
+}
+
+const struct extension_type ledger_content = {
+    .section = SECTION_TRAILER,
+    .is_always_attached = is_own_topic,
+    .create = begin,
+    .destroy = end,
+    .apply_batch = apply,
     .freeze = freeze,
-    .save = save,
+    .save_frozen = save,
     .load = load,
 };

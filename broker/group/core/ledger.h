@@ -2,7 +2,7 @@
  * how far it has read, and what else was stored of it. A key's last record counts, one without a value
  * ends it. Offsets that a transaction commits are pending until its marker applies or discards them.
  *
- * life    the partition's content (broker/partition/content.h): fed with committed batches in the order
+ * life    the partition's content (broker/partition/partition_extension.h): fed with committed batches in the order
  *         of the log, on every replica alike, and part of its checkpoint: a new coordinator has all
  * pure    no clock, no effects; a coordinator changes nothing here but by writing records
  * owner   struct partition; loop thread. Pointers are valid until the next batch is applied. */
@@ -10,7 +10,7 @@
 #define FLOTILLA_BROKER_GROUP_CORE_LEDGER_H
 
 #include "broker/group/core/pending_offsets.h"
-#include "broker/partition/content.h"
+#include "broker/partition/partition_extension.h"
 #include "common/base/hash_table.h"
 #include "common/base/uuid.h"
 #include "proto/gen/coordinator_key.h"
@@ -57,7 +57,7 @@ struct ledger *ledger_new(void);
 void ledger_free(struct ledger *l);
 /* UNSUPPORTED_VERSION: of a newer Flotilla. MALFORMED. */
 enum status ledger_apply(struct ledger *l, const struct record_batch *b);
-extern const struct content_type ledger_content;
+extern const struct extension_type ledger_content;
 
 size_t ledger_groups(const struct ledger *l);
 size_t ledger_offsets(const struct ledger *l);

@@ -76,7 +76,7 @@ static void see_partition(void *arg, struct partition *p)
 {
     struct txn_inspector *in = arg;
     int output = output_of(p);
-    if (p->replica == NULL || (output < 0 && p->content_type == NULL)) return;
+    if (p->replica == NULL || (output < 0 && partition_content(p) == NULL)) return;
     ASSERT(in->seen_n < REPLICAS_MAX);
     struct seen_replica *x = &in->seen[in->seen_n++];
     *x = (struct seen_replica){ .broker = in->broker, .partition = p };
@@ -109,10 +109,11 @@ static bool is_current_leader(struct txn_inspector *in, const struct seen_replic
 static const struct transaction_value *state_of(struct txn_inspector *in, int worker)
 {
     for (const struct seen_replica *x = in->seen; x < in->seen + in->seen_n; x++) {
-        if (x->partition->content_type != &transaction_store_content || !is_current_leader(in, x))
+        if (x->partition->extensions[EXTENSION_TRANSACTIONS] == NULL || !is_current_leader(in, x))
             continue;
         const struct stored_transaction *t =
-            transaction_store_find(x->partition->content, slice_of_text(txn_worker_id(worker)));
+            transaction_store_find(partition_content(x->partition),
+                                   slice_of_text(txn_worker_id(worker)));
         if (t != NULL) return &t->value;
     }
     return NULL;
@@ -180,8 +181,8 @@ static void check_equal_state(struct txn_inspector *in, const struct seen_replic
         hash = add_to_hash(hash, aborted_index_save(p->aborted));
     else if (recent_n > 0)
         hash = add_to_hash(hash, aborted_index_encode_part(p->aborted, recent_n));
-    if (p->content_type != NULL)
-        hash = add_to_hash(hash, p->content_type->save(p->content_type->freeze(p->content)));
+    if (partition_content(p) != NULL)
+        hash = add_to_hash(hash, extension_save(p, (enum extension_kind)extension_of_trailer(p)));
     uint64_t *first = memo_at(in, MEMO_STATE, x->facts.id.raft_group, x->facts.applied_index, 0);
     if (*first != 0 && *first != (uint64_t)hash + 1)
         TXN_FAIL(in->w, "T7: the replicas of %s-%d differ at index %" PRIu64 " (broker %d)",
@@ -197,7 +198,7 @@ static void check_level(struct txn_inspector *in, const struct seen_replica *x)
     const struct partition *p = x->partition;
     if (p->level < FEATURE_LEVEL_2 && producers_open_count(p->producers) > 0)
         TXN_FAIL(in->w, "T10: %s has a transaction without a level entry", p->spec.topic);
-    if (p->level < FEATURE_LEVEL_2 && p->content_type != &transaction_store_content) return;
+    if (p->level < FEATURE_LEVEL_2 && p->extensions[EXTENSION_TRANSACTIONS] == NULL) return;
     uint64_t *has_level_2 = memo_at(in, MEMO_HAS_LEVEL_2, 0, 0, 0);
     for (int n = 1; n <= flotilla_brokers(in->w->f) && *has_level_2 == 0; n++) {
         const struct broker *b = flotilla_broker(in->w->f, n);

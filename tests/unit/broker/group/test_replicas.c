@@ -6,16 +6,19 @@
 
 enum { PARTITIONS = 20 };
 
-static const struct content_type *content_of(struct uuid topic_id)
+static bool is_any_topic(struct uuid topic_id)
 {
-    return &ledger_content;
+    return true;
 }
 
 static int setup(void **state)
 {
     struct topic_config c = topic_config_default();
     c.segment_bytes = 16 << 10;
-    *state = trio_new_with(3, &c, content_of);
+    static struct extension_type groups;
+    groups = ledger_content;
+    groups.is_always_attached = is_any_topic;
+    *state = trio_new_with(3, &c, &groups);
     trio_wait_leader(*state);
     return 0;
 }

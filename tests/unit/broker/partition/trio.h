@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-#include "broker/partition/partition.h"
+#include "broker/partition/partition_extension.h"
 #include "common/node/node.h"
 #include "proto/gen/api.h"
 #include "proto/record.h"
@@ -53,7 +53,7 @@ struct trio {
     struct trio_node *node[TRIO_MAX + 1];
     struct topic_config config;
     bool is_client; /* appends are validated and have acks=all, as those of Produce */
-    const struct content_type *(*content_of)(struct uuid topic_id); /* as in partition_shard */
+    const struct extension_type *groups; /* attached as EXTENSION_GROUPS; may be NULL */
     struct member members[TRIO_MAX];
     struct trio_append append[TRIO_APPENDS]; /* the last one is trio_write's */
 };
@@ -159,8 +159,8 @@ static inline void trio_open_partition(struct trio_node *tn)
                                           .account = &tn->node.account,
                                           .on_leadership = trio_on_leadership,
                                           .on_state = trio_on_state,
-                                          .content_of = tn->trio->content_of,
                                           .owner = tn };
+    partition_shard_extend(&tn->shard, EXTENSION_GROUPS, t->groups, NULL);
     tn->partition = partition_new(&tn->shard, &spec);
     rs.machine_arg = tn->partition;
     assert_int_equal(host_start_replica(tn->node.host, &rs, &tn->replica), STATUS_OK);
@@ -194,15 +194,14 @@ static inline bool trio_lives(const struct trio *t, int i)
     return sim_process_is_alive(t->process[i]);
 }
 
-static inline struct trio *
-trio_new_with(int n, const struct topic_config *config,
-              const struct content_type *(*content_of)(struct uuid topic_id))
+static inline struct trio *trio_new_with(int n, const struct topic_config *config,
+                                         const struct extension_type *groups)
 {
     struct trio *t = calloc(1, sizeof *t);
     t->sim = sim_new(1, NULL);
     t->n = n;
     t->config = config != NULL ? *config : topic_config_default();
-    t->content_of = content_of;
+    t->groups = groups;
     for (int i = 1; i <= n; i++) {
         char name[16];
         snprintf(name, sizeof name, "n%d", i);

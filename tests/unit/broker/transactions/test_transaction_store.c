@@ -8,17 +8,17 @@
 #include "broker/transactions/transaction_store.h"
 #include "proto/record.h"
 
-static const struct content_type *const content = &transaction_store_content;
+static const struct extension_type *const content = &transaction_store_content;
 
 static int setup(void **state)
 {
-    *state = content->begin();
+    *state = content->create(NULL, NULL);
     return 0;
 }
 
 static int teardown(void **state)
 {
-    content->end(*state);
+    content->destroy(*state);
     return 0;
 }
 
@@ -29,7 +29,7 @@ static enum status apply(struct transaction_store *store, const char *id, struct
     struct record record = { .key = buf_slice(key), .value = value };
     struct buf *bytes = record_batch_new(NULL, &record, 1, RECORD_BATCH_PLAIN);
     assert_int_equal(record_batch_view(buf_slice(bytes), &b), STATUS_OK);
-    enum status result = content->apply(store, &b);
+    enum status result = content->apply_batch(store, &b);
     buf_unref(bytes);
     buf_unref(key);
     return result;
@@ -69,13 +69,13 @@ static void the_last_record_counts_and_a_tombstone_frees_the_id(void **state)
 
 static void a_checkpoint_restores_the_store_as_it_was_frozen(void **state)
 {
-    struct transaction_store *store = *state, *restored = content->begin();
+    struct transaction_store *store = *state, *restored = content->create(NULL, NULL);
     put(store, "a", TRANSACTION_ONGOING);
     put(store, "b", TRANSACTION_EMPTY);
     size_t bytes = transaction_store_bytes(store);
     void *frozen = content->freeze(store);
     apply(store, "a", SLICE_NULL);
-    struct buf *saved = content->save(frozen);
+    struct buf *saved = content->save_frozen(frozen);
     assert_true(saved->size_bytes < bytes);
     assert_int_equal(content->load(restored, buf_slice(saved)), STATUS_OK);
     assert_int_equal(content->load(store, slice_of(saved->bytes, saved->size_bytes - 1)),
@@ -87,7 +87,7 @@ static void a_checkpoint_restores_the_store_as_it_was_frozen(void **state)
     assert_true(slice_equal_text(v->topics.at[0].name, "orders"));
     assert_int_equal(v->topics.at[0].topic_id.bytes[0], 9);
     assert_int_equal(v->topics.at[0].partitions.at[1], 4);
-    content->end(restored);
+    content->destroy(restored);
 }
 
 static void an_unknown_version_or_state_is_rejected(void **state)

@@ -76,7 +76,7 @@ static inline void put_into_ledger(struct ledger *l, struct coordinator_key key,
 
 static inline struct buf *bytes_of_ledger(const struct ledger *l)
 {
-    return ledger_content.save(ledger_content.freeze(l));
+    return ledger_content.save_frozen(ledger_content.freeze(l));
 }
 
 #endif

@@ -163,7 +163,7 @@ static void a_saved_ledger_is_the_same_when_it_is_loaded(void **state)
         put_group(l, group, i);
     }
     struct buf *bytes = bytes_of_ledger(l);
-    struct ledger *copy = ledger_content.begin();
+    struct ledger *copy = ledger_content.create(NULL, NULL);
     assert_int_equal(ledger_content.load(copy, buf_slice(bytes)), STATUS_OK);
     struct buf *again = bytes_of_ledger(copy);
     assert_true(slice_equal(buf_slice(bytes), buf_slice(again)));
@@ -174,12 +174,12 @@ static void a_saved_ledger_is_the_same_when_it_is_loaded(void **state)
     /* What a checkpoint may take is bounded by this number: it is never less than the truth. */
     assert_true(bytes->size_bytes <= ledger_bytes(l));
     for (size_t n = 1; n < bytes->size_bytes; n += 7) {
-        struct ledger *part = ledger_content.begin();
+        struct ledger *part = ledger_content.create(NULL, NULL);
         enum status s = ledger_content.load(part, slice_of(bytes->bytes, n));
         assert_true(s == STATUS_OK || s == STATUS_MALFORMED);
-        ledger_content.end(part);
+        ledger_content.destroy(part);
     }
-    ledger_content.end(copy);
+    ledger_content.destroy(copy);
     buf_unref(again);
     buf_unref(bytes);
 }
@@ -199,7 +199,7 @@ static void a_ledger_is_saved_as_it_was_when_it_was_frozen(void **state)
     commit(l, "g", "t", 1, 8);
     forget(l, key_of_offset("h", "t", 1));
     forget(l, key_of_group("g"));
-    struct buf *saved = ledger_content.save(frozen);
+    struct buf *saved = ledger_content.save_frozen(frozen);
     assert_true(slice_equal(buf_slice(saved), buf_slice(before)));
     buf_unref(saved);
     buf_unref(before);
