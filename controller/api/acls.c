@@ -258,7 +258,7 @@ static void serve_delete_acls(struct admin_call *take_c)
     delete_acls(take_c, access_check_change(take_c, ACL_OP_ALTER));
 }
 
-const struct admin_api admin_describe_acls = { .serve = serve_describe_acls,
-                                               .is_forwarded = false };
-const struct admin_api admin_create_acls = { .serve = serve_create_acls, .is_forwarded = true };
-const struct admin_api admin_delete_acls = { .serve = serve_delete_acls, .is_forwarded = true };
+const struct admin_api describe_acls_admin_api = { .serve = serve_describe_acls,
+                                                   .is_forwarded = false };
+const struct admin_api create_acls_admin_api = { .serve = serve_create_acls, .is_forwarded = true };
+const struct admin_api delete_acls_admin_api = { .serve = serve_delete_acls, .is_forwarded = true };

@@ -447,6 +447,8 @@ static void serve_alter_configs(struct admin_call *take_c)
     serve(take_c, true);
 }
 
-const struct admin_api admin_incremental_alter_configs = { .serve = serve_incremental_alter_configs,
-                                                           .is_forwarded = true };
-const struct admin_api admin_alter_configs = { .serve = serve_alter_configs, .is_forwarded = true };
+const struct admin_api incremental_alter_configs_admin_api = { .serve =
+                                                                   serve_incremental_alter_configs,
+                                                               .is_forwarded = true };
+const struct admin_api alter_configs_admin_api = { .serve = serve_alter_configs,
+                                                   .is_forwarded = true };

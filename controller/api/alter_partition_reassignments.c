@@ -232,6 +232,6 @@ static void serve_alter_partition_reassignments(struct admin_call *take_c)
     done(x);
 }
 
-const struct admin_api admin_alter_partition_reassignments = {
+const struct admin_api alter_partition_reassignments_admin_api = {
     .serve = serve_alter_partition_reassignments, .is_forwarded = true
 };

@@ -13,24 +13,24 @@
 #define ADMIN(key, class, api, text)                                                               \
     { key, class, LISTENER_CONTROL, NULL, admin_handle, admin_refuse, text, .context = &(api) }
 
-extern const struct admin_api admin_alter_client_quotas;
-extern const struct admin_api admin_alter_configs;
-extern const struct admin_api admin_alter_partition_reassignments;
-extern const struct admin_api admin_alter_user_scram_credentials;
-extern const struct admin_api admin_create_acls;
-extern const struct admin_api admin_create_partitions;
-extern const struct admin_api admin_create_topics;
-extern const struct admin_api admin_delete_acls;
-extern const struct admin_api admin_delete_topics;
-extern const struct admin_api admin_describe_acls;
-extern const struct admin_api admin_describe_client_quotas;
-extern const struct admin_api admin_describe_configs;
-extern const struct admin_api admin_describe_quorum;
-extern const struct admin_api admin_describe_user_scram_credentials;
-extern const struct admin_api admin_elect_leaders;
-extern const struct admin_api admin_incremental_alter_configs;
-extern const struct admin_api admin_list_partition_reassignments;
-extern const struct admin_api admin_unregister_broker;
+extern const struct admin_api alter_client_quotas_admin_api;
+extern const struct admin_api alter_configs_admin_api;
+extern const struct admin_api alter_partition_reassignments_admin_api;
+extern const struct admin_api alter_user_scram_credentials_admin_api;
+extern const struct admin_api create_acls_admin_api;
+extern const struct admin_api create_partitions_admin_api;
+extern const struct admin_api create_topics_admin_api;
+extern const struct admin_api delete_acls_admin_api;
+extern const struct admin_api delete_topics_admin_api;
+extern const struct admin_api describe_acls_admin_api;
+extern const struct admin_api describe_client_quotas_admin_api;
+extern const struct admin_api describe_configs_admin_api;
+extern const struct admin_api describe_quorum_admin_api;
+extern const struct admin_api describe_user_scram_credentials_admin_api;
+extern const struct admin_api elect_leaders_admin_api;
+extern const struct admin_api incremental_alter_configs_admin_api;
+extern const struct admin_api list_partition_reassignments_admin_api;
+extern const struct admin_api unregister_broker_admin_api;
 
 /* The class decides who may call: controller/api/authority.h. */
 const struct api_row controller_api_table[] = {
@@ -38,37 +38,39 @@ const struct api_row controller_api_table[] = {
       NULL, .rule = "Nothing" },
     { API_API_VERSIONS, API_METADATA_READ, LISTENER_CONTROL, NULL, serve_api_versions, NULL,
       .rule = "Nothing" },
-    ADMIN(API_CREATE_TOPICS, API_METADATA_WRITE, admin_create_topics,
+    ADMIN(API_CREATE_TOPICS, API_METADATA_WRITE, create_topics_admin_api,
           "Create on Cluster or Topic; DescribeConfigs on Topic to see its settings; Read on a "
           "staging Topic, and Write on its target and check Topic"),
-    ADMIN(API_DELETE_TOPICS, API_METADATA_WRITE, admin_delete_topics, "Delete on Cluster or Topic"),
-    ADMIN(API_DESCRIBE_ACLS, API_METADATA_READ, admin_describe_acls, "Describe on Cluster"),
-    ADMIN(API_CREATE_ACLS, API_METADATA_WRITE, admin_create_acls, "Alter on Cluster"),
-    ADMIN(API_DELETE_ACLS, API_METADATA_WRITE, admin_delete_acls, "Alter on Cluster"),
-    ADMIN(API_DESCRIBE_CONFIGS, API_METADATA_READ, admin_describe_configs,
+    ADMIN(API_DELETE_TOPICS, API_METADATA_WRITE, delete_topics_admin_api,
+          "Delete on Cluster or Topic"),
+    ADMIN(API_DESCRIBE_ACLS, API_METADATA_READ, describe_acls_admin_api, "Describe on Cluster"),
+    ADMIN(API_CREATE_ACLS, API_METADATA_WRITE, create_acls_admin_api, "Alter on Cluster"),
+    ADMIN(API_DELETE_ACLS, API_METADATA_WRITE, delete_acls_admin_api, "Alter on Cluster"),
+    ADMIN(API_DESCRIBE_CONFIGS, API_METADATA_READ, describe_configs_admin_api,
           "DescribeConfigs on Topic, Group or Cluster"),
-    ADMIN(API_ALTER_CONFIGS, API_METADATA_WRITE, admin_alter_configs,
+    ADMIN(API_ALTER_CONFIGS, API_METADATA_WRITE, alter_configs_admin_api,
           "AlterConfigs on Topic, Group or Cluster"),
     { API_SASL_AUTHENTICATE, API_METADATA_READ, LISTENER_CONTROL, NULL,
       gate_handle_sasl_authenticate, NULL, .rule = "Nothing" },
-    ADMIN(API_CREATE_PARTITIONS, API_METADATA_WRITE, admin_create_partitions, "Alter on Topic"),
-    ADMIN(API_ELECT_LEADERS, API_METADATA_WRITE, admin_elect_leaders, "Alter on Cluster"),
-    ADMIN(API_INCREMENTAL_ALTER_CONFIGS, API_METADATA_WRITE, admin_incremental_alter_configs,
+    ADMIN(API_CREATE_PARTITIONS, API_METADATA_WRITE, create_partitions_admin_api, "Alter on Topic"),
+    ADMIN(API_ELECT_LEADERS, API_METADATA_WRITE, elect_leaders_admin_api, "Alter on Cluster"),
+    ADMIN(API_INCREMENTAL_ALTER_CONFIGS, API_METADATA_WRITE, incremental_alter_configs_admin_api,
           "AlterConfigs on Topic, Group or Cluster"),
     ADMIN(API_ALTER_PARTITION_REASSIGNMENTS, API_METADATA_WRITE,
-          admin_alter_partition_reassignments, "Alter on Cluster"),
-    ADMIN(API_LIST_PARTITION_REASSIGNMENTS, API_METADATA_READ, admin_list_partition_reassignments,
-          "Describe on Cluster"),
-    ADMIN(API_DESCRIBE_CLIENT_QUOTAS, API_METADATA_READ, admin_describe_client_quotas,
+          alter_partition_reassignments_admin_api, "Alter on Cluster"),
+    ADMIN(API_LIST_PARTITION_REASSIGNMENTS, API_METADATA_READ,
+          list_partition_reassignments_admin_api, "Describe on Cluster"),
+    ADMIN(API_DESCRIBE_CLIENT_QUOTAS, API_METADATA_READ, describe_client_quotas_admin_api,
           "DescribeConfigs on Cluster"),
-    ADMIN(API_ALTER_CLIENT_QUOTAS, API_METADATA_WRITE, admin_alter_client_quotas,
+    ADMIN(API_ALTER_CLIENT_QUOTAS, API_METADATA_WRITE, alter_client_quotas_admin_api,
           "AlterConfigs on Cluster"),
     ADMIN(API_DESCRIBE_USER_SCRAM_CREDENTIALS, API_METADATA_READ,
-          admin_describe_user_scram_credentials, "Describe on Cluster"),
-    ADMIN(API_ALTER_USER_SCRAM_CREDENTIALS, API_METADATA_WRITE, admin_alter_user_scram_credentials,
+          describe_user_scram_credentials_admin_api, "Describe on Cluster"),
+    ADMIN(API_ALTER_USER_SCRAM_CREDENTIALS, API_METADATA_WRITE,
+          alter_user_scram_credentials_admin_api, "Alter on Cluster"),
+    ADMIN(API_DESCRIBE_QUORUM, API_METADATA_READ, describe_quorum_admin_api, "Describe on Cluster"),
+    ADMIN(API_UNREGISTER_BROKER, API_METADATA_WRITE, unregister_broker_admin_api,
           "Alter on Cluster"),
-    ADMIN(API_DESCRIBE_QUORUM, API_METADATA_READ, admin_describe_quorum, "Describe on Cluster"),
-    ADMIN(API_UNREGISTER_BROKER, API_METADATA_WRITE, admin_unregister_broker, "Alter on Cluster"),
     ROW(API_CONTROLLER_DISCOVER, API_METADATA_READ, "controller_discover", controller_discover,
         "Authentication"),
     ROW(API_CONTROLLER_VERIFY, API_METADATA_READ, "controller_verify", controller_verify,

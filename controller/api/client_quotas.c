@@ -210,7 +210,7 @@ static void serve_alter_client_quotas(struct admin_call *take_c)
     alter_quotas(take_c, access_check_change(take_c, ACL_OP_ALTER_CONFIGS));
 }
 
-const struct admin_api admin_describe_client_quotas = { .serve = serve_describe_client_quotas,
-                                                        .is_forwarded = false };
-const struct admin_api admin_alter_client_quotas = { .serve = serve_alter_client_quotas,
-                                                     .is_forwarded = true };
+const struct admin_api describe_client_quotas_admin_api = { .serve = serve_describe_client_quotas,
+                                                            .is_forwarded = false };
+const struct admin_api alter_client_quotas_admin_api = { .serve = serve_alter_client_quotas,
+                                                         .is_forwarded = true };

@@ -265,5 +265,5 @@ static void serve_create_partitions(struct admin_call *take_c)
     done(x);
 }
 
-const struct admin_api admin_create_partitions = { .serve = serve_create_partitions,
-                                                   .is_forwarded = true };
+const struct admin_api create_partitions_admin_api = { .serve = serve_create_partitions,
+                                                       .is_forwarded = true };

@@ -592,4 +592,5 @@ static void serve_create_topics(struct admin_call *take_c)
     done(x);
 }
 
-const struct admin_api admin_create_topics = { .serve = serve_create_topics, .is_forwarded = true };
+const struct admin_api create_topics_admin_api = { .serve = serve_create_topics,
+                                                   .is_forwarded = true };

@@ -193,4 +193,5 @@ static void serve_delete_topics(struct admin_call *take_c)
     done(x);
 }
 
-const struct admin_api admin_delete_topics = { .serve = serve_delete_topics, .is_forwarded = true };
+const struct admin_api delete_topics_admin_api = { .serve = serve_delete_topics,
+                                                   .is_forwarded = true };

@@ -123,5 +123,5 @@ static void serve_describe_configs(struct admin_call *take_c)
     answer(&x);
 }
 
-const struct admin_api admin_describe_configs = { .serve = serve_describe_configs,
-                                                  .is_forwarded = true };
+const struct admin_api describe_configs_admin_api = { .serve = serve_describe_configs,
+                                                      .is_forwarded = true };

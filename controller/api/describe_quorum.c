@@ -181,5 +181,5 @@ static void serve_describe_quorum(struct admin_call *take_c)
         admin_over_budget(take_c);
 }
 
-const struct admin_api admin_describe_quorum = { .serve = serve_describe_quorum,
-                                                 .is_forwarded = true };
+const struct admin_api describe_quorum_admin_api = { .serve = serve_describe_quorum,
+                                                     .is_forwarded = true };

@@ -275,4 +275,5 @@ static void serve_elect_leaders(struct admin_call *take_c)
     wait_start(c, &x->wait, for_ms);
 }
 
-const struct admin_api admin_elect_leaders = { .serve = serve_elect_leaders, .is_forwarded = true };
+const struct admin_api elect_leaders_admin_api = { .serve = serve_elect_leaders,
+                                                   .is_forwarded = true };

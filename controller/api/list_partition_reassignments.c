@@ -140,6 +140,6 @@ static void serve_list_partition_reassignments(struct admin_call *take_c)
         admin_over_budget(take_c);
 }
 
-const struct admin_api admin_list_partition_reassignments = {
+const struct admin_api list_partition_reassignments_admin_api = {
     .serve = serve_list_partition_reassignments, .is_forwarded = true
 };

@@ -57,5 +57,5 @@ static void on_removed(struct command_op *op, enum status result)
     answer(x->call, o);
 }
 
-const struct admin_api admin_unregister_broker = { .serve = serve_unregister_broker,
-                                                   .is_forwarded = true };
+const struct admin_api unregister_broker_admin_api = { .serve = serve_unregister_broker,
+                                                       .is_forwarded = true };

@@ -221,9 +221,9 @@ static void serve_alter_user_scram_credentials(struct admin_call *take_c)
     alter_users(take_c, access_check_change(take_c, ACL_OP_ALTER));
 }
 
-const struct admin_api admin_describe_user_scram_credentials = {
+const struct admin_api describe_user_scram_credentials_admin_api = {
     .serve = serve_describe_user_scram_credentials, .is_forwarded = false
 };
-const struct admin_api admin_alter_user_scram_credentials = {
+const struct admin_api alter_user_scram_credentials_admin_api = {
     .serve = serve_alter_user_scram_credentials, .is_forwarded = true
 };
