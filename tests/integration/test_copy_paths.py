@@ -107,7 +107,7 @@ def test_messages_wait_while_the_owner_lacks_write_and_go_on_under_a_new_owner(c
     assert values(cluster, "pay") == []
     await_audit(cluster, "broker1", principal="User:a", api="delivery", detail="copy from a.later to pay")
     assert explain(cluster, "a", "write", "a.later") == (False, [("a.later", "pay")])
-    assert path_of(cluster, "a.later")["problem"] == "the owner User:a has no Write permission on pay"
+    assert path_of(cluster, "a.later")["problem"].startswith("the owner User:a has no Write permission on pay")
 
     cluster.flotilla("topic", "config", "a.later", "--set", f"{DELIVER_TO}=pay")
     await_values(cluster, "pay", "pending")
@@ -181,7 +181,11 @@ def test_choosing_or_widening_dead_letters_needs_write_on_their_topic(cluster):
     cluster.flotilla("group", "config", "f.g", "--set", f"{DEAD_LETTERS}=dlq.other")
     assert "needs the Write permission" in f.is_refused("group", "config", "f.g", "--set", f"{COPY}=true")
     f.does("group", "config", "f.g", "--set", f"{DEAD_LETTERS}=dlq.other", "--set", "share.delivery.count.limit=3")
-    assert path_of(cluster, "f.g", "dead_letters")["owner"] == "Admin:admin"
+    f.add(Acl("Deny", "Write", "Topic", "dlq.other"))
+    path = path_of(cluster, "f.g", "dead_letters")
+    assert (path["owner"], path["denied_writers"]) == ("Admin:admin", ["User:f"])
+    explanation = cluster.flotilla("acl", "explain", "f", "--operation", "write", "--topic", "dlq.other")
+    assert explanation.splitlines()[-1].split() == ["dead_letters", "f.g", "dlq.other", "Admin:admin"]
 
 
 def test_dead_letters_wait_until_the_owner_may_create_their_topic_and_read_their_source(cluster):

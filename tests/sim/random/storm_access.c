@@ -364,7 +364,7 @@ static const struct verb verbs[] = {
 };
 
 const struct storm_part access_part = {
-    .verbs = { "access", verbs, sizeof verbs / sizeof *verbs },
+    .verbs = { .part = "access", .at = verbs, .n = sizeof verbs / sizeof *verbs },
     .broker_sets = { "authorization=enforce", "super_users=User:ANONYMOUS" },
     .begin = begin,
     .judge = judge,

@@ -460,6 +460,7 @@ const struct command acl_commands[] = {
           "The owner chose the destination, and needs Read on the source and Write on the destination,\n"
           "unless it is a super user. Refused producers may write to a staging topic, but an ACL denies\n"
           "them its target. Denied readers may read the copies, but an ACL denies them the source.\n"
+          "Denied writers may cause a group's dead letters, but an ACL denies them the destination.\n"
           "Only topics and groups on which you have DescribeConfigs are listed.\n",
       .examples = "flotilla acl paths\n",
       .run = run_paths },

@@ -141,9 +141,10 @@ static struct owner_problem owner_problem_of(struct cli *cli, const struct acl_s
     struct owner_problem problem = { .decision = on_topic(set, &owner, operation, topic) };
     if (!problem.decision.is_allowed)
         problem.text =
-            arena_printf(&cli->arena, "the owner %s has no %s permission on %.*s",
+            arena_printf(&cli->arena, "the owner %s has no %s permission on %.*s%s",
                          principal_text(&p->owner.principal), acl_operation_name(operation),
-                         (int)topic.n, (const char *)topic.at);
+                         (int)topic.n, (const char *)topic.at,
+                         problem.decision.rule == NULL ? ", unless it is a super user" : "");
     return problem;
 }
 
@@ -159,6 +160,15 @@ static bool is_denied_reader(const struct acl_set *set, const struct path *p,
 {
     return !is_of_group(p) && on_topic(set, c, ACL_OP_READ, p->destination).is_allowed &&
            is_explicit_deny(on_topic(set, c, ACL_OP_READ, p->source));
+}
+
+/* Brokers do not refuse such a member of a share group, because it only rejects records. */
+static bool is_denied_writer(const struct acl_set *set, const struct path *p,
+                             const struct client *c)
+{
+    return is_of_group(p) &&
+           decide(set, c, ACL_OP_READ, ACL_RESOURCE_GROUP, p->source).is_allowed &&
+           is_explicit_deny(on_topic(set, c, ACL_OP_WRITE, p->destination));
 }
 
 /* ---- output ---- */
@@ -229,6 +239,7 @@ int acl_paths_list(struct cli *cli, const struct acl_list *acls, const struct ac
         PATH_COLUMNS,
         { "REFUSED-PRODUCERS", "refused_producers", COLUMN_TEXT },
         { "DENIED-READERS", "denied_readers", COLUMN_TEXT },
+        { "DENIED-WRITERS", "denied_writers", COLUMN_TEXT },
         { "PROBLEM", "problem", COLUMN_PROSE },
         { 0 },
     };
@@ -245,6 +256,8 @@ int acl_paths_list(struct cli *cli, const struct acl_list *acls, const struct ac
                             principals_where(set, p, &clients, is_refused_producer));
         json_object_set_new(row, "denied_readers",
                             principals_where(set, p, &clients, is_denied_reader));
+        json_object_set_new(row, "denied_writers",
+                            principals_where(set, p, &clients, is_denied_writer));
         json_array_append_new(rows, row);
     }
     ARRAY_FREE(&paths.all);
