@@ -2,6 +2,7 @@
 
 tests/parts/60-packages builds the packages and runs this file."""
 
+import contextlib
 import os
 import re
 import shutil
@@ -15,6 +16,7 @@ from dev_cluster import assert_round_trip, dev_process, read_addresses
 from doc_pages import dead_links
 
 PACKAGES = build_bin("release").parent / "packages"
+CODENAME = re.search(r"^VERSION_CODENAME=(\w+)", Path("/etc/os-release").read_text(), re.M)[1]
 UNITS = ("flotilla-broker.service", "flotilla-controller.service")
 
 
@@ -29,7 +31,7 @@ def assert_dev_works(flotilla, directory):
 
 
 class Debian:
-    """A minimal Debian of this machine's release, in a directory."""
+    """A minimal Debian in a directory."""
 
     def __init__(self, root):
         self.root = root
@@ -41,21 +43,23 @@ class Debian:
                                                 "LC_ALL": "C.UTF-8"})
 
 
-@pytest.fixture(scope="module")
-def debian(tmp_path_factory):
+@contextlib.contextmanager
+def bootstrapped(root, codename, *options):
     if subprocess.run(["unshare", "--mount", "true"], check=False).returncode != 0:
         pytest.skip("a chroot needs root")
-    root = tmp_path_factory.mktemp("debian") / "root"
-    codename = re.search(r"^VERSION_CODENAME=(\w+)", Path("/etc/os-release").read_text(), re.M)[1]
-    mirror = run("apt-get", "indextargets", "--format", "$(REPO_URI)", "Origin: Debian", f"Codename: {codename}")
-    run("debootstrap", "--variant=minbase", codename, root, mirror.split()[0])
+    mirror = run("apt-get", "indextargets", "--format", "$(REPO_URI)", "Origin: Debian", f"Codename: {CODENAME}")
+    run("debootstrap", "--variant=minbase", *options, codename, root, mirror.split()[0])
     yield Debian(root)
     shutil.rmtree(root)
 
 
-def assert_https_needs_no_library_of_the_system(debian, controller):
-    """A system's libcurl may need a newer OpenSSL than the tarball's. This system has none at all."""
-    assert not list(debian.root.glob("usr/lib/*/libcurl*"))
+@pytest.fixture(scope="module")
+def debian(tmp_path_factory):
+    with bootstrapped(tmp_path_factory.mktemp("debian") / "root", CODENAME) as system:
+        yield system
+
+
+def assert_key_set_is_requested(debian, controller):
     port = free_ports()
     (debian.root / "tmp/oauth.yaml").write_text(
         f"data: /tmp/oauth\nlisten: 127.0.0.1:{port}\nhttp: 127.0.0.1:{port + 1}\nauthentication: [OAUTHBEARER]\n"
@@ -82,7 +86,14 @@ def test_the_tarball_needs_only_glibc_and_can_be_moved(debian):
            (debian.root / "opt/some where/share/doc/flotilla/licences/libuv1t64").exists()
     assert_dev_works([*debian.prefix, "/opt/some where/bin/flotilla"], "/tmp/dev")
     assert dead_links(debian.root / "opt/some where/share/doc/flotilla") == []
-    assert_https_needs_no_library_of_the_system(debian, "/opt/some where/bin/flotilla-controller")
+    assert_key_set_is_requested(debian, "/opt/some where/bin/flotilla-controller")
+
+
+def test_the_tarball_uses_https_where_the_systems_libcurl_needs_a_newer_openssl(tmp_path):
+    (tarball,) = PACKAGES.glob("*.tar.gz")
+    with bootstrapped(tmp_path / "root", "trixie", "--include=libcurl4t64") as trixie:
+        run("tar", "-xzf", tarball, "--strip-components=1", "-C", trixie.root / "opt")
+        assert_key_set_is_requested(trixie, "/opt/bin/flotilla-controller")
 
 
 def test_the_deb_installs_runs_as_its_units_say_and_keeps_the_data_when_purged(debian):
@@ -152,13 +163,15 @@ def test_the_units_allow_every_system_call_that_the_servers_make(tmp_path):
     assert used - (system_calls_in("@system-service") - system_calls_in("@privileged")) == set()
 
 
-def test_a_clone_builds_and_installs(tmp_path):
+def test_a_source_archive_builds_and_installs(tmp_path):
     source, prefix = tmp_path / "source", tmp_path / "prefix"
-    run("git", "clone", "--quiet", ROOT.as_uri(), source)
+    run("git", "-C", ROOT, "archive", "--prefix", "source/", "--output", tmp_path / "source.tar", "HEAD")
+    run("tar", "-xf", tmp_path / "source.tar", "-C", tmp_path)
     # Without optimization the build takes a fraction of the time.
     run("cmake", "--preset", "release", "-DFLOTILLA_TESTS=OFF", "-DCMAKE_BUILD_TYPE=None", cwd=source)
     run("cmake", "--build", "--preset", "release", cwd=source)
     run("cmake", "--install", "build/release", "--prefix", prefix, cwd=source)
     shutil.rmtree(source)
     assert (prefix / "share/man/man1/flotilla.1.gz").is_file()
+    assert run("git", "-C", ROOT, "rev-parse", "HEAD")[:8] in run(prefix / "bin/flotilla", "--version")
     assert_dev_works([prefix / "bin/flotilla"], tmp_path / "dev")
