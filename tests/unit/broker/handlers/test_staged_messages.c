@@ -11,6 +11,7 @@
 #include "broker/broker.h"
 #include "broker/partition/catalog_activity.h"
 #include "broker/partition/partition_extension.h"
+#include "broker/staging/staging_impl.h"
 #include "common/base/feature_level.h"
 #include "controller/controller.h"
 #include "proto/gen/api.h"
@@ -236,6 +237,33 @@ static void a_staging_topic_is_refused_below_feature_level_2(void **state)
     end(f, k);
 }
 
+static bool keeps_early_commits_at(int32_t feature_level)
+{
+    struct scene s = { .source = 1 };
+    s.f = flotilla_new(1, &(struct flotilla_opts){ .controllers = 3, .brokers = 1 });
+    flotilla_start(s.f, CONTROLLER(1));
+    flotilla_controller(s.f, 1)->node.identity.feature_level_max = feature_level;
+    flotilla_start_all(s.f);
+    flotilla_settle(s.f, SETTLE_MS);
+    s.k = kafka_new(s.f, "client", (int[]){ 1, 0 });
+    create(s.k, "t", 1, 1);
+    assert_int_equal(kafka_create_configured(s.k, "later", -1, staging_settings, SETTLE_MS, NULL),
+                     0);
+    flotilla_run(s.f, 500);
+    stage(&s, "a", "0");
+    const struct staging_partition *x =
+        partition_extension(source_partition(&s), EXTENSION_STAGING);
+    bool keeps = x->state.rules.keeps_early_commits;
+    end(s.f, s.k);
+    return keeps;
+}
+
+static void the_leader_writes_the_rules_entry_only_from_feature_level_3(void **state)
+{
+    assert_false(keeps_early_commits_at(FEATURE_LEVEL_2));
+    assert_true(keeps_early_commits_at(FEATURE_LEVEL_3));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -247,6 +275,7 @@ int main(void)
         TEST(an_open_intent_survives_a_clean_stop_and_skips_purged_messages),
         TEST(a_bad_staged_messages_request_gets_an_error),
         cmocka_unit_test(a_staging_topic_is_refused_below_feature_level_2),
+        cmocka_unit_test(the_leader_writes_the_rules_entry_only_from_feature_level_3),
     };
     return cmocka_run_group_tests_name("staged_messages", tests, NULL, NULL);
 }
