@@ -27,6 +27,7 @@ extern const struct forward_api forward_elect_leaders;
 extern const struct forward_api forward_incremental_alter_configs;
 extern const struct forward_api forward_list_partition_reassignments;
 extern const struct forward_api forward_unregister_broker;
+extern const struct forward_api forward_update_features;
 
 const struct api_row broker_api_table[] = {
     KAFKA(API_PRODUCE, API_DATA, handle_produce,
@@ -78,11 +79,21 @@ const struct api_row broker_api_table[] = {
           "DescribeConfigs on Topic, Group or Cluster"),
     FORWARDED(API_ALTER_CONFIGS, API_METADATA_WRITE, forward_alter_configs,
               "AlterConfigs on Topic, Group or Cluster"),
+    KAFKA(API_ALTER_REPLICA_LOG_DIRS, API_METADATA_WRITE, handle_alter_replica_log_dirs,
+          "Alter on Cluster"),
     KAFKA(API_DESCRIBE_LOG_DIRS, API_METADATA_READ, handle_describe_log_dirs,
           "Describe on Cluster"),
     KAFKA(API_SASL_AUTHENTICATE, API_METADATA_READ, gate_handle_sasl_authenticate, "Nothing"),
     FORWARDED(API_CREATE_PARTITIONS, API_METADATA_WRITE, forward_create_partitions,
               "Alter on Topic"),
+    KAFKA(API_CREATE_DELEGATION_TOKEN, API_METADATA_WRITE, handle_create_delegation_token,
+          "Authentication"),
+    KAFKA(API_RENEW_DELEGATION_TOKEN, API_METADATA_WRITE, handle_renew_delegation_token,
+          "Authentication"),
+    KAFKA(API_EXPIRE_DELEGATION_TOKEN, API_METADATA_WRITE, handle_expire_delegation_token,
+          "Authentication"),
+    KAFKA(API_DESCRIBE_DELEGATION_TOKEN, API_METADATA_READ, handle_describe_delegation_token,
+          "Authentication"),
     KAFKA(API_DELETE_GROUPS, API_DATA, handle_delete_groups, "Delete on Group"),
     FORWARDED(API_ELECT_LEADERS, API_METADATA_WRITE, forward_elect_leaders, "Alter on Cluster"),
     FORWARDED(API_INCREMENTAL_ALTER_CONFIGS, API_METADATA_WRITE, forward_incremental_alter_configs,
@@ -102,6 +113,7 @@ const struct api_row broker_api_table[] = {
               forward_alter_user_scram_credentials, "Alter on Cluster"),
     FORWARDED(API_DESCRIBE_QUORUM, API_METADATA_READ, forward_describe_quorum,
               "Describe on Cluster"),
+    FORWARDED(API_UPDATE_FEATURES, API_METADATA_WRITE, forward_update_features, "Alter on Cluster"),
     KAFKA(API_DESCRIBE_CLUSTER, API_METADATA_READ, handle_describe_cluster,
           "Authentication; Describe on Cluster to see authorized operations"),
     KAFKA(API_DESCRIBE_PRODUCERS, API_DATA, handle_describe_producers, "Read on Topic"),

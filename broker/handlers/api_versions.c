@@ -7,16 +7,9 @@
 #include "common/base/feature_level.h"
 #include "proto/gen/api.h"
 #include "proto/kafka_error_map.h"
+#include "proto/kafka_features.h"
 
 enum { APIS_MAX = 128 };
-
-static const struct {
-    const char *name;
-    int16_t version;
-} features_of_level_2[] = {
-    { "share.version", 2 },       /* share groups with dead letters (KIP-1191) */
-    { "transaction.version", 2 }, /* clients that know KIP-890 use its protocol */
-};
 
 static const int16_t apis_of_level_2[] = {
     API_ADD_PARTITIONS_TO_TXN,
@@ -46,23 +39,6 @@ static bool is_advertised(const struct api *api, int32_t level)
     return true;
 }
 
-static bool add_features(struct request *r, int32_t level, struct api_versions_response *a)
-{
-    if (level < FEATURE_LEVEL_2) return true;
-    uint32_t n = sizeof features_of_level_2 / sizeof *features_of_level_2;
-    if (!api_versions_supported_feature_array_init(&a->supported_features, &r->arena, n) ||
-        !api_versions_finalized_feature_array_init(&a->finalized_features, &r->arena, n))
-        return false;
-    for (uint32_t i = 0; i < n; i++) {
-        struct slice name = slice_of_text(features_of_level_2[i].name);
-        int16_t v = features_of_level_2[i].version;
-        a->supported_features.at[i] = (struct api_versions_supported_feature){ name, v, v };
-        a->finalized_features.at[i] = (struct api_versions_finalized_feature){ name, v, v };
-    }
-    a->finalized_features_epoch = level;
-    return true;
-}
-
 static void answer(struct request *take_r, int16_t error, const struct api *const *apis, size_t n)
 {
     struct api_versions_response a;
@@ -70,7 +46,7 @@ static void answer(struct request *take_r, int16_t error, const struct api *cons
     a.error_code = error;
     int32_t level = cluster_feature_level(broker_of(take_r)->cluster);
     if (!api_versions_api_key_array_init(&a.api_keys, &take_r->arena, (uint32_t)n) ||
-        (error == KAFKA_NONE && !add_features(take_r, level, &a))) {
+        (error == KAFKA_NONE && !kafka_features_describe(level, &take_r->arena, &a))) {
         request_hang_up(take_r, "ApiVersions response exceeds the memory limit of one request");
         return;
     }

@@ -19,6 +19,7 @@
 #include "common/config/staging_topic.h"
 #include "proto/gen/describe_configs.h"
 #include "proto/kafka_error_map.h"
+#include "proto/kafka_features.h"
 
 enum resource_type { RESOURCE_TOPIC = 2, RESOURCE_BROKER = 4, RESOURCE_GROUP = 32 };
 enum config_source {
@@ -353,6 +354,8 @@ static void describe_broker(struct describe *d)
                 listeners_text(d, LISTENERS_ADVERTISED));
     show_static(d, "broker.rack", TOPIC_OPTION_STRING, c->rack[0] != '\0' ? c->rack : NULL);
     show_static(d, "delete.topic.enable", TOPIC_OPTION_BOOLEAN, "true");
+    /* Kafka 4 has no such option, but tools still read the broker's version from it. */
+    show_static(d, "inter.broker.protocol.version", TOPIC_OPTION_STRING, KAFKA_PROTOCOL_RELEASE);
     show_static(d, "listener.security.protocol.map", TOPIC_OPTION_STRING,
                 listeners_text(d, LISTENERS_PROTOCOLS));
     show_static(d, "listeners", TOPIC_OPTION_LIST, listeners_text(d, LISTENERS_BOUND));

@@ -6,6 +6,7 @@
 #include "proto/gen/elect_leaders.h"
 #include "proto/gen/list_partition_reassignments.h"
 #include "proto/gen/unregister_broker.h"
+#include "proto/gen/update_features.h"
 #include "proto/kafka_error_map.h"
 
 /* ---- ElectLeaders ---- */
@@ -103,4 +104,21 @@ static bool fail_unregister_broker(struct request *r, struct writer *w, const ch
 
 const struct forward_api forward_unregister_broker = {
     .fail = fail_unregister_broker,
+};
+
+/* ---- UpdateFeatures ---- */
+
+static bool fail_update_features(struct request *r, struct writer *w, const char *why)
+{
+    struct update_features_response a;
+    update_features_response_init(&a);
+    a.error_code = KAFKA_REQUEST_TIMED_OUT;
+    a.error_message = slice_of_text(why);
+    update_features_response_encode(w, request_version(r), &a);
+    return true;
+}
+
+const struct forward_api forward_update_features = {
+    .fail = fail_update_features,
+    FORWARD_TIMEOUT(update_features),
 };

@@ -31,6 +31,7 @@ extern const struct admin_api elect_leaders_admin_api;
 extern const struct admin_api incremental_alter_configs_admin_api;
 extern const struct admin_api list_partition_reassignments_admin_api;
 extern const struct admin_api unregister_broker_admin_api;
+extern const struct admin_api update_features_admin_api;
 
 /* The class decides who may call: controller/api/authority.h. */
 const struct api_row controller_api_table[] = {
@@ -69,6 +70,7 @@ const struct api_row controller_api_table[] = {
     ADMIN(API_ALTER_USER_SCRAM_CREDENTIALS, API_METADATA_WRITE,
           alter_user_scram_credentials_admin_api, "Alter on Cluster"),
     ADMIN(API_DESCRIBE_QUORUM, API_METADATA_READ, describe_quorum_admin_api, "Describe on Cluster"),
+    ADMIN(API_UPDATE_FEATURES, API_METADATA_WRITE, update_features_admin_api, "Alter on Cluster"),
     ADMIN(API_UNREGISTER_BROKER, API_METADATA_WRITE, unregister_broker_admin_api,
           "Alter on Cluster"),
     ROW(API_CONTROLLER_DISCOVER, API_METADATA_READ, "controller_discover", controller_discover,

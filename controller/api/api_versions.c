@@ -5,6 +5,7 @@
 #include "controller/api/admin.h"
 #include "controller/api/handlers.h"
 #include "proto/gen/api.h"
+#include "proto/kafka_features.h"
 
 enum { APIS_MAX = 64 };
 
@@ -13,7 +14,9 @@ static void answer(struct request *take_r, int16_t error, const struct api *cons
     struct api_versions_response a;
     api_versions_response_init(&a);
     a.error_code = error;
-    if (!api_versions_api_key_array_init(&a.api_keys, &take_r->arena, (uint32_t)n)) {
+    int32_t level = store_feature_level(metadata_group_store(controller_of(take_r)->metadata));
+    if (!api_versions_api_key_array_init(&a.api_keys, &take_r->arena, (uint32_t)n) ||
+        !kafka_features_describe(level, &take_r->arena, &a)) {
         request_hang_up(take_r, "ApiVersions response exceeds the memory limit of one request");
         return;
     }

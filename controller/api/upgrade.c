@@ -130,44 +130,51 @@ static struct blockers find_blockers(const struct cluster_status_process_array *
     return b;
 }
 
-/* Returns true if it has rejected the command, because a process may not support the level. */
-static bool reject_if_blocked(struct admin_command *c)
+static enum status check_processes(struct controller *c, struct arena *arena, int32_t level,
+                                   const char **obstacle)
 {
-    struct controller *controller = c->controller;
     struct cluster_status_process_array processes;
-    if (!list_processes(controller, c->arena, &processes)) {
-        admin_command_refuse(c, STATUS_NO_MEMORY, "the request exceeds its memory budget");
-        return true;
-    }
-    struct blockers b = find_blockers(&processes, c->q.level);
-    if (b.too_old + b.not_connected == 0) return false;
-    bool is_new_leader =
-        env_now_ms(controller->env) - controller->leading_since_ms < NEW_LEADER_GRACE_MS;
+    *obstacle = "the request exceeds its memory budget";
+    if (!list_processes(c, arena, &processes)) return STATUS_NO_MEMORY;
+    struct blockers b = find_blockers(&processes, level);
+    if (b.too_old + b.not_connected == 0) return STATUS_OK;
     char *names = config_text_take(&b.names);
-    admin_command_refuse(c,
-                         b.too_old == 0 && is_new_leader ? STATUS_NOT_READY
-                                                         : STATUS_UNSUPPORTED_VERSION,
-                         "cannot raise the feature level to %d: %s.%s%s", c->q.level, names,
-                         b.too_old > 0 ? " Upgrade the processes that run an older program." : "",
-                         b.not_connected > 0
-                             ? " Start the processes that are not connected, or remove them from "
-                               "the cluster if they are permanently lost."
-                             : "");
+    const char *text =
+        arena_printf(arena, "cannot raise the feature level to %d: %s.%s%s", level, names,
+                     b.too_old > 0 ? " Upgrade the processes that run an older program." : "",
+                     b.not_connected > 0
+                         ? " Start the processes that are not connected, or remove them from "
+                           "the cluster if they are permanently lost."
+                         : "");
     free(names);
-    return true;
+    if (text == NULL) return STATUS_NO_MEMORY;
+    *obstacle = text;
+    bool is_new_leader = env_now_ms(c->env) - c->leading_since_ms < NEW_LEADER_GRACE_MS;
+    return b.too_old == 0 && is_new_leader ? STATUS_NOT_READY : STATUS_UNSUPPORTED_VERSION;
+}
+
+enum status upgrade_prepare(struct controller *c, struct arena *arena, int32_t level,
+                            struct metadata_command *out, const char **obstacle)
+{
+    const struct store_facts *facts = store_facts(metadata_group_store(c->metadata));
+    *out = (struct metadata_command){ .kind = METADATA_COMMAND_SET_FEATURE_LEVEL };
+    metadata_command_set_feature_level_init(&out->set_feature_level);
+    out->set_feature_level.level = level;
+    if (level <= facts->feature_level) return STATUS_OK;
+    out->set_feature_level.checked_version = facts->version;
+    out->set_feature_level.since_ms = env_wall_ms(c->env);
+    return check_processes(c, arena, level, obstacle);
 }
 
 void admin_feature_level(struct admin_command *take_c)
 {
     struct admin_command *c = take_c;
-    const struct store_facts *facts = store_facts(metadata_group_store(c->controller->metadata));
-    struct metadata_command m = { .kind = METADATA_COMMAND_SET_FEATURE_LEVEL };
-    metadata_command_set_feature_level_init(&m.set_feature_level);
-    m.set_feature_level.level = c->q.level;
-    if (c->q.level > facts->feature_level) {
-        if (reject_if_blocked(c)) return;
-        m.set_feature_level.checked_version = facts->version;
-        m.set_feature_level.since_ms = env_wall_ms(c->controller->env);
+    struct metadata_command m;
+    const char *obstacle;
+    enum status s = upgrade_prepare(c->controller, c->arena, c->q.level, &m, &obstacle);
+    if (s != STATUS_OK) {
+        admin_command_refuse(c, s, "%s", obstacle);
+        return;
     }
     admin_command_propose(c, &m,
                           arena_printf(c->arena, "the feature level is %d and cannot be lowered",

@@ -9,5 +9,11 @@
 /* Lists every controller and broker of the metadata, and the level history. The result is allocated
  * in the arena; NULL means that the arena is full. */
 struct cluster_status_upgrade *upgrade_describe(struct controller *c, struct arena *arena);
+/* Builds the command that sets the level. To raise it, every process must be connected and support
+ * it. Otherwise `obstacle`, in the arena or static, names them, and the result is
+ * UNSUPPORTED_VERSION, or NOT_READY while brokers may still be looking for a new leader, or
+ * NO_MEMORY. */
+enum status upgrade_prepare(struct controller *c, struct arena *arena, int32_t level,
+                            struct metadata_command *out, const char **obstacle);
 
 #endif

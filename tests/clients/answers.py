@@ -17,7 +17,8 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "tests/lib")]
-import group_questions  # noqa: E402, F401: more cases
+import feature_questions  # noqa: E402, F401: more cases
+import group_questions  # noqa: E402, F401
 import member_questions  # noqa: E402, F401
 import pipeline_questions  # noqa: E402, F401
 import record_questions  # noqa: E402, F401

@@ -19,6 +19,8 @@ IGNORED = {
 LEFT_OUT = {
     "DescribeQuorum": "describes the controllers, which differ",
     "UnregisterBroker": "the compared clusters have one broker",
+    "UpdateFeatures": "would downgrade Kafka's features, so answers.py compares it",
+    "AlterReplicaLogDirs": "names a directory, which differs, so answers.py compares it",
     **dict.fromkeys(("AddPartitionsToTxn", "AddOffsetsToTxn", "EndTxn", "TxnOffsetCommit", "WriteTxnMarkers", "DescribeProducers",
                      "DescribeTransactions", "ListTransactions"), "needs a live producer, so the scripted transactions compare it"),
     **dict.fromkeys(("ShareGroupHeartbeat", "ShareGroupDescribe", "ShareFetch", "ShareAcknowledge", "DescribeShareGroupOffsets",
@@ -59,7 +61,7 @@ DECIDED = [
     ("JoinGroup|SyncGroup", "/error_code", pairs((25, 23), (23, 24)), TWO),
     ("ListOffsets", ".*/error_code", pairs((35, 75), (35, 3)), TWO),
     ("Produce", ".*/error_code", pairs((3, 21), (87, 21), (100, 21)), TWO),
-    ("ApiVersions", "/.*features.*", always, "Flotilla reports only `transaction.version` and `share.version`"),
+    ("ApiVersions", "/.*features.*", always, "Flotilla reports its own feature and only three of Kafka's"),
     ("CreateTopics|DescribeConfigs", ".*/synonyms.*", always, CONFIGS),
     ("CreateTopics|DescribeConfigs", ".*/source", pairs((3, 5)), CONFIGS),
     ("DescribeConfigs", ".*/error_code", pairs((42, 3), (42, 0), (42, 17)), "a kind of resource that no client asks for fails Kafka's whole response"),

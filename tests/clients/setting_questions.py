@@ -232,6 +232,8 @@ def setting_of_the_broker(k: Kafka) -> dict[str, Any]:
         "log.retention.check.interval.ms", "log.retention.hours", "log.roll.hours", "max.connections", "node.id",
         "num.partitions", "offsets.retention.minutes", "offsets.topic.num.partitions",
         "offsets.topic.replication.factor", "process.roles", "socket.request.max.bytes", "connections.max.idle.ms",
-        "producer.id.expiration.ms",
+        "producer.id.expiration.ms", "connections.max.reauth.ms", "max.connections.per.ip", "replica.lag.time.max.ms",
+        "transaction.max.timeout.ms", "transactional.id.expiration.ms", "transaction.state.log.num.partitions",
+        "transaction.state.log.replication.factor", "group.initial.rebalance.delay.ms",
     ]  # fmt: skip
     return {c["name"]: c["type"] for c in described(k, 4, BROKER, "1", keys)["configs"]}

@@ -1,4 +1,4 @@
-"""DescribeConfigs reports the broker options that have Kafka's names."""
+"""What a broker tells tools about itself: its options under Kafka's names, its features and its version."""
 
 import re
 import time
@@ -47,6 +47,24 @@ def test_values_are_in_the_form_that_kafka_uses(cluster):
     assert values["max.connections.per.ip"] == "77"
     assert values["auto.create.topics.enable"] == "true"
     assert values["errors.deadletterqueue.topic.name.prefix"] == "dlq."
+
+
+@pytest.mark.parametrize(("node", "listener"), [("broker1", "kafka"), ("controller1", "control")])
+def test_api_versions_reports_the_features(cluster, node, listener):
+    with Connection(cluster[node].address(listener)) as c:
+        answer = c.ask("ApiVersions", 4, client_software_name="test", client_software_version="1")
+    supported = {f["name"]: f["version_max"] for f in answer["supported_features"]}
+    assert {f["name"]: f["version_max_level"] for f in answer["finalized_features"]} == supported
+    assert supported.keys() == {"flotilla.version", "metadata.version", "share.version", "transaction.version"}
+
+
+def test_tools_find_a_recent_kafka(cluster):
+    """franz-go stops at the first release that has an API which is not listed. Kafbat UI reads the setting."""
+    between_kafka_nodes = {4, 5, 6, 7, 52, 53, 54, 56, 58, 59, 62, 63, 67}
+    with Connection(cluster.bootstrap) as c:
+        listed = {api["key"] for api in c.ask("ApiVersions", 0)["api_keys"]}
+    assert listed >= set(range(70)) - between_kafka_nodes
+    assert {c["name"]: c["value"] for c in described(cluster)}["inter.broker.protocol.version"] == "4.4"
 
 
 def test_a_new_group_waits_for_the_initial_rebalance_delay(cluster):

@@ -540,6 +540,20 @@ CASES = [
     ),
     Case("ListPartitionReassignments", on(CLUSTER, "Describe"), lambda s: {}),
     Case("UnregisterBroker", on(CLUSTER, "Alter"), lambda s: {"broker_id": 77}),
+    Case(
+        "AlterReplicaLogDirs",
+        on(CLUSTER, "Alter"),
+        lambda s: {"dirs": [{"path": "/elsewhere", "topics": named_topics(s, 0)}]},
+    ),
+    Case(
+        "UpdateFeatures",
+        on(CLUSTER, "Alter"),
+        lambda s: {"updates": [{"feature": "transaction.version", "level": 2}]},
+    ),
+    Case("CreateDelegationToken", (), lambda s: {"max_lifetime_ms": -1}),
+    Case("RenewDelegationToken", (), lambda s: {"hmac": b"x"}),
+    Case("ExpireDelegationToken", (), lambda s: {"hmac": b"x"}),
+    Case("DescribeDelegationToken", (), lambda s: {"owners": None}),
     # Security
     Case("DescribeAcls", on(CLUSTER, "Describe"), binding),
     Case("CreateAcls", on(CLUSTER, "Alter"), lambda s: {"creations": [binding(s)]}, changes=True),

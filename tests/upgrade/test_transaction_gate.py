@@ -18,6 +18,7 @@ def advertised(cluster):
     with Connection(cluster.bootstrap) as connection:
         answer = connection.ask("ApiVersions", 4, client_software_name="test", client_software_version="1")
     features = {f["name"]: f["version_max_level"] for f in answer.get("finalized_features", ())}
+    features = {name: level for name, level in features.items() if name in ("share.version", "transaction.version")}
     return {api["key"] for api in answer["api_keys"]} & TRANSACTION_APIS, features
 
 

@@ -11,9 +11,13 @@
 #include "broker/broker.h"
 #include "controller/controller.h"
 #include "controller/state/query.h"
+#include "proto/gen/api.h"
+#include "proto/gen/update_features.h"
+#include "proto/kafka_error.h"
 #include "proto/status_code.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/flotilla_sysadmin.h"
+#include "tests/unit/broker/handlers/question.h"
 
 enum { CONTROLLERS = 3, SETTLE_MS = 30000 };
 
@@ -399,6 +403,64 @@ static void forced_recovery_keeps_the_level(void **state)
     finish(&s);
 }
 
+/* ---- through Kafka's UpdateFeatures ---- */
+
+enum update_mode { UPDATE_APPLY, UPDATE_VALIDATE };
+
+static int update_features(struct scenario *s, int16_t level, enum update_mode mode)
+{
+    struct update_features_update update = { .feature = slice_of_text("flotilla.version"),
+                                             .level = level,
+                                             .upgrade_type = 1 };
+    struct update_features_request q = { .timeout_ms = 5000,
+                                         .updates = { .at = &update, .n = 1 },
+                                         .validate_only = mode == UPDATE_VALIDATE };
+    struct update_features_response a;
+    struct question x;
+    question_begin(&x, s->kafka, 0, API_UPDATE_FEATURES, 2);
+    update_features_request_encode(&x.w, x.version, &q);
+    question_ask(&x);
+    update_features_response_decode(&x.body, x.version, &x.arena, &a);
+    slice_to_text(a.error_message, s->text, sizeof s->text);
+    question_end(&x);
+    return a.error_code;
+}
+
+static void update_features_raises_the_level_and_never_lowers_it(void **state)
+{
+    struct scenario s;
+    begin_upgraded(&s, 1);
+    assert_int_equal(update_features(&s, FEATURE_LEVEL_NEWEST + 1, UPDATE_APPLY),
+                     KAFKA_INVALID_UPDATE_VERSION);
+    assert_int_equal(update_features(&s, FEATURE_LEVEL_2, UPDATE_VALIDATE), KAFKA_NONE);
+    assert_int_equal(store_feature_level(store_of(&s, flotilla_leader(s.f))), FEATURE_LEVEL_1);
+
+    assert_int_equal(update_features(&s, FEATURE_LEVEL_2, UPDATE_APPLY), KAFKA_NONE);
+    assert_int_equal(cluster_feature_level(flotilla_broker(s.f, 1)->cluster), FEATURE_LEVEL_2);
+    assert_int_equal(update_features(&s, FEATURE_LEVEL_2, UPDATE_APPLY), KAFKA_NONE);
+    assert_int_equal(update_features(&s, FEATURE_LEVEL_1, UPDATE_APPLY),
+                     KAFKA_INVALID_UPDATE_VERSION);
+    assert_non_null(strstr(s.text, "cannot be downgraded"));
+    assert_migrated_once_everywhere(&s);
+    finish(&s);
+}
+
+static void update_features_names_a_stopped_broker(void **state)
+{
+    struct scenario s;
+    begin_upgraded(&s, 1);
+    flotilla_start(s.f, BROKER(2));
+    settle(&s);
+    flotilla_stop(s.f, BROKER(2));
+    flotilla_run(s.f, 15000);
+    for (enum update_mode mode = UPDATE_APPLY; mode <= UPDATE_VALIDATE; mode++) {
+        assert_int_equal(update_features(&s, FEATURE_LEVEL_2, mode), KAFKA_INVALID_UPDATE_VERSION);
+        assert_non_null(strstr(s.text, "broker 2 is not connected"));
+    }
+    assert_int_equal(store_feature_level(store_of(&s, flotilla_leader(s.f))), FEATURE_LEVEL_1);
+    finish(&s);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -412,6 +474,8 @@ int main(void)
         cmocka_unit_test(a_lagging_controller_migrates_when_it_catches_up_from_the_log),
         cmocka_unit_test(a_lagging_controller_installs_a_snapshot_of_the_new_level),
         cmocka_unit_test(forced_recovery_keeps_the_level),
+        cmocka_unit_test(update_features_raises_the_level_and_never_lowers_it),
+        cmocka_unit_test(update_features_names_a_stopped_broker),
     };
     cmocka_set_test_filter(getenv("SIM_TEST"));
     int failed = 0;
