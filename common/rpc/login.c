@@ -7,6 +7,8 @@
 #include "proto/gen/api.h"
 #include "proto/gen/sasl_authenticate.h"
 #include "proto/gen/sasl_handshake.h"
+#include "common/security/principal.h"
+#include "common/security/sasl_message.h"
 #include "proto/kafka_error.h"
 
 enum { HANDSHAKE_VERSION = 1, AUTHENTICATE_VERSION = 1, RESPONSE_ARENA_BYTES = 64 << 10 };
@@ -37,12 +39,17 @@ void login_free(struct login *l)
     free(l);
 }
 
+static const char *mechanism_name(const struct login *l)
+{
+    return l->credentials->uses_plain ? auth_method_name(AUTH_PLAIN) : scram_mechanism_name(l->mechanism);
+}
+
 static void give_up(struct login *l, const char *why)
 {
     const struct credentials *c = l->credentials;
     err_set(&l->credentials->rejection, "cannot log in to %s as %.*s with %s: %s",
             link_name(l->link), (int)c->user.n, (const char *)c->user.at,
-            scram_mechanism_name(l->mechanism), why);
+            mechanism_name(l), why);
     link_reject(l->link, STATUS_DENIED);
 }
 
@@ -56,13 +63,13 @@ static bool has_response(struct login *l, enum status result)
 
 static void on_token(struct call *call, enum status result, struct reader *body);
 
-static void send_token(struct login *l)
+static void send_token(struct login *l, struct slice token)
 {
     struct writer w;
     call_begin(&l->call, l->link, API_SASL_AUTHENTICATE, AUTHENTICATE_VERSION, &w);
     sasl_authenticate_request_encode(&w, AUTHENTICATE_VERSION,
                                      &(struct sasl_authenticate_request){ .auth_bytes =
-                                                                              l->exchange.reply });
+                                                                              token });
     call_send_hello(&l->call, &w, on_token);
 }
 
@@ -77,7 +84,7 @@ static void continue_exchange(struct login *l, struct slice token)
         link_accept(l->link);
     } else {
         l->has_proved = true;
-        send_token(l);
+        send_token(l, l->exchange.reply);
     }
 }
 
@@ -93,6 +100,8 @@ static void on_token(struct call *call, enum status result, struct reader *body)
         link_reject(l->link, STATUS_MALFORMED);
     else if (response.error_code != KAFKA_NONE)
         give_up(l, "the user or the password is wrong, or the user is denied");
+    else if (l->credentials->uses_plain)
+        link_accept(l->link);
     else
         continue_exchange(l, response.auth_bytes);
     arena_close(&arena);
@@ -116,7 +125,20 @@ static void begin_exchange(struct login *l)
     uint8_t random[SCRAM_RANDOM_BYTES];
     env_random(l->env, random, sizeof random);
     scram_client_begin(&l->exchange, l->credentials->user, random);
-    send_token(l);
+    send_token(l, l->exchange.reply);
+}
+
+/* RFC 4616: an empty authorization id, the user and the password, separated by NUL bytes. */
+static void send_password(struct login *l)
+{
+    const struct credentials *c = l->credentials;
+    uint8_t token[PRINCIPAL_NAME_MAX + SASL_PASSWORD_BYTES_MAX + 2] = { 0 };
+    size_t n = c->user.n + c->password.n + 2;
+    ASSERT(n <= sizeof token);
+    memcpy(token + 1, c->user.at, c->user.n);
+    memcpy(token + c->user.n + 2, c->password.at, c->password.n);
+    send_token(l, slice_of(token, n));
+    explicit_bzero(token, sizeof token);
 }
 
 static void on_handshake(struct call *call, enum status result, struct reader *body)
@@ -129,6 +151,8 @@ static void on_handshake(struct call *call, enum status result, struct reader *b
     sasl_handshake_response_decode(body, HANDSHAKE_VERSION, &arena, &response);
     if (!reader_ok(body))
         link_reject(l->link, STATUS_MALFORMED);
+    else if (response.error_code == KAFKA_NONE && l->credentials->uses_plain)
+        send_password(l);
     else if (response.error_code == KAFKA_NONE)
         begin_exchange(l);
     else if (response.error_code == KAFKA_ILLEGAL_SASL_STATE)
@@ -151,7 +175,7 @@ void login_start(struct login *l, struct link *k)
     call_begin(&l->call, k, API_SASL_HANDSHAKE, HANDSHAKE_VERSION, &w);
     sasl_handshake_request_encode(&w, HANDSHAKE_VERSION,
                                   &(struct sasl_handshake_request){
-                                      slice_of_text(scram_mechanism_name(l->mechanism)) });
+                                      slice_of_text(mechanism_name(l)) });
     call_send_hello(&l->call, &w, on_handshake);
 }
 

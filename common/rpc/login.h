@@ -1,4 +1,4 @@
-/* The client's side of SCRAM on a link, for the CLI. A login runs each time the link connects, and
+/* The client's side of SCRAM or PLAIN on a link, for the CLI. A login runs each time the link connects, and
  * then accepts the link or rejects it. DENIED means that trying again is pointless.
  *
  * Owned by the link's owner and used only on its loop, which it blocks for one PBKDF2. */
@@ -13,6 +13,7 @@ struct credentials {
     struct slice user; /* a valid principal name */
     struct slice password;
     enum scram_mechanism mechanism;
+    bool uses_plain; /* instead of `mechanism`; the password itself is sent */
     bool may_switch_mechanism; /* if a server offers only the other one */
     /* Why a server rejected them; empty until then. They are not sent again afterwards. */
     struct err rejection;

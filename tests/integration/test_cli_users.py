@@ -162,6 +162,12 @@ def test_a_missing_login_is_named_without_waiting(cluster):
     assert "--user" in done.stderr
 
 
+def test_a_producer_without_write_is_told_so_without_waiting(cluster):
+    done = User(cluster, "read topic payroll").run("produce payroll -t 10m", stdin="x\n", seconds=60)
+    assert done.returncode == 1
+    assert "no ACL allows this user to write" in done.stderr
+
+
 # ---- rules that can never match ----
 
 
@@ -248,7 +254,7 @@ def test_a_password_is_the_same_however_it_was_saved(cluster, tmp_path):
         cluster.flotilla(*login, saved)
     cluster.flotilla(*login, "/dev/stdin", stdin=PASSWORD)
     done = cluster.run("produce", "payroll", *login[2:], "/dev/stdin", stdin=f"{PASSWORD}\nrecord\n")
-    assert "both the password and the records" in done.stderr
+    assert "both the records and --password-file" in done.stderr
 
 
 def test_a_ca_and_a_configuration_may_come_through_a_pipe(cluster):

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "controller/cli/client/command_config.h"
 #include "common/tls/tls.h"
 
 enum { PATH_BYTES_MAX = TLS_PATH_SIZE - sizeof "/cert.pem" };
@@ -10,7 +11,8 @@ enum { PATH_BYTES_MAX = TLS_PATH_SIZE - sizeof "/cert.pem" };
 /* NULL if it is not given or empty, so that --certs '' overrides the variable. */
 static const char *path_option(const struct cli *cli, const char *option, const char *variable)
 {
-    const char *path = args_text(cli->args, option, cli_variable(cli, variable));
+    const char *inherited = cli->command_config == NULL ? cli_variable(cli, variable) : NULL;
+    const char *path = args_text(cli->args, option, inherited);
     return path != NULL && path[0] != '\0' ? path : NULL;
 }
 
@@ -19,7 +21,7 @@ static void fill_settings(struct tls_settings *settings, const char *directory, 
     struct tls_files *files = &settings->cluster;
     settings->mode = SECURE_REQUIRE;
     if (directory == NULL) {
-        snprintf(files->ca, sizeof files->ca, "%s", ca);
+        snprintf(files->ca, sizeof files->ca, "%s", ca != NULL ? ca : "");
         return;
     }
     snprintf(files->ca, sizeof files->ca, "%s/ca.pem", directory);
@@ -30,11 +32,14 @@ static void fill_settings(struct tls_settings *settings, const char *directory, 
 
 bool certs_open(struct cli *cli)
 {
+    const struct client_properties *file;
+    if (!command_config_get(cli, &file)) return false;
+    bool has_stores = file != NULL && file->uses_tls;
     const char *directory = path_option(cli, "certs", "FLOTILLA_CERTS");
     const char *ca = path_option(cli, "ca", "FLOTILLA_CA");
     struct err err;
     if (cli->opts->relay != NULL) return true; /* a relayed command opens no connection or file */
-    if (cli->tls != NULL || (directory == NULL && ca == NULL)) return true;
+    if (cli->tls != NULL || (directory == NULL && ca == NULL && !has_stores)) return true;
     if ((directory != NULL && strlen(directory) > PATH_BYTES_MAX) ||
         (ca != NULL && strlen(ca) > PATH_BYTES_MAX)) {
         cli_fail(cli, CLI_USAGE, "the path of --certs or --ca is longer than %d bytes",
@@ -44,11 +49,17 @@ bool certs_open(struct cli *cli)
     struct tls_settings *settings = calloc(1, sizeof *settings);
     ASSERT(settings != NULL);
     fill_settings(settings, directory, ca);
+    if (has_stores && !command_config_fill_tls(cli, &settings->cluster)) {
+        free(settings);
+        return false;
+    }
     enum status s = tls_open(&(struct tls_opts){ .env = cli->opts->env, .settings = settings },
                              &cli->tls, &err);
     free(settings);
-    if (s != STATUS_OK) cli_fail(cli, CLI_USAGE, "cannot set up TLS: %s", err.text);
-    return s == STATUS_OK;
+    if (s == STATUS_OK) return true;
+    command_config_name_stores(cli, &err);
+    cli_fail(cli, CLI_USAGE, "cannot set up TLS: %s", err.text);
+    return false;
 }
 
 static void on_closed(void *arg)

@@ -17,6 +17,7 @@
 #include "controller/cli/client/gateway.h"
 #include "controller/cli/client/profiles.h"
 #include "controller/cli/format/escape.h"
+#include "controller/cli/client/command_config.h"
 #include "controller/cli/format/help.h"
 
 enum { TIMEOUT_MS = 30000, PATIENCE_MS = 1000 };
@@ -257,6 +258,7 @@ static void end(struct cli *cli)
     controllers_free(cli->controllers);
     certs_close(cli);
     credentials_close(cli);
+    command_config_close(cli);
     arena_close(&cli->arena);
 }
 

@@ -19,6 +19,7 @@
 
 struct brokers;
 struct cluster_status_response;
+struct command_config;
 struct tls;
 
 struct cli_opts {
@@ -46,6 +47,7 @@ struct cli {
     struct controllers *controllers;
     struct brokers *brokers;
     struct tls *tls;
+    struct command_config *command_config;
     struct credentials *credentials; /* NULL without --user */
 };
 

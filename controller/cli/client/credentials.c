@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/env/small_file.h"
+#include "controller/cli/client/command_config.h"
 #include "common/security/sasl_message.h"
 
 struct stored_credentials {
@@ -14,7 +15,8 @@ struct stored_credentials {
 /* NULL if it is not given or empty, so that --user '' overrides the variable. */
 static const char *text_option(const struct cli *cli, const char *option, const char *variable)
 {
-    const char *text = args_text(cli->args, option, cli_variable(cli, variable));
+    bool is_inherited = cli->command_config == NULL || strcmp(option, "password-file") == 0;
+    const char *text = args_text(cli->args, option, is_inherited ? cli_variable(cli, variable) : NULL);
     return text != NULL && text[0] != '\0' ? text : NULL;
 }
 
@@ -50,8 +52,38 @@ static const char *check_options(const struct cli *cli, const char *user, const 
                : "--user must be printable UTF-8 of at most 255 bytes";
 }
 
+static bool take_from_file(struct cli *cli, const struct client_properties *file)
+{
+    struct slice user = slice_of_text(file->user), password = slice_of_text(file->password);
+    if (!principal_name_is_valid(user) || password.n == 0 || password.n > SASL_PASSWORD_BYTES_MAX) {
+        cli_fail(cli, CLI_USAGE,
+                 "--command-config: the user must be printable UTF-8 of 1 to %d bytes, and the "
+                 "password must have 1 to %d bytes",
+                 PRINCIPAL_NAME_MAX, SASL_PASSWORD_BYTES_MAX);
+        return false;
+    }
+    struct stored_credentials *stored = arena_alloc(&cli->arena, sizeof *stored);
+    ASSERT(stored != NULL);
+    enum auth_method method =
+        auth_method_of(slice_of_text(args_text(cli->args, "sasl-mechanism", file->mechanism)));
+    stored->credentials = (struct credentials){
+        .user = user,
+        .password = password,
+        .mechanism = method == AUTH_SCRAM_SHA_256 ? SCRAM_SHA_256 : SCRAM_SHA_512,
+        .uses_plain = method == AUTH_PLAIN,
+    };
+    cli->credentials = &stored->credentials;
+    return true;
+}
+
 bool credentials_open(struct cli *cli)
 {
+    const struct client_properties *file;
+    if (cli->credentials != NULL) return true;
+    if (!command_config_get(cli, &file)) return false;
+    if (file != NULL && file->user != NULL && !args_has(cli->args, "user") &&
+        !args_has(cli->args, "password-file"))
+        return take_from_file(cli, file);
     const char *user = text_option(cli, "user", "FLOTILLA_USER");
     const char *path = text_option(cli, "password-file", "FLOTILLA_PASSWORD_FILE");
     const char *mechanism = text_option(cli, "sasl-mechanism", "FLOTILLA_SASL_MECHANISM");
@@ -64,7 +96,7 @@ bool credentials_open(struct cli *cli)
         cli_fail(cli, CLI_USAGE, "%s", why);
         return false;
     }
-    if (user == NULL || cli->credentials != NULL) return true;
+    if (user == NULL) return true;
     struct stored_credentials *stored = arena_alloc(&cli->arena, sizeof *stored);
     ASSERT(stored != NULL);
     bool wants_256 = method == AUTH_SCRAM_SHA_256;
@@ -77,16 +109,25 @@ bool credentials_open(struct cli *cli)
     return true;
 }
 
+static bool is_input(const struct cli *cli, const char *path)
+{
+    struct stat file, input;
+    return path != NULL && stat(path, &file) == 0 && fstat(cli->opts->in, &input) == 0 &&
+           file.st_dev == input.st_dev && file.st_ino == input.st_ino && !S_ISCHR(file.st_mode);
+}
+
 int credentials_leave_input(struct cli *cli)
 {
-    const char *path = text_option(cli, "password-file", "FLOTILLA_PASSWORD_FILE");
-    struct stat file, input;
-    if (path == NULL || stat(path, &file) != 0 || fstat(cli->opts->in, &input) != 0 ||
-        file.st_dev != input.st_dev || file.st_ino != input.st_ino || S_ISCHR(file.st_mode))
-        return CLI_DONE;
-    return cli_fail(cli, CLI_USAGE,
-                    "standard input cannot hold both the password and the records; use "
-                    "--password-file <(COMMAND)");
+    static const char *const options[] = { "password-file", "command-config", "ca" };
+    for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
+        const char *inherited = i == 0 ? cli_variable(cli, "FLOTILLA_PASSWORD_FILE") : NULL;
+        if (is_input(cli, args_text(cli->args, options[i], inherited)))
+            return cli_fail(cli, CLI_USAGE,
+                            "standard input cannot hold both the records and --%s; use --%s "
+                            "<(COMMAND)",
+                            options[i], options[i]);
+    }
+    return CLI_DONE;
 }
 
 void credentials_close(struct cli *cli)

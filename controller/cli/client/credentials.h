@@ -10,7 +10,7 @@
 bool credentials_open(struct cli *cli);
 /* Wipes the password, after the last connection has closed. */
 void credentials_close(struct cli *cli);
-/* For a command that reads standard input: fails with CLI_USAGE if that is the password file. */
+/* For a command that reads standard input: fails with CLI_USAGE if an option names it too. */
 int credentials_leave_input(struct cli *cli);
 
 #endif

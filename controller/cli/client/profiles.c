@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/env/small_file.h"
+#include "controller/cli/client/command_config.h"
 #include "controller/cli/format/output_file.h"
 
 const struct profile_setting profile_settings[] = {
@@ -16,6 +17,7 @@ const struct profile_setting profile_settings[] = {
     { "user", "FLOTILLA_USER", .is_path = false },
     { "password-file", "FLOTILLA_PASSWORD_FILE", .is_path = true },
     { "sasl-mechanism", "FLOTILLA_SASL_MECHANISM", .is_path = false },
+    { "command-config", "FLOTILLA_COMMAND_CONFIG", .is_path = true },
     { 0 },
 };
 
@@ -36,6 +38,13 @@ static bool is_setting(const char *key)
     return false;
 }
 
+bool profile_names_cluster(const json_t *profile)
+{
+    return json_object_get(profile, "bootstrap") != NULL ||
+           json_object_get(profile, "controllers") != NULL ||
+           json_object_get(profile, "command-config") != NULL;
+}
+
 /* A misspelled address must not leave the command with the default one. */
 static bool check_file(json_t *file, struct err *err)
 {
@@ -54,9 +63,7 @@ static bool check_file(json_t *file, struct err *err)
             if (!is_setting(key) || !json_is_string(value)) return false;
         }
         err_set(err, "profile %s has neither \"bootstrap\" nor \"controllers\"", name);
-        if (json_object_get(profile, "bootstrap") == NULL &&
-            json_object_get(profile, "controllers") == NULL)
-            return false;
+        if (!profile_names_cluster(profile)) return false;
     }
     return true;
 }
@@ -148,11 +155,12 @@ static bool is_local(const struct args *args)
     return strcmp(command_group_of(args->groups, c->name)->heading, "local") == 0;
 }
 
-int profiles_select(struct cli *cli)
+static int select_named(struct cli *cli)
 {
     const char *name = args_text(cli->args, "profile", cli_variable(cli, "FLOTILLA_PROFILE"));
-    if (is_local(cli->args)) return CLI_DONE;
-    if (name != NULL ? name[0] == '\0' : has_address(cli)) return CLI_DONE;
+    bool has_file = args_has(cli->args, "command-config") ||
+                    cli_variable(cli, "FLOTILLA_COMMAND_CONFIG") != NULL;
+    if (name != NULL ? name[0] == '\0' : has_address(cli) || has_file) return CLI_DONE;
     json_t *file = profiles_load(cli);
     if (file == NULL) return CLI_USAGE;
     if (name == NULL) name = json_string_value(json_object_get(file, "current"));
@@ -166,4 +174,34 @@ int profiles_select(struct cli *cli)
             cli_fail(cli, CLI_USAGE, "no profile is named %s; see flotilla profile list", name);
     json_decref(file);
     return result;
+}
+
+/* The file's brokers win over inherited addresses, so that its credentials go to no other cluster.
+ * Only a profile that names the file itself may pair it with other addresses. */
+static int select_file_addresses(struct cli *cli)
+{
+    const struct client_properties *file;
+    const char *path =
+        args_text(cli->args, "command-config", cli_variable(cli, "FLOTILLA_COMMAND_CONFIG"));
+    if (!command_config_get(cli, &file)) return CLI_USAGE;
+    bool is_paired = cli->uses_profile && !args_has(cli->args, "command-config");
+    if (file == NULL || ((file->bootstrap == NULL || is_paired) && has_address(cli)))
+        return CLI_DONE;
+    if (file->bootstrap == NULL)
+        return cli_fail(cli, CLI_USAGE, "%s has no bootstrap.servers; pass --bootstrap HOST:PORT",
+                        path);
+    json_t *profile = json_object();
+    json_object_set_new(profile, "bootstrap", json_string_nocheck(file->bootstrap));
+    json_object_set_new(profile, "command-config", json_string_nocheck(path));
+    use_profile(cli, profile);
+    cli->uses_profile = true;
+    json_decref(profile);
+    return CLI_DONE;
+}
+
+int profiles_select(struct cli *cli)
+{
+    if (is_local(cli->args)) return CLI_DONE;
+    int result = select_named(cli);
+    return result == CLI_DONE ? select_file_addresses(cli) : result;
 }

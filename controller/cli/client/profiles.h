@@ -22,5 +22,7 @@ int profiles_save(struct cli *cli, const json_t *file);
 /* Chooses the command's profile, and puts its settings in place of the environment variables. A
  * profile is used whole or not at all, so that the settings of two clusters never mix. */
 int profiles_select(struct cli *cli);
+/* Whether it has an address, or a properties file that can give one. */
+bool profile_names_cluster(const json_t *profile);
 
 #endif

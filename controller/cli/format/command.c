@@ -21,6 +21,12 @@ const struct option common_options[] = {
       .value = "NAME",
       .help = "use the addresses and credentials of this profile. Default: $FLOTILLA_PROFILE, or "
               "else the current profile if no address is given" },
+    { .name = "command-config",
+      .letter = 'F',
+      .kind = OPTION_TEXT,
+      .value = "FILE",
+      .help = "take the brokers, TLS settings and login from a Java or librdkafka client's "
+              "properties file. In consume, -F is --follow. Default: $FLOTILLA_COMMAND_CONFIG" },
     { .name = "certs",
       .kind = OPTION_TEXT,
       .value = "DIR",
@@ -74,6 +80,8 @@ const struct option_synonym option_synonyms[] = {
     { "bootstrap-servers", "bootstrap" },
     { "broker-list", "bootstrap" },
     { "brokers", "bootstrap" },
+    { "consumer.config", "command-config" },
+    { "producer.config", "command-config" },
     { "context", "profile" },
     { "format", "output" },
     { "max-messages", "count" },

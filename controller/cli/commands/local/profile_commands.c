@@ -104,9 +104,8 @@ static int copy_settings(struct cli *cli, json_t *profile)
     for (const struct profile_setting *s = profile_settings; s->option != NULL; s++)
         if (copy_setting(cli, s, profile) != CLI_DONE) return CLI_USAGE;
     if (args_has(cli->args, "timeout")) cli_warn(cli, "a profile does not save --timeout");
-    if (json_object_get(profile, "bootstrap") == NULL &&
-        json_object_get(profile, "controllers") == NULL)
-        return cli_fail(cli, CLI_USAGE, "a profile needs --bootstrap or --controllers");
+    if (!profile_names_cluster(profile))
+        return cli_fail(cli, CLI_USAGE, "a profile needs --bootstrap or --controllers, or --command-config");
     return CLI_DONE;
 }
 
@@ -225,9 +224,9 @@ const struct command profile_commands[] = {
       .positionals = "NAME",
       .summary = "Save addresses and credentials as a profile",
       .help =
-          "Saves the options --bootstrap, --controllers, --certs, --ca, --user, --password-file and\n"
-          "--sasl-mechanism in ~/.config/flotilla/profiles.json. Only the path of a file is saved. The\n"
-          "first profile becomes the current one, which commands use when they are given no address.\n",
+          "Saves --bootstrap, --controllers, --certs, --ca, --user, --password-file, --sasl-mechanism\n"
+          "and --command-config in ~/.config/flotilla/profiles.json. Only the path of a file is saved.\n"
+          "The first profile becomes the current one, which commands use when they get no address.\n",
       .examples = "flotilla profile create dev --bootstrap localhost:9092\n"
                   "flotilla profile create prod -b kafka1:9092 --ca ca.pem --user ana "
                   "--password-file pw\n",

@@ -118,6 +118,10 @@ static int find_producer_id(struct producing *p)
     for (;;) {
         int16_t code = ask_producer_id(p, &err);
         if (code == 0) return CLI_DONE;
+        if (code == KAFKA_CLUSTER_AUTHORIZATION_FAILED)
+            return cli_fail(p->cli, CLI_FAILED,
+                            "%s: no ACL allows this user to write to any topic "
+                            "(CLUSTER_AUTHORIZATION_FAILED)", p->topic);
         if (loop_now_ms(&p->cli->loop) > until_ms)
             return cli_fail(p->cli, CLI_TIMED_OUT,
                             "cannot get a producer id within %g s; last error: %s",

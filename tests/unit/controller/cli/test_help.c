@@ -120,8 +120,9 @@ static void no_option_hides_one_of_all_commands(void **state)
         for (const struct option *o = commands[i]->options; o != NULL && o->name != NULL; o++)
             for (const struct option *c = common_options; c->name != NULL; c++) {
                 assert_string_not_equal(o->name, c->name);
-                /* In version 0.1.0, partition reassign already had -b for --brokers. */
-                if (o->letter != '\0' && strcmp(o->name, "brokers") != 0)
+                /* In version 0.1.0, partition reassign already had -b for --brokers, and consume had
+                 * -F for --follow. */
+                if (o->letter != '\0' && strcmp(o->name, "brokers") != 0 && strcmp(o->name, "follow") != 0)
                     assert_int_not_equal(o->letter, c->letter);
             }
 }

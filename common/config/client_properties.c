@@ -1,0 +1,241 @@
+#include "common/config/client_properties.h"
+
+#include <stdlib.h>
+#include <strings.h>
+
+#include "common/base/assert.h"
+#include "common/config/java_properties.h"
+
+enum setting {
+    BOOTSTRAP,
+    PROTOCOL,
+    MECHANISM,
+    JAAS,
+    USER,
+    PASSWORD,
+    TRUST_PATH,
+    TRUST_PEM,
+    TRUST_PASSWORD,
+    KEYSTORE_PATH,
+    KEYSTORE_PASSWORD,
+    CERTIFICATE_PATH,
+    CERTIFICATE_PEM,
+    KEY_PATH,
+    KEY_PEM,
+    KEY_PASSWORD,
+    HOST_CHECK,
+    CERTIFICATE_CHECK,
+    PROVIDERS,
+    SETTINGS
+};
+
+enum dialect { BOTH, JAVA, LIBRDKAFKA, DIALECTS };
+
+/* The types of stores are not listed, because their content shows them. */
+static const struct key {
+    const char *name;
+    enum setting setting;
+    enum dialect dialect;
+} keys[] = {
+    { "bootstrap.servers", BOOTSTRAP, BOTH },
+    { "metadata.broker.list", BOOTSTRAP, LIBRDKAFKA },
+    { "security.protocol", PROTOCOL, BOTH },
+    { "sasl.mechanism", MECHANISM, BOTH },
+    { "sasl.mechanisms", MECHANISM, LIBRDKAFKA },
+    { "sasl.jaas.config", JAAS, JAVA },
+    { "sasl.username", USER, LIBRDKAFKA },
+    { "sasl.password", PASSWORD, LIBRDKAFKA },
+    { "ssl.truststore.location", TRUST_PATH, JAVA },
+    { "ssl.ca.location", TRUST_PATH, LIBRDKAFKA },
+    { "ssl.truststore.certificates", TRUST_PEM, JAVA },
+    { "ssl.ca.pem", TRUST_PEM, LIBRDKAFKA },
+    { "ssl.truststore.password", TRUST_PASSWORD, JAVA },
+    { "ssl.keystore.location", KEYSTORE_PATH, BOTH },
+    { "ssl.keystore.password", KEYSTORE_PASSWORD, BOTH },
+    { "ssl.certificate.location", CERTIFICATE_PATH, LIBRDKAFKA },
+    { "ssl.keystore.certificate.chain", CERTIFICATE_PEM, JAVA },
+    { "ssl.certificate.pem", CERTIFICATE_PEM, LIBRDKAFKA },
+    { "ssl.key.location", KEY_PATH, LIBRDKAFKA },
+    { "ssl.keystore.key", KEY_PEM, JAVA },
+    { "ssl.key.pem", KEY_PEM, LIBRDKAFKA },
+    { "ssl.key.password", KEY_PASSWORD, BOTH },
+    { "ssl.endpoint.identification.algorithm", HOST_CHECK, BOTH },
+    { "enable.ssl.certificate.verification", CERTIFICATE_CHECK, LIBRDKAFKA },
+    { "config.providers", PROVIDERS, JAVA },
+};
+
+/* The last value that the file gives each setting. */
+struct values {
+    struct value {
+        const char *key; /* NULL if it is not given */
+        char *text;      /* NULL if it is not given or empty */
+    } of[SETTINGS];
+};
+
+static bool refuse(struct err *err, const char *key, const char *why)
+{
+    err_set(err, "%s: %s", key, why);
+    return false;
+}
+
+/* ---- reading ---- */
+
+static const struct key *key_named(struct slice name)
+{
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
+        if (slice_equal_text(name, keys[i].name)) return &keys[i];
+    return NULL;
+}
+
+/* The dialects differ in whether a backslash escapes, so the keys must show it before any value is read. */
+static enum dialect dialect_of(struct slice text, char *scratch)
+{
+    bool has[DIALECTS] = { false };
+    for (struct slice name; java_properties_take_key(&text, &name);) {
+        const struct key *key = key_named(name);
+        if (key != NULL) has[key->dialect] = true;
+        (void)java_properties_take_value(&text, JAVA_PROPERTIES_LITERAL, scratch);
+    }
+    return has[LIBRDKAFKA] && !has[JAVA] ? LIBRDKAFKA : JAVA;
+}
+
+static bool read_values(struct slice text, char *to, struct values *out, struct err *err)
+{
+    enum dialect of_file = dialect_of(text, to);
+    bool has_any = false;
+    for (struct slice name; java_properties_take_key(&text, &name);) {
+        const struct key *key = key_named(name);
+        enum dialect dialect = key != NULL && key->dialect != BOTH ? key->dialect : of_file;
+        const char *why = java_properties_take_value(
+            &text, dialect == JAVA ? JAVA_PROPERTIES_ESCAPED : JAVA_PROPERTIES_LITERAL, to);
+        if (key == NULL) continue;
+        if (why != NULL) return refuse(err, key->name, why);
+        out->of[key->setting] = (struct value){ key->name, to[0] != '\0' ? to : NULL };
+        to += strlen(to) + 1;
+        has_any = true;
+    }
+    if (!has_any) err_set(err, "it has no setting such as bootstrap.servers or security.protocol");
+    return has_any;
+}
+
+static bool check_placeholders(const struct values *v, struct err *err)
+{
+    for (const struct value *value = v->of; value < v->of + SETTINGS; value++)
+        if (v->of[PROVIDERS].text != NULL && value->text != NULL && strstr(value->text, "${") != NULL)
+            return refuse(err, value->key,
+                          "config providers are not supported; replace ${...} with the value");
+    return true;
+}
+
+/* ---- interpreting ---- */
+
+static bool is(const struct value *value, const char *word)
+{
+    return value->text != NULL && strcasecmp(value->text, word) == 0;
+}
+
+static bool take_login(const struct values *v, struct client_properties *p, struct err *err)
+{
+    static const char *const mechanisms[] = { "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512" };
+    struct jaas_entry entry = { .user = v->of[USER].text, .password = v->of[PASSWORD].text };
+    for (size_t i = 0; i < sizeof mechanisms / sizeof *mechanisms; i++)
+        if (is(&v->of[MECHANISM], mechanisms[i])) p->mechanism = mechanisms[i];
+    if (p->mechanism == NULL)
+        return refuse(err, "sasl.mechanism",
+                      "must be PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512; OAUTHBEARER and the default, "
+                      "GSSAPI, are not supported here");
+    const char *why = v->of[JAAS].text != NULL ? jaas_entry_parse(v->of[JAAS].text, &entry) : NULL;
+    if (why != NULL) return refuse(err, v->of[JAAS].key, why);
+    if (entry.uses_delegation_token)
+        return refuse(err, v->of[JAAS].key, "delegation tokens are not supported");
+    if (entry.user == NULL || entry.password == NULL)
+        return refuse(err, v->of[PROTOCOL].key,
+                      "SASL needs sasl.jaas.config, or sasl.username and sasl.password");
+    p->user = entry.user;
+    p->password = entry.password;
+    return true;
+}
+
+/* The first of the two that is given. */
+static struct client_store store_of(const struct value *pem, const struct value *path,
+                                    const char *password)
+{
+    if (pem->text != NULL)
+        return (struct client_store){ .setting = pem->key, .pem = pem->text, .password = password };
+    if (path->text == NULL) return (struct client_store){ 0 };
+    return (struct client_store){ .setting = path->key, .path = path->text, .password = password };
+}
+
+static bool take_stores(const struct values *v, struct client_properties *p, struct err *err)
+{
+    const struct value *of = v->of, *keystore = &of[KEYSTORE_PATH];
+    /* PKCS#12 has one password for all, and a PEM keystore has only that of its key. */
+    const char *password = keystore->text != NULL && of[KEYSTORE_PASSWORD].text != NULL
+                               ? of[KEYSTORE_PASSWORD].text
+                               : of[KEY_PASSWORD].text;
+    p->trust = store_of(&of[TRUST_PEM], &of[TRUST_PATH], of[TRUST_PASSWORD].text);
+    if (is(&of[TRUST_PATH], "probe") && p->trust.path != NULL) p->trust = (struct client_store){ 0 };
+    p->certificate = store_of(&of[CERTIFICATE_PEM],
+                              keystore->text != NULL ? keystore : &of[CERTIFICATE_PATH], password);
+    p->key = store_of(&of[KEY_PEM], keystore->text != NULL ? keystore : &of[KEY_PATH], password);
+    if (p->certificate.setting != NULL && p->key.setting == NULL)
+        return refuse(err, p->certificate.setting, "its private key is not set");
+    if (p->key.setting != NULL && p->certificate.setting == NULL)
+        return refuse(err, p->key.setting, "its certificate is not set");
+    return true;
+}
+
+static const char *warning_of(const struct values *v, const struct client_properties *p)
+{
+    const struct value *of = v->of;
+    bool skips_host = of[HOST_CHECK].key != NULL && !is(&of[HOST_CHECK], "https");
+    if (p->user == NULL && (of[JAAS].text != NULL || of[USER].text != NULL))
+        return "its login is not used, because security.protocol is not SASL_SSL or SASL_PLAINTEXT";
+    if (!p->uses_tls && (of[TRUST_PATH].text != NULL || of[TRUST_PEM].text != NULL))
+        return "TLS is not used, because security.protocol is not SSL or SASL_SSL";
+    if (p->uses_tls && (skips_host || is(&of[CERTIFICATE_CHECK], "false")))
+        return "it turns off a check of the brokers' certificates, but they are verified anyway";
+    return NULL;
+}
+
+static bool interpret(const struct values *v, struct client_properties *p, struct err *err)
+{
+    const struct value *protocol = &v->of[PROTOCOL];
+    bool uses_sasl = is(protocol, "SASL_SSL") || is(protocol, "SASL_PLAINTEXT");
+    p->bootstrap = v->of[BOOTSTRAP].text;
+    p->uses_tls = is(protocol, "SASL_SSL") || is(protocol, "SSL");
+    if (protocol->text != NULL && !uses_sasl && !p->uses_tls && !is(protocol, "PLAINTEXT"))
+        return refuse(err, protocol->key, "must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL");
+    if ((uses_sasl && !take_login(v, p, err)) || (p->uses_tls && !take_stores(v, p, err)))
+        return false;
+    p->has_secret = p->password != NULL || p->key.pem != NULL || p->key.password != NULL;
+    p->warning = warning_of(v, p);
+    return true;
+}
+
+enum status client_properties_parse(struct slice text, struct client_properties *out,
+                                    struct err *err)
+{
+    struct values values = { 0 };
+    *out = (struct client_properties){ 0 };
+    if (text.n > 0 && memchr(text.at, '\0', text.n) != NULL) {
+        err_set(err, "it is not a text file");
+        return STATUS_INVALID;
+    }
+    /* Latin-1 doubles a value, and the bytes of its key leave room for its NUL. */
+    out->texts_bytes = 2 * text.n + 1;
+    out->texts = malloc(out->texts_bytes);
+    ASSERT(out->texts != NULL);
+    if (read_values(text, out->texts, &values, err) && check_placeholders(&values, err) &&
+        interpret(&values, out, err))
+        return STATUS_OK;
+    client_properties_close(out);
+    return STATUS_INVALID;
+}
+
+void client_properties_close(struct client_properties *p)
+{
+    if (p->texts != NULL) explicit_bzero(p->texts, p->texts_bytes);
+    free(p->texts);
+    *p = (struct client_properties){ 0 };
+}

@@ -1,0 +1,40 @@
+/* Reads how to connect to a Kafka cluster from a client's properties file, in the form of the Java
+ * client or of librdkafka (kcat). Settings that do not concern the connection are ignored.
+ *
+ * Parsing is pure: the paths of stores are returned, not read. No error contains a secret. */
+#ifndef FLOTILLA_CONFIG_CLIENT_PROPERTIES_H
+#define FLOTILLA_CONFIG_CLIENT_PROPERTIES_H
+
+#include "common/base/err.h"
+#include "common/base/slice.h"
+#include "common/base/status.h"
+
+/* Certificates or a key: in a PEM or PKCS#12 file, or as PEM text. At most one of the two is set. */
+struct client_store {
+    const char *setting; /* its name in the properties, for errors; NULL if there is no store */
+    const char *path, *pem;
+    const char *password; /* may be NULL */
+};
+
+/* A text that is absent is NULL. All texts live until client_properties_close. */
+struct client_properties {
+    const char *bootstrap;
+    bool uses_tls;
+    /* Only with TLS. Without `trust`, the system's CAs apply. The other two come together. */
+    struct client_store trust, certificate, key;
+    /* PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. The three are set together. */
+    const char *mechanism, *user, *password;
+    bool has_secret;     /* a password or private key stands in the file */
+    const char *warning; /* about a setting that has no effect */
+    /* private */
+    char *texts;
+    size_t texts_bytes;
+};
+
+/* `text` has line feeds, as small_file_read returns it. After INVALID, *out is empty. */
+enum status client_properties_parse(struct slice text, struct client_properties *out,
+                                    struct err *err);
+/* Wipes the secrets. A zeroed struct is allowed. */
+void client_properties_close(struct client_properties *p);
+
+#endif

@@ -1,0 +1,202 @@
+#include "common/config/java_properties.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <strings.h>
+
+#include "common/base/text_encoding.h"
+
+static const char blanks[] = " \t\f", white_space[] = " \t\f\r\n";
+
+static bool begins_with_one_of(struct slice text, const char *set)
+{
+    return text.n > 0 && text.at[0] != '\0' && strchr(set, text.at[0]) != NULL;
+}
+
+static struct slice take(struct slice *text, size_t n)
+{
+    struct slice head = slice_of(text->at, n);
+    if (n > 0) *text = slice_of(text->at + n, text->n - n);
+    return head;
+}
+
+static void skip(struct slice *text, const char *set)
+{
+    while (begins_with_one_of(*text, set)) take(text, 1);
+}
+
+static struct slice take_until(struct slice *text, const char *set)
+{
+    struct slice rest = *text;
+    while (rest.n > 0 && !begins_with_one_of(rest, set)) take(&rest, 1);
+    return take(text, text->n - rest.n);
+}
+
+bool java_properties_take_key(struct slice *text, struct slice *key)
+{
+    for (skip(text, white_space); begins_with_one_of(*text, "#!"); skip(text, white_space))
+        take_until(text, "\n");
+    if (text->n == 0) return false;
+    *key = take_until(text, "=: \t\f\r\n");
+    skip(text, blanks);
+    if (begins_with_one_of(*text, "=:")) take(text, 1);
+    skip(text, blanks);
+    return true;
+}
+
+/* ---- values ---- */
+
+/* The character that a backslash and this letter stand for. */
+static char unescaped(char letter)
+{
+    switch (letter) {
+    case 't': return '\t';
+    case 'n': return '\n';
+    case 'r': return '\r';
+    case 'f': return '\f';
+    default: return letter;
+    }
+}
+
+/* Takes \uXXXX as one unit of UTF-16BE. */
+static bool take_unit(struct slice *text, uint8_t out[2])
+{
+    char hex[5];
+    if (text->n < 6 || memcmp(text->at, "\\u", 2) != 0) return false;
+    slice_to_text(slice_of(text->at + 2, 4), hex, sizeof hex);
+    if (strspn(hex, "0123456789abcdefABCDEF") != 4) return false;
+    unsigned long unit = strtoul(hex, NULL, 16);
+    out[0] = (uint8_t)(unit >> 8);
+    out[1] = (uint8_t)unit;
+    take(text, 6);
+    return unit != 0;
+}
+
+/* Returns the number of bytes written, or 0 if the escape is invalid. */
+static size_t take_unicode_escape(struct slice *text, char *out)
+{
+    uint8_t units[4];
+    size_t n = 0;
+    if (!take_unit(text, units)) return 0;
+    bool is_pair = (units[0] & 0xfc) == 0xd8 && take_unit(text, units + 2);
+    struct slice utf16 = slice_of(units, is_pair ? 4 : 2);
+    return text_utf16_to_utf8(TEXT_UTF16BE, &utf16, (uint8_t *)out, &n) ? n : 0;
+}
+
+/* Java reads these files as Latin-1, but editors save UTF-8. Latin-1 is hardly ever valid UTF-8. */
+static size_t take_character(struct slice *text, char *out)
+{
+    uint8_t lead = text->at[0];
+    size_t n = lead < 0x80 ? 1 : lead < 0xe0 ? 2 : lead < 0xf0 ? 3 : 4;
+    bool is_utf8 = n <= text->n && (lead < 0x80 || (lead >= 0xc2 && lead <= 0xf4));
+    for (size_t i = 1; is_utf8 && i < n; i++) is_utf8 = (text->at[i] & 0xc0) == 0x80;
+    if (is_utf8) {
+        memcpy(out, take(text, n).at, n);
+        return n;
+    }
+    take(text, 1);
+    out[0] = (char)(0xc0 | lead >> 6);
+    out[1] = (char)(0x80 | (lead & 0x3f));
+    return 2;
+}
+
+static bool take_escaped(struct slice *text, char *out, size_t *n)
+{
+    while (text->n > 0 && text->at[0] != '\n') {
+        if (text->n > 1 && memcmp(text->at, "\\u", 2) == 0) {
+            size_t written = take_unicode_escape(text, out + *n);
+            if (written == 0) return false;
+            *n += written;
+        } else if (text->at[0] != '\\') {
+            *n += take_character(text, out + *n);
+        } else if (text->n == 1 || text->at[1] >= 0x80) {
+            take(text, 1);
+        } else if (text->at[1] == '\n') {
+            take(text, 2);
+            skip(text, blanks);
+        } else {
+            out[(*n)++] = unescaped((char)take(text, 2).at[1]);
+        }
+    }
+    return true;
+}
+
+const char *java_properties_take_value(struct slice *text, enum java_properties_syntax syntax,
+                                       char *out)
+{
+    size_t n = 0;
+    if (syntax == JAVA_PROPERTIES_LITERAL) {
+        struct slice line = take_until(text, "\n");
+        slice_to_text(line, out, line.n + 1);
+        n = line.n;
+    } else if (!take_escaped(text, out, &n)) {
+        return "a \\u escape is invalid; write a backslash as \\\\";
+    }
+    while (n > 0 && isspace((unsigned char)out[n - 1])) n--;
+    out[n] = '\0';
+    return NULL;
+}
+
+/* ---- JAAS ---- */
+
+static struct slice take_word(char **at)
+{
+    *at += strspn(*at, white_space);
+    struct slice word = slice_of(*at, strcspn(*at, "=;\"' \t\f\r\n"));
+    *at += word.n;
+    *at += strspn(*at, white_space);
+    return word;
+}
+
+static bool is_word(struct slice word, const char *wanted)
+{
+    return word.n == strlen(wanted) && strncasecmp((const char *)word.at, wanted, word.n) == 0;
+}
+
+/* *at points to an equals sign, which the value overwrites, so that there is room for its NUL.
+ * Returns NULL if a quote is not closed. */
+static char *take_option_value(char **at)
+{
+    char *value = *at, *to = value, *from = value + 1;
+    from += strspn(from, white_space);
+    if (*from != '"' && *from != '\'') {
+        while (*from != '\0' && *from != ';' && !isspace((unsigned char)*from)) *to++ = *from++;
+    } else {
+        char quote = *from++;
+        for (; *from != quote; from++) {
+            if (*from == '\0') return NULL;
+            if (*from == '\\' && from[1] != '\0')
+                *to++ = unescaped(*++from);
+            else
+                *to++ = *from;
+        }
+        from++;
+    }
+    *to = '\0';
+    *at = from;
+    return value;
+}
+
+const char *jaas_entry_parse(char *text, struct jaas_entry *out)
+{
+    static const char expected[] =
+        "expected LOGIN_MODULE required username=\"...\" password=\"...\"; on one line, or with a "
+        "backslash as the last character of each line but the last";
+    *out = (struct jaas_entry){ 0 };
+    (void)take_word(&text); /* the module follows from the mechanism */
+    struct slice flag = take_word(&text);
+    if (!is_word(flag, "required") && !is_word(flag, "requisite") && !is_word(flag, "sufficient") &&
+        !is_word(flag, "optional"))
+        return expected;
+    for (struct slice option; (option = take_word(&text)).n > 0;) {
+        if (*text != '=') return expected;
+        const char *value = take_option_value(&text);
+        if (value == NULL) return "a quote is not closed";
+        if (is_word(option, "username")) out->user = value;
+        if (is_word(option, "password")) out->password = value;
+        if (is_word(option, "tokenauth")) out->uses_delegation_token = strcasecmp(value, "true") == 0;
+    }
+    text += *text == ';';
+    if (text[strspn(text, white_space)] != '\0') return expected;
+    return out->user == NULL || out->password == NULL ? expected : NULL;
+}

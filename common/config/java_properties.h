@@ -1,0 +1,31 @@
+/* The syntax of java.util.Properties, and of the JAAS entry that Kafka's clients keep in one of its
+ * values. The functions are pure, and their errors quote nothing from the text. */
+#ifndef FLOTILLA_CONFIG_JAVA_PROPERTIES_H
+#define FLOTILLA_CONFIG_JAVA_PROPERTIES_H
+
+#include "common/base/slice.h"
+
+/* Skips blank lines and comments, and takes the next key and its separator off *text. Returns false
+ * at the end. Escapes in keys are not decoded, because no key of a Kafka client needs one. */
+bool java_properties_take_key(struct slice *text, struct slice *key);
+
+enum java_properties_syntax {
+    JAVA_PROPERTIES_ESCAPED, /* backslash escapes and continuation lines; UTF-8, or else Latin-1 */
+    JAVA_PROPERTIES_LITERAL, /* the rest of the line, as librdkafka's tools read it */
+};
+
+/* Takes the value that follows a key, and writes it to `out` with a NUL. White space at its end is
+ * dropped, as Kafka does. `out` needs twice the bytes that are taken, plus one. Returns NULL, or
+ * what is wrong. */
+const char *java_properties_take_value(struct slice *text, enum java_properties_syntax syntax,
+                                       char *out);
+
+struct jaas_entry {
+    const char *user, *password; /* NULL if the entry has no such option */
+    bool uses_delegation_token;
+};
+
+/* Parses `LoginModule required username="a" password="b";` in place. Returns NULL, or what is wrong. */
+const char *jaas_entry_parse(char *text, struct jaas_entry *out);
+
+#endif

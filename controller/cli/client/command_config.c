@@ -1,0 +1,153 @@
+#include "controller/cli/client/command_config.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/assert.h"
+#include "common/tls/keystore.h"
+
+enum { STORES = 3 };
+
+struct command_config {
+    const char *path;
+    struct client_properties properties;
+    /* The TLS library takes paths, and a decrypted key must not reach a disk. */
+    struct memory_file {
+        int fd;
+        char path[32];
+        const char *name;
+    } copies[STORES];
+    size_t copies_n;
+};
+
+static bool is_world_readable(const char *path)
+{
+    struct stat about;
+    return stat(path, &about) == 0 && S_ISREG(about.st_mode) && (about.st_mode & S_IROTH) != 0;
+}
+
+static bool load(struct cli *cli, struct command_config *c)
+{
+    struct small_file file;
+    struct err err;
+    enum status s = small_file_read(cli->opts->env, c->path, SMALL_FILE_PUBLIC, &file, &err);
+    if (s == STATUS_OK) {
+        s = client_properties_parse(slice_of(file.text, file.size_bytes), &c->properties, &err);
+        if (s != STATUS_OK) err_wrap(&err, "%s", c->path);
+    }
+    small_file_close(&file);
+    if (s != STATUS_OK) {
+        cli_fail(cli, CLI_USAGE, "--command-config: %s", err.text);
+        return false;
+    }
+    if (c->properties.warning != NULL) cli_warn(cli, "%s: %s", c->path, c->properties.warning);
+    /* Unlike a password file, this one exists already, and Kafka's tools accept any mode. */
+    if (c->properties.has_secret && is_world_readable(c->path))
+        cli_warn(cli, "%s holds a secret, but every user can read it; run chmod o-rwx on it",
+                 c->path);
+    return true;
+}
+
+bool command_config_get(struct cli *cli, const struct client_properties **out)
+{
+    const char *path =
+        args_text(cli->args, "command-config", cli_variable(cli, "FLOTILLA_COMMAND_CONFIG"));
+    *out = NULL;
+    if (cli->command_config == NULL) {
+        if (path == NULL || path[0] == '\0' || cli->opts->relay != NULL) return true;
+        struct command_config *c = arena_alloc(&cli->arena, sizeof *c);
+        ASSERT(c != NULL);
+        *c = (struct command_config){ .path = path };
+        if (!load(cli, c)) return false;
+        cli->command_config = c;
+    }
+    *out = &cli->command_config->properties;
+    return true;
+}
+
+/* ---- stores ---- */
+
+static bool copy_to_memory(struct command_config *c, const char *name, const struct small_file *pem,
+                           char path[TLS_PATH_SIZE], struct err *err)
+{
+    int fd = memfd_create("store", MFD_CLOEXEC);
+    if (fd >= 0) {
+        ASSERT(c->copies_n < STORES);
+        struct memory_file *copy = &c->copies[c->copies_n++];
+        *copy = (struct memory_file){ .fd = fd, .name = name };
+        snprintf(copy->path, sizeof copy->path, "/proc/self/fd/%d", fd);
+        snprintf(path, TLS_PATH_SIZE, "%s", copy->path);
+    }
+    if (fd >= 0 && fchmod(fd, 0600) == 0 &&
+        write(fd, pem->text, pem->size_bytes) == (ssize_t)pem->size_bytes)
+        return true;
+    err_set(err, "cannot keep a copy of %s in memory: %s", name, strerror(errno));
+    return false;
+}
+
+static bool fill_path(struct cli *cli, const struct client_store *from, enum keystore_part part,
+                      char path[TLS_PATH_SIZE])
+{
+    struct small_file file = { 0 }, pem = { 0 };
+    struct err err;
+    if (from->setting == NULL || path[0] != '\0') return true;
+    bool ok = from->path == NULL ||
+              small_file_read(cli->opts->env, from->path, SMALL_FILE_PUBLIC, &file, &err) == STATUS_OK;
+    struct keystore store = {
+        .content = from->path != NULL ? slice_of(file.text, file.size_bytes) : slice_of_text(from->pem),
+        .name = from->path != NULL ? from->path : from->setting,
+        .password = from->password,
+    };
+    ok = ok && keystore_to_pem(&store, part, &pem, &err) &&
+         copy_to_memory(cli->command_config, store.name, &pem, path, &err);
+    small_file_close(&file);
+    small_file_close(&pem);
+    if (!ok) cli_fail(cli, CLI_USAGE, "%s: %s: %s", cli->command_config->path, from->setting, err.text);
+    return ok;
+}
+
+static bool fill_system_cas(struct cli *cli, char path[TLS_PATH_SIZE])
+{
+    const char *const bundles[] = { cli_variable(cli, "SSL_CERT_FILE"),
+                                    "/etc/ssl/certs/ca-certificates.crt",
+                                    "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem" };
+    for (size_t i = 0; i < sizeof bundles / sizeof *bundles; i++)
+        if (bundles[i] != NULL && access(bundles[i], F_OK) == 0 &&
+            slice_to_text(slice_of_text(bundles[i]), path, TLS_PATH_SIZE))
+            return true;
+    cli_fail(cli, CLI_USAGE, "%s names no CA, and this machine has no CA bundle; pass --ca FILE",
+             cli->command_config->path);
+    return false;
+}
+
+bool command_config_fill_tls(struct cli *cli, struct tls_files *files)
+{
+    const struct client_properties *p = &cli->command_config->properties;
+    return fill_path(cli, &p->trust, KEYSTORE_CERTIFICATES, files->ca) &&
+           (files->ca[0] != '\0' || fill_system_cas(cli, files->ca)) &&
+           fill_path(cli, &p->certificate, KEYSTORE_CERTIFICATES, files->cert) &&
+           fill_path(cli, &p->key, KEYSTORE_KEY, files->key);
+}
+
+void command_config_name_stores(const struct cli *cli, struct err *err)
+{
+    const struct command_config *c = cli->command_config;
+    for (size_t i = 0; c != NULL && i < c->copies_n; i++) {
+        struct err before = *err;
+        const char *at = strstr(before.text, c->copies[i].path);
+        if (at != NULL)
+            err_set(err, "%.*s%s%s", (int)(at - before.text), before.text, c->copies[i].name,
+                    at + strlen(c->copies[i].path));
+    }
+}
+
+void command_config_close(struct cli *cli)
+{
+    struct command_config *c = cli->command_config;
+    if (c == NULL) return;
+    for (size_t i = 0; i < c->copies_n; i++) close(c->copies[i].fd);
+    client_properties_close(&c->properties);
+}

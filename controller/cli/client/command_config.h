@@ -1,0 +1,18 @@
+/* --command-config: the properties file of a Kafka client as the source of the command's addresses,
+ * TLS settings and login. It replaces the environment's and a profile's; options override it. */
+#ifndef FLOTILLA_CLI_COMMAND_CONFIG_H
+#define FLOTILLA_CLI_COMMAND_CONFIG_H
+
+#include "common/config/client_properties.h"
+#include "common/tls/tls.h"
+#include "controller/cli/client/cli.h"
+
+/* Reads the file, once. *out is NULL if there is none. Returns false after printing an error. */
+bool command_config_get(struct cli *cli, const struct client_properties **out);
+/* Gives the empty paths in `files` the file's stores. Returns false after printing an error. */
+bool command_config_fill_tls(struct cli *cli, struct tls_files *files);
+/* Those paths name converted copies in memory. This puts the stores' own names into an error. */
+void command_config_name_stores(const struct cli *cli, struct err *err);
+void command_config_close(struct cli *cli);
+
+#endif

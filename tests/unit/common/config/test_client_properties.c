@@ -1,0 +1,103 @@
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "common/config/client_properties.h"
+
+#define SASL "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\n"
+#define JAAS(options) SASL "sasl.jaas.config=a.b.PlainLoginModule required " options "\n"
+
+static struct client_properties parsed(const char *text)
+{
+    struct client_properties p;
+    struct err err;
+    if (client_properties_parse(slice_of_text(text), &p, &err) != STATUS_OK) fail_msg("%s", err.text);
+    return p;
+}
+
+static void passwords_are_read_as_each_client_reads_them(void **state)
+{
+    static const char *const cases[][2] = {
+        { JAAS("username=\"ana\" password=\"a b;c=#d\";"), "a b;c=#d" },
+        { JAAS("\\\n   username = 'ana' \\\n\tpassword='x\"y' ;  "), "x\"y" },
+        { JAAS("username=ana password=bare;"), "bare" },
+        { JAAS("username=\"ana\" password=\"a\\\\\"b\\\\\\\\c\";"), "a\"b\\c" },
+        { JAAS("username=\"ana\" password=\"\\u00fc\\ud83d\\ude00\";"), "ü😀" },
+        { JAAS("username=\"ana\" password=\"gr\xfcn\";"), "grün" },
+        { JAAS("username=\"ana\" password=\"grün\";"), "grün" },
+        { SASL "sasl.password=\"a\\u #b\\\nsasl.username=ana", "\"a\\u #b\\" },
+        { SASL "sasl.username = ana \nsasl.password=old\n#sasl.password=x\nsasl.password==new", "=new" },
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct client_properties p = parsed(cases[i][0]);
+        assert_string_equal(p.user, "ana");
+        assert_string_equal(p.password, cases[i][1]);
+        assert_true(p.has_secret && p.uses_tls);
+        client_properties_close(&p);
+    }
+}
+
+static void the_other_keys_decide_whether_a_shared_key_has_escapes(void **state)
+{
+#define KEYSTORE "security.protocol=ssl\nssl.keystore.location=k.p12\nssl.keystore.password=a\\\\b\n"
+    struct client_properties java = parsed(KEYSTORE "ssl.truststore.location: t.p12");
+    struct client_properties kcat = parsed(KEYSTORE "ssl.ca.location=probe");
+    assert_string_equal(java.key.password, "a\\b");
+    assert_string_equal(java.trust.path, "t.p12");
+    assert_string_equal(kcat.key.password, "a\\\\b");
+    assert_null(kcat.trust.setting);
+    client_properties_close(&java);
+    client_properties_close(&kcat);
+}
+
+static void settings_without_effect_cause_a_warning(void **state)
+{
+    static const char *const cases[][2] = {
+        { "sasl.username=ana\nsecurity_protocol=SASL_SSL", "login is not used" },
+        { "ssl.ca.location=ca.pem", "TLS is not used" },
+        { "security.protocol=SSL\nssl.endpoint.identification.algorithm=", "verified anyway" },
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct client_properties p = parsed(cases[i][0]);
+        assert_non_null(strstr(p.warning, cases[i][1]));
+        client_properties_close(&p);
+    }
+}
+
+static void a_refusal_names_the_setting_and_no_secret(void **state)
+{
+    static const char *const cases[][2] = {
+        { "hunter2", "no setting such as bootstrap.servers" },
+        { "security.protocol=TLS", "security.protocol: must be" },
+        { "security.protocol=SASL_SSL", "GSSAPI" },
+        { SASL "sasl.password=hunter2", "SASL needs" },
+        { JAAS("username=\"ana\" password=\"hunter2;"), "quote is not closed" },
+        { JAAS("\n username=\"ana\" password=\"hunter2\";"), "with a backslash" },
+        { JAAS("username=ana password=hunter2 hunter2;"), "sasl.jaas.config: expected" },
+        { JAAS("username=ana password=hunter2\\users;"), "escape is invalid" },
+        { JAAS("username=ana password=hunter2 tokenauth=true;"), "delegation tokens" },
+        { JAAS("username=ana password=\"${file:/hunter2:p}\";") "config.providers=file", "providers" },
+        { "security.protocol=SSL\nssl.key.location=k", "ssl.key.location: its certificate" },
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct client_properties p;
+        struct err err;
+        assert_int_equal(client_properties_parse(slice_of_text(cases[i][0]), &p, &err), STATUS_INVALID);
+        if (strstr(err.text, cases[i][1]) == NULL || strstr(err.text, "hunter2") != NULL)
+            fail_msg("case %zu: %s", i, err.text);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(passwords_are_read_as_each_client_reads_them),
+        cmocka_unit_test(the_other_keys_decide_whether_a_shared_key_has_escapes),
+        cmocka_unit_test(settings_without_effect_cause_a_warning),
+        cmocka_unit_test(a_refusal_names_the_setting_and_no_secret),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
