@@ -479,7 +479,8 @@ void report_fill(struct report *r, enum report_scope scope, struct arena *a,
     put_erased(&f);
     put_strangers(&f);
     catalog_disk(r->catalog, &out->disk_free_bytes, &out->disk_total_bytes);
-    if (catalog_disk_is_low(r->catalog)) out->disk_free_bytes = 0; /* none of it is for records */
+    out->disk_low_free_bytes = catalog_disk_is_low(r->catalog) ? out->disk_free_bytes : 0;
+    out->disk_free_bytes -= out->disk_low_free_bytes; /* none of that is for records */
     out->is_full = r->was_full = f.is_full;
 }
 

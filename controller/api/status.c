@@ -184,7 +184,8 @@ static bool add_session(struct status_answer *x, const struct strangers *running
     to->is_connected = f.is_alive;
     if (f.is_alive && !f.is_shutting_down) to->leaders = (int32_t)f.leaderships;
     if (f.heard_ms != 0) to->heard_ms_ago = (int64_t)(env_now_ms(x->controller->env) - f.heard_ms);
-    to->disk_free_bytes = f.disk_free_bytes;
+    to->disk_free_bytes = f.disk_free_bytes + f.disk_low_free_bytes;
+    if (f.is_disk_low) to->state = slice_of_text("disk full");
     to->disk_total_bytes = f.disk_total_bytes;
     to->size_bytes = f.size_bytes;
     to->is_shutting_down = f.is_shutting_down;
@@ -196,7 +197,7 @@ static const char *state_of(const struct broker_row *row, const struct cluster_s
 {
     if (row->state != BROKER_ACTIVE) return broker_state_name(row->state);
     if (!b->is_connected) return "silent";
-    return b->disk_free_bytes == 0 && b->disk_total_bytes > 0 ? "disk full" : "active";
+    return slice_equal_text(b->state, "disk full") ? "disk full" : "active";
 }
 
 static bool add_brokers(struct status_answer *x)

@@ -44,9 +44,10 @@ struct session_facts {
     int32_t node_id;
     struct uuid folder_id;
     bool is_alive;
-    bool is_expected;         /* registered a moment ago: its first report is on its way */
-    uint64_t heard_ms;        /* 0 = never since it registered */
-    uint64_t disk_free_bytes; /* 0 while it takes no writes for want of room */
+    bool is_expected;             /* registered a moment ago: its first report is on its way */
+    uint64_t heard_ms;            /* 0 = never since it registered */
+    uint64_t disk_free_bytes;     /* 0 while it takes no writes for want of room */
+    uint64_t disk_low_free_bytes; /* what is free at such a time; only to be shown */
     uint64_t disk_total_bytes;
     uint64_t size_bytes; /* of the logs of its replicas */
     size_t leaderships;

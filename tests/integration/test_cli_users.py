@@ -168,6 +168,13 @@ def test_a_producer_without_write_is_told_so_without_waiting(cluster):
     assert "no ACL allows this user to write" in done.stderr
 
 
+def test_a_disk_below_low_disk_shows_its_free_space_and_the_option(start_cluster):
+    cluster = start_cluster(settings=["brokers:low_disk=1000TiB"])
+    eventually("the report", lambda: [b for b in cluster.ask("broker", "list") if b["state"] == "disk full"])
+    assert cluster.ask("broker", "list")[0]["disk_free_bytes"] > 0
+    assert "low_disk" in cluster.flotilla("broker", "list")
+
+
 # ---- rules that can never match ----
 
 

@@ -180,6 +180,7 @@ static json_t *state_text(const struct cluster_status_broker *b)
     if (is_ending) return json_string("shutting down");
     if (slice_equal_text(b->state, "silent")) return json_string("offline");
     if (slice_equal_text(b->state, "held")) return json_string("awaiting replacement");
+    if (slice_equal_text(b->state, "disk full")) return json_string("disk full (low_disk)");
     return show_text(b->state);
 }
 
