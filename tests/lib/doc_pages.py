@@ -37,8 +37,9 @@ def dead_links(directory: Path) -> list[str]:
 
 
 def write_snippet(language: str, path: Path, bootstrap: str) -> None:
-    """Saves a client program of the getting-started page, pointed at another cluster."""
-    (source,) = code_blocks("docs/getting-started.md", language)
+    """Saves a client program of the manual, pointed at another cluster."""
+    page = "docs/getting-started.md" if language == "python" else "docs/reference/client-examples.md"
+    (source,) = code_blocks(page, language)
     assert QUICKSTART_BOOTSTRAP in source
     path.write_text(source.replace(QUICKSTART_BOOTSTRAP, bootstrap), encoding="utf-8")
 
