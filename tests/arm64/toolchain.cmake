@@ -1,0 +1,17 @@
+# Cross-compiles for arm64 with Debian's toolchain. The libraries are in arm64-sysroot beside the build
+# directory, where tests/parts/61-arm64 has tests/arm64/sysroot unpack them. ctest runs under qemu-user.
+set(CMAKE_SYSTEM_NAME Linux)
+set(CMAKE_SYSTEM_PROCESSOR aarch64)
+set(CMAKE_C_COMPILER aarch64-linux-gnu-gcc)
+set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)
+
+# CMake reads this file again for its compiler checks, which have other build directories.
+get_filename_component(FLOTILLA_SYSROOT ${CMAKE_BINARY_DIR}/../arm64-sysroot ABSOLUTE CACHE)
+list(APPEND CMAKE_TRY_COMPILE_PLATFORM_VARIABLES FLOTILLA_SYSROOT)
+set(CMAKE_SYSROOT ${FLOTILLA_SYSROOT})
+set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
+set(CMAKE_FIND_ROOT_PATH_MODE_LIBRARY ONLY)
+set(ENV{PKG_CONFIG_SYSROOT_DIR} ${CMAKE_SYSROOT})
+set(ENV{PKG_CONFIG_LIBDIR} ${CMAKE_SYSROOT}/usr/lib/aarch64-linux-gnu/pkgconfig)
+
+set(CMAKE_CROSSCOMPILING_EMULATOR qemu-aarch64 -L ${CMAKE_SYSROOT})
