@@ -5,7 +5,7 @@
     files.py typed     Python files that are not tests or their helpers, for mypy
     files.py shell     shell scripts, for shellcheck
     files.py c         C sources, for clang-tidy
-    files.py exempt    prints nothing; fails if exempt.txt has grown or names a missing file
+    files.py exempt    prints nothing; fails if a list of exempt files has grown or names a missing file
 """
 
 import os
@@ -16,6 +16,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 EXEMPT = "tests/lint/exempt.txt"
+UNTYPED_JAVASCRIPT = "tests/lint/javascript/untyped.txt"
 SOURCE_DIRECTORIES = (".ci", "broker", "common", "configs", "controller", "docs", "examples", "proto", "tests")
 SKIPPED_DIRECTORIES = {"corpus", "golden", "node_modules", "target", "__pycache__"}
 TYPED_TEST_TOOLS = ("tests/lint/", "tests/mutants/")
@@ -53,13 +54,14 @@ def git(*arguments: str) -> str:
         return ""
 
 
-def exempt_problems(exempt: list[str]) -> list[str]:
+def exempt_problems(listing: str) -> list[str]:
     """Compares base names with every committed version of the list, so that a file may move."""
-    problems = {f"{EXEMPT}: {name} does not exist" for name in exempt if not (ROOT / name).exists()}
+    exempt = entries((ROOT / listing).read_text(encoding="utf-8"))
+    problems = {f"{listing}: {name} does not exist" for name in exempt if not (ROOT / name).exists()}
     now = Counter(Path(name).name for name in exempt)
-    for commit in git("log", "--format=%h", "--", EXEMPT).split():
-        then = Counter(Path(name).name for name in entries(git("show", f"{commit}:{EXEMPT}")))
-        problems |= {f"{EXEMPT}: {name} was added, but the list only shrinks" for name in now - then}
+    for commit in git("log", "--format=%h", "--", listing).split():
+        then = Counter(Path(name).name for name in entries(git("show", f"{commit}:{listing}")))
+        problems |= {f"{listing}: {name} was added, but the list only shrinks" for name in now - then}
     return sorted(problems)
 
 
@@ -68,7 +70,7 @@ def main(arguments: list[str]) -> str | None:
     checked = [name for name in all_files() if name not in exempt]
     match arguments:
         case ["exempt"]:
-            return "\n".join(exempt_problems(exempt)) or None
+            return "\n".join(exempt_problems(EXEMPT) + exempt_problems(UNTYPED_JAVASCRIPT)) or None
         case ["typed"]:
             sources = [name for name in checked if not name.startswith("tests/") or name.startswith(TYPED_TEST_TOOLS)]
             print(*(name for name in sources if language(name) == "python"), sep="\n")
