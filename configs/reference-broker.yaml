@@ -65,6 +65,12 @@ rack: ""
 #     Allow this listener to bind to an address other than loopback although it lacks TLS or
 #     authentication.
 #     Allowed: true or false.
+#
+#   insecure_cleartext_passwords
+#     Offer PLAIN on this listener although it has no TLS (SASL_PLAINTEXT). Everyone who can
+#     read its network traffic learns the passwords. Use it only until the clients have moved to
+#     TLS or SCRAM.
+#     Allowed: true or false.
 listeners:
   kafka:
     kind: kafka
@@ -76,6 +82,7 @@ listeners:
     tls.key: ""
     tls.client_ca: ""
     insecure: false
+    insecure_cleartext_passwords: false
   control:
     kind: control
     bind: 127.0.0.1:9093
@@ -86,6 +93,7 @@ listeners:
     tls.key: ""
     tls.client_ca: ""
     insecure: false
+    insecure_cleartext_passwords: false
 
 # Addresses of all controllers (1, 3 or 5). Host names are resolved again for every connection.
 # If an entry has a node id (1@host:port), the controller at that address must have that id.
@@ -129,8 +137,8 @@ tls.key: ""
 # Allowed: text of 0 to 511 bytes.
 tls.groups: ""
 
-# User name of a client certificate: its common name (cn), or its whole subject in the RFC 2253
-# form that Kafka uses by default (dn).
+# User name of a client certificate: its common name (cn), or its whole subject in the form of
+# Java's X500Principal.getName(), which Kafka uses by default (dn).
 # Allowed: cn or dn.
 tls.principal: cn
 
@@ -167,9 +175,14 @@ oauth.jwks_ca: ""
 # Allowed: text of 0 to 511 bytes.
 oauth.issuer: ""
 
-# Value that the aud claim of a token must contain.
+# Comma-separated values, of which the aud claim of a token must contain one.
 # Allowed: text of 0 to 511 bytes.
 oauth.audience: ""
+
+# Accept tokens that have no aud claim, as Amazon Cognito issues them. Such a token logs in even
+# if oauth.issuer issued it for another service.
+# Allowed: true or false.
+oauth.allow_missing_audience: false
 
 # Claim of a token that holds the user name.
 # Allowed: text of 1 to 255 bytes.
@@ -347,6 +360,13 @@ group.min.session.timeout.ms: 6s
 # Largest session.timeout.ms that a consumer may request.
 # Allowed: 1ms to 1d, in ms, s, m, h or d (a plain number is ms).
 group.max.session.timeout.ms: 30m
+
+# How long an empty group of the classic protocol waits for another member before it assigns
+# partitions. Each member that joins restarts the wait, up to the consumers'
+# max.poll.interval.ms. With 0 it waits 20 ms after each member, and at most 300 ms. Kafka's
+# default is 3s.
+# Allowed: 0ms to 2147483647ms, in ms, s, m, h or d (a plain number is ms).
+group.initial.rebalance.delay.ms: 0ms
 
 # Session timeout of consumers that use group.protocol=consumer (KIP-848), which cannot request
 # their own. Their heartbeat interval is 5 seconds or a third of this value, whichever is

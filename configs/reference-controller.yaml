@@ -69,8 +69,8 @@ tls.key: ""
 # Allowed: text of 0 to 511 bytes.
 tls.groups: ""
 
-# User name of a client certificate: its common name (cn), or its whole subject in the RFC 2253
-# form that Kafka uses by default (dn).
+# User name of a client certificate: its common name (cn), or its whole subject in the form of
+# Java's X500Principal.getName(), which Kafka uses by default (dn).
 # Allowed: cn or dn.
 tls.principal: cn
 
@@ -112,9 +112,14 @@ oauth.jwks_ca: ""
 # Allowed: text of 0 to 511 bytes.
 oauth.issuer: ""
 
-# Value that the aud claim of a token must contain.
+# Comma-separated values, of which the aud claim of a token must contain one.
 # Allowed: text of 0 to 511 bytes.
 oauth.audience: ""
+
+# Accept tokens that have no aud claim, as Amazon Cognito issues them. Such a token logs in even
+# if oauth.issuer issued it for another service.
+# Allowed: true or false.
+oauth.allow_missing_audience: false
 
 # Claim of a token that holds the user name.
 # Allowed: text of 1 to 255 bytes.
