@@ -1,4 +1,4 @@
-/* The limits of share groups in a partition and on a broker. docs/limits.md lists them for users. */
+/* The limits of share groups in a partition and on a broker. docs/reference/limits.md lists them. */
 #ifndef FLOTILLA_BROKER_SHARE_SHARE_LIMITS_H
 #define FLOTILLA_BROKER_SHARE_SHARE_LIMITS_H
 
