@@ -3,7 +3,9 @@
 #include "common/config/staging_topic.h"
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/scratch.h"
+#include "controller/cli/client/topic_status.h"
 #include "controller/cli/commands/topic/topic_config.h"
+#include "proto/status_code.h"
 
 #define DEAD_LETTER_TOPIC_ENABLE "errors.deadletterqueue.group.enable"
 
@@ -39,28 +41,42 @@ static int warn_of_topic(struct cli *cli, const struct topic_set *deleted, struc
     return failed;
 }
 
+/* The partitions of all topics that the user may describe. */
+static enum status list_partitions(struct cli *cli, struct arena *a,
+                                   struct cluster_status_response *out, struct err *err)
+{
+    if (!topic_status_is_restricted(cli)) {
+        enum status s =
+            admin_cluster_status(cli_controllers(cli), NULL, cli->timeout_ms, a, out, err);
+        if (s != STATUS_OK || status_of_code(out->error_code) != STATUS_DENIED) return s;
+    }
+    /* The deletion itself needs no broker. */
+    if (topic_status_of_broker(cli, NULL, cli->timeout_ms, a, out, err) != STATUS_OK)
+        out->partitions.n = 0;
+    return STATUS_OK;
+}
+
 static int warn_of_staging_topics(struct cli *cli, const struct topic_set *deleted)
 {
     struct cluster_status_response s;
+    struct arena arena;
     struct err err;
-    enum status status =
-        admin_cluster_status(cli_controllers(cli), NULL, cli->timeout_ms, &cli->arena, &s, &err);
-    if (status != STATUS_OK) return cli_fail_unanswered(cli, status, &err);
-    int failed = CLI_DONE;
+    arena_init(&arena, cli->arena.limit_bytes);
+    enum status status = list_partitions(cli, &arena, &s, &err);
+    int failed = status == STATUS_OK ? CLI_DONE : cli_fail_unanswered(cli, status, &err);
     for (uint32_t i = 0; failed == CLI_DONE && i < s.partitions.n; i++) {
         const struct cluster_status_partition *p = &s.partitions.at[i];
         if (p->partition == 0 && !p->is_deleting && is_staging_topic(p->topic_id) &&
             !topic_set_has(deleted, p->topic))
             failed = warn_of_topic(cli, deleted, p->topic);
     }
+    arena_close(&arena);
     return failed;
 }
 
 int topic_dependents_warn(struct cli *cli, const struct topic_set *deleted)
 {
-    struct arena outer = scratch_begin(cli);
     int failed = warn_of_staging_topics(cli, deleted);
-    scratch_end(cli, outer);
     for (size_t i = 0; failed == CLI_DONE && i < deleted->n; i++)
         failed = warn_of_topic(cli, deleted, slice_of_text(deleted->names[i]));
     return failed;
