@@ -32,6 +32,8 @@ const struct merged_table merged_tables[] = {
     { "revoked_certificates", TABLE_FROM_IMAGE },
     { "group_configs", TABLE_FROM_IMAGE },
     { "group_config_state", TABLE_DERIVED },
+    /* feature level 3 */
+    { "term_floor", TABLE_FROM_BACKUP }, /* brokers do not keep the terms of deleted partitions */
 };
 const size_t merged_tables_n = sizeof merged_tables / sizeof *merged_tables;
 
