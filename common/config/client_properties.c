@@ -106,8 +106,10 @@ static bool read_values(struct slice text, char *to, struct values *out, struct 
     for (struct slice name; java_properties_take_key(&text, &name);) {
         const struct key *key = key_named(name);
         enum dialect dialect = key != NULL && key->dialect != BOTH ? key->dialect : of_file;
-        const char *why = java_properties_take_value(
-            &text, dialect == JAVA ? JAVA_PROPERTIES_ESCAPED : JAVA_PROPERTIES_LITERAL, to);
+        const char *why = java_properties_take_value(&text,
+                                                     dialect == JAVA ? JAVA_PROPERTIES_ESCAPED
+                                                                     : JAVA_PROPERTIES_LITERAL,
+                                                     to);
         if (key == NULL) continue;
         if (why != NULL) return refuse(err, key->name, why);
         out->of[key->setting] = (struct value){ key->name, to[0] != '\0' ? to : NULL };
@@ -121,7 +123,8 @@ static bool read_values(struct slice text, char *to, struct values *out, struct 
 static bool check_placeholders(const struct values *v, struct err *err)
 {
     for (const struct value *value = v->of; value < v->of + SETTINGS; value++)
-        if (v->of[PROVIDERS].text != NULL && value->text != NULL && strstr(value->text, "${") != NULL)
+        if (v->of[PROVIDERS].text != NULL && value->text != NULL &&
+            strstr(value->text, "${") != NULL)
             return refuse(err, value->key,
                           "config providers are not supported; replace ${...} with the value");
     return true;
@@ -174,7 +177,8 @@ static bool take_stores(const struct values *v, struct client_properties *p, str
                                ? of[KEYSTORE_PASSWORD].text
                                : of[KEY_PASSWORD].text;
     p->trust = store_of(&of[TRUST_PEM], &of[TRUST_PATH], of[TRUST_PASSWORD].text);
-    if (is(&of[TRUST_PATH], "probe") && p->trust.path != NULL) p->trust = (struct client_store){ 0 };
+    if (is(&of[TRUST_PATH], "probe") && p->trust.path != NULL)
+        p->trust = (struct client_store){ 0 };
     p->certificate = store_of(&of[CERTIFICATE_PEM],
                               keystore->text != NULL ? keystore : &of[CERTIFICATE_PATH], password);
     p->key = store_of(&of[KEY_PEM], keystore->text != NULL ? keystore : &of[KEY_PATH], password);

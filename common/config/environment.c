@@ -30,8 +30,8 @@ static bool key_of_variable(struct slice variable, char *key, size_t size)
 
 /* What is meant for the flotilla command; FLOTILLA_CONTROLLERS means the same to all. */
 static const char *const command_variables[] = {
-    "FLOTILLA_BOOTSTRAP",      "FLOTILLA_CERTS",         "FLOTILLA_CA",
-    "FLOTILLA_USER",           "FLOTILLA_PASSWORD_FILE", "FLOTILLA_PROFILE",
+    "FLOTILLA_BOOTSTRAP",      "FLOTILLA_CERTS",          "FLOTILLA_CA",
+    "FLOTILLA_USER",           "FLOTILLA_PASSWORD_FILE",  "FLOTILLA_PROFILE",
     "FLOTILLA_SASL_MECHANISM", "FLOTILLA_COMMAND_CONFIG",
 };
 

@@ -194,7 +194,8 @@ const char *jaas_entry_parse(char *text, struct jaas_entry *out)
         if (value == NULL) return "a quote is not closed";
         if (is_word(option, "username")) out->user = value;
         if (is_word(option, "password")) out->password = value;
-        if (is_word(option, "tokenauth")) out->uses_delegation_token = strcasecmp(value, "true") == 0;
+        if (is_word(option, "tokenauth"))
+            out->uses_delegation_token = strcasecmp(value, "true") == 0;
     }
     text += *text == ';';
     if (text[strspn(text, white_space)] != '\0') return expected;

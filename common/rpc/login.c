@@ -3,12 +3,12 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/security/principal.h"
+#include "common/security/sasl_message.h"
 #include "common/security/scram_exchange.h"
 #include "proto/gen/api.h"
 #include "proto/gen/sasl_authenticate.h"
 #include "proto/gen/sasl_handshake.h"
-#include "common/security/principal.h"
-#include "common/security/sasl_message.h"
 #include "proto/kafka_error.h"
 
 enum { HANDSHAKE_VERSION = 1, AUTHENTICATE_VERSION = 1, RESPONSE_ARENA_BYTES = 64 << 10 };
@@ -41,15 +41,15 @@ void login_free(struct login *l)
 
 static const char *mechanism_name(const struct login *l)
 {
-    return l->credentials->uses_plain ? auth_method_name(AUTH_PLAIN) : scram_mechanism_name(l->mechanism);
+    return l->credentials->uses_plain ? auth_method_name(AUTH_PLAIN)
+                                      : scram_mechanism_name(l->mechanism);
 }
 
 static void give_up(struct login *l, const char *why)
 {
     const struct credentials *c = l->credentials;
     err_set(&l->credentials->rejection, "cannot log in to %s as %.*s with %s: %s",
-            link_name(l->link), (int)c->user.n, (const char *)c->user.at,
-            mechanism_name(l), why);
+            link_name(l->link), (int)c->user.n, (const char *)c->user.at, mechanism_name(l), why);
     link_reject(l->link, STATUS_DENIED);
 }
 
@@ -68,8 +68,7 @@ static void send_token(struct login *l, struct slice token)
     struct writer w;
     call_begin(&l->call, l->link, API_SASL_AUTHENTICATE, AUTHENTICATE_VERSION, &w);
     sasl_authenticate_request_encode(&w, AUTHENTICATE_VERSION,
-                                     &(struct sasl_authenticate_request){ .auth_bytes =
-                                                                              token });
+                                     &(struct sasl_authenticate_request){ .auth_bytes = token });
     call_send_hello(&l->call, &w, on_token);
 }
 

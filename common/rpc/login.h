@@ -13,7 +13,7 @@ struct credentials {
     struct slice user; /* a valid principal name */
     struct slice password;
     enum scram_mechanism mechanism;
-    bool uses_plain; /* instead of `mechanism`; the password itself is sent */
+    bool uses_plain;           /* instead of `mechanism`; the password itself is sent */
     bool may_switch_mechanism; /* if a server offers only the other one */
     /* Why a server rejected them; empty until then. They are not sent again afterwards. */
     struct err rejection;

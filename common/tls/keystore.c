@@ -32,10 +32,11 @@ static bool convert_pkcs12(const struct keystore *store, PKCS12 *p12, enum keyst
     if (PKCS12_parse(p12, store->password, &key, &leaf, &others) != 1) {
         if (ERR_GET_REASON(ERR_peek_last_error()) == PKCS12_R_MAC_VERIFY_FAILURE)
             return refuse_password(store, err);
-        err_set(err,
-                "cannot decrypt %s (%s); if an older Java wrote it, convert it with `openssl pkcs12 "
-                "-legacy -in %s -noenc -out store.pem`",
-                store->name, pem_take_error(), store->name);
+        err_set(
+            err,
+            "cannot decrypt %s (%s); if an older Java wrote it, convert it with `openssl pkcs12 "
+            "-legacy -in %s -noenc -out store.pem`",
+            store->name, pem_take_error(), store->name);
         return false;
     }
     bool has_part = part == KEYSTORE_KEY ? key != NULL : leaf != NULL || sk_X509_num(others) > 0;
@@ -69,8 +70,8 @@ static bool find_encrypted_key(struct slice text, struct pem_block *out)
 }
 
 /* PKCS#8 may stand on one line, which OpenSSL's reader cannot take. The older form has headers. */
-static bool decrypt_key(struct keystore store, const struct pem_block *block, struct small_file *out,
-                        struct err *err)
+static bool decrypt_key(struct keystore store, const struct pem_block *block,
+                        struct small_file *out, struct err *err)
 {
     uint8_t *der = malloc(block->body.n + 1);
     ASSERT(der != NULL);
@@ -95,10 +96,11 @@ bool keystore_to_pem(const struct keystore *store, enum keystore_part part, stru
     struct pem_block block;
     *out = (struct small_file){ 0 };
     if (is_java_keystore(store->content)) {
-        err_set(err,
-                "%s is a Java keystore (JKS); convert it with `keytool -importkeystore -srckeystore "
-                "%s -destkeystore store.p12 -deststoretype PKCS12`, and name store.p12 instead",
-                store->name, store->name);
+        err_set(
+            err,
+            "%s is a Java keystore (JKS); convert it with `keytool -importkeystore -srckeystore "
+            "%s -destkeystore store.p12 -deststoretype PKCS12`, and name store.p12 instead",
+            store->name, store->name);
         return false;
     }
     PKCS12 *p12 = d2i_PKCS12(NULL, &at, (long)store->content.n);

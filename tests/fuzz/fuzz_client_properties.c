@@ -30,7 +30,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         client_properties_parse(slice_of(file.text, file.size_bytes), &p, &err) != STATUS_OK) {
         ASSERT(err.text[0] != '\0');
     } else {
-        ASSERT((p.user != NULL) == (p.mechanism != NULL) && (p.user != NULL) == (p.password != NULL));
+        ASSERT((p.user != NULL) == (p.mechanism != NULL) &&
+               (p.user != NULL) == (p.password != NULL));
         ASSERT((p.certificate.setting != NULL) == (p.key.setting != NULL));
         check_text(&p, p.bootstrap);
         check_text(&p, p.user);

@@ -26,7 +26,8 @@ def cluster(tmp_path_factory):
         openssl(c.stores, "pkcs12 -export -nokeys -in ca.pem -out trust.p12 -passout pass:trust")
         openssl(c.stores, "pkcs8 -topk8 -in key.pem -out encrypted.pem -passout pass:key")
         openssl(c.stores, "pkey -traditional -aes128 -in key.pem -out traditional.pem -passout pass:key")
-        (c.stores / "both.pem").write_text((c.stores / "encrypted.pem").read_text() + (c.stores / "cert.pem").read_text())
+        parts = [(c.stores / name).read_text() for name in ("encrypted.pem", "cert.pem")]
+        (c.stores / "both.pem").write_text("".join(parts))
         (c.stores / "store.jks").write_bytes(bytes.fromhex("feedfeed0000000200000000"))
         yield c
 
@@ -40,7 +41,8 @@ def write(cluster, settings, encoding="utf-8"):
     """`{name}` stands for the content of name.pem, continued over lines as Kafka's manual shows it."""
     inline = {p.stem: " \\\n  ".join(p.read_text().splitlines()) for p in cluster.stores.glob("*.pem")}
     path = cluster.stores / "client.properties"
-    path.write_text(f"bootstrap.servers={cluster.bootstrap}\nacks=all\n{settings.format(**inline)}", encoding, newline="\r\n")
+    text = f"bootstrap.servers={cluster.bootstrap}\nacks=all\n{settings.format(**inline)}"
+    path.write_text(text, encoding, newline="\r\n")
     path.chmod(0o600)
     return path
 

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "controller/cli/client/command_config.h"
 #include "common/tls/tls.h"
+#include "controller/cli/client/command_config.h"
 
 enum { PATH_BYTES_MAX = TLS_PATH_SIZE - sizeof "/cert.pem" };
 

@@ -13,11 +13,11 @@
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/brokers.h"
 #include "controller/cli/client/certs.h"
+#include "controller/cli/client/command_config.h"
 #include "controller/cli/client/credentials.h"
 #include "controller/cli/client/gateway.h"
 #include "controller/cli/client/profiles.h"
 #include "controller/cli/format/escape.h"
-#include "controller/cli/client/command_config.h"
 #include "controller/cli/format/help.h"
 
 enum { TIMEOUT_MS = 30000, PATIENCE_MS = 1000 };

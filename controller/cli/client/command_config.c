@@ -94,10 +94,11 @@ static bool fill_path(struct cli *cli, const struct client_store *from, enum key
     struct small_file file = { 0 }, pem = { 0 };
     struct err err;
     if (from->setting == NULL || path[0] != '\0') return true;
-    bool ok = from->path == NULL ||
-              small_file_read(cli->opts->env, from->path, SMALL_FILE_PUBLIC, &file, &err) == STATUS_OK;
+    bool ok = from->path == NULL || small_file_read(cli->opts->env, from->path, SMALL_FILE_PUBLIC,
+                                                    &file, &err) == STATUS_OK;
     struct keystore store = {
-        .content = from->path != NULL ? slice_of(file.text, file.size_bytes) : slice_of_text(from->pem),
+        .content =
+            from->path != NULL ? slice_of(file.text, file.size_bytes) : slice_of_text(from->pem),
         .name = from->path != NULL ? from->path : from->setting,
         .password = from->password,
     };
@@ -105,7 +106,8 @@ static bool fill_path(struct cli *cli, const struct client_store *from, enum key
          copy_to_memory(cli->command_config, store.name, &pem, path, &err);
     small_file_close(&file);
     small_file_close(&pem);
-    if (!ok) cli_fail(cli, CLI_USAGE, "%s: %s: %s", cli->command_config->path, from->setting, err.text);
+    if (!ok)
+        cli_fail(cli, CLI_USAGE, "%s: %s: %s", cli->command_config->path, from->setting, err.text);
     return ok;
 }
 

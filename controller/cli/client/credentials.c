@@ -4,8 +4,8 @@
 
 #include "common/base/assert.h"
 #include "common/env/small_file.h"
-#include "controller/cli/client/command_config.h"
 #include "common/security/sasl_message.h"
+#include "controller/cli/client/command_config.h"
 
 struct stored_credentials {
     struct credentials credentials;
@@ -16,7 +16,8 @@ struct stored_credentials {
 static const char *text_option(const struct cli *cli, const char *option, const char *variable)
 {
     bool is_inherited = cli->command_config == NULL || strcmp(option, "password-file") == 0;
-    const char *text = args_text(cli->args, option, is_inherited ? cli_variable(cli, variable) : NULL);
+    const char *text =
+        args_text(cli->args, option, is_inherited ? cli_variable(cli, variable) : NULL);
     return text != NULL && text[0] != '\0' ? text : NULL;
 }
 

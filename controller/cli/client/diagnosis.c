@@ -52,7 +52,8 @@ bool diagnose_missing_login(struct cli *cli, struct brokers *b, struct err *err)
     char *offered = config_text_take(&list);
     err_set(err, "the listener at %s requires a login with %s; %s", brokers_last_address(b),
             offered,
-            has_scram ? "pass --user and --password-file, or --command-config" : "use a listener that offers SCRAM, or --command-config for PLAIN");
+            has_scram ? "pass --user and --password-file, or --command-config"
+                      : "use a listener that offers SCRAM, or --command-config for PLAIN");
     free(offered);
     return true;
 }

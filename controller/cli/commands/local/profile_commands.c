@@ -105,7 +105,8 @@ static int copy_settings(struct cli *cli, json_t *profile)
         if (copy_setting(cli, s, profile) != CLI_DONE) return CLI_USAGE;
     if (args_has(cli->args, "timeout")) cli_warn(cli, "a profile does not save --timeout");
     if (!profile_names_cluster(profile))
-        return cli_fail(cli, CLI_USAGE, "a profile needs --bootstrap or --controllers, or --command-config");
+        return cli_fail(cli, CLI_USAGE,
+                        "a profile needs --bootstrap or --controllers, or --command-config");
     return CLI_DONE;
 }
 

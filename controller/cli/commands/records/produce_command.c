@@ -121,7 +121,8 @@ static int find_producer_id(struct producing *p)
         if (code == KAFKA_CLUSTER_AUTHORIZATION_FAILED)
             return cli_fail(p->cli, CLI_FAILED,
                             "%s: no ACL allows this user to write to any topic "
-                            "(CLUSTER_AUTHORIZATION_FAILED)", p->topic);
+                            "(CLUSTER_AUTHORIZATION_FAILED)",
+                            p->topic);
         if (loop_now_ms(&p->cli->loop) > until_ms)
             return cli_fail(p->cli, CLI_TIMED_OUT,
                             "cannot get a producer id within %g s; last error: %s",

@@ -14,7 +14,8 @@ static struct client_properties parsed(const char *text)
 {
     struct client_properties p;
     struct err err;
-    if (client_properties_parse(slice_of_text(text), &p, &err) != STATUS_OK) fail_msg("%s", err.text);
+    if (client_properties_parse(slice_of_text(text), &p, &err) != STATUS_OK)
+        fail_msg("%s", err.text);
     return p;
 }
 
@@ -29,7 +30,8 @@ static void passwords_are_read_as_each_client_reads_them(void **state)
         { JAAS("username=\"ana\" password=\"gr\xfcn\";"), "grün" },
         { JAAS("username=\"ana\" password=\"grün\";"), "grün" },
         { SASL "sasl.password=\"a\\u #b\\\nsasl.username=ana", "\"a\\u #b\\" },
-        { SASL "sasl.username = ana \nsasl.password=old\n#sasl.password=x\nsasl.password==new", "=new" },
+        { SASL "sasl.username = ana \nsasl.password=old\n#sasl.password=x\nsasl.password==new",
+          "=new" },
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct client_properties p = parsed(cases[i][0]);
@@ -42,7 +44,8 @@ static void passwords_are_read_as_each_client_reads_them(void **state)
 
 static void the_other_keys_decide_whether_a_shared_key_has_escapes(void **state)
 {
-#define KEYSTORE "security.protocol=ssl\nssl.keystore.location=k.p12\nssl.keystore.password=a\\\\b\n"
+#define KEYSTORE                                                                                   \
+    "security.protocol=ssl\nssl.keystore.location=k.p12\nssl.keystore.password=a\\\\b\n"
     struct client_properties java = parsed(KEYSTORE "ssl.truststore.location: t.p12");
     struct client_properties kcat = parsed(KEYSTORE "ssl.ca.location=probe");
     assert_string_equal(java.key.password, "a\\b");
@@ -79,13 +82,15 @@ static void a_refusal_names_the_setting_and_no_secret(void **state)
         { JAAS("username=ana password=hunter2 hunter2;"), "sasl.jaas.config: expected" },
         { JAAS("username=ana password=hunter2\\users;"), "escape is invalid" },
         { JAAS("username=ana password=hunter2 tokenauth=true;"), "delegation tokens" },
-        { JAAS("username=ana password=\"${file:/hunter2:p}\";") "config.providers=file", "providers" },
+        { JAAS("username=ana password=\"${file:/hunter2:p}\";") "config.providers=file",
+          "providers" },
         { "security.protocol=SSL\nssl.key.location=k", "ssl.key.location: its certificate" },
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         struct client_properties p;
         struct err err;
-        assert_int_equal(client_properties_parse(slice_of_text(cases[i][0]), &p, &err), STATUS_INVALID);
+        assert_int_equal(client_properties_parse(slice_of_text(cases[i][0]), &p, &err),
+                         STATUS_INVALID);
         if (strstr(err.text, cases[i][1]) == NULL || strstr(err.text, "hunter2") != NULL)
             fail_msg("case %zu: %s", i, err.text);
     }

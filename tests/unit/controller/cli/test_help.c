@@ -122,7 +122,8 @@ static void no_option_hides_one_of_all_commands(void **state)
                 assert_string_not_equal(o->name, c->name);
                 /* In version 0.1.0, partition reassign already had -b for --brokers, and consume had
                  * -F for --follow. */
-                if (o->letter != '\0' && strcmp(o->name, "brokers") != 0 && strcmp(o->name, "follow") != 0)
+                if (o->letter != '\0' && strcmp(o->name, "brokers") != 0 &&
+                    strcmp(o->name, "follow") != 0)
                     assert_int_not_equal(o->letter, c->letter);
             }
 }
