@@ -10,7 +10,8 @@ A script saves its figures, with the commit, the date and the machine, by callin
     results.save("compose", "tests/compose", begun, table=[["", "Flotilla"], ["memory", "8 MiB"]], figures={...})
 
 SHOWN says which page has the table; for the benchmarks, tests/bench/sections.md does. Two more keys are shown
-if they exist: `notes` is a list of sentences, and `chart` is a list of panels for charts.py.
+if they exist: `notes` is a list of sentences, and `chart` is a list of panels for charts.py. result_views.py decides
+what the manual shows of a result.
 """
 import datetime
 import hashlib
@@ -25,16 +26,20 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 import charts  # noqa: E402
+import result_views  # noqa: E402
 
 ROOT = Path(__file__).resolve().parents[2]
 FOLDER = ROOT / "tests/results"
 CHARTS = ROOT / "docs/charts"
 BENCHMARKS = "docs/benchmarks.md"
+BENCHMARK_OUTPUT = "tests/bench/results.md"  # the only page with targets and the comparison with a release
+CLIENTS = "docs/reference/clients.md"
 BENCHMARK_SECTIONS = ROOT / "tests/bench/sections.md"
-SHOWN = {  # in this order
-    "docs/development/test-results.md": ("faults", "pipeline", "queue-faults", "churn", "soak", "sim", "mutations",
-                                         "crashes", "fuzz"),
-    "docs/reference/clients.md": ("clients", "client-security", "kafka-tools", "apps", "compaction", "differ"),
+SHOWN = {  # {page: [(text that precedes the tables, names of the results)]}
+    "docs/development/test-results.md": [
+        ("", ("faults", "pipeline", "queue-faults", "churn", "soak", "sim", "mutations", "crashes", "fuzz")),
+        ("## Clients and tools", ("clients", "client-security", "kafka-tools", "apps", "compaction", "differ")),
+    ],
 }
 SERVES = ("proto", "broker/handlers")  # what clients talk to
 BEGIN = "<!-- figures: made by tests/lib/results.py from tests/results -->"
@@ -114,11 +119,23 @@ def markdown(name, content):
     return "\n".join(lines + (["", *content["notes"]] if content.get("notes") else []))
 
 
+def marked(kind, text):
+    """[(value, the text that follows)] for each line `<!-- kind: value -->`."""
+    parts = re.split(rf"^<!-- {kind}: (.*) -->$", text, flags=re.M)
+    return list(zip(parts[1::2], map(str.strip, parts[2::2]), strict=True))
+
+
+def shown_on(page, saved):
+    """The part of a result that belongs on the page."""
+    if page == BENCHMARK_OUTPUT:
+        return saved | {"chart": None}
+    return saved if page in SHOWN else result_views.for_users(saved)
+
+
 def sections():
     """{page: [(text that precedes the tables, names of the results)]}"""
-    parts = re.split(r"^<!-- results: (.*) -->$", BENCHMARK_SECTIONS.read_text(encoding="utf-8"), flags=re.M)
-    return {BENCHMARKS: [(text.strip(), names.split()) for names, text in zip(parts[1::2], parts[2::2], strict=True)],
-            **{page: [("", names)] for page, names in SHOWN.items()}}
+    pages = marked("page", BENCHMARK_SECTIONS.read_text(encoding="utf-8"))
+    return {page: [(text, names.split()) for names, text in marked("results", body)] for page, body in pages} | SHOWN
 
 
 def generated_files():
@@ -128,13 +145,16 @@ def generated_files():
         sys.exit(f"no page shows {', '.join(sorted(nowhere))}: add it to tests/bench/sections.md, "
                  "or to SHOWN in tests/lib/results.py")
     files = dict.fromkeys(CHARTS.glob("*.svg"))
-    files |= {CHARTS / f"{name}.svg": charts.svg(saved["chart"]) for name, saved in found.items() if saved.get("chart")}
+    files |= {CHARTS / f"{name}.svg": charts.svg(panels)
+              for name, saved in found.items() if (panels := result_views.user_chart(saved))}
     for page, its_sections in pages.items():
         blocks = []
         for text, names in its_sections:
-            if tables := [markdown(name, found[name]) for name in names if name in found]:
+            if tables := [markdown(name, shown_on(page, found[name])) for name in names if name in found]:
                 blocks += [text, *tables] if text else tables
         files[ROOT / page] = filled(ROOT / page, blocks)
+    clients = result_views.client_table(*(found[name]["table"] for name in ("clients", "client-security", "apps")))
+    files[ROOT / CLIENTS] = filled(ROOT / CLIENTS, [clients])
     return files
 
 

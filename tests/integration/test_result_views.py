@@ -1,0 +1,29 @@
+"""What the manual shows of the saved results."""
+
+import result_views
+
+CLIENTS_HEAD = ["client", "version", "codecs", "missing calls", "result"]
+LOGINS_HEAD = ["client", "version", "PLAIN", "OAUTHBEARER"]
+
+
+def test_a_benchmark_loses_its_targets_and_the_release_but_keeps_its_losses():
+    bars = [{"label": label} for label in ("Flotilla", "Previous release", "Kafka")]
+    shown = result_views.for_users({
+        "table": [["", "Flotilla", "Previous release", "Kafka", "÷ Previous release", "÷ Kafka"],
+                  ["Commit (KIP-890), ms (target 1.5 L)", "4 (3-5)", "8", "2", "0.50", "**2.00, worse**"]],
+        "chart": [{"bars": bars}, {"bars": bars[:2]}]})
+    assert shown["table"] == [["", "Flotilla", "Kafka", "÷ Kafka"],
+                              ["Commit (KIP-890), ms", "4 (3-5)", "2", "**2.00, worse**"]]
+    assert shown["chart"] == [{"bars": [bars[0], bars[2]]}]
+
+
+def test_the_client_table_claims_only_what_passed():
+    table = result_views.client_table(
+        [CLIENTS_HEAD, ["a", "1", result_views.CODECS, "delete", "passed"], ["b", "2", "none", "-", "timed out"],
+         ["c", "3", "none, gzip", "create, delete", "passed"]],
+        [LOGINS_HEAD, ["a", "1", "passed", "no: not in the client"], ["b", "2", "passed", "passed"]],
+        [["application"]])
+    assert table.splitlines()[2:] == [
+        "| a | 1 | Basics, creating topics, all logins but OAUTHBEARER (not in the client) |",
+        "| b | 2 | Failed its last test |",
+        "| c | 3 | Basics, with only the codecs none, gzip |"]

@@ -1,0 +1,58 @@
+"""Reduces saved results to what a user of the manual needs. results.py writes the pages."""
+
+import re
+from typing import Any
+
+from charts import Panel
+
+Result = dict[str, Any]
+Table = list[list[Any]]  # The first row is the head.
+
+RELEASE = "Previous release"  # as tests/bench/suite/systems.py titles that system
+# A target in a row's label: "(150)", "(target 1.5 L)", or the "(L)" to which other targets refer.
+TARGET = re.compile(r" \((?:(?:target )?[\d.,]+(?: L)?|L)\)")
+CODECS = "none, gzip, snappy, lz4, zstd"
+ADMIN_CALLS = {"create": "creating topics", "delete": "deleting records"}
+
+
+def user_chart(saved: Result) -> list[Panel]:
+    """The panels that still compare two systems once the earlier release is left out."""
+    panels = (panel | {"bars": [bar for bar in panel["bars"] if bar["label"] != RELEASE]}
+              for panel in saved.get("chart") or [])
+    return [panel for panel in panels if len(panel["bars"]) > 1]
+
+
+def for_users(saved: Result) -> Result:
+    """A benchmark's result without targets and without the earlier release. Every row stays."""
+    kept = [column for column, title in enumerate(saved["table"][0]) if column > 0 and RELEASE not in title]
+    table = [[TARGET.sub("", row[0]), *(row[column] for column in kept)] for row in saved["table"]]
+    return saved | {"table": table, "chart": user_chart(saved)}
+
+
+def _by_client(table: Table) -> dict[tuple[str, str], dict[str, Any]]:
+    head, *rows = table
+    return {(row[0], row[1]): dict(zip(head[2:], row[2:], strict=True)) for row in rows}
+
+
+def _what_works(run: dict[str, Any], logins: dict[str, str]) -> str:
+    if run["result"] != "passed":
+        return "Failed its last test"
+    works = ["Basics" if run["codecs"] == CODECS else f"Basics, with only the codecs {run['codecs']}"]
+    works += [text for call, text in ADMIN_CALLS.items() if call not in run["missing calls"]]
+    if logins:
+        missing = [f"{name} ({result.removeprefix('no: ')})" for name, result in logins.items() if result != "passed"]
+        works.append(f"all logins but {', '.join(missing)}" if missing else "all logins")
+    return ", ".join(works)
+
+
+def client_table(clients: Table, security: Table, apps: Table) -> str:
+    """One Markdown table from the results of tests/clients/run, security and apps."""
+    logins = _by_client(security)
+    rows = [(*client, _what_works(run, logins.get(client, {}))) for client, run in _by_client(clients).items()]
+    for title, *_ in apps[1:]:  # "Kafka Streams 4.3, word count"; the results are saved only if all applications pass
+        match = re.fullmatch(r"(.+?) (?:of )?(\d+\.[\d.]+), (.+)", title)
+        if not match:
+            raise ValueError(f"the application's title {title!r} is not 'NAME VERSION, WORK'")
+        rows.append((match[1], match[2], f"Keeps running through broker failures ({match[3]})"))
+    lines = ["| Client | Version | What works |", "|---|---|---|", *(f"| {' | '.join(row)} |" for row in rows)]
+    return "\n".join(lines)
