@@ -323,7 +323,10 @@ void *service_decode(const struct api *api, int16_t version, struct reader body,
     type->decode(&body, version, arena, decoded);
     bool is_valid =
         api->key < FIRST_CONTROL_API_KEY ? reader_ok(&body) : reader_done(&body) == STATUS_OK;
-    return is_valid ? decoded : NULL;
+    if (!is_valid) return NULL;
+    if (arena->limit_bytes < arena->used_bytes + SERVICE_HANDLER_RESERVE_BYTES)
+        arena->limit_bytes = arena->used_bytes + SERVICE_HANDLER_RESERVE_BYTES;
+    return decoded;
 }
 
 bool service_decode_request(struct request *take_r)

@@ -47,6 +47,10 @@ struct api_row {
     const void *context; /* for a handler that serves several rows */
 };
 
+/* The arena has this much left after decoding, however large the request is, so a handler's first
+ * allocation of its own state cannot fail. */
+enum { SERVICE_HANDLER_RESERVE_BYTES = 32 << 10 };
+
 /* Decodes a request body into the arena. Returns NULL if it is malformed or does not fit. Like
  * Kafka, it ignores trailing bytes in Kafka's APIs, because some clients send them. */
 void *service_decode(const struct api *api, int16_t version, struct reader body,

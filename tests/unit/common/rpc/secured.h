@@ -169,7 +169,7 @@ static inline struct world *world_new(uint64_t seed, int64_t session_ms_max)
         { API_CREATE_TOPICS, API_METADATA_WRITE, BOTH, NULL, handle, NULL, "", .is_raw = true },
         { API_SASL_AUTHENTICATE, API_METADATA_READ, BOTH, NULL, gate_handle_sasl_authenticate, NULL,
           "", .is_raw = false },
-        { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle, NULL, "", .is_raw = false },
+        { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, NULL, handle, NULL, "", .is_raw = true },
     };
     struct world *w = calloc(1, sizeof *w);
     w->sim = sim_new(seed, NULL);

@@ -66,7 +66,7 @@ static const struct api_row rows[] = {
     { API_START_PARTITION_RAFT_GROUP, API_CONTROLLER, LISTENER_CONTROL, "start_raft_group", keep,
       refuse_in_words, "Nothing", .is_raw = true },
     { API_HELLO, API_INTER_BROKER, LISTENER_CONTROL, "hello", keep, NULL, "Nothing",
-      .is_raw = false },
+      .is_raw = true },
 };
 
 static enum status authorize(void *owner, const struct request *r, struct err *err)
@@ -579,9 +579,27 @@ static void api_versions_are_told_from_the_table_by_listener(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
+static void a_request_that_fills_the_arena_leaves_room_for_its_handler(void **state)
+{
+    static const uint8_t two_empty_group_ids[] = { 0, 0, 0, 2, 0, 0, 0, 0 };
+    struct reader body = reader_of(slice_of(two_empty_group_ids, sizeof two_empty_group_ids));
+    size_t decoded_n = 0;
+    for (size_t limit_bytes = 0; limit_bytes < 256; limit_bytes++) {
+        struct arena arena;
+        arena_init(&arena, limit_bytes);
+        if (service_decode(api_find(API_DESCRIBE_GROUPS), 0, body, &arena) != NULL) {
+            assert_non_null(arena_alloc(&arena, SERVICE_HANDLER_RESERVE_BYTES));
+            decoded_n++;
+        }
+        arena_close(&arena);
+    }
+    assert_in_range(decoded_n, 1, 255);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_request_that_fills_the_arena_leaves_room_for_its_handler),
         TEST(a_request_finds_the_row_of_its_key),
         TEST(answers_leave_in_the_order_of_the_requests),
         TEST(request_starts_when_all_earlier_ones_are_answered),
