@@ -49,9 +49,8 @@ static void on_served(struct relayed *local, enum status result, struct piece bo
     route->cb(route, result, body, text);
 }
 
-static bool awaits_brokers(struct controller *c)
+static bool has_silent_broker(struct controller *c)
 {
-    if (env_now_ms(c->env) - c->leading_since_ms >= NEW_LEADER_GRACE_MS) return false;
     struct arena arena;
     struct broker_rows brokers;
     arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
@@ -61,6 +60,22 @@ static bool awaits_brokers(struct controller *c)
                  !sessions_is_alive(c->sessions, brokers.at[i].node_id);
     arena_close(&arena);
     return awaits;
+}
+
+static bool awaits_brokers(struct controller *c)
+{
+    return env_now_ms(c->env) - c->leading_since_ms < NEW_LEADER_GRACE_MS && has_silent_broker(c);
+}
+
+/* The brokers' rules are not stored, so they are unknown while no broker has reported. A user who
+ * signed in is then held to the ACLs. The one-time link still works, because only an operator of
+ * this controller has it, and an unsecured cluster needs its console most during an outage. */
+static bool must_assume_enforce(struct controller *c, const struct broker_verdict *brokers,
+                                struct slice principal)
+{
+    struct principal user;
+    bool is_anonymous = principal_parse(&user, principal) && user.kind == PRINCIPAL_ANONYMOUS;
+    return !brokers->is_known && !is_anonymous && has_silent_broker(c);
 }
 
 /* The user gets no more than it would get by sending the request through any of the brokers. */
@@ -78,6 +93,8 @@ static void serve_here(struct controller *c, struct relay_route *route,
         lock_out(c, route, given, (struct process_id){ brokers.denied_by, PROCESS_BROKER });
         return;
     }
+    if (must_assume_enforce(c, &brokers, given->principal))
+        brokers.origin.mode = AUTHORIZER_ENFORCE;
     struct relay_request q = *given;
     if (brokers.origin.mode > q.authorization_mode)
         q.authorization_mode = (uint8_t)brokers.origin.mode;

@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
 #include "common/config/config.h"
+#include "common/security/principal.h"
 
 struct reported {
     int32_t node_id;
@@ -63,8 +64,10 @@ void broker_rules_note(struct broker_rules *rules, const struct broker_heartbeat
 
 static bool lists(const struct config_principals *list, struct slice principal)
 {
+    struct principal parsed;
+    if (!principal_parse(&parsed, principal)) return false;
     for (size_t i = 0; i < list->count; i++)
-        if (slice_equal_text(principal, list->item[i])) return true;
+        if (principal_matches(&parsed, list->item[i])) return true;
     return false;
 }
 
@@ -76,6 +79,7 @@ struct broker_verdict broker_rules_strictest(const struct broker_rules *rules,
     for (const struct reported *b = rules->brokers; b != NULL; b = b->hh.next)
         is_any_alive |= sessions_is_alive(sessions, b->node_id);
     struct broker_verdict verdict = { .origin.is_super_user = rules->brokers != NULL,
+                                      .is_known = rules->brokers != NULL,
                                       .denied_by = -1 };
     for (const struct reported *b = rules->brokers; b != NULL; b = b->hh.next) {
         if (is_any_alive && !sessions_is_alive(sessions, b->node_id)) continue;

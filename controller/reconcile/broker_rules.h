@@ -19,6 +19,7 @@ void broker_rules_note(struct broker_rules *rules, const struct broker_heartbeat
 
 struct broker_verdict {
     struct authorizer_origin origin; /* a super user only if it is one on all brokers */
+    bool is_known;                   /* some broker has reported to this process */
     int32_t denied_by;               /* a broker that locks the principal out; -1 if none does */
 };
 

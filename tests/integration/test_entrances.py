@@ -221,6 +221,24 @@ def test_a_laxer_controller_opens_nothing_but_its_own_port(cluster):
     )
 
 
+def test_a_laxer_controller_that_has_heard_no_broker_holds_console_users_to_their_acls(cluster):
+    controller, broker = cluster["controller1"], cluster["broker1"]
+    change = ("topic/configure", {"args": [TOPIC], "options": {"set": "retention.ms=-1"}})
+    broker.stop()
+    try:
+        controller.stop()
+        controller.start()
+        controller.wait_ready()
+        with configured(cluster, controller1="authorization: audit"):
+            console = ConsoleClient(controller)
+            eventually("the user signs in", lambda: console.login(user="stranger", password=PASSWORD).status == 200)
+            assert "no AlterConfigs permission" in console.post(*change).text
+    finally:
+        broker.start()
+        broker.wait_ready()
+        cluster.wait_settled()
+
+
 def test_a_controllers_lockout_holds_for_forwarded_requests(cluster):
     with configured(cluster, controller1=LOCKOUT):
         assert ENTRANCES["broker, certificate"].allowed(cluster, "locked", ACTIONS) == {"read", "write"}
