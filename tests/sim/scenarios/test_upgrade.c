@@ -432,14 +432,13 @@ static void update_features_raises_the_level_and_never_lowers_it(void **state)
     begin_upgraded(&s, 1);
     assert_int_equal(update_features(&s, FEATURE_LEVEL_NEWEST + 1, UPDATE_APPLY),
                      KAFKA_INVALID_UPDATE_VERSION);
-    assert_int_equal(update_features(&s, FEATURE_LEVEL_2, UPDATE_VALIDATE), KAFKA_NONE);
-    assert_int_equal(store_feature_level(store_of(&s, flotilla_leader(s.f))), FEATURE_LEVEL_1);
+    assert_int_equal(update_features(&s, FEATURE_LEVEL_NEWEST, UPDATE_VALIDATE), KAFKA_NONE);
+    assert_int_equal(store_feature_level(store_of(&s, flotilla_leader(s.f))), old_level);
 
-    assert_int_equal(update_features(&s, FEATURE_LEVEL_2, UPDATE_APPLY), KAFKA_NONE);
-    assert_int_equal(cluster_feature_level(flotilla_broker(s.f, 1)->cluster), FEATURE_LEVEL_2);
-    assert_int_equal(update_features(&s, FEATURE_LEVEL_2, UPDATE_APPLY), KAFKA_NONE);
-    assert_int_equal(update_features(&s, FEATURE_LEVEL_1, UPDATE_APPLY),
-                     KAFKA_INVALID_UPDATE_VERSION);
+    assert_int_equal(update_features(&s, FEATURE_LEVEL_NEWEST, UPDATE_APPLY), KAFKA_NONE);
+    assert_int_equal(cluster_feature_level(flotilla_broker(s.f, 1)->cluster), FEATURE_LEVEL_NEWEST);
+    assert_int_equal(update_features(&s, FEATURE_LEVEL_NEWEST, UPDATE_APPLY), KAFKA_NONE);
+    assert_int_equal(update_features(&s, old_level, UPDATE_APPLY), KAFKA_INVALID_UPDATE_VERSION);
     assert_non_null(strstr(s.text, "cannot be downgraded"));
     assert_migrated_once_everywhere(&s);
     finish(&s);
@@ -454,10 +453,11 @@ static void update_features_names_a_stopped_broker(void **state)
     flotilla_stop(s.f, BROKER(2));
     flotilla_run(s.f, 15000);
     for (enum update_mode mode = UPDATE_APPLY; mode <= UPDATE_VALIDATE; mode++) {
-        assert_int_equal(update_features(&s, FEATURE_LEVEL_2, mode), KAFKA_INVALID_UPDATE_VERSION);
+        assert_int_equal(update_features(&s, FEATURE_LEVEL_NEWEST, mode),
+                         KAFKA_INVALID_UPDATE_VERSION);
         assert_non_null(strstr(s.text, "broker 2 is not connected"));
     }
-    assert_int_equal(store_feature_level(store_of(&s, flotilla_leader(s.f))), FEATURE_LEVEL_1);
+    assert_int_equal(store_feature_level(store_of(&s, flotilla_leader(s.f))), old_level);
     finish(&s);
 }
 
