@@ -452,7 +452,7 @@ const struct command cert_commands[] = {
       .help =
           "CERTIFICATE is a PEM file or a SHA-256 fingerprint. The revocation is stored in the cluster's\n"
           "metadata, and connections that use the certificate are closed. Renew a node's certificate\n"
-          "before you revoke its old one. Needs feature level 2.\n",
+          "before you revoke its old one.\n",
       .examples = "flotilla cert revoke certs/user-alice/cert.pem --certs certs/admin\n",
       .options = revoke_options,
       .run = run_revoke },
