@@ -70,7 +70,6 @@ static void fill_access(struct fixture *f)
 /* Every table that is TABLE_FROM_IMAGE must get a row here. */
 static void begin_with_all_tables_filled(struct fixture *f)
 {
-    fixture_init(f);
     fixture_orders(f, 3);
     struct metadata_command c = command_of(METADATA_COMMAND_SET_FEATURE_LEVEL);
     c.set_feature_level.level = FEATURE_LEVEL_NEWEST;
