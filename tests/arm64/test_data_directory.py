@@ -65,7 +65,8 @@ def test_data_written_on_one_architecture_is_read_and_extended_on_the_other(tmp_
     cluster = TestCluster(tmp_path / "cluster", 1, 1, workload.GROUP_SETTINGS, builds[first])
     level_2_data.configure(cluster)
     with cluster:
-        cluster.flotilla("topic", "create", "orders", "payments", "-p", 1, "--wait", "--timeout", f"{SECONDS}s")
+        options = ("-p", 1, "--config", "retention.ms=-1", "--wait", "--timeout", f"{SECONDS}s")
+        cluster.flotilla("topic", "create", "orders", "payments", *options)
         records = produce_with_each_codec(cluster, first)
         assert consume(cluster) == records
         payment = workload.idempotent_batch(workload.new_producer_id(cluster), 0)
