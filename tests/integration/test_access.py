@@ -6,12 +6,13 @@ import pty
 import select
 import stat
 import subprocess
+from contextlib import suppress
 
 import pytest
 from cluster import eventually
 from secure_cluster import SecureCluster
 from test_manual import Page
-from wire import Connection
+from wire import Closed, Connection
 
 ANY, TOPIC = 1, 2
 MATCH, LITERAL, PREFIXED = 2, 3, 4
@@ -355,8 +356,14 @@ def test_a_broker_restarts_with_the_tables_while_the_controllers_are_down(start_
     broker.kill()
     broker.start()
     broker.wait_ready()
+
+    def acls():
+        """The broker hangs up until it has found that no controller answers."""
+        with Connection(str(broker.address("kafka"))) as connection, suppress(Closed):
+            return described_acls(connection)
+
+    assert eventually("the broker describes its ACLs", acls) == [("orders", READ)]
     with Connection(str(broker.address("kafka"))) as connection:
-        assert described_acls(connection) == [("orders", READ)]
         assert described_users(connection) == {"alice": [SHA_256, SHA_512]}
         assert describe_quotas(connection) == [({"user": "alice"}, {"producer_byte_rate": 1000})]
 

@@ -89,7 +89,7 @@ def test_every_action_is_authorized_as_the_user(cluster):
         ("group/reset", {"args": ["readers", "secret"]}), ("group/delete", {"args": ["readers"]}),
         ("group/describe", {"args": ["readers"]}),
     ]
-    reads = [("cluster", {}), ("stats", {}), ("topic/list", {}), ("topic/partitions", {"topic": "secret"}),
+    reads = [("cluster", {}), ("stats", {}), ("topic/partitions", {"topic": "secret"}),
              ("user/list", {}), ("acl/list", {})]
 
     def decided(action, parameters):
@@ -105,12 +105,14 @@ def test_every_action_is_authorized_as_the_user(cluster):
             assert any(word in reply.text.lower() for word in ("authoriz", "describe", "permission")), reply.text
 
     assert_denied(changes + reads)
+    assert bob.call("topic/list") == []
     cluster.flotilla("acl", "add", "bob", "--operation", "describe", "--cluster", "--topic", "secret")
     cluster.flotilla("acl", "add", "bob", "--operation", "read", "--topic", "open", "--host", HOST)
     eventually("the broker applies the ACLs", lambda: bob.post("record/read", {"topic": "open"}).status == 200, 120)
     assert [record["value"] for record in bob.call("record/read", topic="open")["records"]] == ["open payload"]
     for action, parameters in reads:
         bob.call(action, **parameters)
+    assert [topic["name"] for topic in bob.call("topic/list")] == ["open", "secret"]
     assert_denied(changes)
     assert cluster.flotilla("consume", "secret") == "secret payload\n"
     assert cluster.ask("group", "describe", "readers")["lag"] == 0
