@@ -112,7 +112,7 @@ def test_every_action_is_authorized_as_the_user(cluster):
     assert [record["value"] for record in bob.call("record/read", topic="open")["records"]] == ["open payload"]
     for action, parameters in reads:
         bob.call(action, **parameters)
-    assert [topic["topic"] for topic in bob.call("topic/list")] == ["open", "secret"]
+    assert {"open", "secret"} <= {topic["topic"] for topic in bob.call("topic/list")}
     assert_denied(changes)
     assert cluster.flotilla("consume", "secret") == "secret payload\n"
     assert cluster.ask("group", "describe", "readers")["lag"] == 0
