@@ -19,6 +19,7 @@
 #include "common/security/authorizer.h"
 #include "controller/controller.h"
 #include "proto/gen/api.h"
+#include "proto/gen/describe_node.h"
 #include "tests/sim/cluster/flotilla_kafka_private.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/sim_secure.h"
@@ -411,6 +412,18 @@ static bool answers_metadata(struct story *s, int broker)
     return response != NULL;
 }
 
+/* This request needs no metadata, so only the missing ACLs keep a broker from answering it. */
+static bool answers_describe_node(struct story *s, int broker)
+{
+    struct writer w;
+    struct describe_node_request q = { .part = DESCRIBE_NODE_PART_CONNECTIONS };
+    kafka_begin(s->k, &s->request, (size_t)broker - 1, API_DESCRIBE_NODE, &w);
+    describe_node_request_encode(&w, s->request.version, &q);
+    struct buf *response = send_and_wait(s, &w);
+    buf_unref(response);
+    return response != NULL;
+}
+
 static void a_broker_without_a_readable_image_closes_connections_until_it_has_one(void **state)
 {
     struct story s;
@@ -426,6 +439,7 @@ static void a_broker_without_a_readable_image_closes_connections_until_it_has_on
     for (int broker = 1; broker <= BROKERS; broker++) {
         assert_int_equal(flotilla_node_is_ready(s.f, BROKER(broker)), broker == 3);
         assert_int_equal(answers_metadata(&s, broker), broker == 3);
+        assert_int_equal(answers_describe_node(&s, broker), broker == 3);
     }
     flotilla_start_all(s.f);
     flotilla_settle(s.f, 20000);
