@@ -13,11 +13,11 @@
 #include "common/compress/decompress.h"
 #include "controller/cli/client/offsets.h"
 #include "controller/cli/commands/records/record_commands.h"
-#include "controller/cli/format/transaction_filter.h"
 #include "proto/gen/api.h"
 #include "proto/gen/fetch.h"
 #include "proto/kafka_error.h"
 #include "proto/record.h"
+#include "proto/transaction_filter.h"
 
 enum {
     REQUEST_MS = 10000,

@@ -1,7 +1,7 @@
 /* Tells a read_committed reader which batches of one partition in a Fetch response belong to aborted
  * transactions. It is pure, and borrows and reorders the response's list of those transactions. */
-#ifndef FLOTILLA_CLI_TRANSACTION_FILTER_H
-#define FLOTILLA_CLI_TRANSACTION_FILTER_H
+#ifndef FLOTILLA_PROTO_TRANSACTION_FILTER_H
+#define FLOTILLA_PROTO_TRANSACTION_FILTER_H
 
 #include "proto/gen/fetch.h"
 #include "proto/record_batch.h"

@@ -1,4 +1,4 @@
-#include "controller/cli/format/transaction_filter.h"
+#include "proto/transaction_filter.h"
 
 #include <stdlib.h>
 
