@@ -327,7 +327,7 @@ def check_field(schema, struct, f):
         raise SchemaError(f"{where}: {f.base} cannot be null")
     if f.fixed and (f.base not in SCALARS or f.default is None):
         raise SchemaError(f"{where}: fixed needs an integer and its value")
-    if f.tag is not None and f.type and f.type not in schema.types:
+    if f.tag is not None and f.type and f.type not in schema.types and not (f.null or f.is_array):
         raise SchemaError(f"{where}: a tagged struct is defined where it is used")
     if isinstance(f.type, Struct):
         f.type.in_array |= f.is_array

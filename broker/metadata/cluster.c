@@ -30,6 +30,7 @@ void cluster_topic_free(struct cluster_topic *t)
     struct config_texts configs = { t->configs, t->configs_n };
     config_texts_free(&configs);
     for (size_t i = 0; i < t->partitions_n; i++) free(t->partitions[i].out_of_sync);
+    free((void *)t->mirror);
     free(t->replicas);
     free(t->partitions);
     free(t->name);
@@ -94,6 +95,7 @@ void cluster_free(struct cluster *c)
     cluster_controllers_free(c->controllers, c->controllers_n);
     config_texts_free(&c->configs);
     cluster_groups_free(c);
+    cluster_mirrors_free(c);
     deleted_free(c);
     early_free(c);
     access_unref(c->access);

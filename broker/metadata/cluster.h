@@ -100,6 +100,8 @@ struct cluster_topic {
     size_t configs_n;
     struct cluster_partition *partitions; /* by partition number: partitions[i].partition == i */
     size_t partitions_n;
+    /* NULL for an ordinary topic. See cluster_mirrors.h. */
+    const struct stored_mirror_topic *mirror;
     /* private */
     struct cluster_replica *replicas; /* of all its partitions */
     size_t initial_partitions_n;      /* it was created with so many; 0 if first seen after that */

@@ -217,6 +217,7 @@ static bool draft_topic(struct draft *d, const struct cluster_image_topic *from)
     struct config_texts configs = config_texts_of(&from->configs);
     t->configs = configs.at;
     t->configs_n = configs.n;
+    t->mirror = cluster_mirror_topic_copy(from->mirror);
     HASH_ADD(by_id, d->topics, topic_id, sizeof t->topic_id, t);
     if (!is_deleting) HASH_ADD_KEYPTR(by_name, d->names, t->name, from->name.n, t);
     return draft_partitions(d, from, t);
@@ -513,6 +514,7 @@ enum status cluster_apply(struct cluster *c, const struct cluster_image *image, 
     c->term = image->term;
     c->feature_level = image->feature_level;
     take_access(c, &d);
+    cluster_mirrors_take(c, image);
     take_topics(c, &d);
     cluster_groups_take(c, image);
     if (image->is_full || image->are_brokers_full) take_brokers(c, &d);

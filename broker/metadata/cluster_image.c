@@ -87,6 +87,7 @@ static bool put_topic(struct arena *a, const struct cluster_topic *from,
     out->state =
         from->is_deleting ? CLUSTER_IMAGE_TOPIC_STATE_DELETING : CLUSTER_IMAGE_TOPIC_STATE_ACTIVE;
     out->is_internal = from->is_internal;
+    out->mirror = (struct stored_mirror_topic *)from->mirror;
     if (!put_configs(a, from->configs, from->configs_n, &out->configs)) return false;
     if (!cluster_image_partition_array_init(&out->partitions, a, (uint32_t)from->partitions_n))
         return false;
@@ -140,6 +141,7 @@ enum status cluster_image(const struct cluster *c, struct arena *a, struct clust
     out->feature_level = c->feature_level;
     if (c->access != NULL && access_version(c->access) != 0)
         out->access = access_encoded(c->access);
+    if (c->mirrors.n > 0) out->mirrors = c->mirrors;
     bool fits = put_brokers(c, a, out) && put_controllers(c, a, out) && put_topics(c, a, out) &&
                 put_gone(c, a, out) && put_groups(c, a, out);
     return fits ? STATUS_OK : STATUS_NO_MEMORY;

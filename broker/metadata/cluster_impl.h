@@ -52,6 +52,9 @@ struct cluster {
     struct cluster_group *groups;
     struct group_config group_defaults;
     uint64_t groups_version;
+    struct arena mirrors_arena; /* holds `mirrors` */
+    struct stored_mirror_array mirrors;
+    uint64_t mirrors_version;
     struct deleted_topic *deleted;
     struct early_leader *early;
     enum cluster_freshness freshness;
@@ -67,6 +70,10 @@ struct config_texts config_texts_of(const struct config_entry_array *entries);
 void config_texts_free(struct config_texts *t);
 void cluster_groups_take(struct cluster *c, const struct cluster_image *image);
 void cluster_groups_free(struct cluster *c);
+void cluster_mirrors_take(struct cluster *c, const struct cluster_image *image);
+void cluster_mirrors_free(struct cluster *c);
+/* One allocation, for free(). NULL for NULL. */
+struct stored_mirror_topic *cluster_mirror_topic_copy(const struct stored_mirror_topic *from);
 struct cluster_partition *cluster_group_find(const struct cluster *c, uint64_t raft_group);
 
 #endif

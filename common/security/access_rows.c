@@ -1,6 +1,7 @@
 #include "common/security/access_rows.h"
 
 #include "common/base/assert.h"
+#include "common/security/principal.h"
 
 static_assert((int)STORED_MATCH_ABSENT == QUOTA_ABSENT &&
                   (int)STORED_MATCH_DEFAULT == QUOTA_DEFAULT &&
@@ -112,4 +113,26 @@ int access_quota_entity_compare(const struct quota_entity *a, const struct quota
     int order = compare_parts(&a->user, &b->user);
     if (order == 0) order = compare_parts(&a->client_id, &b->client_id);
     return order != 0 ? order : compare_parts(&a->ip, &b->ip);
+}
+
+const char *access_quota_add_part(struct quota_entity *entity, struct slice type, struct slice name)
+{
+    struct quota_part *part = access_quota_part(entity, type);
+    if (part == NULL) return "The entity type must be user, client-id or ip.";
+    if (part->match != QUOTA_ABSENT) return "The entity names an entity type twice.";
+    part->match = slice_is_null(name) ? QUOTA_DEFAULT : QUOTA_NAMED;
+    part->name = name;
+    return NULL;
+}
+
+const char *access_quota_finish_entity(struct quota_entity *entity, struct arena *arena)
+{
+    const char *why = quota_entity_check(entity);
+    struct env_ip ip;
+    if (why != NULL || entity->ip.match != QUOTA_NAMED || !ip_parse(entity->ip.name, &ip))
+        return why;
+    char *text = arena_alloc(arena, IP_TEXT_SIZE);
+    if (text == NULL) return "The request needs too much memory. Split it into smaller requests.";
+    entity->ip.name = slice_of_text(ip_text(&ip, text));
+    return NULL;
 }

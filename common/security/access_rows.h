@@ -24,6 +24,11 @@ struct stored_quota access_quota_to_row(const struct quota_entity *entity, enum 
                                         double value);
 /* The component of the entity that has this type in Kafka's protocol; NULL for an unknown type. */
 struct quota_part *access_quota_part(struct quota_entity *entity, struct slice type);
+/* Build an entity from the components of a message: add each, then finish it. A null name is the
+ * default. An address gets one spelling, so that it has one row. Both return NULL, or what is wrong. */
+const char *access_quota_add_part(struct quota_entity *entity, struct slice type,
+                                  struct slice name);
+const char *access_quota_finish_entity(struct quota_entity *entity, struct arena *arena);
 /* Orders entities like the rows of the table. */
 int access_quota_entity_compare(const struct quota_entity *a, const struct quota_entity *b);
 

@@ -47,25 +47,15 @@ static void fail_item(const struct item *item, const char *why)
     item->result->error_message = slice_of_text(why);
 }
 
-/* Returns NULL, or what is wrong. An address is stored in one spelling, so that it has one row. */
+/* Returns NULL, or what is wrong. */
 static const char *parse_entity(struct item *item, struct arena *arena)
 {
     for (uint32_t i = 0; i < item->entry->entity.n; i++) {
         const struct alter_client_quotas_entity *component = &item->entry->entity.at[i];
-        struct quota_part *part = access_quota_part(&item->entity, component->type);
-        if (part == NULL) return "The entity type must be user, client-id or ip.";
-        if (part->match != QUOTA_ABSENT) return "The entity names an entity type twice.";
-        part->match = slice_is_null(component->name) ? QUOTA_DEFAULT : QUOTA_NAMED;
-        part->name = component->name;
+        const char *why = access_quota_add_part(&item->entity, component->type, component->name);
+        if (why != NULL) return why;
     }
-    const char *why = quota_entity_check(&item->entity);
-    struct env_ip ip;
-    if (why != NULL || item->entity.ip.match != QUOTA_NAMED || !ip_parse(item->entity.ip.name, &ip))
-        return why;
-    char *text = arena_alloc(arena, IP_TEXT_SIZE);
-    if (text == NULL) return "The request needs too much memory. Split it into smaller requests.";
-    item->entity.ip.name = slice_of_text(ip_text(&ip, text));
-    return NULL;
+    return access_quota_finish_entity(&item->entity, arena);
 }
 
 /* As in Kafka, removing a key that cannot be set is not an error. */

@@ -1,0 +1,140 @@
+#include "common/config/mirror_settings.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* Before Kafka 3.6, this one setting limited timestamps in both directions. */
+#define TIMESTAMP_DIFFERENCE "message.timestamp.difference.max.ms"
+
+struct planning {
+    const struct source_setting *source;
+    size_t n;
+    const struct topic_config *defaults;
+    struct arena *arena;
+    struct mirror_settings *out;
+    bool is_full;
+};
+
+static bool has_prefix(const struct topic_option *option, const char *prefix)
+{
+    return strncmp(option->name, prefix, strlen(prefix)) == 0;
+}
+
+/* NULL if the setting is copied. */
+static const char *why_left_out(const struct topic_option *option)
+{
+    if (has_prefix(option, "min.insync.replicas"))
+        return "a majority of replicas always acknowledges a write";
+    if (has_prefix(option, "remote.") || has_prefix(option, "local.retention."))
+        return "tiering settings are not copied";
+    if (strstr(option->name, ".throttled.replicas") != NULL) return "it names the source's brokers";
+    if (has_prefix(option, "flotilla.")) return "only staging topics have it";
+    if (option->support == TOPIC_OPTION_FALSE_ONLY) return "Flotilla does not support it";
+    return NULL;
+}
+
+bool mirror_setting_is_copied(const struct topic_option *option)
+{
+    return why_left_out(option) == NULL;
+}
+
+/* The controllers do not know the defaults in the brokers' configuration files. */
+static bool has_broker_default(const struct topic_option *option)
+{
+    static const char *const names[] = { "max.message.bytes", "retention.bytes", "retention.ms",
+                                         "segment.bytes", "segment.ms" };
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (strcmp(option->name, names[i]) == 0) return true;
+    return false;
+}
+
+static int shown_bytes(struct slice text)
+{
+    return text.n < 100 ? (int)text.n : 100;
+}
+
+static void skip(struct planning *p, const struct source_setting *s, const char *why)
+{
+    if (p->out->skipped_n == MIRROR_SETTINGS_SKIPPED_MAX) return;
+    char *text = arena_printf(p->arena, "%.*s=%.*s: %s", shown_bytes(s->name),
+                              s->name.n > 0 ? (const char *)s->name.at : "", shown_bytes(s->value),
+                              (const char *)s->value.at, why);
+    p->is_full |= text == NULL;
+    if (text == NULL) return;
+    for (char *c = text; *c != '\0'; c++)
+        if (*c < ' ' || *c > '~') *c = '?';
+    p->out->skipped[p->out->skipped_n++] = text;
+}
+
+static const struct source_setting *find(const struct planning *p, const char *name)
+{
+    for (size_t i = 0; i < p->n; i++)
+        if (slice_equal_text(p->source[i].name, name) && !slice_is_null(p->source[i].value))
+            return &p->source[i];
+    return NULL;
+}
+
+/* The nearest accepted value keeps the source's intent better than the local default would. */
+static bool clamp(const struct topic_option *option, struct slice input, struct topic_value *out)
+{
+    char text[24], *end;
+    if ((option->type != TOPIC_OPTION_INT && option->type != TOPIC_OPTION_LONG) ||
+        !slice_to_text(input, text, sizeof text))
+        return false;
+    int64_t number = strtoll(text, &end, 10);
+    if (end == text || *end != '\0' || (number >= option->min && number <= option->max))
+        return false;
+    snprintf(out->text, sizeof out->text, "%" PRId64,
+             number < option->min ? option->min : option->max);
+    return true;
+}
+
+static bool parse(struct planning *p, const struct topic_option *option,
+                  const struct source_setting *s, struct topic_value *out)
+{
+    struct err err;
+    if (topic_value_parse(option, s->value, out, &err) == STATUS_OK) return true;
+    bool is_clamped = clamp(option, s->value, out);
+    if (is_clamped) err_set(&err, "copied as %.24s, the nearest value that is allowed", out->text);
+    skip(p, s, err.text);
+    return is_clamped;
+}
+
+static void plan_option(struct planning *p, const struct topic_option *option)
+{
+    const struct source_setting *s = find(p, option->name);
+    if (s == NULL && has_prefix(option, "message.timestamp.") && option->type == TOPIC_OPTION_LONG)
+        s = find(p, TIMESTAMP_DIFFERENCE);
+    if (s == NULL) return;
+    const char *why = why_left_out(option);
+    if (why != NULL) {
+        if (!s->is_default && !slice_equal_text(s->value, option->preset)) skip(p, s, why);
+        return;
+    }
+    struct topic_value value, local;
+    if (!parse(p, option, s, &value)) return;
+    topic_config_text(p->defaults, option, &local);
+    if (strcmp(value.text, local.text) == 0 && !has_broker_default(option)) return;
+    const char *kept = arena_text(p->arena, slice_of_text(value.text));
+    p->is_full |= kept == NULL;
+    if (kept != NULL) p->out->copied[p->out->copied_n++] = (struct mirror_setting){ option, kept };
+}
+
+bool mirror_settings_plan(const struct source_setting *source, size_t n,
+                          const struct topic_config *local_defaults, struct arena *a,
+                          struct mirror_settings *out)
+{
+    struct planning p = { source, n, local_defaults, a, out, .is_full = false };
+    *out = (struct mirror_settings){
+        .copied = arena_array(a, topic_options_count(), sizeof *out->copied),
+    };
+    if (out->copied == NULL) return false;
+    for (size_t i = 0; i < topic_options_count(); i++) plan_option(&p, topic_option(i));
+    for (size_t i = 0; i < n; i++)
+        if (!source[i].is_default && !slice_is_null(source[i].value) &&
+            topic_option_find(source[i].name) == NULL &&
+            !slice_equal_text(source[i].name, TIMESTAMP_DIFFERENCE))
+            skip(&p, &source[i], "Flotilla has no such setting");
+    return !p.is_full;
+}

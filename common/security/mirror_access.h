@@ -1,0 +1,35 @@
+/* Which ACLs and quotas of a source a mirror copies. The controllers and the command line decide with
+ * these pure functions. Each row passes the checks of CreateAcls or AlterClientQuotas. */
+#ifndef FLOTILLA_SECURITY_MIRROR_ACCESS_H
+#define FLOTILLA_SECURITY_MIRROR_ACCESS_H
+
+#include "proto/gen/access_tables.h"
+#include "proto/gen/describe_acls.h"
+#include "proto/gen/describe_client_quotas.h"
+#include "proto/gen/mirror_tables.h"
+
+enum { MIRROR_REFUSALS_SHOWN = 20 };
+
+/* The rows that fail a check. The texts name the row and the cause, in printable ASCII. */
+struct mirror_refusals {
+    const char *texts[MIRROR_REFUSALS_SHOWN];
+    size_t texts_n;
+    size_t count;
+    size_t denials; /* refused ACLs that deny: without them, this cluster allows more */
+};
+
+/* An ACL on topics or groups is copied if it can apply to a selected name. All others are copied.
+ *
+ * For both functions, the rows are ordered, without repeats, and borrow from the response. They
+ * return false if the arena is full. */
+bool mirror_acls_plan(const struct mirror_selection *selection,
+                      const struct describe_acls_response *source, struct arena *a,
+                      struct stored_acl_array *rows, struct mirror_refusals *refusals);
+bool mirror_quotas_plan(const struct describe_client_quotas_response *source, struct arena *a,
+                        struct stored_quota_array *rows, struct mirror_refusals *refusals);
+
+/* The order of the tables, for qsort and bsearch. A quota's value does not count, nor does `mirror`. */
+int stored_acl_compare(const void *left, const void *right);
+int stored_quota_compare(const void *left, const void *right);
+
+#endif
