@@ -41,6 +41,9 @@ struct node_of_flotilla {
 struct flotilla {
     struct flotilla_opts opts;
     struct sim *sim;
+    const char *prefix;    /* of the host names */
+    struct flotilla *next; /* in the ring of this world's clusters */
+    bool is_freed;         /* it waits until the others are freed */
     struct node_of_flotilla nodes[NODES_MAX + 1];
     size_t deaths;
     bool (*on_death)(void *arg, int node);
@@ -64,14 +67,19 @@ const char *flotilla_name(int node, char out[32])
     return out;
 }
 
+const char *flotilla_host(const struct flotilla *f, int node)
+{
+    return f->nodes[node].name;
+}
+
 /* ---- configuration: text, as an operator writes it ---- */
 
 static void controllers_text(const struct flotilla *f, char out[512])
 {
     size_t n = 0;
     for (int i = 1; i <= f->opts.controllers; i++)
-        n += (size_t)snprintf(out + n, 512 - n, "%s%d@controller%d:%d", i > 1 ? ", " : "", i, i,
-                              CONTROLLER_PORT);
+        n += (size_t)snprintf(out + n, 512 - n, "%s%d@%scontroller%d:%d", i > 1 ? ", " : "", i,
+                              f->prefix, i, CONTROLLER_PORT);
 }
 
 static void config_text(const struct flotilla *f, int node, char out[CONFIG_TEXT])
@@ -82,19 +90,19 @@ static void config_text(const struct flotilla *f, int node, char out[CONFIG_TEXT
     controllers_text(f, controllers);
     if (is_controller(node))
         snprintf(out, CONFIG_TEXT,
-                 "node_id: %d\ndata: data\nlisten: 0.0.0.0:%d\nadvertised: controller%d:%d\n"
+                 "node_id: %d\ndata: data\nlisten: 0.0.0.0:%d\nadvertised: %s:%d\n"
                  "insecure: true\nmemory: 32MiB\nallow: [10.0.0.0/24]\ncontrollers: [%s]\n",
-                 n, CONTROLLER_PORT, n, CONTROLLER_PORT, controllers);
+                 n, CONTROLLER_PORT, flotilla_host(f, node), CONTROLLER_PORT, controllers);
     else
         snprintf(
             out, CONFIG_TEXT,
             "%s%d\nnode_id: %d\ndata: data\ninsecure: true\nallow: [10.0.0.0/24]\nmemory: 32MiB\nlow_disk: 1MiB\n"
             "journal_size: 256KiB\n" /* Small, so that short runs recycle its files. */
             "listeners:\n  kafka:\n    kind: kafka\n    bind: 0.0.0.0:%d\n"
-            "    advertised: broker%d:%d\n  control:\n    kind: control\n"
-            "    bind: 0.0.0.0:%d\n    advertised: broker%d:%d\ncontrollers: [%s]\n",
-            f->opts.has_racks ? "rack: r" : "#", n, id, KAFKA_PORT, n, KAFKA_PORT, BROKER_PORT, n,
-            BROKER_PORT, controllers);
+            "    advertised: %s:%d\n  control:\n    kind: control\n"
+            "    bind: 0.0.0.0:%d\n    advertised: %s:%d\ncontrollers: [%s]\n",
+            f->opts.has_racks ? "rack: r" : "#", n, id, KAFKA_PORT, flotilla_host(f, node),
+            KAFKA_PORT, BROKER_PORT, flotilla_host(f, node), BROKER_PORT, controllers);
 }
 
 static struct config *config_of(const struct flotilla *f, int node)
@@ -121,16 +129,18 @@ static struct config *config_of(const struct flotilla *f, int node)
 
 /* ---- birth ---- */
 
+/* 0 if the process is no node of this cluster. */
 static int number_of_process(const struct flotilla *f, const struct sim_process *p)
 {
-    int node = 1;
-    while (f->nodes[node].process != p) node++;
-    return node;
+    for (int node = 1; node <= NODES_MAX; node++)
+        if (f->nodes[node].process == p) return node;
+    return 0;
 }
 
 static void on_death(void *arg, struct sim_process *p)
 {
     struct flotilla *f = arg;
+    while (number_of_process(f, p) == 0 && f->next != arg) f = f->next;
     f->deaths++;
     if (f->opts.may_die) return;
     if (f->on_death != NULL && f->on_death(f->on_death_arg, number_of_process(f, p))) return;
@@ -145,7 +155,9 @@ static void node_init(struct flotilla *f, int node)
     struct node_of_flotilla *n = &f->nodes[node];
     n->f = f;
     n->number = node;
-    flotilla_name(node, n->name);
+    char name[32];
+    int length = snprintf(n->name, sizeof n->name, "%s%s", f->prefix, flotilla_name(node, name));
+    ASSERT(length < (int)sizeof n->name);
     n->disk = sim_disk_new(f->sim, f->opts.disk);
     n->process = sim_process_new(f->sim, n->name, n->disk);
     n->config = config_of(f, node);
@@ -156,26 +168,60 @@ static bool exists(const struct flotilla *f, int node)
     return f->nodes[node].process != NULL;
 }
 
+static void nodes_init(struct flotilla *f)
+{
+    ASSERT(BROKER(f->opts.brokers) <= NODES_MAX);
+    for (int i = 1; i <= f->opts.controllers; i++) node_init(f, CONTROLLER(i));
+    for (int i = 1; i <= f->opts.brokers; i++) node_init(f, BROKER(i));
+}
+
 struct flotilla *flotilla_new(uint64_t seed, const struct flotilla_opts *opts)
 {
     struct flotilla *f = calloc(1, sizeof *f);
     ASSERT(f != NULL);
     struct sim_opts so = opts->sim != NULL ? *opts->sim : sim_opts_default();
-    ASSERT(BROKER(opts->brokers) <= NODES_MAX);
     f->opts = *opts;
+    f->prefix = "";
+    f->next = f;
     so.on_death = on_death;
     so.on_death_arg = f;
     f->sim = sim_new(seed, &so);
-    for (int i = 1; i <= opts->controllers; i++) node_init(f, CONTROLLER(i));
-    for (int i = 1; i <= opts->brokers; i++) node_init(f, BROKER(i));
+    nodes_init(f);
     return f;
+}
+
+struct flotilla *flotilla_new_beside(struct flotilla *first, const char *prefix,
+                                     const struct flotilla_opts *opts)
+{
+    struct flotilla *f = calloc(1, sizeof *f);
+    ASSERT(f != NULL);
+    f->opts = *opts;
+    f->prefix = prefix;
+    f->sim = first->sim;
+    f->next = first->next;
+    first->next = f;
+    nodes_init(f);
+    return f;
+}
+
+static void nodes_free(struct flotilla *f)
+{
+    for (int i = 1; i <= NODES_MAX; i++) config_free(f->nodes[i].config);
+    free(f);
 }
 
 void flotilla_free(struct flotilla *f)
 {
+    f->is_freed = true;
+    for (const struct flotilla *other = f->next; other != f; other = other->next)
+        if (!other->is_freed) return;
     sim_free(f->sim); /* buries what lives */
-    for (int i = 1; i <= NODES_MAX; i++) config_free(f->nodes[i].config);
-    free(f);
+    while (f->next != f) {
+        struct flotilla *other = f->next;
+        f->next = other->next;
+        nodes_free(other);
+    }
+    nodes_free(f);
 }
 
 struct sim *flotilla_sim(struct flotilla *f)
@@ -348,7 +394,8 @@ static void recovery_begin(void *arg)
             .on_done = on_recovered,
             .owner = x,
         };
-        flotilla_name(BROKER(x->first_broker), opts.broker.address.host);
+        snprintf(opts.broker.address.host, sizeof opts.broker.address.host, "%s",
+                 flotilla_host(x->node->f, BROKER(x->first_broker)));
         x->restorer = restorer_start(&opts);
         return;
     }

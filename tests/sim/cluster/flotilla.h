@@ -35,6 +35,10 @@ struct flotilla_opts {
 
 /* Everything is made, nothing runs. */
 struct flotilla *flotilla_new(uint64_t seed, const struct flotilla_opts *opts);
+/* Another cluster in the world of `first`, whose hosts are "<prefix>broker1" and so on. opts->sim is
+ * ignored. The world ends when all its clusters have been freed, in any order. */
+struct flotilla *flotilla_new_beside(struct flotilla *first, const char *prefix,
+                                     const struct flotilla_opts *opts);
 /* Kills what lives. */
 void flotilla_free(struct flotilla *f);
 struct sim *flotilla_sim(struct flotilla *f);
@@ -66,6 +70,8 @@ bool flotilla_is_alive(const struct flotilla *f, int node);
 struct sim_process *flotilla_process(struct flotilla *f, int node);
 struct sim_disk *flotilla_disk(struct flotilla *f, int node);
 const char *flotilla_name(int node, char out[32]);
+/* The node's host name: flotilla_name after the cluster's prefix. */
+const char *flotilla_host(const struct flotilla *f, int node);
 /* Of a living one; NULL if it is dead. */
 struct broker *flotilla_broker(struct flotilla *f, int n);
 struct controller *flotilla_controller(struct flotilla *f, int n);

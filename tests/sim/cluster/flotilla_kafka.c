@@ -90,10 +90,8 @@ struct kafka *kafka_new(struct flotilla *f, const char *host, const int *bootstr
     k->env = sim_process_env(k->process);
     list_init(&k->writers);
     list_init(&k->readers);
-    for (size_t i = 0; bootstrap[i] != 0; i++) {
-        char name[32];
-        broker_add(k, -1, flotilla_name(BROKER(bootstrap[i]), name), 9092);
-    }
+    for (size_t i = 0; bootstrap[i] != 0; i++)
+        broker_add(k, -1, flotilla_host(f, BROKER(bootstrap[i])), KAFKA_PORT);
     return k;
 }
 

@@ -33,8 +33,7 @@ struct sysadmin *sysadmin_new(struct flotilla *f, const char *host)
     struct env_address at[FLOTILLA_CONTROLLERS];
     size_t n = (size_t)flotilla_controllers(f);
     for (size_t i = 0; i < n; i++) {
-        char name[32];
-        snprintf(at[i].host, sizeof at[i].host, "%s", flotilla_name(CONTROLLER((int)i + 1), name));
+        snprintf(at[i].host, sizeof at[i].host, "%s", flotilla_host(f, CONTROLLER((int)i + 1)));
         at[i].port = 9190;
     }
     struct sim *sim = flotilla_sim(f);
@@ -62,6 +61,11 @@ void sysadmin_free(struct sysadmin *o)
     client_free(o->client);
     ASSERT(sim_process_exit(o->process) == 0);
     free(o);
+}
+
+struct client *sysadmin_client(struct sysadmin *o)
+{
+    return o->client;
 }
 
 /* ---- asking ---- */
