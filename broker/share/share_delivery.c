@@ -18,20 +18,46 @@ static void on_timer(struct env_timer *t);
 void share_delivery_watch(struct share_delivery *d, struct partition_watch *w)
 {
     if (w->node.next == NULL) list_init(&w->node);
-    if (!list_is_linked(&w->node)) list_push_back(&d->watches, &w->node);
+    if (list_is_linked(&w->node)) return;
+    list_push_back(share_reader_is_loading(&d->reader) ? &d->load_watches : &d->watches, &w->node);
 }
 
-static void wake(struct share_delivery *d)
+static bool wake_first(struct list *watches)
 {
-    for (struct list *node; (node = list_pop_front(&d->watches)) != NULL;) {
-        struct partition_watch *w = LIST_ENTRY(node, struct partition_watch, node);
-        w->cb(w);
-    }
+    struct list *node = list_pop_front(watches);
+    if (node == NULL) return false;
+    struct partition_watch *w = LIST_ENTRY(node, struct partition_watch, node);
+    w->cb(w);
+    return true;
+}
+
+static void wake_all(struct list *watches)
+{
+    while (wake_first(watches)) continue;
+}
+
+/* The member that it wakes takes its records in a deferred call, which precedes the next one here. */
+static void on_next_offer(struct env_deferred *deferred)
+{
+    struct share_delivery *d = CONTAINER_OF(deferred, struct share_delivery, next_offer);
+    d->is_offering = !share_reader_is_loading(&d->reader) && share_delivery_has_work(d) &&
+                     wake_first(&d->offered_watches);
+    if (d->is_offering) env_defer(share_env(d), deferred, on_next_offer);
+}
+
+/* Wakes the waiting members one at a time, oldest first, until no record is left. A member that
+ * finds none waits for the next call, so the offers end even if no record can be read. */
+static void offer_records(struct share_delivery *d)
+{
+    list_splice_back(&d->offered_watches, &d->watches);
+    if (!d->is_offering && !list_is_empty(&d->offered_watches)) on_next_offer(&d->next_offer);
 }
 
 static void on_loaded(struct share_reader *r)
 {
-    wake(CONTAINER_OF(r, struct share_delivery, reader));
+    struct share_delivery *d = CONTAINER_OF(r, struct share_delivery, reader);
+    wake_all(&d->load_watches);
+    offer_records(d);
 }
 
 /* The timer visits every record, so a large window rounds its deadlines up by a few milliseconds. */
@@ -194,6 +220,8 @@ struct share_delivery *share_delivery_new(struct share_partition *sp,
                                        .partition = sp->partition,
                                        .on_loaded = on_loaded };
     list_init(&d->watches);
+    list_init(&d->offered_watches);
+    list_init(&d->load_watches);
     struct failure_time now = failure_time_now(d);
     for (size_t i = 0; i < state->ranges.n; i++) restore_range(d, &state->ranges.at[i], &now);
     d->window.end_offset = state->frontier;
@@ -202,7 +230,10 @@ struct share_delivery *share_delivery_new(struct share_partition *sp,
 
 void share_delivery_free(struct share_delivery *d)
 {
-    wake(d);
+    wake_all(&d->load_watches);
+    wake_all(&d->offered_watches);
+    wake_all(&d->watches);
+    env_defer_cancel(&d->next_offer);
     env_timer_stop(share_env(d), &d->timer);
     share_reader_close(&d->reader);
     share_window_close(&d->window);
@@ -242,7 +273,7 @@ void share_delivery_expire(struct share_delivery *d)
 void share_delivery_settle(struct share_delivery *d)
 {
     share_delivery_expire(d);
-    if (!list_is_empty(&d->watches) && share_delivery_has_work(d)) wake(d);
+    offer_records(d);
 }
 
 int64_t share_delivery_lag(const struct share_delivery *d)

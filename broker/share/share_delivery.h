@@ -47,8 +47,8 @@ void share_acquired_close(struct share_acquired *a);
 enum status share_acquire(struct share_delivery *d, uint64_t holder_id, struct share_budget *budget,
                           struct share_acquired *out);
 
-/* Runs once when records may have become available, or when the delivery ends. The callback must
- * only mark work as pending. Remove it with partition_unwatch. */
+/* Runs once when records may be available that earlier watches have not taken, or when the delivery
+ * ends. The callback must only defer its work with env_defer. Remove it with partition_unwatch. */
 void share_delivery_watch(struct share_delivery *d, struct partition_watch *w);
 
 /* ---- acknowledging ---- */

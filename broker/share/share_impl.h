@@ -51,7 +51,11 @@ struct share_delivery {
     const struct share_group_state *state;
     struct share_window window;
     struct share_reader reader;
-    struct list watches;
+    /* Each waiting member is in one of these lists. The first has waited longer than the second. The
+     * third has those that found the log being read; all of them are woken when the read ends. */
+    struct list offered_watches, watches, load_watches;
+    struct env_deferred next_offer;
+    bool is_offering;       /* next_offer is pending */
     struct env_timer timer; /* for the earliest lock or back-off */
     uint64_t timer_due_ms;
     /* No record below this offset is available or backing off, and end_offset is not below it. */
@@ -93,7 +97,7 @@ void share_delivery_free(struct share_delivery *d);
 void share_delivery_apply(struct share_delivery *d, const struct share_range_array *ranges);
 /* Archives what retention has removed. */
 void share_delivery_expire(struct share_delivery *d);
-/* The same, and wakes the watches if a record may be acquired. */
+/* The same, and wakes as many watches as can acquire a record. */
 void share_delivery_settle(struct share_delivery *d);
 void share_delivery_lock(struct share_delivery *d, struct share_record *r, uint64_t holder_id,
                          uint64_t due_ms);

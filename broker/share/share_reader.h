@@ -41,4 +41,9 @@ struct share_read {
 enum status share_reader_get(struct share_reader *r, struct share_read read,
                              const struct share_chunk **out);
 
+static inline bool share_reader_is_loading(const struct share_reader *r)
+{
+    return r->load != NULL;
+}
+
 #endif
