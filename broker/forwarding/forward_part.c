@@ -3,33 +3,9 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
-#include "common/compress/decompress.h"
-
-/* No further batch is decompressed once so much has been. */
-#define OPENED_BYTES_ENOUGH MIB(16)
-
-struct original {
-    struct record record;
-    bool is_found;
-};
-
-struct wanted {
-    uint64_t offset;
-    uint32_t item;
-};
-
-struct opened_batch {
-    struct decompressed plain;
-    bool is_open;
-};
 
 struct builder {
     struct forward_part *part;
-    struct wanted *wanted; /* by offset */
-    uint32_t wanted_n;
-    struct original *originals; /* by item, from part->from */
-    struct opened_batch *opened;
-    size_t opened_bytes;
     struct writer records;
 };
 
@@ -38,52 +14,6 @@ void forward_copy_add_header(struct forward_copy *copy, struct slice key, struct
     record_header_encode(&copy->headers, key, value);
     copy->headers_n++;
 }
-
-/* ---- finding the originals ---- */
-
-static int compare_wanted(const void *a, const void *b)
-{
-    const struct wanted *x = a, *y = b;
-    return (x->offset > y->offset) - (x->offset < y->offset);
-}
-
-static uint32_t first_wanted_from(const struct builder *b, uint64_t offset)
-{
-    uint32_t low = 0, high = b->wanted_n;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (b->wanted[middle].offset < offset)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
-}
-
-/* Produce does not read most batches, so one may be malformed. Its records then count as missing. */
-static enum status open_batch(struct builder *b, uint32_t position)
-{
-    struct opened_batch *opened = &b->opened[position];
-    struct record_batch batch;
-    struct record_iterator it;
-    struct record r;
-    enum status s = record_batch_view(b->part->batches[position].piece.slice, &batch);
-    ASSERT(s == STATUS_OK); /* the log has checked it */
-    opened->is_open = true;
-    s = decompress(record_batch_codec(&batch), batch.records, DECOMPRESS_BYTES_MAX, &opened->plain);
-    if (s != STATUS_OK) return s == STATUS_NO_MEMORY ? s : STATUS_OK;
-    b->opened_bytes += opened->plain.bytes.n;
-    record_iterator_init(&it, &batch, opened->plain.bytes);
-    while (record_next(&it, &r)) {
-        if (it.record_bytes > FORWARD_RECORD_BYTES_MAX) continue;
-        uint32_t i = first_wanted_from(b, (uint64_t)r.offset);
-        for (; i < b->wanted_n && b->wanted[i].offset == (uint64_t)r.offset; i++)
-            b->originals[b->wanted[i].item - b->part->from] = (struct original){ r, true };
-    }
-    return STATUS_OK;
-}
-
-/* ---- writing the copies ---- */
 
 static size_t records_bytes_max(const struct topic_config *config)
 {
@@ -114,16 +44,15 @@ static bool append_copy(struct builder *b, struct forward_copy *copy)
 
 /* Returns false if the item must wait for the next part. The numbers of a batch are consecutive, so
  * an item without a copy ends it. */
-static bool add_item(struct builder *b, uint32_t i)
+static bool add_item(struct builder *b, uint32_t i, const struct record *original)
 {
     struct forward_part *part = b->part;
-    const struct original *original = &b->originals[i - part->from];
     struct forward_copy copy = { .topic = part->topic,
                                  .partition = part->partition,
                                  .target = part->open->intent.target,
                                  .context = part->open->intent.context,
                                  .item = part->open->intent.items[i],
-                                 .original = original->is_found ? &original->record : NULL };
+                                 .original = original };
     writer_init(&copy.headers, NULL);
     if (part->n == 0) part->first = i;
     bool is_added = part->compose(&copy) ? append_copy(b, &copy) : part->n == 0;
@@ -134,14 +63,11 @@ static bool add_item(struct builder *b, uint32_t i)
 static enum status add_items(struct builder *b)
 {
     struct forward_part *part = b->part;
-    for (part->end = part->from; part->end < part->to; part->end++) {
-        uint32_t position = part->batch_of[part->end];
-        if (position != FORWARD_NO_BATCH && !b->opened[position].is_open) {
-            if (b->opened_bytes >= OPENED_BYTES_ENOUGH) break;
-            enum status s = open_batch(b, position);
-            if (s != STATUS_OK) return s;
-        }
-        if (!add_item(b, part->end)) break;
+    for (part->end = part->from; part->end < part->open->intent.n; part->end++) {
+        struct record original;
+        enum status s = part->find_original(part, part->end - part->from, &original);
+        if (s != STATUS_OK && s != STATUS_NOT_FOUND) return part->end > part->from ? STATUS_OK : s;
+        if (!add_item(b, part->end, s == STATUS_OK ? &original : NULL)) break;
     }
     return STATUS_OK;
 }
@@ -188,25 +114,12 @@ static void finish_batch(struct builder *b)
 
 enum status forward_part_build(struct forward_part *part)
 {
-    uint32_t n = part->to - part->from;
-    struct builder b = { .part = part,
-                         .wanted = calloc(n, sizeof *b.wanted),
-                         .wanted_n = n,
-                         .originals = calloc(n, sizeof *b.originals),
-                         .opened = calloc(part->batches_n + 1, sizeof *b.opened) };
-    ASSERT(b.wanted != NULL && b.originals != NULL && b.opened != NULL);
-    for (uint32_t i = part->from; i < part->to; i++)
-        b.wanted[i - part->from] = (struct wanted){ part->open->intent.items[i].offset, i };
-    qsort(b.wanted, n, sizeof *b.wanted, compare_wanted);
+    struct builder b = { .part = part };
     writer_init(&b.records, NULL);
     part->n = 0;
     part->batch = NULL;
     enum status s = add_items(&b);
     if (s == STATUS_OK && part->n > 0) finish_batch(&b);
     writer_close(&b.records);
-    for (size_t i = 0; i < part->batches_n; i++) decompressed_close(&b.opened[i].plain);
-    free(b.opened);
-    free(b.originals);
-    free(b.wanted);
     return s;
 }

@@ -1,11 +1,9 @@
-/* Builds one batch for the target from a stretch of an intent's items and the batches that hold their
- * originals. It has no effects, and runs in a job because it may decompress and compress. */
+/* Builds one batch for the target from the next items of an intent. It runs in a job, because it
+ * reads their originals and may compress. */
 #ifndef FLOTILLA_BROKER_FORWARDING_FORWARD_PART_H
 #define FLOTILLA_BROKER_FORWARDING_FORWARD_PART_H
 
 #include "broker/forwarding/forward_state.h"
-
-#define FORWARD_NO_BATCH UINT32_MAX
 
 struct forward_part {
     const struct open_intent *open;
@@ -14,10 +12,9 @@ struct forward_part {
     int32_t partition;
     struct topic_config target_config;
     int64_t time_ms;
-    uint32_t from, to; /* the items to choose from; from < to */
-    const struct entry *batches;
-    size_t batches_n;
-    const uint32_t *batch_of; /* by item: a position in `batches`, or FORWARD_NO_BATCH */
+    uint32_t from; /* the first item to consider */
+    /* Gets the item's distance from `from`. Its results are those of forward_originals_find. */
+    enum status (*find_original)(struct forward_part *part, uint32_t item, struct record *out);
 
     /* The result covers the items [from, end), and at least one. Its records are those of the items
      * [first, first + n); the others had nothing to send. */
@@ -25,7 +22,7 @@ struct forward_part {
     struct buf *batch; /* NULL if n is 0; it has no account, and the caller owns it */
 };
 
-/* Returns OK, or NO_MEMORY without a result. */
+/* Fails, without a result, if the original of the first item cannot be read. */
 enum status forward_part_build(struct forward_part *part);
 
 #endif

@@ -13,6 +13,9 @@
 #include "common/base/assert.h"
 #include "common/base/metrics.h"
 
+/* For the batch maps of all partitions. It is enough for about 10 GiB of full batches. */
+#define BATCH_MAPS_BYTES_MAX MIB(32)
+
 enum lane_state { LANE_IDLE, LANE_OPENING, LANE_OPEN, LANE_SENDING, LANE_SENT };
 
 struct lane {
@@ -34,6 +37,7 @@ struct forwarding {
     struct forward_state state;
     bool is_leading;
     struct list lanes;
+    struct batch_maps maps; /* empty unless it leads */
     struct env_deferred step;
     struct env_timer retry;
 };
@@ -126,7 +130,8 @@ static void lane_step(struct lane *lane)
         struct open_intent *open = forward_state_find(&x->state, slice_of_text(lane->target));
         lane->state = open != NULL ? LANE_SENDING : LANE_IDLE;
         if (open != NULL)
-            lane->sender = forward_sender_start(x->forwarder, x->partition, open, on_sent, lane);
+            lane->sender =
+                forward_sender_start(x->forwarder, x->partition, &x->maps, open, on_sent, lane);
     } else if (lane->state == LANE_SENT) {
         struct forward_entry entry = { .kind = FORWARD_ENTRY_CLOSE };
         struct proposal proposal = { .cb = NULL };
@@ -257,6 +262,7 @@ static void *create(void *owner, struct partition *p)
     ASSERT(x != NULL);
     x->forwarder = owner;
     x->partition = p;
+    x->maps.budget = &x->forwarder->map_budget;
     forward_state_init(&x->state);
     list_init(&x->lanes);
     return x;
@@ -317,6 +323,11 @@ static enum status apply_entry(void *state, const struct internal_batch *b, uint
     return s;
 }
 
+static void apply_log_start(void *state, uint64_t offset)
+{
+    batch_maps_forget_below(&((struct forwarding *)state)->maps, offset);
+}
+
 static struct buf *save(const void *state)
 {
     return forward_state_save(&((const struct forwarding *)state)->state);
@@ -347,6 +358,7 @@ static void resign(void *state)
     {
         lane_free(LIST_ENTRY(node, struct lane, node));
     }
+    batch_maps_forget_below(&x->maps, UINT64_MAX);
     env_defer_cancel(&x->step);
     env_timer_stop(env_of(x), &x->retry);
     partition_set_forward_wait(x->partition, FORWARD_WAIT_NONE);
@@ -368,6 +380,7 @@ static const struct extension_type extension = {
     .create = create,
     .destroy = destroy,
     .apply_entry = apply_entry,
+    .apply_log_start = apply_log_start,
     .save = save,
     .load = load,
     .lead = lead,
@@ -421,6 +434,7 @@ struct forwarder *forwarder_new(const struct forwarder_opts *opts)
     struct forwarder *f = calloc(1, sizeof *f);
     ASSERT(f != NULL);
     f->opts = *opts;
+    batch_map_budget_init(&f->map_budget, BATCH_MAPS_BYTES_MAX);
     partition_shard_extend(catalog_shard(opts->catalog), EXTENSION_FORWARD, &extension, f);
     forward_target_serve(f);
     metrics_read(opts->metrics, METRIC_GAUGE, "forward_oldest_seconds",

@@ -2,6 +2,7 @@
 #ifndef FLOTILLA_BROKER_FORWARDING_FORWARDER_IMPL_H
 #define FLOTILLA_BROKER_FORWARDING_FORWARDER_IMPL_H
 
+#include "broker/forwarding/batch_map.h"
 #include "broker/forwarding/forward_state.h"
 
 /* How soon a target that is missing, full or unavailable is tried again. */
@@ -10,6 +11,7 @@ enum { FORWARD_RETRY_MS = 250 };
 struct forwarder {
     struct forwarder_opts opts;
     const struct forward_source *sources[EXTENSION_KINDS];
+    struct batch_map_budget map_budget;
     size_t senders_n; /* also canceled ones whose read or job still runs */
     void (*on_closed)(void *arg);
     void *on_closed_arg;
@@ -30,8 +32,8 @@ void forward_target_serve(struct forwarder *f);
 struct forward_sender;
 /* Calls back, never from inside, when the target has committed all copies; the sender is then gone. */
 struct forward_sender *forward_sender_start(struct forwarder *f, struct partition *p,
-                                            struct open_intent *open, void (*on_sent)(void *arg),
-                                            void *arg);
+                                            struct batch_maps *maps, struct open_intent *open,
+                                            void (*on_sent)(void *arg), void *arg);
 /* The callback will not run. */
 void forward_sender_cancel(struct forward_sender *take_s);
 /* Why it has made no progress for a while; FORWARD_WAIT_NONE if it has. */

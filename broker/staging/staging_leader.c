@@ -3,6 +3,7 @@
  * 1. If the buffer of timers is large, spill part of it into the log.
  * 2. Otherwise wait until a timer is due on the wall clock, and read the window of its run if needed.
  * 3. Submit the due messages to the forwarder, or skip the timers if all of them are dead.
+ * 4. Unless more timers were due, pause briefly, so that the next entry takes many of them.
  *
  * Each queue has one such entry in flight at a time, so every decision rests on applied state. A new
  * leader therefore has nothing to recover. */
@@ -15,6 +16,8 @@
 enum {
     SLEEP_MAX_MS = 1000, /* the wall clock may jump meanwhile */
     RETRY_MS = 50,
+    /* An intent costs three Raft commits, however few messages it has. */
+    INTENT_INTERVAL_MS = 10,
     RUN_TIMERS_MIN = 8,
     SEGMENT_BYTES_PER_TIMER = 1024, /* keeps an entry small beside the topic's segments */
 };
@@ -28,6 +31,7 @@ struct queue_leader {
     struct staging_leader *leader;
     struct timer_queue *timers;
     uint64_t steps_proposed; /* above staging_state.steps while an entry is in flight */
+    uint64_t paused_until_ms;
     bool awaits_target;
     struct window_read *reading;
 };
@@ -136,33 +140,35 @@ static struct forward_item item_of(const struct queue_leader *q, const struct st
     return (struct forward_item){ t->offset, t->checks + 1u, COPY_CHECK };
 }
 
-static bool submit(struct queue_leader *q, struct slice target, int64_t now_ms)
+static bool submit(struct queue_leader *q, struct slice target, const struct timer_pick *pick)
 {
-    struct timer_pick pick;
-    timer_queue_pick(q->timers, now_ms, FORWARD_ITEMS_MAX, &pick);
     struct staging_intent context = {
         .queue = (int8_t)q->timers->kind,
         .check_interval_max_ms = q->leader->config.check_interval_max_ms,
-        .progress = pick.progress,
+        .progress = pick->progress,
     };
     struct writer w;
     writer_init(&w, NULL);
     staging_intent_encode(&w, 0, &context);
     struct buf *bytes = writer_finish_buf(&w);
-    struct forward_item *items = calloc(pick.n, sizeof *items);
+    struct forward_item *items = calloc(pick->n, sizeof *items);
     ASSERT(bytes != NULL && items != NULL);
-    for (uint32_t i = 0; i < pick.n; i++) items[i] = item_of(q, &pick.timers[i]);
+    for (uint32_t i = 0; i < pick->n; i++) items[i] = item_of(q, &pick->timers[i]);
     struct forward_intent intent = { .source = EXTENSION_STAGING,
                                      .target = target,
                                      .context = buf_slice(bytes),
                                      .items = items,
-                                     .n = pick.n };
+                                     .n = pick->n };
     bool is_submitted = forwarder_submit(q->leader->x->partition, &intent);
     q->steps_proposed += is_submitted;
     free(items);
     buf_unref(bytes);
-    timer_pick_close(&pick);
     return is_submitted;
+}
+
+static void pause_unless_behind(struct queue_leader *q, const struct timer_pick *pick)
+{
+    if (!pick->leaves_due) q->paused_until_ms = env_now_ms(q->leader->env) + INTENT_INTERVAL_MS;
 }
 
 static void forward_due(struct queue_leader *q, int64_t now_ms)
@@ -170,8 +176,17 @@ static void forward_due(struct queue_leader *q, int64_t now_ms)
     const struct staging_leader *l = q->leader;
     struct slice target =
         slice_of_text(q->timers->kind == QUEUE_DELIVERY ? l->config.target : l->config.check_topic);
-    q->awaits_target = !forwarder_is_ready(l->x->partition, EXTENSION_STAGING, target) ||
-                       !submit(q, target, now_ms);
+    q->awaits_target = !forwarder_is_ready(l->x->partition, EXTENSION_STAGING, target);
+    if (q->awaits_target) return;
+    struct timer_pick pick;
+    timer_queue_pick(q->timers, now_ms, FORWARD_ITEMS_MAX, &pick);
+    if (pick.can_extend)
+        read_window(q, pick.unloaded_index);
+    else if (submit(q, target, &pick))
+        pause_unless_behind(q, &pick);
+    else
+        q->awaits_target = true;
+    timer_pick_close(&pick);
 }
 
 static void serve_due(struct queue_leader *q, int64_t now_ms)
@@ -206,6 +221,8 @@ static uint64_t step_queue(struct queue_leader *q)
         int64_t due_ms = timer_queue_next_due_ms(q->timers);
         if (due_ms == INT64_MAX) return UINT64_MAX;
         if (due_ms > now_ms) return (uint64_t)(due_ms - now_ms);
+        uint64_t monotonic_ms = env_now_ms(q->leader->env);
+        if (q->paused_until_ms > monotonic_ms) return q->paused_until_ms - monotonic_ms;
         serve_due(q, now_ms);
     } else {
         return UINT64_MAX;

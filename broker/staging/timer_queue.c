@@ -373,6 +373,7 @@ void timer_queue_pick(const struct timer_queue *q, int64_t now_ms, uint32_t max,
         bool is_due = top->head.due_ms <= now_ms;
         if (!top->is_loaded) {
             if (is_due) out->unloaded_index = top->run->summary.index;
+            out->can_extend = is_due && top->position - top->run->summary.position < WINDOW_TIMERS;
             break;
         }
         if (timer_is_live(q, &top->head)) {
@@ -385,6 +386,7 @@ void timer_queue_pick(const struct timer_queue *q, int64_t now_ms, uint32_t max,
         }
         sift_down(heap, n, 0);
     }
+    out->leaves_due = n > 0 && heap->head.due_ms <= now_ms;
     for (size_t i = 0; i < n; i++) note_progress(q, &heap[i], &out->progress);
     free(heap);
 }

@@ -78,6 +78,8 @@ struct timer_pick {
     uint32_t n;
     struct staging_progress progress; /* past those and any dead ones */
     uint64_t unloaded_index;          /* the run whose window is needed next; 0: none */
+    bool can_extend;                  /* with that window loaded now, the pick would get further */
+    bool leaves_due;                  /* further timers may be due already */
 };
 /* Takes up to `max` timers that are due. It changes nothing until the progress is applied. */
 void timer_queue_pick(const struct timer_queue *q, int64_t now_ms, uint32_t max,

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "broker/forwarding/forward_part.h"
-#include "common/compress/recompress.h"
+#include "common/compress/decompress.h"
 
 #define ID (FORWARDER_ID_MIN + 5)
 
@@ -57,21 +57,14 @@ static bool copy_if_present(struct forward_copy *copy)
     return copy->original != NULL;
 }
 
-/* Offsets 10 to 13 have the values "a" to "d". */
-static struct entry compressed_source(void)
+/* Offsets 10 to 13 have the values "a" to "d". Offset 99 cannot be read. */
+static enum status find_letter(struct forward_part *part, uint32_t item, struct record *out)
 {
-    struct record records[4] = { { .offset = 0 } };
-    struct recompressed c;
-    for (size_t i = 0; i < 4; i++) records[i].value = slice_of(&"abcd"[i], 1);
-    struct buf *plain = records_encode(NULL, records, 4);
-    assert_int_equal(recompress_at_level(CODEC_ZSTD, 3, buf_slice(plain), &c), STATUS_OK);
-    struct buf *batch =
-        record_batch_around(NULL, c.bytes, 4, 0, 0,
-                            (struct record_batch_options){ -1, -1, -1, CODEC_ZSTD });
-    record_batch_stamp(batch, buf_slice(batch), 10, 1);
-    recompressed_close(&c);
-    buf_unref(plain);
-    return (struct entry){ .offset = 10, .count = 4, .piece = { batch, buf_slice(batch) } };
+    uint64_t offset = part->open->intent.items[part->from + item].offset;
+    if (offset == 99) return STATUS_FAULTY;
+    if (offset < 10) return STATUS_NOT_FOUND;
+    *out = (struct record){ .offset = (int64_t)offset, .value = slice_of(&"abcd"[offset - 10], 1) };
+    return STATUS_OK;
 }
 
 static void expect_part(struct forward_part *part, int32_t sequence, const char *values,
@@ -99,28 +92,24 @@ static void expect_part(struct forward_part *part, int32_t sequence, const char 
 static void a_part_keeps_the_item_order_and_ends_at_a_missing_record_or_the_size_limit(void **state)
 {
     struct forward_item at[] = { { .offset = 2 }, { .offset = 13 }, { .offset = 10 },
-                                 { .offset = 3 }, { .offset = 12 }, { .offset = 11 } };
-    const uint32_t batch_of[] = { FORWARD_NO_BATCH, 0, 0, FORWARD_NO_BATCH, 0, 0 };
-    struct entry source = compressed_source();
+                                 { .offset = 3 }, { .offset = 12 }, { .offset = 11 },
+                                 { .offset = 99 } };
     struct forward_state s;
     forward_state_init(&s);
     struct forward_part part = {
-        .open = open_with(&s, "a", ID, 1, (struct forward_item_array){ .at = at, .n = 6 }),
+        .open = open_with(&s, "a", ID, 1, (struct forward_item_array){ .at = at, .n = 7 }),
         .compose = copy_if_present,
         .target_config = topic_config_default(),
         .time_ms = 777,
-        .to = 6,
-        .batches = &source,
-        .batches_n = 1,
-        .batch_of = batch_of,
+        .find_original = find_letter,
     };
     expect_part(&part, 1, "da", 3);
     part.target_config.max_message_bytes = 1;
     expect_part(&part, 4, "c", 5);
     part.target_config.compression = TOPIC_COMPRESSION_LZ4;
     expect_part(&part, 5, "b", 6);
+    assert_int_equal(forward_part_build(&part), STATUS_FAULTY);
     forward_state_close(&s);
-    buf_unref(source.piece.buf);
 }
 
 /* ---- the target ---- */
