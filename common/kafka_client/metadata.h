@@ -57,7 +57,8 @@ struct metadata_response;
 
 enum kafka_metadata_scope { KAFKA_METADATA_SOME_TOPICS, KAFKA_METADATA_ALL_TOPICS };
 
-/* Returns OK, CONFLICT for another cluster's response, or MALFORMED. A failure changes nothing. */
+/* Returns OK, CONFLICT for another cluster's response, NOT_READY or MALFORMED. A failure changes
+ * nothing. */
 enum status kafka_metadata_apply(struct kafka_metadata *m, const struct metadata_response *response,
                                  enum kafka_metadata_scope scope, uint64_t sent_us,
                                  struct err *err);

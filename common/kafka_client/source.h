@@ -40,4 +40,11 @@ size_t kafka_source_addresses(const struct kafka_source *source,
  * single ones, and control characters and malformed UTF-8 become '?'. Returns `out`. */
 const char *kafka_source_text(struct slice text, char *out, size_t size);
 
+/* ---- for the client ---- */
+
+/* Like kafka_source_check, without parsing the PEM texts. */
+enum status kafka_source_check_form(const struct kafka_source *source, struct err *err);
+/* Returns false if the host or the port is invalid. */
+bool kafka_address_init(struct env_address *out, struct slice host, int64_t port);
+
 #endif

@@ -210,7 +210,8 @@ static void connected(struct link *k, struct env_stream *take_stream)
     env_stream_peer(take_stream, k->peer, &ip);
     k->secure_peer = *secure_peer_of(take_stream);
     k->upgrade_postponements = 0;
-    if (k->opts.env->secure != NULL && !secure_peer_is_encrypted(&k->secure_peer))
+    if (k->opts.env->secure != NULL && k->opts.peer != LINK_TO_OTHER_CLUSTER &&
+        !secure_peer_is_encrypted(&k->secure_peer))
         env_timer_start(k->opts.env, &k->upgrade, UPGRADE_CHECK_MS, on_upgrade_check);
     inbox_init(&in, k->opts.account, ANSWER_BYTES_MIN, k->opts.frame_bytes_max);
     k->framed = framed_new(k->opts.env, take_stream, &in, &events, k);
@@ -240,7 +241,8 @@ static bool is_wanted_peer(const struct link *k, const struct secure_peer *peer)
     switch (k->opts.peer) {
     case LINK_TO_CONTROLLER: return peer->kind == SECURE_PEER_CONTROLLER;
     case LINK_TO_PROCESS: return secure_peer_is(peer, k->opts.process);
-    case LINK_TO_KAFKA_LISTENER: return true; /* the handshake has checked the host name */
+    case LINK_TO_KAFKA_LISTENER:
+    case LINK_TO_OTHER_CLUSTER: return true; /* the handshake has checked the host name */
     }
     UNREACHABLE();
 }
@@ -275,14 +277,22 @@ static void on_secured(struct secure_handshake *h, struct env_stream *take_strea
     }
 }
 
+static bool dials_tls(const struct link *k)
+{
+    if (k->opts.peer == LINK_TO_OTHER_CLUSTER) return k->opts.profile != NULL;
+    return secure_mode_of(k->opts.env) >= SECURE_DIAL;
+}
+
 static void start_handshake(struct link *k, struct env_stream *take_stream)
 {
     struct secure *secure = k->opts.env->secure;
+    bool is_node = k->opts.peer == LINK_TO_CONTROLLER || k->opts.peer == LINK_TO_PROCESS;
     k->is_securing = true;
     k->handshake = (struct secure_handshake){
         .account = k->opts.account,
-        .host = k->opts.peer == LINK_TO_KAFKA_LISTENER ? k->opts.to.host : NULL,
-        .is_urgent = true,
+        .host = is_node ? NULL : k->opts.to.host,
+        .profile = k->opts.profile,
+        .is_urgent = k->opts.peer != LINK_TO_OTHER_CLUSTER,
         .cb = on_secured,
     };
     env_timer_start(k->opts.env, &k->timer, k->opts.hello_ms, on_hello_late);
@@ -299,7 +309,7 @@ static void on_dialed(struct env_dial *d, enum status result, struct env_stream 
         return;
     }
     if (result == STATUS_OK) {
-        if (secure_mode_of(k->opts.env) >= SECURE_DIAL)
+        if (dials_tls(k))
             start_handshake(k, take_stream);
         else
             connected(k, take_stream);
@@ -440,8 +450,12 @@ static void on_read(void *owner, size_t n)
         enum inbox_found found = framed_take(framed, &frame);
         if (found == INBOX_MORE) break;
         if (found == INBOX_BAD) {
-            trace_malformed(k, inbox_first_bytes(framed_inbox(framed)));
-            link_came_down(k, STATUS_MALFORMED);
+            const struct inbox *in = framed_inbox(framed);
+            /* Another cluster may hold a batch above our limit, which is not malformed. */
+            bool is_too_big = k->opts.peer == LINK_TO_OTHER_CLUSTER && k->state == LINK_UP &&
+                              inbox_announced(in) > (int64_t)k->opts.frame_bytes_max;
+            if (!is_too_big) trace_malformed(k, inbox_first_bytes(in));
+            link_came_down(k, is_too_big ? STATUS_TOO_BIG : STATUS_MALFORMED);
             break;
         }
         if (dispatch(k, frame) != STATUS_OK && k->framed == framed) {

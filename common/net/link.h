@@ -72,6 +72,7 @@ enum link_peer {
     LINK_TO_CONTROLLER,     /* any controller of the cluster */
     LINK_TO_PROCESS,        /* link_opts.process */
     LINK_TO_KAFKA_LISTENER, /* the host name that was dialed */
+    LINK_TO_OTHER_CLUSTER,  /* likewise; only link_opts.profile decides whether TLS is used */
 };
 
 struct link_opts {
@@ -85,6 +86,7 @@ struct link_opts {
     enum link_frames frames;
     enum link_peer peer;
     struct process_id process;
+    const struct secure_profile *profile; /* outlives the link; needs env->secure */
     /* 0 = the default in brackets */
     uint64_t dial_ms;        /* [3000] look-up and connect */
     uint64_t hello_ms;       /* [5000] from connected to link_accept */

@@ -75,6 +75,12 @@ enum secure_failure {
     SECURE_FAILURES
 };
 
+/* The certificates for dialing another cluster, as PEM text. Those of this process play no part. */
+struct secure_profile {
+    struct slice ca;               /* if it is empty, the system's CAs apply */
+    struct slice certificate, key; /* both may be empty */
+};
+
 /* One handshake, embedded in its starter's state. It has no deadline of its own. */
 struct secure_handshake {
     struct account *account; /* is charged for ciphertext; may be NULL */
@@ -83,6 +89,7 @@ struct secure_handshake {
     /* Dialing: the host name that the server's certificate must match. NULL requires a node
      * certificate instead, whose identity the caller checks. */
     const char *host;
+    const struct secure_profile *profile; /* may accompany `host`; is copied */
     bool is_urgent; /* the peer is probably a node, which must not wait behind clients */
     /* Called once, unless the handshake is canceled. The stream is NULL after a failure. On a
      * control listener that accepts both forms, it may be a plaintext stream. */
@@ -105,6 +112,8 @@ struct secure_ops {
     void (*cancel)(struct secure *s, struct secure_handshake *h);
     /* Why TLS ended an established stream; empty if it did not. */
     const char *(*stream_problem)(const struct env_stream *stream);
+    /* Whether the texts can be parsed and the key matches the certificate. */
+    bool (*check_profile)(struct secure *s, const struct secure_profile *profile, struct err *err);
 };
 
 struct secure {

@@ -21,6 +21,17 @@ struct login {
     enum scram_mechanism mechanism;
     bool has_proved;
     struct scram_exchange exchange;
+    uint64_t session_ms;
+    /* The server's challenge, or its error message. One more byte lets a parser see an overlong one. */
+    uint8_t received[SCRAM_MESSAGE_BYTES_MAX + 1];
+    size_t challenge_bytes, message_bytes;
+    void (*on_logged_in)(void *arg); /* NULL in the CLI */
+    void *arg;
+    struct env_job job; /* owns `exchange` and `received` while it runs */
+    bool is_working;
+    uint64_t generation; /* of the link when the login started */
+    const char *problem; /* the job's result */
+    void (*on_closed)(void *arg);
 };
 
 struct login *login_new(struct env *env, struct credentials *credentials)
@@ -37,6 +48,42 @@ void login_free(struct login *l)
 {
     if (l != NULL) explicit_bzero(l, sizeof *l);
     free(l);
+}
+
+void login_close(struct login *l, void (*on_closed)(void *arg), void *arg)
+{
+    if (l != NULL && l->is_working) {
+        l->on_closed = on_closed;
+        l->arg = arg;
+        return;
+    }
+    login_free(l);
+    on_closed(arg);
+}
+
+uint64_t login_session_ms(const struct login *l)
+{
+    return l->session_ms;
+}
+
+struct slice login_server_message(const struct login *l)
+{
+    return slice_of(l->received, l->message_bytes);
+}
+
+static size_t keep(struct login *l, struct slice bytes)
+{
+    size_t n = bytes.n < sizeof l->received ? bytes.n : sizeof l->received;
+    if (n > 0) memcpy(l->received, bytes.at, n);
+    return n;
+}
+
+static void succeed(struct login *l)
+{
+    if (l->on_logged_in != NULL)
+        l->on_logged_in(l->arg);
+    else
+        link_accept(l->link);
 }
 
 static const char *mechanism_name(const struct login *l)
@@ -72,19 +119,54 @@ static void send_token(struct login *l, struct slice token)
     call_send_hello(&l->call, &w, on_token);
 }
 
-static void continue_exchange(struct login *l, struct slice token)
+static void prove(struct env_job *job)
 {
-    const char *why = l->has_proved ? scram_client_verify(&l->exchange, token)
-                                    : scram_client_prove(&l->exchange, l->mechanism,
-                                                         l->credentials->password, token);
-    if (why != NULL) {
-        give_up(l, why);
-    } else if (l->has_proved) {
-        link_accept(l->link);
-    } else {
-        l->has_proved = true;
-        send_token(l, l->exchange.reply);
+    struct login *l = CONTAINER_OF(job, struct login, job);
+    l->problem = scram_client_prove(&l->exchange, l->mechanism, l->credentials->password,
+                                    slice_of(l->received, l->challenge_bytes));
+}
+
+static void on_proved(struct env_job *job)
+{
+    struct login *l = CONTAINER_OF(job, struct login, job);
+    l->is_working = false;
+    l->has_proved = true;
+    if (l->on_closed != NULL) {
+        login_close(l, l->on_closed, l->arg);
+        return;
     }
+    if (link_state(l->link) != LINK_HELLO || link_generation(l->link) != l->generation) return;
+    if (l->problem != NULL)
+        give_up(l, l->problem);
+    else
+        send_token(l, l->exchange.reply);
+}
+
+static void on_challenge(struct login *l, struct slice token)
+{
+    l->challenge_bytes = keep(l, token);
+    l->is_working = true;
+    if (l->on_logged_in != NULL) {
+        env_spawn(l->env, &l->job, ENV_JOB_CRYPTO, prove, on_proved);
+    } else {
+        prove(&l->job);
+        on_proved(&l->job);
+    }
+}
+
+static void on_accepted_token(struct login *l, const struct sasl_authenticate_response *response)
+{
+    bool uses_scram = !l->credentials->uses_plain;
+    if (uses_scram && !l->has_proved) {
+        on_challenge(l, response->auth_bytes);
+        return;
+    }
+    const char *why = uses_scram ? scram_client_verify(&l->exchange, response->auth_bytes) : NULL;
+    if (response->session_lifetime_ms > 0) l->session_ms = (uint64_t)response->session_lifetime_ms;
+    if (why != NULL)
+        give_up(l, why);
+    else
+        succeed(l);
 }
 
 static void on_token(struct call *call, enum status result, struct reader *body)
@@ -95,14 +177,14 @@ static void on_token(struct call *call, enum status result, struct reader *body)
     if (!has_response(l, result)) return;
     arena_init(&arena, RESPONSE_ARENA_BYTES);
     sasl_authenticate_response_decode(body, AUTHENTICATE_VERSION, &arena, &response);
-    if (!reader_ok(body))
+    if (!reader_ok(body)) {
         link_reject(l->link, STATUS_MALFORMED);
-    else if (response.error_code != KAFKA_NONE)
+    } else if (response.error_code != KAFKA_NONE) {
+        l->message_bytes = keep(l, response.error_message);
         give_up(l, "the user or the password is wrong, or the user is denied");
-    else if (l->credentials->uses_plain)
-        link_accept(l->link);
-    else
-        continue_exchange(l, response.auth_bytes);
+    } else {
+        on_accepted_token(l, &response);
+    }
     arena_close(&arena);
 }
 
@@ -155,7 +237,7 @@ static void on_handshake(struct call *call, enum status result, struct reader *b
     else if (response.error_code == KAFKA_NONE)
         begin_exchange(l);
     else if (response.error_code == KAFKA_ILLEGAL_SASL_STATE)
-        link_accept(l->link);
+        succeed(l);
     else
         on_mechanism_unsupported(l, &response.mechanisms);
     arena_close(&arena);
@@ -168,7 +250,13 @@ void login_start(struct login *l, struct link *k)
         link_reject(k, STATUS_DENIED);
         return;
     }
+    if (l->is_working) { /* for an earlier connection */
+        link_reject(k, STATUS_BUSY);
+        return;
+    }
     l->link = k;
+    l->generation = link_generation(k);
+    l->session_ms = l->message_bytes = 0;
     l->mechanism = l->credentials->mechanism;
     l->has_proved = false;
     call_begin(&l->call, k, API_SASL_HANDSHAKE, HANDSHAKE_VERSION, &w);
@@ -176,6 +264,13 @@ void login_start(struct login *l, struct link *k)
                                   &(struct sasl_handshake_request){
                                       slice_of_text(mechanism_name(l)) });
     call_send_hello(&l->call, &w, on_handshake);
+}
+
+void login_start_then(struct login *l, struct link *k, void (*on_logged_in)(void *arg), void *arg)
+{
+    l->on_logged_in = on_logged_in;
+    l->arg = arg;
+    login_start(l, k);
 }
 
 static void on_connected(void *owner, struct link *k)

@@ -1,7 +1,7 @@
-/* The client's side of SCRAM or PLAIN on a link, for the CLI. A login runs each time the link connects, and
+/* The client's side of SCRAM or PLAIN on a link. A login runs each time the link connects, and
  * then accepts the link or rejects it. DENIED means that trying again is pointless.
  *
- * Owned by the link's owner and used only on its loop, which it blocks for one PBKDF2. */
+ * Owned by the link's owner and used only on its loop. */
 #ifndef FLOTILLA_RPC_LOGIN_H
 #define FLOTILLA_RPC_LOGIN_H
 
@@ -23,11 +23,20 @@ struct login;
 
 /* Returns NULL if `credentials` is NULL. */
 struct login *login_new(struct env *env, struct credentials *credentials);
-/* Call it from the link's on_connected. If the server has no SASL, the link is accepted as it is. */
+/* Call it from the link's on_connected. If the server has no SASL, the link is accepted as it is.
+ * It blocks the loop for one PBKDF2, which only the CLI may do. */
 void login_start(struct login *l, struct link *k);
+/* For a server. PBKDF2 runs in a job, and instead of accepting the link, it calls `on_logged_in`. */
+void login_start_then(struct login *l, struct link *k, void (*on_logged_in)(void *arg), void *arg);
+/* Of the latest login: how long its session lasts (0 = no limit), and the server's unchecked words if
+ * it rejected the password. */
+uint64_t login_session_ms(const struct login *l);
+struct slice login_server_message(const struct login *l);
 /* The events of a link that does nothing else, and whose owner is its login. */
 extern const struct link_events login_link_events;
 /* After the link has closed. Accepts NULL. */
 void login_free(struct login *l);
+/* The same for a login that may have a job. Calls back when it is freed, which can be at once. */
+void login_close(struct login *l, void (*on_closed)(void *arg), void *arg);
 
 #endif

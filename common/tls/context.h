@@ -40,6 +40,11 @@ struct tls_contexts {
  * `previous`, which may be NULL. If it is not there, the result is NULL. */
 struct tls_contexts *tls_contexts_load(struct env *env, const struct tls_settings *settings,
                                        const struct tls_contexts *previous, struct err *err);
+/* Blocking if it has no CA. Returns a set for dialing another cluster, or NULL. */
+struct tls_contexts *tls_contexts_of_profile(const struct secure_profile *profile, int64_t now_ms,
+                                             struct err *err);
+/* Whether that would succeed. It reads no file. */
+bool tls_profile_check(const struct secure_profile *profile, int64_t now_ms, struct err *err);
 void tls_contexts_unref(struct tls_contexts *set);
 /* NULL if that listener has no TLS. */
 const struct tls_context *tls_contexts_listener(const struct tls_contexts *set, const char *name);

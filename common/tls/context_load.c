@@ -217,6 +217,65 @@ struct tls_contexts *tls_contexts_load(struct env *env, const struct tls_setting
     return set;
 }
 
+/* Connections to another cluster are checked only at their handshake, so the store suffices. */
+static bool load_profile_trust(struct slice ca, struct tls_trust *trust, struct err *err)
+{
+    trust->store = X509_STORE_new();
+    ASSERT(trust->store != NULL);
+    if (ca.n == 0) return true;
+    trust->certificates = pem_parse_certificates(ca, "the CA file", err);
+    for (int i = 0; i < sk_X509_num(trust->certificates); i++)
+        ASSERT(X509_STORE_add_cert(trust->store, sk_X509_value(trust->certificates, i)) == 1);
+    return trust->certificates != NULL;
+}
+
+static bool load_profile_certificate(const struct secure_profile *profile, int64_t now_ms,
+                                     SSL_CTX *ssl, struct err *err)
+{
+    struct pem_credentials own;
+    if (!pem_parse_credentials(profile->certificate, profile->key, &own, err)) return false;
+    bool ok = pem_check_validity(own.leaf, "the client certificate file", now_ms, err);
+    if (ok && SSL_CTX_use_cert_and_key(ssl, own.leaf, own.key, own.intermediates, 1) != 1) {
+        err_set(err, "cannot use the client certificate: %s", pem_take_error());
+        ok = false;
+    }
+    pem_credentials_close(&own);
+    return ok;
+}
+
+static bool load_profile(const struct secure_profile *profile, int64_t now_ms,
+                         struct tls_context *context, struct err *err)
+{
+    static const struct tls_settings defaults;
+    return load_profile_trust(profile->ca, &context->trust, err) &&
+           new_ssl_context(&(struct loading){ .settings = &defaults }, context, err) &&
+           (profile->certificate.n == 0 ||
+            load_profile_certificate(profile, now_ms, context->ssl, err));
+}
+
+bool tls_profile_check(const struct secure_profile *profile, int64_t now_ms, struct err *err)
+{
+    struct tls_context context = { 0 };
+    bool ok = load_profile(profile, now_ms, &context, err);
+    context_close(&context);
+    return ok;
+}
+
+struct tls_contexts *tls_contexts_of_profile(const struct secure_profile *profile, int64_t now_ms,
+                                             struct err *err)
+{
+    struct tls_contexts *set = calloc(1, sizeof *set);
+    ASSERT(set != NULL);
+    set->refs = 1;
+    if (!load_profile(profile, now_ms, &set->cluster, err)) {
+        tls_contexts_unref(set);
+        return NULL;
+    }
+    if (profile->ca.n == 0) ASSERT(X509_STORE_set_default_paths(set->cluster.trust.store) == 1);
+    ERR_clear_error();
+    return set;
+}
+
 void tls_contexts_unref(struct tls_contexts *set)
 {
     if (set == NULL || --set->refs > 0) return;

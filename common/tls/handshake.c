@@ -35,6 +35,9 @@ struct handshake {
     struct secure_handshake *request;
     struct tls_stream *stream; /* one reference, besides the future owner's */
     struct tls_contexts *contexts;
+    /* For another cluster. The first job replaces `contexts`, which is NULL, with its own. */
+    struct secure_profile profile;
+    struct buf *profile_bytes; /* NULL if there is no profile */
     bool is_server;
     size_t input_bytes;
     enum env_job_class job_class;
@@ -56,6 +59,9 @@ static void handshake_free(struct handshake *h)
     list_remove(&h->node);
     tls_stream_unref(h->stream);
     tls_contexts_unref(h->contexts);
+    if (h->profile_bytes != NULL)
+        explicit_bzero(h->profile_bytes->bytes, h->profile_bytes->size_bytes);
+    buf_unref(h->profile_bytes);
     free(h);
 }
 
@@ -73,6 +79,8 @@ static void fail(struct handshake *h, enum secure_failure failure, const char *r
 static void succeed(struct handshake *h)
 {
     struct secure_handshake *request = h->request;
+    /* The periodic check of established connections knows only this process's CAs. */
+    if (h->profile_bytes != NULL) h->stream->verification.expires_ms = 0;
     struct env_stream *stream = tls_stream_establish(h->stream);
     handshake_free(h);
     request->cb(request, stream);
@@ -93,6 +101,17 @@ static void complete(struct handshake *h)
     }
 }
 
+static bool load_profile(struct handshake *h)
+{
+    struct tls_verification *v = &h->stream->verification;
+    struct err err;
+    v->set = h->contexts = tls_contexts_of_profile(&h->profile, v->now_ms, &err);
+    if (h->contexts != NULL) return true;
+    slice_to_text(slice_of_text(err.text), v->rejection, sizeof v->rejection);
+    h->step = STEP_FAILED;
+    return false;
+}
+
 static void step_work(struct env_job *job)
 {
     struct handshake *h = CONTAINER_OF(job, struct handshake, job);
@@ -100,6 +119,7 @@ static void step_work(struct env_job *job)
     if (h->is_canceled) return;
     ERR_clear_error();
     s->verification.now_ms = env_wall_ms(h->tls->opts.env);
+    if (h->contexts == NULL && !load_profile(h)) return;
     if (s->ssl == NULL) tls_stream_set_ssl(s, tls_contexts_new_ssl(&s->verification));
     int result = SSL_do_handshake(s->ssl);
     if (result == 1) {
@@ -238,6 +258,19 @@ static void on_end(void *owner, enum status why)
              "the peer closed the connection at once; check that it uses TLS on that port");
 }
 
+static void copy_profile(struct handshake *h, const struct secure_profile *profile)
+{
+    struct slice *texts[] = { &h->profile.ca, &h->profile.certificate, &h->profile.key };
+    h->profile = *profile;
+    h->profile_bytes = buf_new(NULL, profile->ca.n + profile->certificate.n + profile->key.n);
+    uint8_t *at = h->profile_bytes->bytes;
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        if (texts[i]->n > 0) memcpy(at, texts[i]->at, texts[i]->n);
+        texts[i]->at = at;
+        at += texts[i]->n;
+    }
+}
+
 static struct handshake *handshake_new(struct tls *t, struct secure_handshake *request,
                                        struct env_stream *take_stream, enum tls_peer_role role,
                                        const char *name)
@@ -248,8 +281,12 @@ static struct handshake *handshake_new(struct tls *t, struct secure_handshake *r
     h->tls = t;
     list_init(&h->node);
     h->request = request;
-    h->contexts = t->contexts;
-    h->contexts->refs++;
+    if (request->profile != NULL) {
+        copy_profile(h, request->profile);
+    } else {
+        h->contexts = t->contexts;
+        h->contexts->refs++;
+    }
     h->job_class = request->is_urgent ? ENV_JOB_CLUSTER_CRYPTO : ENV_JOB_CRYPTO;
     h->stream = tls_stream_new(&t->streams, take_stream, request->account);
     h->stream->refs++;

@@ -42,11 +42,9 @@ static X509 *decode_certificate(const struct pem_block *block)
     return certificate;
 }
 
-STACK_OF(X509) * pem_read_certificates(struct env *env, const char *path, struct err *err)
+STACK_OF(X509) * pem_parse_certificates(struct slice text, const char *path, struct err *err)
 {
-    struct small_file file;
-    if (small_file_read(env, path, SMALL_FILE_PUBLIC, &file, err) != STATUS_OK) return NULL;
-    struct pem_scanner scanner = { .text = slice_of(file.text, file.size_bytes) };
+    struct pem_scanner scanner = { .text = text };
     struct pem_block block;
     STACK_OF(X509) *all = sk_X509_new_null();
     enum status s;
@@ -63,10 +61,18 @@ STACK_OF(X509) * pem_read_certificates(struct env *env, const char *path, struct
         err_wrap(err, "%s", path);
     else if (!ok)
         explain_absence(path, "certificate", scanner.text, err);
-    small_file_close(&file);
     if (ok) return all;
     pem_free_certificates(all);
     return NULL;
+}
+
+STACK_OF(X509) * pem_read_certificates(struct env *env, const char *path, struct err *err)
+{
+    struct small_file file;
+    if (small_file_read(env, path, SMALL_FILE_PUBLIC, &file, err) != STATUS_OK) return NULL;
+    STACK_OF(X509) *all = pem_parse_certificates(slice_of(file.text, file.size_bytes), path, err);
+    small_file_close(&file);
+    return all;
 }
 
 void pem_free_certificates(STACK_OF(X509) * certificates)
@@ -98,11 +104,9 @@ static EVP_PKEY *decode_key(const struct pem_block *block, const char *path, str
     return NULL;
 }
 
-static EVP_PKEY *read_key(struct env *env, const char *path, struct err *err)
+static EVP_PKEY *parse_key(struct slice text, const char *path, struct err *err)
 {
-    struct small_file file;
-    if (small_file_read(env, path, SMALL_FILE_SECRET, &file, err) != STATUS_OK) return NULL;
-    struct pem_scanner scanner = { .text = slice_of(file.text, file.size_bytes) };
+    struct pem_scanner scanner = { .text = text };
     struct pem_block block;
     enum status s = pem_next_block(&scanner, &block, err);
     while (s == STATUS_OK && !has_part(block.label, "PRIVATE KEY"))
@@ -110,6 +114,14 @@ static EVP_PKEY *read_key(struct env *env, const char *path, struct err *err)
     EVP_PKEY *key = s == STATUS_OK ? decode_key(&block, path, err) : NULL;
     if (s == STATUS_MALFORMED) err_wrap(err, "%s", path);
     if (s == STATUS_NOT_FOUND) explain_absence(path, "private key", scanner.text, err);
+    return key;
+}
+
+static EVP_PKEY *read_key(struct env *env, const char *path, struct err *err)
+{
+    struct small_file file;
+    if (small_file_read(env, path, SMALL_FILE_SECRET, &file, err) != STATUS_OK) return NULL;
+    EVP_PKEY *key = parse_key(slice_of(file.text, file.size_bytes), path, err);
     small_file_close(&file);
     return key;
 }
@@ -128,11 +140,9 @@ static void order_chain(const X509 *leaf, STACK_OF(X509) * chain)
     }
 }
 
-bool pem_read_credentials(struct env *env, const char *cert_path, const char *key_path,
-                          struct pem_credentials *out, struct err *err)
+static bool find_leaf(struct pem_credentials *out, const char *cert_path, const char *key_path,
+                      struct err *err)
 {
-    *out = (struct pem_credentials){ .intermediates = pem_read_certificates(env, cert_path, err) };
-    if (out->intermediates != NULL) out->key = read_key(env, key_path, err);
     for (int i = 0; out->key != NULL && out->leaf == NULL && i < sk_X509_num(out->intermediates);
          i++)
         if (X509_check_private_key(sk_X509_value(out->intermediates, i), out->key) == 1)
@@ -146,6 +156,25 @@ bool pem_read_credentials(struct env *env, const char *cert_path, const char *ke
         err_set(err, "the key in %s does not belong to the certificate in %s", key_path, cert_path);
     pem_credentials_close(out);
     return false;
+}
+
+bool pem_read_credentials(struct env *env, const char *cert_path, const char *key_path,
+                          struct pem_credentials *out, struct err *err)
+{
+    *out = (struct pem_credentials){ .intermediates = pem_read_certificates(env, cert_path, err) };
+    if (out->intermediates != NULL) out->key = read_key(env, key_path, err);
+    return find_leaf(out, cert_path, key_path, err);
+}
+
+bool pem_parse_credentials(struct slice certificates, struct slice key, struct pem_credentials *out,
+                           struct err *err)
+{
+    static const char cert_name[] = "the client certificate file",
+                      key_name[] = "the client key file";
+    *out = (struct pem_credentials){ .intermediates =
+                                         pem_parse_certificates(certificates, cert_name, err) };
+    if (out->intermediates != NULL) out->key = parse_key(key, key_name, err);
+    return find_leaf(out, cert_name, key_name, err);
 }
 
 void pem_credentials_close(struct pem_credentials *c)

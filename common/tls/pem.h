@@ -10,6 +10,8 @@
 
 /* Returns all certificates of the file, at least one, or NULL. */
 STACK_OF(X509) * pem_read_certificates(struct env *env, const char *path, struct err *err);
+/* The same for text that is in memory. `path` names it in errors. */
+STACK_OF(X509) * pem_parse_certificates(struct slice text, const char *path, struct err *err);
 void pem_free_certificates(STACK_OF(X509) * certificates);
 
 struct pem_credentials {
@@ -21,6 +23,8 @@ struct pem_credentials {
 /* On failure, *out is zeroed. */
 bool pem_read_credentials(struct env *env, const char *cert_path, const char *key_path,
                           struct pem_credentials *out, struct err *err);
+bool pem_parse_credentials(struct slice certificates, struct slice key, struct pem_credentials *out,
+                           struct err *err);
 void pem_credentials_close(struct pem_credentials *c);
 /* Strict PEM, which other TLS libraries can read too. `first` or `others` may be NULL. */
 struct small_file pem_certificates_text(const X509 *first, const STACK_OF(X509) * others);

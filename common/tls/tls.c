@@ -321,6 +321,11 @@ static bool has_listener(const struct secure *s, const char *listener)
     return tls_contexts_listener(((const struct tls *)s)->contexts, listener) != NULL;
 }
 
+static bool check_profile(struct secure *s, const struct secure_profile *profile, struct err *err)
+{
+    return tls_profile_check(profile, env_wall_ms(((struct tls *)s)->opts.env), err);
+}
+
 enum status tls_open(const struct tls_opts *opts, struct tls **out, struct err *err)
 {
     static const struct secure_ops ops = {
@@ -329,6 +334,7 @@ enum status tls_open(const struct tls_opts *opts, struct tls **out, struct err *
         .connect = tls_handshake_connect,
         .cancel = tls_handshake_cancel,
         .stream_problem = tls_stream_problem,
+        .check_profile = check_profile,
     };
     /* Worker threads outlive main, and free their OpenSSL state only when they end. */
     OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);

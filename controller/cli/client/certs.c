@@ -62,6 +62,19 @@ bool certs_open(struct cli *cli)
     return false;
 }
 
+bool certs_open_for_source(struct cli *cli)
+{
+    static const struct tls_settings plaintext = { .mode = SECURE_OFF };
+    struct err err;
+    if (!certs_open(cli)) return false;
+    if (cli->opts->env->secure != NULL ||
+        tls_open(&(struct tls_opts){ .env = cli->opts->env, .settings = &plaintext }, &cli->tls,
+                 &err) == STATUS_OK)
+        return true;
+    cli_fail(cli, CLI_USAGE, "cannot set up TLS: %s", err.text);
+    return false;
+}
+
 static void on_closed(void *arg)
 {
     loop_over(arg);

@@ -15,7 +15,7 @@ struct sim_secure_stream {
     bool is_server;
     uint8_t received[MESSAGE_BYTES];
     size_t received_n;
-    struct sim_certificate theirs;
+    struct sim_certificate ours, theirs;
     bool owes_first_byte; /* of a plaintext connection; it is delivered with the next bytes */
     const struct env_stream_events *events;
     void *owner;
@@ -121,7 +121,7 @@ static void send_certificate(struct sim_secure_stream *s)
     list_init(&m->node);
     list_push_back(&writes, &m->node);
     m->bytes[0] = MARK;
-    memcpy(m->bytes + 1, &s->self->certificate, sizeof s->self->certificate);
+    memcpy(m->bytes + 1, &s->ours, sizeof s->ours);
     struct slice piece = slice_of(m->bytes, sizeof m->bytes);
     env_stream_write(s->transport, &m->write, &piece, 1, on_message_written);
 }
@@ -149,8 +149,9 @@ static const char *why_rejected(const struct sim_secure_stream *s)
     const struct secure_peer *peer = &s->theirs.identity;
     if (!s->is_server && s->handshake->host == NULL && !secure_peer_is_node(peer))
         return "it is not a node certificate";
-    if (peer->kind == SECURE_PEER_ANONYMOUS) return NULL;
-    if (s->theirs.ca != s->self->certificate.ca) return "it was not issued by a trusted CA";
+    if (peer->kind == SECURE_PEER_ANONYMOUS && s->handshake->profile == NULL) return NULL;
+    if (s->theirs.ca != s->ours.ca) return "it was not issued by a trusted CA";
+    if (s->handshake->profile != NULL) return NULL;
     if (s->handshake->listener != NULL && secure_peer_is_node(peer))
         return "Kafka listeners do not accept node certificates";
     if (secure->is_revoked != NULL && secure->is_revoked(secure->owner, peer->fingerprint))
@@ -202,6 +203,26 @@ static void on_handshake_end(void *owner, enum status why)
          "the peer closed the connection");
 }
 
+static struct sim_certificate certificate_of(const struct secure_profile *profile)
+{
+    struct sim_certificate c = { .identity.kind = profile->certificate.n > 0
+                                                      ? SECURE_PEER_USER
+                                                      : SECURE_PEER_ANONYMOUS };
+    char ca[16];
+    slice_to_text(profile->certificate, c.identity.name, sizeof c.identity.name);
+    slice_to_text(profile->ca, ca, sizeof ca);
+    c.ca = (uint32_t)strtoul(ca, NULL, 10);
+    return c;
+}
+
+static bool check_profile(struct secure *secure, const struct secure_profile *profile,
+                          struct err *err)
+{
+    if (profile->ca.n == 0 || certificate_of(profile).ca != 0) return true;
+    err_set(err, "the CA file contains no certificate");
+    return false;
+}
+
 static struct sim_secure_stream *begin(struct secure *secure, struct secure_handshake *h,
                                        struct env_stream *take_stream)
 {
@@ -220,6 +241,7 @@ static struct sim_secure_stream *begin(struct secure *secure, struct secure_hand
     s->transport = take_stream;
     s->self = (struct sim_secure *)secure;
     s->handshake = h;
+    s->ours = h->profile != NULL ? certificate_of(h->profile) : s->self->certificate;
     env_stream_own(take_stream, &events, s);
     env_stream_read_start(take_stream);
     return s;
@@ -255,8 +277,8 @@ static const char *stream_problem(const struct env_stream *stream)
 
 void sim_secure_install(struct sim_secure *s, struct env *env)
 {
-    static const struct secure_ops ops = { has_listener, start_accept, start_connect, cancel,
-                                           stream_problem };
+    static const struct secure_ops ops = { has_listener, start_accept,   start_connect,
+                                           cancel,       stream_problem, check_profile };
     s->secure = (struct secure){ .ops = &ops, .mode = s->secure.mode };
     env->secure = &s->secure;
 }

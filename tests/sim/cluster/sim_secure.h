@@ -2,6 +2,8 @@
  * that states the sender's certificate, and the bytes after it travel unchanged. Connections are
  * checked only at their handshake.
  *
+ * In a secure_profile, `ca` is the number of a CA in decimal, and `certificate` is a user's name.
+ *
  * The test owns the struct, keeps it in place while the process lives, and may change `secure.mode`
  * and `certificate` at any time. */
 #ifndef FLOTILLA_TESTS_SIM_CLUSTER_SIM_SECURE_H
