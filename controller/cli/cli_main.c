@@ -10,6 +10,8 @@ extern const struct command dlq_commands[];
 extern const struct command group_commands[];
 extern const struct command transaction_commands[];
 extern const struct command staged_commands[];
+extern const struct command mirror_commands[];
+extern const struct command migrate_commands[];
 extern const struct command user_commands[];
 extern const struct command acl_commands[];
 extern const struct command quota_commands[];
@@ -32,6 +34,8 @@ const struct command_group command_groups[] = {
       NULL },
     { "transaction", "Inspect and abort transactions", transaction_commands, NULL },
     { "staged", "Inspect, cancel and commit delayed and half messages", staged_commands, NULL },
+    { "mirror", "Copy another cluster's topics, groups and ACLs at the same offsets",
+      mirror_commands, NULL },
     { "user", "Manage the users that log in with a password", user_commands, NULL },
     { "acl", "Allow and deny operations, and explain decisions", acl_commands, NULL },
     { "quota", "Limit the throughput and connections of clients", quota_commands, NULL },
@@ -40,6 +44,7 @@ const struct command_group command_groups[] = {
     { "debug", "Collect information for troubleshooting", debug_commands, NULL },
     { NULL, "Write and read records (these commands have no subcommand)", record_commands,
       "records" },
+    { NULL, "Move to Flotilla (this command has no subcommand)", migrate_commands, "migration" },
     { NULL, "Work on this machine (these commands have no subcommand)", local_commands, "local" },
     { 0 },
 };

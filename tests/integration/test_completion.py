@@ -25,6 +25,9 @@ def first_column(*command):
     (["topic", "list", "-o", ""], ["table", "json"]),
     (["topic", "create", ""], []),
     (["nonsense", ""], []),
+    (["mi"], ["mirror", "migrate"]),
+    (["mirror", "p"], ["pause", "promote"]),
+    (["migrate", "--source-mechanism", "P"], ["PLAIN"]),
 ])
 def test_candidates(words, candidates):
     assert first_column(build_bin() / "flotilla", "complete", "--", *words) == candidates

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "common/base/assert.h"
-#include "common/tls/keystore.h"
 
 enum { STORES = 3 };
 
@@ -29,25 +28,25 @@ static bool is_world_readable(const char *path)
     return stat(path, &about) == 0 && S_ISREG(about.st_mode) && (about.st_mode & S_IROTH) != 0;
 }
 
-static bool load(struct cli *cli, struct command_config *c)
+bool command_config_read(struct cli *cli, const char *option, const char *path,
+                         struct client_properties *out)
 {
     struct small_file file;
     struct err err;
-    enum status s = small_file_read(cli->opts->env, c->path, SMALL_FILE_PUBLIC, &file, &err);
+    enum status s = small_file_read(cli->opts->env, path, SMALL_FILE_PUBLIC, &file, &err);
     if (s == STATUS_OK) {
-        s = client_properties_parse(slice_of(file.text, file.size_bytes), &c->properties, &err);
-        if (s != STATUS_OK) err_wrap(&err, "%s", c->path);
+        s = client_properties_parse(slice_of(file.text, file.size_bytes), out, &err);
+        if (s != STATUS_OK) err_wrap(&err, "%s", path);
     }
     small_file_close(&file);
     if (s != STATUS_OK) {
-        cli_fail(cli, CLI_USAGE, "--command-config: %s", err.text);
+        cli_fail(cli, CLI_USAGE, "--%s: %s", option, err.text);
         return false;
     }
-    if (c->properties.warning != NULL) cli_warn(cli, "%s: %s", c->path, c->properties.warning);
+    if (out->warning != NULL) cli_warn(cli, "%s: %s", path, out->warning);
     /* Unlike a password file, this one exists already, and Kafka's tools accept any mode. */
-    if (c->properties.has_secret && is_world_readable(c->path))
-        cli_warn(cli, "%s holds a secret, but every user can read it; run chmod o-rwx on it",
-                 c->path);
+    if (out->has_secret && is_world_readable(path))
+        cli_warn(cli, "%s holds a secret, but every user can read it; run chmod o-rwx on it", path);
     return true;
 }
 
@@ -61,7 +60,7 @@ bool command_config_get(struct cli *cli, const struct client_properties **out)
         struct command_config *c = arena_alloc(&cli->arena, sizeof *c);
         ASSERT(c != NULL);
         *c = (struct command_config){ .path = path };
-        if (!load(cli, c)) return false;
+        if (!command_config_read(cli, "command-config", path, &c->properties)) return false;
         cli->command_config = c;
     }
     *out = &cli->command_config->properties;
@@ -88,23 +87,37 @@ static bool copy_to_memory(struct command_config *c, const char *name, const str
     return false;
 }
 
-static bool fill_path(struct cli *cli, const struct client_store *from, enum keystore_part part,
-                      char path[TLS_PATH_SIZE])
+static const char *store_name(const struct client_store *store)
 {
-    struct small_file file = { 0 }, pem = { 0 };
-    struct err err;
-    if (from->setting == NULL || path[0] != '\0') return true;
-    bool ok = from->path == NULL || small_file_read(cli->opts->env, from->path, SMALL_FILE_PUBLIC,
-                                                    &file, &err) == STATUS_OK;
+    return store->path != NULL ? store->path : store->setting;
+}
+
+bool command_config_read_store(struct cli *cli, const struct client_store *from,
+                               enum keystore_part part, struct small_file *pem, struct err *err)
+{
+    struct small_file file = { 0 };
+    if (from->path != NULL &&
+        small_file_read(cli->opts->env, from->path, SMALL_FILE_PUBLIC, &file, err) != STATUS_OK)
+        return false;
     struct keystore store = {
         .content =
             from->path != NULL ? slice_of(file.text, file.size_bytes) : slice_of_text(from->pem),
-        .name = from->path != NULL ? from->path : from->setting,
+        .name = store_name(from),
         .password = from->password,
     };
-    ok = ok && keystore_to_pem(&store, part, &pem, &err) &&
-         copy_to_memory(cli->command_config, store.name, &pem, path, &err);
+    bool ok = keystore_to_pem(&store, part, pem, err);
     small_file_close(&file);
+    return ok;
+}
+
+static bool fill_path(struct cli *cli, const struct client_store *from, enum keystore_part part,
+                      char path[TLS_PATH_SIZE])
+{
+    struct small_file pem = { 0 };
+    struct err err;
+    if (from->setting == NULL || path[0] != '\0') return true;
+    bool ok = command_config_read_store(cli, from, part, &pem, &err) &&
+              copy_to_memory(cli->command_config, store_name(from), &pem, path, &err);
     small_file_close(&pem);
     if (!ok)
         cli_fail(cli, CLI_USAGE, "%s: %s: %s", cli->command_config->path, from->setting, err.text);

@@ -4,6 +4,7 @@
 #define FLOTILLA_CLI_COMMAND_CONFIG_H
 
 #include "common/config/client_properties.h"
+#include "common/tls/keystore.h"
 #include "common/tls/tls.h"
 #include "controller/cli/client/cli.h"
 
@@ -14,5 +15,12 @@ bool command_config_fill_tls(struct cli *cli, struct tls_files *files);
 /* Those paths name converted copies in memory. This puts the stores' own names into an error. */
 void command_config_name_stores(const struct cli *cli, struct err *err);
 void command_config_close(struct cli *cli);
+
+/* Reads any properties file, which --`option` names. Returns false after printing an error. */
+bool command_config_read(struct cli *cli, const char *option, const char *path,
+                         struct client_properties *out);
+/* Reads one of its stores, and converts it to PEM. */
+bool command_config_read_store(struct cli *cli, const struct client_store *from,
+                               enum keystore_part part, struct small_file *pem, struct err *err);
 
 #endif

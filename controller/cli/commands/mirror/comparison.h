@@ -1,0 +1,55 @@
+/* Compares what a read_committed consumer gets from one partition at the source and from its copy.
+ *
+ * The caller asks comparison_wants for each side, fetches there, and passes the response to
+ * comparison_feed, until the comparison is done. It holds at most one response of each side, and has
+ * no effects. */
+#ifndef FLOTILLA_CLI_MIRROR_COMPARISON_H
+#define FLOTILLA_CLI_MIRROR_COMPARISON_H
+
+#include "common/base/err.h"
+#include "common/base/siphash.h"
+#include "proto/gen/fetch.h"
+
+enum side { SIDE_SOURCE, SIDE_LOCAL, SIDES };
+
+struct comparison_opts {
+    int64_t start[SIDES]; /* nothing below the source's start is compared */
+    int64_t end[SIDES];   /* the local end is not above the source's */
+    bool is_compacted;
+    /* How many more keys may be remembered. Comparisons that run together share this count. */
+    size_t *keys_left;
+    struct siphash_secret secret;
+};
+
+struct offset_tally {
+    int64_t count, first_offset;
+};
+
+struct comparison_result {
+    int64_t records, bytes;      /* that are equal; `bytes` counts the source's batches */
+    struct offset_tally missing; /* only the source has them */
+    struct offset_tally extra;   /* only the copy has them */
+    struct offset_tally changed; /* the same offset holds different records */
+    struct offset_tally stale;   /* keys of a compacted topic whose latest values differ */
+    int64_t uncopied_offset;     /* the source's first record beyond the local end, or -1 */
+    struct err failure;          /* why the comparison is incomplete, or empty */
+};
+
+struct comparison;
+
+struct comparison *comparison_new(const struct comparison_opts *opts);
+void comparison_free(struct comparison *c);
+
+bool comparison_wants(const struct comparison *c, enum side side, int64_t *fetch_offset);
+/* Takes a partition's response without an error, and returns whether it brought progress. Reorders
+ * its aborted transactions. */
+bool comparison_feed(struct comparison *c, enum side side, const struct fetch_partition_result *p);
+/* The side has no batch between the wanted offset and its end. */
+void comparison_feed_end(struct comparison *c, enum side side);
+/* A log start has moved during the comparison. */
+void comparison_set_starts(struct comparison *c, const int64_t start[SIDES]);
+
+bool comparison_is_done(const struct comparison *c);
+const struct comparison_result *comparison_result(const struct comparison *c);
+
+#endif

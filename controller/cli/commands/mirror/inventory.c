@@ -1,0 +1,446 @@
+#include "controller/cli/commands/mirror/inventory.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/config/staging_topic.h"
+#include "common/security/acl.h"
+#include "controller/cli/commands/mirror/mirror_client.h"
+#include "proto/gen/api.h"
+#include "proto/gen/describe_configs.h"
+#include "proto/gen/describe_log_dirs.h"
+#include "proto/gen/describe_share_group_offsets.h"
+#include "proto/gen/list_groups.h"
+#include "proto/gen/list_offsets.h"
+#include "proto/gen/offset_fetch.h"
+#include "proto/kafka_error.h"
+#include "proto/mirror_selection.h"
+
+enum {
+    PAUSE_MS = 200,
+    PARTITIONS_PER_REQUEST = 5000,
+    TOPICS_PER_REQUEST = 200,
+    CONFIG_RESOURCE_TOPIC = 2,
+    CONFIG_SOURCE_DEFAULT = 5,
+    TIMESTAMP_OF_END = -1,
+    TIMESTAMP_OF_START = -2,
+};
+
+static void *allocate(struct arena *a, size_t n, size_t element_bytes)
+{
+    void *at = arena_array(a, n, element_bytes);
+    ASSERT(at != NULL);
+    return at;
+}
+
+/* Sends the request to any broker, and returns the response or NULL. */
+static void *ask_any(struct remote *r, int16_t api_key, int16_t version, const void *request,
+                     struct arena *a, struct err *err)
+{
+    struct remote_request q = { api_key, version, BROKERS_ANY, .request = request };
+    if (remote_ask(r, &q, a) != STATUS_OK) *err = q.err;
+    return q.response;
+}
+
+static bool is_accepted(const struct remote *r, int16_t error_code, struct slice message,
+                        struct err *err)
+{
+    if (error_code != 0) remote_explain(r, error_code, message, err);
+    return error_code == 0;
+}
+
+bool inventory_is_copied(const struct mirror_selection *selection,
+                         const struct metadata_topic_result *topic)
+{
+    return mirror_selects_topic(selection, topic->name) && !is_staging_topic(topic->topic_id) &&
+           !mirror_topic_is_internal(topic->name, topic->is_internal);
+}
+
+/* ---- offsets ---- */
+
+static int compare_items(const void *a, const void *b)
+{
+    const struct partition_offset *x = a, *y = b;
+    int order = slice_compare(x->topic, y->topic);
+    return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
+}
+
+static struct partition_offset *item_of(struct partition_offset *items, size_t n,
+                                        struct slice topic, int32_t partition)
+{
+    const struct partition_offset key = { .topic = topic, .partition = partition };
+    return n > 0 ? bsearch(&key, items, n, sizeof key, compare_items) : NULL;
+}
+
+static bool is_pending(const struct partition_offset *item)
+{
+    return item->offset < 0 && failure_is_passing(item->error_code);
+}
+
+static void fill_list_offsets(const struct remote *r, int32_t leader, enum offset_kind kind,
+                              const struct partition_offset *items, size_t n, struct arena *a,
+                              struct list_offsets_request *q)
+{
+    struct list_offsets_partition *partitions = allocate(a, n, sizeof *partitions);
+    struct list_offsets_topic *topic = NULL;
+    *q =
+        (struct list_offsets_request){ .replica_id = -1, .isolation_level = kind == OFFSET_STABLE };
+    q->topics.at = allocate(a, n, sizeof *q->topics.at);
+    for (const struct partition_offset *item = items; item < items + n; item++) {
+        if (!is_pending(item) || remote_leader(r, item->topic, item->partition) != leader) continue;
+        if (topic == NULL || !slice_equal(topic->name, item->topic)) {
+            topic = &q->topics.at[q->topics.n++];
+            *topic =
+                (struct list_offsets_topic){ .name = item->topic, .partitions.at = partitions };
+        }
+        *partitions++ = (struct list_offsets_partition){
+            .index = item->partition,
+            .current_leader_epoch = -1,
+            .timestamp = kind == OFFSET_START ? TIMESTAMP_OF_START : TIMESTAMP_OF_END,
+        };
+        topic->partitions.n++;
+    }
+}
+
+static void list_offsets_at(struct remote *r, int32_t leader, enum offset_kind kind,
+                            struct partition_offset *items, size_t n)
+{
+    struct list_offsets_request request;
+    struct remote_request q = { API_LIST_OFFSETS, 5, leader, .request = &request };
+    struct arena arena;
+    arena_init(&arena, MIRROR_ARENA_BYTES);
+    fill_list_offsets(r, leader, kind, items, n, &arena, &request);
+    if (request.topics.n > 0) remote_start(r, &q, &arena);
+    remote_wait(r);
+    const struct list_offsets_response *response = q.response;
+    for (uint32_t i = 0; response != NULL && i < response->topics.n; i++) {
+        const struct list_offsets_topic_result *t = &response->topics.at[i];
+        for (uint32_t j = 0; j < t->partitions.n; j++) {
+            const struct list_offsets_partition_result *p = &t->partitions.at[j];
+            struct partition_offset *item = item_of(items, n, t->name, p->index);
+            if (item == NULL || (p->error_code == 0 && p->offset < 0)) continue;
+            item->error_code = p->error_code;
+            item->offset = p->error_code == 0 ? p->offset : -1;
+        }
+    }
+    arena_close(&arena);
+}
+
+void inventory_offsets(struct remote *r, enum offset_kind kind, struct partition_offset *items,
+                       size_t n)
+{
+    struct loop *loop = &r->cli->loop;
+    uint64_t until_ms = loop_now_ms(loop) + r->cli->timeout_ms;
+    struct err ignored;
+    for (size_t i = 0; i < n; i++) {
+        items[i].offset = -1;
+        items[i].error_code = KAFKA_LEADER_NOT_AVAILABLE;
+    }
+    for (;;) {
+        for (size_t first = 0; first < n; first += PARTITIONS_PER_REQUEST) {
+            size_t count = n - first < PARTITIONS_PER_REQUEST ? n - first : PARTITIONS_PER_REQUEST;
+            for (uint32_t b = 0; b < r->metadata.brokers.n; b++)
+                list_offsets_at(r, r->metadata.brokers.at[b].node_id, kind, items + first, count);
+        }
+        size_t answered = 0;
+        while (answered < n && !is_pending(&items[answered])) answered++;
+        if (answered == n || loop_now_ms(loop) >= until_ms) return;
+        loop_sleep(loop, PAUSE_MS);
+        remote_refresh(r, &ignored);
+    }
+}
+
+static void take_sizes(const struct describe_log_dirs_result *directory,
+                       struct partition_offset *items, size_t n)
+{
+    for (uint32_t i = 0; i < directory->topics.n; i++) {
+        const struct describe_log_dirs_topic_result *t = &directory->topics.at[i];
+        for (uint32_t j = 0; j < t->partitions.n; j++) {
+            struct partition_offset *item = item_of(items, n, t->name, t->partitions.at[j].index);
+            if (item != NULL && t->partitions.at[j].size_bytes > item->offset)
+                item->offset = t->partitions.at[j].size_bytes;
+        }
+    }
+}
+
+bool inventory_sizes(struct remote *r, struct partition_offset *items, size_t n, struct err *err)
+{
+    struct describe_log_dirs_request request = { .topics.is_null = true };
+    err_set(err, "%s does not report them; its user needs Describe on the cluster", r->name);
+    for (size_t i = 0; i < n; i++) items[i].offset = -1;
+    for (uint32_t b = 0; b < r->metadata.brokers.n; b++) {
+        struct remote_request q = { API_DESCRIBE_LOG_DIRS, 4, r->metadata.brokers.at[b].node_id,
+                                    .request = &request };
+        struct arena arena;
+        arena_init(&arena, MIRROR_ARENA_BYTES);
+        remote_start(r, &q, &arena);
+        remote_wait(r);
+        const struct describe_log_dirs_response *response = q.response;
+        if (response == NULL) *err = q.err;
+        for (uint32_t i = 0; response != NULL && i < response->results.n; i++)
+            take_sizes(&response->results.at[i], items, n);
+        arena_close(&arena);
+    }
+    for (size_t i = 0; i < n; i++)
+        if (items[i].offset < 0) return false;
+    return true;
+}
+
+/* ---- settings ---- */
+
+static struct slice keep(struct arena *a, struct slice text)
+{
+    struct slice copy = arena_slice(a, text);
+    ASSERT(slice_is_null(copy) == slice_is_null(text));
+    return copy;
+}
+
+static void take_settings(const struct describe_configs_result *result, struct arena *a,
+                          struct topic_settings *item)
+{
+    item->failure = NULL;
+    item->at = allocate(a, result->configs.n, sizeof *item->at);
+    for (item->n = 0; item->n < result->configs.n; item->n++) {
+        const struct describe_configs_config *c = &result->configs.at[item->n];
+        const struct topic_option *known = topic_option_find(c->name);
+        item->at[item->n] = (struct source_setting){
+            .name = known != NULL ? slice_of_text(known->name) : keep(a, c->name),
+            .value = keep(a, c->value),
+            .is_default = c->source == CONFIG_SOURCE_DEFAULT,
+        };
+    }
+}
+
+static void read_settings(struct remote *r, struct topic_settings *items, size_t n, struct arena *a)
+{
+    struct describe_configs_resource resources[TOPICS_PER_REQUEST];
+    struct describe_configs_request request = { .resources = { .at = resources,
+                                                               .n = (uint32_t)n } };
+    struct err err = { "the response leaves the topic out" };
+    struct arena scratch;
+    for (size_t i = 0; i < n; i++)
+        resources[i] = (struct describe_configs_resource){ .type = CONFIG_RESOURCE_TOPIC,
+                                                           .name = items[i].topic,
+                                                           .keys.is_null = true };
+    arena_init(&scratch, MIRROR_ARENA_BYTES);
+    const struct describe_configs_response *response =
+        ask_any(r, API_DESCRIBE_CONFIGS, 4, &request, &scratch, &err);
+    const char *unanswered = arena_printf(a, "%s", err.text);
+    for (struct topic_settings *item = items; item < items + n; item++) {
+        *item = (struct topic_settings){ .topic = item->topic, .failure = unanswered };
+        for (uint32_t i = 0; response != NULL && i < response->results.n; i++) {
+            const struct describe_configs_result *result = &response->results.at[i];
+            if (!slice_equal(result->name, item->topic)) continue;
+            if (is_accepted(r, result->error_code, SLICE_NULL, &err))
+                take_settings(result, a, item);
+            else
+                item->failure = arena_printf(a, "%s", err.text);
+        }
+    }
+    arena_close(&scratch);
+}
+
+void inventory_settings(struct remote *r, struct topic_settings *items, size_t n, struct arena *a)
+{
+    for (size_t first = 0; first < n; first += TOPICS_PER_REQUEST)
+        read_settings(r, items + first,
+                      n - first < TOPICS_PER_REQUEST ? n - first : TOPICS_PER_REQUEST, a);
+}
+
+struct slice inventory_setting(const struct topic_settings *settings, const char *name)
+{
+    for (size_t i = 0; i < settings->n; i++)
+        if (slice_equal_text(settings->at[i].name, name)) return settings->at[i].value;
+    return SLICE_NULL;
+}
+
+struct topic_config inventory_config(const struct topic_settings *settings)
+{
+    struct topic_config config = topic_config_default();
+    for (size_t i = 0; i < settings->n; i++)
+        if (!slice_is_null(settings->at[i].value))
+            topic_config_apply(&config, settings->at[i].name, settings->at[i].value);
+    return config;
+}
+
+/* ---- groups ---- */
+
+static int compare_groups(const void *a, const void *b)
+{
+    return slice_compare(((const struct listed_group *)a)->id,
+                         ((const struct listed_group *)b)->id);
+}
+
+static const struct list_groups_response *list_groups_at(struct remote *r, int32_t node_id,
+                                                         struct arena *a, struct err *err)
+{
+    struct loop *loop = &r->cli->loop;
+    struct list_groups_request request = { 0 };
+    struct remote_request q = { API_LIST_GROUPS, 5, node_id, .request = &request };
+    for (uint64_t until_ms = loop_now_ms(loop) + r->cli->timeout_ms;; loop_sleep(loop, PAUSE_MS)) {
+        if (remote_ask(r, &q, a) != STATUS_OK) {
+            *err = q.err;
+            return NULL;
+        }
+        const struct list_groups_response *response = q.response;
+        if (is_accepted(r, response->error_code, SLICE_NULL, err)) return response;
+        if (response->error_code != KAFKA_COORDINATOR_LOAD_IN_PROGRESS ||
+            loop_now_ms(loop) >= until_ms)
+            return NULL;
+    }
+}
+
+/* The groups of a partition without a leader are listed by no broker. */
+static bool has_all_coordinators(const struct remote *r, struct err *err)
+{
+    const struct metadata_topic_result *t = remote_topic(r, slice_of_text("__consumer_offsets"));
+    for (uint32_t i = 0; t != NULL && i < t->partitions.n; i++) {
+        if (t->partitions.at[i].leader_id >= 0) continue;
+        err_set(err, "%s: partition %u of __consumer_offsets has no leader", r->name, i);
+        return false;
+    }
+    return true;
+}
+
+bool inventory_groups(struct remote *r, struct arena *a, struct listed_groups *out, struct err *err)
+{
+    *out = (struct listed_groups){ 0 };
+    if (remote_refresh(r, err) != STATUS_OK || !has_all_coordinators(r, err)) return false;
+    for (uint32_t b = 0; b < r->metadata.brokers.n; b++) {
+        int32_t node_id = r->metadata.brokers.at[b].node_id;
+        const struct list_groups_response *response = list_groups_at(r, node_id, a, err);
+        if (response == NULL) return false;
+        struct listed_group *all = allocate(a, out->n + response->groups.n, sizeof *all);
+        if (out->n > 0) memcpy(all, out->at, out->n * sizeof *all);
+        out->at = all;
+        for (uint32_t i = 0; i < response->groups.n; i++)
+            all[out->n++] = (struct listed_group){ response->groups.at[i].group_id,
+                                                   response->groups.at[i].group_type, node_id };
+    }
+    if (out->n > 1) qsort(out->at, out->n, sizeof *out->at, compare_groups);
+    return true;
+}
+
+const struct listed_group *inventory_group(const struct listed_groups *groups, struct slice id)
+{
+    const struct listed_group key = { .id = id };
+    return groups->n > 0 ? bsearch(&key, groups->at, groups->n, sizeof key, compare_groups) : NULL;
+}
+
+static void set_offset(json_t *offsets, struct slice topic, int32_t partition, int64_t offset)
+{
+    char key[LIMIT_TOPIC_NAME + 16];
+    if (offset < 0 || !topic_name_is_valid(topic)) return;
+    snprintf(key, sizeof key, "%.*s/%d", (int)topic.n, (const char *)topic.at, partition);
+    json_object_set_new(offsets, key, json_integer(offset));
+}
+
+/* Both return the first error code that the response has. */
+static int16_t take_committed(const struct offset_fetch_response *response, json_t *offsets)
+{
+    for (uint32_t i = 0; i < response->topics.n; i++) {
+        const struct offset_fetch_topic_result *t = &response->topics.at[i];
+        for (uint32_t j = 0; j < t->partitions.n; j++) {
+            const struct offset_fetch_partition_result *p = &t->partitions.at[j];
+            if (p->error_code != 0) return p->error_code;
+            set_offset(offsets, t->name, p->partition_index, p->committed_offset);
+        }
+    }
+    return response->error_code;
+}
+
+static int16_t take_share_starts(const struct describe_share_group_offsets_response *response,
+                                 json_t *offsets)
+{
+    if (response->groups.n != 1) return KAFKA_UNKNOWN_SERVER_ERROR;
+    const struct describe_share_group_offsets_group_result *g = response->groups.at;
+    for (uint32_t i = 0; i < g->topics.n; i++) {
+        for (uint32_t j = 0; j < g->topics.at[i].partitions.n; j++) {
+            const struct describe_share_group_offsets_partition_result *p =
+                &g->topics.at[i].partitions.at[j];
+            if (p->error_code != 0) return p->error_code;
+            set_offset(offsets, g->topics.at[i].name, p->index, p->start_offset);
+        }
+    }
+    return g->error_code;
+}
+
+json_t *inventory_group_offsets(struct remote *r, const struct listed_group *group, struct err *err)
+{
+    struct offset_fetch_request committed = { .group_id = group->id, .topics.is_null = true };
+    struct describe_share_group_offsets_group one = { .group_id = group->id,
+                                                      .topics.is_null = true };
+    struct describe_share_group_offsets_request starts = { .groups = { .at = &one, .n = 1 } };
+    struct remote_request q = { API_OFFSET_FETCH, 7, group->coordinator, .request = &committed };
+    bool is_share = slice_equal_text(group->type, "share");
+    if (is_share)
+        q = (struct remote_request){ API_DESCRIBE_SHARE_GROUP_OFFSETS, 1, group->coordinator,
+                                     .request = &starts };
+    struct arena arena;
+    json_t *offsets = json_object();
+    arena_init(&arena, MIRROR_ARENA_BYTES);
+    remote_start(r, &q, &arena);
+    remote_wait(r);
+    bool ok = q.status == STATUS_OK;
+    if (ok)
+        ok = is_accepted(r,
+                         (is_share ? take_share_starts(q.response, offsets)
+                                   : take_committed(q.response, offsets)),
+                         SLICE_NULL, err);
+    else
+        err_set(err, "%s: %s", r->name, q.err.text);
+    arena_close(&arena);
+    if (ok) return offsets;
+    json_decref(offsets);
+    return NULL;
+}
+
+/* ---- access ---- */
+
+bool inventory_acls(struct remote *r, struct arena *a, struct describe_acls_response *out,
+                    struct err *err)
+{
+    struct describe_acls_request request = { .resource_type = ACL_RESOURCE_ANY,
+                                             .pattern_type = ACL_PATTERN_ANY,
+                                             .operation = ACL_OP_ANY,
+                                             .permission = ACL_PERMISSION_ANY };
+    const struct describe_acls_response *response =
+        ask_any(r, API_DESCRIBE_ACLS, 3, &request, a, err);
+    if (response == NULL) return false;
+    *out = *response;
+    return out->error_code == KAFKA_SECURITY_DISABLED ||
+           is_accepted(r, out->error_code, out->error_message, err);
+}
+
+bool inventory_quotas(struct remote *r, struct arena *a,
+                      struct describe_client_quotas_response *out, struct err *err)
+{
+    struct describe_client_quotas_request request = { 0 };
+    const struct describe_client_quotas_response *response =
+        ask_any(r, API_DESCRIBE_CLIENT_QUOTAS, 1, &request, a, err);
+    if (response == NULL) return false;
+    *out = *response;
+    return is_accepted(r, out->error_code, out->error_message, err);
+}
+
+json_t *inventory_users(struct remote *r, struct err *err)
+{
+    struct describe_user_scram_credentials_request request = { .users.is_null = true };
+    struct arena arena;
+    json_t *users = NULL;
+    arena_init(&arena, MIRROR_ARENA_BYTES);
+    const struct describe_user_scram_credentials_response *response =
+        ask_any(r, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, &request, &arena, err);
+    if (response != NULL && is_accepted(r, response->error_code, response->error_message, err))
+        users = json_object();
+    for (uint32_t i = 0; users != NULL && i < response->results.n; i++) {
+        const struct describe_user_scram_credentials_result *user = &response->results.at[i];
+        json_int_t mechanisms = 0;
+        for (uint32_t j = 0; j < user->credentials.n; j++)
+            mechanisms |= 1 << (user->credentials.at[j].mechanism & 7);
+        json_object_setn_new_nocheck(users, (const char *)user->user.at, user->user.n,
+                                     json_integer(mechanisms));
+    }
+    arena_close(&arena);
+    return users;
+}

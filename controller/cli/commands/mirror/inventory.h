@@ -1,0 +1,81 @@
+/* Reads what a cluster holds besides records: offsets, settings, groups, ACLs, quotas and users.
+ *
+ * Results are allocated in the arena. A function that returns false has explained why in `err`. */
+#ifndef FLOTILLA_CLI_MIRROR_INVENTORY_H
+#define FLOTILLA_CLI_MIRROR_INVENTORY_H
+
+#include "common/config/mirror_settings.h"
+#include "controller/cli/commands/mirror/remote.h"
+#include "proto/gen/describe_acls.h"
+#include "proto/gen/describe_client_quotas.h"
+#include "proto/gen/describe_user_scram_credentials.h"
+#include "proto/gen/mirror_tables.h"
+
+/* Whether a mirror with this selection copies the source's topic. */
+bool inventory_is_copied(const struct mirror_selection *selection,
+                         const struct metadata_topic_result *topic);
+
+/* ---- offsets ---- */
+
+struct partition_offset {
+    struct slice topic;
+    int32_t partition;
+    /* Results. */
+    int64_t offset; /* -1 if no leader has given it */
+    int16_t error_code;
+};
+
+enum offset_kind { OFFSET_START, OFFSET_STABLE, OFFSET_END };
+
+/* `items` is ordered by topic and partition. New leaders are followed until the command's timeout. */
+void inventory_offsets(struct remote *r, enum offset_kind kind, struct partition_offset *items,
+                       size_t n);
+/* Sets each `offset` to the size of the partition's largest replica, in bytes. */
+bool inventory_sizes(struct remote *r, struct partition_offset *items, size_t n, struct err *err);
+
+/* ---- settings ---- */
+
+struct topic_settings {
+    struct slice topic;
+    /* Results. */
+    const char *failure; /* NULL if they were read */
+    struct source_setting *at;
+    size_t n;
+};
+
+void inventory_settings(struct remote *r, struct topic_settings *items, size_t n, struct arena *a);
+/* A null slice if the topic has no such setting. */
+struct slice inventory_setting(const struct topic_settings *settings, const char *name);
+struct topic_config inventory_config(const struct topic_settings *settings);
+
+/* ---- groups ---- */
+
+struct listed_group {
+    struct slice id, type; /* the type is empty before Kafka 3.8 */
+    int32_t coordinator;
+};
+
+struct listed_groups {
+    struct listed_group *at; /* ordered by id */
+    size_t n;
+};
+
+bool inventory_groups(struct remote *r, struct arena *a, struct listed_groups *out,
+                      struct err *err);
+const struct listed_group *inventory_group(const struct listed_groups *groups, struct slice id);
+/* An object that maps "TOPIC/PARTITION" to the committed offset, or NULL after a failure. */
+json_t *inventory_group_offsets(struct remote *r, const struct listed_group *group,
+                                struct err *err);
+
+/* ---- access ---- */
+
+/* A cluster without an authorizer has no ACLs, and the error code SECURITY_DISABLED. */
+bool inventory_acls(struct remote *r, struct arena *a, struct describe_acls_response *out,
+                    struct err *err);
+/* A cluster that is too old to list them: false, and `err` says so. */
+bool inventory_quotas(struct remote *r, struct arena *a,
+                      struct describe_client_quotas_response *out, struct err *err);
+/* An object that maps each user to a bit set of its SCRAM mechanisms, or NULL after a failure. */
+json_t *inventory_users(struct remote *r, struct err *err);
+
+#endif

@@ -1,0 +1,517 @@
+/* flotilla mirror ...: creates, shows, changes and ends mirrors. */
+#include <stdlib.h>
+
+#include "controller/cli/client/confirm.h"
+#include "controller/cli/commands/mirror/mirror_client.h"
+#include "controller/cli/commands/mirror/mirror_view.h"
+#include "controller/cli/commands/mirror/mirror_wait.h"
+#include "controller/cli/commands/mirror/source_options.h"
+#include "controller/cli/commands/mirror/verify.h"
+#include "proto/mirror_selection.h"
+
+static const char *name_of(const struct cli *cli)
+{
+    return args_positional(cli->args, 0);
+}
+
+/* A request for the mirror and the topics that the arguments name. */
+static struct alter_mirror_request request_of(struct cli *cli, enum alter_mirror_action action)
+{
+    const struct args *args = cli->args;
+    struct alter_mirror_request q = mirror_request(cli, action, name_of(cli));
+    q.topics.at = arena_array(&cli->arena, args->positionals_n, sizeof *q.topics.at);
+    for (size_t i = 1; i < args->positionals_n; i++)
+        q.topics.at[q.topics.n++] = slice_of_text(args_positional(args, i));
+    return q;
+}
+
+/* `effect` completes the sentence "3 topics ...". */
+static int show_change(struct cli *cli, const struct string_array *changed, const char *effect)
+{
+    json_t *tree = json_pack("{s:o, s:o}", "mirror", show_text(slice_of_text(name_of(cli))),
+                             "topics", mirror_view_strings(changed));
+    return cli_done(cli, tree, "mirror %s: %u topic%s %s\n", name_of(cli), changed->n,
+                    changed->n == 1 ? "" : "s", effect);
+}
+
+static int alter_and_show(struct cli *cli, const struct alter_mirror_request *q, const char *effect)
+{
+    struct string_array changed;
+    int result = mirror_alter(cli, q, &changed);
+    return result != CLI_DONE ? result : show_change(cli, &changed, effect);
+}
+
+static int show_summary(struct cli *cli, const char *sentence)
+{
+    struct describe_mirrors_mirror m;
+    if (!cli->is_json) return cli_done(cli, NULL, "%s\n", sentence);
+    int result = mirror_describe(cli, name_of(cli), MIRROR_TOPICS, &cli->arena, &m);
+    return result != CLI_DONE ? result : cli_show(cli, mirror_view_summary(&m), NULL);
+}
+
+static int count_given(const struct args *args, const char *a, const char *b, const char *c)
+{
+    return args_has(args, a) + args_has(args, b) + args_has(args, c);
+}
+
+/* ---- create and update ---- */
+
+static int run_create(struct cli *cli, const struct args *args)
+{
+    struct alter_mirror_request q;
+    const char *name = name_of(cli);
+    struct kafka_source *source = source_options_read(cli, args_positional(args, 1), NULL);
+    if (source == NULL) return CLI_USAGE;
+    int result = mirror_creation_read(cli, name, source, &q);
+    q.is_reverse = args_has(args, "reverse");
+    if (result == CLI_DONE) result = mirror_alter(cli, &q, NULL);
+    kafka_source_free(source);
+    if (result == CLI_DONE && args_has(args, "wait"))
+        result = mirror_wait(cli, name, MIRROR_CAUGHT_UP, &(struct progress){ 0 });
+    if (result != CLI_DONE) return result;
+    return show_summary(cli, args_has(args, "wait")
+                                 ? arena_printf(&cli->arena,
+                                                "created mirror %s, which has caught up", name)
+                                 : arena_printf(&cli->arena,
+                                                "created mirror %s; see flotilla mirror status %s",
+                                                name, name));
+}
+
+/* The stored secrets cannot be read back, so a new source must be complete. */
+static int check_nothing_dropped(struct cli *cli, const struct describe_mirrors_mirror *m,
+                                 const struct kafka_source *source)
+{
+    const char *dropped = m->uses_tls && !source->uses_tls       ? "TLS"
+                          : m->user.n > 0 && source->user.n == 0 ? "a login"
+                          : m->has_client_certificate && source->certificate.n == 0
+                              ? "a client certificate"
+                              : NULL;
+    if (dropped == NULL || args_has(cli->args, "force")) return CLI_DONE;
+    return cli_fail(cli, CLI_USAGE,
+                    "mirror %s uses %s, but these options do not. They replace all of the source's "
+                    "settings, so give those again (--force drops it)",
+                    name_of(cli), dropped);
+}
+
+static int update_with_source(struct cli *cli, const struct describe_mirrors_mirror *m,
+                              struct alter_mirror_request q)
+{
+    struct kafka_source *source = source_options_read(cli, args_text(cli->args, "source", NULL),
+                                                      arena_text(&cli->arena, m->bootstrap));
+    if (source == NULL) return CLI_USAGE;
+    struct mirror_source stored = mirror_source_of(source);
+    q.source = &stored;
+    int result = check_nothing_dropped(cli, m, source);
+    if (result == CLI_DONE) result = mirror_alter(cli, &q, NULL);
+    kafka_source_free(source);
+    return result;
+}
+
+static int run_update(struct cli *cli, const struct args *args)
+{
+    struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_UPDATE);
+    struct describe_mirrors_mirror m;
+    bool has_source = args_has(args, "source") || source_options_are_given(args);
+    if (!has_source && !mirror_selection_is_given(args) && !args_has(args, "rate"))
+        return cli_fail(cli, CLI_USAGE, "nothing to change; see flotilla mirror update --help");
+    int result = mirror_rate_read(cli, &q.bytes_per_second);
+    if (result == CLI_DONE)
+        result = mirror_describe(cli, name_of(cli), MIRROR_TOPICS, &cli->arena, &m);
+    if (result == CLI_DONE) result = mirror_selection_read(cli, &m.selection);
+    if (result != CLI_DONE) return result;
+    if (mirror_selection_is_given(args)) q.selection = &m.selection;
+    result = has_source ? update_with_source(cli, &m, q) : mirror_alter(cli, &q, NULL);
+    if (result != CLI_DONE) return result;
+    return show_summary(cli, arena_printf(&cli->arena, "updated mirror %s", name_of(cli)));
+}
+
+/* ---- list and status ---- */
+
+static int run_list(struct cli *cli, const struct args *args)
+{
+    struct describe_mirrors_mirror_array all;
+    struct err err;
+    if (cli_controllers(cli) == NULL) return CLI_USAGE;
+    int result = mirrors_describe_quietly(cli, NULL, MIRROR_TOPICS, &cli->arena, &all, &err);
+    if (result != CLI_DONE) return cli_fail(cli, (enum cli_exit)result, "%s", err.text);
+    json_t *rows = json_array();
+    for (uint32_t i = 0; i < all.n; i++)
+        json_array_append_new(rows, mirror_view_summary(&all.at[i]));
+    if (cli->is_json) return cli_show(cli, rows, NULL);
+    char *text = mirror_view_list_text(rows);
+    json_decref(rows);
+    return cli_print(cli, text);
+}
+
+static int show_status(struct cli *cli, const struct describe_mirrors_mirror *m)
+{
+    json_t *tree = mirror_view_tree(m);
+    if (cli->is_json) return cli_show(cli, tree, NULL);
+    char *text = mirror_view_text(tree);
+    json_decref(tree);
+    return cli_print(cli, text);
+}
+
+static int run_status(struct cli *cli, const struct args *args)
+{
+    struct describe_mirrors_mirror m;
+    struct arena arena;
+    struct err problem;
+    unsigned details = MIRROR_GROUPS | (args_has(args, "partitions") ? MIRROR_PARTITIONS : 0);
+    if (cli_controllers(cli) == NULL) return CLI_USAGE;
+    int result = args_has(args, "wait")
+                     ? mirror_wait(cli, name_of(cli), MIRROR_CAUGHT_UP, &(struct progress){ 0 })
+                     : CLI_DONE;
+    if (result != CLI_DONE) return result;
+    arena_init(&arena, MIRROR_ARENA_BYTES);
+    result = mirror_describe(cli, name_of(cli), details, &arena, &m);
+    if (result == CLI_DONE) result = show_status(cli, &m);
+    if (result == CLI_DONE && args_has(args, "check") && mirror_view_has_problem(&m, &problem))
+        result = cli_fail(cli, CLI_FAILED, "%s", problem.text);
+    arena_close(&arena);
+    return result;
+}
+
+/* ---- pause and resume ---- */
+
+static int run_pause(struct cli *cli, const struct args *args)
+{
+    struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_PAUSE);
+    return alter_and_show(cli, &q, "paused");
+}
+
+static int run_resume(struct cli *cli, const struct args *args)
+{
+    struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_RESUME);
+    if (count_given(args, "keep", "recopy", "from") > 1)
+        return cli_fail(cli, CLI_USAGE, "--keep, --recopy and --from exclude each other");
+    if (args_has(args, "from") && q.topics.n != 1)
+        return cli_fail(cli, CLI_USAGE, "--from needs exactly one TOPIC");
+    if (args_has(args, "partition") && !args_has(args, "from"))
+        return cli_fail(cli, CLI_USAGE, "--partition needs --from");
+    q.repair = args_has(args, "keep")     ? ALTER_MIRROR_REPAIR_KEEP
+               : args_has(args, "recopy") ? ALTER_MIRROR_REPAIR_RECOPY
+               : args_has(args, "from")   ? ALTER_MIRROR_REPAIR_SKIP
+                                          : ALTER_MIRROR_REPAIR_NONE;
+    q.partition = (int32_t)args_number(args, "partition", -1);
+    q.offset = args_number(args, "from", -1);
+    if (args_has(args, "recopy") &&
+        !confirm(cli, "Delete the blocked topics' records here, and copy them again?"))
+        return CLI_FAILED;
+    return alter_and_show(cli, &q, args_has(args, "recopy") ? "will be copied again" : "resumed");
+}
+
+/* ---- promote and failover ---- */
+
+static int take_over_groups(struct cli *cli, struct alter_mirror_request *q)
+{
+    if (q->topics.n > 0) return cli_fail(cli, CLI_USAGE, "--group cannot be combined with a TOPIC");
+    q->action = ALTER_MIRROR_ACTION_TAKE_OVER_GROUPS;
+    q->groups = mirror_option_list(cli, "group");
+    if (q->groups.n == 0) return cli_fail(cli, CLI_USAGE, "--group is empty");
+    int result = mirror_alter(cli, q, NULL);
+    if (result != CLI_DONE) return result;
+    return cli_done(cli,
+                    json_pack("{s:o, s:o}", "mirror", show_text(q->name), "groups",
+                              mirror_view_strings(&q->groups)),
+                    "mirror %s: these groups no longer wait for the source\n", name_of(cli));
+}
+
+static int run_promote(struct cli *cli, const struct args *args)
+{
+    struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_PROMOTE);
+    struct string_array changed;
+    if (count_given(args, "hold", "cancel", "group") + args_has(args, "wait") > 1)
+        return cli_fail(cli, CLI_USAGE, "--hold, --cancel, --group and --wait exclude each other");
+    if (args_has(args, "group")) return take_over_groups(cli, &q);
+    if (args_has(args, "cancel")) {
+        q.action = ALTER_MIRROR_ACTION_CANCEL_PROMOTION;
+        return alter_and_show(cli, &q, "no longer promoting");
+    }
+    if (args_has(args, "hold")) {
+        q.action = ALTER_MIRROR_ACTION_HOLD;
+        return alter_and_show(cli, &q, "held; producers retry until flotilla mirror promote");
+    }
+    if (!confirm(cli, "End the copying for good, as soon as the source's producers have stopped?"))
+        return CLI_FAILED;
+    if (!args_has(args, "wait"))
+        return alter_and_show(cli, &q, "will be promoted once the source has stood still for 10 s");
+    int result = mirror_alter(cli, &q, &changed);
+    if (result == CLI_DONE)
+        result = mirror_wait(cli, name_of(cli), MIRROR_PROMOTED,
+                             &(struct progress){ .topics = q.topics });
+    return result != CLI_DONE ? result : show_change(cli, &changed, "promoted");
+}
+
+static json_t *failover_rows(const struct describe_mirrors_mirror *m,
+                             const struct string_array *patterns)
+{
+    json_t *rows = json_array();
+    for (const struct describe_mirrors_topic *t = m->topics.at; t < m->topics.at + m->topics.n;
+         t++) {
+        if (!t->is_failover || (patterns->n > 0 && !mirror_patterns_match(patterns, t->name)))
+            continue;
+        for (uint32_t i = 0; i < t->partitions.n; i++) {
+            const struct describe_mirrors_partition *p = &t->partitions.at[i];
+            json_array_append_new(rows, json_pack("{s:o, s:i, s:o, s:o}", "topic",
+                                                  show_text(t->name), "partition", p->partition,
+                                                  "end_offset", show_id(p->end_offset),
+                                                  "lag_offsets", show_id(p->lag_offsets)));
+        }
+    }
+    return rows;
+}
+
+static int run_failover(struct cli *cli, const struct args *args)
+{
+    static const struct column columns[] = {
+        { "TOPIC", "topic", COLUMN_TEXT },
+        { "PARTITION", "partition", COLUMN_NUMBER },
+        { "WRITABLE FROM", "end_offset", COLUMN_NUMBER },
+        { "LAST KNOWN LAG", "lag_offsets", COLUMN_NUMBER },
+        { 0 },
+    };
+    struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_FAILOVER);
+    struct describe_mirrors_mirror m;
+    struct arena arena;
+    if (!confirm(cli, "End the copying now? Records that are not here yet will not be copied."))
+        return CLI_FAILED;
+    int result = mirror_alter(cli, &q, NULL);
+    if (result == CLI_DONE)
+        result = mirror_wait(cli, name_of(cli), MIRROR_PROMOTED,
+                             &(struct progress){ .topics = q.topics });
+    if (result != CLI_DONE) return result;
+    arena_init(&arena, MIRROR_ARENA_BYTES);
+    result = mirror_describe(cli, name_of(cli), MIRROR_PARTITIONS, &arena, &m);
+    if (result == CLI_DONE) result = cli_show(cli, failover_rows(&m, &q.topics), columns);
+    arena_close(&arena);
+    return result;
+}
+
+/* ---- delete ---- */
+
+static int run_delete(struct cli *cli, const struct args *args)
+{
+    struct alter_mirror_request q = request_of(cli, ALTER_MIRROR_ACTION_DELETE);
+    struct string_array changed = { 0 };
+    struct err err;
+    bool keeps = args_has(args, "keep-topics"), deletes = args_has(args, "delete-topics");
+    if (keeps && deletes)
+        return cli_fail(cli, CLI_USAGE, "--keep-topics and --delete-topics exclude each other");
+    if (cli_controllers(cli) == NULL) return CLI_USAGE;
+    if (keeps) q.unpromoted_topics = ALTER_MIRROR_UNPROMOTED_TOPICS_KEEP;
+    if (deletes) q.unpromoted_topics = ALTER_MIRROR_UNPROMOTED_TOPICS_DELETE;
+    if (!confirm(cli, "Delete mirror %s%s?", name_of(cli),
+                 deletes ? ", and its unpromoted topics with all their records"
+                 : keeps ? ", and make its topics writable as they are"
+                         : ""))
+        return CLI_FAILED;
+    int result = mirror_alter_quietly(cli, &q, &changed, &err);
+    bool is_absent = result == CLI_NOT_FOUND && args_has(args, "if-exists");
+    if (result != CLI_DONE && !is_absent)
+        return cli_fail(cli, (enum cli_exit)result, "%s", err.text);
+    json_t *tree = json_pack("{s:o, s:o}", "mirror", show_text(q.name), "topics",
+                             mirror_view_strings(&changed));
+    if (is_absent) return cli_done(cli, tree, "mirror %s does not exist\n", name_of(cli));
+    return cli_done(cli, tree, "deleted mirror %s%s\n", name_of(cli),
+                    deletes ? " and its unpromoted topics" : "; its topics remain");
+}
+
+/* ---- the table ---- */
+
+#define WAIT_OPTION(what) { .name = "wait", .letter = 'w', .kind = OPTION_FLAG, .help = what }
+#define WAIT_FOR_COPY WAIT_OPTION("wait until the copy has caught up; only --timeout limits that")
+
+static const struct option create_options[] = {
+    SOURCE_OPTIONS,
+    MIRROR_COPY_OPTIONS,
+    MIRROR_ACCESS_OPTIONS,
+    { .name = "reverse",
+      .kind = OPTION_FLAG,
+      .help = "continue the topics that the source once mirrored from this cluster" },
+    WAIT_FOR_COPY,
+    { 0 },
+};
+
+static const struct option update_options[] = {
+    { .name = "source",
+      .kind = OPTION_TEXT,
+      .value = "ADDRESSES",
+      .help = "new addresses of the same source, as HOST:PORT,..." },
+    SOURCE_OPTIONS,
+    MIRROR_COPY_OPTIONS,
+    { .name = "force",
+      .kind = OPTION_FLAG,
+      .help = "stop using TLS, a login or a client certificate that is not given again" },
+    { 0 },
+};
+
+static const struct option status_options[] = {
+    { .name = "partitions", .kind = OPTION_FLAG, .help = "also show each partition" },
+    { .name = "check",
+      .kind = OPTION_FLAG,
+      .help = "exit with 1 if anything is blocked, paused, failing or unknown" },
+    WAIT_FOR_COPY,
+    { 0 },
+};
+
+static const struct option resume_options[] = {
+    { .name = "recopy",
+      .kind = OPTION_FLAG,
+      .help = "delete the blocked topics here, and copy them again" },
+    { .name = "keep",
+      .kind = OPTION_FLAG,
+      .help = "accept that diverged topics differ, or have missed tombstones, and go on" },
+    { .name = "from",
+      .kind = OPTION_NUMBER,
+      .value = "OFFSET",
+      .max = INT64_MAX,
+      .help = "skip what is unreadable, and go on at this offset; the skipped records are lost" },
+    { .name = "partition",
+      .letter = 'p',
+      .kind = OPTION_NUMBER,
+      .value = "N",
+      .max = INT32_MAX,
+      .help = "the partition of --from. Default: the topic's only unreadable one" },
+    CONFIRM_OPTION,
+    { 0 },
+};
+
+static const struct option promote_options[] = {
+    { .name = "hold",
+      .kind = OPTION_FLAG,
+      .help = "only make producers retry instead of fail, so that they can move first" },
+    { .name = "cancel", .kind = OPTION_FLAG, .help = "return to mirroring" },
+    { .name = "group",
+      .kind = OPTION_TEXT,
+      .value = "PATTERN,...",
+      .is_repeatable = true,
+      .help = "instead of promoting topics, let these groups start here without asking the "
+              "source. Their consumers may repeat records" },
+    WAIT_OPTION("wait until the topics are writable; only --timeout limits that"),
+    CONFIRM_OPTION,
+    { 0 },
+};
+
+static const struct option failover_options[] = { CONFIRM_OPTION, { 0 } };
+
+static const struct option delete_options[] = {
+    { .name = "keep-topics",
+      .kind = OPTION_FLAG,
+      .help = "make unpromoted topics writable, as a failover does" },
+    { .name = "delete-topics", .kind = OPTION_FLAG, .help = "delete unpromoted topics" },
+    { .name = "if-exists", .kind = OPTION_FLAG, .help = "succeed if there is no such mirror" },
+    CONFIRM_OPTION,
+    { 0 },
+};
+
+const struct command mirror_commands[] = {
+    { .group = "mirror",
+      .name = "create",
+      .positionals = "MIRROR [SOURCE]",
+      .summary = "Start copying from Kafka or another Flotilla",
+      .help =
+          "SOURCE is HOST:PORT,... of the source's brokers. Records keep their offsets, and topic\n"
+          "settings, group offsets, ACLs and quotas come along. The topics can be read here, but not\n"
+          "written, until they are promoted. Nothing is written to the source.\n",
+      .examples =
+          "flotilla mirror create east kafka1:9092\n"
+          "flotilla mirror create east --source-config client.properties --topic orders\n"
+          "flotilla mirror create east kafka1:9093 --source-ca ca.pem --source-user mover \\\n"
+          "    --source-password-file password --rate 50MiB\n",
+      .options = create_options,
+      .run = run_create },
+    { .group = "mirror",
+      .name = "list",
+      .summary = "List the mirrors",
+      .help =
+          "LAG counts offsets. BEHIND is the longest time since a partition last had caught up.\n",
+      .examples = "flotilla mirror list\n",
+      .run = run_list },
+    { .group = "mirror",
+      .name = "status",
+      .positionals = "MIRROR",
+      .summary = "Show the state and lag of a mirror's topics and groups",
+      .help =
+          "LAG counts offsets. BEHIND is the longest time since a partition last had caught up, so\n"
+          "it also grows while the source is unreachable. A dash means unknown.\n",
+      .examples = "flotilla mirror status east\n"
+                  "flotilla mirror status east --partitions -o json\n",
+      .options = status_options,
+      .run = run_status },
+    { .group = "mirror",
+      .name = "verify",
+      .positionals = "MIRROR",
+      .summary = "Compare the copy with its source",
+      .help =
+          "Compares topics, settings, ACLs, quotas, users, group offsets and every committed record.\n"
+          "The source may still be in use. This machine reads both clusters, so it needs the\n"
+          "--source options. Exits with 1 for any difference, and if something cannot be compared.\n",
+      .examples = "flotilla mirror verify east --source-config client.properties\n"
+                  "flotilla mirror verify east --last 10000 --skip users\n",
+      .options = verify_command_options,
+      .run = verify_command_run },
+    { .group = "mirror",
+      .name = "update",
+      .positionals = "MIRROR",
+      .summary = "Change a mirror's source, selection or rate",
+      .help =
+          "--topic, --group and --exclude each replace their list; --exclude '' empties it. The\n"
+          "--source options replace all of the source's settings, so give the CA and the secrets\n"
+          "again.\n",
+      .examples = "flotilla mirror update east --rate 100MiB\n"
+                  "flotilla mirror update east --source-config client.properties\n",
+      .options = update_options,
+      .run = run_update },
+    { .group = "mirror",
+      .name = "pause",
+      .positionals = "MIRROR [TOPIC...]",
+      .summary = "Stop copying for a while",
+      .help = "The source's retention goes on, and may delete records before they are copied.\n",
+      .examples = "flotilla mirror pause east\n",
+      .run = run_pause },
+    { .group = "mirror",
+      .name = "resume",
+      .positionals = "MIRROR [TOPIC...]",
+      .summary = "Go on copying paused or blocked topics",
+      .help = "A blocked topic needs a decision, which flotilla mirror status names.\n",
+      .examples = "flotilla mirror resume east\n"
+                  "flotilla mirror resume east orders --recopy\n",
+      .options = resume_options,
+      .run = run_resume },
+    { .group = "mirror",
+      .name = "promote",
+      .positionals = "MIRROR [TOPIC...]",
+      .summary = "Make the topics writable once everything is copied",
+      .help =
+          "For a planned move. The promotion waits until the source's ends have stood still for\n"
+          "ten seconds, no transaction is open there, and every partition is copied. Until then,\n"
+          "producers here retry, and --cancel returns to mirroring.\n",
+      .examples = "flotilla mirror promote east --wait\n"
+                  "flotilla mirror promote east orders payments\n",
+      .options = promote_options,
+      .run = run_promote },
+    { .group = "mirror",
+      .name = "failover",
+      .positionals = "MIRROR [TOPIC...]",
+      .summary = "Make the topics writable now, without the source",
+      .help =
+          "For a source that is lost. Records that were not copied yet stay behind, and consumers\n"
+          "may repeat a few seconds of work. Waits until the topics are writable, and prints each\n"
+          "partition's last known lag.\n",
+      .examples = "flotilla mirror failover east\n",
+      .options = failover_options,
+      .run = run_failover },
+    { .group = "mirror",
+      .name = "delete",
+      .positionals = "MIRROR",
+      .summary = "Delete a mirror",
+      .help =
+          "Promoted topics remain. If others are left, say what happens to them. The source is no\n"
+          "longer watched for forgotten producers, and its secrets are removed.\n",
+      .examples = "flotilla mirror delete east\n"
+                  "flotilla mirror delete east --delete-topics\n",
+      .options = delete_options,
+      .run = run_delete },
+    { 0 },
+};

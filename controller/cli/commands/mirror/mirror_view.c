@@ -1,0 +1,442 @@
+#include "controller/cli/commands/mirror/mirror_view.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "common/config/text.h"
+
+enum describe_mirrors_state mirror_view_state(const struct describe_mirrors_mirror *m)
+{
+    uint32_t in[DESCRIBE_MIRRORS_STATE_PROMOTED + 1] = { 0 };
+    for (uint32_t i = 0; i < m->topics.n; i++) in[m->topics.at[i].state]++;
+    if (in[DESCRIBE_MIRRORS_STATE_BLOCKED] > 0) return DESCRIBE_MIRRORS_STATE_BLOCKED;
+    if (m->phase == MIRROR_PHASE_ENDED && in[DESCRIBE_MIRRORS_STATE_PROMOTED] == m->topics.n)
+        return DESCRIBE_MIRRORS_STATE_PROMOTED;
+    if (m->is_paused) return DESCRIBE_MIRRORS_STATE_PAUSED;
+    if (m->phase != MIRROR_PHASE_MIRRORING) return DESCRIBE_MIRRORS_STATE_PROMOTING;
+    if (m->topics_compared_ms_ago < 0 || in[DESCRIBE_MIRRORS_STATE_UNKNOWN] > 0)
+        return DESCRIBE_MIRRORS_STATE_UNKNOWN;
+    return DESCRIBE_MIRRORS_STATE_MIRRORING;
+}
+
+void mirror_view_topic_line(const struct describe_mirrors_topic *t, struct err *out)
+{
+    struct config_text text = { 0 };
+    config_text_add(&text, "topic %.*s ", (int)t->name.n, (const char *)t->name.at);
+    if (t->state == DESCRIBE_MIRRORS_STATE_UNKNOWN)
+        config_text_add(&text, "has partitions that have not reported");
+    else
+        config_text_add(&text, "is %s", describe_mirrors_state_text(t->state));
+    if (t->reason != MIRROR_REASON_NONE)
+        config_text_add(&text, " (%s)", mirror_reason_text(t->reason));
+    if (t->detail.n > 0)
+        config_text_add(&text, ": %.*s", (int)t->detail.n, (const char *)t->detail.at);
+    char *line = config_text_take(&text);
+    err_set(out, "%s", line);
+    free(line);
+}
+
+static bool topic_has_problem(const struct describe_mirrors_topic *t, struct err *why)
+{
+    int n = (int)t->name.n;
+    const char *name = (const char *)t->name.at;
+    if (t->uncopied_offsets > 0)
+        err_set(why, "topic %.*s was written at the source after its promotion", n, name);
+    else if (t->state == DESCRIBE_MIRRORS_STATE_PROMOTED)
+        return false;
+    else if (t->reason != MIRROR_REASON_NONE || t->state == DESCRIBE_MIRRORS_STATE_UNKNOWN ||
+             t->state == DESCRIBE_MIRRORS_STATE_PAUSED)
+        mirror_view_topic_line(t, why);
+    else
+        return false;
+    return true;
+}
+
+bool mirror_view_has_problem(const struct describe_mirrors_mirror *m, struct err *why)
+{
+    bool is_over = m->phase == MIRROR_PHASE_ENDED;
+    if (m->reason != MIRROR_REASON_NONE && !is_over) {
+        err_set(why, "the source cannot be read (%s): %.*s", mirror_reason_text(m->reason),
+                (int)m->detail.n, m->detail.n > 0 ? (const char *)m->detail.at : "");
+        return true;
+    }
+    for (uint32_t i = 0; i < m->topics.n; i++)
+        if (topic_has_problem(&m->topics.at[i], why)) return true;
+    if (is_over || (!m->is_paused && m->topics_compared_ms_ago >= 0)) return false;
+    err_set(why, m->is_paused ? "the mirror is paused" : "the source's topics are not listed yet");
+    return true;
+}
+
+/* ---- JSON ---- */
+
+json_t *mirror_view_strings(const struct string_array *strings)
+{
+    json_t *array = json_array();
+    for (uint32_t i = 0; i < strings->n; i++)
+        json_array_append_new(array, show_text(strings->at[i]));
+    return array;
+}
+
+static json_t *reason_tree(enum mirror_reason reason)
+{
+    return reason == MIRROR_REASON_NONE ? json_null() : json_string(mirror_reason_text(reason));
+}
+
+static json_t *optional_text(struct slice text)
+{
+    return text.n > 0 ? show_text(text) : json_null();
+}
+
+static void set(json_t *object, const char *key, json_t *take_value)
+{
+    json_object_set_new(object, key, take_value);
+}
+
+static json_t *partition_tree(const struct describe_mirrors_partition *p)
+{
+    struct mirror_partition_report unknown;
+    mirror_partition_report_init(&unknown);
+    unknown.log_start_offset = unknown.log_end_offset = unknown.stable_still_ms = -1;
+    unknown.lost_offsets = -1;
+    const struct mirror_partition_report *r = p->report != NULL ? p->report : &unknown;
+    json_t *row = json_pack("{s:i}", "partition", p->partition);
+    set(row, "leader", show_id(p->leader_broker_id));
+    set(row, "is_reported", json_boolean(p->report != NULL));
+    set(row, "start_offset", show_id(r->log_start_offset));
+    set(row, "end_offset", show_id(r->log_end_offset));
+    set(row, "source_start_offset", show_id(r->source_start_offset));
+    set(row, "source_end_offset",
+        show_id(r->source_end_offset > p->source_end_offset ? r->source_end_offset
+                                                            : p->source_end_offset));
+    set(row, "source_stable_offset", show_id(r->source_stable_offset));
+    set(row, "stable_still_ms", show_id(r->stable_still_ms));
+    set(row, "lag_offsets", show_id(p->lag_offsets));
+    set(row, "lag_ms", show_id(r->lag_ms));
+    set(row, "lost_offsets", show_id(r->lost_offsets));
+    set(row, "lost_from_offset", show_id(r->lost_from_offset));
+    set(row, "lost_to_offset", show_id(r->lost_to_offset));
+    set(row, "promoted_at_offset", show_id(p->end_offset));
+    set(row, "reason", reason_tree(r->reason));
+    set(row, "detail", optional_text(r->detail));
+    return row;
+}
+
+static json_t *topic_tree(const struct describe_mirrors_topic *t)
+{
+    json_t *row = json_object(), *partitions = json_array();
+    set(row, "topic", show_text(t->name));
+    set(row, "state", json_string(describe_mirrors_state_text(t->state)));
+    set(row, "is_held", json_boolean(t->phase == MIRROR_PHASE_HOLDING));
+    set(row, "is_failover", json_boolean(t->is_failover));
+    set(row, "reason", reason_tree(t->reason));
+    set(row, "detail", optional_text(t->detail));
+    set(row, "partition_count", json_integer(t->partition_count));
+    set(row, "unknown_partitions", json_integer(t->unknown_partitions));
+    set(row, "lag_offsets", show_id(t->lag_offsets));
+    set(row, "lag_ms", show_id(t->lag_ms));
+    set(row, "size_bytes", json_integer((json_int_t)t->size_bytes));
+    set(row, "lost_offsets", json_integer(t->lost_offsets));
+    set(row, "uncopied_offsets", json_integer(t->uncopied_offsets));
+    set(row, "skipped_settings", mirror_view_strings(&t->skipped_settings));
+    for (uint32_t i = 0; i < t->partitions.n; i++)
+        json_array_append_new(partitions, partition_tree(&t->partitions.at[i]));
+    set(row, "partitions", partitions);
+    return row;
+}
+
+static json_t *group_tree(const struct mirror_group_report *g)
+{
+    return json_pack("{s:o, s:s, s:s, s:o, s:i, s:i, s:o}", "group", show_text(g->group_id), "type",
+                     g->is_share ? "share" : "consumer", "state", mirror_group_state_text(g->state),
+                     "source_members", show_id(g->source_members), "offsets", g->offsets,
+                     "clamped_offsets", g->clamped_offsets, "detail", optional_text(g->detail));
+}
+
+/* One topic whose lag is unknown makes the mirror's unknown. */
+static void add_totals(json_t *row, const struct describe_mirrors_mirror *m)
+{
+    bool is_known = m->topics_compared_ms_ago >= 0, is_time_known = is_known;
+    int64_t lag_offsets = 0, lag_ms = 0, size_bytes = 0, blocked = 0, promoted = 0;
+    for (const struct describe_mirrors_topic *t = m->topics.at; t < m->topics.at + m->topics.n;
+         t++) {
+        size_bytes += (int64_t)t->size_bytes;
+        blocked += t->state == DESCRIBE_MIRRORS_STATE_BLOCKED;
+        promoted += t->state == DESCRIBE_MIRRORS_STATE_PROMOTED;
+        if (t->state == DESCRIBE_MIRRORS_STATE_PROMOTED) continue;
+        is_known = is_known && t->lag_offsets >= 0 &&
+                   !__builtin_add_overflow(lag_offsets, t->lag_offsets, &lag_offsets);
+        is_time_known = is_time_known && t->lag_ms >= 0;
+        if (t->lag_ms > lag_ms) lag_ms = t->lag_ms;
+    }
+    bool is_copying = m->phase != MIRROR_PHASE_ENDED;
+    set(row, "topic_count", json_integer(m->topics.n));
+    set(row, "topics_blocked", json_integer(blocked));
+    set(row, "topics_promoted", json_integer(promoted));
+    set(row, "lag_offsets", show_id(is_known && is_copying ? lag_offsets : -1));
+    set(row, "lag_ms", show_id(is_time_known && is_copying ? lag_ms : -1));
+    set(row, "size_bytes", json_integer(size_bytes));
+}
+
+json_t *mirror_view_summary(const struct describe_mirrors_mirror *m)
+{
+    struct err problem;
+    json_t *row = json_object();
+    set(row, "mirror", show_text(m->name));
+    set(row, "state", json_string(describe_mirrors_state_text(mirror_view_state(m))));
+    set(row, "is_paused", json_boolean(m->is_paused));
+    set(row, "is_held", json_boolean(m->phase == MIRROR_PHASE_HOLDING));
+    set(row, "is_reverse", json_boolean(m->is_reverse));
+    set(row, "reason", reason_tree(m->reason));
+    set(row, "detail", optional_text(m->detail));
+    set(row, "problem",
+        mirror_view_has_problem(m, &problem) ? show_text(slice_of_text(problem.text))
+                                             : json_null());
+    set(row, "created", show_time(m->created_ms));
+    set(row, "source",
+        json_pack("{s:o, s:o, s:b, s:b, s:o, s:o}", "bootstrap", show_text(m->bootstrap),
+                  "cluster_id", optional_text(m->source_cluster_id), "uses_tls", m->uses_tls,
+                  "has_client_certificate", m->has_client_certificate, "mechanism",
+                  optional_text(m->mechanism), "user", optional_text(m->user)));
+    set(row, "selection",
+        json_pack("{s:o, s:o, s:o}", "topics", mirror_view_strings(&m->selection.topics), "groups",
+                  mirror_view_strings(&m->selection.groups), "excludes",
+                  mirror_view_strings(&m->selection.excludes)));
+    set(row, "bytes_per_second",
+        m->bytes_per_second > 0 ? json_integer((json_int_t)m->bytes_per_second) : json_null());
+    set(row, "acls", m->skips_acls ? json_null() : json_integer(m->acls));
+    set(row, "quotas", m->skips_quotas ? json_null() : json_integer(m->quotas));
+    add_totals(row, m);
+    return row;
+}
+
+json_t *mirror_view_tree(const struct describe_mirrors_mirror *m)
+{
+    json_t *tree = mirror_view_summary(m), *topics = json_array(), *groups = json_array();
+    for (uint32_t i = 0; i < m->topics.n; i++)
+        json_array_append_new(topics, topic_tree(&m->topics.at[i]));
+    for (uint32_t i = 0; i < m->groups.n; i++)
+        json_array_append_new(groups, group_tree(&m->groups.at[i]));
+    set(tree, "notes", mirror_view_strings(&m->notes));
+    set(tree, "topics", topics);
+    set(tree, "groups", groups);
+    set(tree, "are_groups_complete", json_boolean(m->are_groups_complete));
+    set(tree, "groups_detail", optional_text(m->groups_detail));
+    return tree;
+}
+
+/* ---- text ---- */
+
+const char *mirror_view_duration(int64_t ms, char out[32])
+{
+    int64_t seconds = ms / 1000, minutes = (seconds + 30) / 60;
+    if (seconds < 100)
+        snprintf(out, 32, "%" PRId64 " s", seconds);
+    else if (minutes < 100)
+        snprintf(out, 32, "%" PRId64 " min", minutes);
+    else
+        snprintf(out, 32, "%" PRId64 " h %d min", minutes / 60, (int)(minutes % 60));
+    return out;
+}
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    return json_string_value(json_object_get(object, key));
+}
+
+static json_int_t number_of(const json_t *object, const char *key)
+{
+    return json_integer_value(json_object_get(object, key));
+}
+
+static void add_remark(struct config_text *t, const char **separator, const char *text)
+{
+    if (text == NULL) return;
+    config_text_add(t, "%s%s", *separator, text);
+    *separator = "; ";
+}
+
+static json_t *remark_of(const json_t *row)
+{
+    struct config_text t = { 0 };
+    const char *separator = "", *detail = text_of(row, "detail");
+    char duration[32];
+    add_remark(&t, &separator, text_of(row, "reason"));
+    if (separator[0] != '\0' && detail != NULL) separator = ": ";
+    add_remark(&t, &separator, detail);
+    if (number_of(row, "lost_offsets") > 0) {
+        add_remark(&t, &separator, "the source deleted ");
+        config_text_add(&t, "%lld offsets before they were copied", number_of(row, "lost_offsets"));
+    }
+    if (number_of(row, "uncopied_offsets") > 0) {
+        add_remark(&t, &separator, "source_written: ");
+        config_text_add(&t, "%lld offsets at the source are not here",
+                        number_of(row, "uncopied_offsets"));
+    }
+    if (number_of(row, "stable_still_ms") >= 1000) {
+        add_remark(&t, &separator, "a transaction has been open at offset ");
+        config_text_add(&t, "%lld for %s", number_of(row, "source_stable_offset"),
+                        mirror_view_duration(number_of(row, "stable_still_ms"), duration));
+    }
+    char *text = config_text_take(&t);
+    json_t *remark = json_string(text);
+    free(text);
+    return remark;
+}
+
+/* A copy of the row with the columns that only people get. */
+static json_t *readable(const json_t *row)
+{
+    char text[32];
+    json_t *copy = json_copy((json_t *)row);
+    if (json_is_integer(json_object_get(row, "lag_ms")))
+        set(copy, "behind", json_string(mirror_view_duration(number_of(row, "lag_ms"), text)));
+    set(copy, "size", json_string(show_bytes((uint64_t)number_of(row, "size_bytes"), text)));
+    set(copy, "remark", remark_of(row));
+    return copy;
+}
+
+static void add_table(struct config_text *t, json_t *take_rows, const struct column *columns)
+{
+    if (json_array_size(take_rows) > 0) {
+        char *table = show_table(take_rows, columns);
+        config_text_add(t, "\n%s", table);
+        free(table);
+    }
+    json_decref(take_rows);
+}
+
+char *mirror_view_list_text(const json_t *summaries)
+{
+    static const struct column columns[] = {
+        { "MIRROR", "mirror", COLUMN_TEXT },     { "SOURCE", "bootstrap", COLUMN_TEXT },
+        { "STATE", "state", COLUMN_TEXT },       { "TOPICS", "topic_count", COLUMN_NUMBER },
+        { "LAG", "lag_offsets", COLUMN_NUMBER }, { "BEHIND", "behind", COLUMN_NUMBER },
+        { "PROBLEM", "problem", COLUMN_PROSE },  { 0 },
+    };
+    json_t *rows = json_array();
+    for (size_t i = 0; i < json_array_size(summaries); i++) {
+        json_t *row = readable(json_array_get(summaries, i));
+        json_object_set(row, "bootstrap",
+                        json_object_get(json_object_get(row, "source"), "bootstrap"));
+        json_array_append_new(rows, row);
+    }
+    char *text = show_table(rows, columns);
+    json_decref(rows);
+    return text;
+}
+
+static void add_patterns(struct config_text *t, const char *label, const json_t *patterns)
+{
+    for (size_t i = 0; i < json_array_size(patterns); i++)
+        config_text_add(t, "%s%s", i == 0 ? label : ",",
+                        json_string_value(json_array_get(patterns, i)));
+    if (json_array_size(patterns) > 0) config_text_add(t, "\n");
+}
+
+static void add_heading(struct config_text *t, const json_t *m)
+{
+    const json_t *source = json_object_get(m, "source"),
+                 *selection = json_object_get(m, "selection");
+    char rate[16];
+    config_text_add(t, "mirror:   %s\nstate:    %s%s\nsource:   %s", text_of(m, "mirror"),
+                    text_of(m, "state"),
+                    json_is_true(json_object_get(m, "is_held")) ? " (held until it is confirmed)"
+                                                                : "",
+                    text_of(source, "bootstrap"));
+    if (json_is_true(json_object_get(source, "uses_tls"))) config_text_add(t, ", with TLS");
+    if (text_of(source, "user") != NULL) config_text_add(t, ", as %s", text_of(source, "user"));
+    config_text_add(t, "\n");
+    add_patterns(t, "topics:   ", json_object_get(selection, "topics"));
+    add_patterns(t, "groups:   ", json_object_get(selection, "groups"));
+    add_patterns(t, "excluded: ", json_object_get(selection, "excludes"));
+    if (number_of(m, "bytes_per_second") > 0)
+        config_text_add(t, "rate:     %s/s for each broker\n",
+                        show_bytes((uint64_t)number_of(m, "bytes_per_second"), rate));
+    if (number_of(m, "acls") + number_of(m, "quotas") > 0)
+        config_text_add(t, "copied:   %lld ACLs, %lld quotas\n", number_of(m, "acls"),
+                        number_of(m, "quotas"));
+    if (text_of(m, "problem") != NULL)
+        config_text_add(t, "problem:  %s\n", text_of(m, "problem"));
+    else if (text_of(m, "detail") != NULL)
+        config_text_add(t, "note:     %s\n", text_of(m, "detail"));
+}
+
+static void add_topics(struct config_text *t, const json_t *topics)
+{
+    static const struct column topic_columns[] = {
+        { "TOPIC", "topic", COLUMN_TEXT },
+        { "STATE", "state", COLUMN_TEXT },
+        { "PARTITIONS", "partition_count", COLUMN_NUMBER },
+        { "SIZE", "size", COLUMN_NUMBER },
+        { "LAG", "lag_offsets", COLUMN_NUMBER },
+        { "BEHIND", "behind", COLUMN_NUMBER },
+        { "REASON", "remark", COLUMN_PROSE },
+        { 0 },
+    };
+    static const struct column partition_columns[] = {
+        { "TOPIC", "topic", COLUMN_TEXT },
+        { "PARTITION", "partition", COLUMN_NUMBER },
+        { "LEADER", "leader", COLUMN_NUMBER },
+        { "END", "end_offset", COLUMN_NUMBER },
+        { "SOURCE END", "source_end_offset", COLUMN_NUMBER },
+        { "LAG", "lag_offsets", COLUMN_NUMBER },
+        { "BEHIND", "behind", COLUMN_NUMBER },
+        { "REASON", "remark", COLUMN_PROSE },
+        { 0 },
+    };
+    json_t *topic_rows = json_array(), *partition_rows = json_array();
+    for (size_t i = 0; i < json_array_size(topics); i++) {
+        const json_t *topic = json_array_get(topics, i);
+        const json_t *partitions = json_object_get(topic, "partitions");
+        json_array_append_new(topic_rows, readable(topic));
+        for (size_t j = 0; j < json_array_size(partitions); j++) {
+            json_t *row = readable(json_array_get(partitions, j));
+            json_object_set(row, "topic", json_object_get(topic, "topic"));
+            json_array_append_new(partition_rows, row);
+        }
+    }
+    add_table(t, topic_rows, topic_columns);
+    add_table(t, partition_rows, partition_columns);
+}
+
+static void add_notes(struct config_text *t, const json_t *m)
+{
+    static const struct column columns[] = { { "NOT COPIED", "subject", COLUMN_TEXT },
+                                             { "WHY", "why", COLUMN_PROSE },
+                                             { 0 } };
+    const json_t *topics = json_object_get(m, "topics"), *notes = json_object_get(m, "notes");
+    json_t *rows = json_array();
+    for (size_t i = 0; i < json_array_size(topics); i++) {
+        json_t *topic = json_array_get(topics, i);
+        const json_t *skipped = json_object_get(topic, "skipped_settings");
+        for (size_t j = 0; j < json_array_size(skipped); j++)
+            json_array_append_new(rows, json_pack("{s:O, s:O}", "subject",
+                                                  json_object_get(topic, "topic"), "why",
+                                                  json_array_get(skipped, j)));
+    }
+    for (size_t i = 0; i < json_array_size(notes); i++)
+        json_array_append_new(rows, json_pack("{s:s, s:O}", "subject", "(mirror)", "why",
+                                              json_array_get(notes, i)));
+    if (text_of(m, "groups_detail") != NULL)
+        json_array_append_new(rows, json_pack("{s:s, s:s}", "subject", "(groups)", "why",
+                                              text_of(m, "groups_detail")));
+    add_table(t, rows, columns);
+}
+
+char *mirror_view_text(const json_t *tree)
+{
+    static const struct column group_columns[] = {
+        { "GROUP", "group", COLUMN_TEXT },
+        { "STATE", "state", COLUMN_TEXT },
+        { "OFFSETS", "offsets", COLUMN_NUMBER },
+        { "MEMBERS AT SOURCE", "source_members", COLUMN_NUMBER },
+        { "REASON", "detail", COLUMN_PROSE },
+        { 0 },
+    };
+    struct config_text t = { 0 };
+    add_heading(&t, tree);
+    add_topics(&t, json_object_get(tree, "topics"));
+    add_table(&t, json_incref(json_object_get(tree, "groups")), group_columns);
+    add_notes(&t, tree);
+    return config_text_take(&t);
+}

@@ -1,0 +1,238 @@
+#include "controller/cli/commands/mirror/remote.h"
+
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/config/topic.h"
+#include "controller/cli/client/certs.h"
+#include "controller/cli/commands/mirror/mirror_client.h"
+#include "proto/gen/api.h"
+#include "proto/message_type.h"
+
+enum {
+    PAUSE_MS = 200,
+    OPERATIONS_VERSION = 8,
+    METADATA_VERSION = 10, /* the only one with topic ids and the cluster's allowed operations */
+};
+
+/* ---- requests ---- */
+
+static void on_response(struct kafka_call *call, enum status result, void *response)
+{
+    struct remote_request *q = CONTAINER_OF(call, struct remote_request, call);
+    struct remote *r = q->remote;
+    q->status = result;
+    q->response = response;
+    q->err = call->err;
+    if (--r->running == 0 && r->is_waiting) loop_over(&r->cli->loop);
+}
+
+static void ask_local(struct remote *r, struct remote_request *q, struct arena *a)
+{
+    struct api_messages messages = api_messages_of(q->api_key);
+    struct exchange x = { .api_key = q->api_key,
+                          .version = q->version,
+                          .request = messages.request->name,
+                          .response = messages.response->name };
+    void *response = arena_alloc(a, messages.response->size_bytes);
+    ASSERT(response != NULL);
+    q->status = brokers_ask(r->brokers, q->node_id, &x, q->request, r->cli->timeout_ms, a, response,
+                            &q->err);
+    q->response = q->status == STATUS_OK ? response : NULL;
+}
+
+void remote_start(struct remote *r, struct remote_request *q, struct arena *a)
+{
+    if (r->client == NULL) {
+        ask_local(r, q, a);
+        return;
+    }
+    q->remote = r;
+    q->call = (struct kafka_call){ .api_key = q->api_key,
+                                   .version_max = q->version,
+                                   .timeout_ms = r->cli->timeout_ms,
+                                   .request = q->request,
+                                   .response_arena = a,
+                                   .cb = on_response };
+    if (q->node_id != BROKERS_ANY) q->call.to = kafka_broker(q->node_id);
+    if (r->running == 0) loop_turn(&r->cli->loop);
+    r->running++;
+    kafka_call_start(r->client, &q->call);
+}
+
+void remote_wait(struct remote *r)
+{
+    r->is_waiting = true;
+    if (r->running > 0) loop_wait(&r->cli->loop);
+    r->is_waiting = false;
+}
+
+static bool may_pass(enum status status)
+{
+    return status == STATUS_TIMED_OUT || status == STATUS_REFUSED || status == STATUS_UNREACHABLE ||
+           status == STATUS_CLOSED || status == STATUS_NOT_FOUND;
+}
+
+enum status remote_ask(struct remote *r, struct remote_request *q, struct arena *a)
+{
+    struct loop *loop = &r->cli->loop;
+    uint64_t until_ms = loop_now_ms(loop) + r->cli->timeout_ms;
+    for (;; loop_sleep(loop, PAUSE_MS)) {
+        remote_start(r, q, a);
+        remote_wait(r);
+        if (!may_pass(q->status) || loop_now_ms(loop) >= until_ms) break;
+    }
+    if (q->status != STATUS_OK) err_wrap(&q->err, "%s", r->name);
+    return q->status;
+}
+
+void remote_explain(const struct remote *r, int16_t error_code, struct slice message,
+                    struct err *err)
+{
+    char text[256];
+    /* Kafka's denials quote the whole request. */
+    bool is_helpful = message.n > 0 && message.n < sizeof text;
+    err_set(err, "%s: %s", r->name,
+            is_helpful ? kafka_source_text(message, text, sizeof text)
+                       : failure_of_kafka(error_code).text);
+}
+
+/* ---- metadata ---- */
+
+static int compare_topics(const void *a, const void *b)
+{
+    const struct metadata_topic_result *x = a, *y = b;
+    return slice_compare(x->name, y->name);
+}
+
+static int compare_partitions(const void *a, const void *b)
+{
+    const struct metadata_partition_result *x = a, *y = b;
+    return (x->index > y->index) - (x->index < y->index);
+}
+
+static bool put_in_order(struct metadata_response *m)
+{
+    if (m->topics.n > 1) qsort(m->topics.at, m->topics.n, sizeof *m->topics.at, compare_topics);
+    for (uint32_t i = 0; i < m->topics.n; i++) {
+        struct metadata_partition_result_array *partitions = &m->topics.at[i].partitions;
+        if (!topic_name_is_valid(m->topics.at[i].name)) return false;
+        if (partitions->n > 1)
+            qsort(partitions->at, partitions->n, sizeof *partitions->at, compare_partitions);
+        for (uint32_t j = 0; j < partitions->n; j++)
+            if (partitions->at[j].index != (int32_t)j) return false;
+    }
+    return true;
+}
+
+struct discovery {
+    struct kafka_refresh refresh;
+    struct loop *loop;
+    enum status status;
+};
+
+static void on_refreshed(struct kafka_refresh *refresh, enum status result)
+{
+    struct discovery *d = CONTAINER_OF(refresh, struct discovery, refresh);
+    d->status = result;
+    loop_over(d->loop);
+}
+
+/* Tells the source's client where the brokers are. */
+static enum status discover_brokers(struct remote *r, struct err *err)
+{
+    struct discovery d = { .refresh = { .timeout_ms = r->cli->timeout_ms, .cb = on_refreshed },
+                           .loop = &r->cli->loop };
+    loop_turn(d.loop);
+    kafka_refresh_start(r->client, &d.refresh);
+    loop_wait(d.loop);
+    if (d.status != STATUS_OK) err_set(err, "%s: %s", r->name, d.refresh.call.err.text);
+    return d.status;
+}
+
+enum status remote_refresh(struct remote *r, struct err *err)
+{
+    struct metadata_request request = { .topics.is_null = true,
+                                        .allow_auto_topic_creation = false };
+    struct remote_request q = { API_METADATA, METADATA_VERSION, BROKERS_ANY, .request = &request };
+    struct arena arena;
+    enum status s = r->client != NULL ? discover_brokers(r, err) : STATUS_OK;
+    if (s != STATUS_OK) return s;
+    request.include_topic_authorized_operations = request.include_cluster_authorized_operations =
+        r->client == NULL || kafka_client_version(r->client, API_METADATA) >= OPERATIONS_VERSION;
+    arena_init(&arena, MIRROR_ARENA_BYTES);
+    if (remote_ask(r, &q, &arena) == STATUS_OK && !put_in_order(q.response)) {
+        err_set(&q.err, "%s lists an invalid topic name or partition number", r->name);
+        q.status = STATUS_MALFORMED;
+    }
+    if (q.status != STATUS_OK) {
+        *err = q.err;
+        arena_close(&arena);
+        return q.status;
+    }
+    arena_close(&r->metadata_arena);
+    r->metadata_arena = arena;
+    r->metadata = *(struct metadata_response *)q.response;
+    for (uint32_t i = 0; r->brokers != NULL && i < r->metadata.brokers.n; i++) {
+        const struct metadata_broker *b = &r->metadata.brokers.at[i];
+        brokers_learn(r->brokers, b->node_id, b->host, b->port);
+    }
+    return STATUS_OK;
+}
+
+const struct metadata_topic_result *remote_topic(const struct remote *r, struct slice name)
+{
+    const struct metadata_topic_result key = { .name = name };
+    if (r->metadata.topics.n == 0) return NULL;
+    return bsearch(&key, r->metadata.topics.at, r->metadata.topics.n, sizeof key, compare_topics);
+}
+
+int32_t remote_leader(const struct remote *r, struct slice topic, int32_t partition)
+{
+    const struct metadata_topic_result *t = remote_topic(r, topic);
+    if (t == NULL || (uint32_t)partition >= t->partitions.n) return -1;
+    return t->partitions.at[partition].leader_id >= 0 ? t->partitions.at[partition].leader_id : -1;
+}
+
+/* ---- lifetime ---- */
+
+static int list_first(struct remote *r)
+{
+    struct err err;
+    enum status s = remote_refresh(r, &err);
+    if (s == STATUS_OK) return CLI_DONE;
+    return cli_fail(r->cli, may_pass(s) ? CLI_TIMED_OUT : CLI_FAILED, "cannot read %s", err.text);
+}
+
+int remote_open_source(struct remote *r, struct cli *cli, const struct kafka_source *source,
+                       struct slice cluster_id)
+{
+    *r = (struct remote){ .cli = cli, .name = "the source" };
+    if (source->uses_tls && !certs_open_for_source(cli)) return CLI_USAGE;
+    r->client = kafka_client_new(&(struct kafka_client_opts){
+        .env = cli->opts->env, .source = source, .cluster_id = cluster_id });
+    return list_first(r);
+}
+
+int remote_open_local(struct remote *r, struct cli *cli)
+{
+    enum cli_exit exit = CLI_DONE;
+    *r = (struct remote){ .cli = cli, .name = "this cluster", .brokers = cli_brokers(cli, &exit) };
+    return r->brokers != NULL ? list_first(r) : (int)exit;
+}
+
+static void on_closed(void *arg)
+{
+    loop_over(arg);
+}
+
+void remote_close(struct remote *r)
+{
+    if (r->client != NULL) {
+        loop_turn(&r->cli->loop);
+        kafka_client_close(r->client, on_closed, &r->cli->loop);
+        loop_wait(&r->cli->loop);
+    }
+    arena_close(&r->metadata_arena);
+    *r = (struct remote){ 0 };
+}

@@ -1,0 +1,149 @@
+/* Compares ACLs, quotas and users. What only this cluster has is no difference, since it needs
+ * administrators of its own. */
+#include <stdlib.h>
+
+#include "common/base/assert.h"
+#include "common/security/access_rows.h"
+#include "common/security/mirror_access.h"
+#include "controller/cli/commands/mirror/inventory.h"
+#include "controller/cli/commands/mirror/verify.h"
+
+static void report_unchecked(struct verification *v, const char *area, const struct err *err)
+{
+    findings_add(v->findings, FINDING_UNCHECKED, area, NULL, "%s (--skip %s leaves them out)",
+                 err->text, area);
+}
+
+static void report_refusals(struct verification *v, const char *area,
+                            const struct mirror_refusals *refusals)
+{
+    for (size_t i = 0; i < refusals->texts_n; i++)
+        findings_add(v->findings, FINDING_DIFFERENCE, area, NULL, "cannot be copied: %s",
+                     refusals->texts[i]);
+    if (refusals->count > refusals->texts_n)
+        findings_add(v->findings, FINDING_DIFFERENCE, area, NULL, "%zu more cannot be copied",
+                     refusals->count - refusals->texts_n);
+}
+
+static void report_acls_only_in(struct verification *v, const struct stored_acl_array acls[SIDES],
+                                enum side side)
+{
+    const struct stored_acl_array *other = &acls[!side];
+    for (uint32_t i = 0; i < acls[side].n; i++) {
+        const struct stored_acl *row = &acls[side].at[i];
+        if (other->n > 0 &&
+            bsearch(row, other->at, other->n, sizeof *row, stored_acl_compare) != NULL)
+            continue;
+        char text[ACL_BINDING_TEXT_SIZE];
+        struct acl_binding binding = access_acl_from_row(row);
+        acl_binding_text(&binding, text);
+        if (side == SIDE_LOCAL) {
+            findings_add(v->findings, FINDING_NOTE, "acls", text, "only this cluster has it");
+        } else {
+            findings_add(v->findings, FINDING_DIFFERENCE, "acls", text, "missing here");
+            v->may_yet_agree = true;
+        }
+    }
+}
+
+/* The mirror counts the rows that it has added. More than the source has means that one which the
+ * source has deleted is still in force here. */
+static void check_copied_count(struct verification *v, const char *area, int32_t copied,
+                               uint32_t at_source)
+{
+    if (copied <= (int64_t)at_source) return;
+    findings_add(v->findings, FINDING_DIFFERENCE, area, NULL,
+                 "%d were copied, but the source has only %u now", copied, at_source);
+    v->may_yet_agree = true;
+}
+
+void verify_acls(struct verification *v)
+{
+    struct stored_acl_array acls[SIDES];
+    struct mirror_refusals refusals[SIDES];
+    struct err err;
+    for (enum side side = 0; side < SIDES; side++) {
+        struct describe_acls_response response;
+        if (!inventory_acls(v->remotes[side], &v->arena, &response, &err)) {
+            report_unchecked(v, "acls", &err);
+            return;
+        }
+        bool fits = mirror_acls_plan(&v->mirror.selection, &response, &v->arena, &acls[side],
+                                     &refusals[side]);
+        ASSERT(fits);
+    }
+    v->compared[VERIFY_ACLS] = acls[SIDE_SOURCE].n;
+    report_refusals(v, "acls", &refusals[SIDE_SOURCE]);
+    report_acls_only_in(v, acls, SIDE_SOURCE);
+    report_acls_only_in(v, acls, SIDE_LOCAL);
+    check_copied_count(v, "acls", v->mirror.acls, acls[SIDE_SOURCE].n);
+}
+
+static const char *entity_part(struct arena *a, const char *type, enum stored_match match,
+                               struct slice name)
+{
+    if (match == STORED_MATCH_ABSENT) return "";
+    return arena_printf(a, " %s=%s", type,
+                        match == STORED_MATCH_DEFAULT ? "<default>" : arena_text(a, name));
+}
+
+static const char *quota_name(struct arena *a, const struct stored_quota *q)
+{
+    return arena_printf(a, "%s of%s%s%s", arena_text(a, q->key),
+                        entity_part(a, "user", q->user_match, q->user),
+                        entity_part(a, "client-id", q->client_id_match, q->client_id),
+                        entity_part(a, "ip", q->ip_match, q->ip));
+}
+
+void verify_quotas(struct verification *v)
+{
+    struct stored_quota_array quotas[SIDES];
+    struct mirror_refusals refusals[SIDES];
+    struct err err;
+    for (enum side side = 0; side < SIDES; side++) {
+        struct describe_client_quotas_response response;
+        if (!inventory_quotas(v->remotes[side], &v->arena, &response, &err)) {
+            report_unchecked(v, "quotas", &err);
+            return;
+        }
+        bool fits = mirror_quotas_plan(&response, &v->arena, &quotas[side], &refusals[side]);
+        ASSERT(fits);
+    }
+    const struct stored_quota_array *source = &quotas[SIDE_SOURCE], *local = &quotas[SIDE_LOCAL];
+    v->compared[VERIFY_QUOTAS] = source->n;
+    report_refusals(v, "quotas", &refusals[SIDE_SOURCE]);
+    for (uint32_t i = 0; i < source->n; i++) {
+        const struct stored_quota *q = &source->at[i];
+        const struct stored_quota *here =
+            local->n > 0 ? bsearch(q, local->at, local->n, sizeof *q, stored_quota_compare) : NULL;
+        if (here != NULL && here->value == q->value) continue;
+        findings_add(v->findings, FINDING_DIFFERENCE, "quotas", quota_name(&v->arena, q),
+                     "%.15g at the source, but %s here", q->value,
+                     here != NULL ? arena_printf(&v->arena, "%.15g", here->value) : "not set");
+        v->may_yet_agree = true;
+    }
+    check_copied_count(v, "quotas", v->mirror.quotas, source->n);
+}
+
+void verify_users(struct verification *v)
+{
+    struct err err;
+    json_t *source = inventory_users(v->remotes[SIDE_SOURCE], &err);
+    json_t *local = source != NULL ? inventory_users(v->remotes[SIDE_LOCAL], &err) : NULL;
+    const char *user;
+    const json_t *mechanisms;
+    if (local == NULL) report_unchecked(v, "users", &err);
+    json_object_foreach(local != NULL ? source : NULL, user, mechanisms)
+    {
+        json_int_t here = json_integer_value(json_object_get(local, user));
+        /* The mirror's own login is needed only at the source. */
+        if (here == 0 && slice_equal_text(v->mirror.user, user)) continue;
+        v->compared[VERIFY_USERS]++;
+        if ((json_integer_value(mechanisms) & ~here) != 0)
+            findings_add(v->findings, FINDING_DIFFERENCE, "users", user,
+                         "%s; run flotilla user import, or flotilla user create",
+                         here == 0 ? "missing here" : "lacks a SCRAM mechanism here");
+    }
+    json_decref(source);
+    json_decref(local);
+}

@@ -1,0 +1,112 @@
+/* Compares the lists of topics, their partition counts and their settings. */
+#include "common/base/assert.h"
+#include "common/config/staging_topic.h"
+#include "controller/cli/commands/mirror/inventory.h"
+#include "controller/cli/commands/mirror/mirror_view.h"
+#include "controller/cli/commands/mirror/verify.h"
+#include "proto/mirror_selection.h"
+
+static void differs(struct verification *v, struct slice topic, const char *how)
+{
+    findings_add(v->findings, FINDING_DIFFERENCE, "topics", arena_text(&v->arena, topic), "%s",
+                 how);
+}
+
+static void check_mirror_topic(struct verification *v, const struct describe_mirrors_topic *t)
+{
+    const struct metadata_topic_result *source = remote_topic(v->remotes[SIDE_SOURCE], t->name);
+    const struct metadata_topic_result *local = remote_topic(v->remotes[SIDE_LOCAL], t->name);
+    struct err line;
+    v->compared[VERIFY_TOPICS]++;
+    if (t->state == DESCRIBE_MIRRORS_STATE_BLOCKED) {
+        mirror_view_topic_line(t, &line);
+        findings_add(v->findings, FINDING_DIFFERENCE, "topics", NULL, "%s", line.text);
+    } else if (source == NULL) {
+        differs(v, t->name, "not at the source, or its user may not describe it");
+    } else if (local == NULL || uuid_is_zero(t->topic_id)) {
+        differs(v, t->name, "not here, or this user may not describe it");
+        v->may_yet_agree = true;
+    } else if (source->error_code != 0 && source->partitions.n == 0) {
+        remote_explain(v->remotes[SIDE_SOURCE], source->error_code, SLICE_NULL, &line);
+        findings_add(v->findings, FINDING_UNCHECKED, "topics", arena_text(&v->arena, t->name), "%s",
+                     line.text);
+        v->may_yet_agree = true;
+    } else if (source->partitions.n != local->partitions.n) {
+        differs(v, t->name,
+                arena_printf(&v->arena, "%u partitions at the source, but %u here",
+                             source->partitions.n, local->partitions.n));
+        v->may_yet_agree |= verification_is_copying(t);
+    }
+    if (t->lost_offsets > 0)
+        findings_add(v->findings, FINDING_WARNING, "topics", arena_text(&v->arena, t->name),
+                     "the source deleted %lld offsets before they were copied",
+                     (long long)t->lost_offsets);
+}
+
+void verify_topics(struct verification *v)
+{
+    const struct mirror_selection *selection = &v->mirror.selection;
+    const struct remote *source = v->remotes[SIDE_SOURCE];
+    for (uint32_t i = 0; i < v->mirror.topics.n; i++)
+        check_mirror_topic(v, &v->mirror.topics.at[i]);
+    for (uint32_t i = 0; i < source->metadata.topics.n; i++) {
+        const struct metadata_topic_result *t = &source->metadata.topics.at[i];
+        if (mirror_selects_topic(selection, t->name) && is_staging_topic(t->topic_id))
+            findings_add(v->findings, FINDING_NOTE, "topics", arena_text(&v->arena, t->name),
+                         "staging topics are not copied");
+        if (!inventory_is_copied(selection, t) || verification_topic(v, t->name) != NULL) continue;
+        differs(v, t->name, "selected at the source, but not in the mirror");
+        v->may_yet_agree = true;
+    }
+    for (uint32_t i = 0; i < selection->topics.n; i++) {
+        struct slice name = selection->topics.at[i];
+        if (topic_name_is_valid(name) && mirror_selects_topic(selection, name) &&
+            remote_topic(source, name) == NULL && verification_topic(v, name) == NULL)
+            findings_add(
+                v->findings, FINDING_UNCHECKED, "topics", arena_text(&v->arena, name),
+                "selected by name, but not at the source, or its user may not describe it");
+    }
+}
+
+static void compare_settings(struct verification *v, const struct topic_settings *source,
+                             const struct topic_settings *local)
+{
+    const char *topic = arena_text(&v->arena, source->topic);
+    const char *failure = source->failure != NULL ? source->failure : local->failure;
+    struct topic_config config = inventory_config(local);
+    struct mirror_settings plan;
+    if (failure != NULL) {
+        findings_add(v->findings, FINDING_UNCHECKED, "settings", topic, "%s", failure);
+        return;
+    }
+    /* With the copy's own settings as the defaults, the plan holds every value that may differ. */
+    bool fits = mirror_settings_plan(source->at, source->n, &config, &v->arena, &plan);
+    ASSERT(fits);
+    v->compared[VERIFY_SETTINGS] += (int64_t)source->n;
+    for (const struct mirror_setting *s = plan.copied; s < plan.copied + plan.copied_n; s++) {
+        struct slice value = inventory_setting(local, s->option->name);
+        if (slice_equal_text(value, s->value)) continue;
+        findings_add(v->findings, FINDING_DIFFERENCE, "settings", topic,
+                     "%s is %s at the source, but %s here", s->option->name, s->value,
+                     slice_is_null(value) ? "not set" : arena_text(&v->arena, value));
+        v->may_yet_agree |= verification_is_copying(verification_topic(v, source->topic));
+    }
+    for (size_t i = 0; i < plan.skipped_n; i++)
+        findings_add(v->findings, FINDING_NOTE, "settings", topic, "%s", plan.skipped[i]);
+}
+
+void verify_settings(struct verification *v)
+{
+    struct topic_settings *settings[SIDES];
+    size_t n = 0;
+    for (enum side side = 0; side < SIDES; side++) {
+        settings[side] = arena_array(&v->arena, v->mirror.topics.n, sizeof *settings[side]);
+        n = 0;
+        for (uint32_t i = 0; i < v->mirror.topics.n; i++)
+            if (verification_is_comparable(v, &v->mirror.topics.at[i]))
+                settings[side][n++].topic = v->mirror.topics.at[i].name;
+        inventory_settings(v->remotes[side], settings[side], n, &v->arena);
+    }
+    for (size_t i = 0; i < n; i++)
+        compare_settings(v, &settings[SIDE_SOURCE][i], &settings[SIDE_LOCAL][i]);
+}

@@ -1,0 +1,263 @@
+/* The comparison of a partition's records for flotilla mirror verify, against scripted logs. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include <stdio.h>
+
+#include "common/base/array.h"
+#include "controller/cli/commands/mirror/comparison.h"
+#include "proto/record.h"
+#include "proto/txn_marker.h"
+
+enum { BATCHES_MAX = 64, PRODUCER = 7, KEYS = 100 };
+
+struct log {
+    struct buf *batches[BATCHES_MAX];
+    size_t n;
+    int64_t end, aborted_offset;
+};
+
+/* Each word is a batch: "5:a=1,b=,c" starts at offset 5 and has the record a=1, a tombstone for b, and
+ * a record without a key. "5!a=1" is aborted, and "5/" is its marker. */
+static struct buf *batch_of(char *word, struct log *log)
+{
+    struct record records[16];
+    struct record_batch_options options = RECORD_BATCH_PLAIN;
+    char *rest;
+    uint32_t n = 0;
+    int64_t offset = strtoll(word, &rest, 10);
+    char kind = *rest++;
+    for (char *item; (item = strsep(&rest, ",")) != NULL; n++) {
+        char *value = strchr(item, '=');
+        records[n] = (struct record){ .timestamp_ms = 1000, .value = slice_of_text(item) };
+        if (value == NULL) continue;
+        records[n].key = slice_of(item, (size_t)(value - item));
+        records[n].value = value[1] != '\0' ? slice_of_text(value + 1) : SLICE_NULL;
+    }
+    if (kind == '!') {
+        options = (struct record_batch_options){ PRODUCER, 0, 0, BATCH_TRANSACTIONAL };
+        log->aborted_offset = offset;
+    }
+    struct txn_marker marker = { .producer_id = PRODUCER, .outcome = TXN_ABORT };
+    struct buf *batch = kind == '/' ? txn_marker_batch(NULL, &marker, 1000)
+                                    : record_batch_new(NULL, records, n, options);
+    record_batch_stamp(batch, buf_slice(batch), offset, (uint32_t)log->n);
+    log->end = offset + n;
+    return batch;
+}
+
+static struct log log_of(const char *script)
+{
+    struct log log = { .aborted_offset = -1 };
+    char *text = strdup(script), *rest = text;
+    for (char *word; (word = strsep(&rest, " ")) != NULL && *word != '\0'; log.n++)
+        log.batches[log.n] = batch_of(word, &log);
+    free(text);
+    return log;
+}
+
+static void log_close(struct log *log)
+{
+    for (size_t i = 0; i < log->n; i++) buf_unref(log->batches[i]);
+}
+
+/* Responds with up to `limit` batches, and half of the next one, as Kafka may. */
+static void respond(struct comparison *c, enum side side, const struct log *log, int64_t offset,
+                    size_t limit)
+{
+    ARRAY_OF(uint8_t) bytes = { 0 };
+    struct fetch_aborted_transaction aborted = { PRODUCER, log->aborted_offset };
+    for (size_t i = 0, sent = 0; i < log->n && sent <= limit; i++) {
+        struct record_batch batch;
+        assert_int_equal(record_batch_view(buf_slice(log->batches[i]), &batch), STATUS_OK);
+        if (record_batch_offset_end(&batch) <= offset) continue;
+        size_t n = sent++ < limit ? batch.bytes.n : batch.bytes.n / 2;
+        for (size_t j = 0; j < n; j++) ARRAY_APPEND(&bytes, batch.bytes.at[j]);
+    }
+    struct piece piece = { .slice = slice_of(bytes.at, bytes.n) };
+    struct fetch_partition_result p = {
+        .last_stable_offset = log->end,
+        .aborted_transactions = { .at = &aborted, .n = log->aborted_offset >= 0 },
+        .records = records_of(&piece),
+    };
+    if (!comparison_feed(c, side, &p)) comparison_feed_end(c, side);
+    ARRAY_FREE(&bytes);
+}
+
+static struct comparison_result run(struct comparison *c, const struct log logs[SIDES],
+                                    size_t limit)
+{
+    for (int rounds = 0; !comparison_is_done(c); rounds++) {
+        assert_true(rounds < 1000);
+        for (enum side side = 0; side < SIDES; side++) {
+            int64_t offset;
+            if (comparison_wants(c, side, &offset)) respond(c, side, &logs[side], offset, limit);
+        }
+    }
+    struct comparison_result result = *comparison_result(c);
+    comparison_free(c);
+    return result;
+}
+
+static void describe(const struct comparison_result *r, char out[600])
+{
+    const struct {
+        const char *name;
+        struct offset_tally tally;
+    } rows[] = { { "missing", r->missing },
+                 { "extra", r->extra },
+                 { "changed", r->changed },
+                 { "stale", r->stale },
+                 { "uncopied", { r->uncopied_offset >= 0, r->uncopied_offset } } };
+    int n = snprintf(out, 600, "equal %d%s", (int)r->records,
+                     r->failure.text[0] != '\0' ? " failed" : "");
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+        if (rows[i].tally.count > 0)
+            n += snprintf(out + n, 60, " %s %d@%d", rows[i].name, (int)rows[i].tally.count,
+                          (int)rows[i].tally.first_offset);
+}
+
+/* The result must not depend on how the responses are cut. An end of 0 is that of the source's log. */
+static void expect(struct comparison_opts opts, const char *source, const char *local,
+                   const char *expected)
+{
+    struct log logs[SIDES] = { log_of(source), log_of(local) };
+    size_t keys_left = KEYS;
+    if (opts.keys_left == NULL) opts.keys_left = &keys_left;
+    if (opts.end[SIDE_SOURCE] == 0) opts.end[SIDE_SOURCE] = logs[SIDE_SOURCE].end;
+    if (opts.end[SIDE_LOCAL] == 0) opts.end[SIDE_LOCAL] = opts.end[SIDE_SOURCE];
+    for (size_t limit = 1; limit < BATCHES_MAX; limit *= 3) {
+        char text[600];
+        struct comparison_result result = run(comparison_new(&opts), logs, limit);
+        describe(&result, text);
+        assert_string_equal(text, expected);
+        assert_int_equal(keys_left, KEYS);
+    }
+    log_close(&logs[SIDE_SOURCE]);
+    log_close(&logs[SIDE_LOCAL]);
+}
+
+static const struct comparison_opts plain = { 0 }, compacted = { .is_compacted = true };
+
+static void equal_records_agree_however_they_are_batched(void **state)
+{
+    expect(plain, "0:a=1,b=2 2:c=3 9:x", "0:a=1,b=2 2:c=3 9:x", "equal 4");
+    expect(plain, "0:a=1,b=2 2:c=3 3:d=4", "0:a=1 1:b=2,c=3 3:d=4", "equal 4");
+    expect(plain, "", "", "equal 0");
+}
+
+static void each_kind_of_difference_is_counted_with_its_first_offset(void **state)
+{
+    expect(plain, "0:a=1 1:b=2,c=3 3:d=4", "0:a=1 3:d=4", "equal 2 missing 2@1");
+    expect(plain, "0:a=1 3:d=4", "0:a=1 2:c=3 3:d=4", "equal 2 extra 1@2");
+    expect(plain, "0:a=1,b=2,c=3", "0:a=1,b=9,x=3", "equal 1 changed 2@1");
+    expect(plain, "0:a=1 1:b=2", "0:a=1", "equal 1 missing 1@1");
+    expect(plain, "0:a=1 2:a=1", "1:a=1 2:a=1", "equal 1 missing 1@0 extra 1@1");
+    expect(compacted, "0:a=1 1:a=2", "0:a=7 1:a=2", "equal 1 changed 1@0");
+}
+
+static void aborted_records_and_markers_are_not_compared(void **state)
+{
+    expect(plain, "0:a=1 1!b=2,c=3 3/ 4:d=4", "0:a=1 3/ 4:d=4", "equal 2");
+    expect(plain, "0:a=1 1!b=2 2/ 3:d=4", "0:a=1 1:b=2 3:d=4", "equal 2 extra 1@1");
+}
+
+static void only_the_range_is_compared_even_inside_a_batch(void **state)
+{
+    expect((struct comparison_opts){ .start = { 1, 0 }, .end = { 3, 3 } }, "0:x=1,b=2,c=3,y=4",
+           "0:a=1,b=2,c=3,d=4", "equal 2");
+    expect((struct comparison_opts){ .start = { 0, 1 } }, "0:a=1,b=2", "0:a=1,b=2",
+           "equal 1 missing 1@0");
+}
+
+static void a_shorter_copy_differs_only_if_records_lie_beyond_it(void **state)
+{
+    struct comparison_opts shorter = { .end[SIDE_LOCAL] = 1 };
+    expect(shorter, "0:a=1 1!b=2 2/", "0:a=1", "equal 1");
+    expect(shorter, "0:a=1 1!b=2 2/ 3:c=3 4:d=4", "0:a=1", "equal 1 uncopied 1@3");
+}
+
+static void sides_that_were_compacted_at_different_times_agree(void **state)
+{
+    expect(compacted, "0:a=1,b=1 2:a=2 3:b=2", "2:a=2 3:b=2", "equal 2");
+    expect(compacted, "1:b=1 2:a=2 3:b=2", "0:a=1 2:a=2 3:b=2", "equal 2");
+    expect(compacted, "0:a=1 1:a= 2:b=1", "2:b=1", "equal 1");
+    expect(compacted, "2:b=1", "0:a=1 1:a= 2:b=1", "equal 1");
+    expect(compacted, "0:keyless 1:b=1", "1:b=1", "equal 1");
+}
+
+static void a_record_written_after_the_range_explains_a_removal(void **state)
+{
+    struct comparison_opts live = { .is_compacted = true, .end = { 2, 2 } };
+    expect(live, "1:b=1 2:c=1 3:a=2", "0:a=1 1:b=1", "equal 1");
+    expect(live, "0:a=1 1:b=1", "1:b=1 2:a=2", "equal 1");
+    expect(live, "1:b=1 2:c=1", "0:a=1 1:b=1", "equal 1 stale 1@0");
+}
+
+static void a_lost_value_or_tombstone_of_a_compacted_topic_differs(void **state)
+{
+    expect(compacted, "0:a=1 1:a=2 2:b=1", "0:a=1 2:b=1", "equal 2 stale 1@1");
+    expect(compacted, "0:a=1 1:a= 2:b=1", "0:a=1 2:b=1", "equal 2 stale 1@0");
+    expect(compacted, "1:a= 2:b=1", "0:a=1 2:b=1", "equal 1 stale 1@0");
+    expect(compacted, "2:b=1", "0:a=1 2:b=1", "equal 1 stale 1@0");
+}
+
+static void too_many_suspect_keys_fail_the_comparison(void **state)
+{
+    size_t keys_left = 1;
+    expect((struct comparison_opts){ .is_compacted = true, .keys_left = &keys_left },
+           "0:a=1,b=1 2:a=2,b=2", "2:a=2,b=2", "equal 0 failed");
+    assert_int_equal(keys_left, 1);
+}
+
+static void a_start_that_moves_meanwhile_is_no_difference(void **state)
+{
+    struct log logs[SIDES] = { log_of("0:a=1 1:b=2 2:c=3"), log_of("2:c=3") };
+    size_t keys_left = KEYS;
+    char text[600];
+    struct comparison *c =
+        comparison_new(&(struct comparison_opts){ .end = { 3, 3 }, .keys_left = &keys_left });
+    respond(c, SIDE_SOURCE, &logs[SIDE_SOURCE], 0, 1);
+    comparison_set_starts(c, (int64_t[SIDES]){ 2, 2 });
+    struct comparison_result result = run(c, logs, 1);
+    describe(&result, text);
+    assert_string_equal(text, "equal 1");
+    log_close(&logs[SIDE_SOURCE]);
+    log_close(&logs[SIDE_LOCAL]);
+}
+
+static void a_corrupt_batch_fails_even_if_both_sides_have_it(void **state)
+{
+    struct log log = log_of("0:a=1");
+    struct slice bytes = buf_slice(log.batches[0]);
+    size_t keys_left = KEYS;
+    ((uint8_t *)bytes.at)[bytes.n - 2] ^= 1;
+    struct comparison_result result =
+        run(comparison_new(&(struct comparison_opts){ .end = { 1, 1 }, .keys_left = &keys_left }),
+            (struct log[SIDES]){ log, log }, 1);
+    assert_string_equal(result.failure.text,
+                        "cannot read offset 0 at the source: the batch's checksum is wrong");
+    log_close(&log);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(equal_records_agree_however_they_are_batched),
+        cmocka_unit_test(each_kind_of_difference_is_counted_with_its_first_offset),
+        cmocka_unit_test(aborted_records_and_markers_are_not_compared),
+        cmocka_unit_test(only_the_range_is_compared_even_inside_a_batch),
+        cmocka_unit_test(a_shorter_copy_differs_only_if_records_lie_beyond_it),
+        cmocka_unit_test(sides_that_were_compacted_at_different_times_agree),
+        cmocka_unit_test(a_record_written_after_the_range_explains_a_removal),
+        cmocka_unit_test(a_lost_value_or_tombstone_of_a_compacted_topic_differs),
+        cmocka_unit_test(too_many_suspect_keys_fail_the_comparison),
+        cmocka_unit_test(a_start_that_moves_meanwhile_is_no_difference),
+        cmocka_unit_test(a_corrupt_batch_fails_even_if_both_sides_have_it),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

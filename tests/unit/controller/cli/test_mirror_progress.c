@@ -1,0 +1,141 @@
+/* When flotilla migrate takes a mirror for caught up or promoted, and what it says meanwhile. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "controller/cli/commands/mirror/mirror_view.h"
+#include "controller/cli/commands/mirror/progress.h"
+
+/* One topic with one partition, which has copied 1,024 of 11,264 offsets of 1 KiB each. */
+struct fixture {
+    struct mirror_partition_report report;
+    struct describe_mirrors_partition partition;
+    struct describe_mirrors_topic topic;
+    struct describe_mirrors_mirror mirror;
+    struct progress progress;
+    struct err line;
+};
+
+static void copy_up_to(struct fixture *f, int64_t offset)
+{
+    f->report.log_end_offset = f->report.copied_offset = offset;
+    f->topic.size_bytes = f->report.size_bytes = (uint64_t)offset * 1024;
+    f->topic.lag_offsets = f->partition.lag_offsets = f->report.source_end_offset - offset;
+}
+
+static void fixture_init(struct fixture *f)
+{
+    *f = (struct fixture){
+        .report = { .source_end_offset = 11264, .source_stable_offset = 11264, .lag_ms = 60000 },
+        .partition = { .report = &f->report },
+        .topic = { .name = slice_of_text("orders"),
+                   .state = DESCRIBE_MIRRORS_STATE_MIRRORING,
+                   .phase = MIRROR_PHASE_MIRRORING,
+                   .partition_count = 1,
+                   .partitions = { .at = &f->partition, .n = 1 } },
+        .mirror = { .phase = MIRROR_PHASE_MIRRORING, .topics = { .at = &f->topic, .n = 1 } },
+    };
+    memset(&f->topic.topic_id, 1, sizeof f->topic.topic_id);
+    copy_up_to(f, 1024);
+}
+
+static void expect(struct fixture *f, uint64_t seconds, enum progress_verdict verdict,
+                   const char *line)
+{
+    assert_int_equal(progress_of_copy(&f->progress, &f->mirror, seconds * 1000, &f->line), verdict);
+    if (line != NULL) assert_string_equal(f->line.text, line);
+}
+
+static void the_estimate_follows_the_shrinking_backlog(void **state)
+{
+    struct fixture f;
+    fixture_init(&f);
+    expect(&f, 1, PROGRESS_WAITING, "1.0 MiB copied, 10 MiB left");
+    expect(&f, 4, PROGRESS_WAITING, "1.0 MiB copied, 10 MiB left, not catching up at present");
+    copy_up_to(&f, 3072);
+    expect(&f, 11, PROGRESS_WAITING, "3.0 MiB copied, 8.0 MiB left, about 40 s to go");
+    copy_up_to(&f, 11264);
+    expect(&f, 12, PROGRESS_DONE, NULL);
+}
+
+static void bytes_left_come_from_the_source_or_are_not_claimed(void **state)
+{
+    struct fixture f;
+    fixture_init(&f);
+    copy_up_to(&f, 0);
+    expect(&f, 1, PROGRESS_WAITING, "0 B copied, 11264 offsets left");
+    json_t *sizes = json_pack("{s:[f]}", "orders", 2048.0);
+    f.progress.bytes_per_offset = sizes;
+    expect(&f, 2, PROGRESS_WAITING, "0 B copied, 22 MiB left");
+    json_decref(sizes);
+}
+
+static void what_is_not_known_has_not_caught_up(void **state)
+{
+    struct fixture f;
+    struct err why;
+    fixture_init(&f);
+    copy_up_to(&f, 11264);
+    f.partition.report = NULL;
+    expect(&f, 1, PROGRESS_WAITING, "11 MiB copied; 1 partition has not reported yet");
+    f.mirror.topics.n = 0;
+    f.mirror.topics_compared_ms_ago = -1;
+    expect(&f, 2, PROGRESS_WAITING, "listing the source's topics");
+    assert_int_equal(mirror_view_state(&f.mirror), DESCRIBE_MIRRORS_STATE_UNKNOWN);
+    assert_true(mirror_view_has_problem(&f.mirror, &why));
+}
+
+static void a_busy_source_is_caught_up_with_once_the_copy_stays_close(void **state)
+{
+    struct fixture f;
+    fixture_init(&f);
+    f.report.lag_ms = 100;
+    expect(&f, 1, PROGRESS_WAITING, NULL);
+    f.report.lag_ms = 3000;
+    expect(&f, 4, PROGRESS_WAITING, NULL);
+    f.report.lag_ms = 100;
+    expect(&f, 5, PROGRESS_WAITING, NULL);
+    expect(&f, 9, PROGRESS_DONE, NULL);
+}
+
+static void a_lag_of_zero_does_not_count_while_the_source_fails(void **state)
+{
+    struct fixture f;
+    fixture_init(&f);
+    copy_up_to(&f, 11264);
+    f.topic.reason = MIRROR_REASON_SOURCE_DENIED;
+    expect(&f, 1, PROGRESS_TROUBLE, "topic orders is mirroring (source_denied)");
+    f.topic.reason = MIRROR_REASON_DIVERGED;
+    f.topic.state = DESCRIBE_MIRRORS_STATE_BLOCKED;
+    f.topic.detail = slice_of_text("at 5");
+    expect(&f, 2, PROGRESS_STUCK, "topic orders is blocked (diverged): at 5");
+}
+
+static void a_promotion_is_awaited_until_it_ends_or_is_cancelled(void **state)
+{
+    struct fixture f;
+    fixture_init(&f);
+    assert_int_equal(progress_of_promotion(&f.progress, &f.mirror, &f.line), PROGRESS_STUCK);
+    f.mirror.phase = f.topic.phase = MIRROR_PHASE_PROMOTING;
+    f.topic.state = DESCRIBE_MIRRORS_STATE_PROMOTING;
+    assert_int_equal(progress_of_promotion(&f.progress, &f.mirror, &f.line), PROGRESS_WAITING);
+    f.mirror.phase = f.topic.phase = MIRROR_PHASE_ENDED;
+    f.topic.state = DESCRIBE_MIRRORS_STATE_PROMOTED;
+    assert_int_equal(progress_of_promotion(&f.progress, &f.mirror, &f.line), PROGRESS_DONE);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_estimate_follows_the_shrinking_backlog),
+        cmocka_unit_test(bytes_left_come_from_the_source_or_are_not_claimed),
+        cmocka_unit_test(what_is_not_known_has_not_caught_up),
+        cmocka_unit_test(a_busy_source_is_caught_up_with_once_the_copy_stays_close),
+        cmocka_unit_test(a_lag_of_zero_does_not_count_while_the_source_fails),
+        cmocka_unit_test(a_promotion_is_awaited_until_it_ends_or_is_cancelled),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
