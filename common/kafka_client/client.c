@@ -9,6 +9,7 @@ enum {
     /* For so long, a broker that is down does not hide that another one rejects the login. It is
      * longer than the longest back-off. */
     EXPLANATION_US = 45000000,
+    RESPONSIVE_US = 10000000,
     FLOTILLA_API_KEY_MIN = 1000,
 };
 
@@ -83,11 +84,22 @@ void kafka_client_note_response(struct kafka_client *c)
     if (c->state != KAFKA_CLIENT_CONNECTED) set_state(c, KAFKA_CLIENT_CONNECTED, "");
 }
 
+/* An idle connection proves nothing: it stays open when the network drops all packets. */
+static bool has_responsive_broker(struct kafka_client *c)
+{
+    LIST_FOR_EACH(it, &c->connections)
+    {
+        const struct kafka_connection *k = LIST_ENTRY(it, struct kafka_connection, node);
+        if (link_is_up(k->link) && !k->is_silent &&
+            env_now_us(c->env) - link_heard_us(k->link) < RESPONSIVE_US)
+            return true;
+    }
+    return false;
+}
+
 void kafka_client_note_failure(struct kafka_client *c, const struct kafka_failure *failure)
 {
-    if (c->is_closing || kafka_client_working_connection(c, false) != NULL ||
-        kafka_client_working_connection(c, true) != NULL)
-        return;
+    if (c->is_closing || has_responsive_broker(c)) return;
     if (failure->state == KAFKA_CLIENT_UNREACHABLE && c->state > KAFKA_CLIENT_UNREACHABLE &&
         env_now_us(c->env) - c->state_us < EXPLANATION_US)
         return;
