@@ -4,7 +4,7 @@
  * 2 on_founder_closed     node_close: leadership away     TRANSFER_MS in all
  * 3 on_replicas_closed    whoever waits is answered       -
  * 4 on_node_closed        the lists of who may call
- * 5 on_allow_closed       free */
+ * 5 on_part_closed       free */
 #include "controller/controller.h"
 
 #include <stdio.h>
@@ -17,6 +17,7 @@
 #include "controller/api/admission.h"
 #include "controller/api/api_table.h"
 #include "controller/api/handlers.h"
+#include "controller/api/mirror_requests.h"
 #include "controller/context/peers.h"
 #include "controller/reconcile/broker_rules.h"
 #include "controller/state/page_scrub.h"
@@ -30,7 +31,7 @@ enum {
 static void on_founder_closed(void *arg);
 static void on_replicas_closed(void *owner);
 static void on_node_closed(void *arg);
-static void on_allow_closed(void *arg);
+static void on_part_closed(void *arg);
 static void on_found(struct command_op *op, enum status result);
 
 static bool on_unsupported(void *owner, struct request *take_r)
@@ -134,6 +135,7 @@ static void on_leading(void *owner, uint32_t term)
     sessions_clear(c->sessions);
     propose_found(c);
     reconciler_lead(c->reconciler);
+    if (!c->is_stopping) mirroring_lead(c->mirroring);
     quorum_lead(c->quorum);
     controller_update_peers(c);
 }
@@ -143,6 +145,7 @@ static void on_following(void *owner)
     struct controller *c = owner;
     TRACE_INFO(c->env->trace, "no longer the metadata leader controller=%d", c->config->node_id);
     reconciler_follow(c->reconciler);
+    mirroring_follow(c->mirroring);
     quorum_follow(c->quorum);
     sessions_clear(c->sessions);
     waits_end(c);
@@ -166,6 +169,7 @@ static void on_changed(void *owner)
     use_access(c);
     if (metadata_group_leads(c->metadata)) propose_found(c);
     reconciler_poke(c->reconciler);
+    mirroring_poke(c->mirroring);
     quorum_poke(c->quorum);
     waits_look(c);
     watches_look(c);
@@ -202,6 +206,11 @@ static void on_alive_changed(void *owner)
 static void on_compared(void *owner)
 {
     propose_found(owner);
+    waits_look(owner);
+}
+
+static void on_mirrors_reported(void *owner)
+{
     waits_look(owner);
 }
 
@@ -255,6 +264,15 @@ static void open_parts(struct controller *c)
         .evacuate_after_ms = (uint64_t)c->config->evacuate_after_ms,
         .session_timeout_ms = (uint64_t)c->config->broker_session_timeout_ms,
         .on_compared = on_compared,
+        .owner = c,
+    });
+    c->mirroring = mirroring_new(&(struct mirroring_opts){
+        .env = c->env,
+        .node = &c->node,
+        .metadata = c->metadata,
+        .place = mirror_place_topics,
+        .on_created = mirror_on_created,
+        .on_reported = on_mirrors_reported,
         .owner = c,
     });
     c->quorum = quorum_new(c->env, &c->node, c->metadata, &c->config->advertised);
@@ -426,6 +444,7 @@ static void on_replicas_closed(void *owner)
 {
     struct controller *c = owner;
     reconciler_follow(c->reconciler);
+    mirroring_follow(c->mirroring);
     quorum_follow(c->quorum);
     waits_end(c);
     watches_close(c);
@@ -436,12 +455,13 @@ static void on_replicas_closed(void *owner)
 static void on_node_closed(void *arg)
 {
     struct controller *c = arg;
-    c->closing = 2;
-    allow_close(c->allow, on_allow_closed, c);
-    allow_close(c->controllers, on_allow_closed, c);
+    c->closing = 3;
+    mirroring_close(c->mirroring, on_part_closed, c);
+    allow_close(c->allow, on_part_closed, c);
+    allow_close(c->controllers, on_part_closed, c);
 }
 
-static void on_allow_closed(void *arg)
+static void on_part_closed(void *arg)
 {
     struct controller *c = arg;
     if (--c->closing == 0) c->on_stopped(c->on_stopped_arg);
@@ -454,6 +474,7 @@ void controller_free(struct controller *c)
     ASSERT(list_is_empty(&c->heartbeats));
     env_defer_cancel(&c->peers);
     page_scrub_free(c->page_scrub);
+    mirroring_free(c->mirroring);
     reconciler_free(c->reconciler);
     quorum_free(c->quorum);
     sessions_free(c->sessions);

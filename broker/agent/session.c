@@ -16,6 +16,7 @@
  * 8 on_looked        it leads in a newer term: who    -
  *                    was obeyed is obeyed no more */
 #include "broker/agent/session.h"
+#include "broker/metadata/cluster_mirrors.h"
 #include "common/base/version.h"
 
 #include <stdio.h>
@@ -563,6 +564,7 @@ static void poll_encode(struct ask *a, struct writer *w)
     const struct access *access = cluster_access(s->opts.cluster);
     q.access_version = access != NULL ? access_version(access) : 0;
     q.lacks_credentials = access != NULL && access_lacks_credentials(access);
+    q.lacks_mirror_secrets = cluster_lacks_mirror_secrets(s->opts.cluster);
     get_topic_metadata_request_encode(w, 0, &q);
 }
 
@@ -634,7 +636,8 @@ static void take_image(struct session *s, const struct cluster_image *image)
 static bool is_nothing_new(const struct session *s, const struct cluster_image *x)
 {
     return !x->is_full && !x->are_brokers_full && x->version == cluster_version(s->opts.cluster) &&
-           x->topics.n == 0 && x->deleted_topics.n == 0 && slice_is_null(x->access);
+           x->topics.n == 0 && x->deleted_topics.n == 0 && slice_is_null(x->access) &&
+           x->mirrors.is_null;
 }
 
 static void take_poll(struct session *s, struct reader *body)

@@ -180,6 +180,7 @@ const struct api_row broker_api_table[] = {
       handle_start_raft_groups, refuse_starts, .rule = "A controller" },
     { API_STOP_PARTITION_RAFT_GROUPS, API_CONTROLLER, LISTENER_CONTROL, "stop_raft_group",
       handle_stop_raft_groups, refuse_stops, .rule = "A controller" },
+    KAFKA(API_DESCRIBE_MIRRORS, API_METADATA_READ, handle_cluster_status, "Describe on Cluster"),
 };
 
 const size_t broker_api_table_n = sizeof broker_api_table / sizeof *broker_api_table;

@@ -1,5 +1,5 @@
-/* ControllerDiscover and ClusterStatus on a Kafka listener, so that the flotilla command needs only
- * a broker's address:
+/* ControllerDiscover, ClusterStatus and DescribeMirrors on a Kafka listener, so that the flotilla
+ * command, or a reverse mirror, needs only a broker's address:
  *
  * 1. Check the client's permission, with this broker's ACLs.
  * 2. Send the request to the controllers as this broker's own.
@@ -13,6 +13,7 @@
 #include "proto/gen/api.h"
 #include "proto/gen/cluster_status.h"
 #include "proto/gen/controller_discover.h"
+#include "proto/gen/describe_mirrors.h"
 #include "proto/status_code.h"
 
 enum { TIMEOUT_MS = 5000, REQUEST_BYTES_MAX = 256 << 10 };
@@ -34,6 +35,12 @@ void refuse_controller_query(struct request *take_r, enum status why, const char
         a.error_code = status_code(why);
         a.error_message = slice_of_text(text);
         cluster_status_response_encode(&w, 0, &a);
+    } else if (take_r->header.api_key == API_DESCRIBE_MIRRORS) {
+        struct describe_mirrors_response a;
+        describe_mirrors_response_init(&a);
+        a.error_code = status_code(why);
+        a.error_message = slice_of_text(text);
+        describe_mirrors_response_encode(&w, 0, &a);
     } else {
         struct controller_discover_response a;
         controller_discover_response_init(&a);
@@ -49,7 +56,7 @@ static void encode(struct ask *a, struct writer *w)
     write_raw(w, CONTAINER_OF(a, struct query, ask)->body);
 }
 
-/* Both responses begin with their error code. */
+/* All these responses begin with their error code. */
 static bool is_not_leading(struct ask *a, struct reader body, int32_t *leader_id)
 {
     enum status s = status_of_code(read_int16(&body));
@@ -103,6 +110,7 @@ void handle_controller_discover(struct request *take_r)
         pass_on(take_r, body);
 }
 
+/* Also serves DescribeMirrors. */
 void handle_cluster_status(struct request *take_r)
 {
     struct slice body = forward_body(take_r);

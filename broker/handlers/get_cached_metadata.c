@@ -6,6 +6,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/cluster.h"
 #include "common/security/access.h"
+#include "proto/mirror_secrets.h"
 #include "proto/status_code.h"
 
 void handle_get_cached_metadata(struct request *take_r)
@@ -17,6 +18,9 @@ void handle_get_cached_metadata(struct request *take_r)
     a.version = cluster_version(cluster);
     enum status s = STATUS_OK;
     if (a.version > q->since_version) s = cluster_image(cluster, &take_r->arena, &a.image);
+    if (s == STATUS_OK && !request_is_confidential(take_r) &&
+        !mirrors_withhold_secrets(&a.image.mirrors, &take_r->arena))
+        s = STATUS_NO_MEMORY;
     if (s != STATUS_OK) cluster_image_init(&a.image);
     a.error_code = status_code(s);
 

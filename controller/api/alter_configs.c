@@ -16,6 +16,7 @@
 #include "controller/api/copy_settings.h"
 #include "controller/api/group_changes.h"
 #include "controller/api/handlers.h"
+#include "controller/api/mirror_requests.h"
 #include "controller/api/rate_changes.h"
 #include "controller/api/topic_checks.h"
 #include "controller/api/topic_settings.h"
@@ -342,6 +343,8 @@ static void begin(struct alteration *t)
     struct admin_outcome o =
         admin_authorize(t->all->call, ACL_OP_ALTER_CONFIGS, guard.type, guard.name);
     if (o.code == 0) o = check(t, &to, &configs);
+    if (o.code == 0 && to.is_topic)
+        o = mirror_check_settings(t->all->call, to.topic.topic_id, &to.rows, &configs);
     if (o.code == 0) {
         struct copy_settings of = { guard, to.topic.topic_id, t->all->is_whole };
         o = copy_settings_authorize(t->all->call, &of, &configs);

@@ -6,6 +6,7 @@
 #include "common/rpc/relayed.h"
 #include "controller/api/admin.h"
 #include "controller/api/handlers.h"
+#include "controller/api/mirror_requests.h"
 #include "proto/gen/api.h"
 
 #define ROW(key, class, metric, name, text)                                                        \
@@ -103,6 +104,9 @@ const struct api_row controller_api_table[] = {
       node_refuse_log_level,
       .rule = "AlterConfigs on Cluster; DescribeConfigs on Cluster to read" },
     ROW(API_BACKUP, API_METADATA_WRITE, "backup", backup, "Alter on Cluster"),
+    ROW(API_ALTER_MIRROR, API_METADATA_WRITE, "alter_mirror", alter_mirror, "Alter on Cluster"),
+    ROW(API_DESCRIBE_MIRRORS, API_METADATA_READ, "describe_mirrors", describe_mirrors,
+        "Describe on Cluster"),
 };
 
 const size_t controller_api_table_n = sizeof controller_api_table / sizeof *controller_api_table;

@@ -3,6 +3,7 @@
 #include "proto/gen/create_partitions.h"
 #include "controller/api/admin.h"
 #include "controller/api/handlers.h"
+#include "controller/api/mirror_requests.h"
 #include "controller/api/topic_checks.h"
 #include "controller/api/topic_staging.h"
 #include "controller/api/waits.h"
@@ -173,7 +174,8 @@ static struct admin_outcome check(struct growth *g, struct topic_row *topic,
     if (g->asked->count > LIMIT_PARTITIONS_PER_TOPIC)
         return admin_fail(c, KAFKA_INVALID_PARTITIONS, "A topic has at most %d partitions.",
                           LIMIT_PARTITIONS_PER_TOPIC);
-    o = topic_staging_check_growth(c, topic, g->asked->count);
+    o = mirror_check_topic(c, topic->topic_id, "partitions can be added only at the source");
+    if (o.code == 0) o = topic_staging_check_growth(c, topic, g->asked->count);
     if (o.code != 0) return o;
     uint32_t more = (uint32_t)(g->asked->count - topic->partitions);
     if (!command_placement_array_init(out, c->arena, more))
@@ -249,7 +251,8 @@ static void serve_create_partitions(struct admin_call *take_c)
         return;
     }
     x->growths = arena_array(take_c->arena, x->q.topics.n, sizeof *x->growths);
-    if (x->growths == NULL || !results_init(x) || !placement_brokers_now(take_c, &x->brokers) ||
+    if (x->growths == NULL || !results_init(x) ||
+        !placement_brokers_now(take_c->controller, take_c->arena, &x->brokers) ||
         !repeats_find(&x->names, take_c->arena, NAMES_OF(x->q.topics, name))) {
         admin_over_budget(take_c);
         return;

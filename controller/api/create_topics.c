@@ -573,7 +573,8 @@ static void serve_create_topics(struct admin_call *take_c)
         return;
     }
     x->creations = arena_array(take_c->arena, x->q.topics.n, sizeof *x->creations);
-    if (x->creations == NULL || !results_init(x) || !placement_brokers_now(take_c, &x->brokers) ||
+    if (x->creations == NULL || !results_init(x) ||
+        !placement_brokers_now(take_c->controller, take_c->arena, &x->brokers) ||
         !repeats_find(&x->names, take_c->arena, NAMES_OF(x->q.topics, name))) {
         admin_over_budget(take_c);
         return;

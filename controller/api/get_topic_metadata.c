@@ -14,7 +14,8 @@
  * Who is alive is known by sessions alone and has no version in the tables: what was told last on a
  * connection is remembered with it, and brokers are told again when it has changed.
  *
- * The access tables go only to brokers, as a whole, whenever the broker's version is not ours. */
+ * The access tables go only to brokers, as a whole, whenever the broker's version is not ours. So do
+ * the mirrors, whenever one has changed. */
 #include <stdlib.h>
 
 #include "common/base/assert.h"
@@ -24,7 +25,9 @@
 #include "controller/state/group_configs.h"
 #include "controller/state/image.h"
 #include "controller/state/query.h"
+#include "controller/state/query_mirrors.h"
 #include "proto/gen/get_topic_metadata.h"
+#include "proto/mirror_secrets.h"
 #include "proto/status_code.h"
 
 enum {
@@ -110,7 +113,7 @@ static bool only_just_sent_topics_changed(const struct watch *w, const struct wa
     arena_init(&arena, LIMIT_REQUEST_ARENA_BYTES);
     struct store *store = metadata_group_store(w->controller->metadata);
     uint64_t since = (uint64_t)w->q.since_version;
-    bool is_so = group_configs_version(store) <= since &&
+    bool is_so = group_configs_version(store) <= since && query_mirrors_version(store) <= since &&
                  query_changes(store, &arena, since, &changes) == STATUS_OK &&
                  !changes.nodes_changed && changes.deleted.n == 0;
     for (size_t i = 0; is_so && i < changes.topics.n; i++)
@@ -145,11 +148,15 @@ static bool may_have_credentials(const struct caller *caller)
     return caller->secure.kind == SECURE_PEER_BROKER || env_ip_is_loopback(&caller->ip);
 }
 
+static bool is_broker(const struct caller *caller)
+{
+    return caller != NULL && caller->said_hello && caller->greeting.process.role == PROCESS_BROKER;
+}
+
 static bool needs_access(const struct watch *w)
 {
     const struct caller *caller = w->request->caller;
-    if (caller == NULL || !caller->said_hello || caller->greeting.process.role != PROCESS_BROKER)
-        return false;
+    if (!is_broker(caller)) return false;
     const struct access *access = store_access(metadata_group_store(w->controller->metadata));
     return w->q.access_version != access_version(access) ||
            (w->q.lacks_credentials && may_have_credentials(caller));
@@ -167,6 +174,27 @@ static struct buf *add_access(const struct watch *w, struct cluster_image *image
     struct buf *encoded = access_encode_without_credentials(access);
     image->access = buf_slice(encoded);
     return encoded;
+}
+
+/* ---- the mirrors ---- */
+
+static bool needs_mirror_secrets(const struct watch *w)
+{
+    return w->q.lacks_mirror_secrets && is_broker(w->request->caller) &&
+           may_have_credentials(w->request->caller);
+}
+
+static enum status add_mirrors(const struct watch *w, struct cluster_image *image)
+{
+    struct request *r = w->request;
+    struct store *store = metadata_group_store(w->controller->metadata);
+    uint64_t since = image->is_full ? 0 : (uint64_t)w->q.since_version;
+    if (!is_broker(r->caller) ||
+        (query_mirrors_version(store) <= since && !needs_mirror_secrets(w)))
+        return STATUS_OK;
+    enum status s = query_mirrors_with_sources(store, &r->arena, &image->mirrors);
+    if (s != STATUS_OK || may_have_credentials(r->caller)) return s;
+    return mirrors_withhold_secrets(&image->mirrors, &r->arena) ? STATUS_OK : STATUS_NO_MEMORY;
 }
 
 /* ---- the answer ---- */
@@ -272,6 +300,7 @@ static void watch_answer(struct watch *w)
     bool knows_alive = w->alive_told == c->alive_version;
     if (s == STATUS_OK && !a.image.are_brokers_full && !knows_alive)
         s = image_add_nodes(metadata_group_store(c->metadata), &r->arena, &live, &a.image);
+    if (s == STATUS_OK) s = add_mirrors(w, &a.image);
     if (s != STATUS_OK) {
         TRACE_ERROR(c->env->trace, "cannot build a metadata response status=%s", status_name(s));
         answer_no(r, s, "the metadata exceeds the memory limit of one request");
@@ -303,7 +332,8 @@ static bool has_news(const struct watch *w)
 {
     uint64_t version = store_facts(metadata_group_store(w->controller->metadata))->version;
     return w->q.since_version < 0 || version != (uint64_t)w->q.since_version ||
-           w->alive_told != w->controller->alive_version || needs_access(w);
+           w->alive_told != w->controller->alive_version || needs_access(w) ||
+           needs_mirror_secrets(w);
 }
 
 static void on_again(struct env_timer *t)

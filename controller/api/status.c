@@ -11,6 +11,7 @@
 #include "controller/api/status_operations.h"
 #include "controller/api/status_outsiders.h"
 #include "controller/api/upgrade.h"
+#include "controller/mirror/mirroring.h"
 #include "controller/plan/seen.h"
 #include "controller/state/query.h"
 #include "proto/gen/cluster_status.h"
@@ -398,6 +399,8 @@ void serve_cluster_status(struct request *take_r)
     if (!add_controllers(&x) ||
         (leads && (!add_brokers(&x) || !add_partitions(&x) || !add_upgrade(&x) ||
                    !status_add_outsiders(x.controller, x.arena, &x.a) ||
+                   (x.q.first_partition == 0 &&
+                    !mirroring_findings(x.controller->mirroring, x.arena, &x.a.mirror_findings)) ||
                    !status_add_operations(x.controller, x.arena, &x.a)))) {
         refuse_cluster_status(take_r, STATUS_NO_MEMORY,
                               "the response exceeds the memory limit of a request: request fewer "

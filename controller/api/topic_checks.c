@@ -9,13 +9,12 @@ static bool is_alive(struct controller *k, int32_t node_id)
     return leading_ms < (uint64_t)k->config->broker_session_timeout_ms;
 }
 
-bool placement_brokers_now(struct admin_call *c, struct placement_brokers *out)
+bool placement_brokers_now(struct controller *k, struct arena *a, struct placement_brokers *out)
 {
-    struct controller *k = c->controller;
     *out = (struct placement_brokers){ 0 };
-    if (!reconciler_placement(k->reconciler, c->arena, &out->at, &out->n)) return false;
-    out->is_alive = arena_array(c->arena, out->n, sizeof *out->is_alive);
-    out->is_active = arena_array(c->arena, out->n, sizeof *out->is_active);
+    if (!reconciler_placement(k->reconciler, a, &out->at, &out->n)) return false;
+    out->is_alive = arena_array(a, out->n, sizeof *out->is_alive);
+    out->is_active = arena_array(a, out->n, sizeof *out->is_active);
     if (out->is_alive == NULL || out->is_active == NULL) return false;
     for (size_t i = 0; i < out->n; i++) {
         struct session_facts f;

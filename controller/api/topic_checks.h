@@ -14,7 +14,7 @@ struct placement_brokers {
         is_alive; /* its session lives or begins; right after an election also those not heard of */
     bool *is_active; /* registered, neither held nor removed */
 };
-bool placement_brokers_now(struct admin_call *c, struct placement_brokers *out);
+bool placement_brokers_now(struct controller *k, struct arena *a, struct placement_brokers *out);
 /* Sets `usable` for a topic with this wish: living brokers, or, where these are too few but a majority
  * of each partition would run, all that are registered: the others follow when they are back. */
 void placement_brokers_choose(struct placement_brokers *b, int wish);

@@ -3,6 +3,7 @@
 #include "common/base/feature_level.h"
 #include "common/config/internal_topic.h"
 #include "common/config/staging_topic.h"
+#include "controller/api/mirror_requests.h"
 #include "controller/api/topic_checks.h"
 
 /* The broker writes to the topic on the client's behalf. *out has no name if the topic is missing. */
@@ -25,7 +26,7 @@ static struct admin_outcome find_destination(struct admin_call *c, const char *s
         return admin_fail(c, KAFKA_INVALID_CONFIG,
                           "%s cannot name '%.*s', which is an internal or staging topic.", setting,
                           (int)name.n, (const char *)name.at);
-    return admin_fine();
+    return mirror_check_topic(c, out->topic_id, "no staging topic can write to it");
 }
 
 struct admin_outcome topic_staging_find_target(struct admin_call *c, struct slice name,

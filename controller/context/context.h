@@ -18,6 +18,7 @@ struct allow;
 struct broker_rules;
 struct console;
 struct listener;
+struct mirroring;
 struct page_scrub;
 
 struct controller {
@@ -29,6 +30,7 @@ struct controller {
     struct sessions *sessions;
     struct broker_rules *broker_rules;
     struct reconciler *reconciler;
+    struct mirroring *mirroring;
     struct quorum *quorum;
     struct access *access;         /* the reference that the service borrows */
     struct page_scrub *page_scrub; /* the log is scrubbed by the raft host */

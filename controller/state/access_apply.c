@@ -4,7 +4,7 @@
  * earlier commands, so they are checked here. A command that changes no row leaves the version
  * alone, and brokers receive nothing. */
 #include "common/base/limits.h"
-#include "controller/state/applying.h"
+#include "controller/state/apply_mirrors.h"
 
 static bool need_level_2(struct applying *a)
 {
@@ -106,6 +106,30 @@ void apply_alter_credentials(struct applying *a, const struct metadata_command_a
     touch_access(a);
 }
 
+/* ---- rows that a mirror has copied ---- */
+
+/* A mirror changes only rows that carry its name. A row that an operator writes loses the name. */
+static bool has_marks(const struct applying *a)
+{
+    return a->s->facts.feature_level >= FEATURE_LEVEL_3;
+}
+
+/* Runs a query for the mark of the row that is about to be deleted on behalf of `mirror`. */
+static bool may_delete(struct applying *a, struct sql *take_q, struct slice mirror)
+{
+    char mark[MIRROR_NAME_BYTES_MAX + 1] = "";
+    if (sql_row(take_q)) slice_to_text(sql_text(take_q), mark, sizeof mark);
+    sql_end(take_q);
+    if (mirror.n > 0) return slice_equal_text(mirror, mark);
+    if (mark[0] != '\0' && mirrors_is_copying(a, slice_of_text(mark)))
+        reject(
+            a, STATUS_INVALID, KAFKA_POLICY_VIOLATION,
+            "Mirror '%s' copies this rule from its source and would restore it. Delete it at the "
+            "source, or after the promotion. Nothing was changed.",
+            mark);
+    return !is_rejected(a);
+}
+
 /* ---- ACLs ---- */
 
 static void bind_acl(struct sql *q, const struct stored_acl *row)
@@ -119,8 +143,18 @@ static void bind_acl(struct sql *q, const struct stored_acl *row)
     sql_bind_int(q, row->permission);
 }
 
+static bool may_delete_acl(struct applying *a, const struct stored_acl *row)
+{
+    struct sql q = sql_begin(a->s, "SELECT mirror FROM acls WHERE resource_type = ?"
+                                   " AND resource_name = ? AND pattern_type = ? AND principal = ?"
+                                   " AND host = ? AND operation = ? AND permission = ?");
+    bind_acl(&q, row);
+    return may_delete(a, &q, row->mirror);
+}
+
 static int delete_acl(struct applying *a, const struct stored_acl *row)
 {
+    if (has_marks(a) && !may_delete_acl(a, row)) return 0;
     struct sql q = sql_begin(a->s, "DELETE FROM acls WHERE resource_type = ? AND resource_name = ?"
                                    " AND pattern_type = ? AND principal = ? AND host = ?"
                                    " AND operation = ? AND permission = ?");
@@ -130,9 +164,16 @@ static int delete_acl(struct applying *a, const struct stored_acl *row)
 
 static int put_acl(struct applying *a, const struct stored_acl *row)
 {
-    struct sql q = sql_begin(a->s, "INSERT OR IGNORE INTO acls VALUES (?, ?, ?, ?, ?, ?, ?, ?)");
+    if (row->mirror.n > 0 && !mirrors_exists(a, row->mirror)) return 0;
+    struct sql q =
+        has_marks(a)
+            ? sql_begin(a->s, "INSERT INTO acls VALUES (?, ?, ?, ?, ?, ?, ?, ?8, ?9)"
+                              " ON CONFLICT DO UPDATE SET changed_by = ?8, mirror = ''"
+                              " WHERE ?9 = '' AND mirror != ''")
+            : sql_begin(a->s, "INSERT OR IGNORE INTO acls VALUES (?, ?, ?, ?, ?, ?, ?, ?)");
     bind_acl(&q, row);
     sql_bind_text(&q, a->principal);
+    if (has_marks(a)) sql_bind_text(&q, row->mirror);
     return sql_run(&q);
 }
 
@@ -163,8 +204,18 @@ static void bind_quota_key(struct sql *q, const struct stored_quota *row)
     sql_bind_text(q, row->key);
 }
 
+static bool may_delete_quota(struct applying *a, const struct stored_quota *row)
+{
+    struct sql q = sql_begin(a->s, "SELECT mirror FROM quotas WHERE user_match = ? AND user = ?"
+                                   " AND client_id_match = ? AND client_id = ?"
+                                   " AND ip_match = ? AND ip = ? AND key = ?");
+    bind_quota_key(&q, row);
+    return may_delete(a, &q, row->mirror);
+}
+
 static int delete_quota(struct applying *a, const struct stored_quota *row)
 {
+    if (has_marks(a) && !may_delete_quota(a, row)) return 0;
     struct sql q = sql_begin(a->s, "DELETE FROM quotas WHERE user_match = ? AND user = ?"
                                    " AND client_id_match = ? AND client_id = ?"
                                    " AND ip_match = ? AND ip = ? AND key = ?");
@@ -174,11 +225,28 @@ static int delete_quota(struct applying *a, const struct stored_quota *row)
 
 static int put_quota(struct applying *a, const struct stored_quota *row)
 {
-    struct sql q = sql_begin(a->s, "REPLACE INTO quotas VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)");
+    if (row->mirror.n > 0 && !mirrors_exists(a, row->mirror)) return 0;
+    struct sql q =
+        has_marks(a)
+            ? sql_begin(a->s, "INSERT INTO quotas VALUES (?, ?, ?, ?, ?, ?, ?, ?8, ?9, ?10)"
+                              " ON CONFLICT DO UPDATE SET value = ?8, changed_by = ?9, mirror = ?10"
+                              " WHERE ?10 = '' OR ?10 = mirror")
+            : sql_begin(a->s, "REPLACE INTO quotas VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)");
     bind_quota_key(&q, row);
     sql_bind_real(&q, row->value);
     sql_bind_text(&q, a->principal);
+    if (has_marks(a)) sql_bind_text(&q, row->mirror);
     return sql_run(&q);
+}
+
+void access_unmark(struct applying *a, struct slice mirror)
+{
+    struct sql q = sql_begin(a->s, "UPDATE acls SET mirror = '' WHERE mirror = ?");
+    sql_bind_text(&q, mirror);
+    int changed = sql_run(&q);
+    q = sql_begin(a->s, "UPDATE quotas SET mirror = '' WHERE mirror = ?");
+    sql_bind_text(&q, mirror);
+    if (changed + sql_run(&q) > 0) touch_access(a);
 }
 
 void apply_alter_quotas(struct applying *a, const struct metadata_command_alter_quotas *x)

@@ -45,8 +45,11 @@ static void read_acls(struct store *s, struct arena *a, struct stored_acl_array 
 {
     ASSERT(stored_acl_array_init(out, a, count(s, "SELECT count(*) FROM acls")));
     struct sql q =
-        sql_begin(s, "SELECT resource_type, resource_name, pattern_type, principal, host,"
-                     " operation, permission FROM acls ORDER BY 1, 2, 3, 4, 5, 6, 7");
+        s->facts.feature_level >= FEATURE_LEVEL_3
+            ? sql_begin(s, "SELECT resource_type, resource_name, pattern_type, principal, host,"
+                           " operation, permission, mirror FROM acls ORDER BY 1, 2, 3, 4, 5, 6, 7")
+            : sql_begin(s, "SELECT resource_type, resource_name, pattern_type, principal, host,"
+                           " operation, permission, '' FROM acls ORDER BY 1, 2, 3, 4, 5, 6, 7");
     for (uint32_t i = 0; i < out->n && sql_row(&q); i++) {
         struct stored_acl *row = &out->at[i];
         row->resource_type = (int8_t)sql_int(&q);
@@ -56,6 +59,7 @@ static void read_acls(struct store *s, struct arena *a, struct stored_acl_array 
         row->host = next_slice(&q, a);
         row->operation = (int8_t)sql_int(&q);
         row->permission = (int8_t)sql_int(&q);
+        row->mirror = next_slice(&q, a);
     }
     sql_end(&q);
 }
@@ -63,8 +67,12 @@ static void read_acls(struct store *s, struct arena *a, struct stored_acl_array 
 static void read_quotas(struct store *s, struct arena *a, struct stored_quota_array *out)
 {
     ASSERT(stored_quota_array_init(out, a, count(s, "SELECT count(*) FROM quotas")));
-    struct sql q = sql_begin(s, "SELECT user_match, user, client_id_match, client_id, ip_match, ip,"
-                                " key, value FROM quotas ORDER BY 1, 2, 3, 4, 5, 6, 7");
+    struct sql q =
+        s->facts.feature_level >= FEATURE_LEVEL_3
+            ? sql_begin(s, "SELECT user_match, user, client_id_match, client_id, ip_match, ip,"
+                           " key, value, mirror FROM quotas ORDER BY 1, 2, 3, 4, 5, 6, 7")
+            : sql_begin(s, "SELECT user_match, user, client_id_match, client_id, ip_match, ip,"
+                           " key, value, '' FROM quotas ORDER BY 1, 2, 3, 4, 5, 6, 7");
     for (uint32_t i = 0; i < out->n && sql_row(&q); i++) {
         struct stored_quota *row = &out->at[i];
         row->user_match = (enum stored_match)sql_int(&q);
@@ -75,6 +83,7 @@ static void read_quotas(struct store *s, struct arena *a, struct stored_quota_ar
         row->ip = next_slice(&q, a);
         row->key = next_slice(&q, a);
         row->value = sql_real(&q);
+        row->mirror = next_slice(&q, a);
     }
     sql_end(&q);
 }

@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/limits.h"
+#include "controller/state/apply_mirrors.h"
 #include "controller/state/apply_operations.h"
 #include "controller/state/applying.h"
 #include "controller/state/group_configs.h"
@@ -78,6 +79,13 @@ static void dispatch(struct applying *a, const struct metadata_command *c)
     case METADATA_COMMAND_ALTER_QUOTAS: apply_alter_quotas(a, &c->alter_quotas); return;
     case METADATA_COMMAND_REVOKE_CERTIFICATE:
         apply_revoke_certificate(a, &c->revoke_certificate);
+        return;
+    case METADATA_COMMAND_CREATE_MIRROR: apply_create_mirror(a, &c->create_mirror); return;
+    case METADATA_COMMAND_UPDATE_MIRROR: apply_update_mirror(a, &c->update_mirror); return;
+    case METADATA_COMMAND_STEER_MIRROR: apply_steer_mirror(a, &c->steer_mirror); return;
+    case METADATA_COMMAND_DELETE_MIRROR: apply_delete_mirror(a, &c->delete_mirror); return;
+    case METADATA_COMMAND_CHANGE_MIRROR_TOPICS:
+        apply_change_mirror_topics(a, &c->change_mirror_topics);
         return;
     case METADATA_COMMAND_MOVE_CONTROLLER: apply_move_controller(a, &c->move_controller); return;
     case METADATA_COMMAND_SET_FEATURE_LEVEL:

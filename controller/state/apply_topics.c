@@ -3,6 +3,7 @@
 #include "common/base/limits.h"
 #include "common/config/staging_topic.h"
 #include "controller/plan/placement.h"
+#include "controller/state/apply_mirrors.h"
 #include "controller/state/apply_operations.h"
 #include "controller/state/query.h"
 
@@ -210,6 +211,7 @@ void apply_create_topic(struct applying *a, const struct metadata_command_create
     insert_topic(a, x);
     for (uint32_t i = 0; i < x->configs.n; i++) set_topic_config(a, x->topic_id, &x->configs.at[i]);
     insert_partitions(a, x->topic_id, 0, &x->partitions);
+    if (x->mirror.n > 0) mirrors_add_topic(a, x);
 }
 
 /* ---- adopt ---- */
@@ -346,6 +348,7 @@ void apply_create_partitions(struct applying *a, const struct metadata_command_c
     grow_staging_topics(a, x);
     if (is_rejected(a)) return;
     insert_partitions(a, x->topic_id, x->partitions_before, &x->partitions);
+    mirrors_grow_topic(a, x->topic_id);
     touch_topic(a, x->topic_id);
 }
 
@@ -365,6 +368,7 @@ void apply_delete_topic(struct applying *a, const struct metadata_command_delete
     sql_bind_uuid(&q, x->topic_id);
     sql_run(&q);
     operations_end_of_topic(a, x->topic_id);
+    mirrors_forget_topic(a, x->topic_id);
     touch_topic(a, x->topic_id);
 }
 

@@ -67,6 +67,8 @@ void apply_alter_credentials(struct applying *a,
                              const struct metadata_command_alter_credentials *x);
 void apply_alter_acls(struct applying *a, const struct metadata_command_alter_acls *x);
 void apply_alter_quotas(struct applying *a, const struct metadata_command_alter_quotas *x);
+/* The ACLs and quotas that the mirror has copied become ordinary ones. */
+void access_unmark(struct applying *a, struct slice mirror);
 void apply_revoke_certificate(struct applying *a,
                               const struct metadata_command_revoke_certificate *x);
 

@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 #include "controller/state/group_configs.h"
 #include "controller/state/query.h"
+#include "controller/state/query_mirrors.h"
 #include "controller/state/query_wanted.h"
 
 struct building {
@@ -169,6 +170,7 @@ static enum status add_topic(const struct building *b, const struct topic_row *r
     enum status status = query_topic_configs(b->s, b->a, row->topic_id, &configs);
     if (status == STATUS_OK) status = add_configs(b, &configs, &to->configs);
     if (status == STATUS_OK) status = add_partitions(b, row, to);
+    if (status == STATUS_OK) status = query_mirror_topic(b->s, b->a, row->topic_id, &to->mirror);
     return status;
 }
 

@@ -3,6 +3,7 @@
 #include "common/base/assert.h"
 #include "common/security/access.h"
 #include "controller/plan/placement.h"
+#include "controller/state/apply_mirrors.h"
 #include "controller/state/applying.h"
 #include "controller/state/group_configs.h"
 #include "controller/state/migrations.h"
@@ -34,6 +35,10 @@ const struct merged_table merged_tables[] = {
     { "group_config_state", TABLE_DERIVED },
     /* feature level 3 */
     { "term_floor", TABLE_FROM_BACKUP }, /* brokers do not keep the terms of deleted partitions */
+    { "mirrors", TABLE_FROM_IMAGE },
+    { "mirror_sources", TABLE_FROM_IMAGE },
+    { "mirror_topics", TABLE_FROM_IMAGE },
+    { "mirror_state", TABLE_DERIVED },
 };
 const size_t merged_tables_n = sizeof merged_tables / sizeof *merged_tables;
 
@@ -330,6 +335,7 @@ static void merge(struct applying *a, const struct cluster_image *image,
     out->topics_deleted = delete_missing_topics(a, image);
     for (uint32_t i = 0; i < image->topics.n; i++)
         out->topics_adopted += merge_topic(a, &image->topics.at[i]);
+    if (a->s->facts.feature_level >= FEATURE_LEVEL_3) mirrors_replace(a, image);
     if (a->s->facts.feature_level >= FEATURE_LEVEL_2) {
         out->operations_cancelled = cancel_operations(a);
         group_configs_replace(a, &image->group_configs);

@@ -126,10 +126,39 @@ static const char level_3_sql[] =
     " id INTEGER PRIMARY KEY CHECK (id = 1),"
     " term INTEGER NOT NULL"
     ") STRICT;"
-    "INSERT INTO term_floor VALUES (1, 0);";
+    "INSERT INTO term_floor VALUES (1, 0);"
+
+    /* Mirrors: see query_mirrors.h. `encoded` is the struct of mirror_tables.schema. A source can be
+     * large, and has a table of its own so that the frequent changes of a mirror do not rewrite it. */
+    "CREATE TABLE mirrors ("
+    " name TEXT PRIMARY KEY,"
+    " version INTEGER NOT NULL," /* of the last change of the mirror or one of its topics */
+    " encoded BLOB NOT NULL"
+    ") STRICT;"
+    "CREATE TABLE mirror_sources ("
+    " name TEXT PRIMARY KEY,"
+    " encoded BLOB NOT NULL"
+    ") STRICT;"
+    "CREATE TABLE mirror_topics ("
+    " topic_id BLOB PRIMARY KEY CHECK (length(topic_id) = 16),"
+    " mirror TEXT NOT NULL,"
+    " encoded BLOB NOT NULL"
+    ") STRICT;"
+    "CREATE INDEX mirror_topics_by_mirror ON mirror_topics (mirror);"
+    "CREATE TABLE mirror_state ("
+    " id INTEGER PRIMARY KEY CHECK (id = 1),"
+    " version INTEGER NOT NULL" /* of the last change of what an image's `mirrors` holds */
+    ") STRICT;"
+    "INSERT INTO mirror_state VALUES (1, 0);"
+    "ALTER TABLE acls ADD COLUMN mirror TEXT NOT NULL DEFAULT '';"
+    "ALTER TABLE quotas ADD COLUMN mirror TEXT NOT NULL DEFAULT '';";
 
 static const struct schema_table level_3_tables[] = {
     { "term_floor", "SELECT * FROM term_floor ORDER BY id" },
+    { "mirrors", "SELECT * FROM mirrors ORDER BY name" },
+    { "mirror_sources", "SELECT * FROM mirror_sources ORDER BY name" },
+    { "mirror_topics", "SELECT * FROM mirror_topics ORDER BY topic_id" },
+    { "mirror_state", "SELECT * FROM mirror_state ORDER BY id" },
 };
 
 const struct migration migrations[] = {

@@ -12,6 +12,7 @@
 #include "controller/cli/commands/cluster/upgrade_command.h"
 #include "controller/cli/commands/operations/operation_commands.h"
 #include "controller/cli/format/forward_status.h"
+#include "controller/cli/format/mirror_findings.h"
 #include "controller/cli/format/operation_view.h"
 #include "controller/cli/format/outsider_view.h"
 #include "controller/cli/format/security_view.h"
@@ -71,6 +72,7 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
     status_explain(s, NULL, EXPLAINED_MAX, cli->opts->out_width, &text);
     transaction_status_add(s, &text);
     forward_status_add(s, &text);
+    mirror_findings_add(s, &text);
     return config_text_take(&text);
 }
 

@@ -1,0 +1,470 @@
+/* AlterMirror:
+ *
+ * 1. Check the permission, the feature level and the request.
+ * 2. If it names a source, connect to that and learn its cluster id. A repair instead waits for new
+ *    reports from the brokers.
+ * 3. Commit one command, and respond.
+ *
+ * Every outcome but a referral to the leader is audited. No text that is built here has a secret. */
+#include "controller/api/mirror_requests.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "common/config/text.h"
+#include "controller/api/access_change.h"
+#include "controller/api/handlers.h"
+#include "controller/mirror/source_probe.h"
+#include "controller/state/query_mirrors.h"
+#include "proto/mirror_selection.h"
+#include "proto/status_code.h"
+
+enum { PROBE_MIN_MS = 1000, PROBE_MAX_MS = 15000, REPORTS_WAIT_MS = 1000 };
+
+struct alteration {
+    struct admin_call *call;
+    const struct alter_mirror_request *q;
+    struct mirror_row mirror;   /* as it was when the request arrived */
+    struct string_array topics; /* that the command changes */
+    struct source_probe probe;
+    bool is_probing, is_waiting;
+    enum status probe_result;
+    uint64_t ticket;
+    struct wait wait;
+    struct command_op op;
+};
+
+static struct store *store_of(const struct alteration *x)
+{
+    return metadata_group_store(x->call->controller->metadata);
+}
+
+/* ---- the response ---- */
+
+static void respond(struct admin_call *take_c, enum status status, struct slice text,
+                    struct string_array topics)
+{
+    struct alter_mirror_response a = {
+        .error_code = status_code(status),
+        .error_message = text,
+        .leader_id = controller_leader(take_c->controller),
+        .version = store_facts(metadata_group_store(take_c->controller->metadata))->version,
+        .topics = topics,
+    };
+    request_count_error(take_c->request, a.error_code);
+    ADMIN_RESPOND(take_c, alter_mirror, &a);
+}
+
+static void add_patterns(struct config_text *text, const char *key, const struct string_array *all)
+{
+    enum { SHOWN_MAX = 8 };
+    for (uint32_t i = 0; i < all->n && i < SHOWN_MAX; i++)
+        config_text_add(text, "%s%.*s", i == 0 ? key : ",", (int)all->at[i].n,
+                        (const char *)all->at[i].at);
+    if (all->n > SHOWN_MAX) config_text_add(text, ",...");
+}
+
+static void audit(const struct alteration *x, enum status status)
+{
+    const struct alter_mirror_request *q = x->q;
+    struct config_text text = { 0 };
+    config_text_add(&text, "%s mirror=%.*s", alter_mirror_action_text(q->action), (int)q->name.n,
+                    (const char *)q->name.at);
+    /* An address that was rejected may be a URL with a password in it. */
+    if (q->source != NULL && status == STATUS_OK)
+        config_text_add(&text, " source=%.*s", (int)q->source->bootstrap.n,
+                        (const char *)q->source->bootstrap.at);
+    if (q->repair != ALTER_MIRROR_REPAIR_NONE)
+        config_text_add(&text, " repair=%s", alter_mirror_repair_text(q->repair));
+    if (q->action == ALTER_MIRROR_ACTION_DELETE)
+        config_text_add(&text, " unpromoted_topics=%s",
+                        alter_mirror_unpromoted_topics_text(q->unpromoted_topics));
+    add_patterns(&text, " topics=", q->selection != NULL ? &q->selection->topics : &q->topics);
+    add_patterns(&text, " groups=", q->selection != NULL ? &q->selection->groups : &q->groups);
+    char *detail = config_text_take(&text);
+    request_audit_change(x->call->request, ACL_RESOURCE_CLUSTER, slice_of_text(ACL_CLUSTER_NAME),
+                         detail, status_code(status));
+    free(detail);
+}
+
+static void finish(struct alteration *take_x, enum status status, struct slice text)
+{
+    if (status != STATUS_NOT_LEADER && !take_x->q->validate_only) audit(take_x, status);
+    respond(take_x->call, status, text,
+            status == STATUS_OK ? take_x->topics : (struct string_array){ 0 });
+}
+
+__attribute__((format(printf, 3, 4))) static void fail(struct alteration *take_x,
+                                                       enum status status, const char *format, ...)
+{
+    char text[768];
+    va_list args;
+    va_start(args, format);
+    vsnprintf(text, sizeof text, format, args);
+    va_end(args);
+    finish(take_x, status, slice_of_text(text));
+}
+
+static void on_applied(struct command_op *op, enum status result)
+{
+    struct alteration *x = CONTAINER_OF(op, struct alteration, op);
+    struct admin_outcome outcome = admin_outcome_of(x->call, result, &op->applied);
+    if (outcome.code == 0)
+        TRACE_INFO(x->call->controller->env->trace, "mirror changed mirror=%.*s action=%s",
+                   (int)x->q->name.n, (const char *)x->q->name.at,
+                   alter_mirror_action_text(x->q->action));
+    finish(x, result == STATUS_OK ? op->applied.status : result, outcome.text);
+}
+
+static void propose(struct alteration *take_x, const struct metadata_command *command)
+{
+    if (take_x->q->validate_only) {
+        finish(take_x, STATUS_OK, SLICE_NULL);
+        return;
+    }
+    take_x->op.cb = on_applied;
+    admin_propose(take_x->call->request, &take_x->op, command);
+}
+
+/* ---- create and update ---- */
+
+static void propose_create(struct alteration *take_x)
+{
+    const struct alter_mirror_request *q = take_x->q;
+    struct metadata_command command = { .kind = METADATA_COMMAND_CREATE_MIRROR };
+    struct stored_mirror *m = &command.create_mirror.mirror;
+    stored_mirror_init(m);
+    m->name = q->name;
+    m->created_ms = env_wall_ms(take_x->call->controller->env);
+    m->source = *q->source;
+    m->source_cluster_id = slice_of_text(take_x->probe.cluster_id);
+    if (q->selection != NULL) m->selection = *q->selection;
+    m->bytes_per_second = q->bytes_per_second > 0 ? (uint64_t)q->bytes_per_second : 0;
+    m->is_reverse = q->is_reverse;
+    m->skips_acls = q->skips_acls;
+    m->skips_quotas = q->skips_quotas;
+    propose(take_x, &command);
+}
+
+static void propose_update(struct alteration *take_x)
+{
+    const struct alter_mirror_request *q = take_x->q;
+    struct metadata_command command = { .kind = METADATA_COMMAND_UPDATE_MIRROR };
+    struct metadata_command_update_mirror *update = &command.update_mirror;
+    metadata_command_update_mirror_init(update);
+    update->name = q->name;
+    update->since_version = take_x->mirror.stored.since_version;
+    if (q->action == ALTER_MIRROR_ACTION_TAKE_OVER_GROUPS) {
+        update->forced_groups = q->groups;
+    } else {
+        update->source = q->source;
+        update->selection = q->selection;
+        update->bytes_per_second = q->bytes_per_second;
+    }
+    propose(take_x, &command);
+}
+
+static void use_probe(struct alteration *take_x)
+{
+    struct alteration *x = take_x;
+    const char *theirs = x->probe.cluster_id;
+    struct slice expected = x->mirror.stored.source_cluster_id;
+    char own[UUID_TEXT_SIZE];
+    uuid_to_text(store_facts(store_of(x))->cluster_id, own);
+    if (x->probe_result == STATUS_CANCELED || !controller_leads(x->call->controller))
+        finish(x, STATUS_NOT_LEADER, admin_not_leading(x->call).text);
+    else if (x->probe_result != STATUS_OK)
+        fail(x, x->probe_result == STATUS_DENIED ? STATUS_INVALID : STATUS_UNREACHABLE,
+             "The controller cannot read the source: %s", x->probe.err.text);
+    else if (strcmp(own, theirs) == 0)
+        fail(x, STATUS_INVALID, "The source is this cluster itself (%s).", own);
+    else if (x->q->action == ALTER_MIRROR_ACTION_CREATE)
+        propose_create(x);
+    else if (!slice_equal_text(expected, theirs))
+        fail(x, STATUS_CONFLICT,
+             "The address leads to cluster %s, but the mirror copies cluster %.*s. Offsets of "
+             "different clusters do not match, so create another mirror.",
+             theirs, (int)expected.n, (const char *)expected.at);
+    else
+        propose_update(x);
+}
+
+static void on_probed(struct source_probe *probe, enum status result)
+{
+    struct alteration *x = CONTAINER_OF(probe, struct alteration, probe);
+    x->is_probing = false;
+    x->probe_result = result;
+    if (x->is_waiting)
+        waits_look(x->call->controller);
+    else
+        use_probe(x);
+}
+
+static bool is_probed(struct wait *w)
+{
+    return !CONTAINER_OF(w, struct alteration, wait)->is_probing;
+}
+
+/* The wait makes a controller that stops or steps down give up the probe. */
+static void on_probe_wait(struct wait *w, enum status result)
+{
+    struct alteration *x = CONTAINER_OF(w, struct alteration, wait);
+    x->is_waiting = false;
+    if (!x->is_probing)
+        use_probe(x);
+    else if (result == STATUS_NOT_LEADER)
+        source_probe_cancel(&x->probe);
+}
+
+static void probe_source(struct alteration *take_x)
+{
+    struct controller *c = take_x->call->controller;
+    struct kafka_source source = kafka_source_of_row(take_x->q->source);
+    struct err err;
+    if (kafka_source_check(c->env, &source, &err) != STATUS_OK) {
+        fail(take_x, STATUS_INVALID, "The source's settings are invalid: %s", err.text);
+        return;
+    }
+    int32_t half_ms = take_x->q->timeout_ms / 2; /* the client should hear the reason */
+    uint64_t timeout_ms = half_ms < PROBE_MIN_MS   ? PROBE_MIN_MS
+                          : half_ms > PROBE_MAX_MS ? PROBE_MAX_MS
+                                                   : (uint64_t)half_ms;
+    take_x->is_probing = take_x->is_waiting = true;
+    take_x->probe.cb = on_probed;
+    source_probe_start(&take_x->probe, c->env, &c->node.account, take_x->q->source, timeout_ms);
+    take_x->wait = (struct wait){ .is_over = is_probed, .cb = on_probe_wait };
+    wait_start(c, &take_x->wait, 2 * timeout_ms);
+}
+
+static void create(struct alteration *take_x, bool exists)
+{
+    struct mirror_rows all;
+    if (exists)
+        fail(take_x, STATUS_EXISTS, "Mirror '%.*s' already exists.", (int)take_x->q->name.n,
+             (const char *)take_x->q->name.at);
+    else if (query_mirrors(store_of(take_x), take_x->call->arena, &all) != STATUS_OK)
+        finish(take_x, STATUS_NO_MEMORY, admin_out_of_memory().text);
+    else if (all.n >= MIRRORS_MAX)
+        fail(take_x, STATUS_INVALID, "A cluster can have at most %d mirrors.", MIRRORS_MAX);
+    else if (take_x->q->source == NULL)
+        fail(take_x, STATUS_INVALID, "A new mirror needs a source.");
+    else
+        probe_source(take_x);
+}
+
+/* ---- steps and deletion ---- */
+
+static const struct slice *find_unmatched(const struct string_array *patterns,
+                                          const struct mirror_topic_rows *topics)
+{
+    for (const struct slice *p = patterns->at; p < patterns->at + patterns->n; p++) {
+        size_t i = 0;
+        while (i < topics->n && !mirror_pattern_matches(*p, slice_of_text(topics->at[i].name))) i++;
+        if (i == topics->n) return p;
+    }
+    return NULL;
+}
+
+/* Returns false after it has responded. */
+static bool load_topics(struct alteration *x, struct mirror_topic_rows *out)
+{
+    struct arena *a = x->call->arena;
+    if (query_mirror_topics(store_of(x), a, x->q->name, out) != STATUS_OK ||
+        (x->topics.at = arena_array(a, out->n, sizeof *x->topics.at)) == NULL) {
+        finish(x, STATUS_NO_MEMORY, admin_out_of_memory().text);
+        return false;
+    }
+    const struct slice *unmatched = find_unmatched(&x->q->topics, out);
+    if (unmatched != NULL)
+        fail(x, STATUS_NOT_FOUND, "The mirror has no topic that matches '%.*s'.", (int)unmatched->n,
+             (const char *)unmatched->at);
+    return unmatched == NULL;
+}
+
+static void steer(struct alteration *take_x, enum command_mirror_step step)
+{
+    struct alteration *x = take_x;
+    struct metadata_command command = { .kind = METADATA_COMMAND_STEER_MIRROR,
+                                        .steer_mirror = { x->q->name, step, x->q->topics } };
+    struct mirror_topic_rows topics;
+    if (!load_topics(x, &topics)) return;
+    bool is_promotion = step == COMMAND_MIRROR_STEP_HOLD || step == COMMAND_MIRROR_STEP_PROMOTE;
+    if (x->mirror.stored.is_paused &&
+        (is_promotion || (step == COMMAND_MIRROR_STEP_RESUME && x->q->topics.n > 0))) {
+        fail(x, STATUS_CONFLICT, "The whole mirror is paused. Resume it first.");
+        return;
+    }
+    for (struct mirror_topic_row *t = topics.at; t < topics.at + topics.n; t++) {
+        if (!mirror_steer_topic(&t->stored, slice_of_text(t->name), &command.steer_mirror))
+            continue;
+        if (is_promotion && t->stored.is_paused) {
+            fail(x, STATUS_CONFLICT, "Topic '%s' is paused. Resume it first.", t->name);
+            return;
+        }
+        x->topics.at[x->topics.n++] = slice_of_text(t->name);
+    }
+    propose(x, &command);
+}
+
+static void delete_mirror(struct alteration *take_x)
+{
+    enum alter_mirror_unpromoted_topics fate = take_x->q->unpromoted_topics;
+    struct mirror_topic_rows topics;
+    if (!load_topics(take_x, &topics)) return;
+    for (size_t i = 0; i < topics.n; i++)
+        if (mirror_phase_is_copying(topics.at[i].stored.phase))
+            take_x->topics.at[take_x->topics.n++] = slice_of_text(topics.at[i].name);
+    propose(take_x, &(struct metadata_command){
+                        .kind = METADATA_COMMAND_DELETE_MIRROR,
+                        .delete_mirror = {
+                            .name = take_x->q->name,
+                            .keeps_topics = fate == ALTER_MIRROR_UNPROMOTED_TOPICS_KEEP,
+                            .deletes_topics = fate == ALTER_MIRROR_UNPROMOTED_TOPICS_DELETE,
+                        } });
+}
+
+/* ---- repairs ---- */
+
+static bool has_reports(struct wait *w)
+{
+    return mirroring_has_reports(w->controller->mirroring,
+                                 CONTAINER_OF(w, struct alteration, wait)->ticket);
+}
+
+static void on_reports(struct wait *w, enum status result)
+{
+    struct alteration *x = CONTAINER_OF(w, struct alteration, wait);
+    struct metadata_command command;
+    struct err err;
+    if (result == STATUS_NOT_LEADER || !controller_leads(w->controller)) {
+        finish(x, STATUS_NOT_LEADER, admin_not_leading(x->call).text);
+        return;
+    }
+    enum status status = mirroring_plan_repair(w->controller->mirroring, x->q, x->call->arena,
+                                               &command, &x->topics, &err);
+    if (status == STATUS_OK)
+        propose(x, &command);
+    else
+        finish(x, status, slice_of_text(err.text));
+}
+
+static void repair(struct alteration *take_x)
+{
+    struct controller *c = take_x->call->controller;
+    struct mirror_topic_rows topics;
+    if (!load_topics(take_x, &topics)) return;
+    if (take_x->mirror.stored.is_paused) {
+        fail(take_x, STATUS_CONFLICT, "The whole mirror is paused. Resume it first.");
+        return;
+    }
+    take_x->ticket = mirroring_request_reports(c->mirroring, false);
+    take_x->wait = (struct wait){ .is_over = has_reports, .cb = on_reports };
+    wait_start(c, &take_x->wait, REPORTS_WAIT_MS);
+}
+
+/* ---- the request ---- */
+
+/* A field that the action would ignore is refused: `delete` with topics must not delete them all. */
+static const char *find_misplaced_field(const struct alter_mirror_request *q)
+{
+    bool is_definition =
+        q->action == ALTER_MIRROR_ACTION_CREATE || q->action == ALTER_MIRROR_ACTION_UPDATE;
+    bool is_takeover = q->action == ALTER_MIRROR_ACTION_TAKE_OVER_GROUPS;
+    if (!is_definition && (q->source != NULL || q->selection != NULL))
+        return "Only create and update take a source or a selection.";
+    if (q->topics.n > 0 &&
+        (is_definition || is_takeover || q->action == ALTER_MIRROR_ACTION_DELETE))
+        return "This action applies to the whole mirror, and not to single topics.";
+    if (is_takeover != (q->groups.n > 0))
+        return "A takeover needs groups, and no other action does.";
+    if (q->repair != ALTER_MIRROR_REPAIR_NONE && q->action != ALTER_MIRROR_ACTION_RESUME)
+        return "Only resume takes a repair.";
+    return NULL;
+}
+
+static enum status check(const struct alteration *x, struct err *err)
+{
+    const struct alter_mirror_request *q = x->q;
+    const char *misplaced = find_misplaced_field(q);
+    if (feature_level_require(store_feature_level(store_of(x)), FEATURE_LEVEL_3, "A mirror", err) !=
+        STATUS_OK)
+        return STATUS_UNSUPPORTED_VERSION;
+    if (!topic_name_is_valid(q->name) || q->name.n > MIRROR_NAME_BYTES_MAX)
+        err_set(err, "A mirror's name must have 1 to %d characters from [a-zA-Z0-9._-].",
+                MIRROR_NAME_BYTES_MAX);
+    else if (misplaced != NULL)
+        err_set(err, "%s", misplaced);
+    else if (q->bytes_per_second < -1)
+        err_set(err, "The rate cannot be negative.");
+    else if (mirror_patterns_check(&q->topics, err) == STATUS_OK &&
+             mirror_patterns_check(&q->groups, err) == STATUS_OK)
+        return q->selection != NULL ? mirror_selection_check(q->selection, err) : STATUS_OK;
+    return STATUS_INVALID;
+}
+
+static void dispatch(struct alteration *take_x, bool exists)
+{
+    const struct alter_mirror_request *q = take_x->q;
+    switch (q->action) {
+    case ALTER_MIRROR_ACTION_CREATE: create(take_x, exists); return;
+    case ALTER_MIRROR_ACTION_UPDATE:
+        (q->source != NULL ? probe_source : propose_update)(take_x);
+        return;
+    case ALTER_MIRROR_ACTION_TAKE_OVER_GROUPS: propose_update(take_x); return;
+    case ALTER_MIRROR_ACTION_PAUSE: steer(take_x, COMMAND_MIRROR_STEP_PAUSE); return;
+    case ALTER_MIRROR_ACTION_RESUME:
+        if (q->repair != ALTER_MIRROR_REPAIR_NONE)
+            repair(take_x);
+        else
+            steer(take_x, COMMAND_MIRROR_STEP_RESUME);
+        return;
+    case ALTER_MIRROR_ACTION_HOLD: steer(take_x, COMMAND_MIRROR_STEP_HOLD); return;
+    case ALTER_MIRROR_ACTION_PROMOTE: steer(take_x, COMMAND_MIRROR_STEP_PROMOTE); return;
+    case ALTER_MIRROR_ACTION_CANCEL_PROMOTION: steer(take_x, COMMAND_MIRROR_STEP_CANCEL); return;
+    case ALTER_MIRROR_ACTION_FAILOVER: steer(take_x, COMMAND_MIRROR_STEP_FAILOVER); return;
+    case ALTER_MIRROR_ACTION_DELETE: delete_mirror(take_x); return;
+    }
+}
+
+enum status mirror_refusal_status(struct admin_outcome refusal)
+{
+    return refusal.code == KAFKA_NOT_CONTROLLER ? STATUS_NOT_LEADER : STATUS_DENIED;
+}
+
+void serve_alter_mirror(struct request *take_r)
+{
+    struct admin_call *c = admin_call_of(take_r);
+    if (c == NULL) return;
+    struct admin_outcome refusal = access_check_read(c, ACL_OP_ALTER);
+    if (refusal.code != 0) {
+        respond(c, mirror_refusal_status(refusal), refusal.text, (struct string_array){ 0 });
+        return;
+    }
+    struct alteration *x = arena_alloc(c->arena, sizeof *x);
+    if (x == NULL) {
+        admin_over_budget(c);
+        return;
+    }
+    x->call = c;
+    x->q = ADMIN_DECODED(c, alter_mirror);
+    struct err err;
+    enum status status = check(x, &err);
+    if (status != STATUS_OK) {
+        finish(x, status, slice_of_text(err.text));
+        return;
+    }
+    status = query_mirror(store_of(x), c->arena, x->q->name, &x->mirror);
+    if (status == STATUS_NO_MEMORY)
+        finish(x, status, admin_out_of_memory().text);
+    else if (status != STATUS_OK && x->q->action != ALTER_MIRROR_ACTION_CREATE)
+        fail(x, status, "Mirror '%.*s' does not exist.", (int)x->q->name.n,
+             (const char *)x->q->name.at);
+    else
+        dispatch(x, status == STATUS_OK);
+}
+
+void refuse_alter_mirror(struct request *take_r, enum status why, const char *text)
+{
+    struct admin_call *c = admin_call_of(take_r);
+    if (c != NULL) respond(c, why, slice_of_text(text), (struct string_array){ 0 });
+}

@@ -1,0 +1,13 @@
+/* The findings about mirrors in a ClusterStatus response. Pure. */
+#ifndef FLOTILLA_CLI_MIRROR_FINDINGS_H
+#define FLOTILLA_CLI_MIRROR_FINDINGS_H
+
+#include "common/config/text.h"
+#include "controller/cli/format/show.h"
+#include "proto/gen/cluster_status.h"
+
+json_t *mirror_findings_rows(const struct cluster_status_response *s);
+/* Adds them for people. */
+void mirror_findings_add(const struct cluster_status_response *s, struct config_text *text);
+
+#endif

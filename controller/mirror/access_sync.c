@@ -1,0 +1,291 @@
+/* Copies a source's ACLs and quotas, every 30 s:
+ *
+ * 1. List the source's ACLs, and commit the difference to the rows that the mirror has marked.
+ * 2. Do the same for its quotas.
+ * 3. If anything was changed, start again, because one command holds only so many changes.
+ *
+ * A listing that fails or is denied changes nothing and leaves a note. If the source did not respond,
+ * the round is repeated after five seconds. */
+#include "controller/mirror/mirror_watch.h"
+
+#include <stdio.h>
+
+#include "common/base/assert.h"
+#include "common/security/access_rows.h"
+#include "common/security/mirror_access.h"
+#include "controller/mirror/access_plan.h"
+#include "proto/gen/api.h"
+#include "proto/kafka_error.h"
+
+struct access_sync {
+    struct mirror_watch *watch;
+    bool is_running, is_proposing;
+    uint64_t started_ms, due_ms;
+    /* Of the running round. */
+    bool has_changed, is_incomplete;
+    struct text_list notes;
+    struct arena arena;
+    struct access *local; /* the tables that `command` borrows from */
+    struct describe_acls_request acls_request;
+    struct describe_client_quotas_request quotas_request;
+    struct kafka_call call;
+    struct metadata_command command;
+    struct command_op op;
+};
+
+static void list_quotas(struct access_sync *s);
+
+struct access_sync *access_sync_new(struct mirror_watch *w)
+{
+    struct access_sync *s = calloc(1, sizeof *s);
+    ASSERT(s != NULL);
+    s->watch = w;
+    arena_init(&s->arena, 2 * LIMIT_REQUEST_ARENA_BYTES);
+    return s;
+}
+
+void access_sync_free(struct access_sync *s)
+{
+    if (s->is_proposing) command_forget(&s->op);
+    text_list_clear(&s->notes);
+    access_unref(s->local);
+    arena_close(&s->arena);
+    free(s);
+}
+
+static bool should_copy(struct mirror_watch *w)
+{
+    mirroring_load(w->all);
+    return !w->is_closing && !w->row.stored.is_paused &&
+           mirror_phase_is_copying(w->row.stored.phase);
+}
+
+static void finish(struct access_sync *s)
+{
+    struct mirror_watch *w = s->watch;
+    uint64_t now_ms = env_now_ms(w->env);
+    s->is_running = false;
+    s->due_ms = now_ms + (s->is_incomplete ? TOPICS_EVERY_MS
+                          : s->has_changed ? 0
+                                           : SETTINGS_EVERY_MS);
+    if (!s->is_incomplete) w->access_compared_ms = now_ms;
+    if (!s->is_incomplete && !s->has_changed) w->access_settled_ms = s->started_ms;
+    text_list_clear(&w->access_notes);
+    w->access_notes = s->notes;
+    s->notes = (struct text_list){ 0 };
+    access_unref(s->local);
+    s->local = NULL;
+    arena_close(&s->arena);
+    mirroring_step_soon(w->all);
+}
+
+static const struct access_tables *local_tables(struct access_sync *s)
+{
+    access_unref(s->local);
+    s->local = access_ref(store_access(mirror_watch_store(s->watch)));
+    return access_rows(s->local);
+}
+
+static void start_listing(struct access_sync *s, int16_t api_key, const void *request,
+                          void (*cb)(struct kafka_call *call, enum status result, void *response))
+{
+    s->call = (struct kafka_call){
+        .api_key = api_key, .request = request, .response_arena = &s->arena, .cb = cb
+    };
+    kafka_call_start(s->watch->client, &s->call);
+}
+
+/* Notes a failure. `code` and `message` are those of the response, if there is one. */
+static bool is_listed(struct access_sync *s, const char *what, enum status result, int16_t code,
+                      struct slice message)
+{
+    char text[256];
+    if (!should_copy(s->watch)) {
+        s->is_incomplete = true;
+        return false;
+    }
+    if (result == STATUS_OK && code == 0) return true;
+    if (code == KAFKA_SECURITY_DISABLED) return false; /* the source has no authorizer */
+    if (result != STATUS_OK)
+        text_list_add(&s->notes, "%s are not copied: %s", what, s->call.err.text);
+    else if (code == KAFKA_CLUSTER_AUTHORIZATION_FAILED)
+        text_list_add(&s->notes, "%s are not copied: the source denies listing them", what);
+    else
+        text_list_add(&s->notes, "%s are not copied: listing them failed with error %d: %s", what,
+                      code, kafka_source_text(message, text, sizeof text));
+    s->is_incomplete |=
+        result != STATUS_OK && result != STATUS_UNSUPPORTED_VERSION && result != STATUS_TOO_BIG;
+    return false;
+}
+
+static void note_refusals(struct access_sync *s, const char *what, const struct mirror_refusals *r)
+{
+    for (size_t i = 0; i < r->texts_n; i++) text_list_add(&s->notes, "left out %s", r->texts[i]);
+    if (r->count > r->texts_n)
+        text_list_add(&s->notes, "left out %zu more %s", r->count - r->texts_n, what);
+}
+
+static void propose(struct access_sync *s, void (*cb)(struct command_op *op, enum status result))
+{
+    s->is_proposing = true;
+    s->op = (struct command_op){ .cb = cb };
+    mirror_watch_propose(s->watch, &s->op, &s->command);
+}
+
+static bool is_applied(struct access_sync *s, const char *what, enum status result)
+{
+    s->is_proposing = false;
+    s->is_incomplete |= result != STATUS_OK;
+    if (result == STATUS_OK && s->op.applied.status != STATUS_OK)
+        text_list_add(&s->notes, "%s are not copied: %s", what, s->op.applied.text);
+    bool is_done = result == STATUS_OK && s->op.applied.status == STATUS_OK;
+    s->has_changed |= is_done;
+    return is_done;
+}
+
+/* ---- quotas ---- */
+
+static void audit_quotas(const struct access_sync *s, const char *verb,
+                         const struct stored_quota_array *rows)
+{
+    for (const struct stored_quota *q = rows->at; q < rows->at + rows->n; q++) {
+        char key[64], user[QUOTA_NAME_MAX + 1], client_id[QUOTA_NAME_MAX + 1], ip[64], detail[768];
+        slice_to_text(q->key, key, sizeof key);
+        slice_to_text(q->user, user, sizeof user);
+        slice_to_text(q->client_id, client_id, sizeof client_id);
+        slice_to_text(q->ip, ip, sizeof ip);
+        snprintf(detail, sizeof detail, "%s %s=%g for user=%s client-id=%s ip=%s", verb, key,
+                 q->value, q->user_match == STORED_MATCH_DEFAULT ? "<default>" : user,
+                 q->client_id_match == STORED_MATCH_DEFAULT ? "<default>" : client_id,
+                 q->ip_match == STORED_MATCH_DEFAULT ? "<default>" : ip);
+        mirror_watch_audit(s->watch, "AlterClientQuotas", ACL_RESOURCE_CLUSTER,
+                           slice_of_text(ACL_CLUSTER_NAME), detail);
+    }
+}
+
+static void on_quotas_changed(struct command_op *op, enum status result)
+{
+    struct access_sync *s = CONTAINER_OF(op, struct access_sync, op);
+    if (is_applied(s, "quotas", result)) {
+        audit_quotas(s, "delete", &s->command.alter_quotas.deletions);
+        audit_quotas(s, "set", &s->command.alter_quotas.upsertions);
+    }
+    finish(s);
+}
+
+static bool plan_quotas(struct access_sync *s, const struct describe_client_quotas_response *a)
+{
+    struct metadata_command_alter_quotas *x = &s->command.alter_quotas;
+    struct stored_quota_array rows;
+    struct mirror_refusals refusals;
+    size_t overridden;
+    s->command.kind = METADATA_COMMAND_ALTER_QUOTAS;
+    if (!mirror_quotas_plan(a, &s->arena, &rows, &refusals) ||
+        !access_plan_quotas(slice_of_text(s->watch->name), &rows, &local_tables(s)->quotas,
+                            &s->arena, x, &overridden)) {
+        text_list_add(&s->notes, "quotas are not copied: the source has too many");
+        return false;
+    }
+    note_refusals(s, "quotas", &refusals);
+    if (overridden > 0)
+        text_list_add(&s->notes, "left out %zu quotas that have another value here", overridden);
+    return x->deletions.n + x->upsertions.n > 0;
+}
+
+static void on_quotas(struct kafka_call *call, enum status result, void *response)
+{
+    struct access_sync *s = CONTAINER_OF(call, struct access_sync, call);
+    const struct describe_client_quotas_response *a = response;
+    if (is_listed(s, "quotas", result, a != NULL ? a->error_code : 0,
+                  a != NULL ? a->error_message : SLICE_NULL) &&
+        plan_quotas(s, a))
+        propose(s, on_quotas_changed);
+    else
+        finish(s);
+}
+
+static void list_quotas(struct access_sync *s)
+{
+    if (s->watch->is_closing || s->watch->row.stored.skips_quotas) {
+        finish(s);
+        return;
+    }
+    describe_client_quotas_request_init(&s->quotas_request);
+    start_listing(s, API_DESCRIBE_CLIENT_QUOTAS, &s->quotas_request, on_quotas);
+}
+
+/* ---- ACLs ---- */
+
+static void audit_acls(const struct access_sync *s, const char *api,
+                       const struct stored_acl_array *rows)
+{
+    for (uint32_t i = 0; i < rows->n; i++) {
+        char text[ACL_BINDING_TEXT_SIZE];
+        struct acl_binding acl = access_acl_from_row(&rows->at[i]);
+        acl_binding_text(&acl, text);
+        mirror_watch_audit(s->watch, api, ACL_RESOURCE_CLUSTER, slice_of_text(ACL_CLUSTER_NAME),
+                           text);
+    }
+}
+
+static void on_acls_changed(struct command_op *op, enum status result)
+{
+    struct access_sync *s = CONTAINER_OF(op, struct access_sync, op);
+    if (is_applied(s, "ACLs", result)) {
+        audit_acls(s, "DeleteAcls", &s->command.alter_acls.deletions);
+        audit_acls(s, "CreateAcls", &s->command.alter_acls.creations);
+    }
+    list_quotas(s);
+}
+
+static bool plan_acls(struct access_sync *s, const struct describe_acls_response *a)
+{
+    struct mirror_watch *w = s->watch;
+    struct metadata_command_alter_acls *x = &s->command.alter_acls;
+    struct stored_acl_array rows;
+    struct mirror_refusals refusals;
+    s->command.kind = METADATA_COMMAND_ALTER_ACLS;
+    if (!mirror_acls_plan(&w->row.stored.selection, a, &s->arena, &rows, &refusals) ||
+        !access_plan_acls(slice_of_text(w->name), &rows, &local_tables(s)->acls, &s->arena, x)) {
+        text_list_add(&s->notes, "ACLs are not copied: the source has too many");
+        return false;
+    }
+    note_refusals(s, "ACLs", &refusals);
+    w->refused_denials = refusals.denials;
+    return x->deletions.n + x->creations.n > 0;
+}
+
+static void on_acls(struct kafka_call *call, enum status result, void *response)
+{
+    struct access_sync *s = CONTAINER_OF(call, struct access_sync, call);
+    const struct describe_acls_response *a = response;
+    if (is_listed(s, "ACLs", result, a != NULL ? a->error_code : 0,
+                  a != NULL ? a->error_message : SLICE_NULL) &&
+        plan_acls(s, a))
+        propose(s, on_acls_changed);
+    else
+        list_quotas(s);
+}
+
+void access_sync_step(struct access_sync *s)
+{
+    struct mirror_watch *w = s->watch;
+    const struct stored_mirror *m = &w->row.stored;
+    uint64_t now_ms = env_now_ms(w->env);
+    if (s->is_running || m->is_paused || !mirror_phase_is_copying(m->phase) ||
+        w->topics_compared_ms == 0 || w->reason != MIRROR_REASON_NONE ||
+        (now_ms < s->due_ms && s->started_ms >= w->confirmed_ms))
+        return;
+    s->is_running = true;
+    s->has_changed = s->is_incomplete = false;
+    s->started_ms = now_ms;
+    if (m->skips_acls) {
+        list_quotas(s);
+        return;
+    }
+    s->acls_request = (struct describe_acls_request){ .resource_type = ACL_RESOURCE_ANY,
+                                                      .pattern_type = ACL_PATTERN_ANY,
+                                                      .operation = ACL_OP_ANY,
+                                                      .permission = ACL_PERMISSION_ANY };
+    start_listing(s, API_DESCRIBE_ACLS, &s->acls_request, on_acls);
+}

@@ -1,0 +1,249 @@
+#include "controller/mirror/mirror_watch.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "common/base/assert.h"
+#include "common/security/audit.h"
+#include "controller/mirror/source_probe.h"
+
+/* ---- texts ---- */
+
+void text_replace(char **text, const char *copied)
+{
+    free(*text);
+    *text = copied != NULL ? strdup(copied) : NULL;
+    ASSERT(copied == NULL || *text != NULL);
+}
+
+void text_list_add(struct text_list *list, const char *format, ...)
+{
+    enum { TEXTS_MAX = 64 };
+    char line[1024], *text = NULL;
+    if (list->texts.n == TEXTS_MAX) return;
+    va_list args;
+    va_start(args, format);
+    vsnprintf(line, sizeof line, format, args);
+    va_end(args);
+    text_replace(&text, line);
+    ARRAY_APPEND(&list->texts, text);
+}
+
+void text_list_clear(struct text_list *list)
+{
+    for (size_t i = 0; i < list->texts.n; i++) free(list->texts.at[i]);
+    ARRAY_FREE(&list->texts);
+}
+
+/* ---- topics ---- */
+
+struct watched_topic *mirror_watch_find(const struct mirror_watch *w, struct slice name)
+{
+    struct watched_topic *t = NULL;
+    if (name.n > 0) HASH_FIND(hh, w->watched, name.at, name.n, t);
+    return t;
+}
+
+struct watched_topic *mirror_watch_topic(struct mirror_watch *w, const char *name)
+{
+    struct watched_topic *t = mirror_watch_find(w, slice_of_text(name));
+    if (t != NULL) return t;
+    size_t n = strlen(name);
+    t = calloc(1, sizeof *t + n + 1);
+    ASSERT(t != NULL);
+    memcpy(t->name, name, n + 1);
+    HASH_ADD_KEYPTR(hh, w->watched, t->name, n, t);
+    return t;
+}
+
+static void watched_topic_free(struct watched_topic *t)
+{
+    text_list_clear(&t->skipped_settings);
+    ARRAY_FREE(&t->ends);
+    free(t->detail);
+    free(t->ends_error);
+    free(t);
+}
+
+void mirror_watch_forget(struct mirror_watch *w, struct watched_topic *take_t)
+{
+    HASH_DEL(w->watched, take_t);
+    watched_topic_free(take_t);
+}
+
+void watched_topic_set_reason(struct watched_topic *t, enum mirror_reason reason,
+                              const char *detail)
+{
+    t->reason = reason;
+    text_replace(&t->detail, detail);
+}
+
+static int compare_name(const void *name, const void *row)
+{
+    return slice_compare(*(const struct slice *)name,
+                         slice_of_text(((const struct mirror_topic_row *)row)->name));
+}
+
+const struct mirror_topic_row *mirror_watch_row(const struct mirror_watch *w, struct slice name)
+{
+    if (w->topics.n == 0) return NULL;
+    return bsearch(&name, w->topics.at, w->topics.n, sizeof *w->topics.at, compare_name);
+}
+
+bool mirror_watch_observe(const struct mirror_watch *w, const struct mirror_topic_row *row,
+                          struct arena *a, struct observed_topic *out)
+{
+    struct slice name = slice_of_text(row->name);
+    const struct watched_topic *t = mirror_watch_find(w, name);
+    const struct kafka_topic *source = kafka_metadata_topic(kafka_client_metadata(w->client), name);
+    struct reported_partition *partitions =
+        arena_array(a, (size_t)row->partitions, sizeof *partitions);
+    if (partitions == NULL) return false;
+    ASSERT(t != NULL);
+    broker_reports_of_topic(w->all->reports, row, partitions);
+    *out = (struct observed_topic){
+        .row = row,
+        .partitions = partitions,
+        .ends = t->ends.at,
+        .ends_n = t->ends.n,
+        .ends_error = w->reason != MIRROR_REASON_NONE ? w->detail.text : t->ends_error,
+        .reason = t->reason,
+        .detail = t->detail,
+        .is_listed = w->reason == MIRROR_REASON_NONE && source != NULL && source->error_code == 0,
+    };
+    return true;
+}
+
+/* ---- the rows ---- */
+
+struct store *mirror_watch_store(const struct mirror_watch *w)
+{
+    return metadata_group_store(w->all->opts.metadata);
+}
+
+static void note_phase(struct mirror_watch *w, const struct mirror_topic_row *row)
+{
+    struct watched_topic *t = mirror_watch_topic(w, row->name);
+    bool is_confirmed = row->stored.phase == MIRROR_PHASE_PROMOTING;
+    w->topics_in[row->stored.phase]++;
+    if (is_confirmed && !t->is_confirmed) w->confirmed_ms = env_now_ms(w->env);
+    t->is_confirmed = is_confirmed;
+    if (row->stored.phase == MIRROR_PHASE_MIRRORING || !uuid_equal(t->ends_of, row->topic_id))
+        ARRAY_FREE(&t->ends);
+    t->ends_of = row->topic_id;
+}
+
+bool mirror_watch_load(struct mirror_watch *w)
+{
+    struct store *store = mirror_watch_store(w);
+    struct slice name = slice_of_text(w->name);
+    if (query_mirror_version(store, name) == w->row.version) return true;
+    struct arena arena;
+    struct mirror_row row;
+    arena_init(&arena, SIZE_MAX); /* the limits on topics and partitions bound it */
+    if (query_mirror(store, &arena, name, &row) != STATUS_OK ||
+        row.stored.source_version != w->row.stored.source_version) {
+        arena_close(&arena);
+        return false;
+    }
+    if (row.stored.phase == MIRROR_PHASE_PROMOTING && w->row.stored.phase != row.stored.phase)
+        w->confirmed_ms = env_now_ms(w->env);
+    arena_close(&w->rows_arena);
+    w->rows_arena = arena;
+    w->row = row;
+    ASSERT(query_mirror_topics(store, &w->rows_arena, name, &w->topics) == STATUS_OK);
+    memset(w->topics_in, 0, sizeof w->topics_in);
+    for (size_t i = 0; i < w->topics.n; i++) note_phase(w, &w->topics.at[i]);
+    return true;
+}
+
+/* ---- life ---- */
+
+static struct kafka_client *connect_to_source(struct mirror_watch *w)
+{
+    struct arena arena;
+    struct mirror_source stored;
+    arena_init(&arena, SIZE_MAX);
+    ASSERT(query_mirror_source(mirror_watch_store(w), &arena, w->row.stored.name, &stored) ==
+           STATUS_OK);
+    struct kafka_source source = kafka_source_of_row(&stored);
+    struct kafka_client *client = kafka_client_new(&(struct kafka_client_opts){
+        .env = w->env,
+        .account = &w->all->opts.node->account,
+        .source = &source,
+        .name = w->name,
+        .cluster_id = w->row.stored.source_cluster_id,
+    });
+    arena_close(&arena);
+    return client;
+}
+
+struct mirror_watch *mirror_watch_new(struct mirroring *m, const struct mirror_row *row)
+{
+    struct mirror_watch *w = calloc(1, sizeof *w);
+    ASSERT(w != NULL);
+    w->all = m;
+    w->env = m->opts.env;
+    slice_to_text(row->stored.name, w->name, sizeof w->name);
+    w->row.stored.source_version = row->stored.source_version;
+    bool is_loaded = mirror_watch_load(w);
+    ASSERT(is_loaded);
+    w->client = connect_to_source(w);
+    w->topic_sync = topic_sync_new(w);
+    w->access_sync = access_sync_new(w);
+    w->source_ends = source_ends_new(w);
+    return w;
+}
+
+void mirror_watch_close(struct mirror_watch *w, void (*on_closed)(void *watch))
+{
+    w->is_closing = true;
+    kafka_client_close(w->client, on_closed, w);
+}
+
+void mirror_watch_free(struct mirror_watch *w)
+{
+    if (w->is_proposing_promotion) command_forget(&w->promotion_op);
+    topic_sync_free(w->topic_sync);
+    access_sync_free(w->access_sync);
+    source_ends_free(w->source_ends);
+    struct watched_topic *t = w->watched;
+    HASH_CLEAR(hh, w->watched);
+    while (t != NULL) {
+        struct watched_topic *next = t->hh.next;
+        watched_topic_free(t);
+        t = next;
+    }
+    text_list_clear(&w->topic_notes);
+    text_list_clear(&w->access_notes);
+    arena_close(&w->rows_arena);
+    free(w);
+}
+
+/* ---- changes ---- */
+
+void mirror_watch_propose(struct mirror_watch *w, struct command_op *op,
+                          const struct metadata_command *command)
+{
+    char principal[MIRROR_NAME_BYTES_MAX + 8];
+    snprintf(principal, sizeof principal, "Mirror:%s", w->name);
+    command_start_as(w->all->opts.metadata, op, command, slice_of_text(principal));
+}
+
+void mirror_watch_audit(const struct mirror_watch *w, const char *api, enum acl_resource_type type,
+                        struct slice name, const char *detail)
+{
+    struct node *node = w->all->opts.node;
+    struct principal self;
+    char text[ACL_BINDING_TEXT_SIZE + MIRROR_NAME_BYTES_MAX + 16];
+    principal_init_node(&self, node->identity.process);
+    snprintf(text, sizeof text, "mirror=%s %s", w->name, detail);
+    audit_record(service_audit(node->service),
+                 &(struct audit_event){ .kind = AUDIT_CHANGE,
+                                        .outcome = AUDIT_SUCCESS,
+                                        .principal = &self,
+                                        .api = api,
+                                        .resource_type = acl_resource_type_name(type),
+                                        .resource = name,
+                                        .detail = text });
+}

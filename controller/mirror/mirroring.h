@@ -1,0 +1,65 @@
+/* Runs on the leading controller and keeps every mirror in step with its source. Like the reconciler,
+ * it remembers nothing that another leader would need.
+ *
+ * Owned by struct controller and used only on the event loop. Its life is mirroring_new, any number of
+ * mirroring_lead and mirroring_follow, mirroring_close, the callback of that, and mirroring_free. */
+#ifndef FLOTILLA_CONTROLLER_MIRROR_MIRRORING_H
+#define FLOTILLA_CONTROLLER_MIRROR_MIRRORING_H
+
+#include "controller/state/metadata_group.h"
+#include "proto/gen/alter_mirror.h"
+#include "proto/gen/cluster_status.h"
+#include "proto/gen/describe_mirrors.h"
+
+struct mirroring;
+
+/* A new topic, or more partitions of an existing one. */
+struct topic_placement {
+    struct uuid topic_id;
+    int32_t partitions_before, partitions;
+    /* Results. */
+    bool is_placed;
+    int32_t replication_wish;
+    struct command_placement_array places;
+    struct err err;
+};
+
+struct mirroring_opts {
+    struct env *env;
+    struct node *node;
+    struct metadata_group *metadata;
+    /* Checks and places them as CreateTopics and CreatePartitions would. */
+    void (*place)(void *owner, struct arena *a, struct topic_placement *topics, size_t n);
+    /* Partitions were created, and their preferred replicas should lead. */
+    void (*on_created)(void *owner, const struct apply_result *applied);
+    /* mirroring_has_reports may have become true. */
+    void (*on_reported)(void *owner);
+    void *owner;
+};
+
+struct mirroring *mirroring_new(const struct mirroring_opts *opts);
+void mirroring_lead(struct mirroring *m);
+void mirroring_follow(struct mirroring *m);
+/* The metadata has changed. */
+void mirroring_poke(struct mirroring *m);
+void mirroring_close(struct mirroring *m, void (*on_closed)(void *arg), void *arg);
+void mirroring_free(struct mirroring *m);
+
+/* Asks the brokers for new reports. The ticket tells when each has responded or failed. */
+uint64_t mirroring_request_reports(struct mirroring *m, bool wants_groups);
+bool mirroring_has_reports(const struct mirroring *m, uint64_t ticket);
+
+/* These two copy nothing that they need not, so encode the result before returning to the loop.
+ * They return false if the arena is full. */
+bool mirroring_describe(struct mirroring *m, const struct describe_mirrors_request *q,
+                        struct arena *a, struct describe_mirrors_mirror_array *out);
+bool mirroring_findings(struct mirroring *m, struct arena *a,
+                        struct cluster_status_mirror_finding_array *out);
+
+/* Turns `mirror resume` with a repair into a command, from the latest reports. `names` gets the topics
+ * that it changes. Any result but OK comes with its cause. */
+enum status mirroring_plan_repair(struct mirroring *m, const struct alter_mirror_request *q,
+                                  struct arena *a, struct metadata_command *command,
+                                  struct string_array *names, struct err *err);
+
+#endif

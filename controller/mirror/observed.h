@@ -1,0 +1,43 @@
+/* What the controller leader has seen of one mirror topic. This plain data is the input of the pure
+ * decisions in this directory. */
+#ifndef FLOTILLA_CONTROLLER_MIRROR_OBSERVED_H
+#define FLOTILLA_CONTROLLER_MIRROR_OBSERVED_H
+
+#include "controller/state/query_mirrors.h"
+#include "proto/gen/mirror_common.h"
+
+struct reported_partition {
+    const struct mirror_partition_report *report; /* NULL if there is no current one */
+    int32_t broker;
+    int64_t age_ms;
+};
+
+/* The end of a source's partition. Times are those of env_now_ms. */
+struct source_end {
+    int64_t offset, stable_offset; /* -1 if unknown */
+    /* The end was at `offset` in a response that arrived at the first time, and still there for a
+     * request that was sent at the second. */
+    uint64_t since_ms, confirmed_ms;
+};
+
+struct observed_topic {
+    const struct mirror_topic_row *row;
+    const struct reported_partition *partitions; /* one for each of the row's */
+    const struct source_end *ends;               /* the source may have more, or none be known */
+    size_t ends_n;
+    const char *ends_error;    /* may be NULL */
+    enum mirror_reason reason; /* from the comparison with the source */
+    const char *detail;
+    bool is_listed; /* the source has a topic of this name */
+};
+
+static inline struct stored_mirror_partition directives_of(const struct mirror_topic_row *row,
+                                                           int32_t partition)
+{
+    if ((uint32_t)partition < row->stored.partitions.n) return row->stored.partitions.at[partition];
+    struct stored_mirror_partition defaults;
+    stored_mirror_partition_init(&defaults);
+    return defaults;
+}
+
+#endif

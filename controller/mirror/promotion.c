@@ -1,0 +1,132 @@
+/* A confirmed promotion ends in these steps:
+ *
+ * 1. Compare topics, settings, ACLs and quotas once more, until nothing is left to change.
+ * 2. Wait until every topic that is being promoted is ready (promotion_plan.h).
+ * 3. Commit the phase `ending` for all of them at once, with the source's ends. A cancellation that is
+ *    committed first makes this command fail.
+ * 4. Wait until the leaders of a topic report their end entries, and commit `ended` with the offsets.
+ *
+ * A failover starts at step 4. A new controller leader starts again at step 1 or 4. */
+#include "controller/mirror/mirror_watch.h"
+
+#include "common/base/assert.h"
+#include "controller/mirror/promotion_plan.h"
+
+static const struct watched_topic *find_uncreated(const struct mirror_watch *w)
+{
+    for (const struct watched_topic *t = w->watched; t != NULL; t = t->hh.next)
+        if (t->reason != MIRROR_REASON_NONE && mirror_watch_row(w, slice_of_text(t->name)) == NULL)
+            return t;
+    return NULL;
+}
+
+bool promotion_is_held_back(const struct mirror_watch *w, struct err *why)
+{
+    bool is_whole = w->row.stored.phase == MIRROR_PHASE_PROMOTING;
+    const struct watched_topic *uncreated = is_whole ? find_uncreated(w) : NULL;
+    if (w->row.stored.is_paused)
+        err_set(why, "the mirror is paused");
+    else if (w->reason != MIRROR_REASON_NONE)
+        err_set(why, "the source cannot be read: %.400s", w->detail.text);
+    else if (uncreated != NULL)
+        err_set(why, "topic %s is not copied (%s); resolve that or exclude it", uncreated->name,
+                mirror_reason_text(uncreated->reason));
+    else if (w->topics_settled_ms < w->confirmed_ms)
+        err_set(why, "topics and settings are being compared once more");
+    else if (is_whole && w->access_settled_ms < w->confirmed_ms)
+        err_set(why, "ACLs and quotas are being compared once more");
+    else
+        return false;
+    return true;
+}
+
+static struct metadata_command_changed_topic *
+add_change(struct metadata_command_change_mirror_topics *x, const struct mirror_topic_row *row,
+           enum command_mirror_change change, struct arena *a)
+{
+    struct metadata_command_changed_topic *to = &x->topics.at[x->topics.n++];
+    to->topic_id = row->topic_id;
+    to->change = change;
+    to->offsets.n = (uint32_t)row->partitions;
+    to->offsets.at = arena_array(a, to->offsets.n, sizeof *to->offsets.at);
+    ASSERT(to->offsets.at != NULL);
+    return to;
+}
+
+static void plan_ended(const struct mirror_watch *w, struct arena *a,
+                       struct metadata_command_change_mirror_topics *x)
+{
+    for (size_t i = 0; i < w->topics.n; i++) {
+        const struct mirror_topic_row *row = &w->topics.at[i];
+        struct observed_topic t;
+        if (row->stored.phase != MIRROR_PHASE_ENDING || !mirror_watch_observe(w, row, a, &t) ||
+            !promotion_plan_has_ended(&t))
+            continue;
+        int64_t *offsets = add_change(x, row, COMMAND_MIRROR_CHANGE_ENDED, a)->offsets.at;
+        for (int32_t p = 0; p < row->partitions; p++)
+            offsets[p] = t.partitions[p].report->end_entry_offset;
+    }
+}
+
+static bool plan_ending(const struct mirror_watch *w, struct arena *a,
+                        struct metadata_command_change_mirror_topics *x)
+{
+    struct err why;
+    if (promotion_is_held_back(w, &why)) return false;
+    for (size_t i = 0; i < w->topics.n; i++) {
+        const struct mirror_topic_row *row = &w->topics.at[i];
+        struct observed_topic t;
+        if (row->stored.phase != MIRROR_PHASE_PROMOTING) continue;
+        if (!mirror_watch_observe(w, row, a, &t) ||
+            !promotion_plan_is_ready(&t, w->confirmed_ms, env_now_ms(w->env), &why))
+            return false;
+        int64_t *offsets = add_change(x, row, COMMAND_MIRROR_CHANGE_ENDING, a)->offsets.at;
+        for (int32_t p = 0; p < row->partitions; p++) offsets[p] = t.ends[p].offset;
+    }
+    x->ends_mirror = w->row.stored.phase == MIRROR_PHASE_PROMOTING;
+    return true;
+}
+
+static void on_proposed(struct command_op *op, enum status result)
+{
+    struct mirror_watch *w = CONTAINER_OF(op, struct mirror_watch, promotion_op);
+    w->is_proposing_promotion = false;
+    if (result == STATUS_OK && op->applied.status == STATUS_OK) mirroring_step_soon(w->all);
+}
+
+static void on_ending(struct command_op *op, enum status result)
+{
+    struct mirror_watch *w = CONTAINER_OF(op, struct mirror_watch, promotion_op);
+    if (result == STATUS_OK && op->applied.status == STATUS_OK) {
+        TRACE_INFO(w->env->trace, "source is copied, making its topics writable mirror=%s",
+                   w->name);
+        mirror_watch_audit(w, "AlterMirror", ACL_RESOURCE_CLUSTER, slice_of_text(ACL_CLUSTER_NAME),
+                           "promotion completed");
+    }
+    on_proposed(op, result);
+}
+
+void promotion_step(struct mirror_watch *w)
+{
+    bool is_promoting =
+        w->topics_in[MIRROR_PHASE_PROMOTING] > 0 || w->row.stored.phase == MIRROR_PHASE_PROMOTING;
+    if (w->is_proposing_promotion || (!is_promoting && w->topics_in[MIRROR_PHASE_ENDING] == 0))
+        return;
+    struct arena arena;
+    struct metadata_command command = { .kind = METADATA_COMMAND_CHANGE_MIRROR_TOPICS };
+    struct metadata_command_change_mirror_topics *x = &command.change_mirror_topics;
+    arena_init(&arena, SIZE_MAX);
+    metadata_command_change_mirror_topics_init(x);
+    x->name = w->row.stored.name;
+    x->checked_version = w->row.version;
+    ASSERT(metadata_command_changed_topic_array_init(&x->topics, &arena, (uint32_t)w->topics.n));
+    x->topics.n = 0;
+    plan_ended(w, &arena, x);
+    bool has_ended = x->topics.n > 0;
+    if (has_ended || (is_promoting && plan_ending(w, &arena, x))) {
+        w->is_proposing_promotion = true;
+        w->promotion_op = (struct command_op){ .cb = has_ended ? on_proposed : on_ending };
+        mirror_watch_propose(w, &w->promotion_op, &command);
+    }
+    arena_close(&arena);
+}

@@ -1,0 +1,55 @@
+#include "controller/mirror/source_probe.h"
+
+#include <stdio.h>
+
+#include "common/base/list.h"
+
+struct kafka_source kafka_source_of_row(const struct mirror_source *source)
+{
+    return (struct kafka_source){
+        .bootstrap = source->bootstrap,
+        .uses_tls = source->uses_tls,
+        .ca = source->ca_pem,
+        .certificate = source->certificate_pem,
+        .key = source->key_pem,
+        .mechanism = source->mechanism,
+        .user = source->user,
+        .password = source->password,
+        .allows_cleartext_password = source->allows_cleartext_password,
+    };
+}
+
+static void on_closed(void *arg)
+{
+    struct source_probe *probe = arg;
+    probe->cb(probe, probe->result);
+}
+
+static void on_refreshed(struct kafka_refresh *refresh, enum status result)
+{
+    struct source_probe *probe = CONTAINER_OF(refresh, struct source_probe, refresh);
+    probe->result = result;
+    probe->err = refresh->call.err;
+    snprintf(probe->cluster_id, sizeof probe->cluster_id, "%s",
+             kafka_client_metadata(probe->client)->cluster_id);
+    if (result == STATUS_OK && probe->cluster_id[0] == '\0') {
+        probe->result = STATUS_MALFORMED;
+        err_set(&probe->err, "it reports no cluster id");
+    }
+    kafka_client_close(probe->client, on_closed, probe);
+}
+
+void source_probe_start(struct source_probe *probe, struct env *env, struct account *account,
+                        const struct mirror_source *source, uint64_t timeout_ms)
+{
+    struct kafka_source settings = kafka_source_of_row(source);
+    probe->client = kafka_client_new(
+        &(struct kafka_client_opts){ .env = env, .account = account, .source = &settings });
+    probe->refresh = (struct kafka_refresh){ .timeout_ms = timeout_ms, .cb = on_refreshed };
+    kafka_refresh_start(probe->client, &probe->refresh);
+}
+
+void source_probe_cancel(struct source_probe *probe)
+{
+    kafka_call_cancel(&probe->refresh.call);
+}

@@ -1,0 +1,152 @@
+#include "controller/mirror/status_plan.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "proto/mirror_selection.h"
+
+/* The offsets come from the source, which may claim anything. */
+static int64_t add_saturating(int64_t sum, int64_t more)
+{
+    return more > INT64_MAX - sum ? INT64_MAX : sum + more;
+}
+
+static int64_t source_end_of(const struct observed_topic *t, size_t partition)
+{
+    return partition < t->ends_n ? t->ends[partition].offset : -1;
+}
+
+/* -1 if it is unknown. */
+static int64_t lag_of(const struct observed_topic *t, int32_t partition)
+{
+    const struct mirror_partition_report *r = t->partitions[partition].report;
+    if (!mirror_phase_is_copying(t->row->stored.phase) && !t->row->stored.is_failover) return 0;
+    if (r == NULL || r->source_end_offset < 0 || r->copied_offset < 0) return -1;
+    return r->source_end_offset > r->copied_offset ? r->source_end_offset - r->copied_offset : 0;
+}
+
+void status_plan_partition(const struct observed_topic *t, int32_t partition,
+                           struct mirror_partition_report *report,
+                           struct describe_mirrors_partition *out)
+{
+    const struct reported_partition *p = &t->partitions[partition];
+    describe_mirrors_partition_init(out);
+    out->partition = partition;
+    out->lag_offsets = lag_of(t, partition);
+    out->end_offset = directives_of(t->row, partition).end_offset;
+    out->source_end_offset = source_end_of(t, (size_t)partition);
+    if (p->report == NULL) return;
+    *report = *p->report;
+    if (report->lag_ms >= 0) report->lag_ms += p->age_ms;
+    out->leader_broker_id = p->broker;
+    out->report = report;
+}
+
+int64_t status_plan_uncopied(const struct observed_topic *t, char *ranges, size_t size)
+{
+    enum { RANGE_BYTES_MAX = 64 };
+    int64_t total = 0;
+    size_t used = 0;
+    bool is_cut = false;
+    ranges[0] = '\0';
+    for (size_t i = 0; t->row->stored.phase == MIRROR_PHASE_ENDED && i < t->ends_n; i++) {
+        /* A partition without an end entry was added to the source after the promotion. */
+        int64_t from = directives_of(t->row, (int32_t)i).end_offset, to = source_end_of(t, i);
+        if (from < 0) from = 0;
+        if (to <= from) continue;
+        total = add_saturating(total, to - from);
+        is_cut |= size - used < RANGE_BYTES_MAX;
+        if (!is_cut)
+            used += (size_t)snprintf(ranges + used, size - used, "%s%zu:%" PRId64 "-%" PRId64,
+                                     used > 0 ? ", " : "", i, from, to - 1);
+    }
+    if (is_cut) snprintf(ranges + used, size - used, ", ...");
+    return total;
+}
+
+static void sum_partitions(const struct observed_topic *t, struct describe_mirrors_topic *out)
+{
+    out->lag_offsets = out->lag_ms = 0;
+    for (int32_t i = 0; i < t->row->partitions; i++) {
+        const struct reported_partition *p = &t->partitions[i];
+        int64_t lag = lag_of(t, i);
+        out->lag_offsets =
+            lag < 0 || out->lag_offsets < 0 ? -1 : add_saturating(out->lag_offsets, lag);
+        if (p->report == NULL || p->report->lag_ms < 0)
+            out->lag_ms = -1;
+        else if (out->lag_ms >= 0 && p->report->lag_ms + p->age_ms > out->lag_ms)
+            out->lag_ms = p->report->lag_ms + p->age_ms;
+        out->unknown_partitions += p->report == NULL;
+        if (p->report == NULL) continue;
+        out->size_bytes += p->report->size_bytes;
+        out->lost_offsets = add_saturating(out->lost_offsets, p->report->lost_offsets);
+    }
+    if (!mirror_phase_is_copying(t->row->stored.phase) && !t->row->stored.is_failover)
+        out->lag_ms = 0;
+}
+
+/* A reason that blocks wins over one that is retried. */
+static bool is_worse(enum mirror_reason reason, enum mirror_reason than)
+{
+    return reason != MIRROR_REASON_NONE &&
+           (than == MIRROR_REASON_NONE ||
+            (mirror_reason_blocks(reason) && !mirror_reason_blocks(than)));
+}
+
+static bool find_reason(const struct observed_topic *t, struct arena *a,
+                        struct describe_mirrors_topic *out)
+{
+    if (t->row->stored.is_source_deleted) {
+        out->reason = MIRROR_REASON_SOURCE_DELETED;
+        out->detail = slice_of_text(t->is_listed ? "the source's topic was created again"
+                                                 : "the source's topic was deleted");
+        return true;
+    }
+    out->reason = t->reason;
+    out->detail = slice_of_text(t->detail);
+    const struct mirror_partition_report *worst = NULL;
+    for (int32_t i = 0; i < t->row->partitions; i++) {
+        const struct mirror_partition_report *r = t->partitions[i].report;
+        if (r == NULL || !is_worse(r->reason, out->reason)) continue;
+        out->reason = r->reason;
+        worst = r;
+    }
+    if (worst == NULL) return true;
+    out->detail =
+        slice_of_text(arena_printf(a, "partition %d%s%.*s", worst->partition,
+                                   worst->detail.n > 0 ? ": " : "", (int)worst->detail.n,
+                                   worst->detail.n > 0 ? (const char *)worst->detail.at : ""));
+    return !slice_is_null(out->detail);
+}
+
+static enum describe_mirrors_state state_of(const struct stored_mirror *m,
+                                            const struct stored_mirror_topic *stored,
+                                            const struct describe_mirrors_topic *t)
+{
+    if (stored->phase == MIRROR_PHASE_ENDED) return DESCRIBE_MIRRORS_STATE_PROMOTED;
+    if (stored->phase == MIRROR_PHASE_ENDING) return DESCRIBE_MIRRORS_STATE_PROMOTING;
+    if (mirror_reason_blocks(t->reason)) return DESCRIBE_MIRRORS_STATE_BLOCKED;
+    if (m->is_paused || stored->is_paused) return DESCRIBE_MIRRORS_STATE_PAUSED;
+    if (stored->phase != MIRROR_PHASE_MIRRORING) return DESCRIBE_MIRRORS_STATE_PROMOTING;
+    return t->unknown_partitions > 0 ? DESCRIBE_MIRRORS_STATE_UNKNOWN
+                                     : DESCRIBE_MIRRORS_STATE_MIRRORING;
+}
+
+bool status_plan_topic(const struct stored_mirror *m, const struct observed_topic *t,
+                       struct arena *a, struct describe_mirrors_topic *out)
+{
+    const struct stored_mirror_topic *stored = &t->row->stored;
+    char ranges[8];
+    describe_mirrors_topic_init(out);
+    out->name = slice_of_text(t->row->name);
+    out->topic_id = t->row->topic_id;
+    out->source_topic_id = stored->source_topic_id;
+    out->phase = stored->phase;
+    out->is_failover = stored->is_failover;
+    out->partition_count = t->row->partitions;
+    out->uncopied_offsets = status_plan_uncopied(t, ranges, sizeof ranges);
+    sum_partitions(t, out);
+    if (mirror_phase_is_copying(stored->phase) && !find_reason(t, a, out)) return false;
+    out->state = state_of(m, stored, out);
+    return true;
+}

@@ -1,0 +1,313 @@
+/* 1. Request the topics' effective settings from the source.
+ * 2. Plan each topic against the tables as they are now.
+ * 3. Place the new partitions, and propose all commands at once.
+ *
+ * A topic is created together with its settings, so the local defaults never apply to its records. A
+ * failure becomes the topic's reason, and a later comparison tries again. */
+#include "controller/mirror/topic_batch.h"
+
+#include <stdio.h>
+
+#include "common/base/assert.h"
+#include "controller/mirror/topic_plan.h"
+#include "proto/gen/api.h"
+#include "proto/kafka_error.h"
+
+enum { RESOURCE_TOPIC = 2, CONFIG_SOURCE_DEFAULT = 5 };
+
+struct topic_change {
+    struct topic_batch *batch;
+    struct slice name;
+    struct metadata_command command;
+    struct command_op op;
+    bool is_proposing;
+};
+
+static void finish(struct topic_batch *b)
+{
+    b->changes_n = 0;
+    arena_close(&b->arena);
+    b->cb(b);
+}
+
+void topic_batch_abandon(struct topic_batch *b)
+{
+    for (size_t i = 0; i < b->changes_n; i++)
+        if (b->changes[i].is_proposing) command_forget(&b->changes[i].op);
+    b->changes_n = 0;
+    arena_close(&b->arena);
+}
+
+static void refuse(struct topic_batch *b, struct slice name, const char *why)
+{
+    struct watched_topic *t = mirror_watch_find(b->watch, name);
+    if (t != NULL) watched_topic_set_reason(t, MIRROR_REASON_TOPIC_REFUSED, why);
+}
+
+/* ---- 3 ---- */
+
+static void record(const struct topic_change *c)
+{
+    struct mirror_watch *w = c->batch->watch;
+    const char *api = "IncrementalAlterConfigs", *what = "mirror topic's settings changed";
+    char detail[32] = "settings";
+    if (c->command.kind != METADATA_COMMAND_SET_TOPIC_CONFIGS) {
+        bool is_new = c->command.kind == METADATA_COMMAND_CREATE_TOPIC;
+        api = is_new ? "CreateTopics" : "CreatePartitions";
+        what = is_new ? "mirror topic created" : "mirror topic grown";
+        snprintf(detail, sizeof detail, "new_partitions=%u", c->op.applied.partitions);
+        w->all->opts.on_created(w->all->opts.owner, &c->op.applied);
+    }
+    TRACE_INFO(w->env->trace, "%s mirror=%s topic=%.*s", what, w->name, (int)c->name.n,
+               (const char *)c->name.at);
+    mirror_watch_audit(w, api, ACL_RESOURCE_TOPIC, c->name, detail);
+}
+
+static void on_applied(struct command_op *op, enum status result)
+{
+    struct topic_change *c = CONTAINER_OF(op, struct topic_change, op);
+    struct topic_batch *b = c->batch;
+    c->is_proposing = false;
+    if (result != STATUS_OK) {
+        b->is_incomplete = true;
+    } else if (op->applied.status != STATUS_OK) {
+        refuse(b, c->name, op->applied.text);
+    } else {
+        b->has_changed = true;
+        record(c);
+    }
+    if (--b->proposing == 0) finish(b);
+}
+
+static void propose(struct topic_change *c)
+{
+    c->is_proposing = true;
+    c->batch->proposing++;
+    c->op.cb = on_applied;
+    mirror_watch_propose(c->batch->watch, &c->op, &c->command);
+}
+
+/* `placements` has one element for each change that creates partitions, in the same order. */
+static void propose_all(struct topic_batch *b, const struct topic_placement *placements)
+{
+    for (struct topic_change *c = b->changes; c < b->changes + b->changes_n; c++) {
+        if (c->command.kind == METADATA_COMMAND_SET_TOPIC_CONFIGS) {
+            propose(c);
+            continue;
+        }
+        const struct topic_placement *p = placements++;
+        if (c->command.kind == METADATA_COMMAND_CREATE_TOPIC) {
+            c->command.create_topic.replication_wish = p->replication_wish;
+            c->command.create_topic.partitions = p->places;
+        } else {
+            c->command.create_partitions.partitions = p->places;
+        }
+        if (p->is_placed)
+            propose(c);
+        else
+            refuse(b, c->name, p->err.text);
+    }
+}
+
+/* ---- 2 ---- */
+
+struct planning {
+    struct topic_batch *batch;
+    struct topic_config defaults;
+    struct topic_placement *placements;
+    size_t placements_n;
+};
+
+static struct topic_config local_defaults(struct topic_batch *b)
+{
+    struct topic_config defaults = topic_config_default();
+    struct config_rows rows;
+    ASSERT(query_cluster_configs(mirror_watch_store(b->watch), &b->arena, &rows) == STATUS_OK);
+    for (size_t i = 0; i < rows.n; i++) {
+        const struct topic_option *option = topic_option_of_broker(slice_of_text(rows.at[i].name));
+        if (option != NULL)
+            topic_config_apply(&defaults, slice_of_text(option->name),
+                               slice_of_text(rows.at[i].value));
+    }
+    return defaults;
+}
+
+static struct metadata_command *add_change(struct planning *p, struct slice name,
+                                           enum metadata_command_kind kind)
+{
+    struct topic_change *c = &p->batch->changes[p->batch->changes_n++];
+    c->batch = p->batch;
+    c->name = name;
+    c->command.kind = kind;
+    return &c->command;
+}
+
+static void plan_creation(struct planning *p, struct slice name, const struct kafka_topic *source,
+                          const struct config_entry_array *settings)
+{
+    struct mirror_watch *w = p->batch->watch;
+    struct metadata_command_create_topic *x =
+        &add_change(p, name, METADATA_COMMAND_CREATE_TOPIC)->create_topic;
+    uint8_t random[16];
+    env_random(w->env, random, sizeof random);
+    metadata_command_create_topic_init(x);
+    x->topic_id = uuid_from_random(random);
+    x->name = name;
+    x->created_ms = env_wall_ms(w->env);
+    x->configs = *settings;
+    x->mirror = slice_of_text(w->name);
+    x->mirror_since_version = w->row.stored.since_version;
+    x->source_topic_id = source->id;
+    p->placements[p->placements_n++] = (struct topic_placement){
+        .topic_id = x->topic_id,
+        .partitions = (int32_t)source->partitions_n,
+    };
+}
+
+static void plan_update(struct planning *p, struct slice name, const struct mirror_topic_row *row,
+                        const struct kafka_topic *source, const struct config_entry_array *settings)
+{
+    if (settings->n > 0)
+        add_change(p, name, METADATA_COMMAND_SET_TOPIC_CONFIGS)->set_topic_configs =
+            (struct metadata_command_set_topic_configs){ row->topic_id, *settings };
+    if (source->partitions_n <= (uint32_t)row->partitions) return;
+    add_change(p, name, METADATA_COMMAND_CREATE_PARTITIONS)->create_partitions =
+        (struct metadata_command_create_partitions){ .topic_id = row->topic_id,
+                                                     .partitions_before = row->partitions };
+    p->placements[p->placements_n++] = (struct topic_placement){
+        .topic_id = row->topic_id,
+        .partitions_before = row->partitions,
+        .partitions = (int32_t)source->partitions_n,
+    };
+}
+
+static bool are_settings_given(struct watched_topic *t, const struct describe_configs_result *r)
+{
+    char text[256], why[384];
+    if (r != NULL && r->error_code == 0 && r->configs.n > 0) return true;
+    if (r != NULL && r->error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED) {
+        watched_topic_set_reason(t, MIRROR_REASON_SOURCE_DENIED,
+                                 "the source denies DescribeConfigs on the topic");
+        return false;
+    }
+    if (r != NULL && r->error_code != 0)
+        snprintf(why, sizeof why, "DescribeConfigs failed with error %d: %s", r->error_code,
+                 kafka_source_text(r->error_message, text, sizeof text));
+    else
+        snprintf(why, sizeof why, "the source reports no settings for the topic");
+    watched_topic_set_reason(t, MIRROR_REASON_SOURCE_UNREACHABLE, why);
+    return false;
+}
+
+static enum status plan_settings(struct planning *p, struct watched_topic *t,
+                                 const struct mirror_topic_row *row,
+                                 const struct describe_configs_result *r,
+                                 struct config_entry_array *out, struct err *err)
+{
+    struct arena *a = &p->batch->arena;
+    struct source_setting *source = arena_array(a, r->configs.n, sizeof *source);
+    struct mirror_settings wanted;
+    struct config_rows stored = { .n = 0 };
+    ASSERT(source != NULL);
+    for (uint32_t i = 0; i < r->configs.n; i++) {
+        const struct describe_configs_config *c = &r->configs.at[i];
+        source[i] =
+            (struct source_setting){ c->name, c->value, c->source == CONFIG_SOURCE_DEFAULT };
+    }
+    ASSERT(mirror_settings_plan(source, r->configs.n, &p->defaults, a, &wanted));
+    text_list_clear(&t->skipped_settings);
+    for (size_t i = 0; i < wanted.skipped_n; i++)
+        text_list_add(&t->skipped_settings, "%s", wanted.skipped[i]);
+    if (row != NULL)
+        ASSERT(query_topic_configs(mirror_watch_store(p->batch->watch), a, row->topic_id,
+                                   &stored) == STATUS_OK);
+    return topic_plan_settings(&wanted, &stored, &p->defaults, a, out, err);
+}
+
+static void plan_topic(struct planning *p, struct slice name,
+                       const struct describe_configs_result *r)
+{
+    struct mirror_watch *w = p->batch->watch;
+    struct watched_topic *t = mirror_watch_find(w, name);
+    const struct mirror_topic_row *row = mirror_watch_row(w, name);
+    const struct kafka_topic *source = kafka_metadata_topic(kafka_client_metadata(w->client), name);
+    if (t == NULL || source == NULL ||
+        (row != NULL ? !mirror_phase_is_copying(row->stored.phase)
+                     : !topic_plan_wants(&w->row.stored, source)))
+        return;
+    t->described_ms = env_now_ms(w->env);
+    if (!are_settings_given(t, r)) return;
+    struct config_entry_array settings;
+    struct err err = { { 0 } };
+    if (plan_settings(p, t, row, r, &settings, &err) != STATUS_OK) {
+        refuse(p->batch, name, err.text);
+        return;
+    }
+    watched_topic_set_reason(t, MIRROR_REASON_NONE, NULL);
+    if (row == NULL)
+        plan_creation(p, name, source, &settings);
+    else
+        plan_update(p, name, row, source, &settings);
+}
+
+static const struct describe_configs_result *result_of(const struct describe_configs_response *a,
+                                                       struct slice name)
+{
+    for (uint32_t i = 0; i < a->results.n; i++)
+        if (a->results.at[i].type == RESOURCE_TOPIC && slice_equal(a->results.at[i].name, name))
+            return &a->results.at[i];
+    return NULL;
+}
+
+static void plan(struct topic_batch *b, const struct describe_configs_response *a)
+{
+    const struct mirroring_opts *opts = &b->watch->all->opts;
+    uint32_t n = b->request.resources.n;
+    struct planning p = { .batch = b,
+                          .defaults = local_defaults(b),
+                          .placements = arena_array(&b->arena, n, sizeof *p.placements) };
+    b->changes = arena_array(&b->arena, 2 * (size_t)n, sizeof *b->changes);
+    ASSERT(p.placements != NULL && b->changes != NULL);
+    for (uint32_t i = 0; i < n; i++) {
+        struct slice name = b->request.resources.at[i].name;
+        plan_topic(&p, name, result_of(a, name));
+    }
+    if (p.placements_n > 0) opts->place(opts->owner, &b->arena, p.placements, p.placements_n);
+    propose_all(b, p.placements);
+}
+
+/* ---- 1 ---- */
+
+static void on_described(struct kafka_call *call, enum status result, void *response)
+{
+    struct topic_batch *b = CONTAINER_OF(call, struct topic_batch, call);
+    struct mirror_watch *w = b->watch;
+    mirroring_load(w->all);
+    b->is_incomplete = result != STATUS_OK || w->is_closing || w->row.stored.is_paused;
+    for (uint32_t i = 0; result != STATUS_OK && i < b->request.resources.n; i++) {
+        struct watched_topic *t = mirror_watch_find(w, b->request.resources.at[i].name);
+        if (t != NULL)
+            watched_topic_set_reason(t, MIRROR_REASON_SOURCE_UNREACHABLE, call->err.text);
+    }
+    if (!b->is_incomplete) plan(b, response);
+    if (b->proposing == 0) finish(b);
+}
+
+void topic_batch_start(struct topic_batch *b, struct mirror_watch *w, const char *const *names,
+                       size_t n)
+{
+    ASSERT(n > 0 && n <= TOPIC_BATCH_MAX);
+    *b = (struct topic_batch){ .cb = b->cb, .watch = w };
+    arena_init(&b->arena, SIZE_MAX); /* the size of a response bounds it */
+    describe_configs_request_init(&b->request);
+    ASSERT(describe_configs_resource_array_init(&b->request.resources, &b->arena, (uint32_t)n));
+    for (size_t i = 0; i < n; i++) {
+        b->request.resources.at[i].type = RESOURCE_TOPIC;
+        b->request.resources.at[i].name = slice_of_text(names[i]);
+        b->request.resources.at[i].keys.is_null = true;
+    }
+    b->call = (struct kafka_call){ .api_key = API_DESCRIBE_CONFIGS,
+                                   .request = &b->request,
+                                   .cb = on_described };
+    kafka_call_start(w->client, &b->call);
+}

@@ -1,0 +1,124 @@
+#include "controller/mirror/topic_plan.h"
+
+#include <stdlib.h>
+
+#include "common/config/staging_topic.h"
+#include "proto/kafka_error.h"
+#include "proto/mirror_selection.h"
+
+bool topic_plan_wants(const struct stored_mirror *m, const struct kafka_topic *source)
+{
+    struct slice name = slice_of_text(source->name);
+    return mirror_phase_is_copying(m->phase) &&
+           source->error_code != KAFKA_UNKNOWN_TOPIC_OR_PARTITION &&
+           !mirror_topic_is_internal(name, source->is_internal) && !is_staging_topic(source->id) &&
+           mirror_selects_topic(&m->selection, name) &&
+           !mirror_patterns_match(&m->deleted_topics, name);
+}
+
+enum source_presence topic_plan_presence(const struct mirror_topic_row *copy,
+                                         const struct kafka_topic *source)
+{
+    if (source == NULL) return SOURCE_IS_UNSURE;
+    if (source->error_code == KAFKA_UNKNOWN_TOPIC_OR_PARTITION) return SOURCE_LACKS_TOPIC;
+    if (source->error_code == KAFKA_TOPIC_AUTHORIZATION_FAILED) return SOURCE_DENIES_TOPIC;
+    if (source->error_code != 0) return SOURCE_IS_UNSURE;
+    struct uuid copied_id = copy->stored.source_topic_id;
+    if (!uuid_is_zero(copied_id) && !uuid_is_zero(source->id))
+        return uuid_equal(copied_id, source->id) ? SOURCE_HAS_TOPIC : SOURCE_LACKS_TOPIC;
+    /* Without ids, a topic is another one if it has shrunk, or was seen to be deleted. */
+    bool is_other =
+        copy->stored.is_source_deleted || source->partitions_n < (uint32_t)copy->partitions;
+    return is_other ? SOURCE_LACKS_TOPIC : SOURCE_HAS_TOPIC;
+}
+
+/* ---- settings ---- */
+
+static const char *wanted_value(const struct mirror_settings *wanted,
+                                const struct topic_option *option)
+{
+    for (size_t i = 0; i < wanted->copied_n; i++)
+        if (wanted->copied[i].option == option) return wanted->copied[i].value;
+    return NULL;
+}
+
+static const char *stored_value(const struct config_rows *stored, const struct topic_option *option)
+{
+    for (size_t i = 0; i < stored->n; i++)
+        if (strcmp(stored->at[i].name, option->name) == 0) return stored->at[i].value;
+    return NULL;
+}
+
+enum status topic_plan_settings(const struct mirror_settings *wanted,
+                                const struct config_rows *stored,
+                                const struct topic_config *defaults, struct arena *a,
+                                struct config_entry_array *out, struct err *err)
+{
+    struct topic_config result = *defaults;
+    if (!config_entry_array_init(out, a, (uint32_t)topic_options_count())) return STATUS_NO_MEMORY;
+    out->n = 0;
+    for (size_t i = 0; i < topic_options_count(); i++) {
+        const struct topic_option *option = topic_option(i);
+        if (!mirror_setting_is_copied(option)) continue;
+        struct config_entry entry = { slice_of_text(option->name),
+                                      slice_of_text(wanted_value(wanted, option)) };
+        struct slice before = slice_of_text(stored_value(stored, option));
+        if (!slice_is_null(entry.value)) topic_config_apply(&result, entry.name, entry.value);
+        if (slice_is_null(before) != slice_is_null(entry.value) ||
+            !slice_equal(before, entry.value))
+            out->at[out->n++] = entry;
+    }
+    return topic_config_check(&result, err);
+}
+
+/* ---- the way back ---- */
+
+static int compare_name(const void *name, const void *topic)
+{
+    return slice_compare(*(const struct slice *)name,
+                         ((const struct describe_mirrors_topic *)topic)->name);
+}
+
+static const struct describe_mirrors_topic *
+find_copy(const struct describe_mirrors_mirror_array *theirs, struct slice own_cluster_id,
+          const struct topic_row *local, const struct kafka_topic *source)
+{
+    struct slice name = slice_of_text(local->name);
+    for (uint32_t i = 0; i < theirs->n; i++) {
+        const struct describe_mirrors_mirror *m = &theirs->at[i];
+        if (!slice_equal(m->source_cluster_id, own_cluster_id) || m->topics.n == 0) continue;
+        const struct describe_mirrors_topic *t =
+            bsearch(&name, m->topics.at, m->topics.n, sizeof *t, compare_name);
+        if (t != NULL && uuid_equal(t->topic_id, source->id) &&
+            uuid_equal(t->source_topic_id, local->topic_id))
+            return t;
+    }
+    return NULL;
+}
+
+enum status topic_plan_reverse(const struct describe_mirrors_mirror_array *theirs,
+                               struct slice own_cluster_id, const struct topic_row *local,
+                               const struct kafka_topic *source, struct arena *a,
+                               struct int64_array *ends, struct err *err)
+{
+    const struct describe_mirrors_topic *copy = find_copy(theirs, own_cluster_id, local, source);
+    if (copy == NULL) {
+        err_set(err, "no mirror of the source has copied this topic");
+        return STATUS_NOT_FOUND;
+    }
+    if (copy->phase != MIRROR_PHASE_ENDED) {
+        err_set(err, "the source has not promoted its copy of this topic");
+        return STATUS_NOT_FOUND;
+    }
+    if (source->partitions_n < (uint32_t)local->partitions) {
+        err_set(err, "the topic has more partitions here than at the source");
+        return STATUS_NOT_FOUND;
+    }
+    *ends = (struct int64_array){ .at = arena_array(a, (size_t)local->partitions, sizeof *ends->at),
+                                  .n = (uint32_t)local->partitions };
+    if (ends->at == NULL) return STATUS_NO_MEMORY;
+    /* A partition that was added after the promotion has no end entry, and starts at 0. */
+    for (uint32_t i = 0; i < ends->n && i < copy->partitions.n; i++)
+        if (copy->partitions.at[i].end_offset > 0) ends->at[i] = copy->partitions.at[i].end_offset;
+    return STATUS_OK;
+}

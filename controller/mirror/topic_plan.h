@@ -1,0 +1,39 @@
+/* Decides what a comparison of the source's topics with the tables calls for. Everything is pure. */
+#ifndef FLOTILLA_CONTROLLER_MIRROR_TOPIC_PLAN_H
+#define FLOTILLA_CONTROLLER_MIRROR_TOPIC_PLAN_H
+
+#include "common/config/mirror_settings.h"
+#include "common/kafka_client/metadata.h"
+#include "controller/state/query.h"
+#include "controller/state/query_mirrors.h"
+#include "proto/gen/describe_mirrors.h"
+
+/* Whether the mirror should have a copy of this topic of the source. */
+bool topic_plan_wants(const struct stored_mirror *m, const struct kafka_topic *source);
+
+enum source_presence {
+    SOURCE_HAS_TOPIC,
+    SOURCE_LACKS_TOPIC, /* it was deleted, or the name belongs to another topic now */
+    SOURCE_DENIES_TOPIC,
+    SOURCE_IS_UNSURE, /* any other error, or no word about it */
+};
+
+/* `source` is NULL if the source's metadata does not mention the name. */
+enum source_presence topic_plan_presence(const struct mirror_topic_row *copy,
+                                         const struct kafka_topic *source);
+
+/* The entries that turn `stored` into `wanted`. Settings that a mirror does not copy are left alone.
+ * Returns INVALID with the cause if the result contradicts itself, or NO_MEMORY. */
+enum status topic_plan_settings(const struct mirror_settings *wanted,
+                                const struct config_rows *stored,
+                                const struct topic_config *defaults, struct arena *a,
+                                struct config_entry_array *out, struct err *err);
+
+/* Finds where the source's own mirror of `local` has ended, so that a reverse mirror can continue
+ * there. `theirs` describes the source's mirrors. Returns NOT_FOUND with the cause, or NO_MEMORY. */
+enum status topic_plan_reverse(const struct describe_mirrors_mirror_array *theirs,
+                               struct slice own_cluster_id, const struct topic_row *local,
+                               const struct kafka_topic *source, struct arena *a,
+                               struct int64_array *ends, struct err *err);
+
+#endif

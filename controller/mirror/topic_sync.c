@@ -1,0 +1,443 @@
+/* Compares a source's topics with the tables, every five seconds:
+ *
+ * 1. List the source's topics.
+ * 2. Ask by name for those that are copied but were not listed. A listing also omits denied topics.
+ * 3. For a reverse mirror whose topics exist here, ask the source where its own mirror has ended.
+ * 4. Compare, and commit which topics are attached, or deleted at the source.
+ * 5. Create, grow and configure topics in batches (topic_batch.h).
+ *
+ * If the source does not respond, that becomes the mirror's reason, and nothing changes. A comparison
+ * that has changed something is repeated at once. */
+#include "controller/mirror/mirror_watch.h"
+
+#include "common/base/assert.h"
+#include "controller/mirror/topic_batch.h"
+#include "controller/mirror/topic_plan.h"
+#include "proto/gen/api.h"
+#include "proto/mirror_selection.h"
+
+enum {
+    HURRIED_MS = 1000,
+    LISTING_TIMEOUT_MS = 15000,
+    /* One broker of the source may have outdated metadata, and each comparison asks another. */
+    MISSING_ROUNDS = 3,
+};
+
+struct topic_sync {
+    struct mirror_watch *watch;
+    bool is_running, is_proposing;
+    uint64_t round, started_ms, due_ms;
+    uint64_t mirrors_version; /* at the start, to notice a new selection or a resumption */
+    /* Of the running comparison. */
+    struct arena arena;
+    bool has_changed, is_incomplete;
+    ARRAY_OF(struct slice) unlisted;
+    ARRAY_OF(struct metadata_command_changed_topic) changes;
+    ARRAY_OF(const char *) to_describe;
+    size_t described;
+    const struct describe_mirrors_response *theirs; /* NULL unless step 3 has succeeded */
+    struct err theirs_error;
+    struct kafka_refresh refresh;
+    struct describe_mirrors_request theirs_request;
+    struct kafka_call call;
+    struct command_op op;
+    struct topic_batch batch;
+};
+
+static void next_batch(struct topic_sync *s);
+
+struct topic_sync *topic_sync_new(struct mirror_watch *w)
+{
+    struct topic_sync *s = calloc(1, sizeof *s);
+    ASSERT(s != NULL);
+    s->watch = w;
+    arena_init(&s->arena, 4 * LIMIT_REQUEST_ARENA_BYTES);
+    return s;
+}
+
+static void release_round(struct topic_sync *s)
+{
+    ARRAY_FREE(&s->unlisted);
+    ARRAY_FREE(&s->changes);
+    ARRAY_FREE(&s->to_describe);
+    arena_close(&s->arena);
+    s->theirs = NULL;
+}
+
+void topic_sync_free(struct topic_sync *s)
+{
+    if (s->is_proposing) command_forget(&s->op);
+    topic_batch_abandon(&s->batch);
+    release_round(s);
+    free(s);
+}
+
+static void finish(struct topic_sync *s)
+{
+    struct mirror_watch *w = s->watch;
+    uint64_t now_ms = env_now_ms(w->env);
+    release_round(s);
+    s->is_running = false;
+    if (s->has_changed) s->due_ms = now_ms;
+    if (!s->is_incomplete) w->topics_compared_ms = now_ms;
+    if (!s->is_incomplete && !s->has_changed) w->topics_settled_ms = s->started_ms;
+    mirroring_step_soon(w->all);
+}
+
+static void give_up(struct topic_sync *s)
+{
+    s->is_incomplete = true;
+    finish(s);
+}
+
+/* The texts of a round are topic names, whose number the client limits. */
+static const char *keep(struct topic_sync *s, const char *name)
+{
+    const char *kept = arena_text(&s->arena, slice_of_text(name));
+    s->is_incomplete |= kept == NULL;
+    return kept;
+}
+
+static const struct kafka_topic *source_of(const struct mirror_watch *w, const char *name)
+{
+    return kafka_metadata_topic(kafka_client_metadata(w->client), slice_of_text(name));
+}
+
+/* ---- 5 ---- */
+
+static void on_batch(struct topic_batch *b)
+{
+    struct topic_sync *s = CONTAINER_OF(b, struct topic_sync, batch);
+    s->has_changed |= b->has_changed;
+    if (b->is_incomplete)
+        give_up(s);
+    else
+        next_batch(s);
+}
+
+static void next_batch(struct topic_sync *s)
+{
+    size_t left = s->to_describe.n - s->described;
+    size_t n = left < TOPIC_BATCH_MAX ? left : TOPIC_BATCH_MAX;
+    if (n == 0 || s->watch->is_closing) {
+        finish(s);
+        return;
+    }
+    s->batch.cb = on_batch;
+    s->described += n;
+    topic_batch_start(&s->batch, s->watch, s->to_describe.at + s->described - n, n);
+}
+
+/* ---- 4 ---- */
+
+static void describe_later(struct topic_sync *s, const char *name)
+{
+    const char *kept = keep(s, name);
+    if (kept != NULL) ARRAY_APPEND(&s->to_describe, kept);
+}
+
+/* A failure that may pass is retried with each comparison, and any other every 30 s. */
+static bool are_settings_due(const struct topic_sync *s, const struct watched_topic *t)
+{
+    return t->described_ms == 0 || t->reason == MIRROR_REASON_SOURCE_UNREACHABLE ||
+           t->described_ms < s->watch->confirmed_ms ||
+           s->started_ms >= t->described_ms + SETTINGS_EVERY_MS;
+}
+
+/* The reason stays until the topic's settings have been read again. */
+static void set_aside(struct watched_topic *t, enum mirror_reason reason, const char *detail)
+{
+    watched_topic_set_reason(t, reason, detail);
+    t->described_ms = 0;
+}
+
+static void add_change(struct topic_sync *s, const struct mirror_topic_row *row,
+                       enum command_mirror_change change)
+{
+    TRACE_WARN(s->watch->env->trace,
+               "mirror topic changed at the source mirror=%s topic=%s event=%s", s->watch->name,
+               row->name, command_mirror_change_text(change));
+    ARRAY_APPEND(&s->changes, (struct metadata_command_changed_topic){ .topic_id = row->topic_id,
+                                                                       .change = change });
+}
+
+static void compare_copy(struct topic_sync *s, const struct mirror_topic_row *row)
+{
+    struct watched_topic *t = mirror_watch_topic(s->watch, row->name);
+    const struct kafka_topic *source = source_of(s->watch, row->name);
+    t->round = s->round;
+    if (!mirror_phase_is_copying(row->stored.phase)) return;
+    enum source_presence presence = topic_plan_presence(row, source);
+    if (presence == SOURCE_LACKS_TOPIC) {
+        set_aside(t, MIRROR_REASON_SOURCE_UNREACHABLE, "the source does not list the topic");
+        if (row->stored.is_source_deleted) return;
+        topic_sync_hurry(s);
+        if (++t->missing_rounds >= MISSING_ROUNDS)
+            add_change(s, row, COMMAND_MIRROR_CHANGE_SOURCE_DELETED);
+    } else if (presence == SOURCE_DENIES_TOPIC) {
+        set_aside(t, MIRROR_REASON_SOURCE_DENIED, "the source denies Describe on the topic");
+    } else if (presence == SOURCE_IS_UNSURE) {
+        set_aside(t, MIRROR_REASON_SOURCE_UNREACHABLE, "the source has no metadata for the topic");
+    } else {
+        t->missing_rounds = 0;
+        bool has_grown = source->partitions_n > (uint32_t)row->partitions;
+        if (row->stored.is_source_deleted)
+            add_change(s, row, COMMAND_MIRROR_CHANGE_SOURCE_RETURNED);
+        else if (!row->stored.is_paused &&
+                 (are_settings_due(s, t) || (has_grown && t->reason == MIRROR_REASON_NONE)))
+            describe_later(s, row->name);
+    }
+}
+
+static enum status try_attach(struct topic_sync *s, const struct topic_row *local,
+                              const struct kafka_topic *source, struct err *why)
+{
+    struct metadata_command_changed_topic change = { .topic_id = local->topic_id,
+                                                     .change = COMMAND_MIRROR_CHANGE_ATTACH,
+                                                     .source_topic_id = source->id };
+    char own_id[UUID_TEXT_SIZE];
+    uuid_to_text(store_facts(mirror_watch_store(s->watch))->cluster_id, own_id);
+    *why = s->theirs_error;
+    if (s->theirs == NULL) return STATUS_NOT_FOUND;
+    enum status status = topic_plan_reverse(&s->theirs->mirrors, slice_of_text(own_id), local,
+                                            source, &s->arena, &change.offsets, why);
+    if (status == STATUS_OK) ARRAY_APPEND(&s->changes, change);
+    return status;
+}
+
+static void compare_namesake(struct topic_sync *s, struct watched_topic *t,
+                             const struct topic_row *local, const struct kafka_topic *source,
+                             struct arena *scratch)
+{
+    struct stored_mirror_topic *other;
+    struct err why;
+    ASSERT(query_mirror_topic(mirror_watch_store(s->watch), scratch, local->topic_id, &other) ==
+           STATUS_OK);
+    if (other != NULL && other->phase != MIRROR_PHASE_ENDED)
+        err_set(&why, "the topic belongs to mirror %.*s", (int)other->mirror.n,
+                (const char *)other->mirror.at);
+    else if (!s->watch->row.stored.is_reverse)
+        err_set(&why, "a topic of this name exists here; delete it or exclude it");
+    else if (try_attach(s, local, source, &why) != STATUS_OK)
+        err_wrap(&why, "the topic exists here and cannot be continued");
+    else {
+        set_aside(t, MIRROR_REASON_NONE, NULL);
+        return;
+    }
+    set_aside(t, MIRROR_REASON_TOPIC_EXISTS, why.text);
+}
+
+static void compare_new(struct topic_sync *s, const struct kafka_topic *source)
+{
+    struct watched_topic *t = mirror_watch_topic(s->watch, source->name);
+    struct arena scratch;
+    struct topic_row local;
+    t->round = s->round;
+    t->missing_rounds = 0;
+    arena_init(&scratch, SIZE_MAX);
+    bool exists = query_topic_by_name(mirror_watch_store(s->watch), &scratch,
+                                      slice_of_text(source->name), &local) == STATUS_OK;
+    if (source->error_code != 0 || source->partitions_n == 0) {
+        set_aside(t, MIRROR_REASON_SOURCE_UNREACHABLE, "the source has no metadata for the topic");
+    } else if (exists && local.state == TOPIC_DELETING) {
+        set_aside(t, MIRROR_REASON_TOPIC_EXISTS,
+                  "a topic of this name is being deleted here; copying starts after that");
+        topic_sync_hurry(s);
+    } else if (exists) {
+        compare_namesake(s, t, &local, source, &scratch);
+    } else if (t->reason == MIRROR_REASON_NONE || are_settings_due(s, t)) {
+        describe_later(s, source->name);
+    }
+    arena_close(&scratch);
+}
+
+static bool is_new(const struct mirror_watch *w, const struct kafka_topic *source)
+{
+    return mirror_watch_row(w, slice_of_text(source->name)) == NULL &&
+           topic_plan_wants(&w->row.stored, source);
+}
+
+/* A misspelled name would otherwise look like a mirror that has caught up. */
+static void note_unmatched_patterns(struct mirror_watch *w)
+{
+    const struct string_array *patterns = &w->row.stored.selection.topics;
+    text_list_clear(&w->topic_notes);
+    if (!mirror_phase_is_copying(w->row.stored.phase)) return;
+    for (const struct slice *p = patterns->at; p < patterns->at + patterns->n; p++) {
+        bool is_matched = mirror_watch_find(w, *p) != NULL;
+        bool is_prefix = p->at[p->n - 1] == '*';
+        for (const struct watched_topic *t = w->watched; is_prefix && !is_matched && t != NULL;
+             t = t->hh.next)
+            is_matched = mirror_pattern_matches(*p, slice_of_text(t->name));
+        if (!is_matched)
+            text_list_add(&w->topic_notes,
+                          "no topic is copied for '%.*s': the source has none, denies access to "
+                          "it, or it is excluded or internal",
+                          (int)p->n, (const char *)p->at);
+    }
+}
+
+static void on_changed(struct command_op *op, enum status result)
+{
+    struct topic_sync *s = CONTAINER_OF(op, struct topic_sync, op);
+    bool is_applied = result == STATUS_OK && op->applied.status == STATUS_OK;
+    s->is_proposing = false;
+    s->has_changed |= is_applied;
+    s->is_incomplete |= !is_applied;
+    next_batch(s);
+}
+
+static void propose_changes(struct topic_sync *s)
+{
+    struct metadata_command command = {
+        .kind = METADATA_COMMAND_CHANGE_MIRROR_TOPICS,
+        .change_mirror_topics = { .name = s->watch->row.stored.name,
+                                  .checked_version = s->watch->row.version,
+                                  .topics = { .at = s->changes.at, .n = (uint32_t)s->changes.n } },
+    };
+    s->is_proposing = true;
+    s->op = (struct command_op){ .cb = on_changed };
+    mirror_watch_propose(s->watch, &s->op, &command);
+}
+
+static void compare(struct topic_sync *s)
+{
+    struct mirror_watch *w = s->watch;
+    const struct kafka_metadata *metadata = kafka_client_metadata(w->client);
+    for (size_t i = 0; i < w->topics.n; i++) compare_copy(s, &w->topics.at[i]);
+    for (size_t i = 0; i < metadata->topics.n; i++)
+        if (is_new(w, metadata->topics.at[i])) compare_new(s, metadata->topics.at[i]);
+    struct watched_topic *t, *next;
+    HASH_ITER(hh, w->watched, t, next)
+    {
+        if (t->round != s->round) mirror_watch_forget(w, t);
+    }
+    note_unmatched_patterns(w);
+    if (s->changes.n > 0)
+        propose_changes(s);
+    else
+        next_batch(s);
+}
+
+/* ---- 3 ---- */
+
+static bool should_go_on(struct topic_sync *s)
+{
+    mirroring_load(s->watch->all);
+    if (!s->watch->is_closing && !s->watch->row.stored.is_paused) return true;
+    give_up(s);
+    return false;
+}
+
+static void on_their_mirrors(struct kafka_call *call, enum status result, void *response)
+{
+    struct topic_sync *s = CONTAINER_OF(call, struct topic_sync, call);
+    const struct describe_mirrors_response *a = response;
+    char text[256];
+    if (result != STATUS_OK)
+        err_set(&s->theirs_error, "the source, which must be a Flotilla, lists no mirrors: %.256s",
+                call->err.text);
+    else if (a->error_code != 0)
+        err_set(&s->theirs_error, "the source lists no mirrors: %s",
+                kafka_source_text(a->error_message, text, sizeof text));
+    else
+        s->theirs = a;
+    if (should_go_on(s)) compare(s);
+}
+
+static void compare_with_their_mirrors(struct topic_sync *s)
+{
+    struct mirror_watch *w = s->watch;
+    const struct kafka_metadata *metadata = kafka_client_metadata(w->client);
+    bool has_new = false;
+    for (size_t i = 0; w->row.stored.is_reverse && !has_new && i < metadata->topics.n; i++)
+        has_new = is_new(w, metadata->topics.at[i]);
+    if (!has_new) {
+        compare(s);
+        return;
+    }
+    s->theirs_request = (struct describe_mirrors_request){ .wants_partitions = true };
+    s->call = (struct kafka_call){ .api_key = API_DESCRIBE_MIRRORS,
+                                   .request = &s->theirs_request,
+                                   .timeout_ms = LISTING_TIMEOUT_MS,
+                                   .response_arena = &s->arena,
+                                   .cb = on_their_mirrors };
+    kafka_call_start(w->client, &s->call);
+}
+
+/* ---- 1 and 2 ---- */
+
+static enum mirror_reason reason_of(enum status result)
+{
+    if (result == STATUS_OK) return MIRROR_REASON_NONE;
+    if (result == STATUS_CONFLICT) return MIRROR_REASON_WRONG_CLUSTER;
+    return result == STATUS_DENIED ? MIRROR_REASON_LOGIN_REJECTED
+                                   : MIRROR_REASON_SOURCE_UNREACHABLE;
+}
+
+static bool is_refreshed(struct topic_sync *s, enum status result)
+{
+    struct mirror_watch *w = s->watch;
+    if (!should_go_on(s)) return false;
+    enum mirror_reason reason = reason_of(result);
+    if (reason != w->reason && reason != MIRROR_REASON_NONE)
+        TRACE_WARN(w->env->trace, "cannot read a mirror's source mirror=%s reason=%s error=\"%s\"",
+                   w->name, mirror_reason_text(reason), s->refresh.call.err.text);
+    w->reason = reason;
+    w->detail = s->refresh.call.err;
+    if (result != STATUS_OK) give_up(s);
+    return result == STATUS_OK;
+}
+
+static void on_unlisted(struct kafka_refresh *refresh, enum status result)
+{
+    struct topic_sync *s = CONTAINER_OF(refresh, struct topic_sync, refresh);
+    if (is_refreshed(s, result)) compare_with_their_mirrors(s);
+}
+
+static void on_listed(struct kafka_refresh *refresh, enum status result)
+{
+    struct topic_sync *s = CONTAINER_OF(refresh, struct topic_sync, refresh);
+    struct mirror_watch *w = s->watch;
+    if (!is_refreshed(s, result)) return;
+    for (const struct mirror_topic_row *t = w->topics.at; t < w->topics.at + w->topics.n; t++) {
+        if (!mirror_phase_is_copying(t->stored.phase) || source_of(w, t->name) != NULL) continue;
+        const char *name = keep(s, t->name);
+        if (name != NULL) ARRAY_APPEND(&s->unlisted, slice_of_text(name));
+    }
+    if (s->unlisted.n == 0) {
+        compare_with_their_mirrors(s);
+        return;
+    }
+    s->refresh = (struct kafka_refresh){ .topics = s->unlisted.at,
+                                         .topics_n = s->unlisted.n,
+                                         .timeout_ms = LISTING_TIMEOUT_MS,
+                                         .cb = on_unlisted };
+    kafka_refresh_start(w->client, &s->refresh);
+}
+
+void topic_sync_hurry(struct topic_sync *s)
+{
+    if (s->due_ms > s->started_ms + HURRIED_MS) s->due_ms = s->started_ms + HURRIED_MS;
+}
+
+void topic_sync_step(struct topic_sync *s)
+{
+    struct mirror_watch *w = s->watch;
+    uint64_t now_ms = env_now_ms(w->env);
+    uint64_t mirrors_version = query_mirrors_version(mirror_watch_store(w));
+    bool is_due = now_ms >= s->due_ms || s->started_ms < w->confirmed_ms ||
+                  s->mirrors_version != mirrors_version;
+    if (s->is_running || !is_due || w->row.stored.is_paused) return;
+    s->is_running = true;
+    s->has_changed = s->is_incomplete = false;
+    s->described = 0;
+    s->round++;
+    s->started_ms = now_ms;
+    s->due_ms = now_ms + TOPICS_EVERY_MS;
+    s->mirrors_version = mirrors_version;
+    s->refresh = (struct kafka_refresh){ .wants_all_topics = true,
+                                         .timeout_ms = LISTING_TIMEOUT_MS,
+                                         .cb = on_listed };
+    kafka_refresh_start(w->client, &s->refresh);
+}

@@ -1,0 +1,515 @@
+/* A command decodes the rows that it needs into an arena of its own, changes them, and writes them
+ * back. The limits on mirrors, topics and partitions bound that arena. */
+#include "controller/state/apply_mirrors.h"
+
+#include "common/base/assert.h"
+#include "common/base/limits.h"
+#include "proto/mirror_selection.h"
+
+/* One mirror while a command changes it. */
+struct editing {
+    struct applying *a;
+    struct arena arena;
+    struct mirror_row row;
+};
+
+static void run_for_name(struct applying *a, const char *literal, struct slice name)
+{
+    struct sql q = sql_begin(a->s, literal);
+    sql_bind_text(&q, name);
+    sql_run(&q);
+}
+
+/* Binds the writer's bytes as the last parameter. */
+static void run_with_encoded(struct sql *take_q, struct writer *take_w)
+{
+    struct buf *encoded = writer_finish_buf(take_w);
+    ASSERT(encoded != NULL);
+    sql_bind_blob(take_q, buf_slice(encoded));
+    sql_run(take_q);
+    buf_unref(encoded);
+}
+
+/* ---- rows ---- */
+
+static void touch_mirror(struct applying *a, struct slice name)
+{
+    struct sql q = sql_begin(a->s, "UPDATE mirrors SET version = ? WHERE name = ?");
+    sql_bind_u64(&q, a->index);
+    sql_bind_text(&q, name);
+    sql_run(&q);
+    store_changed(a->s, a->index);
+}
+
+static void touch_mirror_list(struct applying *a)
+{
+    struct sql q = sql_begin(a->s, "UPDATE mirror_state SET version = ?");
+    sql_bind_u64(&q, a->index);
+    sql_run(&q);
+    store_changed(a->s, a->index);
+}
+
+static void put_mirror(struct applying *a, const struct stored_mirror *m)
+{
+    struct stored_mirror row = *m;
+    struct writer w;
+    mirror_source_init(&row.source);
+    row.are_secrets_withheld = false;
+    writer_init(&w, NULL);
+    stored_mirror_encode(&w, 0, &row);
+    struct sql q = sql_begin(a->s, "REPLACE INTO mirrors VALUES (?, ?, ?)");
+    sql_bind_text(&q, m->name);
+    sql_bind_u64(&q, a->index);
+    run_with_encoded(&q, &w);
+    touch_mirror_list(a);
+}
+
+static void put_source(struct applying *a, struct slice name, const struct mirror_source *source)
+{
+    struct writer w;
+    writer_init(&w, NULL);
+    mirror_source_encode(&w, 0, source);
+    struct sql q = sql_begin(a->s, "REPLACE INTO mirror_sources VALUES (?, ?)");
+    sql_bind_text(&q, name);
+    run_with_encoded(&q, &w);
+}
+
+static void put_topic(struct applying *a, struct uuid topic_id, const struct stored_mirror_topic *t)
+{
+    struct writer w;
+    writer_init(&w, NULL);
+    stored_mirror_topic_encode(&w, 0, t);
+    struct sql q = sql_begin(a->s, "REPLACE INTO mirror_topics VALUES (?, ?, ?)");
+    sql_bind_uuid(&q, topic_id);
+    sql_bind_text(&q, t->mirror);
+    run_with_encoded(&q, &w);
+    touch_topic(a, topic_id);
+    touch_mirror(a, t->mirror);
+}
+
+static void drop_topic(struct applying *a, struct uuid topic_id, struct slice mirror)
+{
+    struct sql q = sql_begin(a->s, "DELETE FROM mirror_topics WHERE topic_id = ?");
+    sql_bind_uuid(&q, topic_id);
+    sql_run(&q);
+    touch_topic(a, topic_id);
+    touch_mirror(a, mirror);
+}
+
+static void delete_copy(struct applying *a, struct uuid topic_id, struct slice mirror)
+{
+    drop_topic(a, topic_id, mirror);
+    apply_delete_topic(a, &(struct metadata_command_delete_topic){ .topic_id = topic_id });
+}
+
+static void editing_init(struct editing *e, struct applying *a)
+{
+    e->a = a;
+    arena_init(&e->arena, SIZE_MAX);
+}
+
+/* Rejects the command if there is no such mirror. A `since_version` of 0 matches any. */
+static bool need_mirror(struct editing *e, struct slice name, uint64_t since_version)
+{
+    if (query_mirror(e->a->s, &e->arena, name, &e->row) != STATUS_OK ||
+        (since_version != 0 && since_version != e->row.stored.since_version))
+        reject(e->a, STATUS_NOT_FOUND, KAFKA_INVALID_REQUEST, "Mirror '%.*s' does not exist.",
+               (int)name.n, (const char *)name.at);
+    return !is_rejected(e->a);
+}
+
+static struct mirror_topic_rows topics_of(struct editing *e)
+{
+    struct mirror_topic_rows rows;
+    ASSERT(query_mirror_topics(e->a->s, &e->arena, e->row.stored.name, &rows) == STATUS_OK);
+    return rows;
+}
+
+static struct stored_mirror_topic *topic_of(struct editing *e, struct uuid topic_id)
+{
+    struct stored_mirror_topic *t;
+    ASSERT(query_mirror_topic(e->a->s, &e->arena, topic_id, &t) == STATUS_OK);
+    return t;
+}
+
+/* A mirror has ended when it is ending and all its topics have ended. */
+static void finish_ending(struct editing *e)
+{
+    if (e->row.stored.phase != MIRROR_PHASE_ENDING) return;
+    struct mirror_topic_rows topics = topics_of(e);
+    for (size_t i = 0; i < topics.n; i++)
+        if (topics.at[i].stored.phase != MIRROR_PHASE_ENDED) return;
+    e->row.stored.phase = MIRROR_PHASE_ENDED;
+    put_mirror(e->a, &e->row.stored);
+}
+
+/* Does nothing if the list has the text. */
+static void append_text(struct editing *e, struct string_array *list, struct slice text)
+{
+    for (uint32_t i = 0; i < list->n; i++)
+        if (slice_equal(list->at[i], text)) return;
+    struct slice *texts = arena_array(&e->arena, list->n + 1, sizeof *texts);
+    ASSERT(texts != NULL);
+    if (list->n > 0) memcpy(texts, list->at, list->n * sizeof *texts);
+    texts[list->n++] = text;
+    list->at = texts;
+}
+
+/* ---- create, update, steer, delete ---- */
+
+void apply_create_mirror(struct applying *a, const struct metadata_command_create_mirror *x)
+{
+    struct stored_mirror m = x->mirror;
+    struct err err;
+    if (feature_level_require(a->s->facts.feature_level, FEATURE_LEVEL_3, "A mirror", &err) !=
+        STATUS_OK)
+        reject(a, STATUS_UNSUPPORTED_VERSION, KAFKA_UNSUPPORTED_VERSION, "%s", err.text);
+    else if (mirrors_exists(a, m.name))
+        reject(a, STATUS_EXISTS, KAFKA_INVALID_REQUEST, "Mirror '%.*s' already exists.",
+               (int)m.name.n, (const char *)m.name.at);
+    else if (count_rows(a->s, "SELECT count(*) FROM mirrors WHERE version > ?", 0) >= MIRRORS_MAX)
+        reject(a, STATUS_INVALID, KAFKA_POLICY_VIOLATION, "A cluster can have at most %d mirrors.",
+               MIRRORS_MAX);
+    if (is_rejected(a)) return;
+    m.since_version = m.source_version = a->index;
+    put_mirror(a, &m);
+    put_source(a, m.name, &m.source);
+}
+
+static void change_selection(struct editing *e, const struct mirror_selection *selection)
+{
+    struct stored_mirror *m = &e->row.stored;
+    struct mirror_topic_rows topics = topics_of(e);
+    for (size_t i = 0; i < topics.n; i++)
+        if (mirror_phase_is_copying(topics.at[i].stored.phase) &&
+            !mirror_selects_topic(selection, slice_of_text(topics.at[i].name)))
+            reject(e->a, STATUS_INVALID, KAFKA_INVALID_REQUEST,
+                   "The selection leaves out topic '%.100s', which is being mirrored. Promote it "
+                   "or fail it over first.",
+                   topics.at[i].name);
+    m->selection = *selection;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < m->deleted_topics.n; i++)
+        if (mirror_selects_topic(selection, m->deleted_topics.at[i]))
+            m->deleted_topics.at[kept++] = m->deleted_topics.at[i];
+    m->deleted_topics.n = kept;
+}
+
+static void update(struct editing *e, const struct metadata_command_update_mirror *x)
+{
+    struct stored_mirror *m = &e->row.stored;
+    if (x->source != NULL) {
+        m->source_version = e->a->index;
+        put_source(e->a, m->name, x->source);
+    }
+    if (x->selection != NULL) change_selection(e, x->selection);
+    if (x->bytes_per_second >= 0) m->bytes_per_second = (uint64_t)x->bytes_per_second;
+    for (uint32_t i = 0; i < x->forced_groups.n; i++)
+        append_text(e, &m->forced_groups, x->forced_groups.at[i]);
+    if (m->forced_groups.n > MIRROR_PATTERNS_MAX)
+        reject(e->a, STATUS_INVALID, KAFKA_POLICY_VIOLATION,
+               "A mirror can have at most %d names or prefixes of forced groups. Use a prefix.",
+               MIRROR_PATTERNS_MAX);
+    put_mirror(e->a, m);
+}
+
+void apply_update_mirror(struct applying *a, const struct metadata_command_update_mirror *x)
+{
+    struct editing e;
+    editing_init(&e, a);
+    if (need_mirror(&e, x->name, x->since_version)) update(&e, x);
+    arena_close(&e.arena);
+}
+
+/* The request was checked against the phases, but the promotion may have overtaken it. */
+static void need_cancellable(struct editing *e, const struct mirror_topic_rows *topics,
+                             const struct metadata_command_steer_mirror *x)
+{
+    bool is_late = !mirror_phase_is_copying(e->row.stored.phase);
+    for (size_t i = 0; i < topics->n; i++) {
+        const struct mirror_topic_row *t = &topics->at[i];
+        if (x->topics.n == 0)
+            is_late |= t->stored.phase == MIRROR_PHASE_ENDING;
+        else if (mirror_patterns_match(&x->topics, slice_of_text(t->name)))
+            is_late |= !mirror_phase_is_copying(t->stored.phase);
+    }
+    if (is_late)
+        reject(e->a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST,
+               "The promotion can no longer be cancelled, because clients may already write to "
+               "the topics.");
+}
+
+static void steer(struct editing *e, const struct metadata_command_steer_mirror *x)
+{
+    struct mirror_topic_rows topics = topics_of(e);
+    if (x->step == COMMAND_MIRROR_STEP_CANCEL) need_cancellable(e, &topics, x);
+    if (is_rejected(e->a)) return;
+    for (size_t i = 0; i < topics.n; i++)
+        if (mirror_steer_topic(&topics.at[i].stored, slice_of_text(topics.at[i].name), x))
+            put_topic(e->a, topics.at[i].topic_id, &topics.at[i].stored);
+    if (mirror_steer(&e->row.stored, x)) put_mirror(e->a, &e->row.stored);
+    finish_ending(e);
+}
+
+void apply_steer_mirror(struct applying *a, const struct metadata_command_steer_mirror *x)
+{
+    struct editing e;
+    editing_init(&e, a);
+    if (need_mirror(&e, x->name, 0)) steer(&e, x);
+    arena_close(&e.arena);
+}
+
+static void delete_mirror(struct editing *e, const struct metadata_command_delete_mirror *x)
+{
+    struct applying *a = e->a;
+    struct mirror_topic_rows topics = topics_of(e);
+    for (size_t i = 0; i < topics.n && !is_rejected(a); i++) {
+        const struct mirror_topic_row *t = &topics.at[i];
+        if (t->stored.phase != MIRROR_PHASE_ENDED && !x->keeps_topics && !x->deletes_topics)
+            reject(a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST,
+                   "Topic '%.100s' has not been promoted. Promote it first, or choose whether such "
+                   "topics are kept or deleted.",
+                   t->name);
+        else if (x->deletes_topics && mirror_phase_is_copying(t->stored.phase))
+            delete_copy(a, t->topic_id, x->name);
+        else
+            drop_topic(a, t->topic_id, x->name);
+    }
+    run_for_name(a, "DELETE FROM mirrors WHERE name = ?", x->name);
+    run_for_name(a, "DELETE FROM mirror_sources WHERE name = ?", x->name);
+    access_unmark(a, x->name);
+    touch_mirror_list(a);
+}
+
+void apply_delete_mirror(struct applying *a, const struct metadata_command_delete_mirror *x)
+{
+    struct editing e;
+    editing_init(&e, a);
+    if (need_mirror(&e, x->name, 0)) delete_mirror(&e, x);
+    arena_close(&e.arena);
+}
+
+/* ---- changes of single topics ---- */
+
+static struct stored_mirror_topic new_topic(const struct editing *e, struct uuid source_topic_id)
+{
+    struct stored_mirror_topic t;
+    stored_mirror_topic_init(&t);
+    t.mirror = e->row.stored.name;
+    t.since_version = e->a->index;
+    t.source_topic_id = source_topic_id;
+    t.phase = e->row.stored.phase;
+    return t;
+}
+
+static bool need_copying_mirror(struct editing *e)
+{
+    if (!mirror_phase_is_copying(e->row.stored.phase))
+        reject(e->a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST, "The mirror has been promoted.");
+    return !is_rejected(e->a);
+}
+
+static void set_offset(struct stored_mirror_partition *p, enum command_mirror_change change,
+                       int64_t offset, uint64_t index)
+{
+    switch (change) {
+    case COMMAND_MIRROR_CHANGE_ATTACH: p->start_offset = offset; break;
+    case COMMAND_MIRROR_CHANGE_KEEP:
+        p->keep_at_offset = offset;
+        p->resume_version = index;
+        break;
+    case COMMAND_MIRROR_CHANGE_SKIP:
+        p->skip_to_offset = offset;
+        p->resume_version = index;
+        break;
+    case COMMAND_MIRROR_CHANGE_ENDING:
+    case COMMAND_MIRROR_CHANGE_ENDED: p->end_offset = offset; break;
+    case COMMAND_MIRROR_CHANGE_SOURCE_DELETED:
+    case COMMAND_MIRROR_CHANGE_SOURCE_RETURNED:
+    case COMMAND_MIRROR_CHANGE_RECOPY: break;
+    }
+}
+
+static void set_offsets(struct editing *e, struct stored_mirror_topic *t,
+                        const struct metadata_command_changed_topic *x)
+{
+    struct stored_mirror_partition_array before = t->partitions;
+    if (x->offsets.n > before.n) {
+        ASSERT(stored_mirror_partition_array_init(&t->partitions, &e->arena, x->offsets.n));
+        for (uint32_t i = 0; i < before.n; i++) t->partitions.at[i] = before.at[i];
+    }
+    for (uint32_t i = 0; i < x->offsets.n; i++)
+        if (x->offsets.at[i] >= 0)
+            set_offset(&t->partitions.at[i], x->change, x->offsets.at[i], e->a->index);
+}
+
+static void attach(struct editing *e, const struct metadata_command_changed_topic *x)
+{
+    const struct stored_mirror_topic *before = topic_of(e, x->topic_id);
+    if (before != NULL && before->phase != MIRROR_PHASE_ENDED)
+        reject(e->a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST, "The topic belongs to a mirror.");
+    if (!need_copying_mirror(e) || !need_active_topic(e->a, x->topic_id)) return;
+    if (before != NULL) touch_mirror(e->a, before->mirror);
+    struct stored_mirror_topic t = new_topic(e, x->source_topic_id);
+    set_offsets(e, &t, x);
+    put_topic(e->a, x->topic_id, &t);
+}
+
+static bool is_allowed_in(enum command_mirror_change change, enum mirror_phase phase)
+{
+    if (change == COMMAND_MIRROR_CHANGE_ENDING) return phase == MIRROR_PHASE_PROMOTING;
+    if (change == COMMAND_MIRROR_CHANGE_ENDED) return phase == MIRROR_PHASE_ENDING;
+    return mirror_phase_is_copying(phase);
+}
+
+static void change_topic(struct editing *e, const struct metadata_command_changed_topic *x)
+{
+    struct stored_mirror_topic *t = topic_of(e, x->topic_id);
+    if (t == NULL || !slice_equal(t->mirror, e->row.stored.name) ||
+        !is_allowed_in(x->change, t->phase)) {
+        reject(e->a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST,
+               "The change does not apply to the topic in its present phase.");
+        return;
+    }
+    if (x->change == COMMAND_MIRROR_CHANGE_RECOPY) {
+        delete_copy(e->a, x->topic_id, t->mirror);
+        return;
+    }
+    if (x->change == COMMAND_MIRROR_CHANGE_SOURCE_DELETED) t->is_source_deleted = true;
+    if (x->change == COMMAND_MIRROR_CHANGE_SOURCE_RETURNED) t->is_source_deleted = false;
+    if (x->change == COMMAND_MIRROR_CHANGE_ENDING) t->phase = MIRROR_PHASE_ENDING;
+    if (x->change == COMMAND_MIRROR_CHANGE_ENDED) t->phase = MIRROR_PHASE_ENDED;
+    set_offsets(e, t, x);
+    put_topic(e->a, x->topic_id, t);
+}
+
+static void change_topics(struct editing *e, const struct metadata_command_change_mirror_topics *x)
+{
+    if (e->row.version != x->checked_version)
+        reject(e->a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST,
+               "The mirror was changed in the meantime. Try again.");
+    for (uint32_t i = 0; i < x->topics.n && !is_rejected(e->a); i++) {
+        if (x->topics.at[i].change == COMMAND_MIRROR_CHANGE_ATTACH)
+            attach(e, &x->topics.at[i]);
+        else
+            change_topic(e, &x->topics.at[i]);
+    }
+    if (is_rejected(e->a)) return;
+    if (x->ends_mirror && e->row.stored.phase == MIRROR_PHASE_PROMOTING) {
+        e->row.stored.phase = MIRROR_PHASE_ENDING;
+        put_mirror(e->a, &e->row.stored);
+    }
+    finish_ending(e);
+}
+
+void apply_change_mirror_topics(struct applying *a,
+                                const struct metadata_command_change_mirror_topics *x)
+{
+    struct editing e;
+    editing_init(&e, a);
+    if (need_mirror(&e, x->name, 0)) change_topics(&e, x);
+    arena_close(&e.arena);
+}
+
+/* ---- for other commands ---- */
+
+void mirrors_add_topic(struct applying *a, const struct metadata_command_create_topic *x)
+{
+    struct editing e;
+    editing_init(&e, a);
+    if (need_mirror(&e, x->mirror, x->mirror_since_version) && need_copying_mirror(&e)) {
+        struct stored_mirror_topic t = new_topic(&e, x->source_topic_id);
+        put_topic(a, x->topic_id, &t);
+    }
+    arena_close(&e.arena);
+}
+
+void mirrors_grow_topic(struct applying *a, struct uuid topic_id)
+{
+    struct editing e;
+    editing_init(&e, a);
+    const struct stored_mirror_topic *t = topic_of(&e, topic_id);
+    if (t != NULL && t->phase == MIRROR_PHASE_ENDING)
+        reject(a, STATUS_CONFLICT, KAFKA_POLICY_VIOLATION, "The topic is being promoted.");
+    else if (t != NULL)
+        touch_mirror(a, t->mirror);
+    arena_close(&e.arena);
+}
+
+static void remember_deletion(struct editing *e, struct uuid topic_id)
+{
+    struct stored_mirror *m = &e->row.stored;
+    struct topic_row topic;
+    ASSERT(query_topic_by_id(e->a->s, &e->arena, topic_id, &topic) == STATUS_OK);
+    if (!mirror_phase_is_copying(m->phase) ||
+        !mirror_selects_topic(&m->selection, slice_of_text(topic.name)))
+        return;
+    append_text(e, &m->deleted_topics, slice_of_text(topic.name));
+    if (m->deleted_topics.n > MIRROR_PATTERNS_MAX)
+        reject(e->a, STATUS_INVALID, KAFKA_POLICY_VIOLATION,
+               "Mirror '%.*s' would copy the topic again. Exclude it from the mirror first.",
+               (int)m->name.n, (const char *)m->name.at);
+    put_mirror(e->a, m);
+}
+
+void mirrors_forget_topic(struct applying *a, struct uuid topic_id)
+{
+    struct editing e;
+    editing_init(&e, a);
+    const struct stored_mirror_topic *t = topic_of(&e, topic_id);
+    if (t != NULL && t->phase != MIRROR_PHASE_ENDED) {
+        reject(a, STATUS_CONFLICT, KAFKA_POLICY_VIOLATION, "The topic belongs to mirror '%.*s'.",
+               (int)t->mirror.n, (const char *)t->mirror.at);
+    } else if (t != NULL && need_mirror(&e, t->mirror, 0)) {
+        drop_topic(a, topic_id, t->mirror);
+        remember_deletion(&e, topic_id);
+    }
+    arena_close(&e.arena);
+}
+
+bool mirrors_exists(struct applying *a, struct slice name)
+{
+    return query_mirror_version(a->s, name) != 0;
+}
+
+bool mirrors_is_copying(struct applying *a, struct slice name)
+{
+    struct editing e;
+    editing_init(&e, a);
+    bool is_copying = query_mirror(a->s, &e.arena, name, &e.row) == STATUS_OK &&
+                      mirror_phase_is_copying(e.row.stored.phase);
+    arena_close(&e.arena);
+    return is_copying;
+}
+
+/* ---- restoring ---- */
+
+/* Withheld secrets come from the backup, but only if they were given for this very source. */
+static bool has_same_source(struct editing *e, const struct stored_mirror *m)
+{
+    return query_mirror(e->a->s, &e->arena, m->name, &e->row) == STATUS_OK &&
+           e->row.stored.source_version == m->source_version;
+}
+
+void mirrors_replace(struct applying *a, const struct cluster_image *image)
+{
+    struct editing e;
+    editing_init(&e, a);
+    for (uint32_t i = 0; i < image->mirrors.n; i++) {
+        const struct stored_mirror *m = &image->mirrors.at[i];
+        if (!m->are_secrets_withheld || !has_same_source(&e, m)) put_source(a, m->name, &m->source);
+        put_mirror(a, m);
+    }
+    arena_close(&e.arena);
+    struct sql q = sql_begin(a->s, "DELETE FROM mirrors WHERE version != ?");
+    sql_bind_u64(&q, a->index);
+    sql_run(&q);
+    q = sql_begin(a->s, "DELETE FROM mirror_sources WHERE name NOT IN (SELECT name FROM mirrors)");
+    sql_run(&q);
+    q = sql_begin(a->s, "DELETE FROM mirror_topics");
+    sql_run(&q);
+    for (uint32_t i = 0; i < image->topics.n; i++)
+        if (image->topics.at[i].mirror != NULL)
+            put_topic(a, image->topics.at[i].topic_id, image->topics.at[i].mirror);
+    touch_mirror_list(a);
+}

@@ -1,0 +1,154 @@
+#include "controller/state/query_mirrors.h"
+
+#include "controller/state/rows.h"
+#include "controller/state/store_private.h"
+
+static bool has_tables(const struct store *s)
+{
+    return s->facts.feature_level >= FEATURE_LEVEL_3;
+}
+
+/* The decoded struct borrows from the next column, so that is copied first. */
+static struct reader next_encoded(struct sql *q, struct arena *a)
+{
+    return reader_of(arena_slice(a, sql_blob(q)));
+}
+
+/* Pages have checksums, so decoding fails only if the arena is full. */
+static enum status status_of(struct reader *r)
+{
+    return reader_done(r) == STATUS_OK ? STATUS_OK : STATUS_NO_MEMORY;
+}
+
+static enum status read_mirror(struct sql *q, struct arena *a, struct mirror_row *out)
+{
+    out->version = sql_u64(q);
+    struct reader r = next_encoded(q, a);
+    stored_mirror_decode(&r, 0, a, &out->stored);
+    return status_of(&r);
+}
+
+enum status query_mirrors(struct store *s, struct arena *a, struct mirror_rows *out)
+{
+    out->n = 0;
+    if (!has_tables(s)) return STATUS_OK;
+    struct sql q = sql_begin(s, "SELECT version, encoded FROM mirrors ORDER BY name");
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && out->n < MIRRORS_MAX && sql_row(&q))
+        status = read_mirror(&q, a, &out->at[out->n++]);
+    sql_end(&q);
+    return status;
+}
+
+enum status query_mirror(struct store *s, struct arena *a, struct slice name,
+                         struct mirror_row *out)
+{
+    if (!has_tables(s)) return STATUS_NOT_FOUND;
+    struct sql q = sql_begin(s, "SELECT version, encoded FROM mirrors WHERE name = ?");
+    sql_bind_text(&q, name);
+    enum status status = sql_row(&q) ? read_mirror(&q, a, out) : STATUS_NOT_FOUND;
+    sql_end(&q);
+    return status;
+}
+
+uint64_t query_mirror_version(struct store *s, struct slice name)
+{
+    if (!has_tables(s)) return 0;
+    struct sql q = sql_begin(s, "SELECT version FROM mirrors WHERE name = ?");
+    sql_bind_text(&q, name);
+    uint64_t version = sql_row(&q) ? sql_u64(&q) : 0;
+    sql_end(&q);
+    return version;
+}
+
+enum status query_mirror_source(struct store *s, struct arena *a, struct slice name,
+                                struct mirror_source *out)
+{
+    if (!has_tables(s)) return STATUS_NOT_FOUND;
+    struct sql q = sql_begin(s, "SELECT encoded FROM mirror_sources WHERE name = ?");
+    sql_bind_text(&q, name);
+    enum status status = STATUS_NOT_FOUND;
+    if (sql_row(&q)) {
+        struct reader r = next_encoded(&q, a);
+        mirror_source_decode(&r, 0, a, out);
+        status = status_of(&r);
+    }
+    sql_end(&q);
+    return status;
+}
+
+enum status query_mirrors_with_sources(struct store *s, struct arena *a,
+                                       struct stored_mirror_array *out)
+{
+    struct mirror_rows rows;
+    enum status status = query_mirrors(s, a, &rows);
+    if (status != STATUS_OK) return status;
+    if (!stored_mirror_array_init(out, a, (uint32_t)rows.n)) return STATUS_NO_MEMORY;
+    for (size_t i = 0; i < rows.n && status == STATUS_OK; i++) {
+        out->at[i] = rows.at[i].stored;
+        status = query_mirror_source(s, a, out->at[i].name, &out->at[i].source);
+    }
+    return status;
+}
+
+uint64_t query_mirrors_version(struct store *s)
+{
+    if (!has_tables(s)) return 0;
+    struct sql q = sql_begin(s, "SELECT version FROM mirror_state");
+    uint64_t version = sql_row(&q) ? sql_u64(&q) : 0;
+    sql_end(&q);
+    return version;
+}
+
+/* ---- topics ---- */
+
+static enum status read_stored_topic(struct sql *q, struct arena *a,
+                                     struct stored_mirror_topic *out)
+{
+    struct reader r = next_encoded(q, a);
+    stored_mirror_topic_decode(&r, 0, a, out);
+    return status_of(&r);
+}
+
+static enum status read_topic(struct sql *q, struct arena *a, struct mirror_topic_rows *rows)
+{
+    rows->at = rows_room(a, rows->at, rows->n, sizeof *rows->at);
+    if (rows->at == NULL) return STATUS_NO_MEMORY;
+    struct mirror_topic_row *row = &rows->at[rows->n++];
+    row->topic_id = sql_uuid(q);
+    row->name = sql_text_copy(q, a);
+    row->partitions = (int32_t)sql_int(q);
+    return row->name == NULL ? STATUS_NO_MEMORY : read_stored_topic(q, a, &row->stored);
+}
+
+enum status query_mirror_topics(struct store *s, struct arena *a, struct slice mirror,
+                                struct mirror_topic_rows *out)
+{
+    *out = (struct mirror_topic_rows){ 0 };
+    if (!has_tables(s)) return STATUS_OK;
+    struct sql q = sql_begin(
+        s, "SELECT topic_id, t.name,"
+           " (SELECT count(*) FROM partitions p WHERE p.topic_id = m.topic_id), m.encoded"
+           " FROM mirror_topics m JOIN topics t USING (topic_id) WHERE m.mirror = ? ORDER BY 2");
+    sql_bind_text(&q, mirror);
+    enum status status = STATUS_OK;
+    while (status == STATUS_OK && sql_row(&q)) status = read_topic(&q, a, out);
+    sql_end(&q);
+    return status;
+}
+
+enum status query_mirror_topic(struct store *s, struct arena *a, struct uuid topic_id,
+                               struct stored_mirror_topic **out)
+{
+    *out = NULL;
+    if (!has_tables(s)) return STATUS_OK;
+    struct sql q = sql_begin(s, "SELECT encoded FROM mirror_topics WHERE topic_id = ?");
+    sql_bind_uuid(&q, topic_id);
+    enum status status = STATUS_OK;
+    if (sql_row(&q)) {
+        *out = arena_alloc(a, sizeof **out);
+        status = *out == NULL ? STATUS_NO_MEMORY : read_stored_topic(&q, a, *out);
+    }
+    sql_end(&q);
+    return status;
+}

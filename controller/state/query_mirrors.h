@@ -1,0 +1,54 @@
+/* Reads the mirrors and their topics. Below feature level 3 there are none.
+ *
+ * As in query.h, results are in the caller's arena, and NO_MEMORY means that it is full. */
+#ifndef FLOTILLA_CONTROLLER_STATE_QUERY_MIRRORS_H
+#define FLOTILLA_CONTROLLER_STATE_QUERY_MIRRORS_H
+
+#include "controller/plan/mirror_steps.h"
+#include "controller/state/store.h"
+
+struct mirror_row {
+    struct stored_mirror stored; /* its `source` is empty; see query_mirror_source */
+    uint64_t version;            /* of the last change of the mirror or one of its topics */
+};
+
+struct mirror_rows {
+    struct mirror_row at[MIRRORS_MAX];
+    size_t n;
+};
+
+/* Ordered by name. */
+enum status query_mirrors(struct store *s, struct arena *a, struct mirror_rows *out);
+enum status query_mirror(struct store *s, struct arena *a, struct slice name,
+                         struct mirror_row *out);
+/* The `version` of a mirror; 0 if there is none of that name. */
+uint64_t query_mirror_version(struct store *s, struct slice name);
+/* The result contains secrets. */
+enum status query_mirror_source(struct store *s, struct arena *a, struct slice name,
+                                struct mirror_source *out);
+
+/* All mirrors as brokers get them, with their secrets, and the version of their last change. */
+enum status query_mirrors_with_sources(struct store *s, struct arena *a,
+                                       struct stored_mirror_array *out);
+uint64_t query_mirrors_version(struct store *s);
+
+struct mirror_topic_row {
+    struct uuid topic_id;
+    const char *name;
+    int32_t partitions;
+    struct stored_mirror_topic stored;
+};
+
+struct mirror_topic_rows {
+    struct mirror_topic_row *at;
+    size_t n;
+};
+
+/* Ordered by name. A topic that is being deleted belongs to no mirror. */
+enum status query_mirror_topics(struct store *s, struct arena *a, struct slice mirror,
+                                struct mirror_topic_rows *out);
+/* *out is NULL for an ordinary topic. */
+enum status query_mirror_topic(struct store *s, struct arena *a, struct uuid topic_id,
+                               struct stored_mirror_topic **out);
+
+#endif
