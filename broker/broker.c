@@ -19,6 +19,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/metadata/auto_create.h"
 #include "broker/metadata/topic_traffic.h"
+#include "broker/mirror/mirror_service.h"
 #include "broker/partition/compactor.h"
 #include "broker/share/share_service.h"
 #include "broker/share/share_session.h"
@@ -51,6 +52,7 @@ static void on_leadership(void *owner, struct partition *p)
     struct broker *b = owner;
     if (b->coordinator != NULL) coordinator_on_change(b->coordinator, p);
     if (b->transactions != NULL) transaction_coordinator_on_change(b->transactions, p);
+    if (b->mirrors != NULL) mirror_service_on_leadership(b->mirrors, p);
     if (b->agent != NULL) agent_on_leadership(b->agent, p);
 }
 
@@ -60,6 +62,11 @@ static void on_state(void *owner, struct partition *p)
     if (b->coordinator != NULL) coordinator_on_change(b->coordinator, p);
     if (b->transactions != NULL) transaction_coordinator_on_change(b->transactions, p);
     if (b->agent != NULL) agent_on_state(b->agent, p);
+}
+
+static void on_metadata(void *owner)
+{
+    mirror_service_on_metadata(((struct broker *)owner)->mirrors);
 }
 
 static void on_peer_up(void *owner, struct process_id p)
@@ -266,6 +273,7 @@ static enum status open_agent(struct broker *b, struct err *err)
                                            .cluster = b->cluster,
                                            .config = c,
                                            .on_controllers = on_controllers,
+                                           .on_metadata = on_metadata,
                                            .owner = b },
                      &b->agent, err);
 }
@@ -318,6 +326,17 @@ static void open_shares(struct broker *b)
         .channel = b->leader_channel,
         .forwarder = b->forwarder,
         .auto_create = b->auto_create,
+    });
+}
+
+static void open_mirrors(struct broker *b)
+{
+    b->mirrors = mirror_service_new(&(struct mirror_service_opts){
+        .env = b->env,
+        .account = &b->node.account,
+        .metrics = b->node.metrics,
+        .catalog = b->catalog,
+        .cluster = b->cluster,
     });
 }
 
@@ -374,6 +393,7 @@ enum status broker_open(struct env *env, const struct config_broker *config, str
     open_transactions(b);
     open_staging(b);
     open_shares(b);
+    open_mirrors(b);
     broker_admission_configure(b);
     broker_metrics_open(b);
     agent_start(b->agent);
@@ -434,6 +454,8 @@ static void on_replicas_closed(void *owner)
     client_close(b->forward_client, on_part_closed, b);
     b->closing++;
     share_service_close(b->shares, on_part_closed, b);
+    b->closing++;
+    mirror_service_close(b->mirrors, on_part_closed, b);
 }
 
 static void on_part_closed(void *arg)
@@ -470,6 +492,7 @@ void broker_free(struct broker *b)
     forwarder_free(b->forwarder);
     leader_channel_free(b->leader_channel);
     share_service_free(b->shares);
+    mirror_service_free(b->mirrors);
     cluster_free(b->cluster);
     client_free(b->client);
     client_free(b->poll_client);

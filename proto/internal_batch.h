@@ -19,6 +19,7 @@ enum internal_type {
     INTERNAL_SHARE = 9,         /* the delivery state of share groups */
     INTERNAL_FORWARD = 10,      /* struct forward_entry */
     INTERNAL_TIMERS = 11,       /* struct staging_entry */
+    INTERNAL_MIRROR = 12,       /* struct mirror_entry */
 };
 
 bool internal_type_is_known(uint16_t type);

@@ -283,6 +283,7 @@ static void on_image(void *owner, const struct cluster_image *applied)
         use_view(a);
     else
         use_changed_topics(a, applied);
+    a->opts.on_metadata(a->opts.owner);
     if (applied->is_full || !slice_is_null(applied->access)) use_access(a);
     if (slice_is_null(applied->access))
         image_file_changed(a->image, IMAGE_DELAY_MS);

@@ -28,6 +28,8 @@ struct agent_opts {
     const struct config_broker *config;
     /* Who the controllers are, at the start as it was last known, and with each image. */
     void (*on_controllers)(void *owner, const struct cluster_controller *members, size_t n);
+    /* An image has been applied. */
+    void (*on_metadata)(void *owner);
     void *owner;
 };
 

@@ -16,6 +16,7 @@ struct fetch_sessions;
 struct forwarder;
 struct staging;
 struct leader_channel;
+struct mirror_service;
 struct share_service;
 struct transaction_coordinator;
 struct topic_traffic;
@@ -44,6 +45,7 @@ struct broker {
     struct lag *lag;                 /* theirs, for the metrics */
     struct fetch_sessions *fetch_sessions;
     struct share_service *shares; /* the partition side of share groups */
+    struct mirror_service *mirrors;
     struct topic_traffic *traffic;
     struct txn_verifier *txn_verifier; /* reaches the transaction coordinators, for Produce */
     struct allow *allow;               /* the configured list */

@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
 #include "common/config/staging_topic.h"
+#include "proto/gen/mirror_tables.h"
 
 enum { APPEND_TIMEOUT_MS = 5000 };
 
@@ -24,6 +25,8 @@ const struct cluster_topic *forward_target_find(const struct forwarder *f,
     *wait = FORWARD_WAIT_NONE;
     if (t == NULL || t->partitions_n == 0)
         *wait = FORWARD_WAIT_TARGET_MISSING;
+    else if (t->mirror != NULL && t->mirror->phase != MIRROR_PHASE_ENDED)
+        *wait = FORWARD_WAIT_TARGET_REFUSES;
     else if (t->is_internal || !is_ordinary_topic(t->topic_id) || (accepts != NULL && !accepts(t)))
         *wait = FORWARD_WAIT_TARGET_REFUSES;
     return *wait == FORWARD_WAIT_NONE ? t : NULL;
@@ -40,6 +43,7 @@ static enum kafka_error error_of(enum status result)
 {
     if (result == STATUS_DISK_FULL) return KAFKA_STORAGE_ERROR;
     if (result == STATUS_UNREACHABLE) return KAFKA_NOT_ENOUGH_REPLICAS;
+    if (result == STATUS_DENIED) return KAFKA_INVALID_REQUEST; /* a mirror topic */
     if (result == STATUS_DELETED) return KAFKA_UNKNOWN_TOPIC_ID;
     return LEADER_REPLY_RETRY;
 }

@@ -166,6 +166,8 @@ const struct api_row broker_api_table[] = {
           "Read on Topic to list; Write on Topic to commit or cancel"),
     { API_RELAY, API_CONTROLLER, LISTENER_CONTROL, "relay", handle_relay, refuse_relay,
       .rule = "A controller" },
+    { API_MIRROR_REPORT, API_CONTROLLER, LISTENER_CONTROL, "mirror_report", handle_mirror_report,
+      NULL, .rule = "A controller" },
     { API_TOPIC_STATS, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_topic_stats,
       refuse_topic_stats, .rule = "Describe on Cluster" },
     KAFKA(API_DESCRIBE_NODE, API_METADATA_READ, node_handle_describe_node,

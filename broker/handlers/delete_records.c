@@ -46,6 +46,7 @@ static void on_trimmed(struct partition_trim *trim, enum status result)
     struct partition_facts f;
     partition_facts(part->partition, &f);
     part->result->error_code = (int16_t)kafka_error_of(result, trim->is_proposed);
+    if (result == STATUS_DENIED) part->result->error_code = KAFKA_POLICY_VIOLATION; /* a mirror */
     part->result->low_watermark = result == STATUS_OK ? (int64_t)f.log_start_offset : -1;
     char detail[64];
     snprintf(detail, sizeof detail, "partition=%d offset=%" PRIu64, part->result->index,

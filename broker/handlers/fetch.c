@@ -463,6 +463,13 @@ static bool part_read(struct fetch_part *part)
         if (!is_sent_to_leader(part, &t)) part_fail(part, t.error, &t);
         return true;
     }
+    /* The source of a mirror may have the offset. */
+    if (part->q->fetch_offset > (int64_t)t.facts.offset_end &&
+        partition_check_writable(part->partition) != STATUS_OK) {
+        f->served++;
+        part_fail(part, KAFKA_OFFSET_NOT_AVAILABLE, &t);
+        return true;
+    }
     /* A consumer that is told OFFSET_OUT_OF_RANGE resets its position, and this leader may be
      * deposed without knowing it. The consumer may then have read that far from its successor. */
     if (t.facts.is_serving && part->q->fetch_offset > (int64_t)t.facts.offset_end &&

@@ -11,6 +11,7 @@
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 #include "broker/metadata/topic_traffic.h"
+#include "broker/mirror/mirror_service.h"
 #include "common/base/feature_level.h"
 #include "proto/txn_marker.h"
 
@@ -208,6 +209,7 @@ static enum kafka_error error_of(const struct produce_part *part, enum status re
     if (result == STATUS_CONFLICT) return KAFKA_INVALID_TXN_STATE;
     /* The coordinator may have learned of feature level 2 before this broker. */
     if (result == STATUS_UNSUPPORTED_VERSION) return KAFKA_NOT_ENOUGH_REPLICAS;
+    if (result == STATUS_DENIED) return KAFKA_POLICY_VIOLATION;
     if (result == STATUS_INVALID) return KAFKA_INVALID_RECORD;
     if (result == STATUS_UNREACHABLE)
         return append->was_appended ? KAFKA_NOT_ENOUGH_REPLICAS_AFTER_APPEND
@@ -230,6 +232,14 @@ static const char *reason_of(const struct partition_append *append, enum status 
         return "The batch is larger than the topic's max.message.bytes. Send smaller batches, or "
                "raise max.message.bytes.";
     return status_text(result);
+}
+
+static const char *mirror_refusal(const struct produce_part *part)
+{
+    struct produce *p = part->produce;
+    struct target t;
+    target_find(p->broker, part->topic_name, part->topic_id, part->result->index, -1, &t);
+    return mirror_refusal_text(t.topic, &p->request->arena);
 }
 
 /* KIP-467: the producer can tell the bad records from those that only shared their batch. */
@@ -260,6 +270,8 @@ static void on_appended(struct partition_append *append, enum status result)
         topic_traffic_add(p->broker->traffic, part->topic_name, part->topic_id,
                           (struct traffic){ .produced_bytes = append->view.bytes.n,
                                             .produced_records = (uint64_t)append->view.count });
+    } else if (result == STATUS_DENIED) {
+        part_fail(part, error_of(part, result), mirror_refusal(part));
     } else {
         part_fail(part, error_of(part, result), reason_of(append, result));
         name_bad_records(part);

@@ -232,7 +232,7 @@ static void apply_batch(struct partition *p, const struct entry *e)
     struct record_batch b;
     enum status s = record_batch_view(e->piece.slice, &b);
     ASSERT(s == STATUS_OK); /* it was checked when it was appended, and by its index record */
-    if (b.producer_id >= 0) {
+    if (b.producer_id >= 0 && !extensions_are_importing(p)) {
         struct producer_batch pb = producer_batch_of(&b);
         pb.offset = e->offset;
         pb.index = e->index;
@@ -308,6 +308,7 @@ static void on_apply(void *machine, const struct entry *e)
     case ENTRY_ABORTED: apply_internal(p, e, apply_aborted); return;
     case ENTRY_SHARE:
     case ENTRY_FORWARD:
+    case ENTRY_MIRROR:
     case ENTRY_TIMERS: apply_internal(p, e, extensions_apply_entry); return;
     case ENTRY_CLOSING:
         p->is_closing_committed = true;

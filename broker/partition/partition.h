@@ -31,6 +31,7 @@ enum extension_kind {
     EXTENSION_SHARE,
     EXTENSION_FORWARD,
     EXTENSION_STAGING,
+    EXTENSION_MIRROR,
     EXTENSION_GROUPS,
     EXTENSION_TRANSACTIONS,
     EXTENSION_KINDS
@@ -171,7 +172,8 @@ struct partition_append {
      * (was_appended), LEADERSHIP_LOST. UNREACHABLE: the ISR is smaller than min.insync.replicas,
      * before or after the append (was_appended). For transactions, with nothing appended: REFUSED
      * (see txn.verdict), CONFLICT (a plain batch inside its producer's open transaction),
-     * UNSUPPORTED_VERSION (this broker has not learned of feature level 2). */
+     * UNSUPPORTED_VERSION (this broker has not learned of feature level 2). DENIED, and UNREACHABLE
+     * with a reason: see partition_check_writable. */
     void (*cb)(struct partition_append *a, enum status result);
     uint64_t base_offset;
     int64_t log_append_time_ms; /* -1 unless message.timestamp.type is LogAppendTime */
@@ -193,6 +195,9 @@ struct partition_append {
     enum status result;
 };
 void partition_append_start(struct partition *p, struct partition_append *a);
+/* OK unless the log is a copy of another (partition_import.h), and then takes no append or trim.
+ * DENIED: that lasts. UNREACHABLE: it is about to end, so the writer should try again. */
+enum status partition_check_writable(const struct partition *p);
 /* A job is reading the batch, so the append cannot be forgotten now. */
 bool partition_append_is_validating(const struct partition_append *a);
 /* The asker has gone: no callback. What was appended stays. */

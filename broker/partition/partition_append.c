@@ -122,6 +122,11 @@ static enum status check_place(const struct partition *p)
     return replica_needs_low_disks(p->replica) ? STATUS_DISK_FULL : STATUS_OK; /* P9 */
 }
 
+enum status append_check_place(const struct partition *p)
+{
+    return check_place(p);
+}
+
 static struct inflight *inflight_at(struct partition *p, uint64_t index)
 {
     LIST_FOR_EACH(node, &p->inflight)
@@ -271,6 +276,9 @@ static enum status append_one(struct partition *p, struct partition_append *a)
     if (record_batch_is_marker(&a->view) && (s == STATUS_OK || s == STATUS_DISK_FULL))
         return marker_append(p, a); /* it lets retention and compaction make room */
     if (s != STATUS_OK) return s;
+    s = partition_check_writable(p);
+    if (s == STATUS_UNREACHABLE) a->reason = "The topic is a mirror that is being promoted.";
+    if (s != STATUS_OK) return s;
     if (producer_id_is_forwarder(a->view.producer_id)) return append_forwarded(p, a);
     if (a->view.bytes.n > (uint64_t)p->spec.config.max_message_bytes) return STATUS_TOO_BIG;
     if (a->is_acks_all && insync_is_too_small(p)) return STATUS_UNREACHABLE;
@@ -373,6 +381,7 @@ static enum status trim_propose(struct partition *p, struct partition_trim *t)
 {
     enum status s = check_place(p);
     if (s == STATUS_DISK_FULL) s = STATUS_OK; /* it makes room */
+    if (s == STATUS_OK && partition_check_writable(p) != STATUS_OK) s = STATUS_DENIED;
     if (s != STATUS_OK || t->offset <= p->log_start_offset) return s;
     if (t->offset > p->high_watermark) return STATUS_OUT_OF_RANGE;
     int64_t now_ms = env_wall_ms(p->shard->env);

@@ -7,6 +7,7 @@
 static_assert((int)ENTRY_SHARE == (int)INTERNAL_SHARE, "one numbering on disk");
 static_assert((int)ENTRY_FORWARD == (int)INTERNAL_FORWARD, "one numbering on disk");
 static_assert((int)ENTRY_TIMERS == (int)INTERNAL_TIMERS, "one numbering on disk");
+static_assert((int)ENTRY_MIRROR == (int)INTERNAL_MIRROR, "one numbering on disk");
 
 static const struct extension_type *type_of(const struct partition *p, size_t kind)
 {
@@ -189,6 +190,24 @@ uint64_t extensions_first_needed_offset(const struct partition *p)
         if (offset < first) first = offset;
     }
     return first;
+}
+
+bool extensions_are_importing(const struct partition *p)
+{
+    for (size_t kind = 0; kind < EXTENSION_KINDS; kind++)
+        if (p->extensions[kind] != NULL && type_of(p, kind)->is_importing != NULL &&
+            type_of(p, kind)->is_importing(p->extensions[kind]))
+            return true;
+    return false;
+}
+
+enum status partition_check_writable(const struct partition *p)
+{
+    enum status s = STATUS_OK;
+    for (size_t kind = 0; kind < EXTENSION_KINDS && s == STATUS_OK; kind++)
+        if (type_of(p, kind) != NULL && type_of(p, kind)->check_writable != NULL)
+            s = type_of(p, kind)->check_writable(p->shard->extensions[kind].owner, p);
+    return s;
 }
 
 bool extensions_replace_retention(const struct partition *p)

@@ -16,6 +16,7 @@ enum section_tag {
     SECTION_SHARE = 1,
     SECTION_FORWARD = 2,
     SECTION_STAGING = 3,
+    SECTION_MIRROR = 4,
     SECTIONS_N,
     /* The untagged end of the file, which unlike the others needs no feature level 2. At most one
      * extension of a partition uses it. That one is always attached, and has `freeze`. */
@@ -59,6 +60,13 @@ struct extension_type {
     /* Optional, between lead and resign: the last check of a new batch before it is appended. BUSY
      * repeats the call later. Any other failure is the append's result, with `reason` and `faults`. */
     enum status (*admit)(void *state, struct partition_append *a, const struct record_batch *b);
+
+    /* Optional, with check_writable. True: the batches that are applied now were imported, so they
+     * bypass the producer table and the aborted-transaction index. It depends only on the log. */
+    bool (*is_importing)(const void *state);
+    /* The result of partition_check_writable. It is also called for partitions without a state, and
+     * must refuse whenever the next batch would be applied as an imported one. */
+    enum status (*check_writable)(void *owner, const struct partition *p);
 
     /* Optional. Retention keeps the records from this offset on; UINT64_MAX if none is needed.
      * DeleteRecords may pass it. */

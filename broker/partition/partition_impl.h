@@ -72,6 +72,8 @@ uint64_t partition_last_stable_offset(const struct partition *p);
 struct producer_batch producer_batch_of(const struct record_batch *b);
 void partition_wake(struct partition *p);
 /* partition_append.c */
+/* OK if this replica serves as the leader and has disk space. */
+enum status append_check_place(const struct partition *p);
 void appends_drain(struct partition *p);
 void appends_fail_waiting(struct partition *p, enum status why);
 void append_answer_later(struct partition_append *a, enum status result);
@@ -113,6 +115,7 @@ enum status extensions_apply_entry(struct partition *p, const struct entry *e,
 enum status extensions_apply_batch(struct partition *p, const struct record_batch *b);
 void extensions_apply_log_start(struct partition *p);
 uint64_t extensions_first_needed_offset(const struct partition *p);
+bool extensions_are_importing(const struct partition *p);
 bool extensions_replace_retention(const struct partition *p);
 /* NULL if the partition lacks the extension, or its state is empty. */
 struct buf *extension_save(const struct partition *p, enum extension_kind kind);

@@ -39,6 +39,10 @@ enum status marker_append(struct partition *p, struct partition_append *a)
     if (marker->txn_number == TXN_NUMBER_NONE) {
         if (!txn.is_open) return STATUS_CONFLICT;
         if (marker->producer_epoch != txn.epoch) return STATUS_PRODUCER_FENCED;
+    } else if (!txn.is_open && partition_check_writable(p) != STATUS_OK) {
+        /* The partition was enrolled, but refused the records. A marker would take an offset. */
+        append_answer_later(a, STATUS_OK);
+        return STATUS_OK;
     } else if (is_duplicate(marker, &txn)) {
         if (txn.marker_index != 0)
             append_join_inflight(a, txn.marker_index);

@@ -20,6 +20,7 @@ enum entry_type {
     ENTRY_SHARE = 9,         /* the delivery state of share groups */
     ENTRY_FORWARD = 10,      /* opens or closes an intent to forward records */
     ENTRY_TIMERS = 11,       /* the timers of a staging partition */
+    ENTRY_MIRROR = 12,       /* the beginning, progress and end of mirroring */
 };
 
 struct entry {

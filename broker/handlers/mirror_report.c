@@ -1,0 +1,18 @@
+/* MirrorReport: what this broker's leaders observe of mirrors, for the controller leader. */
+#include "proto/gen/mirror_report.h"
+#include "broker/context/context.h"
+#include "broker/handlers/handlers.h"
+#include "broker/mirror/mirror_service.h"
+#include "proto/status_code.h"
+
+void handle_mirror_report(struct request *take_r)
+{
+    const struct broker *b = broker_of(take_r);
+    struct mirror_report_response a;
+    mirror_report_response_init(&a);
+    a.image_version = cluster_version(b->cluster);
+    if (!mirror_service_report(b->mirrors, &take_r->arena, &a.topics))
+        a.error_code = status_code(STATUS_NO_MEMORY);
+    request_count_error(take_r, a.error_code);
+    REQUEST_RESPOND(take_r, mirror_report, &a);
+}

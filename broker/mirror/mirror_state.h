@@ -1,0 +1,20 @@
+/* The replicated state of a mirrored partition, and how its entries change it. The fields are defined
+ * in proto/schema/mirror_log.schema. Everything here is pure. */
+#ifndef FLOTILLA_BROKER_MIRROR_MIRROR_STATE_H
+#define FLOTILLA_BROKER_MIRROR_MIRROR_STATE_H
+
+#include "proto/gen/mirror_log.h"
+
+/* `offset` is where the log ends at the entry. */
+void mirror_state_apply(struct mirror_state *s, const struct mirror_entry *e, uint64_t offset);
+
+/* The log is between a begin entry and its end entry. */
+static inline bool mirror_state_is_mirroring(const struct mirror_state *s)
+{
+    return s->since_version != 0 && !s->has_ended;
+}
+
+/* The source's leader epoch of the last offset of a log that ends at `end_offset`; -1 if unknown. */
+int32_t mirror_state_last_epoch(const struct mirror_state *s, uint64_t end_offset);
+
+#endif

@@ -1,0 +1,368 @@
+/* The fetch session (KIP-227) with one broker of the source.
+ *
+ * 1. Wait for the mirror's rate limit, and reserve memory for the response.
+ * 2. Send the members whose offsets have changed. Those that cannot take more leave the source's
+ *    session until they can, and the request then waits only briefly, so that they soon return.
+ * 3. Hand each partition's batches to its copier, and start again without waiting for their commit.
+ *
+ * Idle members cost nothing here. When a member leaves for good, the next request is a full one. If a
+ * request fails, all members back off. If its response is too large, they are fetched one by one to
+ * find the cause. */
+#include <inttypes.h>
+
+#include "broker/mirror/mirror_impl.h"
+#include "broker/partition/partition_import.h"
+#include "proto/gen/api.h"
+#include "proto/kafka_error.h"
+
+enum {
+    RESPONSE_BYTES_MAX = 16 << 20,
+    RESPONSE_BYTES_MIN = 16 << 10,
+    PARTITION_BYTES_MAX = 4 << 20,
+    WAIT_MS = 500,
+    BRIEF_WAIT_MS = 5,
+    FETCH_TIMEOUT_MS = 30000,
+    MEMORY_RETRY_MS = 20,
+    FRUITLESS_INTERVAL_MS = 5, /* between requests to a source that responds at once with nothing */
+    THROTTLE_MAX_MS = 30000,
+    READ_COMMITTED = 1,
+    VERSION_ZSTD = 10,
+    VERSION_TOPIC_IDS = 13,
+};
+
+/* ---- members ---- */
+
+static void mark_changed(struct source_session *s, struct copier *c)
+{
+    if (!list_is_linked(&c->changed_node)) list_push_back(&s->changed, &c->changed_node);
+}
+
+static void forget(struct source_session *s, struct copier *c)
+{
+    if (!c->is_in_session) return;
+    copier_update_lag(c);
+    c->is_in_session = c->has_response = false;
+    s->in_session_n--;
+}
+
+void source_fetch_add(struct source_session *s, struct copier *c)
+{
+    c->step = COPIER_FETCHING;
+    c->session = s;
+    s->has_suspects |= c->is_suspect;
+    list_push_back(&s->members, &c->node);
+    mark_changed(s, c);
+}
+
+void source_fetch_remove(struct source_session *s, struct copier *c)
+{
+    s->needs_reset |= c->is_in_session;
+    forget(s, c);
+    list_remove(&c->changed_node);
+    list_remove(&c->node);
+}
+
+/* ---- step 3 ---- */
+
+static void on_pause_over(struct env_timer *t)
+{
+    mirror_service_wake(CONTAINER_OF(t, struct source_session, pause_timer)->link->service);
+}
+
+static void pause_for(struct source_session *s, uint64_t ms)
+{
+    env_timer_start(s->link->service->opts.env, &s->pause_timer, ms, on_pause_over);
+}
+
+static bool has_valid_ends(const struct fetch_partition_result *r)
+{
+    return r->last_stable_offset >= 0 && r->high_watermark >= 0 &&
+           r->high_watermark <= MIRROR_OFFSET_MAX && r->log_start_offset <= r->high_watermark;
+}
+
+/* Returns whether it got the copier further. */
+static bool take_partition(struct source_session *s, struct copier *c,
+                           const struct fetch_partition_result *result)
+{
+    if (result->error_code == KAFKA_OFFSET_OUT_OF_RANGE) {
+        source_fetch_remove(s, c);
+        c->needs_start = true;
+        source_check_add(s, c);
+        return false;
+    }
+    if (result->error_code != KAFKA_NONE) {
+        copier_fail_code(c, "Fetch", result->error_code);
+        return false;
+    }
+    if (!has_valid_ends(result)) {
+        copier_fail(c, MIRROR_REASON_SOURCE_UNREACHABLE,
+                    "The source's Fetch response has impossible log offsets.");
+        return false;
+    }
+    if (!copier_take(c, result)) return false;
+    if (c->step != COPIER_FETCHING) return true;
+    /* Full requests list the members in this order, and the first ones fill the response. */
+    list_remove(&c->node);
+    list_push_back(&s->members, &c->node);
+    mark_changed(s, c);
+    return true;
+}
+
+static const struct cluster_topic *topic_of(const struct source_session *s,
+                                            const struct fetch_topic_result *result)
+{
+    if (s->fetch.version >= VERSION_TOPIC_IDS) return source_link_topic(s->link, result->topic_id);
+    return cluster_topic_by_name(s->link->service->opts.cluster, result->name);
+}
+
+static void charge_rate(struct source_link *link, size_t bytes, uint64_t sent_us)
+{
+    if (link->bytes_per_second == 0) return;
+    if (link->paid_until_us < sent_us) link->paid_until_us = sent_us;
+    link->paid_until_us += (uint64_t)bytes * 1000000 / link->bytes_per_second;
+}
+
+static bool take_partitions(struct source_session *s, const struct fetch_response *response)
+{
+    bool has_progress = false;
+    size_t bytes = 0;
+    for (uint32_t i = 0; i < response->topics.n; i++) {
+        const struct cluster_topic *topic = topic_of(s, &response->topics.at[i]);
+        const struct fetch_partition_result_array *results = &response->topics.at[i].partitions;
+        for (uint32_t k = 0; k < results->n; k++) {
+            struct copier *c = source_session_find(s, topic, results->at[k].index);
+            bytes += records_size_bytes(&results->at[k].records);
+            if (c != NULL && c->is_in_session && c->fetched.buf == NULL &&
+                c->fetch_offset == partition_import_end(c->partition))
+                has_progress |= take_partition(s, c, &results->at[k]);
+        }
+    }
+    charge_rate(s->link, bytes, (uint64_t)s->sent_ms * 1000);
+    return has_progress;
+}
+
+static bool is_session_error(int16_t error_code)
+{
+    return error_code == KAFKA_FETCH_SESSION_ID_NOT_FOUND ||
+           error_code == KAFKA_INVALID_FETCH_SESSION_EPOCH ||
+           error_code == KAFKA_FETCH_SESSION_TOPIC_ID_ERROR;
+}
+
+static void take_response(struct source_session *s, const struct fetch_response *response)
+{
+    int64_t now_ms = mirror_now_ms(s->link->service);
+    if (response->error_code != KAFKA_NONE) {
+        s->needs_reset = true;
+        if (s->epoch != 0 && is_session_error(response->error_code)) return;
+        while (!list_is_empty(&s->members))
+            copier_fail_code(LIST_ENTRY(s->members.next, struct copier, node), "Fetch",
+                             response->error_code);
+        return;
+    }
+    s->id = response->session_id;
+    s->epoch = s->epoch == INT32_MAX ? 1 : s->epoch + 1;
+    s->needs_reset |= s->id == 0;
+    bool has_progress = take_partitions(s, response);
+    int32_t throttle_ms = response->throttle_time_ms;
+    if (throttle_ms > 0) { /* a throttled response omits partitions that have changed */
+        pause_for(s, throttle_ms < THROTTLE_MAX_MS ? (uint64_t)throttle_ms : THROTTLE_MAX_MS);
+        return;
+    }
+    s->answered_ms = now_ms;
+    if (!has_progress && now_ms - s->sent_ms < FRUITLESS_INTERVAL_MS)
+        pause_for(s, FRUITLESS_INTERVAL_MS);
+}
+
+/* The members of a probe are cleared by any other result. */
+static void judge_suspects(struct source_session *s, enum status result)
+{
+    LIST_FOR_EACH_SAFE(node, &s->members)
+    {
+        struct copier *c = LIST_ENTRY(node, struct copier, node);
+        if (!c->is_in_session) continue;
+        c->is_suspect = result == STATUS_TOO_BIG;
+        if (c->is_suspect && s->is_probing)
+            copier_fail(c, MIRROR_REASON_UNREADABLE,
+                        "The source's batch at offset %" PRIu64
+                        " cannot be copied: it is larger than 64 MiB. "
+                        "`flotilla mirror resume --from OFFSET` skips it.",
+                        c->fetch_offset);
+    }
+    s->has_suspects = s->needs_reset = true;
+}
+
+static void on_fetched(struct kafka_call *call, enum status result, void *response)
+{
+    struct source_session *s = CONTAINER_OF(call, struct source_session, fetch);
+    struct mirror_service *m = s->link->service;
+    m->held_bytes -= s->reserved_bytes;
+    arena_close(&s->fetch_arena);
+    if (s->is_probing || result == STATUS_TOO_BIG) judge_suspects(s, result);
+    if (result == STATUS_OK) {
+        take_response(s, response);
+    } else if (result != STATUS_TOO_BIG) {
+        s->needs_reset = true;
+        while (!list_is_empty(&s->members))
+            copier_fail_call(LIST_ENTRY(s->members.next, struct copier, node), result, call);
+    }
+    mirror_service_wake(m);
+}
+
+/* ---- step 2 ---- */
+
+/* The member that the next request fetches alone, or NULL. */
+static const struct copier *choose_suspect(struct source_session *s)
+{
+    if (!s->has_suspects) return NULL;
+    s->has_suspects = false;
+    LIST_FOR_EACH(node, &s->members)
+    {
+        const struct copier *c = LIST_ENTRY(node, struct copier, node);
+        s->has_suspects |= c->is_suspect;
+        if (c->is_suspect && copier_can_fetch(c)) return c;
+    }
+    return NULL;
+}
+
+static void reset(struct source_session *s)
+{
+    LIST_FOR_EACH(node, &s->members)
+    {
+        struct copier *c = LIST_ENTRY(node, struct copier, node);
+        forget(s, c);
+        list_remove(&c->changed_node);
+        mark_changed(s, c);
+    }
+    s->needs_reset = false;
+    s->epoch = 0; /* with the old id, this also closes the old session */
+}
+
+/* Whether the source's session would have any partition after the next request. */
+static bool has_work(const struct source_session *s)
+{
+    size_t leaving_n = 0;
+    LIST_FOR_EACH(node, &s->changed)
+    {
+        const struct copier *c = LIST_ENTRY(node, struct copier, changed_node);
+        if (copier_can_fetch(c)) return true;
+        leaving_n += c->is_in_session;
+    }
+    return s->in_session_n > leaving_n;
+}
+
+static void add_partition(struct source_session *s, struct copier *c, struct fetch_request *q,
+                          struct fetch_partition *row)
+{
+    const struct partition_spec *spec = partition_spec(c->partition);
+    if (q->topics.n == 0 || !slice_equal_text(q->topics.at[q->topics.n - 1].name, spec->topic))
+        q->topics.at[q->topics.n++] =
+            (struct fetch_topic){ .name = arena_slice(&s->fetch_arena, slice_of_text(spec->topic)),
+                                  .topic_id = c->source_topic_id,
+                                  .partitions.at = row };
+    q->topics.at[q->topics.n - 1].partitions.n++;
+    c->fetch_offset = partition_import_end(c->partition);
+    fetch_partition_init(row);
+    row->index = spec->id.partition;
+    row->current_leader_epoch = c->leader_epoch;
+    row->fetch_offset = (int64_t)c->fetch_offset;
+    row->max_bytes = PARTITION_BYTES_MAX;
+    s->in_session_n += !c->is_in_session;
+    c->is_in_session = true;
+    list_remove(&c->changed_node);
+}
+
+static void forget_partition(struct source_session *s, struct copier *c, struct fetch_request *q)
+{
+    const struct partition_spec *spec = partition_spec(c->partition);
+    int32_t *index = arena_alloc(&s->fetch_arena, sizeof *index);
+    *index = spec->id.partition;
+    q->forgotten_topics.at[q->forgotten_topics.n++] = (struct fetch_forgotten_topic){
+        .name = arena_slice(&s->fetch_arena, slice_of_text(spec->topic)),
+        .topic_id = c->source_topic_id,
+        .partitions = { .at = index, .n = 1 },
+    };
+    forget(s, c);
+}
+
+static void list_changes(struct source_session *s, const struct copier *suspect,
+                         struct fetch_request *q)
+{
+    struct arena *a = &s->fetch_arena;
+    size_t n = 0;
+    LIST_FOR_EACH(node, &s->changed)
+    {
+        n++;
+    }
+    struct fetch_partition *rows = arena_array(a, n, sizeof *rows);
+    q->topics.at = arena_array(a, n, sizeof *q->topics.at);
+    q->forgotten_topics.at = arena_array(a, n, sizeof *q->forgotten_topics.at);
+    LIST_FOR_EACH_SAFE(node, &s->changed)
+    {
+        struct copier *c = LIST_ENTRY(node, struct copier, changed_node);
+        if (copier_can_fetch(c) && (suspect == NULL || c == suspect))
+            add_partition(s, c, q, rows++);
+        else if (c->is_in_session)
+            forget_partition(s, c, q);
+    }
+}
+
+static void send_fetch(struct source_session *s, size_t max_bytes)
+{
+    struct source_link *link = s->link;
+    const struct copier *suspect = choose_suspect(s);
+    s->is_probing = suspect != NULL;
+    if (s->needs_reset || s->is_probing) reset(s);
+    arena_init(&s->fetch_arena, SIZE_MAX);
+    struct fetch_request *q = arena_alloc(&s->fetch_arena, sizeof *q);
+    fetch_request_init(q);
+    list_changes(s, suspect, q);
+    bool is_any_waiting = !list_is_empty(&s->changed) || !list_is_empty(&s->unchecked) ||
+                          !list_is_empty(&s->checking);
+    q->max_wait_ms = is_any_waiting || s->is_probing ? BRIEF_WAIT_MS : WAIT_MS;
+    q->min_bytes = 1;
+    q->max_bytes = (int32_t)max_bytes;
+    q->isolation_level = READ_COMMITTED;
+    q->session_id = s->id;
+    q->session_epoch = s->epoch;
+    s->fetch =
+        (struct kafka_call){ .api_key = API_FETCH,
+                             .version_min = VERSION_ZSTD,
+                             .version_max = link->lacks_topic_ids ? VERSION_TOPIC_IDS - 1 : 0,
+                             .to = kafka_broker(s->node_id),
+                             .is_long_poll = true,
+                             .timeout_ms = FETCH_TIMEOUT_MS,
+                             .request = q,
+                             .cb = on_fetched };
+    s->sent_ms = mirror_now_ms(link->service);
+    s->reserved_bytes = max_bytes;
+    link->service->held_bytes += max_bytes;
+    kafka_call_start(link->client, &s->fetch);
+}
+
+/* ---- step 1 ---- */
+
+/* Sessions that only wait for new records reserve at most half of the budget together. */
+static size_t response_bytes(const struct source_session *s)
+{
+    const struct mirror_service *m = s->link->service;
+    size_t bytes = mirror_budget_bytes(m) / 2 / m->sessions_n;
+    uint64_t burst_bytes = s->link->bytes_per_second / 8;
+    if (s->link->bytes_per_second != 0 && burst_bytes < bytes) bytes = (size_t)burst_bytes;
+    if (bytes > RESPONSE_BYTES_MAX) return RESPONSE_BYTES_MAX;
+    return bytes < RESPONSE_BYTES_MIN ? RESPONSE_BYTES_MIN : bytes;
+}
+
+void source_fetch_advance(struct source_session *s)
+{
+    if (kafka_call_is_running(&s->fetch) || env_timer_is_running(&s->pause_timer) || !has_work(s))
+        return;
+    const struct mirror_service *m = s->link->service;
+    uint64_t now_us = env_now_us(m->opts.env);
+    size_t bytes = response_bytes(s);
+    if (s->link->paid_until_us > now_us)
+        pause_for(s, (s->link->paid_until_us - now_us + 999) / 1000);
+    else if (account_is_full(m->opts.account))
+        pause_for(s, MEMORY_RETRY_MS);
+    else if (m->held_bytes == 0 || m->held_bytes + bytes <= mirror_budget_bytes(m))
+        send_fetch(s, bytes); /* otherwise the next commit or response wakes the service */
+}
