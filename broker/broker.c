@@ -12,6 +12,7 @@
 
 #include "broker/broker_metrics.h"
 #include "broker/group/coordinator.h"
+#include "broker/group/group_mirror.h"
 #include "broker/group/lag.h"
 #include "broker/handlers/admission.h"
 #include "broker/handlers/api_table.h"
@@ -249,6 +250,7 @@ static enum status open_agent(struct broker *b, struct err *err)
         .account = &b->node.account,
         .catalog = b->catalog,
         .cluster = b->cluster,
+        .auto_create = b->auto_create,
         .offsets_retention_ms = c->offsets_retention_minutes * INT64_C(60000),
         .session_timeout_min_ms = (int32_t)c->group_session_min_ms,
         .session_timeout_max_ms = (int32_t)c->group_session_max_ms,
@@ -446,6 +448,8 @@ static void on_replicas_closed(void *owner)
     struct broker *b = owner;
     lag_end(b->lag);
     coordinator_end(b->coordinator);
+    b->closing++;
+    group_mirrors_close(b->coordinator, on_part_closed, b);
     transaction_coordinator_end(b->transactions);
     leader_channel_end(b->leader_channel);
     catalog_end(b->catalog);

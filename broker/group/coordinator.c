@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "broker/group/consumer_group.h"
+#include "broker/group/group_mirror.h"
 #include "broker/group/share_group.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
@@ -53,6 +54,7 @@ struct coordinator *coordinator_new(const struct coordinator_opts *opts)
                                         .trace = opts->env->trace };
     list_init(&c->waits);
     sweep_begin(c);
+    c->mirrors = group_mirrors_new(c);
     return c;
 }
 
@@ -61,6 +63,7 @@ void coordinator_free(struct coordinator *c)
     if (c == NULL) return;
     ASSERT(coordinator_next_desk(c, NULL) == NULL);
     ASSERT(c->topic.batches == 0);
+    group_mirrors_free(c->mirrors);
     free(c);
 }
 

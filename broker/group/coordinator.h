@@ -19,6 +19,7 @@
 struct coordinator;
 struct classic_groups;
 struct authorizer;
+struct auto_create;
 struct modern_groups;
 struct consumer_group;
 struct leader_channel;
@@ -31,6 +32,7 @@ struct coordinator_opts {
     const struct cluster *cluster;
     const struct authorizer *authorizer; /* filters the topics that subscription patterns match */
     struct leader_channel *channel;      /* to the partitions of share groups */
+    struct auto_create *auto_create;     /* creates __consumer_offsets for a mirror */
     int64_t offsets_retention_ms;
     /* Of members of the classic protocol. */
     int32_t session_timeout_min_ms, session_timeout_max_ms;

@@ -19,6 +19,7 @@ struct coordinator {
     struct env_timer sweep_timer;
     int32_t swept; /* the desk that was looked at last */
     uint64_t offsets_expired;
+    struct group_mirrors *mirrors;
 };
 
 /* coordinator_sweep.c: offsets that have outlived their use. */

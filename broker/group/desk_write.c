@@ -43,6 +43,9 @@ static bool is_larger(const struct ledger *l, const struct stored *s)
 {
     const struct ledger_group *g = ledger_group(l, stored_group_id(&s->key));
     if (s->value == NULL) return false;
+    if (s->key.kind == COORDINATOR_KEY_MIRROR_MARK)
+        return mirror_marks_get(ledger_marks(l), s->key.mirror_mark.mirror,
+                                s->key.mirror_mark.group_id) == MIRROR_MARK_NONE;
     if (s->key.kind == COORDINATOR_KEY_OFFSET_COMMIT) {
         const struct offset_commit_value *value = s->value;
         const struct ledger_offset *before =

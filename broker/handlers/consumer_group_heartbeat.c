@@ -4,6 +4,8 @@
  * 2 on_answered  what it may use, once that is committed  fenced: it drops all, and comes again */
 #include "broker/context/context.h"
 #include "broker/group/consumer_group.h"
+#include "broker/group/group_mirror.h"
+#include "broker/group/share_group.h"
 #include "broker/handlers/client_host.h"
 #include "broker/handlers/handlers.h"
 
@@ -75,7 +77,10 @@ static enum kafka_error check(struct beat *b, const char **text)
     enum kafka_error located = coordinator_desk(broker_of(r)->coordinator, b->q.group_id, &b->desk);
     if (located == KAFKA_NONE && error != KAFKA_NONE && !repeats_stored_pattern(b)) return error;
     *text = NULL;
-    return located;
+    if (located != KAFKA_NONE || b->q.member_epoch != 0 ||
+        share_group_has_id(b->desk, b->q.group_id))
+        return located;
+    return group_mirror_admit(b->desk, b->q.group_id);
 }
 
 void handle_consumer_group_heartbeat(struct request *take_r)

@@ -7,6 +7,7 @@
  *                      may come again, on another */
 #include "broker/context/context.h"
 #include "broker/group/consumer_group.h"
+#include "broker/group/group_mirror.h"
 #include "broker/group/share_group.h"
 #include "broker/handlers/client_host.h"
 #include "broker/handlers/handlers.h"
@@ -58,6 +59,7 @@ void handle_join_group(struct request *take_r)
     if (j->q.group_id.n == 0) error = KAFKA_INVALID_GROUP_ID;
     if (error == KAFKA_NONE && share_group_has_id(j->desk, j->q.group_id))
         error = KAFKA_INCONSISTENT_GROUP_PROTOCOL;
+    if (error == KAFKA_NONE) error = group_mirror_admit(j->desk, j->q.group_id);
     if (error != KAFKA_NONE) {
         refuse(j, error);
         return;

@@ -8,6 +8,7 @@
 #include "broker/context/context.h"
 #include "broker/group/consumer/modern_group.h"
 #include "broker/group/consumer_group.h"
+#include "broker/group/group_mirror.h"
 #include "broker/group/share_group.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
@@ -183,6 +184,7 @@ void offset_commit_run(struct commit *c)
         return;
     }
     error = check_member(c, desk);
+    if (error == KAFKA_NONE && c->n > 0) error = group_mirror_admit(desk, c->q.group_id);
     if (error != KAFKA_NONE) {
         refuse(c, error, true);
         return;

@@ -7,9 +7,12 @@
 #include "proto/gen/offset_fetch.h"
 #include "broker/context/context.h"
 #include "broker/group/consumer_group.h"
+#include "broker/group/group_mirror.h"
 #include "broker/handlers/assent.h"
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
+
+enum { REFRESH_WAIT_MS = 2000 };
 
 struct offset_fetch {
     struct request *request;
@@ -17,6 +20,9 @@ struct offset_fetch {
     struct offset_fetch_request q;
     struct offset_fetch_response a;
     struct assent assent;
+    struct coordinator_wait refresh;
+    uint64_t refresh_until_ms;
+    uint64_t *refresh_tickets; /* by group; 0: it is not refreshed */
 };
 
 /* ---- the answer ---- */
@@ -181,6 +187,42 @@ static void on_assent(struct assent *a)
         request_hang_up(f->request, "OffsetFetch response exceeds the memory limit of one request");
 }
 
+/* ---- mirrored groups ---- */
+
+/* Consumers name their partitions. Monitors and other mirrors ask for all topics, and a refresh for
+ * those would make two clusters that mirror each other ask each other endlessly. */
+static void start_refreshes(struct offset_fetch *f)
+{
+    for (uint32_t i = 0; i < f->q.groups.n; i++) {
+        const struct offset_fetch_group *q = &f->q.groups.at[i];
+        struct desk *desk = NULL;
+        if (!q->topics.is_null &&
+            coordinator_desk(f->broker->coordinator, q->group_id, &desk) == KAFKA_NONE &&
+            request_may_quietly(f->request, ACL_OP_DESCRIBE, ACL_RESOURCE_GROUP, q->group_id))
+            f->refresh_tickets[i] = group_mirror_refresh(desk, q->group_id);
+    }
+    f->refresh_until_ms = env_now_ms(f->broker->env) + REFRESH_WAIT_MS;
+}
+
+static bool awaits_refresh(const struct offset_fetch *f)
+{
+    for (uint32_t i = 0; i < f->q.groups.n; i++)
+        if (f->refresh_tickets[i] != 0 &&
+            !group_mirror_is_refreshed(f->broker->coordinator, f->q.groups.at[i].group_id,
+                                       f->refresh_tickets[i]))
+            return env_now_ms(f->broker->env) < f->refresh_until_ms;
+    return false;
+}
+
+static void confirm_when_refreshed(struct coordinator_wait *w)
+{
+    struct offset_fetch *f = CONTAINER_OF(w, struct offset_fetch, refresh);
+    if (awaits_refresh(f) && coordinator_wait(f->broker->coordinator, w)) return;
+    for (uint32_t i = 0; i < f->q.groups.n; i++)
+        assent_ask_group(&f->assent, i, f->q.groups.at[i].group_id);
+    assent_end(&f->assent);
+}
+
 /* ---- the request ---- */
 
 static bool lay_out(struct offset_fetch *f)
@@ -196,7 +238,9 @@ static bool lay_out(struct offset_fetch *f)
     for (uint32_t i = 0; i < f->q.groups.n; i++)
         f->a.groups.at[i].group_id = f->q.groups.at[i].group_id;
     f->assent.cb = on_assent;
-    return assent_begin(&f->assent, f->request, f->q.groups.n);
+    f->refresh.cb = confirm_when_refreshed;
+    f->refresh_tickets = arena_array(a, f->q.groups.n, sizeof *f->refresh_tickets);
+    return f->refresh_tickets != NULL && assent_begin(&f->assent, f->request, f->q.groups.n);
 }
 
 void handle_offset_fetch(struct request *take_r)
@@ -209,7 +253,6 @@ void handle_offset_fetch(struct request *take_r)
         request_hang_up(take_r, "OffsetFetch request exceeds the memory limit of one request");
         return;
     }
-    for (uint32_t i = 0; i < f->q.groups.n; i++)
-        assent_ask_group(&f->assent, i, f->q.groups.at[i].group_id);
-    assent_end(&f->assent);
+    start_refreshes(f);
+    confirm_when_refreshed(&f->refresh);
 }

@@ -86,6 +86,8 @@ void handle_share_group_heartbeat(struct request *take_r)
     if (error == KAFKA_NONE && slice_is_null(b->h.client_host))
         error = KAFKA_COORDINATOR_NOT_AVAILABLE; /* the arena is full */
     if (error == KAFKA_NONE) error = share_requests_desk(take_r, b->q.group_id, &desk);
+    if (error == KAFKA_NONE && b->q.member_epoch == 0)
+        error = share_requests_admit(desk, b->q.group_id);
     if (error == KAFKA_NONE) error = share_group_heartbeat(desk, &b->h);
     if (error != KAFKA_NONE) on_done(&b->h.wait, error);
 }

@@ -65,7 +65,7 @@ static bool is_running(const struct auto_create *a, struct slice name)
     return false;
 }
 
-/* Only a dead-letter topic has no `asked_by`. */
+/* A dead-letter topic has no `asked_by`, and an internal topic need not have one. */
 static void create(struct auto_create *a, struct slice name, const struct request *asked_by)
 {
     if (is_running(a, name) || a->n >= AUTO_CREATE_MAX) return;
@@ -73,7 +73,7 @@ static void create(struct auto_create *a, struct slice name, const struct reques
     ASSERT(c != NULL);
     c->all = a;
     slice_to_text(name, c->name, sizeof c->name);
-    c->is_for_dead_letters = asked_by == NULL;
+    c->is_for_dead_letters = asked_by == NULL && internal_topic_named(name) == INTERNAL_TOPIC_NONE;
     if (asked_by != NULL) memcpy(c->client_address, asked_by->address, sizeof c->client_address);
     if (asked_by != NULL && internal_topic_named(name) == INTERNAL_TOPIC_NONE) {
         c->principal = asked_by->principal;

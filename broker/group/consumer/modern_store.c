@@ -407,6 +407,7 @@ static void load_value(struct modern_group *g, const struct coordinator_key *key
     case COORDINATOR_KEY_SHARE_GROUP:
     case COORDINATOR_KEY_SHARE_ASSIGNMENT:
     case COORDINATOR_KEY_SHARE_TOPICS:
+    case COORDINATOR_KEY_MIRROR_MARK:
     case COORDINATOR_KEY_REGULAR_EXPRESSION: return; /* not ours, or looked at anew */
     }
     UNREACHABLE();

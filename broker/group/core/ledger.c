@@ -17,6 +17,7 @@ struct ledger {
     struct ledger_group *groups;
     size_t offsets_n, bytes;
     struct pending_offsets pending;
+    struct mirror_marks marks;
 };
 
 /* ---- memory ---- */
@@ -101,6 +102,7 @@ void ledger_free(struct ledger *l)
 {
     if (l == NULL) return;
     while (l->groups != NULL) group_free(l, l->groups);
+    mirror_marks_close(&l->marks);
     free(l);
 }
 
@@ -118,7 +120,12 @@ size_t ledger_offsets(const struct ledger *l)
 
 size_t ledger_bytes(const struct ledger *l)
 {
-    return l->bytes + l->pending.bytes;
+    return l->bytes + l->pending.bytes + l->marks.bytes;
+}
+
+const struct mirror_marks *ledger_marks(const struct ledger *l)
+{
+    return &l->marks;
 }
 
 static struct ledger_group *group_at(const struct ledger *l, struct slice group_id)
@@ -359,11 +366,25 @@ static enum status decode_key(struct slice bytes, struct coordinator_key *key)
     return reader_done(&r);
 }
 
+static enum status apply_mark(struct ledger *l, const struct coordinator_key *key,
+                              struct slice value)
+{
+    union stored_value v = { .mark.mark = MIRROR_MARK_NONE };
+    if (key->mirror_mark.mirror == 0) return STATUS_MALFORMED;
+    enum status s =
+        slice_is_null(value) ? STATUS_OK : stored_value_decode(key->kind, value, NULL, &v);
+    if (s == STATUS_OK)
+        mirror_marks_set(&l->marks, key->mirror_mark.mirror, key->mirror_mark.group_id,
+                         v.mark.mark);
+    return s;
+}
+
 static enum status apply_record(struct ledger *l, struct slice key_bytes, struct slice value)
 {
     struct coordinator_key key;
     enum status s = decode_key(key_bytes, &key);
     if (s != STATUS_OK) return s;
+    if (key.kind == COORDINATOR_KEY_MIRROR_MARK) return apply_mark(l, &key, value);
     struct ledger_group *g = group_at(l, stored_group_id(&key));
     struct pending_key *outdated = g != NULL ? pending_offsets_find(g->pending, key_bytes) : NULL;
     if (outdated != NULL) pending_offsets_remove_key(&l->pending, outdated);
@@ -485,6 +506,24 @@ static void freeze_pending(struct frozen *f, struct slice group_id, const struct
     }
 }
 
+static void freeze_mark(struct frozen *f, uint64_t mirror, const struct marked_group *g)
+{
+    struct mirror_mark_value value = { .mark = g->mark };
+    struct stored s = { { COORDINATOR_KEY_MIRROR_MARK, .mirror_mark = { g->id, mirror } }, &value };
+    struct writer w;
+    writer_init(&w, NULL);
+    coordinator_key_encode(&w, 0, &s.key);
+    size_t key_bytes = w.size_bytes;
+    stored_value_encode(&w, &s);
+    struct buf *both = writer_finish_buf(&w);
+    ASSERT(both != NULL);
+    struct slice copy = arena_slice(&f->memory, buf_slice(both));
+    struct frozen_part *x = freeze_part(f, SLICE_NULL);
+    x->key = slice_of(copy.at, key_bytes);
+    x->value = slice_of(copy.at + key_bytes, copy.n - key_bytes);
+    buf_unref(both);
+}
+
 static void *freeze(const void *content)
 {
     const struct ledger *l = content;
@@ -505,6 +544,10 @@ static void *freeze(const void *content)
         for (const struct pending_key *k = g->pending; k != NULL; k = k->hh.next)
             freeze_pending(f, id, k);
     }
+    for (uint64_t mirror = 0; (mirror = mirror_marks_next_mirror(&l->marks, mirror)) != 0;)
+        for (const struct marked_group *g = NULL;
+             (g = mirror_marks_next(&l->marks, mirror, g)) != NULL;)
+            freeze_mark(f, mirror, g);
     return f;
 }
 

@@ -9,6 +9,7 @@
 #ifndef FLOTILLA_BROKER_GROUP_CORE_LEDGER_H
 #define FLOTILLA_BROKER_GROUP_CORE_LEDGER_H
 
+#include "broker/group/core/mirror_marks.h"
 #include "broker/group/core/pending_offsets.h"
 #include "broker/partition/partition_extension.h"
 #include "common/base/hash_table.h"
@@ -62,6 +63,8 @@ extern const struct extension_type ledger_content;
 size_t ledger_groups(const struct ledger *l);
 size_t ledger_offsets(const struct ledger *l);
 size_t ledger_bytes(const struct ledger *l); /* about what a checkpoint takes */
+
+const struct mirror_marks *ledger_marks(const struct ledger *l);
 
 /* NULL: nothing is stored of it. */
 const struct ledger_group *ledger_group(const struct ledger *l, struct slice group_id);

@@ -17,6 +17,7 @@ struct slice stored_group_id(const struct coordinator_key *key)
     case COORDINATOR_KEY_SHARE_ASSIGNMENT: return key->share_assignment.group_id;
     case COORDINATOR_KEY_SHARE_TOPICS: return key->share_topics.group_id;
     case COORDINATOR_KEY_REGULAR_EXPRESSION: return key->regular_expression.group_id;
+    case COORDINATOR_KEY_MIRROR_MARK: return key->mirror_mark.group_id;
     }
     UNREACHABLE();
 }
@@ -59,6 +60,7 @@ void stored_value_encode(struct writer *w, const struct stored *s)
     case COORDINATOR_KEY_REGULAR_EXPRESSION:
         regular_expression_value_encode(w, version, s->value);
         return;
+    case COORDINATOR_KEY_MIRROR_MARK: mirror_mark_value_encode(w, version, s->value); return;
     }
     UNREACHABLE();
 }
@@ -108,6 +110,7 @@ enum status stored_value_decode(enum coordinator_key_kind kind, struct slice byt
     case COORDINATOR_KEY_REGULAR_EXPRESSION:
         regular_expression_value_decode(&r, version, a, &out->pattern);
         break;
+    case COORDINATOR_KEY_MIRROR_MARK: mirror_mark_value_decode(&r, version, a, &out->mark); break;
     }
     return reader_done(&r);
 }

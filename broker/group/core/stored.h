@@ -7,6 +7,7 @@
 #include "proto/gen/consumer_value.h"
 #include "proto/gen/coordinator_key.h"
 #include "proto/gen/coordinator_value.h"
+#include "proto/gen/mirror_mark.h"
 #include "proto/gen/share_group_value.h"
 
 struct stored {
@@ -34,6 +35,7 @@ union stored_value {
     struct share_group_value share_group;
     struct share_assignment_value share_assignment;
     struct share_topics_value share_topics;
+    struct mirror_mark_value mark;
 };
 /* Back, as the kind of its key says; arrays lie in the arena. UNSUPPORTED_VERSION: of a newer Flotilla.
  * MALFORMED, also for null. */

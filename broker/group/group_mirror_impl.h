@@ -1,0 +1,188 @@
+/* The inside of group mirroring:
+ *
+ *   group_mirror.c          life, admission and reports
+ *   group_mirror_listing.c  the periodic listing of the source's groups
+ *   group_mirror_job.c      the requests for some groups' members and offsets
+ *   group_mirror_store.c    clamping those offsets and writing them */
+#ifndef FLOTILLA_BROKER_GROUP_GROUP_MIRROR_IMPL_H
+#define FLOTILLA_BROKER_GROUP_GROUP_MIRROR_IMPL_H
+
+#include "broker/group/coordinator_impl.h"
+#include "broker/group/group_mirror.h"
+#include "broker/metadata/cluster_mirrors.h"
+#include "common/kafka_client/client.h"
+
+enum {
+    MIRRORED_GROUPS_MAX = 100000, /* in the memory of one broker, for each mirror */
+    SOURCE_CALL_MS = 5000,
+    /* A listing can lack a group while its coordinator moves, so one absence proves nothing. */
+    ABSENT_LISTINGS = 12,
+};
+
+/* What this broker has seen of one group. It is only a cache: the ledger has the group's mark. */
+struct mirrored_group {
+    struct slice id;
+    bool is_listed;           /* by the source, within the last ABSENT_LISTINGS listings */
+    bool is_share;            /* at the source */
+    bool is_active;           /* the last listing gave a state that has members */
+    uint32_t absent_listings; /* complete ones in a row, up to ABSENT_LISTINGS */
+    uint64_t listing;         /* the last one that named it */
+
+    uint32_t jobs;            /* that refer to it */
+    bool has_urgent_job;      /* a takeover or a refresh is queued or runs */
+    bool is_storing;          /* a job's writes are in flight */
+    bool wants_takeover;      /* after the urgent job */
+    uint64_t wanted_ticket;   /* of the last refresh that a client asked for */
+    uint64_t finished_ticket; /* of the last refresh that has ended */
+    uint64_t stored_ticket;   /* of the newest offsets that were written */
+    uint64_t next_takeover_ms;
+    bool has_warned;       /* that a takeover failed */
+    uint64_t share_digest; /* of the start offsets that were written last; 0: unknown */
+
+    /* For the report. The state is `copying`, `failed` or one of the waiting states. */
+    enum mirror_group_state state;
+    uint64_t client_waits_until_ms; /* a takeover's result is shown until then */
+    int32_t source_members, offsets, clamped_offsets;
+    char *detail;
+    UT_hash_handle hh;
+};
+
+enum job_kind { JOB_PERIODIC, JOB_REFRESH, JOB_TAKEOVER };
+
+struct job_queue {
+    struct list waiting;
+    uint32_t running;
+};
+
+/* One mirror at this broker. It is replaced when the mirror's source changes. */
+struct group_mirror {
+    struct group_mirrors *all;
+    struct list node;
+    uint64_t since_version, source_version;
+    struct kafka_client *client; /* NULL if the secrets were withheld */
+    struct mirrored_group *groups;
+    struct job_queue periodic, urgent;
+    uint32_t references; /* jobs, the listing, the client, and being open */
+    bool is_closed;
+
+    /* A round is a listing and the periodic jobs that it makes. */
+    bool is_listing, is_in_round;
+    uint64_t listings;
+    uint64_t next_round_ms;
+    struct err round_error, last_error; /* the first of this round, and of the last one */
+    ARRAY_OF(int32_t)
+    round_desks, covered_desks; /* led at the start of this and the last good round */
+    int64_t covered_ms;         /* -1: no round has succeeded */
+};
+
+struct group_mirrors {
+    struct coordinator *coordinator;
+    struct list open; /* struct group_mirror */
+    size_t alive;     /* also those that are closing */
+    uint64_t metadata_version;
+    uint64_t tickets; /* orders the starts of jobs and the requests for a refresh */
+    struct env_timer tick;
+    struct env_deferred closed;
+    void (*on_closed)(void *arg);
+    void *on_closed_arg;
+};
+
+static inline const struct coordinator_opts *mirror_opts(const struct group_mirror *m)
+{
+    return &m->all->coordinator->opts;
+}
+
+static inline enum mirror_mark desk_mark(const struct desk *d, uint64_t mirror, struct slice id)
+{
+    return mirror_marks_get(ledger_marks(d->ledger), mirror, id);
+}
+
+/* ---- group_mirror.c ---- */
+
+void group_mirror_unref(struct group_mirror *m);
+/* The mirror in the metadata; NULL once it is closed or deleted. */
+const struct stored_mirror *group_mirror_goal(const struct group_mirror *m);
+/* Finds or adds the group. NULL if there are too many. */
+struct mirrored_group *mirrored_group_get(struct group_mirror *m, struct slice id);
+void mirrored_group_free(struct group_mirror *m, struct mirrored_group *g);
+/* The group's desk if this broker coordinates it and may copy it now; otherwise NULL. */
+struct desk *group_mirror_copy_desk(const struct group_mirror *m, struct slice id);
+/* Whether the group has no mark, and local clients have used it. */
+bool group_mirror_finds_local(const struct desk *d, const struct stored_mirror *goal,
+                              struct slice id);
+/* Writes or, with MIRROR_MARK_NONE, erases a mark without waiting for the result. */
+void group_mirror_write_mark(struct desk *d, uint64_t mirror, struct slice id,
+                             enum mirror_mark mark);
+
+/* ---- group_mirror_listing.c ---- */
+
+void mirror_round_start(struct group_mirror *m);
+/* Remembers the first failure of the round. */
+void mirror_round_fail(struct group_mirror *m, const char *why);
+void mirror_round_end_if_done(struct group_mirror *m);
+
+/* ---- group_mirror_job.c ---- */
+
+struct source_offset {
+    struct slice topic;
+    int32_t partition;
+    int64_t offset;
+    struct slice metadata;
+};
+
+/* One group of a job. */
+struct job_item {
+    struct mirror_job *job;
+    struct mirrored_group *group;
+    bool has_offsets;  /* the source has responded without an error for the group */
+    bool is_postponed; /* another job was writing the group */
+    struct source_offset *offsets;
+    uint32_t offsets_n;
+    /* Anything but `copying` prevents a takeover. */
+    enum mirror_group_state outcome;
+    const char *detail;
+    /* private to group_mirror_store.c */
+    struct item_store *store;
+};
+
+struct mirror_job {
+    struct group_mirror *mirror;
+    struct list node;
+    enum job_kind kind;
+    bool is_share;
+    int32_t source_node; /* of a periodic job */
+    uint64_t ticket;
+    bool is_running;
+    struct arena arena, response_arena;
+    ARRAY_OF(struct job_item) items;
+    struct kafka_call call;
+    size_t next_describer;
+    bool is_found; /* the source has described the group */
+    /* private to group_mirror_store.c */
+    struct local_end *ends;
+    size_t waiting;
+};
+
+struct error_name {
+    char text[40];
+};
+struct error_name source_error_name(int16_t error_code);
+
+struct mirror_job *mirror_job_queue(struct group_mirror *m, enum job_kind kind, int32_t source_node,
+                                    bool is_share);
+void mirror_job_add(struct mirror_job *j, struct mirrored_group *g);
+/* Queues the takeover or refresh that the group wants, unless it has an urgent job. */
+void mirror_jobs_serve(struct group_mirror *m, struct mirrored_group *g);
+/* Starts queued jobs, or drops them if the mirror is closed. */
+void mirror_jobs_run(struct group_mirror *m);
+void mirror_job_finish(struct mirror_job *j);
+/* Sets the outcome, unless the item has already failed. */
+__attribute__((format(printf, 3, 4))) void
+job_item_hold(struct job_item *item, enum mirror_group_state outcome, const char *format, ...);
+
+/* ---- group_mirror_store.c ---- */
+
+/* Stores the items' offsets, and then calls mirror_job_finish, perhaps from inside. */
+void mirror_job_store(struct mirror_job *j);
+
+#endif

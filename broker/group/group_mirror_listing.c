@@ -1,0 +1,215 @@
+/* A round copies all groups that this broker coordinates:
+ *
+ * 1. Ask the source for its brokers.
+ * 2. Send ListGroups to each. The broker that lists a group is its coordinator, so the round needs
+ *    no FindCoordinator.
+ * 3. Queue periodic jobs for the listed groups, in batches.
+ * 4. If every broker has responded, count an absence for each marked group that was not listed.
+ *
+ * After a failure the round copies what it can, reports the error and concludes nothing. */
+#include <stdlib.h>
+#include <strings.h>
+
+#include "broker/group/group_mirror_impl.h"
+#include "broker/group/share_group.h"
+#include "common/base/assert.h"
+#include "proto/gen/api.h"
+#include "proto/gen/list_groups.h"
+#include "proto/mirror_selection.h"
+
+enum {
+    ROUND_MS = 4500, /* the next tick after this is five seconds later */
+    GROUPS_PER_JOB = 100,
+    OFFSET_FETCH_BATCHES_FROM_VERSION = 8,
+};
+
+struct broker_listing {
+    struct listing *listing;
+    struct kafka_call call;
+};
+
+struct listing {
+    struct group_mirror *mirror;
+    struct kafka_refresh refresh;
+    struct list_groups_request request;
+    struct broker_listing *brokers;
+    size_t waiting;
+    bool has_failed;
+};
+
+void mirror_round_fail(struct group_mirror *m, const char *why)
+{
+    if (m->round_error.text[0] == '\0') err_set(&m->round_error, "%s", why);
+}
+
+void mirror_round_end_if_done(struct group_mirror *m)
+{
+    if (!m->is_in_round || m->is_listing || m->periodic.running > 0 ||
+        !list_is_empty(&m->periodic.waiting))
+        return;
+    const struct stored_mirror *goal = group_mirror_goal(m);
+    bool has_failed = m->round_error.text[0] != '\0';
+    m->is_in_round = false;
+    if (has_failed && goal != NULL && m->last_error.text[0] == '\0')
+        TRACE_WARN(mirror_opts(m)->env->trace,
+                   "cannot copy all group offsets from the source mirror=%.*s error=\"%s\"",
+                   (int)goal->name.n, (const char *)goal->name.at, m->round_error.text);
+    m->last_error = m->round_error;
+    if (has_failed) return;
+    m->covered_ms = (int64_t)env_now_ms(mirror_opts(m)->env);
+    m->covered_desks.n = 0;
+    for (size_t i = 0; i < m->round_desks.n; i++)
+        ARRAY_APPEND(&m->covered_desks, m->round_desks.at[i]);
+}
+
+/* A mark is needed while either cluster has the group. */
+static void count_absences(struct group_mirror *m, struct desk *d)
+{
+    for (const struct marked_group *x = NULL;
+         (x = mirror_marks_next(ledger_marks(d->ledger), m->since_version, x)) != NULL;) {
+        struct mirrored_group *g = mirrored_group_get(m, x->id);
+        if (g != NULL && g->absent_listings == ABSENT_LISTINGS && g->jobs == 0 &&
+            ledger_group(d->ledger, g->id) == NULL && !share_group_has_id(d, g->id) &&
+            !coordinator_writes_concern(&d->shard, g->id))
+            group_mirror_write_mark(d, m->since_version, g->id, MIRROR_MARK_NONE);
+    }
+}
+
+static void conclude(struct group_mirror *m)
+{
+    for (struct mirrored_group *g = m->groups; g != NULL; g = g->hh.next) {
+        if (g->listing == m->listings) continue;
+        g->is_active = false;
+        if (g->absent_listings < ABSENT_LISTINGS) g->absent_listings++;
+        if (g->absent_listings == ABSENT_LISTINGS) g->is_listed = false;
+    }
+    for (struct desk *d = NULL; (d = coordinator_next_desk(m->all->coordinator, d)) != NULL;)
+        if (!coordinator_writes_in_doubt(&d->shard)) count_absences(m, d);
+}
+
+static void listing_end(struct listing *l)
+{
+    struct group_mirror *m = l->mirror;
+    if (!l->has_failed && group_mirror_goal(m) != NULL) conclude(m);
+    free(l->brokers);
+    free(l);
+    m->is_listing = false;
+    mirror_round_end_if_done(m);
+    group_mirror_unref(m);
+}
+
+static void listing_fail(struct listing *l, const char *why)
+{
+    l->has_failed = true;
+    mirror_round_fail(l->mirror, why);
+}
+
+static bool is_word(struct slice text, const char *word)
+{
+    return text.n == strlen(word) && strncasecmp((const char *)text.at, word, text.n) == 0;
+}
+
+/* Returns the group if it is to be copied. */
+static struct mirrored_group *note_group(struct listing *l, const struct stored_mirror *goal,
+                                         const struct list_groups_group *row)
+{
+    struct group_mirror *m = l->mirror;
+    struct desk *d = NULL;
+    if (coordinator_desk(m->all->coordinator, row->group_id, &d) != KAFKA_NONE ||
+        !mirror_selects_group(&goal->selection, row->group_id))
+        return NULL;
+    struct mirrored_group *g = mirrored_group_get(m, row->group_id);
+    static_assert(MIRRORED_GROUPS_MAX == 100000, "the message names the limit");
+    if (g == NULL) listing_fail(l, "a broker copies at most 100,000 groups: select fewer");
+    if (g == NULL || g->listing == m->listings) return NULL;
+    g->listing = m->listings;
+    g->is_listed = true;
+    g->absent_listings = 0;
+    g->is_share = is_word(row->group_type, SHARE_PROTOCOL_TYPE) ||
+                  is_word(row->protocol_type, SHARE_PROTOCOL_TYPE);
+    g->is_active = row->group_state.n > 0 && !is_word(row->group_state, "Empty") &&
+                   !is_word(row->group_state, "Dead");
+    if (env_now_ms(mirror_opts(m)->env) >= g->client_waits_until_ms)
+        g->source_members = row->group_state.n > 0 && !g->is_active ? 0 : -1;
+    if (group_mirror_finds_local(d, goal, g->id))
+        group_mirror_write_mark(d, m->since_version, g->id, MIRROR_MARK_LOCAL);
+    return group_mirror_copy_desk(m, g->id) != NULL ? g : NULL;
+}
+
+static void queue_jobs(struct listing *l, int32_t node, const struct list_groups_group_array *rows)
+{
+    struct group_mirror *m = l->mirror;
+    const struct stored_mirror *goal = group_mirror_goal(m);
+    struct mirror_job *consumers = NULL, *shares = NULL;
+    if (goal == NULL) return;
+    bool takes_batches =
+        kafka_client_version(m->client, API_OFFSET_FETCH) >= OFFSET_FETCH_BATCHES_FROM_VERSION;
+    for (uint32_t i = 0; i < rows->n; i++) {
+        struct mirrored_group *g = note_group(l, goal, &rows->at[i]);
+        if (g == NULL) continue;
+        struct mirror_job **job = g->is_share ? &shares : &consumers;
+        if (*job == NULL || !takes_batches || (*job)->items.n == GROUPS_PER_JOB)
+            *job = mirror_job_queue(m, JOB_PERIODIC, node, g->is_share);
+        mirror_job_add(*job, g);
+    }
+    mirror_jobs_run(m);
+}
+
+static void on_groups(struct kafka_call *call, enum status result, void *response)
+{
+    struct listing *l = CONTAINER_OF(call, struct broker_listing, call)->listing;
+    const struct list_groups_response *a = response;
+    struct err err;
+    if (result != STATUS_OK) {
+        listing_fail(l, call->err.text);
+    } else if (a->error_code != KAFKA_NONE) {
+        err_set(&err, "source broker %d cannot list its groups: %s", call->to.node_id,
+                source_error_name(a->error_code).text);
+        listing_fail(l, err.text);
+    }
+    if (result == STATUS_OK) queue_jobs(l, call->to.node_id, &a->groups);
+    if (--l->waiting == 0) listing_end(l);
+}
+
+static void on_brokers(struct kafka_refresh *refresh, enum status result)
+{
+    struct listing *l = CONTAINER_OF(refresh, struct listing, refresh);
+    struct group_mirror *m = l->mirror;
+    const struct kafka_metadata *source = m->is_closed ? NULL : kafka_client_metadata(m->client);
+    if (result != STATUS_OK || source == NULL || source->brokers.n == 0) {
+        listing_fail(l,
+                     result != STATUS_OK ? refresh->call.err.text : "the source names no broker");
+        listing_end(l);
+        return;
+    }
+    l->waiting = source->brokers.n;
+    l->brokers = calloc(l->waiting, sizeof *l->brokers);
+    ASSERT(l->brokers != NULL);
+    for (size_t i = 0; i < source->brokers.n; i++) {
+        l->brokers[i].listing = l;
+        l->brokers[i].call = (struct kafka_call){ .api_key = API_LIST_GROUPS,
+                                                  .to = kafka_broker(source->brokers.at[i].node_id),
+                                                  .timeout_ms = SOURCE_CALL_MS,
+                                                  .request = &l->request,
+                                                  .cb = on_groups };
+        kafka_call_start(m->client, &l->brokers[i].call);
+    }
+}
+
+void mirror_round_start(struct group_mirror *m)
+{
+    struct listing *l = calloc(1, sizeof *l);
+    ASSERT(l != NULL && !m->is_in_round);
+    m->is_in_round = m->is_listing = true;
+    m->listings++;
+    m->references++;
+    m->next_round_ms = env_now_ms(mirror_opts(m)->env) + ROUND_MS;
+    m->round_error.text[0] = '\0';
+    m->round_desks.n = 0;
+    for (struct desk *d = NULL; (d = coordinator_next_desk(m->all->coordinator, d)) != NULL;)
+        ARRAY_APPEND(&m->round_desks, d->shard.number);
+    l->mirror = m;
+    list_groups_request_init(&l->request);
+    l->refresh = (struct kafka_refresh){ .timeout_ms = SOURCE_CALL_MS, .cb = on_brokers };
+    kafka_refresh_start(m->client, &l->refresh);
+}
