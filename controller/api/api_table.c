@@ -97,6 +97,7 @@ const struct api_row controller_api_table[] = {
     ROW(API_FORWARD, API_INTER_BROKER, "forward", forward, "A broker"),
     ROW(API_REVOKE_CERTIFICATE, API_METADATA_WRITE, "revoke_certificate", revoke_certificate,
         "Alter on Cluster; Describe on Cluster to list"),
+    ROW(API_IMPORT_USERS, API_METADATA_WRITE, "import_users", import_users, "Alter on Cluster"),
     ROW(API_RELAY, API_CONTROLLER, "relay", relay, "A controller"),
     { API_DESCRIBE_NODE, API_METADATA_READ, LISTENER_CONTROL, NULL, node_handle_describe_node,
       node_refuse_describe_node, .rule = "Alter on Cluster; Describe on Cluster for connections" },

@@ -605,6 +605,7 @@ CASES = [
     Case("GetTopicMetadata", on(TOPIC, "Describe", error=FILTERED), lambda s: {}),
     Case("ClusterStatus", on(CLUSTER, "Describe", error=DENIED), lambda s: {}),
     Case("AdminCommand", on(CLUSTER, "Alter", error=DENIED), lambda s: {"kind": "broker_remove", "broker_id": 77}),
+    Case("ImportUsers", on(CLUSTER, "Alter", error=31), lambda s: {"users": []}),
     Case("Backup", on(CLUSTER, "Alter", error=DENIED), lambda s: {"timeout_ms": 60000}),
     Case("RevokeCertificate", on(CLUSTER, "Describe", error=DENIED), lambda s: {"action": "list"}, "list"),
     Case(

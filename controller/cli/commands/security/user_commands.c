@@ -5,6 +5,7 @@
 #include "common/security/scram.h"
 #include "controller/cli/client/access_client.h"
 #include "controller/cli/client/confirm.h"
+#include "controller/cli/commands/security/user_import.h"
 #include "controller/cli/commands/security/user_password.h"
 #include "proto/gen/alter_user_scram_credentials.h"
 #include "proto/gen/api.h"
@@ -238,6 +239,14 @@ static const struct option delete_options[] = {
     { 0 },
 };
 
+static const struct option import_options[] = {
+    { .name = "replace",
+      .kind = OPTION_FLAG,
+      .help = "give users that already exist Kafka's password. Default: they keep theirs" },
+    { .name = "dry-run", .kind = OPTION_FLAG, .help = "show what would happen, and store nothing" },
+    { 0 },
+};
+
 const struct command user_commands[] = {
     { .group = "user",
       .name = "create",
@@ -278,5 +287,16 @@ const struct command user_commands[] = {
       .examples = "flotilla user delete alice\n",
       .options = delete_options,
       .run = run_delete },
+    { .group = "user",
+      .name = "import",
+      .positionals = "DIRECTORY",
+      .summary = "Import Kafka's SCRAM users with their passwords",
+      .help =
+          "DIRECTORY is a copy of __cluster_metadata-0 from a Kafka controller (KRaft), or of the log\n"
+          "directory that holds it. Each user gets the SCRAM mechanisms that it has in Kafka, and PLAIN.\n"
+          "No user is deleted, and the command can be repeated.\n",
+      .examples = "flotilla user import kafka-data/__cluster_metadata-0 --dry-run\n",
+      .options = import_options,
+      .run = user_import_run },
     { 0 },
 };
