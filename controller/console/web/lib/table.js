@@ -50,6 +50,10 @@ export function pager(size, onMove) {
 }
 
 // `search` is {label, text(row)}. `onShow` is called after the user chose other rows to see.
+/**
+ * @param {{columns: any[], empty?: string, search?: any, tools?: any, sortBy?: string, pageSize?: number,
+ *   onShow?: () => void}} options
+ */
 export function table({ columns, empty, search, tools, sortBy, pageSize = 25, onShow }) {
   let rows = null;
   let order = sortBy && { column: columns.find((column) => column.title === sortBy) };

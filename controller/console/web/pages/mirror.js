@@ -1,0 +1,111 @@
+// One mirror: the state and lag of its topics, the state of its groups, and what is not copied.
+import { h, link, patch } from "../lib/dom.js";
+import { bytes, number, plural, sentence } from "../lib/format.js";
+import { LAG_COLUMNS, behind, stateBadge, words } from "../lib/mirrors.js";
+import { numberColumn, table, textColumn } from "../lib/table.js";
+import { card, figures, twoLines } from "../lib/widgets.js";
+import { mirrorButtons, repairButton } from "../mirror/actions.js";
+
+/**
+ * @typedef {import("../lib/mirrors.js").Mirror} Mirror
+ * @typedef {import("../lib/mirrors.js").MirrorTopic} MirrorTopic
+ * @typedef {import("../lib/mirrors.js").MirrorGroup} MirrorGroup
+ */
+
+/** @param {MirrorTopic} topic */
+function reason(topic) {
+  const [first, ...rest] = [
+    topic.reason && words(topic.reason),
+    topic.detail && sentence(topic.detail),
+    topic.lost_offsets > 0 && `The source deleted ${plural(topic.lost_offsets, "offset")} before they were copied`,
+    topic.uncopied_offsets > 0 && `The source received ${plural(topic.uncopied_offsets, "offset")} after the promotion`,
+  ].filter(Boolean);
+  return first && twoLines(first, rest.join(". "));
+}
+
+/** @param {import("../mirror/actions.js").Subject} subject */
+function topicsTable(subject) {
+  return table({
+    empty: "The mirror has no topics yet.",
+    search: { label: "Filter topics", text: (/** @type {MirrorTopic} */ t) => `${t.topic} ${t.state}` },
+    columns: [
+      { ...textColumn("Topic", "topic"), cell: (/** @type {MirrorTopic} */ t) => link(t.topic, "topics", t.topic) },
+      { ...textColumn("State", "state"), cell: stateBadge },
+      ...LAG_COLUMNS,
+      numberColumn("Size", "size_bytes", bytes),
+      { title: "Reason", cell: (/** @type {MirrorTopic} */ t) => [reason(t), repairButton(subject, t)] },
+    ],
+  });
+}
+
+function groupsTable() {
+  return table({
+    empty: "No group has been copied yet.",
+    pageSize: 10,
+    columns: [
+      { ...textColumn("Group", "group"), cell: (/** @type {MirrorGroup} */ g) => link(g.group, "groups", g.group) },
+      { ...textColumn("State", "state"), cell: stateBadge },
+      numberColumn("Offsets", "offsets"),
+      numberColumn("Members at the source", "source_members"),
+      { title: "Reason", cell: (/** @type {MirrorGroup} */ g) => g.detail && twoLines(sentence(g.detail)) },
+    ],
+  });
+}
+
+/** @param {Mirror} mirror */
+function omissions(mirror) {
+  return [
+    ...mirror.notes.map((why) => ({ subject: "The mirror", why })),
+    ...mirror.topics.flatMap((t) => t.skipped_settings.map((why) => ({ subject: t.topic, why }))),
+  ];
+}
+
+/** @param {MirrorTopic} topic */
+const needsAttention = (topic) => Number(Boolean(topic.reason) || topic.uncopied_offsets > 0);
+
+/**
+ * @param {import("../lib/view.js").View} view
+ * @param {{mirror: string}} parameters
+ */
+function render(view, { mirror: name }) {
+  /** @type {Mirror} */
+  let mirror;
+  const subject = { name, latest: () => mirror, onChange: () => refresh() };
+  const state = h("div.line");
+  const actions = h("div.actions");
+  const source = h("span.remark");
+  const groupsRemark = h("span.remark");
+  const summary = figures("Topics", "Lag", "Behind", "Copied");
+  const topics = topicsTable(subject);
+  const groups = groupsTable();
+  const omitted = table({
+    pageSize: 10,
+    columns: [textColumn("Of", "subject"), { title: "What and why", cell: (/** @type {{why: string}} */ row) => twoLines(row.why) }],
+  });
+  const omittedCard = card("Not copied", omitted.node);
+  omittedCard.hidden = true;
+  view.heading(name, { parent: ["Mirrors", "mirrors"], beside: state, actions });
+  view.append(summary.node, card("Topics", topics.node, source), card("Groups", groups.node, groupsRemark), omittedCard);
+
+  const refresh = view.poll(async (/** @type {Function} */ call) => {
+    mirror = await call("mirror/status", { args: [name] });
+    const { topics_blocked: blocked, topics_promoted: promoted } = mirror;
+    patch(state, [stateBadge(mirror)]);
+    patch(actions, mirrorButtons(subject));
+    view.say("problem", mirror.problem, mirror.state === "blocked" || mirror.reason ? "bad" : "warn");
+    summary.update({
+      Topics: [number(mirror.topic_count), blocked > 0 ? `${number(blocked)} blocked` : `${number(promoted)} promoted`],
+      Lag: [number(mirror.lag_offsets), "offsets"],
+      Behind: [behind(mirror.lag_ms), "since it last had caught up"],
+      Copied: bytes(mirror.size_bytes),
+    });
+    source.textContent = `From ${mirror.source.bootstrap}`;
+    groupsRemark.textContent = mirror.groups_detail ?? (mirror.are_groups_complete ? "" : "The list may be incomplete");
+    topics.update([...mirror.topics].sort((a, b) => needsAttention(b) - needsAttention(a)));
+    groups.update(mirror.groups);
+    omitted.update(omissions(mirror));
+    omittedCard.hidden = omitted.shown.length === 0;
+  });
+}
+
+export default { path: "mirrors/:mirror", render };
