@@ -121,3 +121,23 @@ tests:
           - {labels: '{alertname="FlotillaTransactionOpenTooLong", job="flotilla", topic="blocked"}', value: 1}
           - {labels: '{alertname="FlotillaTransactionsTimingOut", job="flotilla-crashing"}', value: 1}
           - {labels: '{alertname="FlotillaTransactionalIdsFilling", job="flotilla-full"}', value: 1}
+
+  - name: a mirror is reported when it stays behind or blocked, and not for a short outage
+    interval: 1m
+    input_series:
+      - series: mirror_lag_seconds{job="flotilla", mirror="silent", topic="a"}
+        values: 0+60x20
+      - series: mirror_lag_seconds{job="flotilla", mirror="silent", topic="b"}
+        values: 0+60x20
+      - series: mirror_lag_seconds{job="flotilla", mirror="recovered", topic="c"}
+        values: 0+60x8 0+0x11
+      - series: mirror_partitions_blocked{job="flotilla", mirror="recovered", topic="c"}
+        values: 0+0x10 1 0+0x8
+      - series: mirror_partitions_blocked{job="flotilla", mirror="stuck", topic="d"}
+        values: 0 1+0x19
+    promql_expr_test:
+      - expr: count by (alertname, mirror, topic) (max_over_time(ALERTS{alertstate="firing"}[20m]))
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="FlotillaMirrorBehind", mirror="silent"}', value: 1}
+          - {labels: '{alertname="FlotillaMirrorBlocked", mirror="stuck", topic="d"}', value: 1}

@@ -161,6 +161,25 @@ groups:
           summary: "{{ $labels.job }} uses over 80% of its memory for transactional ids"
           description: "At 100% new ids are refused. Reuse ids, or lower transactional.id.expiration.ms."
 
+  - name: flotilla-mirrors
+    rules:
+      - alert: FlotillaMirrorBehind
+        # Set the threshold to the data loss that a failover may cause. It also fires during the first
+        # copy, while a mirror is paused, and while its source is unreachable.
+        expr: max by (job, mirror) (mirror_lag_seconds{job=~"flotilla.*"}) > 300
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} is more than five minutes behind its source"
+          description: "`flotilla mirror status` says why. See docs/operations/disaster-recovery.md."
+      - alert: FlotillaMirrorBlocked
+        expr: sum by (job, mirror, topic) (mirror_partitions_blocked{job=~"flotilla.*"}) > 0
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} has stopped copying {{ $labels.topic }}"
+          description: "`flotilla mirror status` gives the reason. See docs/reference/mirroring.md."
+
   - name: flotilla-security
     rules:
       - alert: FlotillaCertificateExpiring
