@@ -1,0 +1,57 @@
+"""The console's pages about mirrors, in headless Chromium."""
+
+import pytest
+from browser import Browser
+from console_client import sign_in_link
+from mirrors import PATIENCE, SMALL, fill, topic_status
+from test_console_browser import MARKUP, wait_figure, wait_row
+
+
+@pytest.mark.full
+def test_a_mirror_is_shown_paused_failed_over_and_deleted_by_clicking(start_cluster, tmp_path):
+    source, target = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
+    fill(source, "orders", 10, "--config", "min.insync.replicas=2")
+    source.flotilla("group", "reset", MARKUP, "orders", "--to", 4)
+    target.flotilla("mirror", "create", "east", source.bootstrap, "--wait", *PATIENCE)
+
+    with Browser(tmp_path / "profile") as browser:
+        def wait_buttons(*labels):
+            script = "return [...document.querySelectorAll('header.page button')].map((b) => b.textContent)"
+            browser.wait(f"the buttons {labels}", lambda: browser.run(script) == list(labels))
+
+        browser.open(sign_in_link(target["controller1"]))
+        browser.click("Mirrors", within="//nav")
+        wait_row(browser, Mirror="east", State="Mirroring", Topics="1", Lag="0")
+        browser.click("east")
+        wait_row(browser, Topic="orders", State="Mirroring", Lag="0")
+        wait_row(browser, Group=MARKUP, State="Copying", Offsets="1")
+        wait_row(browser, Of="orders")
+        wait_buttons("Fail over", "Pause", "Promote")
+
+        browser.click("Pause")
+        wait_row(browser, Topic="orders", State="Paused")
+        wait_buttons("Fail over", "Resume")
+        browser.click("Resume")
+        target.flotilla("mirror", "promote", "east", "--hold")
+        wait_row(browser, Topic="orders", State="Promoting, held")
+        browser.click("Cancel promotion")
+        wait_row(browser, Topic="orders", State="Mirroring")
+
+        fill(target, "taken")
+        fill(source, "taken")
+        wait_row(browser, Topic="taken", State="Blocked")
+        wait_figure(browser, "Topics", "2")
+        assert "topic_exists" in browser.text(".notice.bad")
+        source.flotilla("topic", "delete", "taken")
+
+        browser.click("Fail over")
+        browser.type("confirmation", "east")
+        browser.submit("Fail over")
+        assert topic_status(target, "east", "orders")["state"] == "promoted"
+        wait_buttons("Delete")
+        browser.click("Delete")
+        browser.type("confirmation", "east")
+        browser.submit("Delete")
+        browser.wait("the list is empty", lambda: "no mirrors" in browser.text(".empty"))
+        assert target.ask("mirror", "list") == []
+        assert browser.script_errors() == []

@@ -1,0 +1,187 @@
+"""flotilla mirror, its verification and the dry run of flotilla migrate, between two clusters."""
+
+import json
+import socket
+
+import pytest
+from cluster import HOST, TestCluster, eventually
+from mirrors import PATIENCE, SMALL, fill, records, topic_status, wait_copied, wait_topic, write_transactions
+from secure_cluster import SteadyProducer
+
+
+@pytest.fixture(scope="module")
+def source(tmp_path_factory):
+    settings = [*SMALL, "broker:auto.create.topics.enable=true", "broker:log.cleaner.backoff.ms=200"]
+    with TestCluster(tmp_path_factory.mktemp("source") / "cluster", 1, 1, settings) as cluster:
+        yield cluster
+
+
+@pytest.fixture(scope="module")
+def target(tmp_path_factory):
+    with TestCluster(tmp_path_factory.mktemp("target") / "cluster", 1, 1, SMALL) as cluster:
+        yield cluster
+
+
+def create(source, target, name, *options):
+    """Mirrors the topics and groups whose names begin with the mirror's."""
+    selection = ("--topic", f"{name}*", "--group", f"{name}*")
+    return target.ask("mirror", "create", name, source.bootstrap, *selection, "--wait", *PATIENCE, *options)
+
+
+def findings(report, kind):
+    return {(row["area"], row["subject"]): row["detail"] for row in report["findings"] if row["kind"] == kind}
+
+
+def verify(target, name, *options):
+    done = target.run("mirror", "verify", name, "-o", "json", *options)
+    assert done.stdout, done.stderr
+    report = json.loads(done.stdout)
+    assert done.returncode == (0 if report["is_equal"] else 1)
+    return report
+
+
+def test_a_copy_verifies_until_the_source_changes_in_any_way(source, target):
+    fill(source, "v-plain", 100, "--partitions", 2, "--config", "retention.ms=90d")
+    fill(source, "v-trimmed", 50)
+    source.flotilla("topic", "trim", "v-trimmed", "--to", 25)
+    source.flotilla("topic", "create", "v-txn", "--wait")
+    write_transactions({"bootstrap.servers": source.bootstrap}, "v-txn")
+    source.flotilla("group", "reset", "v-readers", "v-trimmed", "--to", 30)
+    source.flotilla("acl", "add", "ann", "--operation", "read", "--topic", "v-plain")
+    assert create(source, target, "v")["topic_count"] == 3
+
+    report = verify(target, "v")
+    assert report["findings"] == []
+    assert {"records": 145, "partitions": 4, "groups": 1, "acls": 1}.items() <= report["compared"].items()
+    assert verify(target, "v", "--last", 3)["compared"]["records"] == 3 + 3 + 3 + 2  # one offset is a marker
+    assert records(target, "v-trimmed") == records(source, "v-trimmed")
+    assert target.run("mirror", "status", "v", "--check").returncode == 0
+    assert "mirror" in target.run("produce", "v-plain", stdin="x\n").stderr
+
+    target.flotilla("mirror", "pause", "v")
+    wait_topic(target, "v", "v-plain", state="paused")
+    assert target.run("mirror", "status", "v", "--check").returncode == 1
+    source.flotilla("topic", "config", "v-plain", "--set", "retention.ms=91d")
+    source.flotilla("topic", "grow", "v-plain", 3)
+    source.flotilla("topic", "create", "v-new", "--wait")
+    source.flotilla("acl", "add", "bob", "--operation", "read", "--topic", "v-txn")
+    source.flotilla("quota", "set", "--for-user", "ann", "producer_byte_rate=1000")
+    source.flotilla("user", "create", "ann", stdin="a long password\n")
+    source.flotilla("group", "reset", "v-readers", "v-trimmed", "--to", 40)
+    source.flotilla("produce", "v-txn", stdin="late\n")
+    source.flotilla("topic", "trim", "v-trimmed", "--to", 28)
+    differences = findings(verify(target, "v"), "difference")
+    assert {area for area, _ in differences} == {"topics", "settings", "acls", "quotas", "users", "groups", "offsets"}
+    assert differences["offsets", "v-txn/0"] == "offsets 33 to 33 of the source are not copied yet"
+    assert differences["offsets", "v-trimmed/0"] == "starts at 28 at the source, but at 25 here"
+    assert differences["groups", "v-readers"] == "v-trimmed/0 is at offset 40 at the source, but at 30 here"
+    assert differences["topics", "v-plain"] == "3 partitions at the source, but 2 here"
+    assert ("topics", "v-new") in differences
+    source.flotilla("user", "delete", "ann")
+    source.flotilla("quota", "delete", "--for-user", "ann")
+
+
+def test_dry_run_lists_what_does_not_carry_over_and_changes_neither_cluster(source, target):
+    fill(source, "d-kept", 10, "--config", "min.insync.replicas=2")
+    fill(source, "d-both")
+    fill(target, "d-both")
+    source.flotilla("topic", "create", "d-later", "--deliver-to", "d-kept", "--wait")
+    source.flotilla("acl", "add", "User:CN=app,O=shop", "--operation", "read", "--topic", "d-kept", "--force")
+    source.flotilla("user", "create", "dora", stdin="a long password\n")
+    write_transactions({"bootstrap.servers": source.bootstrap}, "d-kept")
+
+    def state():
+        topics = [[row["topic"] for row in cluster.ask("topic", "list")] for cluster in (source, target)]
+        return topics, [row["mirror"] for row in target.ask("mirror", "list")]
+
+    before = state()
+    done = target.run("migrate", source.bootstrap, "--topic", "d-*,d-typo", "--dry-run", "-o", "json")
+    checks = json.loads(done.stdout)["checks"]
+    assert done.returncode == 1
+    assert set(findings(checks, "blocker")) == {("topics", "d-both"), ("topics", "d-typo")}
+    assert set(findings(checks, "warning")) >= {
+        ("settings", "d-kept"), ("topics", "d-later"), ("users", "dora"), ("acls", "User:CN=app,O=shop"),
+        ("transactions", "d-kept-writer")}
+    assert checks["topics"] == 2
+    assert 0 < checks["bytes"] == checks["needed_bytes"] < checks["free_bytes"]
+    assert "disks: " in target.flotilla("migrate", source.bootstrap, "--topic", "d-kept", "--dry-run")
+    assert state() == before
+    source.flotilla("user", "delete", "dora")
+
+
+def test_mistakes_are_refused_with_their_cause(source, target, tmp_path):
+    def refusal(*words):
+        done = target.run(*words)
+        assert done.returncode != 0
+        return done.returncode, done.stderr
+
+    (tmp_path / "password").write_text("secret\n")
+    (tmp_path / "password").chmod(0o600)
+    login = ("--source-user", "ann", "--source-password-file", tmp_path / "password")
+    for words, status, cause in [
+        (("mirror", "create", "m"), 2, "name the source"),
+        (("mirror", "create", "m", source.bootstrap, "--source-user", "ann"), 2, "--source-password-file"),
+        (("mirror", "create", "m", source.bootstrap, *login, "--source-mechanism", "PLAIN"), 2, "unencrypted"),
+        (("mirror", "create", "m", source.bootstrap, "--topic", ""), 2, "--topic is empty"),
+        (("mirror", "create", "m", source.bootstrap, "--rate", "fast"), 2, "--rate"),
+        (("mirror", "create", "m", target.bootstrap), 1, "this cluster"),
+        (("mirror", "status", "m"), 4, "does not exist"),
+        (("mirror", "verify", "m", "--skip", "topics"), 2, "--skip"),
+        (("mirror", "resume", "m", "--keep", "--recopy"), 2, "exclude each other"),
+    ]:
+        got, text = refusal(*words)
+        assert (got, cause in text) == (status, True), text
+    with socket.socket() as closed:
+        closed.bind((HOST, 0))
+        address = f"{HOST}:{closed.getsockname()[1]}"
+        status, text = refusal("migrate", address, "--yes")
+    assert (status, address in text) == (3, True), text
+    assert not {"m", "migration"} & {row["mirror"] for row in target.ask("mirror", "list")}
+    target.flotilla("mirror", "delete", "m", "--if-exists")
+
+
+def test_failover_makes_the_topics_writable_and_verify_names_what_stayed_behind(source, target):
+    fill(source, "f")
+    create(source, target, "f")
+    assert target.run("mirror", "delete", "f").returncode == 1
+    assert target.ask("mirror", "update", "f", "--rate", "1MiB")["bytes_per_second"] == 1 << 20
+    assert target.ask("mirror", "failover", "f") == [{"topic": "f", "partition": 0, "end_offset": 10, "lag_offsets": 0}]
+    target.flotilla("produce", "f", stdin="here\n")
+    assert findings(verify(target, "f"), "difference") == {}
+    source.flotilla("produce", "f", stdin="there\n")
+    assert findings(verify(target, "f"), "difference") == {
+        ("offsets", "f/0"): "offsets 10 to 10 of the source were not copied before the promotion"}
+    target.flotilla("mirror", "delete", "f")
+    assert len(records(target, "f")) == 11
+
+
+@pytest.mark.full
+def test_a_source_that_is_written_and_compacted_meanwhile_verifies(source, target):
+    eager = ("cleanup.policy=compact", "segment.ms=200", "min.cleanable.dirty.ratio=0.01")
+    fill(source, "c", 5000, *(word for setting in eager for word in ("--config", setting)))
+    create(source, target, "c")
+    wait_copied(source, target, "c")
+
+    def has_cleaned_first():
+        source.flotilla("produce", "c", "--key", "=", stdin="k0=again\n")
+        return len(records(source, "c")) < 1000
+
+    eventually("the source has compacted", has_cleaned_first, 120)
+    with SteadyProducer("live", "c", {"bootstrap.servers": source.bootstrap}) as producer:
+        for _ in range(5):
+            producer.wait_until_flowing()
+            assert verify(target, "c")["findings"] == []
+
+
+@pytest.mark.full
+def test_records_that_differ_at_the_same_offsets_are_found(source, target):
+    """The source's topic is replaced after a failover, when the mirror no longer fetches it."""
+    fill(target, "r", 3)
+    create(target, source, "r")
+    source.flotilla("mirror", "failover", "r")
+    target.flotilla("topic", "delete", "r", "--wait")
+    target.flotilla("topic", "create", "r", "--wait")
+    target.flotilla("produce", "r", stdin="a\nb\nc\n")
+    assert findings(verify(source, "r"), "difference") == {
+        ("records", "r/0"): "records that differ: 3, the first at offset 0"}
+    assert topic_status(source, "r", "r")["state"] == "promoted"
