@@ -47,7 +47,11 @@ static int ask(struct cli *cli, const struct exchange *x, const void *request, s
         controllers_ask(controllers, x, request, cli_patience_ms(cli), a, response, err);
     if (s == STATUS_OK) return CLI_DONE;
     if (err->text[0] == '\0') err_set(err, "%s", failure_of_status(s).text);
-    if (s == STATUS_TIMED_OUT) err_wrap(err, "the controllers do not respond");
+    if (s == STATUS_TIMED_OUT && strstr(err->text, status_text(STATUS_CLOSED)) != NULL)
+        err_wrap(err,
+                 "the controllers do not respond, or are older than 0.3.0 and have no mirrors");
+    else if (s == STATUS_TIMED_OUT)
+        err_wrap(err, "the controllers do not respond");
     if (s == STATUS_LEADERSHIP_LOST)
         err_wrap(err, "the response was lost, so the request may have taken effect");
     return failure_of_status(s).exit;
