@@ -264,7 +264,7 @@ static int conclude(struct migration *m)
     return cli_done(
         m->cli, NULL,
         "promoted %u topic%s. The mirror still copies the offsets of groups that have not "
-        "moved, and\nreports writes to the source. When all applications have moved, run: "
+        "moved, and\nreports writes to the source. Before you shut the source down, run: "
         "flotilla mirror delete %s\n",
         mirror.topics.n, mirror.topics.n == 1 ? "" : "s", m->name);
 }
