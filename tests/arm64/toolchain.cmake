@@ -9,6 +9,10 @@ set(CMAKE_CXX_COMPILER aarch64-linux-gnu-g++)
 get_filename_component(FLOTILLA_SYSROOT ${CMAKE_BINARY_DIR}/../arm64-sysroot ABSOLUTE CACHE)
 list(APPEND CMAKE_TRY_COMPILE_PLATFORM_VARIABLES FLOTILLA_SYSROOT)
 set(CMAKE_SYSROOT ${FLOTILLA_SYSROOT})
+# The compiler has an older copy of libc's headers, which it searches first. All of them must come
+# from the sysroot, because updates of libc change the layout of types such as pthread_cond_t.
+set(CMAKE_C_FLAGS_INIT
+    "-isystem ${CMAKE_SYSROOT}/usr/include/aarch64-linux-gnu -isystem ${CMAKE_SYSROOT}/usr/include")
 set(CMAKE_FIND_ROOT_PATH_MODE_PROGRAM NEVER)
 set(CMAKE_FIND_ROOT_PATH_MODE_LIBRARY ONLY)
 set(ENV{PKG_CONFIG_SYSROOT_DIR} ${CMAKE_SYSROOT})
