@@ -157,10 +157,12 @@ static void on_following(void *owner)
 static void use_access(struct controller *c)
 {
     struct access *current = store_access(metadata_group_store(c->metadata));
-    if (current == c->access) return;
+    if (current == c->access && access_version(current) == c->access_version) return;
+    c->access_version = access_version(current);
     service_set_access(c->node.service, current);
+    access_ref(current);
     access_unref(c->access);
-    c->access = access_ref(current);
+    c->access = current;
 }
 
 static void on_changed(void *owner)

@@ -284,11 +284,10 @@ static void on_image(void *owner, const struct cluster_image *applied)
     else
         use_changed_topics(a, applied);
     a->opts.on_metadata(a->opts.owner);
-    if (applied->is_full || !slice_is_null(applied->access)) use_access(a);
-    if (slice_is_null(applied->access))
-        image_file_changed(a->image, IMAGE_DELAY_MS);
-    else
-        image_file_flush(a->image);
+    if (applied->is_full || !slice_is_null(applied->access) ||
+        !slice_is_null(applied->access_deltas))
+        use_access(a);
+    image_file_applied(a->image, applied, IMAGE_DELAY_MS);
 }
 
 static void before_report(void *owner)

@@ -637,7 +637,7 @@ static bool is_nothing_new(const struct session *s, const struct cluster_image *
 {
     return !x->is_full && !x->are_brokers_full && x->version == cluster_version(s->opts.cluster) &&
            x->topics.n == 0 && x->deleted_topics.n == 0 && slice_is_null(x->access) &&
-           x->mirrors.is_null;
+           slice_is_null(x->access_deltas) && x->mirrors.is_null;
 }
 
 static void take_poll(struct session *s, struct reader *body)

@@ -498,13 +498,23 @@ static void take_access(struct cluster *c, struct draft *d)
     if (c->access == NULL) c->access = access_new_empty();
 }
 
+/* The last step that can fail, because it changes the view. */
+static bool apply_access_deltas(struct cluster *c, const struct draft *d)
+{
+    if (slice_is_null(d->image->access_deltas)) return true;
+    if (c->access != NULL && d->access == NULL)
+        return access_apply_deltas(c->access, d->image->access_deltas, d->err) == STATUS_OK;
+    err_set(d->err, "changes to the access tables have no tables to apply to");
+    return false;
+}
+
 enum status cluster_apply(struct cluster *c, const struct cluster_image *image, struct err *err)
 {
     struct err ignored;
     struct draft d = { .image = image, .err = err != NULL ? err : &ignored };
     enum status s = check_place(c, image, d.err);
     if (s != STATUS_OK) return s;
-    if (!draft_all(&d) || !check_against(c, &d)) {
+    if (!draft_all(&d) || !check_against(c, &d) || !apply_access_deltas(c, &d)) {
         draft_close(&d);
         err_wrap(d.err, "metadata image %llu", (unsigned long long)image->version);
         return STATUS_INVALID;

@@ -4,12 +4,18 @@
  * 2 write_start          the view is encoded          -
  * 3 write_work (job)     beside, sync, rename, sync   no room: the old file stays, a line, again
  *                                                     later; a failed sync ends the process
- * 4 on_written           changed meanwhile: 1 again   - */
+ * 4 on_written           changed meanwhile: 1 again   -
+ *
+ * A change of the access tables must be durable at once. If it came as a delta, steps 2 and 3 only
+ * append the incremental images since the last write to the log, until that outgrows the file. */
 #include "broker/metadata/image_file.h"
 
 #include <stdlib.h>
 
+#include "broker/metadata/image_log.h"
+#include "common/base/array.h"
 #include "common/base/assert.h"
+#include "common/base/feature_level.h"
 #include "common/security/access.h"
 #include "common/storage/durable.h"
 
@@ -21,6 +27,9 @@ enum { IMAGE_FORMAT_1 = 1, IMAGE_FORMAT_2 = 2 };
 
 /* The file is rewritten as a whole, so a large one is rewritten less often. */
 enum { BYTES_PER_DELAY_MS = 200, DELAY_MAX_MS = 60000 };
+
+/* The log may grow to the size of the file, and at least to this. */
+enum { LOG_BYTES_MIN = 64 << 10 };
 
 /* A million partitions are about 100 MiB; decoded they take up to eight times that. */
 #define IMAGE_FILE_BYTES MIB(256)
@@ -36,6 +45,12 @@ struct image_file {
     struct env_job job;
     bool is_dirty, is_writing, is_closing;
     struct buf *bytes; /* being written */
+    bool is_appending; /* they go to the log */
+    struct image_log log;
+    /* The incremental images since the last write began. While there is room in the log, they and
+     * the files add up to the view. Without room, only rewriting the file helps. */
+    ARRAY_OF(uint8_t) unlogged;
+    size_t log_room_bytes;
     uint64_t version_writing, version_written;
     uint64_t access_writing, access_written; /* versions of the access tables */
     bool is_urgent;                          /* the next write does not wait */
@@ -59,6 +74,8 @@ struct image_file *image_file_new(struct env *env, const char *data_folder, stru
     f->env = env;
     f->cluster = cluster;
     path_join(f->path, data_folder, "image");
+    f->log.env = env;
+    path_join(f->log.path, data_folder, "image.log");
     return f;
 }
 
@@ -68,6 +85,7 @@ void image_file_free(struct image_file *f)
     env_timer_stop(f->env, &f->timer);
     env_defer_cancel(&f->closed);
     buf_unref(f->bytes);
+    ARRAY_FREE(&f->unlogged);
     free(f);
 }
 
@@ -77,7 +95,30 @@ static uint64_t current_access_version(const struct image_file *f)
     return access != NULL ? access_version(access) : 0;
 }
 
+static size_t log_bytes_max(size_t file_bytes)
+{
+    return file_bytes > LOG_BYTES_MIN ? file_bytes : LOG_BYTES_MIN;
+}
+
 /* ---- at start ---- */
+
+static enum status replay_log(struct image_file *f, struct slice content, struct err *err)
+{
+    enum status s = STATUS_OK;
+    for (struct reader r = reader_of(content); s == STATUS_OK && reader_left(&r) > 0;) {
+        struct arena arena;
+        struct cluster_image image;
+        arena_init(&arena, IMAGE_ARENA_BYTES);
+        cluster_image_decode(&r, 0, &arena, &image);
+        err_set(err, "%s", status_text(STATUS_MALFORMED));
+        s = reader_ok(&r) ? cluster_apply(f->cluster, &image, err) : STATUS_MALFORMED;
+        arena_close(&arena);
+    }
+    if (s == STATUS_OK) return s;
+    /* Not CORRUPT, because the broker would then serve with the outdated rules of its view. */
+    err_wrap(err, "remove it and %s, which does not continue it", f->log.path);
+    return STATUS_INVALID;
+}
 
 static enum status image_decode(struct image_file *f, struct slice file, struct err *err)
 {
@@ -105,6 +146,19 @@ static enum status image_decode(struct image_file *f, struct slice file, struct 
                : STATUS_CORRUPT;
 }
 
+static enum status decode_with_log(struct image_file *f, struct slice file, struct err *err)
+{
+    struct piece log;
+    enum status s = image_log_read(&f->log, file, IMAGE_FILE_BYTES, &log);
+    if (s != STATUS_OK) err_set(err, "%s: %s", f->log.path, status_text(s));
+    if (s == STATUS_OK) s = image_decode(f, file, err);
+    if (s == STATUS_OK) s = replay_log(f, log.slice, err);
+    if (s == STATUS_OK && log.slice.n < log_bytes_max(file.n))
+        f->log_room_bytes = log_bytes_max(file.n) - log.slice.n;
+    buf_unref(log.buf);
+    return s;
+}
+
 enum status image_file_load(struct image_file *f, struct err *err)
 {
     struct buf *file;
@@ -112,7 +166,7 @@ enum status image_file_load(struct image_file *f, struct err *err)
     if (s == STATUS_NOT_FOUND) return s;
     if (s == STATUS_IO || s == STATUS_TOO_BIG) s = STATUS_CORRUPT; /* it is written anew soon */
     if (s == STATUS_OK) {
-        s = image_decode(f, buf_slice(file), err);
+        s = decode_with_log(f, buf_slice(file), err);
         buf_unref(file);
     } else {
         err_set(err, "%s", status_text(s));
@@ -147,16 +201,28 @@ static struct buf *image_encode(const struct cluster *c)
     return file;
 }
 
+static void encode_whole(struct image_file *f)
+{
+    f->is_dirty = false;
+    f->bytes = image_encode(f->cluster);
+    f->log_room_bytes = log_bytes_max(f->bytes->size_bytes);
+    f->delay_min_ms = f->bytes->size_bytes / BYTES_PER_DELAY_MS;
+    if (f->delay_min_ms > DELAY_MAX_MS) f->delay_min_ms = DELAY_MAX_MS;
+}
+
 static void write_start(struct image_file *f)
 {
     ASSERT(!f->is_writing);
     f->is_writing = true;
-    f->is_dirty = f->is_urgent = false;
+    f->is_appending = f->is_urgent && f->log_room_bytes > 0 && f->unlogged.n > 0;
+    f->is_urgent = false;
     f->access_writing = current_access_version(f);
     f->version_writing = cluster_version(f->cluster);
-    f->bytes = image_encode(f->cluster);
-    f->delay_min_ms = f->bytes->size_bytes / BYTES_PER_DELAY_MS;
-    if (f->delay_min_ms > DELAY_MAX_MS) f->delay_min_ms = DELAY_MAX_MS;
+    if (f->is_appending)
+        f->bytes = buf_copy(NULL, slice_of(f->unlogged.at, f->unlogged.n));
+    else
+        encode_whole(f);
+    ARRAY_FREE(&f->unlogged);
     env_spawn(f->env, &f->job, ENV_JOB_OTHER, write_work, on_written);
 }
 
@@ -176,10 +242,43 @@ void image_file_changed(struct image_file *f, uint64_t delay_ms)
     write_within(f, delay_ms);
 }
 
-void image_file_flush(struct image_file *f)
+static void give_up_log(struct image_file *f)
+{
+    f->log_room_bytes = 0;
+    ARRAY_FREE(&f->unlogged);
+}
+
+static void keep_for_log(struct image_file *f, const struct cluster_image *image)
+{
+    if (image->is_full || !slice_is_null(image->access) || image->feature_level < FEATURE_LEVEL_3)
+        give_up_log(f);
+    if (f->log_room_bytes == 0) return;
+    struct writer w;
+    writer_init(&w, NULL);
+    cluster_image_encode(&w, 0, image);
+    struct buf *encoded = writer_finish_buf(&w);
+    ASSERT(encoded != NULL);
+    if (encoded->size_bytes < f->log_room_bytes) {
+        ARRAY_RESERVE(&f->unlogged, f->unlogged.n + encoded->size_bytes);
+        memcpy(f->unlogged.at + f->unlogged.n, encoded->bytes, encoded->size_bytes);
+        f->unlogged.n += encoded->size_bytes;
+        f->log_room_bytes -= encoded->size_bytes;
+    } else {
+        give_up_log(f);
+    }
+    buf_unref(encoded);
+}
+
+void image_file_applied(struct image_file *f, const struct cluster_image *applied,
+                        uint64_t delay_ms)
 {
     if (f->is_closing) return;
-    f->is_dirty = f->is_urgent = true;
+    keep_for_log(f, applied);
+    if (slice_is_null(applied->access) && slice_is_null(applied->access_deltas)) {
+        image_file_changed(f, delay_ms);
+        return;
+    }
+    f->is_urgent = true;
     if (!f->is_writing) write_start(f);
 }
 
@@ -192,7 +291,12 @@ static void on_timer(struct env_timer *t)
 static void write_work(struct env_job *job)
 {
     struct image_file *f = CONTAINER_OF(job, struct image_file, job);
+    if (f->is_appending) {
+        f->result = image_log_append(&f->log, buf_slice(f->bytes));
+        return;
+    }
     f->result = durable_replace_private(f->env, f->path, buf_slice(f->bytes));
+    if (f->result == STATUS_OK) image_log_restart(&f->log, buf_slice(f->bytes));
 }
 
 static void on_written(struct env_job *job)
@@ -209,6 +313,7 @@ static void on_written(struct env_job *job)
             f->on_access_written(f->owner);
     } else {
         f->is_dirty = true;
+        give_up_log(f);
         TRACE_WARN(f->env->trace, "cannot write the metadata cache file=%s error=\"%s\"", f->path,
                    env_failure_reason(f->env, f->result));
     }

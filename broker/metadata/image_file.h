@@ -1,7 +1,7 @@
 /* image_file -- the newest image of the cluster on disk, so that a broker starts, replicates and
  * serves while no controller answers. One file, <data>/image: magic, format, length, CRC32C over all
  * of it, the image as on the wire; written beside, synced, renamed, folder synced. Only its
- * owner may read it, because it holds the SCRAM keys.
+ * owner may read it, because it holds the SCRAM keys. A change of users or ACLs goes to image_log.h.
  *
  * life    image_file_new -> image_file_load (blocking, at start) -> image_file_changed ...
  *         -> image_file_close (writes what is not written yet) -> on_closed -> image_file_free
@@ -22,8 +22,10 @@ void image_file_free(struct image_file *f);
 enum status image_file_load(struct image_file *f, struct err *err);
 /* The view changed: it is on disk within `delay_ms` and the time of a write. */
 void image_file_changed(struct image_file *f, uint64_t delay_ms);
-/* The access tables changed: the write starts as soon as no other is running. */
-void image_file_flush(struct image_file *f);
+/* The view has taken this image. The write starts as soon as no other is running if the access tables
+ * changed, and otherwise within `delay_ms`. */
+void image_file_applied(struct image_file *f, const struct cluster_image *applied,
+                        uint64_t delay_ms);
 /* The version of the access tables that a restart would load. */
 uint64_t image_file_access_version(const struct image_file *f);
 /* Calls back whenever that version has changed. */

@@ -1,12 +1,10 @@
-/* The cluster's users, ACLs, quotas and revoked certificates at one moment, indexed for lookups.
+/* The cluster's users, ACLs, quotas and revoked certificates, indexed for lookups.
  *
- * Controllers get it from store_access and brokers from cluster_access. A change produces a new
- * snapshot, so one that is referenced never changes. The reference count belongs to the event loop;
- * a job may read a snapshot while its starter holds a reference. Results of lookups live as long as
- * the snapshot.
+ * Controllers get it from store_access and brokers from cluster_access. It is used only on the event
+ * loop, and changes within one callback, so no request sees half of a change. The results of lookups
+ * are valid until the next change; those of access_acls and access_quotas as long as the struct.
  *
- * A broker without metadata has no snapshot and must not serve clients. Below feature level 2 the
- * snapshot is empty. */
+ * A broker without metadata has none and must not serve clients. Below feature level 2 it is empty. */
 #ifndef FLOTILLA_SECURITY_ACCESS_H
 #define FLOTILLA_SECURITY_ACCESS_H
 
@@ -28,6 +26,9 @@ struct access *access_new_empty(void);
 enum status access_new(const struct access_tables *tables, struct access **out, struct err *err);
 /* The same from the result of access_encoded. */
 enum status access_decode(struct slice encoded, struct access **out, struct err *err);
+/* Applies encoded structs access_delta, all or none, in a time that depends on their rows and not on
+ * the tables. Returns INVALID with the cause, also if the first is not based on this version. */
+enum status access_apply_deltas(struct access *a, struct slice encoded, struct err *err);
 struct access *access_ref(struct access *a);
 /* Accepts NULL. */
 void access_unref(struct access *a);
@@ -36,6 +37,12 @@ void access_unref(struct access *a);
 uint64_t access_version(const struct access *a);
 /* The controller did not trust the connection with the credentials, so no user can log in. */
 bool access_lacks_credentials(const struct access *a);
+
+struct access_totals {
+    uint64_t users, acls;
+    uint64_t acl_names_bytes; /* of their resource names and principals */
+};
+struct access_totals access_totals(const struct access *a);
 
 /* NULL if the user has no credential for the mechanism. */
 const struct scram_credential *access_credential(const struct access *a, struct slice user,
@@ -51,7 +58,7 @@ const struct acl_set *access_acls(const struct access *a);
 const struct quota_table *access_quotas(const struct access *a);
 bool access_is_revoked(const struct access *a, const uint8_t fingerprint[ACCESS_FINGERPRINT_BYTES]);
 
-/* All rows in order, for listing. */
+/* All rows in order, for listing. After a change, the first call of these three visits every row. */
 const struct access_tables *access_rows(const struct access *a);
 /* The tables as the metadata image carries them. They include the SCRAM keys. */
 struct slice access_encoded(const struct access *a);

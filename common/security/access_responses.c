@@ -22,18 +22,15 @@ static bool is_same_pattern(const struct acl_binding *a, const struct acl_bindin
 static bool list_acls(const struct acl_set *acls, const struct acl_filter *filter,
                       struct arena *arena, struct describe_acls_resource_array *out)
 {
-    uint32_t n = 0;
-    for (size_t i = 0; i < acl_set_count(acls); i++)
-        n += acl_filter_matches(filter, acl_set_at(acls, i));
+    uint32_t n = (uint32_t)acl_set_count_matches(acls, filter);
     struct describe_acls_entry_array entries;
     if (!describe_acls_entry_array_init(&entries, arena, n) ||
         !describe_acls_resource_array_init(out, arena, n))
         return false;
     out->n = entries.n = 0;
     const struct acl_binding *previous = NULL;
-    for (size_t i = 0; i < acl_set_count(acls); i++) {
-        const struct acl_binding *acl = acl_set_at(acls, i);
-        if (!acl_filter_matches(filter, acl)) continue;
+    struct acl_cursor cursor = acl_set_select(acls, filter);
+    for (const struct acl_binding *acl; (acl = acl_cursor_next(&cursor)) != NULL;) {
         if (previous == NULL || !is_same_pattern(previous, acl))
             out->at[out->n++] = (struct describe_acls_resource){
                 .type = (int8_t)acl->resource_type,

@@ -1,8 +1,7 @@
 /* Kafka's ACL model: bindings, filters, and an indexed set that decides requests the way Kafka's
  * StandardAuthorizer does. Super users and the audit mode are in authorizer.h.
  *
- * Everything here is pure. A set is immutable, so any thread may build or read one. The numbers of
- * the enums are those of Kafka's protocol. */
+ * Everything here is pure. The numbers of the enums are those of Kafka's protocol. */
 #ifndef FLOTILLA_SECURITY_ACL_H
 #define FLOTILLA_SECURITY_ACL_H
 
@@ -120,7 +119,7 @@ struct acl_query {
 
 struct acl_decision {
     bool is_allowed;
-    /* The binding that decided, owned by the set. NULL if none matched, which denies. */
+    /* The binding that decided, valid until the set changes. NULL if none matched, which denies. */
     const struct acl_binding *rule;
 };
 
@@ -132,9 +131,26 @@ enum status acl_set_new(const struct acl_binding *bindings, size_t count, struct
                         struct err *err);
 void acl_set_free(struct acl_set *set);
 size_t acl_set_count(const struct acl_set *set);
-/* Bindings are ordered by resource type, name and pattern type, so those of one pattern are
- * adjacent, as a DescribeAcls response needs them. */
-const struct acl_binding *acl_set_at(const struct acl_set *set, size_t i);
+/* Copies bindings that pass acl_binding_check and are not in the set. */
+void acl_set_add(struct acl_set *set, const struct acl_binding *bindings, size_t count);
+/* The binding must be in the set. */
+void acl_set_remove(struct acl_set *set, const struct acl_binding *binding);
+/* How often a binding has been put into an index, which is what changes cost. */
+uint64_t acl_set_indexed_total(const struct acl_set *set);
+
+enum { ACL_SET_LEVELS_MAX = 8 };
+
+/* Visits the bindings that match a filter, ordered by resource type, name and pattern type, so those
+ * of one pattern are adjacent, as a DescribeAcls response needs them. The set must not change. */
+struct acl_cursor {
+    const struct acl_set *set;
+    const struct acl_filter *filter;
+    size_t at[ACL_SET_LEVELS_MAX], end[ACL_SET_LEVELS_MAX];
+};
+struct acl_cursor acl_set_select(const struct acl_set *set, const struct acl_filter *filter);
+/* NULL at the end. */
+const struct acl_binding *acl_cursor_next(struct acl_cursor *cursor);
+size_t acl_set_count_matches(const struct acl_set *set, const struct acl_filter *filter);
 
 /* A matching Deny wins over any Allow. An Allow of Read, Write, Delete or Alter also allows
  * Describe, and an Allow of AlterConfigs also allows DescribeConfigs. A Deny implies nothing. */

@@ -7,9 +7,15 @@
  * Within a scope, the patterns of each resource type are sorted by name, and each points to the
  * longest prefixed pattern that its own name begins with. Every name that sorts between a prefix
  * and a resource's name begins with that prefix. So one binary search, followed by those pointers,
- * finds all patterns that apply to the resource. */
+ * finds all patterns that apply to the resource.
+ *
+ * Such an index cannot grow, so a set has a few of them, called levels, and a query visits each. New
+ * bindings form a new level, together with the last levels unless those are much larger. A binding is
+ * thus indexed again only a logarithmic number of times. A removed binding stays in its level without
+ * any operation, until half of that level has been removed. */
 #include <stdlib.h>
 
+#include "common/base/array.h"
 #include "common/base/assert.h"
 #include "common/base/hash_table.h"
 #include "common/security/acl.h"
@@ -51,9 +57,10 @@ struct subject {
     UT_hash_handle hh; /* keyed by the principal */
 };
 
-struct acl_set {
+struct level {
     struct acl_binding *bindings;
-    size_t count;
+    uint32_t *rule_of; /* by binding: its position in `rules` */
+    size_t count, removed_n;
     uint8_t *texts; /* the bytes of every slice in bindings */
     struct rule *rules;
     struct pattern *patterns;
@@ -64,7 +71,19 @@ struct acl_set {
     const struct subject *any_user;
 };
 
-enum { SCOPES_PER_QUERY = 6 };
+struct acl_set {
+    struct level *levels[ACL_SET_LEVELS_MAX]; /* the oldest and largest first */
+    size_t levels_n;
+    uint64_t indexed_total;
+};
+
+enum {
+    SCOPES_PER_QUERY = 6,
+    /* A level is left alone if it has more than LEVEL_BINDINGS_MIN, and more than LEVEL_RATIO times
+     * the bindings of the new one. */
+    LEVEL_BINDINGS_MIN = 32,
+    LEVEL_RATIO = 8,
+};
 
 static bool begins_with(struct slice name, struct slice prefix)
 {
@@ -112,11 +131,11 @@ static void *zeroed(size_t count, size_t size)
     return memory;
 }
 
-static void sort_bindings(struct acl_set *set, const struct acl_binding *bindings)
+static void sort_bindings(struct level *level, const struct acl_binding *bindings)
 {
-    set->bindings = zeroed(set->count, sizeof *set->bindings);
-    for (size_t i = 0; i < set->count; i++) set->bindings[i] = bindings[i];
-    qsort(set->bindings, set->count, sizeof *set->bindings, compare_bindings);
+    level->bindings = zeroed(level->count, sizeof *level->bindings);
+    for (size_t i = 0; i < level->count; i++) level->bindings[i] = bindings[i];
+    qsort(level->bindings, level->count, sizeof *level->bindings, compare_bindings);
 }
 
 static uint16_t operations_of(const struct acl_binding *binding)
@@ -133,19 +152,22 @@ static uint16_t operations_of(const struct acl_binding *binding)
     return (uint16_t)operations;
 }
 
-static void sort_rules(struct acl_set *set)
+static void sort_rules(struct level *level)
 {
-    set->rules = zeroed(set->count, sizeof *set->rules);
-    for (size_t i = 0; i < set->count; i++) {
-        struct rule *rule = &set->rules[i];
+    level->rules = zeroed(level->count, sizeof *level->rules);
+    for (size_t i = 0; i < level->count; i++) {
+        struct rule *rule = &level->rules[i];
         struct env_ip host;
-        rule->binding = &set->bindings[i];
+        rule->binding = &level->bindings[i];
         rule->operations = operations_of(rule->binding);
         rule->allows = rule->binding->permission == ACL_PERMISSION_ALLOW;
         rule->is_any_host = !acl_host_parse(rule->binding->host, &host);
         if (!rule->is_any_host) rule->host = host;
     }
-    qsort(set->rules, set->count, sizeof *set->rules, compare_rules);
+    qsort(level->rules, level->count, sizeof *level->rules, compare_rules);
+    level->rule_of = zeroed(level->count, sizeof *level->rule_of);
+    for (uint32_t i = 0; i < level->count; i++)
+        level->rule_of[level->rules[i].binding - level->bindings] = i;
 }
 
 /* Shares the bytes of `previous` if they are the same. */
@@ -161,17 +183,17 @@ static void copy_text(struct slice *text, struct slice previous, uint8_t **to)
 }
 
 /* In the order of the rules, so that the texts that one decision compares are close together. */
-static void copy_texts(struct acl_set *set)
+static void copy_texts(struct level *level)
 {
     size_t text_bytes = 0;
-    for (size_t i = 0; i < set->count; i++) {
-        const struct acl_binding *b = &set->bindings[i];
+    for (size_t i = 0; i < level->count; i++) {
+        const struct acl_binding *b = &level->bindings[i];
         text_bytes += b->principal.n + b->host.n + b->resource_name.n;
     }
-    uint8_t *next = set->texts = zeroed(text_bytes, 1);
+    uint8_t *next = level->texts = zeroed(text_bytes, 1);
     struct acl_binding previous = { .principal = SLICE_NULL };
-    for (size_t i = 0; i < set->count; i++) {
-        struct acl_binding *b = set->rules[i].binding;
+    for (size_t i = 0; i < level->count; i++) {
+        struct acl_binding *b = level->rules[i].binding;
         copy_text(&b->principal, previous.principal, &next);
         copy_text(&b->host, previous.host, &next);
         copy_text(&b->resource_name, previous.resource_name, &next);
@@ -179,17 +201,17 @@ static void copy_texts(struct acl_set *set)
     }
 }
 
-static struct scope *add_scope(struct acl_set *set, const struct rule *rule)
+static struct scope *add_scope(struct level *level, const struct rule *rule)
 {
     struct slice principal = rule->binding->principal;
     struct subject *subject;
-    HASH_FIND(hh, set->by_principal, principal.at, principal.n, subject);
+    HASH_FIND(hh, level->by_principal, principal.at, principal.n, subject);
     if (subject == NULL) {
-        subject = &set->subjects[set->subjects_n++];
-        HASH_ADD_KEYPTR(hh, set->by_principal, principal.at, principal.n, subject);
-        if (slice_equal_text(principal, ACL_ANY_USER)) set->any_user = subject;
+        subject = &level->subjects[level->subjects_n++];
+        HASH_ADD_KEYPTR(hh, level->by_principal, principal.at, principal.n, subject);
+        if (slice_equal_text(principal, ACL_ANY_USER)) level->any_user = subject;
     }
-    struct scope *scope = &set->scopes[set->scopes_n++];
+    struct scope *scope = &level->scopes[level->scopes_n++];
     scope->host = rule->host;
     if (rule->is_any_host)
         subject->any_host = scope;
@@ -206,12 +228,12 @@ static const struct pattern *longest_prefix(const struct pattern *before, struct
     return before;
 }
 
-static struct pattern *add_pattern(struct acl_set *set, struct scope *scope,
+static struct pattern *add_pattern(struct level *level, struct scope *scope,
                                    const struct rule *rule)
 {
     const struct acl_binding *binding = rule->binding;
     struct pattern_list *list = &scope->by_type[binding->resource_type - ACL_RESOURCE_TOPIC];
-    struct pattern *pattern = &set->patterns[set->patterns_n++];
+    struct pattern *pattern = &level->patterns[level->patterns_n++];
     *pattern = (struct pattern){
         .name = binding->resource_name,
         .is_prefixed = binding->pattern_type == ACL_PATTERN_PREFIXED,
@@ -224,30 +246,120 @@ static struct pattern *add_pattern(struct acl_set *set, struct scope *scope,
     return pattern;
 }
 
-static bool begins_scope(const struct acl_set *set, size_t i)
+static bool begins_scope(const struct level *level, size_t i)
 {
-    return i == 0 || compare_scopes(&set->rules[i - 1], &set->rules[i]) != 0;
+    return i == 0 || compare_scopes(&level->rules[i - 1], &level->rules[i]) != 0;
 }
 
-static void build_index(struct acl_set *set)
+static void build_index(struct level *level)
 {
     size_t scopes_n = 0;
-    for (size_t i = 0; i < set->count; i++) scopes_n += begins_scope(set, i);
-    set->scopes = zeroed(scopes_n, sizeof *set->scopes);
-    set->subjects = zeroed(scopes_n, sizeof *set->subjects);
-    set->patterns = zeroed(set->count, sizeof *set->patterns);
+    for (size_t i = 0; i < level->count; i++) scopes_n += begins_scope(level, i);
+    level->scopes = zeroed(scopes_n, sizeof *level->scopes);
+    level->subjects = zeroed(scopes_n, sizeof *level->subjects);
+    level->patterns = zeroed(level->count, sizeof *level->patterns);
     struct scope *scope = NULL;
     struct pattern *pattern = NULL;
-    for (size_t i = 0; i < set->count; i++) {
-        const struct rule *rule = &set->rules[i];
-        if (scope == NULL || begins_scope(set, i)) {
-            scope = add_scope(set, rule);
+    for (size_t i = 0; i < level->count; i++) {
+        const struct rule *rule = &level->rules[i];
+        if (scope == NULL || begins_scope(level, i)) {
+            scope = add_scope(level, rule);
             pattern = NULL;
         }
         if (pattern == NULL || compare_patterns(pattern->rules->binding, rule->binding) != 0)
-            pattern = add_pattern(set, scope, rule);
+            pattern = add_pattern(level, scope, rule);
         pattern->rules_n++;
     }
+}
+
+static struct level *level_new(const struct acl_binding *bindings, size_t count)
+{
+    struct level *level = calloc(1, sizeof *level);
+    ASSERT(level != NULL);
+    level->count = count;
+    sort_bindings(level, bindings);
+    sort_rules(level);
+    copy_texts(level);
+    build_index(level);
+    return level;
+}
+
+static void level_free(struct level *level)
+{
+    for (size_t i = 0; i < level->subjects_n; i++) HASH_CLEAR(hh, level->subjects[i].by_host);
+    HASH_CLEAR(hh, level->by_principal);
+    free(level->subjects);
+    free(level->scopes);
+    free(level->patterns);
+    free(level->rules);
+    free(level->texts);
+    free(level->rule_of);
+    free(level->bindings);
+    free(level);
+}
+
+/* ---- changing ---- */
+
+static bool is_removed(const struct level *level, size_t i)
+{
+    return level->rules[level->rule_of[i]].operations == 0;
+}
+
+/* Replaces the levels from `first` on by one, which also gets the added bindings. */
+static void merge_levels(struct acl_set *set, size_t first, const struct acl_binding *added,
+                         size_t added_n)
+{
+    ARRAY_OF(struct acl_binding) all = { 0 };
+    for (size_t l = first; l < set->levels_n; l++)
+        for (size_t i = 0; i < set->levels[l]->count; i++)
+            if (!is_removed(set->levels[l], i)) ARRAY_APPEND(&all, set->levels[l]->bindings[i]);
+    for (size_t i = 0; i < added_n; i++) ARRAY_APPEND(&all, added[i]);
+    struct level *merged = all.n > 0 ? level_new(all.at, all.n) : NULL;
+    while (set->levels_n > first) level_free(set->levels[--set->levels_n]);
+    if (merged != NULL) set->levels[set->levels_n++] = merged;
+    set->indexed_total += all.n;
+    ARRAY_FREE(&all);
+}
+
+void acl_set_add(struct acl_set *set, const struct acl_binding *bindings, size_t count)
+{
+    if (count == 0) return;
+    size_t first = set->levels_n;
+    for (size_t merged_n = count; first > 0; merged_n += set->levels[--first]->count) {
+        size_t n = set->levels[first - 1]->count;
+        if (first < ACL_SET_LEVELS_MAX && n > LEVEL_BINDINGS_MIN && n > LEVEL_RATIO * merged_n)
+            break;
+    }
+    merge_levels(set, first, bindings, count);
+}
+
+/* How many of the level's bindings come before the key. */
+static size_t count_before(const struct level *level, const struct acl_binding *key)
+{
+    size_t low = 0, high = level->count;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (compare_bindings(&level->bindings[middle], key) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+void acl_set_remove(struct acl_set *set, const struct acl_binding *binding)
+{
+    for (size_t l = 0; l < set->levels_n; l++) {
+        struct level *level = set->levels[l];
+        size_t i = count_before(level, binding);
+        if (i == level->count || compare_bindings(&level->bindings[i], binding) != 0 ||
+            is_removed(level, i))
+            continue;
+        level->rules[level->rule_of[i]].operations = 0;
+        if (++level->removed_n > level->count / 2) merge_levels(set, l, NULL, 0);
+        return;
+    }
+    UNREACHABLE();
 }
 
 enum status acl_set_new(const struct acl_binding *bindings, size_t count, struct acl_set **out,
@@ -258,47 +370,93 @@ enum status acl_set_new(const struct acl_binding *bindings, size_t count, struct
         err_wrap(err, "ACL %zu", i + 1);
         return STATUS_INVALID;
     }
-    struct acl_set *set = calloc(1, sizeof *set);
-    ASSERT(set != NULL);
-    set->count = count;
-    sort_bindings(set, bindings);
-    sort_rules(set);
-    copy_texts(set);
-    build_index(set);
-    *out = set;
+    *out = calloc(1, sizeof **out);
+    ASSERT(*out != NULL);
+    acl_set_add(*out, bindings, count);
     return STATUS_OK;
 }
 
 void acl_set_free(struct acl_set *set)
 {
     if (set == NULL) return;
-    for (size_t i = 0; i < set->subjects_n; i++) HASH_CLEAR(hh, set->subjects[i].by_host);
-    HASH_CLEAR(hh, set->by_principal);
-    free(set->subjects);
-    free(set->scopes);
-    free(set->patterns);
-    free(set->rules);
-    free(set->texts);
-    free(set->bindings);
+    for (size_t l = 0; l < set->levels_n; l++) level_free(set->levels[l]);
     free(set);
+}
+
+uint64_t acl_set_indexed_total(const struct acl_set *set)
+{
+    return set->indexed_total;
+}
+
+/* ---- listing ---- */
+
+static size_t levels_of(const struct acl_set *set)
+{
+    return set != NULL ? set->levels_n : 0;
 }
 
 size_t acl_set_count(const struct acl_set *set)
 {
-    return set != NULL ? set->count : 0;
+    size_t count = 0;
+    for (size_t l = 0; l < levels_of(set); l++)
+        count += set->levels[l]->count - set->levels[l]->removed_n;
+    return count;
 }
 
-const struct acl_binding *acl_set_at(const struct acl_set *set, size_t i)
+struct acl_cursor acl_set_select(const struct acl_set *set, const struct acl_filter *filter)
 {
-    ASSERT(i < acl_set_count(set));
-    return &set->bindings[i];
+    struct acl_cursor cursor = { .set = set, .filter = filter };
+    bool has_one_name = filter->resource_type != ACL_RESOURCE_ANY &&
+                        !slice_is_null(filter->resource_name) &&
+                        filter->pattern_type != ACL_PATTERN_MATCH;
+    /* Higher pattern types come first, so these two enclose all bindings of that name. */
+    struct acl_binding first = { filter->resource_type, filter->resource_name,
+                                 .pattern_type = ACL_PATTERN_END };
+    struct acl_binding last = { filter->resource_type, filter->resource_name,
+                                .pattern_type = ACL_PATTERN_ANY };
+    for (size_t l = 0; l < levels_of(set); l++) {
+        cursor.at[l] = has_one_name ? count_before(set->levels[l], &first) : 0;
+        cursor.end[l] = has_one_name ? count_before(set->levels[l], &last) : set->levels[l]->count;
+    }
+    return cursor;
+}
+
+static const struct acl_binding *next_in_level(struct acl_cursor *cursor, size_t l)
+{
+    const struct level *level = cursor->set->levels[l];
+    for (size_t *at = &cursor->at[l]; *at < cursor->end[l]; ++*at)
+        if (acl_filter_matches(cursor->filter, &level->bindings[*at]) && !is_removed(level, *at))
+            return &level->bindings[*at];
+    return NULL;
+}
+
+const struct acl_binding *acl_cursor_next(struct acl_cursor *cursor)
+{
+    const struct acl_binding *first = NULL;
+    size_t first_level = 0;
+    for (size_t l = 0; l < levels_of(cursor->set); l++) {
+        const struct acl_binding *next = next_in_level(cursor, l);
+        if (next == NULL || (first != NULL && compare_bindings(first, next) <= 0)) continue;
+        first = next;
+        first_level = l;
+    }
+    if (first != NULL) cursor->at[first_level]++;
+    return first;
+}
+
+size_t acl_set_count_matches(const struct acl_set *set, const struct acl_filter *filter)
+{
+    size_t count = 0;
+    struct acl_cursor cursor = acl_set_select(set, filter);
+    while (acl_cursor_next(&cursor) != NULL) count++;
+    return count;
 }
 
 /* ---- deciding ---- */
 
 /* The patterns that a query has to consider. */
 struct candidates {
-    const struct pattern_list *lists[SCOPES_PER_QUERY];
+    const struct pattern_list *lists[SCOPES_PER_QUERY * ACL_SET_LEVELS_MAX];
     size_t n;
 };
 
@@ -313,23 +471,26 @@ static void add_candidates(struct candidates *found, const struct subject *subje
     if (subject->any_host != NULL) found->lists[found->n++] = &subject->any_host->by_type[type];
 }
 
-static struct candidates find_candidates(const struct acl_set *set, const struct acl_query *query)
+static void find_candidates(const struct acl_set *set, const struct acl_query *query,
+                            struct candidates *found)
 {
     ASSERT(query->resource_type >= ACL_RESOURCE_TOPIC && query->resource_type < ACL_RESOURCE_END);
     ASSERT(query->operation > ACL_OP_ALL && query->operation < ACL_OP_END);
-    struct candidates found = { .n = 0 };
-    if (set == NULL || query->principal.n == 0) return found;
-    const struct subject *subject;
-    HASH_FIND(hh, set->by_principal, query->principal.at, query->principal.n, subject);
-    add_candidates(&found, subject, query);
+    found->n = 0;
+    if (query->principal.n == 0) return;
     char storage[PRINCIPAL_TEXT_SIZE];
     struct slice former = distinguished_name_former(query->principal, storage);
-    if (former.n > 0) {
-        HASH_FIND(hh, set->by_principal, former.at, former.n, subject);
-        add_candidates(&found, subject, query);
+    for (size_t l = 0; l < levels_of(set); l++) {
+        const struct level *level = set->levels[l];
+        const struct subject *subject;
+        HASH_FIND(hh, level->by_principal, query->principal.at, query->principal.n, subject);
+        add_candidates(found, subject, query);
+        if (former.n > 0) {
+            HASH_FIND(hh, level->by_principal, former.at, former.n, subject);
+            add_candidates(found, subject, query);
+        }
+        add_candidates(found, level->any_user, query);
     }
-    add_candidates(&found, set->any_user, query);
-    return found;
 }
 
 /* The first Deny stays the deciding rule. Until then, the first Allow does. */
@@ -376,13 +537,15 @@ static struct acl_decision decide(const struct candidates *found, enum acl_opera
 
 struct acl_decision acl_set_decide(const struct acl_set *set, const struct acl_query *query)
 {
-    struct candidates found = find_candidates(set, query);
+    struct candidates found;
+    find_candidates(set, query, &found);
     return decide(&found, query->operation, query->resource_name, ACL_PATTERN_LITERAL);
 }
 
 struct acl_decision acl_set_decide_any(const struct acl_set *set, const struct acl_query *query)
 {
-    struct candidates found = find_candidates(set, query);
+    struct candidates found;
+    find_candidates(set, query, &found);
     /* Only the wildcard applies to the empty prefix, and it settles the question either way. */
     struct acl_decision decision =
         decide(&found, query->operation, slice_of_text(""), ACL_PATTERN_PREFIXED);

@@ -97,9 +97,8 @@ struct quota_table *quota_table_new(void)
     return table;
 }
 
-void quota_table_free(struct quota_table *table)
+void quota_table_clear(struct quota_table *table)
 {
-    if (table == NULL) return;
     struct row *row = table->rows;
     HASH_CLEAR(hh, table->rows);
     while (row != NULL) {
@@ -107,6 +106,13 @@ void quota_table_free(struct quota_table *table)
         free(row);
         row = next;
     }
+    memset(table->shapes, 0, sizeof table->shapes);
+}
+
+void quota_table_free(struct quota_table *table)
+{
+    if (table == NULL) return;
+    quota_table_clear(table);
     free(table);
 }
 

@@ -47,6 +47,7 @@ struct quota_table;
 
 struct quota_table *quota_table_new(void);
 void quota_table_free(struct quota_table *table);
+void quota_table_clear(struct quota_table *table);
 /* Copies the names. Ignores a row that fails one of the checks above. */
 void quota_table_set(struct quota_table *table, const struct quota_entity *entity,
                      enum quota_kind kind, double value);

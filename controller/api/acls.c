@@ -194,19 +194,16 @@ static bool plan_filter(struct deletion *x, const struct acl_set *acls, uint32_t
         fail_filter(result, admin_fail(c, KAFKA_INVALID_REQUEST, "%s", err.text));
         return true;
     }
-    uint32_t n = 0;
-    for (size_t i = 0; i < acl_set_count(acls); i++)
-        n += acl_filter_matches(&filter, acl_set_at(acls, i));
+    uint32_t n = (uint32_t)acl_set_count_matches(acls, &filter);
     struct admin_outcome refusal = access_check_count(c, admin_fine(), (uint64_t)x->rows.n + n);
     if (refusal.code != 0) {
         fail_filter(result, refusal);
         return true;
     }
     if (!delete_acls_match_array_init(&result->matches, c->arena, n)) return false;
-    for (uint32_t i = 0, found = 0; found < n; i++)
-        if (acl_filter_matches(&filter, acl_set_at(acls, i)) &&
-            !add_match(x, acl_set_at(acls, i), &result->matches.at[found++]))
-            return false;
+    struct acl_cursor cursor = acl_set_select(acls, &filter);
+    for (uint32_t i = 0; i < n; i++)
+        if (!add_match(x, acl_cursor_next(&cursor), &result->matches.at[i])) return false;
     return true;
 }
 

@@ -14,14 +14,15 @@
  * Who is alive is known by sessions alone and has no version in the tables: what was told last on a
  * connection is remembered with it, and brokers are told again when it has changed.
  *
- * The access tables go only to brokers, as a whole, whenever the broker's version is not ours. So do
- * the mirrors, whenever one has changed. */
+ * The access tables go only to brokers, whenever the broker's version is not ours, and as deltas if
+ * the store still has those. Brokers also get all mirrors whenever one has changed. */
 #include <stdlib.h>
 
 #include "common/base/assert.h"
 #include "common/net/allow.h"
 #include "common/security/access.h"
 #include "controller/api/handlers.h"
+#include "controller/state/access_deltas.h"
 #include "controller/state/group_configs.h"
 #include "controller/state/image.h"
 #include "controller/state/query.h"
@@ -166,7 +167,13 @@ static bool needs_access(const struct watch *w)
 static struct buf *add_access(const struct watch *w, struct cluster_image *image)
 {
     if (!needs_access(w)) return NULL;
-    const struct access *access = store_access(metadata_group_store(w->controller->metadata));
+    struct store *store = metadata_group_store(w->controller->metadata);
+    struct access_receiver receiver = { w->q.access_version, w->q.lacks_credentials,
+                                        may_have_credentials(w->request->caller) };
+    if (!image->is_full)
+        image->access_deltas = access_deltas_for(store, receiver, &w->request->arena);
+    if (!slice_is_null(image->access_deltas)) return NULL;
+    const struct access *access = store_access(store);
     if (may_have_credentials(w->request->caller) || access_version(access) == 0) {
         image->access = access_encoded(access);
         return NULL;

@@ -33,6 +33,7 @@ struct controller {
     struct mirroring *mirroring;
     struct quorum *quorum;
     struct access *access;         /* the reference that the service borrows */
+    uint64_t access_version;       /* when the service was last told of it */
     struct page_scrub *page_scrub; /* the log is scrubbed by the raft host */
     struct allow *allow;           /* the configured list */
     struct allow *controllers;     /* addresses of controllers, configured and members */

@@ -15,6 +15,34 @@ static bool has_room(uint32_t deletions, uint32_t creations)
     return deletions + creations < ACCESS_PLAN_CHANGES_MAX;
 }
 
+static bool copy_text(struct arena *a, struct slice *text)
+{
+    if (text->n == 0) {
+        *text = slice_of_text("");
+        return true;
+    }
+    *text = arena_slice(a, *text);
+    return !slice_is_null(*text);
+}
+
+static bool copy_acl_texts(struct arena *a, struct stored_acl_array *rows)
+{
+    for (struct stored_acl *row = rows->at; row < rows->at + rows->n; row++)
+        if (!copy_text(a, &row->resource_name) || !copy_text(a, &row->principal) ||
+            !copy_text(a, &row->host) || !copy_text(a, &row->mirror))
+            return false;
+    return true;
+}
+
+static bool copy_quota_texts(struct arena *a, struct stored_quota_array *rows)
+{
+    for (struct stored_quota *row = rows->at; row < rows->at + rows->n; row++)
+        if (!copy_text(a, &row->user) || !copy_text(a, &row->client_id) ||
+            !copy_text(a, &row->ip) || !copy_text(a, &row->key) || !copy_text(a, &row->mirror))
+            return false;
+    return true;
+}
+
 /* Creates the ACLs that have one permission, and deletes those that have the other. */
 static void plan_acl_pass(struct slice mirror, const struct stored_acl_array *source,
                           const struct stored_acl_array *local, enum acl_permission created,
@@ -44,7 +72,7 @@ bool access_plan_acls(struct slice mirror, const struct stored_acl_array *source
     out->deletions.n = out->creations.n = 0;
     plan_acl_pass(mirror, source, local, ACL_PERMISSION_DENY, out);
     plan_acl_pass(mirror, source, local, ACL_PERMISSION_ALLOW, out);
-    return true;
+    return copy_acl_texts(a, &out->deletions);
 }
 
 static const struct stored_quota *find_quota(const struct stored_quota_array *rows,
@@ -75,5 +103,5 @@ bool access_plan_quotas(struct slice mirror, const struct stored_quota_array *so
         else if (has_room(out->deletions.n, out->upsertions.n))
             out->upsertions.at[out->upsertions.n++] = row;
     }
-    return true;
+    return copy_quota_texts(a, &out->deletions);
 }

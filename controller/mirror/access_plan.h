@@ -1,7 +1,8 @@
 /* Decides how a mirror changes the ACLs and quotas. Everything is pure.
  *
  * A mirror deletes and overwrites only rows that carry its name. Both lists are in the order of the
- * tables. The functions return false if the arena is full. */
+ * tables. A plan borrows nothing from `local`, because applying it frees the rows that it deletes. The
+ * functions return false if the arena is full. */
 #ifndef FLOTILLA_CONTROLLER_MIRROR_ACCESS_PLAN_H
 #define FLOTILLA_CONTROLLER_MIRROR_ACCESS_PLAN_H
 

@@ -25,7 +25,6 @@ struct access_sync {
     bool has_changed, is_incomplete;
     struct text_list notes;
     struct arena arena;
-    struct access *local; /* the tables that `command` borrows from */
     struct describe_acls_request acls_request;
     struct describe_client_quotas_request quotas_request;
     struct kafka_call call;
@@ -48,7 +47,6 @@ void access_sync_free(struct access_sync *s)
 {
     if (s->is_proposing) command_forget(&s->op);
     text_list_clear(&s->notes);
-    access_unref(s->local);
     arena_close(&s->arena);
     free(s);
 }
@@ -73,17 +71,13 @@ static void finish(struct access_sync *s)
     text_list_clear(&w->access_notes);
     w->access_notes = s->notes;
     s->notes = (struct text_list){ 0 };
-    access_unref(s->local);
-    s->local = NULL;
     arena_close(&s->arena);
     mirroring_step_soon(w->all);
 }
 
 static const struct access_tables *local_tables(struct access_sync *s)
 {
-    access_unref(s->local);
-    s->local = access_ref(store_access(mirror_watch_store(s->watch)));
-    return access_rows(s->local);
+    return access_rows(store_access(mirror_watch_store(s->watch)));
 }
 
 static void start_listing(struct access_sync *s, int16_t api_key, const void *request,

@@ -4,6 +4,7 @@
  * earlier commands, so they are checked here. A command that changes no row leaves the version
  * alone, and brokers receive nothing. */
 #include "common/base/limits.h"
+#include "controller/state/access_deltas.h"
 #include "controller/state/apply_mirrors.h"
 
 static bool need_level_2(struct applying *a)
@@ -32,6 +33,15 @@ static void need_at_most(struct applying *a, const char *literal, int64_t limit,
         reject(a, STATUS_INVALID, KAFKA_POLICY_VIOLATION,
                "The cluster would have %lld %s, but the limit is %lld. Nothing was changed.",
                (long long)n, what, (long long)limit);
+}
+
+/* Counting a table takes long, and is needed only if the new rows may take it over its limit. Without
+ * known totals, every limit counts as reached. */
+static struct access_totals totals_before(const struct applying *a)
+{
+    const struct access *access = store_access_if_current(a->s);
+    return access != NULL ? access_totals(access)
+                          : (struct access_totals){ INT64_MAX, INT64_MAX, INT64_MAX };
 }
 
 /* ---- users ---- */
@@ -102,7 +112,8 @@ void apply_alter_credentials(struct applying *a, const struct metadata_command_a
     struct sql q = sql_begin(a->s, "UPDATE access_state SET secret = ? WHERE length(secret) = 0");
     sql_bind_blob(&q, x->secret);
     sql_run(&q);
-    need_at_most(a, "SELECT count(DISTINCT user) FROM scram_credentials", LIMIT_USERS, "users");
+    if (totals_before(a).users + x->upsertions.n > LIMIT_USERS)
+        need_at_most(a, "SELECT count(DISTINCT user) FROM scram_credentials", LIMIT_USERS, "users");
     touch_access(a);
 }
 
@@ -132,23 +143,12 @@ static bool may_delete(struct applying *a, struct sql *take_q, struct slice mirr
 
 /* ---- ACLs ---- */
 
-static void bind_acl(struct sql *q, const struct stored_acl *row)
-{
-    sql_bind_int(q, row->resource_type);
-    sql_bind_text(q, row->resource_name);
-    sql_bind_int(q, row->pattern_type);
-    sql_bind_text(q, row->principal);
-    sql_bind_text(q, row->host);
-    sql_bind_int(q, row->operation);
-    sql_bind_int(q, row->permission);
-}
-
 static bool may_delete_acl(struct applying *a, const struct stored_acl *row)
 {
     struct sql q = sql_begin(a->s, "SELECT mirror FROM acls WHERE resource_type = ?"
                                    " AND resource_name = ? AND pattern_type = ? AND principal = ?"
                                    " AND host = ? AND operation = ? AND permission = ?");
-    bind_acl(&q, row);
+    access_bind_acl(&q, row);
     return may_delete(a, &q, row->mirror);
 }
 
@@ -158,7 +158,7 @@ static int delete_acl(struct applying *a, const struct stored_acl *row)
     struct sql q = sql_begin(a->s, "DELETE FROM acls WHERE resource_type = ? AND resource_name = ?"
                                    " AND pattern_type = ? AND principal = ? AND host = ?"
                                    " AND operation = ? AND permission = ?");
-    bind_acl(&q, row);
+    access_bind_acl(&q, row);
     return sql_run(&q);
 }
 
@@ -171,10 +171,22 @@ static int put_acl(struct applying *a, const struct stored_acl *row)
                               " ON CONFLICT DO UPDATE SET changed_by = ?8, mirror = ''"
                               " WHERE ?9 = '' AND mirror != ''")
             : sql_begin(a->s, "INSERT OR IGNORE INTO acls VALUES (?, ?, ?, ?, ?, ?, ?, ?)");
-    bind_acl(&q, row);
+    access_bind_acl(&q, row);
     sql_bind_text(&q, a->principal);
     if (has_marks(a)) sql_bind_text(&q, row->mirror);
     return sql_run(&q);
+}
+
+static void need_room_for_acls(struct applying *a, const struct stored_acl_array *creations)
+{
+    struct access_totals at_most = totals_before(a);
+    for (uint32_t i = 0; i < creations->n; i++)
+        at_most.acl_names_bytes += creations->at[i].resource_name.n + creations->at[i].principal.n;
+    if (at_most.acls + creations->n > LIMIT_ACLS)
+        need_at_most(a, "SELECT count(*) FROM acls", LIMIT_ACLS, "ACLs");
+    if (at_most.acl_names_bytes > LIMIT_ACL_NAMES_BYTES)
+        need_at_most(a, "SELECT sum(length(CAST(resource_name || principal AS BLOB))) FROM acls",
+                     LIMIT_ACL_NAMES_BYTES, "bytes of resource names and principals in ACLs");
 }
 
 void apply_alter_acls(struct applying *a, const struct metadata_command_alter_acls *x)
@@ -183,33 +195,18 @@ void apply_alter_acls(struct applying *a, const struct metadata_command_alter_ac
     int deleted = 0, created = 0;
     for (uint32_t i = 0; i < x->deletions.n; i++) deleted += delete_acl(a, &x->deletions.at[i]);
     for (uint32_t i = 0; i < x->creations.n; i++) created += put_acl(a, &x->creations.at[i]);
-    if (created > 0) {
-        need_at_most(a, "SELECT count(*) FROM acls", LIMIT_ACLS, "ACLs");
-        need_at_most(a, "SELECT sum(length(CAST(resource_name || principal AS BLOB))) FROM acls",
-                     LIMIT_ACL_NAMES_BYTES, "bytes of resource names and principals in ACLs");
-    }
+    if (created > 0) need_room_for_acls(a, &x->creations);
     if (deleted + created > 0) touch_access(a);
 }
 
 /* ---- quotas ---- */
-
-static void bind_quota_key(struct sql *q, const struct stored_quota *row)
-{
-    sql_bind_int(q, row->user_match);
-    sql_bind_text(q, row->user);
-    sql_bind_int(q, row->client_id_match);
-    sql_bind_text(q, row->client_id);
-    sql_bind_int(q, row->ip_match);
-    sql_bind_text(q, row->ip);
-    sql_bind_text(q, row->key);
-}
 
 static bool may_delete_quota(struct applying *a, const struct stored_quota *row)
 {
     struct sql q = sql_begin(a->s, "SELECT mirror FROM quotas WHERE user_match = ? AND user = ?"
                                    " AND client_id_match = ? AND client_id = ?"
                                    " AND ip_match = ? AND ip = ? AND key = ?");
-    bind_quota_key(&q, row);
+    access_bind_quota(&q, row);
     return may_delete(a, &q, row->mirror);
 }
 
@@ -219,7 +216,7 @@ static int delete_quota(struct applying *a, const struct stored_quota *row)
     struct sql q = sql_begin(a->s, "DELETE FROM quotas WHERE user_match = ? AND user = ?"
                                    " AND client_id_match = ? AND client_id = ?"
                                    " AND ip_match = ? AND ip = ? AND key = ?");
-    bind_quota_key(&q, row);
+    access_bind_quota(&q, row);
     return sql_run(&q);
 }
 
@@ -232,7 +229,7 @@ static int put_quota(struct applying *a, const struct stored_quota *row)
                               " ON CONFLICT DO UPDATE SET value = ?8, changed_by = ?9, mirror = ?10"
                               " WHERE ?10 = '' OR ?10 = mirror")
             : sql_begin(a->s, "REPLACE INTO quotas VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?)");
-    bind_quota_key(&q, row);
+    access_bind_quota(&q, row);
     sql_bind_real(&q, row->value);
     sql_bind_text(&q, a->principal);
     if (has_marks(a)) sql_bind_text(&q, row->mirror);

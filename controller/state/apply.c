@@ -5,6 +5,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/limits.h"
+#include "controller/state/access_deltas.h"
 #include "controller/state/apply_mirrors.h"
 #include "controller/state/apply_operations.h"
 #include "controller/state/applying.h"
@@ -114,6 +115,7 @@ static enum status apply_decoded(struct store *s, uint64_t index, uint32_t term,
                                  const struct metadata_entry *entry, struct apply_result *out)
 {
     struct applying a = { s, index, out, entry->principal };
+    bool has_access_delta = access_deltas_follow(s, &entry->command);
     begin_result(&a);
     store_begin(s);
     dispatch(&a, &entry->command);
@@ -122,6 +124,7 @@ static enum status apply_decoded(struct store *s, uint64_t index, uint32_t term,
         forget_results(&a);
     }
     enum status status = store_commit(s, index, term);
+    if (status == STATUS_OK && has_access_delta) access_deltas_record(s, &entry->command);
     out->version = s->facts.version;
     return status;
 }

@@ -7,6 +7,7 @@
 #include "common/base/assert.h"
 #include "common/base/limits.h"
 #include "common/security/access.h"
+#include "controller/state/access_deltas.h"
 #include "controller/state/migrations.h"
 
 /* "Flot": tells our databases from others. */
@@ -430,6 +431,7 @@ void store_close(struct store *s)
     if (s == NULL) return;
     store_disconnect(s);
     access_unref(s->access);
+    access_deltas_forget(s);
     touches_reset(&s->touches, 0);
     vfs_free(s->vfs);
     free(s);

@@ -26,8 +26,9 @@ struct store {
     } kept[STATEMENTS_MAX];
     size_t kept_n;
     struct touches touches;
-    struct access *access;           /* see store_access; NULL until it is first needed */
-    uint64_t access_checked_version; /* the metadata version at which it was last up to date */
+    struct access *access;            /* see store_access; NULL until it is first needed */
+    struct kept_delta *access_deltas; /* the newest first; see access_deltas.h */
+    uint64_t access_checked_version;  /* the metadata version at which it was last up to date */
 };
 
 /* ---- transactions: all or nothing, with the applied index ---- */

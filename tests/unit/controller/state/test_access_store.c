@@ -95,10 +95,10 @@ static void assert_all_kept(struct store *s, const struct stored_acl *kept, size
     const struct acl_set *acls = access_acls(access);
     assert_int_equal(acl_set_count(acls), n);
     for (size_t i = 0; i < n; i++) {
-        struct acl_binding wanted = access_acl_from_row(&kept[i]);
-        size_t found = 0;
-        for (size_t j = 0; j < n; j++) found += acl_binding_equal(&wanted, acl_set_at(acls, j));
-        assert_int_equal(found, 1);
+        struct acl_binding b = access_acl_from_row(&kept[i]);
+        struct acl_filter exact = { b.resource_type, b.resource_name, b.pattern_type, b.principal,
+                                    b.host,          b.operation,     b.permission };
+        assert_int_equal(acl_set_count_matches(acls, &exact), 1);
     }
     struct quota quota;
     assert_true(quota_table_find(access_quotas(access), QUOTA_REQUEST_PERCENTAGE,
@@ -156,21 +156,20 @@ static void deleting_one_acl_keeps_the_others_across_restart_snapshot_and_recove
     fixture_close(&f);
 }
 
-static void only_a_real_change_makes_a_new_snapshot_and_the_old_one_stays_intact(void **state)
+static void only_a_real_change_raises_the_version(void **state)
 {
     struct fixture f;
     struct stored_acl acl = acl_of("orders"), another = acl_of("payments");
     begin(&f);
     assert_int_equal(create_acls(&f, &acl, 1), STATUS_OK);
-    struct access *first = access_ref(store_access(f.store));
-    assert_int_equal(access_version(first), f.index);
+    uint64_t first = access_version(store_access(f.store));
+    assert_int_equal(first, f.index);
     assert_int_equal(create_acls(&f, &acl, 1), STATUS_OK);
     assert_int_equal(join(&f, 1), STATUS_OK);
-    assert_ptr_equal(store_access(f.store), first);
+    assert_int_equal(access_version(store_access(f.store)), first);
     assert_int_equal(create_acls(&f, &another, 1), STATUS_OK);
     assert_int_equal(acl_set_count(access_acls(store_access(f.store))), 2);
-    assert_int_equal(acl_set_count(access_acls(first)), 1);
-    access_unref(first);
+    assert_int_equal(access_version(store_access(f.store)), f.index);
     fixture_close(&f);
 }
 
@@ -279,7 +278,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(deleting_one_acl_keeps_the_others_across_restart_snapshot_and_recovery),
-        cmocka_unit_test(only_a_real_change_makes_a_new_snapshot_and_the_old_one_stays_intact),
+        cmocka_unit_test(only_a_real_change_raises_the_version),
         cmocka_unit_test(every_change_is_rejected_below_feature_level_2),
         cmocka_unit_test(a_change_beyond_a_limit_is_rejected_as_a_whole),
         cmocka_unit_test(a_row_records_the_principal_of_its_entry),
