@@ -60,9 +60,10 @@ struct report {
     struct list changed;  /* named by report_note since the last report_fill */
     struct list examined; /* by the last report_fill */
     uint64_t examined_total;
-    uint64_t scanned_ms, scanned_generation; /* of the last put_all */
-    size_t active_n;                         /* examined by the last put_active */
-    uint64_t transaction_timeout_max_ms;     /* 0: not set */
+    uint64_t scanned_ms;                 /* of the last put_all */
+    uint64_t noted_generation;           /* earlier changes of the catalog have been examined */
+    size_t active_n;                     /* examined by the last put_active */
+    uint64_t transaction_timeout_max_ms; /* 0: not set */
     bool needs_full, was_full;
     uint32_t strangers_crc, strangers_crc_filled;
     bool has_strangers, has_strangers_filled;
@@ -345,7 +346,7 @@ static void put_all(struct filling *f)
 {
     struct report *r = f->report;
     r->scanned_ms = f->now_ms;
-    r->scanned_generation = catalog_generation(r->catalog);
+    r->noted_generation = catalog_generation(r->catalog);
     for (struct noted *n = r->noted; n != NULL; n = n->hh.next) examine(r, n);
     catalog_each_hosted(r->catalog, count_hosted, f);
     reserve_replicas(f, f->hosted);
@@ -373,9 +374,21 @@ static bool is_scan_due(const struct filling *f)
 {
     const struct report *r = f->report;
     uint64_t elapsed_s = (f->now_ms - r->scanned_ms) / 1000;
-    return r->scanned_generation != catalog_generation(r->catalog) ||
-           elapsed_s >= HASH_COUNT(r->noted) / SCANNED_PER_SECOND ||
+    return elapsed_s >= HASH_COUNT(r->noted) / SCANNED_PER_SECOND ||
            elapsed_s >= SCAN_INTERVAL_MAX_S;
+}
+
+static void note_changed(void *report, uint64_t raft_group, uint64_t replica_id)
+{
+    report_note(report, raft_group, replica_id);
+}
+
+/* Returns false if only a scan can find the replicas that were added, started, stopped or removed. */
+static bool note_catalog_changes(struct report *r)
+{
+    if (!catalog_each_changed(r->catalog, r->noted_generation, note_changed, r)) return false;
+    r->noted_generation = catalog_generation(r->catalog);
+    return true;
 }
 
 static void note_active(void *report, uint64_t raft_group, uint64_t replica_id)
@@ -469,7 +482,8 @@ void report_fill(struct report *r, enum report_scope scope, struct arena *a,
     ASSERT(f.is_full ||
            list_is_empty(&r->examined)); /* report_told or report_forget came between */
     while (!list_is_empty(&r->examined)) list_pop_front(&r->examined);
-    if (f.is_full || (scope == REPORT_ALL_REPLICAS && is_scan_due(&f)))
+    if (f.is_full ||
+        (scope == REPORT_ALL_REPLICAS && (is_scan_due(&f) || !note_catalog_changes(r))))
         put_all(&f);
     else if (scope == REPORT_ALL_REPLICAS)
         put_active(&f);

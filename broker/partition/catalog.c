@@ -416,6 +416,18 @@ uint64_t catalog_generation(const struct catalog *c)
     return c->generation;
 }
 
+bool catalog_each_changed(const struct catalog *c, uint64_t since_generation,
+                          void (*each)(void *arg, uint64_t raft_group, uint64_t replica_id),
+                          void *arg)
+{
+    if (c->generation - since_generation > CHANGES_KEPT) return false;
+    for (uint64_t g = since_generation; g < c->generation; g++)
+        if (c->changed[g % CHANGES_KEPT].raft_group == 0) return false;
+    for (uint64_t g = since_generation; g < c->generation; g++)
+        each(arg, c->changed[g % CHANGES_KEPT].raft_group, c->changed[g % CHANGES_KEPT].replica_id);
+    return true;
+}
+
 void catalog_each_active(const struct catalog *c, uint64_t recent_ms,
                          void (*each)(void *arg, uint64_t raft_group, uint64_t replica_id),
                          void *arg)

@@ -120,6 +120,8 @@ struct trash {
 
 struct opening;
 
+enum { CHANGES_KEPT = 2048 };
+
 struct catalog {
     struct catalog_opts opts;
     struct env *env;
@@ -127,7 +129,8 @@ struct catalog {
     char data_folder[188], partitions_folder[200], trash_folder[200], refound_folder[200];
     struct uuid cluster_id;
     struct hosting *hostings;
-    uint64_t generation; /* see catalog_generation */
+    uint64_t generation;                      /* see catalog_generation */
+    struct hosting_key changed[CHANGES_KEPT]; /* the replica that ended each recent generation */
     struct hosted_group *groups;
     struct place *places;
     struct topic_ref *topics;

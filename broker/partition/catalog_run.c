@@ -31,6 +31,11 @@ struct hosting *hosting_find(const struct catalog *c, uint64_t raft_group, uint6
     return h;
 }
 
+static void note_change(const struct hosting *h)
+{
+    h->catalog->changed[h->catalog->generation++ % CHANGES_KEPT] = h->key;
+}
+
 struct hosting *hosting_new(struct catalog *c, const struct rlog_id *id)
 {
     struct hosting *h = calloc(1, sizeof *h);
@@ -48,7 +53,7 @@ struct hosting *hosting_new(struct catalog *c, const struct rlog_id *id)
     h->place = place_of(c, id);
     list_push_back(&h->place->hostings, &h->in_place);
     HASH_ADD(hh, c->hostings, key, sizeof h->key, h);
-    c->generation++;
+    note_change(h);
     return h;
 }
 
@@ -63,7 +68,7 @@ void hosting_free(struct hosting *h)
     list_remove(&h->in_place);
     place_drop_if_unused(c, h->place);
     HASH_DEL(c->hostings, h);
-    c->generation++;
+    note_change(h);
     free(h->problem);
     free(h);
 }
@@ -87,7 +92,7 @@ static void hosting_enter(struct hosting *h, enum hosting_state to)
     };
     ASSERT((to_allowed[h->state] >> to & 1u) != 0);
     h->state = to;
-    h->catalog->generation++;
+    note_change(h);
     ASSERT((h->partition != NULL) ==
            (to == HOSTING_STARTING || to == HOSTING_RUNNING || to == HOSTING_STOPPING));
 }
