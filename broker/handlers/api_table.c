@@ -166,8 +166,6 @@ const struct api_row broker_api_table[] = {
           "Read on Topic to list; Write on Topic to commit or cancel"),
     { API_RELAY, API_CONTROLLER, LISTENER_CONTROL, "relay", handle_relay, refuse_relay,
       .rule = "A controller" },
-    { API_MIRROR_REPORT, API_CONTROLLER, LISTENER_CONTROL, "mirror_report", handle_mirror_report,
-      NULL, .rule = "A controller" },
     { API_TOPIC_STATS, API_METADATA_READ, LISTENER_CONTROL, NULL, handle_topic_stats,
       refuse_topic_stats, .rule = "Describe on Cluster" },
     KAFKA(API_DESCRIBE_NODE, API_METADATA_READ, node_handle_describe_node,
@@ -183,6 +181,8 @@ const struct api_row broker_api_table[] = {
     { API_STOP_PARTITION_RAFT_GROUPS, API_CONTROLLER, LISTENER_CONTROL, "stop_raft_group",
       handle_stop_raft_groups, refuse_stops, .rule = "A controller" },
     KAFKA(API_DESCRIBE_MIRRORS, API_METADATA_READ, handle_cluster_status, "Describe on Cluster"),
+    { API_MIRROR_REPORT, API_CONTROLLER, LISTENER_CONTROL, "mirror_report", handle_mirror_report,
+      NULL, .rule = "A controller" },
 };
 
 const size_t broker_api_table_n = sizeof broker_api_table / sizeof *broker_api_table;
