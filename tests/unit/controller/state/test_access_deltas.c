@@ -1,8 +1,9 @@
-/* links: sim */
+/* links: sim controller_mirror */
 #include <stdio.h>
 
 #include "common/base/rng.h"
 #include "common/security/access_rows.h"
+#include "controller/mirror/access_plan.h"
 #include "controller/state/access_deltas.h"
 #include "controller/state/store_private.h"
 #include "tests/unit/controller/state/fixture.h"
@@ -24,17 +25,21 @@ static struct slice name_of(struct fixture *f, const char *prefix, uint64_t numb
 }
 
 /* All are of one principal, so that splitting the index by principal would not help. */
+static struct stored_acl acl_of(struct fixture *f, uint64_t number)
+{
+    return (struct stored_acl){ .resource_type = ACL_RESOURCE_TOPIC,
+                                .resource_name = name_of(f, "t", number),
+                                .pattern_type = ACL_PATTERN_PREFIXED,
+                                .principal = slice_of_text("User:alice"),
+                                .host = slice_of_text(ACL_WILDCARD),
+                                .operation = ACL_OP_READ,
+                                .permission = ACL_PERMISSION_ALLOW };
+}
+
 static void change_acls(struct fixture *f, uint64_t first, uint32_t n, bool deletes)
 {
     struct stored_acl_array rows = { .at = calloc(n, sizeof *rows.at), .n = n };
-    for (uint32_t i = 0; i < n; i++)
-        rows.at[i] = (struct stored_acl){ .resource_type = ACL_RESOURCE_TOPIC,
-                                          .resource_name = name_of(f, "t", first + i),
-                                          .pattern_type = ACL_PATTERN_PREFIXED,
-                                          .principal = slice_of_text("User:alice"),
-                                          .host = slice_of_text(ACL_WILDCARD),
-                                          .operation = ACL_OP_READ,
-                                          .permission = ACL_PERMISSION_ALLOW };
+    for (uint32_t i = 0; i < n; i++) rows.at[i] = acl_of(f, first + i);
     struct metadata_command c = command_of(METADATA_COMMAND_ALTER_ACLS);
     *(deletes ? &c.alter_acls.deletions : &c.alter_acls.creations) = rows;
     assert_int_equal(apply(f, &c), STATUS_OK);
@@ -216,6 +221,52 @@ static void no_delta_carries_credentials_to_a_broker_that_may_not_have_them(void
     fixture_close(&f);
 }
 
+static void copy_from_source(struct fixture *f, struct stored_acl_array acls,
+                             struct stored_quota_array quotas)
+{
+    struct slice mirror = slice_of_text("m");
+    struct metadata_command a = command_of(METADATA_COMMAND_ALTER_ACLS);
+    struct metadata_command q = command_of(METADATA_COMMAND_ALTER_QUOTAS);
+    const struct access_tables *local = access_rows(store_access(f->store));
+    size_t overridden;
+    assert_true(access_plan_acls(mirror, &acls, &local->acls, &f->arena, &a.alter_acls));
+    assert_true(access_plan_quotas(mirror, &quotas, &local->quotas, &f->arena, &q.alter_quotas,
+                                   &overridden));
+    if (a.alter_acls.deletions.n > 0)
+        assert_ptr_not_equal(a.alter_acls.deletions.at->principal.at, local->acls.at->principal.at);
+    if (q.alter_quotas.deletions.n > 0)
+        assert_ptr_not_equal(q.alter_quotas.deletions.at->user.at, local->quotas.at->user.at);
+    assert_int_equal(apply(f, &a), STATUS_OK);
+    assert_int_equal(apply(f, &q), STATUS_OK);
+}
+
+static void deltas_carry_the_mark_of_a_mirror_and_its_plans_own_their_rows(void **state)
+{
+    struct fixture f;
+    begin_at(&f, FEATURE_LEVEL_3);
+    assert_int_equal(sqlite3_exec(f.store->db, "INSERT INTO mirrors VALUES ('m', 1, x'')", NULL,
+                                  NULL, NULL),
+                     SQLITE_OK);
+    struct stored_acl acls[] = { acl_of(&f, 0), acl_of(&f, 1) };
+    struct quota_entity entity = { .user = { .match = QUOTA_NAMED, .name = slice_of_text("u") } };
+    struct stored_quota quota = access_quota_to_row(&entity, QUOTA_REQUEST_PERCENTAGE, 1);
+    copy_from_source(&f, (struct stored_acl_array){ .at = acls, .n = 2 },
+                     (struct stored_quota_array){ .at = &quota, .n = 1 });
+    change_acls(&f, 1, 1, false); /* an operator takes that one over */
+    assert_false(slice_is_null(deltas_since(&f, 0)));
+    const struct access_tables *rows = access_rows(store_access(f.store));
+    assert_true(slice_equal_text(rows->acls.at[0].mirror, "m"));
+    assert_int_equal(rows->acls.at[1].mirror.n, 0);
+    assert_true(slice_equal_text(rows->quotas.at[0].mirror, "m"));
+
+    copy_from_source(&f, (struct stored_acl_array){ .n = 0 },
+                     (struct stored_quota_array){ .n = 0 });
+    rows = access_rows(store_access(f.store));
+    assert_int_equal(rows->acls.n, 1);
+    assert_int_equal(rows->quotas.n, 0);
+    fixture_close(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -224,6 +275,7 @@ int main(void)
         cmocka_unit_test(one_more_acl_or_user_costs_the_same_with_ten_times_as_many),
         cmocka_unit_test(whole_tables_go_below_level_3_and_to_a_broker_that_is_far_behind),
         cmocka_unit_test(no_delta_carries_credentials_to_a_broker_that_may_not_have_them),
+        cmocka_unit_test(deltas_carry_the_mark_of_a_mirror_and_its_plans_own_their_rows),
     };
     return cmocka_run_group_tests_name("access_deltas", tests, NULL, NULL);
 }
