@@ -302,6 +302,22 @@ enum status controllers_open(struct controllers *s, uint64_t timeout_ms, struct 
     return status;
 }
 
+/* Any known controller may get the request, since the leader can change. */
+static bool is_confidential(const struct controllers *s, struct err *err)
+{
+    if (secure_mode_of(s->loop->env) >= SECURE_DIAL) return true;
+    for (size_t i = 0; i < s->known_n; i++) {
+        char text[LIMIT_ADDRESS];
+        if (config_address_is_loopback(&s->known[i].address)) continue;
+        err_set(err,
+                "the request holds a password or key, which is sent only over TLS or loopback, but "
+                "the connection to controller %s is neither; see docs/operations/migrate-to-tls.md",
+                config_address_text(&s->known[i].address, text));
+        return false;
+    }
+    return true;
+}
+
 enum status controllers_ask(struct controllers *s, const struct exchange *x, const void *request,
                             uint64_t timeout_ms, struct arena *a, void *response, struct err *err)
 {
@@ -314,6 +330,7 @@ enum status controllers_ask(struct controllers *s, const struct exchange *x, con
     enum status status = controllers_open(s, timeout_ms, err);
     uint64_t took_ms = loop_now_ms(s->loop) - begun_ms;
     if (status != STATUS_OK) return status;
+    if (x->has_secrets && !is_confidential(s, err)) return STATUS_DENIED;
     return ask_wait(s, s->client, x, request, took_ms < timeout_ms ? timeout_ms - took_ms : 1, a,
                     response, err);
 }

@@ -18,6 +18,8 @@ struct exchange {
     bool is_awaited;
     /* Any controller may answer, not the leader alone. */
     bool is_for_any;
+    /* The request is sent to the controllers only over TLS or loopback. */
+    bool has_secrets;
     /* Whether a decoded response says "I do not lead". NULL where nobody has to. */
     bool (*is_not_leading)(const void *response);
 };

@@ -115,7 +115,9 @@ int mirror_alter_quietly(struct cli *cli, const struct alter_mirror_request *q,
                          struct string_array *changed, struct err *err)
 {
     struct alter_mirror_response r;
-    int result = ask(cli, &alter_mirror, q, &cli->arena, &r, err);
+    struct exchange x = alter_mirror;
+    x.has_secrets = q->source != NULL && (q->source->password.n > 0 || q->source->key_pem.n > 0);
+    int result = ask(cli, &x, q, &cli->arena, &r, err);
     if (result == CLI_DONE) result = check_code(r.error_code, r.error_message, err);
     if (result == CLI_DONE && changed != NULL) *changed = r.topics;
     return result;
@@ -146,6 +148,7 @@ struct mirror_source mirror_source_of(const struct kafka_source *source)
         .mechanism = not_null(source->mechanism),
         .user = not_null(source->user),
         .password = not_null(source->password),
+        .allows_cleartext_password = source->allows_cleartext_password,
     };
 }
 
