@@ -7,6 +7,8 @@
 #include "proto/gen/alter_mirror.h"
 #include "proto/gen/describe_mirrors.h"
 
+enum disk_verdict { DISKS_UNKNOWN, DISKS_LARGE_ENOUGH, DISKS_TOO_SMALL };
+
 /* Sizes are -1 if they are unknown. */
 struct preflight {
     struct findings findings;
@@ -14,7 +16,8 @@ struct preflight {
     int64_t bytes; /* of one replica of everything */
     int32_t replication;
     int64_t needed_bytes, free_bytes; /* on this cluster's disks */
-    json_t *bytes_per_offset;         /* for struct progress */
+    enum disk_verdict disks;
+    json_t *bytes_per_offset; /* for struct progress */
 };
 
 struct preflight_opts {

@@ -1,0 +1,122 @@
+/* The preflight checks of ACLs, quotas and users. */
+#include "common/base/assert.h"
+#include "common/security/authorizer.h"
+#include "common/security/mirror_access.h"
+#include "controller/cli/commands/mirror/preflight_impl.h"
+
+static bool is_enforcing(const struct inspection *x)
+{
+    for (uint32_t i = 0; i < x->status.security.n; i++)
+        if (x->status.security.at[i].authorization == AUTHORIZER_ENFORCE) return true;
+    return false;
+}
+
+/* `mirror verify` counts these as differences, so they would stop the migration later. */
+static void add_refusals(struct inspection *x, const char *area, const struct mirror_refusals *r)
+{
+    for (size_t i = 0; i < r->texts_n; i++)
+        findings_add(x->findings, FINDING_WARNING, area, NULL, "cannot be copied: %s", r->texts[i]);
+    if (r->count > 0)
+        findings_add(x->findings, FINDING_WARNING, area, NULL,
+                     "%zu cannot be copied; delete them at the source, or promote with --skip %s",
+                     r->count, area);
+}
+
+static void check_principals(struct inspection *x, const struct stored_acl_array *acls)
+{
+    for (uint32_t i = 0; i < acls->n; i++) {
+        const char *principal = text_of(x, acls->at[i].principal);
+        if (strncmp(principal, "User:", 5) != 0 || strcmp(principal, ACL_ANY_USER) == 0 ||
+            json_object_get(x->acl_users, principal + 5) != NULL)
+            continue;
+        bool is_distinguished = strcasestr(principal, "CN=") != NULL;
+        json_object_set_new_nocheck(x->acl_users, principal + 5, json_boolean(!is_distinguished));
+        if (is_distinguished)
+            findings_add(x->findings, FINDING_WARNING, "acls", principal,
+                         "a distinguished name matches a certificate only with tls.principal: dn");
+    }
+}
+
+static void check_acls(struct inspection *x)
+{
+    struct describe_acls_response response;
+    struct stored_acl_array acls;
+    struct mirror_refusals refusals;
+    struct err err;
+    if (!inventory_acls(x->source, &x->arena, &response, &err)) {
+        findings_add(x->findings, FINDING_BLOCKER, "permissions", NULL,
+                     "cannot list the ACLs, which needs Describe on the cluster (--no-acls leaves "
+                     "them out): %s",
+                     err.text);
+        return;
+    }
+    bool fits = mirror_acls_plan(x->creation->selection, &response, &x->arena, &acls, &refusals);
+    ASSERT(fits);
+    x->out->acls = acls.n;
+    add_refusals(x, "acls", &refusals);
+    check_principals(x, &acls);
+    if (acls.n > 0 && !is_enforcing(x))
+        findings_add(
+            x->findings, FINDING_WARNING, "acls", NULL,
+            "they are copied, but have no effect until this cluster has authorization: enforce");
+    else if (is_enforcing(x))
+        findings_add(x->findings, acls.n > 0 ? FINDING_NOTE : FINDING_WARNING, "acls", NULL,
+                     "this cluster denies what no ACL allows; the source's super.users and "
+                     "allow.everyone.if.no.acl.found do not carry over");
+}
+
+static void check_quotas(struct inspection *x)
+{
+    struct describe_client_quotas_response response;
+    struct stored_quota_array quotas;
+    struct mirror_refusals refusals;
+    struct err err;
+    if (!inventory_quotas(x->source, &x->arena, &response, &err)) {
+        findings_add(x->findings, FINDING_BLOCKER, "permissions", NULL,
+                     "cannot list the quotas, which needs Kafka 2.6 and DescribeConfigs on the "
+                     "cluster (--no-quotas leaves them out): %s",
+                     err.text);
+        return;
+    }
+    bool fits = mirror_quotas_plan(&response, &x->arena, &quotas, &refusals);
+    ASSERT(fits);
+    x->out->quotas = quotas.n;
+    add_refusals(x, "quotas", &refusals);
+}
+
+static void check_users(struct inspection *x)
+{
+    struct err err;
+    json_t *source = inventory_users(x->source, &err);
+    json_t *local = source != NULL ? inventory_users(x->local, &err) : NULL;
+    const char *user;
+    const json_t *value;
+    if (local == NULL)
+        findings_add(x->findings, FINDING_WARNING, "users", NULL,
+                     "cannot be compared, so the promotion needs --skip users: %s", err.text);
+    json_object_foreach(local != NULL ? source : NULL, user, value)
+    {
+        if ((json_integer_value(value) & ~json_integer_value(json_object_get(local, user))) != 0 &&
+            !slice_equal_text(x->creation->source->user, user))
+            findings_add(x->findings, FINDING_WARNING, "users", user,
+                         "passwords are not copied; before the promotion, run flotilla user import "
+                         "or flotilla user create");
+    }
+    json_object_foreach(local != NULL ? x->acl_users : NULL, user, value)
+    {
+        if (json_is_true(value) && json_object_get(source, user) == NULL &&
+            json_object_get(local, user) == NULL)
+            findings_add(x->findings, FINDING_WARNING, "users", user,
+                         "named in ACLs, but not a SCRAM user; needs a password, certificate or "
+                         "token here, as Flotilla has no Kerberos");
+    }
+    json_decref(source);
+    json_decref(local);
+}
+
+void preflight_check_access(struct inspection *x)
+{
+    if (!x->creation->skips_acls) check_acls(x);
+    if (!x->creation->skips_quotas) check_quotas(x);
+    check_users(x);
+}

@@ -1,0 +1,36 @@
+/* What the files of the preflight checks share. Each check adds findings, and changes nothing. */
+#ifndef FLOTILLA_CLI_MIRROR_PREFLIGHT_IMPL_H
+#define FLOTILLA_CLI_MIRROR_PREFLIGHT_IMPL_H
+
+#include "controller/cli/client/admin.h"
+#include "controller/cli/commands/mirror/inventory.h"
+#include "controller/cli/commands/mirror/preflight.h"
+
+struct inspection {
+    struct cli *cli;
+    struct remote *source, *local;
+    const struct alter_mirror_request *creation;
+    const struct describe_mirrors_mirror *resumed;
+    struct preflight *out;
+    struct findings *findings;
+    struct arena arena;
+    struct cluster_status_response status; /* of this cluster; empty if it is denied */
+    struct topic_settings *topics;         /* that are copied */
+    size_t topics_n;
+    int64_t largest_partition_bytes;
+    json_t *acl_users; /* the names in the copied ACLs' User: principals, as keys */
+};
+
+static inline const char *text_of(struct inspection *x, struct slice text)
+{
+    return arena_text(&x->arena, text);
+}
+
+/* These need `topics`. */
+void preflight_check_disks(struct inspection *x);
+void preflight_check_groups(struct inspection *x);
+void preflight_check_transactions(struct inspection *x);
+void preflight_check_broker_settings(struct inspection *x);
+void preflight_check_access(struct inspection *x);
+
+#endif
