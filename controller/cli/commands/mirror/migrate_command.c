@@ -9,10 +9,13 @@
  *
  * The mirror is the only state, so the command may be killed at any point and run again. Nothing is
  * promoted without step 6. An interruption in step 5 leaves the topics held, because returning to
- * `mirroring` would make the producers that have moved fail. Only the answer "no" does that. */
+ * `mirroring` would make the producers that have moved fail. Only the answer "no" does that. After
+ * an interruption or a failure, the command says what it leaves behind, and how to resume or cancel. */
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "common/base/assert.h"
+#include "controller/cli/commands/mirror/interrupt_notice.h"
 #include "controller/cli/commands/mirror/mirror_client.h"
 #include "controller/cli/commands/mirror/mirror_view.h"
 #include "controller/cli/commands/mirror/mirror_wait.h"
@@ -26,6 +29,9 @@
 /* Producers are waiting while the topics are held, so there is no time to compare all records. */
 enum { HELD_VERIFY_OFFSETS = 10000 };
 
+/* What the command would leave behind if it ended now. */
+enum stage { STAGE_NO_MIRROR, STAGE_COPYING, STAGE_HELD, STAGE_PROMOTING, STAGE_PROMOTED };
+
 struct migration {
     struct cli *cli;
     const char *name;
@@ -35,6 +41,7 @@ struct migration {
     struct remote source, local;
     struct arena arena;
     const struct describe_mirrors_mirror *resumed; /* as an earlier run left it, or NULL */
+    enum stage stage;
     struct preflight preflight;
     json_t *result; /* for -o json */
 };
@@ -45,6 +52,40 @@ static void announce(struct migration *m, const char *line)
     cli_progress(m->cli, NULL);
     fprintf(m->cli->opts->err, "%s\n", line);
     fflush(m->cli->opts->err);
+}
+
+static const char *ways_on(struct migration *m)
+{
+    static const char resume[] = "To resume, run the same command again. To cancel, run: flotilla";
+    switch (m->stage) {
+    case STAGE_NO_MIRROR: return "Nothing was changed.";
+    case STAGE_COPYING:
+        return arena_printf(&m->arena,
+                            "Nothing is promoted, and the copying goes on.\n"
+                            "%s mirror delete %s --delete-topics",
+                            resume, m->name);
+    case STAGE_HELD:
+        return arena_printf(
+            &m->arena,
+            "The topics stay in the state promoting and are not writable; producers "
+            "that have moved retry until their delivery.timeout.ms.\n"
+            "%s mirror promote %s --cancel",
+            resume, m->name);
+    case STAGE_PROMOTING:
+        return arena_printf(&m->arena,
+                            "The topics stay in the state promoting, and become writable once the "
+                            "source has stood still.\n%s mirror promote %s --cancel",
+                            resume, m->name);
+    case STAGE_PROMOTED: return "The topics are promoted.";
+    }
+    UNREACHABLE();
+}
+
+/* Call it before the request that leads there, which may take effect although it is interrupted. */
+static void enter(struct migration *m, enum stage stage)
+{
+    m->stage = stage;
+    interrupt_notice_set(m->cli, ways_on(m));
 }
 
 static int alter(struct migration *m, enum alter_mirror_action action)
@@ -104,17 +145,11 @@ static int find_earlier_run(struct migration *m)
     if (result == CLI_NOT_FOUND) return CLI_DONE;
     if (result != CLI_DONE) return cli_fail(m->cli, (enum cli_exit)result, "%s", err.text);
     m->resumed = found.at;
+    enter(m, m->resumed->phase == MIRROR_PHASE_MIRRORING ? STAGE_COPYING
+             : m->resumed->phase == MIRROR_PHASE_HOLDING ? STAGE_HELD
+             : m->resumed->phase == MIRROR_PHASE_ENDED   ? STAGE_PROMOTED
+                                                         : STAGE_PROMOTING);
     return adopt_options(m);
-}
-
-static bool is_confirmed(const struct migration *m)
-{
-    return m->resumed != NULL && m->resumed->phase >= MIRROR_PHASE_PROMOTING;
-}
-
-static bool is_held(const struct migration *m)
-{
-    return m->resumed != NULL && m->resumed->phase == MIRROR_PHASE_HOLDING;
 }
 
 /* Another address may lead to the same cluster, so only the source itself can tell. */
@@ -148,9 +183,16 @@ static int check(struct migration *m)
                     blockers == 1 ? " stops the migration" : "s stop the migration");
 }
 
-static int create_or_update(struct migration *m)
+static int create(struct migration *m)
 {
-    if (m->resumed == NULL) return mirror_alter(m->cli, &m->creation, NULL);
+    enter(m, STAGE_COPYING);
+    int result = mirror_alter(m->cli, &m->creation, NULL);
+    if (result != CLI_DONE) enter(m, STAGE_NO_MIRROR);
+    return result;
+}
+
+static int update(struct migration *m)
+{
     struct alter_mirror_request q = mirror_request(m->cli, ALTER_MIRROR_ACTION_UPDATE, m->name);
     q.source = m->creation.source; /* the password may have changed */
     if (args_has(m->cli->args, "rate")) q.bytes_per_second = m->creation.bytes_per_second;
@@ -159,11 +201,9 @@ static int create_or_update(struct migration *m)
 
 static int copy(struct migration *m)
 {
-    int result = create_or_update(m);
+    int result = m->resumed == NULL ? create(m) : update(m);
     if (result != CLI_DONE) return result;
-    announce(m, arena_printf(&m->arena,
-                             "%s mirror %s. It goes on if you interrupt this command; run the "
-                             "command again to resume.",
+    announce(m, arena_printf(&m->arena, "%s mirror %s. It goes on if you interrupt this command.",
                              m->resumed != NULL ? "Resuming" : "Copying with", m->name));
     struct progress progress = { .bytes_per_offset = m->preflight.bytes_per_offset };
     return mirror_wait(m->cli, m->name, MIRROR_CAUGHT_UP, &progress);
@@ -173,13 +213,12 @@ static int verify(struct migration *m)
 {
     json_t *report = NULL;
     announce(m, "The copy has caught up. Comparing it with the source.");
-    if (is_held(m) && m->verify_opts.last == 0) m->verify_opts.last = HELD_VERIFY_OFFSETS;
+    if (m->stage == STAGE_HELD && m->verify_opts.last == 0)
+        m->verify_opts.last = HELD_VERIFY_OFFSETS;
     int result = verify_mirror(m->cli, m->name, &m->source, &m->local, &m->verify_opts, &report);
     if (report != NULL) json_object_set_new(m->result, "verification", report);
     if (result == CLI_DONE) return result;
-    return cli_fail(m->cli, (enum cli_exit)result,
-                    "nothing was promoted, and the copying goes on. Remove the causes or accept "
-                    "them with --skip, and run this command again");
+    return cli_fail(m->cli, (enum cli_exit)result, "remove the causes, or accept them with --skip");
 }
 
 enum answer { ANSWER_NONE, ANSWER_YES, ANSWER_NO };
@@ -213,8 +252,9 @@ static int get_consent(struct migration *m)
     if (args_has(cli->args, "yes")) return CLI_DONE;
     if (!isatty(cli->opts->in))
         return cli_fail(cli, CLI_FAILED,
-                        "the copy is verified, but there is no terminal to ask on, so nothing was "
-                        "promoted. Run this command again with --yes");
+                        "the copy is verified, but there is no terminal to ask on; --yes promotes "
+                        "without asking");
+    enter(m, STAGE_HELD);
     int result = alter(m, ALTER_MIRROR_ACTION_HOLD);
     if (result != CLI_DONE) return result;
     announce(m,
@@ -226,22 +266,25 @@ static int get_consent(struct migration *m)
              "If you interrupt this command, the topics stay like this until you run it again.\n");
     enum answer answer = ask(m);
     if (answer == ANSWER_YES) return CLI_DONE;
-    if (answer == ANSWER_NONE)
-        return cli_fail(
-            cli, CLI_FAILED,
-            "no answer; the topics stay in the state promoting. Run this command again, "
-            "or flotilla mirror promote %s --cancel",
-            m->name);
+    if (answer == ANSWER_NONE) return cli_fail(cli, CLI_FAILED, "no answer was given");
     result = alter(m, ALTER_MIRROR_ACTION_CANCEL_PROMOTION);
-    return result != CLI_DONE
-               ? result
-               : cli_fail(cli, CLI_FAILED,
-                          "not promoted; the topics are mirroring again, and refuse producers");
+    if (result != CLI_DONE) return result;
+    enter(m, STAGE_COPYING);
+    return cli_fail(cli, CLI_FAILED, "the topics are mirroring again, and refuse producers");
+}
+
+static int promote(struct migration *m)
+{
+    enum stage before = m->stage;
+    enter(m, STAGE_PROMOTING);
+    int result = alter(m, ALTER_MIRROR_ACTION_PROMOTE);
+    if (result != CLI_DONE) enter(m, before);
+    return result;
 }
 
 static int await_promotion(struct migration *m)
 {
-    if (m->resumed == NULL || m->resumed->phase != MIRROR_PHASE_ENDED)
+    if (m->stage != STAGE_PROMOTED)
         announce(m,
                  arena_printf(&m->arena,
                               "Promoting once the source has stood still for 10 s. Only flotilla "
@@ -254,6 +297,7 @@ static int conclude(struct migration *m)
 {
     struct describe_mirrors_mirror mirror;
     struct err problem;
+    enter(m, STAGE_PROMOTED);
     int result = mirror_describe(m->cli, m->name, MIRROR_GROUPS, &m->arena, &mirror);
     if (result != CLI_DONE) return result;
     json_object_set_new(m->result, "is_promoted", json_true());
@@ -278,7 +322,7 @@ static int migrate(struct migration *m)
         result = mirror_creation_read(m->cli, m->name, m->source_settings, &m->creation);
     if (result == CLI_DONE) result = find_earlier_run(m);
     if (result != CLI_DONE) return result;
-    if (is_confirmed(m) && !is_dry) {
+    if (m->stage >= STAGE_PROMOTING && !is_dry) {
         if (!slice_equal(m->resumed->bootstrap, m->source_settings->bootstrap))
             result = open_source(m);
     } else {
@@ -288,7 +332,7 @@ static int migrate(struct migration *m)
         if (result == CLI_DONE) result = verify(m);
         if (args_has(args, "no-promote")) return result;
         if (result == CLI_DONE) result = get_consent(m);
-        if (result == CLI_DONE) result = alter(m, ALTER_MIRROR_ACTION_PROMOTE);
+        if (result == CLI_DONE) result = promote(m);
     }
     if (result == CLI_DONE) result = await_promotion(m);
     return result == CLI_DONE ? conclude(m) : result;
@@ -304,7 +348,11 @@ static int run_migrate(struct cli *cli, const struct args *args)
     m.result = json_pack("{s:o, s:b, s:n, s:n}", "mirror", show_text(slice_of_text(m.name)),
                          "is_promoted", false, "checks", "verification");
     arena_init(&m.arena, MIRROR_ARENA_BYTES);
+    enter(&m, STAGE_NO_MIRROR);
     int result = migrate(&m);
+    interrupt_notice_clear();
+    if (result != CLI_DONE && (m.stage == STAGE_COPYING || m.stage == STAGE_HELD))
+        announce(&m, ways_on(&m));
     bool has_result = result == CLI_DONE || m.preflight.bytes_per_offset != NULL;
     if (cli->is_json && has_result && cli_show(cli, json_incref(m.result), NULL) != CLI_DONE)
         result = CLI_FAILED;
