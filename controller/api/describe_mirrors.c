@@ -15,6 +15,9 @@ struct description {
 static void respond(struct admin_call *take_c, enum status status, struct slice text,
                     struct describe_mirrors_mirror_array mirrors)
 {
+    int32_t operations = request_cluster_authorized_operations(take_c->request);
+    for (uint32_t i = 0; i < mirrors.n; i++)
+        mirrors.at[i].may_alter = (operations & 1 << ACL_OP_ALTER) != 0;
     struct describe_mirrors_response a = { .error_code = status_code(status),
                                            .error_message = text,
                                            .leader_id = controller_leader(take_c->controller),

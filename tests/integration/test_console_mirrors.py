@@ -4,6 +4,7 @@ import pytest
 from browser import Browser
 from console_client import sign_in_link
 from mirrors import PATIENCE, SMALL, fill, topic_status
+from secure_cluster import SecureCluster
 from test_console_browser import MARKUP, wait_figure, wait_row
 
 
@@ -54,4 +55,32 @@ def test_a_mirror_is_shown_paused_failed_over_and_deleted_by_clicking(start_clus
         browser.submit("Delete")
         browser.wait("the list is empty", lambda: "no mirrors" in browser.text(".empty"))
         assert target.ask("mirror", "list") == []
+        assert browser.script_errors() == []
+
+
+@pytest.mark.full
+def test_buttons_are_disabled_with_the_reason_until_the_user_may_alter_the_cluster(start_cluster, tmp_path):
+    source = start_cluster(settings=SMALL)
+    fill(source, "orders")
+    with SecureCluster(tmp_path / "target", settings=SMALL) as target, Browser(tmp_path / "profile") as browser:
+        def buttons():
+            return browser.run("return [...document.querySelectorAll('header.page button')]"
+                               ".map((b) => [b.disabled, b.title.includes('Alter permission')])")
+
+        target.flotilla("mirror", "create", "east", source.bootstrap, "--wait", *PATIENCE)
+        target.flotilla("user", "create", "support", stdin="a long password\n")
+        target.flotilla("acl", "add", "support", "--operation", "describe", "--cluster")
+        browser.open(f"http://{target['controller1'].address('http')}/console/#/mirrors/east")
+        browser.type("user", "support", within="form")
+        browser.type("password", "a long password", within="form")
+        browser.click("Sign in", within="//form")
+        wait_row(browser, Topic="orders", State="Mirroring")
+        assert buttons() == [[True, True]] * 3
+        assert "Alter permission on the cluster" in browser.text(".notices")
+
+        target.flotilla("acl", "add", "support", "--operation", "alter", "--cluster")
+        browser.wait("the buttons are enabled", lambda: buttons() == [[False, False]] * 3)
+        assert browser.text(".notices") == ""
+        browser.click("Pause")
+        wait_row(browser, Topic="orders", State="Paused")
         assert browser.script_errors() == []

@@ -1,4 +1,5 @@
-// The buttons that change a mirror. Each is offered only in the states in which it can succeed.
+// The buttons that change a mirror. Each is offered only in the states in which it can succeed, and is
+// disabled for a user whom the controllers would deny.
 import { call } from "../lib/api.js";
 import { address, h } from "../lib/dom.js";
 import { plural } from "../lib/format.js";
@@ -21,6 +22,16 @@ async function change(subject, action, done, { topics = [], options } = {}) {
   await call(`mirror/${action}`, { args: [subject.name, ...topics], options });
   toast(done);
   subject.onChange();
+}
+
+export const DENIAL = "Changing a mirror needs the Alter permission on the cluster, which you lack.";
+
+/**
+ * @param {Subject} subject
+ * @param {HTMLButtonElement} element
+ */
+function permitted(subject, element) {
+  return subject.latest().may_alter ? element : Object.assign(element, { disabled: true, title: DENIAL });
 }
 
 /** @param {Error} error */
@@ -72,7 +83,7 @@ function remove({ name }) {
 }
 
 /** @param {Subject} subject */
-export function mirrorButtons(subject) {
+function buttonsOfState(subject) {
   const mirror = subject.latest();
   if (mirror.state === "promoted") return [button("Delete", () => remove(subject), { kind: "quiet-danger" })];
   const isPromoting = mirror.state === "promoting" || mirror.topics.some((t) => t.state === "promoting");
@@ -90,13 +101,18 @@ export function mirrorButtons(subject) {
   ];
 }
 
+/** @param {Subject} subject */
+export function mirrorButtons(subject) {
+  return buttonsOfState(subject).filter(Boolean).map((element) => permitted(subject, element));
+}
+
 /**
  * @param {Subject} subject
  * @param {MirrorTopic} topic
  */
 export function repairButton(subject, { topic, state, reason }) {
   if (state !== "blocked" || (reason !== "diverged" && reason !== "tombstones_missed")) return null;
-  return button("Repair", () => openDialog({
+  return permitted(subject, button("Repair", () => openDialog({
     title: `Repair ${topic}`,
     action: "Repair",
     kind: "danger",
@@ -106,5 +122,5 @@ export function repairButton(subject, { topic, state, reason }) {
     ])),
     submit: (/** @type {{repair: string}} */ { repair }) =>
       change(subject, "resume", `Resumed ${topic}.`, { topics: [topic], options: { [repair]: true } }),
-  }), { kind: "quiet" });
+  }), { kind: "quiet" }));
 }

@@ -4,7 +4,7 @@ import { bytes, number, plural, sentence } from "../lib/format.js";
 import { LAG_COLUMNS, behind, stateBadge, words } from "../lib/mirrors.js";
 import { numberColumn, table, textColumn } from "../lib/table.js";
 import { card, figures, twoLines } from "../lib/widgets.js";
-import { mirrorButtons, repairButton } from "../mirror/actions.js";
+import { DENIAL, mirrorButtons, repairButton } from "../mirror/actions.js";
 
 /**
  * @typedef {import("../lib/mirrors.js").Mirror} Mirror
@@ -93,6 +93,7 @@ function render(view, { mirror: name }) {
     patch(state, [stateBadge(mirror)]);
     patch(actions, mirrorButtons(subject));
     view.say("problem", mirror.problem, mirror.state === "blocked" || mirror.reason ? "bad" : "warn");
+    view.say("denial", !mirror.may_alter && DENIAL, "plain");
     summary.update({
       Topics: [number(mirror.topic_count), blocked > 0 ? `${number(blocked)} blocked` : `${number(promoted)} promoted`],
       Lag: [number(mirror.lag_offsets), "offsets"],
