@@ -341,9 +341,28 @@ static void scrub_pages(void *arg, struct metrics_reading *into)
     metrics_emit(into, (const char *[]){ "damaged" }, (double)f.damaged);
 }
 
+/* The brokers' metrics miss a topic that is not created here, and one that is promoted. */
+static void mirror_findings(void *arg, struct metrics_reading *into)
+{
+    struct controller *c = arg;
+    struct cluster_status_mirror_finding_array all;
+    struct arena a;
+    arena_init(&a, SIZE_MAX);
+    bool is_known = controller_leads(c) && mirroring_findings(c->mirroring, &a, &all);
+    for (uint32_t i = 0; is_known && i < all.n; i++) {
+        const struct cluster_status_mirror_finding *f = &all.at[i];
+        const char *topic = f->topic.n > 0 ? arena_text(&a, f->topic) : "";
+        metrics_emit(into,
+                     (const char *[]){ arena_text(&a, f->mirror), topic, arena_text(&a, f->kind) },
+                     1);
+    }
+    arena_close(&a);
+}
+
 static void open_metrics(struct controller *c)
 {
     static const char *const page_labels[] = { "result" };
+    static const char *const finding_labels[] = { "mirror", "topic", "kind" };
     struct metrics *m = c->node.metrics;
     metrics_gauge(m, "metadata_leader", "1 if this controller is the leader, else 0.", leads, c);
     metrics_gauge(m, "metadata_applied_index", "Index of the last applied metadata log entry.",
@@ -357,6 +376,10 @@ static void open_metrics(struct controller *c)
         m, METRIC_COUNTER, "scrub_pages_total",
         "Scrubbed metadata pages: intact (whole), repaired (mended) or still corrupt (damaged).",
         page_labels, 1, scrub_pages, c);
+    metrics_read(m, METRIC_GAUGE, "mirror_findings",
+                 "1 for each problem of a mirror that flotilla cluster status lists, such as "
+                 "topic_exists or source_written. Absent on a follower.",
+                 finding_labels, 3, mirror_findings, c);
 }
 
 enum status controller_open(struct env *env, const struct config_controller *config,

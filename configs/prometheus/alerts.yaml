@@ -179,6 +179,17 @@ groups:
         annotations:
           summary: "Mirror {{ $labels.mirror }} has stopped copying {{ $labels.topic }}"
           description: "`flotilla mirror status` gives the reason. See docs/reference/mirroring.md."
+      - alert: FlotillaMirrorIncomplete
+        # No lag shows these: a topic is not copied at all, records or ACLs are missing here, or a
+        # producer still writes to the source after the promotion.
+        expr: >-
+          max by (job, mirror, topic, kind) (mirror_findings{job=~"flotilla.*",
+          kind=~"topic_exists|topic_refused|source_deleted|records_lost|acl_refused|acls_not_copied|source_written"})
+        for: 2m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Mirror {{ $labels.mirror }} reports {{ $labels.kind }} {{ $labels.topic }}"
+          description: "`flotilla mirror status` has the details. See docs/reference/mirroring.md."
 
   - name: flotilla-security
     rules:

@@ -9,6 +9,7 @@ import pytest
 from cluster import ROOT, eventually
 from confluent_kafka import Consumer, Producer, TopicPartition
 from console_client import http_request, sign_in_link
+from mirrors import fill
 from secure_cluster import SecureCluster
 from test_manual import Page
 
@@ -81,7 +82,16 @@ def use_queues_and_open_a_transaction(cluster):
     assert producer.flush(120) == 0
 
 
-def test_rules_and_dashboard_use_only_metrics_and_labels_that_exist(tmp_path):
+def mirror_one_topic_and_fail_on_another(cluster, source):
+    fill(source, "copied")
+    fill(source, "t")
+    cluster.flotilla("mirror", "create", "east", source.bootstrap)
+    copied, failed = 'mirror_lag_offsets{mirror="east",topic="copied"} 0', 'topic="t",kind="topic_exists"} 1'
+    eventually("the copy", lambda: copied in exposition(cluster["broker1"]), 120)
+    eventually("the finding", lambda: failed in exposition(cluster["controller1"]), 120)
+
+
+def test_rules_and_dashboard_use_only_metrics_and_labels_that_exist(start_cluster, tmp_path):
     settings = ["broker:offsets.topic.num.partitions=1", "broker:transaction.state.log.num.partitions=1"]
     with SecureCluster(tmp_path / "cluster", settings=settings) as cluster:
         cluster.flotilla("topic", "create", "t", "--wait")
@@ -90,6 +100,7 @@ def test_rules_and_dashboard_use_only_metrics_and_labels_that_exist(tmp_path):
         cluster.run("topic", "create", "t")  # for a series of request_errors_total
         eventually("the lag", lambda: "\nconsumer_group_lag{" in exposition(cluster["broker1"]), 120)
         use_queues_and_open_a_transaction(cluster)
+        mirror_one_topic_and_fail_on_another(cluster, start_cluster(settings=settings))
         texts = [exposition(node) for node in cluster.nodes.values()]
     assert 'staged_finished_total{topic="t.later",outcome="expired"} 0' in "".join(texts)
     for text in texts:
@@ -101,7 +112,7 @@ def test_rules_and_dashboard_use_only_metrics_and_labels_that_exist(tmp_path):
     variables = [variable["query"] for variable in DASHBOARD["templating"]["list"] if "{" in variable["query"]]
     assert len(alerts) > 10
     for query in alerts + QUERIES + variables:
-        selectors = re.findall(r"(\w+)\{(.*?)\}", query)
+        selectors = re.findall(r"(\w+)\{(.*?)\}", query, re.S)
         assert selectors, query
         for name, matchers in selectors:
             grouped = re.findall(r"\w+", " ".join(re.findall(r"by \((.*?)\)", query)))
