@@ -10,7 +10,7 @@ import subprocess
 import tarfile
 
 import pytest
-from cluster import eventually
+from cluster import TestCluster, eventually
 from confluent_kafka import Producer
 from mirrors import PATIENCE, SMALL, GroupMember, fill, records, topic_status, wait_copied, wait_topic
 from secure_cluster import SecureCluster, SteadyProducer
@@ -51,7 +51,8 @@ class Migration:
 
     def interrupt(self):
         self.process.send_signal(signal.SIGINT)
-        self.process.wait(60)
+        assert self.process.wait(60) == -signal.SIGINT
+        return self.log.read_text().partition("Interrupted. ")[2]
 
 
 @pytest.mark.full
@@ -99,6 +100,7 @@ def test_applications_move_with_nothing_lost_or_repeated(start_cluster, tmp_path
 def test_an_interrupted_migration_resumes_and_promotes_only_when_told(start_cluster, tmp_path):
     source, target = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
     source.flotilla("topic", "create", "big", "--wait")
+    source.flotilla("topic", "create", "other", "--wait")
     producer = Producer({"bootstrap.servers": source.bootstrap, "batch.size": 20000})
     for _ in range(4000):
         producer.produce("big", "x" * 1000)
@@ -110,7 +112,8 @@ def test_an_interrupted_migration_resumes_and_promotes_only_when_told(start_clus
 
     with Migration(target, tmp_path / "log", source.bootstrap, "--rate", "100KiB") as migration:
         migration.wait_for(r"copied, [\d.]+ MiB left, about \d+ (s|min) to go")
-        migration.interrupt()
+        notice = migration.interrupt()
+    assert re.match(r"Nothing is promoted.*\nTo resume, .*mirror delete migration --delete-topics", notice)
     assert state() == ("mirroring", False)
 
     assert target.run("migrate", source.bootstrap, "--topic", "other").returncode == 5
@@ -120,8 +123,10 @@ def test_an_interrupted_migration_resumes_and_promotes_only_when_told(start_clus
 
     with Migration(target, tmp_path / "log", source.bootstrap) as migration:
         migration.wait_for(r"\[yes/no\]")
-        migration.interrupt()
+        notice = migration.interrupt()
+    assert re.match(r"The topics stay in the state promoting.*\nTo resume, .*mirror promote migration --cancel", notice)
     assert state() == ("promoting", True)
+    assert "state promoting" in target.run("migrate", source.bootstrap, stdin="").stderr
     with Migration(target, tmp_path / "log", source.bootstrap) as migration:
         assert migration.answer("\nno") == 1
     assert state() == ("mirroring", False)
@@ -131,8 +136,17 @@ def test_an_interrupted_migration_resumes_and_promotes_only_when_told(start_clus
     assert (refused.returncode, "difference (users): ann" in refused.stdout) == (1, True)
     assert state() == ("mirroring", False)
 
+    with SteadyProducer("late", "other", {"bootstrap.servers": source.bootstrap}) as late:
+        late.wait_until_flowing()
+        with Migration(target, tmp_path / "log", source.bootstrap, "--yes", "--skip", "users") as migration:
+            migration.wait_for("topics promoted")
+            notice = migration.interrupt()
+        target.flotilla(*notice.rpartition("run: flotilla ")[2].split())
+        written = late.finish()
+    assert "become writable once" in notice
+
     result = target.ask("migrate", source.bootstrap, "--yes", "--skip", "users")
-    assert (result["is_promoted"], result["verification"]["compared"]["records"]) == (True, 4000)
+    assert (result["is_promoted"], result["verification"]["compared"]["records"]) == (True, 4000 + len(written))
     assert target.ask("migrate", source.bootstrap, "--yes")["is_promoted"]
     target.flotilla("produce", "big", stdin="x\n")
 
@@ -159,7 +173,7 @@ def test_a_secured_source_names_what_it_denies_and_its_secrets_stay_hidden(start
 
         outputs = [target.run("migrate", *login("wrong"), "--dry-run"), target.run("migrate", *login(PASSWORD))]
         assert [done.returncode for done in outputs] == [1, 1]
-        assert "login" in outputs[0].stderr
+        assert "cannot log in" in outputs[0].stderr
         for permission in ("Read on the topic", "DescribeConfigs on the topic", "Describe on the cluster"):
             assert permission in outputs[1].stdout
 
@@ -173,7 +187,7 @@ def test_a_secured_source_names_what_it_denies_and_its_secrets_stay_hidden(start
         assert "--source options" in target.run("mirror", "verify", "east").stderr
         assert "uses TLS" in target.run("mirror", "update", "east", "--source", source.bootstrap).stderr
 
-        source.flotilla("acl", "remove", *read)
+        source.flotilla("acl", "delete", *read)
         wait_topic(target, "east", "orders", reason="source_denied")
         source.flotilla("acl", "add", *read)
 
@@ -199,6 +213,45 @@ def test_a_secured_source_names_what_it_denies_and_its_secrets_stay_hidden(start
     assert not [text for text in texts if PASSWORD in text or key_line in text]
     target.flotilla("mirror", "failover", "east")
     assert len(records(target, "orders")) == 11
+
+
+@pytest.mark.full
+def test_a_source_with_plain_but_no_tls_is_mirrored_once_the_risk_is_accepted(start_cluster, tmp_path):
+    target, source = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
+    fill(source, "orders")
+    source.flotilla("user", "create", "mover", stdin=f"{PASSWORD}\n")
+    source["broker1"].stop()
+    config = source["broker1"].config
+    config.write_text(config.read_text().replace("kind: kafka\n", "kind: kafka\n    authentication: [plain]\n"))
+    source["broker1"].start()
+    source["broker1"].wait_ready()
+    login = write_properties(tmp_path / "client.properties", bootstrap_servers=source.bootstrap,
+                             security_protocol="SASL_PLAINTEXT", sasl_mechanism="PLAIN", sasl_username="mover",
+                             sasl_password=PASSWORD)
+    words = ("migrate", "--source-config", login, "--no-promote")
+    assert "--source-insecure-cleartext-password" in target.run(*words).stderr
+    assert "no differences" in target.flotilla(*words, "--source-insecure-cleartext-password")
+    assert len(records(target, "orders")) == 10
+
+
+@pytest.mark.full
+def test_dry_run_says_that_the_disks_are_too_small(start_cluster, tmp_path):
+    source, disk = start_cluster(settings=SMALL), tmp_path / "disk"
+    disk.mkdir()
+    if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64m", "none", disk], check=False).returncode != 0:
+        pytest.skip("a small file system needs root")
+    try:
+        with TestCluster(disk / "cluster", 1, 1, [*SMALL, "broker:low_disk=1MiB"]) as target:
+            fill(source, "small")
+            fill(source, "large", 0)
+            source.flotilla("produce", "large", stdin=("x" * 100_000 + "\n") * 700)
+            done = target.run("migrate", source.bootstrap, "--yes")
+            assert (done.returncode, "disks: too small; 67 MiB needed" in done.stdout) == (1, True), done.stdout
+            assert target.ask("mirror", "list") == []
+            checks = target.ask("migrate", source.bootstrap, "--dry-run", "--exclude", "large")["checks"]
+            assert checks["disks"] == "large_enough"
+    finally:
+        subprocess.run(["umount", disk], check=True)
 
 
 @pytest.mark.full

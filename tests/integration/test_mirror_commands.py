@@ -1,7 +1,9 @@
 """flotilla mirror, its verification and the dry run of flotilla migrate, between two clusters."""
 
 import json
+import os
 import socket
+import subprocess
 
 import pytest
 from cluster import HOST, TestCluster, eventually
@@ -11,7 +13,7 @@ from secure_cluster import SteadyProducer
 
 @pytest.fixture(scope="module")
 def source(tmp_path_factory):
-    settings = [*SMALL, "broker:auto.create.topics.enable=true", "broker:log.cleaner.backoff.ms=200"]
+    settings = [*SMALL, "broker:group.max.size=77", "broker:log.cleaner.backoff.ms=200"]
     with TestCluster(tmp_path_factory.mktemp("source") / "cluster", 1, 1, settings) as cluster:
         yield cluster
 
@@ -36,8 +38,15 @@ def verify(target, name, *options):
     done = target.run("mirror", "verify", name, "-o", "json", *options)
     assert done.stdout, done.stderr
     report = json.loads(done.stdout)
-    assert done.returncode == (0 if report["is_equal"] else 1)
+    is_equal = not findings(report, "difference") and not findings(report, "unchecked")
+    assert (report["is_equal"], done.returncode) == (is_equal, 0 if is_equal else 1)
     return report
+
+
+def wait_differences(target, name, areas):
+    """The source's brokers learn of a change a moment after its controller."""
+    eventually(f"only {areas} differ",
+               lambda: {area for area, _ in findings(verify(target, name), "difference")} == areas, 60)
 
 
 def test_a_copy_verifies_until_the_source_changes_in_any_way(source, target):
@@ -61,24 +70,32 @@ def test_a_copy_verifies_until_the_source_changes_in_any_way(source, target):
     target.flotilla("mirror", "pause", "v")
     wait_topic(target, "v", "v-plain", state="paused")
     assert target.run("mirror", "status", "v", "--check").returncode == 1
-    source.flotilla("topic", "config", "v-plain", "--set", "retention.ms=91d")
-    source.flotilla("topic", "grow", "v-plain", 3)
-    source.flotilla("topic", "create", "v-new", "--wait")
-    source.flotilla("acl", "add", "bob", "--operation", "read", "--topic", "v-txn")
-    source.flotilla("quota", "set", "--for-user", "ann", "producer_byte_rate=1000")
-    source.flotilla("user", "create", "ann", stdin="a long password\n")
-    source.flotilla("group", "reset", "v-readers", "v-trimmed", "--to", 40)
+    acl = ("bob", "--operation", "read", "--topic", "v-txn")
+    for area, change, undo in [
+        ("settings", ("topic", "config", "v-plain", "--set", "retention.ms=91d"),
+         ("topic", "config", "v-plain", "--set", "retention.ms=90d")),
+        ("acls", ("acl", "add", *acl), ("acl", "delete", *acl)),
+        ("quotas", ("quota", "set", "--for-user", "ann", "producer_byte_rate=1000"),
+         ("quota", "delete", "--for-user", "ann")),
+        ("users", ("user", "create", "ann"), ("user", "delete", "ann")),
+        ("groups", ("group", "reset", "v-readers", "v-trimmed", "--to", 40),
+         ("group", "reset", "v-readers", "v-trimmed", "--to", 30)),
+        ("topics", ("topic", "create", "v-new", "--wait"), ("topic", "delete", "v-new", "--wait")),
+    ]:
+        source.flotilla(*change, stdin="a long password\n")
+        wait_differences(target, "v", {area})
+        if area != "topics":
+            assert verify(target, "v", "--skip", area)["is_equal"]
+        source.flotilla(*undo)
+    wait_differences(target, "v", set())
+
     source.flotilla("produce", "v-txn", stdin="late\n")
     source.flotilla("topic", "trim", "v-trimmed", "--to", 28)
-    differences = findings(verify(target, "v"), "difference")
-    assert {area for area, _ in differences} == {"topics", "settings", "acls", "quotas", "users", "groups", "offsets"}
-    assert differences["offsets", "v-txn/0"] == "offsets 33 to 33 of the source are not copied yet"
-    assert differences["offsets", "v-trimmed/0"] == "starts at 28 at the source, but at 25 here"
-    assert differences["groups", "v-readers"] == "v-trimmed/0 is at offset 40 at the source, but at 30 here"
-    assert differences["topics", "v-plain"] == "3 partitions at the source, but 2 here"
-    assert ("topics", "v-new") in differences
-    source.flotilla("user", "delete", "ann")
-    source.flotilla("quota", "delete", "--for-user", "ann")
+    assert findings(verify(target, "v"), "difference") == {
+        ("offsets", "v-txn/0"): "offsets 33 to 33 of the source are not copied yet",
+        ("offsets", "v-trimmed/0"): "starts at 28 at the source, but at 25 here"}
+    source.flotilla("topic", "grow", "v-plain", 3, "--wait")
+    assert findings(verify(target, "v"), "difference")["topics", "v-plain"] == "3 partitions at the source, but 2 here"
 
 
 def test_dry_run_lists_what_does_not_carry_over_and_changes_neither_cluster(source, target):
@@ -89,6 +106,11 @@ def test_dry_run_lists_what_does_not_carry_over_and_changes_neither_cluster(sour
     source.flotilla("acl", "add", "User:CN=app,O=shop", "--operation", "read", "--topic", "d-kept", "--force")
     source.flotilla("user", "create", "dora", stdin="a long password\n")
     write_transactions({"bootstrap.servers": source.bootstrap}, "d-kept")
+    fill(source, "unselected")
+    for cluster, group, topic in [(source, "d-wide", "unselected"), (source, "d-tuned", "d-kept"),
+                                  (source, "d-twice", "d-kept"), (target, "d-twice", "d-both")]:
+        cluster.flotilla("group", "reset", group, topic)
+    source.flotilla("group", "config", "d-tuned", "--set", "share.auto.offset.reset=earliest")
 
     def state():
         topics = [[row["topic"] for row in cluster.ask("topic", "list")] for cluster in (source, target)]
@@ -101,10 +123,11 @@ def test_dry_run_lists_what_does_not_carry_over_and_changes_neither_cluster(sour
     assert set(findings(checks, "blocker")) == {("topics", "d-both"), ("topics", "d-typo")}
     assert set(findings(checks, "warning")) >= {
         ("settings", "d-kept"), ("topics", "d-later"), ("users", "dora"), ("acls", "User:CN=app,O=shop"),
-        ("transactions", "d-kept-writer")}
+        ("transactions", "d-kept-writer"), ("groups", "d-wide"), ("groups", "d-tuned"), ("groups", "d-twice"),
+        ("brokers", "group.max.size")}
     assert checks["topics"] == 2
     assert 0 < checks["bytes"] == checks["needed_bytes"] < checks["free_bytes"]
-    assert "disks: " in target.flotilla("migrate", source.bootstrap, "--topic", "d-kept", "--dry-run")
+    assert "disks: large enough" in target.flotilla("migrate", source.bootstrap, "--topic", "d-kept", "--dry-run")
     assert state() == before
     source.flotilla("user", "delete", "dora")
 
@@ -140,6 +163,24 @@ def test_mistakes_are_refused_with_their_cause(source, target, tmp_path):
     target.flotilla("mirror", "delete", "m", "--if-exists")
 
 
+def test_a_password_is_not_sent_to_controllers_over_plaintext_beyond_loopback(target, tmp_path):
+    """The controller's address exists only in a network namespace of this test."""
+    if subprocess.run(["unshare", "--net", "true"], check=False).returncode != 0:
+        pytest.skip("a network namespace needs root")
+    script = """
+        ip link set lo up; ip address add 10.0.0.1/32 dev lo
+        flotilla-controller --set data=data --set listen=10.0.0.1:9093 --set controllers=1@10.0.0.1:9093 \\
+            --set insecure=true 2> log &
+        trap 'kill $!; wait' EXIT
+        (umask 077; echo secret > password)
+        flotilla mirror create m 127.0.0.1:9092 --source-user ann --source-password-file password \\
+            --controllers 10.0.0.1:9093 --timeout 2m
+        echo $?"""
+    done = subprocess.run(["unshare", "--net", "bash", "-c", script], cwd=tmp_path, capture_output=True, text=True,
+                          env={"PATH": f"{target.binary('flotilla').parent}:{os.environ['PATH']}"}, check=False)
+    assert (done.stdout, "only over TLS or loopback" in done.stderr) == ("1\n", True), done.stderr
+
+
 def test_failover_makes_the_topics_writable_and_verify_names_what_stayed_behind(source, target):
     fill(source, "f")
     create(source, target, "f")
@@ -173,7 +214,6 @@ def test_a_source_that_is_written_and_compacted_meanwhile_verifies(source, targe
             assert verify(target, "c")["findings"] == []
 
 
-@pytest.mark.full
 def test_records_that_differ_at_the_same_offsets_are_found(source, target):
     """The source's topic is replaced after a failover, when the mirror no longer fetches it."""
     fill(target, "r", 3)
