@@ -1,6 +1,7 @@
-/* MirrorReport: what this broker's leaders observe of mirrors, for the controller leader. */
+/* MirrorReport: what this broker's leaders and coordinators observe of mirrors, for the controller leader. */
 #include "proto/gen/mirror_report.h"
 #include "broker/context/context.h"
+#include "broker/group/group_mirror.h"
 #include "broker/handlers/handlers.h"
 #include "broker/mirror/mirror_service.h"
 #include "proto/status_code.h"
@@ -11,7 +12,9 @@ void handle_mirror_report(struct request *take_r)
     struct mirror_report_response a;
     mirror_report_response_init(&a);
     a.image_version = cluster_version(b->cluster);
-    if (!mirror_service_report(b->mirrors, &take_r->arena, &a.topics))
+    if (!mirror_service_report(b->mirrors, &take_r->arena, &a.topics) ||
+        (REQUEST_DECODED(take_r, mirror_report)->wants_groups &&
+         !group_mirrors_report(b->coordinator, &take_r->arena, &a.coordinators)))
         a.error_code = status_code(STATUS_NO_MEMORY);
     request_count_error(take_r, a.error_code);
     REQUEST_RESPOND(take_r, mirror_report, &a);

@@ -2,7 +2,8 @@
  *
  * 1. Append the begin entry, unless the log has it.
  * 2. Find the source's leader, and check the topic id (source_link.c).
- * 3. Ask that leader whether its log still contains the copy (source_check.c).
+ * 3. Ask that leader whether its log still contains the copy (source_check.c), and compare the last
+ *    copied batch with it.
  * 4. Fetch from the log end, and append (source_fetch.c, copier_append.c).
  * 5. Append the end entry when the metadata says so.
  *
@@ -75,10 +76,19 @@ void copier_stop(struct copier *c)
     c->step = COPIER_STOPPED;
 }
 
+int64_t copier_copied_offset(const struct copier *c)
+{
+    int64_t high_watermark = (int64_t)partition_high_watermark(c->partition);
+    return c->hole_end_offset > high_watermark ? c->hole_end_offset : high_watermark;
+}
+
 void copier_update_lag(struct copier *c)
 {
-    if (c->is_in_session && c->has_response) mirror_lag_confirm(&c->lag, c->session->answered_ms);
-    mirror_lag_advance(&c->lag, (int64_t)partition_high_watermark(c->partition));
+    if (c->is_in_session && c->has_response) {
+        mirror_lag_confirm(&c->lag, c->session->answered_ms);
+        if (source_fetch_ends_with_hole(c)) c->hole_end_offset = c->lag.source.stable_offset;
+    }
+    mirror_lag_advance(&c->lag, copier_copied_offset(c));
 }
 
 enum status copier_propose(struct copier *c, struct mirror_entry entry)
@@ -117,6 +127,7 @@ static enum status begin(struct copier *c, const struct stored_mirror_topic *goa
     copier_stop(c);
     copier_clear_failures(c);
     mirror_lag_init(&c->lag);
+    c->hole_end_offset = 0;
     c->log_start_offset = facts.log_start_offset;
     return copier_propose(c, (struct mirror_entry){ .kind = MIRROR_ENTRY_BEGIN,
                                                     .begin = { goal->since_version } });
@@ -155,7 +166,8 @@ static enum status repair(struct copier *c, const struct stored_mirror_partition
     if (goal->skip_to_offset <= log_end) return STATUS_OK;
     copier_stop(c);
     copier_clear_failures(c);
-    enum status s = copier_skip_to(c, (uint64_t)goal->skip_to_offset);
+    enum status s = copier_record_loss(c, (uint64_t)goal->skip_to_offset);
+    if (s == STATUS_OK) s = copier_skip_to(c, (uint64_t)goal->skip_to_offset);
     if (s == STATUS_OK) trace_step(c, "mirroring skipped ahead at the operator's request");
     return s;
 }

@@ -98,7 +98,8 @@ static void take_trimmed(struct copier *c, const struct trim_job *t)
     } else {
         f->trimmed = buf_copy(c->service->opts.account, buf_slice(t->trimmed));
         f->current.action = SOURCE_BATCH_COPY;
-        f->current.view.bytes = buf_slice(f->trimmed);
+        enum status s = record_batch_view(buf_slice(f->trimmed), &f->current.view);
+        ASSERT(s == STATUS_OK);
     }
     copier_wake(c);
 }
@@ -199,6 +200,22 @@ enum status copier_skip_to(struct copier *c, uint64_t offset)
     return STATUS_OUT_OF_RANGE;
 }
 
+enum status copier_record_loss(struct copier *c, uint64_t to_offset)
+{
+    if (to_offset <= c->state.lost_to_offset ||
+        to_offset - partition_import_end(c->partition) > MIRROR_HOLE_OFFSETS_MAX)
+        return STATUS_OK;
+    enum status s = copier_propose(c, (struct mirror_entry){ .kind = MIRROR_ENTRY_LOST,
+                                                             .lost = { to_offset } });
+    if (s != STATUS_OK) return s;
+    const struct partition_spec *spec = partition_spec(c->partition);
+    TRACE_WARN(copier_env(c)->trace,
+               "records were not mirrored partition=%s-%d from_offset=%" PRIu64
+               " to_offset=%" PRIu64,
+               spec->topic, spec->id.partition, partition_import_end(c->partition), to_offset);
+    return STATUS_OK;
+}
+
 static enum status append_current(struct copier *c)
 {
     struct fetched *f = &c->fetched;
@@ -206,6 +223,7 @@ static enum status append_current(struct copier *c)
     enum status s = enter_epoch(c, f->current.view.leader_epoch);
     if (s == STATUS_OK) s = partition_import_batch(c->partition, batch);
     if (s != STATUS_OK) return s;
+    mirror_state_apply_batch(&c->state, &f->current.view);
     buf_unref(f->trimmed);
     f->trimmed = NULL;
     return STATUS_OK;
@@ -245,21 +263,12 @@ static enum status append_batches(struct copier *c, size_t *appended_bytes)
 
 static enum status jump_to_source_start(struct copier *c)
 {
-    uint64_t from = partition_import_end(c->partition), to = (uint64_t)c->jump_offset;
-    if (to <= from) return STATUS_OK;
+    uint64_t to = (uint64_t)c->jump_offset;
+    if (to <= partition_import_end(c->partition)) return STATUS_OK;
     /* What the source had removed before the mirror began is not lost. */
     bool is_loss = c->state.synced_ms != 0 || c->state.begin_offset > 0;
-    if (is_loss && to > c->state.lost_to_offset && to - from <= MIRROR_HOLE_OFFSETS_MAX) {
-        enum status s =
-            copier_propose(c, (struct mirror_entry){ .kind = MIRROR_ENTRY_LOST, .lost = { to } });
-        if (s != STATUS_OK) return s;
-        const struct partition_spec *spec = partition_spec(c->partition);
-        TRACE_WARN(copier_env(c)->trace,
-                   "the source removed records before they were mirrored partition=%s-%d "
-                   "from_offset=%" PRIu64 " to_offset=%" PRIu64,
-                   spec->topic, spec->id.partition, from, to);
-    }
-    return copier_skip_to(c, to);
+    enum status s = is_loss ? copier_record_loss(c, to) : STATUS_OK;
+    return s != STATUS_OK ? s : copier_skip_to(c, to);
 }
 
 static enum status follow_log_start(struct copier *c)
@@ -335,8 +344,9 @@ bool copier_take(struct copier *c, const struct fetch_partition_result *result)
                                              .end_offset = result->high_watermark },
                        mirror_now_ms(c->service));
     c->has_response = true;
-    copier_update_lag(c);
     struct slice records = records_piece(&result->records).slice;
+    if (records.n > 0) c->hole_end_offset = 0;
+    copier_update_lag(c);
     if (records.n > 0) keep_batches(c, result);
     copier_advance(c);
     if (c->fetched.buf != NULL) detach_from_response(c, records);

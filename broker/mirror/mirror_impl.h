@@ -86,6 +86,7 @@ struct copier {
     struct list changed_node;
     bool is_in_session; /* the source knows fetch_offset */
     bool has_response;  /* since it joined; from then on, silence means that nothing changed */
+    bool is_comparing;  /* it fetches its last batch again, and appends nothing */
     bool is_suspect;    /* it may have caused an oversized response */
     uint64_t fetch_offset;
 
@@ -93,6 +94,7 @@ struct copier {
     ARRAY_OF(struct uncommitted) uncommitted;
     size_t uncommitted_bytes;
     struct mirror_lag lag;
+    int64_t hole_end_offset; /* the source seems to have no batch from the log end up to here */
 
     /* The failures since the last good response. */
     uint32_t failures_n;
@@ -146,6 +148,8 @@ struct source_session {
     struct arena fetch_arena;
     size_t reserved_bytes;
     int64_t sent_ms, answered_ms;
+    bool was_crowded; /* the last response had records or was throttled, so it may lack others */
+    int64_t empty_since_ms; /* since then no member has joined, and no response was crowded */
     struct env_timer pause_timer;
 };
 
@@ -183,6 +187,8 @@ void copier_advance(struct copier *c);
 /* Leaves the source, and drops what is not appended. The next advance starts again, if it is due. */
 void copier_stop(struct copier *c);
 enum status copier_propose(struct copier *c, struct mirror_entry entry);
+/* The committed log has every record that the source has below this offset. */
+int64_t copier_copied_offset(const struct copier *c);
 /* Brings c->lag up to date. */
 void copier_update_lag(struct copier *c);
 
@@ -205,6 +211,8 @@ bool copier_take(struct copier *c, const struct fetch_partition_result *result);
 enum status copier_append(struct copier *c);
 /* Closes a hole that no batch of the source has announced. */
 enum status copier_skip_to(struct copier *c, uint64_t offset);
+/* Counts the offsets from the log end up to a higher one as lost. Call it before skipping them. */
+enum status copier_record_loss(struct copier *c, uint64_t to_offset);
 void copier_drop_fetched(struct copier *c);
 void copier_release_below(struct copier *c, uint64_t committed_offset);
 bool copier_can_fetch(const struct copier *c);
@@ -234,5 +242,7 @@ void source_check_advance(struct source_session *s);
 void source_fetch_add(struct source_session *s, struct copier *c);
 void source_fetch_remove(struct source_session *s, struct copier *c);
 void source_fetch_advance(struct source_session *s);
+/* Whether the source has no batch from this member's log end up to its last stable offset. */
+bool source_fetch_ends_with_hole(const struct copier *c);
 
 #endif

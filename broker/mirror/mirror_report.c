@@ -83,7 +83,8 @@ static void describe(const struct mirror_partition *mp, const struct stored_mirr
     out->reason = reason_of(mp, goal);
     out->detail = slice_of_text(detail_of(mp, out->reason, facts->high_watermark, a));
     out->log_start_offset = (int64_t)facts->log_start_offset;
-    out->log_end_offset = out->copied_offset = (int64_t)facts->high_watermark;
+    out->log_end_offset = (int64_t)facts->high_watermark;
+    out->copied_offset = copier_copied_offset(mp->copier);
     out->source_start_offset = lag->source.start_offset;
     out->source_stable_offset = lag->source.stable_offset;
     out->source_end_offset = lag->source.end_offset;
@@ -163,17 +164,17 @@ static bool is_blocking(enum mirror_reason reason)
 
 /* Negative if it is unknown. */
 static double gauge_of(enum gauge gauge, const struct mirror_partition *mp,
-                       const struct stored_mirror_topic *goal, int64_t high_watermark)
+                       const struct stored_mirror_topic *goal)
 {
     const struct copier *c = mp->copier;
-    int64_t source_end = c->lag.source.end_offset;
+    int64_t source_end = c->lag.source.end_offset, copied = copier_copied_offset(c);
     /* A leader that has never caught up must raise an alert too. */
     int64_t since_ms = c->lag.caught_up_ms >= 0 ? c->lag.caught_up_ms : c->leads_since_ms;
     switch (gauge) {
     case GAUGE_LAG_SECONDS: return (double)(mirror_now_ms(mp->service) - since_ms) / 1000;
     case GAUGE_LAG_OFFSETS:
         if (source_end < 0) return -1;
-        return source_end > high_watermark ? (double)(source_end - high_watermark) : 0;
+        return source_end > copied ? (double)(source_end - copied) : 0;
     case GAUGE_BLOCKED: return is_blocking(reason_of(mp, goal));
     }
     UNREACHABLE();
@@ -189,7 +190,7 @@ static void read_topic(void *arg, const struct cluster_topic *topic)
         struct partition_facts facts;
         const struct mirror_partition *mp = find_led(r->service, topic, i, &facts);
         if (mp == NULL || has_ended(mp, goal)) continue;
-        double value = gauge_of(r->gauge, mp, goal, (int64_t)facts.high_watermark);
+        double value = gauge_of(r->gauge, mp, goal);
         if (value < 0) return;
         if (r->gauge != GAUGE_LAG_SECONDS && total >= 0)
             total += value;

@@ -33,6 +33,12 @@ static enum status apply_entry(void *state, const struct internal_batch *b, uint
     return s;
 }
 
+static enum status apply_batch(void *state, const struct record_batch *b)
+{
+    mirror_state_apply_batch(&((struct mirror_partition *)state)->state, b);
+    return STATUS_OK;
+}
+
 static struct buf *save(const void *state)
 {
     const struct mirror_partition *mp = state;
@@ -106,6 +112,7 @@ static const struct extension_type mirror_extension = {
     .create = create,
     .destroy = free,
     .apply_entry = apply_entry,
+    .apply_batch = apply_batch,
     .save = save,
     .load = load,
     .lead = lead,

@@ -16,6 +16,7 @@ static void begin_epoch(struct mirror_state *s, int32_t epoch, uint64_t offset)
 /* A leader can also fail before it has filled the range, and its successor then finds it again. */
 static void add_lost(struct mirror_state *s, uint64_t from_offset, uint64_t to_offset)
 {
+    mirror_fingerprint_init(&s->last_batch);
     if (from_offset < s->lost_to_offset)
         from_offset = s->lost_to_offset;
     else
@@ -30,6 +31,7 @@ static void resume(struct mirror_state *s, const struct mirror_entry_resume *e)
     if (s->block_reason == MIRROR_REASON_DIVERGED) {
         s->source_epoch = s->previous_epoch = -1;
         s->may_be_ahead = true;
+        mirror_fingerprint_init(&s->last_batch);
     }
     s->block_reason = MIRROR_REASON_NONE;
     s->block_source_offset = -1;
@@ -61,4 +63,17 @@ void mirror_state_apply(struct mirror_state *s, const struct mirror_entry *e, ui
         s->end_offset = offset;
         break;
     }
+}
+
+void mirror_state_apply_batch(struct mirror_state *s, const struct record_batch *b)
+{
+    if (!mirror_state_is_mirroring(s) || b->count == 0) return;
+    s->last_batch = (struct mirror_fingerprint){ .base_offset = b->base_offset,
+                                                 .end_offset = record_batch_offset_end(b),
+                                                 .count = b->count,
+                                                 .attributes = b->attributes,
+                                                 .crc = b->crc,
+                                                 .max_timestamp_ms = b->max_timestamp_ms,
+                                                 .producer_id = b->producer_id,
+                                                 .base_sequence = b->base_sequence };
 }

@@ -4,9 +4,11 @@
 #define FLOTILLA_BROKER_MIRROR_MIRROR_STATE_H
 
 #include "proto/gen/mirror_log.h"
+#include "proto/record_batch.h"
 
 /* `offset` is where the log ends at the entry. */
 void mirror_state_apply(struct mirror_state *s, const struct mirror_entry *e, uint64_t offset);
+void mirror_state_apply_batch(struct mirror_state *s, const struct record_batch *b);
 
 /* The log is between a begin entry and its end entry. */
 static inline bool mirror_state_is_mirroring(const struct mirror_state *s)

@@ -91,6 +91,43 @@ struct source_batch source_batches_next(struct source_batches *s)
     return b;
 }
 
+/* ---- comparing ---- */
+
+/* Compaction keeps a batch's producer and sequences, and never raises its largest timestamp. It can
+ * change everything else, so CRCs count only for batches that have all of their records. */
+static bool contradicts(const struct record_batch *b, const struct mirror_fingerprint *copy)
+{
+    if (b->producer_id >= 0 && copy->producer_id >= 0 && b->producer_id != copy->producer_id)
+        return true;
+    if (b->base_offset == copy->base_offset && b->base_sequence >= 0 && copy->base_sequence >= 0 &&
+        b->base_sequence != copy->base_sequence)
+        return true;
+    if (copy->count != copy->end_offset - copy->base_offset) return false;
+    if (b->base_offset == copy->base_offset && record_batch_offset_end(b) == copy->end_offset &&
+        b->count == copy->count && b->attributes == copy->attributes &&
+        (b->attributes & BATCH_DELETE_HORIZON) == 0)
+        return b->crc != copy->crc;
+    /* The source may have cut the same records into other batches, but cannot make them younger. */
+    bool has_base_time = (b->attributes & BATCH_LOG_APPEND_TIME) == 0;
+    return b->max_timestamp_ms > copy->max_timestamp_ms &&
+           (!has_base_time || b->base_timestamp_ms > copy->max_timestamp_ms);
+}
+
+enum source_match source_batches_match(struct slice records, const struct mirror_fingerprint *copy)
+{
+    struct source_batches s = { .rest = records };
+    struct source_batch b = parse(&s);
+    while (b.action == SOURCE_BATCH_COPY && b.end_offset <= copy->base_offset) {
+        s.rest = slice_of(s.rest.at + b.view.bytes.n, s.rest.n - b.view.bytes.n);
+        b = parse(&s);
+    }
+    if (b.action == SOURCE_BATCH_NONE) return SOURCE_MATCH_PENDING;
+    bool is_comparable = b.action == SOURCE_BATCH_COPY && !is_empty(&b.view) &&
+                         b.view.base_offset < copy->end_offset;
+    return is_comparable && contradicts(&b.view, copy) ? SOURCE_MATCH_DIFFERS
+                                                       : SOURCE_MATCH_PLAUSIBLE;
+}
+
 /* ---- trimming ---- */
 
 static struct record_batch header_from(const struct record_batch *batch, int64_t from_offset)

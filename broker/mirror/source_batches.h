@@ -3,6 +3,7 @@
 #ifndef FLOTILLA_BROKER_MIRROR_SOURCE_BATCHES_H
 #define FLOTILLA_BROKER_MIRROR_SOURCE_BATCHES_H
 
+#include "proto/gen/mirror_log.h"
 #include "proto/transaction_filter.h"
 
 /* Each filler closes 2^28 - 1 offsets, so the largest hole takes 65,537 entries. */
@@ -37,6 +38,15 @@ struct source_batch {
 
 /* Moves past the next batch that reaches beyond next_offset. */
 struct source_batch source_batches_next(struct source_batches *s);
+
+enum source_match {
+    SOURCE_MATCH_PENDING,   /* the response has no complete batch */
+    SOURCE_MATCH_PLAUSIBLE, /* it is the same batch, or compaction has left nothing to compare */
+    SOURCE_MATCH_DIFFERS,
+};
+
+/* Compares a copied batch with what the source now returns from that batch's base offset. */
+enum source_match source_batches_match(struct slice records, const struct mirror_fingerprint *copy);
 
 /* A batch with the records from `from_offset` on, which lies inside the given one. It has no account,
  * and is NULL if no record is left. Returns OK, CORRUPT, TOO_BIG or NO_MEMORY. It may take long. */

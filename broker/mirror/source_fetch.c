@@ -5,6 +5,9 @@
  *    session until they can, and the request then waits only briefly, so that they soon return.
  * 3. Hand each partition's batches to its copier, and start again without waiting for their commit.
  *
+ * A new member first fetches its last batch again. A source that was restored from a backup, or whose
+ * topic has no id and was created again, can have other records there with the same leader epoch.
+ *
  * Idle members cost nothing here. When a member leaves for good, the next request is a full one. If a
  * request fails, all members back off. If its response is too large, they are fetched one by one to
  * find the cause. */
@@ -19,6 +22,8 @@ enum {
     RESPONSE_BYTES_MAX = 16 << 20,
     RESPONSE_BYTES_MIN = 16 << 10,
     PARTITION_BYTES_MAX = 4 << 20,
+    COMPARED_BYTES_MAX = 1 << 20,
+    HOLE_PATIENCE_MS = 10000,
     WAIT_MS = 500,
     BRIEF_WAIT_MS = 5,
     FETCH_TIMEOUT_MS = 30000,
@@ -28,6 +33,7 @@ enum {
     READ_COMMITTED = 1,
     VERSION_ZSTD = 10,
     VERSION_TOPIC_IDS = 13,
+    VERSION_KAFKA_4_1 = 18,
 };
 
 /* ---- members ---- */
@@ -35,6 +41,12 @@ enum {
 static void mark_changed(struct source_session *s, struct copier *c)
 {
     if (!list_is_linked(&c->changed_node)) list_push_back(&s->changed, &c->changed_node);
+}
+
+static uint64_t next_fetch_offset(const struct copier *c)
+{
+    return c->is_comparing ? (uint64_t)c->state.last_batch.base_offset
+                           : partition_import_end(c->partition);
 }
 
 static void forget(struct source_session *s, struct copier *c)
@@ -49,7 +61,10 @@ void source_fetch_add(struct source_session *s, struct copier *c)
 {
     c->step = COPIER_FETCHING;
     c->session = s;
+    c->is_comparing =
+        c->jump_offset == 0 && c->state.last_batch.base_offset >= (int64_t)c->log_start_offset;
     s->has_suspects |= c->is_suspect;
+    s->empty_since_ms = mirror_now_ms(c->service);
     list_push_back(&s->members, &c->node);
     mark_changed(s, c);
 }
@@ -60,6 +75,17 @@ void source_fetch_remove(struct source_session *s, struct copier *c)
     forget(s, c);
     list_remove(&c->changed_node);
     list_remove(&c->node);
+}
+
+/* Before Kafka 4.0, compaction can remove a log's last batch. Only silence shows that, and silence
+ * can have other causes, so the hole counts for the lag and is filled only by a promotion. */
+bool source_fetch_ends_with_hole(const struct copier *c)
+{
+    const struct source_session *s = c->session;
+    return partition_spec(c->partition)->config.is_compacted &&
+           s->answered_ms - s->empty_since_ms >= HOLE_PATIENCE_MS &&
+           c->fetch_offset == partition_high_watermark(c->partition) && c->fetched.buf == NULL &&
+           kafka_client_version(s->link->client, API_FETCH) < VERSION_KAFKA_4_1;
 }
 
 /* ---- step 3 ---- */
@@ -80,10 +106,33 @@ static bool has_valid_ends(const struct fetch_partition_result *r)
            r->high_watermark <= MIRROR_OFFSET_MAX && r->log_start_offset <= r->high_watermark;
 }
 
+static bool take_comparison(struct source_session *s, struct copier *c,
+                            const struct fetch_partition_result *result)
+{
+    enum source_match match = SOURCE_MATCH_PLAUSIBLE; /* if the source cannot read it any more */
+    if (result->error_code == KAFKA_NONE)
+        match = source_batches_match(records_piece(&result->records).slice, &c->state.last_batch);
+    if (match == SOURCE_MATCH_DIFFERS) {
+        copier_fail_diverged(c, -1);
+        return false;
+    }
+    if (match == SOURCE_MATCH_PENDING && s->was_crowded) {
+        s->needs_reset = true; /* only a full response is sure to mention it again */
+        return false;
+    }
+    c->is_comparing = false;
+    mark_changed(s, c);
+    return true;
+}
+
 /* Returns whether it got the copier further. */
 static bool take_partition(struct source_session *s, struct copier *c,
                            const struct fetch_partition_result *result)
 {
+    if (c->is_comparing &&
+        (result->error_code == KAFKA_NONE || result->error_code == KAFKA_OFFSET_OUT_OF_RANGE ||
+         result->error_code == KAFKA_CORRUPT_MESSAGE))
+        return take_comparison(s, c, result);
     if (result->error_code == KAFKA_OFFSET_OUT_OF_RANGE) {
         source_fetch_remove(s, c);
         c->needs_start = true;
@@ -122,18 +171,28 @@ static void charge_rate(struct source_link *link, size_t bytes, uint64_t sent_us
     link->paid_until_us += (uint64_t)bytes * 1000000 / link->bytes_per_second;
 }
 
+static size_t record_bytes(const struct fetch_response *response)
+{
+    size_t bytes = 0;
+    for (uint32_t i = 0; i < response->topics.n; i++)
+        for (uint32_t k = 0; k < response->topics.at[i].partitions.n; k++)
+            bytes += records_size_bytes(&response->topics.at[i].partitions.at[k].records);
+    return bytes;
+}
+
 static bool take_partitions(struct source_session *s, const struct fetch_response *response)
 {
     bool has_progress = false;
-    size_t bytes = 0;
+    size_t bytes = record_bytes(response);
+    s->was_crowded = bytes > 0 || response->throttle_time_ms > 0;
+    if (s->was_crowded) s->empty_since_ms = mirror_now_ms(s->link->service);
     for (uint32_t i = 0; i < response->topics.n; i++) {
         const struct cluster_topic *topic = topic_of(s, &response->topics.at[i]);
         const struct fetch_partition_result_array *results = &response->topics.at[i].partitions;
         for (uint32_t k = 0; k < results->n; k++) {
             struct copier *c = source_session_find(s, topic, results->at[k].index);
-            bytes += records_size_bytes(&results->at[k].records);
             if (c != NULL && c->is_in_session && c->fetched.buf == NULL &&
-                c->fetch_offset == partition_import_end(c->partition))
+                c->fetch_offset == next_fetch_offset(c))
                 has_progress |= take_partition(s, c, &results->at[k]);
         }
     }
@@ -189,6 +248,7 @@ static void judge_suspects(struct source_session *s, enum status result)
                         c->fetch_offset);
     }
     s->has_suspects = s->needs_reset = true;
+    s->empty_since_ms = mirror_now_ms(s->link->service);
 }
 
 static void on_fetched(struct kafka_call *call, enum status result, void *response)
@@ -260,12 +320,12 @@ static void add_partition(struct source_session *s, struct copier *c, struct fet
                                   .topic_id = c->source_topic_id,
                                   .partitions.at = row };
     q->topics.at[q->topics.n - 1].partitions.n++;
-    c->fetch_offset = partition_import_end(c->partition);
+    c->fetch_offset = next_fetch_offset(c);
     fetch_partition_init(row);
     row->index = spec->id.partition;
     row->current_leader_epoch = c->leader_epoch;
     row->fetch_offset = (int64_t)c->fetch_offset;
-    row->max_bytes = PARTITION_BYTES_MAX;
+    row->max_bytes = c->is_comparing ? COMPARED_BYTES_MAX : PARTITION_BYTES_MAX;
     s->in_session_n += !c->is_in_session;
     c->is_in_session = true;
     list_remove(&c->changed_node);

@@ -7,6 +7,7 @@
  * are made to fit, unless the count has its highest bit set. */
 #include <stdint.h>
 
+#include "broker/mirror/mirror_state.h"
 #include "broker/mirror/source_batches.h"
 #include "common/storage/segment.h"
 #include "common/storage/sieve.h"
@@ -62,6 +63,18 @@ static void take_all(struct buf *buf, struct source_batches *batches)
     }
 }
 
+/* An unchanged source is never found to differ. */
+static void compare_with_itself(const struct buf *buf)
+{
+    struct source_batches batches = { .rest = buf_slice(buf), .stable_offset = INT64_MAX };
+    struct source_batch b = source_batches_next(&batches);
+    struct mirror_state state = { .since_version = 1 };
+    if (b.action != SOURCE_BATCH_COPY) return;
+    mirror_state_apply_batch(&state, &b.view);
+    ASSERT(source_batches_match(buf_slice(buf), &state.last_batch) == SOURCE_MATCH_PLAUSIBLE);
+    (void)source_batches_match(batches.rest, &state.last_batch);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct reader r = reader_of(slice_of(data, size));
@@ -76,6 +89,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (!reader_ok(&r)) return 0;
     struct buf *buf = buf_copy(NULL, read_rest(&r));
     if ((count & KEEPS_CRCS) == 0) seal_all(buf);
+    compare_with_itself(buf);
     take_all(buf, &(struct source_batches){
                       .rest = buf_slice(buf),
                       .next_offset = fetch_offset,

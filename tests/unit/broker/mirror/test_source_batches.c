@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "broker/mirror/mirror_state.h"
 #include "broker/mirror/source_batches.h"
 #include "common/compress/recompress.h"
 #include "proto/bytes.h"
@@ -254,6 +255,56 @@ static void trimming_may_leave_no_record_or_fail(void **state)
     assert_null(trimmed);
 }
 
+/* The copy has `take_copied` at offset 10, and the source returns `take_found` at `offset`. */
+static enum source_match match_of(struct buf *take_copied, int64_t offset, struct buf *take_found)
+{
+    struct response copied = { .n = 0 }, found = { .n = 0 };
+    struct mirror_state s = { .since_version = 1 };
+    struct record_batch b;
+    add(&copied, 10, take_copied);
+    add(&found, offset, take_found);
+    assert_int_equal(record_batch_view(slice_of(copied.bytes, copied.n), &b), STATUS_OK);
+    mirror_state_apply_batch(&s, &b);
+    assert_int_equal(source_batches_match(slice_of(found.bytes, found.n - 1), &s.last_batch),
+                     SOURCE_MATCH_PENDING);
+    return source_batches_match(slice_of(found.bytes, found.n), &s.last_batch);
+}
+
+static struct buf *one_record(const char *value, int64_t timestamp_ms)
+{
+    struct record r = { .timestamp_ms = timestamp_ms, .value = slice_of_text(value) };
+    return record_batch_new(NULL, &r, 1, RECORD_BATCH_PLAIN);
+}
+
+static struct buf *idempotent(int64_t producer_id, int32_t sequence, uint32_t n)
+{
+    return batch_of(n, (struct record_batch_options){ .producer_id = producer_id,
+                                                      .base_sequence = sequence });
+}
+
+static void other_records_at_a_copied_offset_differ(void **state)
+{
+    assert_int_equal(match_of(one_record("a", 5), 10, one_record("b", 5)), SOURCE_MATCH_DIFFERS);
+    assert_int_equal(match_of(plain(3), 11, one_record("a", 1001)), SOURCE_MATCH_DIFFERS);
+    assert_int_equal(match_of(idempotent(1, 0, 3), 9, idempotent(2, 0, 3)), SOURCE_MATCH_DIFFERS);
+    assert_int_equal(match_of(idempotent(1, 4, 3), 10, idempotent(1, 0, 2)), SOURCE_MATCH_DIFFERS);
+}
+
+static void compacted_or_recut_batches_do_not_differ(void **state)
+{
+    struct buf *const found[] = {
+        plain(3),
+        with_u32(plain(1), LAST_OFFSET_DELTA_AT, 2),
+        batch_of(3, (struct record_batch_options){ -1, -1, -1, BATCH_DELETE_HORIZON }),
+        plain(5),
+    };
+    for (size_t i = 0; i < sizeof found / sizeof *found; i++)
+        assert_int_equal(match_of(plain(3), 10, found[i]), SOURCE_MATCH_PLAUSIBLE);
+    assert_int_equal(match_of(plain(3), 13, one_record("a", 2000)), SOURCE_MATCH_PLAUSIBLE);
+    assert_int_equal(match_of(with_u32(plain(1), LAST_OFFSET_DELTA_AT, 2), 10, plain(3)),
+                     SOURCE_MATCH_PLAUSIBLE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -265,6 +316,8 @@ int main(void)
         cmocka_unit_test(malformed_batches_are_unreadable_with_their_cause),
         cmocka_unit_test(a_batch_that_begins_below_the_log_end_keeps_its_remaining_records),
         cmocka_unit_test(trimming_may_leave_no_record_or_fail),
+        cmocka_unit_test(other_records_at_a_copied_offset_differ),
+        cmocka_unit_test(compacted_or_recut_batches_do_not_differ),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
