@@ -61,10 +61,16 @@ static int leader_of(struct kafka *k, const char *topic, int32_t partition)
 int16_t blocking_produce(struct kafka *k, const char *topic, int32_t partition,
                          struct buf *take_batch, int64_t *base_offset)
 {
+    return blocking_produce_as(k, NULL, topic, partition, take_batch, base_offset);
+}
+
+int16_t blocking_produce_as(struct kafka *k, const char *transactional_id, const char *topic,
+                            int32_t partition, struct buf *take_batch, int64_t *base_offset)
+{
     struct piece batch = { .buf = take_batch, .slice = buf_slice(take_batch) };
     struct produce_partition p = { .index = partition, .records = records_of(&batch) };
     struct produce_topic t = { .name = slice_of_text(topic), .partitions = { .at = &p, .n = 1 } };
-    struct produce_request request = { .transactional_id = SLICE_NULL,
+    struct produce_request request = { .transactional_id = slice_of_text(transactional_id),
                                        .acks = -1,
                                        .timeout_ms = LEADER_MS,
                                        .topics = { .at = &t, .n = 1 } };
@@ -108,6 +114,13 @@ int16_t blocking_produce_values(struct kafka *k, const char *topic, int32_t part
 int16_t blocking_fetch(struct kafka *k, const char *topic, int32_t partition, int64_t offset,
                        struct arena *arena, struct fetch_partition_result *out)
 {
+    return blocking_fetch_isolated(k, topic, partition, offset, ISOLATION_UNCOMMITTED, arena, out);
+}
+
+int16_t blocking_fetch_isolated(struct kafka *k, const char *topic, int32_t partition,
+                                int64_t offset, enum isolation isolation, struct arena *arena,
+                                struct fetch_partition_result *out)
+{
     struct fetch_request request;
     struct fetch_response response;
     struct fetch_partition p;
@@ -116,6 +129,7 @@ int16_t blocking_fetch(struct kafka *k, const char *topic, int32_t partition, in
     fetch_partition_init(&p);
     p.index = partition;
     p.fetch_offset = offset;
+    request.isolation_level = (int8_t)isolation;
     p.max_bytes = request.max_bytes = MIB(1);
     struct fetch_topic t = { .name = slice_of_text(topic), .partitions = { .at = &p, .n = 1 } };
     request.topics = (struct fetch_topic_array){ .at = &t, .n = 1 };

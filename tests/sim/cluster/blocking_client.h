@@ -33,12 +33,18 @@ bool blocking_call_run(struct blocking_call *c, struct arena *arena);
 /* Produces one batch with acks=all. base_offset may be NULL. */
 int16_t blocking_produce(struct kafka *k, const char *topic, int32_t partition,
                          struct buf *take_batch, int64_t *base_offset);
+int16_t blocking_produce_as(struct kafka *k, const char *transactional_id, const char *topic,
+                            int32_t partition, struct buf *take_batch, int64_t *base_offset);
 /* Produces one plain batch with the values "v/<first>" to "v/<first + n - 1>". */
 int16_t blocking_produce_values(struct kafka *k, const char *topic, int32_t partition,
                                 uint32_t first, uint32_t n);
 /* One read_uncommitted Fetch that does not wait for records. *out is in the arena. */
 int16_t blocking_fetch(struct kafka *k, const char *topic, int32_t partition, int64_t offset,
                        struct arena *arena, struct fetch_partition_result *out);
+enum isolation { ISOLATION_UNCOMMITTED, ISOLATION_COMMITTED };
+int16_t blocking_fetch_isolated(struct kafka *k, const char *topic, int32_t partition,
+                                int64_t offset, enum isolation isolation, struct arena *arena,
+                                struct fetch_partition_result *out);
 /* The high watermark and the log start offset; -1 on any error. */
 int64_t blocking_log_end(struct kafka *k, const char *topic, int32_t partition);
 int64_t blocking_log_start(struct kafka *k, const char *topic, int32_t partition);
