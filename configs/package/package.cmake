@@ -54,7 +54,7 @@ find_library(CURL_LOADED NAMES libcurl.so.4 HINTS ${CURL_LIBRARY_DIRS} REQUIRED)
 carry_libraries(tarball "." ${CURL_LOADED})
 # Only libraft 0.22 is safe to use, and bookworm has it only in its backports.
 carry_libraries(deb "^libraft")
-install(FILES ${here}/flotilla-broker.service ${here}/flotilla-controller.service
+install(FILES ${here}/flotilla-broker.service ${here}/flotilla-broker@.service ${here}/flotilla-controller.service
         DESTINATION lib/systemd/system COMPONENT deb EXCLUDE_FROM_ALL)
 install(FILES ${here}/broker.yaml ${here}/controller.yaml DESTINATION /etc/flotilla COMPONENT deb EXCLUDE_FROM_ALL)
 # Debian's zsh looks here, and not in share/zsh/site-functions.

@@ -141,7 +141,7 @@ def test_the_deb_installs_runs_as_its_units_say_and_keeps_the_data_when_purged(d
     assert any((debian.root / "var/lib/flotilla/broker").iterdir())
 
 
-@pytest.mark.parametrize("unit", UNITS)
+@pytest.mark.parametrize("unit", [*UNITS, "flotilla-broker@.service"])
 def test_systemd_accepts_the_unit_and_rates_it_as_hardened(unit, tmp_path):
     text = (ROOT / "configs/package" / unit).read_text().replace("/usr/bin/", f"{build_bin('release')}/")
     (tmp_path / unit).write_text(text)

@@ -58,7 +58,8 @@ static bool check_reachable(const struct deployment *d, size_t machine, struct e
     for (size_t i = 0; i < machine; i++) {
         struct config_address other = address_of(d->machines[i].hosts[0], 1);
         if (!config_address_equal(&own, &other)) continue;
-        err_set(err, "%s is given twice; each machine runs one broker", own.host);
+        err_set(err, "%s is given twice; for several brokers on it, use --brokers-per-machine",
+                own.host);
         return false;
     }
     return true;
@@ -146,12 +147,51 @@ static bool parse_quorum(const struct args *args, struct deployment *d, struct e
     return false;
 }
 
+static bool check_slots(const struct deployment *d, struct err *err)
+{
+    if (d->slots_n > 1 && d->machines_n > DEPLOYMENT_SLOT_STEP)
+        err_set(err, "--brokers-per-machine: the node ids suffice for %d machines",
+                DEPLOYMENT_SLOT_STEP);
+    else if (d->slots_n * d->machines_n > LIMIT_BROKERS)
+        err_set(err, "that makes %zu brokers, and a cluster has at most %d",
+                d->slots_n * d->machines_n, LIMIT_BROKERS);
+    else
+        return true;
+    return false;
+}
+
 bool deployment_parse(const struct args *args, struct arena *arena, struct deployment *out,
                       struct err *err)
 {
-    *out = (struct deployment){ 0 };
+    *out = (struct deployment){ .slots_n = (size_t)args_number(args, "brokers-per-machine", 1) };
     return parse_machines(args, arena, out, err) && parse_quorum(args, out, err) &&
-           parse_racks(args, out, err) && parse_allow(args, arena, out, err);
+           parse_racks(args, out, err) && parse_allow(args, arena, out, err) &&
+           check_slots(out, err);
+}
+
+/* ---- nodes ---- */
+
+struct deployment_node deployment_controller(size_t machine)
+{
+    return (struct deployment_node){ .machine = machine,
+                                     .node_id = (int32_t)machine + 1,
+                                     .name = "controller" };
+}
+
+struct deployment_node deployment_broker(size_t machine, size_t slot)
+{
+    struct deployment_node node = { .is_broker = true,
+                                    .machine = machine,
+                                    .slot = slot,
+                                    .node_id = (int32_t)(machine + 1 + slot * DEPLOYMENT_SLOT_STEP),
+                                    .name = "broker" };
+    if (slot > 0) snprintf(node.name, sizeof node.name, "broker-%d", (int)node.node_id);
+    return node;
+}
+
+static uint16_t port_of(const struct deployment_node *node, size_t first_port)
+{
+    return (uint16_t)(first_port + node->slot * DEPLOYMENT_SLOT_STEP);
 }
 
 /* ---- configuration files ---- */
@@ -178,13 +218,13 @@ static const char *controller_address(const struct deployment *d, size_t machine
     return config_address_text(&address, out);
 }
 
-static void add_head(struct config_text *text, const char *role, size_t machine)
+static void add_head(struct config_text *text, const struct deployment_node *node)
 {
     config_text_add(text,
                     "# Written by flotilla cluster init. man flotilla-%s lists the options.\n"
-                    "node_id: %zu\n"
+                    "node_id: %d\n"
                     "data: /var/lib/flotilla/%s\n",
-                    role, machine + 1, role);
+                    node->is_broker ? "broker" : "controller", (int)node->node_id, node->name);
 }
 
 static void add_peers(struct config_text *text, const struct deployment *d)
@@ -202,7 +242,7 @@ static void add_peers(struct config_text *text, const struct deployment *d)
     config_text_add(text, "]\n");
 }
 
-static void add_security(struct config_text *text, const char *role)
+static void add_security(struct config_text *text, const char *name)
 {
     config_text_add(text,
                     "tls:\n"
@@ -212,39 +252,44 @@ static void add_security(struct config_text *text, const char *role)
                     "audit_file: /var/log/flotilla/%s-audit.log\n"
                     "http_tls: true\n"
                     "http_token_file: /etc/flotilla/metrics-token\n",
-                    role, role, role, role);
+                    name, name, name, name);
 }
 
-char *deployment_controller_yaml(const struct deployment *d, size_t machine)
+static char *controller_yaml(const struct deployment *d, const struct deployment_node *node)
 {
-    ASSERT(machine < d->controllers_n);
-    const char *wildcard = wildcard_of(&d->machines[machine]);
+    ASSERT(node->machine < d->controllers_n);
+    const char *wildcard = wildcard_of(&d->machines[node->machine]);
     struct config_text text = { 0 };
-    add_head(&text, "controller", machine);
+    add_head(&text, node);
     add_address(&text, "listen", wildcard, CONTROLLER_PORT);
     add_address(&text, "http", wildcard, CONTROLLER_HTTP_PORT);
     add_peers(&text, d);
-    add_security(&text, "controller");
+    add_security(&text, node->name);
     return config_text_take(&text);
 }
 
-char *deployment_broker_yaml(const struct deployment *d, size_t machine)
+static char *broker_yaml(const struct deployment *d, const struct deployment_node *node)
 {
-    const struct deployment_machine *m = &d->machines[machine];
+    const struct deployment_machine *m = &d->machines[node->machine];
     struct config_text text = { 0 };
-    add_head(&text, "broker", machine);
+    add_head(&text, node);
     if (m->rack != NULL) config_text_add(&text, "rack: '%s'\n", m->rack);
     config_text_add(&text, "listeners:\n  kafka:\n");
-    add_address(&text, "    bind", wildcard_of(m), KAFKA_PORT);
-    add_address(&text, "    advertised", m->hosts[0], KAFKA_PORT);
+    add_address(&text, "    bind", wildcard_of(m), port_of(node, KAFKA_PORT));
+    add_address(&text, "    advertised", m->hosts[0], port_of(node, KAFKA_PORT));
     config_text_add(&text, "    authentication: [mtls, SCRAM-SHA-256, SCRAM-SHA-512]\n"
                            "  control:\n    kind: control\n");
-    add_address(&text, "    bind", wildcard_of(m), CONTROL_PORT);
-    add_address(&text, "    advertised", m->hosts[0], CONTROL_PORT);
-    add_address(&text, "http", wildcard_of(m), BROKER_HTTP_PORT);
+    add_address(&text, "    bind", wildcard_of(m), port_of(node, CONTROL_PORT));
+    add_address(&text, "    advertised", m->hosts[0], port_of(node, CONTROL_PORT));
+    add_address(&text, "http", wildcard_of(m), port_of(node, BROKER_HTTP_PORT));
     add_peers(&text, d);
-    add_security(&text, "broker");
+    add_security(&text, node->name);
     return config_text_take(&text);
+}
+
+char *deployment_node_yaml(const struct deployment *d, const struct deployment_node *node)
+{
+    return node->is_broker ? broker_yaml(d, node) : controller_yaml(d, node);
 }
 
 char *deployment_controller_addresses(const struct deployment *d)

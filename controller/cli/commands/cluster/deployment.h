@@ -1,5 +1,6 @@
 /* A deployment is the machines of one secure cluster, and the configuration files that they need.
- * Machine i runs broker i + 1, and the first machines also run the controller with that id.
+ * Machine i runs broker i + 1, and the first machines also run the controller with that id. Each
+ * further broker of a machine adds DEPLOYMENT_SLOT_STEP to the id and to the ports.
  *
  * Plain data that points into its owner's arena. Nothing here does I/O. */
 #ifndef FLOTILLA_CLI_DEPLOYMENT_H
@@ -10,6 +11,8 @@
 #include "common/config/address.h"
 #include "controller/cli/commands/security/cert_directory.h"
 #include "controller/cli/format/args.h"
+
+enum { DEPLOYMENT_SLOT_STEP = 100, DEPLOYMENT_SLOTS_MAX = 32, DEPLOYMENT_NAME_SIZE = 24 };
 
 struct deployment_machine {
     /* Nodes and clients connect to the first. The others are only in its certificates. */
@@ -22,6 +25,7 @@ struct deployment {
     struct deployment_machine *machines;
     size_t machines_n;
     size_t controllers_n; /* 1, 3 or 5, and at most machines_n */
+    size_t slots_n;       /* brokers on each machine */
     struct config_network *allow;
     size_t allow_n;
 };
@@ -30,9 +34,19 @@ struct deployment {
 bool deployment_parse(const struct args *args, struct arena *arena, struct deployment *out,
                       struct err *err);
 
+struct deployment_node {
+    bool is_broker;
+    size_t machine, slot;
+    int32_t node_id;
+    /* Of its configuration file and directories: controller, broker or broker-ID. */
+    char name[DEPLOYMENT_NAME_SIZE];
+};
+
+struct deployment_node deployment_controller(size_t machine);
+struct deployment_node deployment_broker(size_t machine, size_t slot);
+
 /* These return text from malloc. */
-char *deployment_controller_yaml(const struct deployment *d, size_t machine);
-char *deployment_broker_yaml(const struct deployment *d, size_t machine);
+char *deployment_node_yaml(const struct deployment *d, const struct deployment_node *node);
 /* The value of --controllers for this cluster. */
 char *deployment_controller_addresses(const struct deployment *d);
 

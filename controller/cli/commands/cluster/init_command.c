@@ -42,6 +42,13 @@ const struct option cluster_init_options[] = {
       .is_repeatable = 1,
       .help = "network of the machines and of the administrators, as in 10.0.0.0/24. Without it, "
               "the controllers accept only connections from their own machines" },
+    { .name = "brokers-per-machine",
+      .kind = OPTION_NUMBER,
+      .value = "N",
+      .min = 1,
+      .max = DEPLOYMENT_SLOTS_MAX,
+      .help = "brokers on each machine, for many cores or disks. Each further one adds 100 to the "
+              "node id and to the ports. Default: 1" },
     { .name = "quorum",
       .kind = OPTION_NUMBER,
       .value = "N",
@@ -236,26 +243,23 @@ static void ensure_shared_secrets(struct init *x)
 
 /* ---- the machines' directories ---- */
 
-static void write_node(struct init *x, size_t machine, enum secure_peer_kind kind,
-                       const char *directory)
+static void write_node(struct init *x, struct deployment_node node, const char *directory)
 {
-    const struct deployment *d = &x->deployment;
-    bool is_broker = kind == SECURE_PEER_BROKER;
-    const char *role = is_broker ? "broker" : "controller";
-    struct cert_entry entry = { .identity = { .kind = kind, .node_id = (int32_t)machine + 1 },
-                                .hosts_n = d->machines[machine].hosts_n };
-    memcpy((void *)entry.hosts, (const void *)d->machines[machine].hosts, sizeof entry.hosts);
-    x->certs.install_path = join(x, "/etc/flotilla/tls", role);
-    const char *issued = ensure_certificate(x, &entry, role);
+    const struct deployment_machine *machine = &x->deployment.machines[node.machine];
+    enum secure_peer_kind kind = node.is_broker ? SECURE_PEER_BROKER : SECURE_PEER_CONTROLLER;
+    struct cert_entry entry = { .identity = { .kind = kind, .node_id = node.node_id },
+                                .hosts_n = machine->hosts_n };
+    memcpy((void *)entry.hosts, (const void *)machine->hosts, sizeof entry.hosts);
+    x->certs.install_path = join(x, "/etc/flotilla/tls", node.name);
+    const char *issued = ensure_certificate(x, &entry, node.is_broker ? "broker" : "controller");
 
-    const char *tls = join(x, join(x, directory, "tls"), role);
+    const char *tls = join(x, join(x, directory, "tls"), node.name);
     make_directory(x, tls);
     copy_file(x, x->certs.path, tls, CERT_CA_FILE, SMALL_FILE_PUBLIC);
     copy_file(x, issued, tls, "cert.pem", SMALL_FILE_PUBLIC);
     copy_file(x, issued, tls, "key.pem", SMALL_FILE_SECRET);
-    write_public(x, directory, is_broker ? "broker.yaml" : "controller.yaml",
-                 is_broker ? deployment_broker_yaml(d, machine)
-                           : deployment_controller_yaml(d, machine));
+    write_public(x, directory, arena_printf(&x->cli->arena, "%s.yaml", node.name),
+                 deployment_node_yaml(&x->deployment, &node));
 }
 
 static void write_machine(struct init *x, size_t machine, const char *directory)
@@ -263,10 +267,37 @@ static void write_machine(struct init *x, size_t machine, const char *directory)
     make_directory(x, directory);
     make_directory(x, join(x, directory, "tls"));
     if (machine < x->deployment.controllers_n)
-        write_node(x, machine, SECURE_PEER_CONTROLLER, directory);
-    write_node(x, machine, SECURE_PEER_BROKER, directory);
+        write_node(x, deployment_controller(machine), directory);
+    for (size_t slot = 0; slot < x->deployment.slots_n; slot++)
+        write_node(x, deployment_broker(machine, slot), directory);
     copy_file(x, x->certs.path, directory, TOKEN_FILE, SMALL_FILE_SECRET);
     write_text(x, directory, "install.sh", deployment_install_script, SMALL_FILE_PUBLIC);
+}
+
+/* A broker that was written earlier must not be left with an outdated configuration. */
+static int check_brokers_kept(struct init *x)
+{
+    const struct deployment_node next = deployment_broker(0, x->deployment.slots_n);
+    const char *path = arena_printf(&x->cli->arena, "%s/%s/%s.yaml", x->root,
+                                    x->deployment.machines[0].hosts[0], next.name);
+    if (env_path_exists(x->env, path) != STATUS_OK) return CLI_DONE;
+    return cli_fail(x->cli, CLI_USAGE,
+                    "the cluster in %s has more than %zu broker%s on each machine; give their "
+                    "number with --brokers-per-machine",
+                    x->root, x->deployment.slots_n, x->deployment.slots_n == 1 ? "" : "s");
+}
+
+static void add_rows(const struct deployment *d, size_t machine, const char *directory,
+                     json_t *rows)
+{
+    for (size_t slot = 0; slot < d->slots_n; slot++) {
+        bool has_controller = slot == 0 && machine < d->controllers_n;
+        json_array_append_new(rows, json_pack("{s:i, s:s, s:s, s:o}", "node_id",
+                                              (int)deployment_broker(machine, slot).node_id, "host",
+                                              d->machines[machine].hosts[0], "roles",
+                                              has_controller ? "controller,broker" : "broker",
+                                              "directory", show_text(slice_of_text(directory))));
+    }
 }
 
 /* A quorum that was written earlier must not shrink because --quorum was forgotten. */
@@ -314,6 +345,7 @@ int cluster_init_run(struct cli *cli, const struct args *args)
     int failed = check_names(&x);
     if (failed == CLI_DONE) failed = args_has(args, "update") ? check_update(&x) : check_new(&x);
     if (failed == CLI_DONE) failed = check_quorum_kept(&x);
+    if (failed == CLI_DONE) failed = check_brokers_kept(&x);
     if (failed != CLI_DONE) return failed;
 
     make_directory(&x, x.root);
@@ -321,12 +353,9 @@ int cluster_init_run(struct cli *cli, const struct args *args)
     ensure_shared_secrets(&x);
     json_t *rows = json_array();
     for (size_t i = 0; i < d->machines_n; i++) {
-        const char *host = d->machines[i].hosts[0], *directory = join(&x, x.root, host);
+        const char *directory = join(&x, x.root, d->machines[i].hosts[0]);
         write_machine(&x, i, directory);
-        json_array_append_new(rows, json_pack("{s:i, s:s, s:s, s:o}", "node_id", (int)i + 1, "host",
-                                              host, "roles",
-                                              i < d->controllers_n ? "controller,broker" : "broker",
-                                              "directory", show_text(slice_of_text(directory))));
+        add_rows(d, i, directory, rows);
     }
     if (x.status == STATUS_OK) return report(&x, rows);
     json_decref(rows);

@@ -17,8 +17,14 @@ option() # NAME FILE
     sed -n "s/^$1: *//p" "$2" | sed "s/ *#.*//; s/[\"']//g"
 }
 
+# A node is named controller, broker, or broker-ID if it is a further broker of this machine.
+unit_of() # NODE
+{
+    echo "flotilla-$1" | sed 's/-\([0-9]\)/@\1/'
+}
+
 # A data directory belongs to one node id, and a node that starts in another directory has lost its data.
-check_data() # ROLE
+check_data() # NODE
 {
     [ -f "$etc/$1.yaml" ] || return 0
     id=$(option node_id "$etc/$1.yaml")
@@ -27,40 +33,45 @@ check_data() # ROLE
     [ "$data" = "$(option data "$1.yaml")" ] ||
         fail "this machine's $1 keeps its data in $data. Set data to that in $PWD/$1.yaml."
     [ "${id:-1}" = "$(option node_id "$1.yaml")" ] ||
-        fail "$data holds the data of $1 ${id:-1}, but this directory is for $1 $(option node_id "$1.yaml")." \
-            "If that data is not needed, stop flotilla-$1 and remove $data."
+        fail "$data holds the data of ${1%-*} ${id:-1}, but this directory is for ${1%-*} $(option node_id "$1.yaml")." \
+            "If that data is not needed, stop $(unit_of "$1") and remove $data."
 }
 
-install_files() # ROLE
+install_files() # NODE
 {
     install -d -m 0755 "$etc/tls" "$etc/tls/$1"
     install -m 0644 "tls/$1/ca.pem" "tls/$1/cert.pem" "$etc/tls/$1"
     install -m 0640 -g flotilla "tls/$1/key.pem" "$etc/tls/$1"
+    # A disk that is mounted there belongs to root at first.
+    [ ! -d "/var/lib/flotilla/$1" ] || chown flotilla:flotilla "/var/lib/flotilla/$1"
     install -m 0644 "$1.yaml" "$etc/$1.yaml.new"
     setpriv --reuid flotilla --regid flotilla --init-groups \
-        "flotilla-$1" --config "$etc/$1.yaml.new" --check-config > /dev/null ||
+        "flotilla-${1%-*}" --config "$etc/$1.yaml.new" --check-config > /dev/null ||
         fail "$1.yaml is not valid on this machine. No configuration was replaced."
 }
 
-roles=broker
-[ ! -f controller.yaml ] || roles="controller broker"
+nodes=
+for file in controller.yaml broker.yaml broker-[0-9]*.yaml; do
+    [ ! -f "$file" ] || nodes="$nodes ${file%.yaml}"
+done
 
+[ -f broker.yaml ] || fail "$PWD has no broker.yaml. Copy the machine's whole directory."
 [ "$(id -u)" = 0 ] || fail "run this script as root."
 id flotilla > /dev/null 2>&1 || fail "there is no user flotilla. Install the Debian package first."
-for role in $roles; do
-    check_data "$role"
+for node in $nodes; do
+    check_data "$node"
 done
 
 install -d -m 0755 "$etc"
 install -d -m 0750 -o flotilla -g flotilla /var/lib/flotilla /var/log/flotilla
 install -m 0640 -g flotilla metrics-token "$etc"
-trap 'rm -f "$etc/controller.yaml.new" "$etc/broker.yaml.new"' EXIT
-for role in $roles; do
-    install_files "$role"
+trap 'rm -f "$etc/controller.yaml.new" "$etc"/broker*.yaml.new' EXIT
+for node in $nodes; do
+    install_files "$node"
 done
-for role in $roles; do
-    cmp -s "$etc/$role.yaml.new" "$etc/$role.yaml" || mv --backup=numbered "$etc/$role.yaml.new" "$etc/$role.yaml"
-    systemctl enable "flotilla-$role"
-    systemctl restart "flotilla-$role"
-    echo "$role $(option node_id "$role.yaml") is running"
+for node in $nodes; do
+    cmp -s "$etc/$node.yaml.new" "$etc/$node.yaml" || mv --backup=numbered "$etc/$node.yaml.new" "$etc/$node.yaml"
+    systemctl enable "$(unit_of "$node")"
+    systemctl restart "$(unit_of "$node")"
+    echo "${node%-*} $(option node_id "$node.yaml") is running"
 done
