@@ -273,6 +273,7 @@ static enum status open_agent(struct broker *b, struct err *err)
                                            .poll_client = b->poll_client,
                                            .catalog = b->catalog,
                                            .cluster = b->cluster,
+                                           .traffic = b->traffic,
                                            .config = c,
                                            .on_controllers = on_controllers,
                                            .on_metadata = on_metadata,

@@ -75,6 +75,7 @@ static void open_parts(struct agent *a)
                                                      .catalog = a->opts.catalog,
                                                      .cluster = a->opts.cluster,
                                                      .image = a->image,
+                                                     .traffic = a->opts.traffic,
                                                      .identity = &a->opts.node->identity,
                                                      .config = a->opts.config,
                                                      .on_registered = on_registered,

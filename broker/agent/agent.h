@@ -18,6 +18,8 @@
 
 struct agent;
 
+struct topic_traffic;
+
 struct agent_opts {
     struct env *env;
     struct node *node;
@@ -25,6 +27,7 @@ struct agent_opts {
     struct client *poll_client; /* another, for questions whose answer waits for news */
     struct catalog *catalog;
     struct cluster *cluster;
+    struct topic_traffic *traffic;
     const struct config_broker *config;
     /* Who the controllers are, at the start as it was last known, and with each image. */
     void (*on_controllers)(void *owner, const struct cluster_controller *members, size_t n);

@@ -23,6 +23,7 @@
 #include <stdlib.h>
 
 #include "broker/agent/report.h"
+#include "broker/agent/traffic_report.h"
 #include "common/base/assert.h"
 #include "common/security/access.h"
 #include "proto/gen/api.h"
@@ -90,6 +91,8 @@ struct session {
     size_t look_at;
     uint32_t term_heard; /* the newest that one of them leads in */
     bool is_registering;
+    int32_t registered_level; /* the feature level of the last registration */
+    struct traffic_report traffic;
     struct env_deferred closed;
     void (*on_closed)(void *arg);
     void *on_closed_arg;
@@ -175,6 +178,8 @@ struct session *session_new(const struct session_opts *opts)
     s->opts = *opts;
     s->env = opts->env;
     s->report = report_new(opts->env, opts->catalog, opts->cluster);
+    s->traffic =
+        (struct traffic_report){ .counters = opts->traffic, .filled_ms = env_now_ms(opts->env) };
     report_set_transaction_timeout_max(s->report,
                                        (uint64_t)opts->config->transaction_timeout_max_ms);
     arena_init(&s->arena, REPORT_ARENA_BYTES);
@@ -266,6 +271,7 @@ static void register_encode(struct ask *a, struct writer *w)
     broker_register_request_init(&q);
     q.me = hello_facts(s->opts.identity);
     q.rack = config->rack[0] != '\0' ? slice_of_text(config->rack) : SLICE_NULL;
+    q.machine = slice_of_text(config->machine);
     for (size_t i = 0; i < config->listeners.count; i++)
         listeners[i] = listener_of(&config->listeners.item[i]);
     q.listeners.at = listeners;
@@ -325,6 +331,7 @@ static void take_registration(struct session *s, const struct broker_register_re
                       : answer->heartbeat_ms > HEARTBEAT_MAX_MS ? HEARTBEAT_MAX_MS
                                                                 : (uint64_t)answer->heartbeat_ms;
     s->is_held = answer->is_held;
+    s->registered_level = answer->feature_level;
     s->version_heard = answer->version;
     update_freshness(s);
     char cluster[UUID_TEXT_SIZE];
@@ -392,12 +399,21 @@ void session_hurry(struct session *s)
     }
 }
 
+/* The controllers store the option `machine` only from feature level 3. */
+static bool has_unstored_machine(const struct session *s)
+{
+    return s->opts.config->machine[0] != '\0' && s->registered_level < FEATURE_LEVEL_3 &&
+           cluster_feature_level(s->opts.cluster) >= FEATURE_LEVEL_3;
+}
+
 static void on_heartbeat_due(struct env_timer *t)
 {
     struct session *s = CONTAINER_OF(t, struct session, heartbeat_due);
     ASSERT(!s->is_calling);
     s->is_again_due = false;
-    if (catalog_is_open(s->opts.catalog))
+    if (has_unstored_machine(s))
+        register_later(s, REGISTER_AGAIN_MS);
+    else if (catalog_is_open(s->opts.catalog))
         heartbeat_start(s);
     else /* what a full report leaves out counts as lost */
         env_timer_start(s->env, &s->heartbeat_due, NOT_OPEN_MS, on_heartbeat_due);
@@ -449,6 +465,7 @@ static void heartbeat_start(struct session *s)
     put_access_rules(s, q);
     s->opts.before_report(s->opts.owner);
     report_fill(s->report, next_scope(s), &s->arena, q);
+    traffic_report_fill(&s->traffic, env_now_ms(s->env), &s->arena, q);
     s->is_calling = true;
     s->heartbeat = (struct ask){
         .api_key = API_BROKER_HEARTBEAT,

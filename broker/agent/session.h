@@ -19,6 +19,7 @@
 #include "common/rpc/client.h"
 
 struct session;
+struct topic_traffic;
 
 struct session_opts {
     struct env *env;
@@ -28,6 +29,7 @@ struct session_opts {
     struct catalog *catalog;
     struct cluster *cluster;
     const struct image_file *image;
+    struct topic_traffic *traffic;
     struct identity *identity; /* learns the cluster's id at the first registration */
     const struct config_broker *config;
     void (*on_registered)(void *owner, uint32_t term);

@@ -140,6 +140,7 @@ static void fetch_answer(struct fetch *f)
         const struct fetch_partition_result *result = f->parts[i].result;
         request_count_error(r, result->error_code);
         topic_traffic_add(f->broker->traffic, f->parts[i].topic_name, f->parts[i].topic_id,
+                          result->index,
                           (struct traffic){ .fetched_bytes =
                                                 records_size_bytes(&result->records) });
         if (result->current_leader.leader_id >= 0 && request_version(r) >= 16)

@@ -267,7 +267,7 @@ static void on_appended(struct partition_append *append, enum status result)
     if (result == STATUS_OK) {
         part->result->base_offset = (int64_t)append->base_offset;
         part->result->log_append_time_ms = append->log_append_time_ms;
-        topic_traffic_add(p->broker->traffic, part->topic_name, part->topic_id,
+        topic_traffic_add(p->broker->traffic, part->topic_name, part->topic_id, part->result->index,
                           (struct traffic){ .produced_bytes = append->view.bytes.n,
                                             .produced_records = (uint64_t)append->view.count });
     } else if (result == STATUS_DENIED) {

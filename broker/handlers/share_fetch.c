@@ -107,7 +107,7 @@ static struct share_fetch_partition_result result_of(const struct share_part *pa
     request_count_error(sr->request, result.error_code);
     request_count_error(sr->request, result.acknowledge_error_code);
     if (result.records.n > 0)
-        topic_traffic_add(sr->broker->traffic, SLICE_NULL, part->key.topic_id,
+        topic_traffic_add(sr->broker->traffic, SLICE_NULL, part->key.topic_id, part->key.index,
                           (struct traffic){ .fetched_bytes = records_size_bytes(&result.records) });
     return result;
 }

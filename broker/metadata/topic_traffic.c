@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "common/base/limits.h"
 
 enum { PRUNE_AT_MIN = 64 };
 
@@ -10,6 +11,8 @@ struct entry {
     struct uuid topic_id;
     struct traffic traffic;
     bool has_series;
+    struct partition_traffic *partitions; /* by partition index; NULL while none is active */
+    size_t partitions_n;
     UT_hash_handle hh;
 };
 
@@ -18,6 +21,7 @@ struct topic_traffic {
     struct entry *entries;
     size_t series_n; /* entries with has_series */
     size_t prune_at; /* number of entries */
+    size_t active_partitions;
     struct traffic others;
 };
 
@@ -37,10 +41,25 @@ void topic_traffic_free(struct topic_traffic *t)
     HASH_CLEAR(hh, t->entries);
     while (e != NULL) {
         struct entry *next = e->hh.next;
+        free(e->partitions);
         free(e);
         e = next;
     }
     free(t);
+}
+
+static bool is_active(struct partition_traffic traffic)
+{
+    return traffic.produced_bytes > 0 || traffic.fetched_bytes > 0;
+}
+
+static void forget_partitions(struct topic_traffic *t, struct entry *e)
+{
+    for (size_t i = 0; i < e->partitions_n; i++)
+        t->active_partitions -= is_active(e->partitions[i]);
+    free(e->partitions);
+    e->partitions = NULL;
+    e->partitions_n = 0;
 }
 
 void topic_traffic_prune(struct topic_traffic *t)
@@ -50,6 +69,7 @@ void topic_traffic_prune(struct topic_traffic *t)
     {
         if (cluster_topic_by_id(t->cluster, e->topic_id) != NULL) continue;
         t->series_n -= e->has_series;
+        forget_partitions(t, e);
         HASH_DELETE(hh, t->entries, e);
         free(e);
     }
@@ -84,8 +104,27 @@ static void add(struct traffic *sum, struct traffic more)
     sum->fetched_bytes += more.fetched_bytes;
 }
 
+static void add_to_partition(struct topic_traffic *t, struct entry *e, int32_t partition,
+                             struct traffic more)
+{
+    ASSERT(partition >= 0 && partition < LIMIT_PARTITIONS_PER_TOPIC);
+    if ((size_t)partition >= e->partitions_n) {
+        size_t n = 2 * (size_t)partition + 1;
+        struct partition_traffic *grown = calloc(n, sizeof *grown);
+        ASSERT(grown != NULL);
+        for (size_t i = 0; i < e->partitions_n; i++) grown[i] = e->partitions[i];
+        free(e->partitions);
+        e->partitions = grown;
+        e->partitions_n = n;
+    }
+    struct partition_traffic *sum = &e->partitions[partition];
+    t->active_partitions += !is_active(*sum);
+    sum->produced_bytes += more.produced_bytes;
+    sum->fetched_bytes += more.fetched_bytes;
+}
+
 void topic_traffic_add(struct topic_traffic *t, struct slice name, struct uuid topic_id,
-                       struct traffic more)
+                       int32_t partition, struct traffic more)
 {
     if (more.produced_bytes == 0 && more.fetched_bytes == 0) return;
     if (uuid_is_zero(topic_id)) {
@@ -96,6 +135,29 @@ void topic_traffic_add(struct topic_traffic *t, struct slice name, struct uuid t
     struct entry *e = find_or_add(t, topic_id);
     add(&e->traffic, more);
     if (!e->has_series) add(&t->others, more);
+    add_to_partition(t, e, partition, more);
+}
+
+size_t topic_traffic_active_partitions(const struct topic_traffic *t)
+{
+    return t->active_partitions;
+}
+
+void topic_traffic_take_partitions(struct topic_traffic *t,
+                                   void (*visit)(void *arg, uint64_t raft_group,
+                                                 struct partition_traffic traffic),
+                                   void *arg)
+{
+    for (struct entry *e = t->entries; e != NULL; e = e->hh.next) {
+        if (e->partitions == NULL) continue;
+        const struct cluster_topic *topic = cluster_topic_by_id(t->cluster, e->topic_id);
+        for (size_t i = 0; topic != NULL && i < e->partitions_n; i++) {
+            const struct cluster_partition *p = cluster_partition(topic, (int32_t)i);
+            if (p != NULL && is_active(e->partitions[i]))
+                visit(arg, p->raft_group, e->partitions[i]);
+        }
+        forget_partitions(t, e);
+    }
 }
 
 const struct traffic *topic_traffic_of(const struct topic_traffic *t, struct uuid topic_id)

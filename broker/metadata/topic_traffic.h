@@ -5,7 +5,9 @@
  *
  * Only the first TOPIC_TRAFFIC_SERIES_MAX topics get metric series of their own; the traffic of the
  * others is also added to one shared set of counters. A topic keeps its place while it exists, so no
- * counter jumps. */
+ * counter jumps.
+ *
+ * The same bytes are also counted by partition, until a heartbeat takes them to the controllers. */
 #ifndef FLOTILLA_BROKER_METADATA_TOPIC_TRAFFIC_H
 #define FLOTILLA_BROKER_METADATA_TOPIC_TRAFFIC_H
 
@@ -17,6 +19,10 @@ struct traffic {
     uint64_t produced_bytes, produced_records, fetched_bytes;
 };
 
+struct partition_traffic {
+    uint64_t produced_bytes, fetched_bytes;
+};
+
 struct topic_traffic;
 
 /* `cluster` outlives the result. */
@@ -25,7 +31,7 @@ void topic_traffic_free(struct topic_traffic *t);
 
 /* The topic is named as in a request: by its id, or by its name if the id is zero. */
 void topic_traffic_add(struct topic_traffic *t, struct slice name, struct uuid topic_id,
-                       struct traffic more);
+                       int32_t partition, struct traffic more);
 /* NULL if the topic has no entry. */
 const struct traffic *topic_traffic_of(const struct topic_traffic *t, struct uuid topic_id);
 /* Whether the topic has metric series of its own. Creates its entry if there is none. */
@@ -34,5 +40,13 @@ bool topic_traffic_has_series(struct topic_traffic *t, struct uuid topic_id);
 const struct traffic *topic_traffic_of_others(const struct topic_traffic *t);
 /* Drops the entries of deleted topics, which frees their series. */
 void topic_traffic_prune(struct topic_traffic *t);
+
+/* How many partitions have had traffic since it was last taken. */
+size_t topic_traffic_active_partitions(const struct topic_traffic *t);
+/* Visits those of them that still exist, and starts counting by partition again. */
+void topic_traffic_take_partitions(struct topic_traffic *t,
+                                   void (*visit)(void *arg, uint64_t raft_group,
+                                                 struct partition_traffic traffic),
+                                   void *arg);
 
 #endif

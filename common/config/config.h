@@ -78,6 +78,7 @@ struct config_broker {
     int32_t node_id;
     char data[CONFIG_TEXT_SIZE];
     char rack[CONFIG_TEXT_SIZE];           /* "" = none */
+    char machine[CONFIG_TEXT_SIZE];        /* "" = the control listener's advertised host */
     struct config_listeners listeners;     /* one of kind control, at least one of kind kafka */
     struct config_controllers controllers; /* node ids are -1 where the list names none */
     struct config_networks allow;

@@ -62,6 +62,11 @@ const struct config_option config_options[] = {
       .help = "Rack or availability zone of this broker. Replicas of a partition are spread "
               "over racks, and consumers whose client.rack matches can fetch from this broker. "
               "Empty means no rack." },
+    { "machine", CONFIG_TEXT, 0, 255, .preset = "", OF_BROKER(machine),
+      .help = "Name of the machine that this broker shares with others in its rack. Replicas of a "
+              "partition go to different machines if there are enough. Empty means the advertised "
+              "host of the control listener; set it if brokers of one machine advertise different "
+              "hosts, as containers do." },
 
     { "listeners.*.kind", CONFIG_ENUM, .names = kind_names, .preset = "kafka", OF_LISTENER(kind),
       .help = "Traffic that this listener accepts: kafka for clients, control for controllers and "

@@ -82,6 +82,11 @@ static bool describe_moves(struct arena *a, const struct survey *s, struct admin
     return true;
 }
 
+static int64_t served_by(const struct survey *s, const struct balance_load *load)
+{
+    return s->knows_traffic ? (int64_t)load->traffic[BALANCE_SERVED_RECENTLY] : -1;
+}
+
 /* NULL if the arena is full. */
 static struct admin_command_plan *describe_plan(struct arena *a, const struct survey *s)
 {
@@ -100,6 +105,8 @@ static struct admin_command_plan *describe_plan(struct arena *a, const struct su
             .leaders_after = (int32_t)b->after.leaders,
             .bytes_before = b->before.bytes,
             .bytes_after = b->after.bytes,
+            .traffic_before = served_by(s, &b->before),
+            .traffic_after = served_by(s, &b->after),
         };
     }
     return plan;

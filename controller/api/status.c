@@ -12,6 +12,7 @@
 #include "controller/api/status_outsiders.h"
 #include "controller/api/upgrade.h"
 #include "controller/mirror/mirroring.h"
+#include "controller/plan/machines.h"
 #include "controller/plan/seen.h"
 #include "controller/state/query.h"
 #include "proto/gen/cluster_status.h"
@@ -25,6 +26,7 @@ struct status_answer {
     struct arena *arena;
     struct cluster_status_request q;
     struct cluster_status_response a;
+    size_t machines; /* see machines_count; set by add_brokers */
 };
 
 static void answer(struct request *take_r, const struct cluster_status_response *a)
@@ -211,11 +213,13 @@ static bool add_brokers(struct status_answer *x)
             STATUS_OK ||
         !cluster_status_broker_array_init(&x->a.brokers, x->arena, (uint32_t)rows.n))
         return false;
+    x->machines = machines_count(w);
     for (size_t i = 0; i < rows.n; i++) {
         const struct broker_row *row = &rows.at[i];
         struct cluster_status_broker *to = &x->a.brokers.at[i];
         to->node_id = row->node_id;
         to->rack = slice_of_text(row->rack);
+        to->machine = slice_of_text(broker_row_machine(row));
         to->folder_id = row->state == BROKER_HELD ? row->folder_offered : row->folder_id;
         to->software_version = slice_of_text(row->software);
         const struct wanted_broker *b = wanted_broker_find(w, row->node_id);
@@ -292,6 +296,8 @@ static bool add_partition(struct status_answer *x, const struct seen *seen,
     to->partition = p->partition;
     to->raft_group = p->raft_group;
     to->is_deleting = p->deleting;
+    to->shares_machine =
+        machines_are_shared(reconciler_wanted(x->controller->reconciler), x->machines, p);
     if (group != NULL) {
         to->leader_broker_id = group->leader.node_id;
         to->leader_term = group->leader.term;

@@ -11,7 +11,7 @@ size_t balance_copies(const struct balance_partition *p)
 static bool is_better_target(const struct model *m, int partition, int from, int a, int b)
 {
     const struct balance_load *x = &m->brokers[a].load, *y = &m->brokers[b].load;
-    int crowd = model_rack_crowd(m, partition, a, from) - model_rack_crowd(m, partition, b, from);
+    int crowd = model_crowd(m, partition, a, from) - model_crowd(m, partition, b, from);
     int in_topic =
         model_topic_load(m, partition, a)->replicas - model_topic_load(m, partition, b)->replicas;
     if (crowd != 0) return crowd < 0;
@@ -36,7 +36,7 @@ static int best_target(struct model *m, int partition, int from)
 static bool is_more_dispensable(const struct model *m, int partition, int a, int b)
 {
     enum balance_role role_a = m->plan->brokers[a].role, role_b = m->plan->brokers[b].role;
-    int crowd = model_rack_crowd(m, partition, a, a) - model_rack_crowd(m, partition, b, b);
+    int crowd = model_crowd(m, partition, a, a) - model_crowd(m, partition, b, b);
     int leader = m->placements[partition].brokers[0];
     if (role_a != role_b) return role_a > role_b;
     if (crowd != 0) return crowd > 0;
@@ -99,14 +99,14 @@ static void drain(struct model *m, int partition)
     if (p->brokers[0] != leader) prefer_least_leading(m, partition);
 }
 
-static void spread_over_racks(struct model *m, int partition)
+static void spread(struct model *m, int partition)
 {
     for (;;) {
         int from = most_dispensable(m, partition);
-        int crowd = model_rack_crowd(m, partition, from, from);
+        int crowd = model_crowd(m, partition, from, from);
         if (crowd == 0 || m->plan->brokers[from].role != BALANCE_OPEN) return;
         int to = best_target(m, partition, from);
-        if (to == MODEL_NONE || model_rack_crowd(m, partition, to, from) >= crowd) return;
+        if (to == MODEL_NONE || model_crowd(m, partition, to, from) >= crowd) return;
         model_move(m, partition, from, to, BALANCE_EVENNESS);
     }
 }
@@ -123,10 +123,12 @@ void balance_plan(struct balance *b)
     for_each_partition(&m, set_replication);
     for_each_partition(&m, drain);
     if (b->evens_out) {
-        for_each_partition(&m, spread_over_racks);
+        for_each_partition(&m, spread);
         balance_counts(&m);
         if (b->disk_tolerance_bytes > 0) balance_disks(&m);
         balance_leaders(&m);
     }
+    b->is_partial = !model_has_budget(&m);
+    if (b->evens_out && b->traffic_tolerance > 0) balance_traffic(&m);
     model_finish(&m);
 }

@@ -26,6 +26,24 @@ uint64_t model_size(const struct model *m, int partition)
     return m->plan->partitions[partition].size_bytes;
 }
 
+uint64_t model_traffic(const struct model *m, int partition, int broker,
+                       enum balance_measure measure)
+{
+    bool weighs =
+        measure == BALANCE_WRITTEN_LASTINGLY || m->placements[partition].brokers[0] == broker;
+    return weighs ? m->plan->partitions[partition].traffic[measure] : 0;
+}
+
+static void count_traffic(struct model *m, int partition, int broker, int sign)
+{
+    for (enum balance_measure measure = 0; measure < BALANCE_MEASURES; measure++) {
+        uint64_t traffic = model_traffic(m, partition, broker, measure);
+        uint64_t change = sign > 0 ? traffic : -traffic;
+        m->brokers[broker].load.traffic[measure] += change;
+        if (m->plan->brokers[broker].role == BALANCE_OPEN) m->open_traffic[measure] += change;
+    }
+}
+
 /* Adds the partition to the load of its brokers (+1), or takes it off (-1). */
 static void count(struct model *m, int partition, int sign)
 {
@@ -40,6 +58,7 @@ static void count(struct model *m, int partition, int sign)
         load->bytes = sign > 0 ? load->bytes + size : load->bytes - size;
         topic->replicas += sign;
         topic->leaders += leads;
+        count_traffic(m, partition, p->brokers[i], sign);
     }
 }
 
@@ -136,7 +155,6 @@ void model_finish(struct model *m)
         plan->brokers[i].after = m->brokers[i].load;
         free(m->brokers[i].partitions);
     }
-    plan->is_partial = !model_has_budget(m);
     free(m->topic_loads);
     free(m->placements);
     free(m->open);
@@ -159,13 +177,18 @@ int model_next_partition(struct model *m, int broker)
     return placement_has(&m->placements[partition], broker) ? partition : MODEL_NONE;
 }
 
-int model_rack_crowd(const struct model *m, int partition, int broker, int except)
+int model_crowd(const struct model *m, int partition, int broker, int except)
 {
     const struct placement *p = &m->placements[partition];
     int crowd = 0;
-    for (size_t i = 0; i < p->n; i++)
-        crowd +=
-            p->brokers[i] != except && m->brokers[p->brokers[i]].rack == m->brokers[broker].rack;
+    int32_t machine = m->plan->brokers[broker].machine;
+    for (size_t i = 0; i < p->n; i++) {
+        int other = p->brokers[i];
+        if (other == except) continue;
+        if (m->brokers[other].rack == m->brokers[broker].rack) crowd += PLACEMENT_CROWD_RACK;
+        if (machine != 0 && m->plan->brokers[other].machine == machine)
+            crowd += PLACEMENT_CROWD_MACHINE;
+    }
     return crowd;
 }
 
@@ -179,7 +202,7 @@ bool model_can_add(const struct model *m, int partition, int broker)
 bool model_can_move(const struct model *m, int partition, int from, int to)
 {
     return model_can_add(m, partition, to) &&
-           model_rack_crowd(m, partition, to, from) <= model_rack_crowd(m, partition, from, from);
+           model_crowd(m, partition, to, from) <= model_crowd(m, partition, from, from);
 }
 
 /* ---- changes ---- */

@@ -33,12 +33,13 @@ struct model {
     /* By topic and broker. In a very large cluster pairs share a slot, which only blurs a preference. */
     struct model_topic_load *topic_loads;
     size_t topic_loads_n;
-    bool knows_capacities; /* of all open brokers */
+    bool knows_capacities;                   /* of all open brokers */
+    uint64_t open_traffic[BALANCE_MEASURES]; /* the sum over the open brokers */
     uint64_t steps;
 };
 
 void model_init(struct model *m, struct balance *plan);
-/* Writes the results into the plan and frees the rest. */
+/* Writes the results into the plan, except is_partial, and frees the rest. */
 void model_finish(struct model *m);
 
 /* The planner runs on the event loop, so its searches are bounded. */
@@ -47,11 +48,15 @@ bool model_has_budget(const struct model *m);
 int model_next_partition(struct model *m, int broker);
 struct model_topic_load *model_topic_load(const struct model *m, int partition, int broker);
 uint64_t model_size(const struct model *m, int partition);
-/* The partition's replicas in the rack of `broker`, not counting one on `except`. */
-int model_rack_crowd(const struct model *m, int partition, int broker, int except);
+/* What the partition's replica on `broker` adds to that broker's traffic. */
+uint64_t model_traffic(const struct model *m, int partition, int broker,
+                       enum balance_measure measure);
+/* The sum of PLACEMENT_CROWD_ weights between `broker` and the partition's replicas, not counting one
+ * on `except`. */
+int model_crowd(const struct model *m, int partition, int broker, int except);
 /* The broker is open, has room and has no replica of the partition. */
 bool model_can_add(const struct model *m, int partition, int broker);
-/* The same for `to`, and the move does not make the spread over racks worse. */
+/* The same for `to`, and the move does not make the spread over machines and racks worse. */
 bool model_can_move(const struct model *m, int partition, int from, int to);
 
 /* Replaces the replica on `from` with one on `to`. Either may be MODEL_NONE. */
@@ -61,9 +66,12 @@ void model_prefer(struct model *m, int partition, int broker, enum balance_reaso
 /* Sorts `open` into ascending order. */
 void model_sort_open(struct model *m, double (*key)(const struct model *m, int broker));
 
-/* Steps 4 to 6 of balance.h. */
+/* Steps 4 to 7 of balance.h. */
 void balance_counts(struct model *m);
 void balance_disks(struct model *m);
 void balance_leaders(struct model *m);
+void balance_traffic(struct model *m);
+/* Whether step 7 might undo this move. */
+bool balance_traffic_objects(const struct model *m, int partition, int from, int to);
 
 #endif

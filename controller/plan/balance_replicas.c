@@ -107,13 +107,15 @@ static double disk_use(const struct model *m, int broker)
     return (double)m->brokers[broker].load.bytes / capacity_of(m, broker);
 }
 
-/* Of the replicas that can move from `from` to `to`, the one whose size is nearest to `bytes`. */
+/* Of the replicas that can move from `from` to `to`, the one whose size is nearest to `bytes`. Even
+ * traffic matters more than even disks, unless `from` is out of room. */
 static int nearest_in_size(struct model *m, int from, int to, double bytes)
 {
     int best = MODEL_NONE;
     for (size_t i = 0; i < m->brokers[from].partitions_n; i++) {
         int p = model_next_partition(m, from);
         if (p == MODEL_NONE || !model_can_move(m, p, from, to)) continue;
+        if (m->brokers[from].room_bytes > 0 && balance_traffic_objects(m, p, from, to)) continue;
         if (best == MODEL_NONE || distance((double)model_size(m, p), bytes) <
                                       distance((double)model_size(m, best), bytes))
             best = p;

@@ -93,27 +93,31 @@ bool placement_has(const struct placement *p, int32_t node_id)
 }
 
 /* Where the chosen ones stand: looked up once, not for each candidate. */
-struct racks {
-    const char *at[LIMIT_REPLICATION];
+struct chosen {
+    const struct placement_broker *at[LIMIT_REPLICATION];
     size_t n;
 };
 
-static struct racks racks_of(const struct placement *p, const struct placement_broker *brokers,
-                             size_t n)
+static struct chosen chosen_of(const struct placement *p, const struct placement_broker *brokers,
+                               size_t n)
 {
-    struct racks r = { .n = 0 };
+    struct chosen chosen = { .n = 0 };
     for (size_t i = 0; i < p->n; i++) {
         const struct placement_broker *b = find(brokers, n, p->brokers[i]);
-        if (b != NULL && b->rack[0] != '\0') r.at[r.n++] = b->rack;
+        if (b != NULL) chosen.at[chosen.n++] = b;
     }
-    return r;
+    return chosen;
 }
 
-/* How many of the chosen stand in the rack of `candidate`. */
-static uint32_t rack_crowd(const struct placement_broker *candidate, const struct racks *chosen)
+static uint32_t crowd_of(const struct placement_broker *candidate, const struct chosen *chosen)
 {
     uint32_t crowd = 0;
-    for (size_t i = 0; i < chosen->n; i++) crowd += strcmp(chosen->at[i], candidate->rack) == 0;
+    for (size_t i = 0; i < chosen->n; i++) {
+        const struct placement_broker *b = chosen->at[i];
+        if (b->machine != 0 && b->machine == candidate->machine) crowd += PLACEMENT_CROWD_MACHINE;
+        if (b->rack[0] != '\0' && strcmp(b->rack, candidate->rack) == 0)
+            crowd += PLACEMENT_CROWD_RACK;
+    }
     return crowd;
 }
 
@@ -133,13 +137,13 @@ static bool is_better(const struct placement_broker *a, uint32_t crowd_a,
 static struct placement_broker *next_best(struct placement_broker *brokers, size_t n,
                                           const struct placement *p)
 {
-    const struct racks racks = racks_of(p, brokers, n);
+    const struct chosen chosen = chosen_of(p, brokers, n);
     struct placement_broker *best = NULL;
     uint32_t crowd_best = 0;
     for (size_t i = 0; i < n; i++) {
         struct placement_broker *b = &brokers[i];
         if (!b->usable || placement_has(p, b->node_id)) continue;
-        uint32_t crowd = rack_crowd(b, &racks);
+        uint32_t crowd = crowd_of(b, &chosen);
         if (best == NULL || is_better(b, crowd, best, crowd_best, p->n == 0)) {
             best = b;
             crowd_best = crowd;

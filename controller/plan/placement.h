@@ -1,5 +1,5 @@
-/* placement -- on which brokers a partition's replicas go: different racks first, then room, then the fewest
- * replicas of the same topic, then the fewest in all. The first one is the preferred leader; leaders are
+/* placement -- on which brokers a partition's replicas go: different machines first, then different racks,
+ * then room, then the fewest replicas of the same topic, then the fewest in all. The first one is the preferred leader; leaders are
  * spread in the same way, so that a new or emptied broker does not take a whole topic's traffic.
  * Pure: values in, values out; ties go to the lower node id, so the same input gives the same
  * placement everywhere. */
@@ -22,6 +22,7 @@
 struct placement_broker {
     int32_t node_id;
     const char *rack;  /* "" = it said none: then each such broker counts as a rack of its own */
+    int32_t machine;   /* equal for the brokers of one machine, which are in one rack; 0: its own */
     bool usable;       /* takes new replicas now: active, its session alive */
     uint32_t replicas; /* that it hosts or will; counted on by every placement */
     uint32_t leaders;  /* partitions that prefer it; likewise */
@@ -36,6 +37,10 @@ struct placement {
 };
 
 bool placement_has(const struct placement *p, int32_t node_id);
+
+/* How much two replicas on different brokers are in each other's way. One shared machine outweighs
+ * any number of shared racks. */
+enum { PLACEMENT_CROWD_RACK = 1, PLACEMENT_CROWD_MACHINE = 2 * LIMIT_REPLICATION };
 
 /* Kafka's error codes; *why has the text when it is not PLACEMENT_OK. */
 enum placement_error {

@@ -156,11 +156,13 @@ static void start_automatically(struct balancer *b, enum operation_kind kind, in
 
 /* ---- moves ---- */
 
-/* Preferred leaders change last, because the replicas that are still to move affect the choice. */
+/* Preferred leaders change and traffic is evened out last, because the replicas that are still to move
+ * for other reasons affect the choice. */
 static bool has_copies_left(const struct survey *s)
 {
     for (size_t i = 0; i < s->plan.partitions_n; i++)
-        if (s->partitions[i].operation != NULL && balance_copies(&s->plan.partitions[i]) > 0)
+        if (s->partitions[i].operation != NULL && s->plan.partitions[i].reason != BALANCE_TRAFFIC &&
+            balance_copies(&s->plan.partitions[i]) > 0)
             return true;
     return false;
 }
@@ -172,6 +174,7 @@ static bool can_start(const struct survey *s, size_t partition, bool are_copies_
     const struct balance_partition *p = &s->plan.partitions[partition];
     if (x->operation == NULL || x->leader == NULL) return false;
     if (x->is_changing && p->reason != BALANCE_DRAIN) return false;
+    if (p->reason == BALANCE_TRAFFIC && are_copies_left) return false;
     size_t copies = balance_copies(p);
     if (copies == 0) return p->reason != BALANCE_EVENNESS || !are_copies_left;
     for (size_t i = 0; i < p->to.n; i++)
@@ -291,7 +294,9 @@ static bool is_rebalance_needed(const struct survey *s)
         operation_rows_find(&running, OPERATION_KIND_REBALANCE, -1) != NULL)
         return false;
     for (size_t i = 0; i < s->plan.partitions_n; i++)
-        if (s->plan.partitions[i].reason == BALANCE_EVENNESS) return true;
+        if (s->plan.partitions[i].reason == BALANCE_EVENNESS ||
+            s->plan.partitions[i].reason == BALANCE_TRAFFIC)
+            return true;
     return false;
 }
 

@@ -63,6 +63,7 @@ struct sessions {
     size_t brokers_capacity;
     struct group_set changed_groups; /* since sessions_take_changes */
     uint32_t highest_term;
+    struct traffic_history traffic;
     struct env_timer watch;
 };
 
@@ -78,6 +79,7 @@ struct sessions *sessions_new(const struct sessions_opts *opts)
     struct sessions *s = calloc(1, sizeof *s);
     ASSERT(s != NULL);
     s->opts = *opts;
+    traffic_history_restart(&s->traffic, env_now_ms(opts->env));
     env_timer_start_coarse(opts->env, &s->watch, opts->timeout_ms / 8, on_watch);
     return s;
 }
@@ -127,6 +129,7 @@ void sessions_clear(struct sessions *s)
         free(l);
     }
     group_set_clear(&s->changed_groups);
+    traffic_history_restart(&s->traffic, env_now_ms(s->opts.env));
 }
 
 void sessions_free(struct sessions *s)
@@ -174,6 +177,7 @@ static void on_watch(struct env_timer *t)
     uint64_t now_ms = env_now_ms(s->opts.env);
     env_timer_start_coarse(s->opts.env, t, s->opts.timeout_ms / 8, on_watch);
     make_some_seen(s);
+    traffic_history_prune(&s->traffic, now_ms);
     for (struct session *x = s->by_node; x != NULL; x = x->hh.next) {
         if (!x->is_alive || now_ms - x->heard_ms < s->opts.timeout_ms) continue;
         TRACE_WARN(s->opts.env->trace,
@@ -461,6 +465,26 @@ static void take_facts(struct session *x, const struct broker_heartbeat_request 
     }
 }
 
+/* Reads that a follower serves to its rack do not move with the leadership, so they are left out. A
+ * leader that has just handed over is recognized by its writes. */
+static void take_traffic(struct sessions *s, const struct broker_heartbeat_request *q)
+{
+    for (uint32_t i = 0; i < q->traffic.n; i++) {
+        const struct broker_heartbeat_traffic *traffic = &q->traffic.at[i];
+        int32_t leader = -1;
+        uint32_t term;
+        sessions_leader(s, traffic->raft_group, &leader, &term);
+        if (leader == q->node_id || traffic->written_bytes > 0)
+            traffic_history_add(&s->traffic, env_now_ms(s->opts.env), q->traffic_interval_ms,
+                                traffic);
+    }
+}
+
+const struct traffic_history *sessions_traffic(const struct sessions *s)
+{
+    return &s->traffic;
+}
+
 static enum status judge(const struct session *x, const struct broker_heartbeat_request *q)
 {
     if (x == NULL || !x->is_registered) return STATUS_NOT_FOUND;
@@ -495,6 +519,7 @@ enum status sessions_heartbeat(struct sessions *s, const struct broker_heartbeat
         take_full(s, x, q);
     else
         is_news |= take_delta(s, x, q);
+    take_traffic(s, q);
     x->has_reported = true;
     x->reported_ms = x->heard_ms;
     x->sequence = q->sequence;

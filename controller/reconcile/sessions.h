@@ -12,6 +12,7 @@
 #include "common/identity/acquaintances.h"
 #include "controller/plan/reconcile.h"
 #include "controller/reconcile/group_set.h"
+#include "controller/reconcile/traffic.h"
 #include "proto/gen/broker_heartbeat.h"
 
 struct sessions;
@@ -86,6 +87,7 @@ struct replica_report {
 };
 bool sessions_report(const struct sessions *s, int32_t node_id, uint64_t raft_group,
                      uint64_t replica_id, struct replica_report *out);
+const struct traffic_history *sessions_traffic(const struct sessions *s);
 /* The highest term that a broker has reported to this controller, for any partition. */
 uint32_t sessions_highest_term(const struct sessions *s);
 /* Who serves as the raft group's leader, by what brokers reported; the highest term. */

@@ -7,6 +7,9 @@
  * chase every segment that retention deletes. */
 #define DISK_TOLERANCE_BYTES MIB(4)
 #define DISK_TOLERANCE_AUTOMATIC_BYTES MIB(1024)
+/* The same for traffic, in bytes per second. */
+#define TRAFFIC_TOLERANCE_BYTES KIB(4)
+#define TRAFFIC_TOLERANCE_AUTOMATIC_BYTES MIB(1)
 /* Moves leave this much of a disk free, or a twentieth of a smaller one. */
 #define DISK_RESERVE_BYTES MIB(1024)
 
@@ -110,6 +113,7 @@ static void survey_broker(struct survey *s, size_t i)
     if (role == BALANCE_FROZEN && !(b->is_overdue && w->place.replicas == 0)) s->absent = w;
     s->plan.brokers[i] = (struct balance_broker){ .node_id = w->place.node_id,
                                                   .rack = w->place.rack,
+                                                  .machine = w->place.machine,
                                                   .role = role,
                                                   .capacity_bytes = f.disk_total_bytes,
                                                   .room_bytes = room_of(&f) };
@@ -144,6 +148,9 @@ static void add_partition(struct survey *s, const struct wanted_partition *p, ui
     b->size_bytes = seen_size_of(&s->seen, p);
     b->replication = replication != NULL ? (uint8_t)replication->replication : 0;
     b->from = wanted_assignment(p);
+    if (s->knows_traffic)
+        traffic_history_rates(sessions_traffic(s->reconciler->opts.sessions),
+                              reconciler_now_ms(s->reconciler), p->raft_group, b->traffic);
     for (const struct wanted_replica *r = p->replicas; r < p->replicas + p->n; r++)
         if (r->fate != FATE_STAYS || !r->voter) x->is_changing = true;
 }
@@ -165,11 +172,15 @@ static void add_partitions(struct survey *s)
 
 /* ---- the plan ---- */
 
-/* Logs grow while they are moved. The bound on moves makes sure that a rebalance ends anyway. */
-static uint64_t disk_tolerance(const struct survey *s, const struct operation_row *rebalance)
+/* Logs grow and traffic changes while replicas move. The bound on moves makes sure that a rebalance
+ * ends anyway. */
+static void set_tolerances(struct balance *plan, const struct operation_row *rebalance)
 {
-    if (rebalance->moves_started > LIMIT_REPLICATION * s->plan.partitions_n) return 0;
-    return rebalance->is_automatic ? DISK_TOLERANCE_AUTOMATIC_BYTES : DISK_TOLERANCE_BYTES;
+    if (rebalance->moves_started > LIMIT_REPLICATION * plan->partitions_n) return;
+    plan->disk_tolerance_bytes =
+        rebalance->is_automatic ? DISK_TOLERANCE_AUTOMATIC_BYTES : DISK_TOLERANCE_BYTES;
+    plan->traffic_tolerance =
+        rebalance->is_automatic ? TRAFFIC_TOLERANCE_AUTOMATIC_BYTES : TRAFFIC_TOLERANCE_BYTES;
 }
 
 static void plan(struct survey *s)
@@ -177,7 +188,7 @@ static void plan(struct survey *s)
     const struct operation_row *rebalance =
         operation_rows_find(&s->operations, OPERATION_KIND_REBALANCE, -1);
     s->plan.evens_out = rebalance != NULL && s->absent == NULL;
-    if (s->plan.evens_out) s->plan.disk_tolerance_bytes = disk_tolerance(s, rebalance);
+    if (s->plan.evens_out) set_tolerances(&s->plan, rebalance);
     balance_plan(&s->plan);
     for (size_t i = 0; i < s->plan.partitions_n; i++) {
         const struct balance_partition *p = &s->plan.partitions[i];
@@ -188,7 +199,8 @@ static void plan(struct survey *s)
         case BALANCE_DRAIN:
             *operation = draining_of(s, (size_t)survey_broker_index(s, p->drained_broker));
             break;
-        case BALANCE_EVENNESS: *operation = rebalance; break;
+        case BALANCE_EVENNESS:
+        case BALANCE_TRAFFIC: *operation = rebalance; break;
         }
     }
 }
@@ -211,6 +223,10 @@ bool survey_open(struct survey *s, struct reconciler *r, const struct operation_
     *s = (struct survey){ .reconciler = r, .wanted = reconciler_wanted(r) };
     arena_init(a, RECONCILER_ARENA_BYTES);
     sessions_seen(r->opts.sessions, &s->seen);
+    /* Below feature level 3, a broker that reports no traffic may only be of an older release. */
+    s->knows_traffic =
+        store_feature_level(store) >= FEATURE_LEVEL_3 &&
+        traffic_history_is_known(sessions_traffic(r->opts.sessions), reconciler_now_ms(r));
     s->plan.brokers_n = s->wanted->brokers_n;
     s->plan.brokers = arena_array(a, s->wanted->brokers_n, sizeof *s->plan.brokers);
     s->brokers = arena_array(a, s->wanted->brokers_n, sizeof *s->brokers);

@@ -38,6 +38,7 @@ struct survey {
     struct survey_partition *partitions;
     /* This controller has only just become leader, and some broker has not reported yet. */
     bool is_premature;
+    bool knows_traffic; /* otherwise the plan has none, and does not even it out */
     /* A broker that is offline or in maintenance, so that evening out must wait; NULL if none. */
     const struct wanted_broker *absent;
 };

@@ -58,6 +58,11 @@ static void write_broker(struct applying *a, const struct metadata_command_regis
     sql_bind_text(&q, x->software_version);
     sql_bind_int(&q, x->registered_ms);
     sql_run(&q);
+    if (x->machine.n == 0 || store_feature_level(a->s) < FEATURE_LEVEL_3) return;
+    q = sql_begin(a->s, "UPDATE brokers SET machine = ? WHERE node_id = ?");
+    sql_bind_text(&q, x->machine);
+    sql_bind_int(&q, x->node_id);
+    sql_run(&q);
 }
 
 static void delete_listeners(struct applying *a, int32_t node_id)

@@ -120,6 +120,7 @@ static const struct schema_table level_2_tables[] = {
 
 static const char level_3_sql[] =
     "ALTER TABLE scram_credentials ADD COLUMN is_superseded INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE brokers ADD COLUMN machine TEXT NOT NULL DEFAULT '';"
 
     /* No partition of a deleted topic had a leader in a later term: see query_term_floor. */
     "CREATE TABLE term_floor ("

@@ -108,6 +108,7 @@ struct broker_row {
     uint64_t folder_boot, folder_draw; /* of the last one with folder_id */
     enum broker_state state;
     const char *rack;               /* "" = none */
+    const char *machine;            /* its option; see broker_row_machine */
     const char *software;           /* version text */
     struct listener_row *listeners; /* by name; "control" is where controllers and brokers call */
     size_t listeners_n;
@@ -116,6 +117,8 @@ struct broker_row {
     uint32_t leaders;  /* partitions that prefer it */
     int64_t registered_ms;
 };
+/* The option `machine`, or else the host of the control listener. "" if the broker has neither. */
+const char *broker_row_machine(const struct broker_row *row);
 struct broker_rows {
     struct broker_row *at;
     size_t n;

@@ -19,9 +19,14 @@ const char *broker_state_name(enum broker_state state)
     UNREACHABLE();
 }
 
-#define BROKER_COLUMNS                                                                             \
+#define BROKER_COLUMNS(machine)                                                                    \
     "SELECT node_id, state, folder_id, boot, draw, offered_folder_id, offered_boot, offered_draw," \
-    " rack, software, registered_ms FROM brokers"
+    " rack, software, registered_ms, " machine " FROM brokers"
+
+/* The column `machine` exists from feature level 3. */
+#define SELECT_BROKERS(store, rest)                                                                \
+    (store_feature_level(store) >= FEATURE_LEVEL_3 ? BROKER_COLUMNS("machine") rest                \
+                                                   : BROKER_COLUMNS("''") rest)
 
 /* HELD: boot and draw are those of the folder that runs, the offered one. */
 static bool read_broker(struct sql *q, struct arena *a, struct broker_row *out)
@@ -39,7 +44,15 @@ static bool read_broker(struct sql *q, struct arena *a, struct broker_row *out)
     out->rack = sql_text_copy(q, a);
     out->software = sql_text_copy(q, a);
     out->registered_ms = sql_int(q);
-    return out->rack != NULL && out->software != NULL;
+    out->machine = sql_text_copy(q, a);
+    return out->rack != NULL && out->software != NULL && out->machine != NULL;
+}
+
+const char *broker_row_machine(const struct broker_row *row)
+{
+    for (size_t i = 0; i < row->listeners_n && row->machine[0] == '\0'; i++)
+        if (strcmp(row->listeners[i].name, "control") == 0) return row->listeners[i].host;
+    return row->machine;
 }
 
 static enum status read_listeners(struct store *s, struct arena *a, struct broker_row *b)
@@ -90,7 +103,7 @@ enum status query_brokers(struct store *s, struct arena *a, struct broker_rows *
 {
     enum status status = STATUS_OK;
     *out = (struct broker_rows){ 0 };
-    struct sql q = sql_begin(s, BROKER_COLUMNS " ORDER BY node_id");
+    struct sql q = sql_begin(s, SELECT_BROKERS(s, " ORDER BY node_id"));
     while (status == STATUS_OK && sql_row(&q)) {
         out->at = rows_room(a, out->at, out->n, sizeof *out->at);
         if (out->at == NULL || !read_broker(&q, a, &out->at[out->n]))
@@ -112,7 +125,7 @@ enum status query_brokers_and_load(struct store *s, struct arena *a, struct brok
 enum status query_broker(struct store *s, struct arena *a, int32_t node_id, struct broker_row *out)
 {
     enum status status = STATUS_NOT_FOUND;
-    struct sql q = sql_begin(s, BROKER_COLUMNS " WHERE node_id = ?");
+    struct sql q = sql_begin(s, SELECT_BROKERS(s, " WHERE node_id = ?"));
     sql_bind_int(&q, node_id);
     if (sql_row(&q)) status = read_broker(&q, a, out) ? STATUS_OK : STATUS_NO_MEMORY;
     sql_end(&q);

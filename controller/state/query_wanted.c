@@ -1,5 +1,8 @@
 #include "controller/state/query_wanted.h"
 
+#include <string.h>
+#include <strings.h>
+
 #include "common/base/assert.h"
 #include "controller/state/query.h"
 #include "controller/state/query_operations.h"
@@ -80,6 +83,17 @@ static enum status add_topic(struct collecting *c, const struct topic_row *topic
 
 /* ---- brokers, tombstones ---- */
 
+/* A machine is numbered after the first of its brokers, from 1. */
+static int32_t machine_of(const struct broker_rows *rows, size_t broker)
+{
+    const char *name = broker_row_machine(&rows->at[broker]);
+    for (size_t i = 0; i < broker && name[0] != '\0'; i++)
+        if (strcmp(rows->at[i].rack, rows->at[broker].rack) == 0 &&
+            strcasecmp(broker_row_machine(&rows->at[i]), name) == 0)
+            return (int32_t)i + 1;
+    return (int32_t)broker + 1;
+}
+
 enum status query_wanted_brokers(struct store *s, struct arena *a, const struct broker_rows *rows,
                                  struct wanted *out)
 {
@@ -96,6 +110,7 @@ enum status query_wanted_brokers(struct store *s, struct arena *a, const struct 
         to[out->brokers_n++] = (struct wanted_broker){
             .place = { .node_id = row->node_id,
                        .rack = row->rack,
+                       .machine = machine_of(rows, i),
                        .usable = row->state == BROKER_ACTIVE && !is_closed,
                        .is_closed = is_closed,
                        .replicas = row->replicas,

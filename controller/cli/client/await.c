@@ -5,6 +5,7 @@
 #include "controller/cli/client/admin.h"
 #include "controller/cli/client/topic_status.h"
 #include "controller/cli/format/forward_status.h"
+#include "controller/cli/format/machine_view.h"
 #include "controller/cli/format/operation_view.h"
 #include "controller/cli/format/outsider_view.h"
 #include "controller/cli/format/transaction_status.h"
@@ -160,7 +161,8 @@ bool await_is_met(const struct await *a, const struct cluster_status_response *s
     return partitions_are_settled(a, s, line) &&
            (!a->prefers_all_nodes ||
             (await_nodes_are_healthy(s, line) &&
-             !outsider_view_missing_controller(s, line, AWAIT_LINE_SIZE) && records_flow(s, line)));
+             !outsider_view_missing_controller(s, line, AWAIT_LINE_SIZE) && records_flow(s, line) &&
+             machine_view_is_clear(s, line, AWAIT_LINE_SIZE)));
 }
 
 /* ---- asking until it is so ---- */

@@ -195,13 +195,19 @@ static json_t *planned_move_tree(const struct admin_command_planned_move *m)
                      brokers_tree(&m->to_brokers), "copy_bytes", (json_int_t)m->copy_bytes);
 }
 
+static json_t *rate_tree(int64_t bytes_per_second)
+{
+    return bytes_per_second < 0 ? json_null() : json_integer(bytes_per_second);
+}
+
 static json_t *planned_broker_tree(const struct admin_command_planned_broker *b)
 {
-    return json_pack("{s:i, s:i, s:i, s:i, s:i, s:I, s:I}", "node_id", b->node_id,
+    return json_pack("{s:i, s:i, s:i, s:i, s:i, s:I, s:I, s:o, s:o}", "node_id", b->node_id,
                      "replicas_before", b->replicas_before, "replicas_after", b->replicas_after,
                      "leaders_before", b->leaders_before, "leaders_after", b->leaders_after,
                      "bytes_before", (json_int_t)b->bytes_before, "bytes_after",
-                     (json_int_t)b->bytes_after);
+                     (json_int_t)b->bytes_after, "traffic_before", rate_tree(b->traffic_before),
+                     "traffic_after", rate_tree(b->traffic_after));
 }
 
 json_t *plan_tree(const struct admin_command_plan *plan, struct slice obstacle)
@@ -232,14 +238,20 @@ static void add_moves(struct config_text *text, const struct admin_command_plan 
     status_add_table(text, rows, columns);
 }
 
+static json_t *traffic_change(const struct admin_command_planned_broker *b)
+{
+    char before[16], after[16];
+    if (b->traffic_before < 0) return json_string("unknown");
+    return json_sprintf("%s/s -> %s/s", show_bytes((uint64_t)b->traffic_before, before),
+                        show_bytes((uint64_t)b->traffic_after, after));
+}
+
 static void add_brokers(struct config_text *text, const struct admin_command_plan *plan)
 {
     static const struct column columns[] = {
-        { "BROKER", "node_id", COLUMN_NUMBER },
-        { "REPLICAS", "replicas", COLUMN_NUMBER },
-        { "LEADERS", "leaders", COLUMN_NUMBER },
-        { "SIZE", "size", COLUMN_NUMBER },
-        { 0 },
+        { "BROKER", "node_id", COLUMN_NUMBER },  { "REPLICAS", "replicas", COLUMN_NUMBER },
+        { "LEADERS", "leaders", COLUMN_NUMBER }, { "SIZE", "size", COLUMN_NUMBER },
+        { "TRAFFIC", "traffic", COLUMN_NUMBER }, { 0 },
     };
     json_t *rows = json_array();
     for (uint32_t i = 0; i < plan->brokers.n; i++) {
@@ -247,11 +259,12 @@ static void add_brokers(struct config_text *text, const struct admin_command_pla
         char before[16], after[16];
         json_array_append_new(
             rows,
-            json_pack("{s:i, s:o, s:o, s:o}", "node_id", b->node_id, "replicas",
+            json_pack("{s:i, s:o, s:o, s:o, s:o}", "node_id", b->node_id, "replicas",
                       json_sprintf("%d -> %d", b->replicas_before, b->replicas_after), "leaders",
                       json_sprintf("%d -> %d", b->leaders_before, b->leaders_after), "size",
                       json_sprintf("%s -> %s", show_bytes(b->bytes_before, before),
-                                   show_bytes(b->bytes_after, after))));
+                                   show_bytes(b->bytes_after, after)),
+                      "traffic", traffic_change(b)));
     }
     status_add_table(text, rows, columns);
 }

@@ -137,6 +137,7 @@ static json_t *broker_tree(const struct cluster_status_broker *b)
     put(o, "is_shutting_down", json_boolean(b->is_shutting_down));
     put(o, "is_access_stale", json_boolean(b->is_access_stale));
     put(o, "rack", b->rack.n > 0 ? show_text(b->rack) : json_null());
+    put(o, "machine", show_text(b->machine));
     put(o, "listeners", listeners_tree(&b->listeners));
     put(o, "folder_id", show_uuid(b->folder_id));
     put(o, "heard_ms_ago", show_id(b->heard_ms_ago));
@@ -253,6 +254,7 @@ static json_t *partition_tree(const struct cluster_status_partition *p)
     put(o, "leader", show_id(p->leader_broker_id));
     put(o, "leader_term", json_integer(p->leader_term));
     put(o, "is_deleting", json_boolean(p->is_deleting));
+    put(o, "shares_machine", json_boolean(p->shares_machine));
     put(o, "verdict", json_string(cluster_status_verdict_text(p->verdict)));
     put(o, "wanted", show_text(p->wanted));
     put(o, "actual", show_text(p->actual));
@@ -436,6 +438,7 @@ json_t *status_topics(const struct cluster_status_response *s)
             put(o, "topic", show_text(p->topic));
             put(o, "topic_id", show_uuid(p->topic_id));
             put(o, "is_deleting", json_boolean(p->is_deleting));
+            put(o, "shares_machine", json_boolean(p->shares_machine));
             put(o, "partitions", partitions = json_array());
             append(topics, o);
         }

@@ -103,6 +103,9 @@ static void config_text(const struct flotilla *f, int node, char out[CONFIG_TEXT
             "    bind: 0.0.0.0:%d\n    advertised: %s:%d\ncontrollers: [%s]\n",
             f->opts.has_racks ? "rack: r" : "#", n, id, KAFKA_PORT, flotilla_host(f, node),
             KAFKA_PORT, BROKER_PORT, flotilla_host(f, node), BROKER_PORT, controllers);
+    if (!is_controller(node) && f->opts.machines != NULL)
+        snprintf(out + strlen(out), CONFIG_TEXT - strlen(out), "machine: %c\n",
+                 f->opts.machines[n - 1]);
 }
 
 static struct config *config_of(const struct flotilla *f, int node)

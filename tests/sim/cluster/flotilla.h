@@ -28,7 +28,8 @@ struct flotilla_opts {
     const struct sim_disk_opts *disk; /* may be NULL */
     bool may_die;                     /* env_fatal is no failure: it is counted */
     bool has_racks;                   /* broker n stands in rack "r<n>" */
-    int namesake; /* the last broker says that it is this one; 0: it is itself */
+    const char *machines; /* one letter for each broker: its option `machine`. May be NULL. */
+    int namesake;         /* the last broker says that it is this one; 0: it is itself */
     /* Called at each start of a node, before its program opens. May be NULL. */
     void (*before_open)(int node, struct env *env);
 };

@@ -210,6 +210,8 @@ static void begin(struct storm *s, const struct scenario *sc)
     struct sim_opts so = sim_opts_default();
     so.link_us.max = 1000 * (uint64_t)scenario_setting(sc, SETTING_link_ms);
     o.sim = &so;
+    /* In every fourth world, the brokers beyond the third share a machine with one of those. */
+    if (sc->world % 4 == 1) o.machines = "abcabc";
     *s = (struct storm){ .scenario = sc };
     for (int i = 0; i < PARTS; i++) {
         add_options(o.broker_sets, part_of(s, i)->broker_sets);

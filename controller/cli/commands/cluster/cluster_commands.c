@@ -12,6 +12,7 @@
 #include "controller/cli/commands/cluster/upgrade_command.h"
 #include "controller/cli/commands/operations/operation_commands.h"
 #include "controller/cli/format/forward_status.h"
+#include "controller/cli/format/machine_view.h"
 #include "controller/cli/format/mirror_findings.h"
 #include "controller/cli/format/operation_view.h"
 #include "controller/cli/format/outsider_view.h"
@@ -72,6 +73,7 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
     status_explain(s, NULL, EXPLAINED_MAX, cli->opts->out_width, &text);
     transaction_status_add(s, &text);
     forward_status_add(s, &text);
+    machine_view_add(s, &text);
     mirror_findings_add(s, &text);
     return config_text_take(&text);
 }
@@ -177,13 +179,17 @@ const struct command cluster_commands[] = {
       .run = cluster_log_level_run },
     { .group = "cluster",
       .name = "rebalance",
-      .summary = "Even out replicas, leaders and disk use over the brokers",
+      .summary = "Even out replicas, leaders, disk use and traffic over the brokers",
       .help =
           "Moves as few replicas as possible until the brokers are within one replica and one leader of\n"
-          "each other, and their disks are about equally full. Partitions are spread over racks first, so\n"
-          "racks of unequal size can keep the counts apart. Topics stay available. The rebalance waits\n"
-          "while a broker is offline or in maintenance. To limit its traffic, see flotilla cluster\n"
-          "throttle. To rebalance continuously, set auto_rebalance on the controllers.\n",
+          "each other, and their disks are about equally full. Partitions are spread over machines and\n"
+          "racks first, so unequal ones can keep the counts apart. Leaders then move to even out the last\n"
+          "minute's traffic, and replicas if an imbalance has lasted for five minutes.\n"
+          "\n"
+          "Topics stay available. The rebalance waits "
+          "while a broker is offline or in maintenance. To\n"
+          "limit its copying, see flotilla cluster throttle. To rebalance continuously, set auto_rebalance\n"
+          "on the controllers.\n",
       .examples = "flotilla cluster rebalance --dry-run\n"
                   "flotilla cluster rebalance --wait --timeout 2h\n",
       .options = cluster_rebalance_options,

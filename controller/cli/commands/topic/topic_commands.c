@@ -387,8 +387,8 @@ const struct command topic_commands[] = {
       .summary = "Create a topic",
       .help =
           "Returns when every partition has a leader and a majority of its replicas is running. The topic\n"
-          "can then be written and read. Replicas are spread over racks first, and then placed on the\n"
-          "brokers that have the fewest.\n",
+          "can then be written and read. Replicas are spread over machines and racks first, and then\n"
+          "placed on the brokers that have the fewest.\n",
       .examples = "# Use the default number of partitions and replicas.\n"
                   "flotilla topic create orders\n"
                   "\n"

@@ -61,7 +61,7 @@ static int teardown(void **state)
 
 static void fetch(struct fixture *f, uint32_t topic, uint64_t size_bytes)
 {
-    topic_traffic_add(f->traffic, SLICE_NULL, id_of(topic),
+    topic_traffic_add(f->traffic, SLICE_NULL, id_of(topic), 0,
                       (struct traffic){ .fetched_bytes = size_bytes });
 }
 
@@ -69,9 +69,9 @@ static void traffic_by_name_and_by_id_adds_up(void **state)
 {
     struct fixture *f = *state;
     struct traffic batch = { .produced_bytes = 100, .produced_records = 3 };
-    topic_traffic_add(f->traffic, slice_of_text("t7"), (struct uuid){ { 0 } }, batch);
-    topic_traffic_add(f->traffic, slice_of_text("absent"), (struct uuid){ { 0 } }, batch);
-    topic_traffic_add(f->traffic, SLICE_NULL, id_of(7), batch);
+    topic_traffic_add(f->traffic, slice_of_text("t7"), (struct uuid){ { 0 } }, 0, batch);
+    topic_traffic_add(f->traffic, slice_of_text("absent"), (struct uuid){ { 0 } }, 0, batch);
+    topic_traffic_add(f->traffic, SLICE_NULL, id_of(7), 0, batch);
     fetch(f, 8, 0);
     assert_int_equal(topic_traffic_of(f->traffic, id_of(7))->produced_bytes, 200);
     assert_int_equal(topic_traffic_of(f->traffic, id_of(7))->produced_records, 6);

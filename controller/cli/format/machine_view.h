@@ -1,0 +1,14 @@
+/* The partitions of a ClusterStatus response that have two replicas on one machine without need. Pure. */
+#ifndef FLOTILLA_CLI_MACHINE_VIEW_H
+#define FLOTILLA_CLI_MACHINE_VIEW_H
+
+#include "common/config/text.h"
+#include "proto/gen/cluster_status.h"
+
+/* Adds a paragraph if there is such a partition. */
+void machine_view_add(const struct cluster_status_response *s, struct config_text *text);
+/* For --check: false, with the reason in `line`, if there is one. An upgrade must not stop at a
+ * placement that the earlier release chose, so this passes until the upgrade is finalized. */
+bool machine_view_is_clear(const struct cluster_status_response *s, char *line, size_t size);
+
+#endif

@@ -1,0 +1,13 @@
+/* Tells whether a partition could be spread over more machines than it is. Pure. */
+#ifndef FLOTILLA_CONTROLLER_PLAN_MACHINES_H
+#define FLOTILLA_CONTROLLER_PLAN_MACHINES_H
+
+#include "controller/plan/reconcile.h"
+
+/* The machines that can keep replicas: those with a broker that is not being decommissioned. Counting
+ * stops at LIMIT_REPLICATION. */
+size_t machines_count(const struct wanted *w);
+/* Whether two of the assigned replicas are on one machine, although one of `machines` has none. */
+bool machines_are_shared(const struct wanted *w, size_t machines, const struct wanted_partition *p);
+
+#endif

@@ -1,0 +1,161 @@
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "controller/plan/balance.h"
+#include "controller/plan/machines.h"
+
+enum { BROKERS_MAX = 8, PARTITIONS = 24 };
+
+/* One character for each broker: a digit for its machine, and a letter or '-' for its rack. */
+static size_t brokers_of(const char *machines, const char *racks, struct placement_broker *out)
+{
+    static const char *const names[] = { ['a'] = "a", ['b'] = "b", ['-'] = "" };
+    for (size_t i = 0; machines[i] != '\0'; i++)
+        out[i] = (struct placement_broker){ .node_id = (int32_t)i + 1,
+                                            .machine = machines[i] - '0',
+                                            .rack = names[racks != NULL ? racks[i] : '-'],
+                                            .usable = true };
+    return strlen(machines);
+}
+
+/* How many different characters the placement's brokers have in `names`. */
+static size_t distinct(const char *names, const struct placement *p)
+{
+    bool is_seen[128] = { false };
+    size_t n = 0;
+    for (size_t i = 0; i < p->n; i++) {
+        bool *seen = &is_seen[(unsigned char)names[p->brokers[i] - 1]];
+        n += !*seen;
+        *seen = true;
+    }
+    return n;
+}
+
+static void new_partitions_use_as_many_machines_as_there_are(void **state)
+{
+    static const struct {
+        const char *machines, *racks;
+        size_t machines_used, racks_used;
+    } cases[] = {
+        { "112233", NULL, 3, 0 }, { "11111123", NULL, 3, 0 },   { "1122", NULL, 2, 0 },
+        { "1111", NULL, 1, 0 },   { "112233", "aaaabb", 3, 2 }, { "11123", "aaabb", 3, 2 },
+    };
+    for (size_t c = 0; c < sizeof cases / sizeof *cases; c++) {
+        struct placement_broker brokers[BROKERS_MAX];
+        size_t n = brokers_of(cases[c].machines, cases[c].racks, brokers);
+        for (int i = 0; i < PARTITIONS; i++) {
+            struct placement p;
+            placement_choose(brokers, n, 3, &p);
+            assert_int_equal(distinct(cases[c].machines, &p), cases[c].machines_used);
+            if (cases[c].racks != NULL)
+                assert_int_equal(distinct(cases[c].racks, &p), cases[c].racks_used);
+        }
+        for (size_t i = 0; i < n; i++) assert_true(brokers[i].replicas > 0);
+    }
+}
+
+static void a_third_machine_in_one_rack_comes_before_a_second_broker_in_another(void **state)
+{
+    struct placement_broker brokers[BROKERS_MAX];
+    size_t n = brokers_of("11234", "aabbb", brokers);
+    struct placement p;
+    placement_choose(brokers, n, 4, &p);
+    assert_int_equal(distinct("11234", &p), 4);
+}
+
+struct cluster {
+    struct balance plan;
+    struct balance_broker brokers[BROKERS_MAX];
+    struct balance_partition partitions[PARTITIONS];
+};
+
+/* Every partition starts on the same three brokers. */
+static void cluster_init(struct cluster *c, const char *machines, struct placement from)
+{
+    *c = (struct cluster){ .plan = { .brokers = c->brokers,
+                                     .brokers_n = strlen(machines),
+                                     .partitions = c->partitions,
+                                     .partitions_n = PARTITIONS } };
+    for (size_t i = 0; i < c->plan.brokers_n; i++)
+        c->brokers[i] = (struct balance_broker){ .node_id = (int32_t)i + 1,
+                                                 .rack = "",
+                                                 .machine = machines[i] - '0',
+                                                 .room_bytes = UINT64_MAX };
+    for (size_t i = 0; i < PARTITIONS; i++) c->partitions[i].from = from;
+}
+
+static void a_rebalance_separates_replicas_and_fills_every_broker(void **state)
+{
+    struct cluster c;
+    cluster_init(&c, "112233", (struct placement){ { 1, 2, 3 }, 3 });
+    c.plan.evens_out = true;
+    balance_plan(&c.plan);
+    for (size_t i = 0; i < PARTITIONS; i++)
+        assert_int_equal(distinct("112233", &c.partitions[i].to), 3);
+    for (size_t i = 0; i < 6; i++) assert_int_equal(c.brokers[i].after.replicas, PARTITIONS / 2);
+}
+
+static void a_rebalance_on_one_machine_still_evens_out_the_brokers(void **state)
+{
+    struct cluster c;
+    cluster_init(&c, "1111", (struct placement){ { 1, 2, 3 }, 3 });
+    c.plan.evens_out = true;
+    balance_plan(&c.plan);
+    for (size_t i = 0; i < 4; i++)
+        assert_int_equal(c.brokers[i].after.replicas, 3 * PARTITIONS / 4);
+}
+
+static void a_decommission_prefers_a_free_machine_to_an_empty_broker(void **state)
+{
+    struct cluster c;
+    cluster_init(&c, "112233", (struct placement){ { 1, 3, 5 }, 3 });
+    c.brokers[0].role = BALANCE_DRAINED;
+    balance_plan(&c.plan);
+    assert_int_equal(c.brokers[1].after.replicas, PARTITIONS);
+}
+
+static bool is_shared(const char *machines, int32_t closed, struct placement assigned)
+{
+    struct placement_broker places[BROKERS_MAX];
+    struct wanted_broker brokers[BROKERS_MAX] = { 0 };
+    struct wanted_partition p = { .n = assigned.n };
+    const struct wanted w = { .brokers = brokers, .brokers_n = brokers_of(machines, NULL, places) };
+    for (size_t i = 0; i < w.brokers_n; i++) {
+        brokers[i].place = places[i];
+        brokers[i].place.is_closed = places[i].node_id == closed;
+    }
+    for (size_t i = 0; i < assigned.n; i++)
+        p.replicas[i] =
+            (struct wanted_replica){ .broker = assigned.brokers[i], .fate = FATE_STAYS };
+    return machines_are_shared(&w, machines_count(&w), &p);
+}
+
+static void a_shared_machine_is_reported_only_if_another_could_take_the_replica(void **state)
+{
+    const struct placement first_three = { { 1, 2, 3 }, 3 };
+    assert_true(is_shared("1123", -1, first_three));
+    assert_true(is_shared("1112", -1, first_three));
+    assert_false(is_shared("1123", 4, first_three));
+    assert_false(is_shared("1122", -1, first_three));
+    assert_false(is_shared("1111", -1, first_three));
+    assert_false(is_shared("1234", -1, first_three));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(new_partitions_use_as_many_machines_as_there_are),
+        cmocka_unit_test(a_third_machine_in_one_rack_comes_before_a_second_broker_in_another),
+        cmocka_unit_test(a_rebalance_separates_replicas_and_fills_every_broker),
+        cmocka_unit_test(a_rebalance_on_one_machine_still_evens_out_the_brokers),
+        cmocka_unit_test(a_decommission_prefers_a_free_machine_to_an_empty_broker),
+        cmocka_unit_test(a_shared_machine_is_reported_only_if_another_could_take_the_replica),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
