@@ -1,5 +1,10 @@
 #include "proto/mirror_secrets.h"
 
+bool mirror_source_has_secrets(const struct mirror_source *source)
+{
+    return source->password.n > 0 || source->key_pem.n > 0;
+}
+
 bool mirrors_withhold_secrets(struct stored_mirror_array *mirrors, struct arena *a)
 {
     if (mirrors->n == 0) return true;
@@ -8,7 +13,7 @@ bool mirrors_withhold_secrets(struct stored_mirror_array *mirrors, struct arena 
     for (uint32_t i = 0; i < mirrors->n; i++) {
         struct stored_mirror *m = &copies[i];
         *m = mirrors->at[i];
-        m->are_secrets_withheld |= m->source.password.n > 0 || m->source.key_pem.n > 0;
+        m->are_secrets_withheld |= mirror_source_has_secrets(&m->source);
         m->source.password = m->source.key_pem = slice_of_text("");
     }
     mirrors->at = copies;

@@ -12,10 +12,12 @@
 #include <stdio.h>
 
 #include "common/config/text.h"
+#include "common/net/secure.h"
 #include "controller/api/access_change.h"
 #include "controller/api/handlers.h"
 #include "controller/mirror/source_probe.h"
 #include "controller/state/query_mirrors.h"
+#include "proto/mirror_secrets.h"
 #include "proto/mirror_selection.h"
 #include "proto/status_code.h"
 
@@ -216,6 +218,22 @@ static void on_probe_wait(struct wait *w, enum status result)
         source_probe_cancel(&x->probe);
 }
 
+/* Raft carries the command to the other controllers as it is. */
+static bool replicates_in_plaintext(const struct alteration *x)
+{
+    const struct controller *c = x->call->controller;
+    struct controller_rows rows;
+    if (secure_mode_of(c->env) >= SECURE_DIAL) return false;
+    if (query_controllers(store_of(x), x->call->arena, &rows) != STATUS_OK) return true;
+    for (const struct controller_row *row = rows.at; row < rows.at + rows.n; row++) {
+        struct config_address address = { .port = 0 };
+        snprintf(address.host, sizeof address.host, "%s", row->host);
+        if (row->node_id != c->config->node_id && !config_address_is_loopback(&address))
+            return true;
+    }
+    return false;
+}
+
 static void probe_source(struct alteration *take_x)
 {
     struct controller *c = take_x->call->controller;
@@ -223,6 +241,12 @@ static void probe_source(struct alteration *take_x)
     struct err err;
     if (kafka_source_check(c->env, &source, &err) != STATUS_OK) {
         fail(take_x, STATUS_INVALID, "The source's settings are invalid: %s", err.text);
+        return;
+    }
+    if (mirror_source_has_secrets(take_x->q->source) && replicates_in_plaintext(take_x)) {
+        fail(take_x, STATUS_INVALID,
+             "The source's password or key would travel between the controllers unencrypted. "
+             "Enable TLS between this cluster's nodes first.");
         return;
     }
     int32_t half_ms = take_x->q->timeout_ms / 2; /* the client should hear the reason */

@@ -7,6 +7,7 @@
 #include "common/storage/backup_file.h"
 #include "common/storage/durable.h"
 #include "controller/api/handlers.h"
+#include "controller/state/query_mirrors.h"
 #include "controller/state/snapshot.h"
 #include "proto/status_code.h"
 
@@ -63,11 +64,12 @@ static enum status check(struct request *r, const char **why)
     *why = "this cluster has no brokers, and rejects those of another cluster, so its controllers "
            "have probably lost their data; see flotilla cluster status";
     if (is_wrong_cluster(c)) return STATUS_CONFLICT;
-    *why = "it would contain the users' credentials, which are sent only over TLS or loopback; "
-           "use --certs, or run the command on the controller leader's machine";
-    bool has_users =
-        access_rows(store_access(metadata_group_store(c->metadata)))->credentials.n > 0;
-    return has_users && !request_is_confidential(r) ? STATUS_DENIED : STATUS_OK;
+    *why = "it would contain the credentials of users or mirrors, which are sent only over TLS or "
+           "loopback; use --certs, or run the command on the controller leader's machine";
+    struct store *store = metadata_group_store(c->metadata);
+    bool has_secrets =
+        access_rows(store_access(store))->credentials.n > 0 || query_mirrors_have_secrets(store);
+    return has_secrets && !request_is_confidential(r) ? STATUS_DENIED : STATUS_OK;
 }
 
 void serve_backup(struct request *take_r)

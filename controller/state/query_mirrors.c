@@ -2,6 +2,7 @@
 
 #include "controller/state/rows.h"
 #include "controller/state/store_private.h"
+#include "proto/mirror_secrets.h"
 
 static bool has_tables(const struct store *s)
 {
@@ -98,6 +99,18 @@ uint64_t query_mirrors_version(struct store *s)
     uint64_t version = sql_row(&q) ? sql_u64(&q) : 0;
     sql_end(&q);
     return version;
+}
+
+bool query_mirrors_have_secrets(struct store *s)
+{
+    struct arena arena;
+    struct stored_mirror_array mirrors;
+    arena_init(&arena, SIZE_MAX); /* the limits on mirrors and their sources bound it */
+    bool has_secrets = query_mirrors_with_sources(s, &arena, &mirrors) != STATUS_OK;
+    for (uint32_t i = 0; !has_secrets && i < mirrors.n; i++)
+        has_secrets = mirror_source_has_secrets(&mirrors.at[i].source);
+    arena_close(&arena);
+    return has_secrets;
 }
 
 /* ---- topics ---- */

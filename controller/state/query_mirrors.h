@@ -31,6 +31,7 @@ enum status query_mirror_source(struct store *s, struct arena *a, struct slice n
 enum status query_mirrors_with_sources(struct store *s, struct arena *a,
                                        struct stored_mirror_array *out);
 uint64_t query_mirrors_version(struct store *s);
+bool query_mirrors_have_secrets(struct store *s);
 
 struct mirror_topic_row {
     struct uuid topic_id;
