@@ -350,6 +350,9 @@ static void begin(struct alteration *t)
         o = copy_settings_authorize(t->all->call, &of, &configs);
         t->destinations = copy_settings_text(t->all->call->arena, &configs);
     }
+    /* After the check of Write on the destination, so that a denied user learns nothing of it. */
+    if (o.code == 0 && t->asked->type == RESOURCE_GROUP)
+        o = mirror_check_dead_letters(t->all->call, &configs);
     if (o.code != 0 || configs.n == 0 || t->all->q.validate_only) {
         finish(t, o);
         return;

@@ -22,6 +22,9 @@ struct admin_outcome mirror_check_topic(struct admin_call *c, struct uuid topic_
 struct admin_outcome mirror_check_settings(struct admin_call *c, struct uuid topic_id,
                                            const struct config_rows *stored,
                                            const struct config_entry_array *changes);
+/* The same if a group's `changes` name a mirror topic for its dead letters. */
+struct admin_outcome mirror_check_dead_letters(struct admin_call *c,
+                                               const struct config_entry_array *changes);
 
 /* Callbacks of struct mirroring_opts. The owner is the struct controller. */
 void mirror_place_topics(void *owner, struct arena *a, struct topic_placement *topics, size_t n);

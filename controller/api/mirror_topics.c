@@ -3,6 +3,7 @@
 #include "controller/api/mirror_requests.h"
 
 #include "common/config/mirror_settings.h"
+#include "common/security/copy_path.h"
 #include "controller/api/topic_checks.h"
 #include "controller/api/waits.h"
 #include "controller/plan/seen.h"
@@ -49,6 +50,19 @@ struct admin_outcome mirror_check_settings(struct admin_call *c, struct uuid top
         struct err refused;
         err_set(&refused, "%s can be changed only at the source", option->name);
         return mirror_check_topic(c, topic_id, refused.text);
+    }
+    return admin_fine();
+}
+
+struct admin_outcome mirror_check_dead_letters(struct admin_call *c,
+                                               const struct config_entry_array *changes)
+{
+    const char *setting = copy_path_type(COPY_PATH_DEAD_LETTERS)->setting;
+    for (const struct config_entry *e = changes->at; e < changes->at + changes->n; e++) {
+        struct topic_row topic;
+        if (slice_equal_text(e->name, setting) && e->value.n > 0 &&
+            topic_find(c, e->value, (struct uuid){ { 0 } }, &topic).code == 0)
+            return mirror_check_topic(c, topic.topic_id, "it accepts no dead letters");
     }
     return admin_fine();
 }
