@@ -39,11 +39,12 @@ bool mirror_setting_is_copied(const struct topic_option *option)
     return why_left_out(option) == NULL;
 }
 
-/* The controllers do not know the defaults in the brokers' configuration files. */
-static bool has_broker_default(const struct topic_option *option)
+/* The controllers do not know the defaults in the brokers' configuration files. And a later change of
+ * the cluster's default cleanup policy must not compact the copy. */
+static bool is_always_copied(const struct topic_option *option)
 {
-    static const char *const names[] = { "max.message.bytes", "retention.bytes", "retention.ms",
-                                         "segment.bytes", "segment.ms" };
+    static const char *const names[] = { "cleanup.policy", "max.message.bytes", "retention.bytes",
+                                         "retention.ms",   "segment.bytes",     "segment.ms" };
     for (size_t i = 0; i < sizeof names / sizeof *names; i++)
         if (strcmp(option->name, names[i]) == 0) return true;
     return false;
@@ -115,7 +116,7 @@ static void plan_option(struct planning *p, const struct topic_option *option)
     struct topic_value value, local;
     if (!parse(p, option, s, &value)) return;
     topic_config_text(p->defaults, option, &local);
-    if (strcmp(value.text, local.text) == 0 && !has_broker_default(option)) return;
+    if (strcmp(value.text, local.text) == 0 && !is_always_copied(option)) return;
     const char *kept = arena_text(p->arena, slice_of_text(value.text));
     p->is_full |= kept == NULL;
     if (kept != NULL) p->out->copied[p->out->copied_n++] = (struct mirror_setting){ option, kept };

@@ -27,8 +27,9 @@ struct mirror_settings {
     size_t skipped_n;
 };
 
-/* A value is copied if it differs from `local_defaults`. Settings whose default a broker's own file
- * can change are always copied. The results are in the arena; returns false if that is full. */
+/* A value is copied if it differs from `local_defaults`. The cleanup policy, and settings whose
+ * default a broker's own file can change, are always copied. The results are in the arena; returns
+ * false if that is full. */
 bool mirror_settings_plan(const struct source_setting *source, size_t n,
                           const struct topic_config *local_defaults, struct arena *a,
                           struct mirror_settings *out);
