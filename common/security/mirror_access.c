@@ -51,14 +51,15 @@ int stored_acl_compare(const void *left, const void *right)
     return order != 0 ? order : a->permission - b->permission;
 }
 
-static bool is_selected(const struct mirror_selection *s, const struct describe_acls_resource *r)
+bool mirror_selects_acl(const struct mirror_selection *s, int8_t resource_type, int8_t pattern_type,
+                        struct slice name)
 {
-    if (r->type != ACL_RESOURCE_TOPIC && r->type != ACL_RESOURCE_GROUP) return true;
-    bool is_topic = r->type == ACL_RESOURCE_TOPIC;
+    if (resource_type != ACL_RESOURCE_TOPIC && resource_type != ACL_RESOURCE_GROUP) return true;
+    bool is_topic = resource_type == ACL_RESOURCE_TOPIC;
     const struct string_array *includes = is_topic ? &s->topics : &s->groups;
-    if (r->pattern_type == ACL_PATTERN_PREFIXED) return mirror_selects_prefix(s, includes, r->name);
-    if (slice_equal_text(r->name, ACL_WILDCARD)) return true;
-    return is_topic ? mirror_selects_topic(s, r->name) : mirror_selects_group(s, r->name);
+    if (pattern_type == ACL_PATTERN_PREFIXED) return mirror_selects_prefix(s, includes, name);
+    if (slice_equal_text(name, ACL_WILDCARD)) return true;
+    return is_topic ? mirror_selects_topic(s, name) : mirror_selects_group(s, name);
 }
 
 static void add_acl(const struct describe_acls_resource *r, const struct describe_acls_entry *e,
@@ -96,7 +97,7 @@ bool mirror_acls_plan(const struct mirror_selection *selection,
     rows->n = 0;
     for (uint32_t i = 0; i < source->resources.n; i++) {
         const struct describe_acls_resource *r = &source->resources.at[i];
-        if (!is_selected(selection, r)) continue;
+        if (!mirror_selects_acl(selection, r->type, r->pattern_type, r->name)) continue;
         for (uint32_t j = 0; j < r->acls.n; j++) add_acl(r, &r->acls.at[j], a, rows, refusals);
     }
     rows->n = sort_unique(rows->at, rows->n, sizeof *rows->at, stored_acl_compare);

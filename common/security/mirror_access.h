@@ -18,9 +18,11 @@ struct mirror_refusals {
     size_t denials; /* refused ACLs that deny: without them, this cluster allows more */
 };
 
-/* An ACL on topics or groups is copied if it can apply to a selected name. All others are copied.
- *
- * For both functions, the rows are ordered, without repeats, and borrow from the response. They
+/* An ACL on topics or groups is copied if it can apply to a selected name. All others are copied. */
+bool mirror_selects_acl(const struct mirror_selection *s, int8_t resource_type, int8_t pattern_type,
+                        struct slice name);
+
+/* For both functions, the rows are ordered, without repeats, and borrow from the response. They
  * return false if the arena is full. */
 bool mirror_acls_plan(const struct mirror_selection *selection,
                       const struct describe_acls_response *source, struct arena *a,

@@ -43,36 +43,74 @@ static bool copy_quota_texts(struct arena *a, struct stored_quota_array *rows)
     return true;
 }
 
-/* Creates the ACLs that have one permission, and deletes those that have the other. */
-static void plan_acl_pass(struct slice mirror, const struct stored_acl_array *source,
-                          const struct stored_acl_array *local, enum acl_permission created,
-                          struct metadata_command_alter_acls *out)
+static bool applies_to_any(const struct stored_acl *row, const struct mirror_topic_rows *topics)
 {
-    for (uint32_t i = 0; i < source->n && has_room(out->deletions.n, out->creations.n); i++) {
-        struct stored_acl row = source->at[i];
-        row.mirror = mirror;
-        if (row.permission == (int8_t)created && !has_acl(local, &row))
-            out->creations.at[out->creations.n++] = row;
+    /* The names that begin with a prefix follow it directly. */
+    size_t low = 0, high = topics->n;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (slice_compare(slice_of_text(topics->at[middle].name), row->resource_name) < 0)
+            low = middle + 1;
+        else
+            high = middle;
     }
-    for (uint32_t i = 0; i < local->n && has_room(out->deletions.n, out->creations.n); i++) {
-        const struct stored_acl *row = &local->at[i];
-        if (row->permission != (int8_t)created && slice_equal(row->mirror, mirror) &&
-            !has_acl(source, row))
-            out->deletions.at[out->deletions.n++] = *row;
+    if (low == topics->n) return false;
+    struct slice name = slice_of_text(topics->at[low].name);
+    if (row->pattern_type == ACL_PATTERN_PREFIXED && name.n > row->resource_name.n)
+        name.n = row->resource_name.n;
+    return slice_equal(name, row->resource_name);
+}
+
+struct acl_planning {
+    const struct stored_mirror *mirror;
+    const struct mirror_topic_rows *topics;
+    const struct stored_acl_array *source, *local;
+    struct metadata_command_alter_acls *out;
+};
+
+static bool should_outlive_mark(const struct acl_planning *p, const struct stored_acl *row)
+{
+    return !mirror_selects_acl(&p->mirror->selection, row->resource_type, row->pattern_type,
+                               row->resource_name) &&
+           (row->resource_type == ACL_RESOURCE_GROUP || applies_to_any(row, p->topics));
+}
+
+/* Creates the ACLs that have one permission, and deletes those that have the other. */
+static void plan_acl_pass(const struct acl_planning *p, enum acl_permission created)
+{
+    struct stored_acl_array *creations = &p->out->creations, *deletions = &p->out->deletions;
+    for (uint32_t i = 0; i < p->source->n && has_room(deletions->n, creations->n); i++) {
+        struct stored_acl row = p->source->at[i];
+        row.mirror = p->mirror->name;
+        if (row.permission == (int8_t)created && !has_acl(p->local, &row))
+            creations->at[creations->n++] = row;
+    }
+    for (uint32_t i = 0; i < p->local->n && has_room(deletions->n, creations->n); i++) {
+        struct stored_acl row = p->local->at[i];
+        if (row.permission == (int8_t)created || !slice_equal(row.mirror, p->mirror->name) ||
+            has_acl(p->source, &row))
+            continue;
+        if (should_outlive_mark(p, &row)) {
+            row.mirror = slice_of_text("");
+            creations->at[creations->n++] = row;
+        } else {
+            deletions->at[deletions->n++] = row;
+        }
     }
 }
 
-bool access_plan_acls(struct slice mirror, const struct stored_acl_array *source,
-                      const struct stored_acl_array *local, struct arena *a,
-                      struct metadata_command_alter_acls *out)
+bool access_plan_acls(const struct stored_mirror *mirror, const struct mirror_topic_rows *topics,
+                      const struct stored_acl_array *source, const struct stored_acl_array *local,
+                      struct arena *a, struct metadata_command_alter_acls *out)
 {
+    const struct acl_planning p = { mirror, topics, source, local, out };
     if (!stored_acl_array_init(&out->deletions, a, ACCESS_PLAN_CHANGES_MAX) ||
         !stored_acl_array_init(&out->creations, a, ACCESS_PLAN_CHANGES_MAX))
         return false;
     out->deletions.n = out->creations.n = 0;
-    plan_acl_pass(mirror, source, local, ACL_PERMISSION_DENY, out);
-    plan_acl_pass(mirror, source, local, ACL_PERMISSION_ALLOW, out);
-    return copy_acl_texts(a, &out->deletions);
+    plan_acl_pass(&p, ACL_PERMISSION_DENY);
+    plan_acl_pass(&p, ACL_PERMISSION_ALLOW);
+    return copy_acl_texts(a, &out->deletions) && copy_acl_texts(a, &out->creations);
 }
 
 static const struct stored_quota *find_quota(const struct stored_quota_array *rows,

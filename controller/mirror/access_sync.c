@@ -225,6 +225,7 @@ static void audit_acls(const struct access_sync *s, const char *api,
 static void on_acls_changed(struct command_op *op, enum status result)
 {
     struct access_sync *s = CONTAINER_OF(op, struct access_sync, op);
+    s->watch->are_acls_outdated = result == STATUS_OK && op->applied.status != STATUS_OK;
     if (is_applied(s, "ACLs", result)) {
         audit_acls(s, "DeleteAcls", &s->command.alter_acls.deletions);
         audit_acls(s, "CreateAcls", &s->command.alter_acls.creations);
@@ -240,8 +241,10 @@ static bool plan_acls(struct access_sync *s, const struct describe_acls_response
     struct mirror_refusals refusals;
     s->command.kind = METADATA_COMMAND_ALTER_ACLS;
     if (!mirror_acls_plan(&w->row.stored.selection, a, &s->arena, &rows, &refusals) ||
-        !access_plan_acls(slice_of_text(w->name), &rows, &local_tables(s)->acls, &s->arena, x)) {
+        !access_plan_acls(&w->row.stored, &w->topics, &rows, &local_tables(s)->acls, &s->arena,
+                          x)) {
         text_list_add(&s->notes, "ACLs are not copied: the source has too many");
+        w->are_acls_outdated = true;
         return false;
     }
     note_refusals(s, "ACLs", &refusals);
@@ -253,6 +256,9 @@ static void on_acls(struct kafka_call *call, enum status result, void *response)
 {
     struct access_sync *s = CONTAINER_OF(call, struct access_sync, call);
     const struct describe_acls_response *a = response;
+    if (result == STATUS_OK || result == STATUS_TOO_BIG)
+        s->watch->are_acls_outdated =
+            a == NULL || (a->error_code != 0 && a->error_code != KAFKA_SECURITY_DISABLED);
     if (is_listed(s, "ACLs", result, a != NULL ? a->error_code : 0,
                   a != NULL ? a->error_message : SLICE_NULL) &&
         plan_acls(s, a))

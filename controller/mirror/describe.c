@@ -65,15 +65,6 @@ static bool describe_copy(const struct mirror_watch *w, const struct mirror_topi
            (!q->wants_partitions || describe_partitions(&t, a, &out->partitions));
 }
 
-static bool is_uncreated(const struct mirror_watch *w, const struct watched_topic *t)
-{
-    struct slice name = slice_of_text(t->name);
-    const struct stored_mirror *m = &w->row.stored;
-    return mirror_watch_row(w, name) == NULL && mirror_phase_is_copying(m->phase) &&
-           mirror_selects_topic(&m->selection, name) &&
-           !mirror_patterns_match(&m->deleted_topics, name);
-}
-
 static void describe_uncreated(const struct mirror_watch *w, const struct watched_topic *t,
                                struct describe_mirrors_topic *out)
 {
@@ -107,7 +98,7 @@ static bool describe_topics(const struct mirror_watch *w, const struct describe_
     for (size_t i = 0; i < w->topics.n; i++)
         if (!describe_copy(w, &w->topics.at[i], q, held_back, a, &out->at[out->n++])) return false;
     for (const struct watched_topic *t = w->watched; t != NULL; t = t->hh.next)
-        if (is_uncreated(w, t)) describe_uncreated(w, t, &out->at[out->n++]);
+        if (mirror_watch_is_uncreated(w, t)) describe_uncreated(w, t, &out->at[out->n++]);
     if (out->n > 0) qsort(out->at, out->n, sizeof *out->at, compare_topics);
     return true;
 }
@@ -288,6 +279,9 @@ static void find_in_mirror(struct findings *f)
                 w->refused_denials);
         add_finding(f, NULL, "acl_refused", slice_of_text(detail.text));
     }
+    if (w->are_acls_outdated && is_copying && is_shown(f))
+        add_finding(f, NULL, "acls_not_copied",
+                    slice_of_text("changes of the source's ACLs do not reach this cluster"));
     for (size_t i = 0; i < w->topics.n; i++) {
         struct arena scratch;
         arena_init(&scratch, SIZE_MAX);
@@ -295,7 +289,7 @@ static void find_in_mirror(struct findings *f)
         arena_close(&scratch);
     }
     for (const struct watched_topic *t = w->watched; t != NULL; t = t->hh.next)
-        if (t->reason != MIRROR_REASON_NONE && is_uncreated(w, t) && is_shown(f))
+        if (t->reason != MIRROR_REASON_NONE && mirror_watch_is_uncreated(w, t) && is_shown(f))
             add_finding(f, t->name, mirror_reason_text(t->reason), slice_of_text(t->detail));
     if (f->count <= FINDINGS_PER_MIRROR) return;
     err_set(&detail, "%zu further findings are not shown", f->count - FINDINGS_PER_MIRROR);

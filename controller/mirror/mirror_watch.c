@@ -6,6 +6,7 @@
 #include "common/base/assert.h"
 #include "common/security/audit.h"
 #include "controller/mirror/source_probe.h"
+#include "proto/mirror_selection.h"
 
 /* ---- texts ---- */
 
@@ -90,6 +91,15 @@ const struct mirror_topic_row *mirror_watch_row(const struct mirror_watch *w, st
     return bsearch(&name, w->topics.at, w->topics.n, sizeof *w->topics.at, compare_name);
 }
 
+bool mirror_watch_is_uncreated(const struct mirror_watch *w, const struct watched_topic *t)
+{
+    struct slice name = slice_of_text(t->name);
+    const struct stored_mirror *m = &w->row.stored;
+    return mirror_watch_row(w, name) == NULL && mirror_phase_is_copying(m->phase) &&
+           mirror_selects_topic(&m->selection, name) &&
+           !mirror_patterns_match(&m->deleted_topics, name);
+}
+
 bool mirror_watch_observe(const struct mirror_watch *w, const struct mirror_topic_row *row,
                           struct arena *a, struct observed_topic *out)
 {
@@ -109,6 +119,7 @@ bool mirror_watch_observe(const struct mirror_watch *w, const struct mirror_topi
         .ends_error = w->reason != MIRROR_REASON_NONE ? w->detail.text : t->ends_error,
         .reason = t->reason,
         .detail = t->detail,
+        .is_returned = t->is_returned,
         .is_listed = w->reason == MIRROR_REASON_NONE && source != NULL && source->error_code == 0,
     };
     return true;
@@ -131,6 +142,7 @@ static void note_phase(struct mirror_watch *w, const struct mirror_topic_row *ro
     if (row->stored.phase == MIRROR_PHASE_MIRRORING || !uuid_equal(t->ends_of, row->topic_id))
         ARRAY_FREE(&t->ends);
     t->ends_of = row->topic_id;
+    t->is_returned &= row->stored.phase == MIRROR_PHASE_ENDED;
 }
 
 bool mirror_watch_load(struct mirror_watch *w)

@@ -43,6 +43,7 @@ struct watched_topic {
     uint64_t round;          /* the last comparison that had it */
     uint32_t missing_rounds; /* consecutive comparisons in which the source lacked it */
     bool is_confirmed;       /* its promotion is known to be confirmed */
+    bool is_returned;        /* as in struct observed_topic */
     ARRAY_OF(struct source_end) ends;
     struct uuid ends_of; /* the local topic for which they were observed */
     char *ends_error;
@@ -68,6 +69,7 @@ struct mirror_watch {
     struct err detail;
     struct text_list topic_notes, access_notes;
     size_t refused_denials;
+    bool are_acls_outdated; /* the last listing was denied, or could not be stored */
 
     /* All are times of env_now_ms, or 0. */
     uint64_t confirmed_ms; /* when the latest confirmation of a promotion was noticed */
@@ -105,6 +107,8 @@ const struct mirror_topic_row *mirror_watch_row(const struct mirror_watch *w, st
 struct watched_topic *mirror_watch_find(const struct mirror_watch *w, struct slice name);
 struct watched_topic *mirror_watch_topic(struct mirror_watch *w, const char *name);
 void mirror_watch_forget(struct mirror_watch *w, struct watched_topic *take_t);
+/* Whether the mirror wants the topic, and has no copy of it. */
+bool mirror_watch_is_uncreated(const struct mirror_watch *w, const struct watched_topic *t);
 /* Valid until the caller returns to the loop. Returns false if the arena is full. */
 bool mirror_watch_observe(const struct mirror_watch *w, const struct mirror_topic_row *row,
                           struct arena *a, struct observed_topic *out);

@@ -28,7 +28,8 @@ struct observed_topic {
     const char *ends_error;    /* may be NULL */
     enum mirror_reason reason; /* from the comparison with the source */
     const char *detail;
-    bool is_listed; /* the source has a topic of this name */
+    bool is_listed;   /* the source has a topic of this name */
+    bool is_returned; /* it is promoted, and a mirror of the source has copied it back since */
 };
 
 static inline struct stored_mirror_partition directives_of(const struct mirror_topic_row *row,

@@ -15,8 +15,7 @@
 static const struct watched_topic *find_uncreated(const struct mirror_watch *w)
 {
     for (const struct watched_topic *t = w->watched; t != NULL; t = t->hh.next)
-        if (t->reason != MIRROR_REASON_NONE && mirror_watch_row(w, slice_of_text(t->name)) == NULL)
-            return t;
+        if (mirror_watch_is_uncreated(w, t)) return t;
     return NULL;
 }
 
@@ -28,6 +27,8 @@ bool promotion_is_held_back(const struct mirror_watch *w, struct err *why)
         err_set(why, "the mirror is paused");
     else if (w->reason != MIRROR_REASON_NONE)
         err_set(why, "the source cannot be read: %.400s", w->detail.text);
+    else if (uncreated != NULL && uncreated->reason == MIRROR_REASON_NONE)
+        err_set(why, "topic %s is being created", uncreated->name);
     else if (uncreated != NULL)
         err_set(why, "topic %s is not copied (%s); resolve that or exclude it", uncreated->name,
                 mirror_reason_text(uncreated->reason));

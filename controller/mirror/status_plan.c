@@ -49,7 +49,8 @@ int64_t status_plan_uncopied(const struct observed_topic *t, char *ranges, size_
     size_t used = 0;
     bool is_cut = false;
     ranges[0] = '\0';
-    for (size_t i = 0; t->row->stored.phase == MIRROR_PHASE_ENDED && i < t->ends_n; i++) {
+    if (t->row->stored.phase != MIRROR_PHASE_ENDED || t->is_returned) return 0;
+    for (size_t i = 0; i < t->ends_n; i++) {
         /* A partition without an end entry was added to the source after the promotion. */
         int64_t from = directives_of(t->row, (int32_t)i).end_offset, to = source_end_of(t, i);
         if (from < 0) from = 0;

@@ -80,29 +80,32 @@ static int compare_name(const void *name, const void *topic)
 }
 
 static const struct describe_mirrors_topic *
-find_copy(const struct describe_mirrors_mirror_array *theirs, struct slice own_cluster_id,
-          const struct topic_row *local, const struct kafka_topic *source)
+find_copy(const struct describe_mirrors_mirror_array *theirs, const char *topic,
+          struct uuid local_id)
 {
-    struct slice name = slice_of_text(local->name);
+    struct slice name = slice_of_text(topic);
     for (uint32_t i = 0; i < theirs->n; i++) {
         const struct describe_mirrors_mirror *m = &theirs->at[i];
-        if (!slice_equal(m->source_cluster_id, own_cluster_id) || m->topics.n == 0) continue;
+        if (m->topics.n == 0) continue;
         const struct describe_mirrors_topic *t =
             bsearch(&name, m->topics.at, m->topics.n, sizeof *t, compare_name);
-        if (t != NULL && uuid_equal(t->topic_id, source->id) &&
-            uuid_equal(t->source_topic_id, local->topic_id))
-            return t;
+        if (t != NULL && uuid_equal(t->source_topic_id, local_id)) return t;
     }
     return NULL;
 }
 
-enum status topic_plan_reverse(const struct describe_mirrors_mirror_array *theirs,
-                               struct slice own_cluster_id, const struct topic_row *local,
-                               const struct kafka_topic *source, struct arena *a,
-                               struct int64_array *ends, struct err *err)
+bool topic_plan_is_returned(const struct describe_mirrors_mirror_array *theirs,
+                            const struct mirror_topic_row *copy)
 {
-    const struct describe_mirrors_topic *copy = find_copy(theirs, own_cluster_id, local, source);
-    if (copy == NULL) {
+    return find_copy(theirs, copy->name, copy->topic_id) != NULL;
+}
+
+enum status topic_plan_reverse(const struct describe_mirrors_mirror_array *theirs,
+                               const struct topic_row *local, const struct kafka_topic *source,
+                               struct arena *a, struct int64_array *ends, struct err *err)
+{
+    const struct describe_mirrors_topic *copy = find_copy(theirs, local->name, local->topic_id);
+    if (copy == NULL || !uuid_equal(copy->topic_id, source->id)) {
         err_set(err, "no mirror of the source has copied this topic");
         return STATUS_NOT_FOUND;
     }

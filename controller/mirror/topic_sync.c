@@ -2,7 +2,8 @@
  *
  * 1. List the source's topics.
  * 2. Ask by name for those that are copied but were not listed. A listing also omits denied topics.
- * 3. For a reverse mirror whose topics exist here, ask the source where its own mirror has ended.
+ * 3. Ask a source about its own mirrors: where one has ended, if a reverse mirror is to continue
+ *    there, or whether one explains why the source has grown after a promotion.
  * 4. Compare, and commit which topics are attached, or deleted at the source.
  * 5. Create, grow and configure topics in batches (topic_batch.h).
  *
@@ -11,6 +12,7 @@
 #include "controller/mirror/mirror_watch.h"
 
 #include "common/base/assert.h"
+#include "controller/mirror/status_plan.h"
 #include "controller/mirror/topic_batch.h"
 #include "controller/mirror/topic_plan.h"
 #include "proto/gen/api.h"
@@ -166,6 +168,8 @@ static void compare_copy(struct topic_sync *s, const struct mirror_topic_row *ro
     struct watched_topic *t = mirror_watch_topic(s->watch, row->name);
     const struct kafka_topic *source = source_of(s->watch, row->name);
     t->round = s->round;
+    if (row->stored.phase == MIRROR_PHASE_ENDED && s->theirs != NULL)
+        t->is_returned |= topic_plan_is_returned(&s->theirs->mirrors, row);
     if (!mirror_phase_is_copying(row->stored.phase)) return;
     enum source_presence presence = topic_plan_presence(row, source);
     if (presence == SOURCE_LACKS_TOPIC) {
@@ -195,12 +199,10 @@ static enum status try_attach(struct topic_sync *s, const struct topic_row *loca
     struct metadata_command_changed_topic change = { .topic_id = local->topic_id,
                                                      .change = COMMAND_MIRROR_CHANGE_ATTACH,
                                                      .source_topic_id = source->id };
-    char own_id[UUID_TEXT_SIZE];
-    uuid_to_text(store_facts(mirror_watch_store(s->watch))->cluster_id, own_id);
     *why = s->theirs_error;
     if (s->theirs == NULL) return STATUS_NOT_FOUND;
-    enum status status = topic_plan_reverse(&s->theirs->mirrors, slice_of_text(own_id), local,
-                                            source, &s->arena, &change.offsets, why);
+    enum status status =
+        topic_plan_reverse(&s->theirs->mirrors, local, source, &s->arena, &change.offsets, why);
     if (status == STATUS_OK) ARRAY_APPEND(&s->changes, change);
     return status;
 }
@@ -345,18 +347,31 @@ static void on_their_mirrors(struct kafka_call *call, enum status result, void *
     if (should_go_on(s)) compare(s);
 }
 
+static bool has_source_grown(const struct mirror_watch *w, const struct mirror_topic_row *row)
+{
+    const struct watched_topic *t = mirror_watch_find(w, slice_of_text(row->name));
+    struct observed_topic observed = {
+        .row = row, .ends = t->ends.at, .ends_n = t->ends.n, .is_returned = t->is_returned
+    };
+    char ranges[8];
+    return status_plan_uncopied(&observed, ranges, sizeof ranges) > 0;
+}
+
 static void compare_with_their_mirrors(struct topic_sync *s)
 {
     struct mirror_watch *w = s->watch;
     const struct kafka_metadata *metadata = kafka_client_metadata(w->client);
-    bool has_new = false;
+    bool has_mirrors = kafka_client_version(w->client, API_DESCRIBE_MIRRORS) >= 0;
+    bool has_new = false, has_grown = false;
     for (size_t i = 0; w->row.stored.is_reverse && !has_new && i < metadata->topics.n; i++)
         has_new = is_new(w, metadata->topics.at[i]);
-    if (!has_new) {
+    for (size_t i = 0; has_mirrors && !has_grown && i < w->topics.n; i++)
+        has_grown = has_source_grown(w, &w->topics.at[i]);
+    if (!has_new && !has_grown) {
         compare(s);
         return;
     }
-    s->theirs_request = (struct describe_mirrors_request){ .wants_partitions = true };
+    s->theirs_request = (struct describe_mirrors_request){ .wants_partitions = has_new };
     s->call = (struct kafka_call){ .api_key = API_DESCRIBE_MIRRORS,
                                    .request = &s->theirs_request,
                                    .timeout_ms = LISTING_TIMEOUT_MS,
@@ -371,8 +386,9 @@ static enum mirror_reason reason_of(enum status result)
 {
     if (result == STATUS_OK) return MIRROR_REASON_NONE;
     if (result == STATUS_CONFLICT) return MIRROR_REASON_WRONG_CLUSTER;
-    return result == STATUS_DENIED ? MIRROR_REASON_LOGIN_REJECTED
-                                   : MIRROR_REASON_SOURCE_UNREACHABLE;
+    /* The settings were valid when they were stored, so a restore has lost their secrets. */
+    if (result == STATUS_DENIED || result == STATUS_INVALID) return MIRROR_REASON_LOGIN_REJECTED;
+    return MIRROR_REASON_SOURCE_UNREACHABLE;
 }
 
 static bool is_refreshed(struct topic_sync *s, enum status result)
@@ -385,6 +401,8 @@ static bool is_refreshed(struct topic_sync *s, enum status result)
                    w->name, mirror_reason_text(reason), s->refresh.call.err.text);
     w->reason = reason;
     w->detail = s->refresh.call.err;
+    if (result == STATUS_INVALID)
+        err_wrap(&w->detail, "give the source's settings again with `flotilla mirror update`");
     if (result != STATUS_OK) give_up(s);
     return result == STATUS_OK;
 }
@@ -434,7 +452,9 @@ void topic_sync_step(struct topic_sync *s)
     s->described = 0;
     s->round++;
     s->started_ms = now_ms;
-    s->due_ms = now_ms + TOPICS_EVERY_MS;
+    /* A topic that appears during a promotion must be noticed before that ends. */
+    s->due_ms =
+        now_ms + (w->row.stored.phase == MIRROR_PHASE_PROMOTING ? HURRIED_MS : TOPICS_EVERY_MS);
     s->mirrors_version = mirrors_version;
     s->refresh = (struct kafka_refresh){ .wants_all_topics = true,
                                          .timeout_ms = LISTING_TIMEOUT_MS,

@@ -413,11 +413,20 @@ void apply_change_mirror_topics(struct applying *a,
 
 /* ---- for other commands ---- */
 
+/* The operator may have excluded the topic while its creation was on the way. */
+static bool need_selected(struct editing *e, struct slice name)
+{
+    if (!mirror_selects_topic(&e->row.stored.selection, name))
+        reject(e->a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST, "The mirror excludes the topic.");
+    return !is_rejected(e->a);
+}
+
 void mirrors_add_topic(struct applying *a, const struct metadata_command_create_topic *x)
 {
     struct editing e;
     editing_init(&e, a);
-    if (need_mirror(&e, x->mirror, x->mirror_since_version) && need_copying_mirror(&e)) {
+    if (need_mirror(&e, x->mirror, x->mirror_since_version) && need_copying_mirror(&e) &&
+        need_selected(&e, x->name)) {
         struct stored_mirror_topic t = new_topic(&e, x->source_topic_id);
         put_topic(a, x->topic_id, &t);
     }
