@@ -6,6 +6,7 @@
 #include "common/security/access_rows.h"
 #include "controller/state/image.h"
 #include "controller/state/merge_image.h"
+#include "controller/state/query_mirrors.h"
 #include "controller/state/store_private.h"
 
 static const uint8_t key[32] = { 1, 2, 3 };
@@ -67,6 +68,18 @@ static void fill_access(struct fixture *f)
     apply_ok(f, &c);
 }
 
+static void fill_mirrors(struct fixture *f)
+{
+    struct metadata_command c = command_of(METADATA_COMMAND_CREATE_MIRROR);
+    stored_mirror_init(&c.create_mirror.mirror);
+    c.create_mirror.mirror.name = slice_of_text("east");
+    c.create_mirror.mirror.source.password = slice_of_text("secret");
+    apply_ok(f, &c);
+    c = create_command(&f->arena, 2, "copied", "1 2 3");
+    c.create_topic.mirror = slice_of_text("east");
+    apply_ok(f, &c);
+}
+
 /* Every table that is TABLE_FROM_IMAGE must get a row here. */
 static void begin_with_all_tables_filled(struct fixture *f)
 {
@@ -76,6 +89,7 @@ static void begin_with_all_tables_filled(struct fixture *f)
     apply_ok(f, &c);
     fill_settings(f);
     fill_access(f);
+    fill_mirrors(f);
 }
 
 static int64_t select_number(struct store *s, const char *text)
@@ -132,6 +146,7 @@ static void an_empty_database_gets_the_rows_of_every_table_that_brokers_have(voi
     assert_int_equal(image_build(f.store, &f.arena, -1, NULL, &(struct image_live){ 0 }, &image),
                      STATUS_OK);
     image.access = access_encoded(store_access(f.store));
+    assert_int_equal(query_mirrors_with_sources(f.store, &f.arena, &image.mirrors), STATUS_OK);
     assert_int_equal(store_open(f.sim.env, "data/rebuilt.db", &rebuilt, &err), STATUS_OK);
     assert_int_equal(merge_image(rebuilt, &image, &summary, &err), STATUS_OK);
 

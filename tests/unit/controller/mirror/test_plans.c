@@ -1,0 +1,271 @@
+/* The pure decisions, for what a simulated Flotilla source never reports. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/security/acl.h"
+#include "common/security/mirror_access.h"
+#include "controller/mirror/access_plan.h"
+#include "controller/mirror/promotion_plan.h"
+#include "controller/mirror/status_plan.h"
+#include "controller/mirror/topic_plan.h"
+#include "proto/kafka_error.h"
+
+enum { CONFIRMED_MS = 20000, NOW_MS = 21000 };
+
+static struct arena arena;
+static struct mirror_topic_row row;
+static struct mirror_partition_report report;
+static struct reported_partition reported;
+static struct source_end ends[2];
+static struct observed_topic topic;
+static struct stored_mirror mirror;
+
+/* One partition that is copied up to offset 100, where the source has stood still for long. */
+static int set_up(void **state)
+{
+    arena_init(&arena, SIZE_MAX);
+    stored_mirror_init(&mirror);
+    mirror.name = slice_of_text("m");
+    row = (struct mirror_topic_row){ .name = "t", .partitions = 1 };
+    stored_mirror_topic_init(&row.stored);
+    mirror_partition_report_init(&report);
+    report.log_end_offset = report.copied_offset = report.source_end_offset = 100;
+    report.lag_ms = 0;
+    reported = (struct reported_partition){ .report = &report };
+    ends[0] = ends[1] = (struct source_end){ 100, 100, .since_ms = 1, .confirmed_ms = NOW_MS };
+    topic =
+        (struct observed_topic){ .row = &row, .partitions = &reported, .ends = ends, .ends_n = 1 };
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    arena_close(&arena);
+    return 0;
+}
+
+#define PLAN_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+static void expect_words(const char *text, const char *words)
+{
+    if (strstr(text, words) == NULL) fail_msg("'%s' is not in: %s", words, text);
+}
+
+/* ---- promotion and repair ---- */
+
+#define EXPECT_WAIT(change, words)                                                                 \
+    do {                                                                                           \
+        struct err why;                                                                            \
+        set_up(NULL);                                                                              \
+        assert_true(promotion_plan_is_ready(&topic, CONFIRMED_MS, NOW_MS, &why));                  \
+        change;                                                                                    \
+        assert_false(promotion_plan_is_ready(&topic, CONFIRMED_MS, NOW_MS, &why));                 \
+        expect_words(why.text, words);                                                             \
+    } while (0)
+
+static void each_doubt_holds_a_promotion_back_and_is_named(void **state)
+{
+    EXPECT_WAIT(ends[0].stable_offset = 90, "open transaction at the source, from offset 90");
+    EXPECT_WAIT(ends[0].stable_offset = -1, "has not reported the end");
+    EXPECT_WAIT(ends[0].confirmed_ms = CONFIRMED_MS - 1, "has not reported the end");
+    EXPECT_WAIT(ends[0].since_ms = NOW_MS - 9999, "stood still for 9 of 10 s");
+    EXPECT_WAIT(topic.ends_n = 0, "has not reported the end");
+    EXPECT_WAIT(topic.ends_n = 2, "the source has 2 partitions");
+    EXPECT_WAIT(reported.report = NULL, "has not reported");
+    EXPECT_WAIT(report.copied_offset = 99, "1 offsets left");
+    EXPECT_WAIT(report.copied_offset = 101, "is ahead");
+    EXPECT_WAIT(report.reason = MIRROR_REASON_DIVERGED, "blocked: diverged");
+    EXPECT_WAIT(row.stored.is_source_deleted = true, "source_deleted");
+    EXPECT_WAIT(row.stored.is_paused = true, "paused");
+}
+
+static enum status repair(enum alter_mirror_repair how, int64_t offset,
+                          struct metadata_command_changed_topic *out)
+{
+    struct alter_mirror_request q = { .repair = how, .partition = -1, .offset = offset };
+    struct err err;
+    return promotion_plan_repair(&topic, &q, &arena, out, &err);
+}
+
+static void repair_applies_only_to_the_block_that_it_resolves(void **state)
+{
+    struct metadata_command_changed_topic change;
+    topic.is_listed = true;
+    report.source_end_offset = 200;
+    report.reason = MIRROR_REASON_SOURCE_UNREACHABLE;
+    assert_int_equal(repair(ALTER_MIRROR_REPAIR_RECOPY, -1, &change), STATUS_NOT_FOUND);
+    report.reason = MIRROR_REASON_TOMBSTONES_MISSED;
+    assert_int_equal(repair(ALTER_MIRROR_REPAIR_SKIP, 150, &change), STATUS_NOT_FOUND);
+    assert_int_equal(repair(ALTER_MIRROR_REPAIR_KEEP, -1, &change), STATUS_OK);
+    assert_int_equal(change.offsets.at[0], 100);
+    report.reason = MIRROR_REASON_UNREADABLE;
+    assert_int_equal(repair(ALTER_MIRROR_REPAIR_KEEP, -1, &change), STATUS_NOT_FOUND);
+    assert_int_equal(repair(ALTER_MIRROR_REPAIR_SKIP, 100, &change), STATUS_INVALID);
+    assert_int_equal(repair(ALTER_MIRROR_REPAIR_SKIP, 201, &change), STATUS_INVALID);
+    assert_int_equal(repair(ALTER_MIRROR_REPAIR_SKIP, 200, &change), STATUS_OK);
+    assert_int_equal(change.offsets.at[0], 200);
+}
+
+/* ---- status ---- */
+
+static struct describe_mirrors_topic summary(void)
+{
+    struct describe_mirrors_topic out;
+    assert_true(status_plan_topic(&mirror, &topic, &arena, &out));
+    return out;
+}
+
+static void lag_is_never_negative_and_is_unknown_without_a_report(void **state)
+{
+    report.source_end_offset = 130;
+    reported.age_ms = 700;
+    assert_true(summary().lag_offsets == 30 && summary().lag_ms == 700);
+    report.source_end_offset = 50;
+    assert_int_equal(summary().lag_offsets, 0);
+    reported.report = NULL;
+    assert_true(summary().lag_offsets == -1 && summary().lag_ms == -1);
+    assert_int_equal(summary().state, DESCRIBE_MIRRORS_STATE_UNKNOWN);
+}
+
+/* ---- topics and settings ---- */
+
+static void source_without_topic_ids_has_another_topic_if_it_has_fewer_partitions(void **state)
+{
+    struct kafka_topic source = { .name = "t", .partitions_n = 3 };
+    row.partitions = 3;
+    assert_int_equal(topic_plan_presence(&row, &source), SOURCE_HAS_TOPIC);
+    source.partitions_n = 2;
+    assert_int_equal(topic_plan_presence(&row, &source), SOURCE_LACKS_TOPIC);
+    source.error_code = KAFKA_LEADER_NOT_AVAILABLE;
+    assert_int_equal(topic_plan_presence(&row, &source), SOURCE_IS_UNSURE);
+    source = (struct kafka_topic){ .name = "t", .partitions_n = 3 };
+    row.stored.is_source_deleted = true;
+    assert_int_equal(topic_plan_presence(&row, &source), SOURCE_LACKS_TOPIC);
+}
+
+static void settings_of_other_systems_are_translated_clamped_or_listed(void **state)
+{
+    static const char *const given[][2] = {
+        { "message.timestamp.difference.max.ms", "5000" },
+        { "remote.storage.enable", "true" },
+        { "segment.bytes", "100" },
+        { "compression.type", "brotli" },
+        { "redpanda.remote.read", "true\n" },
+    };
+    enum { GIVEN = sizeof given / sizeof *given };
+    struct source_setting source[GIVEN];
+    struct topic_config defaults = topic_config_default();
+    struct mirror_settings plan;
+    const char *copied = "", *skipped = "";
+    for (size_t i = 0; i < GIVEN; i++)
+        source[i] = (struct source_setting){ slice_of_text(given[i][0]), slice_of_text(given[i][1]),
+                                             .is_default = false };
+    assert_true(mirror_settings_plan(source, GIVEN, &defaults, &arena, &plan));
+    for (size_t i = 0; i < plan.copied_n; i++)
+        copied = arena_printf(&arena, "%s%s=%s ", copied, plan.copied[i].option->name,
+                              plan.copied[i].value);
+    for (size_t i = 0; i < plan.skipped_n; i++)
+        skipped = arena_printf(&arena, "%s%s\n", skipped, plan.skipped[i]);
+    assert_string_equal(copied, "message.timestamp.after.max.ms=5000 "
+                                "message.timestamp.before.max.ms=5000 segment.bytes=1048576 ");
+    assert_int_equal(plan.skipped_n, 4);
+    expect_words(skipped, "remote.storage.enable=true: tiering");
+    expect_words(skipped, "segment.bytes=100: copied as 1048576");
+    expect_words(skipped, "compression.type=brotli: ");
+    expect_words(skipped, "redpanda.remote.read=true?: Flotilla has no such setting");
+}
+
+/* ---- ACLs ---- */
+
+static struct stored_acl acl(const char *name, enum acl_permission permission, const char *mark)
+{
+    return (struct stored_acl){ .resource_type = ACL_RESOURCE_TOPIC,
+                                .resource_name = slice_of_text(name),
+                                .pattern_type = ACL_PATTERN_PREFIXED,
+                                .principal = slice_of_text("User:ann"),
+                                .host = slice_of_text(ACL_WILDCARD),
+                                .operation = ACL_OP_READ,
+                                .permission = (int8_t)permission,
+                                .mirror = slice_of_text(mark) };
+}
+
+static struct metadata_command_alter_acls plan_acls(struct stored_acl_array source,
+                                                    struct stored_acl_array local)
+{
+    struct metadata_command_alter_acls plan;
+    assert_true(access_plan_acls(&mirror, &(struct mirror_topic_rows){ &row, 1 }, &source, &local,
+                                 &arena, &plan));
+    return plan;
+}
+
+static void changes_that_restrict_go_into_the_first_of_several_commands(void **state)
+{
+    struct stored_acl_array source;
+    struct stored_acl local[] = { acl("old-allow", ACL_PERMISSION_ALLOW, "m"),
+                                  acl("old-deny", ACL_PERMISSION_DENY, "m"),
+                                  acl("other", ACL_PERMISSION_ALLOW, "another-mirror") };
+    assert_true(stored_acl_array_init(&source, &arena, ACCESS_PLAN_CHANGES_MAX + 1));
+    for (uint32_t i = 0; i < source.n; i++)
+        source.at[i] = acl(arena_printf(&arena, "a%05u", i),
+                           i + 1 < source.n ? ACL_PERMISSION_ALLOW : ACL_PERMISSION_DENY, "");
+    struct metadata_command_alter_acls plan =
+        plan_acls(source, (struct stored_acl_array){ .at = local, .n = 3 });
+    assert_int_equal(plan.deletions.n, 1);
+    assert_true(slice_equal_text(plan.deletions.at->resource_name, "old-allow"));
+    assert_int_equal(plan.creations.n, ACCESS_PLAN_CHANGES_MAX - 1);
+    assert_int_equal(plan.creations.at->permission, ACL_PERMISSION_DENY);
+}
+
+static void excluded_prefix_keeps_its_acl_only_if_it_covers_a_promoted_topic(void **state)
+{
+    struct slice excludes[] = { slice_of_text("o*"), slice_of_text("p*") };
+    struct stored_acl local[] = { acl("ord", ACL_PERMISSION_DENY, "m"),
+                                  acl("pay", ACL_PERMISSION_ALLOW, "m") };
+    row.name = "orders";
+    mirror.selection.excludes = (struct string_array){ .at = excludes, .n = 2 };
+    struct metadata_command_alter_acls plan =
+        plan_acls((struct stored_acl_array){ 0 }, (struct stored_acl_array){ .at = local, .n = 2 });
+    assert_true(plan.creations.n == 1 && plan.creations.at->mirror.n == 0);
+    assert_true(slice_equal_text(plan.creations.at->resource_name, "ord"));
+    assert_true(plan.deletions.n == 1 && slice_equal_text(plan.deletions.at->resource_name, "pay"));
+}
+
+static void deny_acl_that_cannot_be_stored_is_counted(void **state)
+{
+    struct describe_acls_entry entries[] = {
+        { slice_of_text("User:ann"), slice_of_text("*"), ACL_OP_READ, ACL_PERMISSION_ALLOW },
+        { slice_of_text("no-type"), slice_of_text("*"), ACL_OP_READ, ACL_PERMISSION_DENY },
+    };
+    struct describe_acls_resource resource = { .type = ACL_RESOURCE_TOPIC,
+                                               .name = slice_of_text("t"),
+                                               .pattern_type = ACL_PATTERN_LITERAL,
+                                               .acls = { .at = entries, .n = 2 } };
+    struct stored_acl_array rows;
+    struct mirror_refusals refusals;
+    assert_true(mirror_acls_plan(&mirror.selection,
+                                 &(struct describe_acls_response){
+                                     .resources = { .at = &resource, .n = 1 } },
+                                 &arena, &rows, &refusals));
+    assert_true(rows.n == 1 && refusals.denials == 1);
+    expect_words(refusals.texts[0], "no-type");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        PLAN_TEST(each_doubt_holds_a_promotion_back_and_is_named),
+        PLAN_TEST(repair_applies_only_to_the_block_that_it_resolves),
+        PLAN_TEST(lag_is_never_negative_and_is_unknown_without_a_report),
+        PLAN_TEST(source_without_topic_ids_has_another_topic_if_it_has_fewer_partitions),
+        PLAN_TEST(settings_of_other_systems_are_translated_clamped_or_listed),
+        PLAN_TEST(changes_that_restrict_go_into_the_first_of_several_commands),
+        PLAN_TEST(excluded_prefix_keeps_its_acl_only_if_it_covers_a_promoted_topic),
+        PLAN_TEST(deny_acl_that_cannot_be_stored_is_counted),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
