@@ -305,14 +305,14 @@ class Connection:
             raise WireError(f"a frame of {count} bytes")
         return self._exactly(count)
 
-    def tell(self, name, version, **fields):
+    def tell(self, name, version, /, **fields):
         """Sends; the correlation id that the answer will have."""
         api = APIS[name]
         self.next_id += 1
         self.send(request_header(api, version, self.next_id) + api.encode("request", version, fields))
         return self.next_id
 
-    def ask(self, name, version, **fields):
+    def ask(self, name, version, /, **fields):
         wanted = self.tell(name, version, **fields)
         correlation_id, body = response_body(APIS[name], version, self.receive())
         if correlation_id != wanted:
