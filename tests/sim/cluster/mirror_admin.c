@@ -95,12 +95,14 @@ void mirror_admin_require(struct served_cluster *c, const struct alter_mirror_re
 
 void mirror_admin_create(struct served_cluster *c, const char *bootstrap)
 {
+    mirror_admin_create_from(c, (struct mirror_source){ .bootstrap = slice_of_text(bootstrap) });
+}
+
+void mirror_admin_create_from(struct served_cluster *c, struct mirror_source source)
+{
     struct alter_mirror_request q = mirror_admin_request(ALTER_MIRROR_ACTION_CREATE);
-    struct mirror_source source;
     struct mirror_selection all;
-    mirror_source_init(&source);
     mirror_selection_init(&all);
-    source.bootstrap = slice_of_text(bootstrap);
     q.source = &source;
     q.selection = &all;
     q.skips_acls = q.skips_quotas = true;

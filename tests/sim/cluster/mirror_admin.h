@@ -15,9 +15,10 @@ struct alter_mirror_request mirror_admin_request(enum alter_mirror_action action
 /* 0, or the error code with its message in `text`; -1 if no controller responded. */
 int mirror_admin_alter(struct served_cluster *c, const struct alter_mirror_request *q,
                        char text[512]);
-/* These two fail the test unless they succeed. The mirror copies all topics and groups. */
+/* These three fail the test unless they succeed. The mirror copies all topics and groups. */
 void mirror_admin_require(struct served_cluster *c, const struct alter_mirror_request *q);
 void mirror_admin_create(struct served_cluster *c, const char *bootstrap);
+void mirror_admin_create_from(struct served_cluster *c, struct mirror_source source);
 
 /* With partitions and groups, in the arena. NULL if it does not exist, or no controller responded. */
 const struct describe_mirrors_mirror *mirror_admin_describe(struct served_cluster *c,

@@ -85,7 +85,8 @@ struct verb {
     X(staging, staging_workload, 13)                                                               \
     X(shares, share_workload, 11)                                                                  \
     X(access, access_workload, 23)                                                                 \
-    X(operations, operations, 19)
+    X(operations, operations, 19)                                                                  \
+    X(mirroring, mirroring_run, 29)
 
 enum { SCENARIO_COMBINED_EVERY = 17 };
 

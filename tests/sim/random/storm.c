@@ -12,6 +12,7 @@
 
 #include "common/base/assert.h"
 #include "tests/sim/cluster/flotilla_crew.h"
+#include "tests/sim/cluster/two_clusters.h"
 #include "tests/sim/random/storm_promises.h"
 #include "tests/sim/random/storm_tally.h"
 
@@ -104,6 +105,8 @@ void storm_starts_again(struct storm *s, int node, uint64_t pause_ms)
 
 static void on_sent(void *arg, const struct sim_sent *x)
 {
+    /* A mirror's source is another cluster, with the same node ids and Raft group ids. */
+    if (strncmp(sim_process_name(x->from), SOURCE_PREFIX, strlen(SOURCE_PREFIX)) == 0) return;
     for (int i = 0; i < PARTS; i++)
         if (part_of(arg, i)->hears != NULL) parts[i]->hears(arg, x);
 }

@@ -207,6 +207,14 @@ static void the_high_watermark_never_falls(struct promises *p, const struct seen
     k->high_watermark = x->high_watermark;
 }
 
+/* A mirror topic is trimmed where its source is. One that is copied again leaves the metadata. */
+static bool may_follow_a_source(const struct promises *p, const struct seen_now *x)
+{
+    const struct broker *b = flotilla_broker(p->s->f, x->node - BROKER(0));
+    const struct cluster_topic *t = cluster_topic_by_id(b->cluster, x->facts.id.topic_id);
+    return t == NULL || t->mirror != NULL;
+}
+
 /* P1: records leave a log by an entry that is applied, and only as many as are beyond its retention. Whole
  * segments are counted, and those of followers end elsewhere; raft's own entries may stand on either side. */
 static void retention_takes_only_what_is_due(struct promises *p, const struct seen_now *x,
@@ -219,6 +227,7 @@ static void retention_takes_only_what_is_due(struct promises *p, const struct se
     if (x->facts.applied_index == k->applied_index)
         BROKEN(p, "a log start moves, and nothing was committed: %s", x->folder);
     if (is_staging_topic(x->facts.id.topic_id)) return; /* it keeps only what is pending: see Q7 */
+    if (p->s->mirroring != NULL && may_follow_a_source(p, x)) return;
     size_t n;
     uint64_t left_bytes = 0;
     struct rlog_segment_facts *all = rlog_all_segments(x->log, &n);

@@ -1,0 +1,77 @@
+/* Mirroring in randomized runs (storm_mirroring.c). For more seeds:
+ *
+ *     SIM_TEST='*all_faults' SIM_SEEDS=500 build/release/tests/sim_storm_mirroring */
+/* links: random_harness */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "tests/sim/random/storm.h"
+
+static void one_storm(void *arg, uint64_t seed)
+{
+    struct scenario s;
+    size_t n;
+    const struct verbs *verbs = storm_verbs(&n);
+    scenario_draw_with(&s, seed, verbs, n, SETTING_mirroring, 1);
+    storm_run(&s);
+    scenario_free(&s);
+}
+
+static void migration_keeps_its_invariants_under_all_faults(void **state)
+{
+    sim_for_seeds(1, 1, one_storm, NULL);
+}
+
+static void run_script(void *lines, uint64_t seed)
+{
+    struct scenario s;
+    size_t n;
+    const struct verbs *verbs = storm_verbs(&n);
+    FILE *text = fmemopen(lines, strlen(lines), "r");
+    assert_true(scenario_read(&s, text, "script", verbs, n));
+    fclose(text);
+    s.world = seed;
+    s.settings[SETTING_mirroring] = 1;
+    s.settings[SETTING_length_ms] = 1000;
+    s.settings[SETTING_pace_ms] = 1500;
+    storm_run(&s);
+    scenario_free(&s);
+}
+
+static void source_that_outgrows_the_copy_after_a_recovery_is_diverged(void **state)
+{
+    char lines[] = "100 source-recover 2000 15000\n";
+    sim_for_seeds(1, 1, run_script, lines);
+}
+
+/* The groups move while the source's faults hold partitions back. */
+static void groups_that_move_before_the_promotion_consume_each_record_once(void **state)
+{
+    char lines[] = "3000 mirror-move-group 0\n"
+                   "8000 mirror-move-group 1\n";
+    sim_for_seeds(1, 1, run_script, lines);
+}
+
+static void failover_separates_the_records_of_both_clusters(void **state)
+{
+    char lines[] = "1000 mirror-failover\n";
+    sim_for_seeds(1, 1, run_script, lines);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(migration_keeps_its_invariants_under_all_faults),
+        cmocka_unit_test(source_that_outgrows_the_copy_after_a_recovery_is_diverged),
+        cmocka_unit_test(groups_that_move_before_the_promotion_consume_each_record_once),
+        cmocka_unit_test(failover_separates_the_records_of_both_clusters),
+    };
+    cmocka_set_test_filter(getenv("SIM_TEST"));
+    return cmocka_run_group_tests_name("storm_mirroring", tests, NULL, NULL);
+}
