@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "common/base/assert.h"
+#include "proto/bytes.h"
 #include "proto/gen/api.h"
 #include "proto/gen/api_versions.h"
 #include "proto/gen/describe_configs.h"
@@ -10,6 +11,8 @@
 #include "proto/gen/list_offsets.h"
 #include "proto/gen/metadata.h"
 #include "proto/gen/offset_for_leader_epoch.h"
+#include "proto/gen/sasl_authenticate.h"
+#include "proto/gen/sasl_handshake.h"
 #include "proto/header.h"
 #include "proto/kafka_error.h"
 #include "proto/record_batch.h"
@@ -60,10 +63,11 @@ static void serve_configs(struct exchange *x)
           .value = slice_of_text(x->source->cleanup_policy) },
         { .name = slice_of_text("delete.retention.ms"),
           .value = slice_of_text(x->source->delete_retention_ms) },
+        { .name = slice_of_text("segment.ms"), .value = slice_of_text("2000") },
     };
     struct describe_configs_result result = { .type = 2,
                                               .name = slice_of_text("t"),
-                                              .configs = { .at = configs, .n = 2 } };
+                                              .configs = { .at = configs, .n = 3 } };
     struct describe_configs_response a = { .results = { .at = &result, .n = 1 } };
     describe_configs_response_encode(&x->response, x->version, &a);
 }
@@ -147,15 +151,41 @@ static void serve_fetch(struct exchange *x)
     fetch_response_encode(&x->response, x->version, &a);
 }
 
+static void serve_handshake(struct exchange *x)
+{
+    struct slice plain = slice_of_text("PLAIN");
+    struct sasl_handshake_response a = { .mechanisms = { .at = &plain, .n = 1 } };
+    sasl_handshake_response_encode(&x->response, x->version, &a);
+}
+
+static void serve_login(struct exchange *x)
+{
+    struct sasl_authenticate_request q;
+    struct sasl_authenticate_response a;
+    sasl_authenticate_request_decode(&x->request, x->version, &x->arena, &q);
+    sasl_authenticate_response_init(&a);
+    struct slice wanted = slice_of_text(x->source->password), given = q.auth_bytes;
+    if (given.n < wanted.n || memcmp(given.at + given.n - wanted.n, wanted.at, wanted.n) != 0) {
+        a.error_code = KAFKA_SASL_AUTHENTICATION_FAILED;
+        a.error_message = slice_of_text("Invalid username or password");
+    }
+    sasl_authenticate_response_encode(&x->response, x->version, &a);
+}
+
 static void serve_versions(struct exchange *x);
 
 static const struct {
     int16_t key, version;
     void (*serve)(struct exchange *x);
 } apis[] = {
-    { API_FETCH, 11, serve_fetch },          { API_LIST_OFFSETS, 5, serve_offsets },
-    { API_METADATA, 9, serve_metadata },     { API_OFFSET_FOR_LEADER_EPOCH, 3, serve_epoch },
-    { API_API_VERSIONS, 0, serve_versions }, { API_DESCRIBE_CONFIGS, 2, serve_configs },
+    { API_FETCH, 11, serve_fetch },
+    { API_LIST_OFFSETS, 5, serve_offsets },
+    { API_METADATA, 9, serve_metadata },
+    { API_OFFSET_FOR_LEADER_EPOCH, 3, serve_epoch },
+    { API_API_VERSIONS, 0, serve_versions },
+    { API_DESCRIBE_CONFIGS, 2, serve_configs },
+    { API_SASL_HANDSHAKE, 1, serve_handshake },
+    { API_SASL_AUTHENTICATE, 1, serve_login },
 };
 enum { APIS = sizeof apis / sizeof *apis };
 
@@ -214,6 +244,11 @@ static void serve(struct connection *c, struct slice frame)
         if (apis[i].key == header.api_key) apis[i].serve(&x);
     struct buf *body = writer_finish_buf(&x.response);
     ASSERT(body != NULL);
+    if (header.api_key == c->source->corruption.api_key) {
+        body->bytes[c->source->corruption.position % body->size_bytes] ^=
+            c->source->corruption.mask;
+        c->source->corruption.mask = 0;
+    }
     writer_init(&w, NULL);
     write_int32(&w, x.is_oversized ? 100 << 20 : (int32_t)body->size_bytes);
     write_raw(&w, buf_slice(body));
@@ -283,7 +318,8 @@ struct buf *scripted_source_append(struct scripted_source *s, int64_t offset,
                                    struct buf *take_batch)
 {
     struct record_batch b;
-    record_batch_stamp(take_batch, buf_slice(take_batch), offset, (uint32_t)s->epoch);
+    record_batch_stamp(take_batch, buf_slice(take_batch), offset, 0);
+    bytes_put_u32(take_batch->bytes + BATCH_OVERHEAD_BYTES, (uint32_t)s->epoch); /* even -1 */
     ASSERT(record_batch_view(buf_slice(take_batch), &b) == STATUS_OK);
     s->end_offset = record_batch_offset_end(&b);
     ARRAY_APPEND(&s->log, (struct scripted_batch){ take_batch, offset, s->end_offset, s->epoch });
@@ -302,6 +338,7 @@ struct scripted_source *scripted_source_new(struct sim *sim)
     struct scripted_source *s = malloc(sizeof *s);
     ASSERT(s != NULL);
     *s = (struct scripted_source){ .cluster_id = "scripted",
+                                   .password = "secret",
                                    .cleanup_policy = "delete",
                                    .delete_retention_ms = "86400000",
                                    .oversized_offset = -1 };

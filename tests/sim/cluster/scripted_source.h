@@ -20,10 +20,15 @@ struct scripted_batch {
 /* A test may change the public fields at any time. */
 struct scripted_source {
     const char *cluster_id, *cleanup_policy, *delete_retention_ms;
-    int32_t epoch; /* of the leader */
+    const char *password; /* that a PLAIN login needs; a client need not log in */
+    int32_t epoch;        /* of the leader */
     int64_t start_offset, end_offset;
     int16_t fetch_error;
     int64_t oversized_offset; /* a Fetch at this offset gets the length of a huge frame; -1: none */
+    struct {
+        int16_t api_key;
+        uint8_t position, mask; /* the next response of that API gets these bits flipped */
+    } corruption;
     ARRAY_OF(struct scripted_batch) log;
     /* private */
     struct sim_process *process;

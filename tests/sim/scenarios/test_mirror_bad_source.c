@@ -13,6 +13,7 @@
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/mirror_admin.h"
 #include "tests/sim/cluster/scripted_source.h"
+#include "tests/sim/cluster/sim_secure.h"
 
 enum { PATIENCE_MS = 60000, MAGIC_AT = 16, LAST_OFFSET_DELTA_AT = 23 };
 #define FIVE_BILLION INT64_C(5000000000)
@@ -21,12 +22,38 @@ static struct served_cluster target;
 static struct scripted_source *source;
 static struct arena arena;
 
+static void start_clusters(void (*before_open)(int node, struct env *env))
+{
+    struct flotilla_opts opts = { .controllers = 1,
+                                  .brokers = 3,
+                                  .broker_sets = { "log.cleaner.backoff.ms=300ms",
+                                                   "log.retention.check.interval.ms=500ms" },
+                                  .before_open = before_open };
+    arena_init(&arena, SIZE_MAX);
+    target = served_cluster_start(flotilla_new(1, &opts));
+    source = scripted_source_new(flotilla_sim(target.f));
+}
+
 static int set_up(void **state)
 {
-    arena_init(&arena, SIZE_MAX);
-    target = served_cluster_start(
-        flotilla_new(1, &(struct flotilla_opts){ .controllers = 1, .brokers = 3 }));
-    source = scripted_source_new(flotilla_sim(target.f));
+    start_clusters(NULL);
+    return 0;
+}
+
+static void install_certificate(int node, struct env *env)
+{
+    static struct sim_secure tls[FLOTILLA_NODES + 1];
+    struct process_id process = { node, PROCESS_CONTROLLER };
+    if (node >= BROKER(1)) process = (struct process_id){ node - BROKER(0), PROCESS_BROKER };
+    tls[node] = (struct sim_secure){ .secure.mode = SECURE_DIAL,
+                                     .certificate = { .identity = secure_peer_of_process(process),
+                                                      .ca = 1 } };
+    sim_secure_install(&tls[node], env);
+}
+
+static int set_up_with_tls(void **state)
+{
+    start_clusters(install_certificate);
     return 0;
 }
 
@@ -179,6 +206,30 @@ static void topic_that_starts_at_five_billion_survives_restarts_and_promotion(vo
                      0);
     assert_int_equal(offset, FIVE_BILLION + 3);
     expect_records_from(FIVE_BILLION, "0a 1b 2c 3d");
+}
+
+static void local_compaction_keeps_the_offsets_around_a_long_hole(void **state)
+{
+    source->cleanup_policy = "compact";
+    append("ab");
+    append_at(FIVE_BILLION, "ac");
+    start_mirror();
+    flotilla_run(target.f, 8000);
+    replace_leader();
+    append("c");
+    flotilla_run(target.f, 8000);
+    await_healthy();
+    expect_records("1b 5000000000a 5000000002c");
+}
+
+static void batch_above_the_topic_limit_is_copied(void **state)
+{
+    enum { VALUE_BYTES = 5 << 20 };
+    struct record large = { .value = slice_of(arena_alloc(&arena, VALUE_BYTES), VALUE_BYTES) };
+    scripted_source_append(source, 0, record_batch_new(NULL, &large, 1, RECORD_BATCH_PLAIN));
+    append("a");
+    start_mirror();
+    expect_records("0 1a");
 }
 
 static void batch_that_begins_below_the_log_end_adds_its_remaining_records(void **state)
@@ -408,6 +459,41 @@ static void denial_is_shown_and_retried(void **state)
     await_healthy();
 }
 
+static struct mirror_source login_with(const char *password)
+{
+    return (struct mirror_source){ .bootstrap = slice_of_text(SCRIPTED_BOOTSTRAP),
+                                   .mechanism = slice_of_text("PLAIN"),
+                                   .user = slice_of_text("mover"),
+                                   .password = slice_of_text(password),
+                                   .allows_cleartext_password = true };
+}
+
+static void rejected_login_is_shown_until_the_password_is_updated(void **state)
+{
+    append("a");
+    mirror_admin_create_from(&target, login_with("secret"));
+    await_healthy();
+    source->password = "changed";
+    scripted_source_disconnect(source);
+    append("b");
+    await_status(DESCRIBE_MIRRORS_STATE_MIRRORING, MIRROR_REASON_LOGIN_REJECTED,
+                 "Invalid username or password");
+    flotilla_run(target.f, PATIENCE_MS); /* it backs off */
+    expect_records("0a");
+    struct mirror_source changed = login_with("changed");
+    struct alter_mirror_request q = mirror_admin_request(ALTER_MIRROR_ACTION_UPDATE);
+    q.source = &changed;
+    mirror_admin_require(&target, &q);
+    WANT(target.f, blocking_wait_for_end(target.client, "t", 0, 2, 2000));
+}
+
+static void broker_without_cluster_tls_says_that_it_lacks_the_password(void **state)
+{
+    append("a");
+    mirror_admin_create_from(&target, login_with("secret"));
+    await_status(DESCRIBE_MIRRORS_STATE_MIRRORING, MIRROR_REASON_SECRETS_WITHHELD, "cluster TLS");
+}
+
 static void another_cluster_at_the_same_address_is_not_copied(void **state)
 {
     append("a");
@@ -426,6 +512,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(holes_and_empty_or_thinned_batches_keep_the_offsets),
         TEST(topic_that_starts_at_five_billion_survives_restarts_and_promotion),
+        TEST(local_compaction_keeps_the_offsets_around_a_long_hole),
+        TEST(batch_above_the_topic_limit_is_copied),
         TEST(batch_that_begins_below_the_log_end_adds_its_remaining_records),
         TEST(log_whose_last_batch_was_compacted_away_can_be_promoted),
         TEST(batches_get_the_local_term_whatever_the_source_epoch),
@@ -438,6 +526,9 @@ int main(void)
         TEST(unreadable_batch_blocks_the_copy_until_it_is_skipped),
         TEST(hole_of_more_than_2_to_the_44_offsets_is_unreadable),
         TEST(denial_is_shown_and_retried),
+        cmocka_unit_test_setup_teardown(rejected_login_is_shown_until_the_password_is_updated,
+                                        set_up_with_tls, tear_down),
+        TEST(broker_without_cluster_tls_says_that_it_lacks_the_password),
         TEST(another_cluster_at_the_same_address_is_not_copied),
     };
     cmocka_set_test_filter(getenv("SIM_TEST"));
