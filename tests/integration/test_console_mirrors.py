@@ -26,7 +26,7 @@ def test_a_mirror_is_shown_paused_failed_over_and_deleted_by_clicking(start_clus
         browser.click("east")
         wait_row(browser, Topic="orders", State="Mirroring", Lag="0")
         wait_row(browser, Group=MARKUP, State="Copying", Offsets="1")
-        wait_row(browser, Of="orders")
+        wait_row(browser, Subject="orders")
         wait_buttons("Fail over", "Pause", "Promote")
 
         browser.click("Pause")
@@ -43,6 +43,9 @@ def test_a_mirror_is_shown_paused_failed_over_and_deleted_by_clicking(start_clus
         wait_row(browser, Topic="taken", State="Blocked")
         wait_figure(browser, "Topics", "2")
         assert "topic_exists" in browser.text(".notice.bad")
+        browser.go("overview")
+        browser.wait("the overview warns", lambda: "Mirror east, topic taken" in browser.text(".notices"))
+        browser.go("mirrors", "east")
         source.flotilla("topic", "delete", "taken")
 
         browser.click("Fail over")

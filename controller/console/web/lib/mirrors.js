@@ -1,11 +1,12 @@
 // What the pages about mirrors share. The types are those of `flotilla mirror status -o json`.
+import { h } from "./dom.js";
 import { duration, sentence } from "./format.js";
 import { numberColumn } from "./table.js";
-import { badge } from "./widgets.js";
+import { badge, twoLines } from "./widgets.js";
 
 /**
  * @typedef {{topic: string, state: string, is_held: boolean, reason: ?string, detail: ?string,
- *   lost_offsets: number, uncopied_offsets: number, skipped_settings: string[]}} MirrorTopic
+ *   remedy: ?string, lost_offsets: number, uncopied_offsets: number, skipped_settings: string[]}} MirrorTopic
  * @typedef {{group: string, state: string, detail: ?string}} MirrorGroup
  * @typedef {{mirror: string, state: string, is_paused: boolean, is_held: boolean, problem: ?string,
  *   may_alter: boolean, reason: ?string, source: {bootstrap: string, user: ?string, uses_tls: boolean},
@@ -30,7 +31,20 @@ export function stateBadge({ state, reason, is_held: isHeld }) {
   return reason && state === "mirroring" ? badge("Retrying", "warn") : badge(words(state), TONES[state]);
 }
 
+/**
+ * A cell with sentences.
+ * @param {string} first
+ * @param {?string} [second]
+ */
+export const prose = (first, second) => h("div.prose", twoLines(first, second));
+
 /** @param {?number} ms */
 export const behind = (ms) => (ms != null && ms < 1000 ? "0 s" : duration(ms));
 
 export const LAG_COLUMNS = [numberColumn("Lag", "lag_offsets"), numberColumn("Behind", "lag_ms", behind)];
+
+/** @param {{mirror: string, topic: ?string, detail: string}[]} findings of the cluster's status */
+export function mirrorProblem([first, ...rest]) {
+  return first && `Mirror ${first.mirror}${first.topic ? `, topic ${first.topic}` : ""}: ${first.detail}` +
+    (rest.length > 0 ? ` (and ${rest.length} more; see Mirrors)` : "");
+}

@@ -1,7 +1,7 @@
 // One mirror: the state and lag of its topics, the state of its groups, and what is not copied.
 import { h, link, patch } from "../lib/dom.js";
 import { bytes, number, plural, sentence } from "../lib/format.js";
-import { LAG_COLUMNS, behind, stateBadge, words } from "../lib/mirrors.js";
+import { LAG_COLUMNS, behind, prose, stateBadge, words } from "../lib/mirrors.js";
 import { numberColumn, table, textColumn } from "../lib/table.js";
 import { card, figures, twoLines } from "../lib/widgets.js";
 import { DENIAL, mirrorButtons, repairButton } from "../mirror/actions.js";
@@ -15,12 +15,12 @@ import { DENIAL, mirrorButtons, repairButton } from "../mirror/actions.js";
 /** @param {MirrorTopic} topic */
 function reason(topic) {
   const [first, ...rest] = [
-    topic.reason && words(topic.reason),
-    topic.detail && sentence(topic.detail),
+    topic.detail ? sentence(topic.detail) : topic.reason && words(topic.reason),
+    topic.remedy && sentence(topic.remedy),
     topic.lost_offsets > 0 && `The source deleted ${plural(topic.lost_offsets, "offset")} before they were copied`,
     topic.uncopied_offsets > 0 && `The source received ${plural(topic.uncopied_offsets, "offset")} after the promotion`,
   ].filter(Boolean);
-  return first && twoLines(first, rest.join(". "));
+  return first && prose(first, rest.join(". "));
 }
 
 /** @param {import("../mirror/actions.js").Subject} subject */
@@ -47,7 +47,7 @@ function groupsTable() {
       { ...textColumn("State", "state"), cell: stateBadge },
       numberColumn("Offsets", "offsets"),
       numberColumn("Members at the source", "source_members"),
-      { title: "Reason", cell: (/** @type {MirrorGroup} */ g) => g.detail && twoLines(sentence(g.detail)) },
+      { title: "Reason", cell: (/** @type {MirrorGroup} */ g) => g.detail && prose(sentence(g.detail)) },
     ],
   });
 }
@@ -80,7 +80,10 @@ function render(view, { mirror: name }) {
   const groups = groupsTable();
   const omitted = table({
     pageSize: 10,
-    columns: [textColumn("Of", "subject"), { title: "What and why", cell: (/** @type {{why: string}} */ row) => twoLines(row.why) }],
+    columns: [
+      textColumn("Subject", "subject"),
+      { title: "Reason", cell: (/** @type {{why: string}} */ row) => twoLines(row.why) },
+    ],
   });
   const omittedCard = card("Not copied", omitted.node);
   omittedCard.hidden = true;
@@ -90,15 +93,17 @@ function render(view, { mirror: name }) {
   const refresh = view.poll(async (/** @type {Function} */ call) => {
     mirror = await call("mirror/status", { args: [name] });
     const { topics_blocked: blocked, topics_promoted: promoted } = mirror;
+    const noLag = mirror.state === "promoted" ? "the copying has ended" : "unknown for some topics";
     patch(state, [stateBadge(mirror)]);
     patch(actions, mirrorButtons(subject));
     view.say("problem", mirror.problem, mirror.state === "blocked" || mirror.reason ? "bad" : "warn");
     view.say("denial", !mirror.may_alter && DENIAL, "plain");
     summary.update({
-      Topics: [number(mirror.topic_count), blocked > 0 ? `${number(blocked)} blocked` : `${number(promoted)} promoted`],
-      Lag: [number(mirror.lag_offsets), "offsets"],
-      Behind: [behind(mirror.lag_ms), "since it last had caught up"],
-      Copied: bytes(mirror.size_bytes),
+      Topics: [number(mirror.topic_count),
+        blocked > 0 ? `${number(blocked)} blocked` : promoted > 0 && `${number(promoted)} promoted`],
+      Lag: [number(mirror.lag_offsets), mirror.lag_offsets == null ? noLag : "offsets"],
+      Behind: [behind(mirror.lag_ms), mirror.lag_ms == null ? noLag : "since last caught up"],
+      Copied: [bytes(mirror.size_bytes), "without replicas"],
     });
     source.textContent = `From ${mirror.source.bootstrap}`;
     groupsRemark.textContent = mirror.groups_detail ?? (mirror.are_groups_complete ? "" : "The list may be incomplete");

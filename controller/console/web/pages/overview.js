@@ -1,6 +1,7 @@
 import { brokerBadge, diskColumn, STATUS_EVERY_MS, unhealthyTable } from "../lib/cluster.js";
 import { h, link, patch } from "../lib/dom.js";
 import { bytes, number } from "../lib/format.js";
+import { mirrorProblem } from "../lib/mirrors.js";
 import { numberColumn, table, textColumn } from "../lib/table.js";
 import { clusterTraffic, pollTraffic, rateColumn, sum, trafficCharts } from "../lib/traffic.js";
 import { badge, card, figures, notice } from "../lib/widgets.js";
@@ -70,6 +71,7 @@ function render(view) {
     const status = await call("cluster");
     patch(health, [healthBadge(status)]);
     patch(problem, [status.problem && notice(status.problem, "warn")]);
+    view.say("mirrors", mirrorProblem(status.mirror_findings), "warn");
     identity.textContent = `Cluster ${status.cluster_id}`;
     summary.update(statusFigures(status));
     unhealthyCard.hidden = unhealthy.update(status) === 0;
