@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import socket
 import subprocess
 
@@ -194,6 +195,25 @@ def test_failover_makes_the_topics_writable_and_verify_names_what_stayed_behind(
         ("offsets", "f/0"): "offsets 10 to 10 of the source were not copied before the promotion"}
     target.flotilla("mirror", "delete", "f")
     assert len(records(target, "f")) == 11
+
+
+@pytest.mark.full
+def test_the_remedies_that_the_status_names_for_a_deleted_source_topic_work(source, target):
+    for topic in ("x-kept", "x-again"):
+        fill(source, topic)
+    create(source, target, "x")
+    for topic in ("x-kept", "x-again"):
+        source.flotilla("topic", "delete", topic)
+        wait_topic(target, "x", topic, state="blocked", reason="source_deleted")
+    fill(source, "x-again", 3)
+    eventually("the new topic is seen", lambda: "again" in topic_status(target, "x", "x-again")["detail"], 120)
+    remedy = topic_status(target, "x", "x-kept")["remedy"]
+    assert remedy in target.flotilla("mirror", "status", "x")
+    for topic, command in zip(("x-kept", "x-again"), re.findall(r"flotilla ([^,]*)", remedy), strict=True):
+        target.flotilla(*command.replace("MIRROR", "x").replace("TOPIC", topic).split())
+    eventually("the mirror is well", lambda: target.run("mirror", "status", "x", "--check").returncode == 0, 120)
+    assert len(records(target, "x-kept")) == 10
+    wait_copied(source, target, "x-again")
 
 
 @pytest.mark.full

@@ -351,7 +351,9 @@ static int run_migrate(struct cli *cli, const struct args *args)
     enter(&m, STAGE_NO_MIRROR);
     int result = migrate(&m);
     interrupt_notice_clear();
-    if (result != CLI_DONE && (m.stage == STAGE_COPYING || m.stage == STAGE_HELD))
+    /* After CLI_EXISTS, the mirror of that name belongs to another migration. */
+    if (result != CLI_DONE && result != CLI_EXISTS &&
+        (m.stage == STAGE_COPYING || m.stage == STAGE_HELD))
         announce(&m, ways_on(&m));
     bool has_result = result == CLI_DONE || m.preflight.bytes_per_offset != NULL;
     if (cli->is_json && has_result && cli_show(cli, json_incref(m.result), NULL) != CLI_DONE)

@@ -121,6 +121,15 @@ static json_t *partition_tree(const struct describe_mirrors_partition *p)
     return row;
 }
 
+/* The details of the other reasons say what to do themselves. */
+static json_t *remedy_tree(enum mirror_reason reason)
+{
+    if (reason != MIRROR_REASON_SOURCE_DELETED) return json_null();
+    return json_string(
+        "keep the copy with flotilla mirror failover MIRROR TOPIC, or copy a new topic "
+        "of that name with flotilla mirror resume MIRROR TOPIC --recopy");
+}
+
 static json_t *topic_tree(const struct describe_mirrors_topic *t)
 {
     json_t *row = json_object(), *partitions = json_array();
@@ -130,6 +139,7 @@ static json_t *topic_tree(const struct describe_mirrors_topic *t)
     set(row, "is_failover", json_boolean(t->is_failover));
     set(row, "reason", reason_tree(t->reason));
     set(row, "detail", optional_text(t->detail));
+    set(row, "remedy", remedy_tree(t->reason));
     set(row, "partition_count", json_integer(t->partition_count));
     set(row, "unknown_partitions", json_integer(t->unknown_partitions));
     set(row, "lag_offsets", show_id(t->lag_offsets));
@@ -264,6 +274,7 @@ static json_t *remark_of(const json_t *row)
     add_remark(&t, &separator, text_of(row, "reason"));
     if (separator[0] != '\0' && detail != NULL) separator = ": ";
     add_remark(&t, &separator, detail);
+    add_remark(&t, &separator, text_of(row, "remedy"));
     if (number_of(row, "lost_offsets") > 0) {
         add_remark(&t, &separator, "the source deleted ");
         config_text_add(&t, "%lld offsets before they were copied", number_of(row, "lost_offsets"));
@@ -354,7 +365,7 @@ static void add_heading(struct config_text *t, const json_t *m)
         config_text_add(t, "rate:     %s/s for each broker\n",
                         show_bytes((uint64_t)number_of(m, "bytes_per_second"), rate));
     if (number_of(m, "acls") + number_of(m, "quotas") > 0)
-        config_text_add(t, "copied:   %lld ACLs, %lld quotas\n", number_of(m, "acls"),
+        config_text_add(t, "copied:   acls %lld, quotas %lld\n", number_of(m, "acls"),
                         number_of(m, "quotas"));
     if (text_of(m, "problem") != NULL)
         config_text_add(t, "problem:  %s\n", text_of(m, "problem"));
