@@ -21,7 +21,7 @@ class Page:
     """The `sh` blocks of one operations page. Leaving the context fails if one of them has not run."""
 
     def __init__(self, name, cluster):
-        self.path = f"docs/operations/{name}.md"
+        self.path = os.path.normpath(f"docs/operations/{name}.md")
         self.blocks = code_blocks(self.path, "sh")
         self.cluster = cluster
         self.replacements = {f"10.0.0.{node.number}:9190": node.address("control") for node in cluster.controllers()}

@@ -15,6 +15,7 @@ from confluent_kafka import Producer
 from mirrors import PATIENCE, SMALL, GroupMember, fill, records, topic_status, wait_copied, wait_topic
 from secure_cluster import SecureCluster, SteadyProducer
 from test_manual import Page
+from test_user_import import FIXTURES
 
 PASSWORD = "never-in-a-log-7c1f"
 
@@ -116,7 +117,8 @@ def test_an_interrupted_migration_resumes_and_promotes_only_when_told(start_clus
     assert re.match(r"Nothing is promoted.*\nTo resume, .*mirror delete migration --delete-topics", notice)
     assert state() == ("mirroring", False)
 
-    assert target.run("migrate", source.bootstrap, "--topic", "other").returncode == 5
+    another = target.run("migrate", source.bootstrap, "--topic", "other")
+    assert (another.returncode, "--delete-topics" in another.stderr) == (5, False)
     unattended = target.run("migrate", source.bootstrap, "--rate", 0, stdin="yes\n")
     assert (unattended.returncode, "--yes" in unattended.stderr) == (1, True)
     assert state() == ("mirroring", False)
@@ -252,6 +254,24 @@ def test_dry_run_says_that_the_disks_are_too_small(start_cluster, tmp_path):
             assert checks["disks"] == "large_enough"
     finally:
         subprocess.run(["umount", disk], check=True)
+
+
+@pytest.mark.full
+def test_the_page_on_moving_from_kafka_works_as_written(start_cluster, tmp_path):
+    source, target = start_cluster(settings=SMALL), start_cluster(settings=SMALL)
+    fill(source, "orders")
+    source.flotilla("user", "import", FIXTURES / "4.4")
+    properties = write_properties(tmp_path / "client.properties", bootstrap_servers=source.bootstrap)
+    with Page("../moving-from-kafka", target) as page:
+        page.replacements = {"client.properties": properties, "__cluster_metadata-0": FIXTURES / "4.4"}
+        assert "warning (users)" in page.run("--dry-run")
+        page.run("user import")
+        words = page.take("flotilla migrate").replace("client.properties", str(properties)).split()[2:]
+        with Migration(target, tmp_path / "log", *words) as migration:
+            assert migration.answer("yes") == 0
+        page.run("mirror delete")
+    target.flotilla("produce", "orders", stdin="moved\n")
+    assert len(records(target, "orders")) == 11
 
 
 @pytest.mark.full
