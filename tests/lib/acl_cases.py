@@ -607,7 +607,11 @@ CASES = [
     Case("AdminCommand", on(CLUSTER, "Alter", error=DENIED), lambda s: {"kind": "broker_remove", "broker_id": 77}),
     Case("ImportUsers", on(CLUSTER, "Alter", error=31), lambda s: {"users": []}),
     Case("Backup", on(CLUSTER, "Alter", error=DENIED), lambda s: {"timeout_ms": 60000}),
-    Case("AlterMirror", on(CLUSTER, "Alter", error=DENIED), lambda s: {"action": "pause", "name": "absent"}),
+    Case(
+        "AlterMirror",
+        on(CLUSTER, "Alter", error=DENIED),
+        lambda s: {"action": "pause", "name": "absent", "repair": "none", "unpromoted_topics": "refuse"},
+    ),
     Case("DescribeMirrors", on(CLUSTER, "Describe", error=DENIED), lambda s: {}),
     Case("RevokeCertificate", on(CLUSTER, "Describe", error=DENIED), lambda s: {"action": "list"}, "list"),
     Case(
