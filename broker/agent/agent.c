@@ -73,6 +73,7 @@ static void open_parts(struct agent *a)
                                                      .client = a->opts.client,
                                                      .poll_client = a->opts.poll_client,
                                                      .catalog = a->opts.catalog,
+                                                     .host = a->opts.node->host,
                                                      .cluster = a->opts.cluster,
                                                      .image = a->image,
                                                      .traffic = a->opts.traffic,

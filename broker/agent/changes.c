@@ -15,12 +15,16 @@
 
 #include "broker/agent/agent_impl.h"
 #include "common/base/assert.h"
+#include "common/raft/lag.h"
 #include "proto/gen/change_replica.h"
 #include "proto/status_code.h"
 
 /* Answers of one connection come in order, and behind this one waits the sign of life that keeps it
  * open. A transfer holds writes up while it waits for its target. */
 enum { ANSWER_MS = 1500, TRANSFER_MS_MIN = 100, TRANSFER_MS_MAX = 5000 };
+/* Each transfer is an election that bypasses the target's queue. A slow broker that is given
+ * thousands finishes few in time, and their partitions take no writes meanwhile. */
+enum { LAGGING_TRANSFERS_MAX = 32 };
 
 struct change {
     struct agent *agent;     /* NULL: it was closed; the replica's callback frees this */
@@ -238,12 +242,28 @@ static void change_members(struct change *c, struct replica *r)
     replica_change_start(r, &c->change);
 }
 
+static size_t running_transfers(const struct agent *a)
+{
+    size_t n = 0;
+    LIST_FOR_EACH(node, &a->changes)
+    {
+        const struct change *c = LIST_ENTRY(node, struct change, node);
+        n += c->is_running && c->q.kind == CHANGE_REPLICA_KIND_TRANSFER;
+    }
+    return n;
+}
+
 static void transfer(struct change *c, struct replica *r)
 {
+    uint64_t grace_ms = lag_voters_grace_ms(r);
+    if (grace_ms > 0 && running_transfers(c->agent) >= LAGGING_TRANSFERS_MAX) {
+        finish(c, STATUS_BUSY, "brokers are short of CPU time, and other transfers are running");
+        return;
+    }
     int32_t ms = c->q.timeout_ms;
     ms = ms < TRANSFER_MS_MIN ? TRANSFER_MS_MIN : ms > TRANSFER_MS_MAX ? TRANSFER_MS_MAX : ms;
     c->transfer = (struct replica_transfer){ .to = c->q.member.replica_id,
-                                             .timeout_ms = (uint64_t)ms,
+                                             .timeout_ms = (uint64_t)ms + grace_ms,
                                              .cb = on_transferred };
     c->is_running = true;
     replica_transfer_start(r, &c->transfer);

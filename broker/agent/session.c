@@ -25,6 +25,7 @@
 #include "broker/agent/report.h"
 #include "broker/agent/traffic_report.h"
 #include "common/base/assert.h"
+#include "common/raft/lag.h"
 #include "common/security/access.h"
 #include "proto/gen/api.h"
 #include "proto/gen/broker_register.h"
@@ -47,6 +48,9 @@ enum {
     POLL_AGAIN_MS = 500,
     LOOK_EVERY_MS = 5000,
     LOOK_ASK_MS = 2000,
+    /* A broker that lags rests this many times as long as it took to examine its replicas. */
+    SCAN_REST_FACTOR = 20,
+    SCAN_REST_MAX_MS = 30000,
 };
 
 /* An image of a million partitions, decoded. */
@@ -77,6 +81,7 @@ struct session {
     uint64_t sequence;
     uint64_t scanned_ms; /* when a heartbeat last examined all replicas */
     uint64_t scan_in_ms; /* from the heartbeat in flight to the next one that does */
+    uint64_t rested_ms;  /* until then, a broker that lags examines only the noted replicas */
     bool is_calling, is_again_due, is_farewell;
     uint64_t version_heard; /* of the metadata, as the controllers' leader said last */
     /* metadata */
@@ -383,6 +388,11 @@ static void on_register_again(struct env_timer *t)
 
 /* ---- 3, 4: heartbeats ---- */
 
+uint64_t session_examined(const struct session *s)
+{
+    return report_examined(s->report);
+}
+
 void session_note(struct session *s, const struct rlog_id *id)
 {
     report_note(s->report, id->raft_group, id->replica_id);
@@ -427,7 +437,21 @@ static enum report_scope next_scope(struct session *s)
         s->is_farewell || now_ms - s->scanned_ms + ENV_COARSE_STEP_MS / 2 >= s->heartbeat_ms;
     if (is_due) s->scanned_ms = now_ms;
     s->scan_in_ms = s->scanned_ms + s->heartbeat_ms - now_ms;
-    return is_due ? REPORT_ALL_REPLICAS : REPORT_NOTED_REPLICAS;
+    bool rests = !s->is_farewell && now_ms < s->rested_ms && lag_own_grace_ms(s->opts.host) > 0;
+    return is_due && !rests ? REPORT_ALL_REPLICAS : REPORT_NOTED_REPLICAS;
+}
+
+/* Examining thousands of replicas every second would take all the time of a broker that is short of
+ * CPU time, and leave none for the elections that the report is about. */
+static void fill_report(struct session *s, struct broker_heartbeat_request *q)
+{
+    enum report_scope scope = next_scope(s);
+    uint64_t began_ms = env_clock_us(s->env) / 1000;
+    report_fill(s->report, scope, &s->arena, q);
+    if (scope != REPORT_ALL_REPLICAS && !q->is_full) return;
+    uint64_t ended_ms = env_clock_us(s->env) / 1000;
+    uint64_t rest_ms = SCAN_REST_FACTOR * (ended_ms - began_ms);
+    s->rested_ms = ended_ms + (rest_ms < SCAN_REST_MAX_MS ? rest_ms : SCAN_REST_MAX_MS);
 }
 
 static void put_principals(struct arena *arena, const struct config_principals *from,
@@ -464,14 +488,16 @@ static void heartbeat_start(struct session *s)
     q->is_shutting_down = s->is_farewell;
     put_access_rules(s, q);
     s->opts.before_report(s->opts.owner);
-    report_fill(s->report, next_scope(s), &s->arena, q);
+    fill_report(s, q);
     traffic_report_fill(&s->traffic, env_now_ms(s->env), &s->arena, q);
+    /* A heartbeat that times out is followed by a full report, which is slower still. */
+    uint64_t grace_ms = lag_own_grace_ms(s->opts.host);
     s->is_calling = true;
     s->heartbeat = (struct ask){
         .api_key = API_BROKER_HEARTBEAT,
         .is_idempotent = true, /* it has a number */
-        .timeout_ms = s->is_farewell ? FAREWELL_MS : 4 * s->heartbeat_ms + 2000,
-        .try_ms = s->is_farewell ? FAREWELL_MS : 2 * s->heartbeat_ms + 500,
+        .timeout_ms = s->is_farewell ? FAREWELL_MS : 4 * s->heartbeat_ms + 2000 + 2 * grace_ms,
+        .try_ms = s->is_farewell ? FAREWELL_MS : 2 * s->heartbeat_ms + 500 + grace_ms,
         .encode = heartbeat_encode,
         .is_not_leading = heartbeat_is_not_leading,
         .cb = on_heartbeat,

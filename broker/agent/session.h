@@ -27,6 +27,7 @@ struct session_opts {
     struct client
         *poll_client; /* of its own: answers of one connection come in order, and a poll waits */
     struct catalog *catalog;
+    const struct host *host;
     struct cluster *cluster;
     const struct image_file *image;
     struct topic_traffic *traffic;
@@ -45,6 +46,8 @@ void session_start(struct session *s);
 void session_close(struct session *s, void (*on_closed)(void *arg), void *arg);
 void session_free(struct session *s);
 
+/* How many times its reports have examined a replica: a measure of work. */
+uint64_t session_examined(const struct session *s);
 /* This replica may have changed: the next heartbeat examines it. */
 void session_note(struct session *s, const struct rlog_id *id);
 /* Sends the next heartbeat within ten milliseconds. Such an extra heartbeat examines only the noted

@@ -13,6 +13,7 @@
 #include "broker/metadata/topic_traffic.h"
 #include "broker/mirror/mirror_service.h"
 #include "common/base/feature_level.h"
+#include "common/raft/lag.h"
 #include "proto/txn_marker.h"
 
 enum {
@@ -144,6 +145,13 @@ static uint64_t patience_ms(const struct produce *p)
     return p->q.timeout_ms < PATIENCE_MIN_MS ? PATIENCE_MIN_MS : (uint64_t)p->q.timeout_ms;
 }
 
+/* An error would make the producer fetch metadata and send the batch again, which only adds load. */
+static bool accepts_anyway(const struct target *t)
+{
+    const struct replica *r = t->hosted != NULL ? partition_replica(t->hosted) : NULL;
+    return t->is_about_to_serve || (r != NULL && replica_leads_within_grace(r));
+}
+
 static void part_start(struct produce_part *part, struct piece records)
 {
     struct produce *p = part->produce;
@@ -151,7 +159,7 @@ static void part_start(struct produce_part *part, struct piece records)
     struct record_batch batch;
     struct target t;
     target_find(p->broker, part->topic_name, part->topic_id, part->result->index, -1, &t);
-    enum kafka_error error = t.is_about_to_serve ? KAFKA_NONE : t.error;
+    enum kafka_error error = t.error == KAFKA_NONE || accepts_anyway(&t) ? KAFKA_NONE : t.error;
     /* P4: it may lead on in a moment, and what was sent behind this must not overtake it */
     if (error != KAFKA_NONE && t.hosted != NULL) partition_found(t.hosted);
     if (t.topic != NULL && t.topic->is_internal) {

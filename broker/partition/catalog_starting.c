@@ -5,9 +5,11 @@
  * 2. A replica that opens normally reports its role or state. Only that replica is checked, in the
  *    next event-loop iteration.
  * 3. A new member without a term, and a replica that waits for disk space, report nothing. The
- *    whole list is therefore also polled, less often the longer it is. */
+ *    whole list is therefore also polled, less often the longer it is and the more this
+ *    process lags. */
 #include "broker/partition/catalog_impl.h"
 #include "common/base/assert.h"
+#include "common/raft/lag.h"
 
 enum { POLL_MIN_MS = 10, POLLED_PER_MS = 10 };
 
@@ -109,6 +111,6 @@ static void on_poll(struct env_timer *t)
         check(LIST_ENTRY(node, struct hosting, starting));
         polled++;
     }
-    if (!list_is_empty(&c->starting))
-        env_timer_start(c->env, t, POLL_MIN_MS + polled / POLLED_PER_MS, on_poll);
+    uint64_t pause_ms = POLL_MIN_MS + polled / POLLED_PER_MS + lag_own_grace_ms(c->opts.host);
+    if (!list_is_empty(&c->starting)) env_timer_start(c->env, t, pause_ms, on_poll);
 }

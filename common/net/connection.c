@@ -27,10 +27,11 @@ enum {
     BLOCKED_BYTES_MAX = 4 << 10,
     /* Any socket buffer takes less at once, so it says nothing about the client's speed. */
     DRAIN_MEASURED_BYTES = 64 << 10,
-    /* See struct read_budget. Smaller frames are neither counted nor delayed. */
+    /* See struct read_budget. The bytes of smaller frames are not counted. */
     BUDGET_FRAME_BYTES = 64 << 10,
     BUDGET_TURN_BYTES = 4 << 20,
     BUDGET_RESUMED_PER_TURN = 8,
+    BUDGET_SLICE_US = 10000,
     /* See connection_restrict. */
     RESTRICTED_FRAME_BYTES = 64 << 10,
     RESTRICTED_READ_BYTES = 4 << 10,
@@ -70,6 +71,7 @@ struct connection {
 };
 
 static void on_turn(struct env_deferred *d);
+static void on_budget_turn(struct env_timer *t);
 static void watch(struct connection *c);
 
 static void mark_dirty(struct connection *c)
@@ -240,6 +242,37 @@ static bool take_frame(struct connection *c)
     return true;
 }
 
+static void begin_slice(struct read_budget *b)
+{
+    b->turn_us = env_now_us(b->env);
+    b->slice_end_us = env_clock_us(b->env) + BUDGET_SLICE_US;
+}
+
+/* The first request of a turn begins its slice. */
+static bool slice_is_over(struct read_budget *b)
+{
+    if (b->turn_us == env_now_us(b->env)) return env_clock_us(b->env) >= b->slice_end_us;
+    begin_slice(b);
+    return false;
+}
+
+static void await_next_turn(struct read_budget *b)
+{
+    if (!env_timer_is_running(&b->next_turn))
+        env_timer_start(b->env, &b->next_turn, 0, on_budget_turn);
+}
+
+static bool waits_for_slice(struct connection *c)
+{
+    struct read_budget *b = c->opts.read_budget;
+    if (b == NULL || inbox_bytes(framed_inbox(c->framed)) == 0) return false;
+    if (list_is_linked(&c->budget_node)) return true;
+    if (!slice_is_over(b)) return false;
+    list_push_back(&b->waiting, &c->budget_node);
+    await_next_turn(b);
+    return true;
+}
+
 static void take_frames(struct connection *c)
 {
     size_t out_bytes_max = connection_out_bytes(c) + TURN_ANSWER_BYTES;
@@ -251,7 +284,7 @@ static void take_frames(struct connection *c)
             env_timer_start(c->opts.env, &c->next_turn, 0, on_next_turn);
             break;
         }
-        if (!take_frame(c)) break;
+        if (waits_for_slice(c) || !take_frame(c)) break;
     }
     c->was_blocked = is_blocked(c);
     if (c->was_blocked) framed_shrink_inbox(c->framed);
@@ -323,20 +356,24 @@ static void on_budget_turn(struct env_timer *t)
 {
     struct read_budget *b = CONTAINER_OF(t, struct read_budget, next_turn);
     b->used_bytes = 0;
-    for (int i = 0; i < BUDGET_RESUMED_PER_TURN && !list_is_empty(&b->waiting); i++) {
+    if (list_is_empty(&b->waiting)) return;
+    begin_slice(b); /* or connections that have just been read would leave these no time */
+    for (int large = 0; large < BUDGET_RESUMED_PER_TURN && !list_is_empty(&b->waiting);) {
         struct connection *c =
             LIST_ENTRY(list_pop_front(&b->waiting), struct connection, budget_node);
+        take_frames(c);
+        large += !c->is_ending && uses_budget(c);
         read_or_pause(c);
         watch(c);
+        if (slice_is_over(b)) break;
     }
-    if (!list_is_empty(&b->waiting)) env_timer_start(b->env, t, 0, on_budget_turn);
+    if (!list_is_empty(&b->waiting)) await_next_turn(b);
 }
 
 static void charge_budget(struct read_budget *b, size_t n)
 {
     b->used_bytes += n;
-    if (!env_timer_is_running(&b->next_turn))
-        env_timer_start(b->env, &b->next_turn, 0, on_budget_turn);
+    await_next_turn(b);
 }
 
 static void on_read(void *owner, size_t n)

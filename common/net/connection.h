@@ -84,10 +84,14 @@ struct connection_stats {
 
 /* Bounds how much of large frames the connections of one listener read in one loop turn. Raft
  * traffic advances by one write per turn, so a turn that read from hundreds of producers would cost
- * this broker its leaderships. Connections over the budget take turns, first come first served. */
+ * this broker its leaderships. It also bounds the time for which they start requests of any size, so
+ * that work which has begun ends before more is accepted. Connections over the budget take turns,
+ * first come first served. */
 struct read_budget {
     struct env *env;
     size_t used_bytes;
+    uint64_t turn_us;      /* env_now_us of the turn that slice_end_us belongs to */
+    uint64_t slice_end_us; /* on the clock */
     struct list waiting;
     struct env_timer next_turn;
 };

@@ -12,6 +12,8 @@ enum {
     TICK_MS = 200,
     FRESH_US = 900000, /* a publication serves all requests within this time */
     STALL_MS_DEFAULT = 2000,
+    /* An overloaded process is the one whose metrics matter. Prometheus waits for 10 s by default. */
+    METRICS_STALLS = 4,
 };
 
 struct http_probes {
@@ -106,10 +108,11 @@ static bool is_fresh(const struct http_probes *p)
 }
 
 /* Returns false if the loop did not publish in time. */
-static bool wait_fresh(struct http_probes *p)
+static bool wait_fresh(struct http_probes *p, uint64_t stalls)
 {
     const struct http_opts *o = p->opts;
-    struct timespec end = http_deadline(o->env, o->stall_ms > 0 ? o->stall_ms : STALL_MS_DEFAULT);
+    uint64_t stall_ms = o->stall_ms > 0 ? o->stall_ms : STALL_MS_DEFAULT;
+    struct timespec end = http_deadline(o->env, stalls * stall_ms);
     if (is_fresh(p)) return !p->is_stopped;
     uint64_t stale_us = p->published_us;
     atomic_store(&p->is_asked, true);
@@ -147,11 +150,12 @@ static void serve_metrics(const struct http_probes *p, bool is_trusted, struct h
 static const struct page {
     const char *path;
     bool needs_trust;
+    uint64_t stalls; /* how many times stall_ms it waits for the event loop */
     void (*serve)(const struct http_probes *p, bool is_trusted, struct http_response *r);
 } pages[] = {
-    { .path = "/healthz", .serve = serve_health },
-    { .path = "/readyz", .serve = serve_ready },
-    { .path = "/metrics", .needs_trust = true, .serve = serve_metrics },
+    { .path = "/healthz", .stalls = 1, .serve = serve_health },
+    { .path = "/readyz", .stalls = 1, .serve = serve_ready },
+    { .path = "/metrics", .needs_trust = true, .stalls = METRICS_STALLS, .serve = serve_metrics },
 };
 
 static const struct page *page_of(const char *path)
@@ -178,7 +182,7 @@ void http_probes_serve(struct http_probes *p, const char *path, bool is_trusted,
         return;
     }
     pthread_mutex_lock(&p->mutex);
-    if (wait_fresh(p))
+    if (wait_fresh(p, page->stalls))
         page->serve(p, is_trusted, response);
     else
         http_respond_text(response, HTTP_UNAVAILABLE, "the event loop is not responding\n");

@@ -24,6 +24,7 @@ enum { DRAIN_MS = 100, TELL_AGE_MS = 5000 };
 static void on_peer_up(void *owner, struct process_id p, const struct greeting *theirs);
 static void on_peer_down(void *owner, struct process_id p, bool proven_dead);
 static void on_peer_writable(void *owner, struct process_id p);
+static uint64_t peer_grace_ms(void *owner, struct process_id p);
 static void on_host_closed(struct host_close *op);
 static void on_drained(struct env_timer *t);
 static void on_older(struct env_timer *t);
@@ -204,6 +205,7 @@ enum status node_open(struct node *n, const struct node_opts *opts, struct err *
                                             .self = &n->identity,
                                             .known = n->known,
                                             .events = &mesh_events,
+                                            .grace_ms = peer_grace_ms,
                                             .owner = n });
     n->service = service_new(&(struct service_opts){ .env = n->env,
                                                      .account = &n->account,
@@ -253,6 +255,11 @@ static void on_peer_down(void *owner, struct process_id p, bool proven_dead)
 static void on_peer_writable(void *owner, struct process_id p)
 {
     host_peer_writable(((struct node *)owner)->host, p);
+}
+
+static uint64_t peer_grace_ms(void *owner, struct process_id p)
+{
+    return host_peer_grace_ms(((struct node *)owner)->host, p);
 }
 
 /* ---- rows of every program ---- */

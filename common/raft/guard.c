@@ -823,6 +823,12 @@ static void forget_silent_leader(struct guard *g, uint64_t now_ms)
         g->raft->follower_state.current_leader.id == 0)
         return;
     guard_hit(g, GUARD_LEADER_SILENT);
+    guard_forget_leader(g);
+}
+
+void guard_forget_leader(struct guard *g)
+{
+    ASSERT(g->raft->state == RAFT_FOLLOWER);
     raft_free(g->raft->follower_state.current_leader.address);
     g->raft->follower_state.current_leader.id = 0;
     g->raft->follower_state.current_leader.address = NULL;
@@ -846,7 +852,12 @@ enum guard_verdict guard_timeout(struct guard *g, uint64_t now_ms, struct raft_u
     ask_first_again(g, now_ms);
     if (!guard_is_leader(g) && guard_is_sole_voter(g)) return refuse(g, GUARD_SOLE_VOTER);
     struct raft_event event = { .type = RAFT_TIMEOUT };
-    return step(g, &event, now_ms, u);
+    if (!guard_is_leader(g) || g->quorum_grace_ms == 0) return step(g, &event, now_ms, u);
+    unsigned timeout_ms = g->raft->election_timeout;
+    g->raft->election_timeout += g->quorum_grace_ms;
+    enum guard_verdict v = step(g, &event, now_ms, u);
+    raft_set_election_timeout(g->raft, timeout_ms); /* if it stepped down, also its new timer */
+    return v;
 }
 
 void guard_restart_timer(struct guard *g, uint64_t at_ms)

@@ -104,10 +104,11 @@ struct guard_anchor {
 
 struct guard {
     struct raft *raft;
-    uint64_t commit;      /* replica's own running maximum, kept by the replica; 0 before */
-    uint32_t window;      /* entries in flight to one peer; overlap W = window + 1 */
-    enum guard_rule last; /* that hit last */
-    int rv;               /* of the last GUARD_FAILED */
+    uint64_t commit;          /* replica's own running maximum, kept by the replica; 0 before */
+    uint32_t window;          /* entries in flight to one peer; overlap W = window + 1 */
+    uint32_t quorum_grace_ms; /* a leader's next timeout waits so much longer for a majority */
+    enum guard_rule last;     /* that hit last */
+    int rv;                   /* of the last GUARD_FAILED */
     /* private */
     struct guard_hits *hits;
     struct trace *trace;
@@ -192,6 +193,8 @@ enum guard_verdict guard_timeout(struct guard *g, uint64_t now_ms, struct raft_u
 void guard_restart_timer(struct guard *g, uint64_t at_ms);
 /* A follower's election timer expires after `delay_ms`, once, instead of after a random time. */
 void guard_expire_timer(struct guard *g, uint64_t now_ms, unsigned delay_ms);
+/* A follower has no leader until it gets the next append. */
+void guard_forget_leader(struct guard *g);
 /* One entry at the end. `configuration` for changes, else SLICE_NULL. DROPPED: refused. */
 enum guard_verdict guard_submit(struct guard *g, uint64_t now_ms, enum raft_entry_type type,
                                 struct slice configuration, struct raft_update *u);

@@ -1,6 +1,7 @@
 /* A loop turn                                            and what could go wrong
  * 1 host_receive, completions   events into mailboxes      a full mailbox drops: raft sends again
  * 2 turn_run                    step dirty replicas       a promise: the replica waits, others go on
+ *                                                          after TURN_US: the rest, next turn
  * 3 (rlog)                      dirty logs are handed to the group commit at the turn's end
  * 4 peers_flush                 one frame a link          a full link: descriptors wait, merged
  *
@@ -20,8 +21,9 @@
 /* Where nobody leads for certain: long enough for a vote over a local network, short enough that the
  * gap is a tenth of a second. */
 enum { HINT_ELECTION_MS = 50 };
-/* Between the candidacies of two survivors of a dead leader. */
-enum { HINT_STAGGER_MS = 25 };
+/* After so long a turn sends its frames and leaves the other replicas to the next one, so that peers
+ * hear this process however much it has to do. */
+enum { TURN_US = 50000, RUNS_PER_CLOCK_READ = 16 };
 /* Turns until the frames that waited through a stall are read: a turn reads each socket once, and a
  * socket holds more than one read. */
 enum { STALL_TURNS = 3 };
@@ -42,6 +44,7 @@ static void await_tick(struct host *h);
 static void on_tick(struct env_timer *t);
 static void on_turn(struct env_deferred *d);
 static void on_stall_turn(struct env_timer *t);
+static void run_tick(struct host *h);
 static void on_hint_end(struct env_timer *t);
 
 /* ---- life ---- */
@@ -77,6 +80,16 @@ static void emit_roles(void *arg, struct metrics_reading *into)
 static void emit_elections(void *arg, struct metrics_reading *into)
 {
     metrics_emit(into, NULL, (double)((struct host *)arg)->elections);
+}
+
+static double queued_count(void *arg)
+{
+    return (double)((struct host *)arg)->campaigns.waiting_n;
+}
+
+static double lag_seconds(void *arg)
+{
+    return ((struct host *)arg)->lag.sustained_ms / 1000.0;
 }
 
 static void emit_mended(void *arg, struct metrics_reading *into)
@@ -137,6 +150,12 @@ static void host_metrics(struct host *h, struct metrics *m)
                   damaged_count, h);
     metrics_read(m, METRIC_COUNTER, "raft_elections_total",
                  "Elections started by replicas of this process.", NULL, 0, emit_elections, h);
+    metrics_gauge(m, "raft_elections_queued",
+                  "Replicas that wait for their turn to start an election.", queued_count, h);
+    metrics_gauge(m, "raft_lag_seconds",
+                  "How late this process has recently been with Raft work. Above 0 it is short of "
+                  "CPU time, and election timeouts are extended.",
+                  lag_seconds, h);
     metrics_read(
         m, METRIC_COUNTER, "log_recoveries_total",
         "Log recoveries at replica start, by finding: an intact log (nothing_to_mend), "
@@ -168,6 +187,9 @@ enum status host_new(const struct host_options *o, struct host **out, struct err
     h->options = *o;
     h->env = o->env;
     list_init(&h->dirty);
+    list_init(&h->routine);
+    list_init(&h->hinted);
+    campaign_queue_init(&h->campaigns);
     list_init(&h->leaders);
     list_init(&h->ticking);
     list_init(&h->active);
@@ -205,6 +227,7 @@ enum status host_new(const struct host_options *o, struct host **out, struct err
 void host_free(struct host *h)
 {
     struct replica *r, *next;
+    campaign_queue_clear(&h->campaigns);
     HASH_ITER(hh, h->replicas, r, next)
     replica_dispose(r);
     for (struct list *node; (node = list_pop_front(&h->closed)) != NULL;)
@@ -319,10 +342,13 @@ static void on_stall_turn(struct env_timer *t)
 {
     struct host *h = CONTAINER_OF(t, struct host, stall_timer);
     h->alive_ms = now_ms(h);
-    if (--h->stall_turns > 0)
+    if (--h->stall_turns > 0) {
         env_timer_start(h->env, &h->stall_timer, 0, on_stall_turn);
-    else
-        on_deadline(&h->deadline_timer);
+        return;
+    }
+    on_deadline(&h->deadline_timer);
+    /* A process that lags may stall before every tick, and would then never send a heartbeat. */
+    if (h->lag.sustained_ms > 0) run_tick(h);
 }
 
 /* The clock is read afresh: this very turn may be the one that stood still. */
@@ -332,9 +358,12 @@ bool host_is_stalled(const struct host *h)
     return h->stall_turns > 0 || clock_ms - h->alive_ms > h->options.election_timeout_ms / 2;
 }
 
+/* Frames are read before the timers that notice a stall. */
 uint64_t host_said_ms(const struct host *h)
 {
-    return h->stall_turns > 0 ? h->asleep_ms : now_ms(h);
+    if (h->stall_turns > 0) return h->asleep_ms;
+    uint64_t now = now_ms(h);
+    return now - h->alive_ms > h->options.election_timeout_ms / 2 ? h->alive_ms : now;
 }
 
 static void arm_deadline_timer(struct host *h)
@@ -352,7 +381,7 @@ static void arm_deadline_timer(struct host *h)
  * waited: two thirds of a T are lost. Heartbeats come to all at one time, so a silence of T is noticed
  * by all at one time, and a little chance keeps them from asking for votes at once. A process whose
  * frames come is busy, not silent: then libraft's patience counts. */
-static uint64_t timeout_at(const struct replica *r)
+uint64_t host_timeout_at(const struct replica *r)
 {
     uint64_t at = raft_timeout(&r->raft), silent_at = replica_silent_at(r);
     if (at < replica_votes_until(r)) at = replica_votes_until(r);
@@ -366,7 +395,7 @@ void host_rearm(struct host *h, struct replica *r)
     if (!r->raft_is_up || replica_is_leader(r) || replica_is_asleep(r)) {
         deadlines_disarm(&h->deadlines, &r->deadline);
     } else {
-        uint64_t at = timeout_at(r), soon = now_ms(h) + 1;
+        uint64_t at = host_timeout_at(r), soon = now_ms(h) + 1;
         r->timeout_ms = at > soon ? at : soon;
         /* Every append postpones the timeout, so the heap is updated only when the old one expires. */
         if (!deadline_is_armed(&r->deadline) || r->timeout_ms < r->deadline.at)
@@ -374,6 +403,15 @@ void host_rearm(struct host *h, struct replica *r)
     }
     const struct deadline *first = deadlines_first(&h->deadlines);
     if (first != before || (first != NULL && first->at != before_at)) arm_deadline_timer(h);
+}
+
+/* A grace shrinks with the lag, so it is computed again before its end. */
+static uint64_t grace_check_at(const struct replica *r, uint64_t now)
+{
+    if (!r->host->knows_of_lag || !replica_can_step(r)) return now;
+    uint64_t at = campaign_at_ms(r, host_timeout_at(r));
+    uint64_t again = now + r->host->options.election_timeout_ms + lag_own_process_grace_ms(r->host);
+    return at < again ? at : again;
 }
 
 static void on_deadline(struct env_timer *t)
@@ -384,8 +422,9 @@ static void on_deadline(struct env_timer *t)
     uint64_t now = now_ms(h);
     for (struct deadline *d; (d = deadlines_first(&h->deadlines)) != NULL && d->at <= now;) {
         struct replica *r = CONTAINER_OF(d, struct replica, deadline);
-        if (r->timeout_ms > now) {
-            deadlines_arm(&h->deadlines, d, r->timeout_ms);
+        uint64_t at = r->timeout_ms > now ? r->timeout_ms : grace_check_at(r, now);
+        if (at > now) {
+            deadlines_arm(&h->deadlines, d, at);
             continue;
         }
         deadlines_disarm(&h->deadlines, d);
@@ -409,7 +448,7 @@ static void tick_leaders(struct host *h)
         host_tick_for(h, r, false);
         host_tick_for(h, r, true);
         r->tick_is_due = r->confirms.tick_is_due = true;
-        replica_wake(r);
+        replica_wake_for_heartbeat(r);
     }
 }
 
@@ -423,14 +462,19 @@ static void await_tick(struct host *h)
         env_timer_start(h->env, &h->tick_timer, tick_ms, on_tick);
 }
 
+static void run_tick(struct host *h)
+{
+    sleep_on_tick(h);
+    tick_leaders(h);
+}
+
 static void on_tick(struct env_timer *t)
 {
     struct host *h = CONTAINER_OF(t, struct host, tick_timer);
+    lag_on_tick(h, t->deadline.at);
     await_tick(h);
     note_alive(h);
-    if (h->stall_turns > 0) return;
-    sleep_on_tick(h);
-    tick_leaders(h);
+    if (h->stall_turns == 0) run_tick(h);
 }
 
 void host_lead(struct host *h, struct replica *r, bool leads)
@@ -464,12 +508,39 @@ void host_turn_wanted(struct host *h)
     env_defer(h->env, &h->turn, on_turn);
 }
 
+/* The two queues take turns, so that neither elections and writes nor heartbeats wait for all of the
+ * other kind. */
+static struct list *next_to_run(struct host *h, size_t runs)
+{
+    bool takes_routine = list_is_empty(&h->dirty) || (runs % 2 == 1 && !list_is_empty(&h->routine));
+    return list_pop_front(takes_routine ? &h->routine : &h->dirty);
+}
+
+static void on_resume(struct env_timer *t)
+{
+    host_turn_wanted(CONTAINER_OF(t, struct host, resume_timer));
+}
+
+static void run_replicas(struct host *h)
+{
+    uint64_t end_us = 0;
+    struct list *node;
+    for (size_t runs = 1; (node = next_to_run(h, runs)) != NULL; runs++) {
+        replica_run(LIST_ENTRY(node, struct replica, dirty));
+        if (runs % RUNS_PER_CLOCK_READ != 0) continue;
+        uint64_t clock_us = env_clock_us(h->env);
+        if (end_us == 0) end_us = clock_us + TURN_US;
+        if (clock_us < end_us || (list_is_empty(&h->dirty) && list_is_empty(&h->routine))) continue;
+        env_timer_start(h->env, &h->resume_timer, 0, on_resume);
+        return;
+    }
+}
+
 static void on_turn(struct env_deferred *d)
 {
     struct host *h = CONTAINER_OF(d, struct host, turn);
     h->turn_is_running = true;
-    for (struct list *node; (node = list_pop_front(&h->dirty)) != NULL;)
-        replica_run(LIST_ENTRY(node, struct replica, dirty));
+    if (!env_timer_is_running(&h->resume_timer)) run_replicas(h);
     h->turn_is_running = false;
     peers_flush(h);
 }
@@ -573,9 +644,19 @@ static enum status take_message(struct host *h, const struct replica *r, int32_t
                              h->options.account, out);
 }
 
+/* A heartbeat of the replica's leader, or a response to a leader that has nothing to commit. */
+static bool is_routine(const struct replica *r, const struct peer_message *m)
+{
+    if (m->rpc.kind == PEER_RPC_APPEND_ENTRIES)
+        return m->rpc.append_entries.entries.n == 0 && m->from_replica_id == r->leader;
+    return m->rpc.kind == PEER_RPC_APPEND_ENTRIES_RESULT && r->serving &&
+           r->commit_index == guard_last_index(&r->guard);
+}
+
 static enum status receive_messages(struct host *h, struct process_id from,
                                     const struct peer_frame *frame, struct reader *payload)
 {
+    uint64_t said_ms = host_said_ms(h);
     for (uint32_t i = 0; i < frame->messages.n; i++) {
         const struct peer_message *pm = &frame->messages.at[i];
         if (pulse_owns(pm)) continue;
@@ -588,8 +669,14 @@ static enum status receive_messages(struct host *h, struct process_id from,
             drop_damaged(h, r, pm);
         else if (s != STATUS_OK)
             return s;
-        if (m != NULL && m->n > 0) r->damage_met_term = 0;
-        if (m != NULL && mailbox_push(&r->mailbox, m)) replica_wake(r);
+        if (m == NULL) continue;
+        if (m->n > 0) r->damage_met_term = 0;
+        m->said_ms = said_ms;
+        if (!mailbox_push(&r->mailbox, m)) continue;
+        if (is_routine(r, pm))
+            replica_wake_for_heartbeat(r);
+        else
+            replica_wake(r);
     }
     return STATUS_OK;
 }
@@ -604,7 +691,10 @@ enum status host_receive(struct host *h, struct process_id from, struct piece fr
     enum status s = peer_frame_decode(&rd, &arena, &decoded);
     p->heard_ms = now_ms(h);
     if (s == STATUS_OK && peer_hears(p, decoded.boot, decoded.generation)) {
-        if (from.role == h->options.self.role) pulse_receive(h, p, &decoded);
+        if (from.role == h->options.self.role) {
+            lag_receive(h, p, &decoded);
+            pulse_receive(h, p, &decoded);
+        }
         s = receive_messages(h, from, &decoded, &rd);
     }
     arena_close(&arena);
@@ -629,6 +719,8 @@ void host_peer_writable(struct host *h, struct process_id id)
 static void shorten(struct host *h, struct replica *r, unsigned election_ms)
 {
     r->hint_ends_ms = now_ms(h) + h->options.election_timeout_ms;
+    list_remove(&r->hinted);
+    list_push_back(&h->hinted, &r->hinted);
     raft_set_election_timeout(&r->raft, election_ms);
     host_rearm(h, r);
     if (!env_timer_is_running(&h->hint_timer))
@@ -647,41 +739,11 @@ void host_elect_now(struct host *h, struct replica *r)
     shorten(h, r, h->options.election_timeout_ms / 2);
 }
 
-/* libraft grants no pre-vote while it follows a leader, so an election succeeds only when the timers
- * of a majority have expired. If they expire together, the vote is split. So all but one of a majority
- * give up the leader at once, and the other survivors follow one by one. The order differs between
- * groups and terms, which spreads the new leaders. */
-static unsigned candidacy_delay_ms(const struct replica *r)
-{
-    const struct configuration *c = replica_configuration(r);
-    unsigned survivors = 0, place = 0;
-    for (const struct member *m = c->members; m < c->members + c->n; m++) {
-        if (m->role != MEMBER_VOTER || m->replica_id == r->leader) continue;
-        survivors++;
-        place += m->replica_id < r->key.replica_id;
-    }
-    if (survivors == 0) return 0;
-    struct rng shared = { r->key.raft_group + ((uint64_t)r->term << 32) }; /* by all survivors */
-    unsigned rank = (place + (unsigned)rng_below(&shared, survivors)) % survivors;
-    unsigned at_once = (survivors + 1) / 2;
-    return rank < at_once ? 0 : (rank - at_once + 1) * HINT_STAGGER_MS;
-}
-
-static void hint(struct host *h, struct replica *r)
-{
-    if (!r->raft_is_up || replica_is_leader(r) || r->hint_ends_ms != 0) return;
-    TRACE_INFO(h->env->trace,
-               "leader process exited, starting an election replica=%s leader=%" PRIu64, r->name,
-               r->leader);
-    host_elect_soon(h, r);
-    guard_expire_timer(&r->guard, now_ms(h), candidacy_delay_ms(r));
-    host_rearm(h, r);
-}
-
 void host_unhint(struct host *h, struct replica *r)
 {
     if (r->hint_ends_ms == 0) return;
     r->hint_ends_ms = 0;
+    list_remove(&r->hinted);
     raft_set_election_timeout(&r->raft, h->options.election_timeout_ms);
     host_rearm(h, r);
 }
@@ -689,14 +751,15 @@ void host_unhint(struct host *h, struct replica *r)
 static void on_hint_end(struct env_timer *t)
 {
     struct host *h = CONTAINER_OF(t, struct host, hint_timer);
-    uint64_t now = now_ms(h), next = 0;
-    for (struct replica *r = h->replicas; r != NULL; r = r->hh.next) {
-        if (r->hint_ends_ms != 0 && r->hint_ends_ms <= now)
-            host_unhint(h, r);
-        else if (r->hint_ends_ms != 0 && (next == 0 || r->hint_ends_ms < next))
-            next = r->hint_ends_ms;
+    uint64_t now = now_ms(h);
+    while (!list_is_empty(&h->hinted)) {
+        struct replica *r = LIST_ENTRY(h->hinted.next, struct replica, hinted);
+        if (r->hint_ends_ms > now) {
+            env_timer_start(h->env, t, r->hint_ends_ms - now, on_hint_end);
+            return;
+        }
+        host_unhint(h, r);
     }
-    if (next != 0) env_timer_start(h->env, t, next - now, on_hint_end);
 }
 
 void host_peer_down(struct host *h, struct process_id id, bool proven_dead)
@@ -707,7 +770,7 @@ void host_peer_down(struct host *h, struct process_id id, bool proven_dead)
     if (!proven_dead) return;
     peer_forget(p);
     for (struct replica *r = h->replicas; r != NULL; r = r->hh.next)
-        if (r->leader != 0 && r->leader_node == id.node_id) hint(h, r);
+        if (r->leader != 0 && r->leader_node == id.node_id) campaign_leader_died(r);
 }
 
 bool host_misses(const struct host *h, int32_t node_id)

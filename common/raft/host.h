@@ -124,6 +124,9 @@ void host_peer_down(struct host *h, struct process_id peer, bool proven_dead);
 /* Its frames came until some moments ago and come no more, half an election timeout to two of them long:
  * whom it led may be electing. */
 bool host_misses(const struct host *h, int32_t node_id);
+/* How much longer than usual a sign of life from that process may take, because it or this process
+ * is short of CPU time. */
+uint64_t host_peer_grace_ms(struct host *h, struct process_id peer);
 /* Which processes this host wants to talk to (members of its replicas) changed: the owner dials. */
 size_t host_wanted_peers(struct host *h, struct process_id *out, size_t max);
 

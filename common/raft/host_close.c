@@ -55,6 +55,7 @@ static void finish(struct host *h)
     env_timer_stop(h->env, &h->room_timer);
     env_timer_stop(h->env, &h->hint_timer);
     env_timer_stop(h->env, &h->stall_timer);
+    env_timer_stop(h->env, &h->resume_timer);
     env_defer_cancel(&h->turn);
     if (h->shard.journal != NULL)
         journal_end(h->shard.journal, on_journal_ended, h);

@@ -3,6 +3,7 @@
 #define FLOTILLA_RAFT_HOST_PRIVATE_H
 
 #include "common/base/rng.h"
+#include "common/raft/campaign.h"
 #include "common/raft/guard.h"
 #include "common/raft/host.h"
 #include "common/raft/peer_codec.h"
@@ -21,6 +22,8 @@ struct host {
     struct frame frame; /* its arrays are kept from turn to turn */
 
     struct list dirty;          /* replicas with events to step */
+    struct list routine;        /* those that have only a heartbeat to send or to process */
+    struct list hinted;         /* replicas with a hint, the first to end first */
     struct list leaders;        /* asleep or not */
     struct list ticking;        /* leaders that the tick drives, the longest waiting first */
     uint32_t ticks;             /* so far; it may wrap around */
@@ -29,6 +32,11 @@ struct host {
     struct env_timer deadline_timer, tick_timer, room_timer, hint_timer;
     struct env_deferred turn;
     bool turn_is_running;
+    struct env_timer resume_timer; /* runs while replicas are left over from the last turn */
+
+    struct lag lag;
+    bool knows_of_lag; /* its own or a peer's; otherwise every grace is 0 */
+    struct campaign_queue campaigns;
 
     /* stalls: how long ago the loop was last seen alive */
     uint64_t alive_ms;
@@ -78,6 +86,8 @@ struct host {
 void host_turn_wanted(struct host *h);
 /* After every step and every change of a timeout: a new role or timeout sets no flag. */
 void host_rearm(struct host *h, struct replica *r);
+/* When the election timer of a follower or candidate expires, without any grace. */
+uint64_t host_timeout_at(const struct replica *r);
 /* The replica leads, or no more. */
 void host_lead(struct host *h, struct replica *r, bool leads);
 /* Whether the tick drives this leader. */

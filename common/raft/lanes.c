@@ -9,6 +9,7 @@
 #include "common/raft/replica_private.h"
 
 enum { BEAT_MS = 50 /* less than a leader's tick */, REPEAT_MAX_MS = 5000, REPEAT_HEARD_MS = 400 };
+enum { UNANSWERED_LAGS = 4 };
 
 struct lane_read {
     struct lane *lane;
@@ -163,10 +164,16 @@ static struct lane *lane_of(struct replica *r, struct peer *p, uint64_t to)
     return l;
 }
 
+void lane_join_ready(struct lane *l)
+{
+    l->ready_ms = env_now_ms(l->replica->host->env);
+    list_push_back(&l->peer->ready, &l->ready);
+}
+
 static void lane_make_ready(struct lane *l)
 {
     if (!has_something(l) || list_is_linked(&l->ready)) return;
-    list_push_back(&l->peer->ready, &l->ready);
+    lane_join_ready(l);
     host_turn_wanted(l->replica->host);
 }
 
@@ -213,6 +220,7 @@ void lanes_heard(struct replica *r, int32_t node_id, const struct peer_message *
     {
         struct lane *l = LIST_ENTRY(it, struct lane, of_replica);
         if (l->to != m->from_replica_id || l->peer->id.node_id != node_id) continue;
+        l->awaits_response = false;
         if (is_news(l, m)) l->unheard_index = 0;
         if (l->repeat_at_ms > soon_ms)
             l->repeat_at_ms = soon_ms; /* it may have had no room for them */
@@ -302,6 +310,7 @@ void lane_drop_all(struct lane *l)
     while (l->n > 0) queue_pop(l);
     l->question.round = l->answer.round = 0;
     l->unheard_index = 0;
+    l->awaits_response = false;
     list_remove(&l->ready);
     read_forget(l);
 }
@@ -428,12 +437,22 @@ static void note_sent(struct lane *l, uint64_t prev_log_index, uint32_t n)
     l->unheard_index = prev_log_index + n;
 }
 
+/* A process that lags may need longer for a round of heartbeats than this one needs to send the next.
+ * The last one may also have been dropped there, so it is repeated well within the follower's grace. */
+static bool is_needless_heartbeat(const struct lane *l, const struct raft_append_entries *a)
+{
+    uint64_t wait_ms = UNANSWERED_LAGS * (uint64_t)l->peer->lag.reported_ms;
+    return a->n_entries == 0 && l->awaits_response && wait_ms > 0 &&
+           env_now_ms(l->replica->host->env) < l->sent_ms + wait_ms;
+}
+
 static enum take take_append(struct lane *l, struct outgoing *o, struct frame *f)
 {
     struct raft_append_entries *a = &o->rpc.append_entries;
     if (!append_is_current(l, a)) return TAKE_SENT;
     if (l->is_reading) return take_beat(l, o, f);
     if (is_repeated(l, a)) a->n_entries = 0;
+    if (is_needless_heartbeat(l, a)) return TAKE_SENT;
     uint32_t n = 0;
     enum status s = a->n_entries == 0 ? STATUS_OK : gather(l, a, f, &n);
     if (s == STATUS_BUSY) {
@@ -447,6 +466,7 @@ static enum take take_append(struct lane *l, struct outgoing *o, struct frame *f
     part.append_entries.n_entries = n;
     frame_add(f, &l->replica->key, l->to, &part, SLICE_NULL);
     l->sent_ms = env_now_ms(l->replica->host->env);
+    l->awaits_response = true;
     if (n > 0) note_sent(l, a->prev_log_index, n);
     a->prev_log_index += n;
     a->n_entries -= n;

@@ -50,7 +50,9 @@ struct lane {
     bool has_turn;       /* may read from disk; counts in peer->readers */
     struct list starved; /* peer->starved: waits for a turn */
     bool is_reading;
-    uint64_t sent_ms; /* its last append */
+    bool awaits_response; /* nothing was heard since its last append */
+    uint64_t ready_ms;    /* when it went to the end of peer->ready */
+    uint64_t sent_ms;     /* its last append */
     /* The last entry that was sent, if nothing new was heard since; else 0. When it and those before may be sent
      * once more, and how long after that. */
     uint64_t unheard_index, repeat_at_ms, repeat_ms;
@@ -78,6 +80,8 @@ void lanes_dispose(struct replica *r);
 /* Moves messages into the frame, at least one if there is any, until the frame is full. True: there is
  * more to send right now. */
 bool lane_take(struct lane *l, struct frame *f);
+/* Puts the lane at the end of its peer's `ready`. */
+void lane_join_ready(struct lane *l);
 /* The link ended: what was queued was meant for it. */
 void lane_drop_all(struct lane *l);
 

@@ -71,6 +71,8 @@ struct replica *replica_new(struct host *h, const struct replica_spec *spec)
     r->leader_node = -1;
     ASSERT(asprintf(&r->name, "%" PRIu64 "/%" PRIu64, r->key.raft_group, r->key.replica_id) > 0);
     list_init(&r->dirty);
+    list_init(&r->hinted);
+    list_init(&r->campaign.node);
     list_init(&r->leading);
     list_init(&r->ticking);
     list_init(&r->active);
@@ -112,6 +114,9 @@ static void raft_stop(struct replica *r)
     r->durable_index = 0;
     r->timeout_is_due = r->tick_is_due = r->barrier_is_due = r->trim_is_due = false;
     r->hint_ends_ms = 0;
+    list_remove(&r->hinted);
+    campaign_end(r);
+    r->campaign.dead_leader = 0;
 }
 
 void replica_dispose(struct replica *r)

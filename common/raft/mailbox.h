@@ -16,6 +16,7 @@ enum { MAILBOX_MESSAGES = 1024 };
 struct mailbox_message {
     struct list node;
     struct raft_message rpc; /* append: entries and n_entries are set for each part */
+    uint64_t said_ms;        /* see host_said_ms */
     char address[MEMBER_ADDRESS_SIZE];
     /* append: */
     struct entry *entries; /* each holds a reference */

@@ -52,6 +52,7 @@ void peer_forget(struct peer *p)
 {
     p->heard_boot = 0;
     p->heard_generation = 0;
+    p->lag.reported_ms = 0;
 }
 
 static void drop_all(struct peer *p)
@@ -84,13 +85,13 @@ static void fill(struct peer *p, struct frame *f)
     pulse_fill(&p->pulse, f);
     while (!list_is_empty(&p->ready) && !frame_is_full(f)) {
         struct lane *l = LIST_ENTRY(list_pop_front(&p->ready), struct lane, ready);
-        if (lane_take(l, f)) list_push_back(&p->ready, &l->ready);
+        if (lane_take(l, f)) lane_join_ready(l);
     }
 }
 
 static bool has_something(const struct peer *p)
 {
-    return !list_is_empty(&p->ready) || p->pulse.is_due;
+    return !list_is_empty(&p->ready) || p->pulse.is_due || p->lag.report_is_due;
 }
 
 static bool has_room(struct host *h, struct peer *p)
@@ -125,6 +126,7 @@ static void flush(struct host *h, struct peer *p, struct frame *f)
     }
     while (p->is_up && !p->is_blocked && has_something(p) && has_room(h, p)) {
         fill(p, f);
+        lag_report(h, p, f);
         if (frame_is_empty(f)) return; /* all of it was outdated, or waits for the disk */
         struct message m;
         frame_finish(f, h->options.boot, p->generation, h->options.account, &m);

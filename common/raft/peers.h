@@ -10,6 +10,7 @@
 #include "common/base/hash_table.h"
 #include "common/base/list.h"
 #include "common/base/process.h"
+#include "common/raft/lag.h"
 #include "common/raft/pulse.h"
 
 struct host;
@@ -30,6 +31,7 @@ struct peer {
     uint32_t heard_generation;
     uint64_t heard_ms; /* its last frame */
     struct pulse pulse;
+    struct peer_lag lag;
 };
 
 /* Made when first met; stays until the host ends. */

@@ -22,8 +22,6 @@
 #include "common/raft/replica_private.h"
 #include "proto/internal_batch.h"
 
-/* Many times what a vote takes: then hardly ever two ask for votes at one time, which elects nobody. */
-enum { PATIENCE_MS = 100 };
 /* Two syncs of the slowest disk that keeps its roles (host_watch.c): one may have begun before the vote came. */
 enum { VOTES_MS_MAX = 10000 };
 
@@ -178,6 +176,7 @@ static void take_messages(struct replica *r)
         if (m->type == RAFT_APPEND_ENTRIES_RESULT)
             m->append_entries_result.capacity = contact_capacity(r->host);
         if (m->type == RAFT_APPEND_ENTRIES_RESULT) padding_request(r, &m->append_entries_result);
+        if (m->type == RAFT_REQUEST_VOTE_RESULT) campaign_on_vote(r, &m->request_vote_result);
         lanes_post(r, m);
     }
 }
@@ -258,7 +257,7 @@ static void take_role(struct replica *r)
         r->host->elections++;
     }
     r->tally.leader_changes += leader != r->leader;
-    r->patience_ms = (uint32_t)rng_below(&r->host->rng, PATIENCE_MS);
+    r->patience_ms = (uint32_t)rng_below(&r->host->rng, REPLICA_PATIENCE_MS);
     TRACE_DEBUG(r->host->env->trace, "Raft role changed replica=%s term=%u role=%s leader=%llu",
                 r->name, term, raft_state_name(r->raft.state), leader);
     r->role = role;
@@ -266,6 +265,15 @@ static void take_role(struct replica *r)
     r->leader = leader;
     r->leader_node = at.node_id;
     r->role_is_untold = true;
+}
+
+void replica_forget_leader(struct replica *r)
+{
+    ASSERT(r->effects == EFFECTS_NONE);
+    sleep_end(r);
+    guard_forget_leader(&r->guard);
+    take_role(r);
+    host_rearm(r->host, r);
 }
 
 static void receiving_done(struct replica *r)
@@ -438,7 +446,8 @@ static bool step_message(struct replica *r)
     if (confirm_former(r, &part)) return true;
     if (part.type == RAFT_APPEND_ENTRIES_RESULT)
         padding_take_request(r, &part.append_entries_result);
-    if (is_response_to_this_leader(r, &part)) contact_heard(r, &part);
+    if (is_response_to_this_leader(r, &part)) contact_heard(r, &part, m->said_ms);
+    campaign_on_message(r, &part);
     if (part.type == RAFT_REQUEST_VOTE && !part.request_vote.pre_vote &&
         part.request_vote.term == raft_current_term(&r->raft))
         r->vote_is_split = true;
@@ -495,11 +504,13 @@ static bool step_timeout(struct replica *r)
     r->tick_is_due = r->timeout_is_due = false;
     if (!due) return false;
     if (!leads && r->host->is_stopping) return false; /* it would have to hand over again at once */
+    if (!leads && !campaign_may_begin(r)) return false;
     if (leads && sleep_takes_tick(r)) return false;
     if (leads) sync_on_tick(r);
     uint64_t silent_at = replica_silent_at(r);
     if (silent_at != 0 && silent_at <= now_ms(r)) host_elect_now(r->host, r);
     if (replica_votes_until(r) != 0 && !r->vote_is_split) wait_longer_for_votes(r);
+    r->guard.quorum_grace_ms = leads ? (uint32_t)lag_voters_grace_ms(r) : 0;
     if (guard_timeout(&r->guard, now_ms(r), &r->update) == GUARD_STEPPED)
         replica_effects(r);
     else
@@ -510,7 +521,8 @@ static bool step_timeout(struct replica *r)
 static bool step_next(struct replica *r)
 {
     return step_configuration(r) || step_barrier(r) || checkpoint_trim(r) || step_durable(r) ||
-           step_message(r) || step_timeout(r) || changes_step(r) || transfer_step(r);
+           campaign_step_dead_leader(r) || step_message(r) || step_timeout(r) || changes_step(r) ||
+           transfer_step(r);
 }
 
 /* ---- between steps: the machine ---- */
@@ -546,9 +558,23 @@ static void tell_sync(struct replica *r)
     if (r->spec.machine->sync_changed != NULL) r->spec.machine->sync_changed(r->spec.machine_arg);
 }
 
+static void join_run_queue(struct replica *r, struct list *queue)
+{
+    list_remove(&r->dirty);
+    list_push_back(queue, &r->dirty);
+    r->is_routine = queue == &r->host->routine;
+    r->dirty_ms = now_ms(r);
+}
+
 void replica_wake(struct replica *r)
 {
-    if (!list_is_linked(&r->dirty)) list_push_back(&r->host->dirty, &r->dirty);
+    if (!list_is_linked(&r->dirty) || r->is_routine) join_run_queue(r, &r->host->dirty);
+    host_turn_wanted(r->host);
+}
+
+void replica_wake_for_heartbeat(struct replica *r)
+{
+    if (!list_is_linked(&r->dirty)) join_run_queue(r, &r->host->routine);
     host_turn_wanted(r->host);
 }
 
@@ -589,6 +615,7 @@ void replica_run(struct replica *r)
         replica_reopen(r, REOPEN_NEVER);
     if (r->reopen == REOPEN_WITH_ROOM && r->closing != NULL)
         replica_reopen(r, REOPEN_NEVER); /* P9: an end needs no room */
+    campaign_poll(r);
     sleep_poll(r);
     count_unwritten(r);
     if (r->reopen != REOPEN_NOT) replica_close_run(r);

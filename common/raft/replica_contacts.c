@@ -25,13 +25,13 @@ static struct contact *contact_of(struct replica *r, const struct configuration 
     return free_one;
 }
 
-void contact_heard(struct replica *r, const struct raft_message *m)
+void contact_heard(struct replica *r, const struct raft_message *m, uint64_t said_ms)
 {
     const struct configuration *c = replica_configuration(r);
     if (configuration_find(c, m->server_id) == NULL) return;
     *contact_of(r, c, m->server_id) = (struct contact){
         .replica_id = m->server_id,
-        .at_ms = host_said_ms(r->host),
+        .at_ms = said_ms,
         .is_disk_low = m->append_entries_result.capacity == CAPACITY_LOW,
         .declines_leadership = m->append_entries_result.capacity == CAPACITY_DECLINES_LEADERSHIP,
     };

@@ -11,6 +11,7 @@
  *   install.c    the copy of a replica that is far behind    lease.c       the leader's side of it
  *   mend.c       damage on disk, undone with what another replica has (lease.c answers that, too)
  *   compaction.c what lies below X is written anew, without what later records replaced
+ *   campaign.c   when a replica may start an election     lag.c         graces for slow processes
  *   sleep.c      an idle group stops its heartbeats
  *   mailbox.c    messages that wait for their step         lanes.c       messages that wait to leave */
 #ifndef FLOTILLA_RAFT_REPLICA_PRIVATE_H
@@ -75,6 +76,9 @@ struct checkpoint {
 /* So many entries below a checkpoint stay in the Raft log, for appends that are still in flight. */
 enum { REPLICA_OVERLAP_ENTRIES = LIMIT_INFLIGHT_ENTRIES + 1 };
 
+/* Many times what a vote takes: then hardly ever two ask for votes at one time, which elects nobody. */
+enum { REPLICA_PATIENCE_MS = 100 };
+
 struct padding {
     uint64_t release_index;   /* the owner wants the segments below it gone; 0 = none */
     uint64_t requested_index; /* leader: a follower needs the log to reach it */
@@ -128,13 +132,16 @@ struct replica {
     struct replica_spec spec;
     struct replica_key key;
     UT_hash_handle hh;        /* host->replicas */
-    struct list dirty;        /* host->dirty */
+    struct list dirty;        /* host->dirty or host->routine */
+    struct list hinted;       /* host->hinted */
     struct list leading;      /* host->leaders */
     struct list ticking;      /* host->ticking */
     struct list active;       /* host->active */
     struct deadline deadline; /* host->deadlines, milliseconds; never later than timeout_ms */
     uint64_t timeout_ms;
-    uint32_t ticked; /* host->ticks when it last went to the end of host->ticking */
+    uint64_t dirty_ms; /* when it joined that queue */
+    bool is_routine;   /* that queue is host->routine */
+    uint32_t ticked;   /* host->ticks when it last went to the end of host->ticking */
     /* Follows "replica=" in log lines: "1001/7", or "1001/7 partition=orders-0" once named. */
     char *name; /* for log lines */
     enum replica_state state;
@@ -209,6 +216,7 @@ struct replica {
     bool sync_is_untold;
     struct sleep sleep;
     struct replica_tally tally;
+    struct campaign campaign;
     uint64_t hint_ends_ms; /* election timeout is short until then; 0 = it is not */
     uint32_t patience_ms;  /* beyond T, with a leader that is silent */
     uint64_t asked_ms;     /* candidate: when it asked for votes */
@@ -241,7 +249,11 @@ struct replica {
 
 /* Marks it dirty: replica_run comes in this turn's phase 2. */
 void replica_wake(struct replica *r);
+/* The same for a heartbeat or its response, which may wait behind other work. */
+void replica_wake_for_heartbeat(struct replica *r);
 void replica_run(struct replica *r);
+/* A follower gives up its leader without campaigning, so that it grants votes. Only between steps. */
+void replica_forget_leader(struct replica *r);
 /* Performs the effects of the step that just was. */
 void replica_effects(struct replica *r);
 /* It stops by itself and stays so: CONFLICT, FAULTY. */
@@ -276,7 +288,7 @@ const struct rlog_configuration *replica_configuration_at(const struct replica *
 /* What a follower says about its disk and its process in the `capacity` of a response. */
 unsigned short contact_capacity(const struct host *h);
 /* The leader has an AppendEntries response of its term. */
-void contact_heard(struct replica *r, const struct raft_message *m);
+void contact_heard(struct replica *r, const struct raft_message *m, uint64_t said_ms);
 /* NULL if this replica does not lead, or has had no response from that member in its term. */
 struct contact *replica_contact(const struct replica *r, uint64_t replica_id);
 /* Of a leader: that member is heard, and its disk is not low. */

@@ -3,7 +3,8 @@
  * 1. With each response, the leader computes when the follower last had every committed entry.
  *    Under load a follower rarely has the current commit index, so the leader also sets it a goal:
  *    a follower that reaches the commit index of time t was caught up at time t.
- * 2. A follower joins the ISR when that time is at most one election timeout ago.
+ * 2. A follower joins the ISR when that time is at most one election timeout ago, plus any grace
+ *    for slow processes (lag.h).
  * 3. It leaves when that time is older than replica.lag.time.max.ms, when it stops responding, or
  *    when its connection closes. A restarted follower therefore always has to catch up first.
  *
@@ -110,8 +111,8 @@ void sync_on_response(struct replica *r, const struct raft_message *response)
     if (f->sync == SYNC_CAUGHT_UP || f->sync == SYNC_LAGGING) return;
     const struct peer *p = peers_get(r->host, m->node_id);
     uint64_t lag_ms = f->heard_ms - f->caught_up_ms;
-    if (has_reached && p->is_up && lag_ms <= r->host->options.election_timeout_ms &&
-        lag_ms <= r->host->lag_max_ms) {
+    uint64_t join_ms = r->host->options.election_timeout_ms + lag_group_grace_ms(r->host, p);
+    if (has_reached && p->is_up && lag_ms <= join_ms && lag_ms <= r->host->lag_max_ms) {
         f->link_generation = p->generation;
         set_sync(r, f, SYNC_CAUGHT_UP);
     } else if (is_rejection || f->sync == SYNC_UNRESPONSIVE) {
@@ -130,14 +131,17 @@ static enum member_sync sync_now(const struct replica *r, const struct follower 
 {
     uint64_t now_ms = env_now_ms(r->host->env), timeout_ms = r->host->options.election_timeout_ms;
     uint64_t silent_ms = now_ms - f->heard_ms, lag_ms = now_ms - f->caught_up_ms;
-    if (silent_ms > UNRESPONSIVE_TIMEOUTS * timeout_ms) return SYNC_UNRESPONSIVE;
+    uint64_t grace_ms = lag_group_grace_ms(r->host, p);
+    uint64_t caught_up_ms = CAUGHT_UP_TIMEOUTS * timeout_ms + grace_ms;
+    if (silent_ms > UNRESPONSIVE_TIMEOUTS * timeout_ms + grace_ms) return SYNC_UNRESPONSIVE;
     if (!p->is_up || !member_sync_is_in_isr(f->sync)) return SYNC_CATCHING_UP;
     if (f->sync == SYNC_PRESUMED)
-        return now_ms - r->leads_since_ms < timeout_ms ? SYNC_PRESUMED : SYNC_CATCHING_UP;
-    if (p->generation != f->link_generation || silent_ms > CAUGHT_UP_TIMEOUTS * timeout_ms ||
+        return now_ms - r->leads_since_ms < timeout_ms + grace_ms ? SYNC_PRESUMED
+                                                                  : SYNC_CATCHING_UP;
+    if (p->generation != f->link_generation || silent_ms > caught_up_ms ||
         lag_ms > r->host->lag_max_ms)
         return SYNC_CATCHING_UP;
-    return lag_ms > CAUGHT_UP_TIMEOUTS * timeout_ms ? SYNC_LAGGING : SYNC_CAUGHT_UP;
+    return lag_ms > caught_up_ms ? SYNC_LAGGING : SYNC_CAUGHT_UP;
 }
 
 void sync_on_tick(struct replica *r)

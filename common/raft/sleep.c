@@ -206,7 +206,8 @@ bool sleep_takes_tick(struct replica *r)
 {
     struct host *h = r->host;
     struct sleep *s = &r->sleep;
-    if (awaits_confirmation(r) && env_now_ms(h->env) - s->since_ms >= silence_max_ms(h) / 2)
+    if (awaits_confirmation(r) &&
+        env_now_ms(h->env) - s->since_ms >= silence_max_ms(h) / 2 + lag_voters_grace_ms(r))
         sleep_end(r);
     if (replica_is_asleep(r)) return true;
     bool may_sleep = h->is_sleep_allowed && host_is_healthy(h) && r->serving && is_idle(r) &&
@@ -347,17 +348,18 @@ void sleep_end_with(struct host *h, const struct peer *p)
 /* ---- 3: the host's tick ---- */
 
 /* Time during which this process itself stalled does not count. */
-static bool is_silent(const struct host *h, const struct pulse *pulse)
+static bool is_silent(const struct host *h, const struct peer *p)
 {
+    const struct pulse *pulse = &p->pulse;
     uint64_t since_ms = pulse->heard_ms > pulse->expected_ms ? pulse->heard_ms : pulse->expected_ms;
     if (h->awake_ms > since_ms) since_ms = h->awake_ms;
-    return env_now_ms(h->env) - since_ms >= silence_max_ms(h);
+    return env_now_ms(h->env) - since_ms >= silence_max_ms(h) + lag_process_grace_ms(h, p);
 }
 
 void sleep_on_tick(struct host *h)
 {
     for (struct peer *p = h->peers; p != NULL; p = p->hh.next) {
-        if (p->pulse.sleepers > 0 && is_silent(h, &p->pulse)) sleep_end_with(h, p);
+        if (p->pulse.sleepers > 0 && is_silent(h, p)) sleep_end_with(h, p);
         if (p->pulse.sleepers == 0) continue;
         p->pulse.is_due = true;
         host_turn_wanted(h);

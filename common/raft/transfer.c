@@ -5,7 +5,7 @@
  * 3 (we follow)              done                                         still leading after T: once
  *                                                                         more, then give up
  * At the timeout it is given up and this one serves on. Who was asked for by name (the preferred leader)
- * has an election timeout to catch up: writes wait meanwhile, for a wish. libraft sends its TimeoutNow once and at the
+ * has an election timeout and any grace (lag.h) to catch up: writes wait meanwhile, for a wish. libraft sends its TimeoutNow once and at the
  * first acknowledgement, whatever is still missing: hence the wait. */
 #include <inttypes.h>
 
@@ -18,8 +18,9 @@ static void on_timeout(struct env_timer *t);
 
 static uint64_t patience_ms(const struct replica *r, const struct replica_transfer *t)
 {
-    uint64_t election_ms = r->host->options.election_timeout_ms;
-    return t->to != 0 && t->timeout_ms > election_ms ? election_ms : t->timeout_ms;
+    if (t->to == 0) return t->timeout_ms;
+    uint64_t catch_up_ms = r->host->options.election_timeout_ms + lag_voters_grace_ms(r);
+    return t->timeout_ms < catch_up_ms ? t->timeout_ms : catch_up_ms;
 }
 
 void replica_transfer_start(struct replica *r, struct replica_transfer *t)

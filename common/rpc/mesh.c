@@ -328,6 +328,15 @@ void mesh_greet(struct mesh *m)
     for (struct peer *p = m->peers; p != NULL; p = p->hh.next) ping(p);
 }
 
+/* A new connection would only add to the work of a process that is short of CPU time. */
+static bool is_within_grace(const struct peer *p)
+{
+    const struct mesh_opts *opts = &p->mesh->opts;
+    uint64_t grace_ms = opts->grace_ms != NULL ? opts->grace_ms(opts->owner, process_of(p)) : 0;
+    uint64_t silent_ms = (env_now_us(opts->env) - link_heard_us(p->link)) / 1000;
+    return grace_ms > 0 && silent_ms < WATCH_MS + PING_TIMEOUT_MS + grace_ms;
+}
+
 static void on_pinged(struct hello *h, enum status result, const struct greeting *theirs,
                       enum greeting_news news)
 {
@@ -339,6 +348,7 @@ static void on_pinged(struct hello *h, enum status result, const struct greeting
     if (result == STATUS_TIMED_OUT &&
         env_now_us(p->mesh->opts.env) - link_behind_us(p->link) < PING_TIMEOUT_MS * 1000)
         return; /* a slow link: megabytes of frames left before the question */
+    if (result == STATUS_TIMED_OUT && is_within_grace(p)) return;
     if (result == STATUS_BUSY &&
         env_now_us(p->mesh->opts.env) - link_heard_us(p->link) < PING_TIMEOUT_MS * 1000)
         return; /* no room for one more question: the answers to the others are signs of life */

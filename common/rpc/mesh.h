@@ -27,6 +27,8 @@ struct mesh_opts {
     const struct identity *self;
     struct acquaintances *known;
     const struct mesh_events *events;
+    /* How much longer than usual the peer may take to respond to a ping. May be NULL. */
+    uint64_t (*grace_ms)(void *owner, struct process_id p);
     void *owner;
 };
 

@@ -53,6 +53,8 @@ struct kafka_writer *kafka_writer_new(struct kafka *k, const char *name, const c
                                       int32_t partition, struct sim_range gap_ms);
 /* It overwrites so many keys in turn; before its first value all have the same. */
 void kafka_writer_keys(struct kafka_writer *w, uint64_t keys);
+/* Its requests time out after 30 s, like those of the Java producer, instead of after 3 s. */
+void kafka_writer_be_patient(struct kafka_writer *w);
 /* For so long it hardly pauses. */
 void kafka_writer_rush(struct kafka_writer *w, uint64_t ms);
 /* Sends nothing new from now on; what is in flight is still repeated until it is acknowledged. */

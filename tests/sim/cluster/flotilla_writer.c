@@ -18,6 +18,7 @@
 #include "tests/sim/cluster/flotilla_kafka_private.h"
 
 enum { IN_FLIGHT = 5, BATCH_RECORDS = 8, PRODUCE_MS = 3000, PROBE_EVERY = 16 };
+enum { JAVA_REQUEST_TIMEOUT_MS = 30000 };
 
 /* ---- writers ---- */
 
@@ -40,6 +41,7 @@ struct kafka_writer {
     struct kafka_finder at;
     struct sim_range gap_ms;
     uint64_t rush_end_ms;
+    uint64_t extra_timeout_ms;
     int64_t producer_id;
     int16_t epoch;
     int32_t sequence_next;
@@ -102,6 +104,11 @@ void kafka_writer_keys(struct kafka_writer *w, uint64_t keys)
 uint64_t kafka_writer_key(const struct kafka_writer *w, uint64_t value)
 {
     return w->keys == 0 ? 0 : value % w->keys;
+}
+
+void kafka_writer_be_patient(struct kafka_writer *w)
+{
+    w->extra_timeout_ms = JAVA_REQUEST_TIMEOUT_MS - PRODUCE_MS;
 }
 
 void kafka_writer_rush(struct kafka_writer *w, uint64_t ms)
@@ -230,14 +237,14 @@ static void batch_send(struct kafka_batch *b)
     t.partitions = (struct produce_partition_array){ .at = &p, .n = 1 };
     q.transactional_id = SLICE_NULL;
     q.acks = -1;
-    q.timeout_ms = PRODUCE_MS;
+    q.timeout_ms = (int32_t)(PRODUCE_MS + w->extra_timeout_ms);
     q.topics = (struct produce_topic_array){ .at = &t, .n = 1 };
     kafka_begin(w->kafka, &b->request, kafka_at(w->kafka, w->at.place.leader), API_PRODUCE, &out);
     produce_request_encode(&out, b->request.version, &q);
     buf_unref(bytes);
     b->is_probed = false;
     w->in_flight++;
-    kafka_send(&b->request, &out, KAFKA_ANSWER_MS, on_produced);
+    kafka_send(&b->request, &out, KAFKA_ANSWER_MS + w->extra_timeout_ms, on_produced);
 }
 
 /* Invariant: a request observes the effects of all earlier ones on its connection. */
@@ -260,7 +267,7 @@ static void probe_behind(struct kafka_batch *b)
     w->probe_offset_min = 0;
     kafka_begin(w->kafka, &w->probe, b->request.at, API_LIST_OFFSETS, &out);
     kafka_list_offsets_encode(&out, w->probe.version, w->at.topic, w->at.partition, -1);
-    kafka_send(&w->probe, &out, KAFKA_ANSWER_MS, on_probed);
+    kafka_send(&w->probe, &out, KAFKA_ANSWER_MS + w->extra_timeout_ms, on_probed);
 }
 
 static void batch_new(struct kafka_writer *w)

@@ -140,6 +140,10 @@ uint64_t sim_process_stalled_ms(const struct sim_process *p);
 /* From now on each of its turns also takes the CPU time that it really uses. The run then no longer
  * repeats from its seed, so this is only for measurements. */
 void sim_process_charge_cpu(struct sim_process *p);
+/* From now on, also after a restart, its event loop and each of its jobs run on so many millionths of
+ * a core. They are charged for their calls into the env, so the run still repeats from its seed.
+ * 0: computing takes no time, which is the default. */
+void sim_process_limit_cpu(struct sim_process *p, uint32_t core_ppm);
 /* Its longest turn since the last call, with blocking disk operations and charged CPU time. */
 uint64_t sim_process_take_longest_turn_us(struct sim_process *p);
 /* Files that it has open. */

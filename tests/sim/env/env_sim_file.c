@@ -209,6 +209,7 @@ static struct verdict op_begin(struct sim_env *e, unsigned op, const char *path)
     sim_mix_bytes(d->sim, path, strlen(path));
     sim_mix(d->sim, op, e->process->number);
     sim_spend(e, sim_draw(&d->sim->dice_disk, cost_of(d, op)));
+    sim_charge(e, SIM_WORK_DISK_CALL, 1);
     meet_faults(e, d, op, path, &v);
     return v;
 }

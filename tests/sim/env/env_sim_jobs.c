@@ -67,6 +67,7 @@ void sim_spawn(struct env *env, struct env_job *job)
     struct sim_env *e = sim_env_of(env);
     sim_on_loop(e);
     if (e->life != SIM_ALIVE) return;
+    sim_charge(e, SIM_WORK_JOB, 1);
     struct sim_job *j = sim_alloc(sizeof *j);
     j->event.run = work_run;
     j->event.who = 3 + 16 * e->process->number;

@@ -3,6 +3,7 @@
  *   env_sim_process.c  incarnations: turns, death, traces
  *   env_sim_grave.c    what the dead leave behind
  *   env_sim_jobs.c     jobs
+ *   env_sim_cpu.c      CPU time
  *   env_sim_net.c      names, links, listeners, dials
  *   env_sim_conn.c     connections, as kernels have them; env_sim_stream.c as processes have them
  *   env_sim_disk.c     the images and what a power loss leaves of them
@@ -135,6 +136,8 @@ struct sim_process {
     size_t files_max; /* 0: no limit */
     bool paused, silent;
     bool is_charged_cpu;
+    uint32_t core_ppm;   /* see sim_process_limit_cpu */
+    uint64_t unspent_ns; /* charged, but less than a microsecond */
     uint64_t turn_began_cpu_us, longest_turn_us;
     int64_t wall_offset_ms;
     void *root;
@@ -166,6 +169,18 @@ void sim_process_free(struct sim_process *p);
 void sim_on_loop(const struct sim_env *e);
 /* Microseconds that a blocking operation of the running code takes. */
 void sim_spend(struct sim_env *e, uint64_t us);
+
+enum sim_work {
+    SIM_WORK_TURN,
+    SIM_WORK_TIME,
+    SIM_WORK_SOCKET_CALL,
+    SIM_WORK_SOCKET_BYTE,
+    SIM_WORK_JOB,
+    SIM_WORK_DISK_CALL,
+    SIM_WORK_LOG_LINE,
+};
+/* The running code takes the CPU time of that work, if its process has a limit. */
+void sim_charge(struct sim_env *e, enum sim_work work, uint64_t count);
 
 /* Kept reachable for ever: no leak. */
 void sim_bury(const void *at);

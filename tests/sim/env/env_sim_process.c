@@ -32,6 +32,7 @@ void sim_spend(struct sim_env *e, uint64_t us)
 static uint64_t env_sim_now_us(struct env *env)
 {
     sim_on_loop(sim_env_of(env));
+    sim_charge(sim_env_of(env), SIM_WORK_TIME, 1);
     return sim_env_of(env)->sim->now_us;
 }
 
@@ -180,6 +181,7 @@ static void turn_body(void *arg)
     struct sim_env *e = arg;
     struct rng *dice = &e->sim->dice_sched;
     bool timers_first = sim_chance(dice, e->sim->opts.timers_first_percent, 100);
+    sim_charge(e, SIM_WORK_TURN, 1);
     list_splice_back(&e->batch, &e->inbox);
     if (timers_first) env_run_timers(&e->env);
     for (struct list *it; (it = list_pop_front(&e->batch)) != NULL;) {
@@ -568,6 +570,7 @@ static void trace_write(struct trace *t, enum trace_level level, const char *tex
     struct sim_env *e = CONTAINER_OF(t, struct sim_env, trace);
     struct sim_process *p = e->process;
     if (e->life != SIM_ALIVE) return;
+    if (level != TRACE_DEBUG) sim_charge(e, SIM_WORK_LOG_LINE, 1);
     struct sim_line *l = &p->lines[p->lines_begun++ % p->lines_capacity];
     free(l->text);
     *l = (struct sim_line){ e->sim->now_us, e->sim->trace_order++, level, strdup(text) };

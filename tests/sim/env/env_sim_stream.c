@@ -154,6 +154,8 @@ static void stream_write(struct env_stream *base, struct env_write *write,
     if (count > 0) memcpy(w->pieces, pieces, count * sizeof w->pieces[0]);
     list_init(&w->node);
     list_push_back(&s->writes, &w->node);
+    sim_charge(s->env, SIM_WORK_SOCKET_CALL, 1);
+    sim_charge(s->env, SIM_WORK_SOCKET_BYTE, write_left(w));
     if (s->end->state == END_OPEN)
         pump(s);
     else
@@ -193,6 +195,8 @@ static void read_some(struct sim_stream *s)
     ASSERT(!s->is_closed); /* on_room makes room, nothing else */
     if (rng_below(dice, 4) == 0) room.n = 1 + rng_below(dice, room.n);
     size_t n = sim_end_take(s->end, room);
+    sim_charge(s->env, SIM_WORK_SOCKET_CALL, 1);
+    sim_charge(s->env, SIM_WORK_SOCKET_BYTE, n);
     if (n > 0) s->events->on_read(s->owner, n);
 }
 

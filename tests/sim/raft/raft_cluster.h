@@ -40,6 +40,7 @@ struct cluster_opts {
     /* Frames of one link overtake each other, arrive twice, or again seconds later, as no connection lets
      * them. */
     bool datagrams;
+    bool stalls_delay_frames; /* otherwise a stalled or paused process still takes them */
     /* May change each frame, and each answer to a question, on its way. The oracle sleeps then. NULL: nobody does. */
     void (*forge)(void *arg, struct buf *message, bool is_frame);
     void *forge_arg;

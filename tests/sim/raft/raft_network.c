@@ -67,10 +67,22 @@ static void comes_again(const struct flight *f)
     sim_at(c->sim, sim_random(c->sim, late_ms), flight_ends, again);
 }
 
+static bool awaits_receiver(const struct pipe *p)
+{
+    const struct flight *f = LIST_ENTRY(p->flights.next, struct flight, node);
+    const struct sim_process *to = p->c->nodes[f->to].process;
+    return p->c->opts.stalls_delay_frames && cluster_is_alive(p->c, f->to) &&
+           (sim_process_stalled_ms(to) > 0 || sim_process_is_paused(to));
+}
+
 static void frame_arrives(void *arg)
 {
     struct pipe *p = arg;
     struct cluster *c = p->c;
+    if (awaits_receiver(p)) {
+        sim_at(c->sim, 1, frame_arrives, p);
+        return;
+    }
     bool overtakes = c->opts.datagrams && sim_random(c->sim, 4) == 0;
     struct list *first = overtakes ? p->flights.prev : p->flights.next;
     struct flight *f = LIST_ENTRY(first, struct flight, node);

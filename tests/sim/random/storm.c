@@ -18,11 +18,12 @@
 
 enum { ORDER_MS = 20000, WARM_MS = 500, READERS_MS = 1000 };
 
-/* The weather is first: when it is calm, nothing is broken any more. */
+/* Starvation and the weather are first: when they are calm, nothing is broken any more. */
 static const struct storm_part *const parts[] = {
-    &weather_part,        &people_part, &rot_part,    &strangers_part, &crew_part,
-    &keys_part,           &ends_part,   &ghost_part,  &echo_part,      &commands_part,
-    &orphans_part,        &liar_part,   &wanted_part, &votes_part,     &firewall_part,
+    &starvation_part,     &weather_part, &people_part,   &rot_part,
+    &strangers_part,      &crew_part,    &keys_part,     &ends_part,
+    &ghost_part,          &echo_part,    &commands_part, &orphans_part,
+    &liar_part,           &wanted_part,  &votes_part,    &firewall_part,
 #define X(name, tag, every) &name##_part,
     SCENARIO_WORKLOADS(X)
 #undef X
@@ -306,7 +307,7 @@ static void calm(struct storm *s)
 {
     for (int i = 0; i < PARTS; i++) {
         if (part_of(s, i)->calm != NULL) parts[i]->calm(s);
-        if (i == 0) promises_healed(s->promises);
+        if (parts[i] == &weather_part) promises_healed(s->promises);
     }
     flotilla_settle(s->f, STORM_CALM_MS);
     what_is_wanted_comes_about(s);

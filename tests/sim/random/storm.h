@@ -31,6 +31,7 @@ struct orphans;
 struct liar;
 struct wishes;
 struct votes;
+struct starvation;
 
 enum { STORM_PARTITIONS = 3, STORM_WRITERS = 4, STORM_CALM_MS = 120000 };
 #define STORM_TOPIC "orders"
@@ -64,6 +65,7 @@ struct storm {
     struct liar *liars;
     struct wishes *wishes;
     struct votes *votes;
+    struct starvation *starvation;
 #define X(name, tag, every) struct tag *name; /* NULL in a run without that workload */
     SCENARIO_WORKLOADS(X)
 #undef X
@@ -84,7 +86,7 @@ struct storm_part {
 };
 extern const struct storm_part weather_part, people_part, rot_part, strangers_part, crew_part,
     keys_part, ends_part, ghost_part, echo_part, commands_part, orphans_part, liar_part,
-    wanted_part, votes_part, firewall_part;
+    wanted_part, votes_part, firewall_part, starvation_part;
 #define X(name, tag, every) extern const struct storm_part name##_part;
 SCENARIO_WORKLOADS(X)
 #undef X

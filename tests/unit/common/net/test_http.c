@@ -167,6 +167,25 @@ static void a_loop_that_hangs_is_not_healthy(void **state)
     server_close(&s);
 }
 
+static void metrics_wait_for_a_loop_that_is_too_slow_to_be_healthy(void **state)
+{
+    struct server s;
+    server_open(&s, *state, 1000);
+    struct pollfd metrics = { .fd = plain_connect(http_port(s.http)), .events = POLLIN };
+    struct pollfd health = { .fd = plain_connect(http_port(s.http)), .events = POLLIN };
+    const char *requests[] = { REQUEST("GET /metrics"), REQUEST("GET /healthz") };
+    plain_send(metrics.fd, requests[0], strlen(requests[0]));
+    usleep(100000);
+    plain_send(health.fd, requests[1], strlen(requests[1]));
+    assert_int_equal(poll(&health, 1, 5000), 1); /* the loop does not run meanwhile */
+    while (poll(&metrics, 1, 0) == 0) fixture_run_ms(s.f, 2);
+    assert_true(plain_recv(metrics.fd, answer, sizeof answer - 1) >= 12);
+    assert_memory_equal(answer, "HTTP/1.1 200", 12);
+    close(metrics.fd);
+    close(health.fd);
+    server_close(&s);
+}
+
 static void closing_does_not_wait_for_who_waits(void **state)
 {
     struct server s;
@@ -235,6 +254,7 @@ int main(void)
         TEST(bad_requests_are_refused_or_closed_and_hurt_nobody),
         TEST(the_loop_publishes_only_when_asked),
         TEST(a_loop_that_hangs_is_not_healthy),
+        TEST(metrics_wait_for_a_loop_that_is_too_slow_to_be_healthy),
         TEST(closing_does_not_wait_for_who_waits),
         TEST(a_port_in_use_is_said),
         TEST(a_name_of_this_machine_is_an_address_as_good_as_any),
