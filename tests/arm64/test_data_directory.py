@@ -75,7 +75,7 @@ def test_data_written_on_one_architecture_is_read_and_extended_on_the_other(tmp_
         workload.commit(cluster, {"group": GROUP, "member_id": "", "epoch": -1}, "orders", [42])
         unfinished = level_2_data.write(cluster)
         observed = level_2_data.observe(cluster)
-        level_2_data.crash_with_a_record_in_the_journal(cluster)
+        journaled = level_2_data.crash_with_a_record_in_the_journal(cluster, attempts=10)
 
         switch_to(cluster, builds[second])
         assert consume(cluster) == records
@@ -83,7 +83,7 @@ def test_data_written_on_one_architecture_is_read_and_extended_on_the_other(tmp_
         repeated = workload.produce(cluster, "payments", payment)
         assert (repeated["error_code"], repeated["base_offset"]) == (0, 0)
         assert level_2_data.observe(cluster) == observed
-        level_2_data.assert_usable(cluster)
+        level_2_data.assert_usable(cluster, journaled)
         level_2_data.resume(cluster, unfinished)
         records += produce_with_each_codec(cluster, second)
 

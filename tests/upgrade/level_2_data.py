@@ -118,12 +118,19 @@ def write(cluster: TestCluster) -> dict[str, Any]:
     return {"open_transaction": _write_transactions(cluster)}
 
 
-def crash_with_a_record_in_the_journal(cluster: TestCluster) -> None:
-    _run(cluster, "produce journaled", f"{JOURNALED}\n")
-    for broker in cluster.brokers():
-        broker.kill()
-    holders = [path for path in cluster.folder.glob("broker*/data/**/*") if _holds(path, JOURNALED)]
-    assert holders and all(path.name.startswith("journal.") for path in holders), holders
+def crash_with_a_record_in_the_journal(cluster: TestCluster, attempts: int = 1) -> list[str]:
+    """Returns the records that it wrote. An attempt fails if the journal was idle, or is flushed before the kill."""
+    written: list[str] = []
+    while True:
+        written.append(JOURNALED + "." * len(written))
+        _run(cluster, "produce journaled", f"{written[-1]}\n")
+        for broker in cluster.brokers():
+            broker.kill()
+        holders = [path for path in cluster.folder.glob("broker*/data/**/*") if _holds(path, written[-1])]
+        if holders and all(path.name.startswith("journal.") for path in holders):
+            return written
+        assert len(written) < attempts, holders
+        cluster.up()
 
 
 def _holds(path: Path, text: str) -> bool:
@@ -160,9 +167,9 @@ def observe(cluster: TestCluster) -> dict[str, Any]:
     }
 
 
-def assert_usable(cluster: TestCluster) -> None:
+def assert_usable(cluster: TestCluster, journaled: list[str] | None = None) -> None:
     """The journal was replayed, and the brokers apply the stored password and ACLs."""
-    assert _run(cluster, "consume journaled") == [JOURNALED]
+    assert _run(cluster, "consume journaled") == (journaled or [JOURNALED])
 
     password_file = cluster.folder / "password"
     password_file.touch(0o600)
