@@ -10,6 +10,7 @@
 #include "broker/broker.h"
 #include "broker/mirror/mirror_impl.h"
 #include "common/raft/host_private.h"
+#include "proto/gen/add_partitions_to_txn.h"
 #include "proto/gen/end_txn.h"
 #include "proto/gen/find_coordinator.h"
 #include "proto/gen/init_producer_id.h"
@@ -19,6 +20,7 @@
 #include "tests/sim/cluster/consumed_log.h"
 #include "tests/sim/cluster/flotilla_story.h"
 #include "tests/sim/cluster/mirror_admin.h"
+#include "tests/sim/cluster/staging_client.h"
 
 enum { PATIENCE_MS = 60000, RETRY_MS = 100, BROKERS = 3 };
 
@@ -88,22 +90,22 @@ static struct buf *batch_of(const char *key, struct slice value, struct record_b
     return record_batch_new(NULL, &r, 1, o);
 }
 
-static void find_coordinator(int8_t key_type)
+static void find_coordinator(struct served_cluster *c, int8_t key_type)
 {
     struct find_coordinator_request q = { .key = slice_of_text("x"), .key_type = key_type };
     struct find_coordinator_response a;
-    CALL_UNTIL(SOURCE, API_FIND_COORDINATOR, find_coordinator, 3, &q, &a, a.error_code == 0);
+    CALL_UNTIL(c, API_FIND_COORDINATOR, find_coordinator, 3, &q, &a, a.error_code == 0);
 }
 
-static struct record_batch_options transactional_producer(void)
+static struct record_batch_options transactional_producer(struct served_cluster *c)
 {
     struct init_producer_id_request q = { .transactional_id = slice_of_text("x"),
                                           .transaction_timeout_ms = 900000,
                                           .producer_id = -1,
                                           .producer_epoch = -1 };
     struct init_producer_id_response a;
-    find_coordinator(1);
-    CALL_UNTIL(SOURCE, API_INIT_PRODUCER_ID, init_producer_id, 5, &q, &a, a.error_code == 0);
+    find_coordinator(c, 1);
+    CALL_UNTIL(c, API_INIT_PRODUCER_ID, init_producer_id, 5, &q, &a, a.error_code == 0);
     return (struct record_batch_options){ a.producer_id, a.producer_epoch, 0, BATCH_TRANSACTIONAL };
 }
 
@@ -118,12 +120,13 @@ static void write_in_transaction(struct record_batch_options *p, const char *key
     p->base_sequence++;
 }
 
-static void end_transaction(struct record_batch_options *p, enum txn_outcome outcome)
+static void end_transaction(struct served_cluster *c, struct record_batch_options *p,
+                            enum txn_outcome outcome)
 {
     struct end_txn_request q = { slice_of_text("x"), p->producer_id, p->producer_epoch,
                                  outcome == TXN_COMMIT };
     struct end_txn_response a;
-    CALL_UNTIL(SOURCE, API_END_TXN, end_txn, 5, &q, &a, a.error_code == 0);
+    CALL_UNTIL(c, API_END_TXN, end_txn, 5, &q, &a, a.error_code == 0);
     p->producer_epoch = a.producer_epoch;
     p->base_sequence = 0;
     run(RETRY_MS); /* for the marker */
@@ -206,9 +209,9 @@ static void aborted_records_are_left_out_and_an_open_transaction_is_reported(voi
 {
     create(t.source.client, "t", 1, BROKERS);
     mirror_admin_create(TARGET, SOURCE_BOOTSTRAP);
-    struct record_batch_options p = transactional_producer();
+    struct record_batch_options p = transactional_producer(SOURCE);
     write_in_transaction(&p, "k", "committed");
-    end_transaction(&p, TXN_COMMIT);
+    end_transaction(SOURCE, &p, TXN_COMMIT);
     write_in_transaction(&p, "k", "aborted");
     write_to(SOURCE, 0, 2);
     assert_int_equal(expect_mirrored(), 1);
@@ -219,7 +222,7 @@ static void aborted_records_are_left_out_and_an_open_transaction_is_reported(voi
     assert_int_equal(r->source_end_offset, 5);
     assert_in_range(r->stable_still_ms, 5000, 15000);
     assert_true(metric("mirror_lag_offsets") == 3);
-    end_transaction(&p, TXN_ABORT);
+    end_transaction(SOURCE, &p, TXN_ABORT);
     assert_int_equal(expect_mirrored(), 3);
 }
 
@@ -231,11 +234,11 @@ static void compacted_transactional_topic_is_copied_and_compacted_alike(void **s
     };
     assert_int_equal(kafka_create_configured(t.source.client, "t", 1, settings, PATIENCE_MS, NULL),
                      0);
-    struct record_batch_options p = transactional_producer();
+    struct record_batch_options p = transactional_producer(SOURCE);
     for (int round = 0; round < 2; round++) {
         for (int i = 0; i < 6; i++) {
             write_in_transaction(&p, i % 2 == 0 ? "even" : "odd", i % 3 == 2 ? "aborted" : "kept");
-            end_transaction(&p, i % 3 == 2 ? TXN_ABORT : TXN_COMMIT);
+            end_transaction(SOURCE, &p, i % 3 == 2 ? TXN_ABORT : TXN_COMMIT);
             run(600);
         }
         run(8000);
@@ -295,6 +298,52 @@ static void copy_refuses_writers_and_continues_after_a_restart_without_controlle
     flotilla_settle(t.target.f, PATIENCE_MS);
     act(TARGET, ALTER_MIRROR_ACTION_HOLD);
     expect_refusals(KAFKA_NOT_ENOUGH_REPLICAS);
+}
+
+static void local_transaction_that_enrolls_the_copy_takes_no_offset(void **state)
+{
+    int32_t partition = 0;
+    mirror_ten_records();
+    struct record_batch_options p = transactional_producer(TARGET);
+    struct add_partitions_to_txn_topic topic = { slice_of_text("t"), { .at = &partition, .n = 1 } };
+    struct add_partitions_to_txn_request q = { .transactional_id = slice_of_text("x"),
+                                               .producer_id = p.producer_id,
+                                               .producer_epoch = p.producer_epoch,
+                                               .topics = { .at = &topic, .n = 1 } };
+    struct add_partitions_to_txn_response a;
+    CALL_UNTIL(TARGET, API_ADD_PARTITIONS_TO_TXN, add_partitions_to_txn, 3, &q, &a,
+               a.topics.at->partitions.at->error_code == 0);
+    assert_int_equal(blocking_produce_as(t.target.client, "x", "t", 0,
+                                         batch_of("k", slice_of_text("local"), p), NULL),
+                     KAFKA_POLICY_VIOLATION);
+    end_transaction(TARGET, &p, TXN_ABORT);
+    transactional_producer(TARGET); /* succeeds only once the markers are written */
+    write_to(SOURCE, 0, 2);
+    assert_int_equal(expect_mirrored(), 12);
+}
+
+static void staged_message_waits_until_its_target_is_writable(void **state)
+{
+    static const char *const settings[] = { STAGING_DELIVER_TO, "t", NULL };
+    struct staged_record staged = { .value = "staged", .headers = { { HEADER_DELAY_MS, "0" } } };
+    create(t.target.client, "t", 1, BROKERS);
+    assert_int_equal(kafka_create_configured(t.target.client, "later", 1, settings, PATIENCE_MS,
+                                             NULL),
+                     0);
+    assert_int_equal(kafka_delete_topic(t.target.client, "t", PATIENCE_MS, NULL), 0);
+    mirror_ten_records();
+    assert_int_equal(kafka_create_configured(t.target.client, "refused", 1, settings, PATIENCE_MS,
+                                             NULL),
+                     KAFKA_POLICY_VIOLATION);
+    run(1000);
+    assert_int_equal(blocking_produce(t.target.client, "later", 0,
+                                      staged_batch_new(&staged, 1, RECORD_BATCH_PLAIN), NULL),
+                     0);
+    run(3000);
+    write_to(SOURCE, 0, 2);
+    assert_int_equal(expect_mirrored(), 12);
+    act(TARGET, ALTER_MIRROR_ACTION_FAILOVER);
+    WANT(t.target.f, blocking_wait_for_end(t.target.client, "t", 0, 13, PATIENCE_MS));
 }
 
 /* Redpanda 28825 */
@@ -392,9 +441,9 @@ static void mirror_of_a_mirror_continues_after_the_middle_cluster_fails_over(voi
         served_cluster_start(flotilla_new_beside(t.target.f, "last-", &usual));
     mirror_ten_records();
     mirror_admin_create(&last, "broker1:9092");
-    struct record_batch_options p = transactional_producer();
+    struct record_batch_options p = transactional_producer(SOURCE);
     write_in_transaction(&p, "k", "aborted");
-    end_transaction(&p, TXN_ABORT);
+    end_transaction(SOURCE, &p, TXN_ABORT);
     write_to(SOURCE, 0, 1);
     assert_int_equal(expect_copy(SOURCE, &last, 0), 11);
     act(TARGET, ALTER_MIRROR_ACTION_FAILOVER);
@@ -454,7 +503,7 @@ static void status_lists_the_copied_groups(void **state)
     offset_commit_request_init(&q);
     q.group_id = slice_of_text("g");
     q.topics = (struct offset_commit_topic_array){ .at = &row, .n = 1 };
-    find_coordinator(0);
+    find_coordinator(SOURCE, 0);
     CALL_UNTIL(SOURCE, API_OFFSET_COMMIT, offset_commit, 8, &q, &a,
                a.topics.at->partitions.at->error_code == 0);
     run(16000);
@@ -578,6 +627,8 @@ int main(void)
         TEST(compacted_transactional_topic_is_copied_and_compacted_alike),
         TEST(after_a_failover_the_source_producer_ids_are_free),
         TEST(copy_refuses_writers_and_continues_after_a_restart_without_controllers),
+        TEST(local_transaction_that_enrolls_the_copy_takes_no_offset),
+        TEST(staged_message_waits_until_its_target_is_writable),
         TEST(deleting_the_mirror_while_it_fetches_leaves_a_writable_prefix),
         TEST(log_start_follows_trims_while_idle_and_around_leader_changes),
         TEST(copy_follows_a_new_source_leader_while_the_old_one_hangs),
