@@ -149,11 +149,18 @@ static const struct describe_configs_config *setting_of(const struct describe_co
 void preflight_check_broker_settings(struct inspection *x)
 {
     enum { CONFIG_SOURCE_DEFAULT = 5 };
-    static const char *const noticed[] = {
-        "auto.create.topics.enable",    "num.partitions",
-        "offsets.retention.minutes",    "group.max.size",
-        "group.min.session.timeout.ms", "group.max.session.timeout.ms",
-        "transaction.max.timeout.ms",   "transactional.id.expiration.ms",
+    static const struct {
+        const char *name;
+        bool has_other_default; /* which would be reported for every Kafka */
+    } noticed[] = {
+        { .name = "auto.create.topics.enable" },
+        { .name = "num.partitions" },
+        { .name = "offsets.retention.minutes" },
+        { .name = "group.min.session.timeout.ms" },
+        { .name = "group.max.session.timeout.ms" },
+        { .name = "transactional.id.expiration.ms" },
+        { .name = "group.max.size", .has_other_default = true },
+        { .name = "transaction.max.timeout.ms", .has_other_default = true },
     };
     const struct describe_configs_result *source = describe_broker(x, x->source);
     const struct describe_configs_result *local = describe_broker(x, x->local);
@@ -164,12 +171,12 @@ void preflight_check_broker_settings(struct inspection *x)
         return;
     }
     for (size_t i = 0; i < sizeof noticed / sizeof *noticed; i++) {
-        const struct describe_configs_config *there = setting_of(source, noticed[i]);
-        const struct describe_configs_config *here = setting_of(local, noticed[i]);
+        const struct describe_configs_config *there = setting_of(source, noticed[i].name);
+        const struct describe_configs_config *here = setting_of(local, noticed[i].name);
         if (there == NULL || here == NULL || slice_equal(there->value, here->value) ||
-            (there->source == CONFIG_SOURCE_DEFAULT && here->source == CONFIG_SOURCE_DEFAULT))
+            (there->source == CONFIG_SOURCE_DEFAULT && noticed[i].has_other_default))
             continue;
-        findings_add(x->findings, FINDING_WARNING, "brokers", noticed[i],
+        findings_add(x->findings, FINDING_WARNING, "brokers", noticed[i].name,
                      "%s at the source, but %s here; broker settings are not copied",
                      text_of(x, there->value), text_of(x, here->value));
     }
