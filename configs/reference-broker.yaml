@@ -20,6 +20,12 @@ data: ./flotilla-data/broker-1
 # Allowed: text of 0 to 255 bytes.
 rack: ""
 
+# Name of the machine that this broker shares with others in its rack. Replicas of a partition
+# go to different machines if there are enough. Empty means the advertised host of the control
+# listener; set it if brokers of one machine advertise different hosts, as containers do.
+# Allowed: text of 0 to 255 bytes.
+machine: ""
+
 # The listeners of this broker, under names of your choice. Listeners in a file replace the
 # default ones. The environment and --set change or add individual listeners.
 #
