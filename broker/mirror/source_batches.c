@@ -107,6 +107,9 @@ static bool contradicts(const struct record_batch *b, const struct mirror_finger
         b->count == copy->count && b->attributes == copy->attributes &&
         (b->attributes & BATCH_DELETE_HORIZON) == 0)
         return b->crc != copy->crc;
+    /* The copy may be the rest of this batch, without its youngest record. */
+    if (b->base_offset < copy->base_offset && record_batch_offset_end(b) == copy->end_offset)
+        return false;
     /* The source may have cut the same records into other batches, but cannot make them younger. */
     bool has_base_time = (b->attributes & BATCH_LOG_APPEND_TIME) == 0;
     return b->max_timestamp_ms > copy->max_timestamp_ms &&

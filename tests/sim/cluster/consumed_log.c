@@ -15,6 +15,7 @@ static void take_records(struct consumed_log *log, struct kafka *k, const struct
     record_iterator_init(&it, b, b->records);
     while (record_next(&it, &r)) {
         struct consumed_record consumed = { .offset = r.offset,
+                                            .batch_offset = b->base_offset,
                                             .batch_crc = b->crc,
                                             .batch_count = b->count };
         size_t n = r.value.n < sizeof consumed.value ? r.value.n : sizeof consumed.value - 1;
@@ -94,7 +95,8 @@ int64_t consumed_log_difference(const struct consumed_log *a, const struct consu
         if (offset_at(a, i) != offset_at(b, k)) return offset;
         const struct consumed_record *x = &a->records.at[i], *y = &b->records.at[k];
         if (strcmp(x->value, y->value) != 0 ||
-            (x->batch_count == y->batch_count && x->batch_crc != y->batch_crc))
+            (x->batch_offset == y->batch_offset && x->batch_count == y->batch_count &&
+             x->batch_crc != y->batch_crc))
             return offset;
     }
 }

@@ -7,7 +7,7 @@
 #include "tests/sim/cluster/blocking_client.h"
 
 struct consumed_record {
-    int64_t offset;
+    int64_t offset, batch_offset;
     uint32_t batch_crc;
     int32_t batch_count;
     char value[20]; /* its beginning; empty for a tombstone */

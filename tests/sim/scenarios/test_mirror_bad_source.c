@@ -242,6 +242,17 @@ static void batch_that_begins_below_the_log_end_adds_its_remaining_records(void 
     expect_records("0a 1b 2c 3d 4e");
 }
 
+static void topic_that_starts_inside_a_batch_gets_its_remaining_records(void **state)
+{
+    append("abc");
+    source->start_offset = 1;
+    start_mirror();
+    replace_leader();
+    append("d");
+    await_healthy();
+    expect_records("1b 2c 3d");
+}
+
 /* KAFKA-17076 */
 static void log_whose_last_batch_was_compacted_away_can_be_promoted(void **state)
 {
@@ -515,6 +526,7 @@ int main(void)
         TEST(local_compaction_keeps_the_offsets_around_a_long_hole),
         TEST(batch_above_the_topic_limit_is_copied),
         TEST(batch_that_begins_below_the_log_end_adds_its_remaining_records),
+        TEST(topic_that_starts_inside_a_batch_gets_its_remaining_records),
         TEST(log_whose_last_batch_was_compacted_away_can_be_promoted),
         TEST(batches_get_the_local_term_whatever_the_source_epoch),
         TEST(truncated_source_blocks_the_copy_until_the_operator_keeps_it),

@@ -300,6 +300,7 @@ static void compacted_or_recut_batches_do_not_differ(void **state)
     };
     for (size_t i = 0; i < sizeof found / sizeof *found; i++)
         assert_int_equal(match_of(plain(3), 10, found[i]), SOURCE_MATCH_PLAUSIBLE);
+    assert_int_equal(match_of(one_record("c", 998), 8, plain(3)), SOURCE_MATCH_PLAUSIBLE);
     assert_int_equal(match_of(plain(3), 13, one_record("a", 2000)), SOURCE_MATCH_PLAUSIBLE);
     assert_int_equal(match_of(with_u32(plain(1), LAST_OFFSET_DELTA_AT, 2), 10, plain(3)),
                      SOURCE_MATCH_PLAUSIBLE);
