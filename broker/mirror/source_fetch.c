@@ -121,6 +121,7 @@ static bool take_comparison(struct source_session *s, struct copier *c,
         return false;
     }
     c->is_comparing = false;
+    s->needs_reset = true; /* an incremental response would omit an idle partition and its ends */
     mark_changed(s, c);
     return true;
 }

@@ -540,6 +540,19 @@ static void idle_partitions_sleep_and_report_no_lag(void **state)
     WANT(t.target.f, blocking_wait_for_end(t.target.client, "t", PARTITIONS - 1, 1, 100));
 }
 
+static void an_idle_partition_reports_no_lag_after_a_pause(void **state)
+{
+    create(t.source.client, "t", 1, BROKERS);
+    write_to(SOURCE, 0, 1);
+    mirror_admin_create(TARGET, SOURCE_BOOTSTRAP);
+    expect_mirrored();
+    act(TARGET, ALTER_MIRROR_ACTION_PAUSE);
+    run(5000);
+    act(TARGET, ALTER_MIRROR_ACTION_RESUME);
+    run(15000);
+    assert_in_range(await(DESCRIBE_MIRRORS_STATE_MIRRORING, MIRROR_REASON_NONE)->lag_ms, 0, 3000);
+}
+
 enum { BACKLOG_PARTITIONS = 3, BACKLOG_BATCH_BYTES = 200000 };
 
 static void write_backlog(int batches)
@@ -638,6 +651,7 @@ int main(void)
         TEST(unreachable_source_is_reported_while_the_lag_grows),
         TEST(status_lists_the_copied_groups),
         TEST(idle_partitions_sleep_and_report_no_lag),
+        TEST(an_idle_partition_reports_no_lag_after_a_pause),
         TEST(backlog_takes_at_most_a_quarter_of_the_memory_on_slow_links),
         TEST(rate_limits_each_broker),
         TEST(low_disks_stop_the_copy_with_an_explanation),
