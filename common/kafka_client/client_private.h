@@ -55,6 +55,7 @@ struct kafka_connection {
     struct kafka_versions versions;
 
     /* Until the link is up. */
+    bool is_secured; /* the TLS handshake, if any, has succeeded */
     struct call hello;
     struct login *login; /* NULL if the source needs none */
     struct credentials credentials;

@@ -70,7 +70,10 @@ void kafka_connection_note_failure(struct kafka_connection *k, enum status statu
     if (why == NULL && status == STATUS_NOT_FOUND) why = "the host name cannot be resolved";
     if (why == NULL && status == STATUS_MALFORMED) why = "the response is not valid Kafka protocol";
     if (why == NULL && status == STATUS_TOO_BIG) why = "the response is too large";
-    if (tls_problem != NULL && status != STATUS_TIMED_OUT)
+    /* A rejection comes with an alert. A broker that only closes the connection may have crashed. */
+    bool is_cut_off = status == STATUS_CLOSED && !k->is_secured;
+    if (tls_problem != NULL && is_cut_off && why == NULL) why = tls_problem;
+    if (tls_problem != NULL && !is_cut_off && status != STATUS_TIMED_OUT)
         describe(k, &k->failure, STATUS_DENIED, KAFKA_CLIENT_TLS_FAILED, tls_problem);
     else
         describe(k, &k->failure, status, state_of(status), why != NULL ? why : status_text(status));
@@ -123,7 +126,8 @@ static void on_metadata(struct call *call, enum status result, struct reader *bo
     struct metadata_response response;
     struct arena arena;
     struct err err;
-    if (result == STATUS_CLOSED && k->login == NULL && link_tls_problem(k->link) == NULL)
+    if (result == STATUS_CLOSED && k->login == NULL && link_tls_problem(k->link) == NULL &&
+        kafka_client_version(k->client, API_METADATA) < 0)
         describe(k, &k->hello_failure, STATUS_DENIED, KAFKA_CLIENT_LOGIN_FAILED,
                  "the broker closed the connection at the first request, so it probably requires "
                  "a user and a password");
@@ -205,6 +209,7 @@ static void on_connected(void *owner, struct link *link)
 {
     struct kafka_connection *k = owner;
     struct writer w;
+    k->is_secured = true;
     k->renew_us = 0;
     call_begin(&k->hello, link, API_API_VERSIONS, 0, &w);
     call_send_hello(&k->hello, &w, on_versions);
@@ -297,6 +302,7 @@ static void connect_or_pause(struct kafka_connection *k)
 {
     if (k->retry_us <= now_us(k)) {
         env_timer_stop(k->client->env, &k->pause);
+        k->is_secured = false;
         link_redial_now(k->link);
     } else if (!env_timer_is_running(&k->pause)) {
         uint64_t left_us = k->retry_us - now_us(k);

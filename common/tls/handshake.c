@@ -251,8 +251,10 @@ static void on_end(void *owner, enum status why)
 {
     struct handshake *h = owner;
     ASSERT(!h->is_working);
+    /* A broker of another cluster that is killed must not seem to have rejected this one. */
     if (h->input_bytes > 0)
-        fail(h, SECURE_FAILED_PROTOCOL, "the peer closed the connection during the handshake");
+        fail(h, h->profile_bytes != NULL ? SECURE_FAILED_CLOSED : SECURE_FAILED_PROTOCOL,
+             "the peer closed the connection during the handshake");
     else
         fail(h, SECURE_FAILED_CLOSED,
              "the peer closed the connection at once; check that it uses TLS on that port");

@@ -298,6 +298,17 @@ static void tls_trusts_only_the_ca_of_the_source(void **state)
     assert_int_equal(fetch((struct kafka_target){ 0 }), STATUS_OK);
 }
 
+static void connection_closed_in_the_tls_handshake_is_no_rejection(void **state)
+{
+    static struct sim_secure client = { .certificate.ca = 7 };
+    sim_secure_install(&client, sim_process_env(f.w->remote));
+    open_source(&(struct kafka_source){
+        .bootstrap = slice_of_text("server:19093"), .uses_tls = true, .ca = slice_of_text("7") });
+    assert_int_equal(fetch((struct kafka_target){ 0 }), STATUS_CLOSED);
+    assert_int_equal(kafka_client_state(f.client), KAFKA_CLIENT_UNREACHABLE);
+    assert_non_null(strstr(f.call.err.text, "closed the connection"));
+}
+
 static void invalid_source_fails_calls_without_connecting(void **state)
 {
     static const char *const addresses[] = {
@@ -330,6 +341,7 @@ int main(void)
         TEST(failed_login_is_explained_in_the_words_of_the_source),
         TEST(close_waits_for_the_key_derivation),
         TEST(tls_trusts_only_the_ca_of_the_source),
+        TEST(connection_closed_in_the_tls_handshake_is_no_rejection),
         TEST(invalid_source_fails_calls_without_connecting),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
