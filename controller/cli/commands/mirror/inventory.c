@@ -271,25 +271,6 @@ static int compare_groups(const void *a, const void *b)
                          ((const struct listed_group *)b)->id);
 }
 
-static const struct list_groups_response *list_groups_at(struct remote *r, int32_t node_id,
-                                                         struct arena *a, struct err *err)
-{
-    struct loop *loop = &r->cli->loop;
-    struct list_groups_request request = { 0 };
-    struct remote_request q = { API_LIST_GROUPS, 5, node_id, .request = &request };
-    for (uint64_t until_ms = loop_now_ms(loop) + r->cli->timeout_ms;; loop_sleep(loop, PAUSE_MS)) {
-        if (remote_ask(r, &q, a) != STATUS_OK) {
-            *err = q.err;
-            return NULL;
-        }
-        const struct list_groups_response *response = q.response;
-        if (is_accepted(r, response->error_code, SLICE_NULL, err)) return response;
-        if (response->error_code != KAFKA_COORDINATOR_LOAD_IN_PROGRESS ||
-            loop_now_ms(loop) >= until_ms)
-            return NULL;
-    }
-}
-
 /* The groups of a partition without a leader are listed by no broker. */
 static bool has_all_coordinators(const struct remote *r, struct err *err)
 {
@@ -302,14 +283,28 @@ static bool has_all_coordinators(const struct remote *r, struct err *err)
     return true;
 }
 
-bool inventory_groups(struct remote *r, struct arena *a, struct listed_groups *out, struct err *err)
+enum listing { LISTING_COMPLETE, LISTING_MAY_PASS, LISTING_REFUSED };
+
+static enum listing list_groups(struct remote *r, struct arena *a, struct listed_groups *out,
+                                struct err *err)
 {
+    struct list_groups_request request = { 0 };
     *out = (struct listed_groups){ 0 };
-    if (remote_refresh(r, err) != STATUS_OK || !has_all_coordinators(r, err)) return false;
+    if (remote_refresh(r, err) != STATUS_OK || !has_all_coordinators(r, err))
+        return LISTING_MAY_PASS;
     for (uint32_t b = 0; b < r->metadata.brokers.n; b++) {
         int32_t node_id = r->metadata.brokers.at[b].node_id;
-        const struct list_groups_response *response = list_groups_at(r, node_id, a, err);
-        if (response == NULL) return false;
+        struct remote_request q = { API_LIST_GROUPS, 5, node_id, .request = &request };
+        remote_start(r, &q, a);
+        remote_wait(r);
+        const struct list_groups_response *response = q.response;
+        if (response == NULL) {
+            err_set(err, "%s: %s", r->name, q.err.text);
+            return LISTING_MAY_PASS;
+        }
+        if (!is_accepted(r, response->error_code, SLICE_NULL, err))
+            return response->error_code == KAFKA_COORDINATOR_LOAD_IN_PROGRESS ? LISTING_MAY_PASS
+                                                                              : LISTING_REFUSED;
         struct listed_group *all = allocate(a, out->n + response->groups.n, sizeof *all);
         if (out->n > 0) memcpy(all, out->at, out->n * sizeof *all);
         out->at = all;
@@ -318,7 +313,18 @@ bool inventory_groups(struct remote *r, struct arena *a, struct listed_groups *o
                                                    response->groups.at[i].group_type, node_id };
     }
     if (out->n > 1) qsort(out->at, out->n, sizeof *out->at, compare_groups);
-    return true;
+    return LISTING_COMPLETE;
+}
+
+/* A dead broker's groups move to the others, so every attempt starts again with the metadata. */
+bool inventory_groups(struct remote *r, struct arena *a, struct listed_groups *out, struct err *err)
+{
+    struct loop *loop = &r->cli->loop;
+    for (uint64_t until_ms = loop_now_ms(loop) + r->cli->timeout_ms;; loop_sleep(loop, PAUSE_MS)) {
+        enum listing result = list_groups(r, a, out, err);
+        if (result != LISTING_MAY_PASS || loop_now_ms(loop) >= until_ms)
+            return result == LISTING_COMPLETE;
+    }
 }
 
 const struct listed_group *inventory_group(const struct listed_groups *groups, struct slice id)

@@ -8,7 +8,7 @@
 #include "controller/cli/commands/mirror/verify.h"
 #include "proto/mirror_selection.h"
 
-enum { PAUSE_MS = 500 };
+enum { PAUSE_MS = 500, MISSING_MS = 30000 };
 
 struct group_check {
     struct slice id;
@@ -84,10 +84,36 @@ static void check_group(struct verification *v, struct group_check *g,
     json_decref(second);
 }
 
+static bool lacks_copied_group(const struct verification *v, const struct listed_groups *listed)
+{
+    for (uint32_t i = 0; i < v->mirror.groups.n; i++) {
+        const struct mirror_group_report *g = &v->mirror.groups.at[i];
+        if (g->state == MIRROR_GROUP_STATE_COPYING && inventory_group(listed, g->group_id) == NULL)
+            return true;
+    }
+    return false;
+}
+
+/* A Kafka broker that has just become a coordinator leaves its new groups out without an error. A
+ * group that the mirror copies therefore counts as deleted only after it has been missing a while. */
+static bool list_source(struct verification *v, struct arena *a, struct listed_groups *out,
+                        struct err *err)
+{
+    struct loop *loop = &v->cli->loop;
+    uint64_t wait_ms = v->opts.catch_up_ms < MISSING_MS ? v->opts.catch_up_ms : MISSING_MS;
+    if (!inventory_groups(v->remotes[SIDE_SOURCE], a, out, err)) return false;
+    for (uint64_t until_ms = loop_now_ms(loop) + wait_ms;
+         lacks_copied_group(v, out) && loop_now_ms(loop) < until_ms;) {
+        loop_sleep(loop, PAUSE_MS);
+        if (!inventory_groups(v->remotes[SIDE_SOURCE], a, out, err)) return false;
+    }
+    return true;
+}
+
 static bool list_both(struct verification *v, struct arena *a, struct listed_groups listed[SIDES])
 {
     struct err err;
-    if (inventory_groups(v->remotes[SIDE_SOURCE], a, &listed[SIDE_SOURCE], &err) &&
+    if (list_source(v, a, &listed[SIDE_SOURCE], &err) &&
         inventory_groups(v->remotes[SIDE_LOCAL], a, &listed[SIDE_LOCAL], &err))
         return true;
     findings_add(v->findings, FINDING_UNCHECKED, "groups", NULL, "%s", err.text);

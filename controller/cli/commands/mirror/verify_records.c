@@ -6,8 +6,8 @@
  * 4. Compare the records of a few partitions at a time. Each round sends one Fetch to every leader
  *    that a comparison waits for, in both clusters.
  *
- * After an error, the leaders are looked up again. A partition that makes no progress until the
- * command's timeout is reported as not compared. */
+ * After an error, the leaders are looked up again. A partition that makes no progress for two minutes,
+ * or for --timeout, is reported as not compared. */
 #include <inttypes.h>
 
 #include "controller/cli/commands/mirror/inventory.h"
@@ -20,6 +20,8 @@
 
 enum {
     PAUSE_MS = 200,
+    /* Kafka can take 20 s to replace a leader, and giving up discards hours of comparing. */
+    STALL_MS_MAX = 120000,
     WINDOW = 64,            /* partitions that are compared at once */
     ROUND_BYTES = 16 << 20, /* from one broker */
     PARTITION_BYTES_MIN = LIMIT_BATCH_BYTES_DEFAULT,
@@ -417,11 +419,12 @@ static void begin_comparison(struct records_check *c, struct partition_check *p)
 
 static void move_window(struct records_check *c)
 {
+    const struct cli *cli = c->v->cli;
+    uint64_t stall_ms_max = args_has(cli->args, "timeout") ? cli->timeout_ms : STALL_MS_MAX;
     size_t kept = 0;
     for (size_t i = 0; i < c->window_n; i++) {
         struct partition_check *p = c->window[i];
-        if (!comparison_is_done(p->comparison) &&
-            now_of(c) - p->progress_ms > c->v->cli->timeout_ms)
+        if (!comparison_is_done(p->comparison) && now_of(c) - p->progress_ms > stall_ms_max)
             fail(c, p, p->last_error != NULL ? p->last_error : "its records do not arrive");
         if (p->has_failed || comparison_is_done(p->comparison))
             end_comparison(c, p);
