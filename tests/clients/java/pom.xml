@@ -34,6 +34,18 @@
       </dependencies>
     </profile>
     <profile>
+      <id>server-3.9</id> <!-- an older source of a migration -->
+      <dependencies>
+        <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>3.9.1</version></dependency>
+      </dependencies>
+    </profile>
+    <profile>
+      <id>server-2.4</id> <!-- the oldest source of a migration -->
+      <dependencies>
+        <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>2.4.1</version></dependency>
+      </dependencies>
+    </profile>
+    <profile>
       <id>tools</id> <!-- command line tools, Streams, Connect, MirrorMaker -->
       <dependencies>
         <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-tools</artifactId><version>4.3.2</version></dependency>

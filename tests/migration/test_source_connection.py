@@ -1,0 +1,57 @@
+"""The connection to a source, against the TLS, SASL and limits of a real Kafka."""
+
+import pytest
+from acl_client import Acl
+from applications import Login, produce
+from mirrors import PATIENCE
+from pki import Certificate, write_secret
+from sources import SecureSource
+
+READER = [Acl("Allow", "Read", "Topic", "*"), Acl("Allow", "DescribeConfigs", "Topic", "*"),
+          Acl("Allow", "Describe", "Group", "*"), Acl("Allow", "Describe", "Cluster", "kafka-cluster"),
+          Acl("Allow", "DescribeConfigs", "Cluster", "kafka-cluster")]
+
+
+@pytest.fixture(scope="module")
+def source(tmp_path_factory):
+    with SecureSource(tmp_path_factory.mktemp("source") / "kafka", 1) as kafka:
+        kafka.create_user("mover", "secret", "SCRAM-SHA-512")
+        for user in ("mover", "CN=mover"):
+            kafka.allow(user, *READER)
+        yield kafka
+
+
+def scram(source, password="secret"):
+    return ("--source-user", "mover", "--source-password-file", write_secret(source.folder / "password", password))
+
+
+def mirror(target, source, topic, *options):
+    options = options or (source.sasl_bootstrap, "--source-ca", source.ca, *scram(source))
+    target.flotilla("mirror", "create", topic, *options, "--topic", topic, "--group", topic, *PATIENCE)
+
+
+def test_each_mistake_in_the_connection_is_named(source, shared_cluster, tmp_path):
+    def refusal(*words):
+        done = shared_cluster.run("mirror", "create", "refused", *words, *PATIENCE)
+        assert done.returncode != 0
+        return done.stderr
+
+    other_ca = write_secret(tmp_path / "ca.pem", Certificate("CN=Other CA", is_ca=True).pem)
+    ca = ("--source-ca", source.ca)
+    assert "TLS" in refusal(source.sasl_bootstrap, *scram(source))
+    assert "TLS" in refusal(source.bootstrap, *ca)
+    assert "certificate" in refusal(source.sasl_bootstrap, "--source-ca", other_ca, *scram(source))
+    assert "certificate" in refusal(source.mtls_bootstrap, *ca)
+    assert "a user and a password" in refusal(source.sasl_bootstrap, *ca)
+    assert "invalid credentials" in refusal(source.sasl_bootstrap, *ca, *scram(source, "wrong"))
+    assert "does not offer" in refusal(source.sasl_bootstrap, *ca, *scram(source), "--source-mechanism", "PLAIN")
+
+
+def test_a_client_certificate_logs_in(source, shared_cluster, tmp_path):
+    certificate = Certificate("CN=mover", source.authority)
+    source.create_topic("mtls")
+    produce(Login(source.bootstrap), "mtls", [("k", "v")])
+    mirror(shared_cluster, source, "mtls", source.mtls_bootstrap, "--source-ca", source.ca, "--wait",
+           "--source-cert", write_secret(tmp_path / "cert.pem", certificate.pem),
+           "--source-key", write_secret(tmp_path / "key.pem", certificate.key_pem))
+    assert shared_cluster.flotilla("consume", "mtls") == "v\n"
