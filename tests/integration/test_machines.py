@@ -54,6 +54,14 @@ def test_init_gives_each_broker_of_a_machine_its_own_id_ports_directory_and_key(
     assert len({(machine / f"tls/{name}/key.pem").read_text() for name in names}) == 3
 
 
+def test_the_sizing_page_names_the_files_that_its_command_writes(tmp_path):
+    (command,) = code_blocks("docs/operations/sizing.md", "sh")
+    assert init(tmp_path, *command.split()[4:]).returncode == 0
+    for name in ("broker.yaml", "broker-102.yaml", "broker-202.yaml"):
+        assert (tmp_path / "node2" / name).exists()
+        assert f"`{name}`" in (ROOT / "docs/operations/sizing.md").read_text()
+
+
 def test_update_can_add_brokers_to_the_machines_but_not_forget_them(tmp_path):
     assert init(tmp_path, *HOSTS).returncode == 0
     assert init(tmp_path, *HOSTS, "--update", "--brokers-per-machine", "2").returncode == 0

@@ -64,9 +64,11 @@ static enum status change(struct fixture *f, enum command_mirror_change what, ui
                                                     .change = what,
                                                     .offsets = { .at = &offset, .n = 1 } };
     struct metadata_command c = command_of(METADATA_COMMAND_CHANGE_MIRROR_TOPICS);
-    c.change_mirror_topics = (struct metadata_command_change_mirror_topics){
-        .name = NAME, .checked_version = version, .ends_mirror = true, .topics = { &topic, 1 }
-    };
+    c.change_mirror_topics =
+        (struct metadata_command_change_mirror_topics){ .name = NAME,
+                                                        .checked_version = version,
+                                                        .ends_mirror = true,
+                                                        .topics = { .at = &topic, .n = 1 } };
     return apply(f, &c);
 }
 
@@ -163,7 +165,8 @@ static void topic_is_not_created_for_a_mirror_that_has_excluded_it_or_was_replac
     struct metadata_command c = update_command();
     begin(&f);
     uint64_t since = mirror_of(&f).stored.since_version;
-    c.update_mirror.selection = &(struct mirror_selection){ .excludes = { &excluded, 1 } };
+    c.update_mirror.selection =
+        &(struct mirror_selection){ .excludes = { .at = &excluded, .n = 1 } };
     assert_int_equal(apply(&f, &c), STATUS_OK);
     assert_int_equal(create_copy(&f, 2, "u", since), STATUS_CONFLICT);
     assert_int_equal(delete_mirror(&f), STATUS_OK);
