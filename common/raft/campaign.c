@@ -241,6 +241,8 @@ void campaign_poll(struct replica *r)
 
 static bool suspects_leader(const struct replica *r)
 {
+    /* A sleeping follower's timer does not run: the leader's pulses stand for its heartbeats. */
+    if (r->sleep.state != SLEEP_AWAKE) return false;
     return r->role == REPLICA_FOLLOWER && r->leader != 0 && !host_is_stalled(r->host) &&
            suspects_leader_at_ms(r, host_timeout_at(r)) <= now_ms(r->host);
 }
