@@ -138,7 +138,7 @@ static void deny_at_start(int brokers, const char *pattern)
 
 static void an_unreadable_segment_is_reported_without_destructive_advice(void **state)
 {
-    deny_at_start(1, "*.log");
+    deny_at_start(1, "data/partitions/*.log");
 }
 
 static void an_unreadable_replica_directory_is_not_replaced(void **state)
