@@ -195,7 +195,8 @@ flotilla_library(net_http DIR common/net     ONLY ^http                LIBS net 
 flotilla_library(rpc      DIR common/rpc                               LIBS identity net security)
 flotilla_library(kafka_client DIR common/kafka_client                  LIBS rpc)
 flotilla_library(oauth    DIR common/oauth                             LIBS security tls PkgConfig::CJOSE PkgConfig::JANSSON ${CMAKE_DL_LIBS})
-flotilla_library(node     DIR common/node                              LIBS raft rpc config oauth)
+flotilla_library(remote   DIR common/remote                            LIBS env proto config)
+flotilla_library(node     DIR common/node                              LIBS raft rpc config oauth remote)
 flotilla_library(program  DIR common/program                           LIBS config env_uv net_http oauth tls)
 
 flotilla_library(broker_metadata       DIR broker/metadata       LIBS rpc storage config)
@@ -205,6 +206,7 @@ flotilla_library(broker_coordinator    DIR broker/coordinator    LIBS broker_par
 flotilla_library(broker_forwarding     DIR broker/forwarding     LIBS broker_coordinator)
 flotilla_library(broker_staging        DIR broker/staging        LIBS broker_forwarding)
 flotilla_library(broker_mirror         DIR broker/mirror         LIBS broker_coordinator kafka_client)
+flotilla_library(broker_tiering        DIR broker/tiering        LIBS broker_partition broker_metadata remote)
 flotilla_library(broker_transactions   DIR broker/transactions   LIBS broker_coordinator broker_agent)
 flotilla_library(broker_group_core     DIR broker/group/core     LIBS broker_partition re2_shim)
 flotilla_library(broker_group_classic  DIR broker/group/classic  LIBS broker_group_core)
@@ -212,7 +214,7 @@ flotilla_library(broker_group_consumer DIR broker/group/consumer LIBS broker_gro
 flotilla_library(broker_group_share    DIR broker/group/share    LIBS broker_group_core broker_metadata)
 flotilla_library(broker_group          DIR broker/group          LIBS broker_group_consumer broker_group_share broker_coordinator broker_mirror)
 flotilla_library(broker_share          DIR broker/share          LIBS broker_forwarding broker_group_core)
-flotilla_library(broker_context        DIR broker/context        LIBS broker_share broker_staging broker_transactions broker_group)
+flotilla_library(broker_context        DIR broker/context        LIBS broker_share broker_staging broker_tiering broker_transactions broker_group)
 flotilla_library(broker_handlers       DIR broker/handlers       LIBS broker_context)
 flotilla_library(broker                DIR broker                LIBS broker_handlers)
 

@@ -152,6 +152,7 @@ static enum status open_node(struct broker *b, struct err *err)
                          .scrub_every_ms = (uint64_t)c->scrub_every_ms,
                          .host = control->advertised.host,
                          .port = control->advertised.port,
+                         .remote = &c->remote,
                          .program = &b->program,
                          .owner = b,
                      },

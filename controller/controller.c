@@ -225,6 +225,7 @@ static enum status open_node(struct controller *c, struct err *err)
     c->program.rows_n = controller_api_table_n;
     opts.program = &c->program;
     opts.owner = c;
+    opts.remote = &c->config->remote;
     enum status s = node_open(&c->node, &opts, err);
     return s == STATUS_OK ? node_security_open(&c->node, &c->config->security, err) : s;
 }

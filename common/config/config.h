@@ -18,6 +18,7 @@
 #include "common/base/status.h"
 #include "common/base/trace.h"
 #include "common/config/address.h"
+#include "common/config/remote.h"
 #include "common/config/security.h"
 
 enum config_program { CONFIG_BROKER, CONFIG_CONTROLLER, CONFIG_PROGRAMS };
@@ -123,6 +124,7 @@ struct config_broker {
     int64_t transaction_timeout_max_ms;
     int64_t transactional_id_expiration_ms;
     struct config_security security;
+    struct config_remote remote;
 };
 
 struct config_controller {
@@ -153,6 +155,7 @@ struct config_controller {
     char console_hosts[CONFIG_TEXT_SIZE];
     unsigned authentication; /* of administrators: enum config_authentication, or-ed */
     struct config_security security;
+    struct config_remote remote;
 };
 
 /* Weakest first: defaults < file < environment < set. */
@@ -177,6 +180,7 @@ void config_free(struct config *c);
 const struct config_broker *config_broker(const struct config *c);
 const struct config_controller *config_controller(const struct config *c);
 const struct config_security *config_security(const struct config *c);
+const struct config_remote *config_remote(const struct config *c);
 
 /* Copies the options that can change while a process runs: `allow`, `tls`, `authorization`,
  * `deny_principals`, `log_level`, and the paths of the certificates of TLS listeners and of the HTTP

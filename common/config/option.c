@@ -351,6 +351,60 @@ const struct config_option config_options[] = {
               "more than 5 MB per second, to find corruption before the data is needed. 0 "
               "disables the scrub." },
 
+    { "remote.endpoint", CONFIG_TEXT, 0, CONFIG_REMOTE_ENDPOINT_MAX, .preset = "",
+      OF_BOTH(remote.endpoint),
+      .help = "URL of the S3-compatible store for tiered storage, such as "
+              "https://s3.eu-west-1.amazonaws.com. Use the same endpoint, bucket and prefix on all "
+              "nodes. They can be set only in the configuration file." },
+    { "remote.region", CONFIG_TEXT, 1, CONFIG_REMOTE_NAME_MAX, .preset = "us-east-1",
+      OF_BOTH(remote.region), .help = "Region for which requests to the bucket are signed." },
+    { "remote.bucket", CONFIG_TEXT, 0, CONFIG_REMOTE_NAME_MAX, .preset = "", OF_BOTH(remote.bucket),
+      .help = "Name of the bucket, which must exist. Empty disables tiered storage." },
+    { "remote.prefix", CONFIG_TEXT, 0, CONFIG_REMOTE_PREFIX_MAX, .preset = "",
+      OF_BOTH(remote.prefix),
+      .help = "Start of the keys of this cluster's objects. Clusters that share a bucket need "
+              "different prefixes, none of which lies inside another." },
+    { "remote.path_style", CONFIG_BOOL,
+      .preset_help = "false for Amazon S3 unless the bucket's name has a dot, otherwise true",
+      OF_BOTH(remote.path_style),
+      .help = "Put the bucket's name into the path of the URL instead of into its host name." },
+    { "remote.ca", OPTIONAL_TEXT, OF_BOTH(remote.ca),
+      .help = "PEM file with the CAs that verify the store. Empty means the system's CAs." },
+    { "remote.insecure", CONFIG_BOOL, .preset = "false", OF_BOTH(remote.insecure),
+      .help = "Allow an http:// endpoint other than loopback. Anyone who can read that network "
+              "traffic can then read the records." },
+    { "remote.credentials_file", OPTIONAL_TEXT, OF_BOTH(remote.credentials_file),
+      .help = "File with aws_access_key_id, aws_secret_access_key and optionally "
+              "aws_session_token, one name = value on each line. It must not be world-readable. "
+              "Changes take effect without a restart. No other source of credentials is used." },
+    { "remote.backup_key_file", OPTIONAL_TEXT, OF_BOTH(remote.backup_key_file),
+      .help = "File with the secret that encrypts the metadata backups in the bucket. Without it, "
+              "they omit the users' credentials. Keep a copy outside the cluster." },
+    { "remote.upload_rate", CONFIG_BYTES, 0, (int64_t)1 << 40, .preset = "0",
+      OF_BOTH(remote.upload_rate_bytes),
+      .help = "Bytes per second that this node uploads at most, on average. 0 means no limit." },
+    { "remote.upload_every", CONFIG_DURATION, 100, DAYS(1), .preset = "5m",
+      OF_BOTH(remote.upload_every_ms),
+      .help = "Longest time for which records, offsets and metadata wait for their upload. A "
+              "restore loses about this much. A shorter time costs more requests." },
+    { "remote.list_every", CONFIG_DURATION, SECONDS(1), DAYS(365), .preset = "24h",
+      OF_BOTH(remote.list_every_ms),
+      .help =
+          "Interval at which a partition's leader lists its objects, to delete orphans and to "
+          "find missing ones. The objects of a deleted topic are purged again after this time." },
+    { "remote.object_bytes", CONFIG_BYTES, MIB(1), MIB(256), .preset = "64MiB",
+      OF_BROKER(remote.object_bytes),
+      .help = "Size of a partition's waiting records at which an upload starts. Each object is "
+              "built in remote.memory." },
+    { "remote.delete_after", CONFIG_DURATION, 100, DAYS(365), .preset = "10m",
+      OF_BROKER(remote.delete_after_ms),
+      .help = "How long an object that is no longer needed stays in the bucket for reads that are "
+              "in progress." },
+    { "remote.memory", CONFIG_BYTES, MIB(16), (int64_t)1 << 40, .preset = "256MiB",
+      OF_BROKER(remote.memory_bytes),
+      .help = "Memory budget for uploads and for the cache of remote records. It is allocated "
+              "only when it is needed." },
+
     { "offsets.topic.num.partitions", CONFIG_INT, 1, LIMIT_PARTITIONS_PER_TOPIC, .preset = "50",
       OF_BROKER(offsets_partitions),
       .help = "Number of partitions of __consumer_offsets, over whose leaders the consumer "

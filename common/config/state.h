@@ -84,6 +84,8 @@ bool config_resolve_data_path(struct config *c, const struct config_sources *fro
 bool config_complete(struct config *c, struct err *err);
 /* check_security.c: the part of config_complete that concerns security. */
 bool config_complete_security(struct config *c, struct err *err);
+/* check_remote.c: the part of config_complete that concerns the bucket. */
+bool config_complete_remote(struct config *c, struct err *err);
 /* check_principals.c: after config_complete_security. */
 bool config_check_principals(struct config *c, struct err *err);
 

@@ -26,6 +26,7 @@
 struct env;
 struct env_codec;
 struct env_ops;
+struct object_store;
 struct secure;
 struct secure_peer;
 
@@ -34,6 +35,8 @@ struct env {
     const struct env_ops *ops;
     struct trace *trace;
     struct secure *secure; /* this process's TLS (common/net/secure.h); NULL if it has none */
+    /* Behind the bucket of tiered storage (common/remote/object_store.h); NULL if there is none. */
+    struct object_store *object_store;
     size_t
         streams_n; /* open streams that count towards env_descriptor_limit; kept by the backend */
     /* Shifts the steps of coarse timers. A backend whose machines share one clock sets it. */
@@ -115,6 +118,7 @@ enum env_job_class {
     ENV_JOB_IDLE,       /* checking what lies there: one at a time, after all others at the disk */
     ENV_JOB_CRYPTO,     /* handshakes and password checks of clients: one at a time */
     ENV_JOB_CLUSTER_CRYPTO, /* handshakes between nodes, which must not wait for clients */
+    ENV_JOB_REMOTE, /* requests to the bucket; its threads start only when they are needed */
     ENV_JOB_CLASSES
 };
 

@@ -73,18 +73,19 @@ static void worker_give(struct env_uv_worker *worker, struct env_job *job)
     ASSERT(sem_post(&worker->has_job) == 0);
 }
 
-/* All threads start with the first job, so that a limit on threads shows at start-up. */
-static void start_workers(struct env_uv *u)
+/* All threads start with the first job, so that a limit on threads shows at start-up. Those of the
+ * last class wait for its own first job, because most processes have no bucket. */
+static void start_workers(struct env_uv *u, unsigned wanted)
 {
-    u->has_workers = true;
-    for (struct env_uv_worker *worker = u->workers; worker < u->workers + WIDTH_ALL; worker++) {
+    for (; u->workers_started < wanted; u->workers_started++) {
+        struct env_uv_worker *worker = &u->workers[u->workers_started];
         ASSERT(sem_init(&worker->has_job, 0, 0) == 0);
         int error = pthread_create(&worker->thread, NULL, worker_main, worker);
         if (error != 0)
             env_fatal(&u->env,
                       "cannot start worker threads; raise the limit (ulimit -u, TasksMax=) "
-                      "threads=%d error=\"%s\"",
-                      WIDTH_ALL, strerror(error));
+                      "threads=%u error=\"%s\"",
+                      wanted, strerror(error));
     }
 }
 
@@ -92,7 +93,7 @@ void env_uv_spawn(struct env *env, struct env_job *job)
 {
     struct env_uv *u = env_uv_of(env);
     struct env_uv_class *class = &u->classes[job->job_class];
-    if (!u->has_workers) start_workers(u);
+    start_workers(u, job->job_class == ENV_JOB_REMOTE ? WIDTH_ALL : WIDTH_LOCAL);
     for (unsigned i = 0; i < class->width; i++) {
         if (class->workers[i].is_busy) continue;
         worker_give(&class->workers[i], job);
@@ -159,6 +160,7 @@ void env_uv_jobs_init(struct env_uv *u)
         [ENV_JOB_IDLE] = WIDTH_IDLE,
         [ENV_JOB_CRYPTO] = WIDTH_CRYPTO,
         [ENV_JOB_CLUSTER_CRYPTO] = WIDTH_CLUSTER_CRYPTO,
+        [ENV_JOB_REMOTE] = WIDTH_REMOTE,
     };
     struct env_uv_worker *next = u->workers;
     for (size_t i = 0; i < ENV_JOB_CLASSES; i++) {
@@ -180,11 +182,11 @@ void env_uv_jobs_init(struct env_uv *u)
 void env_uv_jobs_close(struct env_uv *u)
 {
     while (u->jobs_running > 0) uv_run(&u->loop, UV_RUN_ONCE);
-    for (size_t i = 0; u->has_workers && i < WIDTH_ALL; i++) {
+    for (size_t i = 0; i < u->workers_started; i++) {
         u->workers[i].job = NULL;
         ASSERT(sem_post(&u->workers[i].has_job) == 0);
     }
-    for (size_t i = 0; u->has_workers && i < WIDTH_ALL; i++) {
+    for (size_t i = 0; i < u->workers_started; i++) {
         pthread_join(u->workers[i].thread, NULL);
         sem_destroy(&u->workers[i].has_job);
     }

@@ -28,8 +28,10 @@ enum {
     WIDTH_IDLE = 1,
     WIDTH_CRYPTO = 1,
     WIDTH_CLUSTER_CRYPTO = 1,
-    WIDTH_ALL = WIDTH_HARD_STATE + WIDTH_SYNC + WIDTH_READ + WIDTH_OTHER + WIDTH_IDLE +
-                WIDTH_CRYPTO + WIDTH_CLUSTER_CRYPTO,
+    WIDTH_LOCAL = WIDTH_HARD_STATE + WIDTH_SYNC + WIDTH_READ + WIDTH_OTHER + WIDTH_IDLE +
+                  WIDTH_CRYPTO + WIDTH_CLUSTER_CRYPTO,
+    WIDTH_REMOTE = 16,
+    WIDTH_ALL = WIDTH_LOCAL + WIDTH_REMOTE,
     /* getaddrinfo, in uv's own slow class. Each name that nobody answers for holds one for many seconds, and
      * several machines may be gone at once. */
     WIDTH_LOOKUP = 8,
@@ -82,7 +84,7 @@ struct env_uv {
     struct list workers_returned; /* guarded by jobs_mutex */
     struct env_uv_wakeup *jobs_finished;
     unsigned jobs_running;
-    bool has_workers;
+    unsigned workers_started; /* a prefix of `workers` */
     struct env_uv_class classes[ENV_JOB_CLASSES];
     struct env_uv_worker workers[WIDTH_ALL];
 

@@ -15,6 +15,7 @@
 #include "common/node/node_checks.h"
 #include "common/node/node_copies.h"
 #include "common/node/node_metrics.h"
+#include "common/remote/bucket_node.h"
 #include "common/storage/journal.h"
 #include "proto/gen/api.h"
 #include "proto/gen/peer_frame.h"
@@ -216,6 +217,11 @@ enum status node_open(struct node *n, const struct node_opts *opts, struct err *
                                                      .authorize = authorize,
                                                      .on_caller_gone = on_caller_gone,
                                                      .on_unsupported = on_unsupported });
+    if (opts->remote != NULL && config_remote_is_set(opts->remote))
+        n->bucket = bucket_new(&(struct bucket_opts){ .env = n->env,
+                                                      .config = opts->remote,
+                                                      .metrics = n->metrics,
+                                                      .cluster_id = &n->identity.cluster_id });
     node_metrics_open(n);
     node_checks_open(n);
     reserve_open(&n->reserve, n->env, n->identity.folder);
@@ -332,14 +338,24 @@ static void on_mesh_closed(void *arg)
     service_close(n->service, on_service_closed, n);
 }
 
-static void on_service_closed(void *arg)
+static void on_bucket_closed(void *arg)
 {
     struct node *n = arg;
     reserve_close(&n->reserve, n->on_closed, n->on_closed_arg);
 }
 
+static void on_service_closed(void *arg)
+{
+    struct node *n = arg;
+    if (n->bucket != NULL)
+        bucket_close(n->bucket, on_bucket_closed, n);
+    else
+        on_bucket_closed(n);
+}
+
 void node_free(struct node *n)
 {
+    bucket_free(n->bucket);
     service_free(n->service);
     mesh_free(n->mesh);
     if (n->host != NULL) host_free(n->host);

@@ -18,6 +18,8 @@
 #include "common/rpc/mesh.h"
 #include "common/rpc/service.h"
 
+struct bucket;
+struct config_remote;
 struct node;
 
 /* The program's part; `owner` is given back everywhere. */
@@ -56,6 +58,7 @@ struct node_opts {
     uint64_t scrub_every_ms; /* 0 = never */
     const char *host;        /* where others reach the control listener */
     uint16_t port;
+    const struct config_remote *remote; /* may be NULL */
     const struct node_program *program;
     void *owner;
 };
@@ -71,6 +74,7 @@ struct node {
     struct host *host;
     struct mesh *mesh;
     struct service *service;
+    struct bucket *bucket; /* of tiered storage; NULL if none is configured */
     struct diagnostics diagnostics;
     /* private */
     const struct node_program *program;

@@ -20,6 +20,7 @@ struct console;
 struct listener;
 struct mirroring;
 struct page_scrub;
+struct remote_purger;
 
 struct controller {
     struct env *env;
@@ -31,6 +32,7 @@ struct controller {
     struct broker_rules *broker_rules;
     struct reconciler *reconciler;
     struct mirroring *mirroring;
+    struct remote_purger *remote_purger; /* NULL without a bucket */
     struct quorum *quorum;
     struct access *access;         /* the reference that the service borrows */
     uint64_t access_version;       /* when the service was last told of it */

@@ -10,6 +10,7 @@
 #include "controller/controller.h"
 #include "controller/recovery/refounder.h"
 #include "controller/recovery/restorer.h"
+#include "tests/sim/cluster/sim_bucket.h"
 
 enum { CONFIG_TEXT = 2048 };
 /* More than FLOTILLA_NODES, which sizes the workloads and checkers of the randomized runs. */
@@ -106,6 +107,10 @@ static void config_text(const struct flotilla *f, int node, char out[CONFIG_TEXT
     if (!is_controller(node) && f->opts.machines != NULL)
         snprintf(out + strlen(out), CONFIG_TEXT - strlen(out), "machine: %c\n",
                  f->opts.machines[n - 1]);
+    if (f->opts.bucket != NULL && (node >= 32 || !(f->opts.nodes_without_bucket & 1U << node)))
+        snprintf(
+            out + strlen(out), CONFIG_TEXT - strlen(out),
+            "remote: {endpoint: \"https://store.test\", bucket: sim, credentials_file: unused}\n");
 }
 
 static struct config *config_of(const struct flotilla *f, int node)
@@ -249,6 +254,7 @@ static void program_open(void *arg)
     struct incarnation *run = arg;
     struct node_of_flotilla *n = run->node;
     struct env *env = sim_process_env(n->process);
+    if (n->f->opts.bucket != NULL) sim_bucket_attach(n->f->opts.bucket, n->process);
     if (n->f->opts.before_open != NULL) n->f->opts.before_open(n->number, env);
     if (is_controller(n->number))
         run->opened =

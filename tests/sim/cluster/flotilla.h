@@ -19,6 +19,7 @@ struct flotilla;
 struct broker;
 struct controller;
 struct node;
+struct sim_bucket;
 
 struct flotilla_opts {
     int controllers, brokers;
@@ -28,8 +29,10 @@ struct flotilla_opts {
     const struct sim_disk_opts *disk; /* may be NULL */
     bool may_die;                     /* env_fatal is no failure: it is counted */
     bool has_racks;                   /* broker n stands in rack "r<n>" */
-    const char *machines; /* one letter for each broker: its option `machine`. May be NULL. */
-    int namesake;         /* the last broker says that it is this one; 0: it is itself */
+    const char *machines;      /* one letter for each broker: its option `machine`. May be NULL. */
+    int namesake;              /* the last broker says that it is this one; 0: it is itself */
+    struct sim_bucket *bucket; /* that all nodes are configured with; may be NULL */
+    uint32_t nodes_without_bucket; /* exceptions: bit 1 << node */
     /* Called at each start of a node, before its program opens. May be NULL. */
     void (*before_open)(int node, struct env *env);
 };

@@ -1,0 +1,58 @@
+/* What a node does with its bucket besides sending requests: its lifetime, its health and the
+ * ownership of its prefix. Used only on the event loop.
+ *
+ * The object `owner/<n>` with the highest n holds the id of the cluster that owns the prefix. The
+ * first cluster that finds none creates `owner/1`, and a restore creates the next one. */
+#ifndef FLOTILLA_REMOTE_BUCKET_NODE_H
+#define FLOTILLA_REMOTE_BUCKET_NODE_H
+
+#include "common/base/metrics.h"
+#include "common/base/uuid.h"
+#include "common/config/remote.h"
+#include "common/remote/bucket.h"
+
+struct bucket_opts {
+    struct env *env; /* has an object_store */
+    const struct config_remote *config;
+    struct metrics *metrics;
+    const struct uuid *cluster_id; /* read when needed; zero until the node has joined */
+};
+
+struct bucket *bucket_new(const struct bucket_opts *opts);
+/* Requests that still run, or start later, end with UNAVAILABLE. */
+void bucket_close(struct bucket *b, void (*on_closed)(void *arg), void *arg);
+/* Accepts NULL. */
+void bucket_free(struct bucket *b);
+
+/* "https://host/bucket/prefix". Nodes use the same bucket if their locations are equal. */
+const char *bucket_location(const struct bucket *b);
+
+struct bucket_health {
+    enum bucket_outcome outcome; /* OK, UNAVAILABLE, REJECTED or FENCED */
+    const char *message;         /* valid until the next event-loop iteration; "" if OK */
+    uint64_t failing_ms;         /* since the first of the consecutive failures */
+    bool is_known;               /* false until a first attempt has ended */
+};
+struct bucket_health bucket_health(const struct bucket *b);
+
+enum bucket_ownership { BUCKET_OWNER_UNKNOWN, BUCKET_OWNER_SELF, BUCKET_OWNER_OTHER };
+
+struct bucket_owner {
+    enum bucket_ownership ownership;
+    uint64_t number;
+    struct uuid cluster_id;
+};
+/* As of the latest check, which runs every minute and before deletions. */
+struct bucket_owner bucket_owner(const struct bucket *b);
+
+/* Takes the prefix over from its present owner, whose nodes stop writing within two minutes and stop
+ * deleting within BUCKET_DELETE_FENCE_MS. It succeeds without a write if this cluster is the owner.
+ * The outcome is FENCED if a third cluster was faster. One claim runs at a time, and is not retried. */
+enum { BUCKET_DELETE_FENCE_MS = 2000 };
+void bucket_claim(struct bucket *b,
+                  void (*on_done)(void *arg, enum bucket_outcome outcome, const char *message),
+                  void *arg);
+/* No callback comes. The claim may still take effect. */
+void bucket_claim_cancel(struct bucket *b);
+
+#endif

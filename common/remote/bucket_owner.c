@@ -1,0 +1,245 @@
+/* Finds out which cluster owns the prefix:
+ *
+ * 1. List `owner/` for the highest number. A node of the owner skips this, because it knows the
+ *    number, and a GET costs a tenth of a listing.
+ * 2. Read the objects from that number on until one is missing. The last one names the owner.
+ * 3. If there is no owner, or a claim runs and the owner is another cluster, create the next object
+ *    with If-None-Match and return to step 2. Whoever created it, reading it tells the result.
+ *
+ * A failed request ends the check and leaves the known owner unchanged. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/remote/bucket_private.h"
+
+#define OWNER_PREFIX "owner/"
+
+enum {
+    CHECK_EVERY_MS = 60000,
+    CHECK_AFTER_FAILURE_MS = 10000,
+    CHECK_BEFORE_JOIN_MS = 1000,
+    PUT_PERMIT_MS = 2 * CHECK_EVERY_MS,
+    FENCED_VERDICT_MS = 5000, /* after a restore, the new owner's other nodes wait so long */
+    OWNER_BYTES_MAX = 256,
+};
+
+static void read_owner(struct bucket *b, uint64_t number);
+
+static struct bucket *bucket_of(struct bucket_request *request)
+{
+    return CONTAINER_OF(request, struct bucket, owner.request);
+}
+
+static void on_timer(struct env_timer *t)
+{
+    owner_check_start(CONTAINER_OF(t, struct bucket, owner.timer));
+}
+
+static void finish(struct bucket *b, enum bucket_outcome outcome, const char *message)
+{
+    struct owner_check *c = &b->owner;
+    uint64_t delay_ms = outcome == BUCKET_OK                ? CHECK_EVERY_MS
+                        : uuid_is_zero(*b->opts.cluster_id) ? CHECK_BEFORE_JOIN_MS
+                                                            : CHECK_AFTER_FAILURE_MS;
+    env_timer_start_coarse(b->opts.env, &c->timer, delay_ms, on_timer);
+    if (outcome == BUCKET_OK) c->checked_ms = env_now_ms(b->opts.env);
+    if (c->on_claimed != NULL) {
+        void (*on_claimed)(void *, enum bucket_outcome, const char *) = c->on_claimed;
+        bool is_lost = outcome == BUCKET_OK && c->known.ownership == BUCKET_OWNER_OTHER;
+        c->on_claimed = NULL;
+        on_claimed(c->on_claimed_arg, is_lost ? BUCKET_FENCED : outcome,
+                   is_lost ? c->fenced_message : message);
+    }
+    bucket_on_owner_checked(b, outcome, message);
+}
+
+static void owner_key(uint64_t number, char out[BUCKET_KEY_SIZE])
+{
+    snprintf(out, BUCKET_KEY_SIZE, OWNER_PREFIX "%" PRIu64, number);
+}
+
+static void on_created(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct bucket *b = bucket_of(request);
+    if (result->outcome == BUCKET_OK || result->outcome == BUCKET_EXISTS)
+        read_owner(b, b->owner.number);
+    else
+        finish(b, result->outcome, result->message);
+}
+
+/* The id stands twice, so that a corrupt read is not taken for another cluster. */
+static void create_owner(struct bucket *b, uint64_t number)
+{
+    char key[BUCKET_KEY_SIZE], id[UUID_TEXT_SIZE], text[OWNER_BYTES_MAX];
+    owner_key(number, key);
+    uuid_to_text(*b->opts.cluster_id, id);
+    snprintf(text, sizeof text, "%s\n%s\n", id, id);
+    struct buf *body = buf_copy(NULL, slice_of_text(text));
+    b->owner.number = number;
+    b->owner.has_put = true;
+    b->owner.request.cb = on_created;
+    bucket_put(b, &b->owner.request,
+               &(struct bucket_put){ .key = key,
+                                     .pieces = &(struct piece){ body, buf_slice(body) },
+                                     .pieces_n = 1,
+                                     .if_absent = true });
+    buf_unref(body);
+}
+
+static bool parse_owner(const struct buf *body, struct uuid *out)
+{
+    char id[UUID_TEXT_SIZE] = "";
+    if (body->size_bytes != 2 * sizeof id ||
+        memcmp(body->bytes, body->bytes + sizeof id, sizeof id) != 0)
+        return false;
+    memcpy(id, body->bytes, sizeof id - 1);
+    return uuid_from_text(id, out);
+}
+
+static void set_owner(struct bucket *b, struct uuid cluster_id)
+{
+    struct owner_check *c = &b->owner;
+    char id[UUID_TEXT_SIZE];
+    bool is_self = uuid_equal(cluster_id, *b->opts.cluster_id);
+    bool is_news = !uuid_equal(cluster_id, c->known.cluster_id);
+    c->known = (struct bucket_owner){ is_self ? BUCKET_OWNER_SELF : BUCKET_OWNER_OTHER, c->number,
+                                      cluster_id };
+    uuid_to_text(cluster_id, id);
+    snprintf(c->fenced_message, sizeof c->fenced_message,
+             "the bucket's prefix belongs to cluster %s, so this cluster does not write to it; "
+             "give each cluster its own remote.prefix, or take over from a lost cluster with "
+             "`flotilla cluster restore`",
+             id);
+    if (is_news && !is_self)
+        TRACE_WARN(b->opts.env->trace,
+                   "another cluster owns the bucket; writes to it stop bucket=%s owner=%s",
+                   b->location, id);
+}
+
+static void on_owner_read(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct bucket *b = bucket_of(request);
+    struct owner_check *c = &b->owner;
+    struct uuid cluster_id;
+    if (result->outcome == BUCKET_OK && parse_owner(result->body, &cluster_id)) {
+        set_owner(b, cluster_id);
+        read_owner(b, c->number + 1);
+    } else if (result->outcome == BUCKET_OK) {
+        finish(b, BUCKET_UNAVAILABLE, "the bucket's newest object in " OWNER_PREFIX " is corrupt");
+    } else if (result->outcome != BUCKET_NOT_FOUND) {
+        finish(b, result->outcome, result->message);
+    } else if (c->known.number == 0 || c->known.number + 1 != c->number) {
+        finish(b, BUCKET_UNAVAILABLE, "the store cannot find an object that it has just confirmed");
+    } else if (c->on_claimed != NULL && c->known.ownership == BUCKET_OWNER_OTHER && !c->has_put) {
+        create_owner(b, c->number);
+    } else {
+        finish(b, BUCKET_OK, "");
+    }
+}
+
+static void read_owner(struct bucket *b, uint64_t number)
+{
+    char key[BUCKET_KEY_SIZE];
+    owner_key(number, key);
+    b->owner.number = number;
+    b->owner.request.cb = on_owner_read;
+    bucket_get(b, &b->owner.request,
+               &(struct bucket_get){ .key = key, .size_bytes = OWNER_BYTES_MAX, .is_whole = true });
+}
+
+/* 0 if the key is not an owner object's. */
+static uint64_t number_of(const char *key)
+{
+    enum { DIGITS_MAX = 18 };
+    const char *digits = key + strlen(OWNER_PREFIX);
+    size_t n = strspn(digits, "0123456789");
+    return n <= DIGITS_MAX && digits[n] == '\0' && digits[0] != '0' ? strtoull(digits, NULL, 10)
+                                                                    : 0;
+}
+
+/* One page is enough, because step 2 goes on from any number. */
+static void on_listed(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct bucket *b = bucket_of(request);
+    uint64_t highest = 0;
+    for (size_t i = 0; i < result->objects_n; i++) {
+        uint64_t number = number_of(result->objects[i].key);
+        if (number > highest) highest = number;
+    }
+    if (result->outcome != BUCKET_OK)
+        finish(b, result->outcome, result->message);
+    else if (highest > 0)
+        read_owner(b, highest);
+    else
+        create_owner(b, 1);
+}
+
+static void on_not_joined(struct env_timer *t)
+{
+    finish(CONTAINER_OF(t, struct bucket, owner.timer), BUCKET_UNAVAILABLE,
+           "this node has not joined a cluster yet");
+}
+
+void owner_check_start(struct bucket *b)
+{
+    struct owner_check *c = &b->owner;
+    if (bucket_request_is_running(&c->request) || b->is_closing) return;
+    env_timer_stop(b->opts.env, &c->timer);
+    c->has_put = false;
+    if (uuid_is_zero(*b->opts.cluster_id)) {
+        env_timer_start(b->opts.env, &c->timer, 0, on_not_joined);
+    } else if (c->known.ownership == BUCKET_OWNER_SELF) {
+        read_owner(b, c->known.number + 1);
+    } else {
+        c->request.cb = on_listed;
+        bucket_list(b, &c->request, &(struct bucket_list){ .prefix = OWNER_PREFIX });
+    }
+}
+
+enum write_permit owner_check_permit(const struct bucket *b, enum bucket_verb verb)
+{
+    const struct owner_check *c = &b->owner;
+    uint64_t age_ms = env_now_ms(b->opts.env) - c->checked_ms;
+    switch (c->known.ownership) {
+    case BUCKET_OWNER_UNKNOWN: break;
+    case BUCKET_OWNER_OTHER: return age_ms < FENCED_VERDICT_MS ? WRITE_FENCED : WRITE_NEEDS_CHECK;
+    case BUCKET_OWNER_SELF:
+        if (c->checked_ms > 0 &&
+            age_ms < (verb == BUCKET_DELETE ? BUCKET_DELETE_FENCE_MS : PUT_PERMIT_MS))
+            return WRITE_ALLOWED;
+    }
+    return WRITE_NEEDS_CHECK;
+}
+
+void owner_check_open(struct bucket *b)
+{
+    env_timer_start(b->opts.env, &b->owner.timer, 0, on_timer);
+}
+
+void owner_check_close(struct bucket *b)
+{
+    env_timer_stop(b->opts.env, &b->owner.timer);
+    bucket_cancel(&b->owner.request);
+}
+
+struct bucket_owner bucket_owner(const struct bucket *b)
+{
+    return b->owner.known;
+}
+
+void bucket_claim(struct bucket *b,
+                  void (*on_done)(void *arg, enum bucket_outcome outcome, const char *message),
+                  void *arg)
+{
+    ASSERT(b->owner.on_claimed == NULL);
+    b->owner.on_claimed = on_done;
+    b->owner.on_claimed_arg = arg;
+    owner_check_start(b);
+}
+
+void bucket_claim_cancel(struct bucket *b)
+{
+    b->owner.on_claimed = NULL;
+}

@@ -1,0 +1,75 @@
+#include <stdio.h>
+#include <string.h>
+
+#include "tests/unit/common/config/load.h"
+
+#define REMOTE(options) "remote: {credentials_file: keys, " options "}\n"
+#define AT(endpoint) REMOTE("bucket: b, endpoint: '" endpoint "'")
+
+static void spellings_of_one_bucket_have_one_location(void **state)
+{
+    static const char *const texts[] = {
+        REMOTE("endpoint: 'https://s3.test', bucket: b, prefix: x/y"),
+        REMOTE("endpoint: 'HTTPS://S3.test:443/', bucket: b, prefix: /x/y/, path_style: false"),
+    };
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        char location[CONFIG_REMOTE_LOCATION_SIZE];
+        struct config *c = loaded((enum config_program)i, texts[i], NO_ENVIRONMENT, NO_SETS);
+        config_remote_location(config_remote(c), location);
+        assert_string_equal(location, "https://s3.test/b/x/y");
+        config_free(c);
+    }
+}
+
+static void path_style_is_the_default_except_for_amazon(void **state)
+{
+    static const struct {
+        const char *text;
+        bool path_style;
+    } cases[] = {
+        { AT("http://[::1]:8333"), true },
+        { AT("http://localhost"), true },
+        { AT("https://s3.eu-west-1.amazonaws.com"), false },
+        { REMOTE("bucket: a.b, endpoint: 'https://s3.eu-west-1.amazonaws.com'"), true },
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct config *c = loaded(CONFIG_BROKER, cases[i].text, NO_ENVIRONMENT, NO_SETS);
+        assert_int_equal(config_remote(c)->path_style, cases[i].path_style);
+        config_free(c);
+    }
+}
+
+static void assert_error(const char *text, const char *const *sets, const char *expected)
+{
+    struct config *c;
+    struct err err;
+    assert_int_equal(load(CONFIG_BROKER, text, NO_ENVIRONMENT, sets, &c, &err), STATUS_INVALID);
+    if (strstr(err.text, expected) == NULL) fail_msg("'%s' is not in: %s", expected, err.text);
+    assert_null(strstr(err.text, "hunter2"));
+}
+
+static void mistakes_are_named(void **state)
+{
+    assert_error(AT("s3.test"), NO_SETS, "starts with https://");
+    assert_error(AT("https://s3.test/b"), NO_SETS, "belongs in remote.bucket");
+    assert_error(AT("https://key:hunter2@s3.test"), NO_SETS, "remote.credentials_file");
+    assert_error(AT("https://"), NO_SETS, "only a host");
+    assert_error(AT("http://s3.test"), NO_SETS, "remote.insecure: true");
+    assert_error(REMOTE("endpoint: 'https://s3.test', bucket: 's3://b'"), NO_SETS, "without s3://");
+    assert_error(REMOTE("endpoint: 'https://s3.test', bucket: b, prefix: a/../b"), NO_SETS,
+                 "single slashes");
+    assert_error(REMOTE("endpoint: 'https://s3.test'"), NO_SETS, "without remote.bucket");
+    assert_error("remote: {bucket: b}\n", NO_SETS, "needs remote.endpoint");
+    assert_error(AT("https://s3.test"), (const char *const[]){ "remote.bucket=other", NULL },
+                 "only in the configuration file");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(spellings_of_one_bucket_have_one_location),
+        cmocka_unit_test(path_style_is_the_default_except_for_amazon),
+        cmocka_unit_test(mistakes_are_named),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
