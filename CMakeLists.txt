@@ -102,7 +102,8 @@ pkg_check_modules(RE2 REQUIRED IMPORTED_TARGET re2)
 pkg_check_modules(CRYPTO REQUIRED IMPORTED_TARGET libcrypto>=3.0)
 pkg_check_modules(SSL REQUIRED IMPORTED_TARGET libssl>=3.0)
 pkg_check_modules(CJOSE REQUIRED IMPORTED_TARGET cjose)
-pkg_check_modules(CURL REQUIRED libcurl>=7.85) # only its headers: common/oauth loads it when needed
+pkg_check_modules(CURL REQUIRED libcurl>=7.85) # only its headers: common/curl loads it when needed
+pkg_check_modules(EXPAT REQUIRED IMPORTED_TARGET expat)
 
 # RE2 has only a C++ interface. Its wrapper is built like the library itself, without our C warnings
 # and sanitizers, and programs are still linked by the C compiler.
@@ -194,10 +195,12 @@ flotilla_library(tls      DIR common/tls                               LIBS net 
 flotilla_library(net_http DIR common/net     ONLY ^http                LIBS net tls PkgConfig::MICROHTTPD)
 flotilla_library(rpc      DIR common/rpc                               LIBS identity net security)
 flotilla_library(kafka_client DIR common/kafka_client                  LIBS rpc)
-flotilla_library(oauth    DIR common/oauth                             LIBS security tls PkgConfig::CJOSE PkgConfig::JANSSON ${CMAKE_DL_LIBS})
+flotilla_library(curl_loader DIR common/curl                           LIBS base ${CMAKE_DL_LIBS})
+flotilla_library(oauth    DIR common/oauth                             LIBS security tls curl_loader PkgConfig::CJOSE PkgConfig::JANSSON)
 flotilla_library(remote   DIR common/remote                            LIBS env proto config)
+flotilla_library(s3       DIR common/s3                                LIBS remote tls curl_loader PkgConfig::EXPAT)
 flotilla_library(node     DIR common/node                              LIBS raft rpc config oauth remote)
-flotilla_library(program  DIR common/program                           LIBS config env_uv net_http oauth tls)
+flotilla_library(program  DIR common/program                           LIBS config env_uv net_http oauth s3 tls)
 
 flotilla_library(broker_metadata       DIR broker/metadata       LIBS rpc storage config)
 flotilla_library(broker_partition      DIR broker/partition      LIBS raft config)

@@ -8,6 +8,7 @@
 #include "common/net/http_credentials.h"
 #include "common/oauth/oauth.h"
 #include "common/program/reloader.h"
+#include "common/s3/s3_store.h"
 #include "common/tls/tls.h"
 
 static void print_warning(void *program, const char *text)
@@ -53,6 +54,8 @@ bool check_files(enum config_program program, const struct config *config)
     if (s == STATUS_OK && config_address_is_set(http)) s = check_http(env, security, &err);
     if (s == STATUS_OK && security->oauth.jwks[0] != '\0')
         s = oauth_check(env, security->oauth.jwks, security->oauth.jwks_ca, &err);
+    if (s == STATUS_OK && config_remote_is_set(config_remote(config)))
+        s = s3_store_check(env, config_remote(config), &err);
     env_uv_free(uv);
     if (s != STATUS_OK) fprintf(stderr, "%s: %s\n", config_program_name(program), err.text);
     return s == STATUS_OK;

@@ -15,6 +15,7 @@
 #include "common/program/notify.h"
 #include "common/program/process_metrics.h"
 #include "common/program/reloader.h"
+#include "common/s3/s3_store.h"
 
 enum { EXIT_AT_ONCE = 130, DESCRIPTORS_WANTED = 65536, MEMORY_LOOK_MS = 10000 };
 enum { STANDS_STILL_MS_MAX = 30000 }; /* as a sync that does not end */
@@ -157,6 +158,8 @@ static int run(struct running *r, const struct config *config)
                    "environment variables override the configuration file variables=\"%s\"",
                    config_variables(config));
     enum status s = reloader_open(&r->command_line, &r->reloader, &err);
+    if (s == STATUS_OK && config_remote_is_set(config_remote(config)))
+        s = s3_store_open(r->env, config_remote(config), &r->env->object_store, &err);
     if (s == STATUS_OK) s = r->program->open(r->env, config, &r->self, &err);
     if (s == STATUS_OK) reloader_add_metrics(r->reloader, r->program->metrics(r->self));
     if (s == STATUS_OK) s = http_begin(r, config, &err);
@@ -179,6 +182,7 @@ static int run(struct running *r, const struct config *config)
     if (r->http != NULL) http_close(r->http);
     close_reloader(r);
     r->program->free(r->self);
+    s3_store_free(r->env->object_store);
     return 0;
 }
 

@@ -1,0 +1,29 @@
+/* Turns an attempt into a signed HTTP request. Pure. */
+#ifndef FLOTILLA_S3_S3_REQUEST_H
+#define FLOTILLA_S3_S3_REQUEST_H
+
+#include "common/config/remote.h"
+#include "common/remote/object_store.h"
+#include "common/s3/credentials.h"
+
+enum { S3_HEADERS_MAX = 8 };
+
+struct s3_request_input {
+    const struct config_remote *config;
+    const struct s3_credentials *credentials;
+    const struct object_attempt *attempt;
+    const char *continuation_token; /* LIST: of the previous response, or NULL */
+    int64_t wall_ms;
+};
+
+struct s3_request {
+    const char *method;
+    const char *url;
+    char *headers[S3_HEADERS_MAX]; /* "name: value" */
+    size_t headers_n;
+};
+
+/* Hashes the whole body of a PUT. The texts are allocated from the arena, which must have no limit. */
+struct s3_request s3_request_build(struct arena *arena, const struct s3_request_input *in);
+
+#endif

@@ -1,0 +1,118 @@
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "common/s3/s3_response.h"
+#include "common/s3/s3_xml.h"
+
+#define ERROR(code) "<Error><Code>" code "</Code><Message>Why.</Message></Error>"
+#define LISTING(contents) "<ListBucketResult>" contents "</ListBucketResult>"
+#define COMPLETE "<IsTruncated>false</IsTruncated>"
+
+static char failure[S3_FAILURE_SIZE];
+
+static void errors_are_classified_by_status_and_code(void **state)
+{
+    static const struct {
+        enum bucket_verb verb;
+        int status;
+        const char *body;
+        enum bucket_outcome outcome;
+    } cases[] = {
+        { BUCKET_GET, 404, ERROR("NoSuchKey"), BUCKET_NOT_FOUND },
+        { BUCKET_GET, 404, ERROR("NoSuchBucket"), BUCKET_REJECTED },
+        { BUCKET_GET, 404, "<html>no route</html>", BUCKET_REJECTED },
+        { BUCKET_DELETE, 404, ERROR("NoSuchKey"), BUCKET_OK },
+        { BUCKET_DELETE, 404, "", BUCKET_REJECTED },
+        { BUCKET_PUT, 412, ERROR("PreconditionFailed"), BUCKET_EXISTS },
+        { BUCKET_PUT, 409, ERROR("ConditionalRequestConflict"), BUCKET_UNAVAILABLE },
+        { BUCKET_PUT, 400, ERROR("BadDigest"), BUCKET_UNAVAILABLE },
+        { BUCKET_PUT, 400, ERROR("ExpiredToken"), BUCKET_REJECTED },
+        { BUCKET_PUT, 500, "", BUCKET_UNAVAILABLE },
+        { BUCKET_PUT, 503, ERROR("SlowDown"), BUCKET_UNAVAILABLE },
+        { BUCKET_PUT, 200, "<html>welcome</html>", BUCKET_UNAVAILABLE },
+        { BUCKET_LIST, 301, ERROR("PermanentRedirect"), BUCKET_REJECTED },
+        { BUCKET_LIST, 403, ERROR("RequestTimeTooSkewed"), BUCKET_REJECTED },
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        struct object_attempt a = { .verb = cases[i].verb,
+                                    .if_absent = cases[i].verb == BUCKET_PUT };
+        struct s3_response r = { .status = cases[i].status, .body = slice_of_text(cases[i].body) };
+        if (s3_response_outcome(&a, &r, failure) != cases[i].outcome)
+            fail_msg("%zu: %s", i, failure);
+    }
+    assert_string_equal(failure, "HTTP 403 RequestTimeTooSkewed: Why.");
+}
+
+static enum bucket_outcome ranged(long status, const char *range, const char *body)
+{
+    struct object_attempt a = { .verb = BUCKET_GET, .position = 2, .size_bytes = 3 };
+    struct s3_response r = { .status = status,
+                             .content_range = range,
+                             .body = slice_of_text(body) };
+    return s3_response_outcome(&a, &r, failure);
+}
+
+static void ranged_get_accepts_only_its_range(void **state)
+{
+    assert_int_equal(ranged(206, "bytes 2-4/9", "abc"), BUCKET_OK);
+    assert_int_equal(ranged(200, "bytes 2-4/9", "abc"), BUCKET_UNAVAILABLE);
+    assert_int_equal(ranged(206, "bytes 0-2/9", "abc"), BUCKET_UNAVAILABLE);
+    assert_int_equal(ranged(206, "bytes 2-4/9", "ab"), BUCKET_UNAVAILABLE);
+    assert_int_equal(ranged(206, NULL, "abc"), BUCKET_UNAVAILABLE);
+}
+
+static void listing_yields_keys_sizes_and_the_token(void **state)
+{
+    struct arena arena;
+    struct s3_listing l;
+    arena_init(&arena, MIB(1));
+    assert_true(s3_xml_parse_listing(
+        slice_of_text(
+            LISTING("<IsTruncated>true</IsTruncated>"
+                    "<NextContinuationToken>t</NextContinuationToken>"
+                    "<Contents><Size>7</Size><Key>a&amp;b</Key><Owner><Key>x</Key></Owner>"
+                    "</Contents>\n<Contents><Key>c</Key><Size>0</Size></Contents>")),
+        &arena, &l));
+    assert_int_equal(l.objects_n, 2);
+    assert_string_equal(l.objects[0].key, "a&b");
+    assert_int_equal(l.objects[0].size_bytes, 7);
+    assert_true(l.is_truncated);
+    assert_string_equal(l.continuation_token, "t");
+    arena_close(&arena);
+}
+
+static void incomplete_listing_is_not_taken_for_an_empty_one(void **state)
+{
+    static const char *const texts[] = {
+        "",
+        "<html></html>",
+        LISTING(""),
+        "<ListBucketResult>" COMPLETE,
+        LISTING(COMPLETE "<Contents><Key>a</Key></Contents>"),
+        LISTING(COMPLETE "<Contents><Size>1</Size></Contents>"),
+        LISTING(COMPLETE "<Contents><Key>a</Key><Size>-1</Size></Contents>"),
+        "<!DOCTYPE x [<!ENTITY y 'z'>]>" LISTING(COMPLETE),
+    };
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        struct arena arena;
+        struct s3_listing l;
+        arena_init(&arena, MIB(1));
+        if (s3_xml_parse_listing(slice_of_text(texts[i]), &arena, &l)) fail_msg("%s", texts[i]);
+        arena_close(&arena);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(errors_are_classified_by_status_and_code),
+        cmocka_unit_test(ranged_get_accepts_only_its_range),
+        cmocka_unit_test(listing_yields_keys_sizes_and_the_token),
+        cmocka_unit_test(incomplete_listing_is_not_taken_for_an_empty_one),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
