@@ -25,6 +25,7 @@
 #include "broker/share/share_service.h"
 #include "broker/share/share_session.h"
 #include "broker/staging/staging.h"
+#include "broker/tiering/tiering_service.h"
 #include "broker/transactions/transaction_coordinator.h"
 #include "common/base/assert.h"
 #include "common/config/internal_topic.h"
@@ -54,6 +55,7 @@ static void on_leadership(void *owner, struct partition *p)
     if (b->coordinator != NULL) coordinator_on_change(b->coordinator, p);
     if (b->transactions != NULL) transaction_coordinator_on_change(b->transactions, p);
     if (b->mirrors != NULL) mirror_service_on_leadership(b->mirrors, p);
+    if (b->tiering != NULL) tiering_service_on_leadership(b->tiering, p);
     if (b->agent != NULL) agent_on_leadership(b->agent, p);
 }
 
@@ -68,6 +70,7 @@ static void on_state(void *owner, struct partition *p)
 static void on_metadata(void *owner)
 {
     mirror_service_on_metadata(((struct broker *)owner)->mirrors);
+    tiering_service_on_metadata(((struct broker *)owner)->tiering);
 }
 
 static void on_peer_up(void *owner, struct process_id p)
@@ -344,6 +347,19 @@ static void open_mirrors(struct broker *b)
     });
 }
 
+static void open_tiering(struct broker *b)
+{
+    b->tiering = tiering_service_new(&(struct tiering_service_opts){
+        .env = b->env,
+        .account = &b->node.account,
+        .metrics = b->node.metrics,
+        .catalog = b->catalog,
+        .cluster = b->cluster,
+        .bucket = b->node.bucket,
+        .config = &b->config->remote,
+    });
+}
+
 static enum status open_listeners(struct broker *b, struct err *err)
 {
     enum status s = STATUS_OK;
@@ -398,6 +414,7 @@ enum status broker_open(struct env *env, const struct config_broker *config, str
     open_staging(b);
     open_shares(b);
     open_mirrors(b);
+    open_tiering(b);
     broker_admission_configure(b);
     broker_metrics_open(b);
     agent_start(b->agent);
@@ -462,6 +479,8 @@ static void on_replicas_closed(void *owner)
     share_service_close(b->shares, on_part_closed, b);
     b->closing++;
     mirror_service_close(b->mirrors, on_part_closed, b);
+    b->closing++;
+    tiering_service_close(b->tiering, on_part_closed, b);
 }
 
 static void on_part_closed(void *arg)
@@ -499,6 +518,7 @@ void broker_free(struct broker *b)
     leader_channel_free(b->leader_channel);
     share_service_free(b->shares);
     mirror_service_free(b->mirrors);
+    tiering_service_free(b->tiering);
     cluster_free(b->cluster);
     client_free(b->client);
     client_free(b->poll_client);

@@ -71,7 +71,7 @@ struct buf *internal_batch_level(struct account *account, int32_t level, int64_t
 
 bool internal_type_is_known(uint16_t type)
 {
-    return type >= INTERNAL_CONFIGURATION && type <= INTERNAL_MIRROR;
+    return type >= INTERNAL_CONFIGURATION && type <= INTERNAL_TIERING;
 }
 
 enum status internal_batch_parse(struct slice bytes, struct internal_batch *out)
@@ -133,6 +133,7 @@ const char *internal_type_text(enum internal_type type)
     case INTERNAL_FORWARD: return "forward";
     case INTERNAL_TIMERS: return "timers";
     case INTERNAL_MIRROR: return "mirror";
+    case INTERNAL_TIERING: return "tiering";
     }
     return "unknown";
 }

@@ -20,6 +20,7 @@ enum internal_type {
     INTERNAL_FORWARD = 10,      /* struct forward_entry */
     INTERNAL_TIMERS = 11,       /* struct staging_entry */
     INTERNAL_MIRROR = 12,       /* struct mirror_entry */
+    INTERNAL_TIERING = 13,      /* struct tiering_entry */
 };
 
 bool internal_type_is_known(uint16_t type);

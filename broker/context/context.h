@@ -18,6 +18,7 @@ struct staging;
 struct leader_channel;
 struct mirror_service;
 struct share_service;
+struct tiering_service;
 struct transaction_coordinator;
 struct topic_traffic;
 
@@ -46,6 +47,7 @@ struct broker {
     struct fetch_sessions *fetch_sessions;
     struct share_service *shares; /* the partition side of share groups */
     struct mirror_service *mirrors;
+    struct tiering_service *tiering;
     struct topic_traffic *traffic;
     struct txn_verifier *txn_verifier; /* reaches the transaction coordinators, for Produce */
     struct allow *allow;               /* the configured list */

@@ -1,5 +1,6 @@
 #include "broker/forwarding/forward_originals.h"
 
+#include "broker/partition/partition_remote.h"
 #include "common/base/assert.h"
 
 /* A job opens no further whole batch after so many bytes, so that its first records need not wait. */
@@ -55,13 +56,27 @@ static void use_map(struct forward_originals *o, uint32_t from_item, struct batc
         if (batch_map_covers(take_map, o->offsets[i])) o->map_of[i] = take_map;
 }
 
+static enum status find_downloaded(const struct partition_read *read, uint64_t offset,
+                                   struct slice *out)
+{
+    for (size_t i = 0; offset >= read->offset && i < read->entries.n; i++) {
+        const struct entry *e = &read->entries.entries[i];
+        if (offset >= entry_offset_end(e)) continue;
+        *out = e->piece.slice;
+        return STATUS_OK;
+    }
+    return STATUS_NOT_READY;
+}
+
 static enum status open_batch(struct forward_originals *o, uint32_t item)
 {
     struct record_walk *w = &o->walk;
     struct slice bytes;
-    uint32_t position;
+    uint32_t position = 0;
+    bool is_remote = o->offsets[item] < o->local_start_offset;
     if (o->batch_bytes >= BATCH_BYTES_ENOUGH) return STATUS_BUSY;
-    enum status s = rlog_scatter_read_batch(&o->scatter, item, &bytes, &position);
+    enum status s = is_remote ? find_downloaded(o->downloaded, o->offsets[item], &bytes)
+                              : rlog_scatter_read_batch(&o->scatter, item, &bytes, &position);
     if (s != STATUS_OK) return s;
     s = record_batch_view(bytes, &w->header);
     ASSERT(s == STATUS_OK); /* the log has checked it */
@@ -71,7 +86,7 @@ static enum status open_batch(struct forward_originals *o, uint32_t item)
     o->batch_bytes += s == STATUS_OK ? w->records.bytes.n : bytes.n;
     w->first_offset = (uint64_t)w->header.base_offset;
     w->end_offset = w->first_offset + (uint64_t)w->header.last_offset_delta + 1;
-    struct batch_map *map = batch_map_new(&w->header, position);
+    struct batch_map *map = is_remote ? NULL : batch_map_new(&w->header, position);
     if (map == NULL) return STATUS_OK;
     use_map(o, item, map);
     return open_block(o, item) ? STATUS_OK : STATUS_IO;
@@ -112,15 +127,18 @@ bool forward_originals_start(struct forward_originals *o, struct partition *p,
     partition_facts(p, &facts);
     *o = (struct forward_originals){
         .scatter = o->scatter,
+        .downloaded = o->downloaded,
         .offsets = calloc(n, sizeof *o->offsets),
         .log_start_offset = facts.log_start_offset,
+        .local_start_offset = partition_local_start_offset(p),
         .n = n,
         .map_of = (const struct batch_map **)calloc(n, sizeof(void *)),
     };
     ASSERT(o->offsets != NULL && o->map_of != NULL);
     for (uint32_t i = 0; i < n; i++) {
         o->offsets[i] = items[i].offset;
-        o->map_of[i] = borrow_map(o, maps, items[i].offset);
+        if (items[i].offset >= o->local_start_offset)
+            o->map_of[i] = borrow_map(o, maps, items[i].offset);
     }
     rlog_scatter_start(log, &o->scatter, o->offsets, n);
     return true;

@@ -22,8 +22,10 @@ struct record_walk {
 
 struct forward_originals {
     struct rlog_scatter scatter; /* the caller sets `work` and `cb` */
+    /* Also from the caller: records below the local start offset. It may have no entries. */
+    const struct partition_read *downloaded;
     /* private */
-    uint64_t *offsets, log_start_offset;
+    uint64_t *offsets, log_start_offset, local_start_offset;
     uint32_t n;
     const struct batch_map **map_of; /* by item */
     ARRAY_OF(struct batch_map *) borrowed, built;
@@ -35,8 +37,8 @@ struct forward_originals {
 bool forward_originals_start(struct forward_originals *o, struct partition *p,
                              struct batch_maps *maps, const struct forward_item *items, uint32_t n);
 /* Only for `work`, with ascending items. The record is valid until the next call. NOT_FOUND: it has
- * left the log, or is too large. BUSY, never for the first item: this job has done enough. Any other
- * failure says nothing about the record. */
+ * left the log, or is too large. BUSY, never for the first item: this job has done enough. NOT_READY:
+ * it is in the bucket, and not in `downloaded`. Any other failure says nothing about the record. */
 enum status forward_originals_find(struct forward_originals *o, uint32_t item, struct record *out);
 /* Adds the maps that the job has built to `maps`, unless that is NULL. */
 void forward_originals_close(struct forward_originals *o, struct batch_maps *maps);

@@ -4,6 +4,8 @@
  *    1 MiB from them (forward_part.h).
  * 2. Call the target's leader, whose reply says which item it needs next.
  *
+ * If the next original is only in the bucket, it is downloaded, and step 1 is repeated.
+ *
  * After any failure it pauses and starts again at step 1. The target discards what it already has. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -33,6 +35,7 @@ struct forward_sender {
     uint64_t progress_ms;
     enum forward_wait failure; /* the latest since then */
     struct forward_originals originals;
+    struct partition_read download;
     struct forward_part part;
     enum status build_result;
     struct leader_call call;
@@ -49,6 +52,7 @@ static struct env *env_of(const struct forward_sender *s)
 
 static void sender_free(struct forward_sender *s)
 {
+    partition_read_close(&s->download);
     open_intent_unref(s->open);
     partition_release(s->partition);
     forwarder_sender_ended(s->forwarder);
@@ -156,6 +160,28 @@ static void build_work(struct rlog_scatter *op)
     s->build_result = forward_part_build(&s->part);
 }
 
+static void on_downloaded(struct partition_read *read, enum status result)
+{
+    struct forward_sender *s = CONTAINER_OF(read, struct forward_sender, download);
+    if (s->on_sent == NULL)
+        sender_free(s);
+    else if (result != STATUS_OK || read->entries.n == 0)
+        pause_after(s, FORWARD_WAIT_SOURCE_UNREADABLE);
+    else
+        build(s);
+}
+
+static void download(struct forward_sender *s)
+{
+    enum status result;
+    partition_read_close(&s->download);
+    s->download = (struct partition_read){ .offset = s->open->intent.items[s->next].offset,
+                                           .bytes_max = MIB(1),
+                                           .cb = on_downloaded };
+    if (partition_read_start(s->partition, &s->download, &result))
+        on_downloaded(&s->download, result);
+}
+
 static void on_built(struct rlog_scatter *op)
 {
     struct forward_sender *s = CONTAINER_OF(op, struct forward_sender, originals.scatter);
@@ -163,6 +189,8 @@ static void on_built(struct rlog_scatter *op)
     if (s->on_sent == NULL) {
         buf_unref(s->part.batch);
         sender_free(s);
+    } else if (s->build_result == STATUS_NOT_READY) {
+        download(s);
     } else if (s->build_result != STATUS_OK) {
         pause_after(s, FORWARD_WAIT_SOURCE_UNREADABLE);
     } else if (s->part.batch == NULL) {
@@ -191,6 +219,7 @@ static void build(struct forward_sender *s)
     snprintf(s->part.topic, sizeof s->part.topic, "%s", spec->topic);
     s->state = SENDER_BUILDING;
     s->originals.scatter = (struct rlog_scatter){ .work = build_work, .cb = on_built };
+    s->originals.downloaded = &s->download;
     const struct forward_intent *intent = &s->open->intent;
     if (!forward_originals_start(&s->originals, s->partition, s->maps, intent->items + s->next,
                                  intent->n - s->next))

@@ -364,7 +364,10 @@ static void part_take(struct fetch_part *part, enum status result)
     if (result != STATUS_OK) {
         struct target t;
         target_find(f->broker, part->topic_name, part->topic_id, part->q->index, -1, &t);
+        bool had_news = f->has_news;
         part_fail(part, kafka_error_of(result, false), &t);
+        /* A failure of the bucket lasts, and consumers would repeat the Fetch without a pause. */
+        if (part->read.is_remote) f->has_news = had_news;
         return;
     }
     const struct rlog_read *e = &part->read.entries;
@@ -500,6 +503,7 @@ static bool part_read(struct fetch_part *part)
                                           .bytes_max = room,
                                           .memory_only = memory_only,
                                           .is_read_committed = f->q.isolation_level != 0,
+                                          .skips_download = true,
                                           .cb = on_read };
     part->has_read = true;
     enum status result;

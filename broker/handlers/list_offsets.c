@@ -9,14 +9,15 @@
 #include "broker/handlers/handlers.h"
 #include "broker/handlers/target.h"
 #include "broker/partition/partition_find.h"
+#include "broker/tiering/tiering_status.h"
 
 enum special_timestamp {
     LATEST = -1,
     EARLIEST = -2,
     MAX_TIMESTAMP = -3,           /* from version 7 */
     EARLIEST_LOCAL = -4,          /* 8 */
-    LATEST_TIERED = -5,           /* 9: nothing is tiered */
-    EARLIEST_PENDING_UPLOAD = -6, /* 11: likewise */
+    LATEST_TIERED = -5,           /* 9 */
+    EARLIEST_PENDING_UPLOAD = -6, /* 11 */
 };
 
 enum { SEARCHES_MAX = 4 };
@@ -39,6 +40,7 @@ struct list_offsets {
     struct list_offsets_response a;
     struct list_part *parts;
     uint32_t parts_n, waiting, searching;
+    uint64_t deadline_ms; /* for searches in the bucket */
     struct list searches; /* those whose turn has not come */
 };
 
@@ -92,7 +94,9 @@ static void search_some(struct list_offsets *l)
 
 static void part_want_search(struct list_part *part, int64_t timestamp_ms)
 {
-    part->find = (struct partition_find){ .timestamp_ms = timestamp_ms, .cb = on_found };
+    part->find = (struct partition_find){ .timestamp_ms = timestamp_ms,
+                                          .deadline_ms = part->list->deadline_ms,
+                                          .cb = on_found };
     part->list->waiting++;
     list_push_back(&part->list->searches, &part->node);
     search_some(part->list);
@@ -132,19 +136,33 @@ static uint64_t readable_end(const struct list_part *part)
     return part->list->q.isolation_level != 0 ? f.last_stable_offset : f.high_watermark;
 }
 
+static void part_position(struct list_part *part, uint64_t offset)
+{
+    part_offset(part, offset, -1, partition_epoch_at(part->partition, offset));
+}
+
+/* An offset that does not exist stays -1. */
+static void part_look_at_tiers(struct list_part *part)
+{
+    struct tiering_status s = tiering_status(part->partition);
+    if (part->timestamp == EARLIEST_LOCAL)
+        part_position(part, s.local_start_offset);
+    else if (part->timestamp == LATEST_TIERED && s.objects_n > 0)
+        part_position(part, s.uploaded_end_offset - 1);
+    else if (part->timestamp == EARLIEST_PENDING_UPLOAD && s.is_tiered)
+        part_position(part, s.uploaded_end_offset);
+}
+
 static void part_look(struct list_part *part)
 {
     struct partition_facts f;
     partition_facts(part->partition, &f);
     switch (part->timestamp) {
     case LATEST: part_offset(part, readable_end(part), -1, f.term); return;
-    case EARLIEST:
+    case EARLIEST: part_position(part, f.log_start_offset); return;
     case EARLIEST_LOCAL:
-        part_offset(part, f.log_start_offset, -1,
-                    partition_epoch_at(part->partition, f.log_start_offset));
-        return;
     case LATEST_TIERED:
-    case EARLIEST_PENDING_UPLOAD: return; /* the init's -1, -1 */
+    case EARLIEST_PENDING_UPLOAD: part_look_at_tiers(part); return;
     case MAX_TIMESTAMP: part_want_search(part, INT64_MAX); return;
     default: part_want_search(part, part->timestamp); return;
     }
@@ -228,6 +246,9 @@ void handle_list_offsets(struct request *take_r)
         return;
     }
     list_init(&l->searches);
+    bool is_hurried = l->q.timeout_ms > 0 && l->q.timeout_ms < PARTITION_FIND_WAIT_MS;
+    l->deadline_ms = env_now_ms(l->broker->env) +
+                     (uint64_t)(is_hurried ? l->q.timeout_ms : PARTITION_FIND_WAIT_MS);
     l->waiting = 1; /* ours: none is the last before all were asked */
     start_all(l);
     list_done(l);

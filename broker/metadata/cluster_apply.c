@@ -9,6 +9,7 @@
 
 #include "broker/metadata/cluster_impl.h"
 #include "common/base/assert.h"
+#include "common/config/staging_topic.h"
 #include "common/config/topic.h"
 
 struct draft {
@@ -63,6 +64,7 @@ static void topic_configure(const struct cluster *c, struct cluster_topic *t)
     t->config = c->defaults;
     for (size_t i = 0; i < t->configs_n; i++)
         set_if_known(&t->config, t->configs[i].name, t->configs[i].value);
+    if (t->is_internal || is_staging_topic(t->topic_id)) t->config.is_tiered = false;
 }
 
 /* For the whole cluster a default is set by the topic's name of it or by the broker's. */

@@ -310,6 +310,10 @@ static void on_apply(void *machine, const struct entry *e)
     case ENTRY_FORWARD:
     case ENTRY_MIRROR:
     case ENTRY_TIMERS: apply_internal(p, e, extensions_apply_entry); return;
+    case ENTRY_TIERING:
+        apply_internal(p, e, extensions_apply_entry);
+        aborted_index_forget_below(p->aborted, partition_local_start_offset(p));
+        return;
     case ENTRY_CLOSING:
         p->is_closing_committed = true;
         p->shard->on_state(p->shard->owner, p);
@@ -326,10 +330,10 @@ static void on_apply(void *machine, const struct entry *e)
 static void on_applied(void *machine, uint64_t index)
 {
     struct partition *p = machine;
-    if (p->log_start_offset > p->log_start_checkpointed) {
-        p->log_start_checkpointed = p->log_start_offset;
+    if (partition_local_start_offset(p) > p->log_start_checkpointed) {
+        p->log_start_checkpointed = partition_local_start_offset(p);
         partition_after_trim(p);
-        replica_checkpoint(p->replica, p->log_start_offset);
+        replica_checkpoint(p->replica, p->log_start_checkpointed);
     }
     producers_enforce_budget(p->shard);
     aborted_propose_if_due(p);

@@ -32,6 +32,7 @@ enum extension_kind {
     EXTENSION_FORWARD,
     EXTENSION_STAGING,
     EXTENSION_MIRROR,
+    EXTENSION_TIERING,
     EXTENSION_GROUPS,
     EXTENSION_TRANSACTIONS,
     EXTENSION_KINDS
@@ -220,26 +221,6 @@ bool partition_find_aborted(struct partition *p, struct aborted_lookup *lookup,
 /* An end offset for a lookup that bounds the number of its rows; UINT64_MAX if few are left. */
 uint64_t partition_aborted_window_end(const struct partition *p, uint64_t from_offset);
 
-struct partition_read {
-    uint64_t offset;
-    size_t bytes_max; /* at least one batch comes, however big */
-    bool memory_only; /* as in struct rlog_read */
-    /* Stop at the last stable offset, and list the aborted transactions among the entries. */
-    bool is_read_committed;
-    /* OK: pieces below the high watermark, in order, perhaps none; the offset lies in
-     * [log start, high watermark]. OUT_OF_RANGE, NOT_LEADER (nor a follower that keeps up), FAULTY. */
-    void (*cb)(struct partition_read *rd, enum status result);
-    struct rlog_read entries;      /* entries.entries[0 .. entries.n) until partition_read_close */
-    struct aborted_lookup aborted; /* likewise aborted.rows[0 .. aborted.n) */
-    uint64_t high_watermark, last_stable_offset, log_start_offset;
-    /* private */
-    struct partition *partition;
-    uint64_t offset_at_base; /* when the read began */
-};
-/* True: complete at return, no callback. */
-bool partition_read_start(struct partition *p, struct partition_read *rd, enum status *result);
-void partition_read_close(struct partition_read *rd);
-
 /* Called once when something a reader may wait for changed: high watermark, role, log start. */
 struct partition_watch {
     void (*cb)(struct partition_watch *w);
@@ -248,6 +229,39 @@ struct partition_watch {
 };
 void partition_watch(struct partition *p, struct partition_watch *w);
 void partition_unwatch(struct partition_watch *w);
+
+/* Private: a read or a search that waits for a download from the bucket. */
+struct remote_wait {
+    struct partition *partition;
+    void (*cb)(struct remote_wait *w);
+    struct partition_watch watch;
+    struct env_timer timer;
+};
+
+struct partition_read {
+    uint64_t offset;
+    size_t bytes_max; /* at least one batch comes, however big */
+    bool memory_only; /* as in struct rlog_read */
+    /* Stop at the last stable offset, and list the aborted transactions among the entries. */
+    bool is_read_committed;
+    /* Do not wait for a download from the bucket. The read then has no entries, and the partition's
+     * watches are called when the download ends. */
+    bool skips_download;
+    /* OK: pieces below the high watermark, in order, perhaps none; the offset lies in
+     * [log start, high watermark]. OUT_OF_RANGE, NOT_LEADER (nor a follower that keeps up), FAULTY.
+     * IO: the bucket has failed. */
+    void (*cb)(struct partition_read *rd, enum status result);
+    struct rlog_read entries;      /* entries.entries[0 .. entries.n) until partition_read_close */
+    struct aborted_lookup aborted; /* likewise aborted.rows[0 .. aborted.n) */
+    uint64_t high_watermark, last_stable_offset, log_start_offset;
+    bool is_remote; /* the offset is below the local start offset (partition_remote.h) */
+    /* private */
+    struct partition *partition;
+    uint64_t offset_at_base; /* when the read began */
+};
+/* True: complete at return, no callback. */
+bool partition_read_start(struct partition *p, struct partition_read *rd, enum status *result);
+void partition_read_close(struct partition_read *rd);
 
 /* ---- waiting until it serves ---- */
 

@@ -31,20 +31,21 @@ static bool has_records(const struct rlog_segment_facts *s)
 static void roll_if_emptied(const struct partition *p, struct rlog *log)
 {
     struct rlog_segment_facts active = rlog_active_segment(log);
-    if (has_records(&active) && active.offset_end <= p->log_start_offset) rlog_roll(log);
+    if (has_records(&active) && active.offset_end <= partition_local_start_offset(p))
+        rlog_roll(log);
 }
 
-/* Asks Raft to drop the finished segments that hold only deleted records. */
+/* Asks Raft to drop the finished segments that hold only deleted or remote records. */
 static void drop_deleted_segments(struct partition *p, const struct rlog *log)
 {
     size_t n;
-    uint64_t end_index = 0;
+    uint64_t end_index = 0, start_offset = partition_local_start_offset(p);
     struct rlog_segment_facts *segments = rlog_all_segments(log, &n);
-    for (size_t i = 0; i + 1 < n && segments[i].offset_end <= p->log_start_offset; i++)
+    for (size_t i = 0; i + 1 < n && segments[i].offset_end <= start_offset; i++)
         if (has_records(&segments[i])) end_index = segments[i].last_index + 1;
     free(segments);
     if (end_index == 0) return;
-    replica_checkpoint(p->replica, p->log_start_offset);
+    replica_checkpoint(p->replica, start_offset);
     replica_release_below(p->replica, end_index);
 }
 
@@ -107,6 +108,12 @@ static uint64_t wanted_log_start(const struct partition *p, const struct rlog *l
     if (!p->spec.config.is_deleted) return p->log_start_offset;
     size_t n;
     struct rlog_segment_facts *segments = rlog_all_segments(log, &n);
+    void *state;
+    const struct remote_log *remote = remote_log_of(p, &state);
+    /* The objects of a compacted topic are a backup, and are larger than its log. */
+    bool has_remote_records = partition_local_start_offset(p) > p->log_start_offset;
+    if (remote != NULL && (!p->spec.config.is_compacted || has_remote_records))
+        remote->add_objects(state, &segments, &n);
     uint64_t start =
         retention_log_start(segments, n, &p->spec.config, p->log_start_offset, limit, wall_ms);
     free(segments);
@@ -120,6 +127,9 @@ void partition_retain(struct partition *p, int64_t wall_ms)
     roll_if_emptied(p, log);
     drop_deleted_segments(p, log);
     if (!extensions_replace_retention(p)) schedule_purge(p, log, wall_ms);
+    void *state;
+    const struct remote_log *remote = remote_log_of(p, &state);
+    if (remote != NULL) remote->on_retention_check(state);
     if (!p->is_serving || p->is_retaining) return;
     uint64_t start = wanted_log_start(p, log, wall_ms);
     if (start <= p->log_start_offset) return;
@@ -161,7 +171,7 @@ void partition_roll_if_due(struct partition *p, int64_t wall_ms)
     bool is_expired = config->is_deleted && config->retention_ms >= 0 &&
                       active.timestamp_max_ms >= 0 &&
                       wall_ms - active.timestamp_max_ms > config->retention_ms;
-    if (is_old || is_expired) rlog_roll(log);
+    if (is_old || is_expired || retention_exceeds_local(&active, config, wall_ms)) rlog_roll(log);
 }
 
 /* ---- compaction ---- */
@@ -170,6 +180,20 @@ void partition_roll_if_due(struct partition *p, int64_t wall_ms)
 static uint64_t follower_wait_ms(const struct partition *p)
 {
     return p->cleaning.purge_offset != 0 ? 0 : (uint64_t)p->spec.config.max_compaction_lag_ms;
+}
+
+/* The bucket must get every tombstone before compaction may remove it. */
+static void hold_back_for_uploads(const struct partition *p, struct cleaning_log *log,
+                                  struct topic_config *config)
+{
+    void *state;
+    const struct remote_log *remote = remote_log_of(p, &state);
+    if (remote == NULL || !config->is_compacted) return;
+    uint64_t end_offset = remote->compaction_end_offset(state);
+    if (end_offset == 0)
+        config->is_compacted = false;
+    else if (end_offset < log->last_stable_offset)
+        log->last_stable_offset = end_offset;
 }
 
 struct cleaning partition_cleaning(const struct partition *p, int64_t wall_ms)
@@ -185,9 +209,11 @@ struct cleaning partition_cleaning(const struct partition *p, int64_t wall_ms)
                                    replica_compact_below(p->replica, follower_wait_ms(p)),
                                .last_stable_offset = partition_last_stable_offset(p),
                                .purge_offset = p->cleaning.purge_offset };
+    struct topic_config config = p->spec.config;
+    hold_back_for_uploads(p, &of, &config);
     struct rlog_segment_facts *segments = rlog_all_segments(log, &of.n);
     of.segments = segments;
-    struct cleaning plan = cleaning_plan(&of, &p->spec.config, wall_ms);
+    struct cleaning plan = cleaning_plan(&of, &config, wall_ms);
     free(segments);
     return plan;
 }

@@ -8,6 +8,7 @@ static_assert((int)ENTRY_SHARE == (int)INTERNAL_SHARE, "one numbering on disk");
 static_assert((int)ENTRY_FORWARD == (int)INTERNAL_FORWARD, "one numbering on disk");
 static_assert((int)ENTRY_TIMERS == (int)INTERNAL_TIMERS, "one numbering on disk");
 static_assert((int)ENTRY_MIRROR == (int)INTERNAL_MIRROR, "one numbering on disk");
+static_assert((int)ENTRY_TIERING == (int)INTERNAL_TIERING, "one numbering on disk");
 
 static const struct extension_type *type_of(const struct partition *p, size_t kind)
 {
@@ -75,7 +76,8 @@ void extensions_close(struct partition *p)
 {
     resign_all(p);
     for (size_t kind = 0; kind < EXTENSION_KINDS; kind++)
-        if (p->extensions[kind] != NULL && type_of(p, kind)->freeze == NULL) destroy(p, kind);
+        if (p->extensions[kind] != NULL && type_of(p, kind)->section != SECTION_TRAILER)
+            destroy(p, kind);
 }
 
 void extensions_free(struct partition *p)

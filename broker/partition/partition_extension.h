@@ -7,7 +7,7 @@
 #ifndef FLOTILLA_BROKER_PARTITION_PARTITION_EXTENSION_H
 #define FLOTILLA_BROKER_PARTITION_PARTITION_EXTENSION_H
 
-#include "broker/partition/partition.h"
+#include "broker/partition/partition_remote.h"
 #include "proto/internal_batch.h"
 
 /* Where a state is stored in the state file. The numbers are part of the format. */
@@ -17,6 +17,7 @@ enum section_tag {
     SECTION_FORWARD = 2,
     SECTION_STAGING = 3,
     SECTION_MIRROR = 4,
+    SECTION_TIERING = 5,
     SECTIONS_N,
     /* The untagged end of the file, which unlike the others needs no feature level 2. At most one
      * extension of a partition uses it. That one is always attached, and has `freeze`. */
@@ -43,8 +44,8 @@ struct extension_type {
     /* The section of the state file; NULL if the state is empty. It runs on the event loop. */
     struct buf *(*save)(const void *state);
     /* Instead of `save`, for a large state: `freeze` copies it on the event loop, and a job encodes
-     * the copy. Such a state is plain data that ignores the arguments of `create`. A job creates and
-     * loads it, and it stays valid while the partition is held. */
+     * the copy. The trailer's state is plain data that ignores the arguments of `create`. A job
+     * creates and loads it, and it stays valid while the partition is held. */
     void *(*freeze)(const void *state);
     struct buf *(*save_frozen)(void *take_frozen);
     /* Fills a state that was just created. Returns MALFORMED or UNSUPPORTED_VERSION for bad bytes. */
@@ -74,6 +75,8 @@ struct extension_type {
     /* The log start offset follows the first needed offset, whatever the retention settings. No
      * purge rewrites a segment, so internal entries stay readable while their segment exists. */
     bool replaces_retention;
+
+    const struct remote_log *remote_log; /* only for EXTENSION_TIERING */
 };
 
 /* Call it before the shard's first partition is created. `owner` is passed to `create`. */
@@ -94,7 +97,7 @@ enum status partition_propose(struct partition *p, enum extension_kind kind, str
 /* Sets what partition_forward_wait returns. The next heartbeat reports it. */
 void partition_set_forward_wait(struct partition *p, enum forward_wait wait);
 
-/* Keeps the struct, but not its replica or the extensions without `freeze`, valid after partition_free. */
+/* Keeps the struct, but not its replica or any extension but the trailer's, valid after partition_free. */
 void partition_hold(struct partition *p);
 void partition_release(struct partition *p);
 

@@ -15,6 +15,24 @@ static void on_answer(struct env_deferred *d);
 enum { FINDS_MAX = 8 };
 
 static void begin(struct partition_find *f);
+static struct rlog *log_of(const struct partition *p);
+
+static void take_slot(struct partition_find *f)
+{
+    struct partition_shard *shard = f->partition->shard;
+    if (shard->finds_running < FINDS_MAX)
+        begin(f);
+    else
+        list_push_back(&shard->finds_waiting, &f->node);
+}
+
+static void leave_slot(struct partition_shard *shard)
+{
+    ASSERT(shard->finds_running > 0);
+    shard->finds_running--;
+    struct list *next = list_pop_front(&shard->finds_waiting);
+    if (next != NULL) begin(LIST_ENTRY(next, struct partition_find, node));
+}
 
 static void finish(struct partition_find *f, enum status result)
 {
@@ -22,10 +40,12 @@ static void finish(struct partition_find *f, enum status result)
     struct partition_shard *shard = p->shard;
     f->cb(f, result);
     partition_release(p);
-    ASSERT(shard->finds_running > 0);
-    shard->finds_running--;
-    struct list *next = list_pop_front(&shard->finds_waiting);
-    if (next != NULL) begin(LIST_ENTRY(next, struct partition_find, node));
+    leave_slot(shard);
+}
+
+static void on_download_ended(struct remote_wait *wait)
+{
+    take_slot(CONTAINER_OF(wait, struct partition_find, wait));
 }
 
 static void fail_later(struct partition_find *f, enum status result)
@@ -37,7 +57,17 @@ static void fail_later(struct partition_find *f, enum status result)
 static void on_answer(struct env_deferred *d)
 {
     struct partition_find *f = CONTAINER_OF(d, struct partition_find, answer);
-    finish(f, f->result);
+    struct partition *p = f->partition;
+    if (f->result != STATUS_NOT_READY) {
+        finish(f, f->result);
+    } else if (log_of(p) == NULL || p->is_ended) {
+        finish(f, STATUS_NOT_LEADER);
+    } else if (env_now_ms(p->shard->env) >= f->deadline_ms) {
+        finish(f, STATUS_IO);
+    } else {
+        remote_wait_start(p, &f->wait, on_download_ended);
+        leave_slot(p->shard);
+    }
 }
 
 static struct rlog *log_of(const struct partition *p)
@@ -45,11 +75,31 @@ static struct rlog *log_of(const struct partition *p)
     return p->replica != NULL ? replica_log(p->replica) : NULL;
 }
 
+/* False: the bucket has no such batch. */
+static bool search_remote(struct partition_find *f, int64_t at_least_ms)
+{
+    void *state;
+    const struct remote_log *remote = remote_log_of(f->partition, &state);
+    if (f->from_offset >= f->local_start_offset || remote == NULL) return false;
+    f->read = (struct rlog_read){ .n = 0 };
+    struct remote_search search = { f->from_offset, f->timestamp_ms, at_least_ms };
+    enum status s = remote->find(state, search, &f->read);
+    if (s == STATUS_OK)
+        on_read(&f->read, STATUS_OK);
+    else if (s != STATUS_NOT_FOUND)
+        fail_later(f, s);
+    return s != STATUS_NOT_FOUND;
+}
+
 static void search(struct partition_find *f, struct rlog *log, uint64_t from_offset)
 {
+    const struct partition *p = f->partition;
+    f->from_offset = from_offset > p->log_start_offset ? from_offset : p->log_start_offset;
+    f->local_start_offset = partition_local_start_offset(p);
+    if (f->timestamp_ms != INT64_MAX && search_remote(f, 0)) return;
     f->find = (struct rlog_find){
         .timestamp_ms = f->timestamp_ms,
-        .from_offset = from_offset,
+        .from_offset = from_offset > f->local_start_offset ? from_offset : f->local_start_offset,
         .to_index = f->applied_index,
         .cb = on_batch,
     };
@@ -64,10 +114,20 @@ void partition_find_start(struct partition *p, struct partition_find *f)
     f->answer = (struct env_deferred){ 0 };
     list_init(&f->node);
     if (waiting->next == NULL) list_init(waiting);
-    if (p->shard->finds_running < FINDS_MAX)
-        begin(f);
-    else
-        list_push_back(waiting, &f->node);
+    f->from_offset = 0;
+    if (f->deadline_ms == 0) f->deadline_ms = env_now_ms(p->shard->env) + PARTITION_FIND_WAIT_MS;
+    take_slot(f);
+}
+
+/* True: records have left the local log during its search, which has therefore started again. */
+static bool restart_if_overtaken(struct partition_find *f)
+{
+    const struct partition *p = f->partition;
+    uint64_t offset = partition_local_start_offset(p);
+    if (log_of(p) == NULL || offset == f->local_start_offset || offset == p->log_start_offset)
+        return false;
+    search(f, log_of(p), f->from_offset);
+    return true;
 }
 
 static void begin(struct partition_find *f)
@@ -82,14 +142,19 @@ static void begin(struct partition_find *f)
     replica_facts(p->replica, &rf);
     f->log_start_offset = p->log_start_offset;
     f->applied_index = rf.applied_index;
-    search(f, log_of(p), p->log_start_offset);
+    search(f, log_of(p), f->from_offset);
 }
 
 static void on_batch(struct rlog_find *find, enum status result)
 {
     struct partition_find *f = CONTAINER_OF(find, struct partition_find, find);
     struct rlog *log = log_of(f->partition);
-    if (result == STATUS_OK && log == NULL) result = STATUS_NOT_LEADER;
+    if (restart_if_overtaken(f)) return;
+    if (log == NULL && (result == STATUS_OK || result == STATUS_NOT_FOUND))
+        result = STATUS_NOT_LEADER;
+    if (f->timestamp_ms == INT64_MAX && (result == STATUS_OK || result == STATUS_NOT_FOUND) &&
+        search_remote(f, result == STATUS_OK ? find->entry.timestamp_max_ms : 0))
+        return;
     if (result != STATUS_OK) {
         finish(f, result);
         return;
@@ -108,7 +173,7 @@ static void on_read(struct rlog_read *read, enum status result)
     struct partition_find *f = CONTAINER_OF(read, struct partition_find, read);
     if (result != STATUS_OK || read->n == 0) {
         rlog_read_close(read);
-        finish(f, result == STATUS_OK ? STATUS_NOT_FOUND : result);
+        if (!restart_if_overtaken(f)) finish(f, result == STATUS_OK ? STATUS_NOT_FOUND : result);
         return;
     }
     env_spawn(f->partition->shard->env, &f->job, ENV_JOB_READ, look_work, on_looked);

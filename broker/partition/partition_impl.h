@@ -38,7 +38,7 @@ struct partition {
     enum forward_wait forward_wait;
     uint64_t high_watermark;
     uint64_t log_start_offset;
-    uint64_t log_start_checkpointed;
+    uint64_t log_start_checkpointed; /* the local start offset, for a tiered partition */
     uint64_t state_loaded_ms;
     bool is_serving;          /* own-term commit applied, still leader */
     uint64_t elected_ms;      /* when it last changed its role */
@@ -70,7 +70,6 @@ bool partition_answers(const struct partition *p); /* serving, and a majority wa
 uint64_t partition_last_stable_offset(const struct partition *p);
 /* What a batch means for the producer table; offset and index are left to the caller. */
 struct producer_batch producer_batch_of(const struct record_batch *b);
-void partition_wake(struct partition *p);
 /* partition_append.c */
 /* OK if this replica serves as the leader and has disk space. */
 enum status append_check_place(const struct partition *p);
@@ -100,7 +99,7 @@ enum status internal_require_level_2(struct partition *p);
 int32_t shard_feature_level(const struct partition_shard *shard);
 /* partition_extension.c. Most of these call the function of that name in every extension. */
 void extensions_open(struct partition *p);
-/* Destroys the states without `freeze`; extensions_free destroys all. */
+/* Destroys the states but the trailer's; extensions_free destroys all. */
 void extensions_close(struct partition *p);
 void extensions_free(struct partition *p);
 const struct extension_type *extension_type_of(const struct partition *p, size_t kind);
@@ -120,6 +119,11 @@ bool extensions_replace_retention(const struct partition *p);
 /* NULL if the partition lacks the extension, or its state is empty. */
 struct buf *extension_save(const struct partition *p, enum extension_kind kind);
 enum status extension_load(struct partition *p, enum section_tag section, struct slice bytes);
+/* partition_remote.c. NULL if the partition has no such extension. */
+const struct remote_log *remote_log_of(const struct partition *p, void **state);
+/* The callback runs once, when a download may have ended or the partition has changed. */
+void remote_wait_start(struct partition *p, struct remote_wait *w,
+                       void (*cb)(struct remote_wait *w));
 /* partition_aborted.c */
 void aborted_propose_if_due(struct partition *p);
 void aborted_cache_forget(const struct partition *p);

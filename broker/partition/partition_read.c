@@ -5,11 +5,19 @@
  * 3. If a transactional batch remains, look up the aborted transactions among them.
  *
  * Compaction and retention remove aborted batches together with their index rows. If either moved
- * while step 1 or 3 waited for the disk, batches and rows may disagree, so the read starts again. */
+ * while step 1 or 3 waited for the disk, batches and rows may disagree, so the read starts again.
+ *
+ * A read below the local start offset goes to the bucket instead (partition_remote.h). A local read
+ * that this offset overtakes also starts again. */
 #include <stdlib.h>
 
 #include "broker/partition/partition_impl.h"
 #include "common/base/assert.h"
+
+struct waiting_read {
+    struct remote_wait wait;
+    struct partition_read *read;
+};
 
 static void on_entries_read(struct rlog_read *op, enum status result);
 static void on_aborted_found(struct aborted_lookup *lookup, enum status result);
@@ -63,6 +71,8 @@ static bool is_outdated(const struct partition_read *rd)
 {
     const struct partition *p = rd->partition;
     const struct rlog *log = log_of(p);
+    if (rd->offset >= p->log_start_offset && rd->offset < partition_local_start_offset(p))
+        return true;
     if (rd->aborted.cb == NULL) return false; /* no lookup was needed */
     return log == NULL || offset_at_base(log) != rd->offset_at_base ||
            p->log_start_offset > rd->offset;
@@ -73,6 +83,11 @@ static void finish(struct partition_read *rd, enum status result)
     if (is_outdated(rd)) {
         partition_read_close(rd);
         if (!partition_read_start(rd->partition, rd, &result)) return;
+    } else if (result == STATUS_OUT_OF_RANGE && rd->partition->role != REPLICA_LEADER &&
+               rd->offset >= rd->partition->log_start_offset) {
+        /* After a restart, a follower may lack segments before it has applied the entry that let
+         * them go. The records may well be in the bucket. */
+        result = STATUS_NOT_LEADER;
     }
     rd->cb(rd, result);
 }
@@ -88,6 +103,32 @@ static void on_entries_read(struct rlog_read *op, enum status result)
     if (result != STATUS_OK || isolate(rd, &result)) finish(rd, result);
 }
 
+static void on_download_ended(struct remote_wait *wait)
+{
+    struct waiting_read *w = CONTAINER_OF(wait, struct waiting_read, wait);
+    struct partition_read *rd = w->read;
+    enum status result;
+    free(w);
+    if (partition_read_start(rd->partition, rd, &result)) rd->cb(rd, result);
+}
+
+static bool read_remote(struct partition_read *rd, enum status *result)
+{
+    void *state;
+    const struct remote_log *remote = remote_log_of(rd->partition, &state);
+    rd->entries.is_on_disk = rd->memory_only;
+    if (rd->memory_only) return true;
+    *result = remote->read(state, rd);
+    if (*result != STATUS_NOT_READY) return true;
+    *result = STATUS_OK;
+    if (rd->skips_download) return true;
+    struct waiting_read *w = malloc(sizeof *w);
+    ASSERT(w != NULL);
+    w->read = rd;
+    remote_wait_start(rd->partition, &w->wait, on_download_ended);
+    return false;
+}
+
 bool partition_read_start(struct partition *p, struct partition_read *rd, enum status *result)
 {
     struct partition_facts f;
@@ -98,6 +139,7 @@ bool partition_read_start(struct partition *p, struct partition_read *rd, enum s
     rd->log_start_offset = f.log_start_offset;
     rd->entries = (struct rlog_read){ .cb = on_entries_read };
     rd->aborted = (struct aborted_lookup){ .cb = NULL };
+    rd->is_remote = false;
     *result = STATUS_OK;
     struct rlog *log = log_of(p);
     if ((!f.is_serving && !f.is_following) || log == NULL)
@@ -106,6 +148,8 @@ bool partition_read_start(struct partition *p, struct partition_read *rd, enum s
         *result = STATUS_OUT_OF_RANGE;
     uint64_t end_offset = rd->is_read_committed ? f.last_stable_offset : f.high_watermark;
     if (*result != STATUS_OK || rd->offset >= end_offset) return true;
+    rd->is_remote = rd->offset < partition_local_start_offset(p);
+    if (rd->is_remote) return read_remote(rd, result);
     struct replica_facts rf;
     replica_facts(p->replica, &rf);
     if (rd->offset >= rf.offset_end)

@@ -326,7 +326,8 @@ static enum status state_take(struct partition *p, struct state_job *j)
     producers_enforce_budget(p->shard);
     if (j->trailer != NULL) trailer_replace(p, j);
     p->high_watermark = j->high_watermark;
-    p->log_start_offset = p->log_start_checkpointed = j->log_start_offset;
+    p->log_start_offset = j->log_start_offset;
+    p->log_start_checkpointed = partition_local_start_offset(p);
     p->is_closing_committed = (j->flags & FLAG_CLOSING) != 0;
     return STATUS_OK;
 }

@@ -36,6 +36,33 @@ uint64_t retention_log_start(const struct rlog_segment_facts *segments, size_t n
     return start;
 }
 
+/* The topic's settings with its local limits in the place of the total ones. */
+static struct topic_config local_limits(const struct topic_config *config)
+{
+    struct topic_config local = *config;
+    bool applies = config->is_tiered && !config->is_compacted && !config->is_upload_disabled;
+    local.retention_ms = applies ? config->local_retention_ms : -1;
+    local.retention_bytes = applies ? config->local_retention_bytes : -1;
+    return local;
+}
+
+uint64_t retention_local_start(const struct rlog_segment_facts *segments, size_t n,
+                               const struct topic_config *config, uint64_t local_start_offset,
+                               uint64_t end_offset, int64_t now_ms)
+{
+    struct topic_config local = local_limits(config);
+    return retention_log_start(segments, n, &local, local_start_offset, end_offset, now_ms);
+}
+
+bool retention_exceeds_local(const struct rlog_segment_facts *active,
+                             const struct topic_config *config, int64_t now_ms)
+{
+    struct topic_config local = local_limits(config);
+    return (local.retention_bytes >= 0 &&
+            (int64_t)retained_bytes(active) > local.retention_bytes) ||
+           (active->timestamp_max_ms >= 0 && is_too_old(active, &local, now_ms));
+}
+
 int64_t retention_period_ms(const struct topic_config *config)
 {
     if (!config->is_deleted || config->retention_ms < 0) return 0;
@@ -46,6 +73,8 @@ int64_t retention_roll_age_ms(const struct topic_config *config)
 {
     int64_t age_ms = config->segment_ms, period_ms = retention_period_ms(config);
     if (period_ms != 0 && period_ms < age_ms) age_ms = period_ms;
+    int64_t local_ms = local_limits(config).retention_ms;
+    if (local_ms >= 0 && local_ms / 4 < age_ms) age_ms = local_ms >= 4 ? local_ms / 4 : 1;
     if (config->is_compacted && config->max_compaction_lag_ms < age_ms)
         age_ms = config->max_compaction_lag_ms;
     return age_ms;

@@ -14,6 +14,15 @@ uint64_t retention_log_start(const struct rlog_segment_facts *segments, size_t n
                              const struct topic_config *config, uint64_t log_start_offset,
                              uint64_t last_stable_offset, int64_t now_ms);
 
+/* The same for the local start offset of a tiered topic, by local.retention.ms and
+ * local.retention.bytes. It passes no segment that ends above `end_offset`. */
+uint64_t retention_local_start(const struct rlog_segment_facts *segments, size_t n,
+                               const struct topic_config *config, uint64_t local_start_offset,
+                               uint64_t end_offset, int64_t now_ms);
+/* Whether the active segment alone is too large or too old for those limits. */
+bool retention_exceeds_local(const struct rlog_segment_facts *active,
+                             const struct topic_config *config, int64_t now_ms);
+
 /* The age at which the active segment is rolled. Only finished segments are deleted or compacted, so
  * this is how far a deadline can be overrun. */
 int64_t retention_roll_age_ms(const struct topic_config *config);

@@ -392,7 +392,7 @@ const struct config_option config_options[] = {
       .help =
           "Interval at which a partition's leader lists its objects, to delete orphans and to "
           "find missing ones. The objects of a deleted topic are purged again after this time." },
-    { "remote.object_bytes", CONFIG_BYTES, MIB(1), MIB(256), .preset = "64MiB",
+    { "remote.object_bytes", CONFIG_BYTES, KIB(4), MIB(256), .preset = "64MiB",
       OF_BROKER(remote.object_bytes),
       .help = "Size of a partition's waiting records at which an upload starts. Each object is "
               "built in remote.memory." },

@@ -17,7 +17,8 @@
 struct row {
     struct topic_option option;
     const char *const *choices; /* of a STRING, or of the items of a LIST; NULL at the end */
-    /* An honoured INT or LONG is the int64_t at this position in struct topic_config. */
+    /* An honoured INT or LONG is the int64_t at this position in struct topic_config, and a BOOLEAN
+     * the bool. */
     size_t position;
     /* Other honoured settings convert their value themselves. */
     void (*set)(struct topic_config *c, const char *value);
@@ -79,19 +80,10 @@ static void get_ratio(const struct topic_config *c, struct topic_value *out)
     snprintf(out->text, sizeof out->text, "%g", c->min_cleanable_dirty_ratio);
 }
 
-static void set_dead_letters(struct topic_config *c, const char *value)
-{
-    c->is_dead_letter_topic = strcmp(value, "true") == 0;
-}
-
-static void get_dead_letters(const struct topic_config *c, struct topic_value *out)
-{
-    snprintf(out->text, sizeof out->text, "%s", c->is_dead_letter_topic ? "true" : "false");
-}
-
 #define FIELD(name) .position = offsetof(struct topic_config, name)
 #define FOREVER "9223372036854775807"
-#define NO_TIERS "Flotilla has no tiered storage."
+#define UPLOAD_TIMES                                                                               \
+    "The brokers' remote.upload_every and remote.object_bytes decide when records are uploaded."
 #define ALWAYS_SYNCED "Every record is synced to disk on a majority before it is acknowledged."
 
 enum { DECOMPRESSED_BYTES_UNLIMITED = INT32_MAX - 8 };
@@ -122,7 +114,7 @@ static const struct row rows[] = {
       FIELD(delete_retention_ms) },
     { { "errors.deadletterqueue.group.enable", TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
         .help = "Whether share groups may write dead letters to the topic." },
-      .set = set_dead_letters, .get = get_dead_letters },
+      FIELD(is_dead_letter_topic) },
     { .option = { "file.delete.delay.ms", TOPIC_OPTION_LONG, "60000", "log.segment.delete.delay.ms", TOPIC_OPTION_NO_EFFECT,
         "An expired segment is deleted as soon as no read uses it.", 0, INT64_MAX } },
     { .option = { "flush.messages", TOPIC_OPTION_LONG, FOREVER, "log.flush.interval.messages", TOPIC_OPTION_NO_EFFECT,
@@ -137,10 +129,14 @@ static const struct row rows[] = {
     { .option = { "leader.replication.throttled.replicas", TOPIC_OPTION_LIST, "", NULL, TOPIC_OPTION_HONOURED,
         .help = "Leaders that send to new replicas no faster than their broker's "
                 "leader.replication.throttled.rate, as PARTITION:BROKER,... or * for all." } },
-    { .option = { "local.retention.bytes", TOPIC_OPTION_LONG, "-2", "log.local.retention.bytes", TOPIC_OPTION_NO_EFFECT,
-        NO_TIERS, -2, INT64_MAX } },
-    { .option = { "local.retention.ms", TOPIC_OPTION_LONG, "-2", "log.local.retention.ms", TOPIC_OPTION_NO_EFFECT,
-        NO_TIERS, -2, INT64_MAX } },
+    { { "local.retention.bytes", TOPIC_OPTION_LONG, "-2", "log.local.retention.bytes", TOPIC_OPTION_HONOURED,
+        "Local size of a tiered partition above which its oldest uploaded segments leave the disks. "
+        "-2 means the same as retention.bytes.", -2, INT64_MAX },
+      FIELD(local_retention_bytes) },
+    { { "local.retention.ms", TOPIC_OPTION_LONG, "-2", "log.local.retention.ms", TOPIC_OPTION_HONOURED,
+        "Age at which an uploaded segment of a tiered topic leaves the disks. -2 means the same as "
+        "retention.ms.", -2, INT64_MAX },
+      FIELD(local_retention_ms) },
     { { "max.compaction.lag.ms", TOPIC_OPTION_LONG, FOREVER, "log.cleaner.max.compaction.lag.ms", TOPIC_OPTION_HONOURED,
         "Age at which records are compacted even if min.cleanable.dirty.ratio is not reached.", 1, INT64_MAX },
       FIELD(max_compaction_lag_ms) },
@@ -175,15 +171,21 @@ static const struct row rows[] = {
     { .option = { "preallocate", TOPIC_OPTION_BOOLEAN, "false", "log.preallocate", TOPIC_OPTION_NO_EFFECT,
         .help = "A segment file is never allocated at its full size in advance." } },
     { .option = { "remote.copy.lag.bytes", TOPIC_OPTION_LONG, "-1", "log.remote.copy.lag.bytes", TOPIC_OPTION_NO_EFFECT,
-        NO_TIERS, -1, INT64_MAX } },
+        UPLOAD_TIMES, -1, INT64_MAX } },
     { .option = { "remote.copy.lag.ms", TOPIC_OPTION_LONG, "0", "log.remote.copy.lag.ms", TOPIC_OPTION_NO_EFFECT,
-        NO_TIERS, -1, INT64_MAX } },
-    { .option = { "remote.log.copy.disable", TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_NO_EFFECT,
-        .help = NO_TIERS } },
-    { .option = { "remote.log.delete.on.disable", TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_NO_EFFECT,
-        .help = NO_TIERS } },
-    { .option = { "remote.storage.enable", TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_FALSE_ONLY,
-        .help = NO_TIERS } },
+        UPLOAD_TIMES, -1, INT64_MAX } },
+    { { "remote.log.copy.disable", TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
+        .help = "Stops the uploads of a tiered topic. Its remote records stay readable until "
+                "retention deletes them." },
+      FIELD(is_upload_disabled) },
+    { { "remote.log.delete.on.disable", TOPIC_OPTION_BOOLEAN, "false", NULL, TOPIC_OPTION_HONOURED,
+        .help = "Must be true to turn remote.storage.enable off, which deletes the records that are "
+                "only in the bucket." },
+      FIELD(deletes_on_disable) },
+    { { "remote.storage.enable", TOPIC_OPTION_BOOLEAN, "false", "log.remote.storage.enable", TOPIC_OPTION_HONOURED,
+        .help = "Copies committed records to the bucket, after which they may leave the disks. A "
+                "compacted topic is only backed up, and keeps all its records on the disks." },
+      FIELD(is_tiered) },
     { { "retention.bytes", TOPIC_OPTION_LONG, "-1", "log.retention.bytes", TOPIC_OPTION_HONOURED,
         "Size of a partition above which its oldest segments are deleted. A negative value means no "
         "limit.", INT64_MIN, INT64_MAX },
@@ -514,6 +516,7 @@ int32_t topic_value_feature_level(const struct topic_option *option, const char 
      * value has no effect. */
     struct topic_config c = topic_config_default();
     topic_config_apply(&c, slice_of_text(option->name), slice_of_text(value));
+    if (c.is_tiered) return FEATURE_LEVEL_3;
     int64_t insync_max = replication > 0 ? replication / 2 + 1 : LIMIT_REPLICATION;
     bool is_new = is_staging_option(option) || c.compression != TOPIC_COMPRESSION_PRODUCER ||
                   c.max_message_bytes > (int64_t)LIMIT_BATCH_BYTES_LEVEL_1 ||
@@ -530,6 +533,8 @@ struct topic_config topic_config_default(void)
     return (struct topic_config){
         .retention_ms = INT64_C(7) * 24 * 3600 * 1000,
         .retention_bytes = -1,
+        .local_retention_ms = -2,
+        .local_retention_bytes = -2,
         .segment_bytes = INT64_C(1) << 30,
         .segment_ms = INT64_C(7) * 24 * 3600 * 1000,
         .max_message_bytes = LIMIT_BATCH_BYTES_DEFAULT,
@@ -563,6 +568,10 @@ void topic_config_apply(struct topic_config *c, struct slice name, struct slice 
         row->set(c, parsed.text);
         return;
     }
+    if (option->type == TOPIC_OPTION_BOOLEAN) {
+        *(bool *)((char *)c + row->position) = strcmp(parsed.text, "true") == 0;
+        return;
+    }
     int64_t number = strtoll(parsed.text, NULL, 10);
     memcpy((char *)c + row->position, &number, sizeof number);
     if (c->retention_bytes < 0) c->retention_bytes = -1;
@@ -586,6 +595,9 @@ void topic_config_text(const struct topic_config *c, const struct topic_option *
         snprintf(out->text, sizeof out->text, "%s", option->preset);
     } else if (row->get != NULL) {
         row->get(c, out);
+    } else if (option->type == TOPIC_OPTION_BOOLEAN) {
+        bool is_true = *(const bool *)((const char *)c + row->position);
+        snprintf(out->text, sizeof out->text, "%s", is_true ? "true" : "false");
     } else {
         int64_t number;
         memcpy(&number, (const char *)c + row->position, sizeof number);

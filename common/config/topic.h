@@ -26,8 +26,9 @@ enum topic_compression {
 
 /* The settings that have an effect. */
 struct topic_config {
-    int64_t retention_ms;    /* -1: no limit */
-    int64_t retention_bytes; /* of one partition; -1: no limit */
+    int64_t retention_ms;                              /* -1: no limit */
+    int64_t retention_bytes;                           /* of one partition; -1: no limit */
+    int64_t local_retention_ms, local_retention_bytes; /* negative: only the total limit applies */
     int64_t segment_bytes;
     int64_t segment_ms;
     int64_t max_message_bytes;      /* of one record batch */
@@ -44,6 +45,9 @@ struct topic_config {
     bool is_log_append_time;       /* message.timestamp.type */
     bool is_deleted, is_compacted; /* cleanup.policy */
     bool is_dead_letter_topic;     /* errors.deadletterqueue.group.enable */
+    bool is_tiered;                /* remote.storage.enable */
+    bool is_upload_disabled;       /* remote.log.copy.disable */
+    bool deletes_on_disable;       /* remote.log.delete.on.disable */
 };
 
 /* The numbers are those of DescribeConfigs. */

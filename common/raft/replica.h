@@ -160,6 +160,8 @@ size_t replica_in_sync_count(const struct replica *r);
 /* Of a leader: it hears a majority of voters only with those whose disks are low (host_set_disk_low). P9: they
  * take what they are sent, and once they are full nobody leads. Never of one that writes little. */
 bool replica_needs_low_disks(const struct replica *r);
+/* Of a leader: its own disk is low, or that of a voter that it hears. */
+bool replica_has_low_voter(const struct replica *r);
 /* A follower may serve reads: it heard its leader within the election timeout, and what it has
  * applied is at most REPLICA_LAG_ENTRIES and replica.lag.time.max.ms behind the leader's commits. */
 enum { REPLICA_LAG_ENTRIES = 4096 };

@@ -102,6 +102,15 @@ bool replica_majority_may_have_room(const struct replica *r)
     return holds_for_majority(r, is_not_known_as_low);
 }
 
+bool replica_has_low_voter(const struct replica *r)
+{
+    const struct configuration *c = replica_configuration(r);
+    for (size_t i = 0; i < c->n; i++)
+        if (c->members[i].role == MEMBER_VOTER && !is_not_known_as_low(r, c->members[i].replica_id))
+            return true;
+    return false;
+}
+
 /* A new leader serves before all have answered. */
 static bool counts_as_room(const struct replica *r, uint64_t replica_id)
 {

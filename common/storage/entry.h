@@ -21,6 +21,7 @@ enum entry_type {
     ENTRY_FORWARD = 10,      /* opens or closes an intent to forward records */
     ENTRY_TIMERS = 11,       /* the timers of a staging partition */
     ENTRY_MIRROR = 12,       /* the beginning, progress and end of mirroring */
+    ENTRY_TIERING = 13,      /* the objects in the bucket, and the local start offset */
 };
 
 struct entry {

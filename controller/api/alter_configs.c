@@ -20,6 +20,7 @@
 #include "controller/api/rate_changes.h"
 #include "controller/api/topic_checks.h"
 #include "controller/api/topic_settings.h"
+#include "controller/api/topic_tiering.h"
 #include "proto/gen/incremental_alter_configs.h"
 
 #include "common/base/assert.h"
@@ -316,6 +317,7 @@ static struct admin_outcome check(struct alteration *t, struct configured *to,
     if (o.code != 0) return o;
     /* Settings that an earlier version let contradict each other do not block other changes. */
     bool was_consistent = topic_settings_check(&to->settings).code == 0;
+    struct topic_config before = topic_settings_config(&to->settings);
     struct repeats names;
     if (!config_entry_array_init(out, c->arena, t->asked->configs.n + (uint32_t)to->rows.n) ||
         !repeats_find(&names, c->arena, NAMES_OF(t->asked->configs, name)))
@@ -329,7 +331,8 @@ static struct admin_outcome check(struct alteration *t, struct configured *to,
         if (!slice_is_null(out->at[out->n].name)) out->n++;
     }
     delete_others(t, to, out);
-    return was_consistent ? topic_settings_check(&to->settings) : admin_fine();
+    o = topic_tiering_check(&to->settings, &before, to->is_topic ? t->asked->name : SLICE_NULL);
+    return o.code == 0 && was_consistent ? topic_settings_check(&to->settings) : o;
 }
 
 /* ---- acting ---- */

@@ -18,6 +18,7 @@
 #include "controller/api/topic_checks.h"
 #include "controller/api/topic_settings.h"
 #include "controller/api/topic_staging.h"
+#include "controller/api/topic_tiering.h"
 #include "controller/api/waits.h"
 #include "proto/gen/api.h"
 
@@ -273,7 +274,8 @@ static struct admin_outcome check_settings(struct creation *x)
                                &x->configs.at[i].value);
         if (o.code != 0) return o;
     }
-    return topic_settings_check(&x->settings);
+    o = topic_tiering_check(&x->settings, NULL, x->asked->name);
+    return o.code == 0 ? topic_settings_check(&x->settings) : o;
 }
 
 /* Brokers of feature level 1 would take the transaction log for an ordinary topic. */

@@ -1,0 +1,421 @@
+/* The leader's housekeeping in the bucket. It sends one request at a time, apart from the uploads:
+ *
+ * 1. Write the marker, which tells a restore the log start offset.
+ * 2. Delete what has left the manifest, once a later marker exists and remote.delete_after has
+ *    passed. That time is for the reads and restores that still use it.
+ * 3. List the partition soon after the election, and then every remote.list_every. Orphans go to
+ *    step 2, and objects of the manifest that the listing lacks count as damaged.
+ *
+ * Each step backs off by itself. The queue of step 2 is lost with the leadership, and the next
+ * leader's listing finds its objects again. */
+#include <stdio.h>
+#include <string.h>
+
+#include "broker/tiering/tiering_impl.h"
+
+enum {
+    REQUESTS_MAX = 4,                    /* of all partitions */
+    LISTING_INTERVAL_MS = 200,           /* between the starts of two partitions' listings */
+    GARBAGE_MAX = 2 * CHAIN_OBJECTS_MAX, /* further keys wait for a listing */
+};
+
+#define NEVER UINT64_MAX
+
+enum task { TASK_MARK, TASK_LIST, TASK_DELETE, TASKS };
+
+struct garbage {
+    struct remote_key key;
+    uint64_t since_ms;
+};
+
+struct listing {
+    char after[BUCKET_KEY_SIZE];
+    uint64_t checked_offset;  /* the objects below it were found, or have been reported */
+    uint64_t changed_offset;  /* the chain has changed from here on since the listing began */
+    uint64_t kept_generation; /* of the last object that stays */
+    bool has_marker, has_own_keys;
+};
+
+struct janitor {
+    struct tiered_partition *tp;
+    struct env_deferred wake;
+    struct env_timer timer;
+    struct list node; /* while it waits for its turn */
+    struct bucket_request request;
+    struct failure failures[TASKS];
+    struct remote_marker marked, marking; /* generation 0: none */
+    uint64_t marked_ms, marking_ms;       /* when they described the partition */
+    ARRAY_OF(struct garbage) garbage;     /* oldest first, from garbage_first on */
+    size_t garbage_first;
+    struct listing *listing; /* NULL unless one is running */
+    uint64_t listing_due_ms;
+    bool has_listing_turn;
+};
+
+static void advance(struct janitor *j);
+
+static const struct config_remote *config_of(const struct janitor *j)
+{
+    return j->tp->service->opts.config;
+}
+
+static uint64_t now_ms(const struct janitor *j)
+{
+    return env_now_ms(tiered_env(j->tp));
+}
+
+static void leave_turn(struct tiering_service *s)
+{
+    s->janitors_running--;
+    if (!list_is_empty(&s->janitors_waiting))
+        janitor_wake(LIST_ENTRY(s->janitors_waiting.next, struct janitor, node));
+}
+
+/* Returns whether the request has succeeded. */
+static bool end_request(struct janitor *j, enum task task, const struct bucket_result *result)
+{
+    static const char *const failures[TASKS] = { [TASK_MARK] = "cannot write the start marker",
+                                                 [TASK_LIST] = "cannot list the objects",
+                                                 [TASK_DELETE] = "cannot delete an object" };
+    leave_turn(j->tp->service);
+    janitor_wake(j);
+    if (result->outcome == BUCKET_OK)
+        failure_clear(&j->failures[task]);
+    else
+        failure_note(j->tp, &j->failures[task], result->outcome, failures[task], result->message);
+    return result->outcome == BUCKET_OK;
+}
+
+/* ---- step 1 ---- */
+
+static struct remote_marker wanted_marker(const struct janitor *j)
+{
+    const struct object_chain *chain = &j->tp->manifest.chain;
+    struct partition_facts facts;
+    partition_facts(j->tp->partition, &facts);
+    return (struct remote_marker){ chain->generation, facts.log_start_offset, chain->first_offset };
+}
+
+static bool is_marker_current(const struct janitor *j)
+{
+    struct remote_marker wanted = wanted_marker(j);
+    return wanted.generation == 0 || (wanted.generation == j->marked.generation &&
+                                      wanted.log_start_offset == j->marked.log_start_offset);
+}
+
+/* Some applications call DeleteRecords every few seconds. */
+static uint64_t marker_due_ms(const struct janitor *j)
+{
+    if (is_marker_current(j)) return NEVER;
+    if (j->marked.generation != j->tp->manifest.chain.generation) return 0;
+    const struct config_remote *c = config_of(j);
+    return j->marked_ms + (uint64_t)(c->upload_every_ms < c->delete_after_ms ? c->upload_every_ms
+                                                                             : c->delete_after_ms);
+}
+
+static void discard_marker(struct janitor *j)
+{
+    if (j->marked.generation != 0)
+        janitor_discard(j, &(struct remote_key){ .kind = REMOTE_KEY_MARKER, .marker = j->marked });
+    j->marked.generation = 0;
+}
+
+static void on_marked(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct janitor *j = CONTAINER_OF(request, struct janitor, request);
+    if (!end_request(j, TASK_MARK, result)) return;
+    discard_marker(j);
+    j->marked = j->marking;
+    j->marked_ms = j->marking_ms;
+    if (j->listing != NULL) j->listing->has_marker = true;
+}
+
+static void write_marker(struct janitor *j)
+{
+    j->marking = wanted_marker(j);
+    j->marking_ms = now_ms(j);
+    struct remote_key_text key =
+        remote_key_text(tiered_id(j->tp),
+                        &(struct remote_key){ .kind = REMOTE_KEY_MARKER, .marker = j->marking });
+    j->request.cb = on_marked;
+    bucket_put(j->tp->service->opts.bucket, &j->request, &(struct bucket_put){ .key = key.text });
+}
+
+/* ---- step 2 ---- */
+
+void janitor_discard(struct janitor *j, const struct remote_key *key)
+{
+    if (j->garbage.n - j->garbage_first >= GARBAGE_MAX) return;
+    ARRAY_APPEND(&j->garbage, (struct garbage){ *key, now_ms(j) });
+    janitor_wake(j);
+}
+
+static uint64_t deletion_due_ms(const struct janitor *j)
+{
+    if (j->garbage_first == j->garbage.n) return NEVER;
+    uint64_t since_ms = j->garbage.at[j->garbage_first].since_ms;
+    bool is_covered =
+        is_marker_current(j) || (j->marked.generation != 0 && j->marked_ms > since_ms);
+    return is_covered ? since_ms + (uint64_t)config_of(j)->delete_after_ms : NEVER;
+}
+
+static void on_deleted(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct janitor *j = CONTAINER_OF(request, struct janitor, request);
+    struct garbage first = j->garbage.at[j->garbage_first++];
+    /* An object that the store will not delete must not hold up the others. */
+    if (!end_request(j, TASK_DELETE, result)) ARRAY_APPEND(&j->garbage, first);
+    size_t left = j->garbage.n - j->garbage_first;
+    if (left > j->garbage_first) return;
+    memmove(j->garbage.at, j->garbage.at + j->garbage_first, left * sizeof *j->garbage.at);
+    j->garbage.n = left;
+    j->garbage_first = 0;
+    if (left == 0) ARRAY_FREE(&j->garbage);
+}
+
+static void delete_next(struct janitor *j)
+{
+    struct remote_key_text key =
+        remote_key_text(tiered_id(j->tp), &j->garbage.at[j->garbage_first].key);
+    j->request.cb = on_deleted;
+    bucket_delete(j->tp->service->opts.bucket, &j->request, key.text);
+}
+
+/* ---- step 3 ---- */
+
+/* The listing has the order of the chain, so it has passed every object before `end`. */
+static void report_missing_before(struct janitor *j, size_t end)
+{
+    const struct object_chain *chain = &j->tp->manifest.chain;
+    for (size_t i = chain_find(chain, j->listing->checked_offset);
+         i < end && chain_object_end(chain, i) <= j->listing->changed_offset; i++)
+        damage_note(j->tp, (struct damaged_object){ chain->objects.at[i], .is_missing = true });
+}
+
+static void check_referenced(struct janitor *j, const struct remote_object *o, uint64_t size_bytes)
+{
+    const struct object_chain *chain = &j->tp->manifest.chain;
+    const struct damaged_object *damage = damage_find(j->tp, o->nonce);
+    size_t i = (size_t)(o - chain->objects.at);
+    report_missing_before(j, i);
+    j->listing->checked_offset = chain_object_end(chain, i);
+    if (damage != NULL && damage->is_missing) damage_clear(j->tp, o->nonce);
+    if (size_bytes != o->size_bytes) damage_note(j->tp, (struct damaged_object){ .object = *o });
+}
+
+static bool is_object_garbage(struct janitor *j, const struct remote_object *key,
+                              uint64_t size_bytes)
+{
+    const struct tiered_partition *tp = j->tp;
+    const struct remote_object *referenced = chain_lookup(&tp->manifest.chain, key);
+    struct partition_facts facts;
+    partition_facts(tp->partition, &facts);
+    if (referenced != NULL) check_referenced(j, referenced, size_bytes);
+    bool is_garbage = manifest_is_orphan(&tp->manifest, key, facts.term) &&
+                      !tiering_leader_is_adding(tp->leader, key->nonce);
+    if (!is_garbage) j->listing->kept_generation = key->generation;
+    return is_garbage;
+}
+
+static bool is_marker_garbage(struct janitor *j, const struct remote_marker *marker)
+{
+    const struct manifest *m = &j->tp->manifest;
+    if (marker->generation == m->chain.generation) {
+        bool is_marked = j->marked.generation == marker->generation;
+        j->listing->has_marker |= marker->log_start_offset == j->marked.log_start_offset;
+        return is_marked && marker->log_start_offset < j->marked.log_start_offset;
+    }
+    return marker->generation <= m->newest_generation &&
+           marker->generation != m->rebuild.generation &&
+           marker->generation != j->listing->kept_generation;
+}
+
+/* Keys that Flotilla has not written are left alone. */
+static void judge(struct janitor *j, const struct bucket_object *listed)
+{
+    struct remote_key key;
+    if (!remote_key_parse(tiered_id(j->tp), listed->key, &key)) return;
+    j->listing->has_own_keys = true;
+    if (key.kind == REMOTE_KEY_PROBE ||
+        (key.kind == REMOTE_KEY_MARKER ? is_marker_garbage(j, &key.marker)
+                                       : is_object_garbage(j, &key.object, listed->size_bytes)))
+        janitor_discard(j, &key);
+}
+
+static void end_listing(struct janitor *j)
+{
+    const struct manifest *m = &j->tp->manifest;
+    report_missing_before(j, m->chain.objects.n);
+    if (!j->listing->has_marker && j->marked.generation == m->chain.generation)
+        j->marked.generation = 0;
+    bool is_over = m->chain.generation == 0 && m->rebuild.generation == 0 &&
+                   !j->listing->has_own_keys && j->listing->changed_offset == UINT64_MAX;
+    if (is_over) j->listing_due_ms = NEVER;
+    free(j->listing);
+    j->listing = NULL;
+}
+
+static void on_listed(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct janitor *j = CONTAINER_OF(request, struct janitor, request);
+    if (!end_request(j, TASK_LIST, result)) return;
+    for (size_t i = 0; i < result->objects_n; i++) judge(j, &result->objects[i]);
+    if (result->has_more)
+        snprintf(j->listing->after, sizeof j->listing->after, "%s",
+                 result->objects[result->objects_n - 1].key);
+    else
+        end_listing(j);
+}
+
+static void list_page(struct janitor *j)
+{
+    if (j->listing == NULL) {
+        j->listing = calloc(1, sizeof *j->listing);
+        ASSERT(j->listing != NULL);
+        j->listing->changed_offset = UINT64_MAX;
+        j->listing_due_ms = now_ms(j) + (uint64_t)config_of(j)->list_every_ms;
+        j->has_listing_turn = false;
+    }
+    struct remote_key_text prefix = remote_key_prefix(tiered_id(j->tp));
+    j->request.cb = on_listed;
+    bucket_list(j->tp->service->opts.bucket, &j->request,
+                &(struct bucket_list){
+                    .prefix = prefix.text,
+                    .start_after = j->listing->after[0] != '\0' ? j->listing->after : NULL });
+}
+
+/* A listing that has become due takes the broker's next free turn. */
+static uint64_t listing_due_ms(struct janitor *j)
+{
+    struct tiering_service *s = j->tp->service;
+    if (j->listing != NULL) return 0;
+    if (j->listing_due_ms > now_ms(j) || j->has_listing_turn) return j->listing_due_ms;
+    j->has_listing_turn = true;
+    j->listing_due_ms = s->next_listing_ms > now_ms(j) ? s->next_listing_ms : now_ms(j);
+    s->next_listing_ms = j->listing_due_ms + LISTING_INTERVAL_MS;
+    return j->listing_due_ms;
+}
+
+void janitor_on_chain_changed(struct janitor *j, uint64_t offset)
+{
+    if (j->listing != NULL && offset < j->listing->changed_offset)
+        j->listing->changed_offset = offset;
+    if (j->listing_due_ms == NEVER)
+        j->listing_due_ms = now_ms(j) + (uint64_t)config_of(j)->list_every_ms;
+}
+
+void janitor_list_soon(struct janitor *j)
+{
+    if (!j->has_listing_turn) j->listing_due_ms = now_ms(j);
+}
+
+/* ---- choosing the next request ---- */
+
+static void on_timer(struct env_timer *t)
+{
+    advance(CONTAINER_OF(t, struct janitor, timer));
+}
+
+static void on_wake(struct env_deferred *d)
+{
+    advance(CONTAINER_OF(d, struct janitor, wake));
+}
+
+void janitor_wake(struct janitor *j)
+{
+    env_defer(tiered_env(j->tp), &j->wake, on_wake);
+}
+
+static bool may_work(const struct janitor *j)
+{
+    const struct tiered_partition *tp = j->tp;
+    struct partition_facts facts;
+    partition_facts(tp->partition, &facts);
+    return tp->service->opts.bucket != NULL && tp->manifest.newest_generation != 0 &&
+           tiered_topic(tp) != NULL && !manifest_needs_recovery(&tp->manifest, facts.term);
+}
+
+/* Returns TASKS if none is due, and then sets the timer. */
+static enum task due_task(struct janitor *j)
+{
+    if (j->tp->manifest.chain.generation == 0) discard_marker(j);
+    uint64_t due_ms[TASKS] = { [TASK_MARK] = marker_due_ms(j),
+                               [TASK_LIST] = listing_due_ms(j),
+                               [TASK_DELETE] = deletion_due_ms(j) };
+    uint64_t first_ms = NEVER;
+    for (enum task task = 0; task < TASKS; task++) {
+        if (due_ms[task] == NEVER && task == TASK_MARK) failure_clear(&j->failures[task]);
+        uint64_t at_ms =
+            due_ms[task] > j->failures[task].until_ms ? due_ms[task] : j->failures[task].until_ms;
+        if (at_ms <= now_ms(j)) return task;
+        if (at_ms < first_ms) first_ms = at_ms;
+    }
+    if (first_ms != NEVER)
+        env_timer_start(tiered_env(j->tp), &j->timer, first_ms - now_ms(j), on_timer);
+    return TASKS;
+}
+
+static void leave_queue(struct janitor *j)
+{
+    struct tiering_service *s = j->tp->service;
+    if (!list_is_linked(&j->node)) return;
+    list_remove(&j->node);
+    if (!list_is_empty(&s->janitors_waiting) && s->janitors_running < REQUESTS_MAX)
+        janitor_wake(LIST_ENTRY(s->janitors_waiting.next, struct janitor, node));
+}
+
+static void advance(struct janitor *j)
+{
+    struct tiering_service *s = j->tp->service;
+    if (bucket_request_is_running(&j->request)) return;
+    enum task task = may_work(j) ? due_task(j) : TASKS;
+    if (task == TASKS) {
+        leave_queue(j);
+        return;
+    }
+    if (!list_is_linked(&j->node)) list_push_back(&s->janitors_waiting, &j->node);
+    if (s->janitors_running == REQUESTS_MAX || s->janitors_waiting.next != &j->node) return;
+    s->janitors_running++;
+    leave_queue(j);
+    if (task == TASK_MARK)
+        write_marker(j);
+    else if (task == TASK_LIST)
+        list_page(j);
+    else
+        delete_next(j);
+}
+
+/* ---- lifetime ---- */
+
+const char *janitor_error(const struct janitor *j)
+{
+    for (enum task task = 0; task < TASKS; task++)
+        if (j->failures[task].text != NULL) return j->failures[task].text;
+    return NULL;
+}
+
+void janitor_start(struct tiered_partition *tp)
+{
+    struct janitor *j = tp->janitor = calloc(1, sizeof *j);
+    ASSERT(j != NULL);
+    j->tp = tp;
+    list_init(&j->node);
+    /* By then, the last requests of the previous leader have usually arrived. */
+    j->listing_due_ms = now_ms(j) + (uint64_t)config_of(j)->delete_after_ms / 10;
+    janitor_wake(j);
+}
+
+void janitor_stop(struct tiered_partition *tp)
+{
+    struct janitor *j = tp->janitor;
+    leave_queue(j);
+    if (bucket_request_is_running(&j->request)) leave_turn(tp->service);
+    bucket_cancel(&j->request);
+    env_defer_cancel(&j->wake);
+    env_timer_stop(tiered_env(tp), &j->timer);
+    for (enum task task = 0; task < TASKS; task++) failure_clear(&j->failures[task]);
+    ARRAY_FREE(&j->garbage);
+    free(j->listing);
+    free(j);
+    tp->janitor = NULL;
+}

@@ -1,0 +1,169 @@
+/* The structs that the files of broker/tiering share. Everything is used only on the event loop. */
+#ifndef FLOTILLA_BROKER_TIERING_TIERING_IMPL_H
+#define FLOTILLA_BROKER_TIERING_TIERING_IMPL_H
+
+#include "broker/partition/partition_extension.h"
+#include "broker/tiering/tiering_plan.h"
+#include "broker/tiering/tiering_service.h"
+#include "common/remote/object_format.h"
+
+struct janitor;
+struct tiering_leader;
+struct upload;
+
+enum { DAMAGED_OBJECTS_MAX = 1024 }; /* of one partition; further ones are not remembered */
+
+struct tiering_service {
+    struct tiering_service_opts opts;
+    size_t object_bytes, block_bytes, cache_bytes_max;
+    struct list leaders; /* struct tiered_partition */
+    struct env_timer disk_timer, metadata_timer;
+    uint64_t quiet_until_ms; /* no failure is logged before it */
+    /* upload.c */
+    struct list uploads_waiting;
+    size_t uploads_running, upload_bytes;
+    struct env_deferred upload_turn;
+    /* janitor.c */
+    struct list janitors_waiting;
+    size_t janitors_running;
+    uint64_t next_listing_ms;
+    /* download.c */
+    struct list downloads_waiting, cache; /* the cache begins with what is evicted first */
+    size_t downloads_waiting_n, downloads_running, cache_bytes;
+    struct env_timer cache_timer;
+    /* closing */
+    size_t operations_n; /* uploads and downloads, which may outlive their partitions */
+    struct env_deferred closing;
+    void (*on_closed)(void *arg);
+    void *on_closed_arg;
+};
+
+struct damaged_object {
+    struct remote_object object;
+    bool is_missing; /* otherwise it is corrupt */
+    uint64_t offset; /* of a corrupt object: reading this offset has failed */
+    char *text;      /* set by damage_note */
+};
+
+/* The extension's state. */
+struct tiered_partition {
+    struct tiering_service *service;
+    struct partition *partition;
+    struct manifest manifest;
+    /* The rest is this replica's own. */
+    struct tiering_leader *leader; /* NULL unless it leads; likewise the janitor */
+    struct janitor *janitor;
+    struct list leader_node;
+    struct list downloads;
+    ARRAY_OF(struct damaged_object) damaged;
+    char *read_error; /* NULL if there is none */
+    uint64_t read_error_ms;
+};
+
+/* Exponential backoff after a failed request, with the reason. All zeros means no failure. */
+struct failure {
+    uint64_t pause_ms, until_ms;
+    char *text;
+};
+
+static inline struct env *tiered_env(const struct tiered_partition *tp)
+{
+    return tp->service->opts.env;
+}
+
+static inline struct remote_partition tiered_id(const struct tiered_partition *tp)
+{
+    const struct rlog_id *id = &partition_spec(tp->partition)->id;
+    return (struct remote_partition){ id->topic_id, id->partition };
+}
+
+/* tiering_service.c */
+/* NULL unless the metadata names this replica's Raft group, and allows it to use the bucket. */
+const struct cluster_topic *tiered_topic(const struct tiered_partition *tp);
+void tiering_service_end_operation(struct tiering_service *s);
+
+/* tiering_leader.c */
+void tiering_leader_start(struct tiered_partition *tp);
+void tiering_leader_stop(struct tiered_partition *tp);
+/* The leader plans again at the end of the event-loop iteration. */
+void tiering_leader_wake(struct tiering_leader *l);
+void tiering_leader_on_batch(struct tiering_leader *l, size_t size_bytes);
+/* Call it for every tiering entry, after it was applied. */
+void tiering_leader_on_entry(struct tiering_leader *l, bool had_effect);
+void tiering_leader_on_applied(struct tiering_leader *l);
+void tiering_leader_release_fences(struct tiering_leader *l);
+/* Whether the object is on its way into the manifest. */
+bool tiering_leader_is_adding(const struct tiering_leader *l, uint64_t nonce);
+uint64_t tiering_leader_lag_ms(const struct tiering_leader *l);
+/* NULL if uploads are not failing. */
+const char *tiering_leader_error(const struct tiering_leader *l);
+
+/* upload.c */
+struct upload_result {
+    /* OK. IO: the bucket has failed with `outcome`. Otherwise the log could not be read. */
+    enum status status;
+    enum bucket_outcome outcome;
+    const char *message;
+    const struct remote_object *object; /* NULL if nothing was sent */
+};
+/* The callback runs once unless the upload is canceled, and never from inside this function. */
+struct upload *upload_start(struct tiered_partition *tp, const struct upload_plan *plan,
+                            uint32_t term, void (*cb)(void *arg, const struct upload_result *r),
+                            void *arg);
+void upload_cancel(struct upload *take_u);
+uint64_t upload_nonce(const struct upload *u);
+/* Of the object's first batch; -1 while that is not known. */
+int64_t upload_first_timestamp_ms(const struct upload *u);
+/* The message of the latest failed attempt, or "". */
+const char *upload_failure(const struct upload *u);
+
+/* janitor.c */
+void janitor_start(struct tiered_partition *tp);
+void janitor_stop(struct tiered_partition *tp);
+void janitor_wake(struct janitor *j);
+/* Deletes the key after remote.delete_after. */
+void janitor_discard(struct janitor *j, const struct remote_key *key);
+/* The chain has other objects from this offset on than when a running listing began. */
+void janitor_on_chain_changed(struct janitor *j, uint64_t offset);
+void janitor_list_soon(struct janitor *j);
+const char *janitor_error(const struct janitor *j);
+
+/* download.c. The results are OK, NOT_READY (the partition will be woken) and IO. What they fill
+ * is valid until the next call. */
+enum download_need { DOWNLOAD_DEMAND, DOWNLOAD_PREFETCH };
+struct downloaded_range {
+    const struct remote_footer *footer;
+    struct slice batches; /* from the start of the block that holds the offset */
+    uint64_t end_offset;
+    bool was_prefetched;
+    struct download *download;
+};
+enum status download_footer(struct tiered_partition *tp, const struct remote_object *o,
+                            const struct remote_footer **out);
+enum status download_range(struct tiered_partition *tp, const struct remote_object *o,
+                           uint64_t offset, enum download_need need, struct downloaded_range *out);
+/* A reader is done with the range, so it may be evicted first. */
+void download_mark_spent(struct download *d);
+void downloads_forget(struct tiered_partition *tp);
+
+/* remote_read.c: the functions of struct remote_log */
+enum status remote_read(void *state, struct partition_read *rd);
+enum status remote_find(void *state, struct remote_search search, struct rlog_read *out);
+
+/* tiering_failures.c */
+void failure_note(struct tiered_partition *tp, struct failure *f, enum bucket_outcome outcome,
+                  const char *what, const char *message);
+void failure_clear(struct failure *f);
+void read_error_note(struct tiered_partition *tp, const char *message);
+void damage_note(struct tiered_partition *tp, struct damaged_object damage);
+void damage_clear(struct tiered_partition *tp, uint64_t nonce);
+void damage_clear_all(struct tiered_partition *tp);
+/* NULL if the object is not known to be damaged. */
+const struct damaged_object *damage_find(const struct tiered_partition *tp, uint64_t nonce);
+void damage_describe(const struct tiered_partition *tp, const struct damaged_object *damage,
+                     struct err *out);
+
+/* tiering_status.c */
+void tiering_metrics_open(struct tiering_service *s);
+
+#endif

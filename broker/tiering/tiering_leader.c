@@ -1,0 +1,508 @@
+/* The leader of a tiered partition carries out the planner's steps, one at a time:
+ *
+ * 1. Gather a view of the manifest, the log and the topic's settings, and plan (tiering_plan.h).
+ * 2. For an upload, build and send the object (upload.c).
+ * 3. Propose the entry, wait until it is applied, and plan again.
+ *
+ * After a failed upload it backs off, and the janitor deletes the object in case it has arrived. A
+ * leader that is deposed between steps 2 and 3 leaves an orphan, which its successor finds. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "broker/partition/partition_import.h"
+#include "broker/partition/retention.h"
+#include "broker/tiering/tiering_impl.h"
+
+enum {
+    PROPOSAL_RETRY_MS = 100,
+    IGNORED_ENTRY_PAUSE_MS = 1000,
+    LAG_MARKS_MAX = 32,
+    LAG_MARKS_PER_UPLOAD = 8,
+};
+
+enum leader_state {
+    LEADER_IDLE,
+    LEADER_PROBING,
+    LEADER_UPLOADING,
+    LEADER_WAITING_TO_PROPOSE,
+    LEADER_PROPOSING,
+};
+
+/* The records from this offset to the next mark became stable at about this time. */
+struct lag_mark {
+    uint64_t offset;
+    int64_t since_ms; /* monotonic */
+};
+
+struct tiering_leader {
+    struct tiered_partition *tp;
+    enum leader_state state;
+    struct env_deferred wake;
+    struct env_timer timer;
+    struct upload *upload;
+    enum upload_kind upload_kind;
+    struct bucket_request probe;
+    struct tiering_entry entry;
+    struct proposal proposal;
+    bool had_effect; /* the last entry */
+    uint64_t rests_until_ms;
+    struct failure failure;
+    int64_t failing_since_wall_ms;
+    bool has_probed, prefers_rebuild, wants_release;
+    /* What waits for its upload. */
+    uint64_t waiting_bytes, unplanned_bytes;
+    uint64_t stable_offset, inherited_end_offset;
+    struct lag_mark marks[LAG_MARKS_MAX];
+    size_t marks_n;
+};
+
+static void advance(struct tiering_leader *l);
+
+static int64_t now_ms(const struct tiering_leader *l)
+{
+    return (int64_t)env_now_ms(tiered_env(l->tp));
+}
+
+static void on_timer(struct env_timer *t)
+{
+    advance(CONTAINER_OF(t, struct tiering_leader, timer));
+}
+
+static void on_wake(struct env_deferred *d)
+{
+    advance(CONTAINER_OF(d, struct tiering_leader, wake));
+}
+
+void tiering_leader_wake(struct tiering_leader *l)
+{
+    env_defer(tiered_env(l->tp), &l->wake, on_wake);
+}
+
+static void become_idle(struct tiering_leader *l)
+{
+    l->state = LEADER_IDLE;
+    tiering_leader_wake(l);
+}
+
+/* ---- what waits for its upload ---- */
+
+static uint64_t uploaded_end_offset(const struct tiering_leader *l)
+{
+    const struct object_chain *chain = &l->tp->manifest.chain;
+    struct partition_facts facts;
+    partition_facts(l->tp->partition, &facts);
+    return chain->generation != 0 ? chain->end_offset : facts.log_start_offset;
+}
+
+static void drop_uploaded_marks(struct tiering_leader *l)
+{
+    uint64_t end_offset = uploaded_end_offset(l);
+    size_t n = end_offset >= l->stable_offset ? l->marks_n : 0;
+    while (n + 1 < l->marks_n && l->marks[n + 1].offset <= end_offset) n++;
+    l->marks_n -= n;
+    memmove(l->marks, l->marks + n, l->marks_n * sizeof *l->marks);
+    if (end_offset >= partition_high_watermark(l->tp->partition)) l->waiting_bytes = 0;
+}
+
+/* For records that have no mark: those of earlier leaders, or of a chain that was shortened. */
+static void mark_backlog(struct tiering_leader *l)
+{
+    uint64_t end_offset = uploaded_end_offset(l);
+    struct rlog *log = replica_log(partition_replica(l->tp->partition));
+    if (end_offset >= l->stable_offset || (l->marks_n > 0 && l->marks[0].offset <= end_offset))
+        return;
+    l->marks[0] = (struct lag_mark){ end_offset, now_ms(l) };
+    l->marks_n = 1;
+    l->inherited_end_offset = l->stable_offset;
+    l->waiting_bytes = 0;
+    size_t n = 0;
+    struct rlog_segment_facts *segments = log != NULL ? rlog_all_segments(log, &n) : NULL;
+    for (size_t i = 0; i < n; i++) {
+        const struct rlog_segment_facts *s = &segments[i];
+        if (s->offset_end <= end_offset || s->offset_end == s->offset_base) continue;
+        uint64_t from = s->offset_base > end_offset ? s->offset_base : end_offset;
+        l->waiting_bytes += (uint64_t)((double)s->size_bytes * (double)(s->offset_end - from) /
+                                       (double)(s->offset_end - s->offset_base));
+    }
+    free(segments);
+}
+
+static void add_mark(struct tiering_leader *l)
+{
+    int64_t spacing_ms = l->tp->service->opts.config->upload_every_ms / LAG_MARKS_PER_UPLOAD;
+    if (l->marks_n > 0 && now_ms(l) - l->marks[l->marks_n - 1].since_ms < spacing_ms) return;
+    if (l->marks_n == LAG_MARKS_MAX) {
+        l->marks_n /= 2;
+        for (size_t i = 1; i < l->marks_n; i++) l->marks[i] = l->marks[2 * i];
+    }
+    l->marks[l->marks_n++] = (struct lag_mark){ l->stable_offset, now_ms(l) };
+}
+
+/* A new leader does not know how long records have waited for its predecessor. Once an upload has
+ * read them their timestamps tell, unless those are event times from before the generation. */
+static int64_t waiting_since_ms(const struct tiering_leader *l)
+{
+    const struct manifest *m = &l->tp->manifest;
+    int64_t since_ms = l->marks[0].since_ms, begun_ms = (int64_t)m->chain.generation;
+    if (l->upload == NULL || l->upload_kind != UPLOAD_APPEND || m->rebuild.generation != 0 ||
+        l->marks[0].offset >= l->inherited_end_offset || upload_first_timestamp_ms(l->upload) < 0)
+        return since_ms;
+    int64_t written_ms = upload_first_timestamp_ms(l->upload);
+    int64_t age_ms =
+        env_wall_ms(tiered_env(l->tp)) - (written_ms > begun_ms ? written_ms : begun_ms);
+    return now_ms(l) - age_ms < since_ms ? now_ms(l) - age_ms : since_ms;
+}
+
+uint64_t tiering_leader_lag_ms(const struct tiering_leader *l)
+{
+    return l->marks_n > 0 ? (uint64_t)(now_ms(l) - waiting_since_ms(l)) : 0;
+}
+
+void tiering_leader_on_batch(struct tiering_leader *l, size_t size_bytes)
+{
+    l->waiting_bytes += size_bytes;
+    l->unplanned_bytes += size_bytes;
+}
+
+void tiering_leader_on_applied(struct tiering_leader *l)
+{
+    struct partition_facts facts;
+    partition_facts(l->tp->partition, &facts);
+    bool has_news = l->unplanned_bytes >= l->tp->service->block_bytes;
+    if (facts.last_stable_offset > l->stable_offset) {
+        has_news |= l->marks_n == 0 || l->tp->manifest.rebuild.generation != 0;
+        add_mark(l);
+        l->stable_offset = facts.last_stable_offset;
+    }
+    if (has_news && l->state == LEADER_IDLE) tiering_leader_wake(l);
+}
+
+/* ---- step 3 ---- */
+
+static const struct remote_object *object_of(const struct tiering_entry *e)
+{
+    if (e->kind == TIERING_ENTRY_OBJECT) return &e->object.object;
+    return e->kind == TIERING_ENTRY_REPAIR ? &e->repair.object : NULL;
+}
+
+static void discard(struct tiering_leader *l, const struct remote_object *o)
+{
+    janitor_discard(l->tp->janitor,
+                    &(struct remote_key){ .kind = REMOTE_KEY_OBJECT, .object = *o });
+}
+
+/* The newest object's bytes per offset give the size of what still waits. */
+static void estimate_waiting_bytes(struct tiering_leader *l, const struct remote_object *o)
+{
+    uint64_t waiting = partition_high_watermark(l->tp->partition) - o->end_offset;
+    double bytes = (double)waiting * o->size_bytes / (double)(o->end_offset - o->first_offset);
+    l->waiting_bytes = bytes < 0x1p62 ? (uint64_t)bytes : UINT64_C(1) << 62;
+}
+
+static void log_entry(const struct tiering_leader *l)
+{
+    static const char *const events[] = {
+        [TIERING_ENTRY_BEGIN] = "began",        [TIERING_ENTRY_REPAIR] = "repaired_object",
+        [TIERING_ENTRY_REBUILD] = "rebuilding", [TIERING_ENTRY_COMPLETE] = "rebuilt",
+        [TIERING_ENTRY_ABANDON] = "abandoned",  [TIERING_ENTRY_DISABLE] = "disabled",
+        [TIERING_ENTRY_RELEASE] = "purging",    [TIERING_ENTRY_RECOVER] = "recovered",
+    };
+    const struct partition_spec *spec = partition_spec(l->tp->partition);
+    const struct manifest *m = &l->tp->manifest;
+    if (events[l->entry.kind] == NULL) return;
+    TRACE_INFO(tiered_env(l->tp)->trace,
+               "tiered storage changed partition=%s-%d event=%s generation=%" PRIu64
+               " uploaded_end_offset=%" PRIu64,
+               spec->topic, spec->id.partition, events[l->entry.kind], m->newest_generation,
+               m->chain.end_offset);
+}
+
+void tiering_leader_on_entry(struct tiering_leader *l, bool had_effect)
+{
+    l->had_effect = had_effect;
+}
+
+static void on_proposal_ended(struct proposal *proposal, enum status result)
+{
+    struct tiering_leader *l = CONTAINER_OF(proposal, struct tiering_leader, proposal);
+    const struct remote_object *o = object_of(&l->entry);
+    if (result != STATUS_OK) { /* the outcome is unknown, so the object must stay */
+        l->rests_until_ms = (uint64_t)now_ms(l) + IGNORED_ENTRY_PAUSE_MS;
+    } else if (!l->had_effect) {
+        l->rests_until_ms = (uint64_t)now_ms(l) + IGNORED_ENTRY_PAUSE_MS;
+        if (o != NULL) discard(l, o);
+    } else {
+        log_entry(l);
+        if (l->entry.kind == TIERING_ENTRY_OBJECT &&
+            o->generation == l->tp->manifest.chain.generation)
+            estimate_waiting_bytes(l, o);
+    }
+    drop_uploaded_marks(l);
+    become_idle(l);
+}
+
+static enum status submit(struct tiering_leader *l)
+{
+    struct partition *p = l->tp->partition;
+    enum status s = STATUS_OK;
+    if (l->entry.kind == TIERING_ENTRY_DISABLE)
+        s = partition_import_log_start(p, partition_local_start_offset(p));
+    if (s != STATUS_OK) return s;
+    struct writer w;
+    writer_init(&w, NULL);
+    tiering_entry_encode(&w, 0, &l->entry);
+    struct buf *payload = writer_finish_buf(&w);
+    l->proposal.cb = on_proposal_ended;
+    s = partition_propose(p, EXTENSION_TIERING, buf_slice(payload), &l->proposal);
+    buf_unref(payload);
+    return s;
+}
+
+/* Only an object is worth keeping for another attempt. Any other entry is planned again. */
+static void propose(struct tiering_leader *l)
+{
+    enum status s = submit(l);
+    if (s == STATUS_OK) {
+        l->state = LEADER_PROPOSING;
+        return;
+    }
+    l->state = object_of(&l->entry) != NULL ? LEADER_WAITING_TO_PROPOSE : LEADER_IDLE;
+    if (s != STATUS_DELETED)
+        env_timer_start(tiered_env(l->tp), &l->timer, PROPOSAL_RETRY_MS, on_timer);
+}
+
+/* ---- step 2 ---- */
+
+static void note_failure(struct tiering_leader *l, enum bucket_outcome outcome, const char *what,
+                         const char *message)
+{
+    if (l->failure.text == NULL) l->failing_since_wall_ms = env_wall_ms(tiered_env(l->tp));
+    failure_note(l->tp, &l->failure, outcome, what, message);
+}
+
+static void on_uploaded(void *arg, const struct upload_result *r)
+{
+    struct tiering_leader *l = arg;
+    if (l->marks_n > 0) l->marks[0].since_ms = waiting_since_ms(l);
+    l->upload = NULL;
+    if (r->status == STATUS_OK) {
+        failure_clear(&l->failure);
+        l->entry = l->upload_kind == UPLOAD_REPAIR
+                       ? (struct tiering_entry){ .kind = TIERING_ENTRY_REPAIR,
+                                                 .repair.object = *r->object }
+                       : (struct tiering_entry){ .kind = TIERING_ENTRY_OBJECT,
+                                                 .object.object = *r->object };
+        propose(l);
+        return;
+    }
+    if (r->object != NULL) discard(l, r->object);
+    if (r->status == STATUS_OUT_OF_RANGE || r->status == STATUS_NOT_LEADER)
+        l->rests_until_ms = (uint64_t)now_ms(l) + PROPOSAL_RETRY_MS;
+    else
+        note_failure(l, r->outcome, "cannot upload records", r->message);
+    become_idle(l);
+}
+
+static void on_probed(struct bucket_request *request, const struct bucket_result *result)
+{
+    struct tiering_leader *l = CONTAINER_OF(request, struct tiering_leader, probe);
+    l->has_probed = result->outcome == BUCKET_OK;
+    if (l->has_probed) {
+        failure_clear(&l->failure);
+        janitor_discard(l->tp->janitor, &(struct remote_key){ .kind = REMOTE_KEY_PROBE });
+    } else {
+        note_failure(l, result->outcome, "cannot upload records", result->message);
+    }
+    become_idle(l);
+}
+
+static void probe(struct tiering_leader *l)
+{
+    struct remote_key_text key =
+        remote_key_text(tiered_id(l->tp), &(struct remote_key){ .kind = REMOTE_KEY_PROBE });
+    l->state = LEADER_PROBING;
+    l->probe.cb = on_probed;
+    bucket_put(l->tp->service->opts.bucket, &l->probe, &(struct bucket_put){ .key = key.text });
+}
+
+/* ---- step 1 ---- */
+
+static const struct remote_object *first_local_damage(const struct tiered_partition *tp,
+                                                      uint64_t log_start_offset)
+{
+    const struct remote_object *first = NULL;
+    for (size_t i = 0; i < tp->damaged.n; i++) {
+        const struct remote_object *o = &tp->damaged.at[i].object;
+        uint64_t offset = o->first_offset > log_start_offset ? o->first_offset : log_start_offset;
+        if (offset >= tp->manifest.local_start_offset &&
+            (first == NULL || o->first_offset < first->first_offset))
+            first = o;
+    }
+    return first;
+}
+
+static uint64_t expired_offset(const struct tiered_partition *tp, const struct rlog *log,
+                               const struct topic_config *config)
+{
+    uint64_t offset = partition_local_start_offset(tp->partition);
+    if (config->local_retention_ms < 0 && config->local_retention_bytes < 0) return offset;
+    size_t n;
+    struct rlog_segment_facts *segments = rlog_all_segments(log, &n);
+    offset = retention_local_start(segments, n, config, offset, tp->manifest.chain.end_offset,
+                                   env_wall_ms(tiered_env(tp)));
+    free(segments);
+    return offset;
+}
+
+static struct tiering_view view_of(const struct tiering_leader *l, const struct rlog *log,
+                                   const struct topic_config *config)
+{
+    const struct tiered_partition *tp = l->tp;
+    const struct tiering_service *s = tp->service;
+    struct partition_facts facts;
+    struct rlog_facts log_facts;
+    partition_facts(tp->partition, &facts);
+    rlog_facts(log, &log_facts);
+    int64_t wall_ms = env_wall_ms(s->opts.env);
+    return (struct tiering_view){
+        .manifest = &tp->manifest,
+        .config = config,
+        .metadata_version = cluster_version(s->opts.cluster),
+        .object_bytes = s->object_bytes,
+        .upload_every_ms = (uint64_t)s->opts.config->upload_every_ms,
+        .term = facts.term,
+        .wall_ms = wall_ms,
+        .log_start_offset = facts.log_start_offset,
+        .last_stable_offset = facts.last_stable_offset,
+        .high_watermark = facts.high_watermark,
+        .clean_offset = log_facts.clean_offset,
+        .local_bytes = log_facts.size_bytes,
+        .expired_offset = expired_offset(tp, log, config),
+        .needed_offset = partition_first_locally_needed_offset(tp->partition),
+        .is_disk_low = replica_has_low_voter(partition_replica(tp->partition)),
+        .waiting_bytes = l->waiting_bytes,
+        .lag_ms = tiering_leader_lag_ms(l),
+        .has_inherited_backlog = uploaded_end_offset(l) < l->inherited_end_offset,
+        .has_bucket = s->opts.bucket != NULL,
+        .is_backing_off = (uint64_t)now_ms(l) < l->failure.until_ms,
+        .is_failing = l->failure.text != NULL,
+        .failing_ms =
+            wall_ms > l->failing_since_wall_ms ? (uint64_t)(wall_ms - l->failing_since_wall_ms) : 0,
+        .has_probed = l->has_probed,
+        .prefers_rebuild = l->prefers_rebuild,
+        .damaged = first_local_damage(tp, facts.log_start_offset),
+    };
+}
+
+/* Everything that is not a matter of time wakes the leader when it changes. */
+static void sleep_until_due(struct tiering_leader *l, const struct tiering_view *v)
+{
+    struct env *env = tiered_env(l->tp);
+    if (v->is_backing_off)
+        env_timer_start(env, &l->timer, l->failure.until_ms - env_now_ms(env), on_timer);
+    else if (l->marks_n > 0 && v->lag_ms < v->upload_every_ms)
+        env_timer_start(env, &l->timer, v->upload_every_ms - v->lag_ms, on_timer);
+}
+
+static void take_step(struct tiering_leader *l, const struct tiering_view *v)
+{
+    struct tiering_step step = tiering_plan(v);
+    l->has_probed = false;
+    if (l->wants_release && !manifest_needs_recovery(v->manifest, v->term)) {
+        l->entry = (struct tiering_entry){ .kind = TIERING_ENTRY_RELEASE,
+                                           .release.generation = v->manifest->newest_generation };
+        propose(l);
+        l->wants_release = l->state != LEADER_PROPOSING;
+        return;
+    }
+    switch (step.kind) {
+    case TIERING_WAIT: sleep_until_due(l, v); return;
+    case TIERING_PROBE: probe(l); return;
+    case TIERING_PROPOSE:
+        l->entry = step.entry;
+        propose(l);
+        return;
+    case TIERING_UPLOAD:
+        l->state = LEADER_UPLOADING;
+        l->upload_kind = step.upload.kind;
+        l->prefers_rebuild = step.upload.generation != v->manifest->rebuild.generation;
+        l->upload = upload_start(l->tp, &step.upload, v->term, on_uploaded, l);
+        return;
+    }
+}
+
+static void advance(struct tiering_leader *l)
+{
+    struct env *env = tiered_env(l->tp);
+    drop_uploaded_marks(l);
+    mark_backlog(l);
+    if (l->state == LEADER_WAITING_TO_PROPOSE) {
+        propose(l);
+        return;
+    }
+    const struct cluster_topic *topic = tiered_topic(l->tp);
+    const struct rlog *log = replica_log(partition_replica(l->tp->partition));
+    if (topic == NULL && l->state == LEADER_UPLOADING) {
+        upload_cancel(l->upload);
+        l->upload = NULL;
+        l->state = LEADER_IDLE;
+    }
+    if (l->state != LEADER_IDLE || topic == NULL || log == NULL) return;
+    l->unplanned_bytes = 0;
+    if (env_now_ms(env) < l->rests_until_ms) {
+        env_timer_start(env, &l->timer, l->rests_until_ms - env_now_ms(env), on_timer);
+        return;
+    }
+    struct tiering_view view = view_of(l, log, &topic->config);
+    /* A failure no longer matters once there is nothing left to upload. */
+    if (!view.is_backing_off && l->marks_n == 0 && view.damaged == NULL &&
+        tiering_plan(&view).kind == TIERING_WAIT)
+        failure_clear(&l->failure);
+    take_step(l, &view);
+}
+
+/* ---- the interface ---- */
+
+void tiering_leader_release_fences(struct tiering_leader *l)
+{
+    l->wants_release = true;
+    tiering_leader_wake(l);
+}
+
+bool tiering_leader_is_adding(const struct tiering_leader *l, uint64_t nonce)
+{
+    const struct remote_object *o = object_of(&l->entry);
+    return (l->upload != NULL && upload_nonce(l->upload) == nonce) ||
+           (o != NULL && o->nonce == nonce);
+}
+
+const char *tiering_leader_error(const struct tiering_leader *l)
+{
+    if (l->failure.text != NULL) return l->failure.text;
+    const char *attempt = l->upload != NULL ? upload_failure(l->upload) : "";
+    return attempt[0] != '\0' ? attempt : NULL;
+}
+
+void tiering_leader_start(struct tiered_partition *tp)
+{
+    struct tiering_leader *l = tp->leader = calloc(1, sizeof *l);
+    ASSERT(l != NULL);
+    struct partition_facts facts;
+    partition_facts(tp->partition, &facts);
+    l->tp = tp;
+    l->stable_offset = facts.last_stable_offset;
+    tiering_leader_wake(l);
+}
+
+void tiering_leader_stop(struct tiered_partition *tp)
+{
+    struct tiering_leader *l = tp->leader;
+    if (l->upload != NULL) upload_cancel(l->upload);
+    bucket_cancel(&l->probe);
+    proposal_forget(&l->proposal);
+    env_defer_cancel(&l->wake);
+    env_timer_stop(tiered_env(tp), &l->timer);
+    failure_clear(&l->failure);
+    free(l);
+    tp->leader = NULL;
+}

@@ -1,0 +1,53 @@
+/* The keys of a partition's objects in the bucket, without the configured prefix:
+ *
+ *     <topic id>/<partition>/<generation>/<first>-<end>-<term>-<max timestamp>-<nonce>
+ *     <topic id>/<partition>/<generation>/start-<log start offset>-<first offset of the generation>
+ *     <topic id>/<partition>/probe
+ *
+ * Generations and offsets have leading zeros, so a listing is ordered by generation and then by
+ * offset, and a generation's markers follow its objects. Nothing here has effects. */
+#ifndef FLOTILLA_REMOTE_REMOTE_KEY_H
+#define FLOTILLA_REMOTE_REMOTE_KEY_H
+
+#include "common/remote/bucket.h"
+#include "proto/gen/remote_object.h"
+
+struct remote_partition {
+    struct uuid topic_id;
+    int32_t partition;
+};
+
+/* An empty object. It says that the generation may be restored, and from which offset. */
+struct remote_marker {
+    uint64_t generation;
+    uint64_t log_start_offset;
+    uint64_t first_offset; /* earlier generations count only below it */
+};
+
+enum remote_key_kind {
+    REMOTE_KEY_OBJECT,
+    REMOTE_KEY_MARKER,
+    REMOTE_KEY_PROBE, /* an empty object that tests whether the bucket takes writes */
+};
+
+struct remote_key {
+    enum remote_key_kind kind;
+    union {
+        struct remote_object object;
+        struct remote_marker marker;
+    };
+};
+
+struct remote_key_text {
+    char text[BUCKET_KEY_SIZE];
+};
+
+/* What all keys of the partition begin with, including the last slash. */
+struct remote_key_text remote_key_prefix(struct remote_partition p);
+struct remote_key_text remote_key_text(struct remote_partition p, const struct remote_key *key);
+struct remote_key_text remote_object_key(struct remote_partition p, const struct remote_object *o);
+/* False unless the text is exactly what remote_key_text writes for this partition. The fields of
+ * an object that are not part of its key become zero. */
+bool remote_key_parse(struct remote_partition p, const char *text, struct remote_key *out);
+
+#endif

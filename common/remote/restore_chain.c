@@ -1,0 +1,143 @@
+#include "common/remote/restore_chain.h"
+
+#include "common/remote/object_format.h"
+
+bool restore_listing_add(struct restore_listing *listing, struct remote_partition p,
+                         const struct bucket_object *listed)
+{
+    struct remote_key key;
+    if (listing->objects.n + listing->markers.n >= RESTORE_KEYS_MAX) return false;
+    if (!remote_key_parse(p, listed->key, &key)) return true;
+    if (key.kind == REMOTE_KEY_MARKER) ARRAY_APPEND(&listing->markers, key.marker);
+    if (key.kind == REMOTE_KEY_OBJECT && listed->size_bytes > REMOTE_TRAILER_BYTES &&
+        listed->size_bytes <= UINT32_MAX) {
+        key.object.size_bytes = (uint32_t)listed->size_bytes;
+        key.object.is_final = true;
+        ARRAY_APPEND(&listing->objects, key.object);
+    }
+    return true;
+}
+
+void restore_listing_close(struct restore_listing *listing)
+{
+    ARRAY_FREE(&listing->objects);
+    ARRAY_FREE(&listing->markers);
+}
+
+void restore_chain_close(struct restore_chain *chain)
+{
+    ARRAY_FREE(&chain->objects);
+}
+
+static int compare(uint64_t a, uint64_t b)
+{
+    return (a > b) - (a < b);
+}
+
+/* Of equal ranges, the one from the latest term comes last. It may be the repair of the others. */
+static int by_position(const void *a, const void *b)
+{
+    const struct remote_object *x = a, *y = b;
+    int order = compare(x->generation, y->generation);
+    if (order == 0) order = compare(x->first_offset, y->first_offset);
+    if (order == 0) order = compare(x->term, y->term);
+    return order != 0 ? order : compare(x->nonce, y->nonce);
+}
+
+static int by_age(const void *a, const void *b)
+{
+    const struct remote_marker *x = a, *y = b;
+    int order = compare(x->generation, y->generation);
+    return order != 0 ? order : compare(x->log_start_offset, y->log_start_offset);
+}
+
+/* Leaves one marker for each generation, and replaces its first offset with the offset below which
+ * the generation counts. */
+static void find_limits(struct restore_listing *listing)
+{
+    struct remote_marker *markers = listing->markers.at;
+    size_t n = 0;
+    for (size_t i = 0; i < listing->markers.n; i++) {
+        n -= n > 0 && markers[n - 1].generation == markers[i].generation;
+        markers[n++] = markers[i];
+    }
+    listing->markers.n = n;
+    for (uint64_t limit = UINT64_MAX; n-- > 0;) {
+        uint64_t first_offset = markers[n].first_offset;
+        markers[n].first_offset = limit;
+        if (first_offset < limit) limit = first_offset;
+    }
+}
+
+static void take(struct restore_chain *chain, const struct remote_object *o, uint64_t limit)
+{
+    while (chain->objects.n > 0 &&
+           chain->objects.at[chain->objects.n - 1].first_offset >= o->first_offset)
+        chain->objects.n--;
+    ARRAY_APPEND(&chain->objects, *o);
+    chain->end_offset = o->end_offset < limit ? o->end_offset : limit;
+}
+
+static void note_gap(struct restore_chain *chain, uint64_t from_offset, uint64_t end_offset)
+{
+    if (chain->missing_end_offset == 0) chain->missing_end_offset = from_offset;
+    if (end_offset > chain->lost_end_offset) chain->lost_end_offset = end_offset;
+}
+
+/* Of the objects that hold the chain's end, the one that reaches furthest is taken. */
+static void follow_generation(struct restore_chain *chain, const struct remote_object *objects,
+                              size_t n, uint64_t limit)
+{
+    size_t i = 0;
+    while (chain->missing_end_offset == 0 && chain->end_offset < limit &&
+           chain->objects.n < CHAIN_OBJECTS_MAX) {
+        const struct remote_object *best = NULL;
+        for (; i < n && objects[i].first_offset <= chain->end_offset; i++)
+            if (best == NULL || objects[i].end_offset >= best->end_offset) best = &objects[i];
+        if (best == NULL || best->end_offset <= chain->end_offset) break;
+        take(chain, best, limit);
+    }
+    for (; i < n && objects[i].first_offset < limit; i++) {
+        uint64_t end_offset = objects[i].end_offset < limit ? objects[i].end_offset : limit;
+        if (end_offset <= chain->end_offset) continue;
+        bool is_beyond = objects[i].first_offset > chain->end_offset;
+        note_gap(chain, is_beyond ? objects[i].first_offset : end_offset, end_offset);
+    }
+    if (limit != UINT64_MAX && chain->end_offset < limit) note_gap(chain, limit, limit);
+}
+
+struct restore_chain restore_chain_choose(struct restore_listing *listing)
+{
+    struct restore_chain chain = { .max_timestamp_ms = -1 };
+    const struct remote_object *objects = listing->objects.at;
+    size_t n = listing->objects.n;
+    if (n > 0) {
+        qsort(listing->objects.at, n, sizeof *objects, by_position);
+        chain.newest_generation = objects[n - 1].generation;
+    }
+    if (listing->markers.n == 0) return chain;
+    qsort(listing->markers.at, listing->markers.n, sizeof *listing->markers.at, by_age);
+    struct restore_listing limits = { .markers.n = 0 };
+    for (size_t i = 0; i < listing->markers.n; i++)
+        ARRAY_APPEND(&limits.markers, listing->markers.at[i]);
+    find_limits(&limits);
+    const struct remote_marker *newest = &limits.markers.at[limits.markers.n - 1];
+    if (newest->generation > chain.newest_generation) chain.newest_generation = newest->generation;
+    chain.first_offset = chain.end_offset = newest->log_start_offset;
+    for (size_t g = 0, end = 0; g < limits.markers.n; g++) {
+        const struct remote_marker *marker = &limits.markers.at[g];
+        while (end < n && objects[end].generation < marker->generation) end++;
+        size_t first = end;
+        while (end < n && objects[end].generation == marker->generation) end++;
+        follow_generation(&chain, first < end ? &objects[first] : NULL, end - first,
+                          marker->first_offset);
+    }
+    restore_listing_close(&limits);
+    for (size_t i = 0; i < chain.objects.n; i++) {
+        const struct remote_object *o = &chain.objects.at[i];
+        chain.size_bytes += o->size_bytes;
+        if (o->max_timestamp_ms > chain.max_timestamp_ms)
+            chain.max_timestamp_ms = o->max_timestamp_ms;
+    }
+    return chain;
+}
