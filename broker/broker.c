@@ -25,6 +25,7 @@
 #include "broker/share/share_service.h"
 #include "broker/share/share_session.h"
 #include "broker/staging/staging.h"
+#include "broker/tiering/tiering_heartbeat.h"
 #include "broker/tiering/tiering_service.h"
 #include "broker/transactions/transaction_coordinator.h"
 #include "common/base/assert.h"
@@ -71,6 +72,11 @@ static void on_metadata(void *owner)
 {
     mirror_service_on_metadata(((struct broker *)owner)->mirrors);
     tiering_service_on_metadata(((struct broker *)owner)->tiering);
+}
+
+static void add_to_heartbeat(void *owner, struct arena *a, struct broker_heartbeat_request *q)
+{
+    tiering_heartbeat_fill(((struct broker *)owner)->tiering_heartbeat, a, q);
 }
 
 static void on_peer_up(void *owner, struct process_id p)
@@ -271,6 +277,7 @@ static enum status open_agent(struct broker *b, struct err *err)
                                          .channel = b->leader_channel });
     b->fetch_sessions = open_fetch_sessions(b->env);
     b->traffic = topic_traffic_new(b->cluster);
+    b->tiering_heartbeat = tiering_heartbeat_new(b->env, b->node.bucket, b->catalog);
     return agent_new(&(struct agent_opts){ .env = b->env,
                                            .node = &b->node,
                                            .client = b->client,
@@ -281,6 +288,7 @@ static enum status open_agent(struct broker *b, struct err *err)
                                            .config = c,
                                            .on_controllers = on_controllers,
                                            .on_metadata = on_metadata,
+                                           .add_to_heartbeat = add_to_heartbeat,
                                            .owner = b },
                      &b->agent, err);
 }
@@ -508,6 +516,7 @@ void broker_free(struct broker *b)
     topic_traffic_free(b->traffic);
     auto_create_free(b->auto_create);
     agent_free(b->agent);
+    tiering_heartbeat_free(b->tiering_heartbeat);
     lag_free(b->lag);
     coordinator_free(b->coordinator);
     compactor_free(b->compactor);

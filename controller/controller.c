@@ -13,6 +13,7 @@
 #include "common/base/assert.h"
 #include "common/net/allow.h"
 #include "common/node/node_security.h"
+#include "common/remote/bucket_node.h"
 #include "common/security/access.h"
 #include "controller/api/admission.h"
 #include "controller/api/api_table.h"
@@ -20,6 +21,7 @@
 #include "controller/api/mirror_requests.h"
 #include "controller/context/peers.h"
 #include "controller/reconcile/broker_rules.h"
+#include "controller/remote/purger.h"
 #include "controller/state/page_scrub.h"
 
 enum {
@@ -136,6 +138,8 @@ static void on_leading(void *owner, uint32_t term)
     propose_found(c);
     reconciler_lead(c->reconciler);
     if (!c->is_stopping) mirroring_lead(c->mirroring);
+    if (!c->is_stopping) remote_purger_lead(c->remote_purger);
+    bucket_set_leading(c->node.bucket, true);
     quorum_lead(c->quorum);
     controller_update_peers(c);
 }
@@ -146,6 +150,8 @@ static void on_following(void *owner)
     TRACE_INFO(c->env->trace, "no longer the metadata leader controller=%d", c->config->node_id);
     reconciler_follow(c->reconciler);
     mirroring_follow(c->mirroring);
+    remote_purger_follow(c->remote_purger);
+    bucket_set_leading(c->node.bucket, false);
     quorum_follow(c->quorum);
     sessions_clear(c->sessions);
     waits_end(c);
@@ -172,6 +178,7 @@ static void on_changed(void *owner)
     if (metadata_group_leads(c->metadata)) propose_found(c);
     reconciler_poke(c->reconciler);
     mirroring_poke(c->mirroring);
+    remote_purger_poke(c->remote_purger);
     quorum_poke(c->quorum);
     waits_look(c);
     watches_look(c);
@@ -277,6 +284,12 @@ static void open_parts(struct controller *c)
         .on_created = mirror_on_created,
         .on_reported = on_mirrors_reported,
         .owner = c,
+    });
+    c->remote_purger = remote_purger_new(&(struct remote_purger_opts){
+        .env = c->env,
+        .bucket = c->node.bucket,
+        .metadata = c->metadata,
+        .repeat_after_ms = (uint64_t)c->config->remote.list_every_ms,
     });
     c->quorum = quorum_new(c->env, &c->node, c->metadata, &c->config->advertised);
     c->page_scrub =
@@ -471,6 +484,7 @@ static void on_replicas_closed(void *owner)
     struct controller *c = owner;
     reconciler_follow(c->reconciler);
     mirroring_follow(c->mirroring);
+    remote_purger_follow(c->remote_purger);
     quorum_follow(c->quorum);
     waits_end(c);
     watches_close(c);
@@ -501,6 +515,8 @@ void controller_free(struct controller *c)
     env_defer_cancel(&c->peers);
     page_scrub_free(c->page_scrub);
     mirroring_free(c->mirroring);
+    remote_purger_free(c->remote_purger);
+    broker_buckets_clear(&c->broker_buckets);
     reconciler_free(c->reconciler);
     quorum_free(c->quorum);
     sessions_free(c->sessions);

@@ -65,6 +65,12 @@ static void on_access_written(void *owner)
     session_hurry(((struct agent *)owner)->session);
 }
 
+static void add_to_heartbeat(void *owner, struct arena *arena, struct broker_heartbeat_request *q)
+{
+    const struct agent *a = owner;
+    if (a->opts.add_to_heartbeat != NULL) a->opts.add_to_heartbeat(a->opts.owner, arena, q);
+}
+
 static void open_parts(struct agent *a)
 {
     use_access(a);
@@ -82,6 +88,7 @@ static void open_parts(struct agent *a)
                                                      .on_registered = on_registered,
                                                      .on_image = on_image,
                                                      .before_report = before_report,
+                                                     .add_to_heartbeat = add_to_heartbeat,
                                                      .on_erased = on_erased,
                                                      .owner = a });
     a->leaders = leaders_new(&(struct leaders_opts){ .env = a->env,

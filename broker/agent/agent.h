@@ -17,6 +17,7 @@
 #include "common/rpc/client.h"
 
 struct agent;
+struct broker_heartbeat_request;
 
 struct topic_traffic;
 
@@ -33,6 +34,8 @@ struct agent_opts {
     void (*on_controllers)(void *owner, const struct cluster_controller *members, size_t n);
     /* An image has been applied. */
     void (*on_metadata)(void *owner);
+    /* May be NULL. What it adds lives in the arena. */
+    void (*add_to_heartbeat)(void *owner, struct arena *a, struct broker_heartbeat_request *q);
     void *owner;
 };
 

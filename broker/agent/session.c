@@ -487,6 +487,7 @@ static void heartbeat_start(struct session *s)
     q->access_version = image_file_access_version(s->opts.image);
     q->is_shutting_down = s->is_farewell;
     put_access_rules(s, q);
+    s->opts.add_to_heartbeat(s->opts.owner, &s->arena, q);
     s->opts.before_report(s->opts.owner);
     fill_report(s, q);
     traffic_report_fill(&s->traffic, env_now_ms(s->env), &s->arena, q);

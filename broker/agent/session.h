@@ -18,6 +18,7 @@
 #include "common/config/config.h"
 #include "common/rpc/client.h"
 
+struct broker_heartbeat_request;
 struct session;
 struct topic_traffic;
 
@@ -36,6 +37,7 @@ struct session_opts {
     void (*on_registered)(void *owner, uint32_t term);
     void (*on_image)(void *owner, const struct cluster_image *applied);
     void (*before_report)(void *owner); /* the last chance for session_note */
+    void (*add_to_heartbeat)(void *owner, struct arena *a, struct broker_heartbeat_request *q);
     /* The controllers know that its folder is gone. */
     void (*on_erased)(void *owner, uint64_t raft_group, uint64_t replica_id);
     void *owner;

@@ -20,6 +20,7 @@ struct mirror_service;
 struct share_service;
 struct tiering_service;
 struct transaction_coordinator;
+struct tiering_heartbeat;
 struct topic_traffic;
 
 struct broker {
@@ -48,6 +49,7 @@ struct broker {
     struct share_service *shares; /* the partition side of share groups */
     struct mirror_service *mirrors;
     struct tiering_service *tiering;
+    struct tiering_heartbeat *tiering_heartbeat; /* NULL without a bucket */
     struct topic_traffic *traffic;
     struct txn_verifier *txn_verifier; /* reaches the transaction coordinators, for Produce */
     struct allow *allow;               /* the configured list */

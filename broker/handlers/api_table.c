@@ -183,6 +183,9 @@ const struct api_row broker_api_table[] = {
     KAFKA(API_DESCRIBE_MIRRORS, API_METADATA_READ, handle_cluster_status, "Describe on Cluster"),
     { API_MIRROR_REPORT, API_CONTROLLER, LISTENER_CONTROL, "mirror_report", handle_mirror_report,
       NULL, .rule = "A controller" },
+    { API_REMOTE_REPORT, API_CONTROLLER, LISTENER_CONTROL, "remote_report", handle_remote_report,
+      NULL, .rule = "A controller" },
+    KAFKA(API_DESCRIBE_REMOTE, API_METADATA_READ, handle_cluster_status, "Describe on Cluster"),
 };
 
 const size_t broker_api_table_n = sizeof broker_api_table / sizeof *broker_api_table;

@@ -1,5 +1,5 @@
-/* ControllerDiscover, ClusterStatus and DescribeMirrors on a Kafka listener, so that the flotilla
- * command, or a reverse mirror, needs only a broker's address:
+/* ControllerDiscover, ClusterStatus, DescribeMirrors and DescribeRemote on a Kafka listener, so that
+ * the flotilla command, or a reverse mirror, needs only a broker's address:
  *
  * 1. Check the client's permission, with this broker's ACLs.
  * 2. Send the request to the controllers as this broker's own.
@@ -14,6 +14,7 @@
 #include "proto/gen/cluster_status.h"
 #include "proto/gen/controller_discover.h"
 #include "proto/gen/describe_mirrors.h"
+#include "proto/gen/describe_remote.h"
 #include "proto/status_code.h"
 
 enum { TIMEOUT_MS = 5000, REQUEST_BYTES_MAX = 256 << 10 };
@@ -41,6 +42,12 @@ void refuse_controller_query(struct request *take_r, enum status why, const char
         a.error_code = status_code(why);
         a.error_message = slice_of_text(text);
         describe_mirrors_response_encode(&w, 0, &a);
+    } else if (take_r->header.api_key == API_DESCRIBE_REMOTE) {
+        struct describe_remote_response a;
+        describe_remote_response_init(&a);
+        a.error_code = status_code(why);
+        a.error_message = slice_of_text(text);
+        describe_remote_response_encode(&w, 0, &a);
     } else {
         struct controller_discover_response a;
         controller_discover_response_init(&a);
@@ -110,7 +117,7 @@ void handle_controller_discover(struct request *take_r)
         pass_on(take_r, body);
 }
 
-/* Also serves DescribeMirrors. */
+/* Also serves DescribeMirrors and DescribeRemote. */
 void handle_cluster_status(struct request *take_r)
 {
     struct slice body = forward_body(take_r);

@@ -76,6 +76,7 @@ void handle_share_records(struct request *take_r);
 /* For the web console. */
 void handle_relay(struct request *take_r);
 void handle_mirror_report(struct request *take_r);
+void handle_remote_report(struct request *take_r);
 void handle_topic_stats(struct request *take_r);
 void refuse_topic_stats(struct request *take_r, enum status why, const char *text);
 

@@ -68,6 +68,15 @@ static void dispatch_later(struct bucket *b)
 
 /* ---- health ---- */
 
+static void set_latest(struct bucket_failure *f, uint64_t now_ms, enum bucket_outcome outcome,
+                       const char *message)
+{
+    if (f->outcome == BUCKET_OK || now_ms - f->last_ms > FAILURE_KEPT_MS) f->first_ms = now_ms;
+    f->outcome = outcome;
+    f->last_ms = now_ms;
+    snprintf(f->message, sizeof f->message, "%s", message);
+}
+
 static void note_attempt(struct bucket *b, const struct object_attempt *a)
 {
     struct env *env = b->opts.env;
@@ -84,10 +93,7 @@ static void note_attempt(struct bucket *b, const struct object_attempt *a)
         f->is_logged = false;
         return;
     }
-    if (f->outcome == BUCKET_OK || now_ms - f->last_ms > FAILURE_KEPT_MS) f->first_ms = now_ms;
-    f->outcome = a->outcome;
-    f->last_ms = now_ms;
-    memcpy(f->message, a->message, sizeof f->message);
+    set_latest(f, now_ms, a->outcome, a->message);
     if (now_ms < f->quiet_until_ms) return;
     f->quiet_until_ms = now_ms + LOG_EVERY_MS;
     f->is_logged = true;
@@ -104,7 +110,8 @@ struct bucket_health bucket_health(const struct bucket *b)
         health.message = b->owner.fenced_message;
         return health;
     }
-    for (const struct bucket_failure *f = b->failures; f < b->failures + BUCKET_VERBS; f++) {
+    for (const struct bucket_failure *f = b->failures; f <= b->failures + FAILURE_OF_OWNER_CHECK;
+         f++) {
         if (f->outcome == BUCKET_OK || now_ms - f->last_ms > FAILURE_KEPT_MS) continue;
         if (health.outcome != BUCKET_OK && now_ms - f->first_ms <= health.failing_ms) continue;
         health.outcome = f->outcome;
@@ -291,6 +298,7 @@ static void on_dispatch(struct env_deferred *d)
 void bucket_on_owner_checked(struct bucket *b, enum bucket_outcome outcome, const char *message)
 {
     struct list waiting;
+    set_latest(&b->failures[FAILURE_OF_OWNER_CHECK], env_now_ms(b->opts.env), outcome, message);
     list_init(&waiting);
     list_splice_back(&waiting, &b->awaiting_owner);
     for (struct list *it; (it = list_pop_front(&waiting)) != NULL;) {
@@ -353,6 +361,10 @@ void bucket_put(struct bucket *b, struct bucket_request *request, const struct b
     op->attempt.pieces = op->pieces;
     op->attempt.pieces_n = put->pieces_n;
     op->attempt.if_absent = put->if_absent;
+    if (!put->is_marker) return;
+    op->lane = LANE_MAINTENANCE;
+    list_remove(&op->in_queue);
+    list_push_back(&b->lanes[op->lane].queue, &op->in_queue);
 }
 
 void bucket_get(struct bucket *b, struct bucket_request *request, const struct bucket_get *get)

@@ -74,6 +74,7 @@ struct bucket_put {
         *pieces; /* the bucket takes references of its own; the bytes must not change */
     size_t pieces_n;
     bool if_absent; /* If-None-Match: * */
+    bool is_marker; /* a tiny object that waits neither for other uploads nor for the rate limit */
 };
 void bucket_put(struct bucket *b, struct bucket_request *request, const struct bucket_put *put);
 

@@ -1,8 +1,9 @@
 /* What a node does with its bucket besides sending requests: its lifetime, its health and the
  * ownership of its prefix. Used only on the event loop.
  *
- * The object `owner/<n>` with the highest n holds the id of the cluster that owns the prefix. The
- * first cluster that finds none creates `owner/1`, and a restore creates the next one. */
+ * The object `owner/<n>` with the highest n holds the id of the cluster that owns the prefix. A controller
+ * leader that finds none creates `owner/1`, and a restore creates the next one. No node writes to a
+ * prefix without an owner, so a broker that was given the wrong bucket uploads nothing to it. */
 #ifndef FLOTILLA_REMOTE_BUCKET_NODE_H
 #define FLOTILLA_REMOTE_BUCKET_NODE_H
 
@@ -42,6 +43,8 @@ struct bucket_owner {
     uint64_t number;
     struct uuid cluster_id;
 };
+/* Whether this node is the controller leader. Accepts NULL. */
+void bucket_set_leading(struct bucket *b, bool is_leading);
 /* As of the latest check, which runs every minute and before deletions. */
 struct bucket_owner bucket_owner(const struct bucket *b);
 

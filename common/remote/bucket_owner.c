@@ -3,8 +3,9 @@
  * 1. List `owner/` for the highest number. A node of the owner skips this, because it knows the
  *    number, and a GET costs a tenth of a listing.
  * 2. Read the objects from that number on until one is missing. The last one names the owner.
- * 3. If there is no owner, or a claim runs and the owner is another cluster, create the next object
- *    with If-None-Match and return to step 2. Whoever created it, reading it tells the result.
+ * 3. If there is no owner and this node leads the controllers, or if a claim runs and the owner is
+ *    another cluster, create the next object with If-None-Match and return to step 2. Reading it
+ *    tells whether this node has won.
  *
  * A failed request ends the check and leaves the known owner unchanged. */
 #include <inttypes.h>
@@ -18,8 +19,8 @@
 
 enum {
     CHECK_EVERY_MS = 60000,
-    CHECK_AFTER_FAILURE_MS = 10000,
-    CHECK_BEFORE_JOIN_MS = 1000,
+    BACKOFF_STEP_MS = 500,
+    BACKOFF_MAX_MS = 20000,
     PUT_PERMIT_MS = 2 * CHECK_EVERY_MS,
     FENCED_VERDICT_MS = 5000, /* after a restore, the new owner's other nodes wait so long */
     OWNER_BYTES_MAX = 256,
@@ -40,9 +41,11 @@ static void on_timer(struct env_timer *t)
 static void finish(struct bucket *b, enum bucket_outcome outcome, const char *message)
 {
     struct owner_check *c = &b->owner;
-    uint64_t delay_ms = outcome == BUCKET_OK                ? CHECK_EVERY_MS
-                        : uuid_is_zero(*b->opts.cluster_id) ? CHECK_BEFORE_JOIN_MS
-                                                            : CHECK_AFTER_FAILURE_MS;
+    bool has_joined = !uuid_is_zero(*b->opts.cluster_id);
+    c->backoff_ms = outcome == BUCKET_OK || !has_joined ? 0
+                    : c->backoff_ms < BACKOFF_MAX_MS    ? c->backoff_ms + BACKOFF_STEP_MS
+                                                        : BACKOFF_MAX_MS;
+    uint64_t delay_ms = outcome == BUCKET_OK ? CHECK_EVERY_MS : BACKOFF_STEP_MS + c->backoff_ms;
     env_timer_start_coarse(b->opts.env, &c->timer, delay_ms, on_timer);
     if (outcome == BUCKET_OK) c->checked_ms = env_now_ms(b->opts.env);
     if (c->on_claimed != NULL) {
@@ -172,8 +175,13 @@ static void on_listed(struct bucket_request *request, const struct bucket_result
         finish(b, result->outcome, result->message);
     else if (highest > 0)
         read_owner(b, highest);
-    else
+    else if (b->is_leading || b->owner.on_claimed != NULL)
         create_owner(b, 1);
+    else
+        finish(
+            b, BUCKET_UNAVAILABLE,
+            "the controller leader has not marked this bucket as the cluster's; it needs the same "
+            "`remote` options as this node, and access to the bucket");
 }
 
 static void on_not_joined(struct env_timer *t)
@@ -222,6 +230,13 @@ void owner_check_close(struct bucket *b)
 {
     env_timer_stop(b->opts.env, &b->owner.timer);
     bucket_cancel(&b->owner.request);
+}
+
+void bucket_set_leading(struct bucket *b, bool is_leading)
+{
+    if (b == NULL) return;
+    b->is_leading = is_leading;
+    if (is_leading && b->owner.known.ownership == BUCKET_OWNER_UNKNOWN) owner_check_start(b);
 }
 
 struct bucket_owner bucket_owner(const struct bucket *b)

@@ -1,4 +1,4 @@
-/* What bucket.c and bucket_owner.c share. */
+/* What bucket.c, bucket_owner.c and bucket_probe.c share. */
 #ifndef FLOTILLA_REMOTE_BUCKET_PRIVATE_H
 #define FLOTILLA_REMOTE_BUCKET_PRIVATE_H
 
@@ -14,7 +14,9 @@ struct bucket_lane {
     unsigned running;
 };
 
-/* The consecutive failed attempts of one verb. */
+enum { FAILURE_OF_OWNER_CHECK = BUCKET_VERBS };
+
+/* The consecutive failed attempts of one verb, or of the owner check. */
 struct bucket_failure {
     enum bucket_outcome outcome; /* OK if the latest attempt did not fail */
     char message[OBJECT_MESSAGE_SIZE];
@@ -26,6 +28,7 @@ struct bucket_failure {
 struct owner_check {
     struct bucket_owner known;
     uint64_t checked_ms; /* when the latest successful check ended */
+    uint64_t backoff_ms;
     char fenced_message[OBJECT_MESSAGE_SIZE];
     struct env_timer timer;
     struct bucket_request request;
@@ -45,11 +48,12 @@ struct bucket {
     struct env_deferred dispatch;
     struct env_timer pacing;
     uint64_t next_upload_us;
-    struct bucket_failure failures[BUCKET_VERBS];
+    struct bucket_failure failures[FAILURE_OF_OWNER_CHECK + 1];
     bool has_attempted;
     struct metric_family *requests, *bytes;
     struct owner_check owner;
-    bool is_closing;
+    struct bucket_probe *probe; /* NULL unless one runs */
+    bool is_leading, is_closing;
     void (*on_closed)(void *arg);
     void *on_closed_arg;
 };

@@ -2,11 +2,13 @@
 
 #include "common/node/node.h"
 #include "common/node/node_inspect.h"
+#include "common/node/node_remote.h"
 #include "common/rpc/gate.h"
 #include "common/rpc/relayed.h"
 #include "controller/api/admin.h"
 #include "controller/api/handlers.h"
 #include "controller/api/mirror_requests.h"
+#include "controller/api/remote_requests.h"
 #include "proto/gen/api.h"
 
 #define ROW(key, class, metric, name, text)                                                        \
@@ -108,6 +110,14 @@ const struct api_row controller_api_table[] = {
     ROW(API_ALTER_MIRROR, API_METADATA_WRITE, "alter_mirror", alter_mirror, "Alter on Cluster"),
     ROW(API_DESCRIBE_MIRRORS, API_METADATA_READ, "describe_mirrors", describe_mirrors,
         "Describe on Cluster"),
+    { API_REMOTE_REPORT, API_CONTROLLER, LISTENER_CONTROL, "remote_report",
+      node_handle_remote_report, NULL, .rule = "A controller" },
+    { API_DESCRIBE_REMOTE, API_METADATA_READ, LISTENER_CONTROL, "describe_remote",
+      serve_describe_remote, refuse_remote_request, .rule = "Describe on Cluster" },
+    { API_CHECK_REMOTE, API_METADATA_READ, LISTENER_CONTROL, "check_remote", serve_check_remote,
+      refuse_remote_request, .rule = "Describe on Cluster" },
+    { API_PURGE_REMOTE, API_METADATA_WRITE, LISTENER_CONTROL, "purge_remote", serve_purge_remote,
+      refuse_remote_request, .rule = "Alter on Cluster" },
 };
 
 const size_t controller_api_table_n = sizeof controller_api_table / sizeof *controller_api_table;

@@ -252,6 +252,7 @@ static void take_heartbeat(struct request *take_r)
     if (rest_us >= REST_US_MIN) c->heartbeats_rest_until_us = env_now_us(c->env) + rest_us;
     enum status s = sessions_heartbeat(c->sessions, q, &wants_full);
     if (s == STATUS_OK) broker_rules_note(c->broker_rules, q);
+    if (s == STATUS_OK) broker_buckets_note(&c->broker_buckets, q);
     answer_heartbeat(take_r, s,
                      s == STATUS_NOT_FOUND ? "the broker has no session and must register again"
                                            : status_text(s),

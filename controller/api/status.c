@@ -7,6 +7,7 @@
 #include "common/base/host_port.h"
 #include "common/security/access.h"
 #include "controller/api/handlers.h"
+#include "controller/api/remote_agreement.h"
 #include "controller/api/security_report.h"
 #include "controller/api/status_operations.h"
 #include "controller/api/status_outsiders.h"
@@ -404,6 +405,7 @@ void serve_cluster_status(struct request *take_r)
     }
     if (!add_controllers(&x) ||
         (leads && (!add_brokers(&x) || !add_partitions(&x) || !add_upgrade(&x) ||
+                   !status_add_remote(x.controller, x.arena, &x.a) ||
                    !status_add_outsiders(x.controller, x.arena, &x.a) ||
                    (x.q.first_partition == 0 &&
                     !mirroring_findings(x.controller->mirroring, x.arena, &x.a.mirror_findings)) ||

@@ -4,6 +4,7 @@
 
 #include "common/config/internal_topic.h"
 #include "common/config/staging_topic.h"
+#include "controller/api/remote_agreement.h"
 
 static bool sets_itself(const struct topic_settings *s, const char *name)
 {
@@ -70,5 +71,8 @@ struct admin_outcome topic_tiering_check(const struct topic_settings *s,
     after.deletes_on_disable |= !is_topic;
     struct admin_outcome o = before != NULL ? check_change(s->call, before, &after) : admin_fine();
     if (o.code != 0 || !after.is_tiered) return o;
+    struct err err;
+    if ((before == NULL || !before->is_tiered) && !remote_buckets_agree(s->call->controller, &err))
+        return admin_fail(s->call, KAFKA_INVALID_CONFIG, "%s", err.text);
     return check_local_limits(s->call, &after);
 }

@@ -12,6 +12,7 @@ extern const struct command transaction_commands[];
 extern const struct command staged_commands[];
 extern const struct command mirror_commands[];
 extern const struct command migrate_commands[];
+extern const struct command remote_commands[];
 extern const struct command user_commands[];
 extern const struct command acl_commands[];
 extern const struct command quota_commands[];
@@ -36,6 +37,7 @@ const struct command_group command_groups[] = {
     { "staged", "Inspect, cancel and commit delayed and half messages", staged_commands, NULL },
     { "mirror", "Copy another cluster's topics, groups and ACLs at the same offsets",
       mirror_commands, NULL },
+    { "remote", "Test and inspect the bucket of tiered storage", remote_commands, NULL },
     { "user", "Manage the users that log in with a password", user_commands, NULL },
     { "acl", "Allow and deny operations, and explain decisions", acl_commands, NULL },
     { "quota", "Limit the throughput and connections of clients", quota_commands, NULL },

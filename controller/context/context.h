@@ -12,6 +12,7 @@
 #include "controller/reconcile/quorum.h"
 #include "controller/reconcile/reconciler.h"
 #include "controller/reconcile/sessions.h"
+#include "controller/remote/broker_buckets.h"
 #include "controller/state/metadata_group.h"
 
 struct allow;
@@ -32,6 +33,7 @@ struct controller {
     struct broker_rules *broker_rules;
     struct reconciler *reconciler;
     struct mirroring *mirroring;
+    struct broker_buckets broker_buckets;
     struct remote_purger *remote_purger; /* NULL without a bucket */
     struct quorum *quorum;
     struct access *access;         /* the reference that the service borrows */

@@ -10,6 +10,7 @@
 #include "controller/state/apply_operations.h"
 #include "controller/state/applying.h"
 #include "controller/state/group_configs.h"
+#include "controller/state/remote_purges.h"
 
 void reject(struct applying *a, enum status status, enum kafka_error code, const char *format, ...)
 {
@@ -81,6 +82,7 @@ static void dispatch(struct applying *a, const struct metadata_command *c)
     case METADATA_COMMAND_REVOKE_CERTIFICATE:
         apply_revoke_certificate(a, &c->revoke_certificate);
         return;
+    case METADATA_COMMAND_SET_REMOTE_PURGE: apply_set_remote_purge(a, &c->set_remote_purge); return;
     case METADATA_COMMAND_CREATE_MIRROR: apply_create_mirror(a, &c->create_mirror); return;
     case METADATA_COMMAND_UPDATE_MIRROR: apply_update_mirror(a, &c->update_mirror); return;
     case METADATA_COMMAND_STEER_MIRROR: apply_steer_mirror(a, &c->steer_mirror); return;

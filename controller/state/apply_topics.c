@@ -6,6 +6,7 @@
 #include "controller/state/apply_mirrors.h"
 #include "controller/state/apply_operations.h"
 #include "controller/state/query.h"
+#include "controller/state/remote_purges.h"
 
 /* Deletions that readers can ask for; whoever is further behind reads everything. */
 enum { DELETED_TOPICS_KEPT = 1000 };
@@ -198,7 +199,7 @@ static bool need_room_for_topic(struct applying *a)
     if (query_topic_count(a->s) >= LIMIT_TOPICS)
         reject(a, STATUS_BUSY, KAFKA_POLICY_VIOLATION, "A cluster can have at most %d topics.",
                LIMIT_TOPICS);
-    return !is_rejected(a);
+    return need_room_for_purges(a);
 }
 
 void apply_create_topic(struct applying *a, const struct metadata_command_create_topic *x)
@@ -451,6 +452,7 @@ void apply_finish_delete(struct applying *a, const struct metadata_command_finis
     bury_replicas_of(a, x->topic_id);
     remember_deletion(a, x->topic_id);
     raise_term_floor(a, x->highest_term);
+    remote_purges_add_deleted(a, x);
     delete_rows_of(a, x->topic_id);
     store_changed(a->s, a->index);
 }

@@ -35,6 +35,7 @@ const struct merged_table merged_tables[] = {
     { "group_config_state", TABLE_DERIVED },
     /* feature level 3 */
     { "term_floor", TABLE_FROM_BACKUP }, /* brokers do not keep the terms of deleted partitions */
+    { "remote_purges", TABLE_FROM_BACKUP },
     { "mirrors", TABLE_FROM_IMAGE },
     { "mirror_sources", TABLE_FROM_IMAGE },
     { "mirror_topics", TABLE_FROM_IMAGE },

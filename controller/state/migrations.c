@@ -129,6 +129,14 @@ static const char level_3_sql[] =
     ") STRICT;"
     "INSERT INTO term_floor VALUES (1, 0);"
 
+    /* Tiered storage: see remote_purges.h. */
+    "CREATE TABLE remote_purges ("
+    " topic_id BLOB PRIMARY KEY CHECK (length(topic_id) = 16),"
+    " name TEXT NOT NULL,"
+    " due_ms INTEGER NOT NULL"
+    ") STRICT;"
+    "CREATE INDEX remote_purges_by_due ON remote_purges (due_ms, topic_id);"
+
     /* Mirrors: see query_mirrors.h. `encoded` is the struct of mirror_tables.schema. A source can be
      * large, and has a table of its own so that the frequent changes of a mirror do not rewrite it. */
     "CREATE TABLE mirrors ("
@@ -156,6 +164,7 @@ static const char level_3_sql[] =
 
 static const struct schema_table level_3_tables[] = {
     { "term_floor", "SELECT * FROM term_floor ORDER BY id" },
+    { "remote_purges", "SELECT * FROM remote_purges ORDER BY topic_id" },
     { "mirrors", "SELECT * FROM mirrors ORDER BY name" },
     { "mirror_sources", "SELECT * FROM mirror_sources ORDER BY name" },
     { "mirror_topics", "SELECT * FROM mirror_topics ORDER BY topic_id" },

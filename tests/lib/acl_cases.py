@@ -606,6 +606,9 @@ CASES = [
     Case("ClusterStatus", on(CLUSTER, "Describe", error=DENIED), lambda s: {}),
     Case("AdminCommand", on(CLUSTER, "Alter", error=DENIED), lambda s: {"kind": "broker_remove", "broker_id": 77}),
     Case("ImportUsers", on(CLUSTER, "Alter", error=31), lambda s: {"users": []}),
+    Case("DescribeRemote", on(CLUSTER, "Describe", error=DENIED), lambda s: {}),
+    Case("CheckRemote", on(CLUSTER, "Describe", error=DENIED), lambda s: {}),
+    Case("PurgeRemote", on(CLUSTER, "Alter", error=DENIED), lambda s: {"topic": "absent"}),
     Case("Backup", on(CLUSTER, "Alter", error=DENIED), lambda s: {"timeout_ms": 60000}),
     Case(
         "AlterMirror",

@@ -134,7 +134,7 @@ class SeaweedFS(Store):
     def request(self, method: str, path: str, body: bytes = b"") -> tuple[int, bytes]:
         """`path` follows the bucket's name."""
         headers = {"host": f"{HOST}:{self.port}", "x-amz-content-sha256": hashlib.sha256(body).hexdigest(),
-                   "x-amz-date": datetime.datetime.now(datetime.timezone.utc).strftime("%Y%m%dT%H%M%SZ")}
+                   "x-amz-date": datetime.datetime.now(datetime.UTC).strftime("%Y%m%dT%H%M%SZ")}
         headers["authorization"] = authorization(method, f"/{BUCKET}{path}", headers, KEY_ID, SECRET)
         connection = http.client.HTTPConnection(HOST, self.port, timeout=60)
         try:
@@ -224,10 +224,10 @@ class FakeStore(Store):
     def _list(self, query: Mapping[str, str]) -> Response:
         after = query.get("continuation-token") or query.get("start-after", "")
         keys = [key for key in self.keys(query.get("prefix", "")) if key > after]
-        contents = "".join(f"<Contents><Key>{escape(key)}</Key><Size>{len(self.objects.get(key, b''))}</Size></Contents>"
-                           for key in keys[:self.page_size])
-        truncated = str(len(keys) > self.page_size).lower()
-        return 200, {}, f"<ListBucketResult><IsTruncated>{truncated}</IsTruncated>{contents}</ListBucketResult>".encode()
+        xml = f"<IsTruncated>{str(len(keys) > self.page_size).lower()}</IsTruncated>"
+        for key in keys[:self.page_size]:
+            xml += f"<Contents><Key>{escape(key)}</Key><Size>{len(self.objects.get(key, b''))}</Size></Contents>"
+        return 200, {}, f"<ListBucketResult>{xml}</ListBucketResult>".encode()
 
 
 class _Handler(http.server.BaseHTTPRequestHandler):
@@ -269,6 +269,14 @@ class BucketCluster(TestCluster):
     def change(self, *arguments: Any, **options: Any) -> None:
         super().change(*arguments, **options)
         self._configure_nodes()
+
+    def check_config(self, name: str, remote: dict[str, Any] | None = None) -> subprocess.CompletedProcess[str]:
+        """Runs --check-config for the node, after giving it other `remote` options."""
+        node = self[name]
+        self.remote[name] = remote or self.remote[name]
+        node.folder.mkdir(parents=True, exist_ok=True)
+        node.write_configuration()
+        return subprocess.run([*node.command(), "--check-config"], capture_output=True, text=True, check=False)
 
     def _configure_nodes(self) -> None:
         for name, node in self.nodes.items():

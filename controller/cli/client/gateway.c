@@ -45,7 +45,8 @@ struct controllers *gateway_controllers_new(struct cli *cli)
 
 bool gateway_serves(const struct exchange *x)
 {
-    return x->api_key < API_CONTROLLER_DISCOVER || x->api_key == API_CLUSTER_STATUS;
+    return x->api_key < API_CONTROLLER_DISCOVER || x->api_key == API_CLUSTER_STATUS ||
+           x->api_key == API_DESCRIBE_REMOTE;
 }
 
 /* A broker gives each CreateTopics request an id of its own, so a second one would be rejected. */

@@ -11,6 +11,7 @@
 #include "controller/cli/format/mirror_findings.h"
 #include "controller/cli/format/operation_view.h"
 #include "controller/cli/format/outsider_view.h"
+#include "controller/cli/format/remote_view.h"
 #include "controller/cli/format/security_view.h"
 #include "proto/forward_wait.h"
 
@@ -517,6 +518,7 @@ json_t *status_tree(const struct cluster_status_response *s)
     put(o, "controllers", status_controllers(s));
     put(o, "brokers", status_brokers(s));
     outsider_view_put(s, o);
+    remote_findings_put(s, o);
     json_object_set_new(o, "mirror_findings", mirror_findings_rows(s));
     put(o, "security", security_view_tree(s));
     put(o, "operations", operations_tree(s));

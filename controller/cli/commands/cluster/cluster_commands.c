@@ -16,6 +16,7 @@
 #include "controller/cli/format/mirror_findings.h"
 #include "controller/cli/format/operation_view.h"
 #include "controller/cli/format/outsider_view.h"
+#include "controller/cli/format/remote_view.h"
 #include "controller/cli/format/security_view.h"
 #include "controller/cli/format/status_view.h"
 #include "controller/cli/format/transaction_status.h"
@@ -75,6 +76,7 @@ static char *status_words(struct cli *cli, const struct cluster_status_response 
     forward_status_add(s, &text);
     machine_view_add(s, &text);
     mirror_findings_add(s, &text);
+    remote_findings_add(s, &text);
     return config_text_take(&text);
 }
 

@@ -3,8 +3,10 @@
 #include <stdlib.h>
 
 #include "common/config/text.h"
+#include "controller/cli/client/remote_client.h"
 #include "controller/cli/client/topic_set.h"
 #include "controller/cli/client/topic_status.h"
+#include "controller/cli/format/remote_view.h"
 #include "controller/cli/format/status_view.h"
 
 const struct option topic_show_options[] = { TOPIC_SET_REGEX_OPTION, { 0 } };
@@ -67,7 +69,8 @@ static const struct column client_replica_columns[] = {
     { 0 },
 };
 
-static char *describe_text(struct cli *cli, const struct topic_status *status)
+static char *describe_text(struct cli *cli, const struct topic_status *status,
+                           const struct describe_remote_topic_array *tiered)
 {
     const struct cluster_status_response *s = &status->cluster;
     struct config_text text = { 0 };
@@ -84,6 +87,8 @@ static char *describe_text(struct cli *cli, const struct topic_status *status)
                   status->is_from_broker ? client_partition_columns : behind_topic);
         add_table(&text, status_replica_rows(s, &p->topic_id),
                   status->is_from_broker ? client_replica_columns : status_replica_columns);
+        const struct describe_remote_topic *remote = remote_topic_find(tiered, p->topic);
+        if (remote != NULL) remote_view_add_partitions(&text, remote);
         if (!status->is_from_broker)
             status_explain(s, &p->topic_id, SIZE_MAX, cli->opts->out_width, &text);
     }
@@ -108,8 +113,15 @@ int topic_describe_run(struct cli *cli, const struct args *args)
     struct topic_status status;
     int failed = selected_status(cli, &status);
     if (failed != CLI_DONE) return failed;
-    if (!cli->is_json) return cli_print(cli, describe_text(cli, &status));
+    struct describe_remote_topic_array tiered = remote_topics_of(cli, &status.cluster);
+    if (!cli->is_json) return cli_print(cli, describe_text(cli, &status, &tiered));
     json_t *topics = status_topics(&status.cluster);
+    for (size_t i = 0; i < json_array_size(topics); i++) {
+        json_t *topic = json_array_get(topics, i);
+        const struct describe_remote_topic *remote =
+            remote_topic_find(&tiered, show_string(json_object_get(topic, "topic")));
+        if (remote != NULL) json_object_set_new(topic, "remote", remote_view_topic(remote));
+    }
     for (size_t i = 0; status.is_from_broker && i < json_array_size(topics); i++) {
         json_t *partitions = json_object_get(json_array_get(topics, i), "partitions");
         for (size_t j = 0; j < json_array_size(partitions); j++)

@@ -90,6 +90,7 @@ static void open_member(struct member *m, const char *name)
     sim_bucket_attach(f.store, m->process);
     m->bucket = bucket_new(&(struct bucket_opts){ sim_process_env(m->process), &m->config,
                                                   m->metrics, &m->cluster_id });
+    bucket_set_leading(m->bucket, true);
     sim_run_for(f.sim, 1000);
 }
 

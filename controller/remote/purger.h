@@ -1,0 +1,32 @@
+/* Removes the objects of deleted topics from the bucket, as the table remote_purges demands.
+ *
+ * Owned by struct controller and used only on the event loop. It works only on the leader. */
+#ifndef FLOTILLA_CONTROLLER_REMOTE_PURGER_H
+#define FLOTILLA_CONTROLLER_REMOTE_PURGER_H
+
+#include "common/remote/bucket.h"
+#include "controller/state/metadata_group.h"
+
+struct remote_purger;
+
+struct remote_purger_opts {
+    struct env *env;
+    struct bucket *bucket;
+    struct metadata_group *metadata;
+    uint64_t repeat_after_ms;
+};
+
+/* Returns NULL if the bucket is NULL. The other functions accept that. */
+struct remote_purger *remote_purger_new(const struct remote_purger_opts *opts);
+/* It must not be leading. */
+void remote_purger_free(struct remote_purger *p);
+
+void remote_purger_lead(struct remote_purger *p);
+void remote_purger_follow(struct remote_purger *p);
+/* The metadata has changed. */
+void remote_purger_poke(struct remote_purger *p);
+
+/* Why the latest purge failed, or "" if it succeeded. */
+const char *remote_purger_error(const struct remote_purger *p);
+
+#endif

@@ -1,0 +1,125 @@
+#include "controller/state/remote_purges.h"
+
+#include "controller/state/applying.h"
+
+static bool has_table(struct store *s)
+{
+    return s->facts.feature_level >= FEATURE_LEVEL_3;
+}
+
+static int64_t select_number(struct store *s, const char *literal)
+{
+    struct sql q = sql_begin(s, literal);
+    int64_t n = sql_row(&q) ? sql_int(&q) : 0;
+    sql_end(&q);
+    return n;
+}
+
+static bool is_full(struct store *s)
+{
+    return select_number(s, "SELECT count(*) FROM remote_purges") >= REMOTE_PURGES_MAX;
+}
+
+bool query_next_remote_purge(struct store *s, const struct remote_purge_row *after,
+                             struct remote_purge_row *out)
+{
+    if (!has_table(s)) return false;
+    struct sql q = sql_begin(s, "SELECT topic_id, name, due_ms FROM remote_purges p"
+                                " WHERE (due_ms, topic_id) > (?, ?) AND NOT EXISTS"
+                                " (SELECT 1 FROM topics t WHERE t.topic_id = p.topic_id)"
+                                " ORDER BY due_ms, topic_id LIMIT 1");
+    sql_bind_int(&q, after != NULL ? after->due_ms : -1);
+    sql_bind_uuid(&q, after != NULL ? after->topic_id : (struct uuid){ { 0 } });
+    bool is_found = sql_row(&q);
+    if (is_found) {
+        out->topic_id = sql_uuid(&q);
+        slice_to_text(sql_text(&q), out->name, sizeof out->name);
+        out->due_ms = sql_int(&q);
+    }
+    sql_end(&q);
+    return is_found;
+}
+
+int32_t query_remote_purges_waiting(struct store *s)
+{
+    if (!has_table(s)) return 0;
+    return (int32_t)select_number(s, "SELECT count(*) FROM remote_purges WHERE due_ms = 0");
+}
+
+bool need_room_for_purges(struct applying *a)
+{
+    if (has_table(a->s) && is_full(a->s) && query_remote_purges_waiting(a->s) >= REMOTE_PURGES_MAX)
+        reject(a, STATUS_BUSY, KAFKA_POLICY_VIOLATION,
+               "%d deleted topics are still to be removed from the bucket. See `flotilla remote "
+               "status`.",
+               REMOTE_PURGES_MAX);
+    return !is_rejected(a);
+}
+
+/* A full table gives up the repetition that is due first. */
+static void add(struct applying *a, struct uuid topic_id)
+{
+    struct sql q;
+    if (is_full(a->s)) {
+        q = sql_begin(a->s, "DELETE FROM remote_purges WHERE topic_id = (SELECT topic_id FROM"
+                            " remote_purges WHERE due_ms > 0 ORDER BY due_ms, topic_id LIMIT 1)");
+        sql_run(&q);
+    }
+    q = sql_begin(a->s, "INSERT INTO remote_purges (topic_id, name, due_ms) VALUES"
+                        " (?1, coalesce((SELECT name FROM topics WHERE topic_id = ?1), ''), 0)"
+                        " ON CONFLICT DO UPDATE SET due_ms = 0");
+    sql_bind_uuid(&q, topic_id);
+    sql_run(&q);
+}
+
+static bool is_tiered(struct store *s, struct uuid topic_id)
+{
+    struct sql q = sql_begin(s, "SELECT 1 FROM topic_configs WHERE topic_id = ? AND"
+                                " name = 'remote.storage.enable' AND lower(trim(value)) = 'true'");
+    sql_bind_uuid(&q, topic_id);
+    bool is_found = sql_row(&q);
+    sql_end(&q);
+    return is_found;
+}
+
+/* The settings do not tell whether a topic has objects from earlier, so a cluster with a bucket
+ * purges every topic. They only cover a leader whose configuration lacks the bucket by mistake. */
+void remote_purges_add_deleted(struct applying *a, const struct metadata_command_finish_delete *x)
+{
+    if (has_table(a->s) && (x->has_bucket || is_tiered(a->s, x->topic_id))) add(a, x->topic_id);
+}
+
+static bool need_absent_topic(struct applying *a, struct uuid topic_id)
+{
+    struct sql q = sql_begin(a->s, "SELECT name FROM topics WHERE topic_id = ?");
+    sql_bind_uuid(&q, topic_id);
+    if (sql_row(&q)) {
+        struct slice name = sql_text(&q);
+        reject(a, STATUS_CONFLICT, KAFKA_INVALID_REQUEST,
+               "That is the id of topic '%.*s', which exists. Deleting it purges its objects.",
+               (int)name.n, (const char *)name.at);
+    }
+    sql_end(&q);
+    return !is_rejected(a);
+}
+
+void apply_set_remote_purge(struct applying *a, const struct metadata_command_set_remote_purge *x)
+{
+    if (!has_table(a->s)) {
+        reject(a, STATUS_UNSUPPORTED_VERSION, KAFKA_UNSUPPORTED_VERSION,
+               "Tiered storage needs feature level 3.");
+        return;
+    }
+    if (x->due_ms == 0) {
+        if (need_absent_topic(a, x->topic_id) && need_room_for_purges(a)) add(a, x->topic_id);
+    } else {
+        struct sql q = x->due_ms < 0
+                           ? sql_begin(a->s, "DELETE FROM remote_purges WHERE topic_id = ?1")
+                           : sql_begin(a->s, "UPDATE remote_purges SET due_ms = ?2"
+                                             " WHERE topic_id = ?1");
+        sql_bind_uuid(&q, x->topic_id);
+        if (x->due_ms > 0) sql_bind_int(&q, x->due_ms);
+        sql_run(&q);
+    }
+    if (!is_rejected(a)) store_changed(a->s, a->index);
+}
