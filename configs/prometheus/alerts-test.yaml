@@ -146,3 +146,26 @@ tests:
           - {labels: '{alertname="FlotillaMirrorBehind", mirror="silent"}', value: 1}
           - {labels: '{alertname="FlotillaMirrorBlocked", mirror="stuck", topic="d"}', value: 1}
           - {labels: '{alertname="FlotillaMirrorIncomplete", mirror="promoted", topic="e"}', value: 1}
+
+  - name: the bucket is reported when it keeps failing or has lost objects, and not for normal lag or one failure
+    interval: 1m
+    input_series:
+      - series: remote_upload_lag_seconds{job="flotilla", topic="stuck"}
+        values: 1500+60x20
+      - series: remote_upload_lag_seconds{job="flotilla", topic="normal"}
+        values: 0+60x5 0+60x5 0+60x5 0+60x2
+      - series: remote_objects_damaged{job="flotilla", topic="lost"}
+        values: 0 1+0x19
+      - series: remote_objects_damaged{job="flotilla", topic="uploaded-again"}
+        values: 0 1 0+0x18
+      - series: remote_bucket_failing{job="flotilla", instance="denied"}
+        values: 1+0x20
+      - series: remote_bucket_failing{job="flotilla", instance="recovered"}
+        values: 0 1 1 1 0+0x16
+    promql_expr_test:
+      - expr: count by (alertname, instance, topic) (max_over_time(ALERTS{alertstate="firing"}[20m]))
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="FlotillaUploadsBehind", topic="stuck"}', value: 1}
+          - {labels: '{alertname="FlotillaRemoteObjectsDamaged", topic="lost"}', value: 1}
+          - {labels: '{alertname="FlotillaBucketFailing", instance="denied"}', value: 1}

@@ -191,6 +191,31 @@ groups:
           summary: "Mirror {{ $labels.mirror }} reports {{ $labels.kind }} {{ $labels.topic }}"
           description: "`flotilla mirror status` has the details. See docs/reference/mirroring.md."
 
+  - name: flotilla-tiered-storage
+    rules:
+      # Raise the threshold if remote.upload_every is longer than its default of five minutes.
+      - alert: FlotillaUploadsBehind
+        expr: max by (topic) (remote_upload_lag_seconds{job=~"flotilla.*"}) > 1800
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Records of {{ $labels.topic }} have waited more than 30 minutes for their upload"
+          description: "They stay on the disks, and a restore would lose them. `flotilla remote status` says why."
+      - alert: FlotillaRemoteObjectsDamaged
+        expr: max by (topic) (remote_objects_damaged{job=~"flotilla.*"}) > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Objects of {{ $labels.topic }} are missing or corrupt in the bucket"
+          description: "Consumers cannot read past them. `flotilla remote status TOPIC` names the key and the offsets."
+      - alert: FlotillaBucketFailing
+        expr: remote_bucket_failing{job=~"flotilla.*"} > 0
+        for: 10m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use the bucket"
+          description: "`flotilla remote status` has the store's message. See docs/reference/buckets.md."
+
   - name: flotilla-security
     rules:
       - alert: FlotillaCertificateExpiring
