@@ -45,6 +45,7 @@ static const struct console_action actions[] = {
       .is_change = true },
     { "mirror/failover", .group = "mirror", .command = "failover", .is_change = true },
     { "mirror/delete", .group = "mirror", .command = "delete", .is_change = true },
+    { "remote/status", .group = "remote", .command = "status" },
     { "user/list", .group = "user", .command = "list" },
     { "acl/list", .group = "acl", .command = "list" },
 };

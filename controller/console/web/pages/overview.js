@@ -70,7 +70,9 @@ function render(view) {
   view.poll(async (call) => {
     const status = await call("cluster");
     patch(health, [healthBadge(status)]);
-    patch(problem, [status.problem && notice(status.problem, "warn")]);
+    const [bucket] = status.remote_findings;
+    patch(problem, [status.problem && notice(status.problem, "warn"),
+      bucket && notice(`Tiered storage has a problem on ${bucket.node}: ${bucket.detail}`, "warn")]);
     view.say("mirrors", mirrorProblem(status.mirror_findings), "warn");
     identity.textContent = `Cluster ${status.cluster_id}`;
     summary.update(statusFigures(status));
